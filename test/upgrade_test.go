@@ -17,7 +17,7 @@ import (
 const upgradeFrom = "8e84b96"
 
 // newestLevel is storage.Level.
-const newestLevel = 6
+const newestLevel = 7
 
 // TestUpgrade runs nodes of the last release beside nodes of this one. TRIVET_OLD_BINARY names that
 // release's binary; without it one is built from the history.
