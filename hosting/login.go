@@ -11,16 +11,18 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"trivet/auth"
+	"trivet/hosting/rules"
 	"trivet/storage"
 )
 
 // A password is never typed on a site, whose scripts could read it. The browser gets a nonce and is
-// sent to the webmail, logs in there, and comes back with a ticket for that nonce, which becomes a
-// cookie of the site.
+// sent to the webmail, logs in and consents there, and comes back with a ticket for that nonce,
+// which becomes a cookie of the site.
 
 // HandoffPath is the page of the webmail that calls [Server.Handoff].
 const HandoffPath = "/login/site"
@@ -118,6 +120,31 @@ func (v *Visit) requireUser(r *http.Request) (err error) {
 	}
 	r.Header.Del("Authorization")
 	return err
+}
+
+// withholdPassword removes HTTP Basic that names an account, since a program that has logged in
+// sends it for every path. The password is not checked: that would count an upstream's own logins
+// as failures, or allow guessing. Only an administrator's upstream gets it, on a site that never
+// asks for one.
+func (v *Visit) withholdPassword(r *http.Request, to *rules.Rule) {
+	user, _, given := r.BasicAuth()
+	if !given || to != nil && v.release.trusts(to) && !v.hasLogin() {
+		return
+	}
+	store := v.server.cfg.Store
+	address, err := store.People.CurrentName(r.Context(), user)
+	if err == nil {
+		_, err = store.AccountByAddress(r.Context(), address)
+	}
+	if kind := storage.KindOf(err); kind != storage.KindNotFound && kind != storage.KindInvalid {
+		r.Header.Del("Authorization")
+		v.note = "Authorization names an account and was not passed on"
+	}
+}
+
+func (v *Visit) hasLogin() bool {
+	return !v.Public ||
+		slices.ContainsFunc(v.release.rules, func(r *rules.Rule) bool { return r.Allow != nil })
 }
 
 // Basic returns the account whose password a request has, or the zero value. An account with a

@@ -40,6 +40,7 @@ func (v *Visit) pool(r *http.Request) *proxy.Pool {
 // introduce tells the upstreams of a rule who asks, or for nil the application.
 func (v *Visit) introduce(r *http.Request, to *rules.Rule) {
 	dropForged(r.Header)
+	v.withholdPassword(r, to)
 	client := v.Client.String()
 	r.Header["X-Forwarded-For"] = []string{client}
 	r.Header["X-Real-Ip"] = []string{client}

@@ -38,6 +38,7 @@ type Visit struct {
 	matched  []*rules.Rule // those that hold for it
 	nonce    string        // of a login that is under way
 	problem  string        // for the log
+	note     string        // for the log, if there is no problem
 }
 
 // refusal is an answer other than the one asked for. Visitors read its text, the log has its cause.
@@ -200,7 +201,7 @@ func refusalOf(err error) *refusal {
 }
 
 func (v *Visit) record(method string, begun time.Time) {
-	e := sitelog.Entry{Environment: v.Name, Level: sitelog.Request, Text: v.problem,
+	e := sitelog.Entry{Environment: v.Name, Level: sitelog.Request, Text: cmp.Or(v.problem, v.note),
 		Client: v.Client, User: v.User.Address, Method: method, Path: v.asked.EscapedPath(),
 		Status: cmp.Or(v.exchange.Status, http.StatusOK), Bytes: v.exchange.Bytes,
 		Millis: time.Since(begun).Milliseconds()}

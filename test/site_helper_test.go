@@ -143,11 +143,12 @@ func (v siteVisitor) logIn(user string) siteVisitor {
 	return v
 }
 
-// ticket goes to the webmail as a browser does, and returns the way back.
+// ticket goes to the webmail as a browser does, consents, and returns the way back.
 func (v siteVisitor) ticket(url string) string {
 	v.t.Helper()
 	handoff := v.get(url, "Accept: text/html").is(303).Header.Get("Location")
-	return "https:" + strings.TrimPrefix(v.get(handoff).is(200).Header.Get("Refresh"), "0; url=")
+	back := v.post(handoff, "").is(200).Header.Get("Refresh")
+	return "https:" + strings.TrimPrefix(back, "0; url=")
 }
 
 // is checks the status, and that the body has some texts.

@@ -84,6 +84,8 @@ func TestSiteInBrowser(t *testing.T) {
 	b.url = "http://staging.club." + webmail
 	b.open("/")
 	b.logIn("admin@"+domain, password)
+	b.text("will see your name")
+	b.do("consent", chromedp.Click("main button.primary"))
 	b.text("A draft")
 
 	b.url = "http://" + webmail

@@ -98,13 +98,20 @@ func (e *Exchange) progress(reading bool) {
 
 // WriteHeader implements [http.ResponseWriter].
 func (e *Exchange) WriteHeader(status int) {
-	if e.Status == 0 && status >= http.StatusOK {
-		e.Status = status
-		if e.BeforeHeader != nil {
-			e.BeforeHeader(e.Header())
+	if e.Status == 0 {
+		if status >= http.StatusOK {
+			e.Status = status
 		}
+		e.FinishHeader(e.Header())
 	}
 	e.ResponseWriter.WriteHeader(status)
+}
+
+// FinishHeader calls BeforeHeader. Who writes a header to a hijacked connection must call it.
+func (e *Exchange) FinishHeader(h http.Header) {
+	if e.BeforeHeader != nil {
+		e.BeforeHeader(h)
+	}
 }
 
 func (e *Exchange) Write(p []byte) (n int, err error) {

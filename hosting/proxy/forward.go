@@ -37,11 +37,20 @@ func Relay(
 			}
 			prepare(r.Out)
 		},
+		ModifyResponse: func(r *http.Response) error {
+			if e, is := w.(finisher); is && r.StatusCode == http.StatusSwitchingProtocols {
+				e.FinishHeader(r.Header)
+			}
+			return nil
+		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { failure = err },
 	}
 	relay.ServeHTTP(w, r)
 	return failure
 }
+
+// finisher is a response writer with the last word on headers, which an upgrade would bypass.
+type finisher interface{ FinishHeader(http.Header) }
 
 var silent = log.New(io.Discard, "", 0)
 

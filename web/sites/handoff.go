@@ -2,27 +2,39 @@ package sites
 
 import (
 	"net/http"
+	"net/url"
 
 	"trivet/hosting"
 	"trivet/web"
 )
 
-// MountHandoff mounts the page that leads back to a site after a login. It cannot be a redirect:
-// the login form may not end on another origin (form-action 'self').
+// handoff is the question whether a site may know who visits, or the way back after a yes.
+type handoff struct {
+	Host, Action string
+	Back         *url.URL
+}
+
+// MountHandoff mounts the page that leads back to a site after a login. Any site can send a
+// visitor there, so only a POST gets a ticket. The way back cannot be a redirect: a form may not
+// end on another origin (form-action 'self').
 func MountHandoff(shell *web.Shell, server *hosting.Server) error {
 	page, err := shell.Page(files, "templates/handoff.html")
-	shell.Mount("GET "+hosting.HandoffPath, web.Access{Role: web.User},
-		func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-			back, err := server.Handoff(r, v.Session)
-			if err != nil {
-				return err
-			}
-			if back == nil {
-				return web.ErrNotFound
-			}
+	serve := func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+		back, err := server.Handoff(r, v.Session)
+		if err != nil {
+			return err
+		}
+		if back == nil {
+			return web.ErrNotFound
+		}
+		title, data := "sites.consent", handoff{Host: back.Hostname(), Action: r.URL.RequestURI()}
+		if r.Method == http.MethodPost {
+			title, data.Back = "sites.logged-in", back
 			w.Header().Set("Refresh", "0; url="+back.String())
-			return shell.Render(w, r, v,
-				web.View{Title: "sites.logged-in", Page: page, Data: back, Narrow: true})
-		})
+		}
+		return shell.Render(w, r, v, web.View{Title: title, Page: page, Data: data, Narrow: true})
+	}
+	shell.Mount("GET "+hosting.HandoffPath, web.Access{Role: web.User}, serve)
+	shell.Mount("POST "+hosting.HandoffPath, web.Access{Role: web.User}, serve)
 	return err
 }
