@@ -12,12 +12,8 @@ import (
 	"trivet/hosting/sitelog"
 )
 
-const (
-	// formBudget bounds the bodies of large forms that are in memory together. Small ones do not
-	// count, so that slow uploads cannot keep them out.
-	formBudget = 4 * rules.MaxFormBytes
-	smallForm  = 32 << 10
-)
+// smallForm does not count against the budget, so that slow uploads cannot keep it out.
+const smallForm = 32 << 10
 
 // What [Config.Submit] fails with for the visitor to read.
 var (
@@ -38,10 +34,10 @@ func (v *Visit) submit(w http.ResponseWriter, r *http.Request, f *rules.Form) er
 		size = int64(f.MaxBody)
 	}
 	if size > smallForm {
-		if !v.server.forms.TryAcquire(size) {
+		if !v.server.forms.acquire(v.Client, size) {
 			return errBusy
 		}
-		defer v.server.forms.Release(size)
+		defer v.server.forms.release(v.Client, size)
 	}
 	if err := v.accept(r, f); err != nil {
 		return err

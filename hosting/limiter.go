@@ -20,7 +20,12 @@ type limiter struct {
 
 type counted struct {
 	rate    *rules.Rate
-	network netip.Prefix // an IPv6 client has a /64
+	network netip.Prefix
+}
+
+// networkOf is what counts as one client: one of IPv6 has a /64.
+func networkOf(client netip.Addr) netip.Prefix {
+	return netip.PrefixFrom(client, min(client.BitLen(), 64)).Masked()
 }
 
 // take counts a request, or returns how long it has to wait.
@@ -28,7 +33,7 @@ func (l *limiter) take(rate *rules.Rate, client netip.Addr, now time.Time) time.
 	if rate.Count == 0 {
 		return 0
 	}
-	key := counted{rate, netip.PrefixFrom(client, min(client.BitLen(), 64)).Masked()}
+	key := counted{rate, networkOf(client)}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	debt := max(0, l.full[key].Sub(now)) + rate.Period/time.Duration(rate.Count)

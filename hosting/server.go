@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sync/semaphore"
-
 	"trivet/auth"
 	"trivet/hosting/form"
 	"trivet/hosting/priority"
@@ -57,7 +55,7 @@ type Server struct {
 	cfg                Config
 	cache              *static.Cache
 	trusted, untrusted *proxy.Transports
-	forms              *semaphore.Weighted
+	forms              budget
 
 	rebuilding sync.Mutex
 	current    atomic.Pointer[table]
@@ -66,7 +64,7 @@ type Server struct {
 // New returns a server.
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, cache: static.NewCache(cfg.Store.Sites, cacheBytes),
-		forms: semaphore.NewWeighted(formBudget), Gate: priority.NewGate(),
+		Gate:    priority.NewGate(),
 		trusted: proxy.NewTransports(cfg.Trusted), untrusted: proxy.NewTransports(cfg.Untrusted)}
 	s.current.Store(&table{catalogue: &storage.SiteCatalogue{}})
 	return s

@@ -11,13 +11,21 @@ import (
 	"trivet/storage"
 )
 
-// tokenKey is where a context has the id of the site whose token was shown.
+// tokenKey is where a context has its bearer.
 type tokenKey struct{}
+
+// bearer has shown a token of a site; the zero value has shown none.
+type bearer struct{ site, maker int64 }
+
+func bearerOf(ctx context.Context) bearer {
+	b, _ := ctx.Value(tokenKey{}).(bearer)
+	return b
+}
 
 // Actor returns the account that asks. The operator is an administrator, a token is nobody.
 func (s *Service) Actor(ctx context.Context) (storage.Account, error) {
 	switch name := journal.Actor(ctx); {
-	case ctx.Value(tokenKey{}) != nil:
+	case bearerOf(ctx).site != 0:
 		return storage.Account{}, nil
 	case name == journal.OperatorName:
 		return storage.Account{Admin: true}, nil
@@ -43,7 +51,7 @@ func (s *Service) Authorize(
 		Hint: "see 'trivet site list'"}
 	for _, site := range all.Sites {
 		role := site.RoleOf(actor)
-		if ctx.Value(tokenKey{}) == site.ID {
+		if bearerOf(ctx).site == site.ID {
 			role = storage.SiteDeployer
 		}
 		switch {
@@ -84,7 +92,8 @@ func (s *Service) WithToken(ctx context.Context, name, secret string) (context.C
 	if !valid {
 		return nil, denied
 	}
-	return journal.WithActor(context.WithValue(ctx, tokenKey{}, site.ID), "token "+token.Name), nil
+	ctx = context.WithValue(ctx, tokenKey{}, bearer{site.ID, token.Account})
+	return journal.WithActor(ctx, "token "+token.Name), nil
 }
 
 // Grant gives an account a role in a site; an empty role takes it away.

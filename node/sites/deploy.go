@@ -42,11 +42,17 @@ func (s *Service) Deploy(
 	if err := cmp.Or(err, CheckEnvironment(&environment)); err != nil {
 		return nil, err
 	}
-	select {
-	case s.uploads <- struct{}{}:
-		defer func() { <-s.uploads }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	own, err := s.ownSlot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, slots := range []chan struct{}{own, s.uploads} {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 	spool, err := os.CreateTemp(s.Dir.Path("local/spool"), "site-*")
 	if err != nil {
@@ -62,6 +68,21 @@ func (s *Service) Deploy(
 		return nil, err
 	}
 	return s.switchTo(ctx, site, environment, number, false)
+}
+
+// uploader has one upload at a time, so that nobody holds all slots: an account with all its
+// tokens, the operator's tokens for one site, or the operator.
+type uploader struct{ account, site int64 }
+
+func (s *Service) ownSlot(ctx context.Context) (chan struct{}, error) {
+	actor, err := s.Actor(ctx)
+	token := bearerOf(ctx)
+	who := uploader{account: cmp.Or(actor.ID, token.maker)}
+	if who.account == 0 {
+		who.site = token.site
+	}
+	slot, _ := s.uploaders.LoadOrStore(who, make(chan struct{}, 1))
+	return slot.(chan struct{}), err
 }
 
 // receive copies an upload to a file, which loses its name so that no crash leaves it behind.

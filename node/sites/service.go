@@ -48,6 +48,7 @@ type Service struct {
 	parts      Parts
 	forwarder  *forwarder
 	uploads    chan struct{}
+	uploaders  sync.Map // a slot for each uploader
 	logs       sync.Map // *sitelog.Log by the site's id
 	catchingUp singleflight.Group
 }
