@@ -96,6 +96,23 @@ func (v *Visit) serveRoot(w http.ResponseWriter, r *http.Request, pool *proxy.Po
 	return false, nil
 }
 
+// Roots returns the document roots of FastCGI that are in use, sorted.
+func (s *Server) Roots(ctx context.Context) (roots []string) {
+	for _, e := range s.table(ctx).hosts {
+		current, err := e.load(ctx, 0)
+		if err != nil {
+			continue
+		}
+		for _, rule := range current.rules {
+			if rule.Root != "" {
+				roots = append(roots, rule.Root)
+			}
+		}
+	}
+	slices.Sort(roots)
+	return slices.Compact(roots)
+}
+
 // CheckUpstreams runs the health checks of all rules that have one, or tries all upstreams. It
 // returns the results by main host name.
 func (s *Server) CheckUpstreams(ctx context.Context, all bool) map[string][]proxy.Health {

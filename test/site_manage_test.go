@@ -3,6 +3,7 @@ package test
 import (
 	"archive/zip"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -124,9 +125,13 @@ func TestSiteCertificateAndDoctor(t *testing.T) {
 			t.Errorf("%s shows the certificate of %v", webmail, shown.DNSNames)
 		}
 	}
-	siteRules(n, "[[rule]]\nproxy = ['http://%s']", free(t))
+	kept, lost := t.TempDir(), t.TempDir()
+	siteRules(n, `rule = [{proxy = ['http://%[1]s']}, {proxy = ['fastcgi://%[1]s'], root = %[2]q},
+		{proxy = ['fastcgi://%[1]s'], root = %[3]q}]`, free(t), kept, lost)
+	os.Remove(lost)
 	out, _ := n.try("", "doctor", "--no-blocklists", "--ntp", free(t), "--reach", n.at("smtp"))
-	for _, finding := range strings.Fields("here elsewhere covered uncovered start sandbox") {
+	for _, finding := range strings.Fields(`here elsewhere covered uncovered start sandbox
+		backed-up root-apart copy-root`) {
 		if !strings.Contains(string(out), "sites.finding-"+finding) {
 			t.Errorf("no finding %s in %.300s", finding, out)
 		}

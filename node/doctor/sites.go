@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ func (d *checkup) sites(ctx context.Context) []health.Finding {
 		}
 	}
 	if len(all.Sites) > 0 {
-		questions = append(questions, d.upstreams, d.sandbox)
+		questions = append(questions, d.upstreams, d.outsideBackups, d.sandbox)
 	}
 	return inParallel(ctx, questions)
 }
@@ -90,6 +91,23 @@ func (d *checkup) upstreams(ctx context.Context) (all []health.Finding) {
 	slices.SortFunc(all, func(a, b health.Finding) int {
 		return strings.Compare(a.Check.String(), b.Check.String())
 	})
+	return all
+}
+
+// outsideBackups names what a restore of sites would lack, and warns if this node lacks it now.
+func (d *checkup) outsideBackups(ctx context.Context) []health.Finding {
+	all := []health.Finding{
+		{Check: ofSites("backups"), Status: health.OK, Found: ofSites("backed-up")},
+	}
+	for _, root := range d.node.Sites.Roots(ctx) {
+		f := health.Finding{Check: ofSites("root", root), Status: health.OK,
+			Found: ofSites("root-apart")}
+		if _, err := os.Stat(root); err != nil {
+			f.Status, f.Found = health.Warn, web.Verbatim(err.Error())
+			f.Advice = ofSites("copy-root")
+		}
+		all = append(all, f)
+	}
 	return all
 }
 
