@@ -96,6 +96,9 @@ func (v *Visit) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	return v.dispatch(w, r)
 }
 
+// Extend lets an application be silent for some time, beyond the server's deadline.
+func (v *Visit) Extend(silence time.Duration) { v.exchange.Extend(silence) }
+
 // private reports whether nobody can read along.
 func (v *Visit) private() bool { return v.Scheme == "https" || v.Client.IsLoopback() }
 

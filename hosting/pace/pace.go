@@ -35,7 +35,7 @@ type Exchange struct {
 
 	mu       sync.Mutex // a proxy reads the request's body on another goroutine
 	moved    time.Time
-	silence  time.Duration // what Watch permits
+	silence  time.Duration // what Watch or Extend permits
 	watchdog *time.Timer
 	ended    bool
 }
@@ -68,6 +68,14 @@ func (e *Exchange) Watch(r *http.Request, silence time.Duration) *http.Request {
 	e.silence, e.watchdog = silence, time.AfterFunc(silence, func() { cancel(ErrStalled) })
 	e.moveWriteDeadline()
 	return r.WithContext(ctx)
+}
+
+// Extend lets a handler that has a time limit of its own be silent for that long.
+func (e *Exchange) Extend(silence time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.silence = silence
+	e.moveWriteDeadline()
 }
 
 func (e *Exchange) controller() *http.ResponseController {

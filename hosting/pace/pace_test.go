@@ -2,6 +2,7 @@ package pace
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -64,5 +65,29 @@ func TestDeadlinesMoveWithProgress(t *testing.T) {
 			t.Error("a trickle was not cut off")
 		}
 		time.Sleep(time.Hour) // the server lingers
+	})
+}
+
+// In HTTP/2 a deadline that has passed cannot be moved: the stream is reset.
+func TestExtendOutlastsTheServersDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, conn := net.Pipe()
+		defer client.Close()
+		server := http.Server{WriteTimeout: time.Minute, Protocols: new(http.Protocols)}
+		server.Protocols.SetUnencryptedHTTP2(true)
+		server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			e, _ := Begin(w, r)
+			defer e.End()
+			e.Extend(5 * time.Minute)
+			time.Sleep(5 * time.Minute)
+		})
+		server.Serve(&once{conn})
+		h2 := http.Client{Transport: &http.Transport{Protocols: server.Protocols,
+			DialContext: func(context.Context, string, string) (net.Conn, error) {
+				return client, nil
+			}}}
+		if _, err := h2.Head("http://a/"); err != nil {
+			t.Error(err)
+		}
 	})
 }

@@ -95,6 +95,9 @@ func (s *Service) Serve(w http.ResponseWriter, r *http.Request, v *hosting.Visit
 	if v.User.ID != 0 {
 		visitor.User = &app.User{ID: v.User.ID, Email: v.User.Address, Name: v.User.Name}
 	}
+	if wall, changed := runner.Limits[app.Wall]; changed {
+		v.Extend(3 * time.Duration(wall)) // it may wait as long for a slot, and for the start
+	}
 	runner.Serve(w, r, visitor)
 }
 
