@@ -105,8 +105,8 @@ davclients: build ## sync with Thunderbird and Evolution's data server, in a net
 benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED names its server
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SQL=$${TRIVET_BENCH_SQL:-3s} $(GO) test -count=1 -timeout 30m -v -run '^TestBenchSQL$$' ./test
 
-benchapps: build ## measure an application with one query beside workerd; needs npm and wrk
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_APP=3s $(GO) test -count=1 -v -run '^TestBenchApp$$' ./test
+benchapps: build ## measure an application with one query beside workerd, and mail beside queries; needs npm and wrk
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_APP=3s $(GO) test -count=1 -v -run '^TestBench(App|MailBesideQueries)$$' ./test
 
 WPT           ?= bin/wpt
 HONO_EXAMPLES ?= bin/hono-examples

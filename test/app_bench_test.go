@@ -86,3 +86,22 @@ func appLoad(t *testing.T, name, address string, pid int, round string) {
 	each := (processorTime(pid) - before).Microseconds() / max(requests, 1)
 	fmt.Printf("| %s | %s | %s | %d µs |\n", name, m[3], m[1], each)
 }
+
+// TestBenchMailBesideQueries times deliveries while an application runs queries without end.
+func TestBenchMailBesideQueries(t *testing.T) {
+	if os.Getenv("TRIVET_BENCH_APP") == "" {
+		t.Skip("TRIVET_BENCH_APP is not set")
+	}
+	n := newSiteNode(t)
+	siteDeploy(n, siteFiles{"app.ts": `export default { fetch(request, env, ctx) {
+		ctx.waitUntil(env.DB.prepare(new URL(request.url).searchParams.get('into') +
+			' WITH c(x) AS (SELECT 1 UNION ALL SELECT 1 FROM c) SELECT count(*) FROM c').run())
+		return new Response()
+	} }`, "migrations/1.sql": "CREATE TABLE t (n)"})
+	quiet := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
+	for _, into := range []string{"", "", "INSERT+INTO+t"} {
+		newSiteVisitor(n).get("/?into=" + into).is(200)
+	}
+	busy := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
+	t.Logf("delivery: %.2f ms; beside two reads and a write %.2f ms", quiet, busy)
+}

@@ -1,6 +1,7 @@
 package priority
 
 import (
+	"context"
 	"runtime"
 	"sync"
 	"time"
@@ -19,7 +20,8 @@ const (
 
 // Gate pauses sites for mail, which never waits for them.
 type Gate struct {
-	turn time.Duration
+	turn  time.Duration
+	cores chan struct{} // a token for each that computes
 
 	mu       sync.Mutex
 	commands int           // being worked on
@@ -30,7 +32,22 @@ type Gate struct {
 }
 
 // NewGate returns an open gate.
-func NewGate() *Gate { return &Gate{turn: turnTime / time.Duration(runtime.GOMAXPROCS(0))} }
+func NewGate() *Gate {
+	cores := runtime.GOMAXPROCS(0)
+	return &Gate{turn: turnTime / time.Duration(cores), cores: make(chan struct{}, max(1, cores-1))}
+}
+
+// Compute is [Gate.Yield] for a turn of a long computation, such as a query. These leave one core
+// free: while all are busy, the runtime looks at the network only every 10 ms.
+func (g *Gate) Compute(ctx context.Context) (end func()) {
+	select {
+	case g.cores <- struct{}{}:
+		g.Yield()
+		return func() { <-g.cores }
+	case <-ctx.Done():
+		return func() {}
+	}
+}
 
 // Yield is called before each turn of a site: a request, or a piece of a large answer.
 func (g *Gate) Yield() {

@@ -1,6 +1,7 @@
 package priority
 
 import (
+	"context"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -57,6 +58,21 @@ func TestMailCannotStarveSites(t *testing.T) {
 		}
 		if longest != maxPause || total > time.Since(begun)/2 {
 			t.Errorf("sites waited %v of %v, up to %v at once", total, time.Since(begun), longest)
+		}
+	})
+}
+
+func TestComputationsTakeTurnsOnTheirCores(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, begun := &Gate{turn: turnTime, cores: make(chan struct{}, 1)}, time.Now()
+		time.AfterFunc(time.Minute, g.Compute(t.Context()))
+		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if g.Compute(impatient)(); time.Since(begun) != time.Second {
+			t.Errorf("one whose time was up waited %v", time.Since(begun))
+		}
+		if g.Compute(t.Context())(); time.Since(begun) != time.Minute {
+			t.Errorf("the next had its turn after %v", time.Since(begun))
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // maxReaders bounds the queries of an environment that run at a time: they run in the node's
-// process, at the priority of mail. Writes take turns anyway, and gain by waiting together.
+// process. Writes take turns anyway, and gain by waiting together.
 const maxReaders = 2
 
 var plainWrite = regexp.MustCompile(`(?i)^\s*(insert|update|delete|replace)\b`)
@@ -31,6 +31,12 @@ func (e *environment) openSQL(
 	return e.service.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name, consistency)
 }
 
+// afterMail returns the context for an application's statements, once mail leaves room for them.
+func (s *Service) afterMail(ctx context.Context) context.Context {
+	s.sites.Server.Gate.Yield()
+	return s.store.SQLBackground(ctx)
+}
+
 // Query implements [app.Database].
 func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Result) error {
 	if !plainWrite.MatchString(s.SQL) {
@@ -45,7 +51,7 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 	}
 	defer session.Close()
 	statement := storage.SQLStatement{SQL: s.SQL, Args: s.Args, Alone: true}
-	outcome, _, err := session.Run(ctx, statement, sink{into})
+	outcome, _, err := session.Run(e.service.afterMail(ctx), statement, sink{into})
 	if outcome.Kind.Transaction+outcome.Kind.Savepoint != "" {
 		return errors.New("a transaction cannot stay open between statements; use env.DB.batch")
 	}
@@ -64,7 +70,7 @@ func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*ap
 	for i, s := range all {
 		statements[i] = storage.SQLStatement{SQL: s.SQL, Args: s.Args}
 	}
-	result, err := session.Transaction(ctx, statements)
+	result, err := session.Transaction(e.service.afterMail(ctx), statements)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@ var _ sites.Runtime = (*Service)(nil)
 func New(s *sites.Service, submission func() *smtp.Server) *Service {
 	transport := s.Egress().Client().Transport.(*http.Transport)
 	transport.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: app.FetchWindow}
+	s.Store.SetSQLBackground(s.Server.Gate.Compute)
 	return &Service{sites: s, store: s.Store, submission: submission,
 		pool: app.NewPool(app.Self()), transport: transport,
 		environments: map[storage.AppEnvironment]*environment{}}

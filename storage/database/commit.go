@@ -14,6 +14,8 @@ type Job struct {
 	// Answers are what each statement must answer, as it did before, or else the job fails; nil: anything. Its
 	// rows are not returned then.
 	Answers []uint64 `cbor:"4,keyasint,omitempty"`
+	// Background tells the leader of [Engine.Background]. Older releases ignore it.
+	Background bool `cbor:"5,keyasint,omitempty"`
 }
 
 // JobResult is what became of a [Job]: for each statement an outcome and its rows.

@@ -39,6 +39,7 @@ type Engine struct {
 
 	running      chan struct{} // a token for each statement that reads
 	transactions chan struct{} // and for each transaction that is open
+	turn         atomic.Pointer[Turn]
 }
 
 // Bounds of one node.

@@ -33,6 +33,9 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	queued := make([]*job, len(jobs))
 	for i, in := range jobs {
 		queued[i] = &job{Job: in, ctx: ctx, here: true, done: make(chan struct{})}
+		if in.Background {
+			queued[i].ctx = d.engine.Background(ctx)
+		}
 		if err := d.enqueue(queued[i]); err != nil {
 			queued[i].finish(err)
 		}
@@ -64,6 +67,7 @@ func (d *Database) elsewhere(batch []*job) (here []*job) {
 	jobs := make([]Job, len(away))
 	for i, j := range away {
 		jobs[i] = j.Job
+		jobs[i].Background = turnOf(j.ctx) != nil
 	}
 	answers, asked, err := d.host.RunElsewhere(context.WithoutCancel(away[0].ctx), jobs)
 	if !asked {

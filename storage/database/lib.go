@@ -33,6 +33,7 @@ type conn struct {
 	module   uintptr         // of our tables, as the library knows it; 0: there are none
 	tableSet uintptr         // and its number
 	running  context.Context // of the statement that runs; nil: none does
+	slicer   slicer          // of that statement
 	handle   uintptr         // in conns
 	cause    error           // what a table or a function failed with
 
@@ -122,7 +123,11 @@ const progressSteps = 2000
 
 // progress ends the statement that runs when its context has ended.
 func progress(_ *libc.TLS, handle uintptr) int32 {
-	if c := conns.of(handle); c != nil && c.running != nil && c.running.Err() != nil {
+	c := conns.of(handle)
+	if c == nil || c.running == nil {
+		return 0
+	}
+	if c.slicer.step(c.running); c.running.Err() != nil {
 		return 1
 	}
 	return 0

@@ -1,0 +1,15 @@
+package sql
+
+import (
+	"context"
+
+	"trivet/storage/database"
+)
+
+// SetSQLBackground is [database.Engine.SetBackground].
+func (s *Store) SetSQLBackground(turn database.Turn) { s.executor.SetBackground(turn) }
+
+// SQLBackground is [database.Engine.Background].
+func (s *Store) SQLBackground(ctx context.Context) context.Context {
+	return s.executor.Background(ctx)
+}
