@@ -61,6 +61,15 @@ func (e *environment) adoptReleases(old *table) {
 	}
 }
 
+// settled returns the environment with the deployment that its database has been migrated for.
+func (e *environment) settled(ctx context.Context) (*environment, error) {
+	if e.Database == "" || e.server.cfg.FinishSwitch == nil {
+		return e, nil
+	}
+	err := e.server.cfg.FinishSwitch(ctx, e.site, e.Name)
+	return cmp.Or(e.server.table(ctx).hosts[e.Hosts[0]], e), err
+}
+
 func (e *environment) inGrace(i int) bool { return time.Since(e.Releases[i-1].At) < grace }
 
 // load returns the i-th of those shown, the current one first.

@@ -43,6 +43,8 @@ type Config struct {
 	Trusted, Untrusted proxy.Dial
 	// App answers for a deployment with an application.
 	App func(http.ResponseWriter, *http.Request, *Visit)
+	// FinishSwitch makes a switch whose migrations have run, if there is one. It may be nil.
+	FinishSwitch func(ctx context.Context, site *storage.Site, environment string) error
 	// Submit stores and mails what a form has sent.
 	Submit func(context.Context, *Visit, *rules.Form, *form.Submission) error
 }

@@ -54,13 +54,17 @@ func refuse(status int, text string) error { return &refusal{status: status, tex
 
 func (e *environment) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e.server.Gate.Yield()
+	e, err := e.settled(r.Context())
 	v := &Visit{environment: e, Site: e.site, Environment: e.SiteEnvironment, asked: r.URL}
 	v.Client, v.Scheme = e.table.client(r)
 	v.exchange, r = pace.Begin(w, r)
 	v.exchange.BeforeHeader, v.exchange.Yield = v.finishHeader, e.server.Gate.Yield
 	defer v.exchange.End()
 	defer v.record(r.Method, time.Now())
-	if err := v.serve(v.exchange, r); err != nil {
+	if err == nil {
+		err = v.serve(v.exchange, r)
+	}
+	if err != nil {
 		v.fail(r, err)
 	}
 }

@@ -27,23 +27,12 @@ func appVersion(files siteFiles, version, rows int) siteFiles {
 	return files
 }
 
-// appState returns "old" or "new", once a switch that follows its migrations has been made.
-func appState(n *node, version int) (state string) {
-	n.t.Helper()
-	n.wait("switched after the migrations", func() bool {
-		state = appStateNow(n, version)
-		return state != "migrated"
-	})
-	return state
-}
-
-// appStateNow fails the test for any other mixture.
-func appStateNow(n *node, version int) string {
+// appState returns "old" or "new", and fails the test for any mixture.
+func appState(n *node, version int) string {
 	n.t.Helper()
 	got := siteVisitorOf(n.t, n.at("http"), "").get("http://" + siteHost).is(200).text
 	state := map[string]string{
 		fmt.Sprint(version-1, version-1, 2*version-2): "old",
-		fmt.Sprint(version-1, version-1, 2*version):   "migrated",
 		fmt.Sprint(version, version, 2*version):       "new",
 	}[got]
 	if state == "" {
@@ -75,6 +64,17 @@ func TestAppKilledAfterEachEntry(t *testing.T) {
 	}
 	t.Log(states)
 	n.verify()
+}
+
+func TestAppSwitchStandsOnceMigrated(t *testing.T) {
+	t.Parallel()
+	n := newSiteNode(t)
+	files := siteFiles{"index.html": "one", "site.toml": "form = [{path = '/vote'}]",
+		"migrations/1.sql": "CREATE VIEW vote AS SELECT 1"}
+	appSays(n, "site deploy club "+files.folder(t), "a form will not work")
+	files["index.html"] = "two"
+	siteRefused(n, "make the table", "site", "deploy", "club", files.folder(t))
+	newSiteVisitor(n).get("/").is(200, "one")
 }
 
 func TestAppLeaderKilled(t *testing.T) {

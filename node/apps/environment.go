@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
 
 	"trivet/app"
 	"trivet/app/monitor"
@@ -23,14 +24,15 @@ import (
 
 // environment is what this node has of one. It outlasts deployments.
 type environment struct {
-	service  *Service
-	key      storage.AppEnvironment
-	siteName string
-	cache    app.Cache
-	monitor  monitor.Monitor
-	readers  *semaphore.Weighted
-	running  sync.Map     // the triggers that do, by name
-	deaf     atomic.Int64 // the number of a deployment that is known to take no mail
+	service   *Service
+	key       storage.AppEnvironment
+	siteName  string
+	cache     app.Cache
+	monitor   monitor.Monitor
+	readers   *semaphore.Weighted
+	finishing singleflight.Group // requests share the look at a pending switch
+	running   sync.Map           // the triggers that do, by name
+	deaf      atomic.Int64       // the number of a deployment that is known to take no mail
 
 	mu       sync.Mutex
 	settings *storage.AppSettings // that the runners were made with

@@ -65,8 +65,10 @@ type record struct {
 }
 
 // applied returns the migrations that have run, by name.
-func (e *environment) applied(ctx context.Context) (map[string]record, error) {
-	session, err := e.openSQL(ctx, storage.ConsistencyLinearizable)
+func (e *environment) applied(
+	ctx context.Context, consistency storage.Consistency,
+) (map[string]record, error) {
+	session, err := e.openSQL(ctx, consistency)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +96,7 @@ func (e *environment) migrationsKept(ctx context.Context, to sites.Switch) []str
 	if to.Environment.Database == "" {
 		return nil
 	}
-	done, err := e.applied(ctx)
+	done, err := e.applied(ctx, storage.ConsistencyLinearizable)
 	if err != nil {
 		return []string{"migrations are not undone, and their list cannot be read: " + err.Error()}
 	}
@@ -183,7 +185,7 @@ func (e *environment) plan(ctx context.Context, d *hosting.Deployment) (p plan, 
 		return p, notDeployed(fmt.Errorf("the migrations exceed %d MiB; "+
 			"load data with 'trivet database import'", maxMigrations>>20))
 	}
-	done, err := e.applied(ctx)
+	done, err := e.applied(ctx, storage.ConsistencyLinearizable)
 	p.add("", createRecord)
 	for i := 0; err == nil && i < len(names); i++ {
 		var script []byte

@@ -3,6 +3,7 @@ package apps
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,25 +16,42 @@ const (
 	switchGrace = 2 * time.Second
 	// switchLife is when migrations that have not run never will.
 	switchLife = 2 * migrationTime
+	// switchPatience is how long a request waits for a switch.
+	switchPatience = 10 * time.Second
 )
 
-// settle makes an announced switch whose migrations have run, in case its node has failed.
-func (e *environment) settle(
-	ctx context.Context, site *storage.Site, number int, announced time.Time,
-) error {
+// FinishSwitch implements [trivet/node/sites.Migrator]. A switch is announced before its
+// migrations run, so a node that has the new schema knows of it.
+func (s *Service) FinishSwitch(ctx context.Context, site *storage.Site, environment string) error {
+	return s.environment(site, environment).finishSwitch(ctx)
+}
+
+func (e *environment) finishSwitch(ctx context.Context) error {
+	settings, err := e.service.store.Apps.Settings(ctx, e.key)
+	if err != nil || len(settings.Pending) == 0 {
+		return err
+	}
+	_, err, _ = e.finishing.Do("", func() (any, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchPatience)
+		defer cancel()
+		for _, number := range slices.Backward(slices.Sorted(maps.Keys(settings.Pending))) {
+			// A database that cannot be read shows no new schema, and must not stop the files.
+			if ran, _ := e.migratedFor(ctx, number, storage.ConsistencyLocal); ran {
+				return nil, e.service.store.Apps.Settle(ctx, e.key, number, true)
+			}
+		}
+		return nil, nil
+	})
+	return err
+}
+
+// settle makes or drops an announced switch that neither its node nor a request has finished.
+func (e *environment) settle(ctx context.Context, number int, announced time.Time) error {
 	age := e.service.sites.Now().Sub(announced)
 	if age < switchGrace {
 		return nil
 	}
-	d, err := e.service.sites.Server.Load(ctx, site, number)
-	if err != nil {
-		return err
-	}
-	done, err := e.applied(ctx)
-	names, _ := migrationsOf(d)
-	migrated := slices.ContainsFunc(names, func(name string) bool {
-		return done[name].deployment == int64(number) // they run all or none
-	})
+	migrated, err := e.migratedFor(ctx, number, storage.ConsistencyLinearizable)
 	if err != nil || !migrated && age < switchLife {
 		return err
 	}
@@ -41,4 +59,25 @@ func (e *environment) settle(
 		e.log(sitelog.Info, fmt.Sprintf("finishing the switch to deployment %d", number))
 	}
 	return e.service.store.Apps.Settle(ctx, e.key, number, migrated)
+}
+
+// migratedFor reports whether a deployment's new migrations have run, which they do all or none.
+func (e *environment) migratedFor(
+	ctx context.Context, number int, consistency storage.Consistency,
+) (bool, error) {
+	done, err := e.applied(ctx, consistency)
+	maps.DeleteFunc(done, func(_ string, r record) bool { return r.deployment != int64(number) })
+	if err != nil || len(done) == 0 {
+		return false, err
+	}
+	site, err := e.site(ctx)
+	if err != nil {
+		return false, err
+	}
+	d, err := e.service.sites.Server.Load(ctx, site, number)
+	if err != nil {
+		return false, err
+	}
+	names, _ := migrationsOf(d)
+	return slices.ContainsFunc(names, func(name string) bool { return done[name].hash != "" }), nil
 }

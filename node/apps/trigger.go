@@ -28,7 +28,7 @@ func (s *Service) trigger(ctx context.Context, site *storage.Site) {
 		}
 		for number, announced := range settings.Pending {
 			e.alone(ctx, fmt.Sprint("switch to deployment ", number), func() error {
-				return e.settle(ctx, site, number, announced)
+				return e.settle(ctx, number, announced)
 			})
 		}
 		if shown == 0 {
@@ -63,6 +63,9 @@ func (e *environment) alone(ctx context.Context, name string, run func() error) 
 
 // shownRunner returns the started runner of the deployment that the environment shows.
 func (e *environment) shownRunner(ctx context.Context) (*app.Runner, error) {
+	if err := e.finishSwitch(ctx); err != nil {
+		return nil, err
+	}
 	site, err := e.site(ctx)
 	if err != nil {
 		return nil, err

@@ -28,6 +28,12 @@ type Runtime interface {
 	ClearTraces()
 }
 
+// Migrator is a [Runtime] whose Prepare commits an environment to a switch.
+type Migrator interface {
+	// FinishSwitch makes such a switch, if it is still outstanding. It precedes every request.
+	FinishSwitch(ctx context.Context, site *storage.Site, environment string) error
+}
+
 // Switch is a deployment that an environment is about to show.
 type Switch struct {
 	Site        *storage.Site
@@ -55,6 +61,13 @@ func (s *Service) prepare(ctx context.Context, to Switch) ([]string, error) {
 		return nil, nil
 	}
 	return s.Runtime.Prepare(ctx, to)
+}
+
+func (s *Service) finishSwitch(ctx context.Context, site *storage.Site, environment string) error {
+	if m, is := s.Runtime.(Migrator); is {
+		return m.FinishSwitch(ctx, site, environment)
+	}
+	return nil
 }
 
 func (s *Service) serveApp(w http.ResponseWriter, r *http.Request, v *hosting.Visit) {

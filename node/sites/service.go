@@ -58,7 +58,7 @@ func New(r *replica.Replica, parts Parts) *Service {
 	s := &Service{Replica: r, parts: parts, uploads: make(chan struct{}, maxUploads)}
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
 		Trusted: upstreams{s}.dialTrusted, Untrusted: upstreams{s}.dialUntrusted,
-		App: s.serveApp, Submit: forms{s}.submit})
+		App: s.serveApp, FinishSwitch: s.finishSwitch, Submit: forms{s}.submit})
 	s.forwarder = newForwarder(s)
 	return s
 }

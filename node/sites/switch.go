@@ -92,7 +92,10 @@ func (s *Service) switchTo(
 		return nil, err
 	}
 	if err := (forms{s}).makeTables(ctx, to); err != nil {
-		return nil, err
+		if !s.committed(ctx, to) {
+			return nil, err
+		}
+		result.Notes = append(result.Notes, "a form will not work: "+err.Error())
 	}
 	by := journal.Actor(ctx)
 	err = s.Store.Sites.Switch(ctx, site.ID, environment, number, by)
@@ -102,6 +105,16 @@ func (s *Service) switchTo(
 	s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Info,
 		Text: fmt.Sprintf("switched to deployment %d by %s", number, by)})
 	return result, nil
+}
+
+// committed reports whether a switch can no longer be refused, because its migrations have run.
+func (s *Service) committed(ctx context.Context, to Switch) bool {
+	if s.finishSwitch(ctx, to.Site, to.Environment.Name) != nil {
+		return true
+	}
+	now, err := s.WithEnvironment(ctx, to.Site, to.Environment.Name)
+	return err == nil &&
+		now.Environment(to.Environment.Name).Current().Deployment == to.Deployment.Number
 }
 
 func (s *Service) compare(ctx context.Context, to Switch) (*Result, error) {
