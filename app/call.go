@@ -38,6 +38,8 @@ var services = map[string]service{
 	"query":        {serve: typed((*event).query), ordered: true},
 	"batch":        {serve: typed((*event).batch), ordered: true},
 	"mail":         {serve: typed((*event).mail), ordered: true},
+	"forward":      {serve: typed((*event).forward), ordered: true},
+	"reject":       {serve: typed((*event).reject), ordered: true},
 	"cache.get":    {serve: typed((*event).cacheGet), ordered: true},
 	"cache.put":    {serve: typed((*event).cachePut), ordered: true},
 	"cache.delete": {serve: typed((*event).cacheDelete), ordered: true},

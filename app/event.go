@@ -32,6 +32,8 @@ type event struct {
 	cpuLimit time.Duration
 	public   http.Handler // env.FILES
 	gzip     bool         // the client takes it
+	message  *Message     // of the handler email
+	raw      []byte       // of the message
 
 	ctx     context.Context // of its calls
 	cancel  context.CancelCauseFunc

@@ -1,13 +1,11 @@
 package app
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"sync"
@@ -152,28 +150,6 @@ func (r *Runner) Start(ctx context.Context) error {
 func (r *Runner) Scheduled(ctx context.Context, cron string, at time.Time) error {
 	head := encode(map[string]any{"cron": cron, "scheduledTime": at.UnixMilli()})
 	return r.run(ctx, r.newEvent("scheduled "+cron), wire.Frame{Op: wire.Scheduled, Head: head})
-}
-
-// Message is mail for an application.
-type Message struct {
-	ID       string // the same whenever this message is handed over
-	From, To string
-	Header   http.Header
-	Raw      io.Reader
-}
-
-// Email runs the handler of that name to its end.
-func (r *Runner) Email(ctx context.Context, m Message) error {
-	e := r.newEvent("email " + m.From)
-	raw, err := e.buffer(m.Raw)
-	if err != nil {
-		e.fail(err)
-		e.close()
-		return err
-	}
-	head := encode(map[string]any{"id": m.ID, "from": m.From, "to": m.To, "size": len(raw),
-		"fields": fieldsOf(m.Header), "stream": e.offer(io.NopCloser(bytes.NewReader(raw)), nil)})
-	return r.run(ctx, e, wire.Frame{Op: wire.Email, Head: head})
 }
 
 func (r *Runner) run(ctx context.Context, e *event, f wire.Frame) error {

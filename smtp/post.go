@@ -59,7 +59,7 @@ func (s *Server) Post(ctx context.Context, p Post) error {
 	if err != nil {
 		return err
 	}
-	return asPostError(session.post(ctx, p.Message))
+	return asPostError(session.post(ctx, p.Message, session.store))
 }
 
 // Deliveries is Post for a caller that stores the message by a command of its own, and then closes
@@ -70,7 +70,7 @@ func (s *Server) Deliveries(ctx context.Context, p Post) (all []storage.Delivery
 		return nil, err
 	}
 	session.handOver = func(made []storage.Delivery) { all = made }
-	err = asPostError(session.post(ctx, p.Message))
+	err = asPostError(session.post(ctx, p.Message, session.store))
 	return all, err
 }
 
@@ -118,8 +118,10 @@ func (s *Server) postSession(p Post) (*session, error) {
 	return session, nil
 }
 
-// post is the rest: the message itself.
-func (s *session) post(ctx context.Context, message io.Reader) *reply {
+// post is the rest: the message itself, which it gives to store.
+func (s *session) post(
+	ctx context.Context, message io.Reader, store func(*incomingMessage) *reply,
+) *reply {
 	if healthy := s.server.cfg.Healthy; healthy != nil {
 		if err := healthy(ctx); err != nil {
 			return failure(err)
@@ -149,7 +151,7 @@ func (s *session) post(ctx context.Context, message io.Reader) *reply {
 	if r := s.examine(m, nil); r != nil {
 		return r
 	}
-	return s.store(m)
+	return store(m)
 }
 
 // digestOf identifies a transaction, as that of a client is.

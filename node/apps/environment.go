@@ -1,10 +1,8 @@
 package apps
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -14,11 +12,9 @@ import (
 
 	"trivet/app"
 	"trivet/app/monitor"
-	"trivet/auth"
 	"trivet/hosting"
 	"trivet/hosting/sitelog"
 	"trivet/node/sites"
-	"trivet/smtp"
 	"trivet/storage"
 )
 
@@ -130,34 +126,4 @@ func (e *environment) closeRunners() {
 func (e *environment) log(level, text string) {
 	entry := sitelog.Entry{Environment: e.key.Name, Level: level, Text: text}
 	e.service.sites.LogOf(e.key.Site).Add(entry)
-}
-
-// send submits a message as the account that the address belongs to, with its limits and keys.
-func (e *environment) send(ctx context.Context, from string, to []string, message []byte) error {
-	settings, err := e.service.store.Apps.Settings(ctx, e.key)
-	if err != nil {
-		return err
-	}
-	local, domain, _ := storage.CanonicalAddress(from) // an invalid one is not permitted
-	id, permitted := settings.Senders[local+"@"+domain]
-	if !permitted { // deployed code may have the name from before a rename
-		domain, _ = e.service.store.People.CurrentName(ctx, domain)
-		id, permitted = settings.Senders[local+"@"+domain]
-	}
-	if !permitted {
-		return fmt.Errorf("%s is not a permitted sender; an administrator can run "+
-			"'trivet site set %s --on %s --send-from %[1]s'", from, e.siteName, e.key.Name)
-	}
-	account, err := e.service.store.Account(ctx, id)
-	server := e.service.submission()
-	switch {
-	case err != nil:
-		return err
-	case account.Disabled:
-		return fmt.Errorf("the account of %s is disabled", from)
-	case server == nil:
-		return errors.New("this node is starting; try again in a moment")
-	}
-	return server.Post(ctx, smtp.Post{Who: auth.Identity{AccountID: id, Address: account.Address},
-		Via: "HTTP", Sender: from, To: to, Message: bytes.NewReader(message)})
 }

@@ -62,7 +62,9 @@ func (e *environment) takeNext(ctx context.Context, address string) (more bool, 
 	unread := []storage.Range{{First: at.UIDNext, Last: next.UIDNext - 1}}
 	items, err := store.Items(ctx, mailbox, unread, 0, 1)
 	if len(items) > 0 {
-		next.UIDNext, err = items[0].UID+1, e.handOver(ctx, address, &items[0])
+		d := delivered{environment: e, address: address, account: at.Account, mailbox: mailbox,
+			item: &items[0]}
+		next.UIDNext, err = d.item.UID+1, e.handOver(ctx, d)
 	}
 	if err != nil {
 		return false, err
@@ -71,17 +73,18 @@ func (e *environment) takeNext(ctx context.Context, address string) (more bool, 
 }
 
 // handOver returns nil also when it gives up on a message, so that one does not hold up the rest.
-func (e *environment) handOver(ctx context.Context, to string, item *storage.Item) error {
-	body, err := e.service.store.OpenItem(ctx, item)
+func (e *environment) handOver(ctx context.Context, d delivered) error {
+	body, err := e.service.store.OpenItem(ctx, d.item)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	header, err := io.ReadAll(io.NewSectionReader(body, 0, min(body.Size(), message.MaxHeader)))
+	d.header, err = io.ReadAll(io.NewSectionReader(body, 0, min(body.Size(), message.MaxHeader)))
 	if err != nil {
 		return err
 	}
-	m := app.Message{ID: fmt.Sprint(item.MessageID), To: to, Header: headerOf(header)}
+	m := app.Message{ID: fmt.Sprint(d.item.MessageID), To: d.address, Header: headerOf(d.header),
+		Mailbox: d}
 	m.From = strings.Trim(m.Header.Get("Return-Path"), "<>")
 	for _, pause := range attempts {
 		clock.Sleep(ctx, pause)
@@ -96,7 +99,7 @@ func (e *environment) handOver(ctx context.Context, to string, item *storage.Ite
 		}
 	}
 	e.log(sitelog.Error, fmt.Sprintf("gave up on message %d in the inbox of %s; "+
-		"move it out of the inbox and back to try again", item.UID, to))
+		"move it out of the inbox and back to try again", d.item.UID, d.address))
 	return nil
 }
 

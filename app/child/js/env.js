@@ -3,7 +3,7 @@
 import { partBytes } from './blob.js'
 import { Database } from './database.js'
 import { roundTrip } from './fetch.js'
-import { fromFields } from './headers.js'
+import { fieldsOf, fromFields } from './headers.js'
 import { concat, native } from './idl.js'
 
 function addressOf(who) {
@@ -82,10 +82,12 @@ export const newEnv = (task, variables, user = null) => ({
 })
 
 export class EmailMessage {
+  #task
   #body
 
-  constructor({ id, from, to, size, fields }, body) {
+  constructor(task, { id, from, to, size, fields }, body) {
     Object.assign(this, { id, from, to, rawSize: size, headers: fromFields(fields, true) })
+    this.#task = task
     this.#body = body
   }
 
@@ -97,7 +99,14 @@ export class EmailMessage {
     return { subject, text, html, attachments }
   }
 
-  setReject() { throw new TypeError('the message is in the mailbox already; it cannot be refused') }
-  forward() { throw new TypeError('forward is not supported; use env.MAIL.send') }
+  setReject(reason) {
+    this.#task.call('reject', { id: this.id, reason: `${reason}` }).catch(reportError)
+  }
+
+  async forward(to, headers) {
+    const fields = fieldsOf(new Headers(headers))
+    await this.#task.call('forward', { id: this.id, to: `${to}`, fields })
+  }
+
   reply() { throw new TypeError('reply is not supported; use env.MAIL.send') }
 }

@@ -39,7 +39,7 @@ const events = {
   },
 
   email: (task, head, buffer) =>
-    invoke('email', task, new EmailMessage(head, receiveBody(task, head.stream, buffer))),
+    invoke('email', task, new EmailMessage(task, head, receiveBody(task, head.stream, buffer))),
 
   scheduled: (task, head) => invoke('scheduled', task, head),
 }

@@ -76,6 +76,10 @@ interface EmailMessage {
   rawSize: number
   /** Reads raw. */
   parse(): Promise<{ subject: string, text: string, html: string, attachments: File[] }>
+  /** Sends it on unchanged, but for headers whose names begin with X-. */
+  forward(to: string, headers?: HeadersInit): Promise<void>
+  /** Moves it to Trash, and sends its sender a bounce. */
+  setReject(reason: string): void
 }
 
 /** In the memory of one node: a value can be gone at any time. */
