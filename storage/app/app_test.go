@@ -82,3 +82,16 @@ func TestPendingSwitch(t *testing.T) {
 		t.Error("the log replays differently")
 	}
 }
+
+func TestErasureTakesTheAuthorOfASwitch(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	ann := f.AddAccount("ann@example.org").Address
+	f.Must(f.Sites.Create(ctx, "club", []string{"club.example"}, ""))
+	site, err := f.Sites.ByName(ctx, "club")
+	f.Must(err)
+	f.Must(f.Apps.Announce(ctx, app.Environment{Site: site.ID, Name: storage.Production}, 1, ann))
+	f.Must(storagetest.ErrorOf(f.Erasures.Erase(ctx, ann, "", false)))
+	if f.Count("SELECT count(*) FROM app_switch WHERE author = 'erased'") != 1 {
+		t.Error("the address is still there")
+	}
+}

@@ -21,7 +21,7 @@ func New(e *engine.Engine) *Store {
 		Schema:   schema,
 		Tables:   tables,
 		Commands: commands,
-		Triggers: []engine.Trigger{engine.On(removeSite)},
+		Triggers: []engine.Trigger{engine.On(removeSite), engine.On(eraseAuthor)},
 	})
 	return &Store{engine: e, generation: e.Follow(changed, site.Changed, directory.Changed)}
 }
@@ -75,4 +75,11 @@ func removeSite(t *engine.Tx, gone site.Removed) error {
 		}
 	}
 	return nil
+}
+
+func eraseAuthor(t *engine.Tx, e directory.Erased) (err error) {
+	if t.Level >= 7 {
+		_, err = t.DB.Exec("UPDATE app_switch SET author = 'erased' WHERE author = ?", e.Address)
+	}
+	return err
 }
