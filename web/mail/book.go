@@ -99,7 +99,12 @@ func (m *Room) Correspondents(ctx context.Context, account int64) (all []mail.Ad
 		return nil, err
 	}
 	authors, err := m.contacts.books.read(ctx, view, authorsOf)
+	names := map[string]string{} // for those who were written to by their address alone
+	for _, c := range authors {
+		names[strings.ToLower(c.Address)] = c.Name
+	}
 	for _, c := range slices.Concat(written, authors) {
+		c.Name = cmp.Or(c.Name, names[strings.ToLower(c.Address)])
 		if canKeep(c.Address) {
 			all = append(all, mail.Address(c.person))
 		}
