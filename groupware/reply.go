@@ -3,7 +3,6 @@ package groupware
 import (
 	"cmp"
 	"context"
-	"net/mail"
 	"slices"
 
 	"trivet/format/calendar"
@@ -31,6 +30,9 @@ func (t *transaction) reply(attendee storage.Account, before, after *calendar.Ca
 	}
 	if !organizer.reachable || t.isOver(cmp.Or(after, before)) {
 		return nil
+	}
+	if t.postReply != nil {
+		return t.postReply(answer)
 	}
 	return t.mail(attendee, answer.Main().Attendees()[0].Address(), []string{address}, answer)
 }
@@ -65,6 +67,7 @@ func (t *transaction) takeReply(
 	}
 	m := meeting{transaction: t, organizer: organizer}
 	for _, message := range t.Messages(object, object) {
+		message.News = false // an imported meeting may still have SCHEDULE-FORCE-SEND
 		message.To = slices.DeleteFunc(message.To,
 			func(a string) bool { return t.Identify(a) == who })
 		err = cmp.Or(err, m.send(message))
@@ -117,60 +120,4 @@ func (u *User) Answer(ctx context.Context, id int64, name, instance, status stri
 		_, err = u.save(t, at, object.Bytes(), Condition{})
 		return err
 	})
-}
-
-// AnswerInvitation is Answer for the request in a message, which it puts into the calendar if it is
-// not there. It never replaces a copy: anybody can write a request, and one that is proved to be
-// the organizer's has been taken already. [ErrChanged]: the calendar has a later revision.
-func (u *User) AnswerInvitation(
-	ctx context.Context, message *calendar.Calendar, status string,
-) error {
-	objects := message.Split()
-	if err := checkAnswer(status); err != nil || len(objects) == 0 {
-		return cmp.Or(err, notFound("invitation"))
-	}
-	request, me := objects[0], u.Account.Address
-	if err := checkObject(request, calendar.KindEvent); err != nil {
-		return err
-	}
-	return u.service.transact(ctx, func(t *transaction) error {
-		at, err := t.copyOf(u.Account, request)
-		before, organizer := Parsed(at.Object), t.Organizer(request)
-		switch {
-		case err != nil:
-			return err
-		case organizer == me, !t.OneOrganizer(request),
-			before != nil && t.Organizer(before) != organizer:
-			return denied("the invitation is not from the organizer of that event")
-		case before != nil && t.Outdated(before, request):
-			return refuse(storage.KindExists, ErrChanged, "answer it in the calendar")
-		case before != nil && t.Newer(before, request) && t.party(organizer).account.ID == 0:
-			return denied("this update is not proved to be the organizer's; if you trust it, " +
-				"delete the event from your calendar and answer again")
-		}
-		asked := before
-		if before == nil {
-			asked = t.Update(before, request, me)
-		}
-		answered := asked.Clone()
-		for _, e := range concerned(answered, request) {
-			if !t.SetStatus(e, me, status) { // the invitation went to a group
-				e.Invite(mail.Address{Name: u.Account.Name, Address: me}).SetStatus(status)
-			}
-		}
-		if err := t.put(at, answered.Bytes(), false); err != nil {
-			return err
-		}
-		return t.reply(u.Account, asked, answered)
-	})
-}
-
-// concerned returns the events of an object that a request is about.
-func concerned(object, request *calendar.Calendar) []calendar.Event {
-	about := map[string]bool{}
-	for _, e := range request.EventsFor(object) {
-		about[e.ID] = true
-	}
-	return slices.DeleteFunc(object.Events(),
-		func(e calendar.Event) bool { return !about[""] && !about[e.ID] })
 }

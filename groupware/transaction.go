@@ -49,6 +49,8 @@ func (p *people) status(e calendar.Event, who string) (status string, invited bo
 type transaction struct {
 	*people
 	change collection.Change
+	// postReply takes an attendee's reply in place of the change's mail, unless it is nil.
+	postReply func(*calendar.Calendar) error
 }
 
 // transact commits what plan gathers. If what it read has changed meanwhile, it runs again.

@@ -311,9 +311,17 @@ func (a agenda) answerInvitation() {
 		a.has("[value=accepted]")
 	}
 	read()
+	a.click("[value=tentative]")
+	a.click(`[action="/mail/invitation/undo"] button`)
+	a.text("Answer withdrawn")
+	a.synced("ann", "calendar", "!UID:harvest")
+	read()
 	a.click("[value=accepted]")
 	a.text("You accepted.")
 	a.mailed("Subject: Accepted")
+	if strings.Contains(fmt.Sprint(a.far.got()), "TENTATIVE") {
+		a.t.Error("an answer that was undone has left")
+	}
 	a.click(`[href^="/calendar/event"]`)
 	a.has("[value=ACCEPTED][aria-pressed=true]")
 	a.click("[value=DECLINED]")

@@ -446,25 +446,28 @@ func (m *composer) notSaved(w http.ResponseWriter, r *http.Request, v *web.Visit
 
 // recall takes a message back that was about to be sent, and goes on writing it.
 func (m *composer) recall(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	waiting, err := m.store.Outbox(r.Context(), v.Account.ID)
+	o, err := m.takeBack(r.Context(), v, number(r.PathValue("id")))
 	if err != nil {
 		return err
 	}
-	for _, o := range waiting {
-		if r.PathValue("id") != idText(o.ID) {
-			continue
-		}
-		if err := m.store.RecallOutbox(r.Context(), v.Account.ID, o.ID); err != nil {
-			return err
-		}
-		source := ""
-		if o.SourceUID != 0 {
-			source = messageName(o.SourceMailbox, o.SourceUID) + ":" + o.SourceFlag
-		}
-		http.Redirect(w, r, did{What: "recalled"}.put(draftPath(messageName(o.Mailbox, o.UID), source)), http.StatusSeeOther)
-		return nil
+	source := ""
+	if o.SourceUID != 0 {
+		source = messageName(o.SourceMailbox, o.SourceUID) + ":" + o.SourceFlag
 	}
-	return web.Refusal(storage.KindNotFound, "mail.problem-sent")
+	draft := draftPath(messageName(o.Mailbox, o.UID), source)
+	http.Redirect(w, r, did{What: "recalled"}.put(draft), http.StatusSeeOther)
+	return nil
+}
+
+// takeBack makes a message of the visitor's outbox a plain draft again.
+func (m *composer) takeBack(ctx context.Context, v *web.Visit, id int64) (storage.Outgoing, error) {
+	waiting, err := m.store.Outbox(ctx, v.Account.ID)
+	for _, o := range waiting {
+		if o.ID == id {
+			return o, m.store.RecallOutbox(ctx, v.Account.ID, id)
+		}
+	}
+	return storage.Outgoing{}, cmp.Or(err, web.Refusal(storage.KindNotFound, "mail.problem-sent"))
 }
 
 // tidied answers the editor: HTML from elsewhere, as it may be pasted.

@@ -23,7 +23,7 @@ const maxUndo = 4000
 
 // deeds are what else may have been done. Their texts do not count.
 var deeds = []string{"sent", "recalled", "apart", "discarded", "left",
-	"scheduled", "taken", "receipt", "template"}
+	"scheduled", "taken", "receipt", "template", "answered", "unanswered"}
 
 // Counted reports whether its text has a number.
 func (d *did) Counted() bool { return !slices.Contains(deeds, d.What) }

@@ -210,64 +210,155 @@ func (m *composer) answerInvitation(w http.ResponseWriter, r *http.Request, v *w
 	if i.say(v, own); !i.CanAnswer {
 		return web.ErrNotFound
 	}
-	if i.Answer = answer; !m.hasCalendars() {
-		return m.mailAnswer(w, r, v, o, i, own)
+	i.Answer = answer
+	r = r.WithContext(context.WithoutCancel(r.Context())) // leaving must not part the two steps
+	a := &rsvp{composer: m, r: r, v: v, source: o, invitation: i, own: own}
+	done, err := a.answer()
+	if err == nil {
+		http.Redirect(w, r, done.put(localBack(r.PostFormValue("back"))), http.StatusSeeOther)
 	}
-	user := m.calendars.For(v.Account)
-	if err = user.RetakeMail(r.Context(), o.item.MessageID); err == nil {
-		err = user.AnswerInvitation(r.Context(), i.Calendar, strings.ToUpper(answer))
+	return err
+}
+
+// rsvp is an answer to an invitation on its way.
+type rsvp struct {
+	*composer
+	r          *http.Request
+	v          *web.Visit
+	source     *origin
+	invitation *invitation
+	own        []identity
+	waiting    int64 // its mail in the outbox; 0: it has none
+}
+
+// answer changes the calendar at once. Mail to the organizer waits in the outbox, like all that is
+// sent; it goes there first, so that no calendar shows an answer that nobody will get.
+func (a *rsvp) answer() (did, error) {
+	if !a.hasCalendars() {
+		return a.byMailAlone()
+	}
+	ctx, i, user := a.r.Context(), a.invitation, a.calendars.For(a.v.Account)
+	var done groupware.Answered
+	err := user.RetakeMail(ctx, a.source.item.MessageID)
+	if err == nil {
+		done, err = user.AnswerUndoably(ctx, i.Calendar, strings.ToUpper(i.Answer),
+			func(reply *calendar.Calendar) error {
+				as := reply.Main().Attendees()[0].Address()
+				return a.post(as, string(reply.Bytes()), "Answered")
+			})
+	}
+	if err != nil && a.waiting != 0 && storage.KindOf(err) != storage.KindUnknown {
+		return did{}, errors.Join(err, a.withdraw(ctx, a.v, a.waiting))
 	}
 	switch {
 	case errors.Is(err, groupware.ErrChanged):
-		return web.Refusal(storage.KindExists, "calendar.outdated")
+		return did{}, web.Refusal(storage.KindExists, "calendar.outdated")
 	case errors.Is(err, groupware.ErrSyntax), errors.Is(err, groupware.ErrObject):
-		return m.mailAnswer(w, r, v, o, i, own)
-	case err != nil:
+		return a.byMailAlone()
+	case err != nil || done.Before == done.After:
+		return did{What: "answered"}, err
+	}
+	undo := url.Values{"in": {idText(done.Collection)}, "name": {done.Name},
+		"before": {done.Before}, "after": {done.After}, "out": {idText(a.waiting)}}
+	if sel := a.r.PostFormValue("sel"); a.waiting == 0 &&
+		a.source.item.Flags&storage.FlagAnswered == 0 {
+		undo.Set("flagged", sel)
+		a.flagAnswered(ctx, a.v, sel, storage.FlagsAdd)
+	}
+	return did{What: "answered", Undo: []string{undo.Encode()}}, nil
+}
+
+// byMailAlone is for an invitation that no calendar can keep: it is broken, or older nodes are in
+// the cluster.
+func (a *rsvp) byMailAlone() (did, error) {
+	i, from := a.invitation, mail.Address{Name: a.v.Account.Name, Address: a.own[0].Address}
+	if g := i.own(a.own); g != nil {
+		from.Address = g.Address // as whom one was invited
+	}
+	reply := i.Reply(calendar.Attendee{Address: from, Status: i.Answer}, a.now())
+	err := a.post(from.Address, reply, answers[i.Answer])
+	return did{What: "sent", Sent: a.waiting}, err
+}
+
+// post puts a reply into the outbox, once. The invitation gets a flag when that is sent.
+func (a *rsvp) post(from, reply, flag string) error {
+	if a.waiting != 0 {
+		return nil
+	}
+	ctx, v, i, o := a.r.Context(), a.v, a.invitation, a.source
+	head := v.T("mail.answer-"+i.Answer, i.Summary)
+	d := &draft{From: mail.Address{Name: v.Account.Name, Address: from}, To: i.Host.Typed(),
+		Subject: head, Text: head + "\n" + i.When + "\n", Calendar: reply, Date: a.now(),
+		InReplyTo: o.env.MessageID, References: o.references(), ID: newMessageID(from)}
+	if problem := a.refuse(ctx, v, d).text; problem != "" {
+		return &storage.Error{Kind: storage.KindInvalid, Err: web.Verbatim(problem)}
+	}
+	f, err := a.newFrame(a.r, v)
+	if err != nil {
 		return err
 	}
-	if err := m.markSource(r.Context(), storage.Outgoing{Account: v.Account.ID,
-		SourceMailbox: o.mailbox, SourceUID: o.uids[0], SourceFlag: "Answered"}); err != nil {
-		m.log.Debug("an answered invitation was not flagged", "error", err)
+	drafts, err := a.forUse(ctx, f, v.Account.ID, storage.UseDrafts)
+	if err != nil {
+		return err
 	}
-	http.Redirect(w, r, localBack(r.PostFormValue("back")), http.StatusSeeOther)
+	uid, err := a.save(ctx, drafts, d, 0)
+	if err != nil {
+		return err
+	}
+	a.waiting, err = a.store.PutOutbox(ctx, storage.Outgoing{Account: v.Account.ID,
+		Mailbox: drafts, UID: uid, Due: a.now().Add(UndoTime),
+		SourceMailbox: o.mailbox, SourceUID: o.uids[0], SourceFlag: flag})
+	return err
+}
+
+// undoAnswer takes back what [rsvp.answer] has done, unless its mail has left.
+func (m *composer) undoAnswer(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	undo, err := url.ParseQuery(r.PostFormValue("undo"))
+	if err != nil || !m.hasCalendars() {
+		return web.ErrNotFound
+	}
+	r = r.WithContext(context.WithoutCancel(r.Context()))
+	done := groupware.Answered{Collection: number(undo.Get("in")), Name: undo.Get("name"),
+		Before: undo.Get("before"), After: undo.Get("after")}
+	err = m.calendars.For(v.Account).UndoAnswer(r.Context(), done,
+		func() error { return m.withdraw(r.Context(), v, number(undo.Get("out"))) })
+	if errors.Is(err, groupware.ErrChanged) {
+		return web.Refusal(storage.KindExists, "calendar.outdated")
+	} else if err != nil {
+		return err
+	}
+	if undo.Has("flagged") {
+		m.flagAnswered(r.Context(), v, undo.Get("flagged"), storage.FlagsRemove)
+	}
+	back := did{What: "unanswered"}.put(localBack(r.PostFormValue("back")))
+	http.Redirect(w, r, back, http.StatusSeeOther)
 	return nil
 }
 
-// mailAnswer is for an invitation that no calendar can keep: it is broken, or older nodes are in
-// the cluster. The answer waits in the outbox like all that is sent.
-func (m *composer) mailAnswer(
-	w http.ResponseWriter, r *http.Request, v *web.Visit, o *origin, i *invitation, own []identity,
-) error {
-	answer, keyword := i.Answer, answers[i.Answer]
-	from := mail.Address{Name: v.Account.Name, Address: own[0].Address}
-	if g := i.own(own); g != nil {
-		from.Address = g.Address // as whom one was invited
+// withdraw takes a reply out of the outbox and the drafts; 0 is none.
+func (m *composer) withdraw(ctx context.Context, v *web.Visit, id int64) error {
+	if id == 0 {
+		return nil
 	}
-	head := v.T("mail.answer-"+answer, i.Summary)
-	reply := i.Reply(calendar.Attendee{Address: from, Status: answer}, m.now())
-	d := &draft{From: from, To: i.Host.Typed(), Subject: head, Text: head + "\n" + i.When + "\n",
-		Calendar: reply, InReplyTo: o.env.MessageID,
-		References: o.references(), ID: newMessageID(from.Address), Date: m.now()}
-	if problem := m.refuse(r.Context(), v, d).text; problem != "" {
-		return &storage.Error{Kind: storage.KindInvalid, Err: web.Verbatim(problem)}
-	}
-	f, err := m.newFrame(r, v)
+	o, err := m.takeBack(ctx, v, id)
 	if err != nil {
 		return err
 	}
-	drafts, err := m.forUse(r.Context(), f, v.Account.ID, storage.UseDrafts)
-	if err != nil {
-		return err
+	return m.remove(ctx, []selection{{o.Mailbox, []uint32{o.UID}}}, &did{})
+}
+
+// flagAnswered may fail: the answer counts without the flag.
+func (m *composer) flagAnswered(ctx context.Context, v *web.Visit, sel string, op storage.FlagOp) {
+	s, _, err := m.readable(ctx, v, sel)
+	if err == nil {
+		_, err = m.permitted(ctx, v.Account, s.mailbox, mayWrite)
 	}
-	uid, err := m.save(r.Context(), drafts, d, 0)
-	if err != nil {
-		return err
+	if err == nil {
+		it := []storage.Range{{First: s.uids[0], Last: s.uids[0]}}
+		_, err = m.store.StoreFlags(ctx, s.mailbox,
+			storage.FlagChange{UIDs: it, Op: op, Flags: storage.FlagAnswered})
 	}
-	id, err := m.store.PutOutbox(r.Context(), storage.Outgoing{Account: v.Account.ID, Mailbox: drafts, UID: uid, Due: m.now().Add(UndoTime),
-		SourceMailbox: o.mailbox, SourceUID: o.uids[0], SourceFlag: keyword})
 	if err != nil {
-		return err
+		m.log.Debug("the flag of an invitation was not changed", "error", err)
 	}
-	http.Redirect(w, r, did{What: "sent", Sent: id}.put(localBack(r.PostFormValue("back"))), http.StatusSeeOther)
-	return nil
 }

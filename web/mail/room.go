@@ -288,6 +288,7 @@ func (m *Room) mount() {
 		"GET /mail/m/{mailbox}/{uid}/source":    m.reader.source,
 		"POST /mail/unsubscribe":                m.composer.unsubscribe,
 		"POST /mail/invitation":                 m.composer.answerInvitation,
+		"POST /mail/invitation/undo":            m.composer.undoAnswer,
 		"POST /mail/team":                       m.organizer.collaborate,
 		"POST /mail/receipt":                    m.composer.answerReceipt,
 		"GET /mail/compose":                     m.composer.compose,
