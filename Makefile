@@ -118,8 +118,10 @@ hono: build | $(HONO_EXAMPLES) ## run Hono's examples as applications
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_HONO_EXAMPLES='$(abspath $(HONO_EXAMPLES))' $(GO) test -count=1 -v -run '^TestAppHonoExamples$$' ./test
 
 bin/wpt:
-	git clone --depth 1 --filter=blob:none --sparse https://github.com/web-platform-tests/wpt $@
-	git -C $@ sparse-checkout set common resources url encoding fetch/api
+	rm -rf $@.part
+	git clone --depth 1 --filter=blob:none --sparse https://github.com/web-platform-tests/wpt $@.part
+	git -C $@.part sparse-checkout set common resources url encoding fetch/api
+	mv $@.part $@
 
 bin/hono-examples:
 	git clone --depth 1 https://github.com/honojs/examples $@
