@@ -86,6 +86,7 @@ func (s editor) receiveAll(c *call, box listed, most int) ([]storage.NewMessage,
 		if m.Content != nil {
 			messages = append(messages, m)
 			left -= m.Content.Size()
+			m.Content.Compress() // now, so that little is left to do when the command ends
 		}
 		if err != nil {
 			return messages, err
@@ -131,7 +132,7 @@ func (s editor) receive(c *call, box listed, left int64) (*storage.Content, erro
 		c.Expect('(')
 	}
 	if size, _, ok := c.AtLiteral(); ok {
-		if err := s.fits(box, size); err != nil {
+		if err := s.fits(c, box, size); err != nil {
 			return nil, err
 		}
 	}
@@ -148,17 +149,23 @@ func (s editor) receive(c *call, box listed, left int64) (*storage.Content, erro
 }
 
 // fits refuses a message over quota before its octets are on their way. Apply decides in the end.
-func (s editor) fits(box listed, size int64) error {
+func (s editor) fits(c *call, box listed, size int64) error {
 	if size == 0 {
 		return no("", "The message is empty") // to RFC 3502 section 6.3.11 a cancelled one
 	}
-	ctx, cancel := s.storage()
-	defer cancel()
-	account, err := s.server.cfg.Store.Account(ctx, box.AccountID)
-	if err == nil && account.Over(size) {
-		err = no("OVERQUOTA", "Over quota")
+	if c.owner == nil {
+		ctx, cancel := s.storage()
+		defer cancel()
+		account, err := s.server.cfg.Store.Account(ctx, box.AccountID)
+		if err != nil {
+			return err
+		}
+		c.owner = &account
 	}
-	return err
+	if c.owner.Over(size) {
+		return no("OVERQUOTA", "Over quota")
+	}
+	return nil
 }
 
 // replace answers REPLACE and UID REPLACE (RFC 8508): a message comes, another goes, in one step.

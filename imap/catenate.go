@@ -23,7 +23,7 @@ func (s editor) catenate(c *call, box listed, left int64) (*storage.Content, err
 	if err != nil {
 		return nil, err
 	}
-	return content, s.fits(box, content.Size())
+	return content, s.fits(c, box, content.Size())
 }
 
 // catenation is the octets of all parts, one after the other. Each part is decoded when the one before it was read.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"trivet/imap/wire"
+	"trivet/storage"
 )
 
 // call is one command while it runs. The embedded Decoder stands at its arguments, before the space.
@@ -17,6 +18,8 @@ type call struct {
 	text string // its text; empty: "NAME completed"
 	// limit is the response code that says that not all messages were processed (RFC 9738); empty: they were
 	limit string
+	// owner is whose mailbox is appended to, read once for all messages; nil: not yet
+	owner *storage.Account
 }
 
 // verb is what the table knows of a command.

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -325,4 +326,25 @@ func (n *node) subjects(account string) map[string]int {
 		counts[string(m[1])]++
 	}
 	return counts
+}
+
+// The batch that is sent while another is refused does not get ahead of it.
+func TestImportKeepsOrderAfterRefusal(t *testing.T) {
+	t.Parallel()
+	n, ann := newNode(t, "ann"), "ann@"+domain
+	const count, message = 310, "From x@y Mon Nov  2 10:00:00 2026\nSubject: s%03d\n\nHello\n\n"
+	args := []string{"import", "mbox", repeatedFile(t, "INBOX", "", message, count),
+		"--account", ann}
+	n.command("", "account", "quota", ann, "--messages", "150")
+	if _, err := n.try("", args...); !strings.Contains(fmt.Sprint(err), "OVERQUOTA") {
+		t.Fatalf("over the quota: %v", err)
+	}
+	n.command("", "account", "quota", ann, "--messages", "0")
+	n.command("", args...)
+	r := n.rawIMAP("ann")
+	defer r.Close()
+	got := regexp.MustCompile(`"s\d+"`).FindAllString(string(r.command("FETCH 1:* ENVELOPE")), -1)
+	if len(got) != count || !slices.IsSorted(got) {
+		t.Errorf("the mailbox has %v", got)
+	}
 }

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,7 +12,7 @@ import (
 const (
 	firstBatch   = 100
 	longestBatch = 500
-	batchBytes   = 4 << 20
+	batchBytes   = 2 << 20 // of more, each message would need a command of its own
 )
 
 // loaded is a message with its bytes, or why they cannot be read.
@@ -19,27 +20,27 @@ type loaded struct {
 	Message
 	octets []byte
 	err    error
+	uid    uint32 // under which it is here already; 0: it is not
 }
 
-// readAhead hands messages to store in batches, in their order, and reads the next batch meanwhile:
-// source and node do not wait for each other. The source is not in use when it returns.
+// readAhead stages and commits messages in batches, in their order. While one is committed the next
+// is read and staged. The source is not in use when it returns.
 func readAhead(
-	ctx context.Context, src Source, box *Mailbox, messages []Message, store func([]loaded) error,
+	ctx context.Context, src Source, box *Mailbox, messages []Message,
+	stage func([]loaded) (commit func() error, err error),
 ) error {
 	stored := make(chan error, 1) // has the outcome of the last batch, unless that is under way
 	stored <- nil
 	err := readBatches(ctx, src, box, messages, func(batch []loaded) error {
-		if err := <-stored; err != nil {
+		commit, err := stage(batch)
+		if err := cmp.Or(<-stored, err); err != nil {
 			close(stored)
 			return err
 		}
-		go func() { stored <- store(batch) }()
+		go func() { stored <- commit() }()
 		return nil
 	})
-	if last := <-stored; last != nil {
-		return last
-	}
-	return err
+	return cmp.Or(<-stored, err)
 }
 
 func readBatches(
@@ -81,7 +82,7 @@ func load(messages []Message) (batch []loaded) {
 	size := 0
 	for _, m := range messages {
 		octets, err := m.read()
-		batch = append(batch, loaded{m, octets, err})
+		batch = append(batch, loaded{Message: m, octets: octets, err: err})
 		if size += len(octets); size > 2*batchBytes {
 			break
 		}

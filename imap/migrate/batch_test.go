@@ -11,7 +11,7 @@ import (
 
 func TestOneBatchIsReadAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var opened atomic.Int32
+		var opened, staged atomic.Int32
 		messages := make([]Message, 5)
 		for i := range messages {
 			messages[i] = Message{Size: batchBytes, Open: func() (io.ReadCloser, error) {
@@ -20,15 +20,20 @@ func TestOneBatchIsReadAhead(t *testing.T) {
 			}}
 		}
 		full, batches := errors.New("full"), int32(0)
-		err := readAhead(t.Context(), Mbox{}, nil, messages, func([]loaded) error {
+		commit := func() error {
 			synctest.Wait()
-			if batches++; opened.Load() != batches+1 {
-				t.Errorf("%d were read while batch %d is stored", opened.Load(), batches)
+			if batches++; opened.Load() != batches+1 || staged.Load() != batches+1 {
+				t.Errorf("%d were read and %d staged while batch %d is stored", opened.Load(),
+					staged.Load(), batches)
 			}
 			if batches == 3 {
 				return full
 			}
 			return nil
+		}
+		err := readAhead(t.Context(), Mbox{}, nil, messages, func([]loaded) (func() error, error) {
+			staged.Add(1)
+			return commit, nil
 		})
 		if !errors.Is(err, full) || batches != 3 {
 			t.Errorf("%v after %d batches", err, batches)

@@ -3,7 +3,6 @@ package migrate
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -224,66 +223,6 @@ func (im *importing) prepare(here string) error {
 	return err
 }
 
-// appendAll appends messages a batch at a time.
-func (im *importing) appendAll(ctx context.Context, box *Mailbox, here string, fresh []Message) error {
-	im.progress.Begin(here, len(fresh))
-	adopt, err := im.orphans(box, here, fresh)
-	if err != nil {
-		return err
-	}
-	return readAhead(ctx, im.source, box, fresh, func(batch []loaded) error {
-		return im.appendBatch(box, here, batch, adopt)
-	})
-}
-
-// appendBatch appends those that are not here yet.
-func (im *importing) appendBatch(box *Mailbox, here string, batch []loaded, adopt orphans) error {
-	var rest []loaded
-	for _, m := range batch {
-		if m.err != nil {
-			im.skip(box, m.Message, m.err)
-			continue
-		}
-		uid, err := im.adopt(adopt, m.octets)
-		if err != nil {
-			return err
-		}
-		if uid == 0 {
-			rest = append(rest, m)
-			continue
-		}
-		if err := im.done(box, []Message{m.Message}, []uint32{uid}); err != nil {
-			return err
-		}
-		im.result.Messages--
-		im.result.Mailboxes[len(im.result.Mailboxes)-1].Already++
-	}
-	return im.appendLoaded(box, here, rest)
-}
-
-// appendLoaded appends messages in one command, and one by one if that is refused.
-func (im *importing) appendLoaded(box *Mailbox, here string, rest []loaded) error {
-	if len(rest) == 0 {
-		return nil
-	}
-	err := im.appendCommand(box, here, rest)
-	var no *Refused
-	if !errors.As(err, &no) || strings.Contains(no.Answer, "[UNAVAILABLE]") || strings.Contains(no.Answer, "[OVERQUOTA]") {
-		return err
-	}
-	for _, m := range rest {
-		err := im.appendCommand(box, here, []loaded{m})
-		if errors.As(err, &no) && !strings.Contains(no.Answer, "[UNAVAILABLE]") {
-			im.skip(box, m.Message, err)
-			continue
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (im *importing) skip(box *Mailbox, m Message, err error) {
 	if len(im.result.Skipped) < maxSkipped {
 		im.result.Skipped = append(im.result.Skipped, fmt.Sprintf("%s of %s: %v", m.Key, box.Name, err))
@@ -294,37 +233,6 @@ func (im *importing) skip(box *Mailbox, m Message, err error) {
 }
 
 const imapDate = "_2-Jan-2006 15:04:05 -0700"
-
-var appendUIDs = regexp.MustCompile(`\[APPENDUID \d+ ([0-9:,]+)\]`)
-
-// appendCommand appends messages, all or none.
-func (im *importing) appendCommand(box *Mailbox, here string, messages []loaded) error {
-	d := im.session
-	tag := d.tag()
-	fmt.Fprintf(d.w, "%s APPEND %s", tag, quoteIMAP(here))
-	var list []Message
-	for _, m := range messages {
-		fmt.Fprintf(d.w, " (%s) \"%s\" {%d+}\r\n", m.list(), m.Date.Format(imapDate), len(m.octets))
-		if _, err := d.w.Write(m.octets); err != nil {
-			return err
-		}
-		list = append(list, m.Message)
-		im.result.Octets += int64(len(m.octets))
-	}
-	fmt.Fprint(d.w, "\r\n")
-	lines, err := d.answer(tag, "APPEND")
-	if err != nil {
-		for _, m := range messages {
-			im.result.Octets -= int64(len(m.octets))
-		}
-		return err
-	}
-	match := appendUIDs.FindStringSubmatch(lines[len(lines)-1])
-	if match == nil {
-		return fmt.Errorf("the server does not say what became of the messages: %s", lines[len(lines)-1])
-	}
-	return im.done(box, list, expandUIDs(match[1]))
-}
 
 // done notes messages that are here.
 func (im *importing) done(box *Mailbox, messages []Message, uids []uint32) error {
@@ -403,9 +311,9 @@ func lastUID(known map[string]journalEntry) (last uint32) {
 }
 
 // adopt returns the UID of a message that is here already, octet for octet, or 0.
-func (im *importing) adopt(o orphans, octets []byte) (uint32, error) {
+func (o orphans) adopt(d *Session, octets []byte) (uint32, error) {
 	for i, uid := range o[int64(len(octets))] {
-		there, err := im.session.body(uid)
+		there, err := d.body(uid)
 		if err != nil {
 			return 0, err
 		}

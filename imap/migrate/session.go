@@ -17,6 +17,9 @@ import (
 // Session is a plain IMAP client for our own server: it may rely on LITERAL+, MULTIAPPEND, UIDPLUS and on items coming in the order
 // in which they were asked for. What other servers say is read by go-imap's client.
 type Session struct {
+	// Another opens a second session of the same account, which makes imports faster; may be nil.
+	Another func() (*Session, error)
+
 	conn net.Conn
 	r    *bufio.Reader
 	w    *bufio.Writer

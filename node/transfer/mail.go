@@ -57,6 +57,7 @@ func (m *MailImport) bring(
 	if err != nil {
 		return migrate.Imported{}, err
 	}
+	d.Another = func() (*migrate.Session, error) { return m.To.Open(ctx, dir) }
 	return migrate.Import(ctx, d, src, m.journalFile(dir, src), m.Options, progress)
 }
 

@@ -37,6 +37,8 @@ type Content struct {
 	buffer  *[]byte
 	file    *os.File // holds the message when it is large
 
+	compressed []byte // nil until Compress
+
 	buffers *sync.Pool // where buffer goes back to
 }
 

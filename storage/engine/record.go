@@ -1,12 +1,13 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"io"
-	"sync"
+	"slices"
 
+	"golang.org/x/sync/errgroup"
 	"zombiezen.com/go/sqlite"
 )
 
@@ -41,7 +42,9 @@ func (e *Engine) Record(c *Content) Record {
 		r.Sent = m.Date.Unix()
 	}
 	if m.Size <= ChunkSize {
-		r.Inline = compress(*c.buffer, len(c.header))
+		if r.Inline = c.compressed; r.Inline == nil {
+			r.Inline = compress(*c.buffer, len(c.header))
+		}
 	} else {
 		r.Parts = int((m.Size + ChunkSize - 1) / ChunkSize)
 	}
@@ -55,55 +58,53 @@ type putPart struct {
 	Data []byte `cbor:"3,keyasint"`
 }
 
-// sendAhead uploads the large messages of a command that the state does not have.
+// sendAhead uploads the large messages of a command that the state does not have. A few parts are
+// under way at a time, of whichever messages, so that they share their waits for the disk.
 func (e *Engine) sendAhead(ctx context.Context, body any) error {
 	carrier, ok := body.(Carrier)
 	if !ok {
 		return nil
 	}
-	for _, r := range carrier.Carries() {
-		if r.Parts == 0 {
+	records := carrier.Carries()
+	if !slices.ContainsFunc(records, func(r Record) bool { return r.Parts > 0 }) {
+		return nil
+	}
+	parts, ctx := errgroup.WithContext(ctx)
+	parts.SetLimit(PartsInFlight)
+	sent := map[string]bool{}
+	for _, r := range records {
+		if r.Parts == 0 || sent[string(r.Hash)] {
 			continue
 		}
+		sent[string(r.Hash)] = true
 		known, err := e.hasMessage(ctx, r.Hash)
 		if err == nil && !known {
-			err = e.upload(ctx, r.source)
+			err = e.upload(ctx, r.source, parts)
 		}
 		if err != nil {
-			return err
+			return cmp.Or(parts.Wait(), err)
 		}
 	}
-	return nil
+	return parts.Wait()
 }
 
-// upload proposes the parts of a large body, a few at a time.
-func (e *Engine) upload(ctx context.Context, c *Content) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, PartsInFlight)
+// upload has a group propose the parts of a body.
+func (e *Engine) upload(ctx context.Context, c *Content, parts *errgroup.Group) error {
 	r := c.reader()
-	for n := 0; ctx.Err() == nil; n++ {
-		plain := make([]byte, ChunkSize)
-		size, err := io.ReadFull(r, plain)
-		if size == 0 {
-			break
+	for n := 0; ctx.Err() == nil && int64(n)*ChunkSize < c.Size(); n++ {
+		plain := make([]byte, min(ChunkSize, c.Size()-int64(n)*ChunkSize))
+		if _, err := io.ReadFull(r, plain); err != nil {
+			return err
 		}
-		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
-			cancel(err)
-			break
-		}
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			part := putPart{Hash: c.hash[:], N: n,
-				Data: compress(plain[:size], len(c.header)-n*ChunkSize)}
-			if _, err := e.Propose(ctx, kindPutPart, nil, part, nil); err != nil {
-				cancel(err)
+		parts.Go(func() error {
+			part := putPart{Hash: c.hash[:], N: n, Data: c.compressed}
+			if part.Data == nil {
+				part.Data = compress(plain, len(c.header)-n*ChunkSize)
 			}
+			_, err := e.Propose(ctx, kindPutPart, nil, part, nil)
+			return err
 		})
 	}
-	wg.Wait()
 	return context.Cause(ctx)
 }
 
@@ -195,4 +196,11 @@ func (t *Tx) takeParts(c Record) ([]int64, error) {
 func (c *Record) HeadSize() int {
 	return len(c.Envelope) + len(c.BodyStructure) + len(c.Structure) + len(c.Preview) +
 		len(c.Thread) + 128
+}
+
+// Compress does the larger part of [Engine.Record] ahead of time.
+func (c *Content) Compress() {
+	if c.Size() <= ChunkSize {
+		c.compressed = compress(*c.buffer, len(c.header))
+	}
 }
