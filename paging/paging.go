@@ -55,7 +55,8 @@ func Apply[T any](r Request, result T) T {
 		lists = append(lists, v.Field(i))
 	}
 	for _, list := range lists {
-		if r != (Request{}) && list.Kind() == reflect.Slice && list.CanSet() {
+		if r != (Request{}) && list.CanSet() &&
+			reflect.ValueOf(list.Interface()).Kind() == reflect.Slice {
 			page, _ := r.Rows(list.Interface())
 			list.Set(reflect.ValueOf(page))
 		}

@@ -39,3 +39,9 @@ func TestRows(t *testing.T) {
 		t.Errorf("within a struct: %v", got)
 	}
 }
+
+func TestApplyPagesASliceInAnInterface(t *testing.T) {
+	if got := Apply[any](Request{Offset: 1}, []string{"a", "b"}).([]string); len(got) != 1 {
+		t.Errorf("got %v", got)
+	}
+}

@@ -7,6 +7,8 @@ type (
 	Domain         = directory.Domain
 	Account        = directory.Account
 	Alias          = directory.Alias
+	ListSelection  = directory.Selection
+	ListTotals     = directory.Totals
 	Verifier       = directory.Verifier
 	Credentials    = directory.Credentials
 	Device         = directory.Device

@@ -4,6 +4,8 @@ import "trivet/storage/sql"
 
 // Types of package [sql], which documents them.
 type (
+	DatabaseStates     = sql.States
+	DatabaseTotals     = sql.Totals
 	Copies             = sql.Copies
 	CopyHolder         = sql.CopyHolder
 	SavedQuery         = sql.SavedQuery

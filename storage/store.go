@@ -85,6 +85,7 @@ type Store struct {
 	// Collections are calendars and address books. Users reach them through package groupware.
 	Collections *collection.Store
 	People      *directory.People
+	Lists       directory.Lists
 	Identities  *identity.Store
 	Archive     *archive.Store
 	Erasures    *erasure.Store
@@ -130,6 +131,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Apps = app.New(e)
 	s.pushStore = push.New(e)
 	s.People = directory.NewPeople(s.directoryStore)
+	s.Lists = directory.NewLists(s.directoryStore)
 	s.Identities = identity.New(e)
 	s.Archive = archive.New(e, s.mailboxStore)
 	s.Erasures = erasure.New(e, s.mailboxStore)

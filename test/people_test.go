@@ -288,6 +288,12 @@ func TestPeopleAPI(t *testing.T) {
 		{"account/show", `{"name":"nobody@a.example"}`, "404 "},
 		{"account/show", `{"name":"boss@a.example"}`, n.run("account show boss@a.example")},
 		{"account/list", "", "ann@a.example", "!b.example"},
+		{"account/list?limit=1&offset=1", "", "boss@a.example", "!ann@", "!cy@"},
+		{"account/list?search=BO", "", "boss@a.example", "!ann@", "!bob@"},
+		{"account/list", `{"domain":["b.example"]}`, "403 "},
+		{"account/list?limit=-1", "", "400 ", "limit"},
+		{"account/list?page=2", "", "400 ", "page"},
+		{"alias/list?search=postmaster", "", "postmaster@a.example", "!b.example", "!abuse"},
 		{"domain/list", "", "a.example", "!b.example"},
 	} {
 		n.has(v.bearing(token, "/api/v1/admin/"+c[0], c[1]), c[2:]...)

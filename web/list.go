@@ -21,6 +21,14 @@ func listRequest(query url.Values, name string) paging.Request {
 // ListDepth is how many rows of a log a page must load for its list of that name.
 func ListDepth(query url.Values, name string) int { return listRequest(query, name).Depth(0) }
 
+// ListWindow is what a page asks of a list that storage pages: its rows, and one that tells whether
+// more follow. The template shows them by Window.
+func ListWindow(query url.Values, name string) paging.Request {
+	r := listRequest(query, name)
+	r.Limit++
+	return r
+}
+
 // list is a page of a list, for the templates "list-search" and "list-pages".
 type list struct {
 	*Visit
@@ -33,9 +41,15 @@ type list struct {
 
 // List searches and pages a slice as the address asks.
 func (s sight) List(name string, rows any) list {
+	window, _ := ListWindow(s.url.Query(), name).Rows(rows)
+	return s.Window(name, window)
+}
+
+// Window is List for rows that were chosen by [ListWindow].
+func (s sight) Window(name string, rows any) list {
 	query := s.url.Query()
 	l := list{Visit: s.Visit, Request: listRequest(query, name), Name: name, Kept: query}
-	l.Rows, l.More = l.Request.Rows(rows)
+	l.Rows, l.More = paging.Request{Limit: listRows}.Rows(rows)
 	for _, key := range []string{name + "-search", name + "-offset", "done", "about"} {
 		l.Kept.Del(key)
 	}

@@ -18,7 +18,7 @@ var arrows = map[string][]string{
 	"storage/cluster":   {"storage/engine"},
 	"storage/journal":   {"storage/engine"},
 	"storage/push":      {"storage/engine"},
-	"storage/directory": {"storage/engine"},
+	"storage/directory": {"storage/engine", "paging"},
 	"storage/report":    {"storage/engine", "storage/directory"},
 	"storage/mailbox": {"storage/engine", "storage/directory", "storage/message",
 		"storage/search", "rule"},
@@ -29,7 +29,7 @@ var arrows = map[string][]string{
 	"storage/collection": {"storage/engine", "storage/directory", "storage/mailbox",
 		"storage/queue"},
 	"storage/sql": {"storage/engine", "storage/directory", "storage/mailbox", "storage/spam",
-		"storage/collection", "format/calendar", "format/contacts",
+		"storage/collection", "format/calendar", "format/contacts", "paging",
 		"storage/queue", "storage/journal", "storage/message", "storage/database"},
 	"storage/app":  {"storage/engine", "storage/directory", "storage/site"},
 	"storage/site": {"storage/engine", "storage/directory", "storage/sql", "storage/database"},
@@ -164,7 +164,7 @@ var arrows = map[string][]string{
 		"web/mail/query", "web/mail/richtext", "web/mail/ruleform", "web/mail/sanitize",
 		"web/mail/threading", "web/mail/pdf",
 		"format/calendar", "format/contacts", "format/mailbody", "format/recipient"},
-	"web/admin":     {"web", "auth", "storage", "storage/message"},
+	"web/admin":     {"web", "paging", "auth", "storage", "storage/message"},
 	"web/sql":       {"web", "auth", "storage", "storage/message", "format/sheet"},
 	"test/powercut": {},
 	// whole-system tests: they start the binary; of its inside they know the names of the
@@ -175,7 +175,7 @@ var arrows = map[string][]string{
 // nodeLayers are node and the packages below it, the lowest first. Each may import those of lower
 // layers, and every package in arrows that is not behind storage.
 var nodeLayers = [][]string{
-	{"node/config", "node/clock", "node/pki"},
+	{"node/config", "node/clock", "node/pki", "node/handover"},
 	{"node/datadir"},
 	{"node/replica", "node/control"},
 	{"node/journal", "node/metrics", "node/jobs", "node/health", "node/transfer", "node/notify",

@@ -169,9 +169,10 @@ func (m *Manager) wantedNames(
 			all = append(all, prefix+d.Name)
 		}
 	}
+	seen := make(map[string]bool, len(all))
 	for _, name := range all {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
+		if !seen[name] {
+			names, seen[name] = append(names, name), true
 		}
 	}
 	return hosts, names, nil

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"trivet/node/cluster"
 	"trivet/node/control"
+	"trivet/paging"
 )
 
 // Entry is a certificate there is, or a name that has none.
@@ -28,6 +30,53 @@ const SourceNone = "none"
 // List lists what could be shown, in the order in which it is looked for, and then the names
 // without.
 func (m *Manager) List(ctx context.Context, _ control.Nothing) ([]Entry, error) {
+	return m.page(ctx, listRequest{}, paging.Request{})
+}
+
+type listRequest struct {
+	Issued bool `json:"issued"` // without the names that have no certificate
+}
+
+// page asks the DNS only about the names that it returns.
+func (m *Manager) page(ctx context.Context, in listRequest, r paging.Request) ([]Entry, error) {
+	stored, _, err := m.Keyring.stored(ctx)
+	if err != nil {
+		return nil, err
+	}
+	problems, err := m.problems(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list, err := m.issued(ctx, stored, problems)
+	if err != nil || in.Issued {
+		return paging.Apply(r, list), err
+	}
+	s, err := m.acmeSettings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hosts, names, err := m.wantedNames(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if stored[name] == nil && !m.Keyring.given(name) {
+			list = append(list, Entry{Names: []string{name}, Source: SourceNone})
+		}
+	}
+	list, ours := paging.Apply(r, list), cluster.AddressesOf(ctx, m.Resolver, hosts)
+	for i, e := range list {
+		if e.Source == SourceNone {
+			list[i].explainMissing(m.elsewhere(ctx, e.Names[0], ours), s, problems)
+		}
+	}
+	return list, nil
+}
+
+// issued are the certificates that there are.
+func (m *Manager) issued(
+	ctx context.Context, stored namedCertificates, problems map[string]acmeProblem,
+) ([]Entry, error) {
 	list := []Entry{}
 	add := func(pair *tls.Certificate, source string) {
 		if pair != nil {
@@ -42,14 +91,6 @@ func (m *Manager) List(ctx context.Context, _ control.Nothing) ([]Entry, error) 
 	}
 	add(m.Keyring.own.Load(), SourceFile)
 	add(m.Keyring.imported.Load(), SourceImported)
-	stored, _, err := m.Keyring.stored(ctx)
-	if err != nil {
-		return nil, err
-	}
-	problems, err := m.problems(ctx)
-	if err != nil {
-		return nil, err
-	}
 	client, err := m.ACME.current(ctx)
 	if err != nil {
 		return nil, err
@@ -68,42 +109,23 @@ func (m *Manager) List(ctx context.Context, _ control.Nothing) ([]Entry, error) 
 		}
 	}
 	add(m.Keyring.self.Load(), sourceSelfSigned)
-	missing, err := m.missingCertificates(ctx, stored, problems)
-	return append(list, missing...), err
+	return list, nil
 }
 
-func (m *Manager) missingCertificates(
-	ctx context.Context, stored namedCertificates, problems map[string]acmeProblem,
-) ([]Entry, error) {
-	s, err := m.acmeSettings(ctx)
-	if err != nil {
-		return nil, err
+// explainMissing says why a name has no certificate. elsewhere is why it does not resolve here.
+func (e *Entry) explainMissing(elsewhere string, s ACMESettings, problems map[string]acmeProblem) {
+	switch p, failed := problems[e.Names[0]]; {
+	case elsewhere != "":
+		e.Problem = elsewhere
+	case failed:
+		e.Problem, e.NextTry = p.Error, p.next()
+	case !s.Agreed:
+		e.Problem = "not ordered: agree to the authority's terms with 'trivet certificate " +
+			"acme --agree'"
+	case s.Challenge == challengeDNS:
+		e.Problem = "not ordered: dns-01 by hand needs somebody, run 'trivet certificate " +
+			"obtain " + e.Names[0] + "'"
+	default:
+		e.Problem = "about to be ordered"
 	}
-	names, err := m.certificateNames(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	var list []Entry
-	for _, name := range names {
-		if stored[name.Name] != nil || m.Keyring.given(name.Name) {
-			continue
-		}
-		l := Entry{Names: []string{name.Name}, Source: SourceNone, Problem: name.Why}
-		p, failed := problems[name.Name]
-		switch {
-		case name.Why != "":
-		case failed:
-			l.Problem, l.NextTry = p.Error, p.next()
-		case !s.Agreed:
-			l.Problem = "not ordered: agree to the authority's terms with 'trivet certificate " +
-				"acme --agree'"
-		case s.Challenge == challengeDNS:
-			l.Problem = "not ordered: dns-01 by hand needs somebody, run 'trivet certificate " +
-				"obtain " + name.Name + "'"
-		default:
-			l.Problem = "about to be ordered"
-		}
-		list = append(list, l)
-	}
-	return list, nil
 }

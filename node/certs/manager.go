@@ -34,7 +34,7 @@ func (m *Manager) Operations() map[string]control.Operation {
 			return m.acmeSettings(ctx)
 		}),
 		"certificate.import": control.Op(m.importCertificate),
-		"certificate.list":   control.Op(m.List),
+		"certificate.list":   control.PagedOp(m.page),
 		"certificate.obtain": control.Op(m.obtainCertificates),
 		"certificate.remove": control.Op(m.forgetCertificate),
 		"certificate.show":   control.Op(m.shownCertificate),

@@ -25,6 +25,15 @@ func Op[In, Out any](do func(ctx context.Context, in In) (Out, error)) Operation
 	}
 }
 
+// PagedOp is [Op] for a function that searches and pages by itself.
+func PagedOp[In, Out any](do func(context.Context, In, paging.Request) (Out, error)) Operation {
+	return func(ctx context.Context, body []byte) (any, error) {
+		page := paging.From(ctx)
+		whole := Op(func(ctx context.Context, in In) (Out, error) { return do(ctx, in, page) })
+		return whole(paging.With(ctx, paging.Request{}), body)
+	}
+}
+
 // SubjectOf is the address or the name that an operation is about, if its parameters have one.
 func SubjectOf(body []byte) string {
 	var in struct {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 
+	"trivet/paging"
 	"trivet/storage"
 )
 
@@ -35,6 +36,13 @@ func (s Spec[In, Out]) Ask(ctx context.Context, c *Client, request any) (out Out
 // Bind returns the operation, under its name.
 func (s Spec[In, Out]) Bind(do func(context.Context, In) (Out, error)) map[string]Operation {
 	return map[string]Operation{s.Name: Op(do)}
+}
+
+// BindPaged is Bind for a function that searches and pages by itself.
+func (s Spec[In, Out]) BindPaged(
+	do func(context.Context, In, paging.Request) (Out, error),
+) map[string]Operation {
+	return map[string]Operation{s.Name: PagedOp(do)}
 }
 
 // Field is a field of a struct, as JSON has it.

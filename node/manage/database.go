@@ -16,7 +16,8 @@ type (
 		Quota int64  `json:"quota_bytes"`
 	}
 	DatabaseList struct {
-		Dropped bool `json:"dropped"`
+		Dropped     bool `json:"dropped"`
+		OnlyDropped bool `json:"only_dropped,omitempty"`
 	}
 	DatabaseRestore struct {
 		Name string `json:"name"`
@@ -51,11 +52,6 @@ type (
 func (d *Directory) sqlOperations() map[string]control.Operation {
 	into := map[string]control.Operation{}
 	into["database.create"] = control.Op(d.createDatabase)
-	into["database.list"] = control.Op(func(
-		ctx context.Context, in DatabaseList,
-	) ([]storage.Database, error) {
-		return d.Store.Databases(ctx, in.Dropped)
-	})
 	into["database.drop"] = control.Op(control.Removing(d.Store.DropDatabase))
 	into["database.restore"] = control.Op(func(
 		ctx context.Context, in DatabaseRestore,

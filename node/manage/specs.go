@@ -9,7 +9,7 @@ import (
 
 // The operations that provision accounts, aliases and domains.
 var (
-	ListAccounts = control.Spec[control.Nothing, []storage.Account]{Name: "account.list",
+	ListAccounts = control.Spec[Within, []storage.Account]{Name: "account.list",
 		Summary: "List the accounts"}
 	ShowAccount = control.Spec[control.Named, storage.Account]{Name: "account.show",
 		Args: "ADDRESS", Summary: "Show an account"}
@@ -23,14 +23,14 @@ var (
 	RemoveAccount = control.Spec[control.Named, control.Removed]{Name: "account.remove",
 		Args: "ADDRESS", Summary: "Remove an account with all its mail"}
 
-	ListAliases = control.Spec[control.Nothing, []storage.Alias]{Name: "alias.list",
+	ListAliases = control.Spec[Within, []storage.Alias]{Name: "alias.list",
 		Summary: "List the aliases"}
 	AddAlias = control.Spec[AliasChange, storage.Alias]{Name: "alias.add",
 		Args: "ADDRESS TARGET...", Summary: "Create an alias for local or remote addresses"}
 	RemoveAlias = control.Spec[control.Named, control.Removed]{Name: "alias.remove",
 		Args: "ADDRESS", Summary: "Remove an alias"}
 
-	ListDomains = control.Spec[control.Nothing, []storage.Domain]{Name: "domain.list",
+	ListDomains = control.Spec[Within, []storage.Domain]{Name: "domain.list",
 		Summary: "List the hosted domains"}
 	AddDomain = control.Spec[control.Named, storage.Domain]{Name: "domain.add", Args: "DOMAIN",
 		Summary: "Host a domain; its postmaster@ and abuse@ go to the first administrator"}
@@ -43,7 +43,7 @@ var (
 
 func (d *Directory) provisioningOperations() map[string]control.Operation {
 	return control.Merge(
-		ListAccounts.Bind(control.Listing(d.Store.Accounts)),
+		d.listOperations(),
 		ShowAccount.Bind(func(ctx context.Context, in control.Named) (storage.Account, error) {
 			return d.Store.AccountByAddress(ctx, in.Name)
 		}),
@@ -51,12 +51,10 @@ func (d *Directory) provisioningOperations() map[string]control.Operation {
 		ImportAccounts.Bind(d.importAccounts),
 		RenameAccount.Bind(d.renameAccount),
 		RemoveAccount.Bind(control.Removing(d.Store.RemoveAccount)),
-		ListAliases.Bind(control.Listing(d.Store.Aliases)),
 		AddAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
 			return d.Store.CreateAlias(ctx, in.Address, in.Targets)
 		}),
 		RemoveAlias.Bind(control.Removing(d.Store.RemoveAlias)),
-		ListDomains.Bind(control.Listing(d.Store.Domains)),
 		AddDomain.Bind(d.addDomain),
 		RenameDomain.Bind(d.renameDomain),
 		RemoveDomain.Bind(control.Removing(d.Store.RemoveDomain)),

@@ -87,13 +87,13 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 		return nil, err
 	}
 	actor := "token " + token.Name
+	if e.list {
+		do = listing(do, token, r.URL.Query())
+	}
 	if err = a.authorize(ctx, token, e, body); err == nil {
 		result, err = do(journal.WithActor(ctx, actor), body)
 	}
 	a.journal.NoteChange(actor, e.name, control.SubjectOf(body), err)
-	if err == nil && e.narrow != nil && token.Domain != "" {
-		result = e.narrow(result, token.Domain)
-	}
 	return result, err
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
-	"slices"
 	"strings"
 
 	"trivet/node/control"
@@ -24,9 +23,9 @@ const (
 var roles = []string{roleRead, roleAccounts, roleRemove, roleAliases, roleDomains}
 
 var endpoints = []endpoint{
-	list(manage.ListAccounts, func(a storage.Account) string { return a.Address }),
-	list(manage.ListAliases, func(a storage.Alias) string { return a.Address }),
-	list(manage.ListDomains, func(d storage.Domain) string { return d.Name }),
+	list(manage.ListAccounts),
+	list(manage.ListAliases),
+	list(manage.ListDomains),
 	expose(manage.ShowAccount, roleRead, named),
 	expose(manage.SetAccount, roleAccounts,
 		func(in manage.AccountRequest) []string { return []string{in.Address} }),
@@ -57,8 +56,7 @@ type endpoint struct {
 	in, out                   reflect.Type
 	// subjects are the addresses and domains that a request is about.
 	subjects func(body []byte) ([]string, error)
-	// narrow takes out of a list what is not in a domain; nil: the result is no list.
-	narrow func(result any, domain string) any
+	list     bool // its input is a [manage.Within], and its query chooses a page
 }
 
 const prefix = "/api/v1/admin/"
@@ -79,12 +77,9 @@ func expose[In, Out any](s control.Spec[In, Out], role string, about func(In) []
 		}}
 }
 
-func list[In, T any](s control.Spec[In, []T], name func(T) string) endpoint {
-	e := expose(s, roleRead, func(In) []string { return nil })
-	e.narrow = func(result any, domain string) any {
-		return slices.DeleteFunc(result.([]T),
-			func(t T) bool { return domainOf(name(t)) != domain })
-	}
+func list[T any](s control.Spec[manage.Within, []T]) endpoint {
+	e := expose(s, roleRead, func(in manage.Within) []string { return in.Domains })
+	e.list = true
 	return e
 }
 

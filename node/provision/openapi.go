@@ -42,6 +42,7 @@ func (e endpoint) describe() object {
 		"summary":     e.summary,
 		"description": fmt.Sprintf("The same as `trivet %s --json`.", command),
 		"security":    []object{{"token": []string{e.role}}},
+		"parameters":  e.parameters(),
 		"requestBody": object{"required": e.args != "", "content": content(mediaJSON, request)},
 		"responses": object{
 			"200":     object{"description": "Done", "content": content(mediaJSON, schema(e.out))},

@@ -44,33 +44,12 @@ func scanAccount(st *sqlite.Stmt) Account {
 
 // Domains lists the hosted domains by name.
 func (s *Store) Domains(ctx context.Context) ([]Domain, error) {
-	var out []Domain
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT d.id, d.name, d.created, ifnull(p.alias_of, ''),
-			ifnull(p.delimiter, '`+DefaultDelimiter+`'), ifnull(p.catch_all, '')
-			FROM domain d LEFT JOIN domain_policy p ON p.domain_id = d.id ORDER BY d.name`,
-			func(st *sqlite.Stmt) bool {
-				out = append(out, Domain{ID: st.ColumnInt64(0), Name: st.ColumnText(1),
-					Created: engine.Millis(st.ColumnInt64(2)),
-					AliasOf: st.ColumnText(3), Delimiter: st.ColumnText(4),
-					CatchAll: st.ColumnText(5)})
-				return true
-			})
-	})
-	return out, engine.ReadError("list domains", err)
+	return NewLists(s).Domains(ctx, Selection{})
 }
 
 // Accounts lists the accounts by address.
 func (s *Store) Accounts(ctx context.Context) ([]Account, error) {
-	var out []Account
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+accountColumns+" FROM account ORDER BY address",
-			func(st *sqlite.Stmt) bool {
-				out = append(out, scanAccount(st))
-				return true
-			})
-	})
-	return out, engine.ReadError("list accounts", err)
+	return NewLists(s).Accounts(ctx, Selection{})
 }
 
 // Account returns the account with an id, or KindNotFound.
@@ -101,21 +80,7 @@ func (s *Store) account(ctx context.Context, sql string, key any) (Account, erro
 
 // Aliases lists the aliases by address.
 func (s *Store) Aliases(ctx context.Context) ([]Alias, error) {
-	var out []Alias
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT a.address, a.created, t.target FROM alias a
-			JOIN alias_target t ON t.alias_id = a.id ORDER BY a.address, t.target`,
-			func(st *sqlite.Stmt) bool {
-				if n := len(out); n == 0 || out[n-1].Address != st.ColumnText(0) {
-					out = append(out,
-						Alias{Address: st.ColumnText(0), Created: engine.Millis(st.ColumnInt64(1))})
-				}
-				last := &out[len(out)-1]
-				last.Targets = append(last.Targets, st.ColumnText(2))
-				return true
-			})
-	})
-	return out, engine.ReadError("list aliases", err)
+	return NewLists(s).Aliases(ctx, Selection{})
 }
 
 // Credentials returns the secrets of an account, also by a former address, or KindNotFound. They

@@ -3,10 +3,10 @@ package sql
 import (
 	"context"
 	"slices"
-	"time"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/paging"
 	"trivet/storage/database"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -133,7 +133,7 @@ func (s *Store) SetDatabaseQuota(ctx context.Context, name string, quota int64) 
 
 // DatabaseByName returns a database that is not dropped.
 func (s *Store) DatabaseByName(ctx context.Context, name string) (Database, error) {
-	all, err := s.databasesWhere(ctx, "d.name = ? AND d.dropped = 0", name)
+	all, err := s.databasesWhere(ctx, paging.Request{}, "d.name = ? AND d.dropped = 0", name)
 	if err != nil {
 		return Database{}, err
 	}
@@ -146,43 +146,7 @@ func (s *Store) DatabaseByName(ctx context.Context, name string) (Database, erro
 
 // Databases lists the databases by name; dropped: those that can be had back, too.
 func (s *Store) Databases(ctx context.Context, dropped bool) ([]Database, error) {
-	return s.databasesWhere(ctx, "? OR d.dropped = 0", dropped)
-}
-
-func (s *Store) databasesWhere(ctx context.Context, where string, arg any) ([]Database, error) {
-	all, places := []Database{}, map[int64]int{}
-	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
-		err := c.Rows(`SELECT d.id, d.name, ifnull(a.address, ''), d.quota, d.pages * 4096,
-			d.version, d.created, d.dropped, d.feed <> 0, d.quarantine FROM database d
-			LEFT JOIN account a ON a.id = d.owner_id WHERE `+where+`
-			ORDER BY d.name, d.dropped`, func(st *sqlite.Stmt) bool {
-			d := Database{ID: st.ColumnInt64(0), Name: st.ColumnText(1), Owner: st.ColumnText(2),
-				Quota: st.ColumnInt64(3), Bytes: st.ColumnInt64(4),
-				Version: uint64(st.ColumnInt64(5)), Feed: st.ColumnBool(8),
-				Quarantine: st.ColumnText(9), Created: time.UnixMilli(st.ColumnInt64(6)).UTC(),
-				Grants: []DatabaseGrant{}}
-			d.Behind = s.engine.Machine().BehindCopies()[d.ID].Reason
-			if at := st.ColumnInt64(7); at != 0 {
-				gone := time.UnixMilli(at).UTC()
-				d.Dropped = &gone
-			}
-			places[d.ID] = len(all)
-			all = append(all, d)
-			return true
-		}, arg)
-		if err != nil {
-			return err
-		}
-		return c.Rows(`SELECT g.database_id, a.address, g.privilege FROM database_grant g
-			JOIN account a ON a.id = g.account_id ORDER BY a.address`, func(st *sqlite.Stmt) bool {
-			if i, listed := places[st.ColumnInt64(0)]; listed {
-				all[i].Grants = append(all[i].Grants,
-					DatabaseGrant{st.ColumnText(1), Privilege(st.ColumnInt64(2)).String()})
-			}
-			return true
-		})
-	})
-	return all, engine.ReadError("list databases", err)
+	return s.ListDatabases(ctx, States{Live: true, Dropped: dropped}, paging.Request{})
 }
 
 // keepDatabases decides what may go: databases dropped long ago, parts of effects.

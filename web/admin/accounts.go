@@ -3,10 +3,10 @@ package admin
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"trivet/auth"
+	"trivet/paging"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -34,9 +34,8 @@ var accountActions = map[string]action{
 	}},
 	"account-name": {op: "account.set", subject: by("address"), scoped: true,
 		input: func(c *call, f form) (any, error) {
-			all, err := c.accounts()
-			named := func(a storage.Account) bool { return a.Address == f.text("address") }
-			if err == nil && !slices.ContainsFunc(all, named) { // the operation would create it
+			a, err := c.store.AccountByAddress(c.req.Context(), f.text("address"))
+			if err == nil && a.Address != f.text("address") { // the operation would create it
 				err = web.ErrNotFound
 			}
 			return object{"address": f.text("address"), "name": f.text("name")}, err
@@ -101,31 +100,30 @@ func (c *call) anotherVerifier(f form) (v storage.Verifier, err error) {
 	return c.verifier(f, v)
 }
 
-// accounts are those of the domains that the visitor administers.
-func (c *call) accounts() ([]storage.Account, error) {
-	var all []storage.Account
-	err := c.ask("account.list", object{}, &all)
-	return slices.DeleteFunc(all, func(a storage.Account) bool { return !c.scope.has(a.Address) }), err
-}
-
 type accountsPage struct {
 	Accounts []storage.Account
+	Totals   storage.ListTotals
 	Domains  []storage.Domain
 	Query    string
 	Domain   string
 }
 
-func loadAccounts(c *call) (any, error) {
+func loadAccounts(c *call) (_ any, err error) {
 	p := accountsPage{Query: c.query("q"), Domain: c.query("domain")}
-	var err error
-	if p.Domains, err = c.domains(); err != nil {
+	if p.Domains, err = c.domains(paging.Request{}); err != nil {
 		return nil, err
 	}
-	p.Accounts, err = c.accounts()
-	words := strings.ToLower(p.Query)
-	p.Accounts = slices.DeleteFunc(p.Accounts, func(a storage.Account) bool {
-		return p.Domain != "" && !strings.HasSuffix(a.Address, "@"+p.Domain) || !strings.Contains(strings.ToLower(a.Address+" "+a.Name), words)
-	})
+	page, in := c.window("accounts"), inDomains(c.scope.domains...)
+	if p.Domain != "" {
+		if !c.scope.has(p.Domain) {
+			return p, nil
+		}
+		in = inDomains(p.Domain)
+	}
+	err = cmp.Or(c.askPage("account.list", page, in, &p.Accounts),
+		c.askPage("directory.totals", page, in, &p.Totals))
+	p.Accounts = slices.DeleteFunc(p.Accounts,
+		func(a storage.Account) bool { return !c.scope.has(a.Address) })
 	return p, err
 }
 

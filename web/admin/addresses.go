@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -45,11 +46,14 @@ type addressesPage struct {
 
 func loadAddresses(c *call) (any, error) {
 	p := addressesPage{Query: c.query("q")}
-	err := c.askAll([]question{{"alias.list", object{}, &p.Aliases}, {"group.list", object{}, &p.Groups}, {"forward.list", object{}, &p.Forwards}})
+	err := cmp.Or(
+		c.askPage("alias.list", c.window("aliases"), inDomains(c.scope.domains...), &p.Aliases),
+		c.ask("group.list", object{}, &p.Groups), c.ask("forward.list", object{}, &p.Forwards))
 	wanted := func(address string, others []string) bool {
 		return c.scope.has(address) && strings.Contains(strings.ToLower(address+" "+strings.Join(others, " ")), strings.ToLower(p.Query))
 	}
-	p.Aliases = slices.DeleteFunc(p.Aliases, func(a storage.Alias) bool { return !wanted(a.Address, a.Targets) })
+	p.Aliases = slices.DeleteFunc(p.Aliases,
+		func(a storage.Alias) bool { return !c.scope.has(a.Address) })
 	p.Groups = slices.DeleteFunc(p.Groups, func(g storage.Group) bool { return !wanted(g.Address, g.Members) })
 	p.Forwards = slices.DeleteFunc(p.Forwards, func(f storage.Forward) bool { return !wanted(f.Address, f.Targets) })
 	return p, err

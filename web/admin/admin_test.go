@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/paging"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 	"trivet/web"
@@ -37,7 +39,7 @@ type bench struct {
 }
 
 // Operate implements [Operations].
-func (b *bench) Operate(_ context.Context, by storage.Account, name string, in, out any) error {
+func (b *bench) Operate(ctx context.Context, by storage.Account, name string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
@@ -48,13 +50,17 @@ func (b *bench) Operate(_ context.Context, by storage.Account, name string, in, 
 	if b.fail[name] != nil {
 		return b.fail[name]
 	}
-	answer := b.answers[name]
+	answer := cmp.Or(b.answers[name+" "+string(body)], b.answers[name])
 	if answer == "" && json.Unmarshal([]byte("{}"), out) == nil {
 		return nil
 	} else if answer == "" {
 		answer = "[]"
 	}
-	return json.Unmarshal([]byte(answer), out)
+	err = json.Unmarshal([]byte(answer), out)
+	if accounts, are := out.(*[]storage.Account); are {
+		*accounts = paging.Apply(paging.From(ctx), *accounts)
+	}
+	return err
 }
 
 func newBench(t *testing.T) *bench {
@@ -109,14 +115,17 @@ func newBench(t *testing.T) *bench {
 		"spam.settings.show": `{"greylist":{"delay":"1m0s"},"lists":[{"zone":"dnsbl.example","kind":"ip","points":2.5},{"zone":"z","kind":"domain","points":1,"codes":{"127.0.0.2":4}}],"rate":300}`,
 		"check.message": `{"dkim":[{"result":"pass","domain":"sender.example"}],"arc":{"result":"none"},"dmarc":{"result":"fail","reason":"nobody signed"},
 			"spam":{"action":"junk","probability":0.97,"threshold":0.9,"reasons":[{"name":"content","points":3.2,"text":"words"}]}}`,
-		"check.spf":             `{"result":"softfail","reason":"~all matches"}`,
-		"certificate.show":      `{"source":"acme","names":["mail.example.org"],"issuer":"CN=CA","sha256":"abcdef","pem":"-----BEGIN CERTIFICATE-----"}`,
-		"spam.reputation":       `[{"kind":"domain","name":"sender.example","wanted":2}]`,
-		"report.list":           `[{"id":4,"organization":"Big Mail","domain":"example.org","begin":1797465600,"messages":10,"failed":1},{"id":5,"organization":"Other","domain":"example.net","begin":1797465600,"messages":3,"failed":3}]`,
-		"report.show":           `[{"source":"192.0.2.77","count":9,"dkim":"pass","spf":"fail"}]`,
-		"report.tls.list":       `[{"id":6,"organization":"Big Mail","domain":"example.org","begin":1797465600,"good":8,"bad":0}]`,
-		"report.tls.show":       `[{"type":"sts","domain":"example.org","good":8,"bad":1,"failures":[{"result":"certificate-expired","count":1}]}]`,
-		"database.list":         `[{"name":"shop","owner":"ann@example.org","bytes":4096,"grants":[{"address":"eve@example.net","privilege":"read"}]},{"name":"old","dropped":"2026-12-01T00:00:00Z"}]`,
+		"check.spf":        `{"result":"softfail","reason":"~all matches"}`,
+		"certificate.show": `{"source":"acme","names":["mail.example.org"],"issuer":"CN=CA","sha256":"abcdef","pem":"-----BEGIN CERTIFICATE-----"}`,
+		"spam.reputation":  `[{"kind":"domain","name":"sender.example","wanted":2}]`,
+		"report.list":      `[{"id":4,"organization":"Big Mail","domain":"example.org","begin":1797465600,"messages":10,"failed":1},{"id":5,"organization":"Other","domain":"example.net","begin":1797465600,"messages":3,"failed":3}]`,
+		"report.show":      `[{"source":"192.0.2.77","count":9,"dkim":"pass","spf":"fail"}]`,
+		"report.tls.list":  `[{"id":6,"organization":"Big Mail","domain":"example.org","begin":1797465600,"good":8,"bad":0}]`,
+		"report.tls.show":  `[{"type":"sts","domain":"example.org","good":8,"bad":1,"failures":[{"result":"certificate-expired","count":1}]}]`,
+		"database.list":    `[{"name":"shop","owner":"ann@example.org","bytes":4096,"grants":[{"address":"eve@example.net","privilege":"read"}]}]`,
+
+		`database.list {"only_dropped":true}`: `[{"name":"old","dropped":"2026-12-01T00:00:00Z"}]`,
+
 		"certificate.list":      `[{"names":["mail.example.org"],"source":"acme","issuer":"CA","not_after":"2027-01-01T00:00:00Z"}]`,
 		"certificate.acme.show": `{"agreed":true,"directory":"https://ca.example/dir","challenge":"auto"}`,
 		"ban.list":              `[{"network":"192.0.2.0/24","reason":"guessing","created":"2026-11-22T10:00:00Z"}]`,
@@ -534,7 +543,8 @@ func (b *bench) changes() (n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, asked := range *b.asked {
-		if _, what, _ := strings.Cut(asked, " "); !strings.Contains(what, ".list ") && !strings.Contains(what, ".salt ") {
+		if _, what, _ := strings.Cut(asked, " "); !strings.Contains(what, ".list ") && !strings.Contains(what, ".salt ") &&
+			!strings.Contains(what, ".totals ") {
 			n++
 		}
 	}

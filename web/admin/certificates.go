@@ -84,5 +84,8 @@ func loadCertificates(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	return &p, c.askAll([]question{{"certificate.list", object{}, &p.Certificates}, {"certificate.acme.show", object{}, &p.Authority}, {"certificate.waiting", object{}, &p.Waiting}})
+	return &p, cmp.Or(
+		c.askPage("certificate.list", c.window("certificates"), object{}, &p.Certificates),
+		c.ask("certificate.acme.show", object{}, &p.Authority),
+		c.ask("certificate.waiting", object{}, &p.Waiting))
 }

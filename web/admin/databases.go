@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 
+	"trivet/paging"
 	"trivet/storage"
 )
 
@@ -28,15 +30,8 @@ type databasesPage struct{ Databases, Dropped []storage.Database }
 
 func loadDatabases(c *call) (any, error) {
 	var p databasesPage
-	var all []storage.Database
-	err := c.ask("database.list", object{"dropped": true}, &all)
-	for _, d := range all {
-		if d.Dropped == nil {
-			p.Databases = append(p.Databases, d)
-		} else {
-			p.Dropped = append(p.Dropped, d)
-		}
-	}
+	err := cmp.Or(c.askPage("database.list", c.window("databases"), object{}, &p.Databases),
+		c.ask("database.list", object{"only_dropped": true}, &p.Dropped))
 	return p, err
 }
 
@@ -48,7 +43,8 @@ func (p databasePage) QuotaMB() string { return megabytes(p.Quota) }
 func loadDatabase(c *call) (any, error) {
 	name := c.req.PathValue("name")
 	var all []storage.Database
-	if err := c.ask("database.list", object{}, &all); err != nil {
+	err := c.askPage("database.list", paging.Request{Search: name}, object{}, &all)
+	if err != nil {
 		return nil, err
 	}
 	i := slices.IndexFunc(all, func(d storage.Database) bool { return d.Name == name })

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/paging"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -128,26 +129,27 @@ type domainRow struct {
 }
 
 func loadDomains(c *call) (any, error) {
-	domains, err := c.domains()
+	domains, err := c.domains(c.window("domains"))
 	if err != nil {
 		return nil, err
 	}
-	accounts, err := c.accounts()
-	counts := map[string]int{}
-	for _, a := range accounts {
-		counts[a.Address[strings.LastIndexByte(a.Address, '@')+1:]]++
+	names := make([]string, len(domains))
+	for i, d := range domains {
+		names[i] = d.Name
 	}
+	var totals storage.ListTotals
+	err = c.ask("directory.totals", inDomains(names...), &totals)
 	rows := make([]domainRow, len(domains))
 	for i, d := range domains {
-		rows[i] = domainRow{d, counts[d.Name]}
+		rows[i] = domainRow{d, totals.ByDomain[d.Name]}
 	}
 	return rows, err
 }
 
 // domains are those that the visitor administers.
-func (c *call) domains() ([]storage.Domain, error) {
+func (c *call) domains(page paging.Request) ([]storage.Domain, error) {
 	var all []storage.Domain
-	err := c.ask("domain.list", object{}, &all)
+	err := c.askPage("domain.list", page, inDomains(c.scope.domains...), &all)
 	return slices.DeleteFunc(all, func(d storage.Domain) bool { return !c.scope.has(d.Name) }), err
 }
 
@@ -162,7 +164,7 @@ type domainPage struct {
 
 func loadDomain(c *call) (any, error) {
 	name := c.req.PathValue("name")
-	domains, err := c.domains()
+	domains, err := c.domains(paging.Request{Search: name})
 	if err != nil {
 		return nil, err
 	}

@@ -63,24 +63,24 @@ const queueOld = 4 * time.Hour
 
 func loadOverview(c *call) (any, error) {
 	var o overview
-	var accounts []storage.Account
-	var domains []storage.Domain
-	var databases []storage.Database
+	var directory storage.ListTotals
+	var databases storage.DatabaseTotals
 	var certificates []certificate
 	var samples []Sample
-	err := c.askAll([]question{{"status", object{}, &o.Status}, {"queue.list", object{"limit": 1}, &o.Queue}, {"account.list", object{}, &accounts},
-		{"domain.list", object{}, &domains}, {"database.list", object{}, &databases}, {"certificate.list", object{}, &certificates}, {"activity.list", object{}, &samples},
-		{"backup.status", object{}, &o.Backups}})
+	err := c.askAll([]question{
+		{"status", object{}, &o.Status},
+		{"queue.list", object{"limit": 1}, &o.Queue},
+		{"directory.totals", object{}, &directory},
+		{"database.totals", object{}, &databases},
+		{"certificate.list", object{"issued": true}, &certificates},
+		{"activity.list", object{}, &samples},
+		{"backup.status", object{}, &o.Backups},
+	})
 	if err != nil {
 		return nil, err
 	}
-	o.Accounts, o.Domains, o.Databases = len(accounts), len(domains), len(databases)
-	for _, a := range accounts {
-		o.Used += a.UsedBytes
-	}
-	for _, d := range databases {
-		o.Stored += d.Bytes
-	}
+	o.Accounts, o.Domains, o.Used = directory.Accounts, directory.Domains, directory.Bytes
+	o.Databases, o.Stored = databases.Databases, databases.Bytes
 	o.Charts = []lines{newLines("admin.mail-minute", samples, line{"received", func(s Sample) float64 { return s.Received }}, line{"refused", func(s Sample) float64 { return s.Refused }},
 		line{"sent", func(s Sample) float64 { return s.Sent }}),
 		newLines("admin.sql-minute", samples, line{"statements", func(s Sample) float64 { return s.Statements }})}
@@ -90,11 +90,9 @@ func loadOverview(c *call) (any, error) {
 		}
 	}
 	warnings := c.warnings(o, certificates)
-	for _, d := range databases {
-		if d.Quarantine != "" {
-			warnings = append(warnings,
-				warning{c.T("admin.warn-database", d.Name), "/admin/databases/" + d.Name, true})
-		}
+	for _, name := range databases.Quarantined {
+		warnings = append(warnings,
+			warning{c.T("admin.warn-database", name), "/admin/databases/" + name, true})
 	}
 	o.Summary, o.Warnings = c.summarize(warnings, o.Backups)
 	return o, nil

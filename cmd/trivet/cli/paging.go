@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,13 @@ func PageLists(parent *cobra.Command) {
 	}
 }
 
-func isList(cmd *cobra.Command) bool { return strings.HasSuffix(cmd.Name(), "list") }
+func isList(cmd *cobra.Command) bool {
+	return strings.HasSuffix(cmd.Name(), "list") || slices.Contains(otherLists, cmd.CommandPath())
+}
+
+// otherLists are those that are not called so.
+var otherLists = []string{"trivet calendar history", "trivet contact history",
+	"trivet imap submitters", "trivet trace"}
 
 // Paged adds --search, --offset and --limit to a list, or to a command that lists when it has no
 // arguments. They reach the node through the command's context.

@@ -1,0 +1,48 @@
+package manage
+
+import (
+	"context"
+
+	"trivet/node/control"
+	"trivet/paging"
+	"trivet/storage"
+)
+
+// Within narrows a list to some domains.
+type Within struct {
+	Domains []string `json:"domain" help:"list only what is in this domain"`
+}
+
+// listOperations are the lists that storage searches and pages.
+func (d *Directory) listOperations() map[string]control.Operation {
+	lists := d.Store.Lists
+	return control.Merge(
+		ListAccounts.BindPaged(selecting(lists.Accounts)),
+		ListAliases.BindPaged(selecting(lists.Aliases)),
+		ListDomains.BindPaged(selecting(lists.Domains)),
+		map[string]control.Operation{
+			"directory.totals": control.PagedOp(selecting(lists.Totals)),
+			"database.list":    control.PagedOp(d.listDatabases),
+			"database.totals":  control.Op(control.Listing(d.Store.DatabaseTotals)),
+		})
+}
+
+func selecting[Out any](
+	list func(context.Context, storage.ListSelection) (Out, error),
+) func(context.Context, Within, paging.Request) (Out, error) {
+	return func(ctx context.Context, in Within, page paging.Request) (out Out, err error) {
+		for i, name := range in.Domains {
+			if in.Domains[i], err = storage.CanonicalDomain(name); err != nil {
+				return out, err
+			}
+		}
+		return list(ctx, storage.ListSelection{Request: page, Domains: in.Domains})
+	}
+}
+
+func (d *Directory) listDatabases(
+	ctx context.Context, in DatabaseList, page paging.Request,
+) ([]storage.Database, error) {
+	which := storage.DatabaseStates{Live: !in.OnlyDropped, Dropped: in.Dropped || in.OnlyDropped}
+	return d.Store.ListDatabases(ctx, which, page)
+}
