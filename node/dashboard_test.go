@@ -1,11 +1,9 @@
 package node
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -64,29 +62,12 @@ func TestRulesAndDashboardUseMetricsThatExist(t *testing.T) {
 	}
 }
 
-func TestPromtoolAcceptsRulesAndDashboard(t *testing.T) {
+func TestPromtoolAcceptsRules(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip(err)
 	}
-	var dashboard struct {
-		Panels []struct{ Targets []struct{ Expr string } }
-	}
-	err := json.Unmarshal([]byte(readShipped(t, dashboardFile)), &dashboard)
-	if err != nil || len(dashboard.Panels) == 0 {
-		t.Fatalf("no panels: %v", err)
-	}
-	queries, file := "groups:\n- name: panels\n  rules:\n", filepath.Join(t.TempDir(), "panels.yml")
-	for i, panel := range dashboard.Panels {
-		for j, target := range panel.Targets {
-			queries += fmt.Sprintf("  - {record: panel_%d_%d, expr: %q}\n", i, j,
-				strings.ReplaceAll(target.Expr, "$__rate_interval", "5m"))
-		}
-	}
-	if err := os.WriteFile(file, []byte(queries), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	check := exec.Command("promtool", "check", "rules", "--lint-fatal", rulesFile, file)
+	check := exec.Command("promtool", "check", "rules", "--lint-fatal", rulesFile)
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -72,3 +72,27 @@ func TestCatalogQueries(t *testing.T) {
 		}
 	}
 }
+
+// The kinds of query behind the pickers and the time macros of Grafana's data source.
+func TestQueriesOfDashboards(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t), t.Context()
+	conn := f.open("")
+	f.must(conn.Exec(ctx, `CREATE TABLE readings (at timestamptz);
+		INSERT INTO readings VALUES ('2026-11-02 09:00Z'), ('2026-11-02 10:03Z')`))
+	const path = `string_to_array(current_setting('search_path'), ',')`
+	for want, query := range map[string]string{
+		"readings": `SELECT table_name FROM information_schema.tables WHERE table_schema IN
+			(SELECT trim(p[n]) FROM generate_series(1, array_upper(` + path + `, 1)) AS n, ` +
+			path + ` p)`,
+		"at": `SELECT quote_ident(column_name) FROM information_schema.columns
+			WHERE table_name = (parse_ident('public.readings'))[2]`,
+		"1793613600": `SELECT floor(extract(epoch from at)/300)*300 FROM readings
+			WHERE at BETWEEN '2026-11-02T10:00:00.123Z' AND '2026-11-02T11:00:00Z' GROUP BY 1`,
+	} {
+		r := conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil).Read()
+		if r.Err != nil || len(r.Rows) != 1 || string(r.Rows[0][0]) != want {
+			t.Errorf("%s: %s, %v", query, r.Rows, r.Err)
+		}
+	}
+}

@@ -84,6 +84,7 @@ func New(version string) *Metrics {
 		Name: "trivet_queue_ended_total",
 		Help: "Recipients in the queue that are done with, by how they ended.",
 	}, []string{"end"})
+	m.Ended(queue.EndUntold, 0) // a rule sees no increase in a series that begins at 1
 	m.connections = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_queue_connections_total",
 		Help: "Connections to other mail servers, by outcome.",
