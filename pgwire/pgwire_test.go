@@ -32,6 +32,7 @@ type fixture struct {
 	t       *testing.T
 	store   *storage.Store
 	address string
+	server  *Server
 }
 
 func newFixture(t *testing.T) *fixture { return newFixtureWith(t, Config{}) }
@@ -71,7 +72,7 @@ func newFixtureWithin(t *testing.T, cfg Config, limits storage.SQLLimits) *fixtu
 		defer cancel()
 		server.Shutdown(ctx)
 	})
-	return &fixture{t, store, l.Addr().String()}
+	return &fixture{t, store, l.Addr().String(), server}
 }
 
 func selfSigned(t *testing.T) *tls.Config {

@@ -32,6 +32,8 @@ const (
 	loginTime = 30 * time.Second
 	// writeTime is how long a client may take to accept what fits into a buffer.
 	writeTime = 30 * time.Second
+	// farewellTime is how long a session that is cut off may take to say why.
+	farewellTime = time.Second
 	// maxPending bounds a CREATE TRIGGER that comes in pieces, in octets.
 	maxPending = 256 << 10
 	// flushAt is how much is buffered before it is sent, in octets.
@@ -172,14 +174,14 @@ func (s *Server) cancel(pid uint32, secret []byte) {
 	}
 }
 
-// Shutdown stops accepting, ends the sessions that do nothing, and waits for the
-// others; when ctx ends first it cuts them off.
+// Shutdown stops accepting, and ends each session with 57P01 once it is outside a transaction.
+// When ctx ends first, the transactions that are left are rolled back.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.closing = true
 	s.stop()
 	for _, n := range s.sessions {
-		n.askToEnd("the server is stopping")
+		n.endAfterTransaction()
 	}
 	s.mu.Unlock()
 	done := make(chan struct{})
@@ -194,8 +196,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	s.mu.Lock()
 	for _, n := range s.sessions {
+		n.askToEnd(whyStopping)
 		n.interrupt()
-		n.conn.Close()
+		conn := n.conn
+		defer time.AfterFunc(farewellTime, func() { conn.Close() }).Stop()
 	}
 	s.mu.Unlock()
 	<-done

@@ -45,12 +45,14 @@ type session struct {
 	skipping   bool   // an error came in an extended query: until Sync
 	buffered   int    // octets not flushed yet
 
-	mu      sync.Mutex
-	ctx     context.Context // of what the client asks; nil before it asked anything
-	cancel  context.CancelFunc
-	idle    bool   // waits for the client
-	leaving string // why the session is to end; empty: it is not
-	shown   activity
+	mu       sync.Mutex
+	ctx      context.Context // of what the client asks; nil before it asked anything
+	cancel   context.CancelFunc
+	idle     bool   // waits for the client
+	leaving  string // why the session is to end; empty: it is not
+	stopping bool   // the server is: the session ends once it is not midway
+	midway   bool   // in a transaction, or before the Sync of an extended query
+	shown    activity
 }
 
 // errEnd: the client has gone, or was told to.
@@ -167,6 +169,7 @@ func (n *session) waiting() (leaving string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.idle = true
+	n.leaveIfStopping()
 	return n.leaving
 }
 
@@ -175,7 +178,7 @@ func (n *session) waiting() (leaving string) {
 func (n *session) working() (ctx context.Context, leaving string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.idle = false
+	n.idle, n.midway = false, true
 	if n.ctx == nil || n.ctx.Err() != nil {
 		n.ctx, n.cancel = context.WithCancel(context.Background())
 	}
@@ -188,6 +191,24 @@ func (n *session) askToEnd(why string) {
 	defer n.mu.Unlock()
 	n.leaving = why
 	if n.idle {
+		n.conn.SetReadDeadline(time.Unix(1, 0))
+	}
+}
+
+const whyStopping = "the server is stopping"
+
+// endAfterTransaction has a session end as soon as it waits for its client outside a transaction.
+func (n *session) endAfterTransaction() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stopping = true
+	n.leaveIfStopping()
+}
+
+// leaveIfStopping is called with n.mu held. It reads midway only of a session that waits.
+func (n *session) leaveIfStopping() {
+	if n.stopping && n.idle && !n.midway {
+		n.leaving = whyStopping
 		n.conn.SetReadDeadline(time.Unix(1, 0))
 	}
 }
@@ -259,6 +280,7 @@ func (n *session) ready() error {
 	n.reportZone()
 	status := byte(n.sql.Status())
 	n.answered(status)
+	n.midway = status != 'I'
 	n.send(&pgproto3.ReadyForQuery{TxStatus: status})
 	return n.flush()
 }

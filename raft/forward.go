@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
@@ -54,6 +55,10 @@ func (n *Node) ask(ctx context.Context, leader string, lasting context.Context, 
 	return answer, err
 }
 
+// formerLeaderGrace is how long a node that has ceased to lead may take to answer [Node.AskLeader].
+// After a transfer it finishes through its successor, and asking again would not be safe.
+const formerLeaderGrace = 3 * time.Second
+
 // AskLeader calls one of Config.Handlers on the node that leads, and returns the octets of its answer, at most so many. asked is
 // false if nothing was asked: this node leads, nobody is known to, or who does cannot be reached. An error of kind ErrUnknown
 // says that the other may have done what it was asked for.
@@ -62,7 +67,10 @@ func (n *Node) AskLeader(ctx context.Context, path string, body []byte, most int
 	if leader == "" {
 		return nil, false, nil
 	}
-	answer, err = n.ask(ctx, leader, lasting, path, body, most)
+	patient, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(lasting, func() { time.AfterFunc(formerLeaderGrace, cancel) })()
+	answer, err = n.ask(ctx, leader, patient, path, body, most)
 	var unsent *dialError
 	if errors.As(err, &unsent) {
 		return nil, false, nil

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"trivet/dns"
@@ -27,7 +28,8 @@ type Replica struct {
 	Resolver *dns.Resolver
 	Disk     *datadir.DiskSpace
 
-	failpoint func(site string) error
+	failpoint  func(site string) error
+	servingSQL atomic.Int64 // requests of other nodes under way
 }
 
 // Config says where a replica is. The caller holds the lock of Dir.
@@ -85,6 +87,7 @@ func (r *Replica) Attach(observe func(took time.Duration, err error)) {
 
 // Close stops the log, then the state under it.
 func (r *Replica) Close() error {
+	r.finishSQL()
 	return errors.Join(r.Raft.Close(), r.Store.Close())
 }
 

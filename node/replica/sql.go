@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"trivet/storage"
 )
@@ -40,6 +41,8 @@ func (r *Replica) AskSQL(
 
 // serveSQL answers what another node's AskSQL asks: how far this one is, and what became of it.
 func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
+	r.servingSQL.Add(1)
+	defer r.servingSQL.Add(-1)
 	body, err := io.ReadAll(http.MaxBytesReader(w, request.Body, storage.MaxSQLAsked))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -53,6 +56,14 @@ func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 	}
 	// who asked sees that it is too short
 	_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, r.Raft.Status().Applied), answer...))
+}
+
+// finishSQL waits for the statements that other nodes sent here while this one led: cut off, their
+// outcome would be unknown.
+func (r *Replica) finishSQL() {
+	for began := time.Now(); r.servingSQL.Load() > 0 && time.Since(began) < proposeTimeout; {
+		time.Sleep(mostRetry)
+	}
 }
 
 // SQLHandlers answer other nodes that ask the leader to run SQL.
