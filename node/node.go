@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net"
 	"sync/atomic"
 
 	"trivet/auth"
@@ -47,7 +48,8 @@ type Node struct {
 	*replica.Replica
 	parts
 	servers
-	unlock func() // of the data directory
+	unlock  func() // of the data directory
+	resumed bool   // its ports stayed open, so clients are waiting
 }
 
 // parts are the packages below this one, each after those that it uses.
@@ -79,6 +81,7 @@ type parts struct {
 // servers are made by [Node.Serve].
 type servers struct {
 	guard    *auth.Guard
+	web      *web.Server
 	shell    *web.Shell
 	webmail  *mail.Room
 	imports  *transfer.ImportJobs
@@ -97,6 +100,8 @@ type Options struct {
 	Log      *slog.Logger
 	Version  string // of this binary
 	AnyPort  bool   // a port that is taken is replaced by a free one
+
+	Inherited []net.Listener // of the process before this one
 }
 
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
@@ -106,7 +111,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var open config.Listeners
+	open, rest := o.Settings.Listen.Adopt(o.Inherited)
 	defer func() {
 		if err != nil {
 			open.Close()
@@ -120,8 +125,9 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 		return nil, err
 	}
 	// Before anything that takes time: a taken port is the likeliest mistake.
-	err = WaitFor(ctx, o.Log, func() (err error) {
-		open, err = o.Dir.OpenListeners(o.Settings.Listen, o.AnyPort)
+	err = WaitFor(ctx, o.Log, func() error {
+		opened, err := o.Dir.OpenListeners(rest, o.AnyPort)
+		maps.Copy(open, opened)
 		return err
 	})
 	if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -130,7 +136,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if n, err = assemble(o, open); err != nil {
 		return nil, err
 	}
-	n.unlock = unlock
+	n.unlock, n.resumed = unlock, len(o.Inherited) > 0
 	return n, nil
 }
 

@@ -24,7 +24,7 @@ type service struct {
 // Serve answers the listeners, which it closes, until ctx ends or one fails. onReady is called once
 // the node can do its work.
 func (n *Node) Serve(ctx context.Context, onReady func()) error {
-	open := n.Listeners
+	open, ports := n.clientPorts()
 	if err := n.certs.Load(); err != nil {
 		open.Close()
 		return err
@@ -35,8 +35,12 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 		return err
 	}
 	run := &serving{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
-	run.start(early)
-	background, stop := context.WithCancel(ctx)
+	first, held := early, []service(nil)
+	if n.resumed && !n.lacksState() { // HTTP that has waited so far is not to get 503 now
+		first, held = early[:1], early[1:]
+	}
+	run.start(first)
+	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	run.wait.Go(func() { n.certs.Keyring.Run(background) })
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
@@ -52,6 +56,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 		n.Log.Error("mail is not served", "error", err)
 		run.failed <- err
 	}
+	run.start(held)
 	run.start(late)
 	for _, work := range n.workers() {
 		run.wait.Go(func() { work(background) })
@@ -63,6 +68,9 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	select {
 	case <-ctx.Done():
 		n.Log.Info("stopping")
+		run.ending.Store(true)
+		n.resign(background)
+		n.handOver(background, ports)
 	case err = <-run.failed:
 	}
 	stop()
@@ -98,7 +106,7 @@ func (n *Node) workers() []func(context.Context) {
 // waitForMail waits until mail can be answered: until the node is ready, or not for long, because
 // reads need no majority. A node that has just joined has nothing to read until it has caught up.
 func (n *Node) waitForMail(ctx context.Context) {
-	if n.Dir.Joining() || n.Store.Damaged() != nil {
+	if n.lacksState() {
 		n.Log.Info("getting the state from the others; mail is served when that is done")
 		if n.WaitReady(ctx) != nil {
 			return
@@ -110,6 +118,8 @@ func (n *Node) waitForMail(ctx context.Context) {
 		n.Log.Warn("serving before the node is ready", "error", err)
 	}
 }
+
+func (n *Node) lacksState() bool { return n.Dir.Joining() || n.Store.Damaged() != nil }
 
 // serving are the services that run.
 type serving struct {

@@ -22,7 +22,8 @@ import (
 	"trivet/web/sql"
 )
 
-// earlyServices are those that say what the node does, which start at once.
+// earlyServices are those that say what the node does, which start at once: the control socket,
+// then HTTP.
 func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	socket, err := control.Listen(n.Dir)
 	if err != nil {
@@ -53,7 +54,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		socket.Close()
 		return nil, err
 	}
-	n.shell = webServer.Shell()
+	n.web, n.shell = webServer, webServer.Shell()
 	if err := n.mountPages(sqlServer); err != nil {
 		socket.Close()
 		return nil, err

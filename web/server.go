@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -68,6 +69,8 @@ type Server struct {
 	http  *http.Server
 	shell *Shell // nil without pages
 
+	draining atomic.Bool
+
 	mu     sync.Mutex
 	silent map[net.Conn]struct{} // connections that have not sent anything
 }
@@ -108,7 +111,7 @@ func NewServer(cfg Config) (*Server, error) {
 		handler = byHost(cfg.Hosts, handler, protect(pageless))
 	}
 	s.http = &http.Server{
-		Handler:           challengeFirst(cfg.Challenge, handler),
+		Handler:           s.lastIfDraining(challengeFirst(cfg.Challenge, handler)),
 		ReadHeaderTimeout: ReadHeaderTimeout,
 		ReadTimeout:       ReadTimeout,
 		WriteTimeout:      WriteTimeout,
@@ -190,6 +193,19 @@ func (s *Server) Serve(l net.Listener) error {
 // ServeTLS is Serve for connections that begin with TLS, HTTP/2 among them.
 func (s *Server) ServeTLS(l net.Listener) error {
 	return s.http.ServeTLS(newCountingListener(l, MaxConnections, MaxSiteConnections), "", "")
+}
+
+// Drain makes each answer the last of its connection. Unlike closing an idle connection, that
+// cannot cross a request on its way.
+func (s *Server) Drain() { s.draining.Store(true) }
+
+func (s *Server) lastIfDraining(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s.draining.Load() && r.Header.Get("Upgrade") == "" {
+			w.Header().Set("Connection", "close") // GOAWAY in HTTP/2
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // Shutdown stops accepting and waits for the requests under way; when ctx ends

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"runtime/pprof"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/node"
 	"trivet/node/config"
+	"trivet/node/handover"
 )
 
 func (c nodeCommands) serveCommand() *cobra.Command {
@@ -22,21 +24,26 @@ func (c nodeCommands) serveCommand() *cobra.Command {
 	load := settingFlags(cmd, config.Default(), config.KeyNode)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		early, _ := load("") // the flags alone; what is wrong with them is told below
-		if err := node.WaitFor(cmd.Context(), config.NewLogger(c.Err, early),
-			c.Dir.CheckSetUp); err != nil || cmd.Context().Err() != nil {
+		log := config.NewLogger(c.Err, early)
+		inherited, err := handover.Inherit() // first, so that they close if the start fails
+		if err != nil {
+			log.Warn("systemd may keep the ports open if this process fails", "error", err)
+		}
+		err = node.WaitFor(cmd.Context(), log, c.Dir.CheckSetUp)
+		if err != nil || cmd.Context().Err() != nil {
 			return err
 		}
 		s, err := load(c.Dir.SettingsFile())
 		if err != nil {
 			return err
 		}
-		log := config.NewLogger(c.Err, s)
+		log = config.NewLogger(c.Err, s)
 		if remove := os.Getenv(demoNodeVariable); remove != "" {
 			return c.serveDemoNode(cmd.Context(), s, remove)
 		}
 		return c.serve(cmd.Context(), s, log, false, func(*node.Node) error {
 			return tellManager(log)
-		})
+		}, inherited...)
 	}
 	return cmd
 }
@@ -73,15 +80,16 @@ func leaveIfStuck(log *slog.Logger, stacks io.Writer, limit time.Duration, close
 // error stops the node.
 func (c nodeCommands) serve(
 	ctx context.Context, s config.Settings, log *slog.Logger, fallback bool,
-	ready func(*node.Node) error,
+	ready func(*node.Node) error, inherited ...net.Listener,
 ) error {
 	tuneRuntime()
 	n, err := node.Open(ctx, node.Options{
-		Dir:      c.Dir,
-		Settings: s,
-		Log:      log,
-		Version:  release,
-		AnyPort:  fallback,
+		Dir:       c.Dir,
+		Settings:  s,
+		Log:       log,
+		Version:   release,
+		AnyPort:   fallback,
+		Inherited: inherited,
 	})
 	if errors.Is(err, context.Canceled) {
 		return nil
@@ -100,7 +108,8 @@ func (c nodeCommands) serve(
 	closed := make(chan struct{})
 	defer close(closed)
 	context.AfterFunc(ctx, func() {
-		leaveIfStuck(log, c.Err, time.Duration(s.ShutdownTimeout)+closeTimeout, closed)
+		limit := s.DrainTime() + time.Duration(s.ShutdownTimeout) + closeTimeout
+		leaveIfStuck(log, c.Err, limit, closed)
 	})
 	err = n.Serve(ctx, func() {
 		if err := ready(n); err != nil {

@@ -107,6 +107,34 @@ func (m ListenMap) Open(fallback bool) (Listeners, error) {
 	return opened, nil
 }
 
+// Adopt names those of some open listeners that m asks for, and closes the others. rest is what is
+// still to be opened.
+func (m ListenMap) Adopt(inherited []net.Listener) (adopted Listeners, rest ListenMap) {
+	adopted, rest = Listeners{}, maps.Clone(m)
+	for _, l := range inherited {
+		i := slices.IndexFunc(ListenNames[:], func(name string) bool { return isAt(l, rest[name]) })
+		if i < 0 {
+			l.Close()
+			continue
+		}
+		adopted[ListenNames[i]] = l
+		delete(rest, ListenNames[i])
+	}
+	return adopted, rest
+}
+
+func isAt(l net.Listener, address string) bool {
+	has, isTCP := l.Addr().(*net.TCPAddr)
+	wanted, err := net.ResolveTCPAddr("tcp", address)
+	if !isTCP || err != nil || has.Port != wanted.Port {
+		return false
+	}
+	if wanted.IP == nil || wanted.IP.IsUnspecified() {
+		return has.IP.IsUnspecified()
+	}
+	return has.IP.Equal(wanted.IP)
+}
+
 func listenHint(name string, err error) string {
 	switch {
 	case errors.Is(err, syscall.EACCES):

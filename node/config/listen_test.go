@@ -95,3 +95,23 @@ func freeAddress(t *testing.T) string {
 	defer l.Close()
 	return l.Addr().String()
 }
+
+func TestAdoptKeepsOnlyWhatIsStillWanted(t *testing.T) {
+	before, err := ListenMap{ListenSMTP: "127.0.0.1:0", ListenIMAP: "127.0.0.1:0",
+		ListenSQL: "127.0.0.1:0"}.Open(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer before.Close()
+	now := ListenMap(before.Addresses())
+	now[ListenIMAP] = strings.TrimPrefix(now[ListenIMAP], "127.0.0.1")
+	delete(now, ListenSQL)
+	adopted, rest := now.Adopt(slices.Collect(maps.Values(before)))
+	if len(adopted) != 1 || adopted[ListenSMTP] != before[ListenSMTP] ||
+		rest.String() != "imap="+now[ListenIMAP] {
+		t.Errorf("adopted %v, left %v", adopted.Addresses(), rest)
+	}
+	if before[ListenIMAP].Close() == nil || before[ListenSQL].Close() == nil {
+		t.Error("a listener that is not wanted stays open")
+	}
+}

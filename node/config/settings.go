@@ -358,3 +358,7 @@ func NewNodeID() Text {
 
 // DemoDomain cannot exist outside (RFC 2606).
 const DemoDomain = "demo.example"
+
+// DrainTime is how long a node that has handed its ports over serves its connections as usual,
+// before ShutdownTimeout begins.
+func (s Settings) DrainTime() time.Duration { return time.Duration(s.ShutdownTimeout) / 4 }
