@@ -22,6 +22,7 @@ var installers = map[string]string{
 		bash -n usr/share/bash-completion/completions/trivet
 		test -s usr/share/zsh/vendor-completions/_trivet
 		OWNER=$(grep ^trivet: etc/passwd | cut -d: -f3,4)`,
+	// rpm runs scripts within the root, which has no shell: testService runs them.
 	"rpm": `rpm --root $ROOT -i --nodeps --noscripts --ignorearch $OUT/*.$MACHINE.rpm
 		test -s usr/share/fish/vendor_completions.d/trivet.fish`,
 	"image": `skopeo --insecure-policy --override-arch $ARCH copy -q \
@@ -39,10 +40,14 @@ const mainJob = `
 	trivet="chroot --userspec=${OWNER:-0} . $QEMU /usr/bin/trivet"
 	$trivet version | grep "1.2.3 .*linux/$ARCH"
 	echo long-enough | $trivet setup you@example.org --password-stdin --resolver off
-	$trivet serve &
+	$trivet serve &` + sendMessage + readMessage
+
+const sendMessage = `
 	printf 'From: me@example.net\r\nSubject: It works\r\n\r\nHello\r\n' >message
 	curl -sS --retry 60 --retry-delay 1 --retry-all-errors smtp://127.0.0.1/client.example.net \
-		--mail-from me@example.net --mail-rcpt you@example.org -T message
+		--mail-from me@example.net --mail-rcpt you@example.org -T message`
+
+const readMessage = `
 	curl -sS -u you@example.org:long-enough 'imap://127.0.0.1/INBOX;UID=1' | grep 'It works'`
 
 func TestPackages(t *testing.T) {
@@ -58,6 +63,8 @@ func TestPackages(t *testing.T) {
 		}
 		shell(t, again, "sha256sum -c "+out+"/SHA256SUMS")
 	})
+	t.Run("service", func(t *testing.T) { testService(t, out) })
+	t.Run("upgrade", func(t *testing.T) { testUpgrade(t, out) })
 	for arch, machine := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
 		for kind, install := range installers {
 			t.Run(kind+"-"+arch, func(t *testing.T) {
