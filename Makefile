@@ -20,7 +20,7 @@ TEST    := $(if $(SCRATCH),TMPDIR=$(SCRATCH)) $(GO) test -vet=off
 # System tests wait about half of their time, so two run on each core.
 JOBS    ?= $(shell echo $$((2 * $$(nproc))))
 
-.PHONY: help build install run test unit system lint nemesis powercut queue big bench \
+.PHONY: help build install run test unit system lint nemesis powercut queue big bench dex \
 	benchimap benchdav davclients benchsql sqllogic sqltools eval-spam eval-signs prior fuzz doc \
 	clean package test-package scale benchapps wpt hono benchsites h2spec
 
@@ -128,6 +128,16 @@ bin/hono-examples:
 
 benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=requests or mail
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SITES=3 $(GO) test -count=1 -v -run '^TestBenchSites$$/$(ONLY)' ./test
+
+DEX ?= bin/dex
+
+dex: build | $(DEX) ## log in through dex, which takes two minutes to build
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DEX='$(abspath $(DEX))' $(GO) test -count=1 -v -run '^TestSSOWithDex$$' ./test
+
+bin/dex:
+	test -d $@-source || git clone --filter=blob:none https://github.com/dexidp/dex $@-source
+	git -C $@-source checkout -q ab64ed778070e983cbb10cfc07ea4bb397d14312
+	$(GO) -C $@-source build -o ../dex ./cmd/dex
 
 h2spec: build ## run the conformance suite of HTTP/2
 	GOBIN=$(CURDIR)/bin $(GO) install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible

@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-ldap/ldap/v3"
+	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/oauth2"
 )
 
@@ -316,4 +317,110 @@ func TestSSOAsProvider(t *testing.T) {
 	n.has(v.bearing(token.AccessToken, "/oauth/userinfo", ""), "200 OK")
 	n.later(61 * time.Minute)
 	n.has(v.bearing(token.AccessToken, "/oauth/userinfo", ""), "401 ")
+}
+
+func TestSSOKeyRotation(t *testing.T) {
+	t.Parallel()
+	n, ctx := newPeopleNode(t, "ann@a.example"), t.Context()
+	n.refuses("sso rotate", "client add")
+	added := n.run("sso client add wiki " + n.url("/account") + " --issuer " + n.url(""))
+	provider, err := oidc.NewProvider(ctx, n.url(""))
+	n.must(err)
+	wiki := oauth2.Config{ClientID: "wiki", ClientSecret: n.value(added, "client_secret"),
+		Endpoint: provider.Endpoint(), RedirectURL: n.url("/account"), Scopes: []string{"openid"}}
+	v := n.visitor("ann@a.example")
+	logIn := func() *oauth2.Token {
+		back, err := v.client.Get(wiki.AuthCodeURL("s"))
+		v.read(back, err)
+		token, err := wiki.Exchange(ctx, back.Request.URL.Query().Get("code"))
+		n.must(err)
+		_, err = provider.Verifier(&oidc.Config{ClientID: "wiki"}).
+			Verify(ctx, token.Extra("id_token").(string))
+		n.must(err)
+		return token
+	}
+	counts := func(token *oauth2.Token, want bool) {
+		t.Helper()
+		_, access := provider.UserInfo(ctx, oauth2.StaticTokenSource(token))
+		_, refresh := wiki.TokenSource(ctx, &oauth2.Token{RefreshToken: token.RefreshToken}).Token()
+		if want != (access == nil) || want != (refresh == nil) {
+			t.Errorf("want %t: %v, %v", want, access, refresh)
+		}
+	}
+	early, first := logIn(), n.value(v.get("/oauth/keys"), "kid")
+	second := n.value(n.run("sso rotate"), "key_id")
+	n.has(v.get("/oauth/keys"), first, second, `!"d":`)
+	counts(early, true)
+	late := logIn()
+	third := n.value(n.run("sso rotate --revoke"), "key_id")
+	n.has(v.get("/oauth/keys"), "!"+first, "!"+second, third)
+	counts(early, false)
+	counts(late, false)
+	counts(logIn(), true)
+	fourth := n.value(n.run("sso rotate"), "key_id")
+	n.later(31 * 24 * time.Hour)
+	n.has(v.get("/oauth/keys"), "!"+third, fourth)
+}
+
+const ssoDex = `issuer: http://%[1]s/dex
+web: {http: "%[1]s"}
+storage: {type: memory}
+oauth2: {skipApprovalScreen: true, passwordConnector: local}
+staticClients:
+- {id: trivet, name: Trivet, secret: %[2]q, redirectURIs: [%[3]q]}
+- {id: phone, name: Phone, secret: %[2]q}
+enablePasswordDB: true
+staticPasswords:
+- {userID: u1, email: ann@a.example, username: Ann Dex, hash: %[4]q, groups: [it]}
+- {userID: u2, email: bob@b.example, username: Bob, hash: %[4]q}
+`
+
+func TestSSOWithDex(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("TRIVET_DEX") == "" {
+		t.Skip("see 'make dex'")
+	}
+	n, at, conf := newPeopleNode(t, "bob@b.example"), free(t), filepath.Join(t.TempDir(), "conf")
+	hash, err := bcrypt.GenerateFromPassword([]byte("at-dex"), bcrypt.DefaultCost)
+	n.must(err)
+	n.must(os.WriteFile(conf,
+		fmt.Appendf(nil, ssoDex, at, password, n.url("/login/sso/a.example"), hash), 0o600))
+	stop := n.beside(at, os.Getenv("TRIVET_DEX"), "serve", conf)
+	n.run("sso oidc a.example --client-id trivet --client-secret-stdin --create --scope groups " +
+		"--right it=domain-admin --issuer http://" + at + "/dex")
+
+	logIn := func(user string) string {
+		v := n.visitor("")
+		onward := func(r *http.Response, err error) (*http.Response, error) {
+			v.read(r, err)
+			next, err := r.Request.URL.Parse(strings.TrimPrefix(r.Header.Get("Refresh"), "0; url="))
+			n.must(err)
+			return v.client.Get(next.String())
+		}
+		form, err := onward(v.client.Get(n.url("/login/sso?next=/admin/accounts")))
+		v.read(form, err)
+		return v.read(onward(v.client.PostForm(form.Request.URL.String(),
+			url.Values{"login": {user}, "password": {"at-dex"}})))
+	}
+	n.has(logIn("ann@a.example"), "200 OK", "ann@a.example", "!bob@")
+	n.run("account show ann@a.example", "Ann Dex")
+	n.has(logIn("bob@b.example"), "403 ")
+	n.run("account rename ann@a.example jo@a.example")
+	n.has(logIn("ann@a.example"), "200 OK", "jo@a.example")
+
+	token := func(client string) string {
+		c := oauth2.Config{ClientID: client, ClientSecret: password, Scopes: []string{"openid"},
+			Endpoint: oauth2.Endpoint{TokenURL: "http://" + at + "/dex/token"}}
+		token, err := c.PasswordCredentialsToken(t.Context(), "ann@a.example", "at-dex")
+		n.must(err)
+		return token.AccessToken
+	}
+	n.bearer("jo@a.example", token("trivet"), true)
+	n.bearer("jo@a.example", token("phone"), false)
+	n.bearer("jo@a.example", "opaque", false)
+	n.run("sso oidc a.example --audience phone")
+	n.bearer("ann@a.example", token("phone"), true)
+	stop()
+	n.beside(at, os.Getenv("TRIVET_DEX"), "serve", conf) // with another key
+	n.bearer("jo@a.example", token("phone"), true)
 }

@@ -96,12 +96,12 @@ func (i *Issuer) Issue(ctx context.Context, g Grant, nonce string) (Tokens, erro
 }
 
 func (i *Issuer) sign(ctx context.Context, kind Kind, claims any) (string, error) {
-	key, keyErr := i.key(ctx)
+	ring, keyErr := i.keyring(ctx)
 	url, err := i.URL(ctx)
 	if err := cmp.Or(keyErr, err); err != nil {
 		return "", err
 	}
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key},
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: ring.Current},
 		new(jose.SignerOptions).WithType(jose.ContentType(kind)))
 	if err != nil {
 		return "", err
@@ -120,12 +120,12 @@ func (i *Issuer) Verify(
 	if err != nil || parsed.Headers[0].ExtraHeaders[jose.HeaderType] != string(kind) {
 		return g, a, auth.ErrCredentials
 	}
-	key, err := i.key(ctx)
+	keys, err := i.Keys(ctx)
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {
 		return g, a, err
 	}
 	var registered jwt.Claims
-	if err != nil || parsed.Claims(key.Public(), &registered, &g) != nil ||
+	if err != nil || parsed.Claims(keys, &registered, &g) != nil ||
 		!registered.Expiry.Time().After(i.now()) {
 		return g, a, auth.ErrCredentials
 	}

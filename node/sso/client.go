@@ -17,6 +17,8 @@ var (
 		Summary: "List those programs"}
 	RemoveClient = control.Spec[control.Named, control.Removed]{Name: "sso.client.remove",
 		Args: "NAME", Summary: "Remove a client and revoke its tokens"}
+	RotateKey = control.Spec[Rotation, Rotated]{Name: "sso.rotate",
+		Summary: "Replace the key that signs the tokens of Trivet's own provider"}
 )
 
 // Their inputs and results.
@@ -32,6 +34,12 @@ type (
 		Issuer string `json:"issuer"`
 		ID     string `json:"client_id"`
 		Secret string `json:"client_secret,omitempty"`
+	}
+	Rotation struct {
+		Revoke bool `json:"revoke" help:"also revoke all tokens of earlier keys, as after a leak"`
+	}
+	Rotated struct {
+		KeyID string `json:"key_id"`
 	}
 	Clients struct {
 		Issuer  string                `json:"issuer"`
@@ -80,4 +88,11 @@ func (s *Service) listClients(ctx context.Context, _ control.Nothing) (c Clients
 		c.Issuer, err = s.Issuer.URL(ctx)
 	}
 	return c, err
+}
+
+func (s *Service) rotateKey(ctx context.Context, in Rotation) (out Rotated, err error) {
+	if err = s.ReadBarrier(ctx); err == nil { // or a revoked key might come back
+		out.KeyID, err = s.Issuer.Rotate(ctx, in.Revoke)
+	}
+	return out, err
 }

@@ -51,7 +51,7 @@ func (s *Service) Operations() map[string]control.Operation {
 		Unlink.Bind(control.Removing(func(ctx context.Context, address string) error {
 			return s.Store.Identities.SetLink(ctx, storage.IdentityLink{Address: address})
 		})),
-		AddClient.Bind(s.addClient), ListClients.Bind(s.listClients),
+		AddClient.Bind(s.addClient), ListClients.Bind(s.listClients), RotateKey.Bind(s.rotateKey),
 		RemoveClient.Bind(control.Removing(s.Store.Identities.RemoveClient)),
 	)
 }

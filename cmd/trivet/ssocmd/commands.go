@@ -36,6 +36,9 @@ func Commands(c *cli.Invocation) []*cobra.Command {
 			}
 			fmt.Fprintln(w, "accounts checked:", s.Checked)
 		}),
+		cli.Declared(c, sso.RotateKey, func(w io.Writer, r sso.Rotated) {
+			fmt.Fprintln(w, "tokens are now signed with key", r.KeyID)
+		}),
 		client,
 	)
 	return []*cobra.Command{group}

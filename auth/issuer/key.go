@@ -1,0 +1,111 @@
+package issuer
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"trivet/storage"
+)
+
+const (
+	keyBits = 2048
+	// rotationLevel is the feature level from which every node notices another key.
+	rotationLevel = 7
+)
+
+// keyring is the key that signs, and the public halves of its predecessors. Until the first
+// rotation the setting is a bare key in PKCS #1; afterwards it is this, in JSON.
+type keyring struct {
+	Current jose.JSONWebKey
+	Retired []retiredKey
+	setting []byte
+}
+
+type retiredKey struct {
+	Key   jose.JSONWebKey
+	Until time.Time // when its last token expires
+}
+
+func webKey(private *rsa.PrivateKey) jose.JSONWebKey {
+	id := sha256.Sum256(private.N.Bytes())
+	return jose.JSONWebKey{Key: private, KeyID: hex.EncodeToString(id[:8]),
+		Algorithm: string(jose.RS256), Use: "sig"}
+}
+
+// keyring reads the setting each time, since any node may rotate. The result is shared.
+func (i *Issuer) keyring(ctx context.Context) (*keyring, error) {
+	setting, err := i.store.Setting(ctx, settingKey)
+	if err != nil {
+		return nil, err
+	}
+	if known := i.parsed.Load(); known != nil && bytes.Equal(known.setting, setting) {
+		return known, nil
+	}
+	ring := &keyring{setting: setting}
+	if first, err := x509.ParsePKCS1PrivateKey(setting); err == nil {
+		ring.Current = webKey(first)
+	} else if err := json.Unmarshal(setting, ring); err != nil {
+		return nil, err
+	}
+	i.parsed.Store(ring)
+	return ring, nil
+}
+
+func (r *keyring) unexpired(now time.Time) []retiredKey {
+	return slices.DeleteFunc(slices.Clone(r.Retired),
+		func(k retiredKey) bool { return now.After(k.Until) })
+}
+
+// Keys are the public keys whose tokens count, the current one first.
+func (i *Issuer) Keys(ctx context.Context) (set jose.JSONWebKeySet, err error) {
+	ring, err := i.keyring(ctx)
+	if err != nil {
+		return set, err
+	}
+	set.Keys = []jose.JSONWebKey{ring.Current.Public()}
+	for _, retired := range ring.unexpired(i.now()) {
+		set.Keys = append(set.Keys, retired.Key)
+	}
+	return set, nil
+}
+
+// Rotate signs with a new key from now on, and returns its id. The tokens of earlier keys stay
+// valid, unless they are revoked.
+func (i *Issuer) Rotate(ctx context.Context, revoke bool) (keyID string, err error) {
+	const op = "rotate the signing key"
+	if i.store.Level() < rotationLevel {
+		return "", &storage.Error{Op: op, Kind: storage.KindUnavailable, Hint: "upgrade all nodes"}
+	}
+	private, err := rsa.GenerateKey(rand.Reader, keyBits)
+	if err != nil {
+		return "", err
+	}
+	old, err := i.keyring(ctx)
+	if storage.KindOf(err) == storage.KindNotFound {
+		err = &storage.Error{Op: op, Kind: storage.KindNotFound,
+			Hint: "the first 'trivet sso client add' creates it"}
+	}
+	if err != nil {
+		return "", err
+	}
+	ring := keyring{Current: webKey(private)}
+	if now := i.now(); !revoke {
+		ring.Retired = append(old.unexpired(now),
+			retiredKey{old.Current.Public(), now.Add(lives[Refresh])})
+	}
+	setting, err := json.Marshal(ring)
+	if err != nil {
+		return "", err
+	}
+	return ring.Current.KeyID, i.store.SetSetting(ctx, settingKey, setting)
+}
