@@ -71,9 +71,8 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	ctx, cancel := context.WithTimeout(r.Context(), control.Timeout)
 	defer cancel()
 	_, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	token, err := a.Store.Identities.Token(ctx, secret)
-	if err != nil || token.Name == "" {
-		return nil, cmp.Or(err, errNoToken)
+	if _, err := a.token(ctx, secret); err != nil {
+		return nil, err
 	}
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -86,6 +85,10 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	if err := a.ReadBarrier(ctx); err != nil {
 		return nil, err
 	}
+	token, err := a.token(ctx, secret) // again: it may have been revoked there
+	if err != nil {
+		return nil, err
+	}
 	actor := "token " + token.Name
 	if e.list {
 		do = listing(do, token, r.URL.Query())
@@ -95,6 +98,14 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	}
 	a.journal.NoteChange(actor, e.name, control.SubjectOf(body), err)
 	return result, err
+}
+
+func (a *API) token(ctx context.Context, secret string) (storage.APIToken, error) {
+	token, err := a.Store.Identities.Token(ctx, secret)
+	if err == nil && token.Name == "" {
+		err = errNoToken
+	}
+	return token, err
 }
 
 func denied(why string) error { return &storage.Error{Kind: storage.KindDenied, Hint: why} }

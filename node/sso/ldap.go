@@ -132,10 +132,12 @@ func (s *Service) syncDomain(ctx context.Context, at storage.IdentitySource, out
 	if err != nil {
 		return err
 	}
+	var errs []error // of one account, which must not keep the leavers after it enabled
 	for _, link := range links {
 		account, err := s.Store.AccountByAddress(ctx, link.Address)
 		if err != nil {
-			return err
+			errs = append(errs, err)
+			continue
 		}
 		out.Checked++
 		member, found := groups[link.Address]
@@ -144,11 +146,9 @@ func (s *Service) syncDomain(ctx context.Context, at storage.IdentitySource, out
 			s.journal.NoteChange(at.Kind, "account.disable", link.Address, err)
 			out.Disabled = append(out.Disabled, link.Address)
 		}
-		if err := cmp.Or(err, s.entitle(ctx, at, settings.Policy, account, member)); err != nil {
-			return err
-		}
+		errs = append(errs, err, s.entitle(ctx, at, settings.Policy, account, member))
 	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 // groupsOf returns the groups of the linked people who are still there, by address.
