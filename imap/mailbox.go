@@ -9,7 +9,7 @@ import (
 
 // othersPrefix is the first level of the names of mailboxes that belong to others: behind it come the
 // owner's address and the name that the mailbox has for its owner (RFC 2342, "Other Users' Namespace").
-const othersPrefix = "Other Users" + storage.Delimiter
+const othersPrefix = storage.OthersPrefix
 
 // listed is a mailbox as its user may see it.
 type listed struct {

@@ -197,6 +197,7 @@ func (n *Node) makeParts() {
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
+	n.directory.OnRename = n.alerts.FollowRename
 }
 
 // network tells the log how to reach other nodes, and what they may ask of this one.

@@ -139,3 +139,6 @@ func CanonicalMailbox(name string) (string, error) { return mailbox.CanonicalMai
 
 // SearchAddressText is [mailbox.SearchAddressText].
 func SearchAddressText(list []message.Address) string { return mailbox.SearchAddressText(list) }
+
+// OthersPrefix begins the names of shared mailboxes.
+const OthersPrefix = mailbox.OthersPrefix

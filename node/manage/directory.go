@@ -1,14 +1,20 @@
 package manage
 
 import (
+	"context"
+
 	"trivet/node/control"
 	"trivet/node/replica"
 	"trivet/node/zone"
+	"trivet/storage"
 )
 
 // Directory administers domains, accounts, addresses and databases.
 type Directory struct {
 	*replica.Replica
+	// OnRename is the share of higher layers in [Directory.FollowRename]; it may be nil.
+	OnRename func(context.Context, storage.Renamed) error
+
 	zones *zone.Zones
 }
 

@@ -19,7 +19,7 @@ func (d *Directory) renameAccount(ctx context.Context, in Rename) (Rename, error
 	if err != nil {
 		return in, err
 	}
-	return Rename{r.From, r.To}, afterRename(d.RenameWithheld(ctx, r))
+	return Rename{r.From, r.To}, afterRename(d.FollowRename(ctx, r))
 }
 
 func (d *Directory) renameDomain(ctx context.Context, in Rename) (Rename, error) {
@@ -28,7 +28,7 @@ func (d *Directory) renameDomain(ctx context.Context, in Rename) (Rename, error)
 		return in, err
 	}
 	return Rename{r.From, r.To},
-		afterRename(errors.Join(d.zones.EnsureDKIMKey(ctx, r.To), d.RenameWithheld(ctx, r)))
+		afterRename(errors.Join(d.zones.EnsureDKIMKey(ctx, r.To), d.FollowRename(ctx, r)))
 }
 
 func afterRename(err error) error {
@@ -36,7 +36,17 @@ func afterRename(err error) error {
 		return nil
 	}
 	return &storage.Error{Op: "it is renamed, but not all settings followed", Err: err,
-		Kind: storage.KindOf(err), Hint: "see 'trivet doctor' and 'trivet imap withheld'"}
+		Kind: storage.KindOf(err),
+		Hint: "see 'trivet doctor', 'trivet imap withheld' and 'trivet alert set'"}
+}
+
+// FollowRename has the settings that name addresses follow; without a new name these go.
+func (d *Directory) FollowRename(ctx context.Context, r storage.Renamed) error {
+	err := d.RenameWithheld(ctx, r)
+	if d.OnRename != nil {
+		err = errors.Join(err, d.OnRename(ctx, r))
+	}
+	return err
 }
 
 // RenameWithheld has the disabled IMAP capabilities follow a rename; without a new name they go.

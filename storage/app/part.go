@@ -21,7 +21,9 @@ func New(e *engine.Engine) *Store {
 		Schema:   schema,
 		Tables:   tables,
 		Commands: commands,
-		Triggers: []engine.Trigger{engine.On(removeSite), engine.On(eraseAuthor)},
+		Triggers: []engine.Trigger{
+			engine.On(removeSite), engine.On(permitNewAddress), engine.On(eraseAuthor),
+		},
 	})
 	return &Store{engine: e, generation: e.Follow(changed, site.Changed, directory.Changed)}
 }

@@ -1,6 +1,8 @@
 package mailbox
 
 import (
+	"strings"
+
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/directory"
@@ -53,4 +55,33 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 	}
 	_, err = t.DB.Exec("DELETE FROM annotation WHERE reader = ?", a.ID)
 	return err
+}
+
+// OthersPrefix, with the owner's address behind it, begins the name of a shared mailbox.
+const OthersPrefix = "Other Users" + Delimiter
+
+// renameSubscriptions keeps shared mailboxes in the clients that show only subscribed ones. Without
+// a new name the subscriptions go.
+func renameSubscriptions(t *engine.Tx, r directory.Renamed) error {
+	if t.Level < 7 {
+		return nil
+	}
+	names, err := t.DB.Texts(`SELECT DISTINCT name FROM subscription
+		WHERE instr(name, ?) = 1 AND instr(name, ?) ORDER BY 1`, OthersPrefix, r.From)
+	for _, name := range names {
+		path := strings.TrimPrefix(name, OthersPrefix)
+		switch owner, _, _ := strings.Cut(path, Delimiter); {
+		case err != nil, r.Of(owner) == owner:
+		case r.To == "":
+			_, err = t.DB.Exec("DELETE FROM subscription WHERE name = ?", name)
+		default:
+			_, err = t.DB.Exec("UPDATE OR REPLACE subscription SET name = ? WHERE name = ?",
+				OthersPrefix+r.Of(owner)+path[len(owner):], name)
+		}
+	}
+	return err
+}
+
+func eraseSubscriptions(t *engine.Tx, e directory.Erased) error {
+	return renameSubscriptions(t, directory.Renamed{From: e.Address})
 }

@@ -73,7 +73,8 @@ func New(e *engine.Engine, cfg Config) *Store {
 		Commands: commands,
 		Triggers: []engine.Trigger{
 			engine.On(createDefaults), engine.On(removeAccount), engine.On(standAlone),
-			engine.On(renameRuleForwards),
+			engine.On(renameRuleForwards), engine.On(renameSubscriptions),
+			engine.On(eraseSubscriptions),
 		},
 		Functions: functions,
 		Sites:     []string{"storage.annotate"},

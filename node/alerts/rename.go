@@ -1,0 +1,28 @@
+package alerts
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"trivet/storage"
+)
+
+// FollowRename has alerts go to the new address of an account, and no longer to an erased one.
+func (m *Monitor) FollowRename(ctx context.Context, r storage.Renamed) error {
+	s, err := m.settings(ctx)
+	var renamed []string
+	for _, address := range s.Mail {
+		if lower := strings.ToLower(address); r.Of(lower) != lower {
+			address = r.Of(lower)
+		}
+		if address != "" && !slices.Contains(renamed, address) {
+			renamed = append(renamed, address)
+		}
+	}
+	if err != nil || slices.Equal(renamed, s.Mail) {
+		return err
+	}
+	s.Mail = renamed
+	return m.SaveSetting(ctx, settingName, s)
+}
