@@ -3,6 +3,6 @@
 // body, made by the command that delivers or sends it. No command removes it before its time.
 //
 // Reading takes a command too, which checks the auditor's role and logs the access. The package
-// changes its own tables and the reference counts of messages. Collections and databases read
-// legal_hold, to spare what they would prune.
+// changes its own tables and the reference counts of messages. Collections, sites and databases
+// read legal_hold, to spare what they would prune.
 package archive

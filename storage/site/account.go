@@ -24,3 +24,14 @@ func eraseAuthor(t *engine.Tx, e directory.Erased) error {
 	return t.ExecAll([]string{"UPDATE site_deployment SET author = 'erased' WHERE author = ?1",
 		"UPDATE site_release SET author = 'erased' WHERE author = ?1"}, e.Address)
 }
+
+// refuseHeld keeps the files of a site whose owner is under a legal hold.
+func refuseHeld(t *engine.Tx, site Removed) error {
+	if t.Level < 7 {
+		return nil
+	}
+	return t.RefuseIf(engine.Fail("remove the site", engine.KindDenied,
+		"an owner is under a legal hold; see 'trivet archive list'"),
+		"SELECT 1 FROM site_role JOIN legal_hold USING (account_id) WHERE site_id = ? AND role = ?",
+		site.ID, Owner)
+}

@@ -27,7 +27,7 @@ func New(e *engine.Engine) *Store {
 		Tables:   tables,
 		Commands: commands,
 		Triggers: []engine.Trigger{
-			engine.On(refuseOnlyOwner), engine.On(eraseAuthor),
+			engine.On(refuseOnlyOwner), engine.On(eraseAuthor), engine.On(refuseHeld),
 			engine.On(renameInRules), engine.On(eraseFromRules),
 		},
 		Recounts:  recounts,

@@ -144,9 +144,12 @@ func applySetDatabaseQuota(t *engine.Tx, b setDatabaseQuota) (any, error) {
 	return nil, err
 }
 
-// selectPurgeable spares the databases of owners under a legal hold.
+// selectPurgeable spares the databases of owners under a legal hold, from level 7 also of those by
+// a grant. It takes a time, the level and the privilege of owners.
 const selectPurgeable = `SELECT id FROM database WHERE dropped <> 0 AND dropped < ?
-	AND NOT EXISTS (SELECT 1 FROM legal_hold WHERE account_id = owner_id) ORDER BY id`
+	AND NOT EXISTS (SELECT 1 FROM legal_hold WHERE account_id = owner_id)
+	AND NOT EXISTS (SELECT 1 FROM database_grant JOIN legal_hold USING (account_id)
+	WHERE ? >= 7 AND database_id = id AND privilege = ?) ORDER BY id`
 
 // applyPurgeDatabases removes what was dropped long ago.
 func applyPurgeDatabases(t *engine.Tx, b purgeDatabases) (any, error) {
@@ -155,7 +158,7 @@ func applyPurgeDatabases(t *engine.Tx, b purgeDatabases) (any, error) {
 		func(st *sqlite.Stmt) bool {
 			ids = append(ids, st.ColumnInt64(0))
 			return true
-		}, b.Before)
+		}, b.Before, t.Level, int(database.PrivilegeOwn))
 	for _, id := range ids {
 		if err == nil {
 			_, err = t.DB.Exec("DELETE FROM database_grant WHERE database_id = ?", id)

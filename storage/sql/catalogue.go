@@ -155,7 +155,8 @@ func (s *Store) keepDatabases(ctx context.Context, _ bool) error {
 	parts := s.engine.Now().Add(-engine.TransactionWindow).UnixMilli()
 	var purge, forget bool
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		_, err := c.Row(selectPurgeable, func(*sqlite.Stmt) { purge = true }, dropped)
+		_, err := c.Row(selectPurgeable, func(*sqlite.Stmt) { purge = true },
+			dropped, s.engine.Level(), int(database.PrivilegeOwn))
 		if err == nil {
 			_, err = c.Row("SELECT 1 FROM database_part WHERE at < ?", func(*sqlite.Stmt) {
 				forget = true

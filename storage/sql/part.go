@@ -83,6 +83,12 @@ func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 	err := t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
 		"it owns databases; drop them first, see 'trivet database list'"),
 		"SELECT 1 FROM database WHERE owner_id = ? AND dropped = 0", e.Account)
+	if err == nil && t.Level >= 7 { // those of its removed sites have only a grant
+		_, err = t.DB.Exec(`UPDATE database SET owner_id = ?1 WHERE dropped AND owner_id = 0
+			AND id IN (SELECT database_id FROM database_grant WHERE privilege = ?2
+			GROUP BY 1 HAVING count(*) = 1 AND min(account_id) = ?1)`,
+			e.Account, int(database.PrivilegeOwn))
+	}
 	if err == nil {
 		_, err = t.DB.Exec("UPDATE database SET dropped = 1 WHERE owner_id = ?", e.Account)
 	}
