@@ -86,6 +86,7 @@ func (n *Node) workers() []func(context.Context) {
 		n.journal.Run,
 		n.notifier.Run,
 		n.sso.Run,
+		n.privacy.Run,
 		n.reports.Run,
 		n.spam.Train,
 		n.spam.Senders.Run,

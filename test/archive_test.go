@@ -3,6 +3,7 @@ package test
 import (
 	"archive/zip"
 	"bytes"
+	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -77,6 +78,24 @@ func TestArchiveAndHold(t *testing.T) {
 	n.verify()
 }
 
+// doctor returns the findings, whatever the exit status.
+func (n peopleNode) doctor() string {
+	out, err := n.try("", "doctor", "--offline")
+	return fmt.Sprint(string(out), err)
+}
+
+func TestArchiveSize(t *testing.T) {
+	t.Parallel()
+	n := newPeopleNode(t, "ann@a.example")
+	n.mail(peopleStranger, "kept", "ann@a.example")
+	size := n.value(n.run("archive retain a.example 9"), "bytes")
+	n.has(n.imap("ann@a.example", password, "STATUS INBOX (SIZE)"), "(SIZE "+size+")")
+	n.has(n.doctor(), "the disk has room for", "!sealed mail")
+	n.flags = append(n.flags, "--disk-reserve", "1000000GiB")
+	n.later(0)
+	n.has(n.doctor(), "sealed mail cannot be deleted")
+}
+
 // holding lists the files below a folder that have any of some texts.
 func (n peopleNode) holding(files fs.FS, texts ...string) (names string) {
 	n.must(fs.WalkDir(files, ".", func(path string, d fs.DirEntry, err error) error {
@@ -123,7 +142,7 @@ func erasureNoise() []byte {
 func TestErasureLeavesNoByte(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, clusterOptions{flags: []string{"--housekeeping", "200ms",
-		"--log-snapshot", "1MiB", "--pack-size", "64KiB"}}, "zelda", "bob")
+		"--log-snapshot", "1MiB", "--pack-size", "64KiB", "--scrub-hours", "off"}}, "zelda", "bob")
 	n, shelf, noise := peopleNode{c.leader()}, t.TempDir(), erasureNoise()
 	const old, zelda = "zelda@" + domain, "zelda.new@" + domain
 	traces := []string{"zelda", "diagnosis", string(noise[50_010:50_026])}
@@ -182,6 +201,25 @@ func TestErasureLeavesNoByte(t *testing.T) {
 	n.checkInbox("bob", []mail{kept})
 }
 
+func TestScrubByItself(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, clusterOptions{flags: []string{"--housekeeping", "200ms",
+		"--log-snapshot", "1MiB", "--scrub-hours", "0-24"}}, "zelda", "bob")
+	n := peopleNode{c.leader()}
+	n.run("account erase zelda@" + domain)
+	var mails []mail
+	n.wait("all nodes scrubbed", func() bool {
+		mails = append(mails, newMail(uint64(len(mails)), 2000, "bob@"+domain))
+		sendAll(t, n.at("smtp"), 1, mails[len(mails)-1:])
+		return strings.Contains(n.run("erasure list"), `"stage":"gone"`)
+	})
+	for _, member := range c.nodes {
+		n.has(n.holding(os.DirFS(member.data), "zelda"), "!<")
+	}
+	c.agree()
+	n.checkInbox("bob", mails)
+}
+
 // The power is cut after an fsync of a scrub has failed, and after a scrub that has cut the log.
 func TestScrubAndPowerCut(t *testing.T) {
 	t.Parallel()
@@ -189,7 +227,7 @@ func TestScrubAndPowerCut(t *testing.T) {
 	c := startCluster(t, 1, clusterOptions{
 		data: func(int) string { return filepath.Join(disk.Dir, "data") },
 		flags: []string{"--housekeeping", "200ms", "--log-snapshot", "128KiB",
-			"--pack-size", "64KiB"},
+			"--pack-size", "64KiB", "--scrub-hours", "off"},
 	}, "zelda", "bob")
 	n := peopleNode{c.nodes[0]}
 	sendAll(t, n.at("smtp"), 1, []mail{newMail(9, 30_000, "zelda@"+domain)})

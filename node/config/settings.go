@@ -37,6 +37,7 @@ type Settings struct {
 	LogSnapshot     Size
 	PackSize        Size
 	Housekeeping    Duration
+	ScrubHours      Hours
 	Heartbeat       Duration
 	DiskTimeout     Duration
 
@@ -119,6 +120,7 @@ func Default() Settings {
 		LogSnapshot:     raft.DefaultSnapshotBytes,
 		PackSize:        storage.DefaultPackBytes,
 		Housekeeping:    Duration(defaultHousekeeping),
+		ScrubHours:      Hours{From: 3, To: 5},
 		Heartbeat:       Duration(raft.DefaultHeartbeat),
 		DiskTimeout:     Duration(raft.DefaultDiskTimeout),
 
@@ -198,6 +200,8 @@ func (s *Settings) Keys() []Key {
 		{"pack-size", "size at which a file of message bodies is sealed and the next one begun",
 			&s.PackSize},
 		{"housekeeping", "how often the leader prunes what nobody needs any more", &s.Housekeeping},
+		{"scrub-hours", "local hours in which the node may rewrite its files after an erasure",
+			&s.ScrubHours},
 		{"heartbeat", "how long a node waits for its leader before it stands for election, " +
 			"50ms to 10s; the same on all nodes", &s.Heartbeat},
 		{"disk-timeout",

@@ -2,9 +2,6 @@ package privacy
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
@@ -64,7 +61,7 @@ func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.directory.RenameWithheld(ctx, storage.Renamed{From: address}); err != nil {
+	if err := s.directory.FollowRename(ctx, storage.Renamed{From: address}); err != nil {
 		return nil, err
 	}
 	all, err := s.erasures(ctx)
@@ -120,54 +117,4 @@ func (s *Service) members(ctx context.Context) (ids []string, err error) {
 		ids = append(ids, m.ID)
 	}
 	return ids, err
-}
-
-func (s *Service) scrub(ctx context.Context, _ control.Nothing) ([]Status, error) {
-	if err := s.ReadBarrier(ctx); err != nil {
-		return nil, err
-	}
-	erasures, err := s.Store.Erasures.List(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !slices.ContainsFunc(erasures, func(e storage.Erasure) bool {
-		return e.Collected && e.Scrubbed == 0
-	}) {
-		return nil, control.Invalid("scrub", "no erasure waits for it; see 'trivet erasure list'")
-	}
-	if left, _ := fs.Glob(os.DirFS(string(s.Dir)), "upgrade-*/state"); len(left) > 0 {
-		return nil, control.Invalid("scrub", "an upgrade has left a copy of the state in %s; "+
-			"delete it first", s.Dir.Path(left[0]))
-	}
-	through, err := s.Store.Erasures.ScrubFiles(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(s.sites.ClearLogs(), s.cutLog(ctx, through)); err != nil {
-		return nil, err
-	}
-	members, err := s.members(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.Store.Erasures.NoteScrubbed(ctx, s.ID(), through, members); err != nil {
-		return nil, err
-	}
-	return s.erasures(ctx)
-}
-
-// maxPads fill more than the largest segment.
-const maxPads = 80
-
-func (s *Service) cutLog(ctx context.Context, through uint64) error {
-	for range maxPads {
-		if gone, err := s.Raft.Discard(ctx, through); gone || err != nil {
-			return err
-		}
-		if err := s.Store.Erasures.Pad(ctx); err != nil {
-			return err
-		}
-	}
-	return &storage.Error{Op: "cut the log", Kind: storage.KindUnavailable,
-		Hint: "a node that is catching up needs it; try again later"}
 }

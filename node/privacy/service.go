@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"sync"
 
 	"trivet/node/backups"
 	"trivet/node/control"
@@ -21,6 +22,7 @@ type Service struct {
 	directory *manage.Directory
 	backups   *backups.Scheduler
 	sites     *sites.Service
+	scrubbing sync.Mutex
 }
 
 // New returns that of a replica.
@@ -28,7 +30,7 @@ func New(
 	r *replica.Replica, j *journal.Journal, d *manage.Directory, b *backups.Scheduler,
 	s *sites.Service,
 ) *Service {
-	return &Service{r, j, d, b, s}
+	return &Service{Replica: r, journal: j, directory: d, backups: b, sites: s}
 }
 
 // Operations are those on archives and erasures.

@@ -134,6 +134,7 @@ type Domain struct {
 	Days     int64    `json:"days"` // 0: new mail is not archived
 	Messages int64    `json:"messages"`
 	Auditors []string `json:"auditors"`
+	Bytes    int64    `json:"bytes"` // of the messages, uncompressed
 }
 
 // Domains lists those with a retention, archived mail or auditors.
@@ -142,10 +143,12 @@ func (s *Store) Domains(ctx context.Context) ([]Domain, error) {
 		(SELECT days FROM archive_policy WHERE domain_id = d.id) AS days,
 		(SELECT count(DISTINCT message_id) FROM archived WHERE domain_id = d.id) AS messages,
 		(SELECT group_concat(a.address, ' ' ORDER BY a.address) FROM archive_auditor u
-		JOIN account a ON a.id = u.account_id WHERE u.domain_id = d.id) AS auditors FROM domain d)
+		JOIN account a ON a.id = u.account_id WHERE u.domain_id = d.id) AS auditors,
+		(SELECT sum(size) FROM message
+		WHERE id IN (SELECT message_id FROM archived WHERE domain_id = d.id)) FROM domain d)
 		WHERE days OR messages OR auditors NOTNULL ORDER BY 1`, func(st *sqlite.Stmt) Domain {
 		return Domain{st.ColumnText(0), st.ColumnInt64(1), st.ColumnInt64(2),
-			strings.Fields(st.ColumnText(3))}
+			strings.Fields(st.ColumnText(3)), st.ColumnInt64(4)}
 	})
 }
 

@@ -23,6 +23,9 @@ type Erasure struct {
 	Scrubbed    uint64   // the index from which no node has anything; 0: not yet
 }
 
+// AwaitsScrub reports whether only the files and logs of nodes hold the erasure up.
+func (e Erasure) AwaitsScrub() bool { return e.Collected && e.Scrubbed == 0 }
+
 type (
 	erase struct {
 		Address   string `cbor:"1,keyasint"`

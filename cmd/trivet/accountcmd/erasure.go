@@ -43,7 +43,8 @@ func copies(e privacy.Status) string {
 	case e.Stage == privacy.StageBodies:
 		return "message bodies, for about ten minutes; then see 'trivet erasure list'"
 	case e.Stage == privacy.StageNodes:
-		return "in files and log; run 'trivet erasure scrub' on " + strings.Join(e.Nodes, ", ")
+		return "in files and log, until the scrub hours or 'trivet erasure scrub' on " +
+			strings.Join(e.Nodes, ", ")
 	case e.Unchecked != "":
 		return "perhaps in backups that could not be checked: " + e.Unchecked
 	case e.Stage == privacy.StageBackups:

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/node/config"
 	"trivet/node/privacy"
 	"trivet/storage"
 )
@@ -39,10 +40,10 @@ func Commands(c *cli.Invocation) []*cobra.Command {
 }
 
 func printArchives(w io.Writer, a privacy.Archives) {
-	fmt.Fprintln(w, "DOMAIN\tDAYS\tMESSAGES\tAUDITORS")
+	fmt.Fprintln(w, "DOMAIN\tDAYS\tMESSAGES\tSIZE\tAUDITORS")
 	for _, d := range a.Domains {
-		fmt.Fprintf(w, "%s\t%d\t%d\t%s\n", d.Domain, d.Days, d.Messages,
-			strings.Join(d.Auditors, ", "))
+		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\n", d.Domain, d.Days, d.Messages,
+			config.Size(d.Bytes).Rounded(), strings.Join(d.Auditors, ", "))
 	}
 	for _, h := range a.Holds {
 		fmt.Fprintf(w, "%s is on hold since %s: %s\n", h.Address,

@@ -1,0 +1,157 @@
+package privacy
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"trivet/node/clock"
+	"trivet/node/config"
+	"trivet/node/control"
+	"trivet/raft"
+	"trivet/storage"
+)
+
+// retryRounds of housekeeping pass after a scrub has failed: each attempt holds up writes.
+const retryRounds = 30
+
+// Run scrubs this node within its scrub hours, when it is its turn.
+func (s *Service) Run(ctx context.Context) {
+	round := time.Duration(s.Settings.Housekeeping)
+	clock.Every(ctx, round, func(ctx context.Context) {
+		if !s.Settings.ScrubHours.Contain(s.Now().Local()) {
+			return
+		}
+		if err := s.scrubInTurn(ctx); err != nil && ctx.Err() == nil {
+			s.Log.Warn("erased data was not scrubbed; it is tried again", "error", err)
+			clock.Sleep(ctx, retryRounds*round)
+		}
+	})
+}
+
+// scrubInTurn keeps the cluster writing: one node scrubs at a time, as a follower, and only while
+// all others are well.
+func (s *Service) scrubInTurn(ctx context.Context) error {
+	waiting, err := s.awaitingScrub(ctx)
+	if err != nil || len(waiting) == 0 {
+		return err
+	}
+	members, err := s.Raft.Members(ctx)
+	if err != nil || nextToScrub(waiting, members) != s.ID() {
+		return err
+	}
+	if err := s.checkScrubbable(); err != nil {
+		return err
+	}
+	votes := func(m raft.Member) bool { return m.Role == raft.RoleVoter }
+	if s.Leads() && slices.ContainsFunc(members, votes) {
+		if err := s.Raft.Transfer(ctx, ""); err != nil {
+			return err
+		}
+	}
+	s.Log.Info("scrubbing erased data; writes on this node wait meanwhile")
+	return s.scrubNode(ctx)
+}
+
+// nextToScrub returns the first member that an erasure waits for; empty: not now. If it waited for
+// one that was removed, another scrub of the first ends it.
+func nextToScrub(waiting []storage.Erasure, members []raft.Member) string {
+	if len(members) == 0 || slices.ContainsFunc(members, func(m raft.Member) bool {
+		return !m.Ready || m.Full || !m.InContact()
+	}) {
+		return ""
+	}
+	for _, m := range members {
+		for _, e := range waiting {
+			if !slices.Contains(e.Nodes, m.ID) {
+				return m.ID
+			}
+		}
+	}
+	return members[0].ID
+}
+
+func (s *Service) awaitingScrub(ctx context.Context) ([]storage.Erasure, error) {
+	all, err := s.Store.Erasures.List(ctx)
+	return slices.DeleteFunc(all, func(e storage.Erasure) bool { return !e.AwaitsScrub() }), err
+}
+
+// scrub is the operator's, who chooses the time.
+func (s *Service) scrub(ctx context.Context, _ control.Nothing) ([]Status, error) {
+	if err := s.ReadBarrier(ctx); err != nil {
+		return nil, err
+	}
+	waiting, err := s.awaitingScrub(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(waiting) == 0 {
+		return nil, control.Invalid("scrub", "no erasure waits for it; see 'trivet erasure list'")
+	}
+	if err := s.checkScrubbable(); err != nil {
+		return nil, err
+	}
+	if err := s.scrubNode(ctx); err != nil {
+		return nil, err
+	}
+	return s.erasures(ctx)
+}
+
+// checkScrubbable refuses a scrub that would leave a copy behind, or take the room of new mail.
+func (s *Service) checkScrubbable() error {
+	dir := os.DirFS(string(s.Dir))
+	if left, _ := fs.Glob(dir, "upgrade-*/state"); len(left) > 0 {
+		return control.Invalid("scrub", "an upgrade has left a copy of the state in %s; "+
+			"delete it first", s.Dir.Path(left[0]))
+	}
+	var largest config.Size
+	packs, _ := fs.Glob(dir, "state/packs/*.db")
+	for _, name := range append(packs, "state/mail.db") {
+		if info, err := fs.Stat(dir, name); err == nil {
+			largest = max(largest, config.Size(info.Size()))
+		}
+	}
+	needed := 2*largest + s.Settings.DiskReserve // a temporary copy, and the write-ahead log
+	if free, known := s.Disk.Free(time.Now()); known && config.Size(free) < needed {
+		return control.Invalid("scrub", "it needs %s of free disk space", needed.Rounded())
+	}
+	return nil
+}
+
+func (s *Service) scrubNode(ctx context.Context) error {
+	if !s.scrubbing.TryLock() {
+		return control.Invalid("scrub", "this node is being scrubbed; see 'trivet erasure list'")
+	}
+	defer s.scrubbing.Unlock()
+	through, err := s.Store.Erasures.ScrubFiles(ctx)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(s.sites.ClearLogs(), s.cutLog(ctx, through)); err != nil {
+		return err
+	}
+	members, err := s.members(ctx)
+	if err != nil {
+		return err
+	}
+	return s.Store.Erasures.NoteScrubbed(ctx, s.ID(), through, members)
+}
+
+// maxPads fill more than the largest segment.
+const maxPads = 80
+
+func (s *Service) cutLog(ctx context.Context, through uint64) error {
+	for range maxPads {
+		if gone, err := s.Raft.Discard(ctx, through); gone || err != nil {
+			return err
+		}
+		if err := s.Store.Erasures.Pad(ctx); err != nil {
+			return err
+		}
+	}
+	return &storage.Error{Op: "cut the log", Kind: storage.KindUnavailable,
+		Hint: "a node that is catching up needs it; try again later"}
+}
