@@ -194,7 +194,8 @@ func (y tally) script(t *testing.T, ours, theirs *pgconn.PgConn, name string) {
 			args = append(args, []byte(arg))
 		}
 		got, want := ask(ours, sql, args, formatText), ask(theirs, sql, args, formatText)
-		if y.same(got, want) == y.accept(reason, differs) || want.state == "42601" {
+		answered := strings.HasSuffix(reason, " refused") && got.err == nil
+		if y.same(got, want) == y.accept(reason, differs) || want.state == "42601" || answered {
 			t.Errorf("%s (expected to differ: %v)\nours:   %v\ntheirs: %v", line, differs, got,
 				want)
 		}
@@ -313,4 +314,12 @@ func TestBesidePostgreSQL(t *testing.T) {
 	for reason, count := range accepted {
 		t.Logf("%5d × %s", count, reason)
 	}
+}
+
+// TestReportsBesidePostgreSQL has the statements of reports and dashboards that SQLite would answer
+// differently.
+func TestReportsBesidePostgreSQL(t *testing.T) {
+	t.Parallel()
+	theirs := startPostgres(t).conn
+	tally{}.script(t, newFixture(t).open("").PgConn(), theirs, "reports.sql")
 }

@@ -25,6 +25,10 @@ func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
 	if x.temporal() || y.temporal() {
 		return b.temporal(n, x, y)
 	}
+	if (n.Op == "<<" || n.Op == ">>") && (x.spelled() || y.spelled()) &&
+		(x.exact() || b.onStrictTables()) { // those of networks and ranges
+		return b.undefined(n, b.coerce(x, text), b.coerce(y, text))
+	}
 	operands := b.operands(x, y)
 	t := b.unify(operands)
 	x, y = operands[0], operands[1]
@@ -32,6 +36,9 @@ func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
 		if types.Float(y.constant) == 0 {
 			b.Replace(y.node, call("divisor", b.sql(y)))
 		}
+	}
+	if n.Op == "/" && t.Is(types.Float4, types.Float8) && t.Rigor == types.Strict {
+		b.Wrap("CAST(", x.node, " AS REAL)") // it may be the 1 of coalesce(f, 1)
 	}
 	switch {
 	case !t.IsNumber():
@@ -46,6 +53,15 @@ func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
 		t.OID = types.Int8 // SQLite computes with 64 bits
 	}
 	return value{Type: t, neutral: x.neutral && y.neutral}
+}
+
+// spelled reports whether a value is a text, or a literal that is no number.
+func (v value) spelled() bool {
+	if written, ok := v.constant.(string); ok && v.open {
+		_, err := numeric.Parse(written)
+		return err != nil
+	}
+	return v.IsText() && v.member == nil
 }
 
 // operands makes numbers of those of arithmetic that may be something else.

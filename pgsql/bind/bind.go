@@ -72,6 +72,9 @@ type binder struct {
 	views   map[*schema.Table][]column
 	nesting int // the views around the tree
 	work    int
+
+	strictTables, lenientTables bool // such have been named so far
+	inLike                      bool // the operands of LIKE are being bound
 }
 
 // The walk has three parts, each of which uses the others.
@@ -153,6 +156,10 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 
 // strict reports whether words that both dialects have mean what they do in PostgreSQL.
 func (b *binder) strict() bool { return b.Dialect == pgsql.PostgreSQL }
+
+// onStrictTables reports whether that goes for what has no operand to tell by, as count(*): the
+// statement has named strict tables, and no others so far.
+func (b *binder) onStrictTables() bool { return b.strict() || b.strictTables && !b.lenientTables }
 
 // Bounds of one statement.
 const (

@@ -78,14 +78,29 @@ func (b calls) invocation(n *syntax.Call) invocation {
 func (b calls) call(n *syntax.Call) value {
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
+		b.withinGroup, b.extreme, b.statistic,
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {
-			return value{Type: v.Type, name: c.name}
+			return value{Type: v.Type, name: c.name, enum: v.enum}
 		}
 	}
-	return value{Type: b.bySignature(c), name: c.name}
+	v := value{name: c.name}
+	if c.name == "coalesce" {
+		v.enum = enumOf(c.args)
+	} else if selectors.Has(c.name) {
+		v.enum = c.arg(0).enum
+	}
+	v.Type = b.bySignature(c)
+	return v
 }
+
+var (
+	// selectors return their first argument, of one row or another.
+	selectors = syntax.NewKeywords("lag lead first_value last_value nth_value")
+	// counters have no argument that says whose they are.
+	counters = syntax.NewKeywords("count row_number rank dense_rank ntile")
+)
 
 // bySignature binds a call that needs no more than types and a name.
 func (b calls) bySignature(c invocation) types.Type {
@@ -123,6 +138,8 @@ func (b calls) native(c invocation, signature builtin.Signature) types.Type {
 	}
 	if signature == "any... -> text" {
 		t.Rigor = types.Verbatim
+	} else if counters.Has(c.name) && b.onStrictTables() {
+		t.Rigor = types.Strict
 	}
 	return t
 }
@@ -130,6 +147,11 @@ func (b calls) native(c invocation, signature builtin.Signature) types.Type {
 // builtin has a call be one of a function of package builtin.
 func (b calls) builtin(c invocation, name string) value {
 	t := b.apply(c, builtin.All[name].Signature, types.Strict)
+	if strings.HasPrefix(name, "regexp_") {
+		if b.pattern(c.args[1]); c.arg(3).IsNumber() {
+			b.check(c, pgsql.Unsupported("a start position in "+c.name+"()", "use substring()"))
+		}
+	}
 	if name == "cast" { // as a view has it
 		t = types.Named(types.String(c.arg(2).constant))
 	}

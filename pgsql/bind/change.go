@@ -20,10 +20,10 @@ func (b queries) change(n *syntax.Change) []column {
 		t = &schema.Table{}
 	}
 	b.plan.Written = map[string]syntax.Node{}
+	target := &relation{name: n.Table.Name, columns: b.columnsOf(t)}
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
-	target := &relation{name: n.Table.Name, columns: b.columnsOf(t)}
 	if n.Alias != nil {
 		if target.name = n.Alias.Name; n.Alias.From == n.Table.To {
 			b.Wrap("AS ", n.Alias, "")
@@ -34,8 +34,13 @@ func (b queries) change(n *syntax.Change) []column {
 		b.conflictTarget(n, t)
 	}
 	b.sources(n.Sources)
+	named := len(b.plan.Tables)
 	for _, a := range n.Set {
 		b.assignment(a, t)
+	}
+	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && mayRead(b.plan.Tables[named:], t) {
+		// Only with FROM does SQLite compute all rows before it writes the first.
+		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
 	}
 	for _, condition := range n.Conditions {
 		b.condition(condition)
@@ -48,6 +53,13 @@ func (b queries) change(n *syntax.Change) []column {
 		b.Replace(n.Using, "WHERE EXISTS (SELECT 1 FROM "+rest+")")
 	}
 	return b.returning(n, target)
+}
+
+// mayRead reports whether a table is among some, or perhaps behind one that is a view.
+func mayRead(tables []*schema.Table, t *schema.Table) bool {
+	return slices.ContainsFunc(tables, func(read *schema.Table) bool {
+		return read.Name == t.Name || read.Kind == "view"
+	})
 }
 
 // into returns some columns of a table as the destination of a query.

@@ -29,7 +29,8 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Among:
 		values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
 		v = b.derived(types.Bool, values...)
-		operators{b}.compare(values)
+		operators{b}.checkPrecedence(n, values[0])
+		operators{b}.compareBy(values, n.Between)
 	case *syntax.Quantified:
 		v = operators{b}.quantified(n)
 	case *syntax.Call:
@@ -44,6 +45,8 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		v = b.array(n)
 	case *syntax.Subscript:
 		v = b.subscript(n)
+	case *syntax.Slice:
+		v = b.slice(n)
 	case *syntax.Field: // only the catalogue has records, and they have numbers
 		b.Replace(n, "("+b.sql(b.expr(n.X))+" ->> "+literal(strings.ToLower(n.Name))+")")
 		v.Type, v.name = integer, n.Name
@@ -104,12 +107,25 @@ func (b *binder) choice(n *syntax.Case) value {
 			b.condition(when)
 		}
 	}
-	return value{Type: b.unify(b.exprs(n.Results))}
+	results := b.exprs(n.Results)
+	for i, v := range results { // literals alone would be SQLite's
+		if b.onStrictTables() && v.neutral && !v.open && !v.isParam() {
+			results[i].Type, results[i].neutral = v.decimal(), false
+			results[i].Rigor = types.Strict
+		}
+	}
+	v := value{enum: enumOf(results)}
+	untyped := !slices.ContainsFunc(results, func(v value) bool { return !v.open })
+	if v.Type = b.unify(results); untyped && b.onStrictTables() {
+		v.Rigor = types.Strict
+	}
+	return v
 }
 
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	for _, c := range (queries{b}).query(n.Query, destination{}) {
-		v.fields = append(v.fields, value{Type: c.Type, name: c.name, column: c.column})
+		v.fields = append(v.fields,
+			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum})
 	}
 	if len(v.fields) == 1 {
 		v = v.fields[0]
@@ -161,14 +177,33 @@ func (b *binder) subscript(n *syntax.Subscript) value {
 	return value{Type: x.Element(), name: x.name}
 }
 
+func (b *binder) slice(n *syntax.Slice) value {
+	x, bounds := b.expr(n.X), []string{"0", strconv.Itoa(types.MaxElements)}
+	for i, bound := range []syntax.Node{n.Low, n.High} {
+		if bound != nil {
+			bounds[i] = b.sql(b.coerce(b.expr(bound), integer))
+		}
+		if x.IsVector() {
+			bounds[i] = "(" + bounds[i] + ") + 1"
+		}
+	}
+	b.Replace(n, call("slice", b.sql(x), bounds[0], bounds[1]))
+	return value{Type: x.Element().Array(), name: x.name}
+}
+
 // affinities are the types whose names SQLite's CAST has a meaning of its own for.
 var affinities = []types.OID{types.Unknown, types.Int2, types.Int4, types.Int8, types.Float4,
 	types.Float8, types.Numeric, types.Text, types.Varchar, types.Char}
 
 func (b *binder) cast(n *syntax.Cast) value {
 	v, to := b.expr(n.X), types.Named(n.Type.Name)
+	enum := ""
+	if b.isEnum(n.Type.Name, to) {
+		enum = n.Type.Name
+	}
 	ours := !n.Standard || b.strict() || !slices.Contains(affinities, to.OID) ||
-		v.exact() && to.Known() || to.Is(types.Numeric) && to.Sized || b.isEnum(n.Type.Name, to)
+		v.exact() && to.Known() || enum != "" ||
+		to.Is(types.Numeric) && (to.Sized || b.onStrictTables())
 	if !ours {
 		if to = types.Declared(n.Type.Name); v.isParam() && (to.IsNumber() || to.IsText()) {
 			b.coerce(v, to)
@@ -189,7 +224,7 @@ func (b *binder) cast(n *syntax.Cast) value {
 	if v.name == "" {
 		v.name = to.Info().Name
 	}
-	return value{Type: v.Type, name: v.name, constant: v.constant}
+	return value{Type: v.Type, name: v.name, constant: v.constant, enum: enum}
 }
 
 func (b *binder) isEnum(name string, t types.Type) bool {

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,11 +18,12 @@ func (b calls) onNumbers(c invocation) (value, bool) {
 	number := func() value { return b.coerce(x, b.shared(types.Numeric)) }
 	switch c.name {
 	case "sum", "avg", "min", "max":
-		if x.Is(types.Interval) {
+		adds := c.name == "sum" || c.name == "avg"
+		if x.Is(types.Interval) || adds && x.Is(types.Time) && x.exact() {
 			b.Replace(c.Name, "json_group_array")
 			return b.yield(c, call("interval_fold", literal(c.name), b.Text(c)), interval), true
 		}
-		if c.name == "sum" || c.name == "avg" {
+		if adds {
 			return b.total(c, number()), true
 		}
 	case "greatest", "least":
@@ -34,6 +36,8 @@ func (b calls) onNumbers(c invocation) (value, bool) {
 	case "abs", "ceil", "ceiling", "floor", "trunc", "sign":
 		if x = number(); !x.IsNumber() || c.name == "sign" && !x.exact() {
 			return value{}, true
+		} else if c.name != "abs" && x.IsInteger() && x.exact() {
+			x.Type = float
 		} else if c.name != "abs" && x.Sized {
 			x.Type = scaled(x.Type, 0)
 		}
@@ -52,11 +56,20 @@ func (b calls) onNumbers(c invocation) (value, bool) {
 		}
 		return value{}, true
 	case "random":
-		if b.strict() {
+		if b.strict() || b.onStrictTables() && !b.takenForInteger(c) {
 			return b.yield(c, "((random() >> 11) / 9007199254740992.0 + 0.5)", float), true
 		}
 	}
 	return value{}, false
+}
+
+// takenForInteger recognises SQLite's idioms, such as abs(random()) and random() % 6.
+func (b calls) takenForInteger(c invocation) bool {
+	if c.To == len(b.tree.Tokens) {
+		return false
+	}
+	outer, next := b.tree.Tokens[max(c.From-2, 0)], b.tree.Tokens[c.To]
+	return outer.Is("abs") && next.Is(")") || next.Is("%") || next.Is("&") || next.Is(">>")
 }
 
 // total binds sum and avg.
@@ -95,19 +108,43 @@ func (b calls) round(c invocation, x value) value {
 	return value{Type: t}
 }
 
+// Patterns of format(): with a specifier that only PostgreSQL has, and with none but %s.
+var (
+	formatWords = regexp.MustCompile(`%([IL]|\d+\$)`)
+	onlyStrings = regexp.MustCompile(`^([^%]|%%|%-?\d*s)+$`)
+)
+
 func (b calls) onTexts(c invocation) (value, bool) {
 	x := c.arg(0)
 	switch c.name {
 	case "upper", "lower":
 		// Not by the argument's rigor: both sides of lower(a) = lower($1) must fold alike, and an
-		// index must be on the same function.
-		if b.strict() {
+		// index must be on the same function. LIKE uses none.
+		if b.strict() || b.inLike && b.onStrictTables() {
 			return b.builtin(c, c.name), true
 		}
 	case "format":
-		pattern := types.String(x.constant)
-		if b.strict() || strings.Contains(pattern, "%I") || strings.Contains(pattern, "%L") {
+		ours := b.strict() || formatWords.MatchString(types.String(x.constant))
+		if ours || b.onStrictTables() && onlyStrings.MatchString(types.String(x.constant)) {
+			for i, arg := range c.args {
+				b.output(arg)
+				c.args[i] = value{Type: text, node: arg.node}
+			}
+		}
+		if ours {
 			return b.builtin(c, c.name), true
+		}
+	case "quote_literal":
+		if x.IsNumber() || x.IsMoment() || x.IsArray() || x.isBool() {
+			b.printed(x)
+		}
+	case "array_to_string":
+		if e := x.Element(); x.exact() && (e.IsMoment() || e.Is(types.Bool, types.Numeric)) {
+			b.convert(x, text)
+		}
+	case "string_agg":
+		if c.Distinct && len(c.args) == 2 {
+			return b.joinDistinct(c), true
 		}
 	case "substring", "substr":
 		return b.substring(c), true
@@ -116,13 +153,7 @@ func (b calls) onTexts(c invocation) (value, bool) {
 		c.name = "instr"
 		return value{Type: b.native(c, natives[c.name])}, true
 	case "concat", "concat_ws":
-		for _, arg := range c.args {
-			if arg.isBool() && arg.exact() {
-				b.Wrap("substr('ft', 1 + (", arg.node, "), 1)")
-			} else {
-				b.printed(arg)
-			}
-		}
+		b.output(c.args...)
 		return b.derived(types.Text, c.args...), true
 	case "gen_random_uuid", "uuid_generate_v4", "uuidv4":
 		return b.yield(c, RandomUUID, types.Of(types.UUID)), true
@@ -189,6 +220,9 @@ func (b calls) onTimes(c invocation) (value, bool) {
 
 // truncate binds date_trunc, whose third argument is a zone in place of the session's.
 func (b calls) truncate(c invocation) value {
+	if c.arg(1).Is(types.Interval, types.Time) {
+		b.check(c, pgsql.Unsupported("date_trunc of an interval or a time of day", "use EXTRACT"))
+	}
 	if !c.arg(1).Is(types.Timestamptz, types.Date) && len(c.args) != 3 {
 		return b.builtin(c, c.name)
 	}
@@ -264,29 +298,42 @@ func (b calls) onDocuments(c invocation) (value, bool) {
 	switch {
 	case name == "array_agg":
 		x := b.coerce(c.arg(0), text)
+		b.sortDistinct(c, b.sql(x))
 		b.Replace(c.Name, "json_group_array")
 		return b.yield(c, "nullif("+b.Text(c)+", '[]')", x.Array()), true
 	case constructors[name] != "":
+		key := b.sql(c.arg(0))
 		for _, arg := range c.args {
 			b.Replace(arg.node, b.document(arg))
+		}
+		if c.arg(0).Known() { // and so no whole row
+			b.sortDistinct(c, key)
 		}
 		if b.Replace(c.Name, constructors[name]); strings.HasSuffix(name, "_agg") {
 			b.Wrap("nullif(nullif(", c, ", '[]'), '{}')") // of no rows
 		}
 		return value{Type: t}, true
+	case name == "to_json" && c.arg(0).IsJSON():
+		return b.yield(c, b.document(c.args[0]), t), true
+	case c.name == "jsonb_set" && (len(c.args) == 4 || takesPath(c)):
+		if !c.args[0].exact() { // it may be in SQLite's binary form
+			c.args[0] = b.coerce(c.args[0], t)
+			b.Wrap("json(", c.args[0].node, ")")
+		}
+		return b.builtin(c, "jsonb_put"), true
 	case name == "to_json", name == "row_to_json", name == "array_to_json":
 		return b.yield(c, "nullif(json_quote("+b.document(c.arg(0))+"), 'null')", t), true
-	case c.name == "jsonb_set" && len(c.args) == 3 && (c.args[1].IsArray() ||
-		c.args[0].exact() && c.args[1].isParam() ||
-		strings.HasPrefix(types.String(c.args[1].constant), "{")):
-		b.path(c.args[1])
-		b.Wrap("json(", b.coerce(c.args[2], t).node, ")")
-		return b.yield(c, "json_set("+strings.Join(b.sqls(c.args), ", ")+")", t), true
 	case (name == "array_lower" || name == "array_upper") && c.arg(0).IsVector():
 		b.builtin(c, name)
 		return b.yield(c, "("+b.Text(c)+" - 1)", integer), true
 	}
 	return value{}, false
+}
+
+// takesPath tells PostgreSQL's jsonb_set from SQLite's.
+func takesPath(c invocation) bool {
+	return len(c.args) == 3 && (c.args[1].IsArray() || c.args[0].exact() && c.args[1].isParam() ||
+		strings.HasPrefix(types.String(c.args[1].constant), "{"))
 }
 
 // document writes a value, or the row of a table, as an argument of SQLite's JSON functions.

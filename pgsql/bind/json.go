@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"regexp"
 	"strings"
 
 	"trivet/pgsql"
@@ -37,7 +38,10 @@ func (v value) wantsText() bool { return v.open || v.IsText() && v.Rigor != type
 func (b operators) member(n syntax.Node, x, key value, op string) value {
 	x = b.coerce(x, b.shared(types.JSON))
 	ours := op[0] == '#' || x.IsJSON() && x.Rigor < types.Verbatim && (x.exact() || !b.stored)
-	if op[0] == '#' {
+	if op[0] == '#' && x.exact() && x.Is(types.JSONB) && mayCount(key) {
+		b.Replace(x.node, call("jsonb_at", b.sql(x), b.sql(b.coerce(key, text.Array()))))
+		b.Replace(key.node, "'$'")
+	} else if op[0] == '#' {
 		b.path(key)
 	} else if key = b.coerce(key, text); strings.HasPrefix(types.String(key.constant), "$") {
 		ours = false // a path of SQLite's
@@ -61,6 +65,14 @@ func (b operators) member(n syntax.Node, x, key value, op string) value {
 		b.Replace(n, m.native())
 	}
 	return value{Type: loose, member: m}
+}
+
+var numberInPath = regexp.MustCompile(`\b\d+\b`)
+
+// mayCount reports whether a path may have a number, which is a position or a key as the document
+// has it. SQLite's paths must say which.
+func mayCount(path value) bool {
+	return path.constant == nil || numberInPath.MatchString(types.String(path.constant))
 }
 
 // path has an array of keys be a path of SQLite's.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/pgsql"
+	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -51,12 +52,17 @@ func (b operators) unary(n *syntax.Unary) value {
 }
 
 func (b operators) binary(n *syntax.Binary) value {
+	outside := b.inLike
+	b.inLike = n.Op == "LIKE" || outside && n.Op == "||"
 	x, y, truth := b.expr(n.X), b.expr(n.Y), b.shared(types.Bool)
+	b.inLike = outside
 	switch n.Op {
 	case "AND", "OR":
 		b.coerce(x, truth)
 		b.coerce(y, truth)
-	case "IS", "=", "==", "<>", "!=", "<", "<=", ">", ">=":
+	case "<", "<=", ">", ">=":
+		b.compareBy([]value{x, y}, true)
+	case "IS", "=", "==", "<>", "!=":
 		if n.Op != "IS" || !y.open || y.isParam() || y.constant != nil { // not IS NULL
 			b.compare([]value{x, y})
 		}
@@ -76,6 +82,12 @@ func (b operators) binary(n *syntax.Binary) value {
 		if n.Escape != nil {
 			operands = append(operands, b.coerce(b.expr(n.Escape), text))
 		}
+		b.checkPrecedence(n, x)
+		if strings.Count(n.Op, "~") == 1 {
+			b.pattern(operands[1])
+		} else if x.open {
+			x = y
+		}
 		if sql := b.match(n, x, b.sqls(operands)); sql != "" {
 			b.Replace(n, sql)
 		}
@@ -83,8 +95,30 @@ func (b operators) binary(n *syntax.Binary) value {
 	return b.derived(types.Bool, x, y)
 }
 
-// compare brings values into forms that SQLite compares as PostgreSQL does the values.
-func (b operators) compare(values []value) {
+// checkPrecedence refuses a = b IN (…) and its like, where SQLite compares first and PostgreSQL
+// last. x is the left operand of n.
+func (b operators) checkPrecedence(n syntax.Node, x value) {
+	inner, ok := x.node.(*syntax.Binary)
+	if ok && x.exact() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
+		b.check(n, pgsql.Unsupported(inner.Op+" before IN, LIKE or BETWEEN without parentheses",
+			"write a = (b IN (…))"))
+	}
+}
+
+// pattern has the classes of a regular expression know all letters, as PostgreSQL's do.
+func (b *binder) pattern(v value) {
+	if written, ok := v.constant.(string); ok {
+		b.set(v, builtin.UnicodeClasses(written))
+	} else if !b.stored {
+		b.Replace(v.node, call("unicode_classes", b.sql(v)))
+	}
+}
+
+// compare brings values into forms that are equal in SQLite if the values are in PostgreSQL.
+func (b operators) compare(values []value) { b.compareBy(values, false) }
+
+// compareBy is compare; order: the forms also sort as the values do.
+func (b operators) compareBy(values []value, order bool) {
 	if width := len(values[0].fields); width > 0 {
 		for i := range width {
 			var fields []value
@@ -93,7 +127,7 @@ func (b operators) compare(values []value) {
 					fields = append(fields, v.fields[i])
 				}
 			}
-			b.compare(fields)
+			b.compareBy(fields, order)
 		}
 		return
 	}
@@ -104,7 +138,8 @@ func (b operators) compare(values []value) {
 	}
 	texts := slices.ContainsFunc(values, value.wantsText)
 	numbers := slices.ContainsFunc(values, value.IsNumber)
-	t := b.unify(values)
+	t := value{enum: enumOf(values)}
+	t.Type = b.unify(values)
 	for _, v := range values {
 		if numbers && v.Is(types.Interval) && v.node != nil { // they are seconds
 			b.rewrite(v, func(sql string) string { return call(sortKey(interval), sql) + " / 1e6" })
@@ -112,7 +147,13 @@ func (b operators) compare(values []value) {
 		if texts && v.looseMember() {
 			b.Replace(v.node, v.member.text())
 		}
-		if key := sortKey(t); key != "" && v.node != nil {
+		if order && t.ranked() {
+			if v.node == nil {
+				pgsql.Abort(pgsql.Unsupported("comparing the row of this subquery",
+					"compare its columns one by one"))
+			}
+			b.rewrite(v, b.rank(t))
+		} else if key := sortKey(t.Type); key != "" && v.node != nil {
 			b.rewrite(v, func(sql string) string { return call(key, sql) })
 		}
 	}
@@ -189,7 +230,7 @@ func (b operators) quantified(n *syntax.Quantified) value {
 		b.compare(values)
 		return b.yield(n, b.sql(x)+in+strings.Join(b.sqls(values[1:]), ", ")+")", boolean)
 	}
-	rows := b.candidates(x, n.Y)
+	rows := b.candidates(x, n.Y, slices.Contains([]string{"<", "<=", ">", ">="}, n.Op))
 	if in != "" {
 		return b.yield(n, b.sql(x)+in+rows+")", boolean)
 	}
@@ -206,9 +247,9 @@ func (b operators) quantified(n *syntax.Quantified) value {
 }
 
 // candidates writes a query for what ANY or ALL compares x with.
-func (b operators) candidates(x value, set syntax.Node) string {
+func (b operators) candidates(x value, set syntax.Node, order bool) string {
 	if sub, ok := set.(*syntax.Subquery); ok {
-		b.compare([]value{x, b.expr(sub)})
+		b.compareBy([]value{x, b.expr(sub)}, order)
 		return "SELECT * FROM " + b.Text(sub)
 	}
 	b.sets++
@@ -218,6 +259,9 @@ func (b operators) candidates(x value, set syntax.Node) string {
 	}
 	if x = b.coerce(x, array.Element()); x.Is(types.Bytea) {
 		element = "unhex(substr(value, 3))"
+	} else if order && x.ranked() {
+		b.Replace(x.node, b.rank(x)(b.sql(x)))
+		element = b.rank(x)(element)
 	} else if key := sortKey(x.Type); key != "" {
 		b.Replace(x.node, call(key, b.sql(x)))
 		element = call(key, element)
@@ -259,6 +303,17 @@ func (b operators) concat(n *syntax.Binary, x, y value) value {
 func (b *binder) printed(v value) {
 	if v = b.coerce(v, text); v.exact() && !v.IsText() && !v.IsInteger() {
 		b.convert(v, text)
+	}
+}
+
+// output is printed for the arguments of functions, where a boolean is t or f.
+func (b *binder) output(values ...value) {
+	for _, v := range values {
+		if v.isBool() && v.exact() {
+			b.Wrap("substr('ft', 1 + (", v.node, "), 1)")
+		} else {
+			b.printed(v)
+		}
 	}
 }
 

@@ -63,10 +63,31 @@ func (b queries) query(q *syntax.Query, to destination) []column {
 	for _, t := range terms {
 		b.finish(t, q)
 	}
+	b.intersectFirst(q.Terms)
 	for i, c := range columns {
-		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width}
+		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
+			enum: c.enum}
 	}
 	return columns
+}
+
+// intersectFirst has INTERSECT bind more tightly than UNION and EXCEPT. SQLite goes left to right.
+func (b queries) intersectFirst(terms []syntax.Node) {
+	for first := 0; first < len(terms) && b.onStrictTables(); {
+		last := first
+		for last+1 < len(terms) && b.tree.Tokens[terms[last].Extent().To].Is("INTERSECT") {
+			last++
+		}
+		if 0 < first && first < last {
+			b.Wrap("SELECT * FROM (", through(terms[first], terms[last]), ")")
+		}
+		first = last + 1
+	}
+}
+
+// through returns two nodes and what is between them.
+func through(first, last syntax.Node) syntax.Span {
+	return syntax.Span{From: first.Extent().From, To: last.Extent().To}
 }
 
 // widened returns the columns that a recursion begins with, in which a small number may grow.
@@ -154,7 +175,8 @@ func (b queries) star(n *syntax.Star, spell bool) (columns []column) {
 			b.spend(copyWork + len(r.name) + len(c.name))
 			if !c.hidden && (!c.merged || n.Table != "") {
 				list = append(list, r.reference(c)+" AS "+syntax.QuoteName(c.name))
-				v := value{Type: c.Type, name: c.name, column: true, width: c.width}
+				v := value{Type: c.Type, name: c.name, column: true, width: c.width, enum: c.enum,
+					required: c.required && !r.optional}
 				columns, spell = append(columns, column{value: v, source: c.source}), spell ||
 					c.sql != ""
 			}
@@ -218,8 +240,9 @@ func (b queries) order(q *syntax.Query, columns []column, terms []term) {
 	for _, key := range q.Order {
 		if c := b.result(key.X, columns); single {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
-		} else if c != nil && c.Is(types.Interval) {
-			b.check(key, pgsql.Unsupported("sorting a UNION by an interval", "put it into FROM"))
+		} else if c != nil && c.ranked() {
+			b.check(key, pgsql.Unsupported("sorting a UNION by a column of this type",
+				"put it into FROM"))
 		} else if c != nil {
 			b.ordering(key, value{Type: c.Type})
 		} else {
@@ -236,10 +259,13 @@ func (b queries) order(q *syntax.Query, columns []column, terms []term) {
 // sortValue binds a key, which may stand for a column of the result. spell: SQLite does not know
 // the result's names where the key goes.
 func (b queries) sortValue(key syntax.Node, c *column, spell bool) value {
-	if c == nil || c.node == nil {
-		return b.expr(key)
-	}
 	name, named := key.(*syntax.Name)
+	switch {
+	case c == nil, c.node == nil && named:
+		return b.expr(key)
+	case c.node == nil && (spell || c.ranked()):
+		b.check(key, pgsql.Unsupported("the position of this column of *", "write its name"))
+	}
 	if named {
 		if _, source, _ := b.resolve(name); c.source != "" && !b.strict() && source != nil &&
 			source.node == nil && !b.Changed(c.node) {
@@ -248,7 +274,7 @@ func (b queries) sortValue(key syntax.Node, c *column, spell bool) value {
 		b.quoteReserved(name)
 	}
 	// In SQLite only an alias hides the columns of the tables.
-	if spell || c.Is(types.Interval) || named && (c.source != "" || b.strict() && c.column) &&
+	if spell || c.ranked() || named && (c.source != "" || b.strict() && c.column) &&
 		c.constant == nil {
 		b.Replace(key, b.sql(c.value))
 	}
@@ -259,8 +285,8 @@ func (b queries) sortValue(key syntax.Node, c *column, spell bool) value {
 
 // ordering has a key sort as its type does.
 func (b queries) ordering(key *syntax.Ordering, v value) {
-	if v.Is(types.Interval) {
-		b.Replace(key.X, call(sortKey(interval), b.sql(v)))
+	if v.ranked() {
+		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}
 	switch {
 	case key.Nulls || v.required || !b.strict() && !v.exact():

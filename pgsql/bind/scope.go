@@ -97,7 +97,7 @@ func (b *binder) column(n *syntax.Name) value {
 		b.quoteReserved(n)
 	}
 	return value{Type: c.Type, name: c.name, column: true, required: c.required && !r.optional,
-		width: c.width}
+		width: c.width, enum: c.enum}
 }
 
 // word binds a name that is not that of a known column.

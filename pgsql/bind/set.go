@@ -15,7 +15,7 @@ import (
 
 var setFunctions = syntax.NewKeywords(`unnest generate_series generate_subscripts _pg_expandarray
 	json_array_elements jsonb_array_elements json_array_elements_text jsonb_array_elements_text
-	jsonb_object_keys pg_partition_ancestors`)
+	jsonb_object_keys jsonb_each jsonb_each_text pg_partition_ancestors`)
 
 // arrays returns the columns of such a function, each with the SQL of its array.
 func (b calls) arrays(c invocation) (columns []column) {
@@ -42,6 +42,14 @@ func (b calls) arrays(c invocation) (columns []column) {
 		add(call("series", "1", call("cardinality", b.sql(x))), integer, "n")
 	case "jsonb_object_keys":
 		add(call("jsonb_keys", b.sql(x)), text, "")
+	case "jsonb_each", "jsonb_each_text":
+		document := b.sql(b.coerce(x, jsonb))
+		add(call("jsonb_keys", document), text, "key")
+		if values := call("jsonb_values", document); c.name == "jsonb_each" {
+			add(call("jsonb_elements", values, "0"), jsonb, "value")
+		} else {
+			add(call("jsonb_elements", values, "1"), text, "value")
+		}
 	case "pg_partition_ancestors": // there are no partitions
 		add("'[]'", types.Of(types.RegClass), "relid")
 	case "json_array_elements_text", "jsonb_array_elements_text":

@@ -92,6 +92,9 @@ func (b queries) relation(s *syntax.Source) *relation {
 // isFunction tells one of PostgreSQL's from a virtual table with arguments.
 func (b queries) isFunction(name string) bool {
 	name = strings.ToLower(name)
+	if name == "jsonb_each" && !b.onStrictTables() { // SQLite has one too
+		return false
+	}
 	known := setFunctions.Has(name) || builtin.All[name].Body != nil || b.Constants[name] != "" ||
 		b.System != nil && b.System.Signature(name) != ""
 	return known && pgsql.Must(b.Schema.Table(name)) == nil
@@ -149,10 +152,15 @@ func (b queries) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
 		return known
 	}
+	b.strictTables = b.strictTables || t.Strict
+	b.lenientTables = b.lenientTables || !t.Strict && t.Kind != "view"
 	columns = slices.Grow(columns, len(t.Columns))
 	for _, c := range t.Columns {
 		b.spend(len(t.Constraints) + 1)
 		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
+		if mark := t.Marked(c, schema.EnumMark); mark != nil {
+			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
+		}
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}
 	if t.Kind == "view" && columns != nil {
@@ -163,6 +171,7 @@ func (b queries) columnsOf(t *schema.Table) (columns []column) {
 		for i := range columns {
 			if columns[i].Type = (types.Type{}); len(results) == len(columns) {
 				columns[i].Type, columns[i].width = results[i].Type, results[i].width
+				columns[i].enum = results[i].enum
 			}
 		}
 		b.views[t] = columns
@@ -184,5 +193,7 @@ func (b queries) viewResults(
 	defer func() { b.work = inner.work }()
 	columns = queries{inner}.query(d.Query, destination{})
 	b.plan.Warning = cmp.Or(b.plan.Warning, inner.plan.Warning)
+	b.strictTables = b.strictTables || inner.strictTables
+	b.lenientTables = b.lenientTables || inner.lenientTables
 	return columns, inner.plan.Tables, nil
 }

@@ -39,6 +39,7 @@ type value struct {
 	column   bool    // it is one, with SQLite's affinity
 	required bool    // it is never NULL
 	member   *member // if it is of ->>
+	enum     string  // the name of its type, if that is one
 	fields   []value // of a row
 	width    *schema.Width
 }

@@ -21,6 +21,11 @@ var arrays = map[string]Function{
 		}
 		return Args(a.list(0)).At(a.Int(1) - 1)
 	}},
+	"slice": {"T[] int4 int4 -> T[]", func(a Args) any {
+		list := a.list(0)
+		high := min(max(a.Int(2), 0), len(list))
+		return types.ArrayOf(list[min(max(a.Int(1)-1, 0), high):high])
+	}},
 	"array_cat": {"T[] T[] => T[]", func(a Args) any {
 		if a[0] == nil && a[1] == nil {
 			return nil

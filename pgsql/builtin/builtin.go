@@ -111,7 +111,9 @@ func (f Function) Call(args []any) (result any, err error) {
 // All are the functions by their names, without the prefix.
 var All = func() map[string]Function {
 	all := maps.Clone(numbers)
-	for _, group := range []map[string]Function{texts, patterns, times, arrays, documents} {
+	for _, group := range []map[string]Function{
+		texts, patterns, times, arrays, documents, ranks, folds,
+	} {
 		maps.Copy(all, group)
 	}
 	return all

@@ -36,6 +36,11 @@ var documents = map[string]Function{
 	"jsonb_typeof": {"jsonb -> text", jsonTypeof},
 	"jsonb_concat": {"jsonb jsonb -> jsonb", jsonConcat},
 	"jsonb_delete": {"jsonb any -> jsonb", jsonDelete},
+	"jsonb_at":     {"jsonb text[] -> jsonb", jsonAt},
+	"jsonb_values": {"jsonb -> jsonb", jsonValues},
+	"jsonb_put": {"jsonb text[] jsonb bool? -> jsonb", func(a Args) any {
+		return canonical(put(a.document(0), a.list(1), a.document(2), a.At(3) != int64(0)))
+	}},
 	"jsonb_keys": {"jsonb -> text[]", func(a Args) any {
 		return types.ArrayOf(keys(a.document(0)))
 	}},
@@ -176,6 +181,74 @@ func jsonDelete(a Args) any {
 		}))
 	}
 	return invalid("cannot delete from scalar")
+}
+
+// position reads a step of a path into an array, which counts from the end if it is negative.
+func position(step any, length int) (at int, ok bool) {
+	at, err := strconv.Atoi(types.String(step))
+	if at < 0 {
+		at += length
+	}
+	return at, err == nil
+}
+
+func jsonAt(a Args) any {
+	v := a.document(0)
+	for _, step := range a.list(1) {
+		found := false
+		switch within := v.(type) {
+		case object:
+			v, found = within[types.String(step)]
+		case []any:
+			if at, ok := position(step, len(within)); ok && at >= 0 && at < len(within) {
+				v, found = within[at], true
+			}
+		}
+		if !found {
+			return nil
+		}
+	}
+	return canonical(v)
+}
+
+// put is jsonb_set. Only the last step of the path can be created.
+func put(v any, path []any, value any, create bool) any {
+	if len(path) == 0 {
+		return v
+	}
+	below, adds := func(old any) any { return put(old, path[1:], value, create) }, false
+	if len(path) == 1 {
+		below, adds = func(any) any { return value }, create
+	}
+	switch v := v.(type) {
+	case object:
+		if old, found := v[types.String(path[0])]; found || adds {
+			v[types.String(path[0])] = below(old)
+		}
+	case []any:
+		switch at, ok := position(path[0], len(v)); {
+		case !ok:
+			pgsql.Abort(pgsql.Errorf("22P02", "path element %.60v is not an integer", path[0]))
+		case at >= 0 && at < len(v):
+			v[at] = below(v[at])
+		case adds:
+			return slices.Insert(v, min(max(at, 0), len(v)), value)
+		}
+	}
+	return v
+}
+
+// jsonValues returns those of an object, in the order of its keys.
+func jsonValues(a Args) any {
+	o, ok := a.document(0).(object)
+	if !ok {
+		return invalid("cannot call jsonb_each on a non-object")
+	}
+	var values []any
+	for _, key := range keys(o) {
+		values = append(values, o[key])
+	}
+	return canonical(values)
 }
 
 // jsonElements returns those of an array, each as JSON or, if the second argument says so, as text.

@@ -24,7 +24,32 @@ var patterns = map[string]Function{
 		}
 		return found[min(1, len(found)-1)]
 	}},
-	"regexp_replace": {"text text text text? -> text", regexpReplace},
+	"regexp_replace":  {"text text text text? -> text", regexpReplace},
+	"unicode_classes": ofText(UnicodeClasses),
+}
+
+var (
+	// classSyntax matches an escape, or a bracket expression.
+	classSyntax = regexp.MustCompile(`\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]`)
+	inBrackets  = strings.NewReplacer(`\\`, `\\`, `\w`, `_\pL\d`, "[:alpha:]", `\pL`,
+		"[:alnum:]", `\pL\d`, "[:upper:]", `\p{Lu}`, "[:lower:]", `\p{Ll}`)
+)
+
+// UnicodeClasses rewrites a regular expression whose classes of letters are only ASCII in Go. The
+// functions that match do not call it: indexes hold what they have answered.
+func UnicodeClasses(pattern string) string {
+	if bound(len(pattern), maxPattern); !strings.ContainsAny(pattern, `\:`) {
+		return pattern
+	}
+	return classSyntax.ReplaceAllStringFunc(pattern, func(class string) string {
+		switch class {
+		case `\w`:
+			class = `[\w]`
+		case `\W`:
+			class = `[^\w]`
+		}
+		return inBrackets.Replace(class)
+	})
 }
 
 // Bounds of a regular expression.

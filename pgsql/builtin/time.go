@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -212,8 +213,10 @@ func age(late, early time.Time) types.Span {
 }
 
 var (
-	charPattern = regexp.MustCompile(`(?i)"[^"]*"|(FM)?(YYYY|IYYY|YY|MONTH|MON|MM|DAY|DY|DDD|DD|` +
-		`HH24|HH12|HH|MI|SS|MS|US|AM|PM|TZ|OF|IW|ID|[QDWYIJ])`)
+	// charPattern has all of PostgreSQL's, so that none passes for literal text.
+	charPattern = regexp.MustCompile(`(?i)"[^"]*"|(FM|TM)?(YYYY|IYYY|YY|MONTH|MON|MM|DAY|DY|DDD|` +
+		`DD|HH24|HH12|HH|MI|SSSSS?|SS|MS|US|FF[1-6]|[AP]M|[AP]\.M\.|TZ[HM]?|OF|IW|ID|WW|CC|RM|` +
+		`BC|AD|FX|[QDWYIJ])(TH)?`)
 	charLayouts = map[string]string{
 		"YYYY": "2006", "YY": "06", "MONTH": "January", "MON": "Jan", "MM": "01", "DAY": "Monday",
 		"DY": "Mon", "DDD": "002", "DD": "02", "HH24": "15", "HH12": "03", "HH": "03", "MI": "04",
@@ -229,25 +232,55 @@ func toChar(a Args) any {
 		if pattern[0] == '"' {
 			return strings.Trim(pattern, `"`)
 		}
-		key, unpadded := strings.CutPrefix(strings.ToUpper(pattern), "FM")
-		text := charField(at, key)
-		if unpadded {
+		parts := charPattern.FindStringSubmatch(pattern)
+		prefix, field, suffix := parts[1], parts[2], parts[3]
+		text := charField(at, strings.ToUpper(field))
+		if strings.EqualFold(prefix, "FM") {
 			text = strings.TrimSpace(strings.TrimLeft(text[:len(text)-1], "0") + text[len(text)-1:])
+		} else if prefix != "" {
+			text = strings.TrimSpace(text)
 		}
-		switch pattern[len(pattern)-len(key):] {
-		case key:
-			return strings.ToUpper(text)
-		case strings.ToLower(key):
-			return strings.ToLower(text)
+		if n, err := strconv.Atoi(text); err == nil && suffix != "" {
+			return text + inCaseOf(suffix, ordinalSuffix(n))
 		}
-		return text
+		return inCaseOf(field, text)
 	})
+}
+
+// inCaseOf has a text in capitals or without any, if its pattern is.
+func inCaseOf(pattern, text string) string {
+	switch pattern {
+	case strings.ToUpper(pattern):
+		return strings.ToUpper(text)
+	case strings.ToLower(pattern):
+		return strings.ToLower(text)
+	}
+	return text
+}
+
+func ordinalSuffix(n int) string {
+	if last := n % 10; last >= 1 && last <= 3 && n/10%10 != 1 {
+		return []string{"st", "nd", "rd"}[last-1]
+	}
+	return "th"
 }
 
 func charField(at time.Time, key string) string {
 	switch part := calendarParts[charParts[key]]; {
 	case key == "OF":
 		return types.Offset(at)
+	case key == "TZH":
+		return at.Format("-07")
+	case key == "TZM":
+		return at.Format("-0700")[3:]
+	case key == "A.M.", key == "P.M.":
+		return at.Format("PM")[:1] + ".M."
+	case strings.HasPrefix(key, "FF"):
+		return at.Format(".000000")[1:][:key[2]-'0']
+	case key == "D":
+		return fmt.Sprint(int(at.Weekday()) + 1)
+	case key == "WW":
+		return fmt.Sprintf("%02d", (at.YearDay()+6)/7)
 	case key == "IW":
 		return fmt.Sprintf("%02d", part(at))
 	case part != nil:

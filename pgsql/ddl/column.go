@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,8 @@ var serials = map[string]string{
 	"smallserial": "int2", "serial": "int4", "bigserial": "int8",
 	"serial2": "int2", "serial4": "int4", "serial8": "int8",
 }
+
+var bitString = regexp.MustCompile(`(?i)^(bit|varbit|bit varying)(\(\d+\))?$`)
 
 // translate says columns and constraints, which the statement has brought, in SQLite's words.
 func (a alteration) translate(columns []*schema.Column, constraints []*schema.Constraint) {
@@ -43,7 +46,7 @@ func (a alteration) translate(columns []*schema.Column, constraints []*schema.Co
 func (a alteration) value(c *schema.Constraint) {
 	scope := a.t
 	if c.Kind == syntax.Default {
-		scope = &schema.Table{}
+		scope = &schema.Table{Strict: a.t.Strict}
 	}
 	a.parts.Expr(c.X, scope, c.Owner.Type)
 	namesZone := func(t syntax.Token) bool { return t.Is("AT") || t.Is("timezone") }
@@ -65,6 +68,8 @@ func (a alteration) declare(c *schema.Column, name string) {
 	case serial != "":
 		a.t.Declare(c, serial)
 		a.count(c, schema.SerialMark)
+	case a.t.Strict && bitString.MatchString(name): // SQLite would store 0011 as 11
+		a.t.Declare(c, "text")
 	case types.Named(element).Known() || a.enum(element) == nil:
 		if a.t.Declare(c, name); a.t.Counter(c) != nil {
 			mark, _, _ := strings.Cut(a.t.Counter(c).Name, ":")

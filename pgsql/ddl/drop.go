@@ -1,6 +1,9 @@
 package ddl
 
 import (
+	"strings"
+
+	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -16,10 +19,26 @@ func (m *migration) drop() {
 		case "SEQUENCE":
 			m.dropSequence(n.Name)
 		case "SCHEMA":
-			refuse("DROP SCHEMA", "drop the tables, or the database")
+			m.dropSchema(n.Name)
 		default:
 			m.dropObject(n.Name)
 		}
+	}
+}
+
+// dropSchema empties public, which is the database itself and so stays.
+func (m *migration) dropSchema(name string) {
+	if !strings.EqualFold(name, "public") {
+		refuseSchema(name)
+	}
+	// Virtual tables have no pages. They go first, and take those with their contents along.
+	all := pgsql.Must(m.schema().Objects(
+		"type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY rootpage"))
+	if len(all) > 0 && !m.Cascade {
+		fail("2BP01", "the schema public is not empty; use CASCADE")
+	}
+	for _, o := range all {
+		m.unchecked("DROP " + o.Kind + " IF EXISTS " + syntax.QuoteName(o.Name))
 	}
 }
 

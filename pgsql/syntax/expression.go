@@ -81,9 +81,7 @@ func (p expressions) operation(x Node, level int) Node {
 		to := p.typeName(false)
 		return &Cast{Span: p.since(from), X: x, Type: to}
 	case "[":
-		index := p.expr()
-		p.expect("]")
-		return &Subscript{p.since(from), x, index}
+		return p.subscript(x)
 	case ".":
 		name := p.identifier()
 		return &Field{p.since(from), x, name}
@@ -97,19 +95,34 @@ func (p expressions) operation(x Node, level int) Node {
 		low := p.above(levelNot)
 		p.expect("AND")
 		bounds := []Node{low, p.above(level)}
-		return &Among{p.since(from), x, bounds}
+		return &Among{p.since(from), x, bounds, true}
 	case "IN":
 		set := []Node{p.operand()}
 		if row, ok := set[0].(*Row); ok {
 			set = row.Items
 		}
-		return &Among{p.since(from), x, set}
+		return &Among{p.since(from), x, set, false}
 	case "IS":
 		not = p.accept("NOT") != p.accept("DISTINCT", "FROM")
 	case "SIMILAR":
 		refuse("SIMILAR TO", "use LIKE, or ~ with a regular expression")
 	}
 	return p.binary(Binary{Span: Span{From: from}, Op: op, Not: not, X: x}, level)
+}
+
+// subscript reads what follows x[.
+func (p expressions) subscript(x Node) Node {
+	var low, high Node
+	if !p.sees(":") {
+		if low = p.expr(); p.accept("]") {
+			return &Subscript{p.since(x.Extent().From), x, low}
+		}
+	}
+	if p.expect(":"); !p.sees("]") {
+		high = p.expr()
+	}
+	p.expect("]")
+	return &Slice{p.since(x.Extent().From), x, low, high}
 }
 
 // operator reads one, which may be written as OPERATOR(pg_catalog.~).
@@ -268,13 +281,15 @@ func (p expressions) typedLiteral() Node {
 func (p expressions) call(name *Name) *Call {
 	c := &Call{Name: name}
 	p.expect("(")
+	c.Distinct = p.sees("DISTINCT")
 	if p.acceptAny("DISTINCT", "ALL"); !p.sees(")") {
 		p.arguments(c)
 	}
 	c.Order = p.orderBy()
 	p.expect(")")
-	if p.sees("WITHIN", "GROUP", "(") {
-		refuse(name.Name+"() WITHIN GROUP", "use ORDER BY with LIMIT and OFFSET")
+	if p.accept("WITHIN", "GROUP", "(", "ORDER", "BY") {
+		c.Within = p.ordering()
+		p.expect(")")
 	}
 	if p.accept("FILTER", "(", "WHERE") {
 		c.Clauses = append(c.Clauses, p.expr())

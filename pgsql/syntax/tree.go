@@ -79,8 +79,9 @@ type (
 	// Among is X IN (List) or X BETWEEN List[0] AND List[1], or their negation.
 	Among struct {
 		Span
-		X    Node
-		List []Node
+		X       Node
+		List    []Node
+		Between bool
 	}
 	// Quantified is X Op ANY (Set) or X Op ALL (Set).
 	Quantified struct {
@@ -93,8 +94,10 @@ type (
 		Name     *Name
 		Args     []Node
 		Keywords bool // between the arguments, as in EXTRACT(year FROM x)
+		Distinct bool
 		Order    []*Ordering
-		Clauses  []Node // the expressions of FILTER and OVER
+		Within   *Ordering // of WITHIN GROUP
+		Clauses  []Node    // the expressions of FILTER and OVER
 	}
 	// Cast is X::Type, Type 'X' or CAST(X AS Type).
 	Cast struct {
@@ -129,6 +132,11 @@ type (
 	Subscript struct {
 		Span
 		X, Index Node
+	}
+	// Slice is X[Low:High]; either bound may be nil.
+	Slice struct {
+		Span
+		X, Low, High Node
 	}
 	// Field is (X).Name.
 	Field struct {

@@ -36,6 +36,12 @@ var spanUnits = func() map[string]Span {
 var spanPart = regexp.MustCompile(
 	`^[ ,@]*([-+]?) *(?:(\d+):(\d+)(?::(\d+\.?\d*))?|(\d+\.?\d*|\.\d+) *([a-z]*))`)
 
+// Short forms: 1-6 and 1:30.5.
+var (
+	yearsAndMonths    = regexp.MustCompile(`^([-+]?)(\d+)-(\d+)( |$)`)
+	minutesAndSeconds = regexp.MustCompile(`(^|[-+ ])(\d+:\d+\.)`)
+)
+
 // maxSpanText bounds the text of an interval, and so the sum of its parts.
 const maxSpanText = 256
 
@@ -46,9 +52,16 @@ func ParseSpan(text string) (sum Span, err error) {
 		days, clock, _ := strings.Cut(iso, "t")
 		rest = strings.ReplaceAll(days, "m", "mon") + clock
 	}
+	if len(text) > maxSpanText {
+		return Span{}, Of(Interval).invalid(text)
+	}
+	if strings.ContainsAny(rest, "-.") {
+		rest = yearsAndMonths.ReplaceAllString(rest, "${1}${2}y ${1}${3}mon$4")
+		rest = minutesAndSeconds.ReplaceAllString(rest, "${1}0:$2")
+	}
 	for more := true; more; more = rest != "" {
 		found := spanPart.FindStringSubmatch(rest)
-		if found == nil || spanUnits[found[6]] == (Span{}) || len(text) > maxSpanText {
+		if found == nil || spanUnits[found[6]] == (Span{}) {
 			return Span{}, Of(Interval).invalid(text)
 		}
 		rest = rest[len(found[0]):]
@@ -59,6 +72,9 @@ func ParseSpan(text string) (sum Span, err error) {
 		count := Float(found[2])*3600 + Float(found[3])*60 + Float(found[4]) + Float(found[5])
 		if (found[1] == "-") != ago {
 			count = -count
+		}
+		if unit.Months >= 12 { // a fraction of a year is whole months
+			unit, count = Span{Months: 1}, math.RoundToEven(count*float64(unit.Months))
 		}
 		if unit, err = unit.Times(count); err != nil {
 			return Span{}, err

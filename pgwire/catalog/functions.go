@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"strconv"
 	"strings"
 
@@ -34,7 +35,7 @@ var invariants = []struct {
 	{"text", nil, `shobj_description pg_get_partkeydef pg_get_ruledef inet_server_addr
 		inet_client_addr pg_last_wal_receive_lsn pg_last_wal_replay_lsn pg_get_function_result
 		pg_get_function_arguments pg_get_function_identity_arguments
-		pg_last_xact_replay_timestamp`},
+		pg_last_xact_replay_timestamp pg_get_functiondef`},
 	// SQLite does not count pages by table.
 	{"int8", nil, `pg_total_relation_size pg_relation_size pg_table_size pg_tablespace_size
 		pg_sequence_last_value inet_server_port inet_client_port`},
@@ -90,9 +91,7 @@ func (c *catalog) functions() map[string]builtin.Function {
 	define("pg_database_size", "any -> int8", func(a builtin.Args) any {
 		return c.find("pg_database", "datname", a.Text(0))["size"]
 	})
-	define("pg_size_pretty", "int8 -> text", func(a builtin.Args) any {
-		return fmt.Sprintf("%d kB", (types.Int(a[0])+1023)/1024)
-	})
+	define("pg_size_pretty", "int8 -> text", prettySize)
 	define("current_schemas", "bool -> name[]", func(a builtin.Args) any {
 		if a.Int(0) != 0 { // with those that are searched without being named
 			return `["pg_catalog","public"]`
@@ -100,6 +99,15 @@ func (c *catalog) functions() map[string]builtin.Function {
 		return `["public"]`
 	})
 	return all
+}
+
+// prettySize takes the first unit of which there are fewer than 10,240.
+func prettySize(a builtin.Args) any {
+	size, units := types.Float(a[0]), []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
+	for len(units) > 1 && math.Abs(math.Round(size)) >= 10<<10 {
+		size, units = size/1024, units[1:]
+	}
+	return fmt.Sprintf("%.0f %s", math.Round(size), units[0])
 }
 
 // lookup returns what a map has, or NULL.

@@ -40,7 +40,7 @@ const (
 	sqlElsewhereLevel = 3
 	sqlAnswersLevel   = 4
 	// sqlTranslatedLevel is that from which they have what statements are translated into.
-	sqlTranslatedLevel = 6
+	sqlTranslatedLevel = 7
 )
 
 // SetSQLElsewhere says how the leader is asked, and how to find out whether another one does;

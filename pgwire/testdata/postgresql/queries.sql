@@ -111,7 +111,6 @@ COMMIT
 WITH x AS (SELECT 1) DELETE FROM t
 RESET default_transaction_read_only
 -- What differs
-SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY f) FROM t -- differs: WITHIN GROUP is refused
 SELECT pg_try_advisory_xact_lock_shared(1) -- differs: shared advisory locks are refused
 SELECT unnest(ARRAY[1, 2]), count(*) FROM t -- differs: rows are made before grouping, so it is refused
 SELECT 1 / 0 -- differs: without a type of PostgreSQL's it is NULL, as in SQLite

@@ -1,0 +1,73 @@
+package bind
+
+import (
+	"slices"
+
+	"trivet/pgsql"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/types"
+)
+
+// ranked reports whether the stored form of a value sorts in another way than the value.
+func (v value) ranked() bool {
+	return v.enum != "" || v.Is(types.Interval) || v.exact() && (v.IsArray() || v.Is(types.JSONB))
+}
+
+// rank returns what writes the sort key for values like a ranked one.
+func (b *binder) rank(like value) func(sql string) string {
+	function, more := "jsonb_rank", []string(nil)
+	switch {
+	case like.enum != "":
+		function, more = "enum_rank", []string{b.labels(like.enum)}
+	case like.Is(types.Interval):
+		function = "interval_length"
+	case like.IsArray():
+		function = "array_rank"
+	}
+	return func(sql string) string { return call(function, append([]string{sql}, more...)...) }
+}
+
+// labels writes those of an enum, as an argument.
+func (b *binder) labels(enum string) string {
+	b.spend(lookupWork)
+	note := pgsql.Must(b.Schema.Enum(enum))
+	if note == nil {
+		pgsql.Abort(pgsql.Errorf("42704", "type %q does not exist", enum))
+		return ""
+	}
+	return literal(builtin.Labels(pgsql.Must(types.Elements(note.Value))))
+}
+
+// enumOf returns the enum that values have in common; empty: none.
+func enumOf(values []value) (enum string) {
+	for _, v := range values {
+		if v.enum != "" {
+			enum = v.enum
+		} else if !v.open && !v.isParam() && v.constant == nil {
+			return ""
+		}
+	}
+	return enum
+}
+
+// extreme binds min, max, greatest and least of what is ranked, but for intervals.
+func (b calls) extreme(c invocation) (value, bool) {
+	if !slices.Contains([]string{"min", "max", "greatest", "least"}, c.name) {
+		return value{}, false
+	}
+	v := value{Type: text, enum: enumOf(c.args)}
+	if x := c.arg(0); v.enum == "" {
+		if x.ranked() && x.IsArray() {
+			b.check(c, pgsql.Unsupported(c.name+"() of arrays", "use ORDER BY with LIMIT"))
+		}
+		return value{}, false
+	}
+	rank := b.rank(v)
+	for i, arg := range c.args {
+		b.Replace(arg.node, rank(b.sql(b.coerce(arg, text))))
+		c.args[i] = value{Type: integer, node: arg.node}
+	}
+	b.bySignature(c)
+	b.Replace(c, call("enum_label", b.Text(c), b.labels(v.enum)))
+	return v, true
+}
