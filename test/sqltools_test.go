@@ -29,6 +29,7 @@ func TestSQLTools(t *testing.T) {
 		t.Skip("it downloads the tools: make sqltools")
 	}
 	c := sqlCluster(t, 1)
+	c.createDatabase("shadow")
 	host, port, _ := net.SplitHostPort(c.nodes[0].listen["sql"])
 	env := append(os.Environ(), "PGHOST="+host, "PGPORT="+port, "PGUSER=admin@"+domain,
 		"PGPASSWORD="+password, "PGSSLMODE=disable", "TZ=Asia/Kolkata",
@@ -36,7 +37,7 @@ func TestSQLTools(t *testing.T) {
 	for command, tools := range map[string]string{
 		"node node.js":               "postgres.js knex kysely sequelize typeorm drizzle",
 		"/usr/bin/python3 python.py": "asyncpg django sqlalchemy pgcli",
-		"node prisma.js":             "prisma",
+		"node prisma.js":             "prisma prisma-migrate",
 		"ruby rails.rb":              "rails",
 		"go run -C go .":             "gorm goose golang-migrate",
 	} {
@@ -48,7 +49,7 @@ func TestSQLTools(t *testing.T) {
 				defer cancel()
 				cmd := exec.CommandContext(ctx, args[0], append(args[1:], tool)...)
 				cmd.Dir, cmd.Env = "testdata/sqltools", append(env, "PGDATABASE="+database)
-				if tool == "prisma" {
+				if strings.HasPrefix(tool, "prisma") {
 					modules := filepath.Join(npmPackage(t, prismaTools), "node_modules")
 					cmd.Env = append(cmd.Env, "NODE_PATH="+modules)
 				}

@@ -8,14 +8,23 @@ const { PrismaPg } = require('@prisma/adapter-pg');
 const { Pool } = require('pg');
 
 // The adapter cannot read the catalogues' types "char", name and name[]; they are texts.
-async function adapter() {
-  const pool = new Pool({ allowExitOnIdle: true });
+function connect(database) {
+  const pool = new Pool({ database, allowExitOnIdle: true });
   const texts = { 18: 25, 19: 25, 1003: 1009 };
   pool.on('connect', (c) => c.connection.prependListener('rowDescription', ({ fields }) => {
     for (const f of fields) f.dataTypeID = texts[f.dataTypeID] ?? f.dataTypeID;
   }));
   return new PrismaPg(pool);
 }
+
+// In place of CREATE DATABASE, as shadowDatabaseUrl has it.
+async function connectToShadowDb() {
+  const shadow = await connect('shadow').connect();
+  await shadow.executeScript('DROP SCHEMA public CASCADE; CREATE SCHEMA public');
+  return shadow;
+}
+
+const adapter = async () => Object.assign(connect(), { connectToShadowDb });
 
 const schema = (states, name, more) => `
 generator client {
@@ -48,14 +57,14 @@ model Sale {
   @@index([at])
 }`;
 
-async function main(dir) {
+async function main(dir, migrations) {
   fs.symlinkSync(process.env.NODE_PATH, `${dir}/node_modules`);
-  const push = (...flags) => execFileSync('node', [require.resolve('prisma/build/index.js'),
-    'db', 'push', '--config', __filename, '--schema', `${dir}/schema.prisma`, ...flags],
+  const prisma = (command) => execFileSync('node', [require.resolve('prisma/build/index.js'),
+    ...command.split(' '), '--config', __filename, '--schema', `${dir}/schema.prisma`],
   { cwd: dir, encoding: 'utf8', env: { ...process.env, CHECKPOINT_DISABLE: '1' } });
   const migrate = (states, name, more) => {
     fs.writeFileSync(`${dir}/schema.prisma`, schema(states, name, more));
-    push('--accept-data-loss');
+    prisma(migrations ? `migrate dev --name v${states.length}` : 'db push --accept-data-loss');
     const { PrismaClient } = require(`${dir}/client${states.length}`);
     return new PrismaClient({ adapter: new PrismaPg({ allowExitOnIdle: true }) });
   };
@@ -64,18 +73,24 @@ async function main(dir) {
   const create = [{ at, price: 0.1, doc: { a: 1 } }, { price: 0.2 }];
   await db.person.create({ data: { name: 'Ann', tags: ['a'], sales: { create } } });
   await assert.rejects(db.person.create({ data: { name: 'Ann' } }), { code: 'P2002' });
-  db = migrate(['open', 'paid'], 'String? @db.VarChar(9)', 'ok Boolean @default(true)');
-  assert.match(push('--skip-generate'), /already in sync/);
+  const name = migrations ? 'String?' : 'String? @db.VarChar(9)'; // migrate dev would ask first
+  db = migrate(['open', 'paid'], name, 'ok Boolean @default(true)');
+  assert.match(prisma(`${migrations ? 'migrate dev' : 'db push'} --skip-generate`), /already in sync/i);
   await db.sale.updateMany({ where: { doc: { path: ['a'], equals: 1 } }, data: { state: 'paid' } });
   assert.deepStrictEqual(await db.person.findMany({
     where: { name: { startsWith: 'a', mode: 'insensitive' }, tags: { has: 'a' } },
     include: { sales: { where: { state: 'paid' }, select: { at: true, doc: true } } },
   }), [{ id: 1, name: 'Ann', tags: ['a'], ok: true, sales: [{ at, doc: { a: 1 } }] }]);
   assert.equal((await db.sale.aggregate({ _sum: { price: true } }))._sum.price, '0.3');
+  if (!migrations) return;
+  prisma('migrate reset --force --skip-generate');
+  assert.equal(await db.person.count(), 0);
+  assert.match(prisma('migrate deploy'), /No pending migrations/);
+  assert.match(prisma('migrate status'), /up to date/);
 }
 
 module.exports = { experimental: { adapter: true }, adapter };
 if (require.main === module) {
   const dir = fs.mkdtempSync(`${os.tmpdir()}/prisma`);
-  main(dir).finally(() => fs.rmSync(dir, { recursive: true }));
+  main(dir, process.argv[2] === 'prisma-migrate').finally(() => fs.rmSync(dir, { recursive: true }));
 }
