@@ -1,7 +1,7 @@
 package main
 
 import (
-	_ "embed"
+	"embed"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,10 +14,29 @@ const copyright = "share/doc/trivet/copyright"
 
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|unlicense)`)
 
-// pdfiumNotices name what go-pdfium embeds as a binary, of which its own licence says nothing.
+// pdfiumFiles are the licences of what go-pdfium embeds as a binary, of which its own says nothing.
 //
-//go:embed pdfium.txt
-var pdfiumNotices string
+//go:embed pdfium
+var pdfiumFiles embed.FS
+
+// pdfiumChecked is the version of go-pdfium whose binary they were compared with.
+const pdfiumChecked = "v1.21.4"
+
+func appendPDFium(terms []byte, version string) ([]byte, error) {
+	if version != pdfiumChecked {
+		return nil, fmt.Errorf("compare the licences in packaging/pdfium with the libraries in "+
+			"go-pdfium %s, then change pdfiumChecked", version)
+	}
+	entries, err := pdfiumFiles.ReadDir("pdfium")
+	for _, e := range entries {
+		data, err := pdfiumFiles.ReadFile("pdfium/" + e.Name())
+		if err != nil {
+			return nil, err
+		}
+		terms = fmt.Appendf(terms, "---- %s\n\n%s\n", e.Name(), data)
+	}
+	return terms, err
+}
 
 // licences are those of Trivet, of Go and of every module that is built in.
 func (r *release) licences() (text []byte, err error) {
@@ -38,8 +57,10 @@ func (r *release) licences() (text []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if strings.HasPrefix(name, "github.com/klippa-app/go-pdfium ") {
-			terms = append(terms, pdfiumNotices...)
+		if version, is := strings.CutPrefix(name, "github.com/klippa-app/go-pdfium "); is {
+			if terms, err = appendPDFium(terms, version); err != nil {
+				return nil, err
+			}
 		}
 		text = fmt.Appendf(text, "==== %s\n\n%s\n", strings.TrimSpace(name), terms)
 	}

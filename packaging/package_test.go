@@ -97,6 +97,18 @@ func TestModuleWithoutLicenceIsRefused(t *testing.T) {
 	}
 }
 
+func TestPDFiumLicences(t *testing.T) {
+	terms, err := appendPDFium(nil, pdfiumChecked)
+	for _, holder := range []string{"PDFium Authors", "Shemanarev", "Thomas G. Lane", "Unicode, Inc"} {
+		if !strings.Contains(string(terms), holder) {
+			t.Errorf("no notice of %s (%v)", holder, err)
+		}
+	}
+	if _, err := appendPDFium(nil, "v9.0.0"); err == nil {
+		t.Error("a version that nobody has checked is shipped")
+	}
+}
+
 func shell(t *testing.T, dir, script string, wrapper ...string) {
 	t.Helper()
 	args := append(wrapper, "sh", "-exc", script)
