@@ -110,11 +110,14 @@ const (
 
 	MaxAppend = mailbox.MaxAppend
 
-	SearchText      = mailbox.SearchText
-	SearchFileMark  = mailbox.SearchFileMark
-	SearchSender    = mailbox.SearchSender
-	SearchSubject   = mailbox.SearchSubject
-	SearchAddresses = mailbox.SearchAddresses
+	SearchText       = mailbox.SearchText
+	SearchFileMark   = mailbox.SearchFileMark
+	SearchSender     = mailbox.SearchSender
+	SearchRecipients = mailbox.SearchRecipients
+	SearchBody       = mailbox.SearchBody
+	SearchFiles      = mailbox.SearchFiles
+	SearchSubject    = mailbox.SearchSubject
+	SearchAddresses  = mailbox.SearchAddresses
 
 	MaxSearchHeader = mailbox.MaxSearchHeader
 	MaxSearchHTML   = mailbox.MaxSearchHTML

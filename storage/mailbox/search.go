@@ -24,13 +24,17 @@ type (
 
 // The fields of a [SearchQuery].
 const (
-	SearchText      = search.Text
-	SearchSubject   = search.Subject
-	SearchAddresses = search.Addresses
-	SearchSender    = search.Sender
+	SearchText       = search.Text
+	SearchSubject    = search.Subject
+	SearchAddresses  = search.Addresses
+	SearchSender     = search.Sender
+	SearchRecipients = search.Recipients
+	SearchBody       = search.Body
+	SearchFiles      = search.Files
 )
 
-// SearchFileMark is in the indexed text of every message with a file, a picture or a message in it.
+// SearchFileMark is in the indexed text of every message with a file, a picture or a message in it,
+// and in [SearchFiles] of just those for which [message.Part.HasFile] holds.
 const SearchFileMark = "\x01\x02\x03"
 
 // Bounds of what is searched in one message, for the index and for whoever reads it to decide.
@@ -195,6 +199,9 @@ func (src *indexSource) read(
 		return err
 	}
 	indexEnvelope(e, add)
+	if err := indexFiles(structure, add); err != nil {
+		return err
+	}
 	body, err := src.s.engine.OpenBody(ctx, id)
 	if err != nil {
 		return err
@@ -211,12 +218,29 @@ func (src *indexSource) read(
 
 func indexEnvelope(e *message.Envelope, add TextSink) {
 	add.String(search.Subject, message.DecodeHeader(e.Subject))
-	add.String(search.Sender, message.DecodeHeader(SearchAddressText(e.From)))
+	field := search.Sender
 	for _, list := range [][]message.Address{e.From, e.To, e.Cc, e.Bcc} {
 		text := message.DecodeHeader(SearchAddressText(list))
-		add.String(search.Addresses, text)
+		add.String(field, text)
 		add.String(search.Text, text)
+		field = search.Recipients
 	}
+}
+
+// indexFiles adds the names of files as they are shown, which is not always as they are stored.
+func indexFiles(structure []byte, add TextSink) error {
+	root, err := message.ReadStructure(structure)
+	if err != nil {
+		return err
+	}
+	if root.HasFile() {
+		add.String(search.Files, SearchFileMark)
+	}
+	root.Walk(func(p *message.Part) bool {
+		add.String(search.Files, p.Filename())
+		return true
+	})
+	return nil
 }
 
 // SearchAddressText is how addresses are searched: as a header shows them, so that a name and an
@@ -261,7 +285,7 @@ func indexPart(
 		return nil
 	case p.IsDocument():
 		text, err := documents.Text(p, io.NewSectionReader(body, p.BodyOffset, p.BodySize))
-		add.String(search.Text, text)
+		add.String(search.Body, text)
 		return err
 	case p.Type != "text":
 		return nil
@@ -269,11 +293,9 @@ func indexPart(
 	text := func() io.Reader {
 		return message.DecodeText(p, io.NewSectionReader(body, p.BodyOffset, p.BodySize))
 	}
-	if err := add.Reader(ctx, search.Text, text()); err != nil {
-		return err
+	if p.Subtype != "html" {
+		return add.Reader(ctx, search.Body, text())
 	}
-	if p.Subtype == "html" {
-		add.String(search.Text, message.TextFromHTML(text(), MaxSearchHTML))
-	}
-	return nil
+	add.String(search.Body, message.TextFromHTML(text(), MaxSearchHTML))
+	return add.Reader(ctx, search.Text, text())
 }

@@ -8,34 +8,6 @@ import (
 	"trivet/storage/message"
 )
 
-// Field is a part of a message that can be searched by itself.
-type Field uint8
-
-// The fields.
-const (
-	Text      Field = iota // everything: headers and text
-	Subject                // the Subject field
-	Addresses              // From, To, Cc and Bcc
-	Sender                 // From alone: a mailbox's owner is among the addresses of all its mail
-
-	fields = 4
-)
-
-// key is a trigram of a field: the field, then three octets of folded text.
-type key uint32
-
-func keyOf(f Field, a, b, c byte) key {
-	return key(f)<<24 | key(a)<<16 | key(b)<<8 | key(c)
-}
-
-// keysOf appends the keys that folded text has, in order, with repetitions.
-func keysOf(dst []key, f Field, text []byte) []key {
-	for i := 0; i+2 < len(text); i++ {
-		dst = append(dst, keyOf(f, text[i], text[i+1], text[i+2]))
-	}
-	return dst
-}
-
 const (
 	// maxText is how much text of one message is indexed, in octets. A message with more is one that every
 	// search has to read.
@@ -59,9 +31,10 @@ type builder struct {
 	docs     []int64
 	always   []uint32 // messages that are too large to index
 	postings []posting
-	seen     []uint64 // a bit for each key that the message being added has
-	first    int      // its first posting
-	left     int      // octets that may be added to it; negative: it is too large
+	literals literals
+	seen     *keySet // of the message being added
+	first    int     // its first posting
+	left     int     // octets that may be added to it; negative: it is too large
 }
 
 // Adder takes in the text of one message.
@@ -70,7 +43,7 @@ type Adder struct{ b *builder }
 // begin starts a message.
 func (b *builder) begin(id int64) Adder {
 	if b.seen == nil {
-		b.seen = make([]uint64, fields<<24/64)
+		b.seen = new(keySet)
 	}
 	b.docs = append(b.docs, id)
 	b.first = len(b.postings)
@@ -91,13 +64,37 @@ func (a Adder) folded(f Field, text []byte) {
 	if b.left -= len(text); b.left < 0 {
 		return
 	}
-	doc := posting(len(b.docs) - 1)
+	leaf := f.leaf()
 	for i := 0; i+2 < len(text); i++ {
-		k := keyOf(f, text[i], text[i+1], text[i+2])
-		if word, bit := &b.seen[k/64], uint64(1)<<(k%64); *word&bit == 0 {
-			*word |= bit
-			b.postings = append(b.postings, posting(k)<<32|doc)
+		if k := keyOf(f, text[i], text[i+1], text[i+2]); *b.seen.word(k)&(1<<(k%64)) == 0 {
+			if b.post(k); leaf {
+				b.postShort(f, text[i:i+2])
+			}
 		}
+	}
+	if leaf {
+		for tail := text[max(0, len(text)-2):]; len(tail) > 0; tail = tail[1:] {
+			b.postShort(f, tail)
+		}
+		b.literals.add(f, text, uint32(len(b.docs)-1))
+	}
+}
+
+// post notes that the message has a key, and reports whether that is new.
+func (b *builder) post(k key) bool {
+	word, bit := b.seen.word(k), uint64(1)<<(k%64)
+	if *word&bit != 0 {
+		return false
+	}
+	*word |= bit
+	b.postings = append(b.postings, posting(k)<<32|posting(len(b.docs)-1))
+	return true
+}
+
+// postShort notes one or two bytes, and the first of them.
+func (b *builder) postShort(f Field, run []byte) {
+	if b.post(shortKey(f, run)) {
+		b.post(shortKey(f, run[:1]))
 	}
 }
 
@@ -124,7 +121,7 @@ func (a Adder) Reader(ctx context.Context, f Field, r io.Reader) error {
 // end finishes the message.
 func (b *builder) end() {
 	for _, p := range b.postings[b.first:] {
-		b.seen[p.key()/64] = 0
+		*b.seen.word(p.key()) = 0
 	}
 	if b.left < 0 {
 		b.always = append(b.always, uint32(len(b.docs)-1))
@@ -133,14 +130,14 @@ func (b *builder) end() {
 }
 
 func (b *builder) full() bool {
-	return len(b.docs) >= builderDocs || len(b.postings) >= builderPostings
+	return len(b.docs) >= builderDocs || len(b.postings) >= builderPostings || b.literals.full()
 }
 
 // Postings are sorted by digits of their keys, the least first: messages are in order already, and stay so. Comparing took
 // ten times as long.
 const (
 	digitBits = 9
-	digits    = 3 // of the 26 bits of a key
+	digits    = 3 // of the 27 bits of a key
 )
 
 // sort orders the postings for the segment.

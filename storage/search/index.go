@@ -99,6 +99,15 @@ func (x *Index) Status() Status {
 
 // Search returns the ids of the messages up to mark that the query does not rule out, ascending.
 func (x *Index) Search(q Query) (ids []int64, mark int64, err error) {
+	a := q.answer
+	if a == nil {
+		return x.search(q)
+	}
+	a.once.Do(func() { a.ids, a.mark, a.err = x.search(q) })
+	return a.ids, a.mark, a.err
+}
+
+func (x *Index) search(q Query) (ids []int64, mark int64, err error) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	for _, s := range x.segments {
@@ -299,6 +308,7 @@ func (r *round) write() error {
 		}
 		scratch = w.add(k, docs, scratch)
 	}
+	b.literals.writeTo(w)
 	seg, err := w.finish(r.index.dir, span{r.index.Mark(), r.next}, b.always, b.docs)
 	if err != nil {
 		return err
@@ -311,6 +321,7 @@ func (r *round) write() error {
 	if !b.full() { // it will be a while to the next one
 		r.builder = &builder{}
 	}
+	r.builder.literals.met = b.literals.met
 	return x.compact()
 }
 

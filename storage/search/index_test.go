@@ -66,7 +66,7 @@ func (s *shelf) Read(ctx context.Context, id int64, add Adder) error {
 	if strings.HasPrefix(s.texts[id], "ANY") {
 		add.Any()
 	}
-	return add.Reader(ctx, Text, strings.NewReader(s.texts[id]))
+	return add.Reader(ctx, Body, strings.NewReader(s.texts[id]))
 }
 
 func (s *shelf) Busy() bool { return s.busy.Load() }
@@ -386,5 +386,36 @@ func TestStopsWithinAMessage(t *testing.T) {
 	text := strings.NewReader(strings.Repeat("a large message ", readWindow))
 	if err := b.begin(1).Reader(ctx, Text, text); err != context.Canceled || text.Len() == 0 {
 		t.Errorf("%v, %d octets are left", err, text.Len())
+	}
+}
+
+// Needles of every length, also negated, beside a look at every text; through merges.
+func TestShortAndNegatedNeedles(t *testing.T) {
+	r, s, x := rand.New(rand.NewPCG(5, 6)), newShelf(), newIndex(t, t.TempDir())
+	plain, rd := map[int64]string{}, round{index: x, source: s, builder: &builder{}}
+	for id := int64(1); id <= 150; id++ {
+		text := randomText(r, r.IntN(30)) + "\nKind regards"
+		plain[id] = string(message.Unaccent([]byte(message.Fold(text))))
+		if s.put(id, text, ""); id%5 == 0 {
+			if err := rd.run(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for i := range 600 {
+		text := []rune(plain[1+r.Int64N(150)])
+		text = text[r.IntN(len(text)):]
+		needle, not := string(text[:min(len(text), 1+r.IntN(8))]), i%2 == 0
+		ids, _, err := x.Search(Query{Field: Subject, Needle: needle, Not: not})
+		for id, text := range plain {
+			matches, left := strings.Contains(text, needle) != not, slices.Contains(ids, id)
+			if err != nil || matches != left && (matches || len(needle) <= trigram) {
+				t.Fatalf("%q, negated %v: %q is left: %v (%v)", needle, not, text, left, err)
+			}
+		}
+	}
+	ids, _, err := x.Search(Query{Field: Subject, Needle: "kind reg", Not: true})
+	if err != nil || len(ids) > frequent {
+		t.Errorf("%d messages may lack what all have (%v)", len(ids), err)
 	}
 }

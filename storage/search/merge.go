@@ -13,19 +13,34 @@ type cursor struct {
 	base uint32 // what its local numbers become more by
 	dir  *bufio.Reader
 	data *bufio.Reader
-	left int  // entries of the directory not yet come to
 	done bool // there is no current key
-	key  key
+	at   term
 	buf  []byte // its postings
 	// The entry behind the current one: where its postings begin, the current ones end.
 	nextKey key
 	next    int64
+
+	literals []string
+}
+
+// term is a key in a form that all segments share: each numbers its literals by itself.
+type term struct {
+	key     key
+	literal string // if key is firstLiteral
+}
+
+func (t term) before(u term) bool {
+	return t.key < u.key || t.key == u.key && t.literal < u.literal
 }
 
 const mergeBuffer = 64 << 10
 
 func newCursor(s *segment, base uint32) (*cursor, error) {
-	c := &cursor{seg: s, base: base, left: s.keys,
+	literals, err := s.literals()
+	if err != nil {
+		return nil, err
+	}
+	c := &cursor{seg: s, base: base, literals: literals,
 		dir:  bufio.NewReaderSize(io.NewSectionReader(s.file, s.keysAt, int64(s.keys)*entrySize), mergeBuffer),
 		data: bufio.NewReaderSize(io.NewSectionReader(s.file, 0, s.alwaysAt), mergeBuffer)}
 	if err := c.ahead(); err != nil {
@@ -36,10 +51,6 @@ func newCursor(s *segment, base uint32) (*cursor, error) {
 
 // ahead reads the next entry of the directory.
 func (c *cursor) ahead() error {
-	if c.left == 0 {
-		c.next = c.seg.alwaysAt
-		return nil
-	}
 	var b [entrySize]byte
 	if _, err := io.ReadFull(c.dir, b[:]); err != nil {
 		return err
@@ -50,13 +61,14 @@ func (c *cursor) ahead() error {
 
 // advance goes on to the next key and loads its postings.
 func (c *cursor) advance() error {
-	if c.left == 0 {
+	if c.nextKey == literalsKey {
 		c.done = true
 		return nil
 	}
 	start := c.next
-	c.key = c.nextKey
-	c.left--
+	if c.at = (term{key: c.nextKey}); c.nextKey >= firstLiteral {
+		c.at = term{firstLiteral, c.literals[c.nextKey-firstLiteral]}
+	}
 	if err := c.ahead(); err != nil {
 		return err
 	}
@@ -108,10 +120,10 @@ func mergeKeys(w *segmentWriter, cursors []*cursor) error {
 	var docs []uint32
 	var scratch []byte
 	for {
-		least, any := key(0), false
+		least, any := term{}, false
 		for _, c := range cursors {
-			if !c.done && (!any || c.key < least) {
-				least, any = c.key, true
+			if !c.done && (!any || c.at.before(least)) {
+				least, any = c.at, true
 			}
 		}
 		if !any {
@@ -119,7 +131,7 @@ func mergeKeys(w *segmentWriter, cursors []*cursor) error {
 		}
 		docs = docs[:0]
 		for _, c := range cursors {
-			if c.done || c.key != least {
+			if c.done || c.at != least {
 				continue
 			}
 			start := len(docs)
@@ -134,6 +146,10 @@ func mergeKeys(w *segmentWriter, cursors []*cursor) error {
 				return err
 			}
 		}
-		scratch = w.add(least, docs, scratch)
+		if least.key == firstLiteral {
+			scratch = w.addLiteral(least.literal, docs, scratch)
+		} else {
+			scratch = w.add(least.key, docs, scratch)
+		}
 	}
 }

@@ -3,6 +3,8 @@ package search
 import (
 	"cmp"
 	"slices"
+	"sync"
+	"unicode/utf8"
 
 	"trivet/storage/message"
 )
@@ -14,14 +16,37 @@ type Query struct {
 	Needle string // folded
 	All    []Query
 	Any    []Query
+	Not    bool // the field must lack Needle, with and without diacritics
+
+	answer *answer
+}
+
+type answer struct {
+	once sync.Once
+	ids  []int64
+	mark int64
+	err  error
+}
+
+// Once returns a query that keeps its first answer, for a search of many mailboxes.
+func (q Query) Once() Query {
+	q.answer = new(answer)
+	return q
 }
 
 // needle is Needle as the index has text: without diacritics.
 func (q Query) needle() []byte { return message.Unaccent([]byte(q.Needle)) }
 
-// Narrows reports whether the query rules out anything: needles of less than three octets do not.
+// indexed reports whether the index knows anything of the needle.
+func (q Query) indexed() bool {
+	n := len(q.needle())
+	return n >= trigram && !q.Not || n > 0 && q.Field.leaf() && utf8.ValidString(q.Needle)
+}
+
+// Narrows reports whether the query rules out anything. In [Text] and [Addresses], negations and
+// needles of less than three bytes do not.
 func (q Query) Narrows() bool {
-	if len(q.needle()) >= 3 || slices.ContainsFunc(q.All, Query.Narrows) {
+	if q.indexed() || slices.ContainsFunc(q.All, Query.Narrows) {
 		return true
 	}
 	return len(q.Any) > 0 && !slices.ContainsFunc(q.Any, func(alternative Query) bool { return !alternative.Narrows() })
@@ -38,8 +63,8 @@ func (q Query) matches(s *segment) (docs []uint32, all bool, err error) {
 			docs = intersect(docs, found)
 		}
 	}
-	if len(q.needle()) >= 3 {
-		found, err := s.having(q.Field, q.needle())
+	if q.indexed() {
+		found, err := q.byNeedle(s)
 		if err != nil {
 			return nil, false, err
 		}
@@ -69,6 +94,20 @@ func (q Query) matches(s *segment) (docs []uint32, all bool, err error) {
 	return docs, all, nil
 }
 
+func (q Query) byNeedle(s *segment) (docs []uint32, err error) {
+	if q.Not {
+		return s.lacking(q.Field, q.needle())
+	}
+	for _, f := range append([]Field{q.Field}, included[q.Field]...) {
+		found, err := s.having(f, q.needle())
+		if err != nil {
+			return nil, err
+		}
+		docs = union(docs, found)
+	}
+	return docs, nil
+}
+
 func anyOf(alternatives []Query, s *segment) (docs []uint32, all bool, err error) {
 	for _, part := range alternatives {
 		found, every, err := part.matches(s)
@@ -86,7 +125,7 @@ const enough = 16
 // having returns the messages that have every trigram of a needle, the rarest first.
 func (s *segment) having(f Field, needle []byte) ([]uint32, error) {
 	type list struct{ offset, size int64 }
-	keys := keysOf(nil, f, needle)
+	keys := keysOf(f, needle)
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
 	lists := make([]list, 0, len(keys))
@@ -132,8 +171,14 @@ func intersect(a, b []uint32) []uint32 {
 	return out
 }
 
+// union merges two ascending lists.
 func union(a, b []uint32) []uint32 {
-	out := append(slices.Clone(a), b...)
-	slices.Sort(out)
-	return slices.Compact(out)
+	out := make([]uint32, 0, len(a)+len(b))
+	for _, v := range a {
+		for len(b) > 0 && b[0] <= v {
+			out, b = append(out, b[0]), b[1:]
+		}
+		out = append(out, v)
+	}
+	return slices.Compact(append(out, b...))
 }

@@ -10,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"sort"
+	"strings"
 )
 
 // A segment file is, in this order:
 //
 //	postings    for each key: one octet of layout, then local numbers of messages as deltas (varint) or as a bitmap
+//	literals    a line for each, in the place of the postings of the last key
 //	always      local numbers of messages that every search reads, 4 octets each
 //	documents   ids of the messages, ascending, 8 octets each; the local number is the place
 //	directory   key (4 octets) and offset of its postings (8 octets), ascending
@@ -22,8 +24,8 @@ import (
 //
 // All numbers are little-endian.
 const (
-	// "TRIVSEG6"; the number grows with the format, and with what text a message has
-	segmentMagic = 0x54524956_53454736
+	// "TRIVSEG7"; the number grows with the format, and with what text a message has
+	segmentMagic = 0x54524956_53454737
 	entrySize    = 12
 	footerSize   = 8 * 8
 
@@ -70,6 +72,8 @@ type segmentWriter struct {
 	keys []byte // the directory, in memory until the end
 	docs int
 	err  error
+
+	literals []string
 }
 
 func newSegmentWriter(dir string, docs int) (*segmentWriter, error) {
@@ -91,11 +95,15 @@ func (w *segmentWriter) write(p []byte) {
 
 // add writes the messages that have a key: ascending local numbers, at least one.
 func (w *segmentWriter) add(k key, docs []uint32, scratch []byte) []byte {
+	scratch = appendPostings(scratch[:0], docs, w.docs)
+	w.put(k, scratch)
+	return scratch
+}
+
+func (w *segmentWriter) put(k key, value []byte) {
 	w.keys = binary.LittleEndian.AppendUint32(w.keys, uint32(k))
 	w.keys = binary.LittleEndian.AppendUint64(w.keys, uint64(w.at))
-	scratch = appendPostings(scratch[:0], docs, w.docs)
-	w.write(scratch)
-	return scratch
+	w.write(value)
 }
 
 // appendPostings chooses the shorter layout: a common key costs an eighth of an octet for each message.
@@ -148,6 +156,7 @@ func decodePostings(dst []uint32, b []byte, total int) ([]uint32, error) {
 
 // finish writes the rest and gives the file its name. Nothing is synced: what a power cut takes is found damaged, and built again.
 func (w *segmentWriter) finish(dir string, s span, always []uint32, docs []int64) (*segment, error) {
+	w.put(literalsKey, []byte(strings.Join(w.literals, "\n")))
 	seg := &segment{span: s, always: len(always), docs: len(docs), keys: len(w.keys) / entrySize, alwaysAt: w.at}
 	var b []byte
 	for _, d := range always {
@@ -250,17 +259,20 @@ func (s *segment) find(k key) (offset, size int64, err error) {
 	if err != nil || n == s.keys {
 		return 0, 0, err
 	}
-	got, offset, err := s.entry(n)
-	if err != nil || got != k {
+	if got, _, err := s.entry(n); err != nil || got != k {
 		return 0, 0, err
 	}
+	return s.extent(n)
+}
+
+// extent returns where the postings of the nth entry are.
+func (s *segment) extent(n int) (offset, size int64, err error) {
+	_, offset, err = s.entry(n)
 	end := s.alwaysAt
-	if n+1 < s.keys {
-		if _, end, err = s.entry(n + 1); err != nil {
-			return 0, 0, err
-		}
+	if err == nil && n+1 < s.keys {
+		_, end, err = s.entry(n + 1)
 	}
-	return offset, end - offset, nil
+	return offset, end - offset, err
 }
 
 func (s *segment) postings(dst []uint32, offset, size int64) ([]uint32, error) {

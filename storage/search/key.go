@@ -1,0 +1,68 @@
+package search
+
+// Field is a part of a message that can be searched by itself.
+type Field uint8
+
+// The fields.
+const (
+	Text       Field = iota // everything: headers, markup and Body
+	Subject                 // the Subject field
+	Addresses               // Sender and Recipients
+	Sender                  // From
+	Recipients              // To, Cc and Bcc
+	Body                    // the text that a reader sees, also that of documents
+	Files                   // the names of attachments
+
+	short // in keys: runs of one or two bytes, of any field
+)
+
+// included are the fields whose text belongs to another without being added to it.
+var included = [short][]Field{Text: {Body}, Addresses: {Sender, Recipients}}
+
+// leaf reports whether a field includes no other. Only those have short runs and literals.
+func (f Field) leaf() bool { return included[f] == nil }
+
+// key is a trigram of a field: the field, then three bytes of folded text.
+type key uint32
+
+// trigram is the length of the longest run that has a key.
+const trigram = 3
+
+// Behind the keys of runs come those of a segment's literals, in their order, and then one under
+// which the literals themselves are listed.
+const (
+	firstLiteral = key(short+1) << 24
+	literalsKey  = ^key(0)
+)
+
+func keyOf(f Field, a, b, c byte) key {
+	return key(f)<<24 | key(a)<<16 | key(b)<<8 | key(c)
+}
+
+// shortKey is the key of one or two bytes.
+func shortKey(f Field, run []byte) key {
+	return keyOf(short, byte(f)<<2|byte(len(run)), run[0], run[len(run)-1])
+}
+
+// keysOf are the keys that every text with a needle has, with repetitions.
+func keysOf(f Field, needle []byte) (keys []key) {
+	if len(needle) < trigram {
+		return []key{shortKey(f, needle)}
+	}
+	for i := 0; i+2 < len(needle); i++ {
+		keys = append(keys, keyOf(f, needle[i], needle[i+1], needle[i+2]))
+	}
+	return keys
+}
+
+// keySet has a bit for each key of a run, in blocks that are made when they are first used.
+type keySet [firstLiteral >> 16]*[1 << 16 / 64]uint64
+
+// word is where the bit of a key is.
+func (s *keySet) word(k key) *uint64 {
+	block := &s[k>>16]
+	if *block == nil {
+		*block = new([1 << 16 / 64]uint64)
+	}
+	return &(*block)[uint16(k)/64]
+}

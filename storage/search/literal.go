@@ -1,0 +1,166 @@
+package search
+
+import (
+	"bytes"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A literal is a frequent word or line, behind a byte for its field. Trigrams only prove that a
+// message lacks a needle; a literal with the needle in it proves that it has it. Any literal may be
+// cut or left out: its messages are read then.
+const (
+	maxWord = 40  // bytes that are kept of a word
+	maxLine = 120 // and of a line
+	// frequent is how often a literal must have been met lately.
+	frequent = 16
+	// rare: a segment drops a literal that less than one in so many of its messages has.
+	rare = 1000
+	// builderLiterals bounds those of a segment that is being built.
+	builderLiterals = 1 << 16
+)
+
+// sketch estimates how often texts were met lately.
+type sketch struct {
+	counts [1 << 20]uint8
+	added  int
+}
+
+// meet counts a text and reports whether it is frequent.
+func (s *sketch) meet(text []byte) bool {
+	n := &s.counts[int(crc32.Checksum(text, castagnoli)>>1)%len(s.counts)]
+	if *n == 8*frequent {
+		return true
+	}
+	*n++
+	if s.added++; s.added == len(s.counts) {
+		for i := range s.counts {
+			s.counts[i] /= 2
+		}
+		s.added = 0
+	}
+	return *n >= frequent
+}
+
+// literals collects those of the next segment.
+type literals struct {
+	met      *sketch // outlasts the segment, which may have a single message
+	docs     map[string]*[]uint32
+	postings int
+	scratch  []byte
+}
+
+func (l *literals) full() bool {
+	return len(l.docs) >= builderLiterals || l.postings >= builderPostings
+}
+
+// add takes the lines and words of a message's text.
+func (l *literals) add(f Field, text []byte, doc uint32) {
+	if l.met == nil {
+		l.met = new(sketch)
+	}
+	if l.docs == nil {
+		l.docs = map[string]*[]uint32{}
+	}
+	for line := range bytes.Lines(text) {
+		line = bytes.TrimSpace(line)
+		if !l.post(f, line[:min(len(line), maxLine)], doc) && len(line) <= maxLine {
+			continue
+		}
+		for word := range bytes.SplitSeq(line, []byte{' '}) {
+			l.post(f, word[:min(len(word), maxWord)], doc)
+		}
+	}
+}
+
+// post notes a literal if it is frequent. It returns false if the message is known to have it.
+func (l *literals) post(f Field, text []byte, doc uint32) bool {
+	if len(text) <= trigram || l.full() || !l.met.meet(text) {
+		return true
+	}
+	l.scratch = append(append(l.scratch[:0], byte(f)), text...)
+	switch docs := l.docs[string(l.scratch)]; {
+	case docs == nil:
+		l.docs[string(l.scratch)] = &[]uint32{doc}
+	case (*docs)[len(*docs)-1] == doc:
+		return false
+	default:
+		*docs = append(*docs, doc)
+	}
+	l.postings++
+	return true
+}
+
+func (l *literals) writeTo(w *segmentWriter) {
+	for _, literal := range slices.Sorted(maps.Keys(l.docs)) {
+		l.scratch = w.addLiteral(literal, *l.docs[literal], l.scratch)
+	}
+}
+
+// addLiteral is add for literals, which come last and in ascending order.
+func (w *segmentWriter) addLiteral(literal string, docs []uint32, scratch []byte) []byte {
+	if len(docs) < w.docs/rare {
+		return scratch
+	}
+	w.literals = append(w.literals, literal)
+	return w.add(firstLiteral+key(len(w.literals)-1), docs, scratch)
+}
+
+// literals lists those of a segment.
+func (s *segment) literals() ([]string, error) {
+	offset, size, err := s.extent(s.keys - 1)
+	if err != nil || size == 0 {
+		return nil, err
+	}
+	list := make([]byte, size)
+	_, err = s.file.ReadAt(list, offset)
+	return strings.Split(string(list), "\n"), err
+}
+
+// lacking returns the messages that are not known to have a needle in a field.
+func (s *segment) lacking(f Field, needle []byte) (docs []uint32, err error) {
+	has := make([]bool, s.docs)
+	mark := func(found []uint32) {
+		for _, d := range found {
+			has[d] = true
+		}
+	}
+	if len(needle) <= trigram { // it is a key
+		docs, err = s.having(f, needle)
+		mark(docs)
+	} else {
+		err = s.eachLiteralWith(f, string(needle), mark)
+	}
+	docs = docs[:0]
+	for d := range has {
+		if !has[d] {
+			docs = append(docs, uint32(d))
+		}
+	}
+	return docs, err
+}
+
+// eachLiteralWith visits the messages of the literals that contain a needle.
+func (s *segment) eachLiteralWith(f Field, needle string, visit func(docs []uint32)) error {
+	all, err := s.literals()
+	if err != nil {
+		return err
+	}
+	var docs []uint32
+	for i, literal := range all {
+		if Field(literal[0]) != f || !strings.Contains(literal[1:], needle) {
+			continue
+		}
+		offset, size, err := s.extent(s.keys - 1 - len(all) + i)
+		if err == nil {
+			docs, err = s.postings(docs[:0], offset, size)
+		}
+		if err != nil {
+			return err
+		}
+		visit(docs)
+	}
+	return nil
+}
