@@ -131,16 +131,7 @@ func (m *organizer) every(
 		if partial {
 			return nil, web.Refusal(storage.KindTooLarge, "mail.too-many", MaxSelected)
 		}
-		byBox := map[int64][]uint32{}
-		for _, h := range hits {
-			byBox[h.where.ID] = append(byBox[h.where.ID], h.uid)
-		}
-		var out []selection
-		for id, uids := range byBox {
-			slices.Sort(uids)
-			out = append(out, selection{id, uids})
-		}
-		return out, nil
+		return selectionsOf(hits), nil
 	}
 	b, err := m.permitted(r.Context(), v.Account, number(list), mayRead)
 	if err != nil {
@@ -327,9 +318,15 @@ func (m *organizer) destination(a *action, owner *frame) (int64, error) {
 func (m *backend) folder(ctx context.Context, account int64, name string) (int64, error) {
 	b, err := m.store.Mailbox(ctx, account, name)
 	if isGone(err) {
-		if b, err = m.store.CreateMailbox(ctx, account, name, storage.UseNone); err == nil {
-			err = m.store.Subscribe(ctx, account, b.Name, true) // or mail programs hide it
-		}
+		return m.newFolder(ctx, account, name)
+	}
+	return b.ID, worded(err, "mail.problem-folder")
+}
+
+func (m *backend) newFolder(ctx context.Context, account int64, name string) (int64, error) {
+	b, err := m.store.CreateMailbox(ctx, account, name, storage.UseNone)
+	if err == nil {
+		err = m.store.Subscribe(ctx, account, b.Name, true) // or mail programs hide it
 	}
 	return b.ID, worded(err, "mail.problem-folder")
 }

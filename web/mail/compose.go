@@ -116,11 +116,12 @@ func readMailto(c *composing, target string) {
 	if unescaped, err := url.PathUnescape(to); err == nil && unescaped != "" {
 		c.To = unescaped
 	}
-	fields, err := url.ParseQuery(query)
+	fields, err := url.ParseQuery(strings.ReplaceAll(query, "+", "%2B")) // a plus is no space here
 	if err != nil {
 		return
 	}
-	for name, into := range map[string]*string{"cc": &c.Cc, "subject": &c.Subject} {
+	c.To = strings.Trim(c.To+", "+oneLine(fields.Get("to")), ", ")
+	for name, into := range map[string]*string{"cc": &c.Cc, "bcc": &c.Bcc, "subject": &c.Subject} {
 		if value := fields.Get(name); value != "" {
 			*into = oneLine(value)
 		}
@@ -343,6 +344,7 @@ func (m *composer) fromForm(r *http.Request, v *web.Visit, drafts int64) (d *dra
 			if body, d.Files, err = m.filesElsewhere(r.Context(), drafts, r.PostFormValue("letter")); err != nil {
 				return d, 0, nil, err
 			}
+			d.Gone = body == nil
 		}
 	}
 	d.Files = append(d.Files, uploaded(r, "file")...)

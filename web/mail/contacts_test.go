@@ -182,4 +182,9 @@ func TestTwoWindows(t *testing.T) {
 	if h.count("Drafts") != 2 || strings.Count(body, "Remove plan.txt") != 1 {
 		t.Errorf("%d drafts, and the file is there %d times", h.count("Drafts"), strings.Count(body, "Remove plan.txt"))
 	}
+
+	h.submit(200, "/mail/act", "do", "delete", "every", idText(h.boxes["Drafts"].ID))
+	body = h.submit(422, "/mail/compose", "do", "send", "to", "bob@example.org", "text", "late",
+		"draft", form.Get("draft"), "letter", form.Get("letter")) // not without its file
+	h.has(body, "in another window", "late")
 }

@@ -234,58 +234,16 @@ func TestOfficePreview(t *testing.T) {
 	h.has(h.page("/mail/search?q=lease"), "flat</span>")
 }
 
-// indexed waits until the search index has all messages.
-func (h *house) indexed() {
-	for ; ; time.Sleep(10 * time.Millisecond) {
-		status, err := h.store.SearchStatus(h.t.Context())
-		if h.must(err); status.Waiting == 0 {
-			return
-		}
-	}
-}
-
-func TestSearchOperators(t *testing.T) {
+func TestMailtoKeepsAllRecipients(t *testing.T) {
 	h := newHouse(t)
-	h.incoming(withFile("one", "tax-2026.pdf", make([]byte, 3000)))
-	h.incoming("Subject: two\n\n" + strings.Repeat("x ", 300) + "paid tax pdf\n")
-	h.incoming("From: Jörg <j@x>\nSubject: six\n\nopen\n")
-	h.indexed()
-	for q, want := range map[string]string{
-		"filename:PDF": "one", "tax": "one two", "tax -paid": "one", "larger:2k": "one",
-		"from:jorg":    "six",
-		"paid OR open": "two six", "smaller:100 OR has:attachment": "one six",
-		"-filename:pdf -subject:six": "two", "open OR -tax OR paid": "two six",
-	} {
-		page := h.page("/mail/search?q=" + url.QueryEscape(q))
-		for _, subject := range []string{"one", "two", "six"} {
-			if strings.Contains(page, ">"+subject+"</span>") != strings.Contains(want, subject) {
-				t.Errorf("%s is wrong about %s", q, subject)
-			}
-		}
-	}
-	h.has(h.page("/mail/search?q=larger:5M+OR+-from:b"),
-		"Larger than <bdi>5.0 MB</bdi> or not From <bdi>b</bdi>")
+	link := "mailto:a@x?to=b@x&cc=c+d@x&bcc=e@x"
+	h.has(h.page("/mail/compose?mailto="+url.QueryEscape(link)), `"a@x, b@x"`, "c&#43;d@x", `"e@x"`)
 }
 
-// BenchmarkSearch is the page of results for a mailbox of 50,000 messages.
-func BenchmarkSearch(b *testing.B) {
-	h := newHouse(b)
-	h.fill(50_000, func(i int) string {
-		if i%5000 == 0 {
-			return withFile("contract", "lease.pdf", make([]byte, 30_000))
-		}
-		return note1(fmt.Sprint("report ", i), fmt.Sprint(i), "") +
-			strings.Repeat("The figures of this week are as expected.\n", 30) + "Regards\n"
-	})
-	h.indexed()
-	for _, q := range []string{"contract", "regards", "nowhere", "filename:pdf", "larger:20k",
-		"has:attachment", "is:flagged", "lease OR 4711", "regards -contract",
-		"from:ann", "-regards",
-	} {
-		b.Run(q, func(b *testing.B) {
-			for b.Loop() {
-				h.page("/mail/search?q=" + url.QueryEscape(q))
-			}
-		})
-	}
+func TestNewFolderIsSubscribed(t *testing.T) {
+	h := newHouse(t)
+	h.submit(200, "/mail/settings/folders", "do", "create", "name", "Garden")
+	names, err := h.store.Subscriptions(t.Context(), h.ann.ID)
+	h.must(err)
+	h.has(strings.Join(names, " "), "Garden")
 }

@@ -40,6 +40,7 @@ type draft struct {
 	Date       time.Time
 	Files      []attached
 	Apart      bool // it was changed elsewhere meanwhile, and is another draft now
+	Gone       bool // and that one was sent or discarded, with its files
 }
 
 // attached is a file of a draft: one that was sent with the form, or one that is in a message already.

@@ -242,9 +242,6 @@ func (f *frame) Inbox() box {
 	return box{}
 }
 
-// Tips are the operators of the search that are explained below its field.
-func (f *frame) Tips() []string { return []string{"who", "state", "when", "file", "logic", "in"} }
-
 // newFrame reads what is common to all pages.
 func (m *backend) newFrame(r *http.Request, v *web.Visit) (*frame, error) {
 	f := &frame{Pane: "item", Did: readDid(r), now: m.now().In(v.Zone)}

@@ -15,7 +15,6 @@ import (
 	"trivet/web"
 	"trivet/web/mail/label"
 	"trivet/web/mail/query"
-	"trivet/web/mail/sanitize"
 	"trivet/web/mail/threading"
 )
 
@@ -316,24 +315,7 @@ func shortName(name string) string {
 // hasAttachment reports whether a message has a file.
 func hasAttachment(structure []byte) bool {
 	root, err := message.ParseStructure(structure)
-	if err != nil {
-		return false
-	}
-	related := !root.Walk(func(p *message.Part) bool { return p.Subtype != "related" })
-	return !root.Walk(func(p *message.Part) bool {
-		return !isFile(p) && (related || !sanitize.IsPicture(p))
-	})
-}
-
-// isFile reports whether a part is one to be kept: pictures within the text are none.
-func isFile(p *message.Part) bool {
-	if p.Multipart() {
-		return false
-	}
-	if p.Enclosed() {
-		return true
-	}
-	return p.Attachment() && (p.Disposition == "attachment" || p.ID == "")
+	return err == nil && root.HasFile()
 }
 
 // list shows a mailbox.

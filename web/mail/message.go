@@ -14,7 +14,6 @@ import (
 	"trivet/storage/message"
 	"trivet/web"
 	"trivet/web/mail/label"
-	"trivet/web/mail/sanitize"
 	"trivet/web/mail/threading"
 )
 
@@ -548,7 +547,7 @@ func (r *reading) leaf(n numbered) {
 	switch {
 	case isText(p):
 		r.texts = append(r.texts, n)
-	case p.ID != "" && sanitize.IsPicture(p) && p.Disposition != "attachment":
+	case p.ID != "" && p.IsPicture() && p.Disposition != "attachment":
 		r.inline = append(r.inline, n)
 	default:
 		r.files = append(r.files, n)
@@ -579,6 +578,8 @@ func nameOf(p *message.Part, at string) string {
 		return cmp.Or(cleanName(message.DecodeHeader(p.Envelope.Subject)), "message-"+at) + ".eml"
 	case p.Type == "text" && p.Subtype == "calendar":
 		return "invitation.ics"
+	case p.Subtype == "plain":
+		return "part-" + at + ".txt"
 	}
 	if p.Type == "message" { // like delivery-status: people can open it
 		return cleanName(p.Subtype) + ".txt"

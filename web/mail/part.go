@@ -15,7 +15,6 @@ import (
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/web"
-	"trivet/web/mail/sanitize"
 )
 
 // maxPartLevels is how deep parts have numbers.
@@ -76,11 +75,11 @@ func (m *reader) part(w http.ResponseWriter, r *http.Request, v *web.Visit) erro
 		return serveUnpacked(w, body, t.part, r.URL.Query().Get("file"))
 	}
 	kind := "application/octet-stream"
-	if sanitize.IsPicture(t.part) {
+	if t.part.IsPicture() {
 		kind = "image/" + strings.ReplaceAll(t.part.Subtype, "jpg", "jpeg")
 	}
 	serveFile(w.Header(), nameOf(t.part, t.at), kind)
-	if r.URL.Query().Get("view") == "1" && sanitize.IsPicture(t.part) {
+	if r.URL.Query().Get("view") == "1" && t.part.IsPicture() {
 		w.Header().Set("Content-Disposition", disposition("inline", nameOf(t.part, t.at)))
 	}
 	_, _ = io.Copy(w, decodedPart(body, t.part)) // fails only when the client has gone away

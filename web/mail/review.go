@@ -22,6 +22,9 @@ type objection struct {
 // review returns when a message is to be sent, which is its date too, or what speaks against it.
 func (m *composer) review(r *http.Request, v *web.Visit, d *draft) (time.Time, objection) {
 	due := m.now().Add(UndoTime)
+	if d.Gone { // it would go out twice, or without the files that its form shows
+		return due, objection{text: v.T("mail.did-apart")}
+	}
 	if do, name, _ := strings.Cut(r.PostFormValue("do"), ":"); do == "later" {
 		at, err := m.chosenTime(r, v, name)
 		if err != nil {

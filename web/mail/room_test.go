@@ -577,7 +577,7 @@ func TestSearch(t *testing.T) {
 			}
 		}
 	}
-	h.has(h.page("/mail/search?q="), "Nothing was found")
+	h.has(h.page("/mail/search?q="), "No results")
 	id := h.boxes["INBOX"].ID
 	h.has(h.page(fmt.Sprintf("/mail/search/%d/1?q=needle", id)), "deep below", `aria-current="true"`, "q=needle")
 	if r, _ := h.get("/mail/search?q=" + strings.Repeat("%C3%A4%22a:", 3000)); r.StatusCode != http.StatusOK {

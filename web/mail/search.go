@@ -18,9 +18,8 @@ import (
 // Limits of a search.
 const (
 	maxFound    = 200             // messages, the newest; later pages find more
-	searchPiece = 100             // messages that are read at a time
+	searchPiece = 70              // messages that are read at a time
 	searchTime  = 8 * time.Second // then what was found so far is shown
-	glancePiece = 2000            // messages whose flags are looked at at a time
 	maxQuery    = 500             // octets
 )
 
@@ -40,9 +39,9 @@ func (m *reader) search(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 
 // hit is a message that was found.
 type hit struct {
-	where box
+	where *box
 	uid   uint32
-	date  time.Time
+	date  int64 // Unix seconds
 }
 
 // found makes the list of what fits a query.
@@ -75,19 +74,17 @@ func (m *reader) hits(ctx context.Context, v *web.Visit, f *frame, text string, 
 	}
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	for _, b := range searched(v, f, q.In) {
-		in, err := m.searchBox(limited, b, q, n+1)
-		if err != nil && limited.Err() == nil {
-			return nil, false, err
-		}
-		partial = partial || err != nil
-		hits = append(hits, in...)
+	left, err := m.candidates(limited, searched(v, f, q.In), q)
+	for len(left) > 0 && len(hits) <= n && err == nil {
+		piece := left[:min(len(left), searchPiece)]
+		left = left[len(piece):]
+		piece, err = m.matching(limited, q, piece)
+		hits = append(hits, piece...)
 	}
-	slices.SortStableFunc(hits, func(a, b hit) int { return b.date.Compare(a.date) })
-	if len(hits) > n {
-		hits, partial = hits[:n], true
+	if err != nil && limited.Err() == nil {
+		return nil, false, err
 	}
-	return hits, partial, nil
+	return hits[:min(len(hits), n)], err != nil || len(hits) > n, nil
 }
 
 // rowsOf makes rows of hits, which are of several mailboxes.
@@ -108,7 +105,7 @@ func (m *reader) rowsOf(ctx context.Context, l *listing, hits []hit, text string
 	}
 	for _, h := range hits {
 		r := made[selectionKey{h.where.ID, h.uid}]
-		r.Where = h.where
+		r.Where = *h.where
 		r.Path = "/mail/search/" + idText(h.where.ID) + "/" + idText(int64(h.uid)) + "?q=" + url.QueryEscape(text)
 		r.Path += "&m=" + idText(r.ID())
 		if l.Page > 1 {
@@ -163,47 +160,70 @@ func searched(v *web.Visit, f *frame, in string) (out []box) {
 	return out
 }
 
-// searchBox finds the newest messages of a mailbox that match, at most n.
-func (m *reader) searchBox(ctx context.Context, b box, q query.Query, n int) ([]hit, error) {
-	if b.Messages == 0 {
-		return nil, nil
-	}
-	view, err := m.store.Select(ctx, b.ID) // from now on its flags are in memory
-	if err != nil {
-		return nil, err
-	}
-	uids, narrowed, err := m.store.Narrow(ctx, b.ID, q.Index())
-	if !narrowed {
-		uids = view.UIDs
-	}
-	var hits []hit
-	for end := len(uids); end > 0 && len(hits) < n && err == nil; end -= glancePiece {
-		var left []uint32
-		err = m.each(ctx, b.ID, uids[max(0, end-glancePiece):end], 0, func(it *storage.Item) error {
-			if q.Glance(it) != query.No {
-				left = append(left, it.UID)
+// candidates are the messages that cannot be ruled out without being read, the newest first.
+func (m *reader) candidates(ctx context.Context, boxes []box, q query.Query) ([]hit, error) {
+	var all []hit
+	index := q.Index()
+	for _, b := range boxes {
+		if b.Messages == 0 {
+			continue
+		}
+		view, err := m.store.Select(ctx, b.ID) // from now on its flags are in memory
+		if err != nil {
+			return nil, err
+		}
+		narrowed := query.Narrowed{}
+		for clause, asked := range index {
+			if uids, ok, err := m.store.Narrow(ctx, b.ID, asked); err != nil {
+				return nil, err
+			} else if ok {
+				narrowed[clause] = uids
+			}
+		}
+		err = m.each(ctx, b.ID, q.Candidates(view.UIDs, narrowed), 0, func(it *storage.Item) error {
+			if q.Glance(it, narrowed) {
+				all = append(all, hit{&b, it.UID, it.InternalDate.Unix()})
 			}
 			return nil
 		})
-		for end := len(left); end > 0 && len(hits) < n && err == nil; end -= searchPiece {
-			hits, err = m.appendMatches(ctx, hits, b, q, left[max(0, end-searchPiece):end])
+		if err != nil {
+			return nil, err
 		}
 	}
-	slices.SortFunc(hits, func(a, b hit) int { return cmp.Compare(b.uid, a.uid) })
-	return hits[:min(len(hits), n)], err
+	slices.SortFunc(all, func(a, b hit) int {
+		return cmp.Or(cmp.Compare(b.date, a.date), cmp.Compare(a.where.ID, b.where.ID),
+			cmp.Compare(b.uid, a.uid))
+	})
+	return all, nil
 }
 
-func (m *reader) appendMatches(
-	ctx context.Context, hits []hit, b box, q query.Query, uids []uint32,
-) ([]hit, error) {
-	candidate := query.Message{HasFile: hasAttachment, Open: m.store.OpenBody}
-	err := m.each(ctx, b.ID, uids, rowFields, func(it *storage.Item) error {
-		candidate.Item = it
-		matches, err := q.Match(ctx, candidate)
-		if matches {
-			hits = append(hits, hit{b, it.UID, it.InternalDate})
+// matching reads candidates, and keeps those that match.
+func (m *reader) matching(ctx context.Context, q query.Query, hits []hit) ([]hit, error) {
+	matches := map[selectionKey]bool{}
+	for _, s := range selectionsOf(hits) {
+		err := m.each(ctx, s.mailbox, s.uids, rowFields, func(it *storage.Item) (err error) {
+			candidate := query.Message{Item: it, Open: m.store.OpenBody}
+			matches[selectionKey{s.mailbox, it.UID}], err = q.Match(ctx, candidate)
+			return unlessGone(err)
+		})
+		if err != nil {
+			return nil, err
 		}
-		return unlessGone(err)
-	})
-	return hits, err
+	}
+	return slices.DeleteFunc(hits, func(h hit) bool {
+		return !matches[selectionKey{h.where.ID, h.uid}]
+	}), nil
+}
+
+// selectionsOf groups hits by mailbox.
+func selectionsOf(hits []hit) (out []selection) {
+	byBox := map[int64][]uint32{}
+	for _, h := range hits {
+		byBox[h.where.ID] = append(byBox[h.where.ID], h.uid)
+	}
+	for id, uids := range byBox {
+		slices.Sort(uids)
+		out = append(out, selection{id, uids})
+	}
+	return out
 }

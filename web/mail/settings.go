@@ -291,8 +291,8 @@ func (m *settingsPages) changeFolders(r *http.Request, v *web.Visit) error {
 	name := strings.TrimSpace(r.PostFormValue("name"))
 	verb, number, _ := strings.Cut(r.PostFormValue("do"), ":")
 	if verb == "create" {
-		_, err := m.store.CreateMailbox(r.Context(), v.Account.ID, name, storage.UseNone)
-		return worded(err, "mail.problem-folder")
+		_, err := m.newFolder(r.Context(), v.Account.ID, name)
+		return err
 	}
 	boxes, err := m.boxes(r.Context(), v.Account.ID)
 	if err != nil {

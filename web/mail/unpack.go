@@ -10,7 +10,6 @@ import (
 	"trivet/format/mailbody"
 	"trivet/storage"
 	"trivet/storage/message"
-	"trivet/web/mail/sanitize"
 )
 
 // maxPacked is how many bytes of a part are looked through for files within it.
@@ -74,7 +73,7 @@ func attachmentsOf(body *storage.Body, n numbered, path string) ([]attachment, e
 		return all, err
 	}
 	f := file{Name: fileName(nameOf(n.part, n.at)), Size: decodedSize(n.part), Path: path,
-		Picture: sanitize.IsPicture(n.part), source: n}
+		Picture: n.part.IsPicture(), source: n}
 	return append(all, attachment{f, func() io.Reader { return decodedPart(body, n.part) }}), err
 }
 

@@ -13,43 +13,54 @@ import (
 	"trivet/web/mail/label"
 )
 
-// Index is the query for the search index, which can only rule messages out.
-func (q Query) Index() (all storage.SearchQuery) {
-	for _, c := range q.Clauses {
+// Index has a query for the search index, which can only rule messages out, for each clause with
+// terms that the index knows. Clauses that have no other terms share the query of the first.
+func (q Query) Index() map[int]storage.SearchQuery {
+	queries, first := map[int]storage.SearchQuery{}, len(q.Clauses)
+	for i, c := range q.Clauses {
 		var some storage.SearchQuery
 		for _, t := range c {
-			some.Any = append(some.Any, t.index())
+			if indexed[t.Field] != nil {
+				some.Any = append(some.Any, t.index())
+			}
 		}
-		if some.Narrows() {
-			all.All = append(all.All, some)
+		if !some.Narrows() {
+			continue
 		}
+		if len(some.Any) == len(c) {
+			first = min(first, i)
+			i = first
+		}
+		queries[i] = storage.SearchQuery{All: append(queries[i].All, some)}.Once()
 	}
-	return all
+	return queries
 }
 
-func (t Term) index() (q storage.SearchQuery) {
-	in := func(f storage.SearchField) storage.SearchQuery {
-		return storage.SearchQuery{Field: f, Needle: t.needle}
+// indexed are the fields of the index that have just the text which a term looks at.
+var indexed = map[Field][]storage.SearchField{
+	Text: {storage.SearchBody, storage.SearchSubject, storage.SearchSender,
+		storage.SearchRecipients, storage.SearchFiles},
+	From: {storage.SearchSender}, To: {storage.SearchRecipients}, Subject: {storage.SearchSubject},
+	Filename: {storage.SearchFiles}, Attachment: {storage.SearchFiles},
+}
+
+func (t Term) index() storage.SearchQuery {
+	if t.Field == Attachment {
+		t.needle = storage.SearchFileMark
+	}
+	var each []storage.SearchQuery
+	for _, f := range indexed[t.Field] {
+		each = append(each, storage.SearchQuery{Field: f, Needle: t.needle, Not: t.Not})
 	}
 	if t.Not {
-		return q
+		return storage.SearchQuery{All: each}
 	}
-	switch t.Field {
-	case Text:
-		q.Any = append(q.Any,
-			in(storage.SearchText), in(storage.SearchSubject), in(storage.SearchAddresses))
-	case From:
-		return in(storage.SearchSender)
-	case To:
-		return in(storage.SearchAddresses)
-	case Subject:
-		return in(storage.SearchSubject)
-	case Filename, Attachment:
-		q = in(storage.SearchText)
-		q.All = []storage.SearchQuery{{Field: storage.SearchText, Needle: storage.SearchFileMark}}
-	}
-	return q
+	return storage.SearchQuery{Any: each}
 }
+
+// Narrowed is what the index says of one mailbox: for each clause, the ascending UIDs that its
+// terms with a text may match. A clause that is missing rules out none.
+type Narrowed map[int][]uint32
 
 // Verdict is what is known of whether a message matches.
 type Verdict int
@@ -71,24 +82,48 @@ func verdict(matches bool) Verdict {
 func (q Query) decide(test func(*Term) Verdict) Verdict {
 	all := Yes
 	for _, c := range q.Clauses {
-		some := No
-		for i := range c {
-			v := test(&c[i])
-			if c[i].Not {
-				v = Yes - v
-			}
-			some = max(some, v)
-		}
-		if all = min(all, some); all == No {
+		if all = min(all, c.decide(test)); all == No {
 			break
 		}
 	}
 	return all
 }
 
-// Glance decides by what every item has: flags, labels, date and size.
-func (q Query) Glance(it *storage.Item) Verdict {
-	return q.decide(func(t *Term) Verdict { return t.glance(it) })
+func (c Clause) decide(test func(*Term) Verdict) Verdict {
+	some := No
+	for i := range c {
+		v := test(&c[i])
+		if c[i].Not {
+			v = Yes - v
+		}
+		some = max(some, v)
+	}
+	return some
+}
+
+// Candidates are those of a mailbox's UIDs that are worth a glance.
+func (q Query) Candidates(all []uint32, n Narrowed) []uint32 {
+	for i, uids := range n {
+		if !slices.ContainsFunc(q.Clauses[i], func(t Term) bool { return indexed[t.Field] == nil }) {
+			return uids
+		}
+	}
+	return all
+}
+
+// Glance reports whether an item may match, by the index and by its flags, labels, date and size.
+func (q Query) Glance(it *storage.Item, n Narrowed) bool {
+	for i, c := range q.Clauses {
+		v := c.decide(func(t *Term) Verdict { return t.glance(it) })
+		if uids, known := n[i]; known && v == Maybe {
+			_, may := slices.BinarySearch(uids, it.UID)
+			v = verdict(may)
+		}
+		if v == No {
+			return false
+		}
+	}
+	return true
 }
 
 func (t *Term) glance(it *storage.Item) Verdict {
@@ -120,8 +155,7 @@ func (t *Term) glance(it *storage.Item) Verdict {
 // Message is an item with its envelope, structure and preview, and the way to the rest.
 type Message struct {
 	*storage.Item
-	HasFile func(structure []byte) bool
-	Open    func(ctx context.Context, id int64) (*storage.Body, error)
+	Open func(ctx context.Context, id int64) (*storage.Body, error)
 }
 
 // Match reports whether a message matches. Its text is read only if nothing cheaper decides.
@@ -160,7 +194,8 @@ func (t *Term) header(m Message, e *message.Envelope) Verdict {
 	case Subject:
 		return verdict(t.in(message.DecodeHeader(e.Subject)))
 	case Attachment:
-		return verdict(m.HasFile(m.Structure))
+		root, err := message.ParseStructure(m.Structure)
+		return verdict(err == nil && root.HasFile())
 	case Filename:
 		root, err := message.ReadStructure(m.Structure)
 		return verdict(err == nil &&
@@ -195,12 +230,12 @@ func (m Message) lacks(ctx context.Context, words []string) ([]string, error) {
 	root.Walk(func(p *message.Part) bool {
 		switch words, err = lacking(p.Filename(), words), ctx.Err(); {
 		case err != nil:
-		case p.Type == "text":
-			words, err = missing(body, p, words)
 		case p.IsDocument():
 			var text string
 			text, err = documents.Text(p, io.NewSectionReader(body, p.BodyOffset, p.BodySize))
 			words = lacking(text, words)
+		case p.Type == "text":
+			words, err = missing(body, p, words)
 		}
 		return err == nil && len(words) > 0
 	})

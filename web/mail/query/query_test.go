@@ -40,7 +40,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		q := Parse(text, time.UTC)
 		q.Index()
-		q.Glance(&storage.Item{})
+		q.Glance(&storage.Item{}, nil)
 		again := Parse(q.Without(len(q.Clauses)), time.UTC)
 		if !strings.Contains(q.In, `"`) && again.shape() != q.shape() {
 			t.Errorf("%q: %s, then %s", text, q.shape(), again.shape())

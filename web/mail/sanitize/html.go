@@ -159,7 +159,7 @@ func (c *Cleaner) Clean(
 func inlinePictures(root *message.Part) map[string]*message.Part {
 	all := map[string]*message.Part{}
 	root.Walk(func(p *message.Part) bool {
-		if p.ID != "" && IsPicture(p) {
+		if p.ID != "" && p.IsPicture() {
 			all[strings.Trim(p.ID, "<> ")] = p
 		}
 		return true
@@ -441,14 +441,6 @@ func heightOf(data []byte) int {
 		return min(highest, c.Height*widest/c.Width)
 	}
 	return min(highest, c.Height)
-}
-
-// pictures are the types that may stand within HTML. SVG is none of them: it is a document.
-var pictures = []string{"png", "jpeg", "jpg", "gif", "webp"}
-
-// IsPicture reports whether a part is a picture that browsers may show.
-func IsPicture(p *message.Part) bool {
-	return p.Type == "image" && slices.Contains(pictures, p.Subtype)
 }
 
 // IsHidden reports whether the text in an element of that name is not the message's.
