@@ -86,12 +86,16 @@ func TestBrowserOfflineOtherAccount(t *testing.T) {
 	b.until(`!!document.querySelector(".unsent") && !location.href.includes("compose")`)
 	b.open("/account")
 	b.text("not stored on this device")
+	b.do("decline to log out", chromedp.Evaluate[chromedp.Void](
+		`window.confirm = (question) => { window.asked = question; }`),
+		chromedp.Click("[action='/logout'] button"))
+	b.until(`!!window.asked?.includes("unsent messages")`)
 	n.start()
 	b.open("/login?again")
 	b.logIn("bob@"+domain, password)
 	b.text("Another account wrote it")
 	b.until(`!document.body.textContent.includes("From the tunnel") &&
-		!!document.querySelector("[action='/logout']").dataset.confirm`)
+		!!localStorage.unsent`)
 	b.do("log in again", chromedp.Click(".unsent summary"), chromedp.Click(".unsent a"),
 		chromedp.WaitVisible("[name=password]"))
 	b.logIn("admin@"+domain, password)
@@ -99,6 +103,41 @@ func TestBrowserOfflineOtherAccount(t *testing.T) {
 	n.wait("queueing", func() bool {
 		return n.mailboxSize("admin", "Drafts")+n.mailboxSize("bob", "INBOX") > 0
 	})
+}
+
+// A form waits for the server with its text: one that the browser sends, one that script sends, and
+// one of the save bar.
+func TestBrowserOfflineForms(t *testing.T) {
+	t.Parallel()
+	n, b := mailBrowser(t)
+	for _, form := range []struct{ page, field, button, saved string }{
+		{"/calendar/settings", "name", "[value=events]", "h1"},
+		{"/mail/settings/labels", "label", ".card .primary", ".rows .label"},
+		{"/mail/settings", "signature", ".saves .savebar .primary", "textarea"},
+	} {
+		b.open(form.page)
+		b.until(`!!document.querySelector(".saves")`)
+		if n.kill(); strings.HasPrefix(form.page, "/mail") { // other pages have no stream that breaks
+			b.text("Reconnecting")
+		}
+		b.do("type", chromedp.SetValue("main [name="+form.field+"]", "Tunnel"),
+			chromedp.Click(form.button))
+		b.text("What you typed is kept")
+		n.start()
+		b.until(`document.querySelector("` + form.saved + `")?.textContent === "Tunnel"`)
+	}
+}
+
+// Stored pages do not outlast a session that expires while the browser is offline.
+func TestBrowserOfflineExpiry(t *testing.T) {
+	t.Parallel()
+	n, b := mailBrowser(t)
+	b.deviceAwaits(`await caches.match("/offline") && navigator.serviceWorker.controller`)
+	n.kill()
+	b.deviceAwaits(`await caches.open("pages-old").then((pages) => pages.put("/mail/old",
+		new Response("", { headers: { "Trivet-Offline": Date.now() - 15 * 864e5 } }))) ?? true`)
+	b.deviceAwaits(`!(await fetch("/mail/old", { headers: { Accept: "text/html" } }).catch(() => {}))`)
+	n.start()
 }
 
 // A click shows before the server answers, and a session that is ended elsewhere takes the stored
@@ -115,7 +154,7 @@ func TestBrowserSlowLine(t *testing.T) {
 	b.until(`!!document.querySelector(".thread") && !document.querySelector(".loading, .busy")`)
 
 	n.command(password, "account", "password", "admin@"+domain, "--password-stdin")
-	b.open("/mail")
+	n.put("admin", "INBOX", 0, "Subject: Not for this browser\n\n")
 	b.deviceAwaits(`!(await caches.keys()).some((name) => name !== "assets")`)
 }
 

@@ -88,12 +88,12 @@ func (s *Shell) stream(ctx context.Context, v *Visit, stream *Stream, wake <-cha
 			case <-wake:
 				again = true
 			case <-beat.C:
-				if _, _, err := s.store.WebSession(ctx, v.secret); err != nil {
-					return err
-				}
 				if err := stream.write(":\n\n"); err != nil {
 					return err
 				}
+			}
+			if _, _, err := s.store.WebSession(ctx, v.secret); err != nil {
+				return err
 			}
 		}
 	}

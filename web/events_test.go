@@ -66,6 +66,21 @@ func TestEvents(t *testing.T) {
 	}
 }
 
+func TestNoEventAfterLogout(t *testing.T) {
+	ts := newTestShell(t)
+	wake, told := make(chan struct{}, 1), 0
+	wake <- struct{}{}
+	err := ts.shell.stream(t.Context(), &Visit{}, nil, wake, func(context.Context, *Stream) error {
+		if told++; told > 1 {
+			t.Fatal("a browser without a session is told of a change")
+		}
+		return nil
+	})
+	if err == nil {
+		t.Error("the stream ended without a reason")
+	}
+}
+
 func TestModulesImport(t *testing.T) {
 	ts := newTestShell(t)
 	err := ts.shell.AddAssets(fstest.MapFS{"a/x.js": {Data: []byte("import { say } from \"asset:app.js\";\nsay(1);\n")}}, "a")

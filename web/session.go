@@ -201,12 +201,12 @@ func printable(s string) string {
 }
 
 func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
+	s.forget(w, r) // also without a quorum: the next user of the browser must not get in
 	if v.LoggedIn() {
 		if err := s.store.EndWebSession(r.Context(), v.Account.ID, v.Session.ID); err != nil {
 			return err
 		}
 	}
-	s.forget(w, r)
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 	return nil
 }

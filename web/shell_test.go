@@ -550,3 +550,19 @@ func (f *fakeStore) SetPreference(_ context.Context, _ int64, _, value string) e
 	f.language = value
 	return f.err
 }
+
+// noQuorum cannot end a session.
+type noQuorum struct{ Store }
+
+func (noQuorum) EndWebSession(context.Context, int64, int64) error {
+	return &storage.Error{Kind: storage.KindNoQuorum}
+}
+
+func TestLogoutWithoutQuorumClearsTheBrowser(t *testing.T) {
+	s, w := &Shell{store: noQuorum{}}, httptest.NewRecorder()
+	v := &Visit{Account: storage.Account{ID: 1}}
+	err := s.logout(w, httptest.NewRequest("POST", "/logout", nil), v)
+	if err == nil || w.Header().Get("Clear-Site-Data") == "" || w.Header().Get("Set-Cookie") == "" {
+		t.Errorf("%v, with %v", err, w.Header())
+	}
+}

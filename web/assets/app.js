@@ -93,17 +93,44 @@ function reachable(is) {
 export async function probe() {
   const answer = await fetch("/online", { signal: AbortSignal.timeout(15000) }).catch(() => {});
   reachable(answer?.status === 204);
-  if (banner.hidden) return answer.headers.get("Trivet-Account");
+  if (!banner.hidden) return;
+  const account = answer.headers.get("Trivet-Account");
+  keepPagesOf(account);
+  return account;
 }
 addEventListener("online", probe);
 addEventListener("offline", probe);
 
 // The service worker has pages of one account; they go as soon as the browser shows another or none.
-globalThis.caches?.keys().then((names) => names
-  .filter((name) => name !== "assets" && name !== "pages-" + root.dataset.account)
+const keepPagesOf = (account) => globalThis.caches?.keys().then((names) => names
+  .filter((name) => name !== "assets" && name !== "pages-" + account)
   .forEach((name) => caches.delete(name)));
+keepPagesOf(root.dataset.account);
 if (root.dataset.account) navigator.serviceWorker?.register("/worker.js").catch(() => {});
 navigator.serviceWorker?.addEventListener("message", () => reachable(false));
+
+let typed, waiting; // the form that was typed in last, and what ends a wait for the server
+addEventListener("input", ({ target }) => {
+  const form = target.form ?? target.closest("form");
+  if (form?.method !== "post" || !root.dataset.account) return;
+  waiting?.(false); // half a change must not go out
+  if (target.type !== "checkbox" && !form.matches("[data-save]")) typed = form;
+});
+const atRisk = () => !banner.hidden && typed?.isConnected;
+addEventListener("beforeunload", (e) => (waiting || atRisk()) && e.preventDefault());
+
+/** online waits for the server, and reports whether a form is still to be sent then. */
+export async function online(form) {
+  if (banner.hidden) return true;
+  waiting?.(false);
+  const note = say(root.dataset.kept, undefined, 1e6);
+  const back = await new Promise((done) => (waiting = (is) => ((waiting = null), done(is))));
+  note.remove();
+  if (back && (await probe()) === root.dataset.account) return form.isConnected;
+  say(root.dataset.unsent, undefined, 20);
+  return false;
+}
+document.addEventListener("tv:online", () => waiting?.(true));
 
 /** busy marks the control that started some work until that is done. */
 export function busy(control, work) {
@@ -123,7 +150,9 @@ let asking, refused; // what is under way, and what is said of the last that was
 /** visit shows another page of the same room; body is a form's, which is posted, and bar shows how far that is. A quiet one gives way to
  * what somebody asked for, and shows nothing when quiet, a function, says that it would disturb. */
 export async function visit(url, { body, bar, keep = false, quiet } = {}) {
-  if (quiet && asking) return false;
+  if (quiet && (asking || waiting)) return false;
+  if (!body && atRisk() && (quiet || !confirm(root.dataset.leave))) return false;
+  waiting?.(false);
   asking?.abort();
   const mine = (asking = new AbortController());
   root.classList.toggle("loading", !quiet);
@@ -172,15 +201,32 @@ addEventListener("click", (e) => {
 });
 
 addEventListener("submit", (e) => {
-  const form = e.target, button = e.submitter, ask = button?.dataset.confirm ?? form.dataset.confirm;
-  if (e.defaultPrevented) return;
+  const form = e.target, button = e.submitter, logout = form.matches('[action="/logout"]');
+  const ask = logout ? localStorage.unsent : button?.dataset.confirm ?? form.dataset.confirm;
+  if (e.defaultPrevented || form.method === "dialog") return;
   if (!within(form) || (ask && !confirm(ask))) return e.preventDefault();
+  if (logout) keepPagesOf(null); // whether or not the server hears of it
   const live = form.closest("[data-live]") && !form.hasAttribute("data-plain") && !button?.hasAttribute("data-plain");
-  if (!live && (banner.hidden || form.method === "dialog")) return;
+  // What cannot be taken back never waits.
+  const waits = form === typed && !ask && !button?.matches(".danger, [data-queue]");
+  if (!live && !waits && banner.hidden) return;
   e.preventDefault();
-  if (!live) say(root.dataset.offline);
-  else if (form.method === "get" || !button?.matches(".busy")) busy(button, submit(form, button));
+  if (!live && !waits) return say(root.dataset.offline);
+  if (form.method === "post" && button?.matches(".busy")) return;
+  busy(button, (async () => {
+    if (!live) await probe(); // or the browser would show its error in place of the form
+    if (waits && !(await online(form))) return;
+    await (live ? submit : submitPlainly)(form, button);
+  })());
 });
+
+// submitPlainly leaves a form to the browser, past the listeners that have seen it already.
+function submitPlainly(form, button) {
+  const pass = (e) => e.stopImmediatePropagation();
+  addEventListener("submit", pass, true);
+  form.requestSubmit(button);
+  removeEventListener("submit", pass, true);
+}
 
 async function submit(form, button) {
   const data = new FormData(form, button), url = new URL(button?.getAttribute("formaction") ?? form.getAttribute("action") ?? location.href, location.href);

@@ -73,7 +73,9 @@ async function show() {
   });
   for (const old of document.querySelectorAll(".unsent")) old.remove();
   template.after(...rows);
-  document.querySelector('form[action="/logout"]').dataset.confirm = rows.length ? text.logout : "";
+  // What every page asks before logging out.
+  if (rows.length) localStorage.unsent = text.logout;
+  else delete localStorage.unsent;
 }
 
 queueBy(async (url, data, { form, dataset, name: button }) => {

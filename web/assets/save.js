@@ -1,5 +1,5 @@
 // One bar saves every changed form[data-save] of a page. Without script each has its own button.
-import { busy, post, problemOf, say, visit, within } from "asset:app.js";
+import { busy, online, post, problemOf, say, visit, within } from "asset:app.js";
 
 const isChanged = (field) => {
   if (field.options) {
@@ -19,6 +19,7 @@ const update = () => bar()?.toggleAttribute("hidden", !changed().length);
 // save stops at the first form that is refused, and leaves all as they were typed.
 async function save(forms) {
   if (!forms.length || !forms.every((form) => form.reportValidity() && within(form))) return;
+  if (!(await online(forms[0]))) return;
   const last = forms.pop();
   for (const form of forms) {
     const answer = await post(target(form), bodyOf(form));
@@ -30,7 +31,7 @@ async function save(forms) {
   if (await visit(target(last), { body: bodyOf(last) })) say(bar().dataset.saved);
 }
 
-const mayLeave = () => !changed().length || confirm(bar().dataset.leave);
+const mayLeave = () => !changed().length || confirm(document.documentElement.dataset.leave);
 
 for (const name of ["input", "change", "tv:shown"]) document.addEventListener(name, update);
 document.addEventListener("submit", (e) => {

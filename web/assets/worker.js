@@ -2,6 +2,7 @@
 // notifications. The network always goes first, and no form passes through here.
 
 const maxPages = 150, maxAssets = 60, maxPageSize = 2e6;
+const maxAge = 14 * 24 * 3600e3; // that of a session which is not used
 const basics = ["/mail", "/mail/compose", "/offline"]; // never evicted
 const isKept = (path) => /^\/(offline$|mail($|\/(?!settings|contacts)))/.test(path);
 // A download may take longer than a worker lives.
@@ -39,7 +40,7 @@ async function keep(url, response) {
   if (!response.ok || html.length > maxPageSize) return pages.delete(url, { ignoreVary: true });
   const headers = new Headers(response.headers);
   headers.delete("Vary");
-  headers.set("Trivet-Offline", "1");
+  headers.set("Trivet-Offline", Date.now());
   await pages.put(response.url, new Response(html, { headers }));
   if (response.redirected && response.url !== url.split("#")[0]) {
     await pages.put(url, Response.redirect(response.url));
@@ -61,7 +62,17 @@ async function load(event, request) {
   return response;
 }
 
+// expire drops the pages of a session that must have ended: the last one stored is too old.
+async function expire() {
+  for (const name of (await caches.keys()).filter((name) => name !== "assets")) {
+    const pages = await (await caches.open(name)).matchAll();
+    const last = Math.max(...pages.map((page) => page.headers.get("Trivet-Offline")));
+    if (Date.now() - last > maxAge) await caches.delete(name);
+  }
+}
+
 async function fallBack({ url, mode, referrer, destination }) {
+  await expire();
   const copy = await cached(url === origin + "/" ? "/mail" : url);
   if (copy || mode !== "navigate") return copy ?? Response.error();
   if (destination === "document" && !referrer.startsWith(origin + "/")) {
