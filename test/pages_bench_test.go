@@ -1,0 +1,52 @@
+package test
+
+import (
+	"net/http"
+	"os"
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestBenchPages logs the node's processor time for a page, in turns with another binary.
+// It is not parallel, because it measures.
+func TestBenchPages(t *testing.T) {
+	other := os.Getenv("TRIVET_BENCH_BESIDE")
+	if other == "" {
+		t.Skip("TRIVET_BENCH_BESIDE names the binary to compare with")
+	}
+	const rounds = 7
+	ours, theirs := pageTimer(t, ""), pageTimer(t, other)
+	for _, path := range []string{"/mail", "/mail/compose", "/mail/settings",
+		"/mail/search?q=window", "/mail/search?q=the", "/sql/shop?sql=SELECT+*+FROM+item",
+		"/account", "/admin/accounts",
+	} {
+		var a, b []time.Duration
+		for range rounds {
+			a, b = append(a, ours(path)), append(b, theirs(path))
+		}
+		slices.Sort(a)
+		slices.Sort(b)
+		t.Logf("%-36s %5d µs, beside %5d", path, a[rounds/2].Microseconds(), b[rounds/2].Microseconds())
+	}
+}
+
+// pageTimer starts a binary with some mail and a database, and returns what times its pages.
+func pageTimer(t *testing.T, binary string) func(path string) time.Duration {
+	n := setUpWith(t, binary, t.TempDir())
+	n.start()
+	t.Cleanup(n.stop)
+	n.put("admin", "INBOX", 6, slices.Repeat(correspondence("admin@"+domain), 5)...)
+	n.makeShop()
+	v := n.caller(t).enter("admin", password)
+	return func(path string) time.Duration {
+		const requests = 50
+		before := processorTime(n.process.Process.Pid)
+		for range requests {
+			if status, _, _ := v.ask(path); status != http.StatusOK {
+				t.Fatalf("%s: %d", path, status)
+			}
+		}
+		return (processorTime(n.process.Process.Pid) - before) / requests
+	}
+}
