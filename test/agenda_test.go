@@ -398,7 +398,7 @@ func (a agenda) shareCalendars() {
 	a.open("/calendar/settings")
 	a.click("[value=subscribe]", "feed", feeds.URL+"/club.ics")
 	a.run(`document.querySelector(".palette .color-red").click()`)
-	a.click("[value=save]")
+	a.click(".saves .savebar .primary, body:not(.saves) [data-save] .primary")
 	a.open(agendaWeek)
 	a.has(".color-red[title^=Rehearsal]:not([data-etag])")
 	a.click(".shown [title=Choir]")

@@ -29,7 +29,7 @@ func TestBrowserConsole(t *testing.T) {
 	b := newBrowser(t, n)
 	b.open("/sql")
 	b.logIn("admin@"+domain, password)
-	b.text("yours to change")
+	b.text("full access")
 	b.shots("databases")
 	b.do("open shop", chromedp.Click(`.shelves a[href="/sql/shop"]`), chromedp.WaitVisible("sql-editor.live"))
 	b.do("type", chromedp.SendKeys("#sql", "SELECT * FROM it"), chromedp.WaitVisible(".offers [data-name=item]"), chromedp.SendKeys("#sql", "\t ORDER BY id"),

@@ -96,6 +96,12 @@ func TestSiteInBrowser(t *testing.T) {
 		chromedp.Click("main button.primary"))
 	b.text("Deployment 2 since")
 	newSiteVisitor(n).get("https://club.localhost/").is(200, "<form")
+
+	b.open("/sites/_server")
+	b.do("save two cards at once", chromedp.SetValue("[name=proxies]", "192.0.2.7"),
+		chromedp.SetValue("[name=days]", "3"), chromedp.Click(".savebar .primary"))
+	b.until(`document.querySelector("[name=proxies]").defaultValue.includes("192.0.2.7") &&
+		document.querySelector("[name=days]").defaultValue === "3"`)
 }
 
 // siteCertificate makes one for a name, and returns its file and that of its key.

@@ -116,7 +116,8 @@ func (p *page) render(refused error) error {
 		return err
 	}
 	return p.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{Page: p.template, Data: p,
-		Title: p.Room + ".settings", Status: status, Narrow: true, Styles: []string{"colors.css"}})
+		Title: p.Room + ".settings", Status: status, Narrow: true, Styles: []string{"colors.css"},
+		Modules: []string{"save.js"}})
 }
 
 func (p *page) saved(id int64, err error) error {

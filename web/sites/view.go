@@ -53,7 +53,8 @@ func (p *pages) render(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, o outcome, failure error,
 ) (err error) {
 	data := &view{outcome: o, Form: r.URL.Query(), URL: p.backend.URL, Origin: "https://" + r.Host}
-	page := web.View{Title: "sites.title", Data: data, Styles: []string{"admin.css", "sites.css"}}
+	page := web.View{Title: "sites.title", Data: data, Styles: []string{"admin.css", "sites.css"},
+		Modules: []string{"save.js"}}
 	if failure != nil {
 		data.Problem, data.Detail = v.Wrong(failure)
 		page.Status, data.Form = web.StatusOf(failure), r.PostForm
