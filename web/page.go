@@ -78,15 +78,21 @@ func (s sight) With(data any) sight {
 	return s
 }
 
-// Nav are the rooms that whoever visits may see.
-func (s sight) Nav() []NavItem {
-	var items []NavItem
+// Nav links to the rooms that whoever visits may see. A loop of the template would cost every page
+// dozens of calls by reflection.
+func (s sight) Nav() template.HTML {
+	var b strings.Builder
 	for _, item := range *s.shell.nav.Load() {
-		if item.leads(s.Visit) {
-			items = append(items, item)
+		if !item.leads(s.Visit) {
+			continue
 		}
+		b.WriteString(`<a href="` + template.HTMLEscapeString(item.Path) + `"`)
+		if s.Current(item.Path) {
+			b.WriteString(` aria-current="page"`)
+		}
+		b.WriteString(">" + template.HTMLEscapeString(s.T(item.Label)) + "</a>\n")
 	}
-	return items
+	return template.HTML(b.String())
 }
 
 // Current reports whether a page is in a room.
