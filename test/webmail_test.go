@@ -196,7 +196,7 @@ func TestBrowserMail(t *testing.T) {
 
 	b.key("/")
 	b.do("search", chromedp.SetValue("#q", "from:priya window"), chromedp.SendKeys("#q", "\r"))
-	b.text("Results for from:priya window")
+	b.text("Search: from:priya window")
 	b.text("1–2 of 2")
 	b.shots("mail-search")
 	b.open("/mail/settings/filters")
