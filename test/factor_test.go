@@ -93,7 +93,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	admin := "admin@" + domain
 	b.open("/account/security")
 	b.logIn(admin, password)
-	b.text("your password is enough")
+	b.text("your password alone")
 	b.shots("security")
 	b.do("begin", chromedp.SetValue("form[action$='totp/new'] [name=name]", "My phone"), chromedp.SetValue("form[action$='totp/new'] [name=current]", password),
 		chromedp.Click("form[action$='totp/new'] button"), chromedp.WaitVisible("#totp-secret"))
