@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"trivet/storage/message"
 )
@@ -46,7 +47,9 @@ func (b *builder) begin(id int64) Adder {
 		b.seen = new(keySet)
 	}
 	b.docs = append(b.docs, id)
-	b.first = len(b.postings)
+	if b.first = len(b.postings); b.first > cap(b.postings)*7/8 { // append would copy them more often
+		b.postings = slices.Grow(b.postings, min(2*b.first, builderPostings*9/8-b.first))
+	}
 	b.left = maxText
 	return Adder{b}
 }
@@ -66,10 +69,8 @@ func (a Adder) folded(f Field, text []byte) {
 	}
 	leaf := f.leaf()
 	for i := 0; i+2 < len(text); i++ {
-		if k := keyOf(f, text[i], text[i+1], text[i+2]); *b.seen.word(k)&(1<<(k%64)) == 0 {
-			if b.post(k); leaf {
-				b.postShort(f, text[i:i+2])
-			}
+		if b.post(keyOf(f, text[i], text[i+1], text[i+2])) && leaf {
+			b.postShort(f, text[i:i+2])
 		}
 	}
 	if leaf {
@@ -143,11 +144,15 @@ const (
 // sort orders the postings for the segment.
 func (b *builder) sort() {
 	from, to := b.postings, make([]posting, len(b.postings))
-	for shift := 32; shift < 32+digits*digitBits; shift += digitBits {
-		var start [1<<digitBits + 1]int
-		for _, p := range from {
-			start[p>>shift&(1<<digitBits-1)+1]++
-		}
+	var starts [digits][1<<digitBits + 1]int32
+	for _, p := range from {
+		const mask = 1<<digitBits - 1
+		starts[0][p.key()&mask+1]++
+		starts[1][p.key()>>digitBits&mask+1]++
+		starts[2][p.key()>>(2*digitBits)&mask+1]++
+	}
+	for digit := range uint(digits) {
+		start, shift := &starts[digit], 32+digit*digitBits
 		for i := range 1 << digitBits {
 			start[i+1] += start[i]
 		}

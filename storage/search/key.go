@@ -56,13 +56,16 @@ func keysOf(f Field, needle []byte) (keys []key) {
 }
 
 // keySet has a bit for each key of a run, in blocks that are made when they are first used.
-type keySet [firstLiteral >> 16]*[1 << 16 / 64]uint64
+type keySet [firstLiteral >> 16]*keyBlock
+
+// keyBlock is padded: at distances of a power of two, the bits of letters would share cache sets.
+type keyBlock [1<<16/64 + 8]uint64
 
 // word is where the bit of a key is.
 func (s *keySet) word(k key) *uint64 {
 	block := &s[k>>16]
 	if *block == nil {
-		*block = new([1 << 16 / 64]uint64)
+		*block = new(keyBlock)
 	}
 	return &(*block)[uint16(k)/64]
 }

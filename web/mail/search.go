@@ -180,7 +180,9 @@ func (m *reader) candidates(ctx context.Context, boxes []box, q query.Query) ([]
 				narrowed[clause] = uids
 			}
 		}
-		err = m.each(ctx, b.ID, q.Candidates(view.UIDs, narrowed), 0, func(it *storage.Item) error {
+		uids := q.Candidates(view.UIDs, narrowed)
+		all = slices.Grow(all, len(uids))
+		err = m.each(ctx, b.ID, uids, 0, func(it *storage.Item) error {
 			if q.Glance(it, narrowed) {
 				all = append(all, hit{&b, it.UID, it.InternalDate.Unix()})
 			}

@@ -112,7 +112,8 @@ func BenchmarkSearch(b *testing.B) {
 	h.indexed()
 	for _, q := range []string{"contract", "regards", "nowhere", "filename:pdf", "larger:20k",
 		"has:attachment", "is:flagged", "lease OR 4711", "regards -contract",
-		"from:ann", "-regards", "-nowhere", `-"this week"`, "qz", "-e", "lease OR is:flagged",
+		"from:ann", "-regards", "-nowhere", `-"this week"`, "qz", "-e",
+		"lease OR is:flagged",
 	} {
 		b.Run(q, func(b *testing.B) {
 			for b.Loop() {

@@ -103,8 +103,9 @@ func (c Clause) decide(test func(*Term) Verdict) Verdict {
 
 // Candidates are those of a mailbox's UIDs that are worth a glance.
 func (q Query) Candidates(all []uint32, n Narrowed) []uint32 {
+	unindexed := func(t Term) bool { return indexed[t.Field] == nil }
 	for i, uids := range n {
-		if !slices.ContainsFunc(q.Clauses[i], func(t Term) bool { return indexed[t.Field] == nil }) {
+		if !slices.ContainsFunc(q.Clauses[i], unindexed) {
 			return uids
 		}
 	}
