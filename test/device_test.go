@@ -117,7 +117,7 @@ func TestBrowserOfflineForms(t *testing.T) {
 	} {
 		b.open(form.page)
 		b.until(`!!document.querySelector(".saves")`)
-		if n.kill(); strings.HasPrefix(form.page, "/mail") { // other pages have no stream that breaks
+		if n.kill(); strings.HasPrefix(form.page, "/mail") { // their stream of events breaks
 			b.text("Reconnecting")
 		}
 		b.do("type", chromedp.SetValue("main [name="+form.field+"]", "Tunnel"),
@@ -136,7 +136,8 @@ func TestBrowserOfflineExpiry(t *testing.T) {
 	n.kill()
 	b.deviceAwaits(`await caches.open("pages-old").then((pages) => pages.put("/mail/old",
 		new Response("", { headers: { "Trivet-Offline": Date.now() - 15 * 864e5 } }))) ?? true`)
-	b.deviceAwaits(`!(await fetch("/mail/old", { headers: { Accept: "text/html" } }).catch(() => {}))`)
+	b.deviceAwaits(`!(await fetch("/mail/old",
+		{ headers: { Accept: "text/html" } }).catch(() => {}))`)
 	n.start()
 }
 

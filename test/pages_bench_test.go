@@ -27,7 +27,8 @@ func TestBenchPages(t *testing.T) {
 		}
 		slices.Sort(a)
 		slices.Sort(b)
-		t.Logf("%-36s %5d µs, beside %5d", path, a[rounds/2].Microseconds(), b[rounds/2].Microseconds())
+		t.Logf("%-36s %5d µs, beside %5d", path,
+			a[rounds/2].Microseconds(), b[rounds/2].Microseconds())
 	}
 }
 

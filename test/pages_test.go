@@ -103,7 +103,8 @@ func TestBrowserPages(t *testing.T) {
 	}
 	token := begin[strings.LastIndexByte(begin, '/')+1:]
 	name := func(address string) string {
-		short := strings.ToLower(strings.NewReplacer(token, "token", trace, "id", message[5], "box", "@"+domain, "", domain, "domain", "/"+dmarc, "/report", "/"+tls, "/report").Replace(address))
+		short := strings.ToLower(strings.NewReplacer(token, "token", trace, "id", message[5], "box",
+			"@"+domain, "", domain, "domain", "/"+dmarc, "/report", "/"+tls, "/report").Replace(address))
 		return strings.Trim(regexp.MustCompile("[^a-z0-9]+").ReplaceAllString(short, "-"), "-")
 	}
 	addresses := listedPages(t, strings.NewReplacer("{domain}", domain, "{box}", message[5], "{uid}", message[6], "{token}", token, "{trace}", trace, "{dmarc}", dmarc, "{tls}", tls))

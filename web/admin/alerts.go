@@ -1,6 +1,11 @@
 package admin
 
-import "strings"
+import (
+	"strings"
+	"time"
+
+	"trivet/web"
+)
 
 // alertActions say where alerts go, and try that.
 var alertActions = map[string]action{
@@ -28,5 +33,9 @@ func (alertsPage) Joined(list []string) string { return strings.Join(list, ", ")
 
 func loadAlerts(c *call) (any, error) {
 	var p alertsPage
-	return &p, c.ask("alert.show", object{}, &p)
+	err := c.ask("alert.show", object{}, &p)
+	if every, invalid := time.ParseDuration(p.Every); invalid == nil {
+		p.Every = web.Duration(every)
+	}
+	return &p, err
 }

@@ -48,3 +48,4 @@ document.addEventListener("click", (e) => {
   visit(location.href, { keep: true }); // some may have been saved before one was refused
 });
 document.body.classList.add("saves");
+update(); // somebody may have typed before this module came
