@@ -5,6 +5,9 @@
 // the folded string, so that searches by substring, which RFC 9051 asks for, need to read only those; the
 // message decides. Messages behind [Index.Mark] are not in it yet and have to be read as well.
 //
+// A negated query rules out the messages that certainly have the string, by frequent words and
+// lines (literals).
+//
 // Three types carry it:
 //
 //   - [Index] is a chain of segments and the goroutine that extends it, [Index.Run].
