@@ -151,7 +151,7 @@ func (d *desk) lacks(body string, all ...string) {
 func TestConsoleShowsDatabases(t *testing.T) {
 	d := newDesk(t)
 	d.has(d.as("ann").get("/sql", 200), ">mail<", ">shop<", "full access")
-	d.has(d.as("bob").get("/sql", 200), ">shop<", ">read<")
+	d.has(d.as("bob").get("/sql", 200), ">shop<", ">read-only<")
 	d.lacks(d.as("eve").get("/sql", 200), ">shop<")
 	d.as("eve").get("/sql/shop", 404, "sql", "SELECT 1")
 	d.as("eve").get("/sql/nothing", 404)
