@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+	"time"
 )
 
 const (
@@ -98,10 +99,16 @@ func TestBenchMailBesideQueries(t *testing.T) {
 			' WITH c(x) AS (SELECT 1 UNION ALL SELECT 1 FROM c) SELECT count(*) FROM c').run())
 		return new Response()
 	} }`, "migrations/1.sql": "CREATE TABLE t (n)"})
+	n.command("", "site", "promote", "club", "production", "staging")
+	n.command("", "site", "configure", "club", "--on", "staging", "--public")
 	quiet := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
 	for _, into := range []string{"", "", "INSERT+INTO+t"} {
 		newSiteVisitor(n).get("/?into=" + into).is(200)
+		newSiteVisitor(n).get(appStaging + "/?into=" + into).is(200)
 	}
+	begun, used := time.Now(), davProcessorTime(t, n.process.Process.Pid)
 	busy := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
-	t.Logf("delivery: %.2f ms; beside two reads and a write %.2f ms", quiet, busy)
+	used = davProcessorTime(t, n.process.Process.Pid) - used
+	t.Logf("delivery: %.2f ms; beside four reads and two writes %.2f ms, the node on %.1f cores",
+		quiet, busy, used.Seconds()/time.Since(begun).Seconds())
 }

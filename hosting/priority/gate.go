@@ -18,6 +18,9 @@ const (
 	burst    = 100 * time.Millisecond
 )
 
+// cores is read at the start, before a node adds processors for the threads that wait for its disk.
+var cores = runtime.GOMAXPROCS(0)
+
 // Gate pauses sites for mail, which never waits for them.
 type Gate struct {
 	turn  time.Duration
@@ -33,12 +36,11 @@ type Gate struct {
 
 // NewGate returns an open gate.
 func NewGate() *Gate {
-	cores := runtime.GOMAXPROCS(0)
 	return &Gate{turn: turnTime / time.Duration(cores), cores: make(chan struct{}, max(1, cores-1))}
 }
 
 // Compute is [Gate.Yield] for a turn of a long computation, such as a query. These leave one core
-// free: while all are busy, the runtime looks at the network only every 10 ms.
+// free, or mail would wait to be noticed.
 func (g *Gate) Compute(ctx context.Context) (end func()) {
 	select {
 	case g.cores <- struct{}{}:
