@@ -341,6 +341,8 @@ func TestImportKeepsOrderAfterRefusal(t *testing.T) {
 	}
 	n.command("", "account", "quota", ann, "--messages", "0")
 	n.command("", args...)
+	// Without its journal, an import knows the messages by their bytes.
+	n.command("", append(args, "--journal", filepath.Join(t.TempDir(), "another"))...)
 	r := n.rawIMAP("ann")
 	defer r.Close()
 	got := regexp.MustCompile(`"s\d+"`).FindAllString(string(r.command("FETCH 1:* ENVELOPE")), -1)

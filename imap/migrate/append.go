@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"regexp"
@@ -18,7 +19,8 @@ type appender struct {
 	*importing
 	box       *Mailbox
 	here      string
-	unclaimed orphans
+	unread    orphans
+	unclaimed map[[sha256.Size]byte][]uint32 // orphans that were read, by their digests
 	idle      chan *Session
 }
 
@@ -27,8 +29,9 @@ func (im *importing) appendAll(
 	ctx context.Context, box *Mailbox, here string, fresh []Message,
 ) (err error) {
 	im.progress.Begin(here, len(fresh))
-	a := appender{importing: im, box: box, here: here, idle: make(chan *Session, 2)}
-	if a.unclaimed, err = im.orphans(box, here, fresh); err != nil {
+	a := appender{importing: im, box: box, here: here, idle: make(chan *Session, 2),
+		unclaimed: map[[sha256.Size]byte][]uint32{}}
+	if a.unread, err = im.orphans(box, here, fresh); err != nil {
 		return err
 	}
 	a.idle <- im.session
@@ -51,7 +54,7 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	var unsent, sent []loaded
 	for _, m := range batch {
 		if m.err == nil {
-			if m.uid, err = a.unclaimed.adopt(d, m.octets); err != nil {
+			if m.uid, err = a.adopt(d, m.octets); err != nil {
 				return nil, err
 			}
 		}
@@ -73,6 +76,30 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 		}
 		return err
 	}, nil
+}
+
+// adopt returns the UID of an orphan with the same bytes, or 0. Each is read at most once.
+func (a appender) adopt(d *Session, octets []byte) (uint32, error) {
+	size := int64(len(octets))
+	if _, possible := a.unread[size]; !possible {
+		return 0, nil
+	}
+	wanted := sha256.Sum256(octets)
+	for len(a.unclaimed[wanted]) == 0 && len(a.unread[size]) > 0 {
+		uid := a.unread[size][0]
+		there, err := d.body(uid)
+		if err != nil {
+			return 0, err
+		}
+		sum := sha256.Sum256(there)
+		a.unread[size], a.unclaimed[sum] = a.unread[size][1:], append(a.unclaimed[sum], uid)
+	}
+	same := a.unclaimed[wanted]
+	if len(same) == 0 {
+		return 0, nil
+	}
+	a.unclaimed[wanted] = same[1:]
+	return same[0], nil
 }
 
 // noteUnsent notes messages that cannot be read, or are here already.

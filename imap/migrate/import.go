@@ -310,21 +310,6 @@ func lastUID(known map[string]journalEntry) (last uint32) {
 	return last
 }
 
-// adopt returns the UID of a message that is here already, octet for octet, or 0.
-func (o orphans) adopt(d *Session, octets []byte) (uint32, error) {
-	for i, uid := range o[int64(len(octets))] {
-		there, err := d.body(uid)
-		if err != nil {
-			return 0, err
-		}
-		if bytes.Equal(there, octets) {
-			o[int64(len(octets))] = slices.Delete(o[int64(len(octets))], i, i+1)
-			return uid, nil
-		}
-	}
-	return 0, nil
-}
-
 // body reads a message of the selected mailbox.
 func (d *Session) body(uid uint32) ([]byte, error) {
 	var out bytes.Buffer
