@@ -28,6 +28,7 @@ type catalog struct {
 	copies  map[copyKey]int
 	weight  int // of what is kept, in messages
 	omitted Omitted
+	spans   *spanReader
 }
 
 // copyKey is a text in a mailbox.
@@ -116,7 +117,7 @@ func (c *catalog) mbox(path string) error {
 		return err
 	}
 	defer f.Close()
-	name := c.nameOf(path)
+	name, spans := c.nameOf(path), c.spans
 	return mailfile.Split(f, c.Largest, func(m mailfile.Message) error {
 		span := m.Span
 		if m.Octets == nil {
@@ -124,18 +125,8 @@ func (c *catalog) mbox(path string) error {
 			return c.add(c.place(name), Message{Key: key, Size: span.Length})
 		}
 		m.Octets = withoutStatus(m.Octets)
-		return c.sort(name, m, func() (io.ReadCloser, error) { return openSpan(path, span) })
+		return c.sort(name, m, func() (io.ReadCloser, error) { return spans.open(path, span) })
 	})
-}
-
-func openSpan(path string, span mailfile.Span) (io.ReadCloser, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	octets, err := span.Read(f)
-	return io.NopCloser(bytes.NewReader(withoutStatus(octets))), err
 }
 
 func (c *catalog) single(path string, mh sequences) error {

@@ -38,7 +38,8 @@ func (s Mbox) Prefetch(context.Context, *Mailbox, []Message) error { return nil 
 
 // Mailboxes reads all files, because any message may name a mailbox, and so loads them too.
 func (s Mbox) Mailboxes(ctx context.Context) ([]Mailbox, error) {
-	c := &catalog{Mbox: s, ctx: ctx, places: map[string]int{}, copies: map[copyKey]int{}}
+	c := &catalog{Mbox: s, ctx: ctx, places: map[string]int{}, copies: map[copyKey]int{},
+		spans: &spanReader{}}
 	info, err := os.Stat(s.Root)
 	switch {
 	case err != nil:

@@ -80,13 +80,16 @@ func Unaccent(folded []byte) []byte {
 type Folder struct {
 	r      io.Reader
 	window []byte
+	most   int64  // what window grows to once it was filled: most texts are short
 	raw    []byte // not yet folded
 	folded []byte
 }
 
-// NewFolder folds what r gives, window octets at a time.
+const firstWindow = 2 << 10
+
+// NewFolder folds what r gives, at most window octets at a time.
 func NewFolder(r io.Reader, window int64) *Folder {
-	return &Folder{r: r, window: make([]byte, max(window, 1))}
+	return &Folder{r: r, window: make([]byte, min(max(window, 1), firstWindow)), most: window}
 }
 
 // Next returns the next piece of folded text, valid until the following call. With the last piece, which may be empty,
@@ -94,6 +97,9 @@ func NewFolder(r io.Reader, window int64) *Folder {
 func (f *Folder) Next() ([]byte, error) {
 	n, err := f.r.Read(f.window)
 	f.raw = append(f.raw, f.window[:n]...)
+	if n == len(f.window) && int64(n) < f.most {
+		f.window = make([]byte, f.most)
+	}
 	whole := len(f.raw)
 	if err == nil {
 		whole = wholeRunes(f.raw)
