@@ -17,7 +17,7 @@ func fsync(file *os.File, failpoint func(string) error) error {
 	if err := failpoint(siteFsyncBefore); err != nil {
 		return err
 	}
-	if err := file.Sync(); err != nil {
+	if err := syncData(file); err != nil {
 		return err
 	}
 	return failpoint(siteFsyncAfter)

@@ -18,7 +18,9 @@ import (
 const (
 	// spareName is a segment made ahead of time; its name must not be one that raft-wal takes for a segment.
 	spareName = "spare"
-	zeroBlock = 1 << 20
+	// zeroBlock is written at a time. Linux caches a file in pieces as large as its first writes,
+	// and goes through all of a piece for each later write and fsync.
+	zeroBlock = 32 << 10
 )
 
 // volume is the file system as raft-wal sees it. New segments are files full of zeros, made ahead of time: an fsync of bytes
