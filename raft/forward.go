@@ -12,19 +12,6 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 )
 
-// propose puts data into the order on this node, which must lead.
-func (n *Node) propose(op string, data []byte) (Result, error) {
-	future := n.raft.Apply(data, enqueueTimeout)
-	if err := future.Error(); err != nil {
-		return Result{}, n.proposalError(op, err)
-	}
-	if err, ok := future.Response().(error); ok {
-		return Result{}, &Error{Op: op, Kind: ErrUnknown, Cause: err}
-	}
-	value, _ := future.Response().([]byte)
-	return Result{Index: future.Index(), Value: value}, nil
-}
-
 // FollowsLeader reports whether another node is known to lead: AskLeader would ask it.
 func (n *Node) FollowsLeader() bool {
 	leader, _ := n.elsewhere()
@@ -127,7 +114,7 @@ func (n *peerServer) servePropose(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	before := n.leading()
-	result, err := n.proposeWith(r.Context(), data, func(op string) (Result, error) { return n.propose(op, data) })
+	result, err := n.proposeWith(r.Context(), data, n.groups.add)
 	if err != nil {
 		encodeError(w, err)
 		return

@@ -34,6 +34,7 @@ type Node struct {
 	raft    *hraft.Raft
 	leader  *leadership
 
+	groups    *groups
 	members   *membership
 	caretaker *caretaker
 	states    *stateTransfer
@@ -77,7 +78,7 @@ func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n.members, n.caretaker = &membership{n}, &caretaker{n}
 	n.states, n.space = &stateTransfer{Node: n}, &diskSpace{Node: n}
 	n.failover = &failover{Node: n, suspects: make(chan string, 1)}
-	n.peers = &peerServer{Node: n}
+	n.peers, n.groups = &peerServer{Node: n}, newGroups(n)
 	n.peers.own = n.peers.ownHandlers()
 	n.stop, n.cancel = context.WithCancel(context.Background())
 	n.applier = &applier{machine: sm, failpoint: cfg.Failpoint, faults: n.faults, stop: n.stop, configured: n.former.changed}
@@ -97,17 +98,19 @@ type Result struct {
 // The error's kind says what is known: ErrUnknown means it may or may not be applied; every other kind, that it was not kept.
 func (n *Node) Propose(ctx context.Context, data []byte) (Result, error) {
 	leader, lasting := n.elsewhere()
-	return n.proposeWith(ctx, data, func(op string) (Result, error) {
-		if leader != "" {
-			return n.forward(ctx, op, leader, lasting, data)
-		}
-		return n.propose(op, data)
+	if leader == "" {
+		return n.proposeWith(ctx, data, n.groups.add)
+	}
+	return n.proposeWith(ctx, data, func(p proposal) {
+		go func() { p.answer(n.forward(ctx, opPropose, leader, lasting, p.data)) }()
 	})
 }
 
-// proposeWith calls hand, which hands data over, once there is room for it.
-func (n *Node) proposeWith(ctx context.Context, data []byte, hand func(op string) (Result, error)) (Result, error) {
-	const op = "propose"
+const opPropose = "propose"
+
+// proposeWith calls hand, which must not wait, once there is room for data.
+func (n *Node) proposeWith(ctx context.Context, data []byte, hand func(proposal)) (Result, error) {
+	const op = opPropose
 	if len(data) > MaxProposalBytes {
 		return Result{}, &Error{Op: op, Kind: ErrTooLarge, Cause: fmt.Errorf("%d bytes, at most %d", len(data), MaxProposalBytes)}
 	}
@@ -122,10 +125,12 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, hand func(op string
 		return Result{}, &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "more is proposed than this disk can take"}
 	}
 	var result Result
-	err := n.await(ctx, op, func() (err error) {
-		defer n.room.Release(min(weight, n.cfg.InflightBytes))
-		result, err = hand(op)
-		return err
+	err := n.awaitAnswer(ctx, op, func(answer func(error)) {
+		hand(proposal{data, func(r Result, err error) {
+			n.room.Release(min(weight, n.cfg.InflightBytes))
+			result = r
+			answer(err)
+		}})
 	})
 	if err != nil {
 		return Result{}, err
@@ -148,15 +153,22 @@ func (n *Node) accepting(op string) error {
 // library's futures know nothing of contexts, and some are never answered once it is shut down; so ask runs on a goroutine of
 // its own, and Close waits for those before it shuts the library down.
 func (n *Node) await(ctx context.Context, op string, ask func() error) error {
+	return n.awaitAnswer(ctx, op, func(answer func(error)) {
+		go func() { answer(ask()) }()
+	})
+}
+
+// awaitAnswer is await for work that start has another goroutine do, which answers once.
+func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer func(error))) error {
 	if !n.begin() {
 		return &Error{Op: op, Kind: ErrClosed}
 	}
 	fault := n.faults.watch()
 	done := make(chan error, 1)
-	go func() {
-		defer n.end()
-		done <- ask()
-	}()
+	start(func(err error) {
+		done <- err
+		n.end()
+	})
 	select {
 	case err := <-done:
 		return err
