@@ -96,9 +96,10 @@ func init() {
 	m := at[lib.Tsqlite3_mem_methods](address)
 	standardHeap = *m
 	m.FxMalloc, m.FxFree = cFunction(heapMalloc), cFunction(heapFree)
-	m.FxRealloc = cFunction(heapRealloc)
+	m.FxRealloc, m.FxSize = cFunction(heapRealloc), cFunction(heapSize)
 	must(lib.Xsqlite3_config(tls, lib.SQLITE_CONFIG_MALLOC, list))
 	must(lib.Xsqlite3_auto_extension(tls, cFunction(vec.Xsqlite3_vec_init)))
+	bufferWALs()
 }
 
 func charge(tls *libc.TLS, n int32) bool {
@@ -107,17 +108,36 @@ func charge(tls *libc.TLS, n int32) bool {
 }
 
 func heapSize(tls *libc.TLS, p uintptr) int32 {
+	if pageSlab.has(p) {
+		return slotSize
+	}
 	return goFunction[func(*libc.TLS, uintptr) int32](standardHeap.FxSize)(tls, p)
 }
 
 func heapMalloc(tls *libc.TLS, n int32) uintptr {
+	if fitsSlot(n) {
+		n = slotSize
+	}
 	if !charge(tls, n) {
 		return 0
+	}
+	if n == slotSize {
+		if p := pageSlab.take(tls); p != 0 {
+			return p
+		}
 	}
 	return goFunction[func(*libc.TLS, int32) uintptr](standardHeap.FxMalloc)(tls, n)
 }
 
 func heapRealloc(tls *libc.TLS, p uintptr, n int32) uintptr {
+	if pageSlab.has(p) {
+		moved := heapMalloc(tls, n)
+		if moved != 0 {
+			copy(libc.GoBytes(moved, int(n)), libc.GoBytes(p, slotSize))
+			heapFree(tls, p)
+		}
+		return moved
+	}
 	if !charge(tls, n-heapSize(tls, p)) {
 		return 0
 	}
@@ -126,5 +146,9 @@ func heapRealloc(tls *libc.TLS, p uintptr, n int32) uintptr {
 
 func heapFree(tls *libc.TLS, p uintptr) {
 	charge(tls, -heapSize(tls, p))
+	if pageSlab.has(p) {
+		pageSlab.give(p)
+		return
+	}
 	goFunction[func(*libc.TLS, uintptr)](standardHeap.FxFree)(tls, p)
 }

@@ -21,7 +21,6 @@ var overlays = struct {
 	register sync.Once
 	next     uintptr
 	open     map[uintptr]*overlay
-	standard uintptr // the file system for temporary files
 	methods  uintptr // sqlite3_io_methods
 }{open: map[uintptr]*overlay{}}
 
@@ -67,9 +66,6 @@ func overlayOf(handle uintptr) *overlay {
 func registerOverlays() {
 	tls := libc.NewTLS()
 	defer tls.Close()
-	lib.Xsqlite3_initialize(tls)
-	overlays.standard = lib.Xsqlite3_vfs_find(tls, 0)
-	standard := at[lib.Tsqlite3_vfs](overlays.standard)
 	overlays.methods = libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_io_methods{})))
 	*at[lib.Tsqlite3_io_methods](overlays.methods) = lib.Tsqlite3_io_methods{
 		FiVersion:               1, // no shared memory: no WAL
@@ -86,24 +82,43 @@ func registerOverlays() {
 		FxSectorSize:            cFunction(fileSector),
 		FxDeviceCharacteristics: cFunction(fileCharacteristics),
 	}
+	registerFS(overlayFS, false, func(vfs *lib.Tsqlite3_vfs) {
+		vfs.FszOsFile = max(vfs.FszOsFile, int32(unsafe.Sizeof(overlayFile{})))
+		vfs.FxOpen = cFunction(fsOpen)
+		vfs.FxDelete = cFunction(fsDelete)
+		vfs.FxAccess = cFunction(fsAccess)
+		vfs.FxFullPathname = cFunction(fsFullPathname)
+	})
+}
+
+var standardFS = sync.OnceValue(func() uintptr {
+	tls := libc.NewTLS()
+	defer tls.Close()
+	return lib.Xsqlite3_vfs_find(tls, 0)
+})
+
+// registerFS gives SQLite a changed copy of its standard file system.
+func registerFS(name string, asDefault bool, change func(*lib.Tsqlite3_vfs)) {
+	tls := libc.NewTLS()
+	defer tls.Close()
 	own := libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_vfs{})))
 	vfs := at[lib.Tsqlite3_vfs](own)
-	*vfs = *standard
+	*vfs = *at[lib.Tsqlite3_vfs](standardFS())
 	vfs.FpNext = 0
-	vfs.FszOsFile = max(standard.FszOsFile, int32(unsafe.Sizeof(overlayFile{})))
-	vfs.FzName, _ = libc.CString(overlayFS) // fails only without memory, and then nothing can be opened
-	vfs.FxOpen = cFunction(fsOpen)
-	vfs.FxDelete = cFunction(fsDelete)
-	vfs.FxAccess = cFunction(fsAccess)
-	vfs.FxFullPathname = cFunction(fsFullPathname)
-	lib.Xsqlite3_vfs_register(tls, own, 0)
+	vfs.FzName, _ = libc.CString(name) // fails only without memory, and then nothing can be opened
+	change(vfs)
+	lib.Xsqlite3_vfs_register(tls, own, libc.Bool32(asDefault))
+}
+
+func standardOpen(tls *libc.TLS, name, file uintptr, flags int32, outFlags uintptr) int32 {
+	open := at[lib.Tsqlite3_vfs](standardFS()).FxOpen
+	f := goFunction[func(*libc.TLS, uintptr, uintptr, uintptr, int32, uintptr) int32](open)
+	return f(tls, standardFS(), name, file, flags, outFlags)
 }
 
 func fsOpen(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintptr) int32 {
 	if flags&lib.SQLITE_OPEN_MAIN_DB == 0 { // temporary: what does not fit into memory while sorting
-		open := at[lib.Tsqlite3_vfs](overlays.standard).FxOpen
-		f := goFunction[func(*libc.TLS, uintptr, uintptr, uintptr, int32, uintptr) int32](open)
-		return f(tls, overlays.standard, name, file, flags, outFlags)
+		return standardOpen(tls, name, file, flags, outFlags)
 	}
 	f := at[overlayFile](file)
 	f.methods = 0

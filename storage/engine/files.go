@@ -37,7 +37,7 @@ func (f *files) open(readers int, parts *registry) error {
 		}
 	}
 	var err error
-	// A page of the cache takes twice its size, and a commit may look at all of them.
+	// A commit may look at every page of the cache.
 	if f.mail, err = openWriter(mailFile(f.dir), "cache_size=-8192"); err != nil {
 		return err
 	}

@@ -1,0 +1,147 @@
+package database
+
+import (
+	"encoding/binary"
+	"unsafe"
+
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+)
+
+// bufferWALs changes SQLite's default file system in one way: the frames of a commit reach the WAL
+// in one system call, not in two for each page.
+func bufferWALs() {
+	registerFS("trivet", true, func(vfs *lib.Tsqlite3_vfs) {
+		vfs.FxOpen = cFunction(walOpen)
+		vfs.FszOsFile += int32(unsafe.Sizeof(walFile{}))
+	})
+}
+
+const (
+	// frameHeader precedes each page; see https://www.sqlite.org/fileformat2.html#wal_file_format.
+	frameHeader = 24
+	// walBuffer stays below the 128 KiB that the standard file system takes in one write.
+	walBuffer = 31 * (frameHeader + pageSize)
+	// writeLock is the lock of the WAL's index that a transaction holds while it writes.
+	writeLock = 0
+)
+
+// walFile lies behind the standard sqlite3_file of one connection's WAL. Its buffer has only
+// frames of the transaction under way.
+type walFile struct {
+	wal, main hook
+	buffer    uintptr // 0 until it is needed
+	offset    int64   // of the buffer in the file
+	size      int32
+	commits   bool // the last header ends a transaction
+}
+
+// hook stands in for the methods of a sqlite3_file.
+type hook struct {
+	lib.Tsqlite3_io_methods // first: the file points here
+
+	file, replaced, owner uintptr
+}
+
+func (h *hook) install(file, owner uintptr) {
+	h.file, h.replaced, h.owner = file, *at[uintptr](file), owner
+	h.Tsqlite3_io_methods = *h.standard()
+	*at[uintptr](file) = uintptr(unsafe.Pointer(h))
+}
+
+func (h *hook) remove() { *at[uintptr](h.file) = h.replaced }
+
+func (h *hook) standard() *lib.Tsqlite3_io_methods { return at[lib.Tsqlite3_io_methods](h.replaced) }
+
+func walOf(file uintptr) *walFile { return at[walFile](at[hook](*at[uintptr](file)).owner) }
+
+func walOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
+	rc := standardOpen(tls, name, file, flags, outFlags)
+	if rc != lib.SQLITE_OK || flags&lib.SQLITE_OPEN_WAL == 0 {
+		return rc
+	}
+	address := file + uintptr(at[lib.Tsqlite3_vfs](standardFS()).FszOsFile)
+	w := at[walFile](address)
+	*w = walFile{}
+	w.wal.install(file, address)
+	w.main.install(lib.Xsqlite3_database_file_object(tls, name), address)
+	w.wal.FxWrite, w.wal.FxRead = cFunction(walWrite), cFunction(walRead)
+	w.wal.FxClose, w.main.FxShmLock = cFunction(walClose), cFunction(walLock)
+	return rc
+}
+
+// transfer is a file's method that reads or writes.
+type transfer = func(tls *libc.TLS, file, data uintptr, size int32, offset int64) int32
+
+// walWrite gathers frames that follow one another, up to the page that commits: SQLite tells
+// readers of them only when that write has succeeded.
+func walWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64) int32 {
+	w, data := walOf(file), libc.GoBytes(from, int(size))
+	if offset != w.offset+int64(w.size) || w.size+size > walBuffer {
+		if rc := w.flush(tls); rc != lib.SQLITE_OK {
+			return rc
+		}
+	}
+	header := size == frameHeader
+	if header {
+		w.commits = binary.BigEndian.Uint32(data[4:]) != 0
+	}
+	if w.size == 0 {
+		// No page follows the last header when SQLite goes back to correct checksums.
+		if !header || w.commits || !w.allocate(tls) {
+			return goFunction[transfer](w.wal.standard().FxWrite)(tls, file, from, size, offset)
+		}
+		w.offset = offset
+	}
+	w.size += int32(copy(libc.GoBytes(w.buffer, walBuffer)[w.size:], data))
+	if w.commits && !header {
+		return w.flush(tls)
+	}
+	return lib.SQLITE_OK
+}
+
+func (w *walFile) allocate(tls *libc.TLS) bool {
+	if w.buffer == 0 {
+		w.buffer = libc.Xmalloc(tls, walBuffer)
+	}
+	return w.buffer != 0
+}
+
+// flush keeps what it cannot write: a transaction may outlive a statement that met a full disk.
+func (w *walFile) flush(tls *libc.TLS) int32 {
+	if w.size == 0 {
+		return lib.SQLITE_OK
+	}
+	rc := goFunction[transfer](w.wal.standard().FxWrite)(tls, w.wal.file, w.buffer, w.size, w.offset)
+	if rc == lib.SQLITE_OK {
+		w.size = 0
+	}
+	return rc
+}
+
+func walRead(tls *libc.TLS, file, into uintptr, size int32, offset int64) int32 {
+	w := walOf(file)
+	if offset+int64(size) > w.offset { // a rollback reads below, and needs no room on the disk
+		if rc := w.flush(tls); rc != lib.SQLITE_OK {
+			return rc
+		}
+	}
+	return goFunction[transfer](w.wal.standard().FxRead)(tls, file, into, size, offset)
+}
+
+// walLock drops what a transaction leaves uncommitted: another connection may write in its place.
+func walLock(tls *libc.TLS, file uintptr, first, n, flags int32) int32 {
+	w := walOf(file)
+	if first == writeLock && flags&lib.SQLITE_SHM_UNLOCK != 0 {
+		w.size = 0
+	}
+	type lock = func(*libc.TLS, uintptr, int32, int32, int32) int32
+	return goFunction[lock](w.main.standard().FxShmLock)(tls, file, first, n, flags)
+}
+
+func walClose(tls *libc.TLS, file uintptr) int32 {
+	w := walOf(file)
+	w.main.remove()
+	libc.Xfree(tls, w.buffer)
+	return goFunction[func(*libc.TLS, uintptr) int32](w.wal.standard().FxClose)(tls, file)
+}
