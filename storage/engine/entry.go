@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -31,8 +33,8 @@ var (
 	commandDecoding = mustDecoding()
 )
 
-func mustEncoding() cbor.EncMode {
-	m, err := cbor.CoreDetEncOptions().EncMode()
+func mustEncoding() cbor.UserBufferEncMode {
+	m, err := cbor.CoreDetEncOptions().UserBufferEncMode()
 	if err != nil {
 		panic(err) // constant options
 	}
@@ -55,18 +57,21 @@ func encodeCommand(k uint16, request []byte, at int64, body any) ([]byte, error)
 		request = binary.BigEndian.AppendUint64(make([]byte, 0, 16), uint64(at)<<16)[:16]
 		rand.Read(request[6:])
 	}
-	encoded, err := commandEncoding.Marshal(body)
-	if err != nil {
-		return nil, fmt.Errorf("encode command %d: %w", k, err)
-	}
-	b := make([]byte, 0, len(encoded)+len(request)+24)
-	b = append(b, commandFormat)
+	buffer := commandBuffers.Get().(*bytes.Buffer)
+	defer commandBuffers.Put(buffer)
+	buffer.Reset()
+	b := append(buffer.AvailableBuffer(), commandFormat)
 	b = binary.AppendUvarint(b, uint64(k))
 	b = append(b, layoutOf(body), byte(len(request)))
 	b = append(b, request...)
-	b = binary.AppendVarint(b, at)
-	return append(b, encoded...), nil
+	buffer.Write(binary.AppendVarint(b, at))
+	if err := commandEncoding.MarshalToBuffer(body, buffer); err != nil {
+		return nil, fmt.Errorf("encode command %d: %w", k, err)
+	}
+	return bytes.Clone(buffer.Bytes()), nil
 }
+
+var commandBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 var errMalformedCommand = errors.New("malformed command")
 

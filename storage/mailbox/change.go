@@ -213,7 +213,8 @@ func storeQuery(b storeFlags) (sql string, args []any) {
 		differ = "(" + differ + " OR keywords <> trivet_keywords(keywords, ?7, ?8))"
 		args = []any{int64(b.Op), b.Keywords}
 	}
-	return "UPDATE mailbox_message SET modseq = ?5, " + set +
+	// OR FAIL spares a copy of each page: what fails is undone with its command.
+	return "UPDATE OR FAIL mailbox_message SET modseq = ?5, " + set +
 		" WHERE mailbox_id = ?1 AND uid BETWEEN ?2 AND ?3 AND modseq <= ?4 AND " + differ, args
 }
 
