@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -34,7 +37,8 @@ func diskFloor(dir string, writers, count int, limit time.Duration) (m measured,
 		return m, err
 	}
 	waiting := make(chan chan<- error, writers)
-	go commitGroups(f, waiting)
+	message, _ := benchMessage(1, "nobody@"+domain)
+	go commitGroups(f, message, waiting)
 	begun := time.Now()
 	var mu sync.Mutex // guards m and err
 	var wg sync.WaitGroup
@@ -66,7 +70,7 @@ func diskFloor(dir string, writers, count int, limit time.Duration) (m measured,
 
 // preallocate writes the file out, so that no later write changes its metadata.
 func preallocate(f *os.File) error {
-	zeros := make([]byte, 1<<20)
+	zeros := make([]byte, 32<<10)
 	for range preallocated / len(zeros) {
 		if _, err := f.Write(zeros); err != nil {
 			return err
@@ -76,8 +80,7 @@ func preallocate(f *os.File) error {
 }
 
 // commitGroups serves until waiting is closed.
-func commitGroups(f *os.File, waiting <-chan chan<- error) {
-	message, _ := benchMessage(1, "nobody@"+domain)
+func commitGroups(f *os.File, message []byte, waiting <-chan chan<- error) {
 	var offset int64
 	var group []chan<- error
 	var batch []byte
@@ -98,6 +101,35 @@ func commitGroups(f *os.File, waiting <-chan chan<- error) {
 			durable <- err
 		}
 	}
+}
+
+// httpFloor is net/http with a constant answer, for which a record may have to be durable first.
+func httpFloor(t *testing.T, durable bool) *sqlPeer {
+	f, err := os.Create(filepath.Join(t.TempDir(), "floor"))
+	if err == nil {
+		err = preallocate(f)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	waiting := make(chan chan<- error, 64)
+	go commitGroups(f, make([]byte, 150), waiting)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		if durable {
+			done := make(chan error, 1)
+			if waiting <- done; <-done != nil {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		}
+		io.WriteString(w, `{"results":[{}]}`)
+	}))
+	t.Cleanup(func() {
+		server.Close()
+		close(waiting)
+		f.Close()
+	})
+	return &sqlPeer{addrs: []string{server.Listener.Addr().String()}, dial: dialHTTP}
 }
 
 // loopbackFloor has the load client talk SMTP to a server that keeps nothing.

@@ -28,7 +28,22 @@ func TestBenchPeers(t *testing.T) {
 	t.Run("Dovecot", besideDovecot)
 	t.Run("rqlite", besideRqlite)
 	t.Run("PostgreSQL", besidePostgreSQL)
+	t.Run("Floors", besideFloors)
 }
+
+// besideFloors compares with servers that do no work of their own: what the machine allows.
+func besideFloors(t *testing.T) {
+	ours := benchTrivet(t, "", 1)
+	ours.prepare(t)
+	for _, l := range sqlLoads(1) {
+		if inserts := strings.HasPrefix(l.name, "insert,"); inserts || l.name == pointReads {
+			inTurns(t, "beside an empty server: "+l.name, ours, httpFloor(t, inserts),
+				func(p *sqlPeer) float64 { return p.run(t, l, time.Second).perSecond() })
+		}
+	}
+}
+
+const pointReads = "point read, 16 clients"
 
 // inTurns prints a row: the medians of both, and of the rounds' ratios, with their spread.
 func inTurns[S any](t *testing.T, name string, ours, theirs S, measure func(S) float64) {
@@ -90,7 +105,7 @@ func besideRqlite(t *testing.T) {
 	for _, l := range sqlLoads(1) {
 		run := func(p *sqlPeer) sqlMeasured { return p.run(t, l, time.Second) }
 		switch {
-		case strings.HasPrefix(l.name, "insert"), l.name == "point read, 16 clients":
+		case strings.HasPrefix(l.name, "insert"), l.name == pointReads:
 			inTurns(t, "HTTP: "+l.name+", a second", ours, theirs,
 				func(p *sqlPeer) float64 { return run(p).perSecond() })
 		case l.name == "100 inserts, 16 clients":

@@ -33,9 +33,13 @@ func besidePostfix(t *testing.T) {
 				p.drain()
 			})
 		})
-	inTurns(t, "memory right after that, MiB", ours, theirs, (*mailPeer).memory)
+	memory := func(name, field string) {
+		inTurns(t, name, ours, theirs, func(p *mailPeer) float64 { return p.memory(field) })
+	}
+	memory("memory right after that, MiB", "Pss")
 	time.Sleep(15 * time.Second)
-	inTurns(t, "15 s later, MiB", ours, theirs, (*mailPeer).memory)
+	memory("15 s later, MiB", "Pss")
+	memory("of that, mapped files such as the program", "Pss_File")
 }
 
 func besideOneNode(t *testing.T) {
@@ -67,12 +71,12 @@ func (p *mailPeer) deliver(t *testing.T, connections, recipients int) float64 {
 	})
 }
 
-// memory is the proportional set size of all its processes, in MiB.
-func (p *mailPeer) memory() (sum float64) {
+// memory is a proportional set size of all its processes, in MiB.
+func (p *mailPeer) memory(field string) (sum float64) {
 	for _, root := range p.pids {
 		for _, pid := range descendants(root) {
 			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-			_, line, _ := strings.Cut(string(text), "\nPss:")
+			_, line, _ := strings.Cut(string(text), "\n"+field+":")
 			var kB float64
 			fmt.Sscan(line, &kB)
 			sum += kB / 1024
