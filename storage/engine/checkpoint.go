@@ -107,6 +107,9 @@ func (m *Machine) checkpointBeside(path string) error {
 	}
 	// A round knows nothing of what came while it ran; that is little only if it was short.
 	for round, copied := 0, 0; round < checkpointRounds; round++ {
+		if err = m.disk.writeBack(path); err != nil {
+			break
+		}
 		before, frames := copied, 0
 		if frames, copied, err = c.checkpoint(); err != nil || frames-before < checkpointRest {
 			break

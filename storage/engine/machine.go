@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -189,7 +190,7 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("persist: %w", err)
 	}
 	for _, p := range paths {
-		if err := m.disk.wal(p); err != nil {
+		if err := cmp.Or(m.disk.writeBack(p), m.disk.wal(p)); err != nil {
 			return 0, fmt.Errorf("persist: %w", err)
 		}
 	}
