@@ -16,7 +16,7 @@ const (
 	// readWindow is how much text is folded at a time.
 	readWindow = 32 << 10
 	// builderPostings bounds the memory of a segment that is being built, in postings of 8 octets.
-	builderPostings = 2 << 20
+	builderPostings = 512 << 10
 	builderDocs     = 4096
 )
 
