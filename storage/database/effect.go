@@ -1,6 +1,7 @@
 package database
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -71,6 +72,11 @@ func (e *Effect) addNew(number uint32, empty, page []byte) {
 func differences(number uint32, old, page []byte) (runs []byte) {
 	last := 0 // end of the last run
 	for i := 0; i < pageSize; {
+		const block = 256 // most of a page stays as it is
+		if i%block == 0 && bytes.Equal(old[i:i+block], page[i:i+block]) {
+			i += block
+			continue
+		}
 		if i%8 == 0 && i+8 <= pageSize && binary.NativeEndian.Uint64(old[i:]) == binary.NativeEndian.Uint64(page[i:]) {
 			i += 8
 			continue

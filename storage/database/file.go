@@ -14,6 +14,7 @@ import (
 type File struct {
 	path    string
 	c       *conn
+	scratch [pageSize]byte
 	began   bool
 	version uint64 // effects applied, in the transaction that is open
 	index   uint64 // of the last of them
@@ -179,7 +180,7 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 }
 
 func (f *File) patch(index uint64, e *Effect) error {
-	page := make([]byte, pageSize)
+	page := f.scratch[:]
 	first := patch{number: 1}
 	var hasFirst bool
 	for _, p := range e.patches {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -59,6 +60,11 @@ type overlay struct {
 	handle  uintptr
 }
 
+var (
+	sparePages = sync.Pool{New: func() any { return new([pageSize]byte) }}
+	emptyPage  [pageSize]byte
+)
+
 func newOverlay(budget *Budget) *overlay {
 	return &overlay{pages: map[uint32][]byte{}, budget: budget, counter: 1}
 }
@@ -68,6 +74,9 @@ func newOverlay(budget *Budget) *overlay {
 func (o *overlay) rest(base source, limit int, moved bool) {
 	o.budget.give(o.held)
 	o.held = 0
+	for _, page := range o.pages {
+		sparePages.Put((*[pageSize]byte)(page))
+	}
 	clear(o.pages)
 	o.base, o.count, o.limit, o.full = base, base.size(), limit, false
 	if moved {
@@ -115,7 +124,7 @@ func (o *overlay) write(data []byte, at int64) int32 {
 			return lib.SQLITE_FULL
 		}
 		o.held += pageSize
-		page = make([]byte, pageSize)
+		page = sparePages.Get().(*[pageSize]byte)[:]
 		o.pages[number] = page
 	}
 	copy(page, data)
@@ -140,7 +149,7 @@ func (o *overlay) truncate(size int64) {
 // effect returns what the pages written differ in from the base, or nil.
 func (o *overlay) effect() (*Effect, error) {
 	e := &Effect{Pages: o.count}
-	var old, empty [pageSize]byte
+	old := &o.scratch
 	for _, number := range slices.Sorted(maps.Keys(o.pages)) {
 		if number > o.base.size() {
 			break
@@ -158,9 +167,9 @@ func (o *overlay) effect() (*Effect, error) {
 		}
 		page := o.pages[number]
 		if page == nil {
-			page = empty[:]
+			page = emptyPage[:]
 		}
-		e.addNew(number, empty[:], page)
+		e.addNew(number, emptyPage[:], page)
 	}
 	if len(e.patches) == 0 && o.count == o.base.size() {
 		return nil, nil
@@ -170,7 +179,7 @@ func (o *overlay) effect() (*Effect, error) {
 
 // frees reports whether fewer pages are in use than in the base, or the file is shorter.
 func (o *overlay) frees() bool {
-	var old [pageSize]byte
+	old := &o.scratch
 	page, size := o.pages[1], o.base.size()
 	if page == nil || o.base.page(1, old[:]) != nil {
 		return false
