@@ -36,7 +36,7 @@ func besideFloors(t *testing.T) {
 	ours := benchTrivet(t, "", 1)
 	ours.prepare(t)
 	for _, l := range sqlLoads(1) {
-		if inserts := strings.HasPrefix(l.name, "insert,"); inserts || l.name == pointReads {
+		if inserts := l.name == "insert, 1 client"; inserts || l.name == pointReads {
 			inTurns(t, "beside an empty server: "+l.name, ours, httpFloor(t, inserts),
 				func(p *sqlPeer) float64 { return p.run(t, l, time.Second).perSecond() })
 		}
