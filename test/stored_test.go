@@ -67,6 +67,7 @@ func openStored(t *testing.T, level int) {
 	}
 	if level >= 6 {
 		findLevel6(n)
+		n.command("", "sso", "rotate") // reads one key, and from level 7 the one before it
 	}
 	n.verify()
 }
@@ -131,6 +132,7 @@ func storeState(t *testing.T, file string) {
 	n.start()
 	n.mustSQL("INSERT INTO t VALUES (2)")
 	storeLevel6(n)
+	n.command("", "sso", "rotate")
 	for i := range storedMails {
 		sendAll(t, n.at("smtp"), 1, []mail{storedMail(i)})
 	}
