@@ -360,6 +360,8 @@ func TestSSOKeyRotation(t *testing.T) {
 	fourth := n.value(n.run("sso rotate"), "key_id")
 	n.later(31 * 24 * time.Hour)
 	n.has(v.get("/oauth/keys"), "!"+third, fourth)
+	n.has(n.visitor("admin@"+domain).post("/admin/sso", "do=sso-rotate&revoke=1"), "was replaced")
+	n.has(v.get("/oauth/keys"), "!"+fourth)
 }
 
 const ssoDex = `issuer: http://%[1]s/dex

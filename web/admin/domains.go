@@ -89,6 +89,8 @@ var remedies = map[string]remedy{
 	"finding.see-queue":          {"/admin/queue", "admin.queue", ""},
 	"finding.see-quarantine":     {"/admin/databases", "admin.databases", ""},
 	"finding.see-backups":        {"/admin/backups", "admin.backups", ""},
+	"finding.archives-advice":    {"/admin/compliance", "archive.compliance", ""},
+	"finding.erasure-advice":     {"/admin/compliance", "archive.compliance", ""},
 	"finding.backup-advice":      {"/admin/backups", "admin.backups", ""},
 	"finding.backup-mend":        {"/admin/backups", "admin.backups", "admin.advise-backup"},
 	"finding.self-signed-advice": {"/admin/certificates", "admin.certificates", ""},

@@ -17,6 +17,9 @@ var ssoActions = map[string]action{
 	"client-remove": {op: "sso.client.remove", subject: by("name"), input: named("name")},
 	"sso-remove": {op: "sso.remove", subject: by("domain"), input: texts("domain", "kind"),
 		sure: "sso.sure-remove"},
+	"sso-rotate": {op: "sso.rotate", input: func(_ *call, f form) (any, error) {
+		return object{"revoke": f.on("revoke")}, nil
+	}},
 	"client-add": {op: "sso.client.add", subject: by("name"), show: true,
 		input: func(_ *call, f form) (any, error) {
 			return object{"name": f.text("name"), "redirect_uris": strings.Fields(f.Get("uris")),
