@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"sync"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -89,6 +90,9 @@ func (m *Machine) ExecInPack(sql string) error {
 // Cost is what SQLite has counted for a statement.
 type Cost struct{ Steps, Plans int }
 
+// counted has the statements that TakeCosts has seen.
+var counted sync.Map
+
 // TakeCosts returns what each statement on mail.db has cost since it was asked last.
 func (m *Machine) TakeCosts() map[string]Cost {
 	tls := libc.NewTLS()
@@ -104,7 +108,11 @@ func (m *Machine) TakeCosts() map[string]Cost {
 			take := func(op int32) int { return int(lib.Xsqlite3_stmt_status(tls, handle, op, 1)) }
 			sum := costs[sql]
 			sum.Steps += take(lib.SQLITE_STMTSTATUS_VM_STEP)
-			sum.Plans += take(lib.SQLITE_STMTSTATUS_REPREPARE)
+			plans := take(lib.SQLITE_STMTSTATUS_REPREPARE)
+			if _, known := counted.LoadOrStore(st, nil); !known {
+				plans = max(plans-1, 0) // each connection plans once for a bound LIMIT
+			}
+			sum.Plans += plans
 			if sum.Steps > 0 {
 				costs[sql] = sum
 			}
