@@ -129,6 +129,8 @@ func TestFullDisk(t *testing.T) {
 				after = append(after, newMail(uint64(2000+i), 20_000, "ann@"+domain))
 			}
 			sendAll(t, n.at("smtp"), 4, before)
+			n.stop() // or it may cut its WAL files when the disk is full, and have room again
+			n.start()
 			ballast := fill(t, disk, 0)
 			n.refuses(during[0])
 			n.checkInbox("ann", before) // readable all the while

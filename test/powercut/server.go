@@ -96,7 +96,8 @@ func (d *disk) mount() error {
 	var err error
 	d.server, err = fs.Mount(d.dir, d.root, &fs.Options{EntryTimeout: &forever, AttrTimeout: &forever,
 		UID: uint32(os.Getuid()), GID: uint32(os.Getgid()),
-		MountOptions: fuse.MountOptions{DirectMount: true, FsName: "powercut", Name: "powercut", MaxWrite: 1 << 20, DisableXAttrs: true}})
+		MountOptions: fuse.MountOptions{DirectMount: true, FsName: "powercut", Name: "powercut", MaxWrite: 1 << 20, DisableXAttrs: true,
+			DisableSplice: true}})
 	return err
 }
 
