@@ -109,6 +109,8 @@ type Config struct {
 
 	// dial is for tests: it makes every connection to another node.
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+	commitTimeout time.Duration // another than the constant, for tests
 }
 
 // withDefaults returns c with its zero values filled in, or says what is wrong with it.
@@ -138,6 +140,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.FreesRoom == nil {
 		c.FreesRoom = func([]byte) bool { return false }
 	}
+	c.commitTimeout = cmp.Or(c.commitTimeout, commitTimeout)
 	if c.Failpoint == nil {
 		c.Failpoint = noFailpoint
 	}
@@ -157,7 +160,7 @@ func (c Config) library() *hraft.Config {
 	lib.MaxAppendEntries = maxApplyEntries
 	if c.Listener != nil {
 		lib.MaxAppendEntries = maxAppendEntries
-		lib.CommitTimeout = commitTimeout
+		lib.CommitTimeout = c.commitTimeout
 	}
 	lib.NoLegacyTelemetry = true
 	lib.ShutdownOnRemove = false

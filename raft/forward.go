@@ -3,13 +3,13 @@ package raft
 import (
 	"context"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"io"
 	"net/http"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
-	wal "github.com/hashicorp/raft-wal"
 )
 
 // FollowsLeader reports whether another node is known to lead: AskLeader would ask it.
@@ -35,11 +35,26 @@ func (n *Node) ask(ctx context.Context, leader string, lasting context.Context, 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(lasting, func() { cancel(errLeaderLost) })()
-	answer, err := n.rpc.call(ctx, nodeURL(leader, path), body, most)
+	answer, header, err := n.rpc.exchange(ctx, nodeURL(leader, path), body, most)
 	if err != nil && context.Cause(ctx) == errLeaderLost {
 		err = errors.Join(errLeaderLost, err)
 	}
+	announced, _ := hex.DecodeString(header.Get(headerCommitted))
+	if place, _, ok := decodePlace(announced); ok {
+		n.learn(ctx, leader, place)
+	}
 	return answer, err
+}
+
+// headerCommitted has a place, in the answer of one of Config.Handlers.
+const headerCommitted = "Raft-Committed"
+
+// Announce returns how far this node has applied, and says in the header of an answer to
+// [Node.AskLeader] that so much is committed. The follower would hear it only after a pause.
+func (n *Node) Announce(ctx context.Context, answer http.Header) (applied uint64) {
+	place := n.placeOf(ctx, n.applier.applied.Load())
+	answer.Set(headerCommitted, hex.EncodeToString(place.encode()))
+	return place.Index
 }
 
 // formerLeaderGrace is how long a node that has ceased to lead may take to answer [Node.AskLeader].
@@ -153,7 +168,7 @@ func (n *Node) placeOf(ctx context.Context, index uint64) committed {
 	if leading == 0 || n.WaitApplied(ctx, index) != nil || n.leading() != leading {
 		return place
 	}
-	if n.log.using(func(w *wal.WAL) error { return w.GetLog(index, &entry) }) == nil {
+	if n.log.read(index, &entry) == nil {
 		place.Term, place.Leader = entry.Term, leading
 	}
 	return place
@@ -178,7 +193,7 @@ func decodePlace(raw []byte) (c committed, rest []byte, ok bool) {
 // that the entry is committed.
 func (n *Node) learn(ctx context.Context, leader string, place committed) {
 	address, known := n.addressOf(leader)
-	if !known || place.Leader == 0 || place.Leader != n.raft.CurrentTerm() || !n.log.arrived(ctx, place.Index, commitTimeout) {
+	if !known || place.Leader == 0 || place.Leader != n.raft.CurrentTerm() || !n.log.arrived(ctx, place.Index, n.cfg.commitTimeout) {
 		return
 	}
 	if n.raft.CommitIndex() < place.Index {

@@ -57,6 +57,7 @@ type logStore struct {
 	list  *segmentList
 	files *segments
 
+	recent      recent
 	last        atomic.Uint64 // the newest index the library was told is stored
 	lastCommand atomic.Uint64 // the newest command appended by this process
 	grown       atomic.Int64  // bytes appended since the marker
@@ -68,7 +69,7 @@ type logStore struct {
 func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore, error) {
 	s := &logStore{
 		dir: cfg.Dir, segment: cfg.SegmentBytes, logger: cfg.Logger, failpoint: cfg.Failpoint, faults: f, markers: m,
-		reserve: &reserve{dir: cfg.Dir, minimum: cfg.MinFreeBytes}, stop: stop,
+		reserve: &reserve{dir: cfg.Dir, minimum: cfg.MinFreeBytes}, stop: stop, recent: newRecent(cfg),
 		threshold: cfg.SnapshotBytes, growth: make(chan struct{}, 1), leads: func() bool { return true },
 	}
 	if err := s.open(); err != nil {
@@ -194,10 +195,7 @@ func (s *logStore) LastIndex() (uint64, error) { return s.last.Load(), nil }
 func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 	var wait backoff
 	for failed := false; ; failed = true {
-		err := s.using(func(w *wal.WAL) error { return w.GetLog(index, entry) })
-		if err == nil {
-			err = verify(entry)
-		}
+		err := s.read(index, entry)
 		if err == nil && failed {
 			s.faults.clear(partRead)
 		}
@@ -209,6 +207,16 @@ func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 			runtime.Goexit()
 		}
 	}
+}
+
+func (s *logStore) read(index uint64, entry *hraft.Log) error {
+	if s.recent.get(index, entry) {
+		return nil
+	}
+	if err := s.using(func(w *wal.WAL) error { return w.GetLog(index, entry) }); err != nil {
+		return err
+	}
+	return verify(entry)
 }
 
 // StoreLog implements raft.LogStore.
@@ -281,6 +289,7 @@ func (s *logStore) stored(entries []*hraft.Log) {
 	var size int64
 	for _, e := range entries {
 		size += int64(len(e.Data)) + entryOverhead
+		s.recent.put(*e)
 		if e.Type == hraft.LogCommand {
 			s.lastCommand.Store(e.Index)
 		}
@@ -372,6 +381,7 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 	if err := s.failpoint(siteTruncateBefore); err != nil {
 		return err
 	}
+	s.recent.clear()
 	if tail && s.running.Load() {
 		return s.cutTail(from, to)
 	}

@@ -483,3 +483,19 @@ func FuzzScanTail(f *testing.F) {
 		}
 	})
 }
+
+func TestRecentEntriesGoWithTheTail(t *testing.T) {
+	log := openTestLog(t, testConfig(t))
+	log.recent = make(recent, 8)
+	mustStore(t, log, entriesOf(1, 20, 1, 100))
+	if err := log.DeleteRange(17, 20); err != nil {
+		t.Fatal(err)
+	}
+	mustStore(t, log, entriesOf(17, 17, 2, maxRecentBytes+1))
+	mustStore(t, log, entriesOf(18, 18, 2, 100))
+	checkEntries(t, log, 1, 16, 1)
+	checkEntries(t, log, 17, 18, 2)
+	if err := log.GetLog(19, new(hraft.Log)); !errors.Is(err, hraft.ErrLogNotFound) {
+		t.Errorf("an entry that was removed: %v", err)
+	}
+}

@@ -129,9 +129,17 @@ func (r *rpc) dial(ctx context.Context, _, hostPort string) (net.Conn, error) {
 // call posts body to a URL of nodeURL or addressURL and returns the answer. An error of the other node keeps its kind; any
 // other is a *dialError if nothing was sent.
 func (r *rpc) call(ctx context.Context, to string, body []byte, most int64) ([]byte, error) {
+	answer, _, err := r.exchange(ctx, to, body, most)
+	return answer, err
+}
+
+// exchange is call with the header of the answer.
+func (r *rpc) exchange(
+	ctx context.Context, to string, body []byte, most int64,
+) ([]byte, http.Header, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to, bytes.NewReader(body))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	response, err := r.client.Do(request)
 	if err != nil {
@@ -139,7 +147,7 @@ func (r *rpc) call(ctx context.Context, to string, body []byte, most int64) ([]b
 		if errors.As(err, &wrapped) {
 			err = wrapped.Err // it would show the encoded host
 		}
-		return nil, err
+		return nil, nil, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
@@ -147,12 +155,12 @@ func (r *rpc) call(ctx context.Context, to string, body []byte, most int64) ([]b
 	}
 	answer, err := readBody(response.Body, response.ContentLength, most)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if response.StatusCode != http.StatusOK {
-		return nil, decodeError(response.StatusCode, answer)
+		return nil, nil, decodeError(response.StatusCode, answer)
 	}
-	return answer, nil
+	return answer, response.Header, nil
 }
 
 func readBody(body io.Reader, length, most int64) ([]byte, error) {

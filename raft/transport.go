@@ -246,61 +246,6 @@ func (t *transport) AppendEntriesPipeline(id hraft.ServerID, target hraft.Server
 	return newPipeline(t.stop, inner, t.silent), nil
 }
 
-// pipeline bounds what it sends, and ends with the first refusal: the library takes no answer after that one, and would wait for
-// ever in AppendEntries for room that only a taken answer makes. Its Shutdown would wait for that.
-type pipeline struct {
-	hraft.AppendPipeline
-	silent  func() bool // see transport
-	answers chan hraft.AppendFuture
-	stop    context.Context // done when it is closed, or the transport
-	cancel  context.CancelFunc
-}
-
-func newPipeline(stop context.Context, inner hraft.AppendPipeline, silent func() bool) *pipeline {
-	p := &pipeline{AppendPipeline: inner, silent: silent, answers: make(chan hraft.AppendFuture)}
-	p.stop, p.cancel = context.WithCancel(stop)
-	go p.relay()
-	return p
-}
-
-// relay hands answers on until one is a refusal.
-func (p *pipeline) relay() {
-	defer p.AppendPipeline.Close()
-	for {
-		select {
-		case answer := <-p.AppendPipeline.Consumer():
-			select {
-			case p.answers <- answer:
-			case <-p.stop.Done():
-				return
-			}
-			if !answer.Response().Success {
-				return
-			}
-		case <-p.stop.Done():
-			return
-		}
-	}
-}
-
-// Consumer implements raft.AppendPipeline.
-func (p *pipeline) Consumer() <-chan hraft.AppendFuture { return p.answers }
-
-// Close implements raft.AppendPipeline.
-func (p *pipeline) Close() error {
-	p.cancel()
-	return p.AppendPipeline.Close()
-}
-
-// AppendEntries implements raft.AppendPipeline.
-func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) (hraft.AppendFuture, error) {
-	if p.silent() {
-		return nil, errSilent
-	}
-	args.Entries = bounded(args.Entries)
-	return p.AppendPipeline.AppendEntries(args, resp)
-}
-
 // RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestVoteRequest, resp *hraft.RequestVoteResponse) error {
 	return t.again(func() error { return t.quick.RequestVote(id, joinTarget(id, target), args, resp) })

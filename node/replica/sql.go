@@ -54,8 +54,9 @@ func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
+	applied := r.Raft.Announce(request.Context(), w.Header())
 	// who asked sees that it is too short
-	_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, r.Raft.Status().Applied), answer...))
+	_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, applied), answer...))
 }
 
 // finishSQL waits for the statements that other nodes sent here while this one led: cut off, their

@@ -1,0 +1,45 @@
+package raft
+
+import (
+	"sync/atomic"
+
+	hraft "github.com/hashicorp/raft"
+)
+
+// maxRecentBytes bounds an entry that is kept. The library's LogCache counts only entries.
+const maxRecentBytes = 32 << 10
+
+// recent has the entries stored last, which are read again at once: by the leader for each
+// follower, and by a follower to apply them. A node without a cluster has none.
+type recent []atomic.Pointer[hraft.Log]
+
+func newRecent(cfg Config) recent {
+	if cfg.Listener == nil {
+		return nil
+	}
+	return make(recent, 2*maxAppendEntries)
+}
+
+func (r recent) put(entry hraft.Log) {
+	if r != nil && len(entry.Data) <= maxRecentBytes {
+		r[entry.Index%uint64(len(r))].Store(new(entry))
+	}
+}
+
+func (r recent) get(index uint64, into *hraft.Log) bool {
+	if r == nil {
+		return false
+	}
+	entry := r[index%uint64(len(r))].Load()
+	if entry == nil || entry.Index != index {
+		return false
+	}
+	*into = *entry
+	return true
+}
+
+func (r recent) clear() {
+	for i := range r {
+		r[i].Store(nil)
+	}
+}
