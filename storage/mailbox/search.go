@@ -161,10 +161,12 @@ type TextSink interface {
 func ReadText(ctx context.Context, s *Store, id int64, add TextSink) error {
 	src := &indexSource{s: s}
 	var envelope, structure []byte
+	ref := engine.BodyRef{MessageID: id}
 	err := src.s.engine.Read(ctx, func(c *engine.Conn) error {
-		_, err := c.Row("SELECT envelope, structure FROM message WHERE id = ?",
+		_, err := c.Row("SELECT envelope, structure, size FROM message WHERE id = ?",
 			func(st *sqlite.Stmt) {
 				envelope, structure = engine.ColumnBytes(st, 0), engine.ColumnBytes(st, 1)
+				ref.Size = st.ColumnInt64(2)
 			}, id)
 		return err
 	})
@@ -174,7 +176,7 @@ func ReadText(ctx context.Context, s *Store, id int64, add TextSink) error {
 	if structure == nil {
 		return nil // collected meanwhile
 	}
-	err = src.read(ctx, id, envelope, structure, add)
+	err = src.read(ctx, ref, envelope, structure, add)
 	switch {
 	case err == nil, ctx.Err() != nil:
 		return ctx.Err()
@@ -188,7 +190,7 @@ func ReadText(ctx context.Context, s *Store, id int64, add TextSink) error {
 }
 
 func (src *indexSource) read(
-	ctx context.Context, id int64, envelope, structure []byte, add TextSink,
+	ctx context.Context, ref engine.BodyRef, envelope, structure []byte, add TextSink,
 ) error {
 	e, err := message.ReadEnvelope(envelope, structure)
 	if err != nil {
@@ -202,7 +204,7 @@ func (src *indexSource) read(
 	if err := indexFiles(structure, add); err != nil {
 		return err
 	}
-	body, err := src.s.engine.OpenBody(ctx, id)
+	body, err := src.s.engine.OpenRef(ctx, ref)
 	if err != nil {
 		return err
 	}

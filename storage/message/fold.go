@@ -1,8 +1,10 @@
 package message
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -39,11 +41,18 @@ func foldRune(r rune) rune { return unicode.ToLower(unicode.ToTitle(r)) }
 
 // AppendFolded appends src in the form in which texts are compared.
 func AppendFolded(dst, src []byte) []byte {
-	start := len(dst)
+	if hasEightBit(src) {
+		return append(dst, Fold(string(src))...)
+	}
+	dst = slices.Grow(dst, len(src))
+	for ; len(src) >= 8; src = src[8:] {
+		const each = 0x0101010101010101
+		word := binary.LittleEndian.Uint64(src)
+		// The top bit of a byte is set by the first sum from A on, by the second behind Z.
+		upper := (word + each*(0x80-'A')) &^ (word + each*(0x7f-'Z')) & (each * 0x80)
+		dst = binary.LittleEndian.AppendUint64(dst, word|upper>>2)
+	}
 	for _, c := range src {
-		if c >= utf8.RuneSelf {
-			return append(dst[:start], Fold(string(src))...)
-		}
 		if 'A' <= c && c <= 'Z' {
 			c |= 0x20
 		}
@@ -91,6 +100,9 @@ const firstWindow = 2 << 10
 func NewFolder(r io.Reader, window int64) *Folder {
 	return &Folder{r: r, window: make([]byte, min(max(window, 1), firstWindow)), most: window}
 }
+
+// Reset begins with another text, in the memory of the last.
+func (f *Folder) Reset(r io.Reader) { f.r, f.raw = r, f.raw[:0] }
 
 // Next returns the next piece of folded text, valid until the following call. With the last piece, which may be empty,
 // comes io.EOF. No character is torn between two pieces.

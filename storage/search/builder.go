@@ -15,6 +15,8 @@ const (
 	maxText = 8 << 20
 	// readWindow is how much text is folded at a time.
 	readWindow = 32 << 10
+	// postWindow is for how much text the postings get room at a time.
+	postWindow = 4 << 10
 	// builderPostings bounds the memory of a segment that is being built, in postings of 8 octets.
 	builderPostings = 512 << 10
 	builderDocs     = 4096
@@ -36,6 +38,8 @@ type builder struct {
 	seen     *keySet // of the message being added
 	first    int     // its first posting
 	left     int     // octets that may be added to it; negative: it is too large
+	folder   *message.Folder
+	text     []byte // that is being added
 }
 
 // Adder takes in the text of one message.
@@ -44,7 +48,7 @@ type Adder struct{ b *builder }
 // begin starts a message.
 func (b *builder) begin(id int64) Adder {
 	if b.seen == nil {
-		b.seen = new(keySet)
+		b.seen, b.folder = new(keySet), message.NewFolder(nil, readWindow)
 	}
 	b.docs = append(b.docs, id)
 	if b.first = len(b.postings); b.first > cap(b.postings)*7/8 { // append would copy them more often
@@ -59,7 +63,8 @@ func (a Adder) Any() { a.b.left = -1 }
 
 // String adds text, which it folds.
 func (a Adder) String(f Field, text string) {
-	a.folded(f, message.Unaccent(message.AppendFolded(nil, []byte(text))))
+	a.b.text = message.AppendFolded(a.b.text[:0], []byte(text))
+	a.folded(f, message.Unaccent(a.b.text))
 }
 
 func (a Adder) folded(f Field, text []byte) {
@@ -67,18 +72,36 @@ func (a Adder) folded(f Field, text []byte) {
 	if b.left -= len(text); b.left < 0 {
 		return
 	}
-	leaf := f.leaf()
-	for i := 0; i+2 < len(text); i++ {
-		if b.post(keyOf(f, text[i], text[i+1], text[i+2])) && leaf {
-			b.postShort(f, text[i:i+2])
-		}
+	before := len(b.postings)
+	for piece := text; len(piece) >= trigram; piece = piece[min(len(piece), postWindow):] {
+		b.postTrigrams(f, piece[:min(len(piece), postWindow+2)])
 	}
-	if leaf {
+	if f.leaf() {
+		for _, p := range b.postings[before:] {
+			b.postShort(f, []byte{byte(p.key() >> 16), byte(p.key() >> 8)})
+		}
 		for tail := text[max(0, len(text)-2):]; len(tail) > 0; tail = tail[1:] {
 			b.postShort(f, tail)
 		}
 		b.literals.add(f, text, uint32(len(b.docs)-1))
 	}
+}
+
+// postTrigrams is post for each in a text. Whether one is new cannot be predicted, so there is no
+// branch for it: each is written, and those that are not new are written over.
+func (b *builder) postTrigrams(f Field, text []byte) {
+	n, doc := len(b.postings), posting(len(b.docs)-1)
+	room := slices.Grow(b.postings, len(text))[:n+len(text)]
+	seen, run := b.seen, keyOf(0, 0, text[0], text[1])
+	for _, c := range text[2:] {
+		run = run&0xffff<<8 | key(c)
+		k := key(f)<<24 | run
+		word := seen.word(k)
+		had := *word
+		*word, room[n] = had|1<<(k%64), posting(k)<<32|doc
+		n += int(^had >> (k % 64) & 1)
+	}
+	b.postings = room[:n]
 }
 
 // post notes that the message has a key, and reports whether that is new.
@@ -102,13 +125,13 @@ func (b *builder) postShort(f Field, run []byte) {
 // Reader adds text to the end of r, which it folds, or until ctx ends: a thread that
 // others go ahead of can take long for it.
 func (a Adder) Reader(ctx context.Context, f Field, r io.Reader) error {
-	w := message.NewFolder(r, readWindow)
-	var whole []byte // the last two octets of what came before, and the next piece
-	for a.b.left >= 0 && ctx.Err() == nil {
-		text, err := w.Next()
-		whole = append(whole, message.Unaccent(text)...)
-		a.folded(f, whole)
-		whole = append(whole[:0], whole[max(0, len(whole)-2):]...)
+	b := a.b
+	b.folder.Reset(r)
+	for b.text = b.text[:0]; b.left >= 0 && ctx.Err() == nil; {
+		text, err := b.folder.Next()
+		b.text = append(b.text, message.Unaccent(text)...)
+		a.folded(f, b.text)
+		b.text = append(b.text[:0], b.text[max(0, len(b.text)-2):]...) // runs go on in the next
 		if errors.Is(err, io.EOF) {
 			return nil
 		}

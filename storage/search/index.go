@@ -152,7 +152,6 @@ func (x *Index) Run(ctx context.Context, src Source) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
-		began := time.Now()
 		err := r.run(ctx)
 		if errors.Is(err, ErrOther) {
 			x.reset()
@@ -163,7 +162,7 @@ func (x *Index) Run(ctx context.Context, src Source) {
 			x.log.Warn("the search index waits; searches read the messages", "error", err)
 			r.abandon()
 		}
-		for wait := true; wait; wait = src.Busy() && time.Since(began) < x.settle {
+		for wait := true; wait; wait = r.givesWay() {
 			select {
 			case <-ctx.Done():
 				return
@@ -245,12 +244,16 @@ func (x *Index) reset() {
 
 // round extends the index.
 type round struct {
-	index   *Index
-	source  Source
-	next    int64 // the last id in builder, or the mark
-	builder *builder
-	since   time.Time // of the first message in builder
+	index    *Index
+	source   Source
+	next     int64 // the last id in builder, or the mark
+	builder  *builder
+	since    time.Time // of the first message in builder
+	caughtUp time.Time // when it had last read all that there was
 }
+
+// givesWay reports whether the source is busy, and the index not behind for long.
+func (r *round) givesWay() bool { return r.source.Busy() && time.Since(r.caughtUp) < r.index.settle }
 
 // run takes in what is new, and writes a segment when there is enough of it.
 func (r *round) run(ctx context.Context) error {
@@ -259,28 +262,38 @@ func (r *round) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if len(ids) == 0 {
+		if err := r.read(ctx, ids); err != nil {
+			return err
+		}
+		if len(ids) < batch {
 			break
 		}
+		if r.givesWay() {
+			return nil
+		}
+	}
+	r.caughtUp = time.Now()
+	if len(r.builder.docs) >= settle || len(r.builder.docs) > 0 && time.Since(r.since) >= r.index.settle {
+		return r.write()
+	}
+	return nil
+}
+
+// read takes in messages.
+func (r *round) read(ctx context.Context, ids []int64) error {
+	for _, id := range ids {
 		if len(r.builder.docs) == 0 {
 			r.since = time.Now()
 		}
-		for _, id := range ids {
-			add := r.builder.begin(id)
-			if err := r.source.Read(ctx, id, add); err != nil {
+		if err := r.source.Read(ctx, id, r.builder.begin(id)); err != nil {
+			return err
+		}
+		r.builder.end()
+		if r.next = id; r.builder.full() {
+			if err := r.write(); err != nil {
 				return err
 			}
-			r.builder.end()
-			r.next = id
-			if r.builder.full() {
-				if err := r.write(); err != nil {
-					return err
-				}
-			}
 		}
-	}
-	if len(r.builder.docs) >= settle || len(r.builder.docs) > 0 && time.Since(r.since) >= r.index.settle {
-		return r.write()
 	}
 	return nil
 }
@@ -317,7 +330,7 @@ func (r *round) write() error {
 	x.mu.Lock()
 	x.segments = append(x.segments, seg)
 	x.mu.Unlock()
-	r.builder = &builder{docs: b.docs[:0], postings: b.postings[:0], seen: b.seen}
+	r.builder = &builder{docs: b.docs[:0], postings: b.postings[:0], seen: b.seen, folder: b.folder}
 	if !b.full() { // it will be a while to the next one
 		r.builder = &builder{}
 	}

@@ -419,3 +419,20 @@ func TestShortAndNegatedNeedles(t *testing.T) {
 		t.Errorf("%d messages may lack what all have (%v)", len(ids), err)
 	}
 }
+
+func TestGivesWayWithinARound(t *testing.T) {
+	s := newShelf()
+	for id := range int64(3 * batch) {
+		s.put(id+1, "", "one of many")
+	}
+	s.busy.Store(true)
+	x := New(t.TempDir(), time.Hour, slog.New(slog.DiscardHandler))
+	defer x.close()
+	r := round{index: x, source: s, builder: &builder{}, caughtUp: time.Now()}
+	for _, want := range []int64{batch, 3 * batch} {
+		if err := r.run(t.Context()); err != nil || r.next != want {
+			t.Fatalf("read up to %d, want %d: %v", r.next, want, err)
+		}
+		r.caughtUp = r.caughtUp.Add(-x.settle)
+	}
+}

@@ -28,9 +28,9 @@ type sketch struct {
 	added  int
 }
 
-// meet counts a text and reports whether it is frequent.
-func (s *sketch) meet(text []byte) bool {
-	n := &s.counts[int(crc32.Checksum(text, castagnoli)>>1)%len(s.counts)]
+// meet counts a text by its checksum and reports whether it is frequent.
+func (s *sketch) meet(sum uint32) bool {
+	n := &s.counts[int(sum>>1)%len(s.counts)]
 	if *n == 8*frequent {
 		return true
 	}
@@ -50,6 +50,13 @@ type literals struct {
 	docs     map[string]*[]uint32
 	postings int
 	scratch  []byte
+	posted   [512]sighting // the latest, by checksum: most words of a message repeat
+}
+
+// sighting is a literal in a message.
+type sighting struct {
+	sum, doc uint32
+	field    Field
 }
 
 func (l *literals) full() bool {
@@ -77,9 +84,18 @@ func (l *literals) add(f Field, text []byte, doc uint32) {
 
 // post notes a literal if it is frequent. It returns false if the message is known to have it.
 func (l *literals) post(f Field, text []byte, doc uint32) bool {
-	if len(text) <= trigram || l.full() || !l.met.meet(text) {
+	if len(text) <= trigram || l.full() {
 		return true
 	}
+	this := sighting{crc32.Checksum(text, castagnoli), doc, f}
+	latest := &l.posted[this.sum%uint32(len(l.posted))]
+	if *latest == this {
+		return false
+	}
+	if !l.met.meet(this.sum) {
+		return true
+	}
+	*latest = this
 	l.scratch = append(append(l.scratch[:0], byte(f)), text...)
 	switch docs := l.docs[string(l.scratch)]; {
 	case docs == nil:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"sort"
@@ -134,10 +135,8 @@ func decodePostings(dst []uint32, b []byte, total int) ([]uint32, error) {
 	layout, b := b[0], b[1:]
 	if layout == layoutBitmap {
 		for i, octet := range b {
-			for bit := uint32(0); octet != 0; bit, octet = bit+1, octet>>1 {
-				if octet&1 != 0 {
-					dst = append(dst, uint32(i)*8+bit)
-				}
+			for ; octet != 0; octet &= octet - 1 {
+				dst = append(dst, uint32(i*8+bits.TrailingZeros8(octet)))
 			}
 		}
 		return dst, nil
