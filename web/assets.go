@@ -29,7 +29,7 @@ type assets struct {
 type asset struct {
 	kind   string
 	plain  []byte
-	zipped []byte // nil where that would not be shorter
+	zipped func() []byte // nil where that would not be shorter
 }
 
 // hashLength is how much of the hash is in a name, in octets: enough that no two versions share it.
@@ -61,7 +61,8 @@ func (a *assets) add(files fs.FS, folder string) error {
 		extension := path.Ext(short)
 		served := strings.TrimSuffix(short, extension) + "." + hex.EncodeToString(sum[:hashLength]) + extension
 		a.names[short] = served
-		a.files[served] = asset{kind: mime.TypeByExtension(extension), plain: data, zipped: zipped(data)}
+		a.files[served] = asset{kind: mime.TypeByExtension(extension), plain: data,
+			zipped: sync.OnceValue(func() []byte { return zipped(data) })}
 		return nil
 	})
 }
@@ -141,9 +142,9 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Vary", "Accept-Encoding")
 	body := file.plain
-	if file.zipped != nil && acceptsGzip(r.Header.Get("Accept-Encoding")) {
+	if acceptsGzip(r.Header.Get("Accept-Encoding")) && file.zipped() != nil {
 		h.Set("Content-Encoding", "gzip")
-		body = file.zipped
+		body = file.zipped()
 	}
 	h.Set("Content-Length", fmt.Sprint(len(body)))
 	if r.Method != http.MethodHead {

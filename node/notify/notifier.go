@@ -44,7 +44,7 @@ type job struct {
 type Notifier struct {
 	replica   *replica.Replica
 	transport http.RoundTripper
-	jobs      chan job
+	jobs      chan *job
 
 	mu      sync.Mutex
 	pending map[int64]int // by account
@@ -56,7 +56,7 @@ func New(r *replica.Replica) *Notifier {
 	return &Notifier{
 		replica:   r,
 		transport: r.Egress().Client().Transport,
-		jobs:      make(chan job, maxPending),
+		jobs:      make(chan *job, maxPending),
 		pending:   map[int64]int{},
 	}
 }
@@ -71,7 +71,7 @@ func (n *Notifier) Notify(account int64, what Notification) {
 	}
 	n.total++
 	n.pending[account]++
-	n.jobs <- job{account, what}
+	n.jobs <- &job{account, what}
 }
 
 func (n *Notifier) finish(j job) {
@@ -96,8 +96,8 @@ func (n *Notifier) Run(ctx context.Context) {
 			return
 		case j := <-n.jobs:
 			all.Go(func() {
-				defer n.finish(j)
-				if err := n.deliver(ctx, j); err != nil && ctx.Err() == nil {
+				defer n.finish(*j)
+				if err := n.deliver(ctx, *j); err != nil && ctx.Err() == nil {
 					n.replica.Log.Warn("notification failed", "account", j.account, "error", err)
 				}
 			})
