@@ -22,11 +22,12 @@ func TestBenchPeers(t *testing.T) {
 	if os.Getenv("TRIVET_BENCH_PEERS") == "" {
 		t.Skip("set TRIVET_BENCH_PEERS to a number of rounds")
 	}
-	fmt.Println("| | Trivet | peer | ratio | lowest, highest |")
+	fmt.Println("| | Trivet | peer | ratio | lowest, highest | processors busy with Trivet |")
 	t.Run("Postfix", besidePostfix)
 	t.Run("Cluster", besideOneNode)
 	t.Run("Dovecot", besideDovecot)
 	t.Run("rqlite", besideRqlite)
+	t.Run("Follower", besideRqliteFollower)
 	t.Run("PostgreSQL", besidePostgreSQL)
 	t.Run("Floors", besideFloors)
 }
@@ -48,12 +49,38 @@ const pointReads = "point read, 16 clients"
 // inTurns prints a row: the medians of both, and of the rounds' ratios, with their spread.
 func inTurns[S any](t *testing.T, name string, ours, theirs S, measure func(S) float64) {
 	var our, their, ratios []float64
+	var busy, idle time.Duration
 	for i := range number(t, "TRIVET_BENCH_PEERS", 3) {
-		our, their = append(our, measure(ours)), append(their, measure(theirs))
+		busyBefore, idleBefore := machineTimes(t)
+		our = append(our, measure(ours))
+		busyAfter, idleAfter := machineTimes(t)
+		busy, idle = busy+busyAfter-busyBefore, idle+idleAfter-idleBefore
+		settle(ours)
+		their = append(their, measure(theirs))
+		settle(theirs)
 		ratios = append(ratios, our[i]/their[i])
 	}
-	fmt.Printf("| %s | %.0f | %.0f | %.2f | %.2f, %.2f |\n", name, median(our), median(their),
-		median(ratios), slices.Min(ratios), slices.Max(ratios))
+	fmt.Printf("| %s | %.0f | %.0f | %.2f | %.2f, %.2f | %d %% |\n", name, median(our), median(their),
+		median(ratios), slices.Min(ratios), slices.Max(ratios), 100*busy/max(busy+idle, 1))
+}
+
+// settle waits for what a server does after its turn, which would slow the other's.
+func settle(server any) {
+	if p, is := server.(*mailPeer); is {
+		p.awaitIndex()
+	}
+}
+
+// machineTimes is how long the processors have worked, and waited.
+func machineTimes(t *testing.T) (busy, idle time.Duration) {
+	busy, err := ticks("/proc/stat", "cpu", 0, 1, 2, 5, 6)
+	if err == nil {
+		idle, err = ticks("/proc/stat", "cpu", 3, 4)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return busy, idle
 }
 
 // timesASecond is the rate of work that does something so many times.
@@ -94,14 +121,29 @@ func besideDovecot(t *testing.T) {
 		func(s *benched) float64 { return s.mixed(t, 20, 100).quantile(0.99) })
 }
 
-func besideRqlite(t *testing.T) {
+// withRqlite starts both, with so many nodes each.
+func withRqlite(t *testing.T, nodes int) (ours, theirs *sqlPeer) {
 	program := cmp.Or(os.Getenv("TRIVET_BENCH_RQLITED"), "rqlited")
 	need(t, program)
-	ours, theirs := benchTrivet(t, "", 1), benchRqlite(t, program, 1)
+	ours, theirs = benchTrivet(t, "", nodes), benchRqlite(t, program, nodes)
 	for _, p := range []*sqlPeer{ours, theirs} {
-		defer p.stop()
+		t.Cleanup(p.stop)
 		p.prepare(t)
 	}
+	return ours, theirs
+}
+
+func besideRqliteFollower(t *testing.T) {
+	ours, theirs := withRqlite(t, 3)
+	ours.addrs, theirs.addrs = ours.addrs[1:], theirs.addrs[1:]
+	for _, l := range sqlLoads(1)[:2] {
+		inTurns(t, "HTTP, at a follower: "+l.name+", a second", ours, theirs,
+			func(p *sqlPeer) float64 { return p.run(t, l, time.Second).perSecond() })
+	}
+}
+
+func besideRqlite(t *testing.T) {
+	ours, theirs := withRqlite(t, 1)
 	for _, l := range sqlLoads(1) {
 		run := func(p *sqlPeer) sqlMeasured { return p.run(t, l, time.Second) }
 		switch {

@@ -17,6 +17,7 @@ type mailPeer struct {
 	drain             func() // returns when all that was accepted is in its mailbox
 	pids              []int
 	serials           serials
+	nodes             []*node // of Trivet
 }
 
 func besidePostfix(t *testing.T) {
@@ -36,10 +37,26 @@ func besidePostfix(t *testing.T) {
 	memory := func(name, field string) {
 		inTurns(t, name, ours, theirs, func(p *mailPeer) float64 { return p.memory(field) })
 	}
+	ours.deliver(t, 10, 1)
 	memory("memory right after that, MiB", "Pss")
 	time.Sleep(15 * time.Second)
 	memory("15 s later, MiB", "Pss")
 	memory("of that, mapped files such as the program", "Pss_File")
+	ours.messages *= 5
+	inTurns(t, "delivered and indexed a second, 10 at once", ours, theirs,
+		func(p *mailPeer) float64 {
+			return timesASecond(p.messages, func() {
+				p.deliver(t, 10, 1)
+				p.awaitIndex()
+			})
+		})
+}
+
+// awaitIndex returns when less than a segment is left to index. The peer has no such index.
+func (p *mailPeer) awaitIndex() {
+	for _, n := range p.nodes {
+		n.wait("indexing", func() bool { return n.metric("trivet_search_waiting_messages") < 200 })
+	}
 }
 
 func besideOneNode(t *testing.T) {
@@ -93,7 +110,7 @@ func trivetMailPeer(t *testing.T, nodes int) *mailPeer {
 		n.command(password, "account", "add", receiver(i), "--password-stdin")
 	}
 	return &mailPeer{smtp: n.listen["smtp"], submissions: n.listen["submissions"], messages: 2000,
-		drain: func() {}, pids: []int{n.process.Process.Pid}}
+		drain: func() {}, pids: []int{n.process.Process.Pid}, nodes: c.nodes}
 }
 
 // classicMailPeer is Postfix, which checks nothing and hands over to Dovecot by LMTP.
