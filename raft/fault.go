@@ -71,10 +71,11 @@ func (f *faults) clear(part string) {
 func (f *faults) get() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, part := range slices.Sorted(maps.Keys(f.current)) {
-		return &Error{Op: part, Kind: kindOf(f.current[part]), Cause: f.current[part]}
+	if len(f.current) == 0 {
+		return nil
 	}
-	return nil
+	part := slices.Min(slices.Collect(maps.Keys(f.current)))
+	return &Error{Op: part, Kind: kindOf(f.current[part]), Cause: f.current[part]}
 }
 
 // has says whether part has a fault.

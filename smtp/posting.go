@@ -57,6 +57,7 @@ type incomingMessage struct {
 	structure *message.Message // of the header and the body
 
 	found   *Authenticity  // nil: who sent it was not checked
+	methods []string       // what was found, in words
 	results []byte         // the field that says what was found
 	junk    bool           // it is to be put aside
 	judged  []spam.Verdict // for each of the accounts that get it
@@ -294,9 +295,7 @@ func (s *session) delivery(
 		d.Outbound = s.outbound(m, post)
 	}
 	d.Trail = s.trail(post)
-	if m.found != nil {
-		d.Trail.Verdict = strings.Join(m.found.Results(), "; ")
-	}
+	d.Trail.Verdict = strings.Join(m.methods, "; ")
 	if m.status != "" {
 		d.Trail.Verdict = strings.TrimPrefix(d.Trail.Verdict+"; "+m.judgement(), "; ")
 	}

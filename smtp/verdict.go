@@ -197,7 +197,8 @@ func (s *session) examine(m *incomingMessage, e *Evidence) *reply {
 	if v.Observe != nil {
 		v.Observe(m.found, decision)
 	}
-	m.results = resultsField(s.server.cfg.Hostname, m.found.Results())
+	m.methods = m.found.Results()
+	m.results = resultsField(s.server.cfg.Hostname, m.methods)
 	m.junk = decision.Disposition == dmarc.PolicyQuarantine
 	return decision.reply(m.found)
 }
@@ -233,7 +234,7 @@ func (s *session) seal(ctx context.Context, m *incomingMessage, post *posting) (
 			key = k
 		}
 	}
-	results := strings.Join(append([]string{s.server.cfg.Hostname}, m.found.Results()...),
+	results := strings.Join(append([]string{s.server.cfg.Hostname}, m.methods...),
 		";\r\n\t")
 	sealer := &arc.Sealer{Key: key, Chain: m.found.ARC.Status, Results: results}
 	var bodies dkim.Bodies

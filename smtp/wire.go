@@ -185,6 +185,6 @@ func (w *wire) linger() {
 }
 
 func isTimeout(err error) bool {
-	var n net.Error
-	return errors.As(err, &n) && n.Timeout()
+	n, is := errors.AsType[net.Error](err)
+	return is && n.Timeout()
 }

@@ -1,8 +1,8 @@
 package metrics
 
 import (
-	"cmp"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,13 +21,14 @@ type Metrics struct {
 	smtpMessages *prometheus.CounterVec // by the code of the reply
 	smtpBytes    *prometheus.CounterVec // by the code of the reply
 	smtpSeconds  prometheus.Histogram
-	proposals    *prometheus.HistogramVec // by outcome
-	logins       *prometheus.CounterVec   // by outcome
-	results      *prometheus.CounterVec   // of remote recipients, by outcome
-	queueEnds    *prometheus.CounterVec   // of remote recipients, by how they ended
-	connections  *prometheus.CounterVec   // to other systems, by outcome
-	transactions prometheus.Histogram     // with other systems
-	statements   *prometheus.CounterVec   // of SQL, by SQLSTATE
+	proposals    *prometheus.HistogramVec  // by outcome
+	logins       *prometheus.CounterVec    // by outcome
+	results      *prometheus.CounterVec    // of remote recipients, by outcome
+	queueEnds    *prometheus.CounterVec    // of remote recipients, by how they ended
+	connections  *prometheus.CounterVec    // to other systems, by outcome
+	transactions prometheus.Histogram      // with other systems
+	statements   *prometheus.CounterVec    // of SQL, by SQLSTATE
+	succeeded    func() prometheus.Counter // of statements, found once
 	sqlSeconds   prometheus.Histogram
 	sqlEffects   prometheus.Counter // bytes
 	Spam         *Spam
@@ -98,6 +99,9 @@ func New(version string) *Metrics {
 		Name: "trivet_sql_statements_total",
 		Help: "SQL statements, by SQLSTATE; 00000 is done.",
 	}, []string{"sqlstate"})
+	m.succeeded = sync.OnceValue(func() prometheus.Counter {
+		return m.statements.WithLabelValues(sqlDone)
+	})
 	m.sqlSeconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "trivet_sql_statement_seconds",
 		Help:    "Time of an SQL statement, or of several in one transaction.",
@@ -148,7 +152,11 @@ const sqlDone = "00000"
 
 // Statement implements [storage.SQLObserver].
 func (m *Metrics) Statement(state string, took time.Duration) {
-	m.statements.WithLabelValues(cmp.Or(state, sqlDone)).Inc()
+	if state == "" {
+		m.succeeded().Inc()
+	} else {
+		m.statements.WithLabelValues(state).Inc()
+	}
 	m.sqlSeconds.Observe(took.Seconds())
 }
 

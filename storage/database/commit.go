@@ -310,7 +310,7 @@ func (w *workspace) runJobs(batch []*job) ([]*job, error) {
 		batch[0].run(w)
 		return batch, nil
 	}
-	if len(batch) > 1 && w.calm >= calmJobs {
+	if len(batch) == 1 || w.calm >= calmJobs {
 		if done, err := w.runTogether(batch); done || err != nil {
 			return batch, err
 		}
@@ -339,17 +339,17 @@ again:
 }
 
 // runTogether runs jobs without a savepoint for each, which would copy every page that it changes.
-// If one fails, nothing is done.
+// If one of several fails, nothing is done.
 func (w *workspace) runTogether(batch []*job) (done bool, err error) {
 	if err := w.ours("BEGIN"); err != nil {
 		return false, err
 	}
 	for _, j := range batch {
 		if j.run(w); !w.inTransaction() {
-			return false, nil
+			return j.failed && len(batch) == 1, nil
 		}
 		if j.failed {
-			return false, w.ours("ROLLBACK")
+			return len(batch) == 1, w.ours("ROLLBACK")
 		}
 	}
 	return true, w.ours("COMMIT")

@@ -93,19 +93,20 @@ func (s *Store) Tokens(ctx context.Context, address string) ([]Token, error) {
 	return tokens, engine.ReadError("list tokens", err)
 }
 
+var errNoToken = engine.Fail("log in", engine.KindDenied,
+	"make a token with 'trivet database token add ADDRESS'")
+
 // AccountByToken returns whose token this is. KindDenied: nobody's, or no longer.
 func (s *Store) AccountByToken(ctx context.Context, secret string) (directory.Account, error) {
-	denied := engine.Fail("log in", engine.KindDenied,
-		"make a token with 'trivet database token add ADDRESS'")
 	if !strings.HasPrefix(secret, tokenPrefix) || len(secret) > 100 {
-		return directory.Account{}, denied
+		return directory.Account{}, errNoToken
 	}
 	hash := sha256.Sum256([]byte(secret))
 	known, err := s.tokens.Get(s.catalogue.Load(), hash, func() (knownToken, error) {
-		return s.tokenAccount(ctx, hash[:], denied)
+		return s.tokenAccount(ctx, hash[:])
 	})
 	if err == nil && known.expires != 0 && known.expires <= s.engine.Now().UnixMilli() {
-		err = denied
+		err = errNoToken
 	}
 	if err != nil {
 		return directory.Account{}, err
@@ -113,10 +114,8 @@ func (s *Store) AccountByToken(ctx context.Context, secret string) (directory.Ac
 	return known.account, nil
 }
 
-// tokenAccount finds whose token has this hash, or denied.
-func (s *Store) tokenAccount(
-	ctx context.Context, hash []byte, denied error,
-) (known knownToken, err error) {
+// tokenAccount finds whose token has this hash.
+func (s *Store) tokenAccount(ctx context.Context, hash []byte) (known knownToken, err error) {
 	var id int64
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row("SELECT account_id, expires FROM token WHERE hash = ?",
@@ -129,11 +128,11 @@ func (s *Store) tokenAccount(
 		return known, engine.ReadError("log in", err)
 	}
 	if id == 0 {
-		return known, denied
+		return known, errNoToken
 	}
 	known.account, err = s.directory.Account(ctx, id)
 	if err == nil && known.account.Disabled {
-		err = denied
+		err = errNoToken
 	}
 	return known, err
 }
