@@ -34,6 +34,7 @@ type builder struct {
 	docs     []int64
 	always   []uint32 // messages that are too large to index
 	postings []posting
+	spare    []posting // for sorting them
 	literals literals
 	seen     *keySet // of the message being added
 	first    int     // its first posting
@@ -153,6 +154,13 @@ func (b *builder) end() {
 	}
 }
 
+// shrink gives up the room of a full segment.
+func (b *builder) shrink() {
+	if b.spare != nil {
+		b.postings, b.spare = append([]posting(nil), b.postings...), nil
+	}
+}
+
 func (b *builder) full() bool {
 	return len(b.docs) >= builderDocs || len(b.postings) >= builderPostings || b.literals.full()
 }
@@ -166,7 +174,10 @@ const (
 
 // sort orders the postings for the segment.
 func (b *builder) sort() {
-	from, to := b.postings, make([]posting, len(b.postings))
+	if cap(b.spare) < len(b.postings) {
+		b.spare = make([]posting, cap(b.postings))
+	}
+	from, to := b.postings, b.spare[:len(b.postings)]
 	var starts [digits][1<<digitBits + 1]int32
 	for _, p := range from {
 		const mask = 1<<digitBits - 1
@@ -186,5 +197,5 @@ func (b *builder) sort() {
 		}
 		from, to = to, from
 	}
-	b.postings = from
+	b.postings, b.spare = from, to
 }

@@ -273,6 +273,7 @@ func (r *round) run(ctx context.Context) error {
 		}
 	}
 	r.caughtUp = time.Now()
+	r.builder.shrink()
 	if len(r.builder.docs) >= settle || len(r.builder.docs) > 0 && time.Since(r.since) >= r.index.settle {
 		return r.write()
 	}
@@ -319,7 +320,7 @@ func (r *round) write() error {
 		for ; i < len(b.postings) && b.postings[i].key() == k; i++ {
 			docs = append(docs, b.postings[i].doc())
 		}
-		scratch = w.add(k, docs, scratch)
+		scratch = w.add(term{key: k}, docs, scratch)
 	}
 	b.literals.writeTo(w)
 	seg, err := w.finish(r.index.dir, span{r.index.Mark(), r.next}, b.always, b.docs)
@@ -330,7 +331,8 @@ func (r *round) write() error {
 	x.mu.Lock()
 	x.segments = append(x.segments, seg)
 	x.mu.Unlock()
-	r.builder = &builder{docs: b.docs[:0], postings: b.postings[:0], seen: b.seen, folder: b.folder}
+	r.builder = &builder{docs: b.docs[:0], postings: b.postings[:0], spare: b.spare,
+		seen: b.seen, folder: b.folder}
 	if !b.full() { // it will be a while to the next one
 		r.builder = &builder{}
 	}

@@ -111,17 +111,17 @@ func (l *literals) post(f Field, text []byte, doc uint32) bool {
 
 func (l *literals) writeTo(w *segmentWriter) {
 	for _, literal := range slices.Sorted(maps.Keys(l.docs)) {
-		l.scratch = w.addLiteral(literal, *l.docs[literal], l.scratch)
+		l.scratch = w.add(term{firstLiteral, literal}, *l.docs[literal], l.scratch)
 	}
 }
 
-// addLiteral is add for literals, which come last and in ascending order.
-func (w *segmentWriter) addLiteral(literal string, docs []uint32, scratch []byte) []byte {
-	if len(docs) < w.docs/rare {
-		return scratch
+// keyOf gives a literal its key. Literals come last and in ascending order.
+func (w *segmentWriter) keyOf(t term) key {
+	if t.key != firstLiteral {
+		return t.key
 	}
-	w.literals = append(w.literals, literal)
-	return w.add(firstLiteral+key(len(w.literals)-1), docs, scratch)
+	w.literals = append(w.literals, t.literal)
+	return firstLiteral + key(len(w.literals)-1)
 }
 
 // literals lists those of a segment.

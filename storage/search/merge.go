@@ -17,6 +17,7 @@ type cursor struct {
 	at   term
 	buf  []byte // its postings
 	// The entry behind the current one: where its postings begin, the current ones end.
+	entry   [entrySize]byte
 	nextKey key
 	next    int64
 
@@ -51,7 +52,7 @@ func newCursor(s *segment, base uint32) (*cursor, error) {
 
 // ahead reads the next entry of the directory.
 func (c *cursor) ahead() error {
-	var b [entrySize]byte
+	b := &c.entry
 	if _, err := io.ReadFull(c.dir, b[:]); err != nil {
 		return err
 	}
@@ -117,39 +118,82 @@ func merge(dir string, run []*segment) (*segment, error) {
 }
 
 func mergeKeys(w *segmentWriter, cursors []*cursor) error {
-	var docs []uint32
-	var scratch []byte
-	for {
-		least, any := term{}, false
-		for _, c := range cursors {
-			if !c.done && (!any || c.at.before(least)) {
-				least, any = c.at, true
-			}
+	m := merger{w: w}
+	for at := least(nil, cursors); len(at) > 0; at = least(at[:0], cursors) {
+		if err := m.join(at); err != nil {
+			return err
 		}
-		if !any {
-			return w.err
-		}
-		docs = docs[:0]
-		for _, c := range cursors {
-			if c.done || c.at != least {
-				continue
-			}
-			start := len(docs)
-			var err error
-			if docs, err = decodePostings(docs, c.buf, c.seg.docs); err != nil {
-				return err
-			}
-			for i := start; i < len(docs); i++ {
-				docs[i] += c.base
-			}
+		for _, c := range at {
 			if err := c.advance(); err != nil {
 				return err
 			}
 		}
-		if least.key == firstLiteral {
-			scratch = w.addLiteral(least.literal, docs, scratch)
-		} else {
-			scratch = w.add(least.key, docs, scratch)
+	}
+	return w.err
+}
+
+// least collects the cursors whose term comes first.
+func least(at, cursors []*cursor) []*cursor {
+	for _, c := range cursors {
+		switch {
+		case c.done:
+		case len(at) == 0 || c.at.before(at[0].at):
+			at = append(at[:0], c)
+		case c.at == at[0].at:
+			at = append(at, c)
 		}
 	}
+	return at
+}
+
+// merger writes the postings of one term after the other.
+type merger struct {
+	w       *segmentWriter
+	docs    []uint32
+	scratch []byte
+}
+
+func (m *merger) join(at []*cursor) (err error) {
+	term := at[0].at
+	if m.joinBitmaps(at) {
+		m.w.put(m.w.keyOf(term), m.scratch)
+		return nil
+	}
+	m.docs = m.docs[:0]
+	for _, c := range at {
+		start := len(m.docs)
+		if m.docs, err = decodePostings(m.docs, c.buf, c.seg.docs); err != nil {
+			return err
+		}
+		for i := start; i < len(m.docs); i++ {
+			m.docs[i] += c.base
+		}
+	}
+	m.scratch = m.w.add(term, m.docs, m.scratch)
+	return nil
+}
+
+// joinBitmaps joins postings without decoding them, if every segment has a bitmap for the term.
+// Most postings are of such terms.
+func (m *merger) joinBitmaps(at []*cursor) bool {
+	covered := 0
+	for _, c := range at {
+		if len(c.buf) == 1+(c.seg.docs+7)/8 && c.buf[0] == layoutBitmap {
+			covered += c.seg.docs
+		}
+	}
+	if covered < m.w.docs {
+		return false
+	}
+	size := 1 + (covered+7)/8
+	joined := append(append(m.scratch[:0], layoutBitmap), make([]byte, size)...) // and one to spare
+	for _, c := range at {
+		into, shift := joined[1+c.base/8:], c.base%8
+		for i, octet := range c.buf[1:] {
+			into[i] |= octet << shift
+			into[i+1] = octet >> (8 - shift)
+		}
+	}
+	m.scratch = joined[:size]
+	return true
 }

@@ -94,10 +94,13 @@ func (w *segmentWriter) write(p []byte) {
 	_, w.err = w.w.Write(p)
 }
 
-// add writes the messages that have a key: ascending local numbers, at least one.
-func (w *segmentWriter) add(k key, docs []uint32, scratch []byte) []byte {
+// add writes the messages that have a term: ascending local numbers, at least one.
+func (w *segmentWriter) add(t term, docs []uint32, scratch []byte) []byte {
+	if t.key == firstLiteral && len(docs) < w.docs/rare {
+		return scratch
+	}
 	scratch = appendPostings(scratch[:0], docs, w.docs)
-	w.put(k, scratch)
+	w.put(w.keyOf(t), scratch)
 	return scratch
 }
 
