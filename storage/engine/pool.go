@@ -15,6 +15,8 @@ type pool struct {
 	lent chan struct{} // one token for each connection in use
 	gone chan struct{} // closed with the pool
 
+	opening sync.Mutex
+
 	mu   sync.Mutex
 	idle []*Conn // a stack: the one that was used last has the warmest cache
 }
@@ -54,11 +56,22 @@ func (p *pool) get(ctx context.Context) (*Conn, error) {
 	if c := p.pop(); c != nil {
 		return c, nil
 	}
-	c, err := openReader(p.path)
+	c, err := p.open()
 	if err != nil {
 		<-p.lent
 	}
 	return c, err
+}
+
+// open opens one connection at a time. That takes as long as hundreds of reads and a MiB for the
+// schema, and who has waited for it mostly finds an idle one.
+func (p *pool) open() (*Conn, error) {
+	p.opening.Lock()
+	defer p.opening.Unlock()
+	if c := p.pop(); c != nil {
+		return c, nil
+	}
+	return openReader(p.path)
 }
 
 // await takes a token; one that is free also for a context that has ended.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"trivet/storage"
@@ -60,9 +61,9 @@ func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*
 		return nil, err
 	}
 	for _, r := range a.rooms {
-		if r.page, err = shell.Page(templates, "templates/frame.html", "templates/"+r.template+".html"); err != nil {
-			return nil, err
-		}
+		r.page = sync.OnceValues(func() (*template.Template, error) {
+			return shell.Page(templates, "templates/frame.html", "templates/"+r.template+".html")
+		})
 		access := web.Access{Role: web.User, Body: r.body}
 		shell.Mount("GET "+r.path, access, a.handler(r, a.show))
 		shell.Mount("POST "+r.path, access, a.handler(r, a.do))
@@ -219,7 +220,11 @@ func (a *Admin) show(w http.ResponseWriter, c *call, room *room) error {
 	if c.Problem != nil {
 		status = web.StatusOf(c.Problem)
 	}
-	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: room.page, Data: v, App: true, Status: status,
+	page, err := room.page()
+	if err != nil {
+		return err
+	}
+	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: page, Data: v, App: true, Status: status,
 		Styles: []string{"admin.css"}, Modules: []string{"admin.js", "save.js"}})
 }
 
@@ -319,7 +324,7 @@ type room struct {
 	scoped   bool  // also for those who administer domains
 	body     int64 // octets of a form; 0: web.DefaultBody
 	load     func(c *call) (any, error)
-	page     *template.Template
+	page     func() (*template.Template, error) // parsed at the first visit: all take 5 MiB
 }
 
 // Path is where the room is.
