@@ -17,6 +17,7 @@ const processorsForDisk = 2
 
 // tuneRuntime fits Go's runtime to a server, unless the environment says what is wanted.
 var tuneRuntime = sync.OnceFunc(func() {
+	slackenTimers()
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + processorsForDisk)
 	}

@@ -99,6 +99,7 @@ func init() {
 	m.FxRealloc, m.FxSize = cFunction(heapRealloc), cFunction(heapSize)
 	must(lib.Xsqlite3_config(tls, lib.SQLITE_CONFIG_MALLOC, list))
 	must(lib.Xsqlite3_auto_extension(tls, cFunction(vec.Xsqlite3_vec_init)))
+	must(retainLocks(tls))
 	bufferWALs()
 }
 
