@@ -71,6 +71,10 @@ func (w *Writer) Byte(c byte) {
 
 // Raw appends text that is already in the grammar.
 func (w *Writer) Raw(s string) {
+	if w.array != nil && len(w.buf)+len(s) <= writeBuffer {
+		w.buf = append(w.buf, s...)
+		return
+	}
 	for len(s) > 0 {
 		w.room(1)
 		n := min(len(s), writeBuffer-len(w.buf))

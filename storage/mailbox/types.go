@@ -1,6 +1,7 @@
 package mailbox
 
 import (
+	"math/bits"
 	"strings"
 	"time"
 )
@@ -71,10 +72,8 @@ func ParseFlag(name string) (Flags, bool) {
 
 // Names appends the names of the flags that are set.
 func (f Flags) Names(dst []string) []string {
-	for i, n := range flagNames {
-		if f&(1<<i) != 0 {
-			dst = append(dst, n)
-		}
+	for set := uint(f) & (1<<len(flagNames) - 1); set != 0; set &= set - 1 {
+		dst = append(dst, flagNames[bits.TrailingZeros(set)])
 	}
 	return dst
 }
