@@ -87,7 +87,7 @@ queue: build ## kill in the middle of DATA 50 times, one node and of three, and 
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_QUEUE_KILLS=50 TRIVET_QUEUE_SIZE=100000 $(GO) test -count=1 -parallel 1 -timeout 60m -v -run '^(TestKilledInTheMiddleOfData|TestLeaseHolderKilledOfThree|TestLargeQueue)$$' ./test
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_PEERS=3 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchPeers$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_PEERS=7 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchPeers$$' ./test
 	TRIVET_BINARY=$(CURDIR)/bin/trivet $(GO) test -run '^$$' -bench . -timeout 30m ./test
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 30m $(PACKAGES)
 
