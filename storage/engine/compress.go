@@ -25,6 +25,9 @@ const ownFrameFrom = 8 << 10
 // compress makes a chunk of plain, which begins with a header of so many bytes. That can be
 // unpacked without the rest; any decoder reads two frames as it reads one.
 func compress(plain []byte, header int) []byte {
+	if chunk := compressSmall(plain); chunk != nil {
+		return chunk
+	}
 	e := encoders.Get().(*zstd.Encoder)
 	defer encoders.Put(e)
 	chunk := make([]byte, 0, len(plain)/2+256)
