@@ -49,6 +49,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Host:       n.WebHost(),
 		Manual:     docs.Manual,
 		Handlers:   handlers,
+		Frequent:   sql.StatementPaths(),
 	})
 	if err != nil {
 		socket.Close()

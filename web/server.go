@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"trivet/web/keepalive"
 )
 
 // The limits of the HTTP server.
@@ -62,12 +65,16 @@ type Config struct {
 	Now func() time.Time
 	// Handlers answer what other rooms serve, by the patterns of [http.ServeMux].
 	Handlers map[string]http.Handler
+	// Frequent are the paths among them that programs ask many times on one connection; see
+	// [keepalive.Attach] for what their handlers keep to.
+	Frequent []string
 }
 
 // Server answers HTTP requests.
 type Server struct {
-	http  *http.Server
-	shell *Shell // nil without pages
+	http      *http.Server
+	keepalive *keepalive.Server
+	shell     *Shell // nil without pages
 
 	draining atomic.Bool
 
@@ -123,11 +130,24 @@ func NewServer(cfg Config) (*Server, error) {
 		ConnContext:       withConn,
 		TLSConfig:         countingByName(cfg.Hosts, cfg.TLS),
 	}
+	s.keepalive = keepalive.Attach(s.http, cfg.isFrequent)
 	s.http.RegisterOnShutdown(s.dropSilent)
 	if s.shell != nil {
 		s.http.RegisterOnShutdown(sync.OnceFunc(func() { close(s.shell.closing) }))
 	}
 	return s, nil
+}
+
+// isFrequent is false for a site, which may have any path.
+func (cfg Config) isFrequent(r *http.Request) bool {
+	if !slices.Contains(cfg.Frequent, r.URL.Path) {
+		return false
+	}
+	var site http.Handler
+	if cfg.Hosts != nil {
+		site, _ = cfg.Hosts.Route(r)
+	}
+	return site == nil
 }
 
 // track remembers the connections that have not sent anything. Browsers and load
@@ -210,10 +230,4 @@ func (s *Server) lastIfDraining(next http.Handler) http.Handler {
 
 // Shutdown stops accepting and waits for the requests under way; when ctx ends
 // first, it cuts them off and returns ctx's error.
-func (s *Server) Shutdown(ctx context.Context) error {
-	err := s.http.Shutdown(ctx)
-	if err != nil {
-		s.http.Close()
-	}
-	return err
-}
+func (s *Server) Shutdown(ctx context.Context) error { return s.keepalive.Shutdown(ctx) }

@@ -74,6 +74,11 @@ func (s *Server) Handlers() map[string]http.Handler {
 	}
 }
 
+// StatementPaths are those of [Server.Handlers] that run statements.
+func StatementPaths() []string {
+	return []string{"/db/query", "/db/execute", "/db/request", "/api/v1/sql"}
+}
+
 type answerer func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error
 
 // authenticated finds out who asks, and answers errors.

@@ -1,0 +1,94 @@
+package keepalive
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// maxBody is the longest body that is read here, in bytes.
+const maxBody = 64 << 10
+
+const endOfHead = "\r\n\r\n"
+
+var (
+	lengthName  = regexp.MustCompile(`(?i)\ncontent-length`)
+	lengthValue = regexp.MustCompile(`(?i)\ncontent-length: ([0-9]+)\r\n`)
+)
+
+// isPlain reports whether a request asks nothing of the connection but an answer.
+func isPlain(r *http.Request) bool {
+	return r.Proto == "HTTP/1.1" && (r.Method == http.MethodPost || r.Method == http.MethodGet) &&
+		strings.HasPrefix(r.RequestURI, "/") && !r.Close &&
+		r.TransferEncoding == nil && r.ContentLength >= 0 && r.ContentLength <= maxBody &&
+		r.Header["Expect"] == nil && r.Header["Upgrade"] == nil
+}
+
+// head is a request line with its header fields, as text and parsed.
+type head struct {
+	before, after []byte // the digits of the length; after is nil without them
+	request       *http.Request
+}
+
+// parseHead returns nil unless input begins with a whole head of a plain request, to the same host
+// as the first of its connection.
+func parseHead(ctx context.Context, input []byte, first *http.Request) *head {
+	end := bytes.Index(input, []byte(endOfHead))
+	if end < 0 {
+		return nil
+	}
+	text := bytes.Clone(input[:end+len(endOfHead)])
+	in := bufio.NewReaderSize(bytes.NewReader(text), len(text))
+	r, err := http.ReadRequest(in)
+	if err != nil || in.Buffered() > 0 || !isPlain(r) || r.Host == "" || r.Host != first.Host ||
+		!isValid(r.Header) {
+		return nil
+	}
+	r.RemoteAddr, r.TLS = first.RemoteAddr, first.TLS
+	h := &head{before: text, request: r.WithContext(ctx)}
+	if r.Header["Content-Length"] == nil {
+		return h
+	}
+	digits := lengthValue.FindSubmatchIndex(text)
+	if digits == nil || len(lengthName.FindAllIndex(text, 2)) > 1 {
+		return nil
+	}
+	h.before, h.after = text[:digits[2]], text[digits[3]:]
+	return h
+}
+
+// isValid is what net/http's server asks of a header beyond [http.ReadRequest].
+func isValid(header http.Header) bool {
+	for name, values := range header {
+		for _, value := range values {
+			if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// match fills r and returns the size of its head, if input begins with this one; else 0.
+func (h *head) match(input []byte, r *http.Request) int {
+	if h == nil || !bytes.HasPrefix(input, h.before) {
+		return 0
+	}
+	if *r = *h.request; h.after == nil {
+		return len(h.before)
+	}
+	digits, _, _ := bytes.Cut(input[len(h.before):], []byte("\r"))
+	end := len(h.before) + len(digits)
+	length, err := strconv.ParseUint(string(digits), 10, 63)
+	if err != nil || length > maxBody || !bytes.HasPrefix(input[end:], h.after) {
+		return 0
+	}
+	r.ContentLength, r.Header["Content-Length"][0] = int64(length), string(digits)
+	return end + len(h.after)
+}

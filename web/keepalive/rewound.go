@@ -1,0 +1,79 @@
+package keepalive
+
+import (
+	"bufio"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"slices"
+)
+
+// rewound is a connection with what was read from it and not used.
+type rewound struct {
+	net.Conn // as it was accepted
+	unread   []byte
+}
+
+// rewind puts back what a reader has buffered, if there is one.
+func rewind(c net.Conn, in *bufio.Reader) *rewound {
+	var buffered []byte
+	if in != nil {
+		buffered, _ = in.Peek(in.Buffered())
+	}
+	if secured, is := c.(rewoundTLS); is {
+		c = secured.rewound
+	}
+	if before, is := c.(*rewound); is {
+		return &rewound{before.Conn, slices.Concat(buffered, before.unread)}
+	}
+	return &rewound{c, slices.Clone(buffered)}
+}
+
+func (c *rewound) Read(p []byte) (int, error) {
+	if len(c.unread) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
+}
+
+// CloseWrite lets net/http's last answer arrive although a request is left unread.
+func (c *rewound) CloseWrite() error {
+	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
+// rewoundTLS has the method by which net/http fills [http.Request.TLS].
+type rewoundTLS struct{ *rewound }
+
+func (c rewoundTLS) ConnectionState() tls.ConnectionState {
+	return c.Conn.(*tls.Conn).ConnectionState()
+}
+
+// giveBack has a server take a connection as a new one. That fails while it shuts down.
+func giveBack(server *http.Server, c *rewound) (taken bool) {
+	l := &oneConnection{next: c, addr: c.LocalAddr()}
+	if _, secured := c.Conn.(*tls.Conn); secured {
+		l.next = rewoundTLS{c}
+	}
+	server.Serve(l) // ends at the second Accept
+	return l.next == nil
+}
+
+type oneConnection struct {
+	next net.Conn
+	addr net.Addr
+}
+
+func (l *oneConnection) Accept() (c net.Conn, err error) {
+	if c, l.next = l.next, nil; c == nil {
+		return nil, net.ErrClosed
+	}
+	return c, nil
+}
+
+func (l *oneConnection) Close() error   { return nil }
+func (l *oneConnection) Addr() net.Addr { return l.addr }
