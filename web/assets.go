@@ -27,7 +27,6 @@ type assets struct {
 }
 
 type asset struct {
-	kind   string
 	plain  []byte
 	zipped func() []byte // nil where that would not be shorter
 }
@@ -61,7 +60,7 @@ func (a *assets) add(files fs.FS, folder string) error {
 		extension := path.Ext(short)
 		served := strings.TrimSuffix(short, extension) + "." + hex.EncodeToString(sum[:hashLength]) + extension
 		a.names[short] = served
-		a.files[served] = asset{kind: mime.TypeByExtension(extension), plain: data,
+		a.files[served] = asset{plain: data,
 			zipped: sync.OnceValue(func() []byte { return zipped(data) })}
 		return nil
 	})
@@ -135,7 +134,7 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h := w.Header()
-	h.Set("Content-Type", file.kind)
+	h.Set("Content-Type", mime.TypeByExtension(path.Ext(r.URL.Path)))
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // of a picture opened by itself

@@ -14,8 +14,9 @@ import (
 // folded: most actions of a page are fixed texts, icons and addresses of assets, and each costs
 // several calls by reflection.
 type localized struct {
-	copies sync.Map
-	made   atomic.Int64
+	parsers sync.Map // by the stand-ins of [Shell.LazyPage]
+	copies  sync.Map
+	made    atomic.Int64
 }
 
 // maxLocalized bounds the copies, for a room that makes its pages as it goes.
@@ -27,22 +28,27 @@ type localizedKey struct {
 }
 
 // page returns the copy of a page for a language.
-func (l *localized) page(page *template.Template, language string) *template.Template {
+func (l *localized) page(page *template.Template, language string) (*template.Template, error) {
 	key := localizedKey{page, language}
 	known, ok := l.copies.Load(key)
 	if ok {
-		return known.(*template.Template)
+		return known.(*template.Template), nil
 	}
 	clone, err := page.Clone()
 	if err != nil { // its room has executed it by itself
-		return page
+		return page, nil
+	}
+	if parser, lazy := l.parsers.Load(page); lazy {
+		if clone, err = parser.(func() (*template.Template, error))(); err != nil {
+			return nil, err
+		}
 	}
 	foldConstants(clone, &Visit{Language: language})
 	if l.made.Add(1)%maxLocalized == 0 {
 		l.copies.Clear()
 	}
 	l.copies.Store(key, clone)
-	return clone
+	return clone, nil
 }
 
 // constantAction matches an escaped action whose output depends on the language alone.

@@ -27,7 +27,7 @@ func TestLocalizedPages(t *testing.T) {
 		want := render(plain)
 		l.page(page, code)
 		calls = 0
-		if got := render(l.page(page, code)); got != want || calls != 0 {
+		if got := render(template.Must(l.page(page, code))); got != want || calls != 0 {
 			t.Errorf("%s, with %d calls:\n%s\nwant\n%s", code, calls, got, want)
 		}
 	}

@@ -32,16 +32,12 @@ type pages struct {
 	login, account, manual, problem, second, security, enrol, shown *template.Template
 }
 
-func (s *Shell) ownPages() (p pages, err error) {
-	var errs []error
-	parse := func(name string) *template.Template {
-		t, err := s.Page(ownTemplates, "templates/"+name+".html")
-		errs = append(errs, err)
-		return t
+func (s *Shell) ownPages() pages {
+	own := func(name string) *template.Template {
+		return s.LazyPage(ownTemplates, "templates/"+name+".html")
 	}
-	p = pages{login: parse("login"), account: parse("account"), manual: parse("manual"), problem: parse("problem"),
-		second: parse("second"), security: parse("security"), enrol: parse("enrol"), shown: parse("shown")}
-	return p, errors.Join(errs...)
+	return pages{login: own("login"), account: own("account"), manual: own("manual"), problem: own("problem"),
+		second: own("second"), security: own("security"), enrol: own("enrol"), shown: own("shown")}
 }
 
 // View is a page to be shown.
@@ -104,7 +100,10 @@ func (s sight) Current(path string) bool {
 func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view View) error {
 	var b bytes.Buffer
 	seen := sight{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, url: r.URL, shell: s}
-	page := s.localized.page(view.Page, v.Language)
+	page, err := s.localized.page(view.Page, v.Language)
+	if err != nil {
+		return err
+	}
 	if err := page.ExecuteTemplate(&b, layoutName, seen); err != nil {
 		return err
 	}

@@ -29,12 +29,12 @@ type pushPages struct {
 
 // MountPush adds the page that turns notifications on and off for a browser.
 func (s *Shell) MountPush(pusher Pusher) error {
-	page, err := s.Page(ownTemplates, "templates/push.html")
+	page := s.LazyPage(ownTemplates, "templates/push.html")
 	p, user := pushPages{s, pusher, page}, Access{Role: User, Body: maxLoginBody}
 	s.Mount("GET "+pushPath, user, p.show)
 	s.Mount("POST "+pushPath, user, p.subscribe)
 	s.Mount("POST "+pushPath+"/off", user, p.unsubscribe)
-	return err
+	return nil
 }
 
 // endpoint is that of the visitor's browser; empty: it has not subscribed.

@@ -83,14 +83,8 @@ type setup struct {
 
 // MountSetup adds the wizard of the first run.
 func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
-	begin, err := s.Page(ownTemplates, "templates/setup_begin.html")
-	if err != nil {
-		return err
-	}
-	page, err := s.Page(ownTemplates, "templates/setup.html")
-	if err != nil {
-		return err
-	}
+	begin := s.LazyPage(ownTemplates, "templates/setup_begin.html")
+	page := s.LazyPage(ownTemplates, "templates/setup.html")
 	w := &setup{shell: s, backend: backend, directory: directory, begin: begin, page: page}
 	admin := Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET "+setupPath+"{token}", Access{}, w.showBegin)

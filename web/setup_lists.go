@@ -33,10 +33,7 @@ type listOffer struct {
 
 // MountBlockLists adds the wizard's offer of block lists.
 func (s *Shell) MountBlockLists(lists BlockLists) error {
-	page, err := s.Page(ownTemplates, "templates/setup_lists.html")
-	if err != nil {
-		return err
-	}
+	page := s.LazyPage(ownTemplates, "templates/setup_lists.html")
 	o, admin := listOffer{s, lists, page}, Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET /setup/lists", admin, o.show)
 	s.Mount("POST /setup/lists", admin, o.use)

@@ -161,9 +161,7 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	if s.layout, err = template.New(layoutName).Funcs(template.FuncMap{"asset": s.assets.url, "sign": s.sign, "otpauth": otpauth}).ParseFS(ownTemplates, "templates/layout.html"); err != nil {
 		return nil, err
 	}
-	if s.pages, err = s.ownPages(); err != nil {
-		return nil, err
-	}
+	s.pages = s.ownPages()
 	mux.Handle("GET "+assetPath, s.assets)
 	s.Mount("GET /login", Access{}, s.showLogin)
 	s.Mount("POST /login", Access{Body: maxLoginBody}, s.login)
@@ -216,6 +214,16 @@ func (s *Shell) Page(files fs.FS, names ...string) (*template.Template, error) {
 		return nil, err
 	}
 	return t.ParseFS(files, names...)
+}
+
+// LazyPage returns a stand-in for [Shell.Page], which [Shell.Render] parses when it is first shown.
+// Parsed, all pages of a node take 10 MiB that each garbage collection has to go through.
+func (s *Shell) LazyPage(files fs.FS, names ...string) *template.Template {
+	standIn := template.New(layoutName)
+	s.localized.parsers.Store(standIn, func() (*template.Template, error) {
+		return s.Page(files, names...)
+	})
+	return standIn
 }
 
 // ErrNotFound is what a handler fails with when there is no such page.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"trivet/storage"
@@ -56,14 +55,9 @@ func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
-	var err error
-	if a.sure, err = shell.Page(templates, "templates/frame.html", "templates/sure.html"); err != nil {
-		return nil, err
-	}
+	a.sure = shell.LazyPage(templates, "templates/frame.html", "templates/sure.html")
 	for _, r := range a.rooms {
-		r.page = sync.OnceValues(func() (*template.Template, error) {
-			return shell.Page(templates, "templates/frame.html", "templates/"+r.template+".html")
-		})
+		r.page = shell.LazyPage(templates, "templates/frame.html", "templates/"+r.template+".html")
 		access := web.Access{Role: web.User, Body: r.body}
 		shell.Mount("GET "+r.path, access, a.handler(r, a.show))
 		shell.Mount("POST "+r.path, access, a.handler(r, a.do))
@@ -220,11 +214,7 @@ func (a *Admin) show(w http.ResponseWriter, c *call, room *room) error {
 	if c.Problem != nil {
 		status = web.StatusOf(c.Problem)
 	}
-	page, err := room.page()
-	if err != nil {
-		return err
-	}
-	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: page, Data: v, App: true, Status: status,
+	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: room.page, Data: v, App: true, Status: status,
 		Styles: []string{"admin.css"}, Modules: []string{"admin.js", "save.js"}})
 }
 
@@ -324,7 +314,7 @@ type room struct {
 	scoped   bool  // also for those who administer domains
 	body     int64 // octets of a form; 0: web.DefaultBody
 	load     func(c *call) (any, error)
-	page     func() (*template.Template, error) // parsed at the first visit: all take 5 MiB
+	page     *template.Template
 }
 
 // Path is where the room is.

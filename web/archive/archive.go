@@ -25,7 +25,7 @@ type pages struct {
 // Mount adds the pages to a shell. A look is a POST, so that no link can cause one in an auditor's
 // name.
 func Mount(shell *web.Shell, store *storage.Store) error {
-	page, err := shell.Page(templates, "templates/archive.html")
+	page := shell.LazyPage(templates, "templates/archive.html")
 	p, user := pages{shell, store, page}, web.Access{Role: web.User}
 	shell.Mount("GET /archive", user, p.search)
 	shell.Mount("POST /archive", user, p.search)
@@ -35,7 +35,7 @@ func Mount(shell *web.Shell, store *storage.Store) error {
 			auditor, err := store.IsAuditor(context.Background(), v.Account.ID)
 			return err != nil || !auditor
 		}})
-	return err
+	return nil
 }
 
 type view struct {

@@ -1,7 +1,6 @@
 package calendar
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -34,7 +33,7 @@ type room struct {
 
 // Mount adds the pages below /calendar; package collections has their settings.
 func Mount(cfg Config) error {
-	t, err := cfg.Shell.Page(files, "templates/*.html")
+	t := cfg.Shell.LazyPage(files, "templates/*.html")
 	m, user := &room{cfg, t}, web.Access{Role: web.User}
 	for pattern, h := range map[string]func(*page) error{
 		"GET /calendar":         (*page).show,
@@ -57,7 +56,7 @@ func Mount(cfg Config) error {
 	cfg.Shell.MountEvents("/calendar/changes", user, m.watch, m.tell)
 	cfg.Shell.AddNav(web.NavItem{Path: "/calendar", Label: "calendar.title", Role: web.User,
 		First: true, Unless: func(*web.Visit) bool { return !cfg.Service.Available() }})
-	return cmp.Or(err, cfg.Shell.AddAssets(files, "assets"))
+	return cfg.Shell.AddAssets(files, "assets")
 }
 
 func (m *room) watch(v *web.Visit) (<-chan struct{}, func()) {

@@ -44,7 +44,7 @@ type settings struct {
 
 // Mount adds the settings pages and the style sheet colors.css.
 func Mount(cfg Config) error {
-	t, err := cfg.Shell.Page(files, "templates/*.html")
+	t := cfg.Shell.LazyPage(files, "templates/*.html")
 	calendars := []collection.Kind{collection.Events, collection.Tasks}
 	for _, s := range []*settings{
 		{cfg, t, "calendar", calendars, migrate.CalDAV},
@@ -57,7 +57,7 @@ func Mount(cfg Config) error {
 		s.mount("GET", "/{id}/export", 0, (*page).export)
 		s.mount("POST", "/{id}/import", maxUpload, (*page).importFile)
 	}
-	return cmp.Or(err, cfg.Shell.AddAssets(files, "assets"))
+	return cfg.Shell.AddAssets(files, "assets")
 }
 
 // Base is the path of the list of collections.

@@ -1,7 +1,6 @@
 package contacts
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"html/template"
@@ -44,7 +43,7 @@ type room struct {
 
 // Mount adds the pages below /contacts; package collections has their settings.
 func Mount(cfg Config) error {
-	t, err := cfg.Shell.Page(files, "templates/*.html")
+	t := cfg.Shell.LazyPage(files, "templates/*.html")
 	m := &room{Config: cfg, template: t}
 	for pattern, h := range map[string]func(*page) error{
 		"GET /contacts":             (*page).show,
@@ -63,7 +62,7 @@ func Mount(cfg Config) error {
 	}
 	cfg.Shell.AddNav(
 		web.NavItem{Path: "/contacts", Label: "contacts.title", Role: web.User, First: true})
-	return cmp.Or(err, cfg.Shell.AddAssets(files, "assets"))
+	return cfg.Shell.AddAssets(files, "assets")
 }
 
 func (m *room) handler(h func(*page) error) web.Handler {

@@ -263,10 +263,7 @@ func New(cfg Config) (*Room, error) {
 	if err := m.shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
-	var err error
-	if m.page, err = m.shell.Page(templates, "templates/*.html"); err != nil {
-		return nil, err
-	}
+	m.page = m.shell.LazyPage(templates, "templates/*.html")
 	m.mount()
 	m.settings.mountMoving()
 	m.shell.AddNav(web.NavItem{Path: "/mail", Label: "mail.title", Role: web.User, First: true})

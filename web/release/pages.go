@@ -63,16 +63,9 @@ func Mount(shell *web.Shell, backend Desk, bits int) error {
 		return err
 	}
 	p := &pages{backend: backend, bits: bits, shell: shell}
-	var err error
-	if p.challenge, err = shell.Page(templates, "templates/challenge.html"); err != nil {
-		return err
-	}
-	if p.release, err = shell.Page(templates, "templates/release.html"); err != nil {
-		return err
-	}
-	if p.leave, err = shell.Page(templates, "templates/leave.html"); err != nil {
-		return err
-	}
+	p.challenge = shell.LazyPage(templates, "templates/challenge.html")
+	p.release = shell.LazyPage(templates, "templates/release.html")
+	p.leave = shell.LazyPage(templates, "templates/leave.html")
 	shell.Mount("GET /challenge/{token}", web.Access{Body: maxForm}, p.ask)
 	shell.Mount("POST /challenge/{token}", web.Access{Body: maxForm}, p.answer)
 	shell.Mount("GET /release/{token}", web.Access{Body: maxForm}, p.show)

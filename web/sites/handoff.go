@@ -18,7 +18,7 @@ type handoff struct {
 // visitor there, so only a POST gets a ticket. The way back cannot be a redirect: a form may not
 // end on another origin (form-action 'self').
 func MountHandoff(shell *web.Shell, server *hosting.Server) error {
-	page, err := shell.Page(files, "templates/handoff.html")
+	page := shell.LazyPage(files, "templates/handoff.html")
 	serve := func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 		back, err := server.Handoff(r, v.Session)
 		if err != nil {
@@ -36,5 +36,5 @@ func MountHandoff(shell *web.Shell, server *hosting.Server) error {
 	}
 	shell.Mount("GET "+hosting.HandoffPath, web.Access{Role: web.User}, serve)
 	shell.Mount("POST "+hosting.HandoffPath, web.Access{Role: web.User}, serve)
-	return err
+	return nil
 }

@@ -40,14 +40,11 @@ type pages struct {
 }
 
 // Mount mounts the pages and the HTTP interface.
-func Mount(shell *web.Shell, backend Backend) (err error) {
+func Mount(shell *web.Shell, backend Backend) error {
 	p := &pages{shell, backend, map[string]*template.Template{}}
 	for _, name := range append([]string{listPage, serverPage}, tabs...) {
-		p.templates[name], err = shell.Page(files,
+		p.templates[name] = shell.LazyPage(files,
 			"templates/frame.html", "templates/"+name+".html")
-		if err != nil {
-			return err
-		}
 	}
 	user := web.Access{Role: web.User}
 	upload := web.Access{Role: web.User, Body: archive.MaxBytes + web.DefaultBody, Time: uploadTime}

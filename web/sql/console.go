@@ -3,7 +3,6 @@ package sql
 import (
 	"context"
 	"embed"
-	"errors"
 	"html/template"
 	"net/http"
 	"slices"
@@ -76,16 +75,14 @@ type NamedQuery struct {
 // NewConsole mounts the console on a shell. queries are the questions that come with databases, by their names.
 func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Freshness, queries map[string][]NamedQuery) (*Console, error) {
 	c := &Console{shell: shell, store: store, fresh: fresh, now: time.Now, queries: queries, files: files, copies: copies{own: map[int64]int{}}, maxImport: MaxImport}
-	var errs [5]error
-	errs[0] = shell.AddAssets(assets, "assets")
-	c.list, errs[1] = shell.Page(templates, "templates/databases.html")
-	c.page, errs[2] = shell.Page(templates, "templates/console.html", "templates/result.html",
-		"templates/chart.html", "templates/schema.html", "templates/edit.html")
-	c.transfer, errs[3] = shell.Page(templates, "templates/files.html")
-	c.designer, errs[4] = shell.Page(templates, "templates/table.html")
-	if err := errors.Join(errs[:]...); err != nil {
+	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
+	c.list = shell.LazyPage(templates, "templates/databases.html")
+	c.page = shell.LazyPage(templates, "templates/console.html", "templates/result.html",
+		"templates/chart.html", "templates/schema.html", "templates/edit.html")
+	c.transfer = shell.LazyPage(templates, "templates/files.html")
+	c.designer = shell.LazyPage(templates, "templates/table.html")
 	user := web.Access{Role: web.User}
 	shell.Mount("GET /sql", user, c.showDatabases)
 	shell.Mount("GET /sql/{database}", user, c.show)

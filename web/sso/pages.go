@@ -56,7 +56,7 @@ const maxForm = 16 << 10 // bytes
 
 // Mount adds the pages to a shell.
 func Mount(shell *web.Shell, c Config) error {
-	page, err := shell.Page(templates, "templates/sso.html")
+	page := shell.LazyPage(templates, "templates/sso.html")
 	p := &pages{c, shell, page, shell.Federate(c.Providers)}
 	for pattern, handler := range map[string]web.Handler{
 		"GET /login/sso":                        p.begin,
@@ -70,7 +70,7 @@ func Mount(shell *web.Shell, c Config) error {
 	} {
 		shell.Mount(pattern, web.Access{Body: maxForm}, handler)
 	}
-	return err
+	return nil
 }
 
 // view is a link to follow or, without one, the question for an address.
