@@ -38,6 +38,9 @@ type job struct {
 const (
 	// batchJobs bounds the jobs that share an entry of the log.
 	batchJobs = 512
+	// enoughJobs are worth an fsync. Beyond them it is better that some clients run while the
+	// batch of the others is on its way.
+	enoughJobs = 24
 	// eachJobs bounds those of one client that wait at a time.
 	eachJobs = 256
 	// calmJobs is after how many jobs without a failure the next are expected to succeed, too.
@@ -132,7 +135,7 @@ func (d *Database) commit() {
 			if !open {
 				return
 			}
-			d.gather(min(last.jobs, last.before, batchJobs)-1, min(last.took, gatherTime)) // who is alone does not wait
+			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime)) // who is alone does not wait
 			began, batch := time.Now(), d.collect(j)
 			size := len(batch)
 			if batch := d.elsewhere(batch); len(batch) > 0 {

@@ -354,6 +354,9 @@ func (w *workspace) replicate(ctx context.Context) (version uint64, err error) {
 		return 0, err
 	}
 	changes, err := w.captured()
+	if err == nil {
+		err = w.snap.end() // or the WAL could not start anew with this effect
+	}
 	if err != nil {
 		w.spoiled = true
 		return 0, err

@@ -16,6 +16,7 @@ type snapshot struct {
 	open    bool
 	version uint64
 	pages   uint32
+	first   [pageSize]byte // which every transaction asks for several times
 }
 
 func openSnapshot(path string) (*snapshot, error) {
@@ -44,12 +45,10 @@ func (s *snapshot) refresh() error {
 	if s.read, err = s.c.keep(readPage); err != nil {
 		return err
 	}
-	s.pages = 1
-	var page [pageSize]byte
-	if err := s.page(1, page[:]); err != nil {
+	if err := s.load(1, s.first[:]); err != nil {
 		return err
 	}
-	s.version, _, s.pages = headerOf(page[:])
+	s.version, _, s.pages = headerOf(s.first[:])
 	return nil
 }
 
@@ -65,6 +64,14 @@ func (s *snapshot) end() error {
 func (s *snapshot) size() uint32 { return s.pages }
 
 func (s *snapshot) page(number uint32, into []byte) error {
+	if number == 1 {
+		copy(into, s.first[:])
+		return nil
+	}
+	return s.load(number, into)
+}
+
+func (s *snapshot) load(number uint32, into []byte) error {
 	lib.Xsqlite3_bind_int64(s.c.tls, s.read.p, 1, int64(number))
 	row, err := s.read.step()
 	if err == nil && !row {

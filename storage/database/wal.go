@@ -8,8 +8,8 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// bufferWALs changes SQLite's default file system in one way: the frames of a commit reach the WAL
-// in one system call, not in two for each page.
+// bufferWALs changes SQLite's default file system in two ways: the frames of a commit reach the WAL
+// in one system call, not in two for each page, and a checkpoint goes to the disk in steps.
 func bufferWALs() {
 	registerFS("trivet", true, func(vfs *lib.Tsqlite3_vfs) {
 		vfs.FxOpen = cFunction(walOpen)
@@ -33,7 +33,8 @@ type walFile struct {
 	buffer    uintptr // 0 until it is needed
 	offset    int64   // of the buffer in the file
 	size      int32
-	commits   bool // the last header ends a transaction
+	commits   bool  // the last header ends a transaction
+	copied    int64 // bytes that checkpoints have written since the last step
 }
 
 // hook stands in for the methods of a sqlite3_file.
@@ -67,6 +68,7 @@ func walOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr
 	w.main.install(lib.Xsqlite3_database_file_object(tls, name), address)
 	w.wal.FxWrite, w.wal.FxRead = cFunction(walWrite), cFunction(walRead)
 	w.wal.FxClose, w.main.FxShmLock = cFunction(walClose), cFunction(walLock)
+	w.main.FxWrite = cFunction(checkpointWrite)
 	return rc
 }
 

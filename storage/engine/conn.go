@@ -39,13 +39,13 @@ func openWriter(path string, pragmas ...string) (*Conn, error) {
 }
 
 // openReader opens a connection that cannot write, not even by mistake.
-func openReader(path string) (*Conn, error) {
+func openReader(path string, pragmas ...string) (*Conn, error) {
 	c, err := openConn(path, sqlite.OpenReadWrite)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range []string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=MEMORY",
-		"cache_size=-2048"} {
+	for _, p := range append([]string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=MEMORY",
+		"cache_size=-2048"}, pragmas...) {
 		if err := c.script("PRAGMA " + p); err != nil {
 			c.close()
 			return nil, fmt.Errorf("pragma %s: %w", p, err)

@@ -93,20 +93,17 @@ func (f *disk) wal(database string) error {
 	return err
 }
 
-// writeBackStep is how much of a WAL file the log's fsync may have to wait for.
-const writeBackStep = 512 << 10
-
 // writeBack sends the WAL file of a database to the disk in steps, ahead of an fsync that would
 // send all of it at once.
-func (f *disk) writeBack(database string) error {
-	file, err := os.Open(database + "-wal")
+func (f *disk) writeBack(path string) error {
+	file, err := os.Open(path + "-wal")
 	if err != nil {
 		return nil // the fsync will tell whether that matters
 	}
 	defer file.Close()
 	size, _ := file.Seek(0, io.SeekEnd)
-	for offset := int64(0); offset < size; offset += writeBackStep {
-		if err := writeRange(file, offset, writeBackStep); err != nil {
+	for offset := int64(0); offset < size; offset += database.WriteBackStep {
+		if err := database.WriteBack(int(file.Fd()), offset, database.WriteBackStep); err != nil {
 			f.fail(err) // no later fsync is told of it
 			return err
 		}

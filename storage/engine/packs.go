@@ -34,6 +34,9 @@ type packs struct {
 	table []packFile // by first
 }
 
+// packCache is small, because a body is seldom read again soon.
+const packCache = "cache_size=-512"
+
 type packFile struct {
 	id    int64
 	first int64 // smallest chunk id
@@ -67,13 +70,14 @@ func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk)
 func (p *packs) add(id, first int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.table = append(p.table, packFile{id: id, first: first, pool: newPool(p.path(id), p.readers)})
+	p.table = append(p.table, packFile{id: id, first: first,
+		pool: newPool(p.path(id), p.readers, packCache)})
 }
 
 // use makes a pack the one that takes new chunks.
 func (p *packs) use(id int64) error {
 	// Freed pages go back to the file system after a collection.
-	c, err := openWriter(p.path(id), "auto_vacuum=INCREMENTAL")
+	c, err := openWriter(p.path(id), "auto_vacuum=INCREMENTAL", packCache)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,23 @@
+package database
+
+import (
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+)
+
+// WriteBackStep is how many bytes of the state the log's fsync may have to wait for.
+const WriteBackStep = 256 << 10
+
+// checkpointWrite sends the pages of a checkpoint to the disk as it goes. SQLite syncs only in the
+// round that reaches the end of the WAL, for which writers wait.
+func checkpointWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64) int32 {
+	w := walOf(file)
+	rc := goFunction[transfer](w.main.standard().FxWrite)(tls, file, from, size, offset)
+	if w.copied += int64(size); rc != lib.SQLITE_OK || w.copied < WriteBackStep {
+		return rc
+	}
+	if w.copied = 0; WriteBack(int(at[lib.TunixFile](file).Fh), 0, 0) != nil {
+		return lib.SQLITE_IOERR_FSYNC
+	}
+	return lib.SQLITE_OK
+}
