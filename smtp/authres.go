@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"trivet/spf"
 	"trivet/spf/arc"
 	"trivet/spf/dmarc"
 	"trivet/storage/message"
@@ -14,19 +15,23 @@ const fieldAuthenticationResults = "Authentication-Results"
 // Results writes what was found in the form of RFC 8601, each method on a line of
 // its own, without our name in front.
 func (a *Authenticity) Results() []string {
-	var out []string
+	out := make([]string, 0, 6)
 	if a.IP.IsValid() {
 		out = append(out, "iprev="+a.Reverse.Result+comment(a.Reverse.Name)+" policy.iprev="+value(a.IP.String()))
 		if a.MailFrom != "" {
-			out = append(out, fmt.Sprintf("spf=%s%s smtp.mailfrom=%s", a.SPF.Result, comment(a.SPF.Reason), value(a.MailFrom)))
+			out = append(out, spfResult(a.SPF, "mailfrom", a.MailFrom))
 		}
-		out = append(out, fmt.Sprintf("spf=%s%s smtp.helo=%s", a.Helo.Result, comment(a.Helo.Reason), value(a.Origin.Helo)))
+		out = append(out, spfResult(a.Helo, "helo", a.Origin.Helo))
 	}
 	out = append(out, a.signatures()...)
 	if a.ARC.Status != arc.None {
 		out = append(out, a.chain())
 	}
 	return append(out, a.policy())
+}
+
+func spfResult(v spf.Verdict, identity, name string) string {
+	return "spf=" + string(v.Result) + comment(v.Reason) + " smtp." + identity + "=" + value(name)
 }
 
 // signatures are the results of DKIM (section 2.7.1).
@@ -109,8 +114,8 @@ func comment(text string) string {
 // value writes a value of a property (RFC 8601 section 2.2), as quoted-string where it has to be.
 func value(text string) string {
 	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
-		return r <= ' ' || r >= 0x7f && r < 0xa0 || strings.ContainsRune(`()<>,;:\"/[]?=`, r)
-	})
+		return r <= ' ' || r >= 0x7f && r < 0xa0
+	}) && !strings.ContainsAny(text, `()<>,;:\"/[]?=`)
 	if plain {
 		return text
 	}

@@ -30,7 +30,7 @@ type Header []Field
 // ParseHeader splits a header section, with or without the empty line at its
 // end. Ends of lines become CRLF. It never fails: what is no field has no name.
 func ParseHeader(section []byte) Header {
-	var h Header
+	h := make(Header, 0, usualFields)
 	start := 0 // of the field in section
 	for at := 0; at < len(section); {
 		end := len(section)
@@ -53,6 +53,8 @@ func ParseHeader(section []byte) Header {
 	}
 	return h
 }
+
+const usualFields = 16
 
 func isEmptyLine(line []byte) bool {
 	return string(line) == "\r\n" || string(line) == "\n"

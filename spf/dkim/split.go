@@ -28,6 +28,9 @@ type Splitter struct {
 // Write takes more of the message. It never fails; see Close.
 func (s *Splitter) Write(p []byte) (int, error) {
 	n := len(p)
+	if s.section == nil && !s.inBody {
+		s.section = make([]byte, 0, min(n, 1<<10))
+	}
 	for len(p) > 0 && s.err == nil {
 		if s.inBody {
 			s.Body(p)

@@ -26,7 +26,9 @@ const (
 func CanonicalDomain(name string) (string, error) {
 	name = strings.TrimSuffix(name, ".")
 	ascii, err := "", error(nil)
-	if len(name) <= maxName {
+	if isLettersAndDigits(name) {
+		ascii = name
+	} else if len(name) <= maxName {
 		ascii, err = idna.Lookup.ToASCII(name)
 	}
 	if err != nil || ascii == "" || len(ascii) > MaxDomain ||
@@ -41,6 +43,13 @@ func CanonicalDomain(name string) (string, error) {
 		}
 	}
 	return strings.ToLower(ascii), nil
+}
+
+// isLettersAndDigits is true of most names, which IDNA leaves as they are.
+func isLettersAndDigits(name string) bool {
+	return !strings.ContainsFunc(name, func(c rune) bool {
+		return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '.'
+	})
 }
 
 // CanonicalAddress splits an address at its last @ and returns the forms that the directory
