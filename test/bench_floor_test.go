@@ -1,20 +1,25 @@
 package test
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"trivet/raft"
 )
 
 // The floors: what no server on this machine can beat, measured in the same
@@ -103,8 +108,13 @@ func commitGroups(f *os.File, message []byte, waiting <-chan chan<- error) {
 	}
 }
 
-// httpFloor is net/http with a constant answer, for which a record may have to be durable first.
-func httpFloor(t *testing.T, durable bool) *sqlPeer {
+// keeper returns when a record is as durable as a floor makes it.
+type keeper func() error
+
+// floorRecord is about as long as the command of a STORE or an insert.
+var floorRecord = make([]byte, 150)
+
+func fsyncKeeper(t *testing.T) keeper {
 	f, err := os.Create(filepath.Join(t.TempDir(), "floor"))
 	if err == nil {
 		err = preallocate(f)
@@ -113,23 +123,82 @@ func httpFloor(t *testing.T, durable bool) *sqlPeer {
 		t.Fatal(err)
 	}
 	waiting := make(chan chan<- error, 64)
-	go commitGroups(f, make([]byte, 150), waiting)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body)
-		if durable {
-			done := make(chan error, 1)
-			if waiting <- done; <-done != nil {
-				w.WriteHeader(http.StatusInternalServerError)
-			}
-		}
-		io.WriteString(w, `{"results":[{}]}`)
-	}))
+	go commitGroups(f, floorRecord, waiting)
 	t.Cleanup(func() {
-		server.Close()
 		close(waiting)
 		f.Close()
 	})
+	return func() error {
+		done := make(chan error, 1)
+		waiting <- done
+		return <-done
+	}
+}
+
+// stateless is a state machine that applies nothing.
+type stateless struct{ raft.StateMachine }
+
+func (stateless) Applied() uint64 { return 0 }
+
+func (stateless) Apply(entries []raft.Entry) ([][]byte, error) {
+	return make([][]byte, len(entries)), nil
+}
+
+func raftKeeper(t *testing.T) keeper {
+	cfg := raft.Config{Dir: t.TempDir(), NodeID: "floor", Logger: slog.New(slog.DiscardHandler)}
+	if err := raft.Bootstrap(cfg); err != nil {
+		t.Fatal(err)
+	}
+	n, err := raft.Open(cfg, stateless{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.Close() })
+	for deadline := time.Now().Add(patience); n.Ready() != nil; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal(n.Ready())
+		}
+	}
+	return func() error {
+		_, err := n.Propose(t.Context(), floorRecord)
+		return err
+	}
+}
+
+// httpFloor is net/http with a constant answer.
+func httpFloor(t *testing.T, keep keeper) *sqlPeer {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if io.Copy(io.Discard, r.Body); keep() != nil {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+		io.WriteString(w, `{"results":[{}]}`)
+	}))
+	t.Cleanup(server.Close)
 	return &sqlPeer{addrs: []string{server.Listener.Addr().String()}, dial: dialHTTP}
+}
+
+// lineFloor is a connection to a server that keeps a record for each line, and says IMAP's OK.
+func lineFloor(t *testing.T, keep keeper) *benchConn {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	go func() {
+		conn, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		io.WriteString(conn, "* OK\r\n")
+		for lines := bufio.NewScanner(conn); lines.Scan() && keep() == nil; {
+			tag, _, _ := strings.Cut(lines.Text(), " ")
+			io.WriteString(conn, tag+" OK\r\n")
+		}
+	}()
+	c := (&benched{addr: listener.Addr().String()}).dial(t)
+	t.Cleanup(func() { c.Close() })
+	return c
 }
 
 // loopbackFloor has the load client talk SMTP to a server that keeps nothing.

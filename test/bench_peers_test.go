@@ -36,12 +36,38 @@ func TestBenchPeers(t *testing.T) {
 func besideFloors(t *testing.T) {
 	ours := benchTrivet(t, "", 1)
 	ours.prepare(t)
+	keepers := map[string]keeper{
+		"insert, 1 client": fsyncKeeper(t),
+		pointReads:         func() error { return nil },
+	}
 	for _, l := range sqlLoads(1) {
-		if inserts := l.name == "insert, 1 client"; inserts || l.name == pointReads {
-			inTurns(t, "beside an empty server: "+l.name, ours, httpFloor(t, inserts),
+		if keep := keepers[l.name]; keep != nil {
+			inTurns(t, "beside an empty server: "+l.name, ours, httpFloor(t, keep),
 				func(p *sqlPeer) float64 { return p.run(t, l, time.Second).perSecond() })
 		}
 	}
+}
+
+// loneCeilings prints what a lone writer could have beside a peer, if a change were no work at all.
+func loneCeilings(t *testing.T, peer func() float64) {
+	for _, floor := range []struct {
+		name string
+		keep keeper
+	}{{"an fsync", fsyncKeeper(t)}, {"the Raft log", raftKeeper(t)}} {
+		c := lineFloor(t, floor.keep)
+		inTurns(t, "in Trivet's place, nothing but "+floor.name,
+			func() float64 { return storeOneByOne(t, c) }, peer,
+			func(rate func() float64) float64 { return rate() })
+	}
+}
+
+func storeOneByOne(t *testing.T, c *benchConn) float64 {
+	const stores = 300
+	return timesASecond(stores, func() {
+		for i := range stores {
+			c.do(t, fmt.Sprintf(`STORE %d %cFLAGS (\Flagged)`, 1+i/2, "+-"[i%2]))
+		}
+	})
 }
 
 const pointReads = "point read, 16 clients"
@@ -91,7 +117,7 @@ func timesASecond(times int, work func()) float64 {
 }
 
 func besideDovecot(t *testing.T) {
-	const messages, stores = 10_000, 300
+	const messages = 10_000
 	theirs, ours := benchedPeer(t), benchedNode(t, "trivet", "")
 	selected := map[*benched]*benchConn{}
 	for _, s := range []*benched{ours, theirs} {
@@ -110,13 +136,9 @@ func besideDovecot(t *testing.T) {
 		func(s *benched) float64 {
 			return fetch(s, strings.Replace(listFields, "Cc", fmt.Sprint("X-", selected[s].tag), 1))
 		})
-	inTurns(t, "STORE of one message, a second", ours, theirs, func(s *benched) float64 {
-		return timesASecond(stores, func() {
-			for i := range stores {
-				selected[s].do(t, fmt.Sprintf(`STORE %d %cFLAGS (\Flagged)`, 1+i/2, "+-"[i%2]))
-			}
-		})
-	})
+	inTurns(t, "STORE of one message, a second", ours, theirs,
+		func(s *benched) float64 { return storeOneByOne(t, selected[s]) })
+	loneCeilings(t, func() float64 { return storeOneByOne(t, selected[theirs]) })
 	inTurns(t, "p99 of STORE, APPEND and COPY in 20 mixed sessions, ms", ours, theirs,
 		func(s *benched) float64 { return s.mixed(t, 20, 100).quantile(0.99) })
 }
@@ -167,16 +189,19 @@ func besidePostgreSQL(t *testing.T) {
 			WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000)
 			INSERT INTO item (k, v) SELECT 'key' || i, 'value' FROM n;`, "-t1")
 	}
+	rate := func(server, statement string, clients int) float64 {
+		return pgbench(t, server, "\\set i random(1, 20000)\n"+statement, "-Mprepared", "-T2",
+			fmt.Sprint("-c", clients))
+	}
 	compare := func(name, statement string, clients int) {
-		name = fmt.Sprintf("pgbench: %s, -c %d, a second", name, clients)
-		inTurns(t, name, ours, theirs, func(server string) float64 {
-			return pgbench(t, server, "\\set i random(1, 20000)\n"+statement, "-Mprepared", "-T2",
-				fmt.Sprint("-c", clients))
-		})
+		inTurns(t, fmt.Sprintf("pgbench: %s, -c %d, a second", name, clients), ours, theirs,
+			func(server string) float64 { return rate(server, statement, clients) })
 	}
-	for _, clients := range []int{1, 16, 64} {
-		compare("insert", "INSERT INTO item (k, v) VALUES (:i, 'value')", clients)
-	}
+	const insert = "INSERT INTO item (k, v) VALUES (:i, 'value')"
+	compare("insert", insert, 1)
+	loneCeilings(t, func() float64 { return rate(theirs, insert, 1) })
+	compare("insert", insert, 16)
+	compare("insert", insert, 64)
 	compare("point read", "SELECT id, k, v FROM item WHERE id = :i", 16)
 }
 
