@@ -2,8 +2,10 @@ package web
 
 import (
 	"html/template"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // Folding changes no byte of a page, in any context or language, and leaves nothing to call.
@@ -30,5 +32,23 @@ func TestLocalizedPages(t *testing.T) {
 		if got := render(template.Must(l.page(page, code))); got != want || calls != 0 {
 			t.Errorf("%s, with %d calls:\n%s\nwant\n%s", code, calls, got, want)
 		}
+	}
+}
+
+func TestLazyPageIsParsedWhenShown(t *testing.T) {
+	shell, files := newTestShell(t).shell, fstest.MapFS{}
+	page := shell.LazyPage(files, "late.html")
+	show := func() (string, error) {
+		w := httptest.NewRecorder()
+		err := shell.Render(w, httptest.NewRequest("GET", "/", nil), &Visit{Language: "en"},
+			View{Title: "layout.menu", Page: page, Data: "<b>"})
+		return w.Body.String(), err
+	}
+	if _, err := show(); err == nil || !strings.Contains(err.Error(), "late.html") {
+		t.Errorf("a page without its file: %v", err)
+	}
+	files["late.html"] = &fstest.MapFile{Data: []byte(`{{define "content"}}late {{.Data}}{{end}}`)}
+	if got, err := show(); err != nil || !strings.Contains(got, "late &lt;b&gt;") {
+		t.Errorf("%s, %v", got, err)
 	}
 }

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"sync"
@@ -56,4 +57,33 @@ func TestWALOfBusyDatabase(t *testing.T) {
 	if !emptied.Load() || longest.Load() > 5*engine.LongWAL/2 {
 		t.Errorf("the WAL grew to %d MB", longest.Load()>>20)
 	}
+}
+
+// TestWALStartsAnewUnderItsOnlyWriter has a checkpoint come between a statement and its effect.
+func TestWALStartsAnewUnderItsOnlyWriter(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	alice := f.AddAccount("alice@example.org")
+	d, err := f.CreateDatabase(t.Context(), "shop", alice.Address, 0)
+	f.Must(err)
+	f.MustSQL(alice, "shop", "CREATE TABLE t (b)")
+	f.Attach(checkpointingLog{f.Log, f.Machine()})
+	for range 50 {
+		f.MustSQL(alice, "shop", "INSERT INTO t VALUES (1)")
+	}
+	info, err := os.Stat(filepath.Join(f.Dir, "state", engine.DatabaseFileName(d.ID)) + "-wal")
+	if f.Must(err); info.Size() > 64<<10 {
+		t.Errorf("the WAL has grown to %d bytes", info.Size())
+	}
+}
+
+type checkpointingLog struct {
+	engine.Log
+	machine *engine.Machine
+}
+
+func (l checkpointingLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	if err := l.machine.CopyWAL(); err != nil {
+		return nil, err
+	}
+	return l.Log.Propose(ctx, command)
 }

@@ -51,7 +51,10 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) isDue(r *http.Request) bool {
-	streak := r.Context().Value(streakKey{}).(*int)
+	streak, attached := r.Context().Value(streakKey{}).(*int)
+	if !attached { // another server has borrowed the handler
+		return false
+	}
 	if *streak++; !isPlain(r) || !s.suits(r) {
 		*streak = 0
 	}
