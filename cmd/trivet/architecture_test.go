@@ -14,7 +14,8 @@ import (
 // arrows is the import table of docs/architecture.md: what each package may import of ours.
 // cmd/trivet and below may import all; for node, see nodeLayers.
 var arrows = map[string][]string{
-	"storage/engine":    {"storage/message", "storage/database"},
+	"storage/smallzstd": {},
+	"storage/engine":    {"storage/message", "storage/database", "storage/smallzstd"},
 	"storage/cluster":   {"storage/engine"},
 	"storage/journal":   {"storage/engine"},
 	"storage/push":      {"storage/engine"},

@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
+
+	"trivet/storage/smallzstd"
 )
 
 // encoders are pooled so that a processor meets the same one again: most of the time for a small
@@ -25,7 +27,7 @@ const ownFrameFrom = 8 << 10
 // compress makes a chunk of plain, which begins with a header of so many bytes. That can be
 // unpacked without the rest; any decoder reads two frames as it reads one.
 func compress(plain []byte, header int) []byte {
-	if chunk := compressSmall(plain); chunk != nil {
+	if chunk := smallzstd.Compress(plain); chunk != nil {
 		return chunk
 	}
 	e := encoders.Get().(*zstd.Encoder)

@@ -1,0 +1,68 @@
+package smallzstd
+
+import (
+	"encoding/binary"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/klauspost/compress/huff0"
+)
+
+// The sizes of the texts that are compressed, in bytes.
+const (
+	minSize = 256
+	maxSize = 8 << 10
+)
+
+// encoder is the memory that one frame needs.
+type encoder struct {
+	literals  []byte
+	sequences []sequence
+	huffman   huff0.Scratch
+	block     []byte
+}
+
+var (
+	encoders = sync.Pool{New: func() any { return new(encoder) }}
+	le       = binary.LittleEndian
+)
+
+// Compress returns a frame of one block, with size and checksum (section 3.1.1); nil for a text of
+// another size than it is made for, or that does not get shorter.
+func Compress(text []byte) []byte {
+	const (
+		magic          = "\x28\xb5\x2f\xfd"
+		descriptor     = 1<<6 | 1<<5 | 1<<2 // two bytes for the size less 256; one segment; checksum
+		lastCompressed = 2<<1 | 1
+		framing        = len(magic) + 3 + 3 + 4
+	)
+	if len(text) < minSize || len(text) > maxSize {
+		return nil
+	}
+	e := encoders.Get().(*encoder)
+	defer encoders.Put(e)
+	e.findMatches(text)
+	if e.block = appendSequences(e.appendLiterals(e.block[:0]), e.sequences); len(e.block) >= len(text) {
+		return nil
+	}
+	frame := append(make([]byte, 0, framing+len(e.block)), magic...)
+	frame = le.AppendUint16(append(frame, descriptor), uint16(len(text)-256))
+	frame = append(appendUint24(frame, len(e.block)<<3|lastCompressed), e.block...)
+	return le.AppendUint32(frame, uint32(xxhash.Sum64(text)))
+}
+
+// appendLiterals writes the literals section (3.1.1.3.1).
+func (e *encoder) appendLiterals(block []byte) []byte {
+	const (
+		raw         = 3<<2 | 0 // with a size of 20 bits
+		fourStreams = 2<<2 | 2 // compressed, with two sizes of 14 bits
+	)
+	e.huffman.Reuse = huff0.ReusePolicyNone
+	coded, _, err := huff0.Compress4X(e.literals, &e.huffman)
+	if err != nil { // too few, or too even
+		return append(appendUint24(block, len(e.literals)<<4|raw), e.literals...)
+	}
+	return append(le.AppendUint32(block, uint32(len(coded)<<18|len(e.literals)<<4|fourStreams)), coded...)
+}
+
+func appendUint24(b []byte, n int) []byte { return append(b, byte(n), byte(n>>8), byte(n>>16)) }
