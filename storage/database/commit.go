@@ -135,7 +135,8 @@ func (d *Database) commit() {
 			if !open {
 				return
 			}
-			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime)) // who is alone does not wait
+			// Who is alone does not wait.
+			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime))
 			began, batch := time.Now(), d.collect(j)
 			size := len(batch)
 			if batch := d.elsewhere(batch); len(batch) > 0 {

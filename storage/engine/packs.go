@@ -34,7 +34,7 @@ type packs struct {
 	table []packFile // by first
 }
 
-// packCache is small, because a body is seldom read again soon.
+// packCache, of a reader, is small, because a body is seldom read again soon.
 const packCache = "cache_size=-512"
 
 type packFile struct {
@@ -77,7 +77,7 @@ func (p *packs) add(id, first int64) {
 // use makes a pack the one that takes new chunks.
 func (p *packs) use(id int64) error {
 	// Freed pages go back to the file system after a collection.
-	c, err := openWriter(p.path(id), "auto_vacuum=INCREMENTAL", packCache)
+	c, err := openWriter(p.path(id), "auto_vacuum=INCREMENTAL")
 	if err != nil {
 		return err
 	}

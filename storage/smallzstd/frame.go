@@ -42,7 +42,8 @@ func Compress(text []byte) []byte {
 	e := encoders.Get().(*encoder)
 	defer encoders.Put(e)
 	e.findMatches(text)
-	if e.block = appendSequences(e.appendLiterals(e.block[:0]), e.sequences); len(e.block) >= len(text) {
+	e.block = appendSequences(e.appendLiterals(e.block[:0]), e.sequences)
+	if len(e.block) >= len(text) {
 		return nil
 	}
 	frame := append(make([]byte, 0, framing+len(e.block)), magic...)
@@ -54,7 +55,7 @@ func Compress(text []byte) []byte {
 // appendLiterals writes the literals section (3.1.1.3.1).
 func (e *encoder) appendLiterals(block []byte) []byte {
 	const (
-		raw         = 3<<2 | 0 // with a size of 20 bits
+		raw         = 3 << 2   // with a size of 20 bits
 		fourStreams = 2<<2 | 2 // compressed, with two sizes of 14 bits
 	)
 	e.huffman.Reuse = huff0.ReusePolicyNone
@@ -62,7 +63,8 @@ func (e *encoder) appendLiterals(block []byte) []byte {
 	if err != nil { // too few, or too even
 		return append(appendUint24(block, len(e.literals)<<4|raw), e.literals...)
 	}
-	return append(le.AppendUint32(block, uint32(len(coded)<<18|len(e.literals)<<4|fourStreams)), coded...)
+	header := len(coded)<<18 | len(e.literals)<<4 | fourStreams
+	return append(le.AppendUint32(block, uint32(header)), coded...)
 }
 
 func appendUint24(b []byte, n int) []byte { return append(b, byte(n), byte(n>>8), byte(n>>16)) }

@@ -32,7 +32,8 @@ func (e *encoder) findMatches(text []byte) {
 		}
 		length := commonPrefix(text[from:], text[at:])
 		e.literals = append(e.literals, text[done:at]...)
-		e.sequences = append(e.sequences, sequence{uint16(at - done), uint16(length), uint16(at - from)})
+		e.sequences = append(e.sequences,
+			sequence{uint16(at - done), uint16(length), uint16(at - from)})
 		at += length
 		done = at
 	}

@@ -88,7 +88,8 @@ func (w *response) chunk() {
 
 // addBody moves the body to what is sent next, behind its length.
 func (w *response) addBody(base int, between string) {
-	w.out.Write(append(strconv.AppendInt(w.out.AvailableBuffer(), int64(len(w.body)), base), between...))
+	length := strconv.AppendInt(w.out.AvailableBuffer(), int64(len(w.body)), base)
+	w.out.Write(append(length, between...))
 	w.out.Write(w.body)
 	w.body = w.body[:0]
 }
