@@ -12,8 +12,8 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestWALOfBusyDatabase: the WAL of a database that is written all the time starts anew from time
-// to time.
+// TestWALOfBusyDatabase: the WAL of a database that is written all the time is emptied once it is
+// long, and starts anew from time to time.
 func TestWALOfBusyDatabase(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	alice := f.AddAccount("alice@example.org")
@@ -24,6 +24,8 @@ func TestWALOfBusyDatabase(t *testing.T) {
 	var writers sync.WaitGroup
 	var longest atomic.Int64
 	var emptied atomic.Bool
+	f.MustSQL(alice, "shop", "INSERT INTO t VALUES (-1, zeroblob(?))", int64(engine.LongWAL))
+	longest.Store(engine.LongWAL)
 	for i := range 4 {
 		writers.Go(func() {
 			for range 100 { // 80 MB together
