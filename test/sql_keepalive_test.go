@@ -1,6 +1,9 @@
 package test
 
 import (
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -29,6 +32,9 @@ func TestLongSQLConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	if !c.(*httpClient).isTakenOver(t) {
+		t.Error("the connection is still net/http's")
+	}
 	refused("", "401")
 	refused(token+"Sec-Fetch-Site: same-site\r\n", "403")
 	p.header = token
@@ -39,4 +45,19 @@ func TestLongSQLConnection(t *testing.T) {
 	}
 	p.leader.command("", "database", "token", "remove", "admin@"+domain, "program")
 	refused(token, "401")
+}
+
+// isTakenOver asks for an answer of 4 KB, which net/http would send in chunks.
+func (c *httpClient) isTakenOver(t *testing.T) bool {
+	fmt.Fprintf(c.conn, "GET /db/query?%s&q=SELECT+hex(zeroblob(2000)) HTTP/1.1\r\nHost: %s\r\n%s\r\n",
+		c.p.query, c.addr, c.p.header)
+	r, err := http.ReadResponse(c.in, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	if n, err := io.Copy(io.Discard, r.Body); err != nil || n < 4000 {
+		t.Fatalf("%s with %d bytes: %v", r.Status, n, err)
+	}
+	return r.ContentLength > 0
 }
