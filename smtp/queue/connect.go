@@ -88,7 +88,7 @@ func (w *worker) another(t *transaction) error {
 // dial makes a connection to the first host that can be reached.
 func (w *worker) dial() error {
 	q := w.q
-	now := q.cfg.Now()
+	now, retries := q.cfg.Now(), q.memory.retries()
 	if said, down := q.memory.whyDown(w.key, now); down {
 		return &sessionError{reply: said}
 	}
@@ -120,7 +120,7 @@ func (w *worker) dial() error {
 	said := replyOf(worst)
 	q.memory.pause("suspect "+w.domain, now.Add(suspicion))
 	if !said.permanent() {
-		q.memory.down(w.key, said, now.Add(q.cfg.Limits.DestinationPause))
+		q.memory.down(w.key, said, now.Add(q.cfg.Limits.DestinationPause), retries)
 	}
 	return &sessionError{reply: said, err: worst}
 }

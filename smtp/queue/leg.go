@@ -20,6 +20,7 @@ type leg struct {
 	key     string // what is remembered of it goes by this
 	route   *route
 	refusal *reply // what recipients get instead
+	retries uint64 // of operators, before the route was looked for
 	busy    bool   // the host has all the connections it may have
 	client  *client
 }
@@ -42,7 +43,7 @@ func (w *worker) legOf(as way) *leg {
 		return l
 	}
 	q := w.q
-	l := &leg{way: as, key: w.domain}
+	l := &leg{way: as, key: w.domain, retries: q.memory.retries()}
 	w.legs[as] = l
 	if as.sender != "" {
 		l.key += " from " + as.sender
@@ -59,7 +60,7 @@ func (w *worker) legOf(as way) *leg {
 	switch {
 	case l.refusal != nil:
 		if !l.refusal.permanent() && w.ctx.Err() == nil {
-			q.memory.down(l.key, *l.refusal, now.Add(q.cfg.Limits.DestinationPause))
+			q.memory.down(l.key, *l.refusal, now.Add(q.cfg.Limits.DestinationPause), l.retries)
 		}
 	case !l.route.local:
 		l.busy = !q.slots.takeHop(l.route.hop())

@@ -82,9 +82,10 @@ func (m *memory) quirk(host string, now time.Time) { m.pause("quirk "+host, now.
 
 func (m *memory) quirky(host string, now time.Time) bool { return m.paused("quirk "+host, now) }
 
-// down notes that no host of a destination could be reached, and why.
-func (m *memory) down(domain string, said reply, until time.Time) {
-	m.put("domain "+domain, note{until, said, m.retries()})
+// down notes that no host of a destination could be reached, and why, by an attempt
+// that began after so many retries of operators.
+func (m *memory) down(domain string, said reply, until time.Time, retries uint64) {
+	m.put("domain "+domain, note{until, said, retries})
 }
 
 // whyDown returns what was said, if the destination is paused. An operator who

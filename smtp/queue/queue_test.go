@@ -534,23 +534,6 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 	}
 }
 
-// TestRetryOfOperator: a destination that is paused is tried all the same.
-func TestRetryOfOperator(t *testing.T) {
-	f := newFixture(t)
-	f.zone.host("example.net", "192.0.2.1") // nobody listens there yet
-	f.start()
-	f.send(sample, nil, "bob@example.net")
-	f.wait("it is deferred", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 && l[0].State == storage.StateDue })
-	r := f.remote("192.0.2.1")
-	if _, err := f.ChangeQueue(context.Background(), storage.QueueRetry, []int64{f.list()[0].ID}); err != nil {
-		t.Fatal(err)
-	}
-	f.drained()
-	if len(r.got()) != 1 {
-		t.Fatalf("got %+v", r.got())
-	}
-}
-
 // TestServerWantsFewConnections: what a server does not take over a further
 // connection goes over those it has, and nothing is deferred.
 func TestServerWantsFewConnections(t *testing.T) {

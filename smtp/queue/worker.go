@@ -169,6 +169,9 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	switch {
 	case w.ctx.Err() != nil:
 		return releaseAll(recipients, now), false
+	case w.refusal != nil && w.retries != q.memory.retries():
+		w.over = true // an operator may have mended the cause: the next worker looks anew
+		return releaseAll(recipients, now), false
 	case w.refusal != nil:
 		return w.replyAll(recipients, *w.refusal), false
 	case w.busy:
