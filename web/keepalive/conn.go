@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -58,9 +57,7 @@ func (c *conn) serve() {
 			given = giveBack(c.server.http, rewind(c.rewound, c.in))
 			return
 		}
-		if !c.readBody() {
-			return
-		}
+		c.readBody()
 	}
 }
 
@@ -114,21 +111,13 @@ func (c *conn) readHead() bool {
 	return true
 }
 
-func (c *conn) readBody() bool {
-	whole := make([]byte, c.request.ContentLength)
-	if c.in.Buffered() < len(whole) {
+func (c *conn) readBody() {
+	if int64(c.in.Buffered()) < c.request.ContentLength {
 		c.SetReadDeadline(deadline(c.server.http.ReadTimeout))
 		defer c.SetReadDeadline(deadline(c.server.http.IdleTimeout))
 	}
-	_, err := io.ReadFull(c.in, whole)
-	c.body.Reset(whole)
-	return err == nil
+	c.body.fill(c.in, c.request.ContentLength)
 }
-
-// body has come whole before the handler runs, so that the connection is free to be watched.
-type body struct{ bytes.Reader }
-
-func (*body) Close() error { return nil }
 
 func (c *conn) endIfIdle() {
 	if c.idle.Load() {

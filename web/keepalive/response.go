@@ -35,7 +35,7 @@ func (w *response) WriteHeader(status int) {
 	if w.begun {
 		return
 	}
-	if w.conn.server.closing.Load() {
+	if w.conn.server.closing.Load() || w.conn.body.err != nil {
 		w.header.Set("Connection", "close")
 	}
 	w.begun, w.last = true, w.header.Get("Connection") == "close"

@@ -2,7 +2,6 @@ package keepalive
 
 import (
 	"context"
-	"io"
 	"net"
 	"net/http"
 	"sync"
@@ -63,9 +62,12 @@ func (s *Server) isDue(r *http.Request) bool {
 
 // takeOver serves a request and those that follow it.
 func (s *Server) takeOver(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		panic(http.ErrAbortHandler)
+	var first body
+	if first.fill(r.Body, r.ContentLength); first.err != nil {
+		r.Body = &first
+		w.Header().Set("Connection", "close")
+		s.handler.ServeHTTP(w, r)
+		return
 	}
 	s.serving.Add(1) // while net/http's Shutdown still waits for the connection
 	defer s.serving.Done()
@@ -76,7 +78,7 @@ func (s *Server) takeOver(w http.ResponseWriter, r *http.Request) {
 	c := newConn(s, rewind(taken, buffers.Reader), r)
 	s.track(c)
 	defer s.forget(c)
-	c.body.Reset(body)
+	c.body = first
 	c.serve()
 }
 

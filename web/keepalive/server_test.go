@@ -53,7 +53,11 @@ func (f *fixture) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if _, ours := w.(*response); ours {
 		f.here.Add(1)
 	}
-	body, _ := io.ReadAll(r.Body)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		http.Error(w, fmt.Sprint(string(body), ": ", err), http.StatusBadRequest)
+		return
+	}
 	w.Header().Set("Content-Type", "text/plain")
 	switch r.URL.Path {
 	case "/refuse":
@@ -92,6 +96,15 @@ var usual = post("/", "", "usual")
 
 // dial returns a connection that has asked enough to be taken over.
 func (f *fixture) dial(t *testing.T) client {
+	before := f.here.Load()
+	c := f.dialAndAsk(t, takeOverAt+1)
+	if taken := f.here.Load() - before; f.keepalive != nil && taken != 2 {
+		t.Fatalf("%d requests were taken over", taken)
+	}
+	return c
+}
+
+func (f *fixture) dialAndAsk(t *testing.T, requests int) client {
 	conn, err := net.Dial("tcp", f.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -101,13 +114,10 @@ func (f *fixture) dial(t *testing.T) client {
 	}
 	t.Cleanup(func() { conn.Close() })
 	conn.SetDeadline(time.Now().Add(patience))
-	c, before := client{conn, bufio.NewReader(conn)}, f.here.Load()
-	for range takeOverAt + 1 {
+	c := client{conn, bufio.NewReader(conn)}
+	for range requests {
 		c.say(usual)
 		c.answer()
-	}
-	if taken := f.here.Load() - before; f.keepalive != nil && taken != 2 {
-		t.Fatalf("%d requests were taken over", taken)
 	}
 	return c
 }
@@ -176,6 +186,26 @@ func TestAnswersAsNetHTTP(t *testing.T) {
 	}
 }
 
+// TestBodyThatBreaksOff gets the handler's answer before, at and after the takeover.
+func TestBodyThatBreaksOff(t *testing.T) {
+	ours, standard := start(t, false, attach), start(t, false, func(*fixture) {})
+	answers := func(f *fixture, before, missing int) string {
+		c := f.dialAndAsk(t, before)
+		c.say(usual[:len(usual)-missing])
+		c.Conn.(*net.TCPConn).CloseWrite()
+		// net/http closes without saying so
+		return strings.Replace(c.answer(), "last: false", "last: true", 1) + c.answer()
+	}
+	for before := takeOverAt - 2; before <= takeOverAt; before++ {
+		for _, missing := range []int{1, len("usual")} {
+			got, want := answers(ours, before, missing), answers(standard, before, missing)
+			if got != want || !strings.HasPrefix(got, "400") {
+				t.Errorf("request %d without %d bytes:\n%s\nwant\n%s", before+1, missing, got, want)
+			}
+		}
+	}
+}
+
 func TestLeavingCancelsTheRequest(t *testing.T) {
 	f := start(t, false, attach)
 	c := f.dial(t)
@@ -207,7 +237,10 @@ func TestSilenceEndsTheConnection(t *testing.T) {
 			attach(f)
 		})
 		c := f.dial(t)
-		if c.say(last); c.answer() != "closed" {
+		if c.say(last); last != "" && !strings.HasPrefix(c.answer(), "400") {
+			t.Errorf("%s: the request is not refused", name)
+		}
+		if c.answer() != "closed" {
 			t.Errorf("%s: there is an answer", name)
 		}
 	}

@@ -1,0 +1,32 @@
+package keepalive
+
+import (
+	"bytes"
+	"io"
+)
+
+// body has been read before the handler runs, so that the connection is free to be watched.
+type body struct {
+	read bytes.Reader
+	err  error // why the rest is missing
+}
+
+// fill reads so many bytes, or as many as come.
+func (b *body) fill(from io.Reader, length int64) {
+	whole := make([]byte, length)
+	n, err := io.ReadFull(from, whole)
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	b.read.Reset(whole[:n])
+	b.err = err
+}
+
+func (b *body) Read(p []byte) (int, error) {
+	if b.read.Len() == 0 && b.err != nil {
+		return 0, b.err
+	}
+	return b.read.Read(p)
+}
+
+func (*body) Close() error { return nil }
