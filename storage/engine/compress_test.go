@@ -3,6 +3,8 @@ package engine
 import (
 	"bytes"
 	"testing"
+
+	"trivet/storage/smallzstd"
 )
 
 // TestHeaderIsReadWithoutTheRest damages what follows the header.
@@ -28,5 +30,12 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 		if headerFrame(compress(plain, 0)) != nil {
 			t.Error("a chunk of one frame has one for its header")
 		}
+	}
+}
+
+func TestSmallBodiesTakeTheQuickEncoder(t *testing.T) {
+	plain := bytes.Repeat([]byte("a line of a usual message\r\n"), 200)
+	if got := compress(plain, 0); !bytes.Equal(got, smallzstd.Compress(plain)) {
+		t.Errorf("%d bytes became a frame of the library's: %x", len(plain), got)
 	}
 }
