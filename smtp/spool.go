@@ -2,11 +2,12 @@ package smtp
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
 	"sync"
+
+	"trivet/storage/message"
 )
 
 // spoolMemory is how much of a message is kept in memory, in octets; what is
@@ -49,7 +50,7 @@ func (s *Server) newSpool() *spool {
 
 // Write implements io.Writer.
 func (s *spool) Write(p []byte) (int, error) {
-	s.eight = s.eight || hasEightBit(p)
+	s.eight = s.eight || message.HasEightBit(p)
 	s.size += int64(len(p))
 	if s.file == nil && len(s.head)+len(p) <= spoolMemory {
 		s.head = append(s.head, p...)
@@ -61,17 +62,6 @@ func (s *spool) Write(p []byte) (int, error) {
 		}
 	}
 	return s.file.Write(p)
-}
-
-func hasEightBit(p []byte) bool {
-	var all uint64
-	for ; len(p) >= 8; p = p[8:] {
-		all |= binary.NativeEndian.Uint64(p)
-	}
-	for _, c := range p {
-		all |= uint64(c)
-	}
-	return all&0x8080808080808080 != 0
 }
 
 // open makes the file, without a name: it is gone with the process.

@@ -177,26 +177,35 @@ func httpFloor(t *testing.T, keep keeper) *sqlPeer {
 	return &sqlPeer{addrs: []string{server.Listener.Addr().String()}, dial: dialHTTP}
 }
 
-// lineFloor is a connection to a server that keeps a record for each line, and says IMAP's OK.
-func lineFloor(t *testing.T, keep keeper) *benchConn {
+// serveOnce serves the first connection to the address that it returns.
+func serveOnce(serve func(net.Conn)) (address string, err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		t.Fatal(err)
+		return "", err
 	}
-	defer listener.Close()
 	go func() {
 		conn, err := listener.Accept()
-		if err != nil {
-			return
+		if listener.Close(); err == nil {
+			defer conn.Close()
+			serve(conn)
 		}
-		defer conn.Close()
+	}()
+	return listener.Addr().String(), nil
+}
+
+// lineFloor is a connection to a server that keeps a record for each line, and says IMAP's OK.
+func lineFloor(t *testing.T, keep keeper) *benchConn {
+	address, err := serveOnce(func(conn net.Conn) {
 		io.WriteString(conn, "* OK\r\n")
 		for lines := bufio.NewScanner(conn); lines.Scan() && keep() == nil; {
 			tag, _, _ := strings.Cut(lines.Text(), " ")
 			io.WriteString(conn, tag+" OK\r\n")
 		}
-	}()
-	c := (&benched{addr: listener.Addr().String()}).dial(t)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := (&benched{addr: address}).dial(t)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -263,17 +272,7 @@ func nullSession(conn net.Conn) error {
 
 // streamFloor is how long one connection takes for so many octets, and nothing else.
 func streamFloor(octets int64) (time.Duration, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	defer listener.Close()
-	go func() {
-		conn, err := listener.Accept()
-		if err != nil {
-			return
-		}
-		defer conn.Close()
+	address, err := serveOnce(func(conn net.Conn) {
 		piece := make([]byte, 64<<10)
 		for left := octets; left > 0; {
 			n, err := conn.Write(piece[:min(left, int64(len(piece)))])
@@ -282,9 +281,12 @@ func streamFloor(octets int64) (time.Duration, error) {
 			}
 			left -= int64(n)
 		}
-	}()
+	})
+	if err != nil {
+		return 0, err
+	}
 	begun := time.Now()
-	conn, err := net.Dial("tcp", listener.Addr().String())
+	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		return 0, err
 	}

@@ -16,7 +16,7 @@
 // script, and is livelier with it. DESIGN.md has the conventions: parts, components, tokens, modules, texts.
 //
 //	shell.AddNav(web.NavItem{Path: "/mail", Label: "mail.title", Role: web.User})
-//	page, err := shell.Page(templates, "templates/list.html") // defines "content"
+//	page := shell.LazyPage(templates, "templates/list.html") // defines "content"
 //	shell.Mount("GET /mail", web.Access{Role: web.User}, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 //		return shell.Render(w, r, v, web.View{Title: "mail.title", Page: page, Data: list})
 //	})

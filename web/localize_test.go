@@ -2,7 +2,9 @@ package web
 
 import (
 	"html/template"
+	"io/fs"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -50,5 +52,21 @@ func TestLazyPageIsParsedWhenShown(t *testing.T) {
 	files["late.html"] = &fstest.MapFile{Data: []byte(`{{define "content"}}late {{.Data}}{{end}}`)}
 	if got, err := show(); err != nil || !strings.Contains(got, "late &lt;b&gt;") {
 		t.Errorf("%s, %v", got, err)
+	}
+}
+
+// A node parses a page only when it is shown, so nothing else finds a slip in a rare one.
+func TestAllTemplatesParse(t *testing.T) {
+	shell, files := newTestShell(t).shell, os.DirFS(".")
+	for _, pattern := range []string{"templates/*.html", "*/templates/*.html"} {
+		names, err := fs.Glob(files, pattern)
+		if err != nil || len(names) == 0 {
+			t.Fatalf("%s: no files, %v", pattern, err)
+		}
+		for _, name := range names {
+			if _, err := shell.Page(files, name); err != nil {
+				t.Error(err)
+			}
+		}
 	}
 }

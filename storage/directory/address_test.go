@@ -1,6 +1,7 @@
 package directory_test
 
 import (
+	"strings"
 	"testing"
 
 	"trivet/storage"
@@ -73,4 +74,19 @@ func TestAddressesThatAreKept(t *testing.T) {
 	if err != nil || made.Address != "info@example.org" || len(made.Targets) != 1 {
 		t.Errorf("%+v, %v", made, err)
 	}
+}
+
+// Names of letters and digits skip IDNA, and in capitals go through it: both must end alike.
+func FuzzCanonicalDomain(f *testing.F) {
+	for _, name := range []string{"example.org.", "1.2", "a..b", ".a", "", "xn--bcher-kva.example",
+		strings.Repeat("a", 64) + ".org", strings.Repeat("a.", 127) + "a"} {
+		f.Add(name)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		got, err := directory.CanonicalDomain(name)
+		want, wantErr := directory.CanonicalDomain(strings.ReplaceAll(name, "a", "A"))
+		if got != want || (err == nil) != (wantErr == nil) {
+			t.Errorf("%q is %q, %v; with capitals %q, %v", name, got, err, want, wantErr)
+		}
+	})
 }

@@ -78,7 +78,7 @@ type lenientReader struct {
 // Read implements io.Reader.
 func (l *lenientReader) Read(p []byte) (int, error) {
 	n, err := l.r.Read(p)
-	if l.transformed || !hasEightBit(p[:n]) {
+	if l.transformed || !HasEightBit(p[:n]) {
 		return n, err
 	}
 	rest := l.r

@@ -41,7 +41,7 @@ func foldRune(r rune) rune { return unicode.ToLower(unicode.ToTitle(r)) }
 
 // AppendFolded appends src in the form in which texts are compared.
 func AppendFolded(dst, src []byte) []byte {
-	if hasEightBit(src) {
+	if HasEightBit(src) {
 		return append(dst, Fold(string(src))...)
 	}
 	dst = slices.Grow(dst, len(src))
@@ -68,7 +68,7 @@ var plainLetters = map[rune]string{'ß': "ss", 'æ': "ae", 'ø': "o", 'đ': "d",
 // character by character, so what a text contained before, it contains afterwards.
 func Unaccent(folded []byte) []byte {
 	const firstMark, lastMark = 0x300, 0x36f
-	if !hasEightBit(folded) {
+	if !HasEightBit(folded) {
 		return folded
 	}
 	out := folded[:0]

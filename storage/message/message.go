@@ -152,7 +152,7 @@ func (m *Message) Below(fields []byte) *Message {
 			below.Received++
 		}
 	}
-	if hasEightBit(fields) {
+	if HasEightBit(fields) {
 		below.Defects |= DefectEightBit | DefectEightBitField
 	}
 	return &below

@@ -160,7 +160,7 @@ func (s *Scanner) collect(envelope, outermost bool) string {
 		}
 		s.keep(id, f.Body)
 	}
-	if s.msg.Defects.Has(DefectEightBit) && hasEightBit(s.header) {
+	if s.msg.Defects.Has(DefectEightBit) && HasEightBit(s.header) {
 		s.msg.Defects |= DefectEightBitField
 	}
 	s.retained += len(s.text)

@@ -119,13 +119,13 @@ func (s *Scanner) survey(p []byte) {
 	if !s.msg.Defects.Has(DefectNUL) && bytes.IndexByte(p, 0) >= 0 {
 		s.msg.Defects |= DefectNUL
 	}
-	if !s.msg.Defects.Has(DefectEightBit) && hasEightBit(p) {
+	if !s.msg.Defects.Has(DefectEightBit) && HasEightBit(p) {
 		s.msg.Defects |= DefectEightBit
 	}
 }
 
-// hasEightBit reports whether p has a byte above 127.
-func hasEightBit(p []byte) bool {
+// HasEightBit reports whether p has a byte above 127.
+func HasEightBit(p []byte) bool {
 	const high = 0x8080808080808080
 	for len(p) >= 32 {
 		a, b := binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[8:])

@@ -58,25 +58,42 @@ func New(databases Databases, authenticator func() *auth.Authenticator, fresh fu
 	return s
 }
 
+// statementRoutes are those that run statements, by their patterns.
+var statementRoutes = map[string]func(
+	*Server, http.ResponseWriter, *http.Request, storage.SQLUser,
+) error{
+	"POST /api/v1/sql": (*Server).api,
+	"POST /db/execute": (*Server).rqliteExecute,
+	"GET /db/query":    (*Server).rqliteQuery,
+	"POST /db/query":   (*Server).rqliteQuery,
+	"POST /db/request": (*Server).rqliteRequest,
+}
+
 // Handlers are the paths that the server answers.
 func (s *Server) Handlers() map[string]http.Handler {
-	return map[string]http.Handler{
-		"POST /api/v1/sql": s.authenticated(s.running, s.api),
-		"POST /db/execute": s.authenticated(s.running, s.rqliteExecute),
-		"GET /db/query":    s.authenticated(s.running, s.rqliteQuery),
-		"POST /db/query":   s.authenticated(s.running, s.rqliteQuery),
-		"POST /db/request": s.authenticated(s.running, s.rqliteRequest),
-		"GET /db/backup":   s.authenticated(s.running, s.rqliteBackup),
-		"GET /status":      s.authenticated(s.running, rqliteStatus),
-		"GET /nodes":       s.authenticated(s.running, rqliteNodes),
+	handlers := map[string]http.Handler{
+		"GET /db/backup": s.authenticated(s.running, s.rqliteBackup),
+		"GET /status":    s.authenticated(s.running, rqliteStatus),
+		"GET /nodes":     s.authenticated(s.running, rqliteNodes),
 
 		"GET /api/v1/databases/{database}/changes": s.authenticated(s.following, s.follow),
 	}
+	for pattern, run := range statementRoutes {
+		handlers[pattern] = s.authenticated(s.running,
+			func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+				return run(s, w, r, user)
+			})
+	}
+	return handlers
 }
 
 // StatementPaths are those of [Server.Handlers] that run statements.
-func StatementPaths() []string {
-	return []string{"/db/query", "/db/execute", "/db/request", "/api/v1/sql"}
+func StatementPaths() (paths []string) {
+	for pattern := range statementRoutes {
+		_, path, _ := strings.Cut(pattern, " ")
+		paths = append(paths, path)
+	}
+	return paths
 }
 
 type answerer func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error

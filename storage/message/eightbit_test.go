@@ -1,4 +1,4 @@
-package smtp
+package message
 
 import (
 	"bytes"
@@ -6,12 +6,12 @@ import (
 )
 
 func TestEightBitIsFoundAnywhere(t *testing.T) {
-	text := bytes.Repeat([]byte{0x7f}, 21)
-	if hasEightBit(text) {
+	text := bytes.Repeat([]byte{0x7f}, 69)
+	if HasEightBit(text) {
 		t.Error("ASCII has it")
 	}
 	for i := range text {
-		if text[i]++; !hasEightBit(text) {
+		if text[i]++; !HasEightBit(text) {
 			t.Errorf("not found at %d", i)
 		}
 		text[i]--
