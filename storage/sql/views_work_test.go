@@ -58,15 +58,18 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 	return all
 }
 
-// TestOthersCostNoWork counts allocations, the least of several runs: what else goes on in the
+// TestOthersCostNoWork counts allocations, the least of many runs: what else goes on in the
 // process can only add to them. A row that is looked at is some.
 func TestOthersCostNoWork(t *testing.T) {
 	f, alice, bob, _ := viewed(t)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
+	// Under the race detector a sync.Pool drops every fourth item, and only one search in six
+	// finds all that it needs. That none of these runs does has a chance below 1e-15.
+	const runs = 200
 	least := func(name string, ask func() error) float64 {
 		count := math.Inf(1)
-		for range 20 {
+		for range runs {
 			count = min(count, testing.AllocsPerRun(1, func() {
 				if err := ask(); err != nil {
 					t.Errorf("%s: %v", name, err)
