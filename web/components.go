@@ -8,10 +8,14 @@ import (
 
 var iconName = regexp.MustCompile(` id="([^"]+)"`)
 
-// showComponents is the page of the manual that shows every component.
+// showComponents is the page of the manual that shows every component. Few open it, so it is
+// parsed when somebody does.
 func (s *Shell) showComponents(manual fs.FS) Handler {
-	page := s.LazyPage(manual, "components.html")
 	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
+		page, err := s.Page(manual, "components.html")
+		if err != nil {
+			return err
+		}
 		sheet, err := ownAssets.ReadFile("assets/icons.svg")
 		if err != nil {
 			return err

@@ -38,7 +38,7 @@ func TestLocalizedPages(t *testing.T) {
 }
 
 func TestLazyPageIsParsedWhenShown(t *testing.T) {
-	shell, files := newTestShell(t).shell, fstest.MapFS{}
+	shell, files := newTestShell(t).shell, fstest.MapFS{"late.html": {Data: []byte("{{")}}
 	page := shell.LazyPage(files, "late.html")
 	show := func() (string, error) {
 		w := httptest.NewRecorder()
@@ -47,12 +47,22 @@ func TestLazyPageIsParsedWhenShown(t *testing.T) {
 		return w.Body.String(), err
 	}
 	if _, err := show(); err == nil || !strings.Contains(err.Error(), "late.html") {
-		t.Errorf("a page without its file: %v", err)
+		t.Errorf("a broken page: %v", err)
 	}
 	files["late.html"] = &fstest.MapFile{Data: []byte(`{{define "content"}}late {{.Data}}{{end}}`)}
 	if got, err := show(); err != nil || !strings.Contains(got, "late &lt;b&gt;") {
 		t.Errorf("%s, %v", got, err)
 	}
+}
+
+func TestLazyPageNeedsItsFilesAtOnce(t *testing.T) {
+	shell := newTestShell(t).shell
+	defer func() {
+		if got := recover(); got != "web: no template lsit.html" {
+			t.Errorf("a misspelt name: %v", got)
+		}
+	}()
+	shell.LazyPage(fstest.MapFS{"frame.html": {}, "list.html": {}}, "frame.html", "lsit.html")
 }
 
 // A node parses a page only when it is shown, so nothing else finds a slip in a rare one.

@@ -218,7 +218,13 @@ func (s *Shell) Page(files fs.FS, names ...string) (*template.Template, error) {
 
 // LazyPage returns a stand-in for [Shell.Page], which [Shell.Render] parses when it is first shown.
 // Parsed, all pages of a node take 10 MiB that each garbage collection has to go through.
+// It panics at once for a name that no file has.
 func (s *Shell) LazyPage(files fs.FS, names ...string) *template.Template {
+	for _, name := range names {
+		if found, _ := fs.Glob(files, name); len(found) == 0 {
+			panic("web: no template " + name)
+		}
+	}
 	standIn := template.New(layoutName)
 	s.localized.parsers.Store(standIn, func() (*template.Template, error) {
 		return s.Page(files, names...)
