@@ -98,6 +98,8 @@ type remote struct {
 	answer func(line string) string
 	final  func(m received) string // to a whole message; empty: 250
 
+	answering sync.Mutex // sessions take turns in answer, which may count
+
 	mu          sync.Mutex
 	messages    []received
 	connections int
@@ -159,6 +161,26 @@ func (r *remote) got() []received {
 	return slices.Clone(r.messages)
 }
 
+// takeLogins has a remote offer these mechanisms, and accept anybody.
+func (r *remote) takeLogins(mechanisms string) {
+	r.extensions = []string{"AUTH " + mechanisms}
+	r.answer = func(line string) string {
+		if strings.HasPrefix(line, "AUTH") {
+			return "235 2.7.0 welcome"
+		}
+		return ""
+	}
+}
+
+// logins returns the AUTH commands so far.
+func (r *remote) logins() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(r.commands), func(line string) bool {
+		return !strings.HasPrefix(line, "AUTH")
+	})
+}
+
 type remoteSession struct {
 	*remote
 	conn net.Conn
@@ -195,7 +217,10 @@ func (s *remoteSession) run() {
 // command executes one and reports whether the session goes on.
 func (s *remoteSession) command(line string) bool {
 	if s.answer != nil {
-		switch a := s.answer(line); a {
+		s.answering.Lock()
+		a := s.answer(line)
+		s.answering.Unlock()
+		switch a {
 		case "":
 		case "drop":
 			return false

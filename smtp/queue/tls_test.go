@@ -300,17 +300,9 @@ func TestSmarthost(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
 	f.zone.a["smart.example"] = []netip.Addr{netip.MustParseAddr("10.9.9.9")}
-	var said []string
 	r := f.remote("10.9.9.9", func(r *remote) {
 		r.tls = &tls.Config{Certificates: []tls.Certificate{good}}
-		r.extensions = []string{"AUTH LOGIN PLAIN"}
-		r.answer = func(line string) string {
-			if strings.HasPrefix(line, "AUTH") {
-				said = append(said, line)
-				return "235 2.7.0 welcome"
-			}
-			return ""
-		}
+		r.takeLogins("LOGIN PLAIN")
 	})
 	f.must(f.SetRoute(ctx, storage.QueueRoute{Domain: "*", Host: "smart.example", Port: 587, TLS: "verify", User: "us", Password: "secret"}))
 	routes, err := f.Routes(ctx)
@@ -321,6 +313,7 @@ func TestSmarthost(t *testing.T) {
 	f.start(func(c *Config) { c.RootCAs = pool })
 	f.send(sample, nil, "bob@anywhere.example")
 	f.drained()
+	said := r.logins()
 	if len(r.got()) != 1 || !r.got()[0].tls || len(said) != 1 || said[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
 		t.Fatalf("got %+v, said %q", r.got(), said)
 	}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/mail"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,17 +27,9 @@ func TestSenderRoute(t *testing.T) {
 	f.zone.a["smart.example"] = []netip.Addr{netip.MustParseAddr("10.9.9.9")}
 	f.zone.host("example.net", "192.0.2.1")
 	f.zone.fail["broken.example"] = true // whose DNS is of no interest to the smarthost's users
-	auth := ""
 	smart := f.remote("10.9.9.9", func(r *remote) {
 		r.tls = &tls.Config{Certificates: []tls.Certificate{cert}}
-		r.extensions = []string{"AUTH PLAIN"}
-		r.answer = func(line string) string {
-			if strings.HasPrefix(line, "AUTH") {
-				auth = line
-				return "235 2.7.0 welcome"
-			}
-			return ""
-		}
+		r.takeLogins("PLAIN")
 	})
 	direct, inside := f.remote("192.0.2.1"), f.remote("10.1.1.1")
 	f.must(f.SetRoute(ctx, storage.QueueRoute{Domain: "example.org", Host: "smart.example", Port: 587, TLS: "verify", User: "us", Password: "secret", Sender: true}))
@@ -54,7 +47,9 @@ func TestSenderRoute(t *testing.T) {
 		}
 		return n
 	}
-	if count(smart) != 4 || count(direct) != 1 || count(inside) != 1 || auth != "AUTH PLAIN "+encode64("\x00us\x00secret") {
+	auth := slices.Compact(smart.logins()) // one for each connection
+	if count(smart) != 4 || count(direct) != 1 || count(inside) != 1 ||
+		len(auth) != 1 || auth[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
 		t.Fatalf("the smarthost got %+v, the others %+v, %+v; it was told %q", smart.got(), direct.got(), inside.got(), auth)
 	}
 }
