@@ -31,8 +31,8 @@ func TestBenchIMAP(t *testing.T) {
 	}
 	servers := []*benched{benchedNode(t, "trivet", ""), benchedPeer(t)}
 	only := regexp.MustCompile(os.Getenv("TRIVET_BENCH_ONLY"))
-	table := map[string][]imapCost{}
-	var order []string
+	benches := slices.DeleteFunc(imapBenches(count),
+		func(b imapBench) bool { return !only.MatchString(b.name) })
 	for _, s := range servers {
 		s.fill(t, count)
 	}
@@ -42,35 +42,38 @@ func TestBenchIMAP(t *testing.T) {
 		}
 	}
 	rounds := number(t, "TRIVET_BENCH_ROUNDS", 3)
+	turns := make([]imapTurns, len(benches))
 	for round := range rounds {
-		for _, b := range imapBenches(count) {
-			if !only.MatchString(b.name) {
-				continue
-			}
-			if round == 0 {
-				order = append(order, b.name)
-			}
-			for i, s := range servers {
-				took := s.measure(t, b)
-				if best := table[b.name]; len(best) <= i {
-					table[b.name] = append(best, took)
-				} else {
-					best[i] = imapCost{min(best[i].took, took.took), min(best[i].used, took.used)}
-				}
+		for i, b := range benches {
+			for _, side := range []int{round % 2, 1 - round%2} { // who is first has colder caches
+				turns[i][side] = append(turns[i][side], servers[side].measure(t, b))
 			}
 		}
 	}
 	var out bytes.Buffer
 	w := tabwriter.NewWriter(&out, 0, 4, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "%d messages, best of %d\ttrivet\t%s\t%[3]s/trivet\t"+
-		"CPU of trivet\tCPU of %[3]s\t%[3]s/trivet\t\n", count, rounds, servers[1].name)
-	for _, name := range order {
-		d := table[name]
-		fmt.Fprintf(w, "%s\t%.2f ms\t%.2f ms\t%.2f\t%.2f ms\t%.2f ms\t%.2f\t\n", name, ms(d[0].took), ms(d[1].took), float64(d[1].took)/float64(d[0].took),
-			ms(d[0].used), ms(d[1].used), float64(d[1].used)/float64(d[0].used))
+	fmt.Fprintf(w, "%d messages, best of %d\ttrivet\t%s\tmedian of %[3]s/trivet\t"+
+		"CPU of trivet\tCPU of %[3]s\tmedian of %[3]s/trivet\t\n", count, rounds, servers[1].name)
+	for i, b := range benches {
+		fmt.Fprintf(w, "%s\t%s\t%s\t\n", b.name,
+			turns[i].columns(func(c imapCost) time.Duration { return c.took }),
+			turns[i].columns(func(c imapCost) time.Duration { return c.used }))
 	}
 	w.Flush()
 	t.Logf("\n%s", out.String())
+}
+
+// imapTurns is what an operation cost Trivet, and the peer, in each round.
+type imapTurns [2][]imapCost
+
+// columns has the best time of each, and the median of the rounds' ratios.
+func (turns imapTurns) columns(of func(imapCost) time.Duration) string {
+	var ours, theirs, ratios []float64
+	for i := range turns[0] {
+		ours, theirs = append(ours, ms(of(turns[0][i]))), append(theirs, ms(of(turns[1][i])))
+		ratios = append(ratios, theirs[i]/ours[i])
+	}
+	return fmt.Sprintf("%.2f ms\t%.2f ms\t%.2f", slices.Min(ours), slices.Min(theirs), median(ratios))
 }
 
 func benchedNode(t *testing.T, name, binary string) *benched {
