@@ -29,7 +29,7 @@ var tuneRuntime = sync.OnceFunc(func() {
 
 // maxHeadroom is how much garbage may gather beside a small heap. At Go's default a node under load
 // would collect dozens of times a second.
-const maxHeadroom = 24 << 20
+const maxHeadroom = 16 << 20
 
 // paceCollector sets GOGC for the heap that is live, now and after each collection.
 func paceCollector(headroom uint64) {

@@ -38,14 +38,19 @@ func openWriter(path string, pragmas ...string) (*Conn, error) {
 	return c, nil
 }
 
+// readerCache is small because SQLite has one cache for the process, as large as the sizes of all
+// connections together, and a busy reader takes pages from idle ones. Each reader that a burst has
+// opened adds its size for good.
+const readerCache = "cache_size=-256"
+
 // openReader opens a connection that cannot write, not even by mistake.
-func openReader(path string, pragmas ...string) (*Conn, error) {
+func openReader(path string) (*Conn, error) {
 	c, err := openConn(path, sqlite.OpenReadWrite)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range append([]string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=MEMORY",
-		"cache_size=-2048"}, pragmas...) {
+	for _, p := range []string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=MEMORY",
+		readerCache} {
 		if err := c.script("PRAGMA " + p); err != nil {
 			c.close()
 			return nil, fmt.Errorf("pragma %s: %w", p, err)

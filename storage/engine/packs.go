@@ -34,9 +34,6 @@ type packs struct {
 	table []packFile // by first
 }
 
-// packCache, of a reader, is small, because a body is seldom read again soon.
-const packCache = "cache_size=-512"
-
 type packFile struct {
 	id    int64
 	first int64 // smallest chunk id
@@ -71,7 +68,7 @@ func (p *packs) add(id, first int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.table = append(p.table, packFile{id: id, first: first,
-		pool: newPool(p.path(id), p.readers, packCache)})
+		pool: newPool(p.path(id), p.readers)})
 }
 
 // use makes a pack the one that takes new chunks.

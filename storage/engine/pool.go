@@ -11,10 +11,9 @@ var errClosed = Fail("read", KindUnavailable, "the state of this node is closed"
 
 // pool is a bounded set of read-only connections to one file, opened on demand.
 type pool struct {
-	path    string
-	pragmas []string
-	lent    chan struct{} // one token for each connection in use
-	gone    chan struct{} // closed with the pool
+	path string
+	lent chan struct{} // one token for each connection in use
+	gone chan struct{} // closed with the pool
 
 	opening sync.Mutex
 
@@ -22,9 +21,8 @@ type pool struct {
 	idle []*Conn // a stack: the one that was used last has the warmest cache
 }
 
-func newPool(path string, size int, pragmas ...string) *pool {
-	return &pool{path: path, pragmas: pragmas, lent: make(chan struct{}, size),
-		gone: make(chan struct{})}
+func newPool(path string, size int) *pool {
+	return &pool{path: path, lent: make(chan struct{}, size), gone: make(chan struct{})}
 }
 
 // with lends a connection to f. It waits while all are in use.
@@ -73,7 +71,7 @@ func (p *pool) open() (*Conn, error) {
 	if c := p.pop(); c != nil {
 		return c, nil
 	}
-	return openReader(p.path, p.pragmas...)
+	return openReader(p.path)
 }
 
 // await takes a token; one that is free also for a context that has ended.
