@@ -33,12 +33,16 @@ const maxHeadroom = 16 << 20
 
 // paceCollector sets GOGC for the heap that is live, now and after each collection.
 func paceCollector(headroom uint64) {
-	debug.SetGCPercent(gcPercent(readMetric("/gc/heap/live:bytes"), headroom))
+	debug.SetGCPercent(gcPercent(readMetric("/gc/heap/live:bytes"),
+		readMetric("/gc/scan/heap:bytes"), headroom))
 	runtime.AddCleanup(new(*byte), paceCollector, headroom)
 }
 
-func gcPercent(live, headroom uint64) int {
-	return int(max(100, min(400, 100*headroom/max(live, 1))))
+// gcPercent is below Go's 100 only for a heap of mostly buffers, such as those of the search index:
+// a collection costs by what has pointers.
+func gcPercent(live, scannable, headroom uint64) int {
+	garbage := max(headroom, min(live, 2*scannable))
+	return int(max(50, min(400, 100*garbage/max(live, 1))))
 }
 
 const (
