@@ -1,18 +1,23 @@
 package web
 
 import (
+	"html/template"
 	"io/fs"
 	"net/http"
 	"regexp"
+	"sync"
 )
 
 var iconName = regexp.MustCompile(` id="([^"]+)"`)
 
-// showComponents is the page of the manual that shows every component. Few open it, so it is
-// parsed when somebody does.
+// showComponents is the page of the manual that shows every component. It is no
+// [Shell.LazyPage], because a manual need not have it.
 func (s *Shell) showComponents(manual fs.FS) Handler {
+	parse := sync.OnceValues(func() (*template.Template, error) {
+		return s.Page(manual, "components.html")
+	})
 	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
-		page, err := s.Page(manual, "components.html")
+		page, err := parse()
 		if err != nil {
 			return err
 		}

@@ -65,6 +65,23 @@ func TestLazyPageNeedsItsFilesAtOnce(t *testing.T) {
 	shell.LazyPage(fstest.MapFS{"frame.html": {}, "list.html": {}}, "frame.html", "lsit.html")
 }
 
+// Anybody may ask for the page of components, so a request must leave nothing behind.
+func TestComponentsAreParsedOnce(t *testing.T) {
+	shell := newTestShell(t).shell
+	show := shell.showComponents(fstest.MapFS{
+		"components.html": {Data: []byte(`{{define "content"}}{{end}}`)}})
+	before := shell.localized.made.Load()
+	for range 3 {
+		err := show(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), &Visit{Language: "en"})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if made := shell.localized.made.Load() - before; made != 1 {
+		t.Errorf("three requests made %d copies of the page", made)
+	}
+}
+
 // A node parses a page only when it is shown, so nothing else finds a slip in a rare one.
 func TestAllTemplatesParse(t *testing.T) {
 	shell, files := newTestShell(t).shell, os.DirFS(".")

@@ -64,7 +64,7 @@ func TestOthersCostNoWork(t *testing.T) {
 	f, alice, bob, _ := viewed(t)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
-	// Under the race detector a sync.Pool drops every fourth item, and only one search in six
+	// Under the race detector a sync.Pool drops one item in four, and only one search in six
 	// finds all that it needs. That none of these runs does has a chance below 1e-15.
 	const runs = 200
 	least := func(name string, ask func() error) float64 {
