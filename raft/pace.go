@@ -13,11 +13,9 @@ const (
 	// leastPackets may always be on their way: a single one is acknowledged only after a pause.
 	leastPackets = 2
 	// unprovenRate, in bytes a second, is what a link is taken to carry that has not been kept busy for provenFor. A quicker one
-	// shows that within a millisecond.
+	// doubles that with each look.
 	unprovenRate = 64 << 10
 	provenFor    = time.Second
-	// sampleTime is how long the bytes that arrive are counted, unless all do before.
-	sampleTime = 20 * time.Millisecond
 	// lookAgain is how long what a look at the link has allowed holds good.
 	lookAgain = 5 * time.Millisecond
 	// pauseLeast is the time to the second look while there is no room; it doubles up to pauseMost.
@@ -100,18 +98,22 @@ func (p *pace) window(l link) int64 {
 	return max(leastPackets*l.packet, int64(p.rate*(min(l.roundTrip, 4*p.ahead)+p.ahead).Seconds()))
 }
 
-// measure learns the rate of the link while there is more to write than it takes.
+// measure learns the rate of the link while there is more to write than it takes. The bytes of a sample count as if they had
+// taken all of its time: a traffic shaper lets a burst pass at once, which says nothing about what it does with the rest.
 func (p *pace) measure(now time.Time, arrived int64, l link, waited bool) {
 	if now.Sub(p.proven) > provenFor && (p.rate == 0 || p.rate > unprovenRate) {
 		p.rate = unprovenRate
 	}
-	took := now.Sub(p.since)
+	took, sample := now.Sub(p.since), max(p.ahead, l.roundTrip)
+	rate := float64(arrived-p.from) / max(took, sample).Seconds()
 	switch {
 	case !waited && now.Sub(p.looked) > lookAgain:
 		p.from, p.since = arrived, now
-	case waited && arrived > p.from && (l.underWay == 0 || took >= max(sampleTime, l.roundTrip)):
-		p.rate = float64(arrived-p.from) / took.Seconds()
-		p.from, p.since, p.proven = arrived, now, now
+	case waited && arrived > p.from && took >= sample:
+		p.rate, p.proven = rate, now
+		p.from, p.since = arrived, now
+	case rate > p.rate:
+		p.rate, p.proven = rate, now
 	}
 }
 
