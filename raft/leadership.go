@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	hraft "github.com/hashicorp/raft"
@@ -71,8 +72,12 @@ func (n *Node) followLeader() {
 	defer n.raft.DeregisterObserver(observer)
 	defer n.leader.set("")
 	for {
+		before, _ := n.leader.current()
 		_, id := n.raft.LeaderWithID()
 		n.leader.set(string(id))
+		if before == n.cfg.NodeID && before != string(id) && n.transport != nil {
+			n.transport.cutAppends()
+		}
 		if id != "" {
 			n.removed.Store(false)
 		}
@@ -86,6 +91,22 @@ func (n *Node) followLeader() {
 
 // leads says whether this node is the leader.
 func (n *Node) leads() bool { return n.log.running.Load() && n.raft.State() == hraft.Leader }
+
+var (
+	errDiskHangs = errors.New("this node's disk hangs: it leaves the lead to another")
+	errDeposed   = errors.New("this node leads no more")
+)
+
+// silent returns why this node must not speak as the leader of a term, or nil.
+func (n *Node) silent(term uint64) error {
+	switch {
+	case n.faults.has(partDisk):
+		return errDiskHangs
+	case !n.leads() || n.raft.CurrentTerm() != term:
+		return errDeposed
+	}
+	return nil
+}
 
 // servers returns the members as this node knows them.
 func (n *Node) servers() []hraft.Server { return n.raft.GetConfiguration().Configuration().Servers }

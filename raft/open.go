@@ -232,7 +232,7 @@ func (n *Node) startMember() error {
 	n.transport = newTransport(n.port, func(id hraft.ServerID) bool {
 		_, known := n.member(string(id))
 		return known && n.leads()
-	}, n.states.fit, n.states.prepare, func() bool { return n.faults.has(partDisk) })
+	}, n.states.fit, n.states.prepare, n.silent)
 	n.log.markers.stalled = func() { n.port.dropRaft(func(inbound bool, _ string) bool { return inbound }) }
 	r, err := n.startRaft(n.transport)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 // ever in AppendEntries for room that only a taken answer makes. Its Shutdown would wait for that.
 type pipeline struct {
 	hraft.AppendPipeline
-	silent  func() bool // see transport
+	silent  func(term uint64) error // see transport
 	answers chan hraft.AppendFuture
 	stop    context.Context // done when it is closed, or the transport
 	cancel  context.CancelFunc
@@ -20,7 +20,7 @@ type pipeline struct {
 	told   time.Time // when that changed
 }
 
-func newPipeline(stop context.Context, inner hraft.AppendPipeline, silent func() bool) *pipeline {
+func newPipeline(stop context.Context, inner hraft.AppendPipeline, silent func(uint64) error) *pipeline {
 	p := &pipeline{AppendPipeline: inner, silent: silent, answers: make(chan hraft.AppendFuture)}
 	p.stop, p.cancel = context.WithCancel(stop)
 	go p.relay()
@@ -58,8 +58,8 @@ func (p *pipeline) Close() error {
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) (hraft.AppendFuture, error) {
-	if p.silent() {
-		return nil, errSilent
+	if err := p.silent(args.Term); err != nil {
+		return nil, err
 	}
 	args.Entries, args.LeaderCommitIndex = bounded(args.Entries), p.paced(args.LeaderCommitIndex)
 	return p.AppendPipeline.AppendEntries(args, resp)

@@ -152,7 +152,7 @@ func (p *port) handshake(conn net.Conn) (*trackedConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	tracked := p.track(conn, true)
+	tracked := p.track(conn, laneOther)
 	secure := tls.Server(tracked, config)
 	ctx, cancel := context.WithTimeout(p.stop, handshakeTimeout)
 	defer cancel()
@@ -191,11 +191,10 @@ func (p *port) dropRaft(which func(inbound bool, peer string) bool) {
 	p.drop(func(c *trackedConn) bool { return c.protocol == protocolRaft && which(c.inbound, c.peer) })
 }
 
-// dial connects to the node named id, which the configuration has at address; an empty id is any node. What is not paced goes
-// ahead of everything else.
-func (p *port) dial(ctx context.Context, id, address, protocol string, paced bool) (*trackedConn, error) {
+// dial connects to the node named id, which the configuration has at address; an empty id is any node.
+func (p *port) dial(ctx context.Context, id, address, protocol string, lane lane) (*trackedConn, error) {
 	at := p.whereabouts.of(id, address)
-	conn, err := p.connect(ctx, id, at, protocol, paced)
+	conn, err := p.connect(ctx, id, at, protocol, lane)
 	if err != nil && at != address {
 		p.whereabouts.note(id, finding{}) // it may be back
 	}
@@ -203,7 +202,7 @@ func (p *port) dial(ctx context.Context, id, address, protocol string, paced boo
 }
 
 // connect is dial to exactly that address.
-func (p *port) connect(ctx context.Context, id, address, protocol string, paced bool) (*trackedConn, error) {
+func (p *port) connect(ctx context.Context, id, address, protocol string, lane lane) (*trackedConn, error) {
 	config, err := p.cfg.clientTLS(id, protocol)
 	if err != nil {
 		return nil, err
@@ -214,7 +213,7 @@ func (p *port) connect(ctx context.Context, id, address, protocol string, paced 
 	if err != nil {
 		return nil, err
 	}
-	tracked := p.track(conn, paced)
+	tracked := p.track(conn, lane)
 	p.mu.Lock()
 	tracked.secure, tracked.peer, tracked.protocol = tls.Client(tracked, config), id, protocol
 	p.mu.Unlock()
@@ -229,9 +228,9 @@ func (p *port) connect(ctx context.Context, id, address, protocol string, paced 
 	return tracked, nil
 }
 
-func (p *port) track(conn net.Conn, paced bool) *trackedConn {
-	tracked := &trackedConn{Conn: conn, port: p}
-	if paced {
+func (p *port) track(conn net.Conn, lane lane) *trackedConn {
+	tracked := &trackedConn{Conn: conn, port: p, lane: lane}
+	if lane != laneQuick {
 		boundUnsent(conn)
 		tracked.pace = &pace{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat}
 	}
@@ -281,14 +280,14 @@ func (p *port) Accept() (net.Conn, error) {
 
 // Dial implements raft.StreamLayer; target is one of joinTarget's.
 func (p *port) Dial(target hraft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return p.dialRaft(target, timeout, true)
+	return p.dialRaft(target, timeout, laneOther)
 }
 
-func (p *port) dialRaft(target hraft.ServerAddress, timeout time.Duration, paced bool) (net.Conn, error) {
+func (p *port) dialRaft(target hraft.ServerAddress, timeout time.Duration, lane lane) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.stop, min(timeout, raftDialTimeout))
 	defer cancel()
 	id, address := splitTarget(string(target))
-	conn, err := p.dial(ctx, id, address, protocolRaft, paced)
+	conn, err := p.dial(ctx, id, address, protocolRaft, lane)
 	if err != nil {
 		return nil, err
 	}
@@ -307,6 +306,15 @@ type advertised string
 func (a advertised) Network() string { return "tcp" }
 func (a advertised) String() string  { return string(a) }
 
+// lane is what a connection was made for.
+type lane int
+
+const (
+	laneOther  lane = iota // states, the RPC, and whatever is accepted
+	laneQuick              // heartbeats and votes, which go ahead of all else
+	laneAppend             // entries, which are of no use after their term
+)
+
 // trackedConn is a connection that the port can close. secure is the TLS connection on top of it.
 type trackedConn struct {
 	net.Conn
@@ -314,6 +322,7 @@ type trackedConn struct {
 	secure   *tls.Conn
 	peer     string
 	protocol string
+	lane     lane
 	inbound  bool
 	stranger bool
 	pace     *pace // nil: it goes ahead of what has one

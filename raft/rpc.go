@@ -119,7 +119,7 @@ func (r *rpc) dial(ctx context.Context, _, hostPort string) (net.Conn, error) {
 			return nil, &dialError{fmt.Errorf("%w: %q", ErrNotMember, id)}
 		}
 	}
-	conn, err := r.port.dial(ctx, id, address, protocolRPC, true)
+	conn, err := r.port.dial(ctx, id, address, protocolRPC, laneOther)
 	if err != nil {
 		return nil, &dialError{err}
 	}

@@ -36,18 +36,20 @@ const (
 // that a node that is gone is noticed soon and one that is busy is not given up. It also bounds the bytes of an append, which
 // the library counts in entries, and keeps the library's back-off, up to 10 s, away from a node that has just come back.
 type transport struct {
-	quick, bulk *hraft.NetworkTransport
-	port        *port
-	consumer    chan hraft.RPC
-	stop        context.Context
-	cancel      context.CancelFunc
-	active      sync.WaitGroup
+	// bulk sends states, and receives everything.
+	quick, appends, bulk *hraft.NetworkTransport
+
+	port     *port
+	consumer chan hraft.RPC
+	stop     context.Context
+	cancel   context.CancelFunc
+	active   sync.WaitGroup
 	// leads says whether this node still leads a cluster of which id is a member.
 	leads func(id hraft.ServerID) bool
 	// fit returns why a state cannot be sent to a node, or nil.
 	fit func(id hraft.ServerID) error
-	// silent says whether this node must not go on leading.
-	silent func() bool
+	// silent returns why this node must not speak as the leader of a term, or nil.
+	silent func(term uint64) error
 	// prepare returns once a node has got what a state does not contain.
 	prepare func(id hraft.ServerID) error
 
@@ -61,25 +63,29 @@ var (
 	_ hraft.WithClose   = (*transport)(nil)
 )
 
-func newTransport(p *port, leads func(hraft.ServerID) bool, fit, prepare func(hraft.ServerID) error, silent func() bool) *transport {
+func newTransport(p *port, leads func(hraft.ServerID) bool, fit, prepare func(hraft.ServerID) error, silent func(uint64) error) *transport {
 	cfg := p.cfg
 	t := &transport{port: p, consumer: make(chan hraft.RPC), leads: leads, fit: fit, prepare: prepare, silent: silent, heard: map[hraft.ServerID]time.Time{}}
 	t.stop, t.cancel = context.WithCancel(context.Background())
 	logger := newLibraryLogger(cfg.Logger)
-	t.quick = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p},
+	t.quick = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneQuick},
 		MaxPool: pooled, Timeout: max(2*cfg.HeartbeatTimeout, quickTimeoutLeast)})
-	t.bulk = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: p,
+	t.appends = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneAppend},
 		MaxPool: pooled, Timeout: bulkTimeout})
+	t.bulk = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: p, Timeout: bulkTimeout})
 	t.bulk.TimeoutScale = bulkScale
 	t.active.Go(func() { t.relay(t.bulk.Consumer()) })
 	return t
 }
 
-// outbound is a StreamLayer that nobody connects to, and whose connections go ahead of all others.
-type outbound struct{ *port }
+// outbound is a StreamLayer that nobody connects to.
+type outbound struct {
+	*port
+	lane lane
+}
 
 func (o outbound) Dial(target hraft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return o.dialRaft(target, timeout, false)
+	return o.dialRaft(target, timeout, o.lane)
 }
 
 func (o outbound) Accept() (net.Conn, error) {
@@ -160,7 +166,12 @@ func closedConn(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.As(err, &op) && op.Op != "dial"
 }
 
-var errSilent = errors.New("this node's disk hangs: it leaves the lead to another")
+// cutAppends gives up the appends under way, when this node leads no more. On a slow link they would go on beside those of the
+// next term and keep its heartbeats waiting, and so each election would cause another.
+func (t *transport) cutAppends() {
+	t.appends.CloseStreams()
+	t.port.drop(func(c *trackedConn) bool { return c.lane == laneAppend })
+}
 
 func isHeartbeat(args *hraft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == 0
@@ -169,9 +180,9 @@ func isHeartbeat(args *hraft.AppendEntriesRequest) bool {
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest,
 	resp *hraft.AppendEntriesResponse) error {
-	if t.silent() {
+	if err := t.silent(args.Term); err != nil {
 		t.pause(refusedPause)
-		return errSilent
+		return err
 	}
 	to := joinTarget(id, target)
 	if isHeartbeat(args) {
@@ -180,7 +191,7 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 		return err
 	}
 	args.Entries = bounded(args.Entries)
-	err := t.bulk.AppendEntries(id, to, args, resp)
+	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
 	case err != nil:
 		t.untilReached(id)
@@ -239,7 +250,7 @@ func (t *transport) pause(d time.Duration) {
 
 // AppendEntriesPipeline implements raft.Transport.
 func (t *transport) AppendEntriesPipeline(id hraft.ServerID, target hraft.ServerAddress) (hraft.AppendPipeline, error) {
-	inner, err := t.bulk.AppendEntriesPipeline(id, joinTarget(id, target))
+	inner, err := t.appends.AppendEntriesPipeline(id, joinTarget(id, target))
 	if err != nil {
 		return nil, err
 	}
@@ -313,7 +324,7 @@ func (t *transport) SetHeartbeatHandler(handle func(hraft.RPC)) { t.bulk.SetHear
 // Close implements raft.WithClose.
 func (t *transport) Close() error {
 	t.cancel()
-	err := errors.Join(t.quick.Close(), t.bulk.Close())
+	err := errors.Join(t.quick.Close(), t.appends.Close(), t.bulk.Close())
 	t.port.dropRaft(func(bool, string) bool { return true })
 	t.active.Wait()
 	return err

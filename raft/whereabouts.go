@@ -110,7 +110,7 @@ func (n *caretaker) lookAt(ctx context.Context, s hraft.Server, address string) 
 	if address == "" || address == string(s.Address) {
 		return
 	}
-	conn, err := n.port.connect(ctx, string(s.ID), address, protocolRPC, true)
+	conn, err := n.port.connect(ctx, string(s.ID), address, protocolRPC, laneOther)
 	if err != nil {
 		return // somebody else is there, or nobody
 	}

@@ -1,0 +1,77 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"time"
+
+	hraft "github.com/hashicorp/raft"
+)
+
+// clogged is a connection that carries a megabyte, and then says so and takes no more until it is closed.
+type clogged struct {
+	net.Conn
+	written int
+	full    chan<- *clogged
+	closed  context.Context
+	end     context.CancelFunc
+}
+
+func (c *clogged) Write(p []byte) (int, error) {
+	if c.written += len(p); c.written > 1<<20 {
+		select {
+		case c.full <- c:
+		case <-c.closed.Done():
+		}
+		<-c.closed.Done()
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *clogged) Close() error {
+	c.end()
+	return c.Conn.Close()
+}
+
+// clog has a node make connections that are clogged.
+func clog(cfg *Config, full chan<- *clogged) {
+	dial := cfg.dial
+	cfg.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		c := &clogged{Conn: conn, full: full}
+		c.closed, c.end = context.WithCancel(context.Background())
+		return c, nil
+	}
+}
+
+// TestAppendsEndWithTheirTerm: what a deposed leader went on sending would fill a slow link beside the appends of the next term.
+func TestAppendsEndWithTheirTerm(t *testing.T) {
+	full := make(chan *clogged)
+	c := three(t, func(cfg *Config) {
+		clog(cfg, full)
+		cfg.HeartbeatTimeout, cfg.LeaseTimeout = 20*time.Second, 20*time.Second
+	})
+	leader, next := c.leader(), c.followers()[0].cfg
+	term := leader.Status().Term
+	leader.raft.Apply(make([]byte, 2<<20), 0)
+	underWay := []*clogged{<-full, <-full}
+
+	leader.transport.learn(next.NodeID, next.Address, committed{Leader: term + 1})
+	for _, conn := range underWay {
+		select {
+		case <-conn.closed.Done():
+		case <-testContext(t).Done():
+			t.Fatal("an append goes on")
+		}
+	}
+	late := &hraft.AppendEntriesRequest{Term: term, PrevLogEntry: 1}
+	err := leader.transport.AppendEntries(hraft.ServerID(next.NodeID), hraft.ServerAddress(next.Address), late, &hraft.AppendEntriesResponse{})
+	if !errors.Is(err, errDeposed) {
+		t.Errorf("another append of that term: %v", err)
+	}
+}
