@@ -312,7 +312,7 @@ func (c *cluster) keepSending(worker int, accounts []string, sent *outbox, pause
 // offer tries one node after another until a message is accepted.
 func (c *cluster) offer(m mail, first int) error {
 	var last error
-	for i := range 10_000 {
+	for i, begun := 0, time.Now(); time.Since(begun) < 5*patience; i++ {
 		s, err := dialSMTP(c.nodes[(first+i)%len(c.nodes)].at("smtp"))
 		if err == nil {
 			s.limit = 10 * time.Second // a stopped node answers nothing
