@@ -207,7 +207,11 @@ func (n *node) launch() {
 	cmd := n.exec(context.Background(), append(args, n.flags...)...)
 	cmd.Dir, cmd.Env = n.dir, append(os.Environ(), n.env...)
 	n.log = &bytes.Buffer{}
-	cmd.Stdout = io.MultiWriter(n.log, n.keptLog())
+	cmd.Stdout = n.log
+	kept := n.keptLog()
+	if kept != nil {
+		cmd.Stdout = io.MultiWriter(n.log, kept)
+	}
 	if n.quiet {
 		file, err := os.Create(n.data + ".log")
 		if err != nil {
@@ -223,23 +227,23 @@ func (n *node) launch() {
 	exited := make(chan struct{})
 	go func() {
 		cmd.Wait()
+		kept.Close() // not with the test: a process outlives the subtest that started it
 		close(exited)
 	}()
 	n.process, n.exited = cmd, exited
 }
 
 // keptLog is a file for the log in the folder that TRIVET_TEST_LOGS names, if it does.
-func (n *node) keptLog() io.Writer {
+func (n *node) keptLog() *os.File {
 	dir := os.Getenv("TRIVET_TEST_LOGS")
 	if dir == "" {
-		return io.Discard
+		return nil
 	}
 	name := strings.ReplaceAll(n.t.Name(), "/", "-") + "-" + port(n.listen["imap"]) + n.netns + "-*.log"
 	f, err := os.CreateTemp(dir, name)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.t.Cleanup(func() { f.Close() })
 	return f
 }
 
