@@ -2,16 +2,19 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
+	"net"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 )
 
 // libraryLogger hands the Raft library's messages to slog, one level lower: what is news to a Raft developer is detail to
-// whoever runs a mail server. Warnings and errors keep their level.
+// whoever runs a mail server. Warnings and errors keep their level, unless this node has caused them on purpose.
 type libraryLogger struct {
 	to      *slog.Logger
 	name    string
@@ -34,9 +37,18 @@ func slogLevel(level hclog.Level) slog.Level {
 	return slog.LevelDebug - 4
 }
 
+// intended reports whether an argument is an error because this node has closed the connection, or stopped leading.
+func intended(arg any) bool {
+	err, _ := arg.(error)
+	return errors.Is(err, net.ErrClosed) || errors.Is(err, errDeposed)
+}
+
 // Log implements hclog.Logger.
 func (l *libraryLogger) Log(level hclog.Level, msg string, args ...any) {
 	at := slogLevel(level)
+	if slices.ContainsFunc(args, intended) {
+		at = min(at, slog.LevelDebug)
+	}
 	if !l.to.Enabled(context.Background(), at) {
 		return
 	}

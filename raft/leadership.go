@@ -102,7 +102,7 @@ func (n *Node) silent(term uint64) error {
 	switch {
 	case n.faults.has(partDisk):
 		return errDiskHangs
-	case !n.leads() || n.raft.CurrentTerm() != term:
+	case !n.log.running.Load() || n.leading() != term:
 		return errDeposed
 	}
 	return nil

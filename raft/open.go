@@ -233,7 +233,10 @@ func (n *Node) startMember() error {
 		_, known := n.member(string(id))
 		return known && n.leads()
 	}, n.states.fit, n.states.prepare, n.silent)
-	n.log.markers.stalled = func() { n.port.dropRaft(func(inbound bool, _ string) bool { return inbound }) }
+	n.log.markers.stalled = func() {
+		n.cfg.Logger.Warn("the state that was arriving has stalled; its connection is cut")
+		n.port.dropRaft(func(inbound bool, _ string) bool { return inbound })
+	}
 	r, err := n.startRaft(n.transport)
 	if err != nil {
 		return errors.Join(err, n.transport.Close(), n.port.close())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -296,8 +297,10 @@ func TestLibraryMessagesKeepOnlyTheirWarnings(t *testing.T) {
 	l.Info("i", "servers", hclog.Fmt("%d of %d", 1, 3))
 	l.Warn("w")
 	l.Error("e", "error", errors.New("cause"))
+	l.Error("cut", "error", &net.OpError{Op: "write", Err: net.ErrClosed})
 	got := out.String()
-	for _, want := range []string{"level=DEBUG msg=\"raft: i\" node=n1 servers=\"1 of 3\"", "level=WARN msg=\"raft: w\"", "level=ERROR msg=\"raft: e\" node=n1 error=cause"} {
+	for _, want := range []string{"level=DEBUG msg=\"raft: i\" node=n1 servers=\"1 of 3\"", "level=WARN msg=\"raft: w\"", "level=ERROR msg=\"raft: e\" node=n1 error=cause",
+		"level=DEBUG msg=\"raft: cut\""} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in:\n%s", want, got)
 		}
