@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -332,6 +333,30 @@ func TestTransfer(t *testing.T) {
 			t.Errorf("node %d, of %d appended messages: %s", i, len(mails), reply)
 		}
 		c.nodes[i].checkInbox("ann", mails)
+	}
+}
+
+// TestReadsWaitForAnElection: a linearizable read is answered although the leader freezes, and
+// refused once there is no majority.
+func TestReadsWaitForAnElection(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, clusterOptions{flags: []string{"--heartbeat=500ms"}})
+	c.nodes[0].makeShop()
+	c.settle()
+	read := func(n *node) error {
+		_, err := n.try("", "sql", "-d", "shop", "--linearizable", "-c", "SELECT count(*) FROM item")
+		return err
+	}
+	leader := c.leader()
+	others := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == leader })
+	leader.signal(syscall.SIGSTOP)
+	defer leader.kill()
+	if err := read(others[0]); err != nil {
+		t.Errorf("during the election: %v", err)
+	}
+	others[1].kill()
+	if err := read(others[0]); err == nil || !strings.Contains(err.Error(), "majority") {
+		t.Errorf("without a majority: %v", err)
 	}
 }
 

@@ -98,7 +98,8 @@ func (l replicatedLog) propose(
 			return result, nil
 		}
 		perhapsKept = perhapsKept || errors.Is(err, raft.ErrUnknown)
-		if !leadershipMoved(err) || time.Now().Add(pause).After(deadline) || !l.pause(ctx, pause) {
+		if !leadershipMoved(err) || time.Now().Add(pause).After(deadline) ||
+			!awaitLeader(ctx, l.node, pause) {
 			if perhapsKept && !errors.Is(err, raft.ErrUnknown) { // by an attempt before this one
 				err = &raft.Error{Op: "propose", Kind: raft.ErrUnknown, Cause: err}
 			}
@@ -107,11 +108,11 @@ func (l replicatedLog) propose(
 	}
 }
 
-// pause waits so long, or until somebody else leads, and returns false when ctx ended first.
-func (l replicatedLog) pause(ctx context.Context, d time.Duration) bool {
+// awaitLeader waits so long, or until somebody else leads; false: ctx ended first.
+func awaitLeader(ctx context.Context, node proposer, d time.Duration) bool {
 	short, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	l.node.AwaitLeader(short)
+	node.AwaitLeader(short)
 	return ctx.Err() == nil
 }
 

@@ -65,16 +65,27 @@ func (r *Replica) diskLow() bool {
 	return ok && free < 2*uint64(max(r.Settings.DiskReserve, config.DefaultDiskReserve))
 }
 
-// ReadBarrier waits until this node has all that was acknowledged before.
+// ReadBarrier waits until this node has all that was acknowledged before. Like a change, it waits
+// for an election; a node that has long been cut off refuses at once.
 func (r *Replica) ReadBarrier(ctx context.Context) error {
-	index, err := r.Raft.ReadIndex(ctx)
-	if err == nil {
-		err = r.Raft.WaitApplied(ctx, index)
+	deadline := time.Now().Add(proposeTimeout)
+	for pause := leastRetry; ; pause = min(2*pause, mostRetry) {
+		_, err := r.Raft.ReadIndex(ctx)
+		if err == nil {
+			return nil
+		}
+		if !r.electing(err) || time.Now().After(deadline) || !awaitLeader(ctx, r.Raft, pause) {
+			return StorageError(err)
+		}
 	}
-	if err != nil {
-		return StorageError(err)
-	}
-	return nil
+}
+
+// electing reports whether a read may have failed because leadership is moving. A leader that has
+// just been elected, or lost while it was asked, is unavailable.
+func (r *Replica) electing(err error) bool {
+	s := r.Raft.Status()
+	return s.Fault == nil && s.Heard >= 0 && s.Heard < proposeTimeout &&
+		(leadershipMoved(err) || errors.Is(err, raft.ErrUnavailable))
 }
 
 // StatusTimeout is how long the others may take to answer before this node says what it knows

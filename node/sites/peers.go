@@ -20,8 +20,10 @@ const (
 
 const (
 	// peerPatience is how long a node that may be down is waited for.
-	peerPatience  = 2 * time.Second
-	maxPeerAnswer = 64 << 20
+	peerPatience = 2 * time.Second
+	// catchUpPatience outlasts an election.
+	catchUpPatience = 5 * time.Second
+	maxPeerAnswer   = 64 << 20
 )
 
 // PeerHandlers answer other nodes.
@@ -108,7 +110,7 @@ func (s *Service) Spread(ctx context.Context, err error) error {
 func (s *Service) CatchUp(ctx context.Context) {
 	for range 2 {
 		_, err, shared := s.catchingUp.Do("", func() (any, error) {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerPatience)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpPatience)
 			defer cancel()
 			return nil, s.ReadBarrier(ctx)
 		})
