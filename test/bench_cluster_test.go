@@ -18,7 +18,7 @@ func BenchmarkCluster(b *testing.B) {
 	s.floors()
 	for _, size := range []int{1, 3} {
 		s.label = fmt.Sprintf("%d nodes: ", size)
-		c := startCluster(b, size, clusterOptions{quiet: true,
+		c := startCluster(b, size, clusterOptions{quiet: true, flags: []string{defaultHeartbeat},
 			data: func(i int) string { return filepath.Join(s.dir, fmt.Sprintf("%d-%d", size, i)) }})
 		s.node = c.leader()
 		s.followers = slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == s.node })

@@ -104,7 +104,7 @@ func (p *mailPeer) memory(field string) (sum float64) {
 
 func trivetMailPeer(t *testing.T, nodes int) *mailPeer {
 	c := startCluster(t, nodes, clusterOptions{quiet: true, users: true,
-		flags: []string{"--submission-messages", "0", "--submission-recipients", "0"}})
+		flags: []string{defaultHeartbeat, "--submission-messages", "0", "--submission-recipients", "0"}})
 	n := c.leader()
 	for i := range receivers {
 		n.command(password, "account", "add", receiver(i), "--password-stdin")

@@ -41,7 +41,7 @@ func BenchmarkSubmissionCluster(b *testing.B) {
 	s := prepareSystem(b)
 	s.label = "3 nodes: "
 	c := startCluster(b, 3, clusterOptions{quiet: true, users: true,
-		flags: []string{"--resolver", "off", "--submission-messages", "0", "--submission-recipients", "0"},
+		flags: []string{defaultHeartbeat, "--resolver", "off", "--submission-messages", "0", "--submission-recipients", "0"},
 		data:  func(i int) string { return filepath.Join(s.dir, fmt.Sprint("3-", i)) }})
 	s.node = c.leader()
 	s.followers = slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == s.node })

@@ -48,6 +48,9 @@ func newCluster(t testing.TB, size int, accounts ...string) *cluster {
 	return startCluster(t, size, clusterOptions{}, accounts...)
 }
 
+// defaultHeartbeat is a flag for benchmarks, and for tests that are about elections.
+const defaultHeartbeat = "--heartbeat=250ms"
+
 // clusterOptions are what a test may want of its nodes beside the usual.
 type clusterOptions struct {
 	net   *network           // nil: all on loopback

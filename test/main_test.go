@@ -204,6 +204,10 @@ func (n *node) launch() {
 	defer n.mu.Unlock()
 	// A node asks no DNS server but one that its test names: of two flags the last one counts.
 	args := []string{"serve", "--data", n.data, "--log-format", "json", "--resolver", "off"}
+	if n.listen["cluster"] != "" {
+		// Other tests stall a process for longer than the default allows, and elections would follow.
+		args = append(args, "--heartbeat", "1s")
+	}
 	cmd := n.exec(context.Background(), append(args, n.flags...)...)
 	cmd.Dir, cmd.Env = n.dir, append(os.Environ(), n.env...)
 	n.log = &bytes.Buffer{}

@@ -13,7 +13,7 @@ func TestSlowLink(t *testing.T) {
 	if w == nil {
 		t.Skip("needs network namespaces")
 	}
-	c := startCluster(t, 3, clusterOptions{net: w}, "ann")
+	c := startCluster(t, 3, clusterOptions{net: w, flags: []string{defaultHeartbeat}}, "ann")
 	limit := func(rate string) {
 		for i := range c.nodes {
 			if err := w.limit(i, rate); err != nil {

@@ -138,7 +138,8 @@ func sqlLoads(size int) []sqlLoad {
 }
 
 func benchTrivet(t *testing.T, binary string, size int) *sqlPeer {
-	c := startCluster(t, size, clusterOptions{binary: binary, quiet: true, more: []string{"sql"}})
+	c := startCluster(t, size, clusterOptions{binary: binary, quiet: true, more: []string{"sql"},
+		flags: []string{defaultHeartbeat}})
 	c.createDatabase("shop")
 	var token struct {
 		Token string `json:"token"`
