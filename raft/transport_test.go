@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"testing"
-	"time"
 
 	hraft "github.com/hashicorp/raft"
 )
@@ -54,7 +53,7 @@ func TestAppendsEndWithTheirTerm(t *testing.T) {
 	full := make(chan *clogged)
 	c := three(t, func(cfg *Config) {
 		clog(cfg, full)
-		cfg.HeartbeatTimeout, cfg.LeaseTimeout = 20*time.Second, 20*time.Second
+		patient(cfg)
 	})
 	leader, next := c.leader(), c.followers()[0].cfg
 	term := leader.Status().Term
