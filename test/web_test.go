@@ -50,9 +50,22 @@ func newBrowser(t *testing.T, n *node) *browser {
 // do runs steps, one after the other.
 func (b *browser) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	if err := chromedp.Do(b.ctx, steps...); err != nil {
-		text, _ := chromedp.Run(b.ctx, chromedp.Text("body"))
-		b.t.Fatalf("%s: %v\n%s", what, err, text)
+	for _, step := range steps {
+		if err := b.take(step); err != nil {
+			text, _ := chromedp.Run(b.ctx, chromedp.Text("body"))
+			b.t.Fatalf("%s: %v\n%s", what, err, text)
+		}
+	}
+}
+
+// take does a step, and again if the driver had found its element in a page that was replaced
+// meanwhile: it fails then before it clicks or types.
+func (b *browser) take(step chromedp.Action[chromedp.Void]) error {
+	for begun := time.Now(); ; time.Sleep(backoff(begun)) {
+		err := chromedp.Do(b.ctx, step)
+		if err == nil || !strings.Contains(err.Error(), "node with given id") || time.Since(begun) > patience {
+			return err
+		}
 	}
 }
 
