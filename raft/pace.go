@@ -98,7 +98,7 @@ func (p *pace) window(l link) int64 {
 	return max(leastPackets*l.packet, int64(p.rate*(min(l.roundTrip, 4*p.ahead)+p.ahead).Seconds()))
 }
 
-// measure learns the rate of the link while there is more to write than it takes. The bytes of a sample count as if they had
+// measure learns the rate of the link from what has arrived. The bytes of a sample count as if they had
 // taken all of its time: a traffic shaper lets a burst pass at once, which says nothing about what it does with the rest.
 func (p *pace) measure(now time.Time, arrived int64, l link, waited bool) {
 	if now.Sub(p.proven) > provenFor && (p.rate == 0 || p.rate > unprovenRate) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/raft"
 	"trivet/test/powercut"
 )
 
@@ -48,8 +49,8 @@ func newCluster(t testing.TB, size int, accounts ...string) *cluster {
 	return startCluster(t, size, clusterOptions{}, accounts...)
 }
 
-// defaultHeartbeat is a flag for benchmarks, and for tests that are about elections.
-const defaultHeartbeat = "--heartbeat=250ms"
+// defaultHeartbeat is a flag for benchmarks, and for tests of what the default withstands.
+var defaultHeartbeat = "--heartbeat=" + raft.DefaultHeartbeat.String()
 
 // clusterOptions are what a test may want of its nodes beside the usual.
 type clusterOptions struct {

@@ -117,8 +117,7 @@ func (a *ACME) catchUp(ctx context.Context) error {
 	defer func() { <-a.reads }()
 	ctx, cancel := context.WithTimeout(ctx, certificateTimeout)
 	defer cancel()
-	_, err := a.manager.Raft.ReadIndex(ctx)
-	return err
+	return a.manager.ReadBarrier(ctx)
 }
 
 // current returns the client for the settings as they are.
