@@ -117,6 +117,9 @@ func (r *Resolver) find(ctx context.Context, qtype uint16, name string) (*answer
 // say. The question goes on when ctx ends: others may wait for the answer.
 func (r *Resolver) askOnce(ctx context.Context, q question) (*answer, error) {
 	flight := r.flight.DoChan(q.key(), func() (any, error) {
+		if a := r.cache.get(q); a != nil { // it came after the caller had looked
+			return a, nil
+		}
 		own, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.Timeout*time.Duration(r.cfg.Attempts))
 		defer cancel()
 		a := r.resolve(own, q)

@@ -336,6 +336,10 @@ func TestSameQuestionsAreAskedOnce(t *testing.T) {
 	if got := z.asked.Load(); got != 1 {
 		t.Errorf("asked %d times", got)
 	}
+	// One who missed the cache just before the answer came finds nobody asking.
+	if _, err := r.askOnce(t.Context(), question{dns.TypeTXT, "example.org."}); err != nil || z.asked.Load() != 1 {
+		t.Errorf("with a latecomer: asked %d times, %v", z.asked.Load(), err)
+	}
 }
 
 func TestConcurrencyIsBounded(t *testing.T) {
