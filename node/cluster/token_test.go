@@ -41,17 +41,21 @@ func TestTokenIsReadBack(t *testing.T) {
 
 func TestTokenMistakes(t *testing.T) {
 	text := testToken(t).String()
+	mistyped := []byte(text)
+	if mistyped[40] = 'x'; text[40] == 'x' { // the token is random
+		mistyped[40] = 'y'
+	}
 	tests := map[string]string{
-		"":                          "this is not a token",
-		"nonsense":                  "this is not a token",
-		text[:len(text)-1]:          "damaged",
-		text[:len(text)/2]:          "damaged",
-		text + "A":                  "damaged",
-		tokenPrefix:                 "damaged",
-		tokenPrefix + "!" + text:    "damaged",
-		strings.ToUpper(text[20:]):  "this is not a token",
-		Token{}.String():            "damaged", // it leads nowhere
-		text[:40] + "x" + text[41:]: "damaged",
+		"":                         "this is not a token",
+		"nonsense":                 "this is not a token",
+		text[:len(text)-1]:         "damaged",
+		text[:len(text)/2]:         "damaged",
+		text + "A":                 "damaged",
+		tokenPrefix:                "damaged",
+		tokenPrefix + "!" + text:   "damaged",
+		strings.ToUpper(text[20:]): "this is not a token",
+		Token{}.String():           "damaged", // it leads nowhere
+		string(mistyped):           "damaged",
 		Token{addresses: []string{"nowhere"}}.String(): "damaged",
 		tokenPrefix + strings.Repeat("A",
 			maxToken+1): "damaged",
