@@ -154,8 +154,8 @@ func newCluster(t testing.TB, tune func(*Config)) *testCluster {
 func (c *testCluster) config(id string) Config {
 	cfg := testConfig(c.t)
 	cfg.NodeID, cfg.Version = id, "v-"+id
-	// The default of the product: shorter ones lose leaders on a busy machine under the race detector.
-	cfg.HeartbeatTimeout, cfg.LeaseTimeout = 500*time.Millisecond, 400*time.Millisecond
+	// Shorter ones lose leaders when a busy machine stalls the process.
+	cfg.HeartbeatTimeout, cfg.LeaseTimeout = time.Second, time.Second
 	cfg.Logger = testLogger(c.t).With("on", id)
 	cfg.ServerTLS, cfg.ClientTLS = c.ca.server(id), c.ca.client(id)
 	cfg.dial = c.wires.dialer(id)

@@ -82,8 +82,8 @@ func TestALostStateIsGotAnew(t *testing.T) {
 			} else {
 				n.ledger.Abandon(errors.New("malformed"))
 				eventually(t, "noticed", func() error {
-					if n.Ready() == nil && n.ledger.Damaged() != nil {
-						return errors.New("it is ready with a damaged state")
+					if n.Fault() == nil && n.ledger.Damaged() != nil {
+						return errors.New("its damaged state is no fault")
 					}
 					return nil
 				})
