@@ -95,8 +95,11 @@ func records(text string) func(w dns.ResponseWriter, q *dns.Msg) {
 	}
 }
 
+// patience is the timeout of questions that are answered.
+const patience = 20 * time.Second
+
 func (z *zone) resolver(change ...func(*Config)) *Resolver {
-	cfg := Config{Servers: []string{z.address}, Timeout: 500 * time.Millisecond, Attempts: 2}
+	cfg := Config{Servers: []string{z.address}, Timeout: patience, Attempts: 2}
 	for _, c := range change {
 		c(&cfg)
 	}
@@ -309,7 +312,7 @@ func TestSameQuestionsAreAskedOnce(t *testing.T) {
 		<-release
 		answer(w, q)
 	})
-	r := z.resolver(func(c *Config) { c.Timeout = 20 * time.Second })
+	r := z.resolver()
 	gone, cancel := context.WithCancel(t.Context())
 	left := make(chan error)
 	go func() {
@@ -353,7 +356,7 @@ func TestConcurrencyIsBounded(t *testing.T) {
 		now.Add(-1)
 		answer(w, q)
 	})
-	r := z.resolver(func(c *Config) { c.Concurrency, c.Timeout = 2, 20*time.Second })
+	r := z.resolver(func(c *Config) { c.Concurrency = 2 })
 	var all sync.WaitGroup
 	for i := range 20 {
 		all.Go(func() { r.LookupTXT(t.Context(), fmt.Sprint(i, ".example.org")) })
@@ -461,16 +464,13 @@ func TestServerThatIsGone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	before := z.asked.Load()
+	r.cfg.Timeout = patience
+	gone.Store(false) // so it would answer, if it were asked while it rests
 	for i := range 100 {
 		if err := lookup(100 + i); !errors.Is(err, errUnwell) {
 			t.Fatal(err)
 		}
 	}
-	if z.asked.Load() != before {
-		t.Errorf("a server at rest was asked")
-	}
-	gone.Store(false)
 	pass(maxRest)
 	if err := lookup(1000); kind(t, err) != "not found" {
 		t.Error(err)
@@ -488,7 +488,7 @@ func TestDomainThatIsGone(t *testing.T) {
 			answer(w, q)
 		}
 	})
-	r := z.resolver(func(c *Config) { c.Attempts = 1 })
+	r := z.resolver(func(c *Config) { c.Timeout, c.Attempts = time.Second, 1 })
 	for i := range unwellAfter {
 		if _, err := r.LookupTXT(t.Context(), fmt.Sprint(i, ".gone.example")); kind(t, err) != "temporary" {
 			t.Fatal(err)

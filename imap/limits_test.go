@@ -97,13 +97,13 @@ func TestSilence(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, func(cfg *Config) { cfg.Limits = c.limits })
-			var conn *client
-			if c.login {
-				conn = f.login()
+			conn := f.dial()
+			if c.login { // in one piece, or the silence could begin in between
+				conn.send("l LOGIN " + ann + " " + password + "\r\n" + c.send)
+				conn.expect("l OK …")
 			} else {
-				conn = f.dial()
+				conn.send(c.send)
 			}
-			conn.send(c.send)
 			conn.expect(c.want...)
 		})
 	}

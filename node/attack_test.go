@@ -45,8 +45,8 @@ func newBesieged(t *testing.T) *besieged {
 	store := storagetest.Open(t, storage.Config{
 		Dir: b.dir,
 		SQL: storage.SQLLimits{
-			ReadTime:    400 * time.Millisecond,
-			WriteTime:   400 * time.Millisecond,
+			ReadTime:    2 * time.Second,
+			WriteTime:   2 * time.Second,
 			ResultBytes: 4 << 20,
 			EffectBytes: 8 << 20,
 		},

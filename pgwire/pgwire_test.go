@@ -228,7 +228,7 @@ func (f *fixture) opened(user string) *pgx.Conn {
 }
 
 func TestTransactionStates(t *testing.T) {
-	f := newFixtureWithin(t, Config{}, storage.SQLLimits{IdleTime: 200 * time.Millisecond})
+	f := newFixture(t)
 	ctx := context.Background()
 	a, b := f.open(""), f.open("")
 	f.must(a.Exec(ctx, "CREATE TABLE t (n)"))
@@ -254,14 +254,18 @@ func TestTransactionStates(t *testing.T) {
 	f.must(a.Exec(ctx, "ROLLBACK TO s"))
 	f.must(a.Exec(ctx, "INSERT INTO t VALUES (7)"))
 	f.must(a.Exec(ctx, "COMMIT"))
+}
+
+func TestIdleTransactionFails(t *testing.T) {
+	const idle = 50 * time.Millisecond
+	f := newFixtureWithin(t, Config{}, storage.SQLLimits{IdleTime: idle})
+	ctx, a := t.Context(), f.open("")
 	f.must(a.Exec(ctx, "BEGIN"))
-	f.must(a.Exec(ctx, "INSERT INTO t VALUES (100)"))
-	for a.PgConn().TxStatus() == 'T' { // left open for too long
-		time.Sleep(50 * time.Millisecond)
+	for a.PgConn().TxStatus() == 'T' {
+		time.Sleep(2 * idle)
 		if _, err := a.Exec(ctx, "SELECT 1"); err != nil && state(err) != "25P03" {
 			t.Fatal(err)
 		}
-		time.Sleep(300 * time.Millisecond)
 	}
 	if _, err := a.Exec(ctx, "ROLLBACK"); err != nil && state(err) != "25P03" {
 		t.Fatal(err)

@@ -306,10 +306,11 @@ func TestPrivileges(t *testing.T) {
 }
 
 func TestIdleTransactionEnds(t *testing.T) {
-	f := newFixture(t, Limits{IdleTime: 30 * time.Millisecond})
+	f := newFixture(t, Limits{})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a)")
 	f.must(s, "BEGIN")
+	f.engine.Limits.IdleTime = time.Millisecond // from after the next statement on
 	f.must(s, "INSERT INTO t VALUES (1)")
 	for s.Status() != TxFailed {
 		time.Sleep(5 * time.Millisecond)
