@@ -125,6 +125,7 @@ func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round i
 	uid := f.MustAppend(inbox, storagetest.RawMessage(10+round, 1000), 0).UID
 	one := []storage.Range{{First: uid, Last: uid}}
 	do(f.CountFrom(ctx, inbox.ID, uid))
+	do(f.Items(ctx, inbox.ID, []storage.Range{{First: uid - 1, Last: uid - 1}, {First: uid, Last: 1<<32 - 1}}, 0, 3))
 	do(f.StoreFlags(ctx, inbox.ID, storage.FlagChange{UIDs: one, Op: storage.FlagsAdd,
 		Flags: storage.FlagAnswered | storage.FlagDeleted}))
 	junk, err := f.Mailbox(ctx, ann.ID, "Junk")

@@ -168,21 +168,17 @@ func (s *Store) readItems(
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		zones := map[int]*time.Location{0: time.UTC}
 		octets := 0
+		// Not LIMIT: SQLite would plan again for each range, as less is left.
+		room := func() bool { return limit <= 0 || len(out) < limit && octets < MaxItemsBytes }
 		for _, r := range uids {
-			rest := -1
-			if limit > 0 {
-				if rest = limit - len(out); rest == 0 || octets >= MaxItemsBytes {
-					return nil
-				}
-			}
 			err := c.Rows(sql, func(st *sqlite.Stmt) bool {
 				it := scanItem(st, fields, zones)
 				out = append(out, it)
 				octets += len(it.Envelope) + len(it.BodyStructure) + len(it.Structure) +
 					len(it.Thread.References)
-				return limit == 0 || octets < MaxItemsBytes
-			}, mailbox, r.First, r.Last, rest)
-			if err != nil {
+				return room()
+			}, mailbox, r.First, r.Last)
+			if err != nil || !room() {
 				return err
 			}
 		}
@@ -210,7 +206,7 @@ func itemsQuery(fields Fields) string {
 		}
 	}
 	return "SELECT " + columns + " FROM mailbox_message i" + join +
-		" WHERE i.mailbox_id = ? AND i.uid BETWEEN ? AND ? ORDER BY i.uid LIMIT ?"
+		" WHERE i.mailbox_id = ? AND i.uid BETWEEN ? AND ? ORDER BY i.uid"
 }
 
 func scanItem(st *sqlite.Stmt, fields Fields, zones map[int]*time.Location) Item {
