@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	writeBuffer = 32 << 10 // octets collected before a write; also the unit of copying a body
+	writeBuffer = 64 << 10 // octets collected before a write; also the unit of copying a body
 	maxQuoted   = 1 << 10  // a longer string is sent as a literal
 )
 
