@@ -91,7 +91,7 @@ var sourcePragmas = []string{"quick_check", "table_list", "table_info", "table_x
 
 // confine keeps SQL from outside within its file.
 func confine(c *sqlite.Conn) error {
-	if err := errors.Join(c.SetDefensive(true), addFunctions(c),
+	if err := errors.Join(setDefensive(c), addFunctions(c),
 		pragmas(c, "trusted_schema=OFF", "cell_size_check=ON")); err != nil {
 		return err
 	}
