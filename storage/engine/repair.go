@@ -27,13 +27,14 @@ type repairer struct {
 	mu     sync.Mutex
 }
 
+// errCollected: the body is not damaged, but gone with its message.
+var errCollected = Fail("repair", KindNotFound, "it was collected meanwhile")
+
 // repair replaces the chunks of a body by what a peer has, after checking that those bytes are the
 // ones recorded.
 func (rp *repairer) repair(ctx context.Context, messageID int64) error {
-	peer := rp.peer.Load()
-	if peer == nil {
-		return errors.New("there is no other node to fetch it from")
-	}
+	// A collection commits the pack before mail.db.
+	rp.engine.machine.awaitBatch()
 	rp.mu.Lock() // damage is rare, but comes in clusters
 	defer rp.mu.Unlock()
 	var hash []byte
@@ -46,12 +47,16 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 					decodeChunks(messageID, ColumnBytes(st, 2))
 			}, messageID)
 		if err == nil && !found {
-			err = Fail("repair", KindNotFound, "it was collected meanwhile")
+			err = errCollected
 		}
 		return err
 	})
 	if err != nil {
 		return err
+	}
+	peer := rp.peer.Load()
+	if peer == nil {
+		return errors.New("there is no other node to fetch it from")
 	}
 	if err := rp.fetch(ctx, *peer, messageID, hash, size, chunks); err != nil {
 		return fmt.Errorf("fetch message %d from another node: %w", messageID, err)
@@ -93,6 +98,12 @@ func (rp *repairer) fetch(
 		}
 	}
 	return nil
+}
+
+// awaitBatch waits until the batch that is being applied has ended.
+func (m *Machine) awaitBatch() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 }
 
 // replaceChunk writes a chunk anew between two batches. It changes nothing of the logical state.

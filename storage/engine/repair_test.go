@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )
@@ -64,4 +67,40 @@ func TestDamagedBodyIsRepaired(t *testing.T) {
 		t.Fatalf("%d bytes, %v", len(got), err)
 	}
 	f.Sound()
+}
+
+// A collection takes the body out of its pack before the message leaves mail.db.
+func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
+	const page = 500 // of Verify, which tells of its progress after each
+	var collecting atomic.Bool
+	between := make(chan struct{})
+	f := storagetest.NewFixture(t, func(c *storage.Config) {
+		c.Failpoint = func(site string) error {
+			if site == "storage.pack.commit.after" && collecting.Swap(false) {
+				close(between)
+				time.Sleep(200 * time.Millisecond) // a slow disk
+			}
+			return nil
+		}
+	})
+	ctx, inbox := t.Context(), f.Inbox(f.AddAccount("ann@example.org"))
+	for i := range page {
+		f.MustAppend(inbox, storagetest.RawMessage(i, 300), 0)
+	}
+	f.MustAppend(inbox, storagetest.RawMessage(page, 300), storage.FlagDeleted)
+	f.Must(storagetest.ErrorOf(f.Expunge(ctx, inbox.ID, nil)))
+	f.Clock.Advance(engine.CollectAfter + time.Second)
+
+	collected := make(chan error, 1)
+	v, err := f.Verify(ctx, func(done, _ int64) {
+		if done == page {
+			collecting.Store(true)
+			go func() { collected <- f.Engine().CollectGarbage(ctx, 0) }()
+			<-between
+		}
+	})
+	f.Must(errors.Join(err, <-collected))
+	if len(v.Problems) > 0 {
+		t.Error(v.Problems)
+	}
 }

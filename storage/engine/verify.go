@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"zombiezen.com/go/sqlite"
@@ -210,6 +211,9 @@ func (v *verifier) body(ctx context.Context, id int64, want []byte) {
 	}
 	if err == nil {
 		err = v.engine.repairer.repair(ctx, id)
+	}
+	if errors.Is(err, errCollected) {
+		return
 	}
 	if err != nil {
 		v.Problem("message %d: the body does not have the SHA-256 recorded of it: %v", id, err)
