@@ -257,3 +257,21 @@ func (f *fixture) remindAfter(d time.Duration) (all []Reminder) {
 	}))
 	return all
 }
+
+// Who loses the race for a name hears that it is taken, not that its UID conflicts with itself.
+func TestNameTakenWhileItIsSaved(t *testing.T) {
+	const start = "DTSTART:20270101T100000Z"
+	f := newFixture(t)
+	err := f.service.transact(f.ctx, func(tx *transaction) error {
+		at, err := f.ann.open(tx, f.calendar, "a", IfMatch(""))
+		if err != nil {
+			return err
+		}
+		f.put("a", start)
+		_, err = f.ann.save(tx, at, event("", start, "UID:a"), Condition{})
+		return err
+	})
+	if !errors.Is(err, ErrChanged) {
+		t.Error(err)
+	}
+}

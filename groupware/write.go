@@ -113,7 +113,7 @@ func (u *User) save(t *transaction, at placed, data []byte, cond Condition) ([]b
 	if at.ID != 0 && at.UID != sum.UID && at.in.Kind != collection.Cards {
 		return nil, refuse(storage.KindExists, UIDConflict{at.Name}, "")
 	}
-	if err := t.checkUID(at.in, sum.UID, at.ID); err != nil {
+	if err := t.checkUID(at, sum.UID); err != nil {
 		return nil, err
 	}
 	if at.in.Kind == collection.Events {
@@ -130,13 +130,16 @@ func (u *User) save(t *transaction, at placed, data []byte, cond Condition) ([]b
 	return data, nil
 }
 
-// checkUID refuses a UID that an object has, unless that is one of those about to be replaced.
-func (t *transaction) checkUID(c Collection, uid string, replaced ...int64) error {
-	o, err := t.store.Find(t.ctx, c.ID, Query{UID: uid})
-	if o.ID != 0 && !slices.Contains(replaced, o.ID) {
-		return refuse(storage.KindExists, UIDConflict{o.Name}, "")
+// checkUID refuses a UID that an object has, unless that is about to be replaced or to leave.
+func (t *transaction) checkUID(at placed, uid string, leaving ...int64) error {
+	o, err := t.store.Find(t.ctx, at.in.ID, Query{UID: uid})
+	switch {
+	case o.ID == 0 || o.ID == at.ID || slices.Contains(leaving, o.ID):
+		return err
+	case o.Name == at.Name: // it came after the place was looked at
+		return collection.ErrConflict
 	}
-	return err
+	return refuse(storage.KindExists, UIDConflict{o.Name}, "")
 }
 
 // Delete removes an object. That cancels the user's meeting, and declines another's.
@@ -200,7 +203,7 @@ func (u *User) place(t *transaction, o Object, to Place, leaving placed) (create
 	if err != nil || at.ID == o.ID {
 		return false, cmp.Or(err, denied("it is there already"))
 	}
-	err = cmp.Or(t.checkUID(at.in, o.UID, at.ID, leaving.ID), t.put(at, o.Data, false))
+	err = cmp.Or(t.checkUID(at, o.UID, leaving.ID), t.put(at, o.Data, false))
 	if err == nil && leaving.in.Owner == at.in.Owner { // it stays the copy that follows its meeting
 		t.change.Puts[len(t.change.Puts)-1].Moved = leaving.ID
 	}
