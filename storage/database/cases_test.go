@@ -312,11 +312,11 @@ func TestIdleTransactionEnds(t *testing.T) {
 	f.must(s, "BEGIN")
 	f.engine.Limits.IdleTime = time.Millisecond // from after the next statement on
 	f.must(s, "INSERT INTO t VALUES (1)")
-	for s.Status() != TxFailed {
-		time.Sleep(5 * time.Millisecond)
-	}
-	if used := f.engine.Budget.Used(); used != 0 {
-		t.Errorf("%d octets are held", used)
+	// The writer gives back the pages of CREATE TABLE only after it has answered.
+	for begun := time.Now(); s.Status() != TxFailed || f.engine.Budget.Used() != 0; time.Sleep(time.Millisecond) {
+		if time.Since(begun) > 30*time.Second {
+			t.Fatalf("status %v, and %d octets are held", s.Status(), f.engine.Budget.Used())
+		}
 	}
 	if _, err := run(s, "INSERT INTO t VALUES (2)"); StateOf(err) != StateIdle {
 		t.Errorf("after the time: %v", err)
