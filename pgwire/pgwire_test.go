@@ -261,7 +261,10 @@ func TestIdleTransactionFails(t *testing.T) {
 	f := newFixtureWithin(t, Config{}, storage.SQLLimits{IdleTime: idle})
 	ctx, a := t.Context(), f.open("")
 	f.must(a.Exec(ctx, "BEGIN"))
-	for a.PgConn().TxStatus() == 'T' {
+	for begun := time.Now(); a.PgConn().TxStatus() == 'T'; {
+		if time.Since(begun) > 30*time.Second { // or the limit on its whole time would end it
+			t.Fatal("the transaction stays open")
+		}
 		time.Sleep(2 * idle)
 		if _, err := a.Exec(ctx, "SELECT 1"); err != nil && state(err) != "25P03" {
 			t.Fatal(err)

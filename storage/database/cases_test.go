@@ -315,7 +315,7 @@ func TestIdleTransactionEnds(t *testing.T) {
 	// The writer gives back the pages of CREATE TABLE only after it has answered.
 	for begun := time.Now(); s.Status() != TxFailed || f.engine.Budget.Used() != 0; time.Sleep(time.Millisecond) {
 		if time.Since(begun) > 30*time.Second {
-			t.Fatalf("status %v, and %d octets are held", s.Status(), f.engine.Budget.Used())
+			t.Fatalf("status %v, and %d bytes are held", s.Status(), f.engine.Budget.Used())
 		}
 	}
 	if _, err := run(s, "INSERT INTO t VALUES (2)"); StateOf(err) != StateIdle {

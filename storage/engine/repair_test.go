@@ -91,14 +91,18 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.Expunge(ctx, inbox.ID, nil)))
 	f.Clock.Advance(engine.CollectAfter + time.Second)
 
-	collected := make(chan error, 1)
+	var collected chan error
 	v, err := f.Verify(ctx, func(done, _ int64) {
 		if done == page {
+			collected = make(chan error, 1)
 			collecting.Store(true)
 			go func() { collected <- f.Engine().CollectGarbage(ctx, 0) }()
 			<-between
 		}
 	})
+	if collected == nil {
+		t.Fatalf("no progress was told after %d messages: %v", page, err)
+	}
 	f.Must(errors.Join(err, <-collected))
 	if len(v.Problems) > 0 {
 		t.Error(v.Problems)
