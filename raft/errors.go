@@ -75,6 +75,8 @@ func kindOf(err error) error {
 		return ErrDiskFull
 	case errors.Is(err, ErrCorrupt):
 		return ErrCorrupt
+	case errors.Is(err, ErrInUse):
+		return ErrInUse
 	}
 	return ErrUnavailable
 }

@@ -16,11 +16,15 @@ const (
 	siteStableAfter    = "raft.stable.after"    // term or vote is durable
 	siteFsyncBefore    = "raft.fsync.before"    // a file of the log is about to be fsynced
 	siteFsyncAfter     = "raft.fsync.after"     // it was
+	siteListBefore     = "raft.list.before"     // the list of segments is about to be written
+	siteListAfter      = "raft.list.after"      // the list is durable; the files do not match it yet
+	siteUnlink         = "raft.unlink"          // a segment that is no longer listed is about to be deleted
 )
 
 var sites = [...]string{
 	siteAppendBefore, siteAppendAfter, siteApplyBefore, siteApplyAfter, siteMarkerBefore, siteMarkerAfter,
 	siteTruncateBefore, siteTruncateAfter, siteStableBefore, siteStableAfter, siteFsyncBefore, siteFsyncAfter,
+	siteListBefore, siteListAfter, siteUnlink,
 }
 
 // Sites lists the names Config.Failpoint is called with, so that a test can visit each.

@@ -34,15 +34,12 @@ func TestWhatIsReadIsDurable(t *testing.T) {
 			if err := log.close(); err != nil {
 				t.Fatal(err)
 			}
-			plain, err := wal.Open(cfg.Dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			plain, closePlain := openPlain(t, cfg.Dir)
 			disk.FailFsync(c.pattern, c.after)
 			if err := c.write(plain); !errors.Is(err, syscall.EIO) {
 				t.Fatalf("the write says %v", err)
 			}
-			_ = plain.Close()
+			closePlain()
 
 			log = openTestLog(t, cfg)
 			found := holds(t, log)

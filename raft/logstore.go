@@ -127,7 +127,7 @@ func (s *logStore) closeWAL() error {
 	if s.wal == nil {
 		return nil
 	}
-	err := s.wal.Close()
+	err := errors.Join(s.wal.Close(), s.list.Close()) // raft-wal leaves the list open and locked
 	s.files.volume.wait()
 	s.wal = nil
 	return err
@@ -377,6 +377,9 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 	tail := to >= s.last.Load() && (from > s.markers.last().Index || s.superseded())
 	if !tail && to > s.markers.last().Index {
 		return fmt.Errorf("refused to truncate up to %d, the state is durable up to %d", to, s.markers.last().Index)
+	}
+	if err := s.finishRotation(); err != nil {
+		return err
 	}
 	if err := s.failpoint(siteTruncateBefore); err != nil {
 		return err

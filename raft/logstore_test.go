@@ -205,26 +205,34 @@ func unrotate(t testing.TB, dir string) {
 // fillSegment stores entries until the tail is new and empty, and returns the last index.
 func fillSegment(t testing.TB, log *logStore) uint64 {
 	t.Helper()
+	filling := newestSegment(log).ID
 	for i := log.last.Load() + 1; ; i++ {
 		mustStore(t, log, entriesOf(i, i, 1, 1000))
-		full := false
 		eventually(t, "rotated", func() error {
-			sealed, _, err := log.files.tailSealed()
-			if full = full || sealed; sealed {
+			if log.files.tailSealed() {
 				return errors.New("sealed")
 			}
-			return err
+			return nil
 		})
-		if full {
+		if newestSegment(log).ID != filling {
 			return i
 		}
 	}
 }
 
-func (s *segments) tailSealed() (bool, uint64, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.newest.Sealed()
+// openPlain opens the log in dir with raft-wal alone, and returns it with the function that closes it.
+func openPlain(t testing.TB, dir string) (*wal.WAL, func()) {
+	t.Helper()
+	list := new(metadb.BoltMetaDB)
+	plain, err := wal.Open(dir, wal.WithMetaStore(list), wal.WithSegmentSize(64<<10))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plain, func() {
+		if err := errors.Join(plain.Close(), list.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func TestProcessEndsBetweenSealingAndRotation(t *testing.T) {
@@ -238,16 +246,11 @@ func TestProcessEndsBetweenSealingAndRotation(t *testing.T) {
 	unrotate(t, cfg.Dir)
 
 	// raft-wal by itself opens this and then refuses every append. If this fails, segmentList.Load may be simplified.
-	plain, err := wal.Open(cfg.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	plain, closePlain := openPlain(t, cfg.Dir)
 	if err := plain.StoreLogs(entriesOf(last+1, last+1, 1, 10)); !errors.Is(err, wal.ErrSealed) {
 		t.Logf("raft-wal has become able to do this itself: %v", err)
 	}
-	if err := plain.Close(); err != nil {
-		t.Fatal(err)
-	}
+	closePlain()
 
 	log = openTestLog(t, cfg)
 	mustStore(t, log, entriesOf(last+1, last+100, 1, 1000))

@@ -144,6 +144,7 @@ func TestKilledAtEverySiteNothingIsLost(t *testing.T) {
 		siteMarkerBefore: {1, 2, 5}, siteMarkerAfter: {1, 2, 5}, siteTruncateBefore: {1, 2, 5}, siteTruncateAfter: {1, 2, 5},
 		siteStableBefore: {1, 2, 3}, siteStableAfter: {1, 2, 3},
 		siteFsyncBefore: {1, 2, 9, 80}, siteFsyncAfter: {1, 2, 9, 80},
+		siteListBefore: {1, 2, 5}, siteListAfter: {1, 2, 5}, siteUnlink: {1, 2, 5},
 	}
 	for _, site := range Sites() {
 		t.Run(site, func(t *testing.T) {

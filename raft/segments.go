@@ -2,10 +2,12 @@ package raft
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -14,6 +16,8 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 // segments is raft-wal's access to its files, which remembers what is open and how full the newest file is.
@@ -117,7 +121,10 @@ func (s *segments) tailSize() (bytes int64, last uint64) {
 	return int64(offset), last
 }
 
-// segmentList is raft-wal's list of segments and its stable store, a bbolt file, with one repair when it is loaded.
+// raft-wal opens its bbolt file with the default options, which wait for the file's lock for ever.
+func init() { bbolt.DefaultOptions.Timeout = 5 * time.Second }
+
+// segmentList is raft-wal's list of segments and its stable store, a bbolt file. It repairs the list when it is loaded or committed.
 type segmentList struct {
 	metadb.BoltMetaDB
 	files *segments
@@ -131,6 +138,10 @@ type segmentList struct {
 // refuses every append. So the list is brought up to date with the file first.
 func (l *segmentList) Load(dir string) (types.PersistentState, error) {
 	state, err := l.BoltMetaDB.Load(dir)
+	if errors.Is(err, bolterrors.ErrTimeout) {
+		return state, fmt.Errorf("%w: %s has been locked for %v; stop the process that has it open",
+			ErrInUse, filepath.Join(dir, metadb.FileName), bbolt.DefaultOptions.Timeout)
+	}
 	if err != nil {
 		return state, err
 	}
@@ -140,7 +151,14 @@ func (l *segmentList) Load(dir string) (types.PersistentState, error) {
 		}
 	}
 	l.remember(state)
-	return state, nil
+	if !slices.ContainsFunc(state.Segments, lacksIndex) {
+		return state, nil
+	}
+	// The log was truncated by a program without withIndexes.
+	if state, err = l.withIndexes(state); err != nil {
+		return state, err
+	}
+	return state, l.CommitState(state)
 }
 
 func (l *segmentList) recoverTail(state *types.PersistentState) error {
@@ -170,11 +188,18 @@ func (l *segmentList) recoverTail(state *types.PersistentState) error {
 
 // CommitState implements types.MetaStore.
 func (l *segmentList) CommitState(state types.PersistentState) error {
+	state, err := l.withIndexes(state)
+	if err != nil {
+		return err
+	}
+	if err := l.files.volume.failpoint(siteListBefore); err != nil {
+		return err
+	}
 	if err := l.BoltMetaDB.CommitState(state); err != nil {
 		return err
 	}
 	l.remember(state)
-	return nil
+	return l.files.volume.failpoint(siteListAfter)
 }
 
 func (l *segmentList) remember(state types.PersistentState) {

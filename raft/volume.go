@@ -69,6 +69,14 @@ func (v *volume) OpenWriter(dir, name string) (types.WritableFile, error) {
 	return &segmentFile{File: file, dir: dir, failpoint: v.failpoint}, nil
 }
 
+// Delete implements types.VFS.
+func (v *volume) Delete(dir, name string) error {
+	if err := v.failpoint(siteUnlink); err != nil {
+		return err
+	}
+	return v.FS.Delete(dir, name)
+}
+
 // takeSpare makes the spare the file at path; fs.ErrNotExist if there is none of that size.
 func (v *volume) takeSpare(path string, size int64) (*os.File, error) {
 	spare := filepath.Join(v.dir, spareName)
