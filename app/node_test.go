@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 func readText(t *testing.T, path ...string) string {
@@ -22,9 +24,7 @@ func readText(t *testing.T, path ...string) string {
 // inNode returns the lines with which a program in testdata answers a request in Node.
 func inNode(t *testing.T, program, body string) []string {
 	t.Helper()
-	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip("node is not installed")
-	}
+	need.Program(t, "node")
 	node := exec.CommandContext(t.Context(), "node", "--input-type=module", "-e", `
 		import { webcrypto } from 'node:crypto'
 		import { text } from 'node:stream/consumers'
@@ -114,10 +114,7 @@ var (
 )
 
 func TestWebPlatform(t *testing.T) {
-	root := os.Getenv("TRIVET_WPT")
-	if root == "" {
-		t.Skip("TRIVET_WPT names no checkout of web-platform-tests")
-	}
+	root := need.Variable(t, "TRIVET_WPT", "make wpt WPT=DIR")
 	for _, folder := range []string{
 		"url", "encoding", "fetch/api/headers", "fetch/api/request", "fetch/api/response",
 	} {

@@ -404,7 +404,7 @@ func FuzzStart(f *testing.F) {
 	f.Fuzz(func(t *testing.T, which byte, one, two, three []byte) {
 		for _, m := range [][]byte{one, two, three} {
 			if strings.Contains(string(m), word) {
-				t.Skip("it knows the password")
+				return // the input contains the password
 			}
 		}
 		a := NewAuthenticator(newDirectory(), Config{})

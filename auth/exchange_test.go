@@ -207,7 +207,7 @@ func FuzzExchange(f *testing.F) {
 			mechanism = MechanismSCRAM
 		}
 		if bytes.Contains(append(append(one, two...), three...), []byte(word)) {
-			t.Skip("it knows the password")
+			return // the input contains the password
 		}
 		e := begin(t, NewAuthenticator(newDirectory(), Config{}), mechanism)
 		for _, message := range [][]byte{one, two, three} {

@@ -19,6 +19,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // cupboard is as much of S3 as a backup uses.
@@ -106,11 +108,11 @@ func (c *cupboard) list(w http.ResponseWriter, r *http.Request) {
 	_ = xml.NewEncoder(w).Encode(answer)
 }
 
-// versity starts a server of S3 that others made, where it is installed (go install github.com/versity/versitygw/cmd/versitygw@latest).
+// versity starts versitygw, an S3 server, and returns its URL.
 func versity(t *testing.T) string {
 	program, err := exec.LookPath("versitygw")
 	if err != nil {
-		t.Skip("there is no versitygw")
+		need.Missing(t, "versitygw", "go install github.com/versity/versitygw/cmd/versitygw@v1.8.0")
 	}
 	root := t.TempDir()
 	if err := os.Mkdir(filepath.Join(root, "shelf"), 0o700); err != nil {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	goimap "github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
 	"github.com/xdg-go/scram"
@@ -138,10 +140,7 @@ func (f *fixture) goClient(options *imapclient.Options) *imapclient.Client {
 // TestMbsync synchronises a maildir both ways: mail down, mail up, flags and deletions in either
 // direction.
 func TestMbsync(t *testing.T) {
-	mbsync, err := exec.LookPath("mbsync")
-	if err != nil {
-		t.Skip("no mbsync")
-	}
+	mbsync := need.Program(t, "mbsync")
 	f := newFixture(t, nil)
 	f.fill(30)
 	dir := t.TempDir()
@@ -214,10 +213,7 @@ func must(t *testing.T, what string, do func() error) {
 
 // TestImaplib does the same with the client of Python's standard library.
 func TestImaplib(t *testing.T) {
-	python, err := exec.LookPath("python3")
-	if err != nil {
-		t.Skip("no python3")
-	}
+	python := need.Program(t, "python3")
 	f := newFixture(t, nil)
 	f.fill(3)
 	host, port, err := net.SplitHostPort(f.addr)

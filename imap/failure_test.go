@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
@@ -152,9 +153,7 @@ func TestHalfAMessageIsNoMessage(t *testing.T) {
 // TestLargeAppendByteForByte: 50 MB of every octet, with bare CR and LF, go in and come out unchanged, by
 // BINARY: BODY[] has no NUL.
 func TestLargeAppendByteForByte(t *testing.T) {
-	if testing.Short() {
-		t.Skip("50 MB")
-	}
+	need.FullRun(t)
 	const size = 50 << 20
 	f := newFixture(t, nil)
 	c := f.login()

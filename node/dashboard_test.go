@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"trivet/internal/need"
 	"trivet/node/health"
 )
 
@@ -64,9 +65,7 @@ func TestRulesAndDashboardUseMetricsThatExist(t *testing.T) {
 
 func TestPromtoolAcceptsRules(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip(err)
-	}
+	need.Program(t, "promtool")
 	check := exec.Command("promtool", "check", "rules", "--lint-fatal", rulesFile)
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)

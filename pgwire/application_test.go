@@ -6,15 +6,15 @@ import (
 	"path/filepath"
 	"testing"
 
+	"trivet/internal/need"
+
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // TestRealApplications loads the schemas of Roundcube and PowerDNS, as Debian ships them for
 // PostgreSQL, runs their migrations over rows, and compares the outcome with PostgreSQL's.
 func TestRealApplications(t *testing.T) {
-	if os.Getenv("TRIVET_SQL_TOOLS") == "" {
-		t.Skip("it downloads the applications: make sqltools")
-	}
+	need.Variable(t, "TRIVET_SQL_TOOLS", "make sqltools")
 	fetch := exec.Command("sh", "-ec", `apt-get download roundcube-core pdns-backend-pgsql
 		for package in *.deb; do dpkg-deb -x "$package" .; done`)
 	fetch.Dir = t.TempDir()

@@ -14,14 +14,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/internal/need"
 	"trivet/storage/database"
 )
 
 // psql runs a script and returns all that is printed.
 func (f *fixture) psql(script string, options ...string) (string, error) {
-	if _, err := exec.LookPath("psql"); err != nil {
-		f.t.Skip("psql is not installed")
-	}
+	need.Program(f.t, "psql")
 	host, port, _ := net.SplitHostPort(f.address)
 	cmd := exec.Command("psql", append(options, "-X", "host="+host+" port="+port+
 		" user=ann@example.org dbname=shop sslmode=require channel_binding=require")...)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/internal/need"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
 )
@@ -31,7 +32,7 @@ type postgres struct {
 func startPostgres(t *testing.T) *postgres {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if len(found) == 0 {
-		t.Skip("Debian's postgresql is not installed")
+		need.Package(t, "PostgreSQL", "postgresql")
 	}
 	p := &postgres{bin: filepath.Dir(found[0]), dir: must(os.MkdirTemp("", "postgres"))}
 	t.Cleanup(func() { os.RemoveAll(p.dir) })

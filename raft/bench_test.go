@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // nothing is a state machine that costs nothing, so that a benchmark shows the node alone.
@@ -89,9 +91,7 @@ func BenchmarkFsync(b *testing.B) {
 			}
 			defer file.Close()
 			const size = DefaultSegmentBytes
-			if err := syscall.Fallocate(int(file.Fd()), 0, 0, size); err != nil {
-				b.Skip("no preallocation here: ", err)
-			}
+			need.Kernel(b, "fallocate", syscall.Fallocate(int(file.Fd()), 0, 0, size))
 			data := make([]byte, batch*benchBytes)
 			offset := int64(0)
 			waiting := 0

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // authority signs the certificates of a test's cluster.
@@ -173,7 +175,7 @@ func (c *testCluster) start(cfg Config, sm *ledger) *testNode {
 		at = "127.0.0.1:0"
 	}
 	var err error
-	eventually(c.t, "listening", func() error {
+	await.Success(c.t, "listening", func() error {
 		cfg.Listener, err = net.Listen("tcp", at)
 		return err
 	})
@@ -224,7 +226,7 @@ func three(t testing.TB, tune func(*Config)) *testCluster {
 
 func (c *testCluster) waitVoters(want int) {
 	c.t.Helper()
-	eventually(c.t, "voters", func() error {
+	await.Success(c.t, "voters", func() error {
 		for _, n := range c.nodes {
 			voters := 0
 			members, err := n.Members(c.t.Context())
@@ -248,7 +250,7 @@ func (c *testCluster) waitVoters(want int) {
 func (c *testCluster) leader() *testNode {
 	c.t.Helper()
 	var found *testNode
-	eventually(c.t, "led", func() error {
+	await.Success(c.t, "led", func() error {
 		for _, n := range c.nodes {
 			if n.leads() && n.Ready() == nil && n.settledTerm.Load() == n.Status().Term {
 				found = n
@@ -284,7 +286,7 @@ func (c *testCluster) crash(n *testNode) {
 func (c *testCluster) same() []string {
 	c.t.Helper()
 	var all []string
-	eventually(c.t, "equal", func() error {
+	await.Success(c.t, "equal", func() error {
 		all = nil
 		for id, n := range c.nodes {
 			data := n.ledger.data()
@@ -369,7 +371,7 @@ func TestTransferMakesTheNodeLeader(t *testing.T) {
 	c := three(t, nil)
 	for _, to := range []string{"n2", "n3", "n1"} {
 		from := c.followers()[0]
-		eventually(t, to+" leads", func() error { // a slow machine may need more than one attempt
+		await.Success(t, to+" leads", func() error { // a slow machine may need more than one attempt
 			if err := from.Transfer(testContext(t), to); err != nil {
 				return err
 			}
@@ -381,7 +383,7 @@ func TestTransferMakesTheNodeLeader(t *testing.T) {
 		mustPropose(t, from.Node, "at "+to)
 	}
 	before := c.leader()
-	eventually(t, "another node leads", func() error {
+	await.Success(t, "another node leads", func() error {
 		if err := before.Transfer(testContext(t), ""); err != nil {
 			return err
 		}
@@ -399,7 +401,7 @@ func TestTransferMakesTheNodeLeader(t *testing.T) {
 func TestAnErrorKeepsItsKindWhateverTheSizeOfAGoodAnswer(t *testing.T) {
 	c := three(t, nil)
 	f := c.followers()
-	eventually(t, "refused by a follower", func() error {
+	await.Success(t, "refused by a follower", func() error {
 		_, err := f[0].rpc.call(testContext(t), nodeURL(f[1].cfg.NodeID, pathReadIndex), nil, placeBytes)
 		if errors.Is(err, ErrNotLeader) {
 			return nil
@@ -420,7 +422,7 @@ func TestRemove(t *testing.T) {
 	if r, err := gone.Propose(testContext(t), []byte("from outside")); err == nil {
 		t.Fatalf("a node that was removed proposed: %+v", r)
 	}
-	eventually(t, "out", func() error {
+	await.Success(t, "out", func() error {
 		if gone.Ready() == nil {
 			return errors.New("still ready")
 		}

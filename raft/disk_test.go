@@ -2,6 +2,7 @@ package raft
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"os"
 	"os/exec"
@@ -9,6 +10,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 func TestNothingIsKeptBelowTheReserve(t *testing.T) {
@@ -52,7 +56,7 @@ func smallDisk(t *testing.T, kind string) string {
 		}
 	}
 	if err != nil {
-		t.Skipf("cannot mount a small %s here: %v %s", kind, err, out)
+		need.Kernel(t, "a mounted "+kind, fmt.Errorf("%w: %s", err, out))
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
@@ -120,7 +124,7 @@ func fullDisk(t *testing.T, kind string, reserve uint64) {
 		t.Fatal(err)
 	}
 	waitReady(t, n)
-	eventually(t, "accepting", func() error {
+	await.Success(t, "accepting", func() error {
 		_, err := n.Propose(testContext(t), []byte("after"))
 		return err
 	})
@@ -134,7 +138,7 @@ func fullDisk(t *testing.T, kind string, reserve uint64) {
 // waitFull proposes until it is refused for want of space.
 func waitFull(t *testing.T, n *Node) {
 	t.Helper()
-	eventually(t, "full", func() error {
+	await.Success(t, "full", func() error {
 		_, err := n.Propose(testContext(t), make([]byte, 100<<10))
 		if errors.Is(err, ErrDiskFull) || errors.Is(err, syscall.ENOSPC) {
 			return nil

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
+
 	hraft "github.com/hashicorp/raft"
 )
 
@@ -50,7 +52,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 		victim := c.leader()
 		killed := time.Now()
 		c.crash(victim)
-		eventually(t, "serving again", func() error {
+		await.Success(t, "serving again", func() error {
 			mu.Lock()
 			defer mu.Unlock()
 			if c.nodes["n1"] != nil && c.nodes["n1"].leads() || c.nodes["n2"] != nil && c.nodes["n2"].leads() || c.nodes["n3"] != nil && c.nodes["n3"].leads() {
@@ -65,7 +67,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 		cancel()
 		callers.Wait()
 		c.start(victim.cfg, victim.ledger)
-		eventually(t, "back", c.nodes[victim.cfg.NodeID].Ready)
+		await.Success(t, "back", c.nodes[victim.cfg.NodeID].Ready)
 	}
 	t.Log("from the kill to the next answer, about:", gaps)
 	seen := map[string]int{}
@@ -93,7 +95,7 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 	if r, err := old.Propose(ctx, []byte("lost")); err == nil {
 		t.Fatalf("acknowledged by a minority: %+v", r)
 	}
-	eventually(t, "led by another", func() error {
+	await.Success(t, "led by another", func() error {
 		for _, n := range c.nodes {
 			if n != old && n.leads() && n.Ready() == nil {
 				return nil
@@ -103,7 +105,7 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 	})
 	for _, n := range c.nodes {
 		if n != old {
-			eventually(t, "proposed", func() error { // it may not have heard of the new leader yet
+			await.Success(t, "proposed", func() error { // it may not have heard of the new leader yet
 				_, err := n.Propose(testContext(t), []byte("kept by "+n.cfg.NodeID))
 				return err
 			})
@@ -114,9 +116,9 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 	}
 	c.wires.isolate(old.cfg.NodeID, false)
 	mended := time.Now()
-	eventually(t, "healed", old.Ready)
+	await.Success(t, "healed", old.Ready)
 	t.Log("ready after", time.Since(mended))
-	eventually(t, "proposed", func() error { // its return may cause another election
+	await.Success(t, "proposed", func() error { // its return may cause another election
 		_, err := old.Propose(testContext(t), []byte("healed"))
 		return err
 	})
@@ -137,7 +139,7 @@ func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
 		if err == nil {
 			t.Fatal("acknowledged by one of three")
 		}
-		eventually(t, "without quorum", func() error {
+		await.Success(t, "without quorum", func() error {
 			if _, err := n.Propose(testContext(t), []byte("y")); !errors.Is(err, ErrNoQuorum) {
 				return err
 			}
@@ -214,7 +216,7 @@ func TestALeaderWithAFaultHandsOver(t *testing.T) {
 	if _, err := old.Propose(ctx, []byte("x")); !errors.Is(err, ErrUnknown) {
 		t.Fatal(err)
 	}
-	eventually(t, "handed over", func() error {
+	await.Success(t, "handed over", func() error {
 		if old.leads() {
 			return errors.New("still leads")
 		}
@@ -225,7 +227,7 @@ func TestALeaderWithAFaultHandsOver(t *testing.T) {
 	}
 	mustPropose(t, c.leader().Node, "goes on")
 	old.ledger.setFail(nil)
-	eventually(t, "well", old.Ready)
+	await.Success(t, "well", old.Ready)
 	c.same()
 }
 
@@ -236,7 +238,7 @@ func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 	moved.cfg.Address = ""
 	again := c.start(moved.cfg, moved.ledger)
 	waitReady(t, again.Node)
-	eventually(t, "known", func() error {
+	await.Success(t, "known", func() error {
 		s, _ := c.leader().member(again.cfg.NodeID)
 		if string(s.Address) != again.cfg.Address {
 			return fmt.Errorf("%s, want %s", s.Address, again.cfg.Address)
@@ -470,7 +472,7 @@ func TestALoneNodeGetsAListenerAndIsJoined(t *testing.T) {
 	cfg.Dir = alone.Dir
 	first := c.start(cfg, sm)
 	waitReady(t, first.Node)
-	eventually(t, "at its address", func() error {
+	await.Success(t, "at its address", func() error {
 		if s, _ := first.member("n1"); string(s.Address) != first.cfg.Address {
 			return fmt.Errorf("known at %s", s.Address)
 		}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 func TestApplyErrorIsAFaultAndNeverAnAnswer(t *testing.T) {
@@ -58,7 +60,7 @@ func TestFailedAppendIsAnswered(t *testing.T) {
 		if errors.Is(err, ErrUnknown) || !errors.Is(err, cause) || errors.Is(err, ErrDiskFull) != (cause == syscall.ENOSPC) {
 			t.Fatalf("%v gave %v", cause, err)
 		}
-		eventually(t, "accepting", func() error {
+		await.Success(t, "accepting", func() error {
 			_, err := n.Propose(testContext(t), []byte("accepted"))
 			return err
 		})
@@ -146,7 +148,7 @@ func errorsAtSite(t *testing.T, site string, cause error) {
 	if site == siteStableBefore || site == siteStableAfter {
 		n.log.failOnce(cause) // what makes a lone node write its term again
 	}
-	eventually(t, "failing at "+site, func() error {
+	await.Success(t, "failing at "+site, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer cancel()
 		_ = n.Snapshot(ctx) // fails as long as the site does, or succeeds elsewhere
@@ -207,7 +209,7 @@ func TestCloseUnderEveryFault(t *testing.T) {
 			if site == siteStableBefore || site == siteStableAfter {
 				n.log.failOnce(syscall.EIO)
 			}
-			eventually(t, "failing", func() error {
+			await.Success(t, "failing", func() error {
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 				defer cancel()
 				_ = n.Snapshot(ctx)
@@ -246,7 +248,7 @@ func TestStartWithAFault(t *testing.T) {
 			fail.armed.Store(true)
 			sm := newLedger(t, filepath.Join(t.TempDir(), "empty"))
 			n = mustOpen(t, cfg, sm)
-			eventually(t, "faulty", func() error {
+			await.Success(t, "faulty", func() error {
 				if err := n.Fault(); !errors.Is(err, syscall.ENOSPC) {
 					return fmt.Errorf("fault: %v", err)
 				}
@@ -308,7 +310,7 @@ func (w *writers) write(id int) {
 func (w *writers) waitFor(count int64) {
 	w.t.Helper()
 	want := w.progress.Load() + count
-	eventually(w.t, "writing", func() error {
+	await.Success(w.t, "writing", func() error {
 		if got := w.progress.Load(); got < want {
 			return fmt.Errorf("%d of %d; fault: %v, ready: %v", got, want, w.node.Fault(), w.node.Ready())
 		}

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"trivet/internal/await"
 )
 
 // TestARemovedNodeGetsNothing removes a node whose certificate stays good: what it has open is cut, and it is let in to
@@ -30,7 +32,7 @@ func TestARemovedNodeGetsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range c.nodes {
-		eventually(t, "cut off", func() error {
+		await.Success(t, "cut off", func() error {
 			if n.port.peers()[id] {
 				return fmt.Errorf("%s has connections with it", n.cfg.NodeID)
 			}
@@ -54,7 +56,7 @@ func TestABarredNodeGetsNothing(t *testing.T) {
 	c := newCluster(t, func(cfg *Config) { cfg.Barred = func(id string) bool { return id == "n2" } })
 	first := c.first("n1")
 	n := c.join("n2", nil)
-	eventually(t, "refused", func() error {
+	await.Success(t, "refused", func() error {
 		_, err := n.rpc.call(testContext(t), addressURL(first.cfg.Address, pathLearner), []byte(`{"ID":"n2","Address":"x:1"}`), 1000)
 		if err == nil || errors.Is(err, ErrNotMember) {
 			return fmt.Errorf("it was listened to: %v", err)

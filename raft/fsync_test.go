@@ -9,6 +9,7 @@ import (
 
 	wal "github.com/hashicorp/raft-wal"
 
+	"trivet/internal/await"
 	"trivet/test/powercut"
 )
 
@@ -82,7 +83,7 @@ func TestFailedFsyncLosesNothing(t *testing.T) {
 			w := startWriters(t, n, 8)
 			w.waitFor(200)
 			disk.FailFsync(pattern, 1)
-			eventually(t, "failing", func() error {
+			await.Success(t, "failing", func() error {
 				_ = n.Snapshot(t.Context())
 				if disk.Failed() == 0 {
 					return errors.New("no fsync has failed")

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // TestALeaderWhoseDiskHangsIsReplaced has fsync, or apply, not return on the leader. It is not ready, another one leads, and
@@ -30,7 +32,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 			before := c.leader()
 			hangs.Store(&before.cfg.NodeID)
 			rest := c.followers()
-			eventually(t, "taken by another leader", func() error {
+			await.Success(t, "taken by another leader", func() error {
 				_, err := rest[0].Propose(testContext(t), []byte("while it hangs"))
 				if err == nil && rest[0].Status().Leader == before.cfg.NodeID {
 					return errors.New("the same node leads")
@@ -43,7 +45,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 			hangs.Store(nil)
 			release()
 			waitReady(t, before.Node)
-			eventually(t, "back", func() error {
+			await.Success(t, "back", func() error {
 				_, err := before.Propose(testContext(t), []byte("it is back"))
 				return err
 			})

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/await"
+
 	hraft "github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
@@ -208,7 +210,7 @@ func fillSegment(t testing.TB, log *logStore) uint64 {
 	filling := newestSegment(log).ID
 	for i := log.last.Load() + 1; ; i++ {
 		mustStore(t, log, entriesOf(i, i, 1, 1000))
-		eventually(t, "rotated", func() error {
+		await.Success(t, "rotated", func() error {
 			if log.files.tailSealed() {
 				return errors.New("sealed")
 			}
@@ -390,7 +392,7 @@ func TestReadingAChangedEntryIsAFault(t *testing.T) {
 		var e hraft.Log
 		t.Errorf("read while running: %v", log.GetLog(1, &e))
 	}()
-	eventually(t, "faulty", func() error {
+	await.Success(t, "faulty", func() error {
 		if !errors.Is(log.faults.get(), ErrCorrupt) {
 			return errors.New("no fault")
 		}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 var _ Mendable = (*ledger)(nil)
@@ -81,7 +83,7 @@ func TestALostStateIsGotAnew(t *testing.T) {
 				n = c.start(n.cfg, empty)
 			} else {
 				n.ledger.Abandon(errors.New("malformed"))
-				eventually(t, "noticed", func() error {
+				await.Success(t, "noticed", func() error {
 					if n.Fault() == nil && n.ledger.Damaged() != nil {
 						return errors.New("its damaged state is no fault")
 					}
@@ -99,7 +101,7 @@ func TestALostStateIsGotAnew(t *testing.T) {
 			c.crash(n)
 			n = c.start(n.cfg, newLedger(t, n.ledger.file))
 			waitReady(t, n.Node)
-			eventually(t, "leading", func() error { return n.Transfer(testContext(t), n.cfg.NodeID) })
+			await.Success(t, "leading", func() error { return n.Transfer(testContext(t), n.cfg.NodeID) })
 			mustPropose(t, n.Node, "from the mended node")
 			c.same()
 		})

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // ledger is a state machine that keeps every entry, in memory and, when persisted, in a file. Applying answers the number of
@@ -149,7 +151,7 @@ func testConfig(t testing.TB) Config {
 }
 
 func testLogger(t testing.TB) *slog.Logger {
-	if testing.Verbose() {
+	if os.Getenv("TRIVET_RAFT_LOG") != "" {
 		return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	return slog.New(slog.DiscardHandler)
@@ -187,19 +189,7 @@ func mustClose(t testing.TB, n *Node) {
 
 func waitReady(t testing.TB, n *Node) {
 	t.Helper()
-	eventually(t, "ready", n.Ready)
-}
-
-// eventually waits up to a minute for check to return nil.
-func eventually(t testing.TB, what string, check func() error) {
-	t.Helper()
-	var err error
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(2 * time.Millisecond) {
-		if err = check(); err == nil {
-			return
-		}
-	}
-	t.Fatalf("not %s: %v", what, err)
+	await.Success(t, "ready", n.Ready)
 }
 
 // mustPropose proposes data until it is taken: while leadership moves, a node

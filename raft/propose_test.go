@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
+
 	"github.com/hashicorp/go-hclog"
 	hraft "github.com/hashicorp/raft"
 )
@@ -128,7 +130,7 @@ func TestBytesUnderWayAreBounded(t *testing.T) {
 		_, err := n.Propose(t.Context(), make([]byte, MaxProposalBytes))
 		first <- err
 	}()
-	eventually(t, "under way", func() error {
+	await.Success(t, "under way", func() error {
 		if n.log.lastCommand.Load() == 0 {
 			return errors.New("not yet")
 		}
@@ -227,7 +229,7 @@ func TestNoGoroutineOutlivesClose(t *testing.T) {
 			t.Fatalf("%d entries applied", len(sm.data()))
 		}
 	}
-	eventually(t, "quiet", func() error {
+	await.Success(t, "quiet", func() error {
 		if got := runtime.NumGoroutine(); got > before {
 			all := make([]byte, 1<<20)
 			return fmt.Errorf("%d goroutines, %d before: %s", got, before, all[:runtime.Stack(all, true)])

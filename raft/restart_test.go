@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // TestMain becomes the crashing node of the tests below when it is asked to.
@@ -239,7 +241,7 @@ func TestLogIsTruncatedByBytes(t *testing.T) {
 		for i := range count {
 			mustPropose(t, n, fmt.Sprintf("%d-%0*d", round, size, i))
 		}
-		eventually(t, "truncated", func() error {
+		await.Success(t, "truncated", func() error {
 			s := n.Status()
 			// What is kept, what may grow until the next snapshot, and what one segment holds.
 			if most := cfg.LogBytes + cfg.SnapshotBytes + int64(2*cfg.SegmentBytes); s.LogBytes > most {

@@ -3,6 +3,8 @@ package raft
 import (
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // patient makes elections by time-out take long.
@@ -30,7 +32,7 @@ func TestAnEndedLeaderIsSucceededAtOnce(t *testing.T) {
 	term, began := rest[0].Status().Term, time.Now()
 	c.crash(c.leader())
 	for _, n := range rest {
-		eventually(t, "taken", func() error {
+		await.Success(t, "taken", func() error {
 			_, err := n.Propose(testContext(t), []byte("after"))
 			return err
 		})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"trivet/internal/await"
 )
 
 // TestNoStateForAnOlderRelease has a node of an earlier level need the state: it is refused until the node is upgraded.
@@ -20,7 +22,7 @@ func TestNoStateForAnOlderRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	late := c.join("n2", func(cfg *Config) { cfg.Level = 1 })
-	eventually(t, "refused", func() error {
+	await.Success(t, "refused", func() error {
 		err := first.states.fit("n2")
 		if err == nil || !strings.Contains(err.Error(), `"n2" runs v-n2, of feature level 1, and the state here is of level 2`) {
 			return fmt.Errorf("the state is not refused: %v", err)

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	gosmtp "github.com/emersion/go-smtp"
 )
 
@@ -492,10 +494,7 @@ func TestGoSMTPClient(t *testing.T) {
 }
 
 func TestSwaks(t *testing.T) {
-	swaks, err := exec.LookPath("swaks")
-	if err != nil {
-		t.Skip("swaks is not installed")
-	}
+	swaks := need.Program(t, "swaks")
 	store := newFakeStore()
 	_, addr := startServer(t, store, withTLS(t))
 	for _, args := range [][]string{{"--pipeline"}, {"--tls"}, {}} {

@@ -604,7 +604,7 @@ func FuzzDraft(f *testing.F) {
 	f.Add("")
 	f.Fuzz(func(t *testing.T, header string) {
 		if strings.Contains(strings.ReplaceAll(header, "\r\n", ""), "\r") || strings.Contains(strings.ReplaceAll(header, "\r\n", ""), "\n") {
-			t.Skip("it is refused before")
+			return // bare line ends are refused earlier
 		}
 		d, r := readDraft([]byte(header))
 		if r != nil {

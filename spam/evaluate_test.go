@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // corpus writes labelled mail, of n messages each.
@@ -95,11 +97,11 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestBogofilterBeside runs only where that program is.
 func TestBogofilterBeside(t *testing.T) {
+	need.Program(t, "bogofilter")
 	b, err := newBogofilter()
 	if err != nil {
-		t.Skip("bogofilter is not installed:", err)
+		t.Fatal(err)
 	}
 	if err := b.close(); err != nil {
 		t.Fatal(err)

@@ -2,17 +2,18 @@ package spam
 
 import (
 	"fmt"
-	"os"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // BenchmarkFewLessons prints what a model does after few lessons. At every 400th message of the
 // labelled mail in TRIVET_CORPUS, by date, a new one learns and then judges the next 200.
 func BenchmarkFewLessons(b *testing.B) {
-	trial := Trial{Dir: os.Getenv("TRIVET_CORPUS")}
+	trial := Trial{Dir: need.Variable(b, "TRIVET_CORPUS", "set it to a folder with ham/ and spam/")}
 	samples, _, err := Samples(trial.Dir)
 	if err != nil {
-		b.Skip("TRIVET_CORPUS names no labelled mail:", err)
+		b.Fatal(err)
 	}
 	all, _, err := trial.look(samples)
 	if err != nil {

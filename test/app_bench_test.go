@@ -2,13 +2,14 @@ package test
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 const (
@@ -44,10 +45,7 @@ const (
 
 // TestBenchApp is not parallel: it measures a handler with one query, in turns with workerd.
 func TestBenchApp(t *testing.T) {
-	round := os.Getenv("TRIVET_BENCH_APP")
-	if round == "" {
-		t.Skip("TRIVET_BENCH_APP gives no time for a round")
-	}
+	round := need.Variable(t, "TRIVET_BENCH_APP", "make benchapps")
 	n := newSiteNode(t)
 	siteDeploy(n, siteFiles{"migrations/1.sql": appBenchSchema,
 		"app.js": fmt.Sprintf(appBenchHandler, "env.DB.prepare(sql).bind(id).first()")})
@@ -90,9 +88,7 @@ func appLoad(t *testing.T, name, address string, pid int, round string) {
 
 // TestBenchMailBesideQueries times deliveries while an application runs queries without end.
 func TestBenchMailBesideQueries(t *testing.T) {
-	if os.Getenv("TRIVET_BENCH_APP") == "" {
-		t.Skip("TRIVET_BENCH_APP is not set")
-	}
+	need.Variable(t, "TRIVET_BENCH_APP", "make benchapps")
 	n := newSiteNode(t)
 	siteDeploy(n, siteFiles{"app.ts": `export default { fetch(request, env, ctx) {
 		ctx.waitUntil(env.DB.prepare(new URL(request.url).searchParams.get('into') +

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 const appHono = "hono@4.13.28"
@@ -144,10 +146,7 @@ func TestAppHonoMiddleware(t *testing.T) {
 // TestAppHonoExamples runs those of Hono's examples that are for Workers and need no other service.
 func TestAppHonoExamples(t *testing.T) {
 	t.Parallel()
-	root := os.Getenv("TRIVET_HONO_EXAMPLES")
-	if root == "" {
-		t.Skip("TRIVET_HONO_EXAMPLES names no checkout of github.com/honojs/examples")
-	}
+	root := need.Variable(t, "TRIVET_HONO_EXAMPLES", "make hono HONO_EXAMPLES=DIR")
 	n := newSiteNode(t)
 	v := newSiteVisitor(n)
 	deploy := func(example string) {

@@ -9,13 +9,14 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // places are addresses of this machine that are not on loopback as far as a node can tell: clients from
@@ -28,15 +29,12 @@ type places struct {
 // newPlaces gives the machine the addresses .1 to .9 of a network for benchmarks (RFC 2544) until the test ends.
 func newPlaces(t testing.TB) *places {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("giving this machine further addresses needs root")
-	}
+	need.Root(t)
+	need.Program(t, "ip")
 	p := &places{t, fmt.Sprintf("198.18.%d.", rand.IntN(256))}
 	// By a route, not on an interface: browsers of other tests would take that for a new network.
 	route := "local " + p.address(0) + "/28 dev lo"
-	if err := ip("route add " + route); err != nil {
-		t.Skip("this machine cannot be given further addresses: ", err)
-	}
+	need.Kernel(t, "local routes", ip("route add "+route))
 	t.Cleanup(func() { ip("route del " + route) })
 	return p
 }

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // TestBenchIMAP measures this server beside Dovecot: the same messages, the same client, in one run. It takes minutes, so that
@@ -25,9 +27,9 @@ import (
 // TRIVET_BENCH_ONLY is a regular expression of the benchmarks to run. Beside the time that the client waited stands the time that
 // the server's processes used, which other work on the machine changes less.
 func TestBenchIMAP(t *testing.T) {
-	count, err := strconv.Atoi(os.Getenv("TRIVET_BENCH_IMAP"))
+	count, err := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_IMAP", "make benchimap"))
 	if err != nil {
-		t.Skip("set TRIVET_BENCH_IMAP to a number of messages")
+		t.Fatal("TRIVET_BENCH_IMAP must be a number of messages: ", err)
 	}
 	servers := []*benched{benchedNode(t, "trivet", ""), benchedPeer(t)}
 	only := regexp.MustCompile(os.Getenv("TRIVET_BENCH_ONLY"))
@@ -89,7 +91,7 @@ func benchedPeer(t *testing.T) *benched {
 	if other := os.Getenv("TRIVET_BENCH_BESIDE"); other != "" {
 		return benchedNode(t, "beside", other)
 	}
-	need(t, "dovecot")
+	need.Program(t, "dovecot")
 	addr, pid := runDovecot(t)
 	return &benched{name: "dovecot", addr: addr, user: "bench", secret: "bench", pid: pid}
 }

@@ -13,15 +13,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // TestBenchPeers prints the table of docs/performance.md: each load on Trivet and on a peer, in
 // turns. It runs only where TRIVET_BENCH_PEERS says how many rounds (see `make bench`), and skips
 // the peers that are not installed.
 func TestBenchPeers(t *testing.T) {
-	if os.Getenv("TRIVET_BENCH_PEERS") == "" {
-		t.Skip("set TRIVET_BENCH_PEERS to a number of rounds")
-	}
+	need.Variable(t, "TRIVET_BENCH_PEERS", "make bench")
 	fmt.Println("| | Trivet | peer | ratio | lowest, highest | processors busy with Trivet |")
 	t.Run("Postfix", besidePostfix)
 	t.Run("Cluster", besideOneNode)
@@ -146,7 +146,9 @@ func besideDovecot(t *testing.T) {
 // withRqlite starts both, with so many nodes each.
 func withRqlite(t *testing.T, nodes int) (ours, theirs *sqlPeer) {
 	program := cmp.Or(os.Getenv("TRIVET_BENCH_RQLITED"), "rqlited")
-	need(t, program)
+	if _, err := exec.LookPath(program); err != nil {
+		need.Missing(t, "rqlite", "set TRIVET_BENCH_RQLITED to its server")
+	}
 	ours, theirs = benchTrivet(t, "", nodes), benchRqlite(t, program, nodes)
 	for _, p := range []*sqlPeer{ours, theirs} {
 		t.Cleanup(p.stop)
@@ -180,7 +182,7 @@ func besideRqlite(t *testing.T) {
 }
 
 func besidePostgreSQL(t *testing.T) {
-	need(t, "pg_virtualenv")
+	need.Program(t, "pg_virtualenv")
 	ours := fmt.Sprintf("postgres://admin%%40%s:%s@%s/shop?sslmode=disable", domain,
 		url.PathEscape(password), benchTrivet(t, "", 1).leader.listen["sql"])
 	theirs := temporaryPostgreSQL(t)

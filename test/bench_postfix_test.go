@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // mailPeer is a mail server under measurement.
@@ -115,8 +117,8 @@ func trivetMailPeer(t *testing.T, nodes int) *mailPeer {
 
 // classicMailPeer is Postfix, which checks nothing and hands over to Dovecot by LMTP.
 func classicMailPeer(t *testing.T) *mailPeer {
-	need(t, "postfix")
-	need(t, "/usr/lib/dovecot/lmtp")
+	need.Program(t, "postfix")
+	need.Program(t, "/usr/lib/dovecot/lmtp")
 	p := &mailPeer{smtp: free(t), submissions: free(t), messages: 400}
 	lmtp, sasl, pem := free(t), free(t), filepath.Join(t.TempDir(), "server.pem")
 	if out, err := exec.Command("openssl", "req", "-x509", "-nodes", "-subj", "/CN="+domain,

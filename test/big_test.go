@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // What a large state may cost.
@@ -269,10 +271,7 @@ func diskUse(dir string) (octets int64) {
 func (n *node) written() int64 {
 	n.t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.process.Process.Pid))
-	if err != nil {
-		n.t.Logf("no figures of writing here: %v", err)
-		return 0
-	}
+	need.Kernel(n.t, "I/O accounting in /proc", err)
 	for line := range strings.Lines(string(text)) {
 		if digits, ok := strings.CutPrefix(line, "wchar: "); ok {
 			octets, _ := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)

@@ -16,27 +16,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
-
-// packages names the Debian package of each client that is not called like it.
-var packages = map[string]string{"mbsync": "isync", "script": "bsdutils", "named-checkzone": "bind9-utils", "clamd": "clamav-daemon"}
-
-// need skips the test where a client is not installed. Where CI is set, it fails.
-func need(t *testing.T, client string) {
-	t.Helper()
-	if _, err := exec.LookPath(client); err == nil {
-		return
-	}
-	name := client
-	if p := packages[client]; p != "" {
-		name = p
-	}
-	message := fmt.Sprintf("%s is not installed: apt-get install %s", client, name)
-	if os.Getenv("CI") != "" {
-		t.Fatal(message)
-	}
-	t.Skip(message)
-}
 
 // client runs a mail client in a home folder of its own.
 type client struct {
@@ -46,7 +28,7 @@ type client struct {
 
 func newClient(t *testing.T, program string) client {
 	t.Helper()
-	need(t, program)
+	need.Program(t, program)
 	return client{t, t.TempDir()}
 }
 
@@ -104,7 +86,7 @@ func untraced(t *testing.T, stored []byte, from string) []byte {
 // testSwaksAndCurl sends a message with swaks and reads it with curl.
 func testSwaksAndCurl(t *testing.T, d *demo) {
 	c := newClient(t, "swaks")
-	need(t, "curl")
+	need.Program(t, "curl")
 	ann := d.Accounts[0]
 	message := oddMessage("swaks-and-curl", ann.Address)
 	// swaks sends the file as it is, then CRLF: dots are doubled here, and the last one ends DATA.

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // What these tests hold the process to. They are limits that it cannot reach by accident, not measurements: a
@@ -34,7 +36,7 @@ func TestSilentConnections(t *testing.T) {
 	t.Parallel()
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < 2*silentConnections {
-		t.Skipf("too few files may be open at once: %d (%v)", files.Cur, err)
+		need.Missing(t, "more open files", fmt.Sprint("ulimit -n ", 2*silentConnections))
 	}
 	n := setUp(t, t.TempDir())
 	n.flags = []string{"--imap-connections-per-address", strconv.Itoa(silentConnections / 2)}

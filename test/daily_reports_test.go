@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage/message"
 )
 
@@ -104,9 +105,7 @@ func selfSignedPEM(t *testing.T, names ...string) (path string) {
 func (w *world) serveSTS(certificate string, policies map[string]string) {
 	const ip = "127.0.0.251"
 	l, err := net.Listen("tcp", ip+":443")
-	if err != nil {
-		w.t.Skip("needs port 443:", err)
-	}
+	need.Kernel(w.t, "port 443 on loopback", err)
 	hosts := http.NewServeMux()
 	for name, policy := range policies {
 		w.record("_mta-sts." + name + `. 60 IN TXT "v=STSv1; id=1"`)

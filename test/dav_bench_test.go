@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -53,9 +55,9 @@ func (p *davPhone) sync() (events int) {
 
 // TestBenchDAV measures a first sync and the next beside Radicale: make benchdav.
 func TestBenchDAV(t *testing.T) {
-	count, _ := strconv.Atoi(os.Getenv("TRIVET_BENCH_DAV"))
+	count, _ := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_DAV", "make benchdav"))
 	if count == 0 {
-		t.Skip("TRIVET_BENCH_DAV is the number of events")
+		t.Fatal("TRIVET_BENCH_DAV must be the number of events")
 	}
 	files := map[string]string{"calendar/.Radicale.props": `{"tag": "VCALENDAR"}`}
 	var all []byte

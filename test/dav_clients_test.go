@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 const davBook = "/dav/addressbooks/" + davAnn + "/contacts/"
@@ -39,8 +41,8 @@ func davHas[T string | []byte](t *testing.T, got T, texts ...string) {
 // write what it syncs, and deletions go both ways.
 func TestDAVWithPimutils(t *testing.T) {
 	t.Parallel()
-	need(t, "khal")
-	need(t, "khard")
+	need.Program(t, "khal")
+	need.Program(t, "khard")
 	c, n := newClient(t, "vdirsyncer"), davSeeded(t)
 	config := "[general]\nstatus_path = \"~/status\"\n"
 	for kind, extension := range map[string]string{"caldav": ".ics", "carddav": ".vcf"} {
@@ -123,9 +125,7 @@ func TestDAVImportsFromRadicale(t *testing.T) {
 // TestDAVWithDesktops drives Thunderbird and Evolution's data server: make davclients. Each script
 // checks that it reads the series and the card, changes both, and adds an event and a card.
 func TestDAVWithDesktops(t *testing.T) {
-	if os.Getenv("TRIVET_DAV_DESKTOPS") == "" {
-		t.Skip("they are large: make davclients")
-	}
+	need.Variable(t, "TRIVET_DAV_DESKTOPS", "make davclients")
 	for _, name := range []string{"thunderbird", "evolution"} {
 		t.Run(name, func(t *testing.T) {
 			n := davSeeded(t)

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // demo is a running `trivet demo`, with what it printed.
@@ -199,7 +201,7 @@ func testTry(t *testing.T, d *demo) {
 			continue
 		}
 		if name != filepath.Base(binary) {
-			need(t, name)
+			need.Program(t, name)
 		}
 		out, err := exec.Command("sh", "-c", command).CombinedOutput()
 		if err != nil || len(out) == 0 {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // BenchmarkFailover kills the leader of three nodes 20 times, and hands
@@ -13,9 +15,7 @@ import (
 // the longest time without an acknowledged delivery around each, with the
 // default time-out and with that for a LAN.
 func BenchmarkFailover(b *testing.B) {
-	if testing.Short() {
-		b.Skip("takes minutes")
-	}
+	need.FullRun(b)
 	for _, heartbeat := range []string{"250ms", "100ms"} {
 		b.Run("heartbeat="+heartbeat, func(b *testing.B) { failover(b, heartbeat) })
 	}

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // firefox is Debian's Firefox without a window, driven by its protocol Marionette.
@@ -33,7 +35,7 @@ user_pref("browser.newtabpage.enabled", false);
 
 func newFirefox(t *testing.T, n *node) *firefox {
 	t.Helper()
-	need(t, "firefox-esr")
+	need.Program(t, "firefox-esr")
 	profile := t.TempDir()
 	cmd := exec.Command("firefox-esr", "--headless", "--marionette", "--profile", profile)
 	cmd.Env = append(os.Environ(), "HOME="+profile)

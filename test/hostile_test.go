@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/need"
+
 	"github.com/emersion/go-imap/v2"
 )
 
@@ -126,12 +128,10 @@ func (n *node) rawFetch(account string, messages uint32) {
 // peakMemory is the largest resident size of the process so far, in octets.
 func (n *node) peakMemory() int64 { return n.procStatus("VmHWM") }
 
-// procStatus is a line of /proc/PID/status in octets; 0 where there is none.
+// procStatus is a line of /proc/PID/status in octets.
 func (n *node) procStatus(name string) int64 {
 	octets, err := procStatus(n.process.Process.Pid, name)
-	if err != nil {
-		n.t.Logf("no memory figures here: %v", err)
-	}
+	need.Kernel(n.t, "memory figures in /proc", err)
 	return octets
 }
 

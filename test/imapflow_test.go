@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // imapflow is the version of Node's client that the round was written for.
@@ -35,11 +37,8 @@ func testImapflow(t *testing.T, d *demo) {
 // a package would run when it is installed is not run.
 func npmPackage(t *testing.T, name string) string {
 	t.Helper()
-	for _, program := range []string{"node", "npm"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s is not installed: %s cannot be tried", program, name)
-		}
-	}
+	need.Program(t, "node")
+	need.Program(t, "npm")
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
@@ -61,7 +60,8 @@ func npmPackage(t *testing.T, name string) string {
 	defer cancel()
 	install := exec.CommandContext(ctx, "npm", append(args, strings.Fields(name)...)...)
 	if out, err := install.CombinedOutput(); err != nil {
-		t.Skipf("npm cannot get %s, so it is not tried: %v\n%s", name, err, out)
+		t.Logf("%v\n%s", err, out)
+		need.Missing(t, name+" from npm", "let npm reach its registry")
 	}
 	if err := os.Rename(fresh, dir); err != nil && !isDir(dir) {
 		t.Fatal(fmt.Errorf("keep %s: %w", name, err))

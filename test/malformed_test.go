@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // ourOwn are the messages of which we tell something else than Dovecot 2.3 does, the items, and why. In all else, and in all
@@ -47,9 +49,10 @@ var ourOwn = map[string]struct{ items, why string }{
 // TestMalformedBesideDovecot appends malformed mail here and to Debian's Dovecot, and compares what both make of it.
 func TestMalformedBesideDovecot(t *testing.T) {
 	t.Parallel()
-	version, err := exec.Command("dovecot", "--version").Output()
-	if err != nil || !strings.HasPrefix(string(version), "2.3.") || os.Geteuid() != 0 {
-		t.Skip("needs root, and Dovecot 2.3 of Debian: apt-get install dovecot-imapd")
+	need.Root(t)
+	version, err := exec.Command(need.Program(t, "dovecot"), "--version").Output()
+	if err != nil || !strings.HasPrefix(string(version), "2.3.") {
+		need.Package(t, "Dovecot 2.3", "dovecot-imapd (Debian 12)")
 	}
 	files, err := filepath.Glob("../storage/message/testdata/*.eml")
 	if err != nil || len(files) == 0 {

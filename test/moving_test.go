@@ -18,6 +18,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"trivet/internal/need"
+
 	"github.com/chromedp/chromedp"
 )
 
@@ -140,19 +142,13 @@ func (v *caller) mayNotBring(server string) {
 func TestMoveHereOnlyFromTheInternet(t *testing.T) {
 	t.Parallel()
 	w := newNetwork(t, 1)
-	if w == nil {
-		t.Skip("needs network namespaces")
-	}
 	n := startCluster(t, 1, clusterOptions{net: w}, "bob").nodes[0]
 	servers := []string{"imap://127.0.0.1", "localhost", "imaps://[::1]", "[::ffff:127.0.0.1]",
 		"imaps://" + w.addr(0)}
 	for address, server := range map[string]string{
 		"169.254.7.7": "169.254.7.7", "fd00::1": "[fd00::1]", "192.0.2.1": "192.0.2.1:25",
 	} {
-		if err := ip("-n " + n.netns + " addr add " + address + " dev lo"); err != nil {
-			t.Log(err) // a kernel without IPv6
-			continue
-		}
+		need.Kernel(t, "IPv6", ip("-n "+n.netns+" addr add "+address+" dev lo"))
 		servers = append(servers, server)
 	}
 	bob := n.caller(t)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 func testMutt(t *testing.T, d *demo)    { muttRound(t, d, "mutt") }
@@ -17,7 +19,7 @@ func testNeomutt(t *testing.T, d *demo) { muttRound(t, d, "neomutt") }
 // new mail, and in a second session put mail from a file into a mailbox.
 func muttRound(t *testing.T, d *demo, program string) {
 	c := newClient(t, program)
-	need(t, "script")
+	need.Program(t, "script")
 	bob := d.Accounts[1]
 	for _, what := range []string{"reads", "moves", "deletes"} {
 		d.deliverText(t, bob, program+"-"+what+"-this")

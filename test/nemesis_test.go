@@ -14,8 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"trivet/internal/need"
 	"trivet/test/powercut"
 )
 
@@ -56,20 +55,15 @@ func nemesisTime(t *testing.T) time.Duration {
 	return 60 * time.Second
 }
 
-// newTormented starts three nodes to which all can be done that this machine
-// allows, with small files, so that states are sent and packs sealed all the time.
+// newTormented starts three nodes with a network and disks that can fail as far as the machine
+// allows, and with small files, so that states are sent and packs sealed all the time.
 func newTormented(t *testing.T, long time.Duration) (c *cluster, clocks []string) {
 	t.Helper()
-	w := newNetwork(t, 3)
-	if w == nil {
-		t.Log("without network namespaces no cable is cut")
-	}
 	folder := t.TempDir()
 	for i := range 3 {
 		clocks = append(clocks, filepath.Join(folder, fmt.Sprintf("clock%d", i)))
 	}
 	o := clusterOptions{
-		net:   w,
 		env:   func(i int) []string { return []string{"TRIVET_CLOCK_FILE=" + clocks[i]} },
 		users: true,
 		flags: []string{defaultHeartbeat, "--delivery-port", port(free(t)), "--submission-messages", "0",
@@ -77,16 +71,18 @@ func newTormented(t *testing.T, long time.Duration) (c *cluster, clocks []string
 			"--log-snapshot", "4MiB", "--pack-size", "16MiB", "--housekeeping", "1s",
 			"--queue-lease", "10s"}, // a lease whose answer was lost must expire within the test
 	}
-	size := fmt.Sprintf("%dm", 300+int(long.Minutes())*100)
-	disks := smallDisks(t, 3, size)
-	if disks == nil {
-		t.Log("without the right to mount no disk is filled, and none forgets")
+	if possible(t, "network faults", func(t *testing.T) {
+		need.Kernel(t, "traffic shaping", newNetwork(t, 1).thin(0))
+	}) {
+		o.net = newNetwork(t, 3)
+	}
+	if !possible(t, "full disks", func(t *testing.T) { smallDisk(t, "1m") }) {
 		return startCluster(t, 3, o, accountsOfTrial...), clocks
 	}
-	forgetful, err := powercut.Mount(t)
-	if err != nil {
-		t.Logf("without FUSE no disk forgets: %v", err)
-	} else {
+	disks := smallDisks(t, 3, fmt.Sprintf("%dm", 300+int(long.Minutes())*100))
+	var forgetful *powercut.Disk
+	if possible(t, "power cuts", func(t *testing.T) { powercut.New(t) }) {
+		forgetful = powercut.New(t)
 		disks[2] = forgetful.Dir
 	}
 	o.data = func(i int) string { return filepath.Join(disks[i], "data") }
@@ -95,16 +91,21 @@ func newTormented(t *testing.T, long time.Duration) (c *cluster, clocks []string
 	return c, clocks
 }
 
-// smallDisks mounts file systems of some size, or returns nil.
+// possible reports whether try runs without skipping. It runs as a subtest, so that a test which
+// goes on without a kind of fault still appears in the list of skips.
+func possible(t *testing.T, name string, try func(*testing.T)) (ok bool) {
+	t.Run(name, func(t *testing.T) {
+		try(t)
+		ok = true
+	})
+	return ok
+}
+
+// smallDisks mounts file systems of some size, or skips the test.
 func smallDisks(t *testing.T, count int, size string) (dirs []string) {
 	t.Helper()
 	for range count {
-		dir := t.TempDir()
-		if unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size) != nil {
-			return nil
-		}
-		t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
-		dirs = append(dirs, dir)
+		dirs = append(dirs, smallDisk(t, size))
 	}
 	return dirs
 }
@@ -148,11 +149,7 @@ func (c *cluster) torment(long time.Duration, clocks []string) map[string]int {
 func (c *cluster) deeds() []string {
 	deeds := []string{"kill", "stop", "slow"}
 	if c.net != nil {
-		deeds = append(deeds, "cut", "mute")
-		if c.net.thin(0) == nil {
-			c.net.widen(0)
-			deeds = append(deeds, "thin")
-		}
+		deeds = append(deeds, "cut", "mute", "thin")
 	}
 	if c.options.data != nil {
 		deeds = append(deeds, "fill")

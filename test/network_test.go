@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -30,22 +32,15 @@ const subnet = "10.231.0"
 // networks counts them, for their names.
 var networks atomic.Int32
 
-// newNetwork makes a network, or returns nil where that is not allowed.
+// newNetwork makes a network, or skips the test.
 func newNetwork(t testing.TB, size int) *network {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		return nil
-	}
-	if _, err := exec.LookPath("ip"); err != nil {
-		return nil
-	}
+	need.Root(t)
+	need.Program(t, "ip")
 	w := &network{t: t, prefix: fmt.Sprintf("trivet-%d-%d", os.Getpid(), networks.Add(1)),
 		size: size}
 	t.Cleanup(w.remove)
-	if err := w.build(); err != nil {
-		t.Logf("no network namespaces here: %v", err)
-		return nil
-	}
+	need.Kernel(t, "network namespaces", w.build())
 	return w
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestAdministratorsDay: addresses as they are copied, a domain that comes and goes, where a message went, and a smarthost.
@@ -219,9 +221,7 @@ func TestWhoMaySend(t *testing.T) {
 
 func namelessIPv6(t *testing.T, w *world, n *node) {
 	six, err := net.Listen("tcp", "[::1]:"+w.port)
-	if err != nil {
-		t.Skip("no IPv6 on loopback: ", err)
-	}
+	need.Kernel(t, "IPv6", err)
 	defer six.Close()
 	overSix := &sink{world: w, ended: make(chan struct{})}
 	defer close(overSix.ended)

@@ -2,19 +2,17 @@ package test
 
 import (
 	"net/http"
-	"os"
 	"slices"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // TestBenchPages logs the node's processor time for a page, in turns with another binary.
 // It is not parallel, because it measures.
 func TestBenchPages(t *testing.T) {
-	other := os.Getenv("TRIVET_BENCH_BESIDE")
-	if other == "" {
-		t.Skip("TRIVET_BENCH_BESIDE names the binary to compare with")
-	}
+	other := need.Variable(t, "TRIVET_BENCH_BESIDE", "set it to the binary to compare with")
 	const rounds = 7
 	ours, theirs := pageTimer(t, ""), pageTimer(t, other)
 	for _, path := range []string{"/mail", "/mail/compose", "/mail/settings",

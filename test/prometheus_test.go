@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 const prometheusConfig = `
@@ -63,9 +65,7 @@ func prometheusPanels(t *testing.T) (queries []string) {
 
 // startPrometheus returns a maker of conditions: that a query has a result.
 func startPrometheus(t *testing.T, n *node) (finds func(query string) func() bool) {
-	if _, err := exec.LookPath("prometheus"); err != nil {
-		t.Skip(err)
-	}
+	need.Program(t, "prometheus")
 	rules, _ := filepath.Abs("../cmd/trivet/dist/prometheus-rules.yml")
 	config, address := filepath.Join(t.TempDir(), "prometheus.yml"), free(t)
 	server := exec.CommandContext(t.Context(), "prometheus", "--config.file", config,

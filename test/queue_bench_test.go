@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // outboundMessages is how many messages of 5 KB BenchmarkOutbound sends, by default.
@@ -16,9 +18,7 @@ const outboundMessages = 3000
 // BenchmarkOutbound queues signed messages of 5 KB while nobody takes them, then
 // starts Postfix's smtp-sink and measures until the last one has gone: on one node, and on three.
 func BenchmarkOutbound(b *testing.B) {
-	if _, err := exec.LookPath("smtp-sink"); err != nil {
-		b.Skip("needs smtp-sink, of Debian's package postfix")
-	}
+	need.Program(b, "smtp-sink")
 	for _, size := range []int{1, 3} {
 		b.Run(fmt.Sprintf("nodes=%d", size), func(b *testing.B) {
 			for range b.N {

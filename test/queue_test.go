@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"github.com/miekg/dns"
 )
 
@@ -426,22 +428,18 @@ func TestLargeQueue(t *testing.T) {
 	}
 }
 
-// cpu is the time that the node's process has had of the processors; 0 where that is not known.
+// cpu is the time that the node's process has had of the processors.
 func (n *node) cpu() time.Duration {
 	taken, err := ticks(fmt.Sprintf("/proc/%d/stat", n.process.Process.Pid), ")", 11, 12) // utime, stime
-	if err != nil {
-		n.t.Logf("no CPU figures here: %v", err)
-		return 0
-	}
+	need.Kernel(n.t, "CPU figures in /proc", err)
 	return taken
 }
 
 // TestPostfix relays to us and takes from us, reports included.
 func TestPostfix(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("postfix"); err != nil || os.Getuid() != 0 {
-		t.Skip("needs postfix of Debian, and root for it")
-	}
+	need.Root(t)
+	need.Program(t, "postfix")
 	w := newWorld(t)
 	one := w.appliance("one.example", "ann")
 	p := newPostfix(w, "post.example")
@@ -493,7 +491,7 @@ func runPostfix(t testing.TB, address, domain, settings, services string) *postf
 	}
 	owner, err := user.Lookup("postfix")
 	if err != nil {
-		t.Skip("there is no user postfix: ", err)
+		t.Fatal(err)
 	}
 	uid, _ := strconv.Atoi(owner.Uid)
 	if err := errors.Join(os.Chown(filepath.Join(p.dir, "data"), uid, -1), os.Chmod(filepath.Join(p.dir, "mail"), 0o1777)); err != nil {
@@ -509,7 +507,7 @@ func runPostfix(t testing.TB, address, domain, settings, services string) *postf
 		"smtpd_recipient_restrictions =\nnotify_classes =\nsmtp_bind_address = " + host + "\n"
 	master, err := os.ReadFile("/etc/postfix/master.cf")
 	if err != nil {
-		t.Skip("Postfix of Debian has no master.cf: ", err)
+		t.Fatal(err)
 	}
 	text := regexp.MustCompile(`(?m)^smtp\s+inet`).ReplaceAllString(string(master), port+"      inet")
 	text = regexp.MustCompile(`(?m)^(\S+\s+(?:inet|unix|unix-dgram)\s+\S+\s+\S+\s+)y(\s)`).ReplaceAllString(text, "${1}n${2}") // no chroot

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestDamagedNodeRebuildsItself damages the files of one node of three in the
@@ -79,14 +81,14 @@ func TestNodeInTheMinorityRebuildsItself(t *testing.T) {
 	c.settle()
 	n := c.nodes[1]
 	n.stop()
-	out, err := exec.Command("python3", "-c", `
+	out, err := exec.Command(need.Program(t, "python3"), "-c", `
 import sqlite3, sys
 c = sqlite3.connect(sys.argv[1])
 c.execute("UPDATE mailbox_message SET flags = flags | 4")
 c.commit()
 `, filepath.Join(n.data, "state", "mail.db")).CombinedOutput()
 	if err != nil {
-		t.Skipf("needs python3 with sqlite3: %v %s", err, out)
+		t.Fatalf("python3: %v %s", err, out)
 	}
 	n.start()
 	c.settle()

@@ -147,9 +147,6 @@ func TestDeletingOnAFullDisk(t *testing.T) {
 func TestFullDisksOfACluster(t *testing.T) {
 	t.Parallel()
 	disks := smallDisks(t, 3, "150m")
-	if disks == nil {
-		t.Skip("needs the right to mount a tmpfs")
-	}
 	c := startCluster(t, 3, clusterOptions{data: func(i int) string { return filepath.Join(disks[i], "data") }, flags: smallFiles}, "ann")
 	sendAll(t, c.nodes[0].at("smtp"), 4, mailsTo("ann", 20, 10_000))
 

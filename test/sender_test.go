@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
 	msgauth "github.com/emersion/go-msgauth/dkim"
@@ -42,7 +44,7 @@ func senderRecords() []string {
 // newSenderNode is a node that asks a zone, with ann's account.
 func newSenderNode(t *testing.T, flags ...string) (*node, *zone) {
 	t.Helper()
-	need(t, "swaks")
+	need.Program(t, "swaks")
 	z := newZone(t, senderRecords()...)
 	n := setUp(t, t.TempDir())
 	n.flags = append([]string{"--resolver", z.address}, flags...)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -26,9 +28,6 @@ func (n *node) logs(text string) func() bool {
 func TestLateAddress(t *testing.T) {
 	t.Parallel()
 	w := newNetwork(t, 1)
-	if w == nil {
-		t.Skip("needs the right to make network namespaces")
-	}
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(t.TempDir(), "notify"), Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +69,7 @@ func TestLateVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command(started, "version").CombinedOutput(); err != nil {
-		t.Skipf("needs the right to mount: %s", out)
+		need.Kernel(t, "mount namespaces", fmt.Errorf("%w: %s", err, out))
 	}
 	n := &node{t: t, binary: started, data: filepath.Join(point, "node"), listen: whole.listen}
 	if out, err := n.try(password, "setup", "admin@"+domain, "--password-stdin"); err == nil || !strings.Contains(err.Error(), "is not mounted") {
@@ -88,11 +87,12 @@ func TestLateVolume(t *testing.T) {
 
 // readOnly is a folder where nothing can be written, as a service sees all but its own; empty: the test may not make one.
 func readOnly(t *testing.T) string {
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_RDONLY, ""); err != nil {
-		t.Logf("no folder that can only be read: %v", err)
+	if !possible(t, "read-only folder", func(t *testing.T) { smallDisk(t, "1m") }) {
 		return ""
 	}
-	t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
+	dir := smallDisk(t, "1m")
+	if err := unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
+		t.Fatal(err)
+	}
 	return dir
 }

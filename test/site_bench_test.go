@@ -5,13 +5,14 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // siteServer is one of those that are compared.
@@ -56,11 +57,11 @@ func siteMedian(values []float64) float64 {
 
 // It measures, so it runs alone: make benchsites.
 func TestBenchSites(t *testing.T) {
-	rounds, _ := strconv.Atoi(os.Getenv("TRIVET_BENCH_SITES"))
+	rounds, _ := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_SITES", "make benchsites"))
 	if rounds < 1 {
-		t.Skip("TRIVET_BENCH_SITES is not a number of rounds")
+		t.Fatal("TRIVET_BENCH_SITES is not a number of rounds")
 	}
-	need(t, "h2load")
+	need.Program(t, "h2load")
 	n, data := newSiteNode(t), make([]byte, 10_000_000)
 	rand.NewChaCha8([32]byte{}).Read(data)
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

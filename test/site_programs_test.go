@@ -9,13 +9,15 @@ import (
 	"syscall"
 	"testing"
 
+	"trivet/internal/need"
+
 	"golang.org/x/net/websocket"
 )
 
 // siteProgram runs a server until the test ends, and returns its process id once it listens.
 func siteProgram(t *testing.T, n *node, address, name string, args ...string) int {
 	t.Helper()
-	need(t, name)
+	need.Program(t, name)
 	cmd := exec.Command(name, args...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	var log strings.Builder
@@ -84,7 +86,7 @@ func TestSitePHP(t *testing.T) {
 // Debian's DokuWiki and websocketd stand behind one name and Trivet's login.
 func TestSiteRealPrograms(t *testing.T) {
 	t.Parallel()
-	need(t, "dokuwiki-addsite")
+	need.Program(t, "dokuwiki-addsite")
 	n, sockets := newSiteNode(t), free(t)
 	siteProgram(t, n, sockets, "websocketd", "--address=127.0.0.1", "--port="+port(sockets),
 		"sh", "-c", `while read line; do echo "$HTTP_X_TRIVET_USER: $line"; done`)
@@ -126,10 +128,7 @@ func TestSiteRealPrograms(t *testing.T) {
 // make h2spec runs it.
 func TestSiteH2spec(t *testing.T) {
 	t.Parallel()
-	h2spec := os.Getenv("TRIVET_H2SPEC")
-	if h2spec == "" {
-		t.Skip("TRIVET_H2SPEC is not set")
-	}
+	h2spec := need.Variable(t, "TRIVET_H2SPEC", "make h2spec H2SPEC=FILE")
 	n := newSiteNode(t)
 	files := siteFiles{"index.html": "a page", "hosts": "127.0.0.1 " + siteHost + "\n"}
 	siteDeploy(n, files)

@@ -3,6 +3,8 @@ package test
 import (
 	"slices"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestSlowLink has nodes that reach each other over a thin line. What fills it keeps no heartbeat waiting, so the same node goes on
@@ -10,15 +12,10 @@ import (
 func TestSlowLink(t *testing.T) {
 	t.Parallel()
 	w := newNetwork(t, 3)
-	if w == nil {
-		t.Skip("needs network namespaces")
-	}
 	c := startCluster(t, 3, clusterOptions{net: w, flags: []string{defaultHeartbeat}}, "ann")
 	limit := func(rate string) {
 		for i := range c.nodes {
-			if err := w.limit(i, rate); err != nil {
-				t.Skip(err)
-			}
+			need.Kernel(t, "traffic shaping", w.limit(i, rate))
 		}
 	}
 	limit("2mbit")

@@ -19,6 +19,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"github.com/chromedp/chromedp"
 	"github.com/emersion/go-imap/v2"
 )
@@ -32,7 +34,7 @@ func spamLetter(author, subject, fields, body string) string {
 // newEdgeCluster is nodes that ask a zone, with pages, and ann's account.
 func newEdgeCluster(t *testing.T, size int, records ...string) *cluster {
 	t.Helper()
-	need(t, "swaks")
+	need.Program(t, "swaks")
 	z := newZone(t, append(senderRecords(), records...)...)
 	c := startCluster(t, size, clusterOptions{flags: []string{"--resolver", z.address}, more: []string{"https"}}, "ann")
 	c.nodes[0].wait("at the newest level", func() bool {
@@ -105,7 +107,7 @@ func TestGreylist(t *testing.T) {
 // Block lists: an answer has points, one that refuses is none, and nothing is asked that was not added.
 func TestBlockLists(t *testing.T) {
 	t.Parallel()
-	need(t, "swaks")
+	need.Program(t, "swaks")
 	z := newZone(t, append(senderRecords(), "1.0.0.127.bl.example. IN A 127.0.0.4", "2.0.0.127.bl.example. IN A 127.0.0.2", "2.0.0.127.good.example. IN A 127.0.0.2", "1.0.0.127.refuse.example. IN A 127.255.255.254",
 		"1.0.0.127.sold.example. IN A 192.0.2.9", "bad.example.dbl.example. IN A 127.0.1.2")...)
 	n := setUp(t, t.TempDir())
@@ -422,7 +424,7 @@ func beside(t *testing.T, name string, args ...string) {
 // newClamd starts clamd with a database that knows one file, and returns where it listens.
 func newClamd(t *testing.T) string {
 	t.Helper()
-	need(t, "clamd")
+	need.Program(t, "clamd")
 	dir := t.TempDir()
 	os.Chmod(dir, 0o755)
 	database := filepath.Join(dir, "db")
@@ -492,7 +494,7 @@ func TestClamd(t *testing.T) {
 // What rspamd says counts; when it is gone, mail goes on without.
 func TestRspamd(t *testing.T) {
 	t.Parallel()
-	need(t, "rspamd")
+	need.Program(t, "rspamd")
 	n, z := newSenderNode(t)
 	dir := t.TempDir()
 	os.Chmod(dir, 0o755)

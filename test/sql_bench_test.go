@@ -26,6 +26,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"trivet/internal/need"
+
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -39,9 +41,9 @@ import (
 // first core and the clients have the second, as if they were elsewhere. It asserts nothing:
 // the table is what it is for.
 func TestBenchSQL(t *testing.T) {
-	each, err := time.ParseDuration(os.Getenv("TRIVET_BENCH_SQL"))
+	each, err := time.ParseDuration(need.Variable(t, "TRIVET_BENCH_SQL", "make benchsql"))
 	if err != nil {
-		t.Skip("set TRIVET_BENCH_SQL to the length of each measurement, such as 3s")
+		t.Fatal("TRIVET_BENCH_SQL must be the length of each measurement, such as 3s")
 	}
 	for _, size := range []int{1, 3} {
 		trivet := benchTrivet(t, "", size)

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestSQLDrivers runs a program with each driver: prepared statements, types in
@@ -16,14 +18,15 @@ func TestSQLDrivers(t *testing.T) {
 	t.Parallel()
 	drivers := []struct {
 		name    string
+		debian  string   // the packages that provide it
 		present []string // succeeds if the driver is there
 		run     []string
 		env     string
 	}{
-		{"node-postgres", []string{"node", "-e", "require('pg')"}, []string{"node", "testdata/sqldrivers/pg.js"}, "NODE_PATH=/usr/share/nodejs:" + os.Getenv("NODE_PATH")},
-		{"psycopg2", []string{"/usr/bin/python3", "-c", "import psycopg2"}, []string{"/usr/bin/python3", "testdata/sqldrivers/psycopg2_test.py"}, ""},
-		{"psycopg3", []string{"/usr/bin/python3", "-c", "import psycopg"}, []string{"/usr/bin/python3", "testdata/sqldrivers/psycopg3_test.py"}, ""},
-		{"JDBC", []string{"sh", "-c", "test -f /usr/share/java/postgresql.jar && java --list-modules | grep -q jdk.compiler"},
+		{"node-postgres", "node-pg", []string{"node", "-e", "require('pg')"}, []string{"node", "testdata/sqldrivers/pg.js"}, "NODE_PATH=/usr/share/nodejs:" + os.Getenv("NODE_PATH")},
+		{"psycopg2", "python3-psycopg2", []string{"/usr/bin/python3", "-c", "import psycopg2"}, []string{"/usr/bin/python3", "testdata/sqldrivers/psycopg2_test.py"}, ""},
+		{"psycopg3", "python3-psycopg", []string{"/usr/bin/python3", "-c", "import psycopg"}, []string{"/usr/bin/python3", "testdata/sqldrivers/psycopg3_test.py"}, ""},
+		{"JDBC", "libpostgresql-jdbc-java default-jdk-headless", []string{"sh", "-c", "test -f /usr/share/java/postgresql.jar && java --list-modules | grep -q jdk.compiler"},
 			[]string{"java", "-cp", "/usr/share/java/postgresql.jar", "testdata/sqldrivers/Jdbc.java"}, ""},
 	}
 	c := startCluster(t, 1, clusterOptions{more: []string{"sql"}})
@@ -35,7 +38,8 @@ func TestSQLDrivers(t *testing.T) {
 	for _, d := range drivers {
 		t.Run(d.name, func(t *testing.T) {
 			if out, err := driver(d.env, d.present...); err != nil {
-				t.Skipf("%s is not installed: %v %.200s", d.name, err, out)
+				t.Logf("%v %.200s", err, out)
+				need.Package(t, d.name, d.debian)
 			}
 			out, err := driver(d.env, append(d.run, host, port, "admin@"+domain, password, "shop")...)
 			if err != nil || strings.TrimSpace(out) != "ok" {

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // nodeTools are the versions that testdata/sqltools/node.js was written for.
@@ -25,9 +27,7 @@ const prismaTools = "prisma@6.16.3 @prisma/client@6.16.3 @prisma/adapter-pg@6.16
 // reads and migrates again, in a time zone that is not UTC.
 func TestSQLTools(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("TRIVET_SQL_TOOLS") == "" {
-		t.Skip("it downloads the tools: make sqltools")
-	}
+	need.Variable(t, "TRIVET_SQL_TOOLS", "make sqltools")
 	c := sqlCluster(t, 1)
 	c.createDatabase("shadow")
 	host, port, _ := net.SplitHostPort(c.nodes[0].listen["sql"])

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"github.com/chromedp/chromedp"
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-ldap/ldap/v3"
@@ -49,7 +51,7 @@ directory %[1]s
 
 func TestSSOWithSlapd(t *testing.T) {
 	t.Parallel()
-	need(t, "slapd")
+	need.Program(t, "slapd")
 	n := newPeopleNode(t, "local@a.example", "bob@b.example")
 	dir, plain, secure := t.TempDir(), free(t), free(t)
 	client{t, dir}.run("openssl", strings.Fields("req -x509 -newkey ed25519 -nodes -keyout key "+
@@ -379,9 +381,7 @@ staticPasswords:
 
 func TestSSOWithDex(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("TRIVET_DEX") == "" {
-		t.Skip("see 'make dex'")
-	}
+	need.Variable(t, "TRIVET_DEX", "make dex DEX=FILE")
 	n, at, conf := newPeopleNode(t, "bob@b.example"), free(t), filepath.Join(t.TempDir(), "conf")
 	hash, err := bcrypt.GenerateFromPassword([]byte("at-dex"), bcrypt.DefaultCost)
 	n.must(err)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -47,7 +49,7 @@ func TestReplayOfTheWholeLog(t *testing.T) {
 // changeMailboxes exercises IMAP writes, so that the log has all kinds of commands.
 func (n *node) changeMailboxes(account string) {
 	n.t.Helper()
-	out, err := exec.Command("python3", "-c", `
+	out, err := exec.Command(need.Program(n.t, "python3"), "-c", `
 import imaplib, sys
 host, port, user, password = sys.argv[1:]
 c = imaplib.IMAP4(host, int(port))
@@ -66,9 +68,6 @@ ok(c.append('Drafts', r'(\Draft)', None, b'Subject: draft\r\n\r\nlater'))
 ok(c.rename('Work', 'Done'))
 c.logout()
 `, "127.0.0.1", port(n.listen["imap"]), account+"@"+domain, password).CombinedOutput()
-	if errors.Is(err, exec.ErrNotFound) {
-		n.t.Skip("python3 is not installed")
-	}
 	if err != nil {
 		n.t.Fatalf("imaplib: %v\n%s", err, out)
 	}
@@ -78,9 +77,7 @@ c.logout()
 func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("needs the right to mount a tmpfs: %v", err)
-	}
+	need.Kernel(t, "a mounted tmpfs", unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() { unix.Unmount(dir, unix.MNT_DETACH) })
 	return dir
 }
@@ -208,7 +205,7 @@ func (n *node) damage() {
 	if err != nil || len(packs) == 0 {
 		n.t.Fatal("no packs", err)
 	}
-	out, err := exec.Command("python3", "-c", `
+	out, err := exec.Command(need.Program(n.t, "python3"), "-c", `
 import sqlite3, sys
 c = sqlite3.connect(sys.argv[1])
 for i, d in c.execute("SELECT id, data FROM chunk").fetchall():
@@ -217,7 +214,7 @@ for i, d in c.execute("SELECT id, data FROM chunk").fetchall():
 c.commit()
 `, packs[0]).CombinedOutput()
 	if err != nil {
-		n.t.Skipf("needs python3 with sqlite3: %v %s", err, out)
+		n.t.Fatalf("python3: %v %s", err, out)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // newSubmissionNode is a node with the listeners of users, that sends nothing out,
@@ -74,7 +76,7 @@ func (n *node) texts(account string) []string {
 
 func TestSubmissionBySwaks(t *testing.T) {
 	t.Parallel()
-	need(t, "swaks")
+	need.Program(t, "swaks")
 	n, trust := newSubmissionNode(t, "ann")
 	ann := "ann@" + domain
 	n.command(password, "account", "password", ann, "--cram-md5", "--password-stdin")
@@ -167,7 +169,7 @@ for port, secure in ((starttls, False), (implicit, True)):
 
 func TestSubmissionByPython(t *testing.T) {
 	t.Parallel()
-	need(t, "python3")
+	need.Program(t, "python3")
 	n, trust := newSubmissionNode(t, "ann")
 	ann := "ann@" + domain
 	c := newClient(t, "python3")
@@ -189,7 +191,7 @@ func TestSubmissionByPython(t *testing.T) {
 // curl sends with the mechanisms it has, msmtp with SCRAM and CRAM-MD5 besides.
 func TestSubmissionByCurlAndMsmtp(t *testing.T) {
 	t.Parallel()
-	need(t, "curl")
+	need.Program(t, "curl")
 	n, trust := newSubmissionNode(t, "ann")
 	ann := "ann@" + domain
 	n.command(password, "account", "password", ann, "--cram-md5", "--password-stdin")
@@ -200,7 +202,7 @@ func TestSubmissionByCurlAndMsmtp(t *testing.T) {
 			"--mail-from", ann, "--mail-rcpt", ann, "--upload-file", letter)
 		n.waitFor("ann", "Subject: curl "+name)
 	}
-	need(t, "msmtp")
+	need.Program(t, "msmtp")
 	for _, mechanism := range []string{"plain", "login", "scram-sha-256", "cram-md5"} {
 		for name, listener := range map[string]string{"on": "submission", "off": "submissions"} {
 			subject := fmt.Sprintf("msmtp %s %s", mechanism, listener)
@@ -220,7 +222,7 @@ func TestSubmissionByCurlAndMsmtp(t *testing.T) {
 // Any node takes what users send, and all count it together.
 func TestSubmissionOnAFollower(t *testing.T) {
 	t.Parallel()
-	need(t, "swaks")
+	need.Program(t, "swaks")
 	c := startCluster(t, 3, clusterOptions{flags: []string{"--resolver", "off", "--submission-messages", "3"}, users: true}, "ann")
 	ann := "ann@" + domain
 	swaks := newClient(t, "swaks")

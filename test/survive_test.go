@@ -255,9 +255,6 @@ func (n *node) refusesForNow(m mail) {
 func TestFollowersDiskFills(t *testing.T) {
 	t.Parallel()
 	disks := smallDisks(t, 3, "200m")
-	if disks == nil {
-		t.Skip("needs the right to mount a tmpfs")
-	}
 	c := startCluster(t, 3, clusterOptions{data: func(i int) string { return filepath.Join(disks[i], "data") },
 		flags: []string{"--disk-reserve", "0", "--log-keep", "4MiB", "--log-snapshot", "4MiB", "--pack-size", "8MiB"}}, "ann")
 	leader := c.leader()

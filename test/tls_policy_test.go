@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // A domain that tries MTA-STS out, and whose server fails the TLS it offers, gets its mail in clear; a
@@ -31,9 +33,7 @@ func TestPolicyThatIsTriedOut(t *testing.T) {
 	w.record("_mta-sts." + domain + `. 60 IN TXT "v=STSv1; id=1"`)
 	w.record("mta-sts." + domain + ". 60 IN A 127.0.0.250")
 	l, err := net.Listen("tcp", "127.0.0.250:443")
-	if err != nil {
-		t.Skip("port 443 is not for us:", err)
-	}
+	need.Kernel(t, "port 443 on loopback", err)
 	fetched := make(chan struct{}, 8)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain")

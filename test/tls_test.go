@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // newTLSNode is a node with the listeners that have TLS, and a file with the
@@ -38,7 +40,7 @@ func (n *node) plain(args ...string) []byte {
 // tool runs a program and returns what it says on both streams.
 func tool(t *testing.T, stdin string, name string, args ...string) (string, error) {
 	t.Helper()
-	need(t, name)
+	need.Program(t, name)
 	cmd := exec.CommandContext(t.Context(), name, args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
@@ -34,8 +37,8 @@ func newBrowser(t *testing.T, n *node) *browser {
 		chromedp.WSURLReadTimeout(patience))
 	if _, err := os.Stat(headlessShell); err == nil {
 		options = append(options, chromedp.ExecPath(headlessShell))
-	} else {
-		need(t, "chromium")
+	} else if _, err := exec.LookPath("chromium"); err != nil {
+		need.Package(t, "Chromium", "chromium-headless-shell")
 	}
 	allocator, cancel := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(cancel)

@@ -208,7 +208,7 @@ func FuzzDiscovery(f *testing.F) {
 			method = http.MethodGet
 		}
 		if r, err := http.NewRequest(method, target, nil); err != nil || !strings.HasPrefix(target, "/") || r.URL.Host != "" || strings.ContainsAny(target, " \r\n") {
-			t.Skip()
+			return // not a request that a server could receive
 		}
 		w := ask(t, method, host, target, body)
 		if w.Code != http.StatusOK {

@@ -109,7 +109,7 @@ func TestTimesForPeople(t *testing.T) {
 		return zoneOf(r)
 	}
 	if z := zone("Asia%2FTokyo"); z.String() != "Asia/Tokyo" {
-		t.Skipf("this machine knows no time zones: %s", z)
+		t.Errorf("Asia/Tokyo was read as %s", z)
 	}
 	for _, bad := range []string{"../../etc/passwd", "%zz", "", "Nowhere/At-All", strings.Repeat("a", 100)} {
 		if z := zone(bad); z != time.Local && z != time.UTC {

@@ -168,7 +168,11 @@ var arrows = map[string][]string{
 		"format/calendar", "format/contacts", "format/mailbody", "format/recipient"},
 	"web/admin":     {"web", "paging", "auth", "storage", "storage/message"},
 	"web/sql":       {"web", "auth", "storage", "storage/message", "format/sheet"},
-	"test/powercut": {},
+	"test/powercut": {"internal/need"},
+
+	"internal/await":      {},
+	"internal/need":       {},
+	"internal/testreport": {},
 	// whole-system tests: they start the binary; of its inside they know the names of the
 	// failpoints
 	"test": {},

@@ -15,6 +15,7 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/need"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -206,9 +207,7 @@ func leaderAndFollowers(nodes []*process) (leader *process, followers []*process
 
 // Any of three nodes may die: what was acknowledged is there, on all of them.
 func TestCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	need.FullRun(t)
 	nodes := startCluster(t)
 	leader, followers := leaderAndFollowers(nodes)
 	if leader == nil || len(followers) != 2 {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 	"trivet/raft"
@@ -62,9 +63,7 @@ func untilGone(t *testing.T, d demonstration) {
 
 func TestDemoOfThreeNodes(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	need.FullRun(t)
 	d, demo := startDemoProcess(t)
 	var leader *demoNode
 	for _, n := range d.Nodes {
@@ -101,9 +100,7 @@ func TestDemoOfThreeNodes(t *testing.T) {
 // The nodes end with the demo also when that has no time to end them.
 func TestDemoOfThreeNodesIsKilled(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
+	need.FullRun(t)
 	d, demo := startDemoProcess(t)
 	if err := demo.Process.Kill(); err != nil {
 		t.Fatal(err)

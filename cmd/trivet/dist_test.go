@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestServiceNeverGivesUp holds what the unit says about a node that cannot start: it is started
@@ -29,9 +31,7 @@ func TestServiceNeverGivesUp(t *testing.T) {
 			t.Errorf("%s: nobody starts the service when that comes late", line)
 		}
 	}
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		return
-	}
+	need.Program(t, "systemd-analyze")
 	unit := filepath.Join(t.TempDir(), "trivet.service")
 	if err := os.WriteFile(unit, []byte(strings.ReplaceAll(string(text), "@BINARY@", "/bin/true")),
 		0o600); err != nil {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // series is a rule with the time to look at.
@@ -79,10 +81,7 @@ func (s series) explain(theirs []string) string {
 }
 
 func TestAgainstDateutil(t *testing.T) {
-	const python = "/usr/bin/python3"
-	if exec.Command(python, "-c", "import dateutil").Run() != nil && os.Getenv("CI") == "" {
-		t.Skip("apt-get install python3-dateutil")
-	}
+	need.PythonModules(t, "dateutil")
 	random, all := rand.New(rand.NewPCG(5, 545)), make([]series, 3000)
 	var questions strings.Builder
 	for i := range all {
@@ -90,7 +89,7 @@ func TestAgainstDateutil(t *testing.T) {
 		fmt.Fprintln(&questions, all[i].start.Format(LayoutLocal), all[i].end.Format(LayoutLocal),
 			all[i].Rule)
 	}
-	other := exec.Command(python, "testdata/dateutil_expand.py")
+	other := exec.Command(need.DebianPython, "testdata/dateutil_expand.py")
 	other.Stdin, other.Stderr = strings.NewReader(questions.String()), os.Stderr
 	out, err := other.Output()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/spam"
 	"trivet/spam/sign"
 	"trivet/spam/threat"
@@ -82,7 +83,7 @@ func corpora(t testing.TB) (all [][]string) {
 		all = append(all, paths)
 	}
 	if all == nil {
-		t.Skip("see make eval-signs")
+		need.Missing(t, "TRIVET_CORPORA", "make eval-signs DIRS=…")
 	}
 	return all
 }

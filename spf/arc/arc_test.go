@@ -17,6 +17,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"trivet/internal/need"
 	"trivet/spf/dkim"
 )
 
@@ -218,10 +219,8 @@ var otherwise = map[string]bool{"ams_fields_h_empty": true, "ams_fields_c_na": t
 
 // ValiMail's suite, where its file is given: its licence keeps it out of this repository.
 func TestArcTestSuite(t *testing.T) {
-	path := os.Getenv("ARC_TEST_SUITE")
-	if path == "" {
-		t.Skip("ARC_TEST_SUITE does not name arc-draft-validation-tests.yml of github.com/ValiMail/arc_test_suite")
-	}
+	path := need.Variable(t, "ARC_TEST_SUITE",
+		"set it to arc-draft-validation-tests.yml of github.com/ValiMail/arc_test_suite")
 	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -254,20 +253,10 @@ func TestArcTestSuite(t *testing.T) {
 	}
 }
 
-// python is where Debian's modules are.
-const python = "/usr/bin/python3"
-
-func needDkimpy(t *testing.T) {
-	t.Helper()
-	if exec.Command(python, "-c", "import dkim, nacl, authres").Run() != nil {
-		t.Skip("python3-dkim, python3-nacl and python3-authres are not installed")
-	}
-}
-
 // runDkimpy runs a script on a message, with the key record as its argument.
 func runDkimpy(t *testing.T, script, text string, args ...string) string {
 	t.Helper()
-	cmd := exec.Command(python, append([]string{"-c", script}, args...)...)
+	cmd := exec.Command(need.DebianPython, append([]string{"-c", script}, args...)...)
 	cmd.Stdin = strings.NewReader(text)
 	var problems strings.Builder
 	cmd.Stderr = &problems
@@ -286,7 +275,7 @@ print(cv.decode(), reason)
 
 // Debian's python3-dkim takes our chains.
 func TestDkimpyVerifiesOurs(t *testing.T) {
-	needDkimpy(t)
+	need.PythonModules(t, "dkim", "nacl", "authres")
 	dns := zone(t)
 	text := message
 	for i := 1; i <= 3; i++ {
@@ -314,7 +303,7 @@ sys.stdout.buffer.write(b"".join(sig) + text)
 
 // We take the chains of Debian's python3-dkim, and go on with them.
 func TestWeVerifyDkimpys(t *testing.T) {
-	needDkimpy(t)
+	need.PythonModules(t, "dkim", "nacl", "authres")
 	dns := zone(t)
 	pem, err := dkim.MarshalKey(testKey(dkim.RSA))
 	if err != nil {

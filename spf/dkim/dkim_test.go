@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
+
 	msgauth "github.com/emersion/go-msgauth/dkim"
 	"pgregory.net/rapid"
 )
@@ -484,21 +486,16 @@ func TestTheirSignaturesAgainstOurs(t *testing.T) {
 	})
 }
 
-// python is where Debian's modules are.
-const python = "/usr/bin/python3"
-
 // Debian's python3-dkim is a third side.
 func TestAgainstDkimpy(t *testing.T) {
-	if exec.Command(python, "-c", "import dkim, nacl").Run() != nil {
-		t.Skip("python3-dkim and python3-nacl are not installed")
-	}
+	need.PythonModules(t, "dkim", "nacl")
 	dns := zone(t)
 	for _, algorithm := range []Algorithm{RSA, Ed25519} {
 		key := private(algorithm)
 		script := "import sys, dkim\n" +
 			"ok = dkim.verify(sys.stdin.buffer.read(), dnsfunc=lambda name, timeout=5: sys.argv[1].encode())\n" +
 			"sys.exit(0 if ok else 1)"
-		cmd := exec.Command(python, "-c", script, dns[key.Selector+"._domainkey.example.org"][0])
+		cmd := exec.Command(need.DebianPython, "-c", script, dns[key.Selector+"._domainkey.example.org"][0])
 		cmd.Stdin = strings.NewReader(sealed(t, message, key))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", algorithm, err, out)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"trivet/internal/need"
+
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -18,11 +20,11 @@ for line in sys.stdin:
     except sqlite3.Error as e: print(e, flush=True)`
 
 func startOutsider(t *testing.T, path string) (expect func(sql, want string)) {
-	cmd := exec.CommandContext(t.Context(), "python3", "-c", outsider, path)
+	cmd := exec.CommandContext(t.Context(), need.Program(t, "python3"), "-c", outsider, path)
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Wait() })
 	lines := bufio.NewScanner(out)

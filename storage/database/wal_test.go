@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/need"
+
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -85,9 +87,7 @@ func TestCommitIsOneWrite(t *testing.T) {
 	defer runtime.UnlockOSThread()
 	writes := func() (n int) {
 		text, err := os.ReadFile("/proc/thread-self/io")
-		if err != nil {
-			t.Skip(err)
-		}
+		need.Kernel(t, "I/O accounting in /proc", err)
 		_, line, _ := strings.Cut(string(text), "syscw:")
 		fmt.Sscan(line, &n)
 		return n

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"trivet/internal/need"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -76,7 +77,7 @@ func withFailingWriteBack(t *testing.T, size uint32, errno unix.Errno, work func
 	}()
 	err := <-done
 	if refused != 0 {
-		t.Skip("no seccomp: ", refused)
+		need.Kernel(t, "seccomp", refused)
 	}
 	return err
 }

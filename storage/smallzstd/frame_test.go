@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"testing"
 
+	"trivet/internal/need"
+
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -53,10 +55,7 @@ func TestFramesAreRead(t *testing.T) {
 	if len(frames) == 0 || len(frames) > len(texts)/2 {
 		t.Errorf("%d bytes became %d", len(texts), len(frames))
 	}
-	if _, err := exec.LookPath("zstd"); err != nil {
-		return
-	}
-	reference := exec.Command("zstd", "-d")
+	reference := exec.Command(need.Program(t, "zstd"), "-d")
 	reference.Stdin = bytes.NewReader(frames)
 	if got, err := reference.Output(); err != nil || !bytes.Equal(got, texts) {
 		t.Errorf("zstd reads %d of %d bytes: %v", len(got), len(texts), err)

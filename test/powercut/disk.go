@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"testing"
 
+	"trivet/internal/need"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -27,7 +29,8 @@ func New(t testing.TB) *Disk {
 	t.Helper()
 	d, err := Mount(t)
 	if err != nil {
-		t.Skipf("a disk that forgets needs FUSE: %v", err)
+		t.Log(err)
+		need.Missing(t, "FUSE", "apt-get install fuse3, and allow the use of /dev/fuse")
 	}
 	return d
 }
