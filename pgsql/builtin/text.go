@@ -146,6 +146,8 @@ func format(a Args) any {
 		case after[0] == '%':
 			b.WriteByte('%')
 			next--
+		case next >= len(a):
+			return invalid("too few arguments for format()")
 		case after[0] == 's':
 			b.WriteString(a.Text(next))
 		case after[0] == 'I':
