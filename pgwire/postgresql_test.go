@@ -7,68 +7,28 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"os/user"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/need"
+	"trivet/internal/postgres"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
 )
 
-// postgres is a PostgreSQL of the test's own, on a socket in its directory.
-type postgres struct {
-	bin, dir string
-	conn     *pgconn.PgConn
+// peer is a real PostgreSQL with a connection to it.
+type peer struct {
+	postgres.Server
+	conn *pgconn.PgConn
 }
 
-func startPostgres(t *testing.T) *postgres {
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	if len(found) == 0 {
-		need.Package(t, "PostgreSQL", "postgresql")
-	}
-	p := &postgres{bin: filepath.Dir(found[0]), dir: must(os.MkdirTemp("", "postgres"))}
-	t.Cleanup(func() { os.RemoveAll(p.dir) })
-	as := &syscall.SysProcAttr{}
-	if os.Geteuid() == 0 { // it refuses to run as root
-		id := types.Int(must(user.Lookup("nobody")).Uid)
-		as.Credential = &syscall.Credential{Uid: uint32(id), Gid: uint32(id)}
-		must(0, os.Chown(p.dir, int(id), int(id)))
-	}
-	command := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(p.bin, name), append(args, "-D", "data")...)
-		cmd.Dir, cmd.SysProcAttr = p.dir, as
-		return cmd
-	}
-	initdb := command("initdb", "-N", "-U", "ann", "-E", "UTF8", "--locale=C.UTF-8")
-	if out, err := initdb.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
-	server := command("postgres", "-F", "-h", "", "-p", "5432", "-k", p.dir, "--timezone=UTC",
-		"--jit=off")
-	must(0, server.Start())
-	t.Cleanup(func() {
-		server.Process.Signal(syscall.SIGQUIT)
-		server.Wait()
-	})
-	for begun := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		var err error
-		if p.conn, err = pgconn.Connect(t.Context(), p.address()); err == nil {
-			return p
-		} else if time.Since(begun) > time.Minute {
-			t.Fatal(err)
-		}
-	}
+func startPostgres(t *testing.T) *peer {
+	server := postgres.Start(t)
+	return &peer{server, must(pgconn.Connect(t.Context(), server.Address))}
 }
-
-func (p *postgres) address() string { return "port=5432 user=ann dbname=postgres host=" + p.dir }
 
 func must[T any](v T, err error) T {
 	if err != nil {
@@ -268,7 +228,7 @@ func (y tally) random(t *testing.T, ours, theirs *pgconn.PgConn, seed uint64, co
 }
 
 // dumps loads what pg_dump writes, in both of its plain forms, as 'trivet database import' advises.
-func (y tally) dumps(t *testing.T, p *postgres) {
+func (y tally) dumps(t *testing.T, p *peer) {
 	must(p.conn.Exec(t.Context(), `CREATE TYPE mood AS ENUM ('fine');
 		CREATE TABLE child (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, t int REFERENCES t,
 			m mood DEFAULT 'fine', s varchar(9) UNIQUE CHECK (s IN ('a', 'b')));
@@ -276,7 +236,7 @@ func (y tally) dumps(t *testing.T, p *postgres) {
 		CREATE INDEX ON child (lower(s)); INSERT INTO child (t) VALUES (1);
 		CREATE VIEW v AS SELECT c.*, t.d + 1 AS day FROM child c JOIN t ON t.id = c.t`).ReadAll())
 	for _, form := range []string{"--format=plain", "--inserts"} {
-		f, dump := newFixture(t), must(exec.Command(p.bin+"/pg_dump", form, p.address()).Output())
+		f, dump := newFixture(t), must(exec.Command(p.Bin+"/pg_dump", form, p.Address).Output())
 		if out, err := f.psql(string(dump), "-1q", "-v", "ON_ERROR_STOP=1", "-f", "-"); err != nil {
 			t.Fatalf("%s: %v\n%s", form, err, out)
 		}

@@ -8,7 +8,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-// What the functions answer is compared with PostgreSQL's in package pgwire.
+// The results of the functions are compared with those of PostgreSQL in ../testdata.
 
 // FuzzCall: a client may call any function with anything.
 func FuzzCall(f *testing.F) {

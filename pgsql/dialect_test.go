@@ -1,0 +1,96 @@
+package pgsql_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// The expected answers in this file follow "Whose meaning" in DESIGN.md. PostgreSQL cannot provide
+// them, because they concern tables and words of SQLite.
+
+// play runs statements on an empty database. Each is followed by its rows or its SQLSTATE, with
+// "; " between rows.
+func play(t *testing.T, steps [][2]string) {
+	t.Helper()
+	conn := connect(t, startTrivet(t))
+	for _, step := range steps {
+		answer := (&statement{sql: step[0]}).run(conn)
+		var rows []string
+		for _, row := range answer.rows {
+			rows = append(rows, strings.Join(row, separator))
+		}
+		if got := answer.state() + strings.Join(rows, "; "); got != step[1] {
+			t.Errorf("%s: want %q, got\n%s", step[0], step[1], answer)
+		}
+	}
+}
+
+func TestWhichTablesAreStrict(t *testing.T) {
+	t.Parallel()
+	const strict, lenient = "22003", "" // the result of storing 33 bits in an int
+	var steps [][2]string
+	for _, table := range [][2]string{
+		{"t (n int)", lenient},
+		{"t (n int, at timestamp, ok boolean, s varchar(9))", lenient},
+		{"t (n int, id serial PRIMARY KEY)", strict},
+		{"t (n int, id serial PRIMARY KEY, b BLOB)", strict},
+		{"t (n int, u uuid)", strict},
+		{"t (n int, a text[])", strict},
+		{"t (n int, s character varying(9))", strict},
+		{"t (n int, at timestamp DEFAULT now())", strict},
+		{"public.t (n int)", strict},
+		{"t (n int, u uuid, b BLOB)", lenient},
+		{"t (n int, u uuid, untyped)", lenient},
+		{"t (n int, u uuid, id INTEGER PRIMARY KEY)", lenient},
+		{"t (n int PRIMARY KEY, u uuid) WITHOUT ROWID", lenient},
+	} {
+		steps = append(steps, [2]string{"CREATE TABLE " + table[0], ""},
+			[2]string{"INSERT INTO t (n) VALUES (5000000000) -- " + table[0], table[1]},
+			[2]string{"DROP TABLE t", ""})
+	}
+	play(t, steps)
+}
+
+func TestLenientTableKeepsSQLitesMeaning(t *testing.T) {
+	t.Parallel()
+	play(t, [][2]string{
+		{"CREATE TABLE t (id INTEGER PRIMARY KEY, s TEXT, day DATE, ok BOOLEAN)", ""},
+		{"INSERT INTO t VALUES (1, 'Tea', '2026-03-01', 'yes'), (2, NULL, '2026/3/2', 0)", ""},
+		{"INSERT INTO t (id, day) VALUES (3, 'soon')", ""},
+		{"SELECT typeof(ok), quote(day) FROM t",
+			"integer | '2026-03-01'; integer | '2026-03-02'; null | 'soon'"},
+		{"SELECT id FROM t WHERE s LIKE 'tea'", "1"},
+		{"SELECT id FROM t WHERE s::text LIKE 'tea'", ""}, // a cast is strict
+		{"SELECT id FROM t ORDER BY s, id", "2; 3; 1"},
+		{"SELECT id / 0, CAST(2.7 AS integer) FROM t LIMIT 1, 1", "NULL | 2"},
+		{"INSERT OR REPLACE INTO t (id, s) VALUES (1, 'new') RETURNING [s], `id`", "new | 1"},
+		{"SELECT id FROM t NOT INDEXED WHERE s GLOB 'n*' AND s = 'NEW' COLLATE NOCASE", "1"},
+	})
+}
+
+func TestColumnWithItsOwnSpellingIsNotConverted(t *testing.T) {
+	t.Parallel()
+	play(t, [][2]string{
+		{"SET trivet.dialect = sqlite", ""},
+		{"CREATE TABLE t (id INTEGER PRIMARY KEY, at TIMESTAMP, ok BOOLEAN)", ""},
+		{"INSERT INTO t VALUES (1, '2026-03-01T10:00:00Z', 'true')", ""},
+		{"SELECT 1::int", "42601"},
+		{"SET trivet.dialect = mixed", ""},
+		{"INSERT INTO t VALUES (2, '2026-03-01T10:00:00Z', 'true')", ""},
+		{"SELECT id FROM t WHERE at = '2026-03-01T10:00:00Z' AND ok = 'true'", "1; 2"},
+	})
+}
+
+func TestRebuildKeepsTriggers(t *testing.T) {
+	t.Parallel()
+	play(t, [][2]string{
+		{"CREATE TABLE t (id serial PRIMARY KEY, n text)", ""},
+		{"CREATE TABLE log (n int)", ""},
+		{`CREATE TRIGGER note AFTER INSERT ON t FOR EACH ROW WHEN new.id > 1
+			BEGIN INSERT INTO log VALUES (new.n); END`, ""},
+		{"INSERT INTO t (n) VALUES ('1'), ('2')", ""},
+		{"ALTER TABLE t ALTER n TYPE int USING n::int", ""},
+		{"INSERT INTO t (n) VALUES (3)", ""},
+		{"SELECT n FROM log", "2; 3"},
+	})
+}
