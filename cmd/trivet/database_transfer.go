@@ -117,7 +117,8 @@ func (c databaseCommands) importDatabase(
 }
 
 func printCopied(c *cli.Invocation, r transfer.Copied) error {
-	return c.Print(r, cli.Line("%d rows of %d tables are in %s", r.Rows, r.Tables, r.Database))
+	err := c.Print(r, cli.Line("%d rows of %d tables are in %s", r.Rows, r.Tables, r.Database))
+	return errors.Join(err, r.Incomplete())
 }
 
 func (c databaseCommands) databaseExportCommand() *cobra.Command {
@@ -158,9 +159,10 @@ func (c databaseCommands) exportDatabase(
 	defer os.RemoveAll(dir)
 	bar := cli.NewProgressBar(c.Err, false)
 	whole := filepath.Join(dir, "whole")
-	done, err := sqlfile.Export(ctx, sqlfile.Remote(conn),
-		sqlfile.File{Path: whole, Format: o.format, Table: o.table, Spreadsheet: o.spreadsheet},
-		bar)
+	result := transfer.Copied{Database: o.database}
+	file := sqlfile.File{Path: whole, Format: o.format, Table: o.table, Spreadsheet: o.spreadsheet,
+		Omit: func(problem string) { result.Omitted = append(result.Omitted, problem) }}
+	done, err := sqlfile.Export(ctx, sqlfile.Remote(conn), file, bar)
 	bar.End()
 	if err == nil {
 		err = syncFile(whole)
@@ -171,10 +173,11 @@ func (c databaseCommands) exportDatabase(
 	if err := os.Rename(whole, path); err != nil {
 		return err
 	}
-	result := transfer.Copied{Database: o.database, Tables: done.Tables, Rows: done.Rows}
-	return c.Print(result,
+	result.Tables, result.Rows = done.Tables, done.Rows
+	err = c.Print(result,
 		cli.Line("%d rows of %d tables of %s are in %s", result.Rows, result.Tables,
 			result.Database, path))
+	return errors.Join(err, result.Incomplete())
 }
 
 func syncFile(path string) error {

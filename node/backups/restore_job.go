@@ -120,7 +120,7 @@ func (p *Part) restore(ctx context.Context) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return result, nil
+		return result, result.Incomplete()
 	}
 	result, err := p.RestoreAccount(ctx)
 	if err != nil {

@@ -134,7 +134,9 @@ func (e exporter) addDatabase(ctx context.Context, name string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	to := sqlfile.File{Path: filepath.Join(dir, "database"), Format: "sqlite"}
+	var omitted []string
+	to := sqlfile.File{Path: filepath.Join(dir, "database"), Format: "sqlite",
+		Omit: func(problem string) { omitted = append(omitted, problem) }}
 	if _, err := sqlfile.Export(ctx, sqlfile.Local(session), to, transfer.Silent{}); err != nil {
 		return err
 	}
@@ -146,6 +148,10 @@ func (e exporter) addDatabase(ctx context.Context, name string) error {
 	w, err := e.create("databases/" + name + ".sqlite")
 	if err == nil {
 		_, err = io.Copy(w, copied)
+	}
+	if err == nil && len(omitted) > 0 {
+		err = e.addFile(ctx, storage.AccountFile{Path: "databases/" + name + ".omitted.txt",
+			Data: []byte(strings.Join(omitted, "\n") + "\n")})
 	}
 	return err
 }

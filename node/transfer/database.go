@@ -109,13 +109,24 @@ type Copied struct {
 	Database string        `json:"database"`
 	Tables   int           `json:"tables"`
 	Rows     int64         `json:"rows"`
-	Layout   *sheet.Layout `json:"layout,omitempty"` // of CSV that is imported
+	Layout   *sheet.Layout `json:"layout,omitempty"`  // of CSV that is imported
+	Omitted  []string      `json:"omitted,omitempty"` // what could not be copied, and why
+}
+
+// Incomplete returns an error that names what could not be copied, if anything.
+func (c Copied) Incomplete() error {
+	if len(c.Omitted) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(c.Omitted, "\n"))
 }
 
 // ImportFile copies a file into the database: in one transaction, or in parts.
 func (t SQLTarget) ImportFile(
 	ctx context.Context, file sqlfile.File, parts bool, progress migrate.Progress,
 ) (Copied, error) {
+	var omitted []string
+	file.Omit = func(problem string) { omitted = append(omitted, problem) }
 	in, err := sqlfile.Open(ctx, file)
 	if err != nil {
 		return Copied{}, fmt.Errorf("%s: %w", file.Path, err)
@@ -136,7 +147,7 @@ func (t SQLTarget) ImportFile(
 	if err := in.Run(ctx, sqlfile.Remote(conn), parts, progress); err != nil {
 		return Copied{}, explainImport(err, in.Unfinished())
 	}
-	return Copied{t.Database, in.Size().Tables, in.Size().Rows, file.Layout}, nil
+	return Copied{t.Database, in.Size().Tables, in.Size().Rows, file.Layout, omitted}, nil
 }
 
 // checkSize says at once what would end a transaction after minutes. The limit of a node that does

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -29,7 +30,7 @@ func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, erro
 	if to.Format == "csv" {
 		err = x.table(to)
 	} else {
-		err = x.database(to.Path, to.Format == "sql")
+		err = x.database(to)
 	}
 	return Copied{x.tables, x.rows}, err
 }
@@ -114,11 +115,15 @@ func (x *exporter) values(table string, names []string, f func(row [][]byte) err
 }
 
 // database copies all of it into a file of SQLite, and makes a dump of that if so wanted.
-func (x *exporter) database(path string, dump bool) (err error) {
+func (x *exporter) database(to File) (err error) {
+	path, dump := to.Path, to.Format == "sql"
 	if err := x.ask("BEGIN", func([]string) {}); err != nil {
 		return err
 	}
 	schema, err := schemaOf(x.ask)
+	if err == nil {
+		err = to.report(schema)
+	}
 	if err != nil {
 		return err
 	}
@@ -132,7 +137,8 @@ func (x *exporter) database(path string, dump bool) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	err = errors.Join(addFunctions(c), pragmas(c, "journal_mode=OFF", "synchronous=OFF"))
+	// Setting the version writes the header, which the file of an empty database would lack.
+	err = errors.Join(addFunctions(c), pragmas(c, "journal_mode=OFF", "synchronous=OFF", "user_version=0"))
 	if err != nil {
 		return err
 	}
@@ -168,7 +174,7 @@ func (x *exporter) fill(c *sqlite.Conn, schema sqliteSchema) (err error) {
 			return err
 		}
 	}
-	for _, sql := range append(schema.tail, schema.numbers...) {
+	for _, sql := range slices.Concat(schema.keys, schema.tail, schema.numbers) {
 		if err := sqlitex.ExecuteTransient(c, sql, nil); err != nil {
 			return fmt.Errorf("%s: %w", sql, err)
 		}
@@ -177,6 +183,9 @@ func (x *exporter) fill(c *sqlite.Conn, schema sqliteSchema) (err error) {
 }
 
 func (x *exporter) copyRows(c *sqlite.Conn, t sqliteTable) error {
+	if !t.hasRows() {
+		return nil
+	}
 	names := t.names()
 	insert, err := c.Prepare(insertOf(t, 1))
 	if err != nil {
@@ -232,7 +241,7 @@ func writeDump(c *sqlite.Conn, schema sqliteSchema, path string) (err error) {
 	w := bufio.NewWriterSize(f, 1<<20)
 	fmt.Fprint(w, "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n")
 	for _, t := range schema.tables {
-		fmt.Fprintf(w, "%s;\n", t.create)
+		writeStatement(w, t.create)
 		if err := dumpRows(c, w, t); err != nil {
 			return err
 		}
@@ -243,17 +252,31 @@ func writeDump(c *sqlite.Conn, schema sqliteSchema, path string) (err error) {
 			return err
 		}
 	}
-	for _, sql := range append(schema.tail, schema.numbers...) {
-		fmt.Fprintf(w, "%s;\n", sql)
+	for _, sql := range slices.Concat(schema.keys, schema.tail, schema.numbers) {
+		writeStatement(w, sql)
 	}
 	fmt.Fprint(w, "COMMIT;\n")
 	return w.Flush()
 }
 
+// writeStatement ends a statement of the schema, whose last line may be a comment.
+func writeStatement(w io.Writer, sql string) {
+	if strings.Contains(sql[strings.LastIndexByte(sql, '\n')+1:], "--") {
+		sql += "\n"
+	}
+	fmt.Fprintf(w, "%s;\n", sql)
+}
+
+// literalOf is SQL that writes the value of a column as SQL. SQLite's quote ends a text at its first NUL.
+const literalOf = "iif(typeof(%[1]s) = 'text' AND instr(CAST(%[1]s AS BLOB), x'00'), 'CAST(' || quote(CAST(%[1]s AS BLOB)) || ' AS TEXT)', quote(%[1]s))"
+
 func dumpRows(c *sqlite.Conn, w io.Writer, t sqliteTable) error {
+	if !t.hasRows() {
+		return nil
+	}
 	var quoted, names []string
 	for _, name := range t.names() {
-		quoted, names = append(quoted, "quote("+quoteName(name)+")"), append(names, quoteName(name))
+		quoted, names = append(quoted, fmt.Sprintf(literalOf, quoteName(name))), append(names, quoteName(name))
 	}
 	return localAsker(c)("SELECT "+strings.Join(quoted, ", ")+" FROM "+quoteName(t.name), func(row []string) {
 		for i, name := range t.names() {

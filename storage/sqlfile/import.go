@@ -74,6 +74,7 @@ type Import struct {
 	queue     []storage.SQLStatement
 	rows      int64 // in queue
 	bytes     int
+	postponed int // bytes in queue when it last broke a foreign key
 }
 
 // Open reads what is in a file besides the rows. Errors do not name the file.
@@ -83,6 +84,9 @@ func Open(ctx context.Context, file File) (in *Import, err error) {
 		return nil, err
 	}
 	if in.schema, err = schemaOf(localAsker(in.source)); err == nil {
+		err = file.report(in.schema)
+	}
+	if err == nil {
 		in.digest, err = digestOf(file.Path)
 	}
 	if err != nil {
@@ -162,39 +166,71 @@ func (in *Import) copy() error {
 			in.add(storage.SQLStatement{SQL: t.create}, 0)
 		}
 	}
+	for _, sql := range in.schema.keys {
+		in.add(storage.SQLStatement{SQL: sql}, 0)
+	}
 	if err := in.flush(0, 0); err != nil {
 		return err
 	}
 	for i, t := range in.schema.tables {
 		if in.append {
 			t.keyed = true // rows get numbers of their own
+			if err := in.fitToTarget(&t); err != nil {
+				return err
+			}
 		}
 		if err := in.table(int64(i+1), t); err != nil {
 			return fmt.Errorf("table %s: %w", t.name, err)
 		}
 	}
+	return in.finish(int64(len(in.schema.tables) + 1))
+}
+
+// fitToTarget adapts the columns of CSV to the table that takes the rows, which may be the one that they were exported from: generated
+// columns are computed anew, and an empty cell is an empty text where a text must not be NULL.
+func (in *Import) fitToTarget(t *sqliteTable) error {
+	t.columns, t.notNull = slices.Clone(t.columns), map[string]bool{}
+	query := `SELECT name, CAST(hidden AS TEXT), iif("notnull" AND (type LIKE '%text%' OR type LIKE '%char%') AND type NOT LIKE '%[]%', 'text', '') FROM pragma_table_xinfo(`
+	return in.peer.ask(in.ctx, query+quoteText(t.name)+")", func(row []string) {
+		switch i := slices.IndexFunc(t.columns, func(c string) bool { return strings.EqualFold(c, row[0]) }); {
+		case i < 0:
+		case (row[1] == "2" || row[1] == "3") && len(t.columns) > 1:
+			t.columns = slices.Delete(t.columns, i, i+1)
+		default:
+			t.notNull[t.columns[i]] = row[2] != ""
+		}
+	})
+}
+
+// finish copies what follows the rows. Each statement is a part of its own: an index may be as large as a transaction can be.
+func (in *Import) finish(step int64) error {
 	if in.schema.sequence {
-		in.add(storage.SQLStatement{SQL: "DELETE FROM sqlite_sequence"}, 0)
 		err := localAsker(in.source)("SELECT name, seq FROM sqlite_sequence", func(row []string) {
 			last, _ := strconv.ParseInt(row[1], 10, 64) // what is no number counts from 1 again
+			// The counters of the tables that the database had before stay.
+			in.add(storage.SQLStatement{SQL: "DELETE FROM sqlite_sequence WHERE name = $1", Args: []storage.SQLValue{row[0]}}, 0)
 			in.add(storage.SQLStatement{SQL: "INSERT INTO sqlite_sequence (name, seq) VALUES ($1, $2)", Args: []storage.SQLValue{row[0], last}}, 0)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	for _, sql := range append(in.schema.tail, in.schema.numbers...) {
+	statements := slices.Concat(in.schema.tail, in.schema.numbers)
+	for i, sql := range statements {
 		in.add(storage.SQLStatement{SQL: sql}, 0)
+		if err := in.flush(step, int64(i)); err != nil {
+			return err
+		}
 	}
 	if in.parts {
 		in.add(storage.SQLStatement{SQL: "DROP TABLE " + importMarks}, 0)
 	}
-	return in.flush(int64(len(in.schema.tables)+1), 0)
+	return in.flush(step, int64(len(statements)))
 }
 
 // table copies the rows of a table that are not there yet.
 func (in *Import) table(step int64, t sqliteTable) error {
-	if in.parts && in.step > step {
+	if !t.hasRows() || in.parts && in.step > step {
 		in.bar.Step(int(t.rows))
 		return nil
 	}
@@ -231,20 +267,20 @@ func (in *Import) table(step int64, t sqliteTable) error {
 			send()
 		}
 		if in.full() {
-			if err := in.flush(step, done); err != nil {
+			if err := in.flushRows(step, done); err != nil {
 				return err
 			}
 		}
 	}
 	send()
-	return in.flush(step, done)
+	return in.flushRows(step, done)
 }
 
 // maxParameters is the most that one statement of PostgreSQL's protocol has.
 const maxParameters = 32766
 
 func (in *Import) full() bool {
-	return in.rows >= partRows || in.bytes >= partBytes
+	return (in.rows >= partRows || in.bytes >= partBytes) && in.bytes >= 2*in.postponed
 }
 
 func insertOf(t sqliteTable, rows int) string {
@@ -301,9 +337,20 @@ func (in *Import) add(st storage.SQLStatement, size int) {
 	in.bytes += size + len(st.SQL)
 }
 
+// flushRows is flush for rows. A part whose rows refer to later ones is kept, and grows until it has these too.
+func (in *Import) flushRows(step, row int64) error {
+	queue, rows, bytes := in.queue, in.rows, in.bytes
+	err := in.flush(step, row)
+	if in.parts && SQLState(err) == "23503" {
+		in.queue, in.rows, in.bytes, in.postponed = queue, rows, bytes, bytes
+		return nil
+	}
+	return err
+}
+
 // flush sends what waits. In parts, it is one transaction, which notes that it was done.
 func (in *Import) flush(step, row int64) error {
-	defer func() { in.queue, in.rows, in.bytes = nil, 0, 0 }()
+	defer func() { in.queue, in.rows, in.bytes, in.postponed = nil, 0, 0, 0 }()
 	rows := in.rows
 	if !in.parts {
 		err := in.peer.send(in.ctx, in.queue)

@@ -18,6 +18,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/pgsql/builtin"
+	"trivet/storage"
 )
 
 // File is a file that a database is copied from, or into.
@@ -32,6 +33,23 @@ type File struct {
 	Layout *sheet.Layout
 	// Spreadsheet is the language for whose spreadsheets CSV is exported; empty: it is exact.
 	Spreadsheet string
+	// Omit is told what cannot be copied; the rest is. If it is nil, that is an error.
+	Omit func(problem string)
+}
+
+// report passes on what a copy of the schema's tables will lack.
+func (f File) report(s sqliteSchema) error {
+	for _, t := range s.tables {
+		if !t.contentless() {
+			continue
+		}
+		problem := "the index of " + t.name + " cannot be copied, because that FTS5 table stores no content"
+		if f.Omit == nil {
+			return &storage.Error{Kind: storage.KindInvalid, Err: errors.New(problem), Hint: "'trivet database export' and 'import' copy everything else"}
+		}
+		f.Omit(problem + "; insert its rows into the copy again")
+	}
+	return nil
 }
 
 // open opens what is imported as a database of SQLite, whatever it is. Errors do not name the file.
@@ -86,19 +104,22 @@ func openSQLite(ctx context.Context, path string) (*sqlite.Conn, error) {
 
 // sourcePragmas are those that SQL from outside may use, and that are used to read its schema. Others do nothing: dumps of some programs have
 // them, and a few reach the whole process.
-var sourcePragmas = []string{"quick_check", "table_list", "table_info", "table_xinfo", "index_list", "foreign_key_list", "foreign_keys", "defer_foreign_keys",
+var sourcePragmas = []string{"quick_check", "table_list", "table_info", "table_xinfo", "index_list", "index_info", "foreign_key_list", "foreign_keys", "defer_foreign_keys",
 	"user_version", "application_id"}
 
-// confine keeps SQL from outside within its file.
+// confine keeps SQL from outside within its file. The schema may call our functions, which the driver cannot mark as innocuous, so it
+// is trusted: no function here has a side effect, and the node decides by itself which schema it accepts.
 func confine(c *sqlite.Conn) error {
 	if err := errors.Join(setDefensive(c), addFunctions(c),
-		pragmas(c, "trusted_schema=OFF", "cell_size_check=ON")); err != nil {
+		pragmas(c, "trusted_schema=ON", "cell_size_check=ON")); err != nil {
 		return err
 	}
 	return c.SetAuthorizer(sqlite.AuthorizeFunc(func(a sqlite.Action) sqlite.AuthResult {
 		switch {
 		case a.Type() == sqlite.OpAttach: // VACUUM INTO attaches, too
 			return sqlite.AuthResultDeny
+		case a.Type() == sqlite.OpPragma && a.Pragma() == "page_size" && a.PragmaArg() == "": // R*Tree asks for it
+			return sqlite.AuthResultOK
 		case a.Type() == sqlite.OpPragma && !slices.Contains(sourcePragmas, strings.ToLower(a.Pragma())):
 			return sqlite.AuthResultIgnore
 		}
@@ -327,7 +348,23 @@ type sqliteTable struct {
 	keyed        bool     // which one of the columns is
 	rows         int64
 	vectors      map[string]string // functions of sqlite-vec that make a value of a column: an octet string alone is taken for floats
+	notNull      map[string]bool   // columns that get an empty text for NULL
 }
+
+// Kinds of FTS5 tables, by the statements that create them.
+var (
+	fullText        = regexp.MustCompile(`(?is)^CREATE VIRTUAL TABLE .*\bUSING\s+fts5\s*\(`)
+	vocabulary      = regexp.MustCompile(`(?is)^CREATE VIRTUAL TABLE .*\bUSING\s+fts5vocab\s*\(`)
+	contentlessText = regexp.MustCompile(`(?i)\bcontent\s*=\s*(''|"")?\s*[,)]`)
+)
+
+// contentless reports whether the table is a full-text index whose texts cannot be read.
+func (t sqliteTable) contentless() bool {
+	return fullText.MatchString(t.create) && contentlessText.MatchString(t.create)
+}
+
+// hasRows reports whether there are rows to copy. Those of a vocabulary are computed from another table.
+func (t sqliteTable) hasRows() bool { return !t.contentless() && !vocabulary.MatchString(t.create) }
 
 // packedVector is a column of sqlite-vec whose vectors are not of floats.
 var packedVector = regexp.MustCompile(`(?i)(\w+)\s+(int8|i8|bit)\s*\[`)
@@ -351,6 +388,9 @@ func vectorsOf(create string) map[string]string {
 func (t sqliteTable) value(column, sql string) string {
 	if f := t.vectors[column]; f != "" {
 		return f + "(" + sql + ")"
+	}
+	if t.notNull[column] {
+		return "ifnull(" + sql + ", '')"
 	}
 	return sql
 }
@@ -379,9 +419,10 @@ func (t sqliteTable) names() []string {
 // sqliteSchema is what is in a file besides the rows.
 type sqliteSchema struct {
 	tables   []sqliteTable // those that others refer to first
-	tail     []string      // what comes when the rows are there: indexes, triggers, views
+	keys     []string      // unique indexes that foreign keys refer to, which the rows need
+	tail     []string      // what comes when the rows are there: other indexes, triggers, views, options of FTS5
 	numbers  []string      // statements for user_version and application_id
-	sequence bool          // there is sqlite_sequence
+	sequence bool          // sqlite_sequence has rows
 }
 
 func (s sqliteSchema) rows() (n int64) {
@@ -420,7 +461,7 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 		all = append(all, t)
 	})
 	for i := range all {
-		if err == nil {
+		if err == nil && all[i].hasRows() {
 			err = ask("SELECT count(*) FROM "+quoteName(all[i].name), func(row []string) { all[i].rows, _ = strconv.ParseInt(row[0], 10, 64) })
 		}
 	}
@@ -428,12 +469,13 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 		s.tables, err = parentsFirst(ask, all)
 	}
 	if err == nil {
-		err = ask(`SELECT sql FROM sqlite_schema WHERE type <> 'table' AND sql IS NOT NULL ORDER BY CASE type WHEN 'index' THEN 1 WHEN 'view' THEN 2 ELSE 3 END, rowid`, func(row []string) {
-			s.tail = append(s.tail, row[0])
-		})
+		err = s.readTail(ask)
 	}
 	if err == nil {
 		err = ask("SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'", func([]string) { s.sequence = true })
+	}
+	if err == nil && s.sequence { // the table outlives the last one that counts in it, and a copy then has none
+		err = ask("SELECT count(*) FROM sqlite_sequence", func(row []string) { s.sequence = row[0] != "0" })
 	}
 	for _, name := range []string{"user_version", "application_id"} {
 		if err == nil {
@@ -445,6 +487,27 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 		}
 	}
 	return s, err
+}
+
+// readTail reads the statements that follow those for the tables.
+func (s *sqliteSchema) readTail(ask asker) error {
+	err := ask(`SELECT m.sql, iif(m.sql LIKE 'CREATE UNIQUE %' AND EXISTS (SELECT 1 FROM pragma_index_info(m.name) i, sqlite_schema c, pragma_foreign_key_list(c.name) k
+		WHERE c.type = 'table' AND k."table" = m.tbl_name COLLATE NOCASE AND k."to" = i.name COLLATE NOCASE), 'key', '')
+		FROM sqlite_schema m WHERE m.type <> 'table' AND m.sql IS NOT NULL ORDER BY CASE m.type WHEN 'index' THEN 1 WHEN 'view' THEN 2 ELSE 3 END, m.rowid`, func(row []string) {
+		if row[1] != "" {
+			s.keys = append(s.keys, row[0])
+		} else {
+			s.tail = append(s.tail, row[0])
+		}
+	})
+	for _, t := range s.tables {
+		if err == nil && fullText.MatchString(t.create) {
+			err = ask("SELECT quote(k), quote(v) FROM "+quoteName(t.name+"_config")+" WHERE k <> 'version'", func(row []string) {
+				s.tail = append(s.tail, fmt.Sprintf("INSERT INTO %[1]s (%[1]s, rank) VALUES (%[2]s, %[3]s)", quoteName(t.name), row[0], row[1]))
+			})
+		}
+	}
+	return err
 }
 
 // parentsFirst puts tables behind those that they refer to, as far as that is possible.
