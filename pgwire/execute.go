@@ -67,6 +67,18 @@ func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag stri
 	if err := e.checkAborted(s); err != nil {
 		return "", err
 	}
+	if !e.keys.concern(s) {
+		return e.retry(s, args, to)
+	}
+	err = e.withKeys(s, func() (err error) {
+		tag, err = e.retry(s, args, to)
+		return err
+	})
+	return tag, err
+}
+
+// retry attempts a statement until it meets the schema that it was translated for.
+func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag string, err error) {
 	defer s.prune()
 	for range attempts {
 		out := &result{s: s, to: to}
@@ -161,6 +173,10 @@ func (s *statement) fit(
 // exec has the database run a statement in SQLite's words.
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
 	done, _, err := e.n.sql.Run(e.ctx, in, to)
+	e.keys.note(done.Kind, err)
+	if done.Warning != "" {
+		e.n.notice("01000", done.Warning)
+	}
 	// A version of the schema that was rolled back may be given to another.
 	ends := done.Kind.Transaction != "" || done.Kind.Savepoint == "ROLLBACK"
 	if done.Kind.Needs == database.PrivilegeOwn || e.migrated && ends {

@@ -78,6 +78,7 @@ type executor struct {
 	catalog  *catalog.Session
 	locks    map[string]*advisoryLock
 	drawn    drawn
+	keys     foreignKeys
 }
 
 // in returns the executor, at work for a statement.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"trivet/app"
+	"trivet/hosting/sitelog"
 	"trivet/storage"
 )
 
@@ -56,6 +57,7 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 		return errors.New("a transaction cannot stay open between statements; use env.DB.batch")
 	}
 	sink{into}.end(outcome)
+	e.warn(outcome)
 	return err
 }
 
@@ -77,6 +79,7 @@ func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*ap
 	for i, rows := range result.Rows {
 		to := sink{into[i]}
 		to.end(result.Outcomes[i])
+		e.warn(result.Outcomes[i])
 		err := to.Columns(rows.Names)
 		for k := 0; err == nil && k < len(rows.Data); k++ {
 			err = to.Row(rows.Data[k])
@@ -86,6 +89,13 @@ func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*ap
 		}
 	}
 	return nil
+}
+
+// warn writes the warning of a statement, if it has one, to the site's log.
+func (e *environment) warn(o storage.SQLOutcome) {
+	if o.Warning != "" {
+		e.log(sitelog.Warn, o.Warning)
+	}
 }
 
 // sink makes a result a [storage.SQLSink].

@@ -49,13 +49,30 @@ func inOrder(a, b string) int {
 func migrationsOf(d *hosting.Deployment) (names []string, size int64) {
 	for file, stored := range d.Stored {
 		name, within := strings.CutPrefix(file, MigrationFolder)
-		if within && strings.EqualFold(path.Ext(name), ".sql") &&
-			!strings.HasSuffix(name, ".down.sql") && path.Base(name) != "down.sql" {
+		if within && strings.EqualFold(path.Ext(name), ".sql") && !undoes(file, d) {
 			names, size = append(names, name), size+stored.Size
 		}
 	}
 	slices.SortFunc(names, inOrder)
 	return names, size
+}
+
+var (
+	downFile = regexp.MustCompile(`(?i)[./]down\.sql$`)
+	// upFiles are the endings of migrations, by those of the files that undo them. Without its
+	// partner a file such as 2-scale-down.sql is a migration itself.
+	upFiles = map[string]string{"-down.sql": "-up.sql", "_down.sql": "_up.sql", ".undo.sql": ".do.sql"}
+)
+
+// undoes reports whether a file has the statements that take a migration back.
+func undoes(file string, d *hosting.Deployment) bool {
+	for down, up := range upFiles {
+		if stem, ok := strings.CutSuffix(file, down); ok {
+			_, paired := d.Stored[stem+up]
+			return paired
+		}
+	}
+	return downFile.MatchString(file)
 }
 
 // record is a row of _migrations.
@@ -210,8 +227,11 @@ func (p *plan) addMigration(ctx context.Context, name, script, done string, depl
 		p.add(name, addRecord, name, hash, int64(deployment))
 	}
 	p.notes = append(p.notes, fmt.Sprintf("migration %q has run", name))
-	for line, statement := range statementsOf(ctx, script) {
+	p.add(name, database.RestrictDrops) // which also ends the PRAGMA foreign_keys of the last file
+	first := len(p.statements)
+	for line, statement := range statementsOf(ctx, upSection(script)) {
 		p.add(fmt.Sprint(name, ":", line), statement)
 	}
+	database.PrepareRebuild(p.statements[first:])
 	return ctx.Err()
 }

@@ -48,3 +48,26 @@ func statementEnd(ctx context.Context, script string) int {
 	}
 	return len(script)
 }
+
+// The comments by which dbmate, goose, sql-migrate, tern and node-sqlite divide a file.
+var (
+	upMark   = regexp.MustCompile(`(?i)^--[ \t]*up[ \t]*$`)
+	bareDown = regexp.MustCompile(`(?i)^--[ \t]*down[ \t]*$`)
+	downMark = regexp.MustCompile(
+		`(?i)^--[ \t]*(migrate:down\b|\+(goose|migrate)[ \t]+down\b|-- create above / drop below)`)
+)
+
+// upSection returns a script without the section that takes it back.
+func upSection(script string) string {
+	for at, up := 0, false; ; {
+		found := token.FindStringIndex(script[at:])
+		if found == nil {
+			return script
+		}
+		start, text := at+found[0], script[at+found[0]:at+found[1]]
+		if downMark.MatchString(text) || up && bareDown.MatchString(text) {
+			return script[:start]
+		}
+		at, up = at+found[1], up || upMark.MatchString(text)
+	}
+}

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"trivet/hosting"
+	"trivet/storage"
 )
 
 const script = `-- it's; a comment
@@ -46,5 +49,32 @@ func TestParseSchedule(t *testing.T) {
 		if _, err := parseSchedule(text); (err == nil) != valid {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestUpSection(t *testing.T) {
+	for _, c := range [][2]string{
+		{"-- migrate:up\nA;\n", "-- migrate:down transaction:false\nB;"},
+		{"-- +goose Up\nA;\n", "-- +goose Down\nB;"},
+		{"-- +migrate Up\nA;\n", "-- +migrate Down\nB;"},
+		{"A;\n", "---- create above / drop below ----\nB;"},
+		{"-- Up\nA;\n", "-- Down\nB;"},
+		{"-- down\nA;", ""},
+		{"INSERT INTO t VALUES ('\n-- migrate:down\n'); /*\n-- +goose Down\n*/ A;", ""},
+	} {
+		if got := upSection(c[0] + c[1]); got != c[0] {
+			t.Errorf("got %q, want %q", got, c[0])
+		}
+	}
+}
+
+func TestUndoFilesAreNoMigrations(t *testing.T) {
+	want := strings.Fields("1-a-up.sql 2.do.sql 3-scale-down.sql 4.up.sql 5/up.sql")
+	d := &hosting.Deployment{Stored: map[string]storage.SiteFile{}}
+	for _, name := range append(strings.Fields("1-a-down.sql 2.undo.sql 4.DOWN.SQL 5/down.sql"), want...) {
+		d.Stored[MigrationFolder+name] = storage.SiteFile{}
+	}
+	if got, _ := migrationsOf(d); !slices.Equal(got, want) {
+		t.Errorf("%q", got)
 	}
 }

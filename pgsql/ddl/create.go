@@ -29,9 +29,28 @@ func (m *migration) create() {
 	case m.Object != "SCHEMA":
 		m.bindParts()
 		if m.Replace && m.Object != "INDEX" {
-			m.exec("DROP " + m.Object + " IF EXISTS " + syntax.QuoteName(m.name()))
+			m.replace()
+		} else {
+			m.exec(m.parts.String())
 		}
-		m.exec(m.parts.String())
+	}
+}
+
+// replace creates a view or a trigger in place of the one with its name. A view keeps its triggers.
+func (m *migration) replace() {
+	var triggers []schema.Object
+	switch old := m.objectOf(m.Object, m.name()); {
+	case old == nil:
+	case m.Trigger == nil:
+		triggers = m.lookup(old.Name).Dependents
+	case !strings.EqualFold(old.Table, m.Trigger.Table.Name):
+		fail("42710", "trigger %q already exists on table %q; triggers need names that are "+
+			"unique in the database", old.Name, old.Table)
+	}
+	m.exec("DROP " + m.Object + " IF EXISTS " + syntax.QuoteName(m.name()))
+	m.exec(m.parts.String())
+	for _, trigger := range triggers {
+		m.exec(trigger.SQL)
 	}
 }
 

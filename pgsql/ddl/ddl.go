@@ -28,6 +28,12 @@ type Database interface {
 	Warn(message string)
 }
 
+// keySwitch is a [Database] that knows PRAGMA foreign_keys.
+type keySwitch interface {
+	// ForeignKeysOff reports whether DROP TABLE leaves the rows and keys of other tables alone.
+	ForeignKeysOff() bool
+}
+
 // Step is a statement in SQLite's words.
 type Step struct {
 	SQL  string

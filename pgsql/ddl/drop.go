@@ -43,25 +43,51 @@ func (m *migration) dropSchema(name string) {
 }
 
 func (m *migration) dropObject(name string) {
-	sql := "DROP " + m.Object + " "
+	step := Step{SQL: "DROP " + m.Object + " "}
 	if m.Optional {
-		sql += "IF EXISTS "
+		step.SQL += "IF EXISTS "
 	}
-	sql += syntax.QuoteName(name)
-	t := m.lookup(name)
-	if t != nil && m.Cascade && m.Object != "TRIGGER" {
+	step.SQL += syntax.QuoteName(name)
+	switch o := m.objectOf(m.Object, name); {
+	case o == nil: // what belongs to an object of another kind with this name stays
+	case m.Object != "TRIGGER":
+		step.Rebuild = m.detach(o)
+	case m.On != nil && !strings.EqualFold(o.Table, m.On.Name):
+		if !m.Optional {
+			fail("42704", "trigger %q for table %q does not exist", name, m.On.Name)
+		}
+		return
+	}
+	m.steps = append(m.steps, step)
+}
+
+// objectOf returns the table, view, index or trigger of a name, or nil.
+func (m *migration) objectOf(kind, name string) *schema.Object {
+	for _, o := range pgsql.Must(m.schema().Objects("type = lower(?) AND name = ? COLLATE NOCASE",
+		kind, name)) {
+		return &o
+	}
+	return nil
+}
+
+// detach removes what depends on a table, a view or an index. It reports whether foreign keys are
+// dealt with; if not, SQLite deletes the rows of a table first, and with them those that refer to
+// them.
+func (m *migration) detach(o *schema.Object) (released bool) {
+	t := m.lookup(o.Name)
+	if t != nil && m.Cascade {
 		m.dropViews(t, map[string]bool{})
 	}
-	// SQLite would delete the rows first, and with them those that refer to them.
-	apart := t != nil && m.Object == "TABLE" && (t.Strict || m.Cascade || len(m.Names) > 1)
-	if apart {
-		m.release(t, "", m.Cascade)
+	if t != nil && m.Object == "TABLE" {
+		keys, _ := m.db.(keySwitch)
+		replaced := keys != nil && keys.ForeignKeysOff()
+		if released = m.Cascade || !replaced && (t.Strict || len(m.Names) > 1); released {
+			m.release(t, "", m.Cascade)
+		}
+		m.forgetSequence("part", o.Name)
 	}
-	if m.Object == "TABLE" {
-		m.forgetSequence("part", name)
-	}
-	m.comments("DELETE FROM %s WHERE %s", name)
-	m.steps = append(m.steps, Step{SQL: sql, Rebuild: apart})
+	m.comments("DELETE FROM %s WHERE %s", o.Name)
+	return released
 }
 
 // dropViews drops those that read a table or a view. They may name each other in a circle.
@@ -72,6 +98,7 @@ func (m *migration) dropViews(of *schema.Table, seen map[string]bool) {
 		if view != nil && !seen[o.Name] && !m.lists(o.Name) &&
 			bind.Reads(m.schema(), view, of.Name) {
 			m.dropViews(view, seen)
+			m.db.Warn("drop cascades to view " + syntax.QuoteName(o.Name))
 			m.exec("DROP VIEW " + syntax.QuoteName(o.Name))
 		}
 	}
@@ -80,7 +107,11 @@ func (m *migration) dropViews(of *schema.Table, seen map[string]bool) {
 func (m *migration) truncate() {
 	seen := map[string]bool{}
 	for _, n := range m.Names {
-		m.empty(m.table(n.Name).t, seen)
+		t := m.table(n.Name).t
+		if t.Kind != "table" {
+			fail("42809", "%q is not a table", t.Name)
+		}
+		m.empty(t, seen)
 	}
 }
 
@@ -91,12 +122,17 @@ func (m *migration) empty(t *schema.Table, seen map[string]bool) {
 	}
 	seen[t.Name] = true
 	for _, child := range m.referrers(t.Name) {
-		if m.Cascade || m.lists(child.Name) {
-			m.empty(child, seen)
-		} else if t.Strict {
-			refuse("truncating a table that a foreign key refers to",
-				"truncate "+syntax.QuoteName(child.Name)+" with it, or use CASCADE")
+		switch {
+		case m.lists(child.Name), seen[child.Name]:
+		case m.Cascade:
+			m.db.Warn("truncate cascades to table " + syntax.QuoteName(child.Name))
+		default:
+			err := pgsql.Errorf("0A000", "cannot truncate a table referenced in a foreign key "+
+				"constraint: table %q references %q", child.Name, t.Name)
+			err.Hint = "truncate " + syntax.QuoteName(child.Name) + " at the same time, or use CASCADE"
+			pgsql.Abort(err)
 		}
+		m.empty(child, seen)
 	}
 	m.exec("DELETE FROM " + syntax.QuoteName(t.Name))
 	if key := t.PrimaryKey(); m.Restart && key != nil && key.Autoincrement {

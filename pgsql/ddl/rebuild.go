@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
@@ -60,12 +61,10 @@ func (m *migration) checkReferences(table string) {
 
 // referrers returns the other tables with a foreign key to one.
 func (m *migration) referrers(parent string) (children []*schema.Table) {
-	for _, o := range m.mentioning("table", parent) {
-		t := m.schema().Describe(o)
-		refers := func(c *schema.Constraint) bool { return strings.EqualFold(c.Parent, parent) }
-		if !strings.EqualFold(t.Name, parent) && slices.ContainsFunc(t.Constraints, refers) {
-			children = append(children, t)
-		}
+	for _, o := range pgsql.Must(m.schema().Objects(`type = 'table' AND name <> ?1 COLLATE NOCASE
+		AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(sqlite_schema.name)
+			WHERE "table" = ?1 COLLATE NOCASE)`, parent)) {
+		children = append(children, m.schema().Describe(o))
 	}
 	return children
 }
@@ -80,6 +79,10 @@ func (m *migration) release(parent *schema.Table, column string, cascade bool) {
 			key.Covers(column))
 	}
 	for _, child := range m.referrers(parent.Name) {
+		if child.Opaque && !m.lists(child.Name) { // it cannot be rebuilt without its key
+			fail("2BP01", "a foreign key of table %q depends on table %q; drop that table first",
+				child.Name, parent.Name)
+		}
 		if a := (alteration{m, child}); !m.lists(child.Name) && a.removeAll(refers) {
 			if !cascade {
 				fail("2BP01", "a foreign key of table %q depends on table %q; drop it first, "+

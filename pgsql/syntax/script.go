@@ -38,7 +38,7 @@ func Cut(sql string) (first, rest string, open bool) {
 			return sql[:t.End()], sql[t.End():], false
 		case count == 0:
 			creates = t.Is("CREATE")
-		case creates && count <= 2 && t.Is("TRIGGER"):
+		case creates && (count <= 2 || count == 3 && last.Is("REPLACE")) && t.Is("TRIGGER"):
 			trigger = true
 		case trigger && t.Is("BEGIN"):
 			open = true

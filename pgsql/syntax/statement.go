@@ -77,7 +77,7 @@ func (p definitions) definition() *Definition {
 	case "DROP":
 		p.object(d)
 		if d.Names = list(p.parser, p.name); d.Object == "TRIGGER" && p.accept("ON") {
-			p.name()
+			d.On = p.name()
 		}
 		d.Cascade = p.cascade()
 	case "TRUNCATE":

@@ -11,6 +11,7 @@ type Definition struct {
 	Cascade  bool
 	Restart  bool // RESTART IDENTITY
 
+	On      *Name // the table of DROP TRIGGER; nil: it is not named
 	Table   *Table
 	Query   *Query // of a view, and of CREATE TABLE … AS
 	Index   *Index

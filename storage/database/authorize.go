@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -42,6 +43,10 @@ type StatementKind struct {
 	Needs       Privilege `cbor:"3,keyasint,omitempty"`
 	Transaction string    `cbor:"4,keyasint,omitempty"` // BEGIN, COMMIT or ROLLBACK
 	Savepoint   string    `cbor:"5,keyasint,omitempty"` // BEGIN, RELEASE or ROLLBACK
+	ForeignKeys string    `cbor:"-"`                    // ON or OFF, of PRAGMA foreign_keys
+	deferKeys   string    // ON or OFF, of PRAGMA defer_foreign_keys
+	restricts   bool      // it is [RestrictDrops]
+	drops       string    // the table of DROP TABLE
 	checks      bool      // PRAGMA integrity_check or quick_check
 }
 
@@ -52,6 +57,8 @@ type rule struct {
 	refused  *Error // why the last statement was refused, in better words than SQLite's
 	vacuum   bool   // the statement that runs is a VACUUM, which attaches a file of its own
 	internal bool   // statements of our own
+	// untouched are the tables that no statement has changed since foreign keys were turned off.
+	untouched map[string]bool
 }
 
 // rules are the rules of open connections, by their sqlite3 pointer: the
@@ -99,6 +106,10 @@ func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ u
 		r.refused = err
 		return lib.SQLITE_DENY
 	}
+	if action == lib.SQLITE_PRAGMA && second != 0 &&
+		strings.HasSuffix(strings.ToLower(libc.GoString(first)), "foreign_keys") {
+		return lib.SQLITE_IGNORE // SQLite would carry it out now, even if it is only described
+	}
 	return lib.SQLITE_OK
 }
 
@@ -131,7 +142,13 @@ func (r *rule) allow(action int32, first, second, schema string) *Error {
 		}
 		return nil
 	case lib.SQLITE_INSERT, lib.SQLITE_UPDATE, lib.SQLITE_DELETE:
+		delete(r.untouched, first)
 		return r.write(first, schema)
+	case lib.SQLITE_DROP_TABLE:
+		r.seen.drops = first
+		delete(r.untouched, first)
+	case lib.SQLITE_ALTER_TABLE:
+		delete(r.untouched, second)
 	case lib.SQLITE_TRANSACTION:
 		r.seen.Transaction = first
 		return nil
@@ -179,15 +196,30 @@ var plainPragmas = []string{"encoding", "page_count", "page_size", "freelist_cou
 // writePragmas change the file.
 var writePragmas = []string{"application_id", "user_version", "optimize", "incremental_vacuum"}
 
+// switches are the spellings of a pragma's boolean argument.
+var switches = map[string]string{
+	"1": "ON", "on": "ON", "yes": "ON", "true": "ON",
+	"0": "OFF", "off": "OFF", "no": "OFF", "false": "OFF",
+}
+
 func (r *rule) pragma(name, argument string) *Error {
 	r.seen.checks = r.seen.checks || name == "integrity_check" || name == "quick_check"
 	switch {
 	case slices.Contains(readPragmas, name), argument == "" && slices.Contains(plainPragmas, name):
 		return r.need(PrivilegeRead)
 	case name == "defer_foreign_keys":
+		if argument != "" {
+			r.seen.deferKeys = cmp.Or(switches[strings.ToLower(argument)], "OFF")
+		}
 		return r.need(PrivilegeWrite)
-	case name == "foreign_keys" && slices.Contains([]string{"1", "on", "yes", "true"}, strings.ToLower(argument)):
-		return r.need(PrivilegeRead) // they are
+	case name == "foreign_keys" && switches[strings.ToLower(argument)] != "":
+		if r.seen.ForeignKeys = switches[strings.ToLower(argument)]; r.seen.ForeignKeys == "ON" {
+			return r.need(PrivilegeRead)
+		}
+		return r.need(PrivilegeOwn)
+	case name == restrictPragma:
+		r.seen.restricts = true
+		return r.need(PrivilegeOwn)
 	case slices.Contains(writePragmas, name):
 		return r.need(PrivilegeOwn)
 	}

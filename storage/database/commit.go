@@ -381,8 +381,8 @@ func (j *job) run(w *workspace) {
 	j.result, j.err, j.failed = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}, nil, false
 	ctx, cancel := w.d.clock(j.ctx, w.d.engine.Limits.WriteTime)
 	defer cancel()
-	err := ctx.Err()
-	if err != nil {
+	err := clientError(ctx, w.resetKeys())
+	if ctx.Err() != nil {
 		err = fail(StateCanceled, "", "the statement was cancelled")
 	}
 	changes := w.changes()
@@ -396,6 +396,9 @@ func (j *job) run(w *workspace) {
 		} else {
 			out, err = w.statement(ctx, j.Statements[i], j.Privilege, &rows)
 		}
+		if err == nil && out.Kind.ForeignKeys == "OFF" && i == len(j.Statements)-1 && j.Answers == nil {
+			err = errPragmaAlone
+		}
 		if err == nil {
 			left -= rows.size
 			j.result.Outcomes = append(j.result.Outcomes, out)
@@ -403,7 +406,7 @@ func (j *job) run(w *workspace) {
 		}
 	}
 	if err == nil {
-		err = w.check(changes)
+		err = w.check(ctx, changes)
 	}
 	j.err, j.failed = err, err != nil
 	if w.calm++; j.failed {
@@ -439,7 +442,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, clientError(ctx, err)
 	}
 	w.rule.vacuum = verb(in.SQL) == "VACUUM"
-	out, err := st.run(ctx, sink, 0)
+	out, err := w.execute(ctx, st, sink, 0)
 	w.rule.vacuum = false
 	if out.Text = in.SQL; err == nil {
 		return out, nil
@@ -466,12 +469,12 @@ func (s *stmt) permitted(may Privilege) error {
 }
 
 // check refuses what goes beyond the limits of a transaction.
-func (w *workspace) check(changesBefore int64) error {
+func (w *workspace) check(ctx context.Context, changesBefore int64) error {
 	if most := w.d.engine.Limits.RowsChanged; w.changes()-changesBefore > most {
 		return fail(StateTooLong, "change fewer in one transaction", "more than %d rows were changed", most)
 	}
 	if w.unresolved() {
 		return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")
 	}
-	return nil
+	return w.checkKeys(ctx)
 }

@@ -235,8 +235,9 @@ type workspace struct {
 	generation int
 	expect     uint64 // the version that this connection has seen the content of
 	quota      int64
-	calm       int     // jobs since one failed
-	spoiled    bool    // the connection has seen what never was
+	calm       int  // jobs since one failed
+	spoiled    bool // the connection has seen what never was
+	keys       foreignKeys
 	session    uintptr // of SQLite's session extension, while rows are captured
 }
 
@@ -307,9 +308,15 @@ func (w *workspace) done() {
 
 // ours runs a statement that no client wrote.
 func (w *workspace) ours(sql string) error {
+	_, err := w.ourRow(sql, nil)
+	return err
+}
+
+// ourRow is [conn.row] for a statement that no client wrote.
+func (w *workspace) ourRow(sql string, scan func(*stmt), args ...Value) (found bool, err error) {
 	w.rule.internal = true
 	defer func() { w.rule.internal = false }()
-	return w.exec(sql)
+	return w.row(sql, scan, args...)
 }
 
 // rest lays the overlay on the newest version of the file.
@@ -319,6 +326,9 @@ func (w *workspace) rest() error {
 	}
 	w.over.rest(w.snap, int(w.d.engine.Limits.EffectBytes/pageSize), w.snap.version != w.expect)
 	w.expect = w.snap.version
+	if err := w.resetKeys(); err != nil {
+		return err
+	}
 	quota := w.d.host.QuotaPages()
 	if quota <= 0 || quota > maxPages {
 		quota = maxPages

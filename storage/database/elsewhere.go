@@ -2,6 +2,7 @@ package database
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 )
@@ -15,6 +16,12 @@ import (
 type Answer struct {
 	Result JobResult `cbor:"1,keyasint"`
 	Err    *Error    `cbor:"2,keyasint,omitempty"`
+}
+
+// refusesPragma reports whether the job failed for a pragma, which this node may know though a
+// leader of an older release does not.
+func (a Answer) refusesPragma() bool {
+	return a.Err != nil && a.Err.State == StateDenied && strings.HasPrefix(a.Err.Message, "PRAGMA ")
 }
 
 // Bounds of a [Database.Hold].
@@ -80,6 +87,8 @@ func (d *Database) elsewhere(batch []*job) (here []*job) {
 		switch {
 		case err != nil:
 			j.finish(err)
+		case answers[i].refusesPragma():
+			here = append(here, j)
 		case answers[i].Err != nil:
 			j.finish(answers[i].Err)
 		default:

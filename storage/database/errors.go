@@ -21,6 +21,7 @@ const (
 	StateColumn        State = "42703" // no such column
 	StateFunction      State = "42883" // no such function
 	StateExists        State = "42P07" // the table is there already
+	StateDependent     State = "2BP01" // other objects or their rows depend on it
 	StateParameter     State = "22023"
 	StateTooLong       State = "54000" // over a limit of the program
 	StateUnique        State = "23505"

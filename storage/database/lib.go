@@ -35,6 +35,7 @@ type conn struct {
 	running  context.Context // of the statement that runs; nil: none does
 	slicer   slicer          // of that statement
 	handle   uintptr         // in conns
+	changed  rowCounts       // by the DROP TABLE that runs
 	cause    error           // what a table or a function failed with
 
 	kept  map[string]*stmt // statements kept prepared, by their text
@@ -301,6 +302,9 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 	}
 	return st, rest, nil
 }
+
+// source returns the text that the statement was prepared from.
+func (s *stmt) source() string { return libc.GoString(lib.Xsqlite3_sql(s.c.tls, s.p)) }
 
 func (s *stmt) finalize() { lib.Xsqlite3_finalize(s.c.tls, s.p) }
 

@@ -62,6 +62,7 @@ func (c *conn) checkSchema(version *int64) error {
 // ready readies the workspace for a statement, and returns what undoes that.
 func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) {
 	if err := w.checkSchema(in.Schema); err != nil || !in.Rebuild {
+		w.suspendKeys(w.keys.suspendsFor(in.SQL))
 		return func() {}, err
 	}
 	if may < PrivilegeOwn {
@@ -71,12 +72,9 @@ func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) 
 	}
 	// rows that are moved are not new: the feed says that it does not know
 	w.endCapture()
-	rebuilding := func(on int32) { // the PRAGMA does nothing within a transaction
-		w.configure(lib.SQLITE_DBCONFIG_ENABLE_FKEY, 1-on)
-		w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, on)
-	}
-	rebuilding(1)
-	return func() { rebuilding(0) }, nil
+	w.suspendKeys(true)
+	w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 1)
+	return func() { w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0) }, nil
 }
 
 // Translated reports whether the job may need what nodes have from feature level 5 on.

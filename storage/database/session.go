@@ -291,6 +291,9 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	if !st.info.ReadOnly && !st.info.Explain {
 		return out, rest, true, nil
 	}
+	if st.info.ForeignKeys == "OFF" || st.info.restricts {
+		return out, "", false, errPragmaAlone
+	}
 	if err := st.fill(in); err != nil {
 		return out, "", false, clientError(ctx, err)
 	}
@@ -571,7 +574,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	ctx, cancel := s.db.clock(ctx, most)
 	defer cancel()
 	text, seen, began := out.Text, newAnswer(sink), time.Now()
-	out, err = st.run(ctx, seen, s.db.engine.Limits.ResultBytes)
+	out, err = w.execute(ctx, st, seen, s.db.engine.Limits.ResultBytes)
 	out.Text = text
 	if err == nil && !st.info.ReadOnly {
 		s.lastID = lib.Xsqlite3_last_insert_rowid(w.tls, w.db)
@@ -619,6 +622,11 @@ func (t *transaction) commit(ctx context.Context) error {
 		return ErrVersion
 	}
 	defer open()
+	checking, cancel := t.w.d.clock(ctx, t.w.d.engine.Limits.ReadTime)
+	defer cancel()
+	if err := t.w.checkKeys(checking); err != nil {
+		return err
+	}
 	if err := t.w.ours("COMMIT"); err != nil {
 		return clientError(ctx, t.w.explain(err))
 	}

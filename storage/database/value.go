@@ -25,7 +25,8 @@ type Outcome struct {
 	Changed      int64         `cbor:"3,keyasint,omitempty"` // rows inserted, updated or deleted, without those of triggers
 	LastInsertID int64         `cbor:"4,keyasint,omitempty"` // rowid of the last row this session inserted
 	Version      uint64        `cbor:"5,keyasint,omitempty"`
-	Text         string        `cbor:"-"` // of the statement
+	Warning      string        `cbor:"6,keyasint,omitempty"` // of a side effect that the client may not expect
+	Text         string        `cbor:"-"`                    // of the statement
 }
 
 // Rows is a sink that keeps the rows.

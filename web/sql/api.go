@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // request is the body of POST /api/v1/sql.
@@ -36,6 +37,7 @@ type result struct {
 	Rows         [][]any  `json:"rows,omitzero"`   // empty if a query finds nothing; nil of what asks for none
 	RowsAffected int64    `json:"rows_affected"`
 	LastInsertID int64    `json:"last_insert_id,omitempty"`
+	Warning      string   `json:"warning,omitempty"`
 	Error        *problem `json:"error,omitempty"`
 }
 
@@ -68,7 +70,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 		return stream(r.Context(), w, session, statements[0], "text/csv; charset=utf-8", &csvSink{out: csv.NewWriter(w)})
 	case len(statements) == 1 && strings.Contains(accept, "ndjson"):
 		return stream(r.Context(), w, session, statements[0], "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
-	case in.Transaction:
+	case database.PrepareRebuild(statements), in.Transaction:
 		return transaction(r.Context(), w, session, statements)
 	}
 	results := make([]result, 0, len(statements))
@@ -125,7 +127,7 @@ func (l *limited) Row(row []storage.SQLValue) error {
 }
 
 func resultOf(out storage.SQLOutcome, rows *storage.SQLRows) result {
-	r := result{RowsAffected: out.Changed, LastInsertID: out.LastInsertID}
+	r := result{RowsAffected: out.Changed, LastInsertID: out.LastInsertID, Warning: out.Warning}
 	if out.Kind.ReadOnly {
 		r.LastInsertID = 0
 	}

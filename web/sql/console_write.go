@@ -17,6 +17,7 @@ type change struct {
 	Rows       int64
 	Statements int
 	Schema     bool // tables are made, changed or removed
+	Warnings   []string
 	Differs    bool // it was to be committed, but would do something else than was shown
 }
 
@@ -103,6 +104,9 @@ func (a *asked) runAll(ctx context.Context, done *change) error {
 			return err
 		}
 		done.Rows += out.Changed
+		if out.Warning != "" {
+			done.Warnings = append(done.Warnings, out.Warning)
+		}
 		done.Schema = done.Schema || about.Kind.Needs.String() == "own"
 		rest = after
 	}

@@ -207,6 +207,10 @@ func (r *rqliteResult) appendTo(b []byte) []byte {
 		field("rows_affected")
 		b = strconv.AppendInt(b, r.RowsAffected, 10)
 	}
+	if r.Warning != "" {
+		field("warning")
+		b = appendText(b, r.Warning)
+	}
 	if r.Error != "" {
 		field("error")
 		b = appendText(b, r.Error)

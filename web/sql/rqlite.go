@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // What rqlite's clients send and expect (https://rqlite.io/docs/api/).
@@ -19,12 +20,14 @@ type rqliteResult struct {
 	Values       [][]any  `json:"values,omitempty"`
 	LastInsertID int64    `json:"last_insert_id,omitempty"`
 	RowsAffected int64    `json:"rows_affected,omitempty"`
+	Warning      string   `json:"warning,omitempty"`
 	Error        string   `json:"error,omitempty"`
 	Time         float64  `json:"time,omitempty"` // seconds
 }
 
 func rqliteOf(r result) rqliteResult {
-	return rqliteResult{Columns: r.Columns, Types: r.Types, Values: r.Rows, LastInsertID: r.LastInsertID, RowsAffected: r.RowsAffected}
+	return rqliteResult{Columns: r.Columns, Types: r.Types, Values: r.Rows, LastInsertID: r.LastInsertID, RowsAffected: r.RowsAffected,
+		Warning: r.Warning}
 }
 
 // rqliteStatements reads ["SQL", ["SQL", 1, 2], ["SQL", {"name": 1}]].
@@ -141,7 +144,7 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 		return err
 	}
 	options := r.URL.Query()
-	if options.Has("transaction") {
+	if database.PrepareRebuild(statements) || options.Has("transaction") {
 		return s.rqlite(w, r, user, options, statements, storage.ConsistencySession)
 	}
 	session, err := s.open(r, user, options.Get("db"), storage.ConsistencySession)
@@ -188,7 +191,7 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 	}
 	defer session.Close()
 	results := make([]rqliteResult, 0, len(statements))
-	if options.Has("transaction") {
+	if database.PrepareRebuild(statements) || options.Has("transaction") {
 		done, err := session.Transaction(r.Context(), statements)
 		if err != nil {
 			results = append(results, rqliteResult{Error: err.Error()})

@@ -1,0 +1,121 @@
+package pgwire
+
+import (
+	"fmt"
+	"strings"
+
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// foreignKeys makes PRAGMA foreign_keys last for the session, as it does in SQLite. The database
+// knows it only for one transaction, so each is told again, and single statements get one.
+type foreignKeys struct {
+	off     bool
+	rebuilt bool // they have been off, so DROP TABLE cascades nowhere
+	told    bool // the open transaction knows both
+	// orphans is a table whose rows refer to one that a single statement has dropped. The
+	// transaction of that statement stays open until the rebuild replaces the table.
+	orphans string
+}
+
+// note records what a statement has done.
+func (k *foreignKeys) note(kind database.StatementKind, err error) {
+	if kind.Transaction != "" {
+		k.told, k.orphans = false, ""
+	} else if err == nil && kind.ForeignKeys != "" && !kind.Explain {
+		k.off = kind.ForeignKeys == "OFF"
+		k.rebuilt = k.rebuilt || k.off
+	}
+}
+
+var (
+	keylessVerbs = syntax.NewKeywords("SELECT VALUES EXPLAIN VACUUM")
+	rebuildVerbs = syntax.NewKeywords("DROP ALTER")
+)
+
+// concern reports whether a statement sets the pragma or depends on it.
+func (k *foreignKeys) concern(s *statement) bool {
+	if s.verb == "PRAGMA" {
+		return strings.Contains(strings.ToLower(s.text), "foreign_keys")
+	}
+	return k.rebuilt && !transactionVerbs.Has(s.verb) &&
+		(k.off && !keylessVerbs.Has(s.verb) || k.orphans != "" || rebuildVerbs.Has(s.verb))
+}
+
+// ForeignKeysOff tells package ddl that a table may be dropped to be replaced.
+func (m *migration) ForeignKeysOff() bool { return m.keys.rebuilt }
+
+// withKeys runs a statement in a transaction that has the session's setting.
+func (e *executor) withKeys(s *statement, run func() error) error {
+	own := e.keys.orphans != ""
+	if e.n.sql.Status() == database.TxIdle {
+		if err := e.do("BEGIN"); err != nil {
+			return err
+		}
+		own = true
+	}
+	err := e.tellKeys()
+	if err == nil {
+		err = run()
+	}
+	if !own {
+		return err
+	}
+	if err == nil && s.verb != "ALTER" && s.verb != "PRAGMA" {
+		if err = e.findOrphans(s); err == nil && e.keys.orphans != "" {
+			return nil
+		}
+	}
+	waited := e.keys.orphans != ""
+	if err = e.end(err); err != nil && waited {
+		e.n.notice("01000", "DROP TABLE and the statements since are rolled back")
+	}
+	return err
+}
+
+func (e *executor) tellKeys() error {
+	if e.keys.told || !e.keys.rebuilt {
+		return nil
+	}
+	off := e.keys.off
+	err := e.do("PRAGMA foreign_keys=OFF")
+	if err == nil && !off {
+		err = e.do("PRAGMA foreign_keys=ON")
+	}
+	e.keys.off, e.keys.told = off, err == nil
+	return err
+}
+
+// orphaned finds a table with violations that is either named, or refers to a missing table.
+const orphaned = `SELECT t.name, k."table" FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
+	WHERE t.type = 'table' AND CASE
+		WHEN t.name = ? OR k."table" COLLATE NOCASE NOT IN (SELECT name FROM sqlite_schema)
+		THEN EXISTS (SELECT 1 FROM pragma_foreign_key_check(t.name)) END LIMIT 1`
+
+// findOrphans updates [foreignKeys.orphans], and tells the client when a transaction stays open.
+func (e *executor) findOrphans(s *statement) error {
+	before := e.keys.orphans
+	if s.verb != "DROP" && before == "" {
+		return nil
+	}
+	var name storage.SQLValue
+	if before != "" {
+		name = before
+	}
+	rows, err := e.n.sql.Inspect(e.ctx,
+		storage.SQLStatement{SQL: orphaned, Args: []storage.SQLValue{name}})
+	if err != nil {
+		return err
+	}
+	if e.keys.orphans = ""; len(rows) > 0 {
+		e.keys.orphans = types.String(rows[0][0])
+	}
+	if before == "" && e.keys.orphans != "" {
+		e.n.notice("01000", fmt.Sprintf("rows of table %q refer to %q, so DROP TABLE is not "+
+			"committed until another table takes that name", rows[0][0], rows[0][1]))
+	}
+	return nil
+}

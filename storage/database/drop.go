@@ -1,0 +1,76 @@
+package database
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+)
+
+// RestrictDrops is a statement after which its transaction enforces foreign keys, and fails at a
+// DROP TABLE that deletes or changes rows of other tables. It is a pragma, not a field of [Job],
+// because an older leader refuses pragmas that it does not know, but ignores such fields.
+const RestrictDrops = "PRAGMA " + restrictPragma
+
+const restrictPragma = "restrict_drop_table"
+
+// rowCounts counts changed rows.
+type rowCounts map[rowEvent]int64
+
+type rowEvent struct{ table, verb string }
+
+var rowVerbs = map[int32]string{
+	lib.SQLITE_DELETE: "deleted", lib.SQLITE_UPDATE: "changed", lib.SQLITE_INSERT: "inserted",
+}
+
+// String returns a text such as `2 rows deleted in table "fee"`.
+func (counts rowCounts) String() string {
+	var parts []string
+	for event, count := range counts {
+		rows := "rows"
+		if count == 1 {
+			rows = "row"
+		}
+		parts = append(parts, fmt.Sprintf("%d %s %s in table %q", count, rows, event.verb, event.table))
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, ", ")
+}
+
+// countRow is SQLite's pre-update hook, which also sees the actions of foreign keys and triggers.
+func countRow(_ *libc.TLS, handle, _ uintptr, operation int32, _, table uintptr, _, _ int64) {
+	conns.of(handle).changed[rowEvent{libc.GoString(table), rowVerbs[operation]}]++
+}
+
+// dropTable runs DROP TABLE, which in SQLite first deletes the table's rows and so sets off the
+// ON DELETE actions of other tables. It reports those as a warning, or fails after [RestrictDrops].
+func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome, error) {
+	w.endCapture() // it needs the same hook, and the feed has no rows for a change of the schema
+	counts := rowCounts{}
+	w.changed = counts
+	lib.Xsqlite3_preupdate_hook(w.tls, w.db, cFunction(countRow), w.handle)
+	out, err := st.run(ctx, sink, 0)
+	lib.Xsqlite3_preupdate_hook(w.tls, w.db, 0, 0)
+	w.changed = nil
+	maps.DeleteFunc(counts, func(event rowEvent, _ int64) bool {
+		return event.table == st.info.drops || strings.HasPrefix(event.table, "sqlite_")
+	})
+	switch {
+	case err != nil, len(counts) == 0:
+		return out, err
+	case w.keys.mode != keysRestricted:
+		out.Warning = fmt.Sprintf("DROP TABLE %q cascaded: %s", st.info.drops, counts)
+		return out, nil
+	}
+	if err := w.ours("ROLLBACK"); err != nil {
+		return out, err
+	}
+	return out, fail(StateDependent,
+		"to rebuild the table and keep these rows, put PRAGMA foreign_keys=OFF before; "+
+			"to remove it, first drop the tables that refer to it, or DELETE its rows",
+		"DROP TABLE %q would cascade: %s", st.info.drops, counts)
+}

@@ -1,0 +1,57 @@
+package sql
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+)
+
+const (
+	club = `CREATE TABLE member (id INTEGER PRIMARY KEY);
+		CREATE TABLE payment (member REFERENCES member ON DELETE CASCADE);
+		INSERT INTO member VALUES (1); INSERT INTO payment VALUES (1), (1)`
+	rebuild = `CREATE TABLE next (id INTEGER PRIMARY KEY, name); INSERT INTO next SELECT id, 'Ann'
+		FROM member; DROP TABLE member; ALTER TABLE next RENAME TO member`
+)
+
+// script posts statements as a list, and returns the answer.
+func (f *fixture) script(path, script string) string {
+	f.t.Helper()
+	var body any = strings.Split(script, ";")
+	if path == "/api/v1/sql" {
+		var statements []map[string]string
+		for sql := range strings.SplitSeq(script, ";") {
+			statements = append(statements, map[string]string{"sql": sql})
+		}
+		body = map[string]any{"statements": statements}
+	}
+	raw, err := json.Marshal(body)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	_, answer := f.post(path, string(raw))
+	return answer
+}
+
+func TestRebuildKeepsRowsOfOtherTables(t *testing.T) {
+	const off = "PRAGMA foreign_keys=OFF;"
+	f := newFixture(t)
+	for _, path := range []string{"/api/v1/sql", "/db/execute", "/db/request"} {
+		for _, c := range []struct{ script, answer, payments string }{
+			{off + rebuild + "; SELECT name FROM member", "Ann", "[[2]]"},
+			{off + "BEGIN;" + rebuild + "; COMMIT; PRAGMA foreign_keys=ON; SELECT name FROM member",
+				"Ann", "[[2]]"},
+			{off + "DROP TABLE member", "FOREIGN KEY constraint failed", "[[2]]"},
+			{"PRAGMA foreign_keys=OFF", "would have no effect", "[[2]]"},
+			{"DROP TABLE member", `"warning":"DROP TABLE \"member\" cascaded: 2 rows`, "[[0]]"},
+		} {
+			f.script(path, "DROP TABLE IF EXISTS payment; DROP TABLE IF EXISTS member;"+club)
+			if got := f.script(path, c.script); !strings.Contains(got, c.answer) {
+				t.Errorf("%s %s: %s", path, c.script, got)
+			}
+			if got := f.script(path, "SELECT count(*) FROM payment"); !strings.Contains(got, c.payments) {
+				t.Errorf("%s after %s: %s", path, c.script, got)
+			}
+		}
+	}
+}
