@@ -15,10 +15,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"trivet/app/monitor"
 	"trivet/egress"
+	"trivet/internal/await"
 )
 
 var childBinary string
@@ -127,11 +127,12 @@ func (f *fixture) recorded() string {
 
 func (f *fixture) eventually(what string, holds func() bool) {
 	f.t.Helper()
-	for start := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > time.Minute {
-			f.t.Fatalf("waited in vain for %s; output:\n%s", what, f.recorded())
+	await.Success(f.t, what, func() error {
+		if holds() {
+			return nil
 		}
-	}
+		return fmt.Errorf("output so far:\n%s", f.recorded())
+	})
 }
 
 func (f *fixture) awaitOutput(text string) {

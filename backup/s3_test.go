@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/internal/need"
 )
 
@@ -132,14 +133,14 @@ func versity(t *testing.T) string {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if c, err := net.Dial("tcp", address); err == nil {
-			c.Close()
-			return "http://" + address
+	await.Success(t, "versitygw listens", func() error {
+		c, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
 		}
-	}
-	t.Fatal("versitygw does not listen")
-	return ""
+		return c.Close()
+	})
+	return "http://" + address
 }
 
 func TestS3(t *testing.T) {

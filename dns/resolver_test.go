@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"trivet/internal/await"
 )
 
 // zone serves records over UDP and TCP on one port of loopback, until the test ends.
@@ -319,9 +321,7 @@ func TestSameQuestionsAreAskedOnce(t *testing.T) {
 		_, err := r.LookupTXT(gone, "example.org")
 		left <- err
 	}()
-	for z.asked.Load() == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.True(t, "the question arrives", func() bool { return z.asked.Load() > 0 })
 	var all sync.WaitGroup
 	for range 20 {
 		all.Go(func() {
@@ -347,12 +347,13 @@ func TestSameQuestionsAreAskedOnce(t *testing.T) {
 
 func TestConcurrencyIsBounded(t *testing.T) {
 	var now, most atomic.Int64
+	release := make(chan struct{}, 20)
 	answer := records(example)
 	z := newZone(t, func(w dns.ResponseWriter, q *dns.Msg) {
 		n := now.Add(1)
 		for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
 		}
-		time.Sleep(5 * time.Millisecond)
+		<-release
 		now.Add(-1)
 		answer(w, q)
 	})
@@ -361,8 +362,14 @@ func TestConcurrencyIsBounded(t *testing.T) {
 	for i := range 20 {
 		all.Go(func() { r.LookupTXT(t.Context(), fmt.Sprint(i, ".example.org")) })
 	}
+	for answered := range int64(20) {
+		await.True(t, "both slots are in use", func() bool {
+			return z.asked.Load() >= min(answered+2, 20) && most.Load() >= 2
+		})
+		release <- struct{}{}
+	}
 	all.Wait()
-	if most.Load() > 2 || z.asked.Load() != 20 {
+	if most.Load() != 2 || z.asked.Load() != 20 {
 		t.Errorf("%d at once, %d in all", most.Load(), z.asked.Load())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/internal/need"
 	"trivet/storage"
 )
@@ -142,9 +143,7 @@ func TestHalfAMessageIsNoMessage(t *testing.T) {
 	c := f.login()
 	c.send("a APPEND INBOX {10+}\r\n01234")
 	_ = c.Close()
-	for f.srv.Sessions() > 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.True(t, "the session ends", func() bool { return f.srv.Sessions() == 0 })
 	if got := f.login().ok("STATUS INBOX (MESSAGES)"); got[0] != "* STATUS INBOX (MESSAGES 0)" {
 		t.Errorf("%q", got)
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 func TestConnectionLimits(t *testing.T) {
@@ -29,9 +31,7 @@ func TestConnectionLimits(t *testing.T) {
 				t.Fatalf("%q %v", answer, err)
 			}
 			first.ok("LOGOUT")
-			for f.srv.Sessions() > 1 {
-				time.Sleep(time.Millisecond)
-			}
+			await.True(t, "the session ends", func() bool { return f.srv.Sessions() <= 1 })
 			f.dial()
 		})
 	}
@@ -169,9 +169,7 @@ func TestShutdownLetsCommandsFinish(t *testing.T) {
 	c.send("01234")
 	done := make(chan error)
 	go func() { done <- f.srv.Shutdown(context.Background()) }()
-	for !f.srv.ending.Load() {
-		time.Sleep(time.Millisecond)
-	}
+	await.True(t, "the shutdown begins", f.srv.ending.Load)
 	c.send("56789\r\n")
 	c.expect("a OK [APPENDUID …", "* BYE [UNAVAILABLE] …", "EOF")
 	if err := <-done; err != nil {

@@ -1,9 +1,11 @@
 package imap
 
 import (
+	"fmt"
 	"strings"
 	"testing"
-	"time"
+
+	"trivet/internal/await"
 )
 
 // recent returns which UIDs have \Recent in a session.
@@ -74,16 +76,11 @@ func TestRecentElsewhere(t *testing.T) {
 	c.ok("SELECT INBOX")
 	f.fill(3)
 	c.ok("NOOP")
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
+	await.Success(t, "the messages are claimed", func() error {
 		box, err := f.store.Mailbox(t.Context(), f.ann.ID, "INBOX")
-		if err != nil {
-			t.Fatal(err)
+		if err == nil && box.RecentUID != 4 {
+			err = fmt.Errorf("UIDs from %d on are unclaimed", box.RecentUID)
 		}
-		if box.RecentUID == 4 {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("UIDs from %d on are unclaimed", box.RecentUID)
-		}
-	}
+		return err
+	})
 }

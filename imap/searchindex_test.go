@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 )
 
@@ -56,16 +56,13 @@ func TestIndexChangesNoAnswer(t *testing.T) {
 		}
 	}
 	check("before")
-	for {
-		st, err := f.store.SearchStatus(context.Background())
+	await.True(t, "all messages are indexed", func() bool {
+		st, err := f.store.SearchStatus(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if st.Waiting == 0 {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return st.Waiting == 0
+	})
 	check("indexed")
 	c.append("INBOX", "", "Subject: late\r\n\r\nneedle in a later message\r\n")
 	plain.ok("NOOP")

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // TestPipelining: commands sent at once are answered in order, and not line by line.
@@ -96,9 +98,7 @@ func TestSlowReader(t *testing.T) {
 		quick.append("INBOX", "", "x")
 		quick.ok("FETCH 1:* (FLAGS ENVELOPE)")
 	}
-	for f.srv.Sessions() > 2 {
-		time.Sleep(time.Millisecond)
-	}
+	await.True(t, "two sessions are left", func() bool { return f.srv.Sessions() <= 2 })
 }
 
 // TestIdleMissesNothing: whatever the moment at which a change comes, IDLE tells of it.

@@ -10,11 +10,11 @@ import (
 	"net/http/cookiejar"
 	"net/url"
 	"os"
-	"runtime"
 	"strings"
 	"testing"
 
 	"trivet/auth"
+	"trivet/internal/await"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 	"trivet/storage"
@@ -352,13 +352,10 @@ func TestCutUploadLeavesNothing(t *testing.T) {
 		body); err == nil {
 		t.Errorf("answered: %s", response.Status)
 	}
-	for { // the test's own limit ends it
-		if left, err := os.ReadDir(ann.node.Dir.Path("local/transfer")); err != nil ||
-			len(left) == 0 {
-			break
-		}
-		runtime.Gosched()
-	}
+	await.True(t, "the upload is deleted", func() bool {
+		left, err := os.ReadDir(ann.node.Dir.Path("local/transfer"))
+		return err != nil || len(left) == 0
+	})
 	if got := ann.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "0\n" {
 		t.Errorf("something is there: %s", got)
 	}

@@ -9,13 +9,12 @@ import (
 	"net/http"
 	"os"
 	"testing"
-	"time"
 
 	"trivet/auth"
+	"trivet/internal/await"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
-	"trivet/node/nodetest"
 	"trivet/node/replica"
 	"trivet/storage"
 )
@@ -119,18 +118,9 @@ func TestNodeWithAFault(t *testing.T) {
 	o := setUpNode(t)
 	t.Setenv(replica.FailpointVariable, "storage.mail.commit.before=eio@5-12")
 	n, _ := serveNode(t, o)
-	until := func(what string, holds func() bool) {
-		deadline := time.Now().Add(nodetest.Timeout)
-		for !holds() {
-			if time.Now().After(deadline) {
-				t.Fatalf("waited %v until %s", nodetest.Timeout, what)
-			}
-			time.Sleep(time.Millisecond)
-		}
-	}
 	made := 0
 	var err error
-	until("a change fails", func() bool {
+	await.True(t, "a change fails", func() bool {
 		_, err = n.Store.CreateDomain(t.Context(), fmt.Sprintf("d%d.example", made))
 		made++
 		return err != nil
@@ -138,7 +128,7 @@ func TestNodeWithAFault(t *testing.T) {
 	if kind := storage.KindOf(err); kind != storage.KindUnknown && kind != storage.KindUnavailable {
 		t.Errorf("the change that met the fault: %v", err)
 	}
-	until("it is not ready", func() bool { return readyz(t, n) == http.StatusServiceUnavailable })
+	await.True(t, "it is not ready", func() bool { return readyz(t, n) == http.StatusServiceUnavailable })
 	if status, err := n.cluster.Status(t.Context(), control.Nothing{}); err != nil ||
 		status.Ready || status.Problem == "" {
 		t.Errorf("status %+v, %v", status, err)
@@ -149,7 +139,7 @@ func TestNodeWithAFault(t *testing.T) {
 	if _, err := n.Store.Accounts(t.Context()); err != nil {
 		t.Errorf("reading: %v", err)
 	}
-	until("it is ready again", func() bool { return readyz(t, n) == http.StatusOK })
+	await.True(t, "it is ready again", func() bool { return readyz(t, n) == http.StatusOK })
 	if _, err := n.Store.CreateDomain(t.Context(), "after.example"); err != nil {
 		t.Errorf("after the fault: %v", err)
 	}

@@ -3,10 +3,13 @@ package pgwire
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"trivet/internal/await"
 )
 
 const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n"
@@ -35,13 +38,13 @@ func TestActivity(t *testing.T) {
 		return does, query, application
 	}
 	go run()
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
-		if does, query, application := see(desk); does == "active" && query == endless && application == "reports" {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatalf("%q %q %q", does, query, application)
+	await.Success(t, "the query is shown", func() error {
+		does, query, application := see(desk)
+		if does != "active" || query != endless || application != "reports" {
+			return fmt.Errorf("%q %q %q", does, query, application)
 		}
-	}
+		return nil
+	})
 	// What monitoring asks, and pgAdmin.
 	var since int
 	var from string

@@ -15,13 +15,17 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/auth"
+	"trivet/internal/await"
+	"trivet/internal/pipenet"
 	"trivet/storage"
+	"trivet/storage/database"
 	"trivet/storage/storagetest"
 )
 
@@ -214,17 +218,15 @@ func TestTooManyConnections(t *testing.T) {
 }
 
 // opened connects as soon as the server has a place.
-func (f *fixture) opened(user string) *pgx.Conn {
+func (f *fixture) opened(user string) (c *pgx.Conn) {
 	f.t.Helper()
-	for begun := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-		c, err := f.connect(user, "shop", "")
-		if err == nil {
-			return c
-		}
-		if state(err) != "53300" || time.Since(begun) > 30*time.Second {
+	await.Success(f.t, "a connection is free", func() (err error) {
+		if c, err = f.connect(user, "shop", ""); err != nil && state(err) != "53300" {
 			f.t.Fatal(err)
 		}
-	}
+		return err
+	})
+	return c
 }
 
 func TestTransactionStates(t *testing.T) {
@@ -257,22 +259,31 @@ func TestTransactionStates(t *testing.T) {
 }
 
 func TestIdleTransactionFails(t *testing.T) {
-	const idle = 50 * time.Millisecond
-	f := newFixtureWithin(t, Config{}, storage.SQLLimits{IdleTime: idle})
-	ctx, a := t.Context(), f.open("")
-	f.must(a.Exec(ctx, "BEGIN"))
-	for begun := time.Now(); a.PgConn().TxStatus() == 'T'; {
-		if time.Since(begun) > 30*time.Second { // or the limit on its whole time would end it
-			t.Fatal("the transaction stays open")
+	synctest.Test(t, func(t *testing.T) {
+		ctx, store := t.Context(), storagetest.NewFixture(t)
+		must(store.CreateDatabase(ctx, "shop", store.AddAccount("ann@example.org").Address, 0))
+		server, listener := New(Config{Databases: store.Store, Trusted: true}), pipenet.Listen()
+		go server.Serve(listener)
+		defer server.Shutdown(ctx)
+		config := must(pgconn.ParseConfig("host=127.0.0.1 user=ann dbname=shop sslmode=disable"))
+		config.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+			return listener.Dial()
 		}
-		time.Sleep(2 * idle)
-		if _, err := a.Exec(ctx, "SELECT 1"); err != nil && state(err) != "25P03" {
-			t.Fatal(err)
+		c := must(pgconn.ConnectConfig(ctx, config))
+		defer c.Close(ctx)
+
+		must(c.Exec(ctx, "BEGIN").ReadAll())
+		time.Sleep(database.DefaultIdleTime - time.Second)
+		must(c.Exec(ctx, "SELECT 1").ReadAll())
+		time.Sleep(database.DefaultIdleTime + time.Second)
+		if _, err := c.Exec(ctx, "SELECT 1").ReadAll(); state(err) != "25P03" {
+			t.Errorf("after the idle time: %v", err)
 		}
-	}
-	if _, err := a.Exec(ctx, "ROLLBACK"); err != nil && state(err) != "25P03" {
-		t.Fatal(err)
-	}
+		_, err := c.Exec(ctx, "ROLLBACK").ReadAll()
+		if err != nil && state(err) != "25P03" || c.TxStatus() != 'I' {
+			t.Errorf("ROLLBACK: status %c, %v", c.TxStatus(), err)
+		}
+	})
 }
 
 func TestCancel(t *testing.T) {

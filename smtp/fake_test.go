@@ -174,6 +174,14 @@ var testClock = func() time.Time { return time.Date(2026, 11, 22, 14, 30, 0, 0, 
 // startServer serves on a loopback port until the test ends.
 func startServer(t testing.TB, store *fakeStore, change func(*Config)) (*Server, string) {
 	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return serveOn(t, l, store, change), l.Addr().String()
+}
+
+func serveOn(t testing.TB, l net.Listener, store *fakeStore, change func(*Config)) *Server {
 	cfg := Config{Hostname: "mx.example.org", Store: store, Limits: DefaultLimits(), Clock: testClock,
 		Logger:  slog.New(slog.DiscardHandler),
 		Healthy: func(context.Context) error { store.mu.Lock(); defer store.mu.Unlock(); return store.health }}
@@ -181,10 +189,6 @@ func startServer(t testing.TB, store *fakeStore, change func(*Config)) (*Server,
 		change(&cfg)
 	}
 	srv := New(cfg)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(l) }()
 	t.Cleanup(func() {
@@ -195,7 +199,7 @@ func startServer(t testing.TB, store *fakeStore, change func(*Config)) (*Server,
 			t.Errorf("Serve: %v", err)
 		}
 	})
-	return srv, l.Addr().String()
+	return srv
 }
 
 // testTLS makes a certificate for mx.example.org.

@@ -13,11 +13,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"trivet/internal/need"
-
 	gosmtp "github.com/emersion/go-smtp"
+
+	"trivet/internal/await"
+	"trivet/internal/need"
+	"trivet/internal/pipenet"
 )
 
 // talk sends text and returns what the server answers until it closes.
@@ -113,21 +116,14 @@ func TestRealEndAfterBareCR(t *testing.T) {
 // segment must not matter.
 func TestLinesInPieces(t *testing.T) {
 	const text = "Received: a\r\n\r\n.\r.x\r\n..\r\nb\r\n.\r\n"
-	store := newFakeStore()
-	_, addr := startServer(t, store, nil)
+	store, l := newFakeStore(), pipenet.Listen()
+	serveOn(t, l, store, nil)
 	good := strings.Replace(text, ".\r.x", "..y", 1)
-	for _, message := range []string{text, good} {
+	for message, want := range map[string]string{text: "550", good: "250"} {
 		for cut := 1; cut < len(message); cut++ {
-			conn, r := dial(t, addr)
-			io.WriteString(conn, opening)
-			readCodes(t, r, 5)
-			io.WriteString(conn, message[:cut])
-			time.Sleep(time.Millisecond)
+			conn, r := beginData(t, l)
+			io.WriteString(conn, message[:cut]) // a pipe never joins two writes
 			io.WriteString(conn, message[cut:])
-			want := "550"
-			if message == good {
-				want = "250"
-			}
 			if got := readCodes(t, r, 1); got != want {
 				t.Fatalf("cut at %d: %s, want %s", cut, got, want)
 			}
@@ -137,6 +133,28 @@ func TestLinesInPieces(t *testing.T) {
 	if m := store.delivered(); len(m) != 1 || !strings.HasSuffix(m[0].data, "\r\n\r\n.y\r\n.\r\nb\r\n") {
 		t.Errorf("delivered %+v", m)
 	}
+}
+
+// greeted connects in memory and reads the greeting.
+func greeted(t *testing.T, l *pipenet.Listener) (net.Conn, *bufio.Reader) {
+	t.Helper()
+	conn, err := l.Dial()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	r := bufio.NewReader(conn)
+	readCodes(t, r, 1)
+	return conn, r
+}
+
+// beginData returns a connection in memory on which the server waits for the message.
+func beginData(t *testing.T, l *pipenet.Listener) (net.Conn, *bufio.Reader) {
+	t.Helper()
+	conn, r := greeted(t, l)
+	io.WriteString(conn, opening)
+	readCodes(t, r, 4)
+	return conn, r
 }
 
 // readCodes reads n replies and returns their codes.
@@ -175,43 +193,42 @@ func TestDisconnectInDataLeavesNothing(t *testing.T) {
 // TestSlowClient takes longer for a message than CommandTimeout, but not
 // between two pieces of it (go-smtp defect a).
 func TestSlowClient(t *testing.T) {
-	store := newFakeStore()
-	_, addr := startServer(t, store, func(cfg *Config) { cfg.Limits.CommandTimeout = time.Second })
-	conn, r := dial(t, addr)
-	io.WriteString(conn, opening)
-	readCodes(t, r, 5)
-	for range 12 {
-		io.WriteString(conn, "text\r\n")
-		time.Sleep(150 * time.Millisecond)
-	}
-	io.WriteString(conn, ".\r\n")
-	if got := readCodes(t, r, 1); got != "250" {
-		t.Error(got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		l := pipenet.Listen()
+		serveOn(t, l, newFakeStore(), func(cfg *Config) { cfg.Limits.CommandTimeout = time.Second })
+		conn, r := beginData(t, l)
+		for range 12 {
+			io.WriteString(conn, "text\r\n")
+			time.Sleep(900 * time.Millisecond)
+		}
+		io.WriteString(conn, ".\r\n")
+		if got := readCodes(t, r, 1); got != "250" {
+			t.Error(got)
+		}
+	})
 }
 
 func TestDataTime(t *testing.T) {
-	store := newFakeStore()
-	_, addr := startServer(t, store, func(cfg *Config) { cfg.Limits.DataTime = 300 * time.Millisecond })
-	conn, r := dial(t, addr)
-	io.WriteString(conn, opening)
-	readCodes(t, r, 5)
-	stop := make(chan struct{})
-	go func() {
-		for {
-			select {
-			case <-stop:
-				return
-			case <-time.After(20 * time.Millisecond):
-				io.WriteString(conn, "MAIL FROM:<b@example.net>\r\n")
+	synctest.Test(t, func(t *testing.T) {
+		l := pipenet.Listen()
+		serveOn(t, l, newFakeStore(), func(cfg *Config) { cfg.Limits.DataTime = time.Minute })
+		conn, r := beginData(t, l)
+		start := time.Now()
+		var sender sync.WaitGroup
+		defer sender.Wait()
+		defer conn.Close()
+		sender.Go(func() {
+			for err := error(nil); err == nil; time.Sleep(7 * time.Second) {
+				_, err = io.WriteString(conn, "MAIL FROM:<b@example.net>\r\n")
 			}
+		})
+		if got := readCodes(t, r, 1); got != "421" || time.Since(start) != time.Minute {
+			t.Errorf("%s after %v", got, time.Since(start))
 		}
-	}()
-	defer close(stop)
-	answer, err := io.ReadAll(r)
-	if codes(string(answer)) != "421" || err != nil {
-		t.Errorf("%q, %v", answer, err)
-	}
+		if rest, err := io.ReadAll(r); len(rest) > 0 || err != nil {
+			t.Errorf("the text was taken for commands: %q, %v", rest, err)
+		}
+	})
 }
 
 func TestDataDeadline(t *testing.T) {
@@ -305,7 +322,7 @@ func TestConnectionLimits(t *testing.T) {
 				t.Errorf("metrics: %d sessions, %d refused", metrics.sessions.Load(), metrics.refused.Load())
 			}
 			first.Close()
-			eventually(t, func() bool { return metrics.sessions.Load() == 1 })
+			await.True(t, "one session is left", func() bool { return metrics.sessions.Load() == 1 })
 			_, r = dial(t, addr)
 			if got := readCodes(t, r, 1); got != "220" {
 				t.Errorf("after one has left: %s", got)
@@ -323,49 +340,37 @@ func (m *countingMetrics) Session(delta int)                          { m.sessio
 func (m *countingMetrics) Refused()                                   { m.refused.Add(1) }
 func (m *countingMetrics) Message(code int, _ int64, _ time.Duration) { m.codes.Store(code, true) }
 
-func eventually(t *testing.T, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(replyTimeout); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("did not happen")
-		}
-	}
-}
-
 func TestShutdown(t *testing.T) {
-	store := newFakeStore()
-	srv, addr := startServer(t, store, nil)
-	_, idle := dial(t, addr)
-	readCodes(t, idle, 1)
-	conn, busy := dial(t, addr)
-	io.WriteString(conn, opening)
-	readCodes(t, busy, 5)
+	synctest.Test(t, func(t *testing.T) {
+		store, l := newFakeStore(), pipenet.Listen()
+		srv := serveOn(t, l, store, nil)
+		idleConn, idle := greeted(t, l)
+		conn, busy := beginData(t, l)
 
-	done := make(chan error, 1)
-	go func() { done <- srv.Shutdown(context.Background()) }()
-	if got := readCodes(t, idle, 1); got != "421" {
-		t.Errorf("idle session: %s", got)
-	}
-	if conn, err := net.Dial("tcp", addr); err == nil {
+		done := make(chan error, 1)
+		go func() { done <- srv.Shutdown(context.Background()) }()
+		if got := readCodes(t, idle, 1); got != "421" {
+			t.Errorf("idle session: %s", got)
+		}
+		idleConn.Close()
+		if _, err := l.Dial(); err == nil {
+			t.Error("still listening")
+		}
+		if synctest.Wait(); len(done) > 0 {
+			t.Fatalf("Shutdown did not wait for the transaction: %v", <-done)
+		}
+		io.WriteString(conn, "x\r\n.\r\n")
+		if got := readCodes(t, busy, 2); got != "250 421" {
+			t.Errorf("busy session: %s", got)
+		}
 		conn.Close()
-		t.Error("still listening")
-	}
-	select {
-	case err := <-done:
-		t.Fatalf("Shutdown did not wait for the transaction: %v", err)
-	case <-time.After(20 * time.Millisecond):
-	}
-	io.WriteString(conn, "x\r\n.\r\n")
-	if got := readCodes(t, busy, 2); got != "250 421" {
-		t.Errorf("busy session: %s", got)
-	}
-	conn.Close()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-	if len(store.delivered()) != 1 {
-		t.Error("the transaction was lost")
-	}
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		if len(store.delivered()) != 1 {
+			t.Error("the transaction was lost")
+		}
+	})
 }
 
 func TestShutdownCutsOff(t *testing.T) {

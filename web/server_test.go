@@ -169,7 +169,12 @@ func TestShutdownDropsTheSilent(t *testing.T) {
 }
 
 func TestShutdownCutsOff(t *testing.T) {
-	s, err := NewServer(Config{Ready: func() error { select {} }})
+	arrived := make(chan struct{})
+	s, err := NewServer(Config{Ready: func() error {
+		close(arrived)
+		<-t.Context().Done()
+		return nil
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +191,7 @@ func TestShutdownCutsOff(t *testing.T) {
 	if _, err := io.WriteString(conn, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(50 * time.Millisecond) // let the request arrive; the test holds without it, too
+	<-arrived
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := s.Shutdown(ctx); !errors.Is(err, context.Canceled) {

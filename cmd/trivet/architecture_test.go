@@ -172,6 +172,7 @@ var arrows = map[string][]string{
 
 	"internal/await":      {},
 	"internal/need":       {},
+	"internal/pipenet":    {},
 	"internal/postgres":   {"internal/await", "internal/need"},
 	"internal/testreport": {},
 	// whole-system tests: they start the binary; of its inside they know the names of the

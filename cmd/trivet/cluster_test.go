@@ -10,17 +10,16 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/await"
 	"trivet/internal/need"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/integrity"
-	"trivet/node/nodetest"
 )
 
 // process is one node of a cluster, as a process of its own.
@@ -76,21 +75,23 @@ func (p *process) kill() {
 }
 
 // until waits for something about this node.
-func (p *process) until(what string, holds func(cluster.Status) bool) cluster.Status {
+func (p *process) until(what string, holds func(cluster.Status) bool) (status cluster.Status) {
 	p.t.Helper()
-	deadline := time.Now().Add(nodetest.Timeout)
-	for {
-		status, err := statusOf(string(p.dir))
-		if err == nil && holds(status) {
-			return status
+	reached := false
+	defer func() {
+		if !reached {
+			p.kill() // stderr can be read only after the process has ended
+			p.t.Log(p.stderr.String())
 		}
-		if time.Now().After(deadline) {
-			p.kill()
-			p.t.Fatalf("waited %v until %s: %v, %+v\n%s", nodetest.Timeout, what, err, status,
-				p.stderr.String())
+	}()
+	await.Success(p.t, what, func() (err error) {
+		if status, err = statusOf(string(p.dir)); err == nil && !holds(status) {
+			err = fmt.Errorf("the status is %+v", status)
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return err
+	})
+	reached = true
+	return status
 }
 
 func (p *process) listens(name string) string {

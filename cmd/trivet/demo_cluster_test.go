@@ -3,14 +3,15 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"trivet/internal/await"
 	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
@@ -42,8 +43,7 @@ func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
 // untilGone waits until no process is left and nothing lies around.
 func untilGone(t *testing.T, d demonstration) {
 	t.Helper()
-	deadline := time.Now().Add(nodetest.Timeout)
-	for {
+	await.Success(t, "the demo is gone", func() error {
 		alive := 0
 		for _, n := range d.Nodes {
 			if syscall.Kill(n.PID, 0) == nil {
@@ -51,14 +51,11 @@ func untilGone(t *testing.T, d demonstration) {
 			}
 		}
 		left, err := filepath.Glob(filepath.Dir(d.Data) + "/*")
-		if alive == 0 && len(left) == 0 && err == nil {
-			return
+		if alive > 0 || len(left) > 0 {
+			return fmt.Errorf("%d nodes are alive, left behind: %v", alive, left)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d nodes are alive, left behind: %v, %v", alive, left, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return err
+	})
 }
 
 func TestDemoOfThreeNodes(t *testing.T) {

@@ -11,15 +11,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/await"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/datadir"
-	"trivet/node/nodetest"
 )
 
 func TestMain(m *testing.M) {
@@ -55,7 +54,7 @@ func ready(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) > 0 {
 		dir = ts.MkAbs(args[0])
 	}
-	poll(ts, "the node on "+dir, func() error {
+	await.Success(scriptT{ts}, "the node on "+dir, func() error {
 		status, err := statusOf(dir)
 		if err == nil && !status.Ready {
 			err = fmt.Errorf("not ready: %s", status.Problem)
@@ -84,7 +83,7 @@ func setFrom(ts *testscript.TestScript, _ bool, args []string) {
 func voters(ts *testscript.TestScript, _ bool, args []string) {
 	want, err := strconv.Atoi(args[1])
 	ts.Check(err)
-	poll(ts, args[1]+" voters", func() error {
+	await.Success(scriptT{ts}, args[1]+" voters", func() error {
 		status, err := statusOf(ts.MkAbs(args[0]))
 		if err == nil && countVoters(status) != want {
 			err = fmt.Errorf("nodes %+v", status.Nodes)
@@ -145,14 +144,7 @@ func member(value any, name string) any {
 	return nil
 }
 
-func poll(ts *testscript.TestScript, what string, check func() error) {
-	deadline := time.Now().Add(nodetest.Timeout)
-	err := check()
-	for err != nil && time.Now().Before(deadline) {
-		time.Sleep(10 * time.Millisecond)
-		err = check()
-	}
-	if err != nil {
-		ts.Fatalf("waited %v for %s: %v", nodetest.Timeout, what, err)
-	}
-}
+// scriptT lets package await fail a script.
+type scriptT struct{ *testscript.TestScript }
+
+func (scriptT) Helper() {}

@@ -4,15 +4,20 @@ package await
 
 import (
 	"errors"
-	"testing"
 	"time"
 )
 
 // timeout is long because a busy machine can stall a process for seconds.
 const timeout = time.Minute
 
+// T is the part of [testing.TB] that waiting needs.
+type T interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
 // Success calls check until it returns nil. After a minute it fails the test with the last error.
-func Success(t testing.TB, what string, check func() error) {
+func Success(t T, what string, check func() error) {
 	t.Helper()
 	for start := time.Now(); ; {
 		waited := time.Since(start) // read first, so that a stall is followed by one more check
@@ -28,7 +33,7 @@ func Success(t testing.TB, what string, check func() error) {
 }
 
 // True calls condition until it returns true. After a minute it fails the test.
-func True(t testing.TB, what string, condition func() bool) {
+func True(t T, what string, condition func() bool) {
 	t.Helper()
 	Success(t, what, func() error {
 		if condition() {

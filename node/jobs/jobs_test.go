@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 )
 
@@ -27,9 +28,7 @@ func TestJobs(t *testing.T) {
 	}
 	ended := func(kind string) Job {
 		t.Helper()
-		for show(kind).Ended.IsZero() {
-			time.Sleep(time.Millisecond)
-		}
+		await.True(t, "the job ends", func() bool { return !show(kind).Ended.IsZero() })
 		return show(kind)
 	}
 	reached := make(chan bool)

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
@@ -390,7 +391,11 @@ func limits() Limits {
 // start runs a queue until the test, or the function it returns, ends it.
 func (f *fixture) start(change ...func(*Config)) (stop func()) {
 	f.t.Helper()
-	q := f.queue(change...)
+	return f.run(f.queue(change...))
+}
+
+// run is start for a queue that the test has made.
+func (f *fixture) run(q *Queue) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { q.Run(ctx); close(ended) }()
@@ -457,12 +462,14 @@ func (f *fixture) send(raw string, change func(*storage.Outbound), addresses ...
 // wait waits until a condition holds.
 func (f *fixture) wait(what string, holds func() bool) {
 	f.t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); {
-		if time.Now().After(end) {
-			f.t.Fatalf("it never happened: %s\n%+v", what, f.list())
+	reached := false
+	defer func() {
+		if !reached {
+			f.t.Logf("the queue has %+v", f.list())
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	}()
+	await.True(f.t, what, holds)
+	reached = true
 }
 
 func (f *fixture) list() []storage.QueueEntry {

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 )
 
@@ -452,13 +454,16 @@ func TestStopGivesBack(t *testing.T) {
 			return ""
 		}
 	})
-	stop := f.start()
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { f.queue().Run(ctx) })
 	for i := range 10 {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, "bob@example.net")
 	}
 	<-reached
-	go func() { time.Sleep(50 * time.Millisecond); close(goOn) }()
 	stop()
+	close(goOn)
+	running.Wait()
 	totals, err := f.QueueTotals(context.Background())
 	f.must(err)
 	if totals.Leased != 0 || totals.MaybeDuplicate != 0 || totals.Due == 0 {
@@ -539,21 +544,34 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 func TestServerWantsFewConnections(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
+	crowded, noteRefusal := context.WithCancel(t.Context())
+	defer noteRefusal()
 	r := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if line == "CONNECT" && r.open > 2 {
+				noteRefusal()
 				return "421 4.7.0 too many connections\n"
 			}
 			return ""
 		}
-		r.final = func(received) string { time.Sleep(time.Millisecond); return "" }
+		r.final = func(received) string {
+			if len(r.got()) > 0 { // after a first success the queue opens further connections
+				<-crowded.Done()
+			}
+			return ""
+		}
 	})
 	for i := range 400 {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, "bob@example.net")
 	}
-	f.start()
+	q := f.queue(func(c *Config) { c.Limits.MessagesPerConnection = 400 })
+	f.run(q)
+	await.True(t, "a third connection is refused", func() bool {
+		q.awake() // or each further worker would wait for the next tick
+		return crowded.Err() != nil
+	})
 	f.drained()
 	if len(r.got()) != 400 {
 		t.Fatalf("got %d", len(r.got()))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"trivet/spam"
@@ -16,13 +17,11 @@ import (
 	"trivet/storage"
 )
 
-// crowd is a DNS that knows how many ask at a time, and answers when as many do as may.
+// crowd is a slow DNS that counts how many ask at a time.
 type crowd struct {
-	mu         sync.Mutex
-	now, most  int
-	names      map[string]bool
-	once       sync.Once
-	full, done chan struct{}
+	mu        sync.Mutex
+	now, most int
+	names     map[string]bool
 }
 
 func (c *crowd) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
@@ -30,11 +29,8 @@ func (c *crowd) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, er
 	c.now++
 	c.most = max(c.most, c.now)
 	c.names[host] = true
-	if c.now == maxListQuestions {
-		c.once.Do(func() { close(c.full) })
-	}
 	c.mu.Unlock()
-	<-c.done
+	time.Sleep(time.Millisecond) // in the bubble, until all others have asked or are held back
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now--
@@ -42,27 +38,24 @@ func (c *crowd) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, er
 }
 
 func TestQuestionsToListsAreBounded(t *testing.T) {
-	s := DefaultSettings()
-	for i := range 3 {
-		s.Lists = append(s.Lists, List{Zone: fmt.Sprintf("%d.list", i), Kind: ListDomains})
-	}
-	var body strings.Builder
-	for i := range maxListed + 5 {
-		fmt.Fprintf(&body, "http://site%d.com/ ", i)
-	}
-	dns := &crowd{names: map[string]bool{}, full: make(chan struct{}), done: make(chan struct{})}
-	g := &Guard{Host: host(s), Store: &fake{}, Resolver: dns, Ledger: &Ledger{}, Rates: &Rates{}}
-	go func() {
-		<-dns.full
-		time.Sleep(10 * time.Millisecond) // one more would come now
-		close(dns.done)
-	}()
-	if _, err := g.Check(t.Context(), mailFrom(t, "a@example.net", "", body.String())); err != nil {
-		t.Fatal(err)
-	}
-	if dns.most != maxListQuestions || len(dns.names) != 3*maxListed {
-		t.Errorf("%d questions at a time, %d in all", dns.most, len(dns.names))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := DefaultSettings()
+		for i := range 3 {
+			s.Lists = append(s.Lists, List{Zone: fmt.Sprintf("%d.list", i), Kind: ListDomains})
+		}
+		var body strings.Builder
+		for i := range maxListed + 5 {
+			fmt.Fprintf(&body, "http://site%d.com/ ", i)
+		}
+		dns := &crowd{names: map[string]bool{}}
+		g := &Guard{Host: host(s), Store: &fake{}, Resolver: dns, Ledger: &Ledger{}, Rates: &Rates{}}
+		if _, err := g.Check(t.Context(), mailFrom(t, "a@example.net", "", body.String())); err != nil {
+			t.Fatal(err)
+		}
+		if dns.most != maxListQuestions || len(dns.names) != 3*maxListed {
+			t.Errorf("%d questions at a time, %d in all", dns.most, len(dns.names))
+		}
+	})
 }
 
 // The archives of so many messages are looked into, and not of one more: it is put off when its turn does not come in time.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // TestEverySQLiteFeatureIsReplicated runs what is hard to replicate by rows or statements.
@@ -313,11 +315,9 @@ func TestIdleTransactionEnds(t *testing.T) {
 	f.engine.Limits.IdleTime = time.Millisecond // from after the next statement on
 	f.must(s, "INSERT INTO t VALUES (1)")
 	// The writer gives back the pages of CREATE TABLE only after it has answered.
-	for begun := time.Now(); s.Status() != TxFailed || f.engine.Budget.Used() != 0; time.Sleep(time.Millisecond) {
-		if time.Since(begun) > 30*time.Second {
-			t.Fatalf("status %v, and %d bytes are held", s.Status(), f.engine.Budget.Used())
-		}
-	}
+	await.True(t, "the transaction fails and frees its memory", func() bool {
+		return s.Status() == TxFailed && f.engine.Budget.Used() == 0
+	})
 	if _, err := run(s, "INSERT INTO t VALUES (2)"); StateOf(err) != StateIdle {
 		t.Errorf("after the time: %v", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -98,27 +99,29 @@ func (h *holder) HoldElsewhere(_ context.Context, most time.Duration) (func(), b
 
 // TestLongTransactionHoldsLonger: a transaction that lost is given the time that it needs.
 func TestLongTransactionHoldsLonger(t *testing.T) {
-	f := newFixture(t, Limits{})
-	f.must(f.session(), "CREATE TABLE n (i INTEGER); INSERT INTO n VALUES (0)")
-	host := &holder{replica: f.log}
-	other := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), host)
-	t.Cleanup(other.Close)
-	s := other.NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
-	defer s.Close()
-	const thought = 300 * time.Millisecond
-	for _, loses := range []bool{true, false, false} {
-		f.must(s, "BEGIN; SELECT i FROM n; UPDATE n SET i = i + 1")
-		if loses {
-			f.must(f.session(), "UPDATE n SET i = i + 10")
-			time.Sleep(thought)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Limits{})
+		f.must(f.session(), "CREATE TABLE n (i INTEGER); INSERT INTO n VALUES (0)")
+		host := &holder{replica: f.log}
+		other := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), host)
+		t.Cleanup(other.Close)
+		s := other.NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
+		defer s.Close()
+		const thought = 300 * time.Millisecond
+		for _, loses := range []bool{true, false, false} {
+			f.must(s, "BEGIN; SELECT i FROM n; UPDATE n SET i = i + 1")
+			if loses {
+				f.must(f.session(), "UPDATE n SET i = i + 10")
+				time.Sleep(thought)
+			}
+			if _, _, err := s.Run(t.Context(), Statement{SQL: "COMMIT"}, &Rows{}); (StateOf(err) == StateConflict) != loses {
+				t.Fatal(err)
+			}
 		}
-		if _, _, err := s.Run(t.Context(), Statement{SQL: "COMMIT"}, &Rows{}); (StateOf(err) == StateConflict) != loses {
-			t.Fatal(err)
+		if len(host.most) != 1 || host.most[0] < thought*3/2 || host.most[0] > MaxHold {
+			t.Errorf("others were asked to wait for %v", host.most)
 		}
-	}
-	if len(host.most) != 1 || host.most[0] < thought*3/2 || host.most[0] > MaxHold {
-		t.Errorf("others were asked to wait for %v", host.most)
-	}
+	})
 }
 
 // leader is the host of a follower: it has another database's node run the jobs.

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -73,12 +76,12 @@ func TestDamagedBodyIsRepaired(t *testing.T) {
 func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 	const page = 500 // of Verify, which tells of its progress after each
 	var collecting atomic.Bool
-	between := make(chan struct{})
+	between, resume := make(chan struct{}), make(chan struct{})
 	f := storagetest.NewFixture(t, func(c *storage.Config) {
 		c.Failpoint = func(site string) error {
 			if site == "storage.pack.commit.after" && collecting.Swap(false) {
 				close(between)
-				time.Sleep(200 * time.Millisecond) // a slow disk
+				<-resume
 			}
 			return nil
 		}
@@ -91,20 +94,35 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.Expunge(ctx, inbox.ID, nil)))
 	f.Clock.Advance(engine.CollectAfter + time.Second)
 
-	var collected chan error
-	v, err := f.Verify(ctx, func(done, _ int64) {
-		if done == page {
-			collected = make(chan error, 1)
-			collecting.Store(true)
-			go func() { collected <- f.Engine().CollectGarbage(ctx, 0) }()
-			<-between
+	collected, verified := make(chan error, 1), make(chan error, 1)
+	go func() {
+		v, err := f.Verify(ctx, func(done, _ int64) {
+			if done == page {
+				collecting.Store(true)
+				go func() { collected <- f.Engine().CollectGarbage(ctx, 0) }()
+				<-between
+			}
+		})
+		if len(v.Problems) > 0 {
+			t.Error(v.Problems)
 		}
+		verified <- err
+	}()
+	await.True(t, "Verify ends or waits for the collection", func() bool {
+		return len(verified) > 0 || someGoroutineIsIn("(*Machine).awaitBatch")
 	})
-	if collected == nil {
-		t.Fatalf("no progress was told after %d messages: %v", page, err)
+	close(resume)
+	f.Must(<-verified)
+	select {
+	case <-between:
+		f.Must(<-collected)
+	default:
+		t.Fatalf("no progress was told after %d messages", page)
 	}
-	f.Must(errors.Join(err, <-collected))
-	if len(v.Problems) > 0 {
-		t.Error(v.Problems)
-	}
+}
+
+// someGoroutineIsIn finds a goroutine that waits for a mutex, which synctest.Wait cannot.
+func someGoroutineIsIn(function string) bool {
+	stacks := make([]byte, 1<<20)
+	return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), function)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 	"trivet/storage/search"
@@ -49,9 +50,7 @@ func TestSearchOfDocuments(t *testing.T) {
 		defer close(done)
 		index.Run(ctx, f.IndexSource())
 	}()
-	for index.Status().Messages < 2 {
-		time.Sleep(time.Millisecond)
-	}
+	await.True(t, "both messages are indexed", func() bool { return index.Status().Messages >= 2 })
 	ids, mark, err := index.Search(mailbox.SearchQuery{Needle: "jahresabschluss"})
 	cancel()
 	<-done

@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage/message"
 )
 
@@ -295,9 +296,7 @@ func TestOtherStateIsIndexedAnew(t *testing.T) {
 	y := New(dir, time.Nanosecond, slog.New(slog.DiscardHandler))
 	done := make(chan struct{})
 	go func() { defer close(done); y.Run(ctx, now) }()
-	for y.Mark() != 50 {
-		time.Sleep(time.Millisecond)
-	}
+	await.True(t, "the new source is indexed", func() bool { return y.Mark() == 50 })
 	if ids, _, err := y.Search(Query{Needle: "text"}); err != nil || fmt.Sprint(ids) != "[50]" {
 		t.Errorf("%v (%v)", ids, err)
 	}

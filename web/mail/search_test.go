@@ -9,17 +9,17 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/storage"
 )
 
 // indexed waits until the search index has all messages.
 func (h *house) indexed() {
-	for ; ; time.Sleep(10 * time.Millisecond) {
+	await.True(h.t, "all messages are indexed", func() bool {
 		status, err := h.store.SearchStatus(h.t.Context())
-		if h.must(err); status.Waiting == 0 {
-			return
-		}
-	}
+		h.must(err)
+		return status.Waiting == 0
+	})
 }
 
 func TestSearchOperators(t *testing.T) {
