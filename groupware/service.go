@@ -90,9 +90,8 @@ func (s *Service) resolve(ctx context.Context, address string) (p party, err err
 	if storage.KindOf(err) == storage.KindInvalid {
 		return p, nil
 	}
-	const invitation = 64 << 10 // a mailbox without that much room would refuse the whole meeting
-	full := func(a storage.Account) bool { return a.Over(invitation) }
-	p.reachable = (!r.Local || r.Known()) && !slices.ContainsFunc(r.Accounts, full)
+	const invitation = 64 << 10 // bytes
+	p.reachable = (!r.Local || r.Known()) && !r.Full(invitation)
 	if len(r.Owners) == 1 && len(r.Groups) == 0 {
 		p.account, err = s.cfg.Store.Account(ctx, r.Owners[0])
 	} else if len(r.Owners) > 0 { // an account that forwards to a group is still itself

@@ -110,7 +110,7 @@ func (c *connection) authenticate(arg []byte) *reply {
 	defer cancel()
 	exchange, err := c.s.server.cfg.Auth.Start(ctx, mechanism, c.s.channel())
 	if err != nil {
-		return authReply(err)
+		return c.s.authReply(err)
 	}
 	return c.exchange(exchange, mechanism, response)
 }
@@ -165,7 +165,7 @@ func decodeResponse(text []byte) ([]byte, bool) {
 // loginFailed answers a failed attempt after a while, and ends the session after some. What is not
 // the client's fault is not held against it.
 func (c *connection) loginFailed(mechanism string, err error) *reply {
-	r := authReply(err)
+	r := c.s.authReply(err)
 	c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "login failed",
 		slog.String("session", c.s.id), slog.String("mechanism", mechanism), slog.String("remote",
 			c.s.remote.String()), slog.Int("code", r.Code), slog.String("reply", r.Message))
@@ -188,7 +188,7 @@ func (c *connection) pause(d time.Duration) {
 	<-ctx.Done()
 }
 
-func authReply(err error) *reply {
+func (s *session) authReply(err error) *reply {
 	var throttled *auth.ThrottledError
 	if errors.As(err, &throttled) {
 		return answer(454, 4, 7, 0, "Too many failed logins, try again in "+
@@ -199,5 +199,5 @@ func authReply(err error) *reply {
 			return known.reply
 		}
 	}
-	return errTemporary
+	return s.temporary(err)
 }

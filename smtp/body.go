@@ -141,9 +141,9 @@ func (b *body) outcome(err error) *reply {
 	case isTimeout(b.err):
 		return errTimeout
 	case b.err != nil && b.err != io.EOF:
-		return errBroken
+		return b.connection.s.because(errBroken, b.err)
 	case err != nil:
-		return failure(err)
+		return b.connection.s.failure(err)
 	}
 	return nil
 }

@@ -32,8 +32,9 @@ func (s expander) resend(m *incomingMessage) *reply {
 			header = append(header, f.Raw...)
 		}
 	}
-	if m.header = header; m.scan() != nil {
-		return errTemporary
+	m.header = header
+	if err := m.scan(); err != nil {
+		return s.temporary(err)
 	}
 	var all []posting
 	for i, to := range s.rcpts {

@@ -33,7 +33,8 @@
 // command is found where it starts; where that cannot be had (timeouts, a broken chunk, more than
 // twice the size limit) the connection is closed, and what was left of the message is never
 // executed. A client that sends the same envelope and the same octets again within an hour gets a
-// 250 and no second copy.
+// 250 and no second copy. A full mailbox refuses only mail that nobody else gets; otherwise its copy
+// waits in the queue.
 //
 // # What is accepted
 //

@@ -2,6 +2,7 @@ package smtp
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -73,9 +74,9 @@ func (s expander) forwarding(m *incomingMessage, r recipient) (posting, *reply) 
 	if m.comesBack(address) {
 		return posting{}, errLoop
 	}
-	sender, err := s.server.rewrite(s.mail.from, r.path.domain)
+	sender, err := s.server.rewrite(s.mail.from, r.domain)
 	if err != nil {
-		return posting{}, errTemporary
+		return posting{}, s.temporary(err)
 	}
 	if r.returned { // a failure of what was forwarded goes to who sent that
 		sender = path{}
@@ -84,7 +85,7 @@ func (s expander) forwarding(m *incomingMessage, r recipient) (posting, *reply) 
 		key:    "forward " + address,
 		sender: sender,
 		fields: []byte(deliveredTo + ": " + address + "\r\n"),
-		sealer: r.path.domain,
+		sealer: r.domain,
 	}
 	for _, target := range r.to.Remote {
 		post.outbound = append(post.outbound, storage.OutboundRecipient{Address: target})
@@ -158,7 +159,7 @@ func (s expander) sentOn(
 ) (all []posting, _ *reply) {
 	targets, err := s.ruleTargets(ctx, read, id)
 	if err != nil {
-		return nil, failure(err)
+		return nil, s.failure(err)
 	}
 	for i, target := range targets {
 		posts, r := s.sentOnTo(ctx, m, id, target, strings.Repeat("+", i))
@@ -176,16 +177,19 @@ func (s expander) sentOnTo(
 ) ([]posting, *reply) {
 	account, err := s.server.cfg.Store.Account(ctx, id)
 	if err != nil {
-		return nil, failure(err)
+		return nil, s.failure(err)
 	}
-	domain := account.Address[strings.LastIndexByte(account.Address, '@')+1:]
+	domain := domainOf(account.Address)
 	sender, err := s.server.rewrite(s.mail.from, domain)
 	if err != nil {
-		return nil, errTemporary
+		return nil, s.temporary(err)
+	}
+	if written, err := storage.WrittenRecipient(target); err == nil {
+		target = written // a rule keeps it as it was typed
 	}
 	to, err := s.server.cfg.Store.Resolve(ctx, target)
 	if err != nil {
-		return nil, failure(err)
+		return nil, s.failure(err)
 	}
 	if m.comesBack(account.Address) {
 		return nil, nil
@@ -198,6 +202,9 @@ func (s expander) sentOnTo(
 	}
 	if !to.Local {
 		to.Remote = []string{target}
+	} else if !to.Known() { // it fails in the queue, where that is traced and reported
+		post.outbound = []storage.OutboundRecipient{{Address: target,
+			Notify: storage.NotifyNever | storage.NotifyPostmaster}}
 	}
 	for _, a := range to.Accounts {
 		if a.ID != id {
@@ -243,11 +250,12 @@ func (s expander) expansion(m *incomingMessage, g storage.Group) ([]posting, *re
 	}
 	owner, _, ok := parsePath("<" + quoteAddress(g.Owner) + ">")
 	if !ok {
-		return nil, errTemporary
+		return nil, s.temporary(fmt.Errorf("the owner %q of the group %s is no address; "+
+			"change it with 'trivet group set --owner'", g.Owner, g.Address))
 	}
-	domain := g.Address[strings.LastIndexByte(g.Address, '@')+1:]
+	domain := domainOf(g.Address)
 	post := posting{key: "group " + g.Address, sender: owner, fields: listFields(g, true),
-		signers: slices.Clone(m.author), sealer: domain}
+		signers: slices.Clone(m.author), sealer: domain, ofGroup: true}
 	if !slices.Contains(post.signers, domain) {
 		post.signers = append(post.signers, domain)
 	}
@@ -332,7 +340,7 @@ func (s expander) mayPost(m *incomingMessage, g storage.Group) *reply {
 	}
 	if s.who.AccountID != 0 {
 		if allowed, err := s.mayAccountPost(g); err != nil {
-			return failure(err)
+			return s.failure(err)
 		} else if allowed {
 			return nil
 		}
@@ -356,7 +364,7 @@ func (s expander) mayPost(m *incomingMessage, g storage.Group) *reply {
 	}
 	for _, author := range authors {
 		if allowed, err := s.mayAddressPost(g, author); err != nil {
-			return failure(err)
+			return s.failure(err)
 		} else if !allowed {
 			return errNotPoster
 		}
@@ -382,15 +390,14 @@ func (s expander) mayAccountPost(g storage.Group) (bool, error) {
 
 // mayAddressPost is for senders who have not logged in: members and listed senders elsewhere.
 func (s expander) mayAddressPost(g storage.Group, address string) (bool, error) {
-	local, domain, err := storage.CanonicalAddress(address)
+	address, err := storage.CanonicalRecipient(address)
 	if err != nil {
 		return false, nil
 	}
-	to, err := s.server.cfg.Store.Resolve(s.server.ctx, address)
+	to, err := s.server.cfg.Store.Resolve(s.server.ctx, quoteAddress(address))
 	if err != nil || to.Local {
 		return false, err
 	}
-	address = local + "@" + domain
 	return slices.Contains(g.Listed, address) || g.Senders == storage.SendersMembers &&
 		slices.Contains(g.Remote, address), nil
 }

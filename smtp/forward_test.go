@@ -284,26 +284,6 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// Of two postings the second fails: the sender comes again, and nobody has the
-// first twice.
-func TestPostingsAreRepeated(t *testing.T) {
-	h := newMailHouse(t, nil)
-	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: "alice@example.org", Members: []string{"bob@example.org"}}))
-	h.must(h.store.SetQuota(t.Context(), "bob@example.org", 0, 1))
-	text := send("cat@far.example", "alice@example.org team@example.org", "Message-ID: <2@x>\r\nFrom: x@y.example\r\n\r\nx")
-	h.fromOutside(t, send("cat@far.example", "bob@example.org", "Subject: fills it\r\n\r\nx"))
-	if got := h.fromOutside(t, text); got != "250 250 250 354 452" {
-		t.Fatal(got)
-	}
-	h.must(h.store.SetQuota(t.Context(), "bob@example.org", 0, 0))
-	if got := h.fromOutside(t, text); got != "250 250 250 354 250" {
-		t.Fatal(got)
-	}
-	if a, b := len(inbox(t, h.store, "alice@example.org")), len(inbox(t, h.store, "bob@example.org")); a != 1 || b != 2 {
-		t.Errorf("alice has %d messages, bob %d", a, b)
-	}
-}
-
 func TestVacation(t *testing.T) {
 	h := newMailHouse(t, nil)
 	h.giveKey(t, "example.org")

@@ -39,7 +39,7 @@ func (s expander) members(m *incomingMessage, g storage.Group, post posting) ([]
 		err = m.rename(g, &others, &subscribed)
 	}
 	if err != nil {
-		return nil, errTemporary
+		return nil, s.temporary(err)
 	}
 	if !refused { // it is the same message
 		here.outbound, others.outbound = others.outbound, nil

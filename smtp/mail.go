@@ -37,7 +37,7 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 		return nil, errMailSyntax
 	}
 	from, params, ok := parsePath(string(rest))
-	if !ok || from != (path{}) && from.domain == "" {
+	if !ok || from != (path{}) && from.domain == "" || len(from.local) > maxLocalPart {
 		return nil, errSender
 	}
 	m := mailCommand{from: from}
@@ -178,7 +178,7 @@ func (m *mailCommand) declare(value string, limits *Limits) *reply {
 func (s *session) Mail(string, *gosmtp.MailOptions) error {
 	if healthy := s.server.cfg.Healthy; healthy != nil {
 		if err := healthy(s.server.ctx); err != nil {
-			return failure(err)
+			return s.failure(err)
 		}
 	}
 	if s.submits() {
@@ -201,7 +201,7 @@ func (s *session) maySubmit() *reply {
 	state, err := s.server.cfg.Store.Submitted(s.server.ctx, s.who.AccountID,
 		s.server.cfg.Submission)
 	if err != nil {
-		return failure(err)
+		return s.failure(err)
 	}
 	messages, recipients := state.Left()
 	s.mayAddress = recipients

@@ -14,6 +14,9 @@ const (
 	maxLocalPart = 255
 	maxDomain    = 255 // octets, as A-labels (RFC 5321 section 4.5.3.1.2)
 	maxLabel     = 63  // octets (RFC 1035 section 2.3.4)
+	// maxRewritten bounds the local part of a sender that we have rewritten: it holds the whole
+	// address of the original one.
+	maxRewritten = len("SRS0==dd==") + srsHash + maxDomain + maxLocalPart
 )
 
 // path is a Reverse-path or Forward-path of RFC 5321 section 4.1.2 without its
@@ -73,7 +76,9 @@ func cutLocalPart(s string) (local, rest string, ok bool) {
 		}
 		local, rest, ok = s[:n], s[n:], true
 	}
-	return local, rest, ok && local != "" && len(local) <= maxLocalPart
+	_, _, rewritten := cutSRS(local)
+	fits := len(local) <= maxLocalPart || rewritten && len(local) <= maxRewritten
+	return local, rest, ok && local != "" && fits
 }
 
 // cutQuoted reads a Quoted-string after its opening quote.

@@ -124,14 +124,14 @@ func (s *session) post(
 ) *reply {
 	if healthy := s.server.cfg.Healthy; healthy != nil {
 		if err := healthy(ctx); err != nil {
-			return failure(err)
+			return s.failure(err)
 		}
 	}
 	sp := s.server.newSpool()
 	defer sp.Close()
 	lines := &lineReader{r: message, text: text{limits: &s.server.cfg.Limits, mends: true}}
 	if _, err := io.CopyBuffer(sp, lines, sp.buffers.piece); err != nil {
-		return failure(&storage.Error{Op: "post", Kind: storage.KindUnavailable, Err: err})
+		return s.failure(&storage.Error{Op: "post", Kind: storage.KindUnavailable, Err: err})
 	}
 	if lines.text.refusal != nil {
 		return lines.text.refusal
@@ -142,11 +142,11 @@ func (s *session) post(
 	m := &incomingMessage{spool: sp, offset: lines.text.header, now: s.server.cfg.Clock()}
 	header, err := sp.first(m.offset)
 	if err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	m.cut(header)
 	if m.id, err = digestOf(s.envelope(), sp); err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	if r := s.examine(m, nil); r != nil {
 		return r

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +29,7 @@ type posting struct {
 	accounts []int64
 	outbound []storage.OutboundRecipient
 
+	ofGroup    bool             // sender is the owner of a group
 	subscribed bool             // outbound are members of a list, who get a link to leave
 	header     []byte           // in place of the message's own; nil: that
 	structure  *message.Message // of the message with header
@@ -82,7 +82,7 @@ func (s *session) receive(b *body, now time.Time) *reply {
 	b.digest.Sum(m.id[:0])
 	header, err := sp.first(b.header)
 	if err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	m.cut(header)
 	if r := s.examine(m, evidence); r != nil {
@@ -101,7 +101,7 @@ func (s *session) store(m *incomingMessage) *reply {
 		}
 	}
 	if err := m.scan(); err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	postings, r := s.postings(m)
 	if r != nil {
@@ -136,7 +136,7 @@ func (s *session) repair(m *incomingMessage) *reply {
 	}
 	m.header, m.blank = d.header(), emptyLine
 	from := d.from[0]
-	if domain, err := storage.CanonicalDomain(from[strings.LastIndexByte(from, '@')+1:]); err ==
+	if domain, err := storage.CanonicalDomain(domainOf(from)); err ==
 		nil {
 		m.author = []string{domain}
 	}
@@ -235,7 +235,7 @@ func (s *session) deliverAll(m *incomingMessage, postings []posting) *reply {
 		return nil
 	}
 	if _, err := s.server.cfg.Store.DeliverAll(ctx, all); err != nil {
-		return failure(err)
+		return s.failure(err)
 	}
 	responder{s}.answerAway(ctx, m)
 	s.passReport(ctx, m)
@@ -265,9 +265,7 @@ func (s *session) delivery(
 	}
 	signatures, err := s.signatures(ctx, m, post)
 	if err != nil {
-		s.server.log.LogAttrs(ctx, slog.LevelError, "message not signed",
-			slog.String("id", s.transaction), slog.Any("error", err))
-		return storage.Delivery{}, errTemporary
+		return storage.Delivery{}, s.temporary(fmt.Errorf("sign the message: %w", err))
 	}
 	prefix = slices.Concat(prefix, []byte(signatures), []byte(m.status), m.results, post.fields)
 	structure := m.structure
@@ -277,7 +275,7 @@ func (s *session) delivery(
 	content, err := s.server.cfg.Store.PrepareScanned(ctx,
 		io.MultiReader(bytes.NewReader(prefix), m.octets(post)), structure.Below(prefix))
 	if err != nil {
-		return storage.Delivery{}, failure(err)
+		return storage.Delivery{}, s.failure(err)
 	}
 	d := storage.Delivery{
 		Transaction: m.id,
@@ -287,11 +285,12 @@ func (s *session) delivery(
 		Junk:        m.junk,
 		Verdicts:    KeptVerdicts(m.judged),
 		Proved:      m.proved(),
+		Overflow:    s.overflow(m, post),
 	}
 	if post.key != "" {
 		d.Transaction = derived(m.id, post.key)
 	}
-	if len(post.outbound) > 0 {
+	if len(post.outbound) > 0 || s.submits() { // a copy that waits has the options of DSN, too
 		d.Outbound = s.outbound(m, post)
 	}
 	d.Trail = s.trail(post)

@@ -155,6 +155,7 @@ func (s *session) slowDown(refusal *reply) *reply {
 
 // resolve finds where mail to a recipient goes.
 func (s *session) resolve(r *recipient) *reply {
+	r.domain = r.path.domain
 	if s.submits() && int64(len(s.rcpts)) >= s.mayAddress {
 		return answer(452, 4, 7, 1, "That is as many recipients as you may have in this hour")
 	}
@@ -169,23 +170,17 @@ func (s *session) resolve(r *recipient) *reply {
 	case errors.Is(err, errSRSExpired):
 		return errNoUser
 	case !errors.Is(err, errNoSRS) && !errors.Is(err, errNoSRSKey):
-		return errTemporary
+		return s.temporary(err)
 	}
-	r.to, err = s.server.lookup(s.server.ctx, r.path)
-	switch {
-	case err != nil && s.submits() && storage.KindOf(err) == storage.KindInvalid && !s.server.hosts(s.server.ctx, r.path.domain):
-		return nil // not an address as ours are; another system may have it
+	switch err := s.server.lookup(s.server.ctx, r); {
 	case err != nil:
-		return failure(err)
+		return s.failure(err)
 	case !r.to.Local:
 		return s.elsewhere(r)
 	case !r.to.Known():
 		return errNoUser
-	}
-	for _, a := range r.to.Accounts {
-		if a.Over(s.mail.size) {
-			return errOverQuota
-		}
+	case r.to.Full(s.mail.size):
+		return errOverQuota
 	}
 	return nil
 }
@@ -205,11 +200,12 @@ func (s *session) comingBack(r *recipient, to path) *reply {
 	return nil
 }
 
-// lookup resolves p. <postmaster> is the first there is: that of the host's
+// lookup resolves r. <postmaster> is the first there is: that of the host's
 // name, of a name above it, or of any hosted domain (RFC 5321 section 4.5.1).
-func (srv *Server) lookup(ctx context.Context, p path) (storage.Recipient, error) {
-	if p.domain != "" {
-		return srv.cfg.Store.Resolve(ctx, p.String())
+func (srv *Server) lookup(ctx context.Context, r *recipient) (err error) {
+	if r.path.domain != "" {
+		r.to, err = srv.cfg.Store.Resolve(ctx, r.path.String())
+		return err
 	}
 	var names []string
 	for name := srv.cfg.Hostname; name != ""; _, name, _ = strings.Cut(name, ".") {
@@ -217,16 +213,17 @@ func (srv *Server) lookup(ctx context.Context, p path) (storage.Recipient, error
 	}
 	hosted, err := srv.cfg.Store.Domains(ctx)
 	if err != nil {
-		return storage.Recipient{}, err
+		return err
 	}
 	for _, d := range hosted {
 		names = append(names, d.Name)
 	}
-	for _, name := range names {
-		to, err := srv.cfg.Store.Resolve(ctx, p.local+"@"+name)
-		if err != nil || to.Known() {
-			return to, err
+	for _, r.domain = range names {
+		r.to, err = srv.cfg.Store.Resolve(ctx, r.path.local+"@"+r.domain)
+		if err != nil || r.to.Known() {
+			return err
 		}
 	}
-	return storage.Recipient{Local: true}, nil
+	r.to = storage.Recipient{Local: true}
+	return nil
 }

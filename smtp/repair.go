@@ -175,7 +175,7 @@ func (s *session) compose(header []byte, now time.Time) (*draft, *reply) {
 // group's whose members may send in its name.
 func (s *session) mayUse(address string) *reply {
 	if owns, err := s.server.owns(s.server.ctx, s.who.AccountID, address); err != nil {
-		return failure(err)
+		return s.failure(err)
 	} else if owns {
 		return nil
 	}

@@ -1,7 +1,9 @@
 package smtp
 
 import (
+	"cmp"
 	"errors"
+	"log/slog"
 	"strconv"
 
 	gosmtp "github.com/emersion/go-smtp"
@@ -76,16 +78,27 @@ var kindReplies = map[storage.Kind]*reply{
 	storage.KindDenied:    answer(550, 5, 7, 1, "Not permitted"),
 }
 
-// failure is the reply to an error of the storage.
-func failure(err error) *reply {
+// failure returns the reply to an error of the storage, and logs the error.
+func (s *session) failure(err error) *reply {
 	var e *storage.Error
 	if errors.As(err, &e) && e.Kind == storage.KindLimited {
 		return answer(450, 4, 7, 1, "You have sent as much as you may in an hour: "+shorten(e.Hint))
 	}
-	if r, ok := kindReplies[storage.KindOf(err)]; ok {
-		return r
+	return s.because(cmp.Or(kindReplies[storage.KindOf(err)], errTemporary), err)
+}
+
+// temporary returns errTemporary, and logs the error.
+func (s *session) temporary(err error) *reply { return s.because(errTemporary, err) }
+
+// because logs the cause of a reply, which the client is not told, and returns the reply.
+func (s *session) because(r *reply, cause error) *reply {
+	id := s.id
+	if s.accepted {
+		id = s.transaction
 	}
-	return errTemporary
+	s.server.log.LogAttrs(s.server.ctx, slog.LevelWarn, "command failed", slog.String("id", id),
+		slog.Int("code", r.Code), slog.Any("error", cause))
+	return r
 }
 
 // appendReply appends r as one line.

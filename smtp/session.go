@@ -45,6 +45,7 @@ type session struct {
 // recipient is one that was accepted.
 type recipient struct {
 	path     path
+	domain   string // of path, or the one that was chosen for <postmaster>
 	to       storage.Recipient
 	notify   storage.Notify
 	original string // ORCPT

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"errors"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -51,19 +52,21 @@ func (srv *Server) rewrite(from path, domain string) (path, error) {
 	if err != nil {
 		return path{}, err
 	}
-	prefix, rest, rewritten := cutSRS(from.local)
-	switch {
-	case rewritten && prefix == srs1: // keep the first forwarder, drop the one between
-		if _, inner, ok := strings.Cut(rest, "="); ok {
-			return path{local: srs1 + "=" + srsSum(key, inner) + "=" + inner, domain: domain, international: from.international}, nil
-		}
-	case rewritten:
-		inner := from.domain + "==" + rest
-		return path{local: srs1 + "=" + srsSum(key, inner) + "=" + inner, domain: domain, international: from.international}, nil
+	prefix, inner := srs0, srsDay(srv.cfg.Clock())+"="+from.domain+"="+from.local
+	if m := foreignSRS0.FindStringSubmatch(from.local); m != nil {
+		prefix, inner = srs1, from.domain+"="+m[1]
+	} else if m := foreignSRS1.FindStringSubmatch(from.local); m != nil {
+		prefix, inner = srs1, m[1] // keep the first forwarder, drop the one between
 	}
-	inner := srsDay(srv.cfg.Clock()) + "=" + from.domain + "=" + from.local
-	return path{local: srs0 + "=" + srsSum(key, inner) + "=" + inner, domain: domain, international: from.international}, nil
+	return path{local: prefix + "=" + srsSum(key, inner) + "=" + inner, domain: domain,
+		international: from.international}, nil
 }
+
+// The local parts that other forwarders write. One that only begins like them is an ordinary one.
+var (
+	foreignSRS0 = regexp.MustCompile(`^(?i:SRS0)([=+-][^=]+=[^=]+=[^=]+=.+)$`)
+	foreignSRS1 = regexp.MustCompile(`^(?i:SRS1)[=+-][^=]+=([\w.-]+=[=+-].+)$`)
+)
 
 func (c *Config) srsKey(ctx context.Context) ([]byte, error) {
 	if c.SRSKey == nil {

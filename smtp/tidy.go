@@ -23,15 +23,15 @@ func (s *session) tidy(sp *spool, t *text) *reply {
 	}
 	raw, err := io.ReadAll(sp.from(0))
 	if err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	if raw, err = message.ShortenLines(withCRLF(raw)); err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	sp.reset()
 	lines := &lineReader{r: bytes.NewReader(raw), text: text{limits: t.limits}}
 	if _, err := io.CopyBuffer(sp, lines, sp.buffers.piece); err != nil {
-		return errTemporary
+		return s.temporary(err)
 	}
 	t.header, t.size = lines.text.header, lines.text.size
 	return lines.text.refusal

@@ -73,6 +73,7 @@ func (s responder) answerFor(ctx context.Context, m *incomingMessage, account in
 		Answer:      &storage.VacationAnswer{Account: account, Sender: sender},
 		Transaction: derived(m.id, "vacation "+v.Address),
 		Trail:       &storage.Trail{ID: s.transaction + "-vacation", Node: s.server.cfg.Node},
+		Overflow:    &storage.Overflow{Always: true, Silent: true},
 	}
 	for _, a := range to.Accounts {
 		if a.ID == account {
@@ -80,16 +81,17 @@ func (s responder) answerFor(ctx context.Context, m *incomingMessage, account in
 		}
 		d.Recipients = append(d.Recipients, a.ID)
 	}
+	elsewhere := to.Remote
 	if !to.Local {
-		d.Outbound = &storage.Outbound{
-			UTF8: !isASCII(sender),
-			Recipients: []storage.OutboundRecipient{{
-				Address: s.mail.from.String(),
-				Notify:  storage.NotifyNever,
-			}},
-		}
-	} else if len(d.Recipients) == 0 {
+		elsewhere = []string{s.mail.from.String()}
+	}
+	if len(d.Recipients)+len(elsewhere) == 0 {
 		return nil
+	}
+	d.Outbound = &storage.Outbound{UTF8: !isASCII(sender + strings.Join(elsewhere, ""))}
+	for _, address := range elsewhere {
+		d.Outbound.Recipients = append(d.Outbound.Recipients,
+			storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever})
 	}
 	return s.sendNotice(ctx, m, v, in, d)
 }
@@ -103,7 +105,7 @@ func (s responder) sendNotice(ctx context.Context, m *incomingMessage, v storage
 	sp.head = text
 	sp.size = int64(len(text))
 	own := &incomingMessage{spool: sp, header: header, blank: emptyLine, now: m.now}
-	domain := v.Address[strings.LastIndexByte(v.Address, '@')+1:]
+	domain := domainOf(v.Address)
 	post := &posting{signers: []string{domain}}
 	signatures, err := s.signatures(ctx, own, post)
 	if err != nil {
@@ -262,9 +264,9 @@ func (srv *Server) owns(ctx context.Context, account int64, address string) (boo
 
 // canonicalText is the address of a path as the directory compares it.
 func canonicalText(p path) string {
-	local, domain, err := storage.CanonicalAddress(p.String())
+	address, err := storage.CanonicalRecipient(p.String())
 	if err != nil {
 		return strings.ToLower(p.String())
 	}
-	return local + "@" + domain
+	return address
 }

@@ -170,7 +170,7 @@ func (s *session) examine(m *incomingMessage, e *Evidence) *reply {
 	if hasResults(m.header) {
 		ours, err := s.ourNames()
 		if err != nil {
-			return failure(err)
+			return s.failure(err)
 		}
 		m.header = withoutResults(m.header, ours)
 	}

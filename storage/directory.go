@@ -103,3 +103,11 @@ func CanonicalAddress(address string) (local, domain string, err error) {
 
 // WrittenAddress is [directory.WrittenAddress].
 func WrittenAddress(written string) (string, error) { return directory.WrittenAddress(written) }
+
+// CanonicalRecipient is [directory.CanonicalRecipient].
+func CanonicalRecipient(address string) (string, error) {
+	return directory.CanonicalRecipient(address)
+}
+
+// WrittenRecipient is [directory.WrittenRecipient].
+func WrittenRecipient(written string) (string, error) { return directory.WrittenRecipient(written) }

@@ -5,6 +5,7 @@ import "trivet/storage/queue"
 // Types of package [queue], which documents them.
 type (
 	Delivery          = queue.Delivery
+	Overflow          = queue.Overflow
 	QueueReport       = queue.QueueReport
 	Delivered         = queue.Delivered
 	Outgoing          = queue.Outgoing
@@ -65,6 +66,11 @@ const (
 	EventRetried   = queue.EventRetried
 	EventDropped   = queue.EventDropped
 	EventForwarded = queue.EventForwarded
+	EventNotice    = queue.EventNotice
+
+	ViaReport           = queue.ViaReport
+	ViaPostmasterReport = queue.ViaPostmasterReport
+	MailboxFull         = queue.MailboxFull
 
 	DoubtfulAge = queue.DoubtfulAge
 
@@ -89,6 +95,8 @@ const (
 	NotifySuccess = queue.NotifySuccess
 	NotifyFailure = queue.NotifyFailure
 	NotifyDelay   = queue.NotifyDelay
+
+	NotifyPostmaster = queue.NotifyPostmaster
 
 	StateDue    = queue.StateDue
 	StateLeased = queue.StateLeased

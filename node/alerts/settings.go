@@ -65,7 +65,7 @@ func (s *settings) apply(in Change) (err error) {
 	}
 	s.Webhook, s.Online = strings.TrimSpace(s.Webhook), true
 	for i, address := range s.Mail {
-		if s.Mail[i], err = storage.WrittenAddress(address); err != nil {
+		if s.Mail[i], err = storage.WrittenRecipient(address); err != nil {
 			return err
 		}
 	}

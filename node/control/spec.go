@@ -15,7 +15,7 @@ import (
 //
 // The first fields of In are the arguments that Args names, the others are flags. A field's tag
 // help describes it; cli says that a command reads it from a "file" or from "stdin", or that it is
-// a "new" address.
+// a "new" address, or that of a "recipient".
 type Spec[In, Out any] struct {
 	Name    string // the words of the command, joined by dots
 	Args    string // as "ADDRESS TARGET..."

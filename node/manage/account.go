@@ -27,7 +27,7 @@ type (
 	}
 	AliasChange struct {
 		Address string   `json:"address" cli:"new"`
-		Targets []string `json:"targets" cli:"new"`
+		Targets []string `json:"targets" cli:"recipient"`
 	}
 )
 

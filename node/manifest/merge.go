@@ -69,8 +69,8 @@ func merge[T any](wanted, now map[string]T, keys map[[2]string]bool, fresh T) ma
 
 // storedName is an address or a domain as the state spells it.
 func storedName(written string) string {
-	if local, domain, err := storage.CanonicalAddress(written); err == nil {
-		return local + "@" + domain
+	if address, err := storage.CanonicalRecipient(written); err == nil {
+		return address
 	}
 	if domain, err := storage.CanonicalDomain(written); err == nil {
 		return domain

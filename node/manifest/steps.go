@@ -78,8 +78,11 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 			continue
 		}
 		// before anything is taken away
-		for _, written := range append([]string{address}, targets...) {
-			if _, err := storage.WrittenAddress(written); err != nil {
+		if _, err := storage.WrittenAddress(address); err != nil {
+			return nil, err
+		}
+		for _, written := range targets {
+			if _, err := storage.WrittenRecipient(written); err != nil {
 				return nil, err
 			}
 		}

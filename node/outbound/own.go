@@ -76,35 +76,41 @@ func (s *Sender) Sign(ctx context.Context, domain string, message []byte) (strin
 	return signer.Fields(s.Now())
 }
 
-// QueueOwn delivers a mail of this server itself, to here or to elsewhere.
+// QueueOwn delivers a mail of this server itself, to here or to elsewhere. KindNotFound: the address
+// is one here that leads to nobody.
 func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text string) error {
-	content, err := s.Store.Prepare(ctx, strings.NewReader(text))
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	d := storage.Delivery{Transaction: id, Content: content, Received: s.Now()}
 	resolved, err := s.Store.Resolve(ctx, to)
 	if err != nil {
 		return err
 	}
-	for _, a := range resolved.Accounts {
-		d.Recipients = append(d.Recipients, a.ID)
+	accounts, elsewhere := resolved.Accounts, resolved.Remote
+	for _, g := range resolved.Groups {
+		accounts = slices.Concat(accounts, g.Accounts)
+		elsewhere = slices.Concat(elsewhere, g.Remote)
 	}
-	elsewhere := resolved.Remote
 	if !resolved.Local {
 		elsewhere = []string{to}
 	}
+	if len(accounts)+len(elsewhere) == 0 {
+		return &storage.Error{Op: "mail " + to, Kind: storage.KindNotFound,
+			Hint: "it is no account, alias or group with members"}
+	}
+	d := storage.Delivery{Transaction: id, Received: s.Now(),
+		Overflow: &storage.Overflow{Always: true}}
+	for _, a := range accounts {
+		d.Recipients = append(d.Recipients, a.ID)
+	}
+	if len(elsewhere) > 0 {
+		d.Outbound = &storage.Outbound{}
+	}
 	for _, address := range elsewhere {
-		if d.Outbound == nil {
-			d.Outbound = &storage.Outbound{}
-		}
 		d.Outbound.Recipients = append(d.Outbound.Recipients,
 			storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever})
 	}
-	if len(d.Recipients)+len(elsewhere) == 0 {
-		return nil
+	if d.Content, err = s.Store.Prepare(ctx, strings.NewReader(text)); err != nil {
+		return err
 	}
+	defer d.Content.Close()
 	_, err = s.Store.Deliver(ctx, d)
 	return err
 }
@@ -126,8 +132,8 @@ func (s *Sender) SendUrgent(ctx context.Context, id, to, subject, text string) e
 	switch resolved, err := s.Store.Resolve(ctx, to); {
 	case err != nil:
 		return err
-	case resolved.Local && len(resolved.Accounts)+len(resolved.Remote) == 0:
-		return fmt.Errorf("%s is no account or alias", to)
+	case resolved.Full(int64(len(message))): // or it would count as sent while it waits
+		return fmt.Errorf("the mailbox of %s is full", to)
 	case resolved.Local:
 		return s.QueueOwn(ctx, sum, to, signature+message)
 	case s.Queue() == nil:

@@ -150,7 +150,12 @@ func (s *Sender) tellOwner(ctx context.Context, g storage.Group, member string) 
 	if err != nil {
 		return err
 	}
-	return s.QueueOwn(ctx, id, g.Owner, signatures+composed)
+	err = s.QueueOwn(ctx, id, g.Owner, signatures+composed)
+	if err != nil && storage.KindOf(err) == storage.KindNotFound { // the member leaves all the same
+		s.Log.Warn("the owner of a group cannot be told who left", "group", g.Address, "error", err)
+		return nil
+	}
+	return err
 }
 
 // Unsubscriber serves the page on which a member leaves a group.

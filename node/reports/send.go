@@ -187,7 +187,10 @@ func (r *Reporter) sendReport(
 				slog.String("domain", report.Published.Domain), slog.String("to", target.Address))
 			continue
 		}
-		if err := r.mailReport(ctx, report, from, target.Address, packed.Bytes()); err != nil {
+		err := r.mailReport(ctx, report, from, target.Address, packed.Bytes())
+		if err != nil && storage.KindOf(err) == storage.KindNotFound {
+			r.Log.Warn("a DMARC record names an address that does not exist", "error", err)
+		} else if err != nil {
 			return err
 		}
 	}

@@ -115,13 +115,13 @@ func (s forms) verdicts(
 // deliver files junk as such, and keeps it from other systems. A key is delivered once.
 func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error) {
 	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(),
-		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts)}
+		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &storage.Overflow{}}
 	signature := ""
 	for _, v := range m.verdicts {
 		if v.Recipient.Account != 0 {
 			d.Recipients = append(d.Recipients, v.Recipient.Account)
 		} else if v.Action == spam.Accept && len(m.remote) > 0 {
-			d.Outbound = withoutReports(m.remote)
+			d.Outbound = reportedToPostmaster(m.remote)
 			signature, err = s.parts.Outbound.Sign(ctx, m.domain, m.text)
 		}
 	}
@@ -137,11 +137,13 @@ func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error)
 	return err
 }
 
-func withoutReports(addresses []string) *storage.Outbound {
+// reportedToPostmaster queues mail that has no sender who could be told of a failure.
+func reportedToPostmaster(addresses []string) *storage.Outbound {
 	out := &storage.Outbound{}
 	for _, address := range addresses {
 		out.Recipients = append(out.Recipients,
-			storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever})
+			storage.OutboundRecipient{Address: address,
+				Notify: storage.NotifyNever | storage.NotifyPostmaster})
 	}
 	return out
 }

@@ -13,10 +13,11 @@ import (
 // SendNow makes one attempt to hand a message in ASCII to the recipient's server, by the usual
 // routes and policies. It is not queued, so it leaves also when the state takes no change.
 func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
-	domain, err := storage.CanonicalDomain(to[strings.LastIndexByte(to, '@')+1:])
+	canonical, err := storage.CanonicalRecipient(to)
 	if err != nil {
 		return err
 	}
+	domain := addressDomain(canonical)
 	w := &worker{q: q, ctx: ctx, domain: domain, legs: map[way]*leg{}}
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
 		return err

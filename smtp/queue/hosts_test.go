@@ -149,7 +149,7 @@ func TestReportsReachTheirEnd(t *testing.T) {
 		}
 	})
 	f.must(f.SetQuota(context.Background(), f.alice.Address, 1, 0))
-	f.start()
+	f.start(func(c *Config) { c.Limits.Expire = 1 })
 	f.send(sample, nil, "bob@example.net")
 	f.send(sample, func(o *storage.Outbound) { o.Sender = "gone@example.org" }, "bob@example.net")
 	f.drained()

@@ -1,33 +1,53 @@
 package queue
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"slices"
+	"time"
 
 	"trivet/storage"
 )
 
-// deliverOne delivers to one recipient what was queued for a domain that is hosted here by now. The transaction is that of the queued
-// recipient: done twice, it is delivered once.
+// deliverOne delivers to a recipient here: an account whose mailbox was full, or an address of a
+// domain that is hosted by now.
 func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 	to, err := w.q.cfg.Store.Resolve(w.ctx, r.Address)
-	if err == nil && len(to.Accounts) == 0 {
-		return said(550, "5.1.1", "there is no mailbox %s", r.Address)
+	own := slices.IndexFunc(to.Accounts, func(a storage.Account) bool {
+		return a.Address == r.Address
+	})
+	if r.Mailbox() && own >= 0 { // its forwards have the message already
+		to = storage.Recipient{Accounts: to.Accounts[own : own+1]}
 	}
-	if err == nil {
-		err = w.put(r, to.Accounts)
+	switch {
+	case err != nil:
+	case len(to.Groups) > 0:
+		return said(550, "5.2.4", "%s leads to a group here by now; send it again", r.Address)
+	case !to.Known():
+		return said(550, "5.1.1", "there is no mailbox %s", r.Address)
+	case to.Full(0):
+		return mailboxFull
+	default:
+		err = w.put(r, to)
 	}
 	switch {
 	case err == nil:
 		return said(250, "2.0.0", "delivered here")
 	case storage.KindOf(err) == storage.KindOverQuota:
-		return said(452, "4.2.2", "%v", err)
+		return mailboxFull
 	}
+	w.q.log.Warn("queued mail cannot be delivered here", "queue", r.QueueID, "error", err)
 	return said(451, "4.3.0", "%v", err)
 }
 
-func (w *worker) put(r storage.QueueRecipient, accounts []storage.Account) error {
+// mailboxFull begins as [storage.MailboxFull] says.
+var mailboxFull = said(452, "4.2.2", "the mailbox is full")
+
+// put stores the message under a transaction of the queued recipient: done twice, it is delivered
+// once.
+func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	m, err := w.message(r.QueueID)
 	if err != nil {
 		return err
@@ -42,10 +62,56 @@ func (w *worker) put(r storage.QueueRecipient, accounts []storage.Account) error
 		return err
 	}
 	defer content.Close()
-	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Transaction: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID))}
-	for _, a := range accounts {
+	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Junk: r.Junk(),
+		Transaction: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID)),
+		Overflow:    &storage.Overflow{}}
+	for _, a := range to.Accounts {
 		d.Recipients = append(d.Recipients, a.ID)
+	}
+	if len(to.Remote) > 0 {
+		d.Outbound = &storage.Outbound{Sender: m.Sender, UTF8: m.UTF8, EightBit: m.EightBit,
+			RequireTLS: m.RequireTLS}
+	}
+	for _, address := range to.Remote {
+		d.Outbound.Recipients = append(d.Outbound.Recipients,
+			storage.OutboundRecipient{Address: address, Notify: r.Notify.Reports()})
 	}
 	_, err = w.q.cfg.Store.Deliver(w.ctx, d)
 	return err
+}
+
+// sendHere is send for recipients of this system.
+func (w *worker) sendHere(recipients []storage.QueueRecipient) (results []storage.QueueResult) {
+	for _, r := range recipients {
+		result := w.result(r, "", w.deliverOne(r))
+		if result.Outcome == storage.OutcomeSent {
+			result.Notice = notice(w.messages[r.QueueID], r, storage.NotifySuccess,
+				storage.NoticeDelivered)
+		}
+		results = append(results, result)
+	}
+	return results
+}
+
+// roomPoll is how soon mail follows when a full mailbox has room again.
+const roomPoll = 2 * time.Second
+
+// mailboxStore is a [Store] that knows which full mailboxes have room again.
+type mailboxStore interface {
+	RetryMailboxes(ctx context.Context) error
+}
+
+var _ mailboxStore = (*storage.Store)(nil)
+
+// watchMailboxes spares waiting copies the hours until their next attempt, while this node leads.
+func (q *Queue) watchMailboxes(ctx context.Context) {
+	store, ok := q.cfg.Store.(mailboxStore)
+	for ok && pause(ctx, roomPoll) {
+		if !q.cfg.Leader() || !q.cfg.Healthy() {
+			continue
+		}
+		if err := store.RetryMailboxes(ctx); err != nil && ctx.Err() == nil {
+			q.log.Warn("mail for full mailboxes cannot be tried again", "error", err)
+		}
+	}
 }

@@ -16,6 +16,8 @@ import (
 
 // mimeMessage is a multipart message that we send ourselves.
 type mimeMessage struct {
+	toPostmaster bool // a report that goes there in place of the sender
+
 	from, to, subject, hostname string
 	kind                        string // Content-Type without the boundary
 	auto                        string // Auto-Submitted; empty: auto-generated
@@ -101,7 +103,11 @@ func (q *reporter) deliver(ctx context.Context, m *mimeMessage, to, about string
 	}
 	defer content.Close()
 	d := storage.Delivery{Transaction: id, Content: content, Received: m.now, Reports: reports,
-		Trail: &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: q.cfg.Node, Via: "report", Verdict: about}}
+		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: q.cfg.Node, Via: storage.ViaReport, Verdict: about},
+		Overflow: &storage.Overflow{Always: true, Silent: m.toPostmaster}}
+	if m.toPostmaster {
+		d.Trail.Via = storage.ViaPostmasterReport
+	}
 	for _, a := range accounts {
 		d.Recipients = append(d.Recipients, a.ID)
 	}
@@ -135,6 +141,9 @@ func (q *reporter) readers(ctx context.Context,
 			elsewhere = append(elsewhere, g.Owner)
 		}
 		accounts, elsewhere = append(accounts, owner.Accounts...), append(elsewhere, owner.Remote...)
+		for _, owners := range owner.Groups {
+			accounts, elsewhere = append(accounts, owners.Accounts...), append(elsewhere, owners.Remote...)
+		}
 	}
 	if len(accounts) == 0 && len(elsewhere) == 0 {
 		err = errNobody

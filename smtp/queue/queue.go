@@ -216,6 +216,7 @@ func (q *Queue) Run(ctx context.Context) {
 		helpers.Go(func() { help(background) })
 	}
 	helpers.Go(func() { q.watchLeases(ctx) })
+	helpers.Go(func() { q.watchMailboxes(ctx) })
 	helpers.Go(func() { q.reports.sendReports(ctx) })
 	helpers.Go(func() { q.reports.reportTLS(ctx) })
 	if q.recover(ctx) {

@@ -56,13 +56,16 @@ func (q *reporter) sendReports(ctx context.Context) {
 func (q *reporter) sendSomeReports(ctx context.Context) bool {
 	pending, err := q.cfg.Store.QueueNotices(ctx, noticePage)
 	if err != nil {
+		if ctx.Err() == nil {
+			q.log.Warn("the reports that are due cannot be read", "error", err)
+		}
 		return false
 	}
 	sent, failed := false, false
 	for id, recipients := range pending {
 		for _, kind := range []storage.Notice{storage.NoticeFailed, storage.NoticeDelayed, storage.NoticeRelayed, storage.NoticeDelivered} {
 			of := slices.DeleteFunc(slices.Clone(recipients), func(r storage.QueueRecipient) bool { return r.Notice&kind == 0 })
-			for some := range slices.Chunk(of, maxReported) {
+			for _, some := range byReader(of) {
 				err := q.report(ctx, id, kind, some)
 				if err != nil && ctx.Err() == nil {
 					q.log.Warn("a report cannot be sent yet", "queue", id, "error", err)
@@ -73,6 +76,44 @@ func (q *reporter) sendSomeReports(ctx context.Context) bool {
 		}
 	}
 	return sent && !failed
+}
+
+// forPostmaster reports whether the sender must not hear about a recipient, and the postmaster does.
+func forPostmaster(r storage.QueueRecipient) bool { return r.Notify&storage.NotifyPostmaster != 0 }
+
+// byReader splits the recipients of a message into those of one report each. A postmaster hears
+// only about one domain.
+func byReader(recipients []storage.QueueRecipient) (reports [][]storage.QueueRecipient) {
+	groups := map[string][]storage.QueueRecipient{}
+	for _, r := range recipients {
+		key := ""
+		if forPostmaster(r) {
+			key = r.Domain
+		}
+		groups[key] = append(groups[key], r)
+	}
+	for _, group := range groups {
+		reports = slices.AppendSeq(reports, slices.Chunk(group, maxReported))
+	}
+	return reports
+}
+
+// reportReader is somebody who may get a report, and how its recipients have ended then.
+type reportReader struct{ address, end string }
+
+// readersOf returns who is to get the report about a recipient, in the order in which they are tried.
+func (q *reporter) readersOf(ctx context.Context, m storage.QueueMessage, kind storage.Notice,
+	r storage.QueueRecipient) ([]reportReader, error) {
+	if forPostmaster(r) {
+		postmaster, err := q.postmaster(ctx, r.Domain, addressDomain(m.Sender), q.cfg.Hostname)
+		return []reportReader{{postmaster, EndPostmaster}}, err
+	}
+	to, err := q.cfg.ReturnTo(ctx, m.Sender)
+	if err != nil || kind != storage.NoticeFailed {
+		return []reportReader{{to, EndReported}}, err
+	}
+	postmaster, err := q.postmaster(ctx, q.cfg.Hostname, addressDomain(m.Sender))
+	return []reportReader{{to, EndReported}, {postmaster, EndPostmaster}}, err
 }
 
 // report tells the sender of one message about some of its recipients, or, if nobody there can take the report, the postmaster.
@@ -90,20 +131,15 @@ func (q *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		ids[i], reports[i] = r.ID, storage.QueueReport{Recipient: r.ID, Notice: kind}
 		fmt.Fprintf(h, " %d", r.ID)
 	}
-	to, err := q.cfg.ReturnTo(ctx, m.Sender)
+	readers, err := q.readersOf(ctx, m, kind, recipients[0])
 	if err != nil {
 		return err
 	}
-	postmaster, err := q.postmaster(ctx, m.Sender)
-	if err != nil {
-		return err
-	}
-	readers := []struct{ address, end string }{{to, EndReported}, {postmaster, EndPostmaster}}
 	for _, reader := range readers {
-		if reader.address == "" || reader.end == EndPostmaster && kind != storage.NoticeFailed {
+		if reader.address == "" {
 			continue
 		}
-		report, err := q.compose(ctx, m, reader.address, kind, recipients)
+		report, err := q.compose(ctx, m, reader, kind, recipients)
 		if err != nil {
 			return err
 		}
@@ -121,6 +157,7 @@ func (q *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		q.log.Warn("a report cannot be delivered", "to", reader.address, "about", m.TraceID, "error", err)
 	}
 	if _, err = q.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids); err == nil {
+		q.log.Error("nobody can take a report", "about", m.TraceID, "action", actionOf(kind))
 		q.ended(kind, EndUntold, len(recipients))
 	}
 	return err
@@ -129,16 +166,16 @@ func (q *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 // refusesReport tells a reader who cannot take a report from a state that passes.
 func refusesReport(err error) bool {
 	switch storage.KindOf(err) {
-	case storage.KindOverQuota, storage.KindInvalid, storage.KindTooLarge, storage.KindNotFound:
+	case storage.KindInvalid, storage.KindTooLarge, storage.KindNotFound:
 		return true
 	}
 	return errors.Is(err, errNobody)
 }
 
-// postmaster is that of the hosted domain nearest to the host's name (RFC 5321 section 4.5.1), else
-// to the sender's; empty: there is none.
-func (q *reporter) postmaster(ctx context.Context, sender string) (string, error) {
-	for _, name := range []string{q.cfg.Hostname, sender[strings.LastIndexByte(sender, '@')+1:]} {
+// postmaster is that of the hosted domain nearest to the first name that has one (RFC 5321 section
+// 4.5.1); empty: there is none.
+func (q *reporter) postmaster(ctx context.Context, names ...string) (string, error) {
+	for _, name := range names {
 		for ; name != ""; _, name, _ = strings.Cut(name, ".") {
 			switch to, err := q.cfg.Store.Resolve(ctx, "postmaster@"+name); {
 			case err == nil && to.Known():

@@ -38,13 +38,17 @@ func (q *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*o
 }
 
 // compose makes the report (RFC 3464, and RFC 6533 where addresses need UTF-8).
-func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, to string,
+func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, reader reportReader,
 	kind storage.Notice, recipients []storage.QueueRecipient) (*mimeMessage, error) {
 	about, err := q.openOriginal(ctx, m)
 	if err != nil {
 		return nil, err
 	}
 	defer about.body.Close()
+	if forPostmaster(recipients[0]) {
+		m.Return = storage.ReturnHeaders // the text is for others
+	}
+	to := reader.address
 	utf8 := !isASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !isASCII(r.Address) })
 	until := m.Created.Add(q.cfg.Limits.Expire)
 	words := reportText{words: q.wordsFor(ctx, m, about), kind: kind, about: about.seen, created: m.Created, until: until, recipients: recipients, host: q.cfg.Hostname}
@@ -52,7 +56,11 @@ func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, to strin
 	out := &mimeMessage{from: "postmaster@" + q.cfg.Hostname, to: to, subject: words.subject(), hostname: q.cfg.Hostname, now: q.cfg.Now(),
 		kind: "multipart/report; report-type=delivery-status", auto: "auto-replied", utf8: utf8}
 	thread(out, about.seen)
-	out.text(words.text())
+	text := words.text()
+	if out.toPostmaster = reader.end == EndPostmaster; out.toPostmaster {
+		text = fmt.Sprintf(words.words.inPlaceOf, printable(m.Sender), m.TraceID) + "\n\n" + text
+	}
+	out.text(text)
 	status := "message/delivery-status"
 	if utf8 {
 		status = "message/global-delivery-status"

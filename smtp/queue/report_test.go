@@ -132,10 +132,7 @@ func TestEveryRecipientEnds(t *testing.T) {
 			return ""
 		}
 	})
-	full, err := f.CreateAccount(ctx, storage.NewAccount{Address: "full@example.org", Verifier: storage.Verifier{Salt: []byte("s"), Iterations: 4096, StoredKey: []byte("k"), ServerKey: []byte("v")}})
-	f.must(err)
-	f.must(f.SetQuota(ctx, full.Address, 1, 0))
-	_, err = f.CreateAlias(ctx, "postmaster@example.org", []string{"alice@example.org"})
+	_, err := f.CreateAlias(ctx, "postmaster@example.org", []string{"alice@example.org"})
 	f.must(err)
 	_, err = f.CreateAlias(ctx, "gone@example.org", []string{"elsewhere@example.net"})
 	f.must(err)
@@ -158,7 +155,7 @@ func TestEveryRecipientEnds(t *testing.T) {
 	})
 	want := map[string]int{}
 	seed := rand.New(rand.NewPCG(1, 2))
-	senders := []struct{ address, end string }{{"alice@example.org", EndReported}, {"full@example.org", EndPostmaster}, {"nobody@example.org", EndPostmaster},
+	senders := []struct{ address, end string }{{"alice@example.org", EndReported}, {"nobody@example.org", EndPostmaster},
 		{"gone@example.org", EndReported}, {"SRS0=x@example.org", EndReported}, {"", EndNullSender}}
 	for i := range 60 {
 		from := senders[seed.IntN(len(senders))]

@@ -14,17 +14,18 @@ import (
 
 // words are the texts of reports in one language.
 type words struct {
-	subjects map[storage.Notice]string // before the subject of the message
-	one      map[storage.Notice]string // of one recipient, %s
-	several  map[storage.Notice]string
-	ends     map[storage.Notice]string
-	causes   [causeDropped + 1]string
-	delays   map[cause]string // causeRefused stands for all others
-	attached string
-	subject  string
-	sent     string
-	date     string // layout of time.Format
-	details  string
+	subjects  map[storage.Notice]string // before the subject of the message
+	one       map[storage.Notice]string // of one recipient, %s
+	several   map[storage.Notice]string
+	ends      map[storage.Notice]string
+	causes    [causeDropped + 1]string
+	delays    map[cause]string // causeRefused stands for all others
+	attached  string
+	inPlaceOf string // to the postmaster, of the sender and the trace id
+	subject   string
+	sent      string
+	date      string // layout of time.Format
+	details   string
 }
 
 var english = words{
@@ -82,6 +83,8 @@ var english = words{
 		causeFull:        "The mailbox is full at the moment.",
 		causeUnreachable: "The mail system there is busy or cannot be reached at the moment.",
 	},
+	inPlaceOf: "As postmaster, you get this report in place of the sender <%s>. " +
+		"See 'trivet trace %s'.",
 	attached: "Your message is attached.",
 	subject:  "Subject: ",
 	sent:     "Sent: ",
@@ -148,6 +151,8 @@ var german = words{
 		causeFull:        "Das Postfach ist zurzeit voll.",
 		causeUnreachable: "Das dortige Mailsystem ist zurzeit überlastet oder nicht erreichbar.",
 	},
+	inPlaceOf: "Als Postmaster erhalten Sie diesen Bericht anstelle des Absenders <%s>. " +
+		"Siehe 'trivet trace %s'.",
 	attached: "Ihre Nachricht ist angehängt.",
 	subject:  "Betreff: ",
 	sent:     "Gesendet: ",

@@ -69,8 +69,12 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 // expired begins the reply of what was given up for its age.
 const expired = "not delivered in time; last: "
 
-// notice is n if the sender wants to hear of it. The null sender never does (RFC 5321 section 4.5.5).
+// notice is n if the sender wants to hear of it, or the postmaster is to. The null sender never does
+// (RFC 5321 section 4.5.5).
 func notice(m storage.QueueMessage, r storage.QueueRecipient, kind storage.Notify, n storage.Notice) storage.Notice {
+	if forPostmaster(r) && kind != storage.NotifySuccess {
+		return n
+	}
 	if m.Sender == "" || !r.Notify.Wants(kind) {
 		return 0
 	}

@@ -71,7 +71,7 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as way) (*route, *
 	if err != nil {
 		return nil, refuse(451, "4.3.0", "look up the route: %v", err)
 	}
-	if relay != nil && !relay.Sender {
+	if relay != nil && !relay.Sender && relay.Domain != "*" {
 		return q.relayRoute(r, relay)
 	}
 	if relay == nil && strings.HasPrefix(domain, "[") {

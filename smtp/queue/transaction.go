@@ -260,6 +260,7 @@ func (c *client) rcptLine(t *transaction, r storage.QueueRecipient) string {
 
 // path is an address as this server takes it.
 func (c *client) path(address string) string {
+	address = quoted(address)
 	if c.ext.smtpUTF8 {
 		return address
 	}
@@ -281,6 +282,18 @@ func notifyNames(n storage.Notify) string {
 	}
 	return strings.Join(names, ",")
 }
+
+// quoted restores the quotes of a local part that needs them: the directory keeps it without.
+func quoted(address string) string {
+	at := max(0, strings.LastIndexByte(address, '@'))
+	local := address[:at]
+	if !strings.ContainsAny(local, ` ()<>[]:;@\,"`) || local[0] == '"' && local[at-1] == '"' {
+		return address
+	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(local) + `"` + address[at:]
+}
+
+func addressDomain(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
 
 // asciiDomain writes the domain of an address in A-labels.
 func asciiDomain(address string) string {

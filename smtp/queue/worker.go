@@ -19,6 +19,9 @@ func (q *Queue) work(ctx context.Context, domain string) {
 	defer w.begun()
 	var err error
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
+		if ctx.Err() == nil {
+			q.log.Warn("the routes cannot be read", "error", err)
+		}
 		return
 	}
 	if len(w.senders) == 0 { // the usual way is that of nearly all: found before anything is taken
@@ -113,7 +116,8 @@ func (w *worker) run() {
 // sameMessage counts the first recipients that have the same message, up to most.
 func sameMessage(recipients []storage.QueueRecipient, most int) int {
 	n := 1
-	for n < len(recipients) && n < most && recipients[n].QueueID == recipients[0].QueueID {
+	for n < len(recipients) && n < most && recipients[n].QueueID == recipients[0].QueueID &&
+		recipients[n].Mailbox() == recipients[0].Mailbox() {
 		n++
 	}
 	return n
@@ -165,6 +169,9 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	if err != nil {
 		return releaseAll(recipients, now.Add(pollEvery)), false
 	}
+	if recipients[0].Mailbox() { // whatever route its domain has
+		return w.sendHere(recipients), false
+	}
 	w.leg = w.legOf(w.wayOf(m))
 	switch {
 	case w.ctx.Err() != nil:
@@ -179,10 +186,7 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		w.over = true
 		return releaseAll(recipients, now.Add(busyPause)), false
 	case w.route.local:
-		for _, r := range recipients {
-			results = append(results, w.result(r, "", w.deliverOne(r)))
-		}
-		return results, false
+		return w.sendHere(recipients), false
 	}
 	t, err := w.transaction(m, recipients)
 	if err == nil {
@@ -214,6 +218,8 @@ func releaseAll(recipients []storage.QueueRecipient, next time.Time) []storage.Q
 
 // replyAll gives all recipients the same reply, which no host has said.
 func (w *worker) replyAll(recipients []storage.QueueRecipient, said reply) []storage.QueueResult {
+	w.q.log.Info("message not sent", "queue", recipients[0].QueueID, "domain", w.domain,
+		"recipients", len(recipients), "reply", said.String())
 	results := make([]storage.QueueResult, len(recipients))
 	for i, r := range recipients {
 		results[i] = w.result(r, "", said)

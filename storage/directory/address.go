@@ -56,21 +56,30 @@ func isLettersAndDigits(name string) bool {
 // compares: the local part in NFC and lower case, unquoted where it was quoted, and the domain as
 // [CanonicalDomain] gives it.
 func CanonicalAddress(address string) (local, domain string, err error) {
-	i := strings.LastIndexByte(address, '@')
-	if i < 1 || !utf8.ValidString(address) {
-		return "", "", engine.Fail("address "+engine.Quote(address), engine.KindInvalid,
-			"use the form user@domain")
-	}
-	if domain, err = CanonicalDomain(address[i+1:]); err != nil {
+	if local, domain, err = splitAddress(address, CanonicalDomain); err != nil {
 		return "", "", err
 	}
-	local = strings.ToLower(norm.NFC.String(unquoteLocal(address[:i])))
 	if local == "" || len(local) > MaxLocalPart || len(local)+1+len(domain) > MaxAddress ||
 		engine.HasControl(local) {
 		return "", "", engine.Fail("address "+engine.Quote(address), engine.KindInvalid,
 			"the part before the @ has 1 to 64 printable characters")
 	}
 	return local, domain, nil
+}
+
+// splitAddress returns the compared forms of an address's parts, without checking the local part.
+func splitAddress(
+	address string, canonicalDomain func(string) (string, error),
+) (local, domain string, err error) {
+	i := strings.LastIndexByte(address, '@')
+	if i < 1 || !utf8.ValidString(address) {
+		return "", "", engine.Fail("address "+engine.Quote(address), engine.KindInvalid,
+			"use the form user@domain")
+	}
+	if domain, err = canonicalDomain(address[i+1:]); err != nil {
+		return "", "", err
+	}
+	return strings.ToLower(norm.NFC.String(unquoteLocal(address[:i]))), domain, nil
 }
 
 // Canonical is CanonicalAddress as one string.
@@ -84,11 +93,15 @@ func Canonical(address string) (string, error) {
 // refused, so that "ann,bob@example.org" never becomes an account; a local part in quotes may be
 // anything, and keeps them.
 func WrittenAddress(written string) (string, error) {
+	return cleanAddress(written, CanonicalAddress)
+}
+
+func cleanAddress(written string, split func(string) (string, string, error)) (string, error) {
 	address := strings.TrimSpace(written)
 	if len(address) > len(mailto) && strings.EqualFold(address[:len(mailto)], mailto) {
 		address = strings.TrimSpace(address[len(mailto):])
 	}
-	local, domain, err := CanonicalAddress(address)
+	local, domain, err := split(address)
 	if err != nil || isDotAtom(local) {
 		return local + "@" + domain, err
 	}
@@ -99,7 +112,7 @@ func WrittenAddress(written string) (string, error) {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(local) + `"@` + domain, nil
 }
 
-// NewAddress is canonical for what a person has just written. All that is kept goes through it.
+// NewAddress is canonical for what a person has just written. Every new name here goes through it.
 func NewAddress(written string) (string, error) {
 	address, err := WrittenAddress(written)
 	if err != nil {
@@ -109,18 +122,6 @@ func NewAddress(written string) (string, error) {
 }
 
 const mailto = "mailto:"
-
-// newAddresses are several of them, sorted, each once.
-func newAddresses(written []string) ([]string, error) {
-	out := make([]string, len(written))
-	for i, a := range written {
-		var err error
-		if out[i], err = NewAddress(a); err != nil {
-			return nil, err
-		}
-	}
-	return uniqueTexts(out), nil
-}
 
 // isDotAtom reports whether a local part needs no quotes (RFC 5322 section 3.2.3, RFC 6531 section
 // 3.3). Dots may stand anywhere: some systems have such addresses.

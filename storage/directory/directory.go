@@ -10,8 +10,8 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxAliasTargets bounds the targets of one alias, MaxAliasDepth how many aliases may follow one
-// another, MaxAliasAccounts what one address expands to.
+// MaxAliasTargets bounds the targets of one alias, MaxAliasDepth how many aliases [Owner] follows,
+// MaxAliasAccounts how many accounts it looks at.
 const (
 	MaxAliasTargets  = 100
 	MaxAliasDepth    = 8
@@ -247,7 +247,7 @@ func (s *Store) createAlias(
 		return Alias{},
 			engine.Fail("create alias "+address, engine.KindInvalid, "give 1 to 100 targets")
 	}
-	if targets, err = newAddresses(targets); err != nil {
+	if targets, err = newRecipients(targets); err != nil {
 		return Alias{}, err
 	}
 	a := Alias{Address: address, Targets: targets,

@@ -29,7 +29,7 @@ func (s *Store) SetForward(ctx context.Context, f Forward) error {
 		return engine.Fail("forward "+engine.Quote(f.Address), engine.KindTooLarge,
 			fmt.Sprintf("mail goes to at most %d addresses", MaxForwards))
 	}
-	targets, err := newAddresses(f.Targets)
+	targets, err := newRecipients(f.Targets)
 	if err != nil {
 		return err
 	}

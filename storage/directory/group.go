@@ -169,13 +169,13 @@ func (s *Store) setGroup(ctx context.Context, g Group, isNew bool) error {
 	}
 	body := setGroup{Address: address, Name: g.Name, Senders: g.Senders,
 		SendAs: g.SendAs, New: isNew}
-	if body.Owner, err = NewAddress(g.Owner); err != nil {
+	if body.Owner, err = NewRecipient(g.Owner); err != nil {
 		return err
 	}
-	if body.Members, err = newAddresses(g.Members); err != nil {
+	if body.Members, err = newRecipients(g.Members); err != nil {
 		return err
 	}
-	if body.Listed, err = newAddresses(g.Listed); err != nil {
+	if body.Listed, err = newRecipients(g.Listed); err != nil {
 		return err
 	}
 	return s.engine.Decide(ctx, kindSetGroup, body)

@@ -42,7 +42,7 @@ func (s *Store) SetDomainPolicy(ctx context.Context, d Domain) error {
 		}
 	}
 	if d.CatchAll != "" {
-		if p.CatchAll, err = NewAddress(d.CatchAll); err != nil {
+		if p.CatchAll, err = NewRecipient(d.CatchAll); err != nil {
 			return err
 		}
 	}

@@ -32,17 +32,22 @@ func (r Recipient) Known() bool {
 	return len(r.Accounts) > 0 || len(r.Remote) > 0 || len(r.Groups) > 0
 }
 
+// Full reports whether mail of some size has nowhere to go but mailboxes that lack room for it.
+func (r Recipient) Full(size int64) bool {
+	return len(r.Accounts) > 0 && len(r.Remote)+len(r.Groups) == 0 &&
+		!slices.ContainsFunc(r.Accounts, func(a Account) bool { return !a.Over(size) })
+}
+
 // Resolve says where mail for an address goes. The account, alias or group of that name comes
 // first; then what the domain says: that it is an alias of another, that the local part has a
 // detail, that there is a catch-all. That the domain is not hosted here, or nobody has the address,
 // is no error. Of an account without a quota, what it uses may be out of date. The result is
 // shared: do not change it.
 func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) {
-	local, domain, err := CanonicalAddress(address)
+	address, err := CanonicalRecipient(address)
 	if err != nil {
 		return Recipient{}, err
 	}
-	address = local + "@" + domain
 	version := s.generation.Load()
 	if r, ok := s.resolved.Lookup(version, address); ok {
 		return r, nil
@@ -54,7 +59,7 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 			return err
 		}
 		var err error
-		r.out.Local, err = c.Row("SELECT 1 FROM domain WHERE name = ?", nil, domain)
+		r.out.Local, err = c.Row("SELECT 1 FROM domain WHERE name = ?", nil, DomainOf(address))
 		return err
 	})
 	if err != nil {
@@ -88,14 +93,19 @@ type resolver struct {
 	out  Recipient
 
 	ownersOnly bool // forwards and the members of groups are not followed
+	// members are the direct members of the groups met so far; nil: it expands no group.
+	members map[string]bool
 }
 
-func (r *resolver) full() bool { return len(r.out.Accounts)+len(r.out.Remote) >= MaxAliasAccounts }
+// exhausted bounds the search for an owner, which is part of apply. Mail goes to everybody.
+func (r *resolver) exhausted(depth int) bool {
+	return depth > MaxAliasDepth || len(r.out.Accounts)+len(r.out.Remote) >= MaxAliasAccounts
+}
 
 // follow adds where mail for an address goes, and reports whether that is anywhere. owns: whoever
 // has the address has the one that was asked for.
 func (r *resolver) follow(address string, depth int, owns bool) (found bool, err error) {
-	if r.seen[address] || depth > MaxAliasDepth || r.full() || r.ownersOnly && !owns {
+	if r.seen[address] || r.ownersOnly && (!owns || r.exhausted(depth)) {
 		return true, nil
 	}
 	r.seen[address] = true
@@ -171,22 +181,19 @@ func (r *resolver) group(address string, depth int, _ bool) (bool, error) {
 	if err := g.readAddresses(r.c); err != nil {
 		return true, err
 	}
-	members := resolver{c: r.c, seen: map[string]bool{address: true}}
-	if err := members.followAll(g.Members, depth, false); err != nil {
+	if r.members != nil {
+		return true, r.followMembers(g, depth)
+	}
+	all := resolver{c: r.c, seen: map[string]bool{address: true}, members: map[string]bool{}}
+	if err := all.followMembers(g, depth); err != nil {
 		return true, err
 	}
-	accounts, remote := members.out.Accounts, members.out.Remote
-	for _, address := range remote {
-		if _, direct := slices.BinarySearch(g.Members, address); direct {
+	g.Accounts, g.Remote = uniqueAccounts(all.out.Accounts), uniqueTexts(all.out.Remote)
+	for _, address := range g.Remote {
+		if all.members[address] {
 			g.Subscribed = append(g.Subscribed, address)
 		}
 	}
-	for _, inner := range members.out.Groups {
-		accounts, remote = append(accounts, inner.Accounts...), append(remote, inner.Remote...)
-		g.Subscribed = append(g.Subscribed, inner.Subscribed...)
-	}
-	g.Accounts, g.Remote = uniqueAccounts(accounts), uniqueTexts(remote)
-	g.Subscribed = uniqueTexts(g.Subscribed)
 	r.out.Groups = append(r.out.Groups, g)
 	if g.SendAs {
 		for _, a := range g.Accounts {
@@ -194,6 +201,13 @@ func (r *resolver) group(address string, depth int, _ bool) (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+func (r *resolver) followMembers(g Group, depth int) error {
+	for _, member := range g.Members {
+		r.members[member] = true
+	}
+	return r.followAll(g.Members, depth, false)
 }
 
 func uniqueAccounts(list []Account) []Account {

@@ -91,7 +91,7 @@ func (s *filtering) SetFilters(ctx context.Context, account int64, filters []Fil
 		}
 		row := filterRow{From: f.From, To: f.To, Subject: f.Subject, Mailbox: f.Mailbox}
 		if f.Forward != "" {
-			address, err := directory.NewAddress(f.Forward)
+			address, err := directory.NewRecipient(f.Forward)
 			if err != nil {
 				return err
 			}

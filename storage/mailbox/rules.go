@@ -64,7 +64,7 @@ func checkRule(r rule.Rule) (err error) {
 		case rule.Label:
 			_, err = canonicalKeywords([]string{a.Value})
 		case rule.Forward:
-			_, err = directory.NewAddress(a.Value)
+			_, err = directory.NewRecipient(a.Value)
 		}
 		if err != nil {
 			return err

@@ -36,6 +36,8 @@ type Delivery struct {
 	Verdicts []spam.SpamVerdict
 	// Proved is the domain of the author, if DMARC or a login has authenticated it.
 	Proved string
+	// Overflow says what becomes of copies for full mailboxes; nil: one refuses the delivery.
+	Overflow *Overflow
 }
 
 // QueueReport says that a delivery reports a recipient of the queue to its sender.
@@ -64,8 +66,17 @@ type (
 )
 
 // Deliver puts a message into INBOX of each recipient and into the queue for those elsewhere, or
-// refuses it for all of them. KindNotFound: a recipient is gone; KindOverQuota: one has no room.
+// refuses it for all of them. KindNotFound: a recipient is gone; KindOverQuota: one has no room,
+// and its copy may not wait (see [Overflow]).
 func (s *Store) Deliver(ctx context.Context, d Delivery) (Delivered, error) {
+	done, err := s.DeliverAll(ctx, []Delivery{d})
+	if err != nil {
+		return Delivered{}, err
+	}
+	return done[0], nil
+}
+
+func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	d, accounts, filings, err := s.arranged(ctx, d)
 	if err != nil {
 		return Delivered{}, err

@@ -14,12 +14,7 @@ import (
 	"trivet/storage/spam"
 )
 
-const (
-	opDispatch = "deliver"
-	// maxRecipient is the longest address that is queued, in bytes: a quoted local part may have a
-	// backslash before each of its own.
-	maxRecipient = 2 + 2*directory.MaxLocalPart + 1 + directory.MaxDomain
-)
+const opDispatch = "deliver"
 
 type (
 	dispatch struct {
@@ -177,7 +172,7 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 		return nil, engine.Fail("queue message", engine.KindTooLarge,
 			fmt.Sprintf("a message goes to at most %d remote recipients", MaxOutbound))
 	}
-	if len(o.Sender) > maxRecipient || len(o.EnvelopeID) > MaxEnvelopeID {
+	if len(o.Sender) > directory.MaxRecipient || len(o.EnvelopeID) > MaxEnvelopeID {
 		return nil, engine.Fail("queue message", engine.KindInvalid,
 			"the sender or the envelope id is too long")
 	}
@@ -215,16 +210,12 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 // destinationOf is the domain of an address that is not ours, or its literal.
 func destinationOf(address string) (string, error) {
 	at := strings.LastIndexByte(address, '@')
-	if at < 1 || len(address) > maxRecipient || engine.HasControl(address) ||
+	if at < 1 || len(address) > directory.MaxRecipient || engine.HasControl(address) ||
 		strings.ContainsAny(address[at+1:], " <>") {
 		return "", engine.Fail("queue recipient "+engine.Quote(address), engine.KindInvalid,
 			"use the form user@domain")
 	}
-	domain := address[at+1:]
-	if strings.HasPrefix(domain, "[") && strings.HasSuffix(domain, "]") {
-		return strings.ToLower(domain), nil // RFC 5321 section 4.1.3
-	}
-	return directory.CanonicalDomain(domain)
+	return directory.RecipientDomain(address[at+1:])
 }
 
 // applyDispatch delivers to mailboxes and queues for others, all or nothing.

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -34,6 +35,21 @@ func (b dispatchAll) Layout() uint8 {
 // itself and an error may leave the first ones delivered: their own ids keep a repetition from
 // doing it twice.
 func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, error) {
+	// Quotas are read only after a refusal, which is rare. Another delivery may take the room that
+	// was found, hence several attempts.
+	const attempts = 5
+	done, err := s.deliverAll(ctx, all)
+	for n := 1; n < attempts && err != nil && engine.KindOf(err) == engine.KindOverQuota; n++ {
+		queued, readErr := s.queueOverflow(ctx, all)
+		if queued == nil {
+			return done, cmp.Or(readErr, err)
+		}
+		done, err = s.deliverAll(ctx, queued)
+	}
+	return done, err
+}
+
+func (s *Store) deliverAll(ctx context.Context, all []Delivery) ([]Delivered, error) {
 	outbound, inline := 0, 0
 	ids := make([]string, len(all))
 	for i, d := range all {
@@ -49,7 +65,7 @@ func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 		inline > mailbox.MaxAppendBytes || !s.engine.Allows(kindDispatchAll, 1) {
 		return s.deliverEach(ctx, all)
 	}
-	body, err := s.Batch(ctx, all)
+	body, err := s.batch(ctx, all)
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +85,17 @@ type Batch = dispatchAll
 
 // Batch settles deliveries for a command.
 func (s *Store) Batch(ctx context.Context, all []Delivery) (Batch, error) {
+	if len(all) > 0 {
+		if queued, err := s.queueOverflow(ctx, all); err != nil {
+			return Batch{}, err
+		} else if queued != nil {
+			all = queued
+		}
+	}
+	return s.batch(ctx, all)
+}
+
+func (s *Store) batch(ctx context.Context, all []Delivery) (Batch, error) {
 	body := Batch{Messages: make([]dispatch, len(all))}
 	for i, d := range all {
 		d, accounts, filings, err := s.arranged(ctx, d)
@@ -92,7 +119,7 @@ func (b dispatchAll) Apply(t *engine.Tx) error {
 func (s *Store) deliverEach(ctx context.Context, all []Delivery) ([]Delivered, error) {
 	var done []Delivered
 	for _, d := range all {
-		one, err := s.Deliver(ctx, d)
+		one, err := s.deliver(ctx, d)
 		if err != nil {
 			return done, err
 		}

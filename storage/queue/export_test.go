@@ -1,9 +1,11 @@
 package queue
 
+import "trivet/storage/directory"
+
 // What the tests, which go through a whole store, need from inside.
 
 const (
-	MaxRecipient = maxRecipient
+	MaxRecipient = directory.MaxRecipient
 )
 
 type (

@@ -69,10 +69,13 @@ func (s *Store) RemoveRoute(ctx context.Context, domain string, sender bool) err
 
 // routeDomain is what a route is for, as it is written down.
 func routeDomain(domain string, sender bool) (string, error) {
-	if domain == "*" && !sender {
+	switch {
+	case sender:
+		return directory.CanonicalDomain(domain)
+	case domain == "*":
 		return domain, nil
 	}
-	return directory.CanonicalDomain(domain)
+	return directory.RecipientDomain(domain)
 }
 
 func routeKind(sender bool) *engine.Command {

@@ -46,10 +46,12 @@ const (
 	EventRetried   // an operator has it tried again
 	EventDropped   // an operator took it out of the queue
 	EventForwarded // it is sent on for an address here; of the trail, too
+	// a report was made, but the sender does not have it; stored as EventReported
+	EventNotice
 )
 
 var eventNames = [...]string{"", "received", "delivered", "queued", "sent", "deferred", "failed",
-	"lost", "reported", "held", "retried", "dropped", "forwarded"}
+	"lost", "reported", "held", "retried", "dropped", "forwarded", "notice"}
 
 func (k EventKind) String() string {
 	if int(k) < len(eventNames) {
@@ -262,7 +264,8 @@ func (r *TrailRow) begun() (events []Event) {
 
 // Steps are what happened to it after that.
 func (r *TrailRow) Steps(c *engine.Conn) (events []Event, err error) {
-	err = c.Rows(`SELECT at, node, kind, address, remote, reply FROM event WHERE trail = ?
+	var ids []int64
+	err = c.Rows(`SELECT at, node, kind, address, remote, reply, id FROM event WHERE trail = ?
 		ORDER BY id LIMIT ?`, func(st *sqlite.Stmt) bool {
 		if r.only != nil && !r.only[st.ColumnText(3)] {
 			return true
@@ -270,8 +273,14 @@ func (r *TrailRow) Steps(c *engine.Conn) (events []Event, err error) {
 		events = append(events, Event{At: engine.Millis(st.ColumnInt64(0)), Node: st.ColumnText(1),
 			Kind:    EventKind(st.ColumnInt64(2)),
 			Address: st.ColumnText(3), Remote: st.ColumnText(4), Text: st.ColumnText(5)})
+		ids = append(ids, st.ColumnInt64(6))
 		return true
 	}, r.Trail, maxTraceEvents)
+	for i, e := range events {
+		if e.Kind == EventReported && err == nil {
+			events[i], err = checkReported(c, ids[i], e)
+		}
+	}
 	return events, err
 }
 

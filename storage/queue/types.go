@@ -33,13 +33,21 @@ const (
 // and delays.
 type Notify uint8
 
-// The values of NOTIFY. Never stands alone.
+// The values of NOTIFY, of which Never stands alone, and flags of our own. Apply only stores them.
 const (
 	NotifyNever Notify = 1 << iota
 	NotifySuccess
 	NotifyFailure
 	NotifyDelay
+	// NotifyPostmaster, with NotifyNever, sends reports to the postmaster in place of the sender.
+	NotifyPostmaster
+
+	flagMailbox // see [QueueRecipient.Mailbox]
+	flagJunk    // see [QueueRecipient.Junk]
 )
+
+// Reports returns n without the flags that concern one recipient alone.
+func (n Notify) Reports() Notify { return n &^ (flagMailbox | flagJunk) }
 
 // Wants reports whether the sender wants reports of kind k.
 func (n Notify) Wants(k Notify) bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -69,9 +70,21 @@ func (f *groupFlags) apply(cmd *cobra.Command, g *storage.Group, all bool) error
 	return nil
 }
 
-// addressArguments checks several addresses that are to be kept.
+// addressArguments checks an address here and the recipients that follow it.
 func addressArguments(args []string) ([]string, error) {
-	return checkedArguments(args, cli.NewAddressArgument)
+	if _, err := cli.NewAddressArgument(args[0]); err != nil {
+		return nil, err
+	}
+	return checkedArguments(args, cli.RecipientArgument)
+}
+
+// memberArgument returns an address in the form that a group keeps.
+func memberArgument(address string) (string, error) {
+	member, err := storage.CanonicalRecipient(address)
+	if err != nil {
+		return "", config.Usagef("%w", err)
+	}
+	return member, nil
 }
 
 func checkedArguments(args []string, check func(string) (string, error)) ([]string, error) {
@@ -128,11 +141,11 @@ func (c addressCommands) groupSetCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		joining, err := addressArguments(*join)
+		joining, err := checkedArguments(*join, cli.RecipientArgument)
 		if err != nil {
 			return err
 		}
-		leaving, err := checkedArguments(*leave, cli.AddressArgument)
+		leaving, err := checkedArguments(*leave, memberArgument)
 		if err != nil {
 			return err
 		}

@@ -24,6 +24,15 @@ func NewAddressArgument(address string) (string, error) {
 	return written, nil
 }
 
+// RecipientArgument checks an address that mail is to go to, here or elsewhere.
+func RecipientArgument(address string) (string, error) {
+	written, err := storage.WrittenRecipient(address)
+	if err != nil {
+		return "", config.Usagef("%w", err)
+	}
+	return written, nil
+}
+
 // DomainArgument checks a domain before anybody is asked.
 func DomainArgument(name string) (control.Named, error) {
 	canonical, err := storage.CanonicalDomain(name)

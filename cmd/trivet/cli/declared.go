@@ -142,6 +142,8 @@ func (c *Invocation) value(p parameter, text string) (any, error) {
 	case strings.HasSuffix(p.argument, "DOMAIN"):
 		domain, err := DomainArgument(text)
 		return domain.Name, err
+	case p.is("recipient"):
+		return RecipientArgument(text)
 	case p.is("new"):
 		return NewAddressArgument(text)
 	case p.argument == "ADDRESS":

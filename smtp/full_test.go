@@ -1,0 +1,123 @@
+package smtp
+
+import (
+	"strings"
+	"testing"
+
+	"trivet/storage"
+)
+
+// withFullMember has an alias and a group of alice and bob, whose mailbox has some bytes left.
+func withFullMember(t *testing.T, room int64) *mailHouse {
+	h := newMailHouse(t, nil)
+	both := []string{"alice@example.org", "bob@example.org"}
+	_, err := h.store.CreateAlias(t.Context(), "office@example.org", both)
+	h.must(err)
+	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
+		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))
+	h.must(h.store.SetQuota(t.Context(), "bob@example.org", room, 0))
+	return h
+}
+
+func TestFullMailboxBlocksNobodyElse(t *testing.T) {
+	const text = "From: alice@example.org\r\nSubject: minutes\r\n\r\nx"
+	for _, c := range []struct {
+		from, to string
+		told     string // of a failure; empty: the postmaster
+	}{
+		{"ann@shop.test", "office@example.org", ""},
+		{"", "office@example.org", ""},
+		{"ann@shop.test", "alice@example.org bob@example.org", ""},
+		{"ann@shop.test", "team@example.org", "owner@far.example"},
+		{"", "team@example.org", ""},
+		{"alice@example.org", "office@example.org", "alice@example.org"},
+		{"alice@example.org", "team@example.org", "owner@far.example"},
+	} {
+		t.Run(c.from+" "+c.to, func(t *testing.T) {
+			h := withFullMember(t, 10)
+			talk := h.fromOutside
+			if c.from == "alice@example.org" {
+				talk = h.session
+			}
+			command := strings.Replace(send(c.from, c.to, text), "\r\nSubject",
+				"\r\nMessage-ID: <1@x>\r\nSubject", 1)
+			for range 2 { // a repetition makes no second copy
+				if got := talk(t, command); !strings.HasSuffix(got, "250 354 250") {
+					t.Fatal(got)
+				}
+			}
+			if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
+				t.Errorf("alice has %d messages", n)
+			}
+			if got := h.addresses(t); got != "bob@example.org" {
+				t.Fatalf("queued for %q", got)
+			}
+			waiting, told := h.last(t), ""
+			if waiting.Notify.Wants(storage.NotifyFailure) {
+				told = waiting.Message.Sender
+			} else if waiting.Notify&storage.NotifyPostmaster == 0 {
+				told = "nobody"
+			}
+			if told != c.told {
+				t.Errorf("a failure is reported to %q, want %q", told, c.told)
+			}
+		})
+	}
+}
+
+func TestFullMailboxAloneIsRefused(t *testing.T) {
+	h := withFullMember(t, 10)
+	text := send("ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
+	if got := h.fromOutside(t, text); got != "250 250 354 452" || len(h.queued(t)) != 0 {
+		t.Errorf("%s, and %d are queued", got, len(h.queued(t)))
+	}
+	const declared = "MAIL FROM:<ann@shop.test> SIZE=100\r\nRCPT TO:<bob@example.org>\r\n" +
+		"RCPT TO:<office@example.org>\r\n"
+	if got := h.fromOutside(t, declared); got != "250 452 250" {
+		t.Errorf("with SIZE: %s", got)
+	}
+	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org",
+		Targets: []string{"me@far.example"}, Keep: true}))
+	if got := h.fromOutside(t, declared); got != "250 250 250" {
+		t.Errorf("with a forward and SIZE: %s", got)
+	}
+	h.accepts(t, "ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
+	if got := h.addresses(t); got != "bob@example.org me@far.example" {
+		t.Errorf("with a forward, queued for %q", got)
+	}
+}
+
+func TestRoomForOneOfTwoCopies(t *testing.T) {
+	h := withFullMember(t, 0)
+	h.must(h.store.SetQuota(t.Context(), "bob@example.org", 0, 1))
+	h.accepts(t, "ann@shop.test", "office@example.org team@example.org", "Subject: x\r\n\r\nx")
+	if n := len(inbox(t, h.store, "bob@example.org")); n != 1 || len(h.queued(t)) != 1 {
+		t.Errorf("bob has %d messages, and %d wait", n, len(h.queued(t)))
+	}
+}
+
+func TestNoReportOfSuccessForFullMailbox(t *testing.T) {
+	h := withFullMember(t, 10)
+	got := h.session(t, "MAIL FROM:<alice@example.org>\r\nRCPT TO:<alice@example.org>\r\n"+
+		"RCPT TO:<Bob@example.org> NOTIFY=SUCCESS\r\nDATA\r\nSubject: x\r\n\r\nx\r\n.\r\n")
+	if got != "250 250 250 354 250" {
+		t.Fatal(got)
+	}
+	queue := h.queued(t)
+	if len(queue) != 1 || queue[0].Notice != 0 || !queue[0].Notify.Wants(storage.NotifySuccess) {
+		t.Errorf("queued: %+v", queue)
+	}
+}
+
+func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
+	h := newMailHouse(t, nil)
+	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
+	h.must(err)
+	h.must(h.store.SetFilters(t.Context(), bob.ID,
+		[]storage.Filter{{Subject: "order", Forward: "gone@example.org"}}))
+	h.accepts(t, "ann@shop.test", bob.Address, "Subject: order\r\n\r\nx")
+	if e := h.last(t); e.Address != "gone@example.org" || e.Notify.Wants(storage.NotifyFailure) ||
+		e.Notify&storage.NotifyPostmaster == 0 {
+		t.Errorf("queued: %+v", e)
+	}
+}

@@ -1,0 +1,73 @@
+package directory
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"trivet/storage/engine"
+)
+
+// The rules of address.go limit the names that are given out here. Those of this file are for
+// addresses that mail comes from or goes to, which other systems have chosen.
+
+// MaxRecipient is the longest such address, in bytes. It leaves room for a sender of the greatest
+// length that SMTP accepts to be rewritten for a forward.
+const MaxRecipient = 900
+
+// foreignDomain matches names in use that IDNA refuses, such as mail_out.example.org, and address
+// literals (RFC 5321 section 4.1.3).
+var foreignDomain = regexp.MustCompile(
+	`^(` + foreignLabel + `\.)*` + foreignLabel + `$|^\[[0-9A-Za-z:.]+\]$`)
+
+const foreignLabel = `\w([\w-]{0,61}\w)?`
+
+// RecipientDomain is [CanonicalDomain] for the domain of any recipient.
+func RecipientDomain(name string) (string, error) {
+	domain, err := CanonicalDomain(name)
+	if err != nil && len(name) <= MaxDomain && foreignDomain.MatchString(name) {
+		return strings.ToLower(name), nil
+	}
+	return domain, err
+}
+
+// CanonicalRecipient is [Canonical] for the address of any recipient.
+func CanonicalRecipient(address string) (string, error) {
+	local, domain, err := splitRecipient(address)
+	return local + "@" + domain, err
+}
+
+func splitRecipient(address string) (local, domain string, err error) {
+	local, domain, err = splitAddress(address, RecipientDomain)
+	if err == nil && (local == "" || len(address) > MaxRecipient || engine.HasControl(local)) {
+		return "", "", engine.Fail("address "+engine.Quote(address), engine.KindInvalid,
+			fmt.Sprintf("use the form user@domain, in at most %d printable characters", MaxRecipient))
+	}
+	return local, domain, err
+}
+
+// WrittenRecipient is [WrittenAddress] for the address of any recipient.
+func WrittenRecipient(written string) (string, error) {
+	return cleanAddress(written, splitRecipient)
+}
+
+// NewRecipient is [NewAddress] for the target of an alias, a forward or a rule, or a group's member.
+func NewRecipient(written string) (string, error) {
+	address, err := WrittenRecipient(written)
+	if err != nil {
+		return "", err
+	}
+	return CanonicalRecipient(address)
+}
+
+// newRecipients returns the results of [NewRecipient], sorted and without duplicates.
+func newRecipients(written []string) ([]string, error) {
+	out := make([]string, len(written))
+	for i, a := range written {
+		var err error
+		if out[i], err = NewRecipient(a); err != nil {
+			return nil, err
+		}
+	}
+	return uniqueTexts(out), nil
+}

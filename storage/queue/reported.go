@@ -1,0 +1,54 @@
+package queue
+
+import (
+	"strings"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/storage/engine"
+)
+
+// The values of [Trail.Via] for a delivery status notification.
+const (
+	ViaReport           = "report"
+	ViaPostmasterReport = "report to the postmaster"
+)
+
+// checkReported returns an event of [EventReported] as one of [EventNotice] unless the report has
+// reached the sender. Apply records the event when the report is made, and that may still have to
+// pass the queue. The report's trail is from the same command, so it is the last before the event.
+func checkReported(c *engine.Conn, id int64, e Event) (Event, error) {
+	var report TrailRow
+	_, err := c.Row("SELECT "+TrailColumns+" FROM trail t WHERE t.id < ? AND t.id >= ? "+
+		"ORDER BY t.id DESC LIMIT 1", func(st *sqlite.Stmt) { report = ScanTrail(st) },
+		id, id-id%engine.IDsPerCommand)
+	if err != nil {
+		return e, err
+	}
+	state := ""
+	switch {
+	case report.Via == ViaPostmasterReport:
+		state = "goes to the postmaster, not to the sender"
+	case report.Delivered == "" && report.Queued != "":
+		state, err = report.undelivered(c)
+	}
+	if state != "" {
+		e.Kind, e.Text = EventNotice, e.Text+"; the report "+state+"; trace "+report.ID
+	}
+	return e, err
+}
+
+// undelivered says why no queued recipient has the message; empty: one has it.
+func (r *TrailRow) undelivered(c *engine.Conn) (string, error) {
+	sent, ended := 0, 0
+	_, err := c.Row("SELECT total(kind = ?), total(kind IN (?, ?)) FROM event WHERE trail = ?",
+		func(st *sqlite.Stmt) { sent, ended = st.ColumnInt(0), st.ColumnInt(1) },
+		int64(EventSent), int64(EventFailed), int64(EventDropped), r.Trail)
+	switch {
+	case sent > 0:
+		return "", err
+	case ended > strings.Count(r.Queued, "\n"):
+		return "could not be delivered", err
+	}
+	return "waits in the queue", err
+}
