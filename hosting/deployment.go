@@ -31,6 +31,11 @@ type Deployment struct {
 	Config *rules.Config
 	// App is "app.ts" or "app.js"; empty: it has no application.
 	App string
+	// Refusal is why an upload of these files is refused: they have server code that is not run. A
+	// deployment that an earlier release has stored is shown without that code.
+	Refusal error
+	// Notes name files that have no effect, for who deploys.
+	Notes []string
 
 	redirects rules.Redirects
 	headers   rules.Headers
@@ -56,7 +61,9 @@ func Interpret(files map[string]storage.SiteFile, read ReadFile) (d *Deployment,
 	); err != nil {
 		return nil, err
 	}
-	d.publish(root)
+	if err := d.publish(root, read); err != nil {
+		return nil, err
+	}
 	for _, r := range d.redirects {
 		if r.Proxies() {
 			d.relays[r] = &rules.Rule{Proxy: []string{r.Origin.String()},
@@ -77,6 +84,9 @@ func (d *Deployment) has(name string) bool {
 
 // either finds a file in the folder that is served, or beside it.
 func (d *Deployment) either(root, name string) string {
+	if root != "" && d.has(root+name) && d.has(name) {
+		d.Notes = append(d.Notes, name+" is not read, because there is "+root+name)
+	}
 	if d.has(root + name) {
 		return root + name
 	}
@@ -128,22 +138,35 @@ func (d *Deployment) checkLayout(root string) error {
 	return nil
 }
 
-var neverServed = regexp.MustCompile(
-	`(?i)^(_redirects|_headers|migrations/.*\.sql|(.*/)?site\.toml|` +
-		`.*\.(php\d?|phtml)(~|\.(bak|old|orig|save))?)$`)
+var (
+	neverServed = regexp.MustCompile(
+		`(?i)^(_redirects|_headers|migrations/.*\.sql|(.*/)?site\.toml)$`)
+	phpSource = regexp.MustCompile(`(?i)\.(php\d?|phtml)(~|\.(bak|old|orig|save))?$`)
+)
 
-func (d *Deployment) publish(root string) {
+func (d *Deployment) publish(root string, read ReadFile) error {
 	if d.App != "" { // any other file may be one of its sources
 		root = publicFolder
 	}
-	public := map[string]storage.SiteFile{}
-	for name, file := range d.Stored {
-		name, within := strings.CutPrefix(name, root)
-		if within && !archive.Hidden(name) && !neverServed.MatchString(name) {
+	withheld, err := d.findServerCode(root, read)
+	public, php := map[string]storage.SiteFile{}, 0
+	for stored, file := range d.Stored {
+		switch name, within := strings.CutPrefix(stored, root); {
+		case !within, withheld[stored], archive.Hidden(name), neverServed.MatchString(name):
+		case workerBuild.MatchString(name):
+		case wranglerFile.MatchString(name) && (root == "" || !strings.Contains(name, "/")):
+		case phpSource.MatchString(name):
+			php++
+		default:
 			public["/"+name] = file
 		}
 	}
+	if php > 0 {
+		d.Notes = append(d.Notes, fmt.Sprintf("PHP files are neither run nor served (%d); "+
+			"PHP runs from the root of a rule, outside the deployment", php))
+	}
 	d.Public = static.NewTree(public)
+	return err
 }
 
 // Rules are those of site.toml, and one for each line of _redirects that proxies.

@@ -106,9 +106,11 @@ func (v *Visit) serveNeighbour(w http.ResponseWriter, r *http.Request) (served b
 	return v.serveAsset(w, r, next)
 }
 
-// serveAsset serves a file under the rules of its own deployment. A page that is gone stays gone.
+// serveAsset serves a file under the rules of its own deployment. Of one that was replaced, it serves
+// only what open pages are drawn with: pages, documents and data that are gone stay gone.
 func (v *Visit) serveAsset(w http.ResponseWriter, r *http.Request, e *environment) (bool, error) {
-	for i := 0; i < len(e.shown) && (i == 0 || e.inGrace(i)); i++ {
+	lingers := static.IsAsset(r.URL.Path)
+	for i := 0; i < len(e.shown) && (i == 0 || lingers && e.inGrace(i)); i++ {
 		other, err := e.load(r.Context(), i)
 		if err != nil {
 			continue // collected meanwhile

@@ -3,6 +3,7 @@ package hosting
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -86,6 +87,10 @@ func (e *environment) load(ctx context.Context, i int) (*release, error) {
 	}
 	if r.Deployment, err = e.server.Load(ctx, e.site, r.key.deployment); err != nil {
 		return nil, err
+	}
+	if r.Refusal != nil {
+		e.Log(sitelog.Warn, fmt.Sprintf("deployment %d is shown without its server code: %v",
+			r.Number, r.Refusal))
 	}
 	r.rules = slices.Concat(own.Rules, r.Config.Rules)
 	r.fallback = cmp.Or(own.Fallback, r.Config.Fallback)

@@ -47,9 +47,9 @@ func TestSiteFiles(t *testing.T) {
 	v := newSiteVisitor(n)
 	siteDeploy(n, siteFiles{"index.html": "one", "about.html": "about", "docs/index.html": "docs",
 		"404.html": "lost", "app.js": "alert(1)", "main.3f9a1c0b.js": "old script",
-		"gru\u0308n.txt": "green", ".env": "secret", "config.php": "secret", "inner.pdf": "secret",
+		"gru\u0308n.txt": "green", ".env": "secret", "config.php": "secret", "inner.png": "secret",
 		"migrations/1.sql": "CREATE TABLE secret (a)",
-		"site.toml":        "[[rule]]\npath = '/inner.pdf'\ndeny = true",
+		"site.toml":        "[[rule]]\npath = '/inner.png'\ndeny = true",
 		"_headers":         "/docs/*\n  X-Frame-Options: DENY\n  Cache-Control: max-age=60",
 		"_redirects":       "/old/* /:splat 302\n/about /never\n/en/* /:splat 200"})
 	tag := v.get("/").is(200, "one").has("Cache-Control", "no-cache").Header.Get("Etag")
@@ -63,7 +63,7 @@ func TestSiteFiles(t *testing.T) {
 	v.get("/old//evil.example?a").is(302).has("Location", "/evil.example?a")
 	v.get("/docs/none").is(404).has("Cache-Control", "no-cache")
 	v.get("/en/about").is(200, "about")
-	v.get("/en/inner.pdf").is(403)
+	v.get("/en/inner.png").is(403)
 	for _, path := range strings.Fields(".env config.php site.toml _headers migrations/1.sql") {
 		v.get("/"+path).is(404, "lost")
 	}
@@ -75,7 +75,7 @@ func TestSiteFiles(t *testing.T) {
 	v.get("/notes.txt").is(404)
 	v.get("/about.html").is(404)
 	v.get("/main.3f9a1c0b.js").is(200, "old script")
-	v.get("/inner.pdf").is(403)
+	v.get("/inner.png").is(403)
 
 	wrong := siteFiles{"index.html": "three", "site.toml": "[[rule]]\nalow = []"}.folder(t)
 	siteRefused(n, "site.toml: line 2: unknown key", "site", "deploy", "club", wrong)

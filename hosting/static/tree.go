@@ -28,6 +28,13 @@ type File struct {
 // IsPage reports whether the file is HTML.
 func (f *File) IsPage() bool { return strings.HasPrefix(f.mediaType, "text/html") }
 
+var assetName = regexp.MustCompile(
+	`(?i)\.(m?js|css|wasm|woff2?|[ot]tf|eot|png|jpe?g|gif|webp|avif|svg|ico)$`)
+
+// IsAsset reports whether a name is that of something a page is drawn with: a script, a style, a
+// font or an image, but no document or data.
+func IsAsset(name string) bool { return assetName.MatchString(name) }
+
 // Tree is the files that a deployment serves, by path in NFC: macOS writes names decomposed.
 type Tree map[string]*File
 

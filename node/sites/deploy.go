@@ -136,7 +136,8 @@ func (s *Service) store(
 	return draft.Commit(ctx, site.ID, journal.Actor(ctx), d.Trusted)
 }
 
-// examine refuses an upload whose rules are wrong, or more than its author may ask for.
+// examine refuses an upload with server code that would not run, or whose rules are wrong or more
+// than its author may ask for.
 func (s *Service) examine(
 	ctx context.Context, source *archive.Archive,
 ) (*hosting.Deployment, error) {
@@ -146,6 +147,9 @@ func (s *Service) examine(
 	}
 	d, err := hosting.Interpret(paths,
 		func(path string) ([]byte, error) { return fs.ReadFile(source, path) })
+	if err == nil {
+		err = d.Refusal
+	}
 	if err != nil {
 		return nil, invalid("nothing was deployed", err)
 	}

@@ -91,6 +91,10 @@ func (s *Service) switchTo(
 	if result.Notes, err = s.prepare(ctx, to); err != nil {
 		return nil, err
 	}
+	result.Notes = append(result.Notes, to.Deployment.Notes...)
+	if refusal := to.Deployment.Refusal; refusal != nil {
+		result.Notes = append(result.Notes, "its server code is withheld: "+refusal.Error())
+	}
 	if err := (forms{s}).makeTables(ctx, to); err != nil {
 		if !s.committed(ctx, to) {
 			return nil, err

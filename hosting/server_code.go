@@ -1,0 +1,292 @@
+package hosting
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"trivet/hosting/archive"
+	"trivet/hosting/static"
+)
+
+// Code that was written for a server, and is no application here, must not be served as files.
+
+const script = `\.([cm]?[jt]s|[jt]sx)`
+
+// Names, relative to the top of a project.
+var (
+	wranglerFile = regexp.MustCompile(`(?i)(^|/)wrangler(\.[\w-]+)?\.(toml|jsonc?)$`)
+	workerBuild  = regexp.MustCompile(`(?i)(^|/)_worker(` + script + `|\.bundle)([./]|$)`)
+	appFile      = regexp.MustCompile(`(?i)^app` + script + `$`)
+	functionFile = regexp.MustCompile(`^((netlify/)?(edge-)?functions|api)/.*` + script + `$`)
+	entryFile    = regexp.MustCompile(`(?i)^((src|server|worker|backend)/)?` +
+		`(app|index|main|server|worker|entry|handler|manage|wsgi)(` + script + `|\.py)$`)
+	codeFolder  = regexp.MustCompile(`^(src|server|functions|netlify|api)/`)
+	serverBuild = regexp.MustCompile(`^server/(index|entry)\.m?js$`)
+	// notForBrowsers matches what a browser cannot run, and the files that describe a project.
+	notForBrowsers = regexp.MustCompile(`(?i)\.([cm]?ts|[jt]sx|cjs|py|toml|jsonc|sql)$|` +
+		`(^|/)(package(-lock)?|tsconfig)\.json$`)
+	sourceFile = regexp.MustCompile(`(?i)(` + script + `|\.(py|json|map|ya?ml))$`)
+)
+
+// Contents.
+var (
+	wranglerMain = regexp.MustCompile(`(?m)(?:^|[{,])\s*"?main"?\s*[=:]\s*["']([^"'\n]+)`)
+	fetchHandler = regexp.MustCompile(`(?s)\bfetch\b.*(new\s+Response\b|\bResponse\.\w+\(|\benv\.)`)
+	serverAPI    = regexp.MustCompile(`(?m)\b(Deno|Bun)\.serve\(|` +
+		`\b(from|import|require)\s*\(?\s*["'](npm:|jsr:@hono/)?` +
+		`(hono|express|fastify|koa|itty-router|https?|node:\w+|cloudflare:\w+)["']|` +
+		`^(from|import) (flask|django|fastapi)\b`)
+	functionAPI = regexp.MustCompile(`\bexport\s+(async\s+)?(function|const)\s+` +
+		`(onRequest\w*|handler|GET|POST)\b|\bexports\.handler\b|\b(process|Netlify)\.env\b|` +
+		`\bexport\s+default\s+(async\s+)?(function\s*\w*\s*)?\(\s*req(uest)?\b`)
+	reference      = regexp.MustCompile(`(?i)\b(?:src|href|from|import)\s*[=(]?\s*["']?([\w./-]+)`)
+	relativeImport = regexp.MustCompile(`\b(?:from|import|require)\s*\(?\s*["'](\.\.?/[^"'\n]+)`)
+)
+
+// serverCode is a program that was found among the files.
+type serverCode struct {
+	file  string // by which it was recognised
+	entry string // where it starts; empty: unknown
+	// project is the folder that may hold its sources, with a final slash unless it is the top.
+	project string
+	bundled bool // a build has put all of it into the entry and what that imports
+	// optional: it may be only a tool beside the site, which does no harm unless it is served.
+	optional bool
+	advice   string
+}
+
+// folder returns the first folder within the project that the entry is in; empty: there is none.
+func (c *serverCode) folder() string {
+	if first, _, nested := strings.Cut(strings.TrimPrefix(c.entry, c.project), "/"); nested {
+		return c.project + first + "/"
+	}
+	return ""
+}
+
+// codeFinder looks for server code in a deployment whose files below root are served.
+type codeFinder struct {
+	*Deployment
+	root  string
+	names []string // sorted, without packages
+	read  ReadFile
+	err   error // of the first file that could not be read
+
+	references map[string]map[string]bool // of the index.html of each folder
+}
+
+// scanned is how much is searched at each end of a large file: imports come first, exports last.
+const scanned = 128 << 10
+
+func (f *codeFinder) text(name string) []byte {
+	if !f.has(name) || f.err != nil {
+		return nil
+	}
+	text, err := f.read(name)
+	if f.err = err; len(text) > 2*scanned {
+		return slices.Concat(text[:scanned], text[len(text)-scanned:])
+	}
+	return text
+}
+
+// findServerCode sets d.Refusal, adds to d.Notes, and returns the files that must not be served.
+func (d *Deployment) findServerCode(root string, read ReadFile) (map[string]bool, error) {
+	f := &codeFinder{Deployment: d, root: root, read: read,
+		references: map[string]map[string]bool{}}
+	f.names = slices.DeleteFunc(slices.Sorted(maps.Keys(d.Stored)), func(name string) bool {
+		return strings.Contains("/"+name, "/node_modules/") || archive.Hidden(name)
+	})
+	var found []*serverCode
+	top := f.top()
+	for _, name := range f.names {
+		switch code := f.recognise(name, top); {
+		case code == nil:
+		case code.optional && !strings.HasPrefix(name, root):
+			d.Notes = append(d.Notes, name+" is neither run nor served")
+		default:
+			found = append(found, code)
+		}
+	}
+	if len(found) > 0 { // a project's own description gives the best advice
+		code := found[max(0, slices.IndexFunc(found, func(c *serverCode) bool {
+			return wranglerFile.MatchString(c.file) && c.entry != ""
+		}))]
+		d.Refusal = fmt.Errorf("%s %s", code.file, code.advice)
+	}
+	withheld := f.withhold(found)
+	return withheld, f.err
+}
+
+// top returns the folder that all files are in, as when a project was compressed with its folder.
+func (f *codeFinder) top() string {
+	if len(f.names) == 0 || f.root != "" {
+		return ""
+	}
+	first, _, _ := strings.Cut(f.names[0], "/")
+	top := first + "/"
+	if codeFolder.MatchString(top) || slices.ContainsFunc(f.names, func(name string) bool {
+		return !strings.HasPrefix(name, top)
+	}) {
+		return ""
+	}
+	return top
+}
+
+// recognise returns the program that a file belongs to, or nil. What lies in a folder within public/
+// is taken to be meant for visitors, unless it is a built Worker.
+func (f *codeFinder) recognise(name, top string) *serverCode {
+	public := f.root != "" && strings.HasPrefix(name, f.root)
+	if public {
+		top = f.root
+	}
+	within := strings.TrimPrefix(name, top)
+	nested := strings.Contains(within, "/")
+	switch worker := workerBuild.FindStringIndex(name); {
+	case f.App != "" && !public:
+		if wranglerFile.MatchString(name) && !nested {
+			f.Notes = append(f.Notes, name+" is not read; set variables with 'trivet site set'")
+		}
+		return nil
+	case worker != nil && (f.root == "" || public || worker[0] == 0):
+		return f.builtWorker(name, name[:worker[1]])
+	case wranglerFile.MatchString(name) && (f.root == "" || !nested):
+		return f.wranglerProject(name)
+	case appFile.MatchString(within):
+		return f.misnamedApp(name, top)
+	case public:
+		return nil
+	}
+	return f.otherServer(name, top)
+}
+
+// runIt is the advice for a Worker that starts at a file.
+func runIt(entry string) string {
+	return fmt.Sprintf("To run it, add a file app.ts with the line "+
+		"\"export { default } from './%s'\", put what visitors may see into public/, "+
+		"and set variables with 'trivet site set'", entry)
+}
+
+const serveIt = "To serve files only, deploy a folder that has nothing else"
+
+func (f *codeFinder) builtWorker(name, prefix string) *serverCode {
+	code := &serverCode{file: name, entry: name, bundled: true}
+	if strings.HasSuffix(prefix, "/") {
+		code.file, code.entry = prefix, prefix+"index.js"
+	}
+	code.advice = "is a Worker, which is not run under that name and must not be public. " +
+		runIt(strings.TrimPrefix(code.entry, f.root)) + ". " + serveIt
+	return code
+}
+
+func (f *codeFinder) wranglerProject(name string) *serverCode {
+	folder, _ := path.Split(name)
+	code := &serverCode{file: name, project: folder,
+		advice: "describes a project whose sources must not be public. " + serveIt}
+	if main := wranglerMain.FindSubmatch(f.text(name)); main != nil {
+		code.entry = path.Join(folder, string(main[1]))
+		code.advice = "describes a Worker, but is not read. " +
+			runIt(strings.TrimPrefix(code.entry, folder)) + ". " + serveIt
+	} else if f.root != "" || f.has(folder+"index.html") {
+		return nil // it only names the files to serve
+	}
+	return code
+}
+
+// loaded reports whether the first page of a folder refers to a file, as it does to its scripts.
+func (f *codeFinder) loaded(name, top string) bool {
+	if f.references[top] == nil {
+		f.references[top] = map[string]bool{}
+		for _, m := range reference.FindAllSubmatch(f.text(top+"index.html"), -1) {
+			f.references[top][path.Join(top, strings.TrimPrefix(string(m[1]), "/"))] = true
+		}
+	}
+	return f.references[top][name]
+}
+
+func isServerSource(text []byte) bool {
+	return !bytes.Contains(text, []byte{0}) && // .ts is also video
+		(serverAPI.Match(text) || defaultExport.Match(text) && fetchHandler.Match(text))
+}
+
+func (f *codeFinder) misnamedApp(name, top string) *serverCode {
+	noPage := top == "" && (f.root != "" || !f.has("index.html"))
+	if !noPage && !notForBrowsers.MatchString(name) && !isServerSource(f.text(name)) ||
+		f.loaded(name, top) && !strings.HasSuffix(name, "ts") {
+		return nil
+	}
+	advice := "is not run, because an application starts at app.ts or app.js beside public/. "
+	if top == publicFolder {
+		advice += "Move it there, or into a folder within public/ if visitors may read it"
+	} else {
+		advice += runIt(strings.TrimPrefix(name, top))
+	}
+	return &serverCode{file: name, entry: name, project: top, bundled: top == publicFolder,
+		advice: advice}
+}
+
+// otherServer recognises the functions and servers of other platforms by their contents.
+func (f *codeFinder) otherServer(name, top string) *serverCode {
+	within := strings.TrimPrefix(name, top)
+	function := functionFile.MatchString(within)
+	if !function && !entryFile.MatchString(within) || f.loaded(name, top) {
+		return nil
+	}
+	text := f.text(name)
+	function = function && functionAPI.Match(text)
+	if !function && !isServerSource(text) && !serverBuild.MatchString(within) {
+		return nil
+	}
+	return &serverCode{file: name, entry: name, project: top, optional: !function,
+		advice: "is code for a server, which is not run and must not be public. " +
+			"Remove it, or put what visitors may see into public/; an application starts at app.ts"}
+}
+
+// withhold returns the files that may belong to programs. Only deployments of earlier releases are
+// ever shown with such code, and their pages keep working as far as possible.
+func (f *codeFinder) withhold(found []*serverCode) map[string]bool {
+	withheld, projects, folders := map[string]bool{}, map[string]bool{}, map[string]string{}
+	for _, code := range found {
+		f.withholdImports(code.entry, withheld)
+		if !code.bundled && f.root == "" {
+			projects[code.project] = true
+			if folder := code.folder(); folder != "" {
+				folders[folder] = code.project
+			}
+		}
+	}
+	for name := range f.Stored {
+		for folder := name; folder != "" && len(projects) > 0 && !withheld[name]; {
+			folder, _ = path.Split(strings.TrimSuffix(folder, "/"))
+			project, hasEntry := folders[folder]
+			withheld[name] = projects[folder] && f.inProject(name, folder) ||
+				hasEntry && sourceFile.MatchString(name) && !f.loaded(name, project)
+		}
+	}
+	return withheld
+}
+
+// inProject reports whether a file in the folder of a project is unlikely to be meant for visitors.
+// Without a first page, that is everything but other pages and their styles and images.
+func (f *codeFinder) inProject(name, project string) bool {
+	return notForBrowsers.MatchString(name) || !f.has(project+"index.html") &&
+		(sourceFile.MatchString(name) || path.Ext(name) != ".html" && !static.IsAsset(name))
+}
+
+// withholdImports adds a source file, and those that it imports by relative paths.
+func (f *codeFinder) withholdImports(name string, withheld map[string]bool) {
+	if withheld[name] || !f.has(name) || !sourceFile.MatchString(name) {
+		return
+	}
+	withheld[name], withheld[name+".map"] = true, true
+	for _, m := range relativeImport.FindAllSubmatch(f.text(name), -1) {
+		imported := path.Join(path.Dir(name), string(m[1]))
+		for _, suffix := range []string{"", ".js", ".mjs", ".ts", ".tsx", ".json", "/index.js",
+			"/index.ts"} {
+			f.withholdImports(imported+suffix, withheld)
+		}
+	}
+}

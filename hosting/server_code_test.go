@@ -1,0 +1,103 @@
+package hosting
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"trivet/storage"
+)
+
+func TestServerCodeIsRefusedAndNeverServed(t *testing.T) {
+	const worker = `export default { fetch: () => new Response("runs") }`
+	type files = map[string]string
+	for name, c := range map[string]struct {
+		files   files
+		refusal string // a part of it; empty: none
+		served  string // by a deployment that is stored already
+		note    string
+	}{
+		"wrangler.toml": {files: files{"wrangler.toml": "main = 'src/index.ts'", "README.md": "",
+			"src/index.ts": worker, "package.json": ""}, refusal: "'./src/index.ts'"},
+		"wrangler.jsonc with public": {files: files{"public/index.html": "", "src/w.js": worker,
+			"wrangler.jsonc": "{ // c\n \"main\": \"./src/w.js\" }"},
+			refusal: "'./src/w.js'", served: "/index.html"},
+		"wrangler.json beside pages": {files: files{"wrangler.json": `{"main":"w.js"}`,
+			"w.js": "import k from './lib/keys'", "lib/keys.js": "", "index.html": "", "ui.js": ""},
+			refusal: "'./w.js'", served: "/index.html /ui.js"},
+		"a project in a folder": {files: files{"index.html": "", "ui.js": "", "api/x.js": "",
+			"api/wrangler.toml": `main = "x.js"`}, refusal: "api/wrangler", served: "/index.html /ui.js"},
+		"a project without code": {files: files{"wrangler.toml": "", "dist/index.html": "",
+			"src/a.js": ""}, refusal: "deploy a folder", served: "/dist/index.html"},
+		"_worker.js": {files: files{"index.html": "", "_worker.js": worker, "_worker.js.map": "",
+			"a.js": ""}, refusal: "'./_worker.js'", served: "/a.js /index.html"},
+		"_worker.js as a folder": {files: files{"a.js": "", "_worker.js/chunks/b.mjs": "",
+			"_worker.js/index.js": ""}, refusal: "'./_worker.js/index.js'", served: "/a.js"},
+		"_worker.js in public": {files: files{"app.ts": "", "public/_worker.js": "",
+			"public/a.js": ""}, refusal: "public/_worker.js", served: "/a.js"},
+		"app.tsx": {files: files{"app.tsx": "", "db.ts": "", "keys.json": ""},
+			refusal: "'./app.tsx'"},
+		"app.tsx in a ZIP's folder": {files: files{"club/app.tsx": ""}, refusal: "'./app.tsx'"},
+		"app.jsx beside a page": {files: files{"app.jsx": "", "index.html": ""},
+			refusal: "'./app.jsx'", served: "/index.html"},
+		"app.mts with public": {files: files{"app.mts": "", "public/a.css": ""},
+			refusal: "'./app.mts'", served: "/a.css"},
+		"app.mjs": {files: files{"app.mjs": worker, "index.html": ""},
+			refusal: "'./app.mjs'", served: "/index.html"},
+		"app.ts in public": {files: files{"public/app.ts": worker, "public/index.html": ""},
+			refusal: "Move it", served: "/index.html"},
+		"src/index.ts alone": {files: files{"src/index.ts": "import { Hono } from 'hono'"},
+			refusal: "src/index.ts"},
+		"functions": {files: files{"index.html": "", "functions/util.js": "",
+			"functions/api/[id].js": "export async function onRequestGet() {}"},
+			refusal: "functions/api", served: "/index.html"},
+		"Express": {files: files{"index.html": "", "app.js": "const e = require('express')"},
+			refusal: "app.js", served: "/index.html"},
+		"Flask": {files: files{"app.py": "from flask import Flask", "static/a.css": ""},
+			refusal: "app.py", served: "/static/a.css"},
+		"a build with a server": {files: files{"server/entry.mjs": "", "client/index.html": ""},
+			refusal: "server/entry.mjs", served: "/client/index.html"},
+
+		"the advice followed": {files: files{"app.ts": "", "wrangler.toml": "main = 'src/index.ts'",
+			"src/index.ts": worker, "public/app.js": ""}, served: "/app.js", note: "is not read"},
+		"wrangler for files only": {files: files{"wrangler.toml": "name = 'a'", "index.html": ""},
+			served: "/index.html"},
+		"scripts of pages": {files: files{"app.jsx": "", "app.mjs": "export default 1",
+			"index.html": `<script src="./app.jsx?v=1"></script><script src=/main.js></script>`,
+			"main.js":    worker, "worker.js": "addEventListener('fetch', () => new Response())",
+			"api/client.js": "export default { list: () => fetch('/x') }", "index.ts": "G\x00"},
+			served: "/api/client.js /app.jsx /app.mjs /index.html /index.ts /main.js /worker.js"},
+		"only assets": {files: files{"js/app.js": ""}, served: "/js/app.js"},
+		"examples in public": {files: files{"public/ex/wrangler.toml": "main = 'app.ts'",
+			"public/ex/app.ts": worker}, served: "/ex/app.ts /ex/wrangler.toml"},
+		"a tool beside public": {files: files{"server.js": "require('http')", "public/a.css": ""},
+			served: "/a.css", note: "server.js is neither"},
+		"PHP": {files: files{"a.php": "", "a.css": ""}, served: "/a.css", note: "PHP"},
+		"rules twice": {files: files{"_headers": "", "public/_headers": ""},
+			note: "_headers is not read"},
+	} {
+		stored := map[string]storage.SiteFile{}
+		for path := range c.files {
+			stored[path] = storage.SiteFile{}
+		}
+		d, err := Interpret(stored, func(path string) ([]byte, error) {
+			return []byte(c.files[path]), nil
+		})
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		if (d.Refusal != nil) != (c.refusal != "") ||
+			d.Refusal != nil && !strings.Contains(d.Refusal.Error(), c.refusal) {
+			t.Errorf("%s: the refusal is %v, want %q", name, d.Refusal, c.refusal)
+		}
+		if got := strings.Join(slices.Sorted(maps.Keys(d.Public)), " "); got != c.served {
+			t.Errorf("%s: serves %q, want %q", name, got, c.served)
+		}
+		if notes := strings.Join(d.Notes, "\n"); (notes != "") != (c.note != "") ||
+			!strings.Contains(notes, c.note) {
+			t.Errorf("%s: the notes are %q, want %q", name, notes, c.note)
+		}
+	}
+}
