@@ -136,7 +136,8 @@ func TestPartsOfCalendarData(t *testing.T) {
 	data(207, between("C:expand", "02T00", "16T00")).
 		has("RECURRENCE-ID:20270308T100000Z", "DTSTART:20270315T100000Z").
 		lacks("RRULE", "20270301", "20270322")
-	data(207, `<C:comp name="VCALENDAR"><C:comp name="VEVENT"><C:prop name="UID"/></C:comp></C:comp>`).
+	data(207, `<C:comp name="VCALENDAR"><C:comp name="VEVENT">
+		<C:prop name="UID"/></C:comp></C:comp>`).
 		has("VERSION:2.0", "UID:a").lacks("SUMMARY")
 	data(400, `<C:expand start="tomorrow"/>`)
 }

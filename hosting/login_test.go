@@ -46,7 +46,8 @@ func TestLoginThroughTheWebmail(t *testing.T) {
 func TestLogoutLeadsOnlyToTheSite(t *testing.T) {
 	f := newFixture(t, annOnly)
 	for next, want := range map[string]string{
-		"/bye": "/bye", "//other.example": "/", `/\other.example`: "/", "https://other.example": "/",
+		"/bye": "/bye", "//other.example": "/", `/\other.example`: "/",
+		"https://other.example": "/",
 	} {
 		r := f.get(303, www+logoutPath+"?next="+next).hasField("Location", want)
 		if c := r.Result().Cookies()[0]; c.Name != "__Host-trivet-site" || c.MaxAge >= 0 {

@@ -78,7 +78,8 @@ func TestScriptGetsTheRequest(t *testing.T) {
 	php := &Transport{Root: newRoot(t), Dial: func(context.Context) (net.Conn, error) {
 		return net.Dial("tcp", listener.Addr().String())
 	}}
-	r := httptest.NewRequest("POST", "/page.php/a?b", strings.NewReader(strings.Repeat("x", 70_000)))
+	r := httptest.NewRequest("POST", "/page.php/a?b",
+		strings.NewReader(strings.Repeat("x", 70_000)))
 	r.Header = http.Header{"X-Forwarded-Proto": {"https"}, "X-Forwarded-Prefix": {"/app"},
 		"X-Trivet-User": {"ann@example.org"}, "X_key": {"forged"}}
 	response, err := php.RoundTrip(r)
@@ -87,7 +88,8 @@ func TestScriptGetsTheRequest(t *testing.T) {
 	}
 	defer response.Body.Close()
 	got, err := io.ReadAll(response.Body)
-	want := "https://example.com/app/page.php/a?b " + php.Root + "/page.php ann@example.org [] 70000\n"
+	want := "https://example.com/app/page.php/a?b " + php.Root +
+		"/page.php ann@example.org [] 70000\n"
 	if err != nil || response.StatusCode != http.StatusCreated || string(got) != want {
 		t.Errorf("status %d, body %q, error %v", response.StatusCode, got, err)
 	}

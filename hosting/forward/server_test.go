@@ -126,10 +126,16 @@ func TestFirstMatchingRuleDecides(t *testing.T) {
 		{hosts = ["games.test"], addresses = true, deny = true},
 		{deny-types = ["video/*"], max-size = "1KB"}]`)
 	for line, status := range map[string]int{
-		"GET http://games.test/": 403, "GET http://WWW.Games.test./": 403,
-		"CONNECT games.test:443": 403, "GET http://192.0.2.1/": 403, "GET http://nogames.test/": 200,
-		"GET http://a.test/film": 403, "GET http://a.test/large": 403, "GET http://a.test/part": 403,
-		"CONNECT a.test:80": 403, "CONNECT a.test:443": 200,
+		"GET http://games.test/":      403,
+		"GET http://WWW.Games.test./": 403,
+		"CONNECT games.test:443":      403,
+		"GET http://192.0.2.1/":       403,
+		"GET http://nogames.test/":    200,
+		"GET http://a.test/film":      403,
+		"GET http://a.test/large":     403,
+		"GET http://a.test/part":      403,
+		"CONNECT a.test:80":           403,
+		"CONNECT a.test:443":          200,
 	} {
 		f.send(status, "bob", line)
 		f.send(200, "ann", line)

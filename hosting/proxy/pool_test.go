@@ -54,8 +54,8 @@ func (n *network) serve(name string, conn net.Conn) {
 	}
 	n.mu.Unlock()
 	if !crashes {
-		fmt.Fprintf(conn, "HTTP/1.0 %d\r\nLocation: http://%s%s\r\n\r\n%[2]s %[3]s %s", status, name,
-			r.RequestURI, body)
+		fmt.Fprintf(conn, "HTTP/1.0 %d\r\nLocation: http://%s%s\r\n\r\n%[2]s %[3]s %s", status,
+			name, r.RequestURI, body)
 	}
 }
 
