@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+
+	"trivet/internal/pemtext"
 )
 
 // ClientTLS trusts the authorities of a PEM text or, if that is empty, those of the system.
@@ -15,7 +17,7 @@ func ClientTLS(authorities string) (*tls.Config, error) {
 		return &tls.Config{}, nil
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM([]byte(authorities)) {
+	if !roots.AppendCertsFromPEM(pemtext.Clean([]byte(authorities))) {
 		return nil, errors.New("the CA is no certificate in PEM")
 	}
 	return &tls.Config{RootCAs: roots}, nil

@@ -134,7 +134,7 @@ var arrows = map[string][]string{
 	"storage/sqlfile":  {"format/sheet", "storage", "pgsql/builtin"},
 	"raft":             {},
 	"backup":           {},
-	"auth":             {"storage"},
+	"auth":             {"storage", "internal/pemtext"},
 	"dns":              {},
 	"egress":           {},
 	"paging":           {},
@@ -148,7 +148,7 @@ var arrows = map[string][]string{
 		"storage", "storage/message"},
 	"imap/migrate": {"imap/wire", "storage", "format/mailfile"},
 	"spf":          {},
-	"spf/dkim":     {},
+	"spf/dkim":     {"internal/pemtext"},
 	"spf/dmarc":    {"spf", "spf/dkim"},
 	"spf/arc":      {"spf", "spf/dkim"},
 	"spam":         {"storage/message"},
@@ -174,6 +174,7 @@ var arrows = map[string][]string{
 	"internal/need":       {},
 	"internal/pipenet":    {},
 	"internal/postgres":   {"internal/await", "internal/need"},
+	"internal/pemtext":    {},
 	"internal/testreport": {},
 	// whole-system tests: they start the binary; of its inside they know the names of the
 	// failpoints

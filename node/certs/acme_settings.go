@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pemtext"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -73,7 +74,9 @@ func (m *Manager) changeACME(ctx context.Context, change ACMEChange) (ACMESettin
 	control.Assign(&s.Email, change.Email)
 	control.Assign(&s.Challenge, change.Challenge)
 	control.Assign(&s.Profile, change.Profile)
-	control.Assign(&s.Roots, change.Roots)
+	if change.Roots != nil {
+		s.Roots = string(pemtext.Clean([]byte(*change.Roots)))
+	}
 	if change.Names != nil {
 		s.Names = []string{}
 		for _, name := range *change.Names {

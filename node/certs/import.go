@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
+	"trivet/internal/pemtext"
 	"trivet/storage"
 )
 
@@ -21,7 +22,7 @@ type Import struct {
 // importCertificate takes a certificate over for all nodes, in place of the one that was imported
 // before.
 func (m *Manager) importCertificate(ctx context.Context, in Import) (Details, error) {
-	pair, err := tls.X509KeyPair([]byte(in.Certificate), []byte(in.Key))
+	pair, err := pemtext.KeyPair([]byte(in.Certificate), []byte(in.Key))
 	if err != nil {
 		err = fmt.Errorf("%w; it takes PEM, the certificate with its chain in one file and its "+
 			"key, without a password, in the other", err)
@@ -35,7 +36,8 @@ func (m *Manager) importCertificate(ctx context.Context, in Import) (Details, er
 			Err:  err,
 		}
 	}
-	return describe(&pair, SourceImported), m.keepImported(ctx, []byte(in.Certificate+"\n"+in.Key))
+	both := pemtext.Clean([]byte(in.Certificate + "\n" + in.Key))
+	return describe(&pair, SourceImported), m.keepImported(ctx, both)
 }
 
 // keepImported replaces the imported certificate; nil: there is none from now on.

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/pemtext"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/storage"
@@ -239,10 +241,19 @@ func (k *Keyring) refreshFiles() error {
 	return nil
 }
 
+func loadKeyPair(chainFile, keyFile string) (tls.Certificate, error) {
+	chain, chainErr := os.ReadFile(chainFile)
+	key, keyErr := os.ReadFile(keyFile)
+	if err := cmp.Or(chainErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return pemtext.KeyPair(chain, key)
+}
+
 func (k *Keyring) readFiles() error {
 	// before reading: what changes meanwhile is read again
 	seen := [2]fileStamp{stamp(k.cert), stamp(k.key)}
-	pair, err := tls.LoadX509KeyPair(k.cert, k.key)
+	pair, err := loadKeyPair(k.cert, k.key)
 	if err != nil {
 		return fmt.Errorf("read the certificate of tls-cert and tls-key: %w; it takes PEM files, "+
 			"the certificate with its chain in one and its key in the other", err)

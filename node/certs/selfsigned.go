@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/internal/pemtext"
 	"trivet/node/cluster"
 	"trivet/node/pki"
 	"trivet/storage"
@@ -110,7 +111,7 @@ func covers(leaf *x509.Certificate, names []string) bool {
 // PublicPEM is data without its private keys.
 func PublicPEM(data []byte) []byte {
 	var public bytes.Buffer
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(pemtext.Clean(data)); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == pki.PEMCertificate {
 			public.Write(pem.EncodeToMemory(block))
 		}

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math/big"
 	"time"
+
+	"trivet/internal/pemtext"
 )
 
 // NewKey generates an ECDSA P-256 key.
@@ -40,7 +42,7 @@ func EncodePEM(kind string, der []byte) []byte {
 
 // DecodePEM returns the first block of data, which must be of that kind.
 func DecodePEM(kind string, data []byte) ([]byte, error) {
-	block, _ := pem.Decode(data)
+	block, _ := pem.Decode(pemtext.Clean(data))
 	if block == nil || block.Type != kind {
 		return nil, fmt.Errorf("no PEM block of type %s", kind)
 	}

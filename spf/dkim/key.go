@@ -15,6 +15,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"trivet/internal/pemtext"
 )
 
 // Sizes of RSA keys in bits. Verifiers do not believe less than 1024 (RFC 8301 section
@@ -215,7 +217,7 @@ func MarshalKey(key crypto.Signer) ([]byte, error) {
 // UnmarshalKey reads what MarshalKey returns, and RSA keys as OpenSSL writes
 // them (PKCS #1).
 func UnmarshalKey(text []byte) (crypto.Signer, error) {
-	block, _ := pem.Decode(text)
+	block, _ := pem.Decode(pemtext.Clean(text))
 	if block == nil {
 		return nil, errors.New("DKIM key: not PEM")
 	}
