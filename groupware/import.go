@@ -4,39 +4,19 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
+	"trivet/format/calendar"
 	"trivet/storage/collection"
 )
 
-// What one command of an import holds at most, and how many problems it names.
+// What one command of an import holds at most.
 const (
 	batchObjects = 250
 	batchBytes   = 512 << 10
-	maxProblems  = 100
 )
-
-// Imported is what an import did. After an error it says how far it came; the same import again
-// goes on from there.
-type Imported struct {
-	Added     int      `json:"added"`
-	Updated   int      `json:"updated"`
-	Unchanged int      `json:"unchanged"`
-	Skipped   int      `json:"skipped"`
-	Problems  []string `json:"problems"` // the first ones, in English
-}
-
-func (r *Imported) note(what, problem string) {
-	if len(r.Problems) < maxProblems {
-		r.Problems = append(r.Problems, title(what)+": "+problem)
-	}
-}
-
-// Skip counts an object that could not be imported.
-func (r *Imported) Skip(what, problem string) {
-	r.Skipped++
-	r.note(what, problem)
-}
 
 // importer saves objects by their UIDs, many in a command, and never schedules.
 type importer struct {
@@ -46,13 +26,20 @@ type importer struct {
 	into    Collection
 	keep    bool // what is there is not replaced
 
-	batch []Object
+	batch []pendingObject
 	bytes int
 	uids  map[string]bool // of all that were given
 }
 
+// pendingObject is an object that waits for its command.
+type pendingObject struct {
+	Object
+	what     string // its name in a problem
+	repeated bool   // the source had its UID before
+}
+
 func (s *Service) newImporter(ctx context.Context, into Collection, r *Imported) *importer {
-	return &importer{Imported: r, service: s, ctx: ctx, into: into, uids: map[string]bool{}}
+	return &importer{Imported: r, service: s, ctx: ctx, into: into, uids: r.seen(into.ID)}
 }
 
 // add takes one object, which is called what if there is a problem with it.
@@ -65,13 +52,15 @@ func (in *importer) add(what string, data []byte) error {
 		in.Skip(what, err.Error())
 		return nil
 	}
-	if in.uids[sum.UID] {
-		in.Skip(what, "an earlier one has the same UID")
-		return nil
+	if slices.ContainsFunc(in.batch, func(o pendingObject) bool { return o.UID == sum.UID }) {
+		if err := in.flush(); err != nil { // so that the two can be compared
+			return err
+		}
 	}
+	in.batch = append(in.batch,
+		pendingObject{Object{Summary: sum, Data: data}, what, in.uids[sum.UID]})
 	in.uids[strings.Clone(sum.UID)] = true // or it would keep the whole object in memory
-	in.batch, in.bytes = append(in.batch, Object{Summary: sum, Data: data}), in.bytes+len(data)
-	if len(in.batch) < batchObjects && in.bytes < batchBytes {
+	if in.bytes += len(data); len(in.batch) < batchObjects && in.bytes < batchBytes {
 		return nil
 	}
 	return in.flush()
@@ -87,16 +76,14 @@ func (in *importer) flush() error {
 			case err != nil:
 				return err
 			case old.ID == 0:
-				counted.Added++
+				counted.count(&counted.Added)
 				t.add(newSlot(in.into), o.Data, o.Summary, false)
 			case in.into.Conceals(old):
-				counted.Skip(o.Title, "a private event has the same UID")
-			case in.keep || bytes.Equal(old.Data, o.Data) ||
-				in.into.Kind != collection.Cards && sameButForStamps(Parsed(old), Parsed(o)):
-				counted.Unchanged++
+				counted.Skip(o.what, "a private event has the same UID")
+			case in.keep || in.same(old, o.Object):
+				counted.count(&counted.Unchanged)
 			default:
-				counted.Updated++
-				t.add(placed{old, in.into}, o.Data, o.Summary, in.into.Subscribed)
+				in.update(t, &counted, old, o)
 			}
 		}
 		return nil
@@ -105,6 +92,57 @@ func (in *importer) flush() error {
 		*in.Imported, in.batch, in.bytes = counted, nil, 0
 	}
 	return err
+}
+
+func (in *importer) same(a, b Object) bool {
+	return bytes.Equal(a.Data, b.Data) ||
+		in.into.Kind != collection.Cards && sameButForStamps(Parsed(a), Parsed(b))
+}
+
+// update has an object change the stored one of its UID, and counts the outcome.
+func (in *importer) update(t *transaction, counted *Imported, old Object, o pendingObject) {
+	var losses []string
+	isWhole := true // both are, so one takes the place of the other
+	if in.into.Kind != collection.Cards && !in.into.Subscribed {
+		stored, imported := Parsed(old), Parsed(o.Object)
+		isWhole = stored.Master().Exists() && imported.Master().Exists()
+		o.Data, losses = merge(stored, imported, o.Data)
+	}
+	switch {
+	case in.same(old, o.Object):
+		counted.count(&counted.Unchanged)
+	case o.repeated && isWhole:
+		counted.Skip(o.what, "an earlier one has the same UID")
+	default:
+		if err := t.put(placed{old, in.into}, o.Data, in.into.Subscribed); err != nil {
+			counted.Skip(o.what, err.Error())
+			return
+		}
+		counted.count(&counted.Updated)
+		for _, loss := range losses {
+			counted.warn(o.what, loss+"; the history has the previous state")
+		}
+	}
+}
+
+// merge returns the data that is to replace a stored event, and what of that event is lost. It
+// keeps the imported data byte for byte unless something is added to it.
+func merge(stored, imported *calendar.Calendar, data []byte) (_ []byte, losses []string) {
+	has := stored.Index()
+	if slices.ContainsFunc(imported.EventsFor(stored), func(e calendar.Event) bool {
+		return has[e.ID].Exists() && e.Sequence() < has[e.ID].Sequence()
+	}) {
+		losses = append(losses, "it replaces a later revision")
+	}
+	merged, lost := calendar.Merge(stored, imported)
+	if lost > 0 {
+		losses = append(losses,
+			fmt.Sprintf("it lacks %d of the changed instances that were here", lost))
+	}
+	if !imported.Master().Exists() || len(merged.Children) > len(imported.Children) {
+		data = merged.Bytes()
+	}
+	return data, losses
 }
 
 func (in *importer) addAll(objects []Object) error {

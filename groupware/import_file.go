@@ -1,16 +1,12 @@
 package groupware
 
 import (
-	"archive/zip"
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"path"
-	"strings"
 	"time"
 
 	"trivet/format/calendar"
@@ -27,25 +23,56 @@ const MaxFile = 64 << 20
 const importTimeout = 15 * time.Minute
 
 // Import reads iCalendar, vCard, contacts in CSV, or a ZIP archive of such files. An object
-// replaces the one with its UID; one that is broken is skipped. Tasks among events go to the
+// updates the one with its UID; one that is broken is skipped. Tasks among events go to the
 // default task list, and events among tasks to the default calendar. Nobody is invited.
-func (u *User) Import(ctx context.Context, id int64, file io.Reader) (r Imported, _ error) {
+func (u *User) Import(ctx context.Context, id int64, file io.Reader) (Imported, error) {
+	return u.importInto(ctx, id, file, nil)
+}
+
+// ImportByName is [User.Import], except that each named calendar of an archive goes into the user's
+// calendar of that name, which is created if need be.
+func (u *User) ImportByName(ctx context.Context, id int64, file io.Reader) (Imported, error) {
+	return u.importInto(ctx, id, file, &Names{})
+}
+
+// fileImport is the import of one file or archive.
+type fileImport struct {
+	Imported
+	ctx    context.Context
+	user   *User
+	into   Collection
+	names  *Names // nil: all calendars of an archive go into one
+	member string // the file of the archive that is being read
+	// namesakes numbers the different cards that have no UID and the same fingerprint.
+	namesakes map[string]map[string]int
+}
+
+// unreadableError is the failure of a file, not of the store.
+type unreadableError struct{ error }
+
+func (e unreadableError) Unwrap() error { return e.error }
+
+func (u *User) importInto(
+	ctx context.Context, id int64, file io.Reader, names *Names,
+) (Imported, error) {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
 	c, err := u.need(ctx, id, collection.Write)
 	if err != nil {
-		return r, err
+		return Imported{}, err
 	}
-	in, buffered := u.service.newImporter(ctx, c, &r), bufio.NewReader(file)
+	f := &fileImport{ctx: ctx, user: u, into: c, names: names,
+		namesakes: map[string]map[string]int{}}
+	buffered := bufio.NewReader(file)
 	if head, _ := buffered.Peek(4); string(head) == "PK\x03\x04" {
-		err = u.importArchive(in, buffered)
+		err = f.importArchive(buffered)
 	} else {
-		err = u.importFile(in, buffered)
+		err = f.importFile(buffered)
 	}
 	if _, known := errors.AsType[*storage.Error](err); err != nil && !known {
 		err = refuse(storage.KindInvalid, err, "")
 	}
-	return r, err
+	return f.Imported, err
 }
 
 func errTooLarge(limit int64) error {
@@ -60,107 +87,82 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	return data, err
 }
 
-func (u *User) importArchive(in *importer, file io.Reader) error {
-	data, err := readAtMost(file, MaxFile)
-	if err != nil {
-		return err
-	}
-	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		return err
-	}
-	wanted, unpacked := path.Ext(NewName(in.into.Kind)), uint64(0)
-	for _, f := range archive.File {
-		if !strings.EqualFold(path.Ext(f.Name), wanted) || path.Base(f.Name)[0] == '.' {
-			continue
-		}
-		if unpacked += min(f.UncompressedSize64, MaxFile+1); unpacked > MaxFile {
-			return errTooLarge(MaxFile)
-		}
-		member, err := f.Open()
-		if err != nil {
-			return err
-		}
-		if err := cmp.Or(u.importFile(in, member), member.Close()); err != nil {
-			return err
-		}
-	}
-	if unpacked == 0 {
-		return invalid("the archive has no " + wanted + " file")
-	}
-	return nil
-}
-
-func (u *User) importFile(in *importer, file io.Reader) error {
-	if in.into.Kind == collection.Cards {
-		if err := contacts.Read(file, in.addCard); err != nil {
-			return err
-		}
-		return in.flush()
+func (f *fileImport) importFile(file io.Reader) error {
+	s := f.user.service
+	if f.into.Kind == collection.Cards {
+		return f.importCards(s.newImporter(f.ctx, f.into, &f.Imported), file)
 	}
 	data, err := readAtMost(file, MaxFile)
 	if err != nil {
 		return err
 	}
-	if err := u.service.importing.Acquire(in.ctx, int64(len(data))); err != nil {
+	if err := s.importing.Acquire(f.ctx, int64(len(data))); err != nil {
 		return err
 	}
-	defer u.service.importing.Release(int64(len(data)))
+	defer s.importing.Release(int64(len(data)))
 	c, err := calendar.ReadFile(bytes.NewReader(data))
 	if err != nil {
+		return unreadableError{err}
+	}
+	into, err := f.calendarFor(c)
+	if err != nil {
 		return err
 	}
-	for _, d := range c.Damaged {
-		if d.Kind == calendar.KindEvent || d.Kind == calendar.KindTask {
-			in.Skip(d.Text("SUMMARY"), "it is cut off")
-		}
-	}
-	otherKind := collection.Tasks
-	if in.into.Kind == collection.Tasks {
-		otherKind = collection.Events
-	}
-	rest, err := in.addObjects(c.Split(), Component(otherKind))
-	if err != nil || len(rest) == 0 {
-		return err
-	}
-	other, err := u.Default(in.ctx, otherKind)
-	if err == nil {
-		_, err = u.service.newImporter(in.ctx, other, in.Imported).addObjects(rest, "")
-	}
-	return err
+	return f.user.importCalendar(s.newImporter(f.ctx, into, &f.Imported), c)
 }
 
-// addObjects saves all but those of one kind of component, which it returns.
-func (in *importer) addObjects(
-	objects []*calendar.Calendar, except string,
-) (rest []*calendar.Calendar, _ error) {
-	for _, object := range objects {
-		e := object.Main()
-		if what := cmp.Or(e.Text("SUMMARY"), e.Text("UID")); e.Kind == except {
-			rest = append(rest, object)
-		} else if err := in.add(what, object.Bytes()); err != nil {
-			return nil, err
-		}
+func (f *fileImport) importCards(in *importer, file io.Reader) error {
+	var saveErr error
+	err := contacts.Read(file, func(c contacts.Card) error {
+		saveErr = f.addCard(in, c)
+		return saveErr
+	})
+	if saveErr == nil {
+		saveErr = in.flush()
 	}
-	return rest, in.flush()
+	if err != nil && saveErr == nil {
+		return unreadableError{err}
+	}
+	return saveErr
 }
 
-func (in *importer) addCard(c contacts.Card) error {
-	what := fmt.Sprintf("line %d %s", c.Line, c.Name)
-	if c.Complete(); c.Problem == contacts.Damaged || c.Text("FN") == "" {
-		in.Skip(what, "the card is damaged or empty")
+func (f *fileImport) addCard(in *importer, c contacts.Card) error {
+	what := fmt.Sprintf("%s line %d %s", f.member, c.Line, c.Name)
+	switch c.Complete(); {
+	case c.Problem == contacts.Damaged:
+		in.Skip(what, "the card is cut off, too large, or has a stray quotation mark")
 		return nil
-	}
-	if c.UID() == "" { // the same in the next export, and another for a namesake
-		known := c.All("FN", "N", "ORG", "EMAIL", "TEL", "ADR")
-		c.SetText("UID", collection.ETag(fmt.Append(nil, known)))
+	case c.Text("FN") == "":
+		in.Skip(what, "the card has no name, email address or phone number")
+		return nil
+	case c.UID() == "":
+		c.SetText("UID", f.uidFor(&c))
 	}
 	if len(c.Bytes()) > collection.MaxObjectSize {
 		c.Remove("PHOTO")
 		c.Shortened = true
 	}
 	if c.Shortened {
-		in.note(what, "a photo or another property is too large, and was left out")
+		in.warn(what, "a photo or another property is too large, and was left out")
+	}
+	for _, omission := range c.Omissions {
+		in.warn(what, omission)
 	}
 	return in.add(what, c.Bytes())
+}
+
+// uidFor makes a UID that is the same in the next export, and differs for each different card.
+func (f *fileImport) uidFor(c *contacts.Card) string {
+	uid, content := collection.ETag(c.Fingerprint()), collection.ETag(c.Bytes())
+	if f.namesakes[uid] == nil {
+		f.namesakes[uid] = map[string]int{}
+	}
+	numbers := f.namesakes[uid]
+	if numbers[content] == 0 {
+		numbers[content] = len(numbers) + 1
+	}
+	if numbers[content] == 1 {
+		return uid
+	}
+	return fmt.Sprint(uid, "-", numbers[content])
 }

@@ -160,7 +160,7 @@ func (s *Service) mirror(ctx context.Context, c Collection, feed *calendar.Calen
 		e.Remove("VALARM")
 	}
 	in := s.newImporter(ctx, c, &Imported{})
-	if _, err := in.addObjects(feed.Split(), calendar.KindTask); err != nil {
+	if _, err := in.addObjects(in.objectsOf(feed), calendar.KindTask); err != nil {
 		return err
 	}
 	for more := true; more; {
@@ -180,8 +180,8 @@ func (s *Service) mirror(ctx context.Context, c Collection, feed *calendar.Calen
 			return err
 		}
 	}
-	if in.Skipped > 0 {
-		return fmt.Errorf("%d events were left out; %s", in.Skipped, in.Problems[0])
+	if in.Failed > 0 {
+		return fmt.Errorf("%d events were left out; %s", in.Failed, in.firstFailure)
 	}
 	return nil
 }

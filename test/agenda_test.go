@@ -251,7 +251,7 @@ func TestAgendaWithoutScript(t *testing.T) {
 	a.do("a file", chromedp.SetUploadFiles("[name=file]",
 		[]string{a.file("week.ics", []byte(a.fixture("week.ics")))}))
 	a.click("#import")
-	a.text("Skipped: 0")
+	a.text("0 skipped")
 	a.editEvents()
 	a.answerInvitation()
 	a.keepTasks()

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,11 @@ const (
 	timeout      = 5 * time.Minute
 )
 
-var errLogin = errors.New("the server refuses the user name or the password")
+var (
+	errLogin = errors.New("the server refuses the user name or the password")
+	// errAnswer is the failure of one request, after which others may still succeed.
+	errAnswer = errors.New("the server's answer cannot be used")
+)
 
 // Source is an account elsewhere.
 type Source struct {
@@ -116,7 +121,8 @@ func readEntries(base *url.URL, response *http.Response) (all []entry, _ error) 
 	case http.StatusUnauthorized:
 		return nil, errLogin
 	default:
-		return nil, fmt.Errorf("%.200q answers with status %d", base, response.StatusCode)
+		return nil, fmt.Errorf("%w: %.200q answers with status %d", errAnswer, base,
+			response.StatusCode)
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
 	if err != nil {
@@ -124,6 +130,9 @@ func readEntries(base *url.URL, response *http.Response) (all []entry, _ error) 
 	}
 	answer, err := wire.Parse(strings.NewReader(strings.Map(xmlCharacter, string(data))),
 		maxElements)
+	if answer == nil {
+		return nil, fmt.Errorf("%w: %w", errAnswer, cmp.Or(err, io.ErrUnexpectedEOF))
+	}
 	for _, r := range answer.All("D:response") {
 		e := entry{properties: &wire.Element{}}
 		for _, stat := range r.All("D:propstat") {
@@ -132,11 +141,11 @@ func readEntries(base *url.URL, response *http.Response) (all []entry, _ error) 
 			}
 		}
 		if e.url, err = base.Parse(r.Find("D:href").Text()); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", errAnswer, err)
 		}
 		all = append(all, e)
 	}
-	return all, err
+	return all, nil
 }
 
 // xmlCharacter drops the control characters that some servers pass on from a card.

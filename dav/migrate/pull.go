@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -38,6 +39,7 @@ type pull struct {
 	ctx    context.Context
 	user   *groupware.User
 	result groupware.Imported
+	names  groupware.Names
 }
 
 // Pull copies each collection into the user's of the same name, which is made if need be. An only
@@ -51,6 +53,8 @@ func (p Protocol) Pull(
 	if err == nil {
 		found, err = job.discover()
 	}
+	// In an order that stays, so that namesakes get the same numbers the next time.
+	slices.SortFunc(found, func(a, b entry) int { return cmp.Compare(a.url.Path, b.url.Path) })
 	for i := 0; i < len(found) && err == nil; i++ {
 		err = job.copy(found[i], len(found) == 1)
 	}
@@ -94,19 +98,47 @@ func (p *pull) collections(at *url.URL, depth string) ([]entry, error) {
 		func(e entry) bool { return e.properties.Find("D:resourcetype", p.collection) == nil }), err
 }
 
+// copy imports one collection. If the server refuses to list it, it is skipped.
 func (p *pull) copy(from entry, only bool) error {
+	properties := p.propertiesOf(from)
+	name := p.names.Unique(properties[collection.PropertyName])
+	if name != properties[collection.PropertyName] {
+		p.result.Note(from.url.Path, fmt.Sprintf("another has its name, so it becomes %q", name))
+		properties[collection.PropertyName] = name
+	}
 	members, err := p.propfind(p.ctx, from.url, "1", "D:resourcetype", "D:getetag")
-	if err != nil {
-		return err
+	if errors.Is(err, errAnswer) {
+		p.result.Skip(name, "the whole collection cannot be listed: "+err.Error())
+		return nil
 	}
 	members = slices.DeleteFunc(members,
 		func(e entry) bool { return e.properties.Find("D:resourcetype", "*") != nil })
+	if err == nil && len(members) == 0 {
+		p.result.Note(name, "it is empty, and was not created")
+	}
 	for some := range slices.Chunk(members, objectsAtOnce) {
-		byKind, err := p.fetch(from.url, some)
-		for kind, objects := range byKind {
-			err = cmp.Or(err, p.save(from, only, kind, objects))
+		if err == nil {
+			err = p.copyMembers(from.url, some, properties, only)
 		}
-		if err != nil {
+	}
+	return err
+}
+
+// copyMembers imports some objects. If the server fails at them, it asks for each alone.
+func (p *pull) copyMembers(at *url.URL, some []entry, properties map[string]string, only bool) error {
+	byKind, err := p.fetch(at, some)
+	if !errors.Is(err, errAnswer) {
+		for kind, objects := range byKind {
+			err = cmp.Or(err, p.save(properties, only, kind, objects))
+		}
+		return err
+	}
+	if len(some) == 1 {
+		p.result.Skip(some[0].url.Path, err.Error())
+		return nil
+	}
+	for one := range slices.Chunk(some, 1) {
+		if err := p.copyMembers(at, one, properties, only); err != nil {
 			return err
 		}
 	}
@@ -143,10 +175,12 @@ func (p *pull) fetch(at *url.URL, members []entry) (map[collection.Kind][]groupw
 	return byKind, nil
 }
 
-func (p *pull) save(from entry, only bool, kind collection.Kind, objects []groupware.Object) error {
+func (p *pull) save(
+	properties map[string]string, only bool, kind collection.Kind, objects []groupware.Object,
+) error {
 	into, err := p.user.Default(p.ctx, kind)
 	if !only || kind != collection.Cards {
-		into, err = p.user.Named(p.ctx, kind, p.propertiesOf(from))
+		into, err = p.user.Named(p.ctx, kind, properties)
 	}
 	if err != nil {
 		return err
@@ -161,7 +195,9 @@ func (p *pull) propertiesOf(from entry) map[string]string {
 		p.collection + "-description": collection.PropertyDescription,
 	} {
 		value := from.properties.Find(theirs).Text()
-		if value != "" && groupware.CheckProperty(ours, value) == nil {
+		if err := groupware.CheckProperty(ours, value); err != nil {
+			p.result.Note(from.url.Path, "its "+ours+" was left out: "+err.Error())
+		} else if value != "" {
 			all[ours] = value
 		}
 	}

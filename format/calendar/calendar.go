@@ -36,7 +36,12 @@ type Calendar struct {
 	*contentline.Component
 	// Damaged are the components that lack their END. They are not among the children.
 	Damaged []*contentline.Component
+	// Unread are the lines that were left out, by the component around them; nil: there is none.
+	// Outside a calendar, only the BEGIN of an event counts.
+	Unread map[*contentline.Component][]string
 
+	sections   []section       // of a file with several calendars, or of its only one
+	pinned     map[string]bool // the zones that [Calendar.PinZones] gave to times
 	zones      map[string]zone
 	zoneBudget recur.Budget
 }
@@ -66,8 +71,12 @@ func Parse(data []byte) (*Calendar, error) {
 	}
 	var r reader
 	for line := range strings.Lines(unfold.Replace(string(data))) {
-		switch p := parseLine(strings.Trim(line, "\ufeff\r\n")); {
+		line = strings.Trim(line, "\ufeff\r\n")
+		switch p := parseLine(line); {
 		case p == nil:
+			if len(r.open) > 0 && strings.TrimSpace(line) != "" {
+				r.leaveOut(r.open[len(r.open)-1], line)
+			}
 		case p.Name == "BEGIN":
 			r.begin(strings.ToUpper(p.Text()))
 		case p.Name == "END":
@@ -80,6 +89,7 @@ func Parse(data []byte) (*Calendar, error) {
 	if r.abandon(0); r.calendar == nil {
 		return nil, ErrFormat
 	}
+	r.calendar.Unread = r.unread
 	return r.calendar, nil
 }
 
@@ -123,6 +133,14 @@ func parseLine(line string) *contentline.Property {
 type reader struct {
 	calendar *Calendar
 	open     []*contentline.Component // the calendar first
+	unread   map[*contentline.Component][]string
+}
+
+func (r *reader) leaveOut(within *contentline.Component, line string) {
+	if r.unread == nil {
+		r.unread = map[*contentline.Component][]string{}
+	}
+	r.unread[within] = append(r.unread[within], line)
 }
 
 func (r *reader) begin(kind string) {
@@ -133,7 +151,12 @@ func (r *reader) begin(kind string) {
 			r.calendar = wrap(c)
 		}
 		c = r.calendar.Component
+		r.calendar.sections = append(r.calendar.sections,
+			section{len(c.Properties), len(c.Children)})
 	case len(r.open) == 0:
+		if slices.Contains(eventKinds, kind) {
+			r.leaveOut(nil, "BEGIN:"+kind)
+		}
 		return
 	case kind == KindEvent, kind == KindTask, kind == "VTIMEZONE", len(r.open) == maxDepth:
 		r.abandon(1)
@@ -164,10 +187,9 @@ func (r *reader) abandon(depth int) {
 // Method is that of a scheduling message (RFC 5546), in upper case; empty: it is none.
 func (c *Calendar) Method() string { return strings.ToUpper(c.Text("METHOD")) }
 
-// Split returns an object for each UID, with the zones that it uses; they share components with c.
-// An event without a UID gets one from its content, so that it has the same in the next export.
-func (c *Calendar) Split() (objects []*Calendar) {
-	byUID := map[string]*Calendar{}
+// AssignUIDs gives each event without a UID one from its content, so that it has the same in the
+// next export.
+func (c *Calendar) AssignUIDs() {
 	for _, e := range c.Components(eventKinds...) {
 		if e.Text("UID") == "" {
 			content := contentline.Component{
@@ -175,6 +197,15 @@ func (c *Calendar) Split() (objects []*Calendar) {
 			}
 			e.Set("UID", fmt.Sprintf("%.16x", sha256.Sum256(content.Bytes())))
 		}
+	}
+}
+
+// Split returns an object for each UID, with the zones that it uses; they share components with c.
+// It calls AssignUIDs first.
+func (c *Calendar) Split() (objects []*Calendar) {
+	c.AssignUIDs()
+	byUID := map[string]*Calendar{}
+	for _, e := range c.Components(eventKinds...) {
 		uid := e.Text("UID")
 		if byUID[uid] == nil {
 			byUID[uid] = New()
@@ -182,10 +213,11 @@ func (c *Calendar) Split() (objects []*Calendar) {
 		}
 		byUID[uid].Children = append(byUID[uid].Children, e)
 	}
-	described := c.descriptions()
+	described, made := c.descriptions(), map[zoneYear]*contentline.Component{}
 	for _, o := range objects {
 		o.dropSuperseded() // first, so that a large zone is not read for each
 		o.addZones(described)
+		o.describePinned(c.pinned, made)
 	}
 	return objects
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -23,6 +24,27 @@ type Card struct {
 	Addresses []string
 	Shortened bool    // a property was too long, and is left out
 	Problem   Problem // empty: none
+	// Omissions say, in English, what of the file is not in the card, or not in a field of its own.
+	Omissions []string
+
+	identity *Card // of a row of CSV
+}
+
+// maxOmissions bounds those of one card.
+const maxOmissions = 50
+
+func (c *Card) omit(what string) {
+	if len(c.Omissions) < maxOmissions {
+		c.Omissions = append(c.Omissions, what)
+	} else {
+		c.Omissions[maxOmissions-1] = "more was left out"
+	}
+}
+
+// Fingerprint identifies a complete card that has no UID: it is the same in the next export, and
+// differs for a namesake.
+func (c *Card) Fingerprint() []byte {
+	return fmt.Append(nil, cmp.Or(c.identity, c).All("FN", "N", "ORG", "EMAIL", "TEL", "ADR"))
 }
 
 // Problem is what is wrong with a card.
@@ -36,7 +58,8 @@ const (
 )
 
 // ErrFormat is the error of a file that is no address book.
-var ErrFormat = errors.New("this is neither vCard nor CSV with a column of email addresses")
+var ErrFormat = errors.New("this is neither vCard nor CSV with a column of email addresses or " +
+	"phone numbers")
 
 // Read calls f for each card of a file, until f fails.
 func Read(file io.Reader, f func(Card) error) error {
@@ -75,18 +98,19 @@ func Parse(data []byte) (card *Card, err error) {
 }
 
 func (c Card) completed() Card {
-	c.Kind, c.Name = "VCARD", strings.Join(strings.Fields(c.name()), " ")
+	c.Kind, c.Name = "VCARD", c.shownName()
 	if c.Problem == "" {
 		c.findAddresses()
 	}
 	return c
 }
 
-func (c *Card) name() string {
+func (c *Card) shownName() string {
 	var n [3]string // family, given, middle
 	copy(n[:], c.Get("N").Split(';'))
-	return cmp.Or(c.Get("FN").Text(), strings.TrimSpace(n[1]+" "+n[2]+" "+n[0]),
+	name := cmp.Or(c.Get("FN").Text(), strings.TrimSpace(n[1]+" "+n[2]+" "+n[0]),
 		strings.Join(c.Get("ORG").Split(';'), " "))
+	return strings.Join(strings.Fields(name), " ")
 }
 
 func (c *Card) findAddresses() {

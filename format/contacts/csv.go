@@ -1,101 +1,78 @@
 package contacts
 
 import (
+	"bytes"
 	"encoding/csv"
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
-	"trivet/format/contentline"
 	"trivet/format/sheet"
 )
 
 // maxCell is the most bytes of a cell; a longer one has swallowed others.
 const maxCell = 32 << 10
 
-// role is what a column has. The first three are the fields of the property N.
-type role int
-
-const (
-	familyName role = iota
-	givenName
-	middleName
-	fullName
-	organization
-	title
-	note
-	email
-	phone
-	other
-)
-
-// headings are the names that programs give columns, in lower case.
-var headings = [...][]string{
-	familyName: {"last name", "family name", "surname", "nachname", "nom", "nom de famille",
-		"apellidos", "cognome", "achternaam"},
-	givenName:  {"first name", "given name", "vorname", "prénom", "nombre", "nome", "voornaam"},
-	middleName: {"middle name", "additional name", "weitere vornamen"},
-	fullName:   {"name", "display name", "full name", "anzeigename", "nom à afficher"},
-	organization: {"company", "organization", "organization name", "organization 1 - name",
-		"firma"},
-	title: {"job title", "organization title", "organization 1 - title", "position"},
-	note:  {"notes", "notizen"},
+// table turns the rows of a CSV file into cards.
+type table struct {
+	*sheet.Reader
+	columns []column
+	order   dateOrder
+	noted   map[string]bool // headings of the columns that were reported as kept in the notes
 }
 
-var columnProperties = [...]string{
-	fullName: "FN", organization: "ORG", title: "TITLE", note: "NOTE", email: "EMAIL", phone: "TEL",
-}
-
-var (
-	emailHeading = regexp.MustCompile(
-		`mail\b|e.?mail|mailadres|messagerie|courriel|correo|elettronica`)
-	phoneHeading = regexp.MustCompile(`phone\b|telefon|mobile number`)
-	aboutValue   = regexp.MustCompile(`typ|tipo|label|name|naam|nom|format`)
-)
-
-func roleOf(heading string) role {
-	heading = strings.ToLower(strings.TrimSpace(strings.ReplaceAll(heading, "_", " ")))
-	for r, names := range headings {
-		if slices.Contains(names, heading) {
-			return role(r)
-		}
-	}
-	if emailHeading.MatchString(heading) && !aboutValue.MatchString(heading) &&
-		!strings.Contains(heading, "@") {
-		return email
-	}
-	if phoneHeading.MatchString(heading) && !aboutValue.MatchString(heading) {
-		return phone
-	}
-	return other
-}
-
-func rolesOf(header []string) (roles []role) {
-	for _, heading := range header[:min(len(header), sheet.MaxColumns)] {
-		roles = append(roles, roleOf(heading))
-	}
-	at := slices.Index(roles, fullName)
-	if at >= 0 && slices.Contains(roles, givenName) && !slices.Contains(roles, familyName) {
-		roles[at] = familyName // "Name" beside "Vorname"
-	}
-	return roles
-}
-
-func readCSV(file io.Reader, emit func(Card) error) error {
+func openTable(file io.Reader) (*table, error) {
 	r, err := sheet.NewReader(file, sheet.Dialect{})
 	if err != nil {
-		return errors.Join(ErrFormat, err)
+		return nil, errors.Join(ErrFormat, err)
 	}
 	r.MaxRecord = 1 << 20
 	header, _, err := r.Next()
-	roles := rolesOf(header)
-	if !slices.Contains(roles, email) {
-		return errors.Join(ErrFormat, err)
+	t := &table{Reader: r, columns: columnsOf(header), noted: map[string]bool{}}
+	if !slices.ContainsFunc(t.columns, func(c column) bool {
+		return c.role == email || c.role == phone
+	}) {
+		return nil, errors.Join(ErrFormat, err)
 	}
-	for {
-		row, line, err := r.Next()
+	return t, nil
+}
+
+// learnDates looks at the dates of a row for the order of day and month.
+func (t *table) learnDates(row []string) {
+	for i, c := range t.columns[:min(len(row), len(t.columns))] {
+		if c.role == birthday || c.role == anniversary {
+			t.order.learn(strings.TrimSpace(row[i]))
+		}
+	}
+}
+
+// orderOf returns what the beginning of a file shows about its dates.
+func orderOf(head []byte) dateOrder {
+	t, err := openTable(bytes.NewReader(head))
+	if err != nil {
+		return dateOrder{}
+	}
+	for row, _, err := t.Next(); err == nil; row, _, err = t.Next() {
+		t.learnDates(row)
+	}
+	return t.order
+}
+
+// lookAhead is how many bytes are searched for the order of dates before the first card is made.
+const lookAhead = 4 << 20
+
+func readCSV(file io.Reader, emit func(Card) error) error {
+	head, err := io.ReadAll(io.LimitReader(file, lookAhead))
+	if err != nil {
+		return err
+	}
+	t, err := openTable(io.MultiReader(bytes.NewReader(head), file))
+	if err != nil {
+		return err
+	}
+	for t.order = orderOf(head); ; {
+		cells, line, err := t.Next()
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
 			return nil
@@ -107,29 +84,11 @@ func readCSV(file io.Reader, emit func(Card) error) error {
 		case err != nil:
 			return errors.Join(ErrFormat, err)
 		default:
-			err = emit(cardOf(row, roles, line))
+			t.learnDates(cells)
+			err = emit(t.cardOf(cells, line))
 		}
 		if err != nil {
 			return err
 		}
 	}
-}
-
-func cardOf(row []string, roles []role, line int) Card {
-	c, n := Card{Line: line}, make([]string, nameFields)
-	for i, cell := range row[:min(len(row), len(roles))] {
-		switch r := roles[i]; {
-		case cell == "" || r == other:
-		case len(cell) > maxCell:
-			c.Problem = Damaged
-		case r <= middleName:
-			n[r] = cell
-		default:
-			for value := range strings.SplitSeq(cell, ":::") { // Google's several in one cell
-				c.Add(columnProperties[r], contentline.Escape(strings.TrimSpace(value)))
-			}
-		}
-	}
-	c.Add("N", contentline.Escape(n...))
-	return c
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"mime/quotedprintable"
 	"slices"
@@ -43,7 +44,9 @@ func readVCards(in *bufio.Reader, converted bool, emit func(Card) error) error {
 			return r.end(Damaged)
 		case err != nil:
 		case inAgent || begin && is(last, "AGENT:"): // somebody else's card within this one
-			inAgent = !end
+			if inAgent = !end; begin && r.card != nil {
+				r.card.omit("the card of its agent was left out")
+			}
 		case begin:
 			err = r.end(Damaged)
 			r.card = &Card{Line: begins}
@@ -78,6 +81,9 @@ func (r *vcardReader) end(problem Problem) error {
 
 func (r *vcardReader) add(text string, line int) {
 	p, ok := parseProperty(text, r.converted)
+	if !ok && text != "" && r.card != nil {
+		r.card.omit(fmt.Sprintf("line %d cannot be read, and was left out: %.40q", line, text))
+	}
 	if !ok || r.card == nil && !slices.Contains([]string{"VERSION", "N", "FN", "EMAIL"}, p.Name) {
 		return
 	}

@@ -51,9 +51,9 @@ func (p *Part) Routes(mux *http.ServeMux) {
 
 // sayProgress adds to the error of an import how far that came.
 func sayProgress(r groupware.Imported, err error) (any, error) {
-	if saved := r.Added + r.Updated; err != nil && saved > 0 {
+	if err != nil && r.Saved() > 0 {
 		err = &storage.Error{Kind: storage.KindOf(err), Err: err,
-			Hint: fmt.Sprintf("%d were imported, and the same command brings the rest", saved)}
+			Hint: fmt.Sprintf("%d were imported, and the same command brings the rest", r.Saved())}
 	}
 	return r, err
 }
@@ -62,6 +62,9 @@ func (c call) importFile(_ http.ResponseWriter, file io.Reader) (any, error) {
 	id, err := c.find()
 	if err != nil {
 		return nil, err
+	}
+	if c.Name == "" {
+		return sayProgress(c.user.ImportByName(c.ctx, id, file))
 	}
 	return sayProgress(c.user.Import(c.ctx, id, file))
 }
@@ -125,6 +128,7 @@ func Restore(
 	ctx context.Context, node *control.Client, backup *storage.Store, a storage.Account,
 ) (added int, err error) {
 	const objectsAtOnce = 50
+	var skipped []error
 	flush := func(part backedUp) error {
 		file, err := json.Marshal(part)
 		if err != nil {
@@ -132,14 +136,15 @@ func Restore(
 		}
 		in := Request{Address: a.Address, Kind: part.Collection.Kind}
 		r, err := send(ctx, node, "restore", in, bytes.NewReader(file))
-		if added += r.Added; r.Skipped > 0 {
-			return errors.New(r.Problems[0])
+		added += r.Added
+		for _, problem := range r.Problems {
+			skipped = append(skipped, errors.New(problem))
 		}
 		return err
 	}
 	all, err := backup.Collections.List(ctx, a.ID)
 	for _, c := range all {
-		if c.Owner != a.ID || err != nil {
+		if c.Owner != a.ID {
 			continue
 		}
 		part := backedUp{Collection: c}
@@ -153,7 +158,9 @@ func Restore(
 				return added, err
 			}
 		}
-		err = flush(part)
+		if err := flush(part); err != nil {
+			return added, err
+		}
 	}
-	return added, err
+	return added, errors.Join(append(skipped, err)...)
 }

@@ -40,7 +40,11 @@ func (p *page) importFile() error {
 	if err != nil {
 		return Invalid("collection.no-file")
 	}
-	result, err := p.User.Import(p.Context(), p.One.ID, file)
+	bring := p.User.Import
+	if groupware.IsDefault(p.One.Collection) {
+		bring = p.User.ImportByName
+	}
+	result, err := bring(p.Context(), p.One.ID, file)
 	_, _ = io.Copy(io.Discard, p.Body) // browsers look at the answer when they have sent all
 	return p.report(result, err)
 }
@@ -55,7 +59,7 @@ func (p *page) pull() error {
 
 // report says how far an import came, also if it failed.
 func (p *page) report(r groupware.Imported, failure error) error {
-	if failure == nil || r.Added+r.Updated+r.Skipped > 0 {
+	if failure == nil || r.Found > 0 {
 		p.Imported = &r
 	}
 	if err := p.list(p.Kinds); err != nil {

@@ -50,7 +50,7 @@ func (b *addressBook) at(page int) string {
 }
 
 // deedsOfBook are what can have been done to the book.
-var deedsOfBook = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed", "imported": "mail.contacts-imported"}
+var deedsOfBook = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed"}
 
 // contactsShown shows the book.
 func (m *contactPages) contactsShown(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
@@ -144,14 +144,10 @@ func (m *contactPages) changeContacts(w http.ResponseWriter, r *http.Request, v 
 	if err != nil {
 		return err
 	}
-	n := 1
-	if in := b.Import; in != nil {
-		if done, n = "imported", len(in.people); len(in.Odd)+in.NoAddress > 0 {
-			b.Done, b.N = deedsOfBook[done], n
-			return m.showContacts(w, r, v, b, "", http.StatusOK)
-		}
+	if b.Import != nil {
+		return m.showContacts(w, r, v, b, "", http.StatusOK)
 	}
-	http.Redirect(w, r, "/mail/contacts?"+url.Values{"done": {done}, "n": {strconv.Itoa(n)}}.Encode(), http.StatusSeeOther)
+	http.Redirect(w, r, "/mail/contacts?"+url.Values{"done": {done}, "n": {"1"}}.Encode(), http.StatusSeeOther)
 	return nil
 }
 

@@ -15,78 +15,85 @@ import (
 )
 
 // maxOddCards is how many cards with a problem are named.
-const maxOddCards = 100
+const maxOddCards = 10_000
 
-// bookImport is what a file of contacts had.
+// bookImport is what a file of contacts had. A card is imported if it brings an address or a name
+// that is new, and skipped if it has no address that can be kept.
 type bookImport struct {
-	people []person // each address once
-	seen   map[string]bool
+	people []person          // each address once
+	seen   map[string]bool   // addresses of the file
+	names  map[string]string // of the book, by address
+	hidden map[string]bool   // addresses that were removed from the book
 
-	Odd       []contacts.Card // the first that are damaged or have a wrong address
-	MoreOdd   int
-	NoAddress int // cards
+	Found, Imported, Already, Skipped int
+
+	Odd     []contacts.Card // the first that are skipped or have a wrong address
+	MoreOdd int
 }
 
-// importContacts reads an address book as it comes: photos make it too large to be kept.
+// importContacts reads an address book as it comes: photos make it too large to be kept. It refuses
+// a file of which only a part would fit.
 func (m *contactPages) importContacts(
 	r *http.Request, v *web.Visit, file io.Reader,
 ) (*bookImport, error) {
-	in := &bookImport{seen: map[string]bool{}}
+	kept, err := m.store.Contacts(r.Context(), v.Account.ID)
+	if err != nil {
+		return nil, err
+	}
+	in := &bookImport{seen: map[string]bool{}, names: map[string]string{}, hidden: map[string]bool{}}
+	for _, c := range kept {
+		in.names[c.Address], in.hidden[c.Address] = c.Name, c.Hidden
+	}
 	switch err := contacts.Read(file, in.add); {
 	case errors.Is(err, contacts.ErrFormat), err == nil && len(in.people) == 0:
 		return in, web.Refusal(storage.KindInvalid, "mail.problem-vcard")
 	case err != nil:
 		return nil, err
 	}
-	kept, err := m.store.Contacts(r.Context(), v.Account.ID)
-	if err := cmp.Or(err, in.merge(kept)); err != nil {
+	if err := m.keepContacts(r, v, in.people, false); err != nil {
 		return nil, err
 	}
-	return in, m.keepContacts(r, v, in.people, false)
-}
-
-func tooManyContacts() error {
-	return web.Refusal(storage.KindOverQuota, "mail.problem-contacts-many", storage.MaxContacts)
-}
-
-// merge keeps the names that the book has where the file has none, and refuses a file of which only
-// a part would fit.
-func (in *bookImport) merge(kept []storage.AddressBookEntry) error {
-	names := map[string]string{}
-	for _, c := range kept {
-		in.seen[c.Address], names[c.Address] = true, c.Name
-	}
-	for i, p := range in.people {
-		in.people[i].Name = cmp.Or(p.Name, names[strings.ToLower(p.Address)])
-	}
-	if len(in.seen) > storage.MaxContacts {
-		return tooManyContacts()
-	}
-	return nil
+	return in, nil
 }
 
 func (in *bookImport) add(c contacts.Card) error {
 	name := oneLine(c.Name)
 	name = strings.Clone(strings.ToValidUTF8(name[:min(len(name), storage.MaxContactName)], ""))
+	outcome := &in.Skipped
 	for _, address := range c.Addresses {
-		if !canKeep(address) {
+		switch {
+		case !canKeep(address):
 			c.Problem = contacts.BadAddress
-		} else if key := strings.ToLower(address); !in.seen[key] {
-			in.seen[key], in.people = true, append(in.people, person{name, address})
+		case in.addAddress(name, address):
+			outcome = &in.Imported
+		case outcome == &in.Skipped:
+			outcome = &in.Already
 		}
 	}
+	in.Found++
+	*outcome++
 	switch {
-	case len(in.people) > storage.MaxContacts:
-		return tooManyContacts()
+	case len(in.names) > storage.MaxContacts:
+		return web.Refusal(storage.KindOverQuota, "mail.problem-contacts-many", storage.MaxContacts)
 	case c.Problem == "":
-	case c.Problem == contacts.NoAddress:
-		in.NoAddress++
 	case len(in.Odd) == maxOddCards:
 		in.MoreOdd++
 	default:
 		in.Odd = append(in.Odd, contacts.Card{Line: c.Line, Name: name, Problem: c.Problem})
 	}
 	return nil
+}
+
+// addAddress reports whether an address changes the book, whose name stays if the file has none.
+func (in *bookImport) addAddress(name, address string) bool {
+	key := strings.ToLower(address)
+	if in.seen[key] {
+		return false
+	}
+	old, known := in.names[key]
+	in.seen[key], in.names[key] = true, cmp.Or(name, old)
+	in.people = append(in.people, person{in.names[key], address})
+	return !known || in.hidden[key] || in.names[key] != old
 }
 
 func canKeep(address string) bool {

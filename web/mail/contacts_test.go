@@ -78,7 +78,7 @@ func TestVCards(t *testing.T) {
 	h := newHouse(t)
 	const book = "BEGIN:VCARD\r\nVERSION:3.0\r\nFN:Dr. Ruth\\, Vet\r\nN:Vet;Ruth;;;\r\nEMAIL;TYPE=work:ruth@vet.example\r\nEMAIL:ruth@home.example\r\nEND:VCARD\r\n" +
 		"BEGIN:VCARD\nVERSION:4.0\nN:Long;Very;;;\nEMAIL:very@lo\n ng.example\nPHOTO:data:image/png;base64,AAAA\n BBBB\nTEL:+1\nEND:VCARD\nBEGIN:VCARD\nVERSION:4.0\nFN:No address\nEND:VCARD\n"
-	if status, body := h.sendFile(book); status != http.StatusOK || !strings.Contains(body, "3 addresses imported") {
+	if status, body := h.sendFile(book); status != http.StatusOK || !strings.Contains(body, "Found 3: 2 imported, 0 already here, 1 skipped.") {
 		t.Fatalf("%d %s", status, body)
 	}
 	r, out := h.get("/mail/contacts.vcf")
@@ -86,7 +86,7 @@ func TestVCards(t *testing.T) {
 		t.Errorf("%v %s", r.Header, out)
 	}
 	h.has(out, "FN:Dr. Ruth\\, Vet\r\n", "EMAIL:very@long.example\r\n", "FN:Very Long\r\n")
-	if status, body := h.sendFile(out); status != http.StatusOK || !strings.Contains(body, "3 addresses imported") {
+	if status, body := h.sendFile(out); status != http.StatusOK || !strings.Contains(body, "Found 3: 0 imported, 3 already here, 0 skipped.") {
 		t.Errorf("its own: %d", status)
 	}
 	for name, text := range map[string]string{"nothing": "", "no vCard": "PK\x03\x04", "half": "BEGIN:VCARD\nEMAIL:a@b.example\n", "no address": "BEGIN:VCARD\nFN:x\nEND:VCARD\n"} {

@@ -99,7 +99,8 @@ func TestTypedSearches(t *testing.T) {
 func TestOddCardIsNamed(t *testing.T) {
 	h := newHouse(t)
 	_, page := h.sendFile("Name;E-Mail\nAnn;ann@x.example\nBo;at home\nCy;\n")
-	h.has(page, "1 address imported", "Line 3 (<bdi>Bo</bdi>)", "1 contact has no")
+	h.has(page, "Found 3: 1 imported, 0 already here, 2 skipped.", "Line 3 (<bdi>Bo</bdi>)",
+		"Line 4 (<bdi>Cy</bdi>): the contact has no")
 	_, page = h.sendFile("E-Mail\nann@x.example\n")
-	h.has(page, "1 address imported", "<strong>Ann</strong>")
+	h.has(page, "0 imported, 1 already here", "<strong>Ann</strong>")
 }

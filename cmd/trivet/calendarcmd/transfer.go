@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -33,7 +34,7 @@ func (c commands) importCommand() *cobra.Command {
 			return c.printImported(result)
 		})
 	cmd.Flags().StringVar(&into, "into", "",
-		"name of "+c.noun+" for a file; empty: the default one")
+		"name of "+c.noun+" for a file; empty: the default one, or those that a ZIP file names")
 	cmd.Flags().StringVar(&user, "user", "",
 		"user name at the server; empty: the account's address")
 	return cmd
@@ -65,13 +66,16 @@ func (c commands) pull(
 
 func (c commands) printImported(r groupware.Imported) error {
 	err := c.Print(r, func(w io.Writer) {
-		fmt.Fprintf(w, "%d added, %d updated, %d unchanged\n", r.Added, r.Updated, r.Unchanged)
-		for _, problem := range r.Problems {
-			fmt.Fprintln(w, problem)
+		cli.PrintBalance(w, r.Saved(), r.Unchanged, r.Skipped)
+		for _, line := range slices.Concat(r.Problems, r.Notes) {
+			fmt.Fprintln(w, line)
+		}
+		if r.Updated > 0 {
+			fmt.Fprintf(w, "%d of the imported changed what was here.\n", r.Updated)
 		}
 	})
-	if err == nil && r.Skipped > 0 {
-		return fmt.Errorf("%d could not be imported; all others were", r.Skipped)
+	if err == nil && r.Failed > 0 {
+		return fmt.Errorf("%d could not be imported; all others were", r.Failed)
 	}
 	return err
 }

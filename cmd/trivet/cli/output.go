@@ -28,6 +28,12 @@ func Line(format string, args ...any) func(io.Writer) {
 	return func(w io.Writer) { fmt.Fprintf(w, format+"\n", args...) }
 }
 
+// PrintBalance writes the line with which every import ends.
+func PrintBalance[N int | int64](w io.Writer, imported, already, skipped N) {
+	fmt.Fprintf(w, "Found %d: %d imported, %d already here, %d skipped.\n",
+		imported+already+skipped, imported, already, skipped)
+}
+
 func Notes(a storage.Account) string {
 	text := a.Name
 	for _, note := range []struct {

@@ -1,0 +1,125 @@
+package groupware
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+
+	"trivet/format/calendar"
+	"trivet/storage/collection"
+)
+
+// Names gives the collections of one source names that differ.
+type Names struct{ asked map[string]int }
+
+// Unique returns name the first time, and later one like "Work (2)".
+func (n *Names) Unique(name string) string {
+	if n.asked == nil {
+		n.asked = map[string]int{}
+	}
+	if n.asked[name]++; n.asked[name] == 1 {
+		return name
+	}
+	return n.Unique(fmt.Sprintf("%s (%d)", name, n.asked[name]))
+}
+
+// importArchive imports each file of a ZIP archive. One that cannot be read is skipped.
+func (f *fileImport) importArchive(file io.Reader) error {
+	members, err := f.membersOf(file)
+	if err != nil {
+		return err
+	}
+	for _, member := range members {
+		f.member = member.Name
+		err := f.importMember(member)
+		if unreadable, ok := errors.AsType[unreadableError](err); ok {
+			f.Skip(member.Name, unreadable.Error())
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *fileImport) importMember(member *zip.File) error {
+	content, err := member.Open()
+	if err != nil {
+		return unreadableError{err}
+	}
+	defer content.Close()
+	data, err := io.ReadAll(content) // whole, so that its checksum is verified first
+	if err != nil {
+		return unreadableError{err}
+	}
+	return f.importFile(bytes.NewReader(data))
+}
+
+// membersOf returns the files of an archive that are for this kind of collection, and names the
+// others.
+func (f *fileImport) membersOf(file io.Reader) (members []*zip.File, _ error) {
+	data, err := readAtMost(file, MaxFile)
+	if err != nil {
+		return nil, err
+	}
+	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return nil, err
+	}
+	wanted, unpacked := path.Ext(NewName(f.into.Kind)), uint64(0)
+	for _, member := range archive.File {
+		switch {
+		case member.FileInfo().IsDir(), path.Base(member.Name)[0] == '.':
+		case !strings.EqualFold(path.Ext(member.Name), wanted):
+			f.Note(member.Name, "not read, because it is no "+wanted+" file")
+		default:
+			members = append(members, member)
+			if unpacked += min(member.UncompressedSize64, MaxFile+1); unpacked > MaxFile {
+				return nil, errTooLarge(MaxFile)
+			}
+		}
+	}
+	if len(members) == 0 {
+		return nil, invalid("the archive has no " + wanted + " file")
+	}
+	return members, nil
+}
+
+// calendarFor returns where a file goes. Calendars of the same name are kept apart, but files of
+// one event each share theirs.
+func (f *fileImport) calendarFor(file *calendar.Calendar) (Collection, error) {
+	name := title(file.Text("X-WR-CALNAME"))
+	if f.member == "" || checkName(name) != nil {
+		return f.into, nil
+	}
+	into, err := f.into, error(nil)
+	isWhole := len(eventsOf(file)) != 1 || strings.HasPrefix(path.Base(f.member), name)
+	if f.names != nil {
+		if isWhole {
+			name = f.names.Unique(name)
+		}
+		into, err = f.user.Named(f.ctx, f.into.Kind, propertiesOf(file, name))
+	}
+	if err == nil && isWhole {
+		f.Note(f.member, fmt.Sprintf("imported into %q", into.Name()))
+	}
+	return into, err
+}
+
+func propertiesOf(file *calendar.Calendar, name string) map[string]string {
+	all := map[string]string{collection.PropertyName: name}
+	for ours, value := range map[string]string{
+		collection.PropertyDescription: cmp.Or(file.Text("X-WR-CALDESC"), file.Text("DESCRIPTION")),
+		collection.PropertyColor:       file.Text("X-APPLE-CALENDAR-COLOR"),
+		collection.PropertyZone:        file.Text("X-WR-TIMEZONE"),
+	} {
+		if value != "" && CheckProperty(ours, value) == nil {
+			all[ours] = value
+		}
+	}
+	return all
+}

@@ -1,0 +1,205 @@
+package groupware
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/format/calendar"
+	"trivet/format/contentline"
+	"trivet/storage/collection"
+)
+
+// answerMethods are those of messages about an event that do not describe it (RFC 5546).
+var answerMethods = []string{"REPLY", "REFRESH", "COUNTER", "DECLINECOUNTER"}
+
+// importCalendar saves the events and tasks of a file, each in a collection of its kind.
+func (u *User) importCalendar(in *importer, file *calendar.Calendar) error {
+	objects := in.objectsOf(file)
+	if method := file.Method(); slices.Contains(answerMethods, method) {
+		for _, object := range objects {
+			in.Skip(nameOf(object.Main().Component),
+				"it is an answer to an invitation (METHOD:"+method+"), not the event")
+		}
+		return nil
+	}
+	otherKind := collection.Tasks
+	if in.into.Kind == collection.Tasks {
+		otherKind = collection.Events
+	}
+	rest, err := in.addObjects(objects, Component(otherKind))
+	if err != nil || len(rest) == 0 {
+		return err
+	}
+	other, err := u.Default(in.ctx, otherKind)
+	if err == nil {
+		in.Note(other.Name(), fmt.Sprintf("%d of the items belong here", len(rest)))
+		_, err = u.service.newImporter(in.ctx, other, in.Imported).addObjects(rest, "")
+	}
+	return err
+}
+
+// addObjects saves all but those of one kind of component, which it returns.
+func (in *importer) addObjects(
+	objects []*calendar.Calendar, except string,
+) (rest []*calendar.Calendar, _ error) {
+	for _, object := range objects {
+		if e := object.Main(); e.Kind == except {
+			rest = append(rest, object)
+		} else if err := in.add(nameOf(e.Component), object.Bytes()); err != nil {
+			return nil, err
+		}
+	}
+	return rest, in.flush()
+}
+
+func nameOf(e *contentline.Component) string {
+	return cmp.Or(e.Text("SUMMARY"), e.Text("UID"), e.Kind)
+}
+
+// objectsOf splits a file into objects, and accounts for everything else that is in it.
+func (r *Imported) objectsOf(file *calendar.Calendar) []*calendar.Calendar {
+	for _, name := range file.PinZones() {
+		r.warn(name, "this X-WR-TIMEZONE is unknown, so times without a zone stay local times")
+	}
+	r.reportDamage(file)
+	file.AssignUIDs()
+	byUID, events := map[string][]*contentline.Component{}, eventsOf(file)
+	for _, e := range events {
+		byUID[e.Text("UID")] = append(byUID[e.Text("UID")], e)
+		if file.Method() == "CANCEL" {
+			e.SetText("STATUS", "CANCELLED")
+		}
+	}
+	dropped := map[*contentline.Component]bool{}
+	for _, e := range events {
+		if group := byUID[e.Text("UID")]; len(group) > 1 && group[0] == e {
+			r.separate(group, dropped)
+		}
+	}
+	file.Children = slices.DeleteFunc(file.Children,
+		func(e *contentline.Component) bool { return dropped[e] })
+	before := map[string][]*contentline.Component{}
+	for _, e := range eventsOf(file) {
+		before[e.Text("UID")] = append(before[e.Text("UID")], e)
+	}
+	objects := file.Split()
+	for _, object := range objects {
+		main := object.Main()
+		if n := len(before[main.Text("UID")]) - len(eventsOf(object)); n > 0 {
+			r.warn(nameOf(main.Component), fmt.Sprintf("the file repeats %d of its changed "+
+				"instances; the latest revision of each was taken", n))
+		}
+		r.reportGuesses(object)
+	}
+	return objects
+}
+
+func eventsOf(c *calendar.Calendar) []*contentline.Component {
+	return c.Components(calendar.KindEvent, calendar.KindTask, calendar.KindJournal)
+}
+
+// reportDamage names what the parser left out of a file, and the components that are no events.
+func (r *Imported) reportDamage(file *calendar.Calendar) {
+	for _, d := range file.Damaged {
+		switch d.Kind {
+		case calendar.KindEvent, calendar.KindTask, calendar.KindJournal:
+			r.Skip(nameOf(d), "it is cut off")
+		case file.Kind:
+			r.warn("the file", "END:VCALENDAR is missing, so it may be cut off")
+		default:
+			r.warn(d.Kind, "its END is missing, so it was left out")
+		}
+	}
+	for _, line := range file.Unread[nil] {
+		r.Skip(line, "it stands outside BEGIN:VCALENDAR and END:VCALENDAR")
+	}
+	for _, start := range file.All("DTSTART") {
+		r.Skip("the event at "+start.Text(), "its BEGIN:VEVENT is missing")
+	}
+	for _, c := range file.Children {
+		switch c.Kind {
+		case calendar.KindEvent, calendar.KindTask, calendar.KindJournal, "VTIMEZONE":
+			for _, part := range append([]*contentline.Component{c}, c.Children...) {
+				for _, line := range file.Unread[part] {
+					r.warn(nameOf(c),
+						fmt.Sprintf("the line %.40q cannot be read, and was left out", line))
+				}
+			}
+		default:
+			r.Skip(nameOf(c), "it is neither an event nor a task")
+		}
+	}
+}
+
+// reportGuesses names what is stored as it is, but cannot be shown as it was meant.
+func (r *Imported) reportGuesses(object *calendar.Calendar) {
+	e := object.Main()
+	if _, valid := e.Rule(); !valid && e.Get("RRULE") != nil {
+		r.warn(nameOf(e.Component), "its RRULE is invalid, so it is shown only once")
+	}
+	if start := e.Start(); start.TZID != "" && start.Floating() {
+		r.warn(nameOf(e.Component), fmt.Sprintf(
+			"its zone %.40q is unknown, so it is shown at that time in every zone", start.TZID))
+	}
+}
+
+// separate sorts out the components that share a UID. Of those that override no instance, copies
+// and earlier revisions are dropped. If several are left, they are different events, and get UIDs
+// that are the same in the next export; a series keeps its UID for the sake of its overrides.
+func (r *Imported) separate(group []*contentline.Component, dropped map[*contentline.Component]bool) {
+	masters := slices.DeleteFunc(slices.Clone(group),
+		func(e *contentline.Component) bool { return e.Get("RECURRENCE-ID") != nil })
+	hasOverrides := len(masters) < len(group)
+	if masters = r.dropRepeats(masters, dropped); len(masters) < 2 {
+		return
+	}
+	uid, taken := masters[0].Text("UID"), map[string]int{}
+	r.Note(uid, fmt.Sprintf("%d different events have this UID, so each got its own", len(masters)))
+	if hasOverrides {
+		at := max(0, slices.IndexFunc(masters,
+			func(e *contentline.Component) bool { return len(e.All("RRULE", "RDATE")) > 0 }))
+		masters = slices.Delete(masters, at, at+1)
+	}
+	for _, e := range masters {
+		key := fmt.Sprint(uid, e.All("DTSTART", "DUE", "SUMMARY"))
+		taken[key]++
+		e.SetText("UID", fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, key, taken[key]))))
+	}
+}
+
+// dropRepeats returns the components that are neither a copy of another nor an earlier revision:
+// one with a lower SEQUENCE and the same start or title.
+func (r *Imported) dropRepeats(
+	masters []*contentline.Component, dropped map[*contentline.Component]bool,
+) []*contentline.Component {
+	traits := func(e *contentline.Component) [2]string {
+		return [2]string{fmt.Sprint(e.Kind, e.All("DTSTART", "DUE")),
+			e.Kind + ":" + e.Text("SUMMARY")}
+	}
+	latest, seen := map[string]int{}, map[string]bool{}
+	for _, e := range masters {
+		for _, trait := range traits(e) {
+			latest[trait] = max(latest[trait], calendar.Event{Component: e}.Sequence())
+		}
+	}
+	return slices.DeleteFunc(masters, func(e *contentline.Component) bool {
+		content := e.Clone()
+		content.Remove("DTSTAMP", "CREATED", "LAST-MODIFIED")
+		text, t := string(content.Bytes()), traits(e)
+		switch {
+		case calendar.Event{Component: e}.Sequence() < max(latest[t[0]], latest[t[1]]):
+			r.omit(strings.TrimSpace(nameOf(e)+" "+e.Text("DTSTART")),
+				"the file has a later revision of it")
+		case seen[text]:
+			r.count(&r.Unchanged)
+		default:
+			seen[text] = true
+			return false
+		}
+		dropped[e] = true
+		return true
+	})
+}
