@@ -282,6 +282,8 @@ func TestPeopleAPI(t *testing.T) {
 		{"account/set", `{"address":"x@a.example","ADDRESS":"bob@b.example"}`, "403 "},
 		{"account/set", `{"address":" mailto:Boss@a.example","password":"x"}`, "403 "},
 		{"account/import", csv("address\ncy@a.example\nbob@b.example"), "403 "},
+		{"account/import", strings.Replace(csv("address,quota\ncy@a.example,much\nbob@b.example,"),
+			"{", `{"skip_invalid":true,`, 1), "403 "},
 		{"account/import", csv("address\ncy@a.example"), `"create"`, `"password"`},
 		{"account/rename", `{"name":"ann@a.example","to":"ann@b.example"}`, "403 "},
 		{"account/remove", `{"name":"ann@a.example"}`, "403 ", "role remove"},
@@ -318,6 +320,9 @@ func TestPeopleAPI(t *testing.T) {
 
 	n.has(v.post("/admin/provisioning", "do=import-try&csv=address%0Adi@a.example"), "Create di@")
 	n.has(v.post("/admin/provisioning", "do=import-apply&csv=address%0Adi@a.example"), "only now")
+	n.has(v.post("/admin/provisioning",
+		"do=import-apply&skip_invalid=1&csv=address%0Adi@a.example%0Ax@elsewhere.example"),
+		"Found 2: 0 imported, 1 already here, 1 skipped.", "line 3: elsewhere.example")
 	other := regexp.MustCompile(`trivet_admin_\w+`).FindString(
 		v.post("/admin/provisioning", "do=api-token-add&name=all&role=read"))
 	n.later(25 * time.Hour)

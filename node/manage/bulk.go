@@ -6,6 +6,7 @@ import (
 	"crypto/hmac"
 	"errors"
 	"fmt"
+	"strings"
 
 	"trivet/auth"
 	"trivet/node/control"
@@ -23,7 +24,8 @@ type (
 		QuotaBytes    *int64  `json:"quota_bytes" help:"bytes of mail; 0: unlimited"`
 		QuotaMessages *int64  `json:"quota_messages" help:"number of messages; 0: unlimited"`
 
-		line int // of the file; 0: there is none
+		line    int   // of the file; 0: there is none
+		problem error // why its row cannot be read
 	}
 	BulkOptions struct {
 		NoPassword bool `json:"no_password" help:"generate none for new accounts: single sign-on"`
@@ -38,6 +40,9 @@ type (
 		Changes   []Change `json:"changes"`
 		Unchanged int      `json:"unchanged"`
 		DryRun    bool     `json:"dry_run"`
+		Found     int      `json:"found" help:"changes + unchanged + skipped"`
+		Skipped   int      `json:"skipped" help:"invalid rows, with skip_invalid"`
+		Problems  []string `json:"problems" help:"the line and the reason of each skipped row"`
 	}
 	Change struct {
 		Address  string   `json:"address"`
@@ -49,11 +54,11 @@ type (
 
 const (
 	opProvision = "no account was changed"
-	maxProblems = 20 // that are listed
+	maxProblems = 10_000 // that are listed
 )
 
 func (d *Directory) setAccount(ctx context.Context, in AccountRequest) (Provisioned, error) {
-	return d.provision(ctx, []Wanted{in.Wanted}, in.BulkOptions)
+	return d.provision(ctx, []Wanted{in.Wanted}, in.BulkOptions, false)
 }
 
 // plan is the way to the wanted accounts.
@@ -66,24 +71,21 @@ type plan struct {
 	result  Provisioned
 }
 
+// provision makes all changes at once. An invalid account prevents them, unless it is to be skipped.
 func (d *Directory) provision(
-	ctx context.Context, all []Wanted, o BulkOptions,
+	ctx context.Context, all []Wanted, o BulkOptions, skipInvalid bool,
 ) (Provisioned, error) {
 	p, err := d.newPlan(ctx, o)
 	if err != nil {
 		return Provisioned{}, err
 	}
-	var problems []error
 	for _, w := range all {
 		err := p.add(ctx, w)
 		if storage.KindOf(err) == storage.KindUnavailable {
 			return Provisioned{}, err
 		}
-		if err != nil && w.line > 0 {
-			err = fmt.Errorf("line %d: %w", w.line, err)
-		}
-		if err != nil && len(problems) < maxProblems {
-			problems = append(problems, err)
+		if p.result.Found++; err != nil {
+			p.skip(w, err)
 		}
 		if len(p.changes) > storage.MaxAccountChanges {
 			return Provisioned{}, control.Invalid(opProvision,
@@ -91,13 +93,27 @@ func (d *Directory) provision(
 				storage.MaxAccountChanges, w.line)
 		}
 	}
-	if len(problems) > 0 {
-		return Provisioned{}, control.Invalid(opProvision, "%v", errors.Join(problems...))
+	if p.result.Skipped > 0 && !skipInvalid {
+		problems := strings.Join(p.result.Problems, "\n")
+		if len(all) > 1 {
+			problems += fmt.Sprintf("\n%d of %d rows are invalid; correct them, or import the others "+
+				"with --skip-invalid", p.result.Skipped, len(all))
+		}
+		return Provisioned{}, control.Invalid(opProvision, "%s", problems)
 	}
 	if o.DryRun || len(p.changes) == 0 {
 		return p.result, nil
 	}
 	return p.result, d.Store.People.Provision(ctx, p.changes...)
+}
+
+func (p *plan) skip(w Wanted, problem error) {
+	if w.line > 0 {
+		problem = fmt.Errorf("line %d: %w", w.line, problem)
+	}
+	if p.result.Skipped++; p.result.Skipped <= maxProblems {
+		p.result.Problems = append(p.result.Problems, problem.Error())
+	}
 }
 
 func (d *Directory) newPlan(ctx context.Context, o BulkOptions) (*plan, error) {
@@ -120,6 +136,9 @@ func (d *Directory) newPlan(ctx context.Context, o BulkOptions) (*plan, error) {
 
 // check returns the canonical address of an account that can be as wanted.
 func (p *plan) check(w Wanted) (string, error) {
+	if w.problem != nil {
+		return "", w.problem
+	}
 	written, err := storage.WrittenAddress(w.Address)
 	if err != nil {
 		return "", err
@@ -166,12 +185,15 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	} else if w.Password != "" {
 		change.Verifier, err = p.nextVerifier(ctx, &c, w.Password)
 	}
+	if err != nil {
+		return err
+	}
 	if create || len(c.Fields) > 0 {
 		p.changes, p.result.Changes = append(p.changes, change), append(p.result.Changes, c)
 	} else {
 		p.result.Unchanged++
 	}
-	return err
+	return nil
 }
 
 // differing returns a wanted value unless it holds already, and notes it in the change.

@@ -3,6 +3,7 @@ package manage
 import (
 	"bytes"
 	"context"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -21,14 +22,15 @@ import (
 type ImportRequest struct {
 	CSV []byte `json:"csv" cli:"file" help:"address, name, password, disabled, quota, …"`
 	BulkOptions
+	SkipInvalid bool `json:"skip_invalid" help:"import the valid rows even if others are invalid"`
 }
 
 func (d *Directory) importAccounts(ctx context.Context, in ImportRequest) (Provisioned, error) {
-	all, err := in.Accounts()
+	all, err := in.rows()
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
 	}
-	done, err := d.provision(ctx, all, in.BulkOptions)
+	done, err := d.provision(ctx, all, in.BulkOptions, in.SkipInvalid)
 	if err == nil && !done.DryRun {
 		audit := journal.New(d.Replica)
 		for _, c := range done.Changes {
@@ -65,8 +67,22 @@ var columns = map[string]func(w *Wanted, cell string) error{
 	},
 }
 
-// Accounts reads the table. Errors quote no cell: a shifted one may be a password.
-func (in ImportRequest) Accounts() (all []Wanted, err error) {
+// Accounts returns those of the rows that can be read, which are all that an import can change.
+// Unless invalid rows are to be skipped, the first of them is an error too.
+func (in ImportRequest) Accounts() (readable []Wanted, err error) {
+	all, err := in.rows()
+	for _, w := range all {
+		if w.problem == nil {
+			readable = append(readable, w)
+		} else if err == nil && !in.SkipInvalid {
+			err = fmt.Errorf("line %d: %w", w.line, w.problem)
+		}
+	}
+	return readable, err
+}
+
+// rows reads the table. Errors quote no cell: a shifted one may be a password.
+func (in ImportRequest) rows() (all []Wanted, err error) {
 	r, err := sheet.NewReader(bytes.NewReader(in.CSV), sheet.Dialect{HeaderLine: 1})
 	if err != nil {
 		return nil, err
@@ -77,19 +93,20 @@ func (in ImportRequest) Accounts() (all []Wanted, err error) {
 	}
 	for {
 		record, line, err := r.Next()
-		if errors.Is(err, io.EOF) {
+		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
+		case errors.Is(err, io.EOF):
 			return all, nil
-		} else if err != nil {
+		case isWrong: // an open quotation mark takes lines along
+			for line := wrong.StartLine; line <= wrong.Line; line++ {
+				all = append(all, Wanted{line: line, problem: wrong})
+			}
+		case err != nil:
 			return nil, err
+		case strings.TrimSpace(strings.Join(record, "")) != "":
+			w := Wanted{line: line}
+			w.problem = w.read(header, record)
+			all = append(all, w)
 		}
-		if strings.TrimSpace(strings.Join(record, "")) == "" {
-			continue
-		}
-		w := Wanted{line: line}
-		if err := w.read(header, record); err != nil {
-			return nil, fmt.Errorf("line %d, %w", line, err)
-		}
-		all = append(all, w)
 	}
 }
 

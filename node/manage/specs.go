@@ -16,7 +16,7 @@ var (
 	SetAccount = control.Spec[AccountRequest, Provisioned]{Name: "account.set",
 		Args: "ADDRESS", Summary: "Create an account, or change what is given"}
 	ImportAccounts = control.Spec[ImportRequest, Provisioned]{Name: "account.import",
-		Args: "FILE", Summary: "Create, change and disable accounts from CSV: all or none",
+		Args: "FILE", Summary: "Create, change and disable accounts from CSV",
 		Long: true}
 	RenameAccount = control.Spec[Rename, Rename]{Name: "account.rename",
 		Args: "ADDRESS NEW-ADDRESS", Summary: "Rename an account; the old address becomes an alias"}

@@ -2,6 +2,8 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
+	"strconv"
 	"unicode/utf8"
 
 	"trivet/storage"
@@ -31,13 +33,19 @@ func importAction(dryRun bool) action {
 			f.Set("csv", file) // the form comes back without the file
 		}
 		return object{"csv": []byte(cmp.Or(file, f.Get("csv"))), "dry_run": dryRun,
-			"no_password": f.on("no_password")}, err
+			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid")}, err
 	}}
 }
 
 type provisioningPage struct {
 	Tokens []storage.APIToken
 	Roles  []string
+}
+
+// Count returns a number of the result of an import, which comes as JSON.
+func (provisioningPage) Count(value any) int {
+	n, _ := strconv.Atoi(fmt.Sprint(value)) // 0 for what is missing
+	return n
 }
 
 func loadProvisioning(c *call) (any, error) {

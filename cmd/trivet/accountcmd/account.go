@@ -27,7 +27,7 @@ func (c accountCommands) accountCommand() *cobra.Command {
 			printAccounts(w, []storage.Account{a})
 		}),
 		cli.Declared(c.Invocation, manage.SetAccount, printProvisioned),
-		cli.Declared(c.Invocation, manage.ImportAccounts, printProvisioned),
+		importCommand(c.Invocation),
 		cli.Declared(c.Invocation, manage.RenameAccount, printRenamed),
 		cli.Declared(c.Invocation, manage.RemoveAccount, cli.PrintRemoved),
 		cli.Command("export ADDRESS FILE", "Write everything about a person to a ZIP file", 2, 2,

@@ -31,6 +31,25 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 	fmt.Fprintf(w, "%d %s, %d unchanged\n", len(p.Changes), verb, p.Unchanged)
 }
 
+// importCommand ends with the balance of the import, and fails if that has skipped a row.
+func importCommand(c *cli.Invocation) *cobra.Command {
+	return cli.DeclaredWithCheck(c, manage.ImportAccounts, func(w io.Writer, p manage.Provisioned) {
+		printProvisioned(w, p)
+		cli.PrintBalance(w, len(p.Changes), p.Unchanged, p.Skipped)
+		for _, problem := range p.Problems {
+			fmt.Fprintln(w, problem)
+		}
+		if p.DryRun {
+			fmt.Fprintln(w, "This was a dry run: nothing was changed.")
+		}
+	}, func(p manage.Provisioned) error {
+		if p.Skipped > 0 {
+			return fmt.Errorf("%d invalid rows were skipped", p.Skipped)
+		}
+		return nil
+	})
+}
+
 func printRenamed(w io.Writer, r manage.Rename) {
 	fmt.Fprintf(w, "%s is now %s; the old address works until 'trivet alias remove %[1]s'\n",
 		r.Name, r.To)

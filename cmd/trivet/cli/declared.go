@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,14 @@ import (
 // Declared makes the command of a spec. It sends only what is on the command line.
 func Declared[In, Out any](
 	c *Invocation, spec control.Spec[In, Out], text func(io.Writer, Out),
+) *cobra.Command {
+	return DeclaredWithCheck(c, spec, text, func(Out) error { return nil })
+}
+
+// DeclaredWithCheck is [Declared] for a result that may be a partial failure: once it is printed,
+// check gives the error of the command.
+func DeclaredWithCheck[In, Out any](
+	c *Invocation, spec control.Spec[In, Out], text func(io.Writer, Out), check func(Out) error,
 ) *cobra.Command {
 	fields, names := control.Fields(reflect.TypeFor[In]()), strings.Fields(spec.Args)
 	most := len(names)
@@ -44,7 +53,7 @@ func Declared[In, Out any](
 		if err != nil {
 			return err
 		}
-		return c.Print(out, func(w io.Writer) { text(w, out) })
+		return cmp.Or(c.Print(out, func(w io.Writer) { text(w, out) }), check(out))
 	}
 	return cmd
 }
