@@ -332,6 +332,25 @@ func TestConsoleImportInParts(t *testing.T) {
 	}
 }
 
+func TestConsoleImportNamesSkippedRows(t *testing.T) {
+	t.Parallel()
+	ann, _, _, _ := newVisitors(t)
+	ann.imports("Found 1: 1 imported", "one", "t.sql",
+		"CREATE TABLE t (name UNIQUE, n); INSERT INTO t VALUES ('a', 1)")
+	const file = "name,n\na,2\nb,3\nc\nTotal,5\n"
+	_, page := ann.upload("one", "t.csv", file, "skip-invalid", "1")
+	for _, want := range []string{"Found 4: 1 imported, 0 already here, 3 skipped.",
+		"line 2: the table refuses it: UNIQUE", "line 4 has 1", "Skipped line 5, a total"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("%q is missing: %s", want, noticeOf(page))
+		}
+	}
+	ann.imports("Found 4: 3 imported", "one", "u.csv", file, "skip-invalid", "1", "keep-all-rows", "1")
+	if got := ann.Shown("one", "SELECT sum(n) FROM t"); got != "4\n" {
+		t.Errorf("the sum is %s", got)
+	}
+}
+
 // TestCutUploadLeavesNothing: a browser that goes away while it sends.
 func TestCutUploadLeavesNothing(t *testing.T) {
 	t.Parallel()

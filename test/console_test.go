@@ -107,14 +107,15 @@ func TestBrowserFiles(t *testing.T) {
 	b.until(`!!document.querySelector("[name=file]").value`) // it can be sent again
 	b.shots("files")
 	sums := filepath.Join(t.TempDir(), "sums.txt")
-	const sheet = "Sales\nname;sum;day\nJ\xf6rg;1.234,50 \x80;01/02/2026\n;;\n"
+	const sheet = "Sales\nname;sum;day\nJ\xf6rg;1.234,50 \x80;01/02/2026\n;;\nSumme;1.234,50 \x80;\n"
 	if err := os.WriteFile(sums, []byte(sheet), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	importing(sums, "which is ambiguous")
 	b.shots("files-review")
 	b.do("confirm", chromedp.SetValue("#column-2", "date-mdy"), chromedp.Click(".review button"))
-	b.text("Imported: 1 table, 1 row.")
+	b.text("Found 2: 1 imported, 0 already here, 1 skipped.")
+	b.shots("files-skipped")
 	row := n.command("", "sql", "-d", "shop", "-c",
 		"SELECT concat_ws(',', name, sum, day) FROM sums")
 	if !strings.Contains(string(row), "Jörg,1234.5,2026-01-02") {

@@ -113,12 +113,37 @@ func (c databaseCommands) importDatabase(
 	if err != nil {
 		return err
 	}
-	return printCopied(c.Invocation, result)
+	if err := printCopied(c.Invocation, result); err != nil {
+		return err
+	}
+	if l := file.Layout; l != nil && l.Invalid() > 0 {
+		return fmt.Errorf("%d invalid rows were skipped; all others were imported, so import only "+
+			"these once they are corrected", l.Invalid())
+	}
+	return nil
 }
 
 func printCopied(c *cli.Invocation, r transfer.Copied) error {
-	err := c.Print(r, cli.Line("%d rows of %d tables are in %s", r.Rows, r.Tables, r.Database))
+	err := c.Print(r, func(w io.Writer) {
+		fmt.Fprintf(w, "%d rows of %d tables are in %s\n", r.Rows, r.Tables, r.Database)
+		if cli.PrintBalance(w, r.Imported, r.Already, r.Skipped); r.Layout != nil {
+			printSkipped(w, r.Layout)
+		}
+	})
 	return errors.Join(err, r.Incomplete())
+}
+
+func printSkipped(w io.Writer, l *sheet.Layout) {
+	for _, row := range l.Skipped {
+		fmt.Fprintln(w, sql.WhySkipped(row))
+	}
+	if len(l.Skipped) > l.Invalid() {
+		fmt.Fprintln(w, "--keep-all-rows imports totals, units and further headers too")
+	}
+	if l.Suspect.Line != 0 {
+		fmt.Fprintf(w, "line %d is taken for data, but may be a total: %q\n", l.Suspect.Line,
+			l.Suspect.Text)
+	}
 }
 
 func (c databaseCommands) databaseExportCommand() *cobra.Command {
@@ -189,7 +214,8 @@ func syncFile(path string) error {
 }
 
 // csvFlags are those of import and export that no other format takes.
-var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet"}
+var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
+	"keep-all-rows", "skip-invalid"}
 
 // csvOptions overrule what an import guesses.
 type csvOptions struct {
@@ -205,6 +231,10 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 	f.StringVar(&o.Charset, "charset", "", "for CSV: such as windows-1250")
 	f.StringVar(&o.Separator, "separator", "", "for CSV: a character, or tab")
 	f.IntVar(&o.HeaderLine, "header-line", 0, "for CSV: the line with the column names")
+	f.BoolVar(&o.KeepAllRows, "keep-all-rows", false,
+		"for CSV: import totals, units and further headers as rows too")
+	f.BoolVar(&o.SkipInvalid, "skip-invalid", false,
+		"for CSV: import the valid rows even if others are invalid")
 	f.BoolVar(&o.dryRun, "dry-run", false, "for CSV: only show how it would be read")
 }
 
@@ -232,6 +262,7 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 	if l.EmptyRows > 0 {
 		fmt.Fprintf(w, "%d empty rows are skipped\n", l.EmptyRows)
 	}
+	printSkipped(w, l)
 	fmt.Fprintln(w, "COLUMN\tREAD AS\tTYPE\tBECAUSE")
 	for _, c := range l.Columns {
 		fmt.Fprintf(w, "%q\t%s\t%s\t%s", c.Name, c.Reading, c.Type, sql.Because(c))

@@ -3,6 +3,7 @@ package sheet
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -23,7 +24,9 @@ type hypothesis struct {
 	unit        string
 	fine        bool
 	bare        bool // a cell has no unit
-	amount      bool // a cell is too large for a version, or negative
+	amount      bool // the column's name, or a cell, is not that of a version
+	version     bool // the column's name is that of one
+	tenth       bool // a cell ends like the tenth or twentieth minor version
 	changed     Cell // the first that SQL writes differently
 	unsure      Cell
 	short, zero Cell // with one decimal; with more, of which the last is a zero
@@ -37,7 +40,8 @@ func (h *hypothesis) admits(v value, cell string, line int) bool {
 		}
 	}
 	whole, fraction, _ := strings.Cut(v.text, ".")
-	h.amount = h.amount || len(whole) > 2 || strings.HasPrefix(whole, "-")
+	h.amount = h.amount || len(whole) > 2 || strings.HasPrefix(whole, "-") || fraction == "00"
+	h.tenth = h.tenth || fraction == "10" || fraction == "20"
 	note(&h.changed, v.text != cell)
 	note(&h.unsure, v.unsure)
 	note(&h.short, len(fraction) == 1)
@@ -53,7 +57,7 @@ func (h *hypothesis) doubt() Cell {
 	switch {
 	case h.isDate(), !h.fine && h.unit == "":
 		return h.unsure
-	case h.changed.Line == 0 && h.short.Line != 0 && !h.amount:
+	case h.changed.Line == 0 && h.short.Line != 0 && (h.version || h.tenth && !h.amount):
 		return h.zero // 1.9 and 1.10 are versions
 	}
 	return Cell{}
@@ -85,6 +89,14 @@ type guess struct {
 	sampled, numbers int // the first cells, and how many of them are numbers
 }
 
+var (
+	amountName = regexp.MustCompile(
+		`(?i)price|amount|cost|total|balance|\b(fee|sum|rate|tax|net)\b|` +
+			`preis|betrag|kosten|summe|prix|montant|precio|importe|weight|gewicht|\p{Sc}`)
+	versionName = regexp.MustCompile(
+		`(?i)version|release|\b(ver|rev)\b|chapter|kapitel|section|clause`)
+)
+
 func newGuess(name string, o Options) *guess {
 	g, readings := &guess{name: name}, Readings()
 	if chosen, ok := o.Columns[name]; ok {
@@ -93,14 +105,27 @@ func newGuess(name string, o Options) *guess {
 		g.fixed, readings = ByTable, []Reading{Text}
 	}
 	for _, r := range readings {
-		g.left = append(g.left, &hypothesis{Reading: r})
+		g.left = append(g.left, &hypothesis{Reading: r, amount: amountName.MatchString(name),
+			version: versionName.MatchString(name)})
 	}
 	return g
 }
 
-func (g *guess) add(cell string, line int) error {
-	if strings.TrimSpace(cell) == "" {
+// check refuses a cell that does not fit the reading that was chosen for its column.
+func (g *guess) check(cell string, line int) error {
+	if g.fixed != Chosen || strings.TrimSpace(cell) == "" {
 		return nil
+	}
+	if _, ok := g.left[0].read(cell); !ok {
+		return misfit(g.name, g.left[0].Reading, cell, line)
+	}
+	return nil
+}
+
+// add takes a cell that has passed check.
+func (g *guess) add(cell string, line int) {
+	if strings.TrimSpace(cell) == "" {
+		return
 	}
 	if g.sampled < sampleSize {
 		if g.sampled++; isNumber(cell) {
@@ -108,9 +133,9 @@ func (g *guess) add(cell string, line int) error {
 		}
 	}
 	if g.first.Line != 0 && g.left[0].Reading == Text {
-		return nil
+		return
 	}
-	before, wanted, other := len(g.left), g.left[0].Reading, ""
+	before, other := len(g.left), ""
 	g.left = slices.DeleteFunc(g.left, func(h *hypothesis) bool {
 		if h.Reading == Text {
 			return false
@@ -124,14 +149,10 @@ func (g *guess) add(cell string, line int) error {
 		}
 		return false
 	})
-	if len(g.left) == 0 {
-		return misfit(g.name, wanted, cell, line)
-	}
 	if len(g.left) < before || g.first.Line == 0 {
 		g.decisive = cellAt(line, cell)
 		g.first = cmp.Or(g.first, g.decisive)
 	}
-	return nil
 }
 
 func misfit(column string, r Reading, cell string, line int) error {

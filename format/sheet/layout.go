@@ -16,6 +16,10 @@ type Options struct {
 	// Types are those of the table that takes the rows, by the names of its columns in lower case.
 	// What goes into a column of text is not converted.
 	Types map[string]string
+	// KeepAllRows takes totals, units and further headers for data.
+	KeepAllRows bool
+	// SkipInvalid leaves out the rows that cannot be read. Otherwise they fail the whole file.
+	SkipInvalid bool
 }
 
 var textType = regexp.MustCompile(`(?i)text|char|clob`)
@@ -27,6 +31,12 @@ type Layout struct {
 	Rows        int      `json:"rows"`
 	EmptyRows   int      `json:"empty_rows"` // left out
 	Columns     []Column `json:"columns"`    // without those that have neither name nor cells
+	// Skipped are the rows below the header that are not among Rows, by line.
+	Skipped []SkippedRow `json:"skipped_rows"`
+	// Suspect is a last row that is kept, though it may be a total.
+	Suspect Cell `json:"suspect_row,omitzero"`
+	// SkipInvalid is that of the [Options].
+	SkipInvalid bool `json:"-"`
 
 	given   Dialect
 	renamed bool // a column had no name of its own, or a number for one
@@ -65,12 +75,12 @@ func (c Column) Doubtful() bool { return c.Reason == Mixed || c.Reason == Ambigu
 // Guessed reports whether anything was decided that somebody should look at.
 func (l *Layout) Guessed() bool {
 	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
-		l.renamed || slices.ContainsFunc(l.Columns, func(c Column) bool {
+		len(l.Skipped) > 0 || l.Suspect.Line != 0 || l.renamed || slices.ContainsFunc(l.Columns, func(c Column) bool {
 		return c.Doubtful() || c.Converted && c.Reason != Chosen
 	})
 }
 
-// Inspect reads a file to its end, in constant memory.
+// Inspect reads a file to its end, in bounded memory.
 func Inspect(file io.Reader, o Options) (*Layout, error) {
 	r, header, err := open(file, o.Dialect)
 	if err != nil {
@@ -80,23 +90,48 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 	if err := o.check(names); err != nil {
 		return nil, err
 	}
-	l, guesses := &Layout{given: o.Dialect}, make([]*guess, len(names))
+	l, guesses := &Layout{given: o.Dialect, SkipInvalid: o.SkipInvalid}, make([]*guess, len(names))
 	for i, name := range names {
 		guesses[i] = newGuess(name, o)
 	}
-	err = r.rows(func(row []string, line int) (err error) {
-		l.Rows++
-		for i := 0; i < len(row) && err == nil; i++ {
-			err = guesses[i].add(row[i], line)
-		}
-		return err
-	})
+	s := &sieve{layout: l, header: header, keep: func(row []string, line int) error {
+		return l.addRow(guesses, row, line)
+	}}
+	add := s.add
+	if o.KeepAllRows {
+		add = s.keep
+	}
+	err = r.rows(add, l.skipInvalid)
+	if err == nil {
+		err = s.release(0)
+	}
+	if err == nil && !o.SkipInvalid {
+		err = l.errInvalid()
+	}
 	if err != nil {
 		return nil, err
 	}
 	l.Dialect, l.CharsetLine, l.EmptyRows = r.Dialect, r.CharsetLine, r.EmptyRows
 	l.decide(header, guesses)
 	return l, nil
+}
+
+// addRow has the guesses learn from a row, unless it has a cell that does not fit a chosen reading.
+func (l *Layout) addRow(guesses []*guess, row []string, line int) error {
+	for i, g := range guesses {
+		if err := g.check(row[i], line); err != nil {
+			return l.skipInvalid(line, err)
+		}
+	}
+	l.Rows++
+	for i, g := range guesses {
+		g.add(row[i], line)
+	}
+	return nil
+}
+
+func (l *Layout) skipInvalid(line int, problem error) error {
+	return l.skip(SkippedRow{Cell{Line: line}, InvalidRow, problem.Error()})
 }
 
 func open(file io.Reader, d Dialect) (r *Reader, header []string, err error) {
@@ -163,6 +198,11 @@ func (l *Layout) decide(header []string, guesses []*guess) {
 // Each reads the file that was inspected, and calls f for each row with a cell for each of Columns.
 // The row is good until f returns.
 func (l *Layout) Each(file io.Reader, f func(row []string) error) error {
+	return l.EachLine(file, func(row []string, _ int) error { return f(row) })
+}
+
+// EachLine is [Layout.Each] with the line of each row.
+func (l *Layout) EachLine(file io.Reader, f func(row []string, line int) error) error {
 	r, header, err := open(file, l.given)
 	if err != nil {
 		return err
@@ -172,6 +212,9 @@ func (l *Layout) Each(file io.Reader, f func(row []string) error) error {
 	}
 	out := make([]string, len(l.Columns))
 	return r.rows(func(row []string, line int) error {
+		if l.skips(line) {
+			return nil
+		}
 		for i, c := range l.Columns {
 			switch out[i] = row[c.field]; {
 			case c.Reading != Text && strings.TrimSpace(out[i]) == "":
@@ -184,6 +227,11 @@ func (l *Layout) Each(file io.Reader, f func(row []string) error) error {
 				out[i] = v.text
 			}
 		}
-		return f(out)
+		return f(out, line)
+	}, func(line int, problem error) error {
+		if l.skips(line) {
+			return nil
+		}
+		return problem
 	})
 }

@@ -136,21 +136,31 @@ func filled(record []string) (n int) {
 	return n
 }
 
-// rows calls f for each record below the header, which it must fit.
-func (r *Reader) rows(f func(row []string, line int) error) error {
+// rows calls f for each record below the header, and invalid for each line of those that cannot be
+// read or do not fit the header.
+func (r *Reader) rows(
+	f func(row []string, line int) error, invalid func(line int, problem error) error,
+) error {
 	for {
 		row, line, err := r.Next()
-		switch {
+		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
 			return nil
+		case isWrong: // an open quotation mark takes lines along
+			err = invalid(wrong.StartLine, wrong)
+			for line := wrong.StartLine + 1; line <= wrong.Line && err == nil; line++ {
+				err = invalid(line, fmt.Errorf("line %d is within the quotation of line %d", line,
+					wrong.StartLine))
+			}
 		case err != nil:
-			return err
 		case len(row) < r.width || filled(row[r.width:]) > 0:
-			return fmt.Errorf(
+			err = invalid(line, fmt.Errorf(
 				"wrong number of fields: line %d has %d, the header in line %d has %d",
-				line, len(row), r.HeaderLine, r.width)
+				line, len(row), r.HeaderLine, r.width))
+		default:
+			err = f(row[:r.width], line)
 		}
-		if err := f(row[:r.width], line); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -77,7 +77,9 @@ func (f ConsoleFiles) Import(
 			return sql.Copied{}, err
 		}
 	}
-	return sql.Copied(in.Size()), in.Run(ctx, sqlfile.Local(session), from.Parts, Silent{})
+	err = in.Run(ctx, sqlfile.Local(session), from.Parts, Silent{})
+	imported, already, _ := in.Balance()
+	return sql.Copied{Tables: in.Size().Tables, Rows: imported + already, Already: already}, err
 }
 
 // wrongFile is why a file could not be read.

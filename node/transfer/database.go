@@ -111,6 +111,7 @@ type Copied struct {
 	Rows     int64         `json:"rows"`
 	Layout   *sheet.Layout `json:"layout,omitempty"`  // of CSV that is imported
 	Omitted  []string      `json:"omitted,omitempty"` // what could not be copied, and why
+	*Balance               // of an import
 }
 
 // Incomplete returns an error that names what could not be copied, if anything.
@@ -119,6 +120,15 @@ func (c Copied) Incomplete() error {
 		return nil
 	}
 	return errors.New(strings.Join(c.Omitted, "\n"))
+}
+
+// Balance accounts for the rows of an import: Found = Imported + Already + Skipped. The layout
+// names the skipped ones.
+type Balance struct {
+	Found    int64 `json:"found"`
+	Imported int64 `json:"imported"`
+	Already  int64 `json:"already"` // by an earlier import in parts
+	Skipped  int64 `json:"skipped"`
 }
 
 // ImportFile copies a file into the database: in one transaction, or in parts.
@@ -147,7 +157,10 @@ func (t SQLTarget) ImportFile(
 	if err := in.Run(ctx, sqlfile.Remote(conn), parts, progress); err != nil {
 		return Copied{}, explainImport(err, in.Unfinished())
 	}
-	return Copied{t.Database, in.Size().Tables, in.Size().Rows, file.Layout, omitted}, nil
+	b := &Balance{}
+	b.Imported, b.Already, b.Skipped = in.Balance()
+	b.Found = b.Imported + b.Already + b.Skipped
+	return Copied{t.Database, in.Size().Tables, b.Imported + b.Already, file.Layout, omitted, b}, nil
 }
 
 // checkSize says at once what would end a transaction after minutes. The limit of a node that does

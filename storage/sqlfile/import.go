@@ -68,6 +68,10 @@ type Import struct {
 	append bool // to a table that is there already
 	digest string
 	bar    Progress
+	file   File
+
+	already  int64     // rows that an earlier import in parts has copied
+	refusals *refusals // nil: a row that the table refuses fails the import
 
 	marked    bool  // there are marks of an import in parts
 	step, row int64 // done, by the marks
@@ -79,7 +83,7 @@ type Import struct {
 
 // Open reads what is in a file besides the rows. Errors do not name the file.
 func Open(ctx context.Context, file File) (in *Import, err error) {
-	in = &Import{append: file.Format == "csv"}
+	in = &Import{file: file, append: file.Format == "csv"}
 	if in.source, in.done, err = file.open(ctx); err != nil {
 		return nil, err
 	}
@@ -88,6 +92,9 @@ func Open(ctx context.Context, file File) (in *Import, err error) {
 	}
 	if err == nil {
 		in.digest, err = digestOf(file.Path)
+	}
+	if l := file.Layout; l != nil && len(l.Skipped) > 0 { // a resumed import counts the same rows
+		in.digest += fmt.Sprint("-", len(l.Skipped))
 	}
 	if err != nil {
 		in.Close()
@@ -118,15 +125,37 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 		}
 		return in.copy()
 	}
-	err := in.exec("BEGIN", "PRAGMA defer_foreign_keys = ON")
+	err := in.begin()
 	if err == nil {
 		err = in.copy()
+	}
+	if err == nil {
+		err = in.noteRefusals()
 	}
 	if err != nil {
 		in.rollback()
 		return err
 	}
 	return in.exec("COMMIT")
+}
+
+// begin starts the one transaction. Where invalid rows are skipped, foreign keys are checked row by
+// row, unless a row may refer to a later one.
+func (in *Import) begin() error {
+	deferred := true
+	if l := in.file.Layout; l != nil && l.SkipInvalid {
+		in.refusals, deferred = &refusals{problems: map[int]string{}}, false
+		table := quoteText(in.file.Table)
+		err := in.peer.ask(in.ctx, "SELECT 1 FROM pragma_foreign_key_list("+table+
+			`) WHERE "table" = `+table+" COLLATE NOCASE", func([]string) { deferred = true })
+		if err != nil {
+			return err
+		}
+	}
+	if deferred {
+		return in.exec("BEGIN", "PRAGMA defer_foreign_keys = ON")
+	}
+	return in.exec("BEGIN")
 }
 
 // rollback ends a transaction that failed, or is over: both are fine, and what went wrong before is told.
@@ -231,6 +260,7 @@ func (in *Import) finish(step int64) error {
 // table copies the rows of a table that are not there yet.
 func (in *Import) table(step int64, t sqliteTable) error {
 	if !t.hasRows() || in.parts && in.step > step {
+		in.already += t.rows
 		in.bar.Step(int(t.rows))
 		return nil
 	}
@@ -259,6 +289,7 @@ func (in *Import) table(step int64, t sqliteTable) error {
 			break
 		}
 		if done++; in.parts && in.step == step && done <= in.row {
+			in.already++
 			in.bar.Step(1)
 			continue
 		}
@@ -352,6 +383,10 @@ func (in *Import) flushRows(step, row int64) error {
 func (in *Import) flush(step, row int64) error {
 	defer func() { in.queue, in.rows, in.bytes, in.postponed = nil, 0, 0, 0 }()
 	rows := in.rows
+	if in.refusals != nil {
+		defer in.bar.Step(int(rows))
+		return in.sendRows()
+	}
 	if !in.parts {
 		err := in.peer.send(in.ctx, in.queue)
 		in.bar.Step(int(rows))

@@ -64,6 +64,9 @@ func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 			if err := confine(c); err != nil {
 				return err
 			}
+			if err := refuseMySQLValues(in); err != nil {
+				return err
+			}
 			return explainForeign(in, runDump(c, in))
 		})
 	}

@@ -57,6 +57,8 @@ var fileTypes = map[string]string{"sqlite": "application/vnd.sqlite3", "sql": "a
 type Copied struct {
 	Tables int
 	Rows   int64
+	// Already is how many of Rows an earlier import in parts had copied.
+	Already int64
 }
 
 // Count is Rows, for texts.
@@ -103,13 +105,23 @@ type filesPage struct {
 	shelf
 	Tables  []string
 	Limit   int64
-	Copied  *Copied    // what was imported
-	At      string     // tells one import from the next
-	File    File       // as the form had it
-	Form    url.Values // its other fields
+	Copied  *Copied            // what was imported
+	Skipped []sheet.SkippedRow // and what not
+	At      string             // tells one import from the next
+	File    File               // as the form had it
+	Form    url.Values         // its other fields
 	Review  *review
 	Problem *fileProblem
 }
+
+// Found is how many rows the imported file had.
+func (p *filesPage) Found() int64 { return p.Copied.Rows + int64(len(p.Skipped)) }
+
+// Imported is how many of them this import has added.
+func (p *filesPage) Imported() int64 { return p.Copied.Rows - p.Copied.Already }
+
+// WhySkipped is [WhySkipped], for the template.
+func (*filesPage) WhySkipped(row sheet.SkippedRow) web.Phrase { return WhySkipped(row) }
 
 // fileProblem is why a file was not imported.
 type fileProblem struct {
@@ -146,7 +158,8 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 	tables, err := strconv.Atoi(form.Get("tables"))
 	rows, rowsErr := strconv.ParseInt(form.Get("rows"), 10, 64)
 	if err == nil && rowsErr == nil {
-		p.Copied, p.At = &Copied{tables, rows}, form.Get("at")
+		already, _ := strconv.ParseInt(form.Get("already"), 10, 64) // 0 if there is none
+		p.Copied, p.At = &Copied{tables, rows, already}, form.Get("at")
 	}
 	return c.renderFiles(w, r, v, session, p, http.StatusOK)
 }
@@ -252,7 +265,12 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	if err != nil {
 		return c.refuse(w, r, v, session, p, err)
 	}
-	back := url.Values{"tables": {strconv.Itoa(copied.Tables)}, "rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {strconv.FormatInt(c.now().UnixMilli(), 36)}}
+	at := strconv.FormatInt(c.now().UnixMilli(), 36)
+	if l := p.File.Layout; l != nil && len(l.Skipped) > 0 { // too much to name in an address
+		done := &filesPage{shelf: d, Copied: &copied, Skipped: l.Skipped, At: at}
+		return c.renderFiles(w, r, v, session, done, http.StatusOK)
+	}
+	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)}, "rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {at}}
 	http.Redirect(w, r, "/sql/"+d.Name+"/files?"+back.Encode(), http.StatusSeeOther)
 	return nil
 }
@@ -304,6 +322,7 @@ func (c *Console) imported(w http.ResponseWriter, r *http.Request, session stora
 		if f.Layout, err = p.layout(ctx, session, f); err != nil {
 			return Copied{}, err
 		}
+		p.File.Layout = f.Layout
 	} else if p.Form.Has("preview") {
 		return Copied{}, errNoPreview
 	}

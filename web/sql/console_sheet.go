@@ -38,6 +38,14 @@ func Because(c sheet.Column) web.Phrase {
 	return web.NewPhrase(key, c.Line, strconv.Quote(c.Text))
 }
 
+// WhySkipped names a row of CSV that is left out, for the page and the shell alike.
+func WhySkipped(row sheet.SkippedRow) web.Phrase {
+	if row.Reason == sheet.InvalidRow {
+		return web.NewPhrase("sql.skipped-invalid", row.Problem)
+	}
+	return web.NewPhrase("sql.skipped-"+string(row.Reason), row.Line, strconv.Quote(row.Text))
+}
+
 // errReview ends an import that waits for its layout to be confirmed.
 var errReview = errors.New("the layout is not confirmed")
 
@@ -48,6 +56,7 @@ func (p *filesPage) layout(
 	o := sheet.Options{Types: map[string]string{}}
 	o.Charset, o.Separator = p.Form.Get("charset"), p.Form.Get("separator")
 	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // what is no number is found out
+	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
 		Args: []storage.SQLValue{f.Table}}
 	_, _, err := s.Run(ctx, types, rowFunc(func(row []storage.SQLValue) {

@@ -1,0 +1,177 @@
+package sheet
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Bounds of what the sieve looks at to judge the rows below the header.
+const (
+	lookAheadRows  = 20
+	lookAheadBytes = 1 << 20
+	maxHeaderRows  = 2 // besides the first
+)
+
+// sieve tells the rows of data from those that spreadsheets put around them. It holds rows back
+// until it has seen enough of what follows.
+type sieve struct {
+	layout *Layout
+	header []string
+	keep   func(row []string, line int) error
+
+	held    []record
+	bytes   int
+	started bool // the rows below the header are judged
+	totals  totals
+}
+
+func (s *sieve) add(row []string, line int) error {
+	s.held = append(s.held, record{slices.Clone(row), line})
+	for _, cell := range row {
+		s.bytes += len(cell)
+	}
+	if !s.started && len(s.held) < lookAheadRows && s.bytes < lookAheadBytes {
+		return nil
+	}
+	return s.release(1)
+}
+
+// release judges all but the last few rows that are held; with 0, the file has ended.
+func (s *sieve) release(few int) error {
+	for n := 0; !s.started && n < maxHeaderRows && len(s.held) > 1; n++ {
+		reason := s.headerReason(s.held[0].fields, s.held[1:])
+		if reason == "" {
+			break
+		}
+		if err := s.skip(s.held[0], reason); err != nil {
+			return err
+		}
+		s.held = s.held[1:]
+	}
+	s.started = true
+	for ; len(s.held) > few; s.held = s.held[1:] {
+		if err := s.judge(s.held[0], len(s.held) == 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *sieve) skip(r record, reason SkipReason) error {
+	return s.layout.skip(SkippedRow{Cell: startOf(r.fields, r.line), Reason: reason})
+}
+
+func (s *sieve) judge(r record, isLast bool) error {
+	if len(s.header) > 1 && slices.EqualFunc(s.header, r.fields,
+		func(name, cell string) bool { return name == strings.TrimSpace(cell) }) {
+		return s.skip(r, HeaderRow)
+	}
+	switch s.totals.judge(r.fields, isLast) {
+	case isTotal:
+		return s.skip(r, TotalRow)
+	case mayBeTotal:
+		s.layout.Suspect = startOf(r.fields, r.line)
+	}
+	return s.keep(r.fields, r.line)
+}
+
+var (
+	// missingValue is what people write where they have no value.
+	missingValue = regexp.MustCompile(
+		`(?i)^([-–—?./x*]*|#?n[./ ]?[ad]\.?|#.*|k\. ?a\.|nan|null|nil|` +
+			`none|\\N|tb[acd]|unknown|unbekannt|missing|pending|open|offen|` +
+			`error|free|absent|no .*|not .*)$`)
+	unitName = regexp.MustCompile(
+		`^(?:in )?(?:[kmcdµμnhMG]?(?:g|m|l|L|s|W|Wh|V|A|Ah|Hz|Pa|J|N|B|mol|bar)` +
+			`[²³23]?|t|h|d|K|°[CF]?|deg ?[CF]?|‰|ppm|ppb|rpm|dB|psi|mph|kcal|ha|oz|lbs?|ft|in|mi|min|sec|` +
+			`(?i:pcs?|pieces?|units?|count|stk|stück|std|days?|hours?|minutes?|seconds?|years?|tage|jahre|` +
+			`meters?|metres?|percent|prozent|euros?|dollars?|[kmt]eur|` +
+			`(?:yyyy|jjjj|dd|tt|mm|hh)(?:[-./: ](?:yyyy|jjjj|dd|tt|mm|hh|ss))+))\.?$`)
+	bracketed = regexp.MustCompile(`^[(\[].*[)\]]$`)
+	unitsName = regexp.MustCompile(`(?i)^(units?|einheit(en)?|unités?|unidad(es)?):?$`)
+)
+
+func isUnit(cell string) bool {
+	if bracketed.MatchString(cell) {
+		return !missingValue.MatchString(cell[1 : len(cell)-1])
+	}
+	for part := range strings.SplitSeq(cell, "/") {
+		if !unitName.MatchString(part) && !units.MatchString(strings.TrimPrefix(part, "in ")) {
+			return false
+		}
+	}
+	return true
+}
+
+// isValue reports whether a cell is a number or a date.
+func isValue(cell string) bool {
+	return slices.ContainsFunc(Readings(), func(r Reading) bool {
+		_, ok := r.read(cell)
+		return ok && r != Text
+	})
+}
+
+// shape counts how the cells of a row differ from the columns below them.
+type shape struct {
+	values int // numbers and dates
+	units  int // above numbers
+	// isLetter is whether the only unit is a letter, which may be a size or a grade as well.
+	isLetter bool
+	words    map[string]bool // other text above numbers
+	texts    int             // above text, and no units
+	gaps     int             // empty cells above a column of text that has no other
+}
+
+func shapeOf(row []string, below []record) shape {
+	s := shape{words: map[string]bool{}}
+	for i, cell := range row {
+		var values, texts, empty int
+		for _, r := range below {
+			switch other := strings.TrimSpace(r.fields[i]); {
+			case missingValue.MatchString(other):
+				empty++
+			case isValue(other):
+				values++
+			default:
+				texts++
+			}
+		}
+		isNumeric := values > 0 && texts <= maxHeaderRows && texts <= values/2
+		switch cell = strings.TrimSpace(cell); {
+		case cell == "" && !isNumeric && empty == 0, i == 0 && unitsName.MatchString(cell):
+			s.gaps++
+		case missingValue.MatchString(cell):
+		case isValue(cell):
+			s.values++
+		case !isNumeric:
+			s.texts++
+		case isUnit(cell):
+			s.units, s.isLetter = s.units+1, s.units == 0 && len(cell) == 1 && cell != "%"
+		default:
+			s.words[cell] = true
+		}
+	}
+	return s
+}
+
+// headerReason says why a row directly below the header is no data; empty: it is data. One word
+// among the numbers of a column is not enough, since that is how people write a missing value.
+func (s *sieve) headerReason(row []string, below []record) SkipReason {
+	shape, names := shapeOf(row, below), map[string]bool{}
+	for _, name := range s.header {
+		names[name] = true
+	}
+	delete(names, "")
+	isMerged := len(names) < filled(row) // cells of the header span several columns
+	switch {
+	case shape.values > 0, shape.isLetter && shape.texts > 0:
+		return ""
+	case shape.units > 0 && len(shape.words) == 0:
+		return UnitsRow
+	case shape.units+len(shape.words) > 1,
+		len(shape.words) == 1 && (isMerged || shape.gaps > 0 && shape.texts == 0):
+		return HeaderRow
+	}
+	return ""
+}
