@@ -74,7 +74,7 @@ func (s editor) destination(c *call) (listed, error) {
 // an error.
 func (s editor) receiveAll(c *call, box listed, most int) ([]storage.NewMessage, error) {
 	var messages []storage.NewMessage
-	left := s.server.limits.AppendSize
+	left := s.limits.AppendSize
 	for {
 		if s.overLimit(len(messages) + 1) { // before the next literal is asked for
 			return messages, no(s.messageLimit(), "Too many messages in one command") // RFC 9738 section 3.1: all or none

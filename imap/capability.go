@@ -38,7 +38,7 @@ func (s *session) capabilities() string {
 	names := slices.Clone(always)
 	if s.state != notAuthenticated {
 		names = append(names, afterLogin...)
-		names = append(names, "APPENDLIMIT="+strconv.FormatInt(s.server.limits.AppendSize, 10))
+		names = append(names, "APPENDLIMIT="+strconv.FormatInt(s.limits.AppendSize, 10))
 		if s.server.limits.Messages > 0 {
 			names = append(names, "MESSAGELIMIT="+strconv.Itoa(s.server.limits.Messages)) // RFC 9738 section 3
 		}

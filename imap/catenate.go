@@ -60,7 +60,7 @@ func (r *catenation) Read(p []byte) (int, error) {
 			r.close()
 		}
 		if r.left -= int64(n); r.left < 0 {
-			return 0, &wire.TooBigError{Size: r.session.server.limits.AppendSize - r.left, Limit: r.session.server.limits.AppendSize}
+			return 0, &wire.TooBigError{Size: r.session.limits.AppendSize - r.left, Limit: r.session.limits.AppendSize}
 		}
 		if n > 0 || err != nil {
 			return n, err

@@ -43,7 +43,7 @@ func (s *session) enter(who auth.Identity) {
 	s.who, s.state = who, authenticated
 	s.log = s.log.With("account", who.Address)
 	s.stream.loginBy = time.Time{}
-	s.r.SetLimits(s.server.limits.loggedIn())
+	s.r.SetLimits(s.limits.loggedIn())
 	s.log.Info("imap login", "tls", s.tls)
 	s.withhold()
 }

@@ -116,9 +116,11 @@ func (srv *Server) forget(l net.Listener) {
 
 // ServeAs serves one connection on the caller's goroutine, to its end, with somebody logged in from the start: the client is
 // greeted by PREAUTH (RFC 9051 section 7.1.4). The caller has made sure who it is.
+// Imports use such sessions, so they may append messages of 256 MiB even if other clients may not.
 func (srv *Server) ServeAs(conn net.Conn, who auth.Identity) {
-	s := newSession(srv, conn)
-	s.local, s.who = true, who
+	s, limits := newSession(srv, conn), srv.limits
+	limits.AppendSize = max(limits.AppendSize, 256<<20)
+	s.local, s.who, s.limits = true, who, &limits
 	if refusal := srv.admit(s); refusal != "" {
 		refuse(conn, refusal)
 		return

@@ -50,6 +50,7 @@ type session struct {
 	r       *wire.Reader
 	w       *wire.Writer
 	log     *slog.Logger
+	limits  *Limits // the server's, or those of [Server.ServeAs]
 
 	state    state
 	who      auth.Identity // once logged in
@@ -69,7 +70,7 @@ func newSession(srv *Server, conn net.Conn) *session {
 	_, isTLS := conn.(*tls.Conn)
 	s := &session{
 		server: srv, socket: conn, address: addressOf(conn.RemoteAddr()), tls: isTLS,
-		local: auth.Loopback(conn.RemoteAddr()), state: notAuthenticated,
+		local: auth.Loopback(conn.RemoteAddr()), state: notAuthenticated, limits: &srv.limits,
 		log: srv.log.With("remote", conn.RemoteAddr().String()),
 	}
 	s.stream = &transport{conn: conn, server: srv, timeout: srv.limits.Stall}

@@ -16,7 +16,7 @@ var statusItems = map[string]func(context.Context, *session, *storage.Mailbox) e
 	"DELETED":       count64(func(_ *session, m *storage.Mailbox) int64 { return int64(m.Deleted) }),
 	"SIZE":          count64(func(_ *session, m *storage.Mailbox) int64 { return m.Size }),
 	"HIGHESTMODSEQ": count64(func(_ *session, m *storage.Mailbox) int64 { return int64(m.HighestModSeq) }),
-	"APPENDLIMIT":   count64(func(s *session, _ *storage.Mailbox) int64 { return s.server.limits.AppendSize }),
+	"APPENDLIMIT":   count64(func(s *session, _ *storage.Mailbox) int64 { return s.limits.AppendSize }),
 	"RECENT": func(ctx context.Context, s *session, m *storage.Mailbox) error {
 		first := s.server.arrivals.first(m.ID, m.RecentUID)
 		return s.counted(s.server.cfg.Store.CountFrom(ctx, m.ID, first))
