@@ -72,11 +72,11 @@ const maxLabels = 100
 
 // gmailMeta reads X-Gmail-Labels of Google Takeout. As in Gmail's IMAP, a message is in the folder
 // of each label, but spam and trash are nowhere else.
-func gmailMeta(field string) (m Meta) {
+func gmailMeta(field string) (m Meta, truncated bool) {
 	r := csv.NewReader(strings.NewReader(message.DecodeHeader(field)))
 	r.LazyQuotes, r.TrimLeadingSpace = true, true
 	labels, _ := r.Read() // fails only if there is none
-	labels = labels[:min(len(labels), maxLabels)]
+	labels, truncated = labels[:min(len(labels), maxLabels)], len(labels) > maxLabels
 	language, unread := languageOf(labels), false
 	m.Unrecognized = language == ""
 	for _, label := range labels {
@@ -107,7 +107,7 @@ func gmailMeta(field string) (m Meta) {
 	case len(m.Folders) == 0:
 		m.Folders = []string{"Archive"}
 	}
-	return m
+	return m, truncated
 }
 
 func (m *Meta) addFolder(name string) {

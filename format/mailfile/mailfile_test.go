@@ -69,6 +69,34 @@ func TestFromLinesOfPrograms(t *testing.T) {
 	}
 }
 
+// One file may mix dated and undated "From " lines; a sentence that begins with From is neither.
+func TestUndatedAmongDated(t *testing.T) {
+	const text = "Received: by x;\n 2 Nov 2026\nSubject: s\n\ntext\n\n"
+	for line, want := range map[string]int{
+		"x@example.org\n" + text:                        3,
+		"MAILER-DAEMON\n" + text:                        3,
+		"root \n" + text:                                3,
+		"x@example.org 2026-11-02T10:00:00Z\n" + text:   3,
+		"x@example.org 1793610000\n" + text:             3,
+		"x@example.org\nNote: no mail\n\n":              2,
+		"x@example.org\nSubject: s\nwas all I got.\n\n": 2,
+		"what I was sent:\n" + text:                     2,
+	} {
+		if got := len(split(t, from+text+"From "+line+from+text)); got != want {
+			t.Errorf("%q: %d messages, want %d", line, got, want)
+		}
+	}
+}
+
+func TestTooManyLabels(t *testing.T) {
+	for labels, want := range map[int]bool{maxLabels: false, maxLabels + 1: true} {
+		m := split(t, from+"X-Gmail-Labels: Inbox"+strings.Repeat(",a", labels-1)+"\n\ntext\n")[0]
+		if m.Truncated != want {
+			t.Errorf("%d labels: truncated is %v", labels, m.Truncated)
+		}
+	}
+}
+
 func TestDialects(t *testing.T) {
 	counted := func(body string, off int) string {
 		return fmt.Sprintf("Content-Length: %d\n\n%s\n", len(body)+off, body)

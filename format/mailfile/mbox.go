@@ -17,6 +17,8 @@ type Message struct {
 	Date   time.Time // when it was received, or else sent; zero: the file says neither
 	Meta
 	Span Span // in an mbox
+	// Truncated: it has more labels or keywords than are read into Meta.
+	Truncated bool
 }
 
 // Span is where a message is in an mbox, without its "From " line.
@@ -65,12 +67,15 @@ var (
 	datedLine = regexp.MustCompile(
 		`^From ` + sender + `((?:` + ctime + `|` + rfcTime + `)` + zone +
 			`)(?: remote from \S+)?\s*$`)
-	bareLine  = regexp.MustCompile(`^From -?\s*$`) // as Thunderbird writes it
-	fieldLine = regexp.MustCompile(`^[A-Za-z][\w.-]*:`)
+	bareLine = regexp.MustCompile(`^From -?\s*$`) // as Thunderbird writes it
+	// senderLine has a sender alone, or an address and a date in a form that datedLine lacks.
+	senderLine = regexp.MustCompile(`^From (?:\S+|(?:\S+@\S+|MAILER-DAEMON|-)[ \t].*\d.*)\s*$`)
+	fieldLine  = regexp.MustCompile(`^[A-Za-z][\w.-]*:`)
 )
 
 // Split calls f for each message of an mbox: mboxo, mboxrd, mboxcl or mboxcl2. A message begins at
 // a "From " line with a sender and a date, unless that is within a body whose Content-Length fits.
+// Without a date, the line must stand between an empty line and a header.
 // One of more than largest bytes comes without its Octets.
 func Split(r io.Reader, largest int64, f func(Message) error) error {
 	s := &splitter{window: newWindow(r), largest: largest}
@@ -135,9 +140,28 @@ func (s *splitter) endsAt(at int, afterEmpty bool) bool {
 	case datedLine.Match(line):
 		return true
 	default:
-		possible := bareLine.Match(line) || s.undated && afterEmpty
-		return possible && fieldLine.Match(s.lineAt(at+len(line)))
+		if bareLine.Match(line) || s.undated && afterEmpty {
+			return fieldLine.Match(s.lineAt(at + len(line)))
+		}
+		return afterEmpty && senderLine.Match(line) && s.headerAt(at+len(line))
 	}
+}
+
+// headerAt reports whether the header of a message begins so many bytes ahead: only fields, and
+// among them one that mail has.
+func (s *splitter) headerAt(at int) bool {
+	const maxHeader = 64 << 10 // bytes that are looked at
+	mail := false
+	for line := range bytes.Lines(s.peek(at + maxHeader)[at:]) {
+		if isEmpty(line) {
+			break
+		}
+		if line[0] != ' ' && line[0] != '\t' && !fieldLine.Match(line) {
+			return false
+		}
+		mail = mail || mailField.Match(line)
+	}
+	return mail
 }
 
 // contentLength is what the header that was just read says, if the message can end there; else 0.
@@ -172,7 +196,7 @@ func (m *Message) describe(from string) {
 			m.Date = sent
 		}
 	}
-	m.Meta = metaOf(from, header)
+	m.Meta, m.Truncated = metaOf(from, header)
 }
 
 // unquote returns a message with CRLF, without the empty line that ends it in an mbox, and without

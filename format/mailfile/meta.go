@@ -26,31 +26,33 @@ const (
 )
 
 // maxField is how many bytes of a field with flags or labels are read.
-const maxField = 8 << 10
+const maxField = 16 << 10
 
 // metaOf reads the fields in which programs keep state. A message that went through several has
 // those of all: the ones count of the program that wrote the "From " line.
-func metaOf(from string, header []byte) Meta {
+func metaOf(from string, header []byte) (m Meta, truncated bool) {
 	field := func(name string) string {
 		value, _ := message.FindHeader(header, name)
+		truncated = truncated || len(value) > maxField
 		return value[:min(len(value), maxField)]
 	}
 	status, mozilla, labels := field("Status"), field("X-Mozilla-Status"), field("X-Gmail-Labels")
 	thunderbird := strings.HasPrefix(from, "From - ") || bareLine.MatchString(from)
 	switch {
 	case labels != "" && (strings.Contains(from, "@xxx ") || status+mozilla == ""):
-		return gmailMeta(labels)
+		m, tooMany := gmailMeta(labels)
+		return m, truncated || tooMany
 	case mozilla != "" && (thunderbird || status == ""):
-		return mozillaMeta(mozilla, field("X-Mozilla-Status2"), field("X-Mozilla-Keys"))
+		m = mozillaMeta(mozilla, field("X-Mozilla-Status2"), field("X-Mozilla-Keys"))
+		return m, truncated
 	}
-	var m Meta
 	for _, letter := range status + field("X-Status") {
 		if flag := statusLetters[letter]; flag != "" {
 			m.Flags = append(m.Flags, flag)
 		}
 	}
 	m.Flags = append(m.Flags, strings.Fields(strings.ReplaceAll(field("X-Keywords"), ",", " "))...)
-	return m
+	return m, truncated
 }
 
 var statusLetters = map[rune]string{
