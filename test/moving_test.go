@@ -92,7 +92,7 @@ func TestMoveHereInTheBrowser(t *testing.T) {
 	if status, page := v.bring("imap://"+old.listen["imap"], "ann@"+domain, password); status != http.StatusOK {
 		t.Fatalf("%d\n%s", status, page)
 	}
-	v.moved(n, "11 messages imported.")
+	v.moved(n, "Found 11: 11 imported, 0 already here, 0 skipped.")
 	if got, want := n.fingerprint("admin"), old.fingerprint("ann"); got != want {
 		t.Errorf("what came is\n%s\nnot\n%s", got, want)
 	}
@@ -104,7 +104,7 @@ func TestMoveHereInTheBrowser(t *testing.T) {
 
 	ann.want("APPEND Work/2026 {15+}\r\nSubject: new\r\n\r\n", "OK")
 	v.bring("imap://"+old.listen["imap"], "ann@"+domain, password)
-	v.moved(n, "1 message imported. 11 were here already.")
+	v.moved(n, "Found 12: 1 imported, 11 already here")
 	admin.want("NOOP", "* 2 EXISTS")
 
 	// The journal is that of this node. Without it, as on another, nothing comes twice either.
@@ -116,7 +116,7 @@ func TestMoveHereInTheBrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.bring("imap://"+old.listen["imap"], "ann@"+domain, password)
-	v.moved(n, "0 messages imported. 12 were here already.")
+	v.moved(n, "Found 12: 0 imported, 12 already here")
 
 	// Who does not administer the node gets to nothing inside of its network.
 	bob := n.caller(t)
@@ -243,7 +243,7 @@ func TestMoveMboxInTheBrowser(t *testing.T) {
 	}
 	const file = "From MAILER-DAEMON Mon Nov  2 10:00:00 2026\nFrom: ann@test.example\nSubject: one\nStatus: RO\nX-Status: AF\nX-Keywords: Later\n\n>From here on\n>>From there\n\nend\n\n" +
 		"From MAILER-DAEMON Tue Nov  3 11:30:00 2026\nSubject: =?utf-8?q?tw=C3=B6?=\nStatus: O\n\nüber 8 bit\n\n\n\n"
-	for _, want := range []string{"2 messages imported.", "0 messages imported. 2 were here already."} {
+	for _, want := range []string{"Found 2: 2 imported", "Found 2: 0 imported, 2 already here"} {
 		if status, page := v.upload(archive[1], file); status != http.StatusOK {
 			t.Fatalf("%d\n%s", status, page)
 		}
@@ -264,7 +264,7 @@ func TestMoveMboxInTheBrowser(t *testing.T) {
 		long += "From x Mon Nov  2 10:00:00 2026\n" + header + strings.Repeat("x", size-len(header)-4) + "\n\n"
 	}
 	v.upload(archive[1], long)
-	if page := v.moved(n, "1 message imported."); !strings.Contains(page, "1 message could not be imported") || !strings.Contains(page, "it is larger than 10240 octets") {
+	if page := v.moved(n, "Found 2: 1 imported, 0 already here, 1 skipped."); !strings.Contains(page, "1 message could not be imported") || !strings.Contains(page, "it is larger than 10240 octets") {
 		t.Errorf("what is too large:\n%s", page)
 	}
 	var packed strings.Builder
@@ -277,7 +277,8 @@ func TestMoveMboxInTheBrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.upload(archive[1], packed.String())
-	if page := v.moved(n, "1 file is not mail"); !strings.Contains(page, "Archive/Old") {
+	if page := v.moved(n, "1 file is not mail"); !strings.Contains(page, "Archive/Old") ||
+		!strings.Contains(page, "index.html") || !strings.Contains(page, "Old/a.eml: the source has no valid date") {
 		t.Errorf("a ZIP file:\n%s", page)
 	}
 	if status, page := v.upload(archive[1], "PK\x03\x04 packed"); status != http.StatusUnprocessableEntity || !strings.Contains(page, "not an mbox file") {
@@ -313,7 +314,7 @@ func TestMoveHereByTLS(t *testing.T) {
 		if status, page := v.bring(scheme+"://mail."+domain+port, "admin@"+domain, password); status != http.StatusOK {
 			t.Fatalf("%s: %d\n%s", scheme, status, page)
 		}
-		v.moved(n, "imported.")
+		v.moved(n, "0 skipped.")
 	}
 	n.rawIMAP("admin").want("STATUS INBOX (MESSAGES)", "MESSAGES 1")
 	bob.mayNotBring("mail." + domain + ":" + port(old.at("imaps")))
@@ -353,7 +354,7 @@ func TestBrowserMoveHere(t *testing.T) {
 	old := oldServer(t, func(command string, w io.Writer) bool {
 		switch {
 		case strings.HasPrefix(command, "LIST"):
-			fmt.Fprint(w, "* LIST () \"/\" Holidays\r\n")
+			fmt.Fprint(w, "* LIST () \"/\" Holidays\r\n* LIST (\\Flagged) \"/\" Starred\r\n")
 		case strings.HasPrefix(command, "SELECT"), strings.HasPrefix(command, "EXAMINE"):
 			fmt.Fprint(w, "* 1 EXISTS\r\n* OK [UIDVALIDITY 1] valid\r\n")
 		case strings.HasPrefix(command, "UID"):
@@ -370,7 +371,8 @@ func TestBrowserMoveHere(t *testing.T) {
 	b.text("Holidays: 100 of 250")
 	b.accessible(script, "moving-runs")
 	close(looked)
-	b.text("250 messages imported.")
+	b.text("Found 250: 250 imported")
+	b.text("Starred: 250 messages are not counted again")
 	b.accessible(script, "moving-done")
 }
 
@@ -401,7 +403,7 @@ func TestMoveHereWhatWasArchived(t *testing.T) {
 		return true
 	})
 	r := n.rawIMAP("admin")
-	for _, want := range []string{"3 messages imported.", "0 messages imported. 3 were here already."} {
+	for _, want := range []string{"Found 3: 3 imported", "Found 3: 0 imported, 3 already here"} {
 		v.bring(gmail, "ann", password)
 		v.moved(n, want)
 		r.want("STATUS INBOX (MESSAGES)", "MESSAGES 2")
@@ -409,6 +411,6 @@ func TestMoveHereWhatWasArchived(t *testing.T) {
 	}
 	inbox.Store(&[]int{1})
 	v.bring(gmail, "ann", password)
-	v.moved(n, "0 messages imported.")
+	v.moved(n, ": 0 imported")
 	r.want("STATUS Archive (MESSAGES)", "MESSAGES 1")
 }

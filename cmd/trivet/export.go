@@ -66,6 +66,7 @@ func (c mailboxCommands) exportTo(
 			}
 			fmt.Fprintf(w, "exported\t%d messages, %s\n", result.Messages,
 				config.Size(result.Octets).Rounded())
+			printNotes(w, result.Notes)
 		})
 	}
 	return cmd

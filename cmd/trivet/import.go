@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -44,7 +46,8 @@ func (o *importOptions) flags(cmd *cobra.Command) {
 		"a line each: of the source, if it has one, then of the Trivet to import into")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "say what would be done, and do nothing")
 	flags.BoolVar(&o.Delete, "delete", false,
-		"also expunge here what was imported earlier and is gone from the source")
+		"also delete here the messages and mailboxes that were imported earlier and are gone "+
+			"from the source")
 	flags.StringVar(&o.Into, "into", "", "mailbox to import below; empty: the top")
 	flags.StringArrayVar(&o.Exclude, "exclude", nil,
 		"mailbox of the source to leave out, with * for anything; may be repeated")
@@ -86,7 +89,8 @@ func printImported(w io.Writer, r migrate.Imported) {
 	}
 	fmt.Fprintf(w, "FROM\tTO\t%s\tHERE ALREADY\n", strings.ToUpper(verb))
 	for _, m := range r.Mailboxes {
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\n", m.Source, m.Mailbox, m.Messages, m.Already)
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\n", printable(m.Source), printable(m.Mailbox),
+			m.Messages, m.Already)
 	}
 	fmt.Fprintf(w, "%s\t%d messages, %s\n", verb, r.Messages, config.Size(r.Octets).Rounded())
 	if r.Flags > 0 {
@@ -94,9 +98,6 @@ func printImported(w io.Writer, r migrate.Imported) {
 	}
 	if r.Expunged > 0 {
 		fmt.Fprintf(w, "expunged\t%d messages\n", r.Expunged)
-	}
-	if r.Omitted.Deleted > 0 {
-		fmt.Fprintf(w, "left out\t%d deleted messages\n", r.Omitted.Deleted)
 	}
 	if r.Omitted.Files > 0 {
 		fmt.Fprintf(w, "left out\t%d files that are not mail: %q\n", r.Omitted.Files,
@@ -109,12 +110,31 @@ func printImported(w io.Writer, r migrate.Imported) {
 		fmt.Fprintf(w, "note\t%d messages have no known Gmail system label, so their labels are "+
 			"folders; if that is wrong, set Gmail to English and export again\n", n)
 	}
+	printNotes(w, r.Notes)
+	fmt.Fprintf(w, "Found %d: %d %s, %d already here, %d skipped.\n",
+		r.Found, r.Messages, verb, r.Already, len(r.Skipped)+r.SkippedMore)
 	for _, s := range r.Skipped {
-		fmt.Fprintf(w, "skipped\t%s\n", s)
+		fmt.Fprintf(w, "skipped\t%s\n", printable(s))
 	}
 	if r.SkippedMore > 0 {
 		fmt.Fprintf(w, "skipped\t%d more\n", r.SkippedMore)
 	}
+}
+
+func printNotes(w io.Writer, notes []string) {
+	for _, note := range notes {
+		fmt.Fprintf(w, "note\t%s\n", printable(note))
+	}
+}
+
+// printable replaces the control characters in a name or message from a source.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
 }
 
 // runImport does an import to its end.
@@ -125,17 +145,11 @@ func (c mailboxCommands) runImport(
 		return cli.UsageOf(cmd, fmt.Errorf("--account is missing"))
 	}
 	result, err := o.Run(ctx, c.Dir, src, cli.NewProgressBar(c.Err, o.quiet || c.JSON))
-	if err != nil {
+	if err != nil && result.Found == 0 {
 		return err
 	}
-	return printImport(c.Invocation, result)
-}
-
-func printImport(c *cli.Invocation, result migrate.Imported) error {
-	if err := c.Print(result, func(w io.Writer) { printImported(w, result) }); err != nil {
-		return err
-	}
-	return transfer.Incomplete(result)
+	printErr := c.Print(result, func(w io.Writer) { printImported(w, result) })
+	return cmp.Or(err, printErr, transfer.Incomplete(result))
 }
 
 func (c mailboxCommands) importIMAPCommand() *cobra.Command {

@@ -1,13 +1,18 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
+
+	"trivet/storage"
 )
 
 // appender fills one mailbox.
@@ -16,66 +21,91 @@ import (
 // for the line end that completes its command. So the server parses and commits at the same time,
 // yet the order stays, and only one batch can be in doubt after a crash.
 type appender struct {
-	*importing
-	box       *Mailbox
-	here      string
-	unread    orphans
+	*copying
+	unread    map[int64][]uint32             // orphans by their sizes
 	unclaimed map[[sha256.Size]byte][]uint32 // orphans that were read, by their digests
+	owners    map[uint32]journalEntry        // of orphans that an earlier run imported
 	idle      chan *Session
 }
 
-// appendAll appends messages a batch at a time.
-func (im *importing) appendAll(
-	ctx context.Context, box *Mailbox, here string, fresh []Message,
-) (err error) {
-	im.progress.Begin(here, len(fresh))
-	a := appender{importing: im, box: box, here: here, idle: make(chan *Session, 2),
+// newAppender finds the orphans: the messages here that stand for none at the source. They were in
+// a batch whose answer was lost, came by another import, or have a new key at the source.
+func (c *copying) newAppender() appender {
+	a := appender{copying: c, idle: make(chan *Session, 2), owners: map[uint32]journalEntry{},
 		unclaimed: map[[sha256.Size]byte][]uint32{}}
-	if a.unread, err = im.orphans(box, here, fresh); err != nil {
-		return err
+	claimed := map[uint32]bool{}
+	for f, e := range c.entriesHere() {
+		if c.obsolete(f) || f == c.folder && !c.keys[e.Key] {
+			a.owners[e.UID] = e
+		} else {
+			claimed[e.UID] = true
+		}
 	}
-	a.idle <- im.session
-	if len(fresh) > firstBatch && im.session.Another != nil {
+	a.unread = c.present.bySize(func(uid uint32) bool { return !claimed[uid] })
+	return a
+}
+
+// appendAll appends messages a batch at a time.
+func (c *copying) appendAll(ctx context.Context, fresh []Message) error {
+	if c.progress.Begin(c.box.target, len(fresh)); len(fresh) == 0 {
+		return nil
+	}
+	a := c.newAppender()
+	a.idle <- c.session
+	if len(fresh) > firstBatch && c.session.Another != nil {
 		// One session will do where the server allows no more.
-		if second, err := im.session.Another(); err == nil {
+		if second, err := c.session.Another(); err == nil {
 			defer second.conn.Close()
-			if _, err := second.do("EXAMINE " + quoteIMAP(here)); err != nil {
+			if _, err := second.do("EXAMINE " + quoteIMAP(c.box.target)); err != nil {
 				return err
 			}
 			a.idle <- second
 		}
 	}
-	return readAhead(ctx, im.source, box, fresh, a.stage)
+	return readAhead(ctx, c.source, c.box, fresh, a.stage)
 }
 
 // stage sends those of a batch that are not here yet. It leaves journal and result to commit.
 func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	d := <-a.idle
 	var unsent, sent []loaded
+	size := int64(0)
 	for _, m := range batch {
-		if m.err == nil {
+		// A source may have announced a smaller size.
+		if m.err = cmp.Or(m.err, a.checkSize(int64(len(m.octets)))); m.err == nil {
 			if m.uid, err = a.adopt(d, m.octets); err != nil {
 				return nil, err
 			}
 		}
 		if m.err == nil && m.uid == 0 {
-			sent = append(sent, m)
+			sent, size = append(sent, m), size+int64(len(m.octets))
 		} else {
 			unsent = append(unsent, m)
 		}
 	}
-	complete := a.begin(d, sent)
+	complete := func() error { return a.oneByOne(d, sent) }
+	if len(sent) > 1 && size <= a.appendLimit { // which holds for a command as a whole
+		complete = a.beginBatch(d, sent)
+	}
 	return func() error {
 		defer func() { a.idle <- d }()
 		if err := a.noteUnsent(unsent); err != nil {
 			return err
 		}
-		err := complete()
+		return complete()
+	}, nil
+}
+
+// beginBatch is begin for messages that are tried singly if the server refuses them together.
+func (a appender) beginBatch(d *Session, messages []loaded) (complete func() error) {
+	together := a.begin(d, messages)
+	return func() error {
+		err := together()
 		if refusedBut(err, "[UNAVAILABLE]", "[OVERQUOTA]") {
-			return a.oneByOne(d, sent)
+			return a.oneByOne(d, messages)
 		}
 		return err
-	}, nil
+	}
 }
 
 // adopt returns the UID of an orphan with the same bytes, or 0. Each is read at most once.
@@ -106,24 +136,35 @@ func (a appender) adopt(d *Session, octets []byte) (uint32, error) {
 func (a appender) noteUnsent(messages []loaded) error {
 	for _, m := range messages {
 		if m.err != nil {
-			a.skip(a.box, m.Message, m.err)
+			a.skip(m.Message, m.err)
+			// With files, a message that cannot be read looks like one that was deleted.
+			a.incomplete = a.incomplete || !errors.Is(m.err, errEmpty) && !errors.Is(m.err, errLarge)
 			continue
 		}
-		if err := a.done(a.box, []Message{m.Message}, []uint32{m.uid}); err != nil {
+		entries := []journalEntry{a.entryOf(m.Message, m.uid)}
+		if owner, ok := a.owners[m.uid]; ok {
+			entries[0].Flags = owner.Flags // so that a change at the source is carried over
+			owner.UID, owner.Forget = 0, true
+			entries = slices.Insert(entries, 0, owner)
+		}
+		if err := a.journal.add(entries...); err != nil {
 			return err
 		}
-		a.result.Messages--
-		a.result.Mailboxes[len(a.result.Mailboxes)-1].Already++
+		a.count.Already++
+		a.drops.add(m.describe(a.box), m.dropped)
+		a.progress.Step(1)
 	}
 	return nil
 }
 
-// oneByOne appends a batch that was refused, without those that are to blame.
+// oneByOne appends messages singly, and skips those that are refused. A full account ends the
+// import, unless the message is so large that others may still fit.
 func (a appender) oneByOne(d *Session, messages []loaded) error {
 	for _, m := range messages {
 		switch err := a.begin(d, []loaded{m})(); {
-		case refusedBut(err, "[UNAVAILABLE]"):
-			a.skip(a.box, m.Message, err)
+		case refusedBut(err, "[UNAVAILABLE]", "[OVERQUOTA]"),
+			refusedBut(err, "[UNAVAILABLE]") && len(m.octets) > batchBytes:
+			a.skip(m.Message, err)
 		case err != nil:
 			return err
 		}
@@ -142,13 +183,13 @@ var appendUIDs = regexp.MustCompile(`\[APPENDUID \d+ ([0-9:,]+)\]`)
 
 // begin sends an APPEND without its end. complete has the messages appended, all or none.
 func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
-	if len(messages) == 0 {
-		return func() error { return nil }
-	}
 	tag, list, size := d.tag(), make([]Message, len(messages)), 0
-	fmt.Fprintf(d.w, "%s APPEND %s", tag, quoteIMAP(a.here))
+	fmt.Fprintf(d.w, "%s APPEND %s", tag, quoteIMAP(a.box.target))
 	for i, m := range messages {
-		fmt.Fprintf(d.w, " (%s) \"%s\" {%d+}\r\n", m.list(), m.Date.Format(imapDate), len(m.octets))
+		if fmt.Fprintf(d.w, " (%s)", m.list()); validDate(m.Date) {
+			fmt.Fprintf(d.w, " %q", m.Date.Format(imapDate))
+		}
+		fmt.Fprintf(d.w, " {%d+}\r\n", len(m.octets))
 		d.w.Write(m.octets)
 		list[i], size = m.Message, size+len(m.octets)
 	}
@@ -165,6 +206,48 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 			return fmt.Errorf("the server does not say what became of the messages: %s", status)
 		}
 		a.result.Octets += int64(size)
-		return a.done(a.box, list, expandUIDs(match[1]))
+		return a.done(list, expandUIDs(match[1]))
 	}
+}
+
+// done notes messages that were appended.
+func (a appender) done(messages []Message, uids []uint32) error {
+	if len(uids) != len(messages) {
+		return fmt.Errorf("%d messages were appended, the server names %d", len(messages), len(uids))
+	}
+	var entries []journalEntry
+	for i, m := range messages {
+		entries = append(entries, a.entryOf(m, uids[i]))
+		if !validDate(m.Date) {
+			m.drop("the source has no valid date, so the time of the import is used")
+		}
+		a.drops.add(m.describe(a.box), m.dropped)
+	}
+	a.count.Messages += len(messages)
+	a.progress.Step(len(messages))
+	return a.journal.add(entries...)
+}
+
+const imapDate = "_2-Jan-2006 15:04:05 -0700"
+
+func validDate(t time.Time) bool { return t.Year() > 1 && t.Year() <= 9999 }
+
+// expandUIDs reads a set of UIDs.
+func expandUIDs(set string) []uint32 {
+	var out []uint32
+	for part := range strings.SplitSeq(set, ",") {
+		lo, hi, ranged := strings.Cut(part, ":")
+		first, err := strconv.ParseUint(lo, 10, 32)
+		last := first
+		if ranged && err == nil {
+			last, err = strconv.ParseUint(hi, 10, 32)
+		}
+		if err != nil || last < first || last-first > storage.MaxAppend {
+			return nil
+		}
+		for ; first <= last; first++ {
+			out = append(out, uint32(first))
+		}
+	}
+	return out
 }

@@ -90,6 +90,8 @@ func load(messages []Message) (batch []loaded) {
 	return batch
 }
 
+var errEmpty = errors.New("it is empty")
+
 func (m Message) read() ([]byte, error) {
 	r, err := m.Open()
 	if err != nil {
@@ -98,7 +100,7 @@ func (m Message) read() ([]byte, error) {
 	defer r.Close()
 	octets, err := io.ReadAll(r)
 	if err == nil && len(octets) == 0 {
-		err = errors.New("it is empty")
+		err = errEmpty
 	}
 	return octets, err
 }

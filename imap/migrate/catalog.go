@@ -5,14 +5,15 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"trivet/format/mailfile"
 	"trivet/storage"
@@ -24,7 +25,9 @@ type catalog struct {
 	Mbox
 	ctx     context.Context
 	boxes   []Mailbox
-	places  map[string]int // in boxes, by name
+	places  map[string]int // in boxes, of the first mailbox with a name
+	origins map[string]int // in boxes, by the path of a file or folder
+	deleted map[int]int    // messages that their program had deleted, by place in boxes
 	copies  map[copyKey]int
 	weight  int // of what is kept, in messages
 	omitted Omitted
@@ -41,17 +44,54 @@ type copyKey struct {
 var indexFiles = []string{".*", "*.msf", "*.dat", "*.plist", "*.toc", "table_of_contents",
 	"dovecot*", "courier*", "maildir*", "subscriptions", ":list"}
 
+func isIndexFile(name string) bool {
+	return slices.ContainsFunc(indexFiles, func(pattern string) bool {
+		ok, _ := filepath.Match(pattern, name)
+		return ok
+	})
+}
+
+var mailExtension = regexp.MustCompile(
+	`(?i)\.(eml|emlx|mbox|mbx|msg|pst|ost|olm)(\.(gz|bz2|xz|zst))?$`)
+
+func hasMailExtension(name string) bool { return mailExtension.MatchString(name) }
+
+// isMailbox reports whether the name of a file, or Thunderbird's index beside it, marks it as mbox.
+func isMailbox(path string) bool {
+	_, err := os.Lstat(path + ".msf")
+	return err == nil || filepath.Ext(path) == ".mbox"
+}
+
+var errFormat = errors.New("it is damaged, compressed, or in another format than mbox, .eml or .emlx")
+
+// fail records a file or folder that cannot be read, so that the others are still imported.
+func (c *catalog) fail(path string, err error) error {
+	if path == c.Root {
+		return err
+	}
+	c.boxes = append(c.boxes, Mailbox{Name: c.nameOf(path), origin: c.relative(path), err: err})
+	return c.checkWeight()
+}
+
+// relative returns the path of a file as the user knows it.
+func (c *catalog) relative(path string) string {
+	if path == c.Root {
+		return filepath.Base(path)
+	}
+	return strings.TrimPrefix(path, c.Root+string(filepath.Separator))
+}
+
 func (c *catalog) folder(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return err
+		return c.fail(dir, err)
 	}
 	if isMaildir(dir) {
 		if err := c.maildir(dir); err != nil {
 			return err
 		}
 		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
-			return maildirParts[e.Name()]
+			return isMaildirPart(filepath.Join(dir, e.Name()))
 		})
 	}
 	slices.SortStableFunc(entries, func(a, b fs.DirEntry) int {
@@ -72,39 +112,60 @@ func (c *catalog) folder(dir string) error {
 func (c *catalog) files(dir string, entries []fs.DirEntry) (err error) {
 	sequences := readSequences(dir)
 	for _, e := range entries {
-		if err == nil && e.Type().IsRegular() {
-			err = cmp.Or(c.file(filepath.Join(dir, e.Name()), sequences), c.ctx.Err())
+		switch path := filepath.Join(dir, e.Name()); {
+		case err != nil:
+		case e.Type().IsRegular():
+			err = cmp.Or(c.file(path, sequences), c.ctx.Err())
+		case e.Type() == fs.ModeSymlink && !isIndexLink(path):
+			err = c.fail(path, errLink)
 		}
+	}
+	if names := sequences.others(); err == nil && len(names) > 0 {
+		box := &c.boxes[c.placeOfFolder(dir)]
+		box.notes = append(box.notes, shorten(fmt.Sprintf(
+			"the MH sequences %q were dropped: only unseen, flagged and replied are read", names)))
 	}
 	return err
 }
 
 func (c *catalog) maildir(dir string) error {
 	messages, err := listMaildir(dir, c.Largest)
-	box := c.place(c.below(maildir{c.Root}.nameOf(dir)))
+	if err != nil {
+		return c.fail(dir, err)
+	}
+	box := c.placeOfFile(c.below(maildir{c.Root}.nameOf(dir)), filepath.Join(dir, "cur"))
 	for _, m := range messages {
 		err = cmp.Or(err, c.add(box, m))
 	}
 	return err
 }
 
-// file goes by what is in a file. Its name counts where one message has a "From " line, too.
+// file goes by what is in a file. Its name counts where one message has a "From " line, too, and
+// tells a damaged message from a file that is no mail.
 func (c *catalog) file(path string, mh sequences) error {
 	head, err := readFile(path, mailfile.HeadSize)
 	name := filepath.Base(path)
 	single := strings.EqualFold(filepath.Ext(name), ".eml") || mh != nil && mhNumber(name) > 0
-	isIndex := func(pattern string) bool { ok, _ := filepath.Match(pattern, name); return ok }
 	switch {
-	case err != nil:
-		return err
+	case err != nil && !isIndexFile(name):
+		return c.fail(path, err)
 	case mh != nil && (name[0] == ',' || name[0] == '#') && mhNumber(name[1:]) > 0:
-		c.omitted.Deleted++
+		c.deleted[c.placeOfFolder(filepath.Dir(path))]++
 	case mailfile.IsMbox(head) && !single:
 		return c.mbox(path)
 	case mailfile.IsMbox(head), mailfile.IsSingle(head):
 		return c.single(path, mh)
-	case len(head) > 0 && !slices.ContainsFunc(indexFiles, isIndex):
-		if c.omitted.Files++; len(c.omitted.Names) < maxOmitted {
+	case len(head) == 0 && isMailbox(path):
+		c.placeOfFile(c.nameOf(path), path)
+		return c.checkWeight()
+	case isIndexFile(name):
+	case single || filepath.Ext(name) == ".emlx":
+		return c.add(c.placeOfFolder(filepath.Dir(path)),
+			Message{file: c.relative(path), err: errors.New("it does not begin with a mail header")})
+	case hasMailExtension(name) || isMailbox(path):
+		return c.fail(path, errFormat)
+	case len(head) > 0:
+		if c.omitted.Files++; len(c.omitted.Names) < maxListed {
 			c.omitted.Names = append(c.omitted.Names, name)
 		}
 	}
@@ -114,37 +175,48 @@ func (c *catalog) file(path string, mh sequences) error {
 func (c *catalog) mbox(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return c.fail(path, err)
 	}
 	defer f.Close()
-	name, spans := c.nameOf(path), c.spans
-	return mailfile.Split(f, c.Largest, func(m mailfile.Message) error {
-		span := m.Span
+	name, file, spans, number := c.nameOf(path), c.relative(path), c.spans, 0
+	own := func() int { return c.placeOfFile(name, path) }
+	err = mailfile.Split(f, c.Largest, func(m mailfile.Message) error {
+		number++
+		span, in := m.Span, Message{file: file, number: number}
+		in.Open = func() (io.ReadCloser, error) { return spans.open(path, span) }
 		if m.Octets == nil {
-			key := fmt.Sprintf("octet %d", span.Offset)
-			return c.add(c.place(name), Message{Key: key, Size: span.Length})
+			in.Key, in.Size = fmt.Sprintf("octet %d", span.Offset), span.Length
+			return c.add(own(), in)
 		}
-		m.Octets = withoutStatus(m.Octets)
-		return c.sort(name, m, func() (io.ReadCloser, error) { return spans.open(path, span) })
+		m.Octets = withoutFields(m.Octets, statusFields)
+		return c.sort(own, m, in)
 	})
+	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
+		return c.fail(path, fmt.Errorf("after %d messages: %w", number, err))
+	}
+	return err
 }
 
 func (c *catalog) single(path string, mh sequences) error {
-	name, largest := c.nameOf(filepath.Dir(path)), c.Largest
+	own := func() int { return c.placeOfFolder(filepath.Dir(path)) }
 	if path == c.Root {
-		name = c.below(storage.Inbox)
+		own = func() int { return c.place(c.below(storage.Inbox)) }
 	}
-	open := func() (io.ReadCloser, error) {
+	largest := c.Largest
+	in := Message{file: c.relative(path), Open: func() (io.ReadCloser, error) {
 		m, _, err := readSingle(path, largest)
 		return io.NopCloser(bytes.NewReader(m.Octets)), err
-	}
+	}}
 	m, missing, err := readSingle(path, largest)
 	if err != nil { // it is told when the message is opened
-		return c.add(c.place(name), Message{Key: filepath.Base(path), Open: open})
+		in.Key = in.file
+		return c.add(own(), in)
 	}
-	c.omitted.Attachments += missing
+	if c.omitted.Attachments += missing; missing > 0 {
+		in.drop("attachments are missing: Apple Mail has not downloaded them")
+	}
 	m.Flags = append(m.Flags, mh.flags(mhNumber(filepath.Base(path)))...)
-	return c.sort(name, m, open)
+	return c.sort(own, m, in)
 }
 
 func readSingle(path string, largest int64) (m mailfile.Message, missing int, err error) {
@@ -159,53 +231,98 @@ func readSingle(path string, largest int64) (m mailfile.Message, missing int, er
 }
 
 // sort puts a message where its labels say, or else into the mailbox of its file. Its key is the
-// digest of its text, and a number for the second of the same: files have nothing better.
-func (c *catalog) sort(name string, m mailfile.Message, open func() (io.ReadCloser, error)) error {
+// digest of its text without the fields that change with its flags, and a number for the second of
+// the same: files have nothing better.
+func (c *catalog) sort(own func() int, m mailfile.Message, in Message) error {
 	if m.Expunged {
-		c.place(name)
-		c.omitted.Deleted++
+		c.deleted[own()]++
 		return nil
 	}
 	if m.Unrecognized {
 		c.omitted.Labels++
 	}
-	if len(m.Folders) == 0 {
-		m.Folders = []string{name}
+	if m.Truncated {
+		in.drop("some labels or keywords were dropped: there are too many")
 	}
-	if m.Date.IsZero() {
-		m.Date = time.Now().UTC()
+	state := stateOf(m.Flags)
+	state.dropped = append(state.dropped, in.dropped...)
+	in.Size, in.Date, in.State = int64(len(m.Octets)), m.Date, state
+	var boxes []int
+	for _, label := range m.Folders {
+		boxes = append(boxes, c.place(label))
 	}
-	sum := sha256.Sum256(m.Octets)
-	in := Message{Size: int64(len(m.Octets)), Date: m.Date, State: stateOf(m.Flags), Open: open}
-	for _, folder := range m.Folders {
-		key := copyKey{c.place(folder), [16]byte(sum[:])}
-		c.copies[key]++
-		in.Key = fmt.Sprintf("%x-%d", key.digest, c.copies[key])
-		if err := c.add(key.box, in); err != nil {
+	if len(boxes) == 0 {
+		boxes = append(boxes, own())
+	}
+	stable := withoutFields(m.Octets, changingFields)
+	for _, box := range boxes {
+		if in.Key = c.key(box, stable); len(stable) < len(m.Octets) {
+			in.oldKey = c.key(box, m.Octets)
+		}
+		if err := c.add(box, in); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// place finds a mailbox in boxes, or adds it.
+// changingFields are rewritten by a program when flags or labels change.
+var changingFields = []string{"X-Mozilla-Status", "X-Mozilla-Status2", "X-Mozilla-Keys",
+	"X-Gmail-Labels", "X-IMAPbase", "X-UID"}
+
+// key returns that of the next message with a text in a mailbox.
+func (c *catalog) key(box int, text []byte) string {
+	sum := sha256.Sum256(text)
+	key := copyKey{box, [16]byte(sum[:])}
+	c.copies[key]++
+	return fmt.Sprintf("%x-%d", key.digest, c.copies[key])
+}
+
+// place finds a mailbox in boxes by its name, or adds it.
 func (c *catalog) place(name string) int {
 	if _, known := c.places[name]; !known {
-		box := Mailbox{Name: name, Validity: "mbox"}
-		if name != c.Into {
-			box.Use = useByName(name)
-		}
-		c.places[name], c.boxes = len(c.boxes), append(c.boxes, box)
+		c.places[name] = c.addMailbox(name)
 	}
 	return c.places[name]
 }
 
+// placeOfFile is place for the mailbox of a file or folder. It shares that with no other file, such
+// as Work and Work.mbox would, unless it is the one that the user chose for all.
+func (c *catalog) placeOfFile(name, path string) int {
+	if _, known := c.origins[path]; !known {
+		at := c.place(name)
+		if c.boxes[at].origin != "" && name != c.Into {
+			at = c.addMailbox(name)
+		}
+		c.boxes[at].origin, c.origins[path] = c.relative(path), at
+	}
+	return c.origins[path]
+}
+
+// placeOfFolder is placeOfFile for a folder with a file for each message.
+func (c *catalog) placeOfFolder(dir string) int {
+	return c.placeOfFile(c.nameOf(dir), appleMailbox(dir))
+}
+
+func (c *catalog) addMailbox(name string) int {
+	box := Mailbox{Name: name, Validity: "mbox"}
+	if name != c.Into {
+		box.Use = useByName(name)
+	}
+	c.boxes = append(c.boxes, box)
+	return len(c.boxes) - 1
+}
+
 func (c *catalog) add(box int, m Message) error {
+	c.weight += 1 + len(m.Keywords)/2 + len(m.dropped)
+	c.boxes[box].Messages = append(c.boxes[box].Messages, m)
+	return c.checkWeight()
+}
+
+func (c *catalog) checkWeight() error {
 	const mailboxWeight = 50 // its name may be long
-	c.weight += 1 + len(m.Keywords)/2
 	if c.Most > 0 && c.weight+mailboxWeight*len(c.boxes) > c.Most {
 		return ErrTooMuch
 	}
-	c.boxes[box].Messages = append(c.boxes[box].Messages, m)
 	return c.ctx.Err()
 }

@@ -1,9 +1,13 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,9 +19,11 @@ import (
 
 // Target takes in messages.
 type Target interface {
-	begin(mailbox string) error
-	add(m outgoing, octets io.Reader) error
-	end() error
+	begin(mailbox string, to *notes) error
+	// add records in m what the format cannot keep.
+	add(m *outgoing, octets io.Reader) error
+	// end finishes the mailbox; unless it is complete, an earlier export of it is kept.
+	end(complete bool) error
 }
 
 // outgoing is what a message carries besides its octets.
@@ -33,6 +39,8 @@ type Exported struct {
 	Mailboxes []Count `json:"mailboxes"`
 	Messages  int     `json:"messages"`
 	Octets    int64   `json:"octets"`
+	// Notes name what the format could not keep, with the reason.
+	Notes []string `json:"notes"`
 }
 
 // Export writes mailboxes, all if none is named, and ends the session.
@@ -40,6 +48,7 @@ func Export(ctx context.Context, d *Session, to Target, only []string, progress 
 	defer d.conn.Close()
 	ex := &exporting{session: d, target: to, only: only, progress: progress, result: Exported{Mailboxes: []Count{}}}
 	err := ex.run(ctx)
+	ex.result.Notes = ex.notes.list()
 	return ex.result, err
 }
 
@@ -50,26 +59,27 @@ type exporting struct {
 	only     []string
 	progress Progress
 	result   Exported
+	notes    notes
 }
 
 func (ex *exporting) run(ctx context.Context) error {
-	im := &importing{session: ex.session}
-	if err := im.listHere(); err != nil {
+	all, err := ex.session.tree()
+	if err != nil {
 		return err
 	}
 	var names []string
-	for name := range im.names {
-		if len(ex.only) == 0 && !strings.HasPrefix(name, "Other Users/") || slices.Contains(ex.only, name) {
-			names = append(names, name)
+	for _, given := range ex.only {
+		name, _ := storage.CanonicalMailbox(given) // an invalid name is not found
+		if all.ids[name] == "" {
+			return &storage.Error{Op: "export " + given, Kind: storage.KindNotFound, Hint: "there is no such mailbox"}
 		}
+		names = append(names, name)
 	}
-	for _, name := range ex.only {
-		if !im.names[name] {
-			return &storage.Error{Op: "export " + name, Kind: storage.KindNotFound, Hint: "there is no such mailbox"}
-		}
+	if len(ex.only) == 0 {
+		names = slices.DeleteFunc(slices.Collect(maps.Keys(all.ids)), isShared)
 	}
 	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Compact(names) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -80,39 +90,79 @@ func (ex *exporting) run(ctx context.Context) error {
 	return nil
 }
 
-var existsLine = regexp.MustCompile(`^\* (\d+) EXISTS`)
-
 func (ex *exporting) mailbox(name string) error {
-	lines, err := ex.session.do("EXAMINE " + quoteIMAP(name))
+	left, err := ex.session.open("EXAMINE", name)
 	if err != nil {
 		return err
 	}
-	total := 0
-	for _, line := range lines {
-		if m := existsLine.FindStringSubmatch(line); m != nil {
-			total, _ = strconv.Atoi(m[1])
+	if err := ex.target.begin(name, &ex.notes); err != nil {
+		return err
+	}
+	ex.progress.Begin(name, len(left))
+	count, dropped := Count{Source: name, Mailbox: name}, drops{}
+	write := func(m outgoing, r io.Reader) error {
+		delete(left, m.uid)
+		count.Messages++
+		ex.result.Octets += m.size
+		ex.progress.Step(1)
+		err := ex.target.add(&m, r)
+		dropped.add(fmt.Sprintf("%d of %s", m.uid, name), m.dropped)
+		return err
+	}
+	for _, set := range uidSets(left.uids()) {
+		if err == nil {
+			err = ex.session.fetchBodies(set, write)
 		}
 	}
-	if err := ex.target.begin(name); err != nil {
-		return err
-	}
-	ex.progress.Begin(name, total)
-	count := 0
-	if total > 0 {
-		err = ex.session.fetchBodies("1:*", func(m outgoing, r io.Reader) error {
-			count++
-			ex.result.Octets += m.size
-			ex.progress.Step(1)
-			return ex.target.add(m, r)
-		})
+	if err == nil && len(left) > 0 {
+		err = ex.checkDeleted(name, left.uids())
 	}
 	ex.progress.End()
-	ex.result.Messages += count
-	ex.result.Mailboxes = append(ex.result.Mailboxes, Count{Source: name, Mailbox: name, Messages: count})
-	if err != nil {
-		return err
+	dropped.report(&ex.notes)
+	ex.result.Messages += count.Messages
+	ex.result.Mailboxes = append(ex.result.Mailboxes, count)
+	return cmp.Or(err, ex.target.end(err == nil))
+}
+
+// checkDeleted returns an error unless the messages that did not come were deleted meanwhile.
+func (ex *exporting) checkDeleted(name string, missing []uint32) error {
+	now, err := ex.session.open("EXAMINE", name)
+	if at := slices.IndexFunc(missing, now.has); at >= 0 {
+		return fmt.Errorf("the server did not send the message with UID %d", missing[at])
 	}
-	return ex.target.end()
+	ex.notes.add("%s: %d messages were moved or deleted during the export", name, len(missing))
+	return err
+}
+
+// escapedDot stands for a dot that would have a meaning in a file name. No mailbox name has a %.
+const escapedDot = "%2E"
+
+// fileName shortens a name that file systems do not take, and keeps it apart from others.
+func fileName(name, mailbox string, to *notes) string {
+	const longest = 245 // bytes; file systems allow 255, and an extension may follow
+	if len(name) <= longest {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	name = fmt.Sprintf("%s~%x", clip(name, longest-17), sum[:8])
+	to.add("mailbox %q is written as %q: its name is too long for a file", mailbox, name)
+	return name
+}
+
+// written has the paths that an export has written, by their lower case.
+type written map[string]string
+
+// claim returns an error if the file system ignores case, and path is that of another mailbox.
+func (w written) claim(path string) error {
+	other := w[strings.ToLower(path)]
+	w[strings.ToLower(path)] = path
+	a, errA := os.Stat(path)
+	b, errB := os.Stat(other)
+	if errA == nil && errB == nil && os.SameFile(a, b) {
+		return fmt.Errorf("%s and %s are the same on this file system; rename one of the "+
+			"mailboxes, or export to another disk", other, path)
+	}
+	return nil
 }
 
 var bodyLine = regexp.MustCompile(`^\* \d+ FETCH \(UID (\d+) FLAGS \(([^)]*)\) INTERNALDATE "([^"]*)" RFC822\.SIZE (\d+) BODY\[\] \{(\d+)\}$`)

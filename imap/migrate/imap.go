@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -26,12 +28,14 @@ type IMAP struct {
 	Most   int // messages of a mailbox; at most [MaxMailbox]
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 
-	conn   *sourceConn
-	client *imapclient.Client
-	names  map[string]string // as the server has them, by ours
-	bodies map[imap.UID][]byte
-	// shown tells the messages of the mailboxes that were loaded, if there is one that shows all: Gmail has there alone what was archived.
-	shown map[[sha256.Size]byte]bool
+	secret   string // to log in again
+	conn     *sourceConn
+	client   *imapclient.Client
+	hangUps  int // since the server last sent a message
+	bodies   map[uint32][]byte
+	failures map[uint32]error // why other bodies of the batch are missing
+	// shown has the mailbox in which each message was first seen, if there is one that shows all: Gmail has there alone what was archived.
+	shown map[[sha256.Size]byte]*Mailbox
 }
 
 func (s *IMAP) String() string { return "imap " + s.User + " " + s.Server.address }
@@ -43,7 +47,7 @@ func (s *IMAP) Open(ctx context.Context, secret string) error {
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() }) // what waits for the source ends with the import
-	s.conn = &sourceConn{Conn: conn}
+	s.secret, s.conn = secret, &sourceConn{Conn: conn}
 	s.conn.grant(sourceTalk)
 	err = s.greet(ctx)
 	if err == nil {
@@ -69,7 +73,9 @@ func (s *IMAP) greet(ctx context.Context) (err error) {
 	case s.Server.loopback():
 		s.client = imapclient.New(s.conn, nil)
 	default:
-		s.client, err = imapclient.NewStartTLS(s.conn, &imapclient.Options{TLSConfig: config})
+		var client *imapclient.Client
+		client, err = imapclient.NewStartTLS(s.conn, &imapclient.Options{TLSConfig: config})
+		s.client = cmp.Or(client, s.client) // Close needs one after a failed second login, too
 	}
 	return err
 }
@@ -126,7 +132,7 @@ var sourceUses = map[imap.MailboxAttr]storage.SpecialUse{
 	imap.MailboxAttrSent: storage.UseSent, imap.MailboxAttrTrash: storage.UseTrash,
 }
 
-// Mailboxes lists the mailboxes of the personal namespace, without its prefix ("INBOX." mostly).
+// Mailboxes lists the mailboxes, those of the personal namespace without its prefix ("INBOX." mostly).
 func (s *IMAP) Mailboxes(context.Context) ([]Mailbox, error) {
 	prefix := ""
 	s.conn.grant(sourceTalk)
@@ -139,118 +145,142 @@ func (s *IMAP) Mailboxes(context.Context) ([]Mailbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.names = map[string]string{}
-	var out []Mailbox
+	var exact, changed []Mailbox // of two with the same name, the first keeps it
+	seen := nameSet{}
 	for _, l := range list {
-		box := Mailbox{}
-		skip := false
-		for _, a := range l.Attrs {
-			skip = skip || a == imap.MailboxAttrNoSelect || a == imap.MailboxAttrNonExistent || a == imap.MailboxAttrFlagged || a == attrImportant
-			if a == imap.MailboxAttrAll {
-				box.All, box.Use, s.shown = true, storage.UseArchive, map[[sha256.Size]byte]bool{}
-			}
-			if use, ok := sourceUses[a]; ok {
-				box.Use = use
-			}
-		}
-		if skip {
+		if slices.Contains(l.Attrs, imap.MailboxAttrNoSelect) ||
+			slices.Contains(l.Attrs, imap.MailboxAttrNonExistent) || !seen.claim(l.Mailbox) {
 			continue
 		}
-		box.Name = l.Mailbox
-		if !strings.EqualFold(l.Mailbox, storage.Inbox) {
-			box.Name = strings.TrimPrefix(l.Mailbox, prefix)
-			if l.Delim != 0 && l.Delim != '/' {
-				box.Name = strings.ReplaceAll(strings.ReplaceAll(box.Name, "/", "_"), string(l.Delim), "/")
-			}
+		box := mailboxOf(l, prefix)
+		if box.All {
+			s.shown = map[[sha256.Size]byte]*Mailbox{}
 		}
-		if box.Use == storage.UseNone {
-			box.Use = useByName(box.Name)
+		if box.original == "" && strings.HasPrefix(l.Mailbox, prefix) || l.Mailbox == storage.Inbox {
+			exact = append(exact, box)
+		} else {
+			changed = append(changed, box)
 		}
-		s.names[box.Name] = l.Mailbox
-		out = append(out, box)
 	}
-	return out, nil
+	return append(exact, changed...), nil
+}
+
+func mailboxOf(l *imap.ListData, prefix string) Mailbox {
+	box := Mailbox{Name: l.Mailbox, origin: l.Mailbox}
+	// INBOX.INBOX is not the inbox.
+	if rest := strings.TrimPrefix(l.Mailbox, prefix); rest != "" && l.Mailbox != storage.Inbox &&
+		!strings.EqualFold(rest, storage.Inbox) {
+		box.Name = rest
+	}
+	if l.Delim != '/' && strings.Contains(box.Name, "/") {
+		box.Name, box.original = strings.ReplaceAll(box.Name, "/", "_"), l.Mailbox
+	}
+	if l.Delim != 0 {
+		box.Name = strings.ReplaceAll(box.Name, string(l.Delim), "/")
+	}
+	for _, a := range l.Attrs {
+		switch a {
+		case imap.MailboxAttrAll:
+			box.All, box.Use = true, storage.UseArchive
+		case imap.MailboxAttrFlagged, attrImportant: // mostly views, but a server may store mail there
+			box.All = true
+		default:
+			box.Use = cmp.Or(sourceUses[a], box.Use)
+		}
+	}
+	if box.Use == storage.UseNone && !box.All {
+		box.Use = useByName(box.Name)
+		box.guessed = box.Use != storage.UseNone
+	}
+	return box
 }
 
 // Load reads the UIDs, flags, dates and sizes.
-func (s *IMAP) Load(_ context.Context, box *Mailbox) error {
+func (s *IMAP) Load(ctx context.Context, box *Mailbox) error {
+	exists, err := s.examine(ctx, box)
+	if err != nil || exists == 0 {
+		return err
+	}
 	options, line := &imap.FetchOptions{UID: true, Flags: true, InternalDate: true, RFC822Size: true}, int64(sourceLine)
 	if s.shown != nil {
-		options.BodySection = []*imap.FetchItemBodySection{{Specifier: imap.PartSpecifierHeader, HeaderFields: []string{"Message-ID", "Date"}, Peek: true}}
-		line *= 4
+		options.BodySection = []*imap.FetchItemBodySection{{Specifier: imap.PartSpecifierHeader,
+			HeaderFields: []string{"Message-ID", "Date", "Subject"}, Peek: true}}
+		line *= 8
 	}
-	s.conn.grant(sourceTalk + line*int64(s.Most))
-	selected, err := s.client.Select(s.names[box.Name], &imap.SelectOptions{ReadOnly: true}).Wait()
+	listed := map[imap.UID]bool{}
+	f := s.newFetching(box, options, func(m *imapclient.FetchMessageBuffer) (uint32, error) {
+		if len(box.Messages) == s.Most || len(s.shown) > maxShown*s.Most {
+			return 0, fmt.Errorf("there are more than %d messages: %w", s.Most, ErrTooMuch)
+		}
+		if m.UID == 0 {
+			return 0, nil
+		}
+		if uid := m.UID; !listed[uid] {
+			listed[uid] = true
+			box.Messages = append(box.Messages, Message{Key: fmt.Sprint(uid), Size: m.RFC822Size,
+				Date: m.InternalDate, State: stateOf(m.Flags), Elsewhere: s.show(box, m),
+				Open: func() (io.ReadCloser, error) { return s.body(uint32(uid)) }})
+		}
+		return m.SeqNum, nil
+	})
+	f.set = func(numbers []uint32) (imap.NumSet, int64) {
+		return imap.SeqSetNum(numbers...), sourceTalk + line*int64(len(numbers))
+	}
+	_, err = f.try(ctx, imap.UIDSet{{Start: 1}}, sourceTalk+line*int64(s.Most))
 	if err != nil {
 		return err
 	}
-	box.Validity = fmt.Sprint(selected.UIDValidity)
-	if selected.NumMessages == 0 {
-		return nil
-	}
-	all := imap.UIDSet{}
-	all.AddRange(1, 0)
-	cmd := s.client.Fetch(all, options)
-	for msg := cmd.Next(); msg != nil; msg = cmd.Next() {
-		m, err := msg.Collect()
-		if err != nil {
-			_ = cmd.Close()
-			return err
-		}
-		if len(box.Messages) == s.Most || len(s.shown) > maxShown*s.Most {
-			s.conn.grant(-1) // or else Close would read what is to come
-			_ = cmd.Close()
-			return fmt.Errorf("there are more than %d messages: %w", s.Most, ErrTooMuch)
-		}
-		uid := m.UID
-		box.Messages = append(box.Messages, Message{Key: fmt.Sprint(uid), Size: m.RFC822Size, Date: m.InternalDate, State: stateOf(m.Flags),
-			Open: func() (io.ReadCloser, error) { return s.body(uid) }, Elsewhere: s.show(box, m)})
-	}
-	return cmd.Close()
+	return f.completeList(ctx)
 }
 
-// show reports whether a mailbox that was loaded earlier has a message, if this one shows all; if not, it notes that this one has it.
+// show reports whether a view has a message that an earlier mailbox has, too.
 func (s *IMAP) show(box *Mailbox, m *imapclient.FetchMessageBuffer) bool {
 	if s.shown == nil || len(m.BodySection) != 1 {
 		return false
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %s", m.RFC822Size, m.BodySection[0].Bytes))
-	if !box.All {
-		s.shown[sum] = true
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", m.RFC822Size, m.InternalDate.Unix(),
+		m.BodySection[0].Bytes))
+	if s.shown[sum] == nil {
+		s.shown[sum] = box
 	}
-	return box.All && s.shown[sum]
+	return box.All && s.shown[sum] != box
 }
 
-// Prefetch reads the bodies of a batch in one command.
-func (s *IMAP) Prefetch(_ context.Context, _ *Mailbox, messages []Message) error {
-	s.bodies = map[imap.UID][]byte{}
-	set, octets := imap.UIDSet{}, int64(sourceSlack)
-	for _, m := range messages {
-		octets += sourceLine + m.Size*3/2
-		var uid uint32
-		if _, err := fmt.Sscan(m.Key, &uid); err != nil {
+// Prefetch reads the bodies of a batch, in one command if the server sends them all.
+func (s *IMAP) Prefetch(ctx context.Context, box *Mailbox, messages []Message) error {
+	uids, sizes := make([]uint32, len(messages)), map[uint32]int64{}
+	for i, m := range messages {
+		if _, err := fmt.Sscan(m.Key, &uids[i]); err != nil {
 			return err
 		}
-		set.AddNum(imap.UID(uid))
+		sizes[uids[i]] = m.Size
 	}
-	s.conn.grant(octets)
 	section := &imap.FetchItemBodySection{Peek: true}
-	cmd := s.client.Fetch(set, &imap.FetchOptions{UID: true, BodySection: []*imap.FetchItemBodySection{section}})
-	for msg := cmd.Next(); msg != nil; msg = cmd.Next() {
-		m, err := msg.Collect()
-		if err != nil {
-			_ = cmd.Close()
-			return err
+	options := &imap.FetchOptions{UID: true, BodySection: []*imap.FetchItemBodySection{section}}
+	f := s.newFetching(box, options, func(m *imapclient.FetchMessageBuffer) (uint32, error) {
+		body := m.FindBodySection(section)
+		if len(body) == 0 && sizes[uint32(m.UID)] > 0 {
+			return 0, nil
 		}
-		s.bodies[m.UID] = m.FindBodySection(section)
+		s.bodies[uint32(m.UID)] = body
+		return uint32(m.UID), nil
+	})
+	f.set = func(uids []uint32) (imap.NumSet, int64) {
+		set, octets := imap.UIDSet{}, int64(sourceSlack)
+		for _, uid := range uids {
+			set.AddNum(imap.UID(uid))
+			octets += sourceLine + sizes[uid]*3/2
+		}
+		return set, octets
 	}
-	return cmd.Close()
+	s.bodies, s.failures = map[uint32][]byte{}, f.failures
+	return f.each(ctx, uids)
 }
 
-func (s *IMAP) body(uid imap.UID) (io.ReadCloser, error) {
+func (s *IMAP) body(uid uint32) (io.ReadCloser, error) {
 	octets, ok := s.bodies[uid]
 	if !ok {
-		return nil, errors.New("the server did not send it")
+		return nil, cmp.Or(s.failures[uid], errNotSent)
 	}
 	return io.NopCloser(bytes.NewReader(octets)), nil
 }

@@ -1,14 +1,10 @@
 package migrate
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"path"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"trivet/storage"
@@ -17,7 +13,7 @@ import (
 // Options say what an import does.
 type Options struct {
 	DryRun  bool     // only say what would be done
-	Delete  bool     // expunge what was imported earlier and is gone from the source
+	Delete  bool     // delete what was imported earlier and is gone from the source
 	Into    string   // mailbox to import below; empty: the top
 	Exclude []string // mailboxes of the source to leave out, with * for anything
 	Largest int64    // octets of a message; larger ones are skipped
@@ -30,7 +26,9 @@ const MaxMessage = 256 << 20
 // result: the same again goes on there.
 func Import(ctx context.Context, d *Session, src Source, journal string, o Options, progress Progress) (Imported, error) {
 	defer d.conn.Close()
-	im := &importing{options: o, source: src, session: d, progress: progress, result: Imported{DryRun: o.DryRun, Mailboxes: []Count{}, Skipped: []string{}}}
+	im := &importing{options: o, source: src, session: d, progress: progress,
+		listed: map[string]bool{}, validities: map[string]string{}, targets: nameSet{},
+		result: Imported{DryRun: o.DryRun, Mailboxes: []Count{}, Skipped: []string{}}}
 	var err error
 	if im.journal, err = openJournal(journal, o.DryRun); err != nil {
 		return im.result, err
@@ -41,6 +39,7 @@ func Import(ctx context.Context, d *Session, src Source, journal string, o Optio
 	if err == nil {
 		err = d.close()
 	}
+	im.result.Notes = im.notes.list()
 	return im.result, err
 }
 
@@ -52,333 +51,133 @@ type importing struct {
 	journal  *journal
 	progress Progress
 	result   Imported
-	uses     map[storage.SpecialUse]string // mailboxes here by their special use
-	names    map[string]bool               // mailboxes here
+	notes    notes
+
+	tree        *tree
+	appendLimit int64
+	listed      map[string]bool   // names of the source's mailboxes
+	validities  map[string]string // of those that were loaded, by name
+	targets     nameSet           // mailboxes here that those of the source go to
+	vanished    []*folder         // that the source no longer has
+	vacated     []string          // mailboxes here that may no longer be needed
+	incomplete  bool              // a part of the source could not be read
 }
 
-func (im *importing) run(ctx context.Context) error {
-	if err := im.listHere(); err != nil {
+func (im *importing) run(ctx context.Context) (err error) {
+	if im.tree, err = im.session.tree(); err != nil {
+		return err
+	}
+	if im.appendLimit, err = im.session.appendLimit(); err != nil {
 		return err
 	}
 	boxes, err := im.source.Mailboxes(ctx)
 	if err != nil {
 		return err
 	}
-	if len(boxes) > 0 {
+	im.plan(boxes)
+	for i := range boxes {
+		box := &boxes[i]
+		// What an excluded mailbox holds must be known, or it would come from one that shows all.
+		if box.target != "" || boxes[len(boxes)-1].All {
+			err = im.mailbox(ctx, box)
+		}
+		if box.Messages = nil; err != nil {
+			im.notes.add("the import stopped in mailbox %q; %d more mailboxes were not read",
+				box.Name, len(boxes)-i-1)
+			return fmt.Errorf("mailbox %q: %w", box.Name, err)
+		}
+	}
+	return im.mirrorDeletions()
+}
+
+// plan puts the mailboxes in order and chooses their targets; excluded ones get none.
+func (im *importing) plan(boxes []Mailbox) {
+	if im.incomplete = len(boxes) == 0; len(boxes) > 0 {
 		im.result.Omitted = boxes[0].omitted
 	}
+	makeNamesUnique(boxes)
 	slices.SortFunc(boxes, func(a, b Mailbox) int {
-		if a.All != b.All {
-			return map[bool]int{true: 1, false: -1}[a.All]
+		if a.rank() != b.rank() {
+			return a.rank() - b.rank()
 		}
 		return strings.Compare(a.Name, b.Name)
 	})
-	for i := range boxes {
-		box := &boxes[i]
-		if slices.ContainsFunc(im.options.Exclude, func(p string) bool { ok, _ := path.Match(p, box.Name); return ok || p == box.Name }) {
-			if !box.All && boxes[len(boxes)-1].All { // or else it would come from there
-				if err := im.source.Load(ctx, box); err != nil {
-					return fmt.Errorf("mailbox %q: %w", box.Name, err)
-				}
-				box.Messages = nil
-			}
-			continue
+	var wanted []*Mailbox
+	for i, box := range boxes {
+		if im.listed[box.Name] = true; im.excluded(box.Name) {
+			im.notes.add("mailbox %q was left out: it is excluded", box.Name)
+		} else {
+			wanted = append(wanted, &boxes[i])
 		}
-		if err := im.mailbox(ctx, box); err != nil {
-			return fmt.Errorf("mailbox %q: %w", box.Name, err)
-		}
-		box.Messages = nil
 	}
-	return nil
+	for _, pattern := range im.options.Exclude {
+		if !slices.ContainsFunc(boxes, func(b Mailbox) bool { return matches(pattern, b.Name) }) {
+			im.notes.add("no mailbox of the source matches the exclusion %q", pattern)
+		}
+	}
+	im.chooseTargets(wanted)
+	im.findVanished()
 }
 
-var listLine = regexp.MustCompile(`^\* LIST \(([^)]*)\) "/" (?:"((?:[^"\\]|\\.)*)"|(\S+))`)
+// rank orders mailboxes so that a message is imported from the one that holds it: the view of all
+// messages follows the real mailboxes, and views such as \Flagged come last.
+func (box Mailbox) rank() int {
+	switch {
+	case !box.All:
+		return 0
+	case box.Use == storage.UseArchive:
+		return 1
+	}
+	return 2
+}
 
-// listHere finds out what mailboxes there are.
-func (im *importing) listHere() error {
-	im.uses, im.names = map[storage.SpecialUse]string{}, map[string]bool{}
-	lines, err := im.session.do(`LIST "" "*"`)
-	if err != nil {
+func (im *importing) excluded(name string) bool {
+	return slices.ContainsFunc(im.options.Exclude, func(p string) bool { return matches(p, name) })
+}
+
+// mailbox loads a mailbox and, unless it is excluded, imports it.
+func (im *importing) mailbox(ctx context.Context, box *Mailbox) error {
+	var err error = unreadable{box.err}
+	if box.err == nil {
+		err = im.source.Load(ctx, box)
+	}
+	switch _, alone := errors.AsType[unreadable](err); {
+	case err != nil && !alone:
 		return err
+	case box.target == "":
+		return nil
+	case alone:
+		im.result.Found++
+		im.result.skip(fmt.Sprintf("mailbox %q", box.Name), err)
+		im.incomplete = true
+		return nil
 	}
-	for _, line := range lines {
-		m := listLine.FindStringSubmatch(line)
-		if m == nil || strings.Contains(m[1], `\NonExistent`) {
-			continue
-		}
-		name := m[3] + strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(m[2])
-		im.names[name] = true
-		for _, attribute := range strings.Fields(m[1]) {
-			im.uses[storage.SpecialUse(attribute)] = name
-		}
+	for _, note := range box.notes {
+		im.notes.add("%s: %s", box.Name, note)
 	}
-	return nil
+	im.validities[box.Name] = box.Validity
+	c := &copying{importing: im, box: box, folder: im.journal.folder(box.Name, box.Validity)}
+	defer c.report()
+	return c.run(ctx)
 }
 
-// nameHere is the mailbox that one of the source goes to: for Sent, Drafts and the like the one that has that use here.
-func (im *importing) nameHere(box *Mailbox) string {
-	name := box.Name
-	if here, ok := im.uses[box.Use]; ok && box.Use != storage.UseNone {
-		name = here
-	}
-	if im.options.Into != "" {
-		name = im.options.Into + storage.Delimiter + name
-	}
-	levels := strings.Split(name, storage.Delimiter)
-	for i, l := range levels {
-		l = strings.Map(func(r rune) rune {
-			if r == '%' || r == '*' || r < ' ' || r == 0x7f {
-				return '_'
-			}
-			return r
-		}, l)
-		if levels[i] = l; l == "" {
-			levels[i] = "_"
-		}
-	}
-	return strings.Join(levels, storage.Delimiter)
-}
-
-// divide tells what is to come of a mailbox from what came already, and from what came from another one, which is to be noted.
-func (im *importing) divide(box *Mailbox, known map[string]journalEntry) (fresh, old []Message, elsewhere []journalEntry) {
-	for _, m := range box.Messages {
-		e, done := known[m.Key]
-		switch done = done && m.Key != appending; {
-		case m.Elsewhere && e.UID == 0:
-			if !done {
-				elsewhere = append(elsewhere, journalEntry{Mailbox: box.Name, Validity: box.Validity, Key: m.Key})
-			}
-		case done && (e.UID != 0 || !box.All || !im.options.Delete): // what left the other mailbox was expunged here, if that was asked for
-			old = append(old, m)
-		case m.Size > im.options.Largest:
-			im.skip(box, m, checkSize(m.Size, im.options.Largest))
-		default:
-			fresh = append(fresh, m)
-		}
-	}
-	return fresh, old, elsewhere
-}
+var errLarge = errors.New("it is larger")
 
 func checkSize(size, largest int64) error {
 	if size > largest {
-		return fmt.Errorf("it is larger than %d octets", largest)
+		return fmt.Errorf("%w than %d octets", errLarge, largest)
 	}
 	return nil
 }
 
-func (im *importing) mailbox(ctx context.Context, box *Mailbox) error {
-	if err := im.source.Load(ctx, box); err != nil {
+// checkSize returns an error for a message that the import or the server does not take.
+func (im *importing) checkSize(size int64) error {
+	if err := checkSize(size, im.options.Largest); err != nil {
 		return err
 	}
-	here := im.nameHere(box)
-	known := im.journal.of(box)
-	fresh, old, elsewhere := im.divide(box, known)
-	at := len(im.result.Mailboxes)
-	im.result.Mailboxes = append(im.result.Mailboxes, Count{Source: box.Name, Mailbox: here, Already: len(old)})
-	if im.options.DryRun {
-		im.result.Mailboxes[at].Messages = len(fresh)
-		im.result.Messages += len(fresh)
-		for _, m := range fresh {
-			im.result.Octets += m.Size
-		}
-		return nil
-	}
-	if err := im.journal.add(elsewhere...); err != nil {
-		return err
-	}
-	if box.All && len(fresh) == 0 && lastUID(known) == 0 {
-		return nil
-	}
-	if err := im.prepare(here); err != nil {
-		return err
-	}
-	before := im.result.Messages
-	cut := known[appending].UID
-	if len(fresh) > 0 && cut == 0 {
-		if err := im.mark(box, lastUID(known)+1); err != nil {
-			return err
-		}
-	}
-	if err := im.appendAll(ctx, box, here, fresh); err != nil {
-		return err
-	}
-	if err := im.sweep(box, here, cut); err != nil {
-		return err
-	}
-	known = im.journal.of(box)
-	im.result.Mailboxes[at].Messages = im.result.Messages - before
-	return im.update(box, here, old, known)
-}
-
-// prepare makes a mailbox if need be.
-func (im *importing) prepare(here string) error {
-	if im.names[here] || strings.EqualFold(here, storage.Inbox) {
-		return nil
-	}
-	if _, err := im.session.do("CREATE " + quoteIMAP(here)); err != nil {
-		return err
-	}
-	im.names[here] = true
-	_, err := im.session.do("SUBSCRIBE " + quoteIMAP(here))
-	return err
-}
-
-func (im *importing) skip(box *Mailbox, m Message, err error) {
-	if len(im.result.Skipped) < maxSkipped {
-		im.result.Skipped = append(im.result.Skipped, fmt.Sprintf("%s of %s: %v", m.Key, box.Name, err))
-	} else {
-		im.result.SkippedMore++
-	}
-	im.progress.Step(1)
-}
-
-const imapDate = "_2-Jan-2006 15:04:05 -0700"
-
-// done notes messages that are here.
-func (im *importing) done(box *Mailbox, messages []Message, uids []uint32) error {
-	if len(uids) != len(messages) {
-		return fmt.Errorf("%d messages were appended, the server names %d", len(messages), len(uids))
-	}
-	var entries []journalEntry
-	for i, m := range messages {
-		entries = append(entries, journalEntry{Mailbox: box.Name, Validity: box.Validity, Key: m.Key, UID: uids[i], Flags: m.list()})
-	}
-	im.result.Messages += len(messages)
-	im.progress.Step(len(messages))
-	return im.journal.add(entries...)
-}
-
-// expandUIDs reads a set of UIDs.
-func expandUIDs(set string) []uint32 {
-	var out []uint32
-	for part := range strings.SplitSeq(set, ",") {
-		lo, hi, ranged := strings.Cut(part, ":")
-		first, err := strconv.ParseUint(lo, 10, 32)
-		last := first
-		if ranged && err == nil {
-			last, err = strconv.ParseUint(hi, 10, 32)
-		}
-		if err != nil || last < first || last-first > storage.MaxAppend {
-			return nil
-		}
-		for ; first <= last; first++ {
-			out = append(out, uint32(first))
-		}
-	}
-	return out
-}
-
-// orphans are messages here that no journal knows, by size: those of a batch whose answer was lost.
-type orphans map[int64][]uint32
-
-var sizeLine = regexp.MustCompile(`^\* \d+ FETCH \(UID (\d+) RFC822\.SIZE (\d+)\)`)
-
-// orphans looks for them behind the last message of the journal, if anything was imported before.
-func (im *importing) orphans(box *Mailbox, here string, fresh []Message) (orphans, error) {
-	known := im.journal.of(box)
-	if len(fresh) == 0 {
-		return nil, nil
-	}
-	if _, err := im.session.do("EXAMINE " + quoteIMAP(here)); err != nil {
-		return nil, err
-	}
-	return im.session.sizesFrom(lastUID(known) + 1)
-}
-
-// sizesFrom lists the messages of the selected mailbox from a UID on, by their sizes.
-func (d *Session) sizesFrom(first uint32) (orphans, error) {
-	lines, err := d.do(fmt.Sprintf("UID FETCH %d:* (RFC822.SIZE)", first))
-	found := orphans{}
-	for _, line := range lines {
-		if m := sizeLine.FindStringSubmatch(line); m != nil {
-			uid, _ := strconv.ParseUint(m[1], 10, 32)
-			octets, _ := strconv.ParseInt(m[2], 10, 64)
-			if uint32(uid) >= first { // "*" is the last one even if it is below
-				found[octets] = append(found[octets], uint32(uid))
-			}
-		}
-	}
-	return found, err
-}
-
-func lastUID(known map[string]journalEntry) (last uint32) {
-	for key, e := range known {
-		if key != appending {
-			last = max(last, e.UID)
-		}
-	}
-	return last
-}
-
-// body reads a message of the selected mailbox.
-func (d *Session) body(uid uint32) ([]byte, error) {
-	var out bytes.Buffer
-	err := d.fetchBodies(strconv.Itoa(int(uid)), func(_ outgoing, r io.Reader) error {
-		_, err := out.ReadFrom(r)
-		return err
-	})
-	return out.Bytes(), err
-}
-
-// update brings flags up to date of messages that an earlier run imported, and expunges those that are gone.
-func (im *importing) update(box *Mailbox, here string, old []Message, known map[string]journalEntry) error {
-	changed := map[string][]journalEntry{}
-	there := map[string]bool{}
-	for _, m := range box.Messages {
-		there[m.Key] = true
-	}
-	for _, m := range old {
-		if e := known[m.Key]; e.UID != 0 && e.Flags != m.list() {
-			e.Flags = m.list()
-			changed[m.list()] = append(changed[m.list()], e)
-		}
-	}
-	var gone []journalEntry
-	for key, e := range known {
-		if im.options.Delete && key != appending && !there[key] && e.UID != 0 {
-			gone = append(gone, e)
-		}
-	}
-	if len(changed) == 0 && len(gone) == 0 {
-		return nil
-	}
-	if _, err := im.session.do("SELECT " + quoteIMAP(here)); err != nil {
-		return err
-	}
-	for flags, entries := range changed {
-		if err := im.eachChunk(entries, "UID STORE %s FLAGS.SILENT ("+strings.ReplaceAll(flags, "%", "%%")+")", ""); err != nil {
-			return err
-		}
-		im.result.Flags += len(entries)
-	}
-	if err := im.eachChunk(gone, `UID STORE %s +FLAGS.SILENT (\Deleted)`, "UID EXPUNGE %s"); err != nil {
-		return err
-	}
-	im.result.Expunged += len(gone)
-	for i := range gone {
-		gone[i].UID = 0
-	}
-	return im.journal.add(gone...)
-}
-
-// eachChunk gives commands with the UIDs of entries, a thousand at a time.
-func (im *importing) eachChunk(entries []journalEntry, commands ...string) error {
-	for chunk := range slices.Chunk(entries, 1000) {
-		var uids []string
-		for _, e := range chunk {
-			uids = append(uids, strconv.Itoa(int(e.UID)))
-		}
-		for _, command := range commands {
-			if command == "" {
-				continue
-			}
-			if _, err := im.session.do(fmt.Sprintf(command, strings.Join(uids, ","))); err != nil {
-				return err
-			}
-		}
-		if err := im.journal.add(chunk...); err != nil {
-			return err
-		}
+	if err := checkSize(size, im.appendLimit); err != nil {
+		return fmt.Errorf("%w, the server's max-message-size; import it on a node, without --server",
+			err)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,28 +16,63 @@ import (
 type journal struct {
 	file    *os.File
 	w       *bufio.Writer
-	entries map[string]map[string]journalEntry // by mailbox of the source and its validity, then key
+	folders map[folderKey]*folder
+	latest  map[string]*folder // the last one that got a target, by name
 }
 
-// journalEntry is what became of a message.
+// folderKey identifies a mailbox of the source.
+type folderKey struct{ name, validity string }
+
+// folder is what the journal knows of a mailbox of the source.
+type folder struct {
+	folderKey
+	source    string // that has it, in case several imports share a journal
+	target    string // identity of the mailbox here; empty in journals of older releases
+	appending uint32 // first UID of a run that has not finished appending; 0: all finished
+	entries   map[string]journalEntry
+
+	gone []string // keys of entries whose messages this run did not find at the source
+}
+
+// journalEntry is what became of a message or, without a key, of its mailbox.
 type journalEntry struct {
 	Mailbox  string `json:"m,omitempty"` // of the source
 	Validity string `json:"v,omitempty"`
 	Key      string `json:"k,omitempty"`
-	UID      uint32 `json:"u"`           // here; 0: it was expunged here as well
-	Flags    string `json:"f,omitempty"` // as they were at the source
+	// UID is that of the message here; 0: it came from another mailbox. Without a key it is
+	// folder.appending.
+	UID    uint32 `json:"u"`
+	Flags  string `json:"f,omitempty"` // as they were at the source
+	Size   int64  `json:"s,omitempty"` // at the source
+	Source string `json:"from,omitempty"`
+	Target string `json:"to,omitempty"`
+	Forget bool   `json:"x,omitempty"` // cancels the earlier entries of the message or mailbox
 }
 
-// appending is the key of the entry that says from which UID on a run has appended to a mailbox; 0: it came to its end.
-const appending = ""
+// entry returns an entry for the folder.
+func (f *folder) entry(e journalEntry) journalEntry {
+	e.Mailbox, e.Validity = f.name, f.validity
+	return e
+}
+
+// imported reports whether any message was stored from the folder.
+func (f *folder) imported() bool {
+	for _, e := range f.entries {
+		if e.UID != 0 {
+			return true
+		}
+	}
+	return false
+}
 
 // openJournal reads what there is. A last line that was cut short is left out. With readOnly nothing is written.
 func openJournal(path string, readOnly bool) (*journal, error) {
-	j := &journal{entries: map[string]map[string]journalEntry{}}
+	j := &journal{folders: map[folderKey]*folder{}, latest: map[string]*folder{}}
 	if err := j.read(path); err != nil {
 		return nil, err
 	}
 	if readOnly {
+		j.w = bufio.NewWriter(io.Discard)
 		return j, nil
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -71,19 +107,33 @@ func (j *journal) read(path string) error {
 	return lines.Err()
 }
 
-func mailboxKey(name, validity string) string { return validity + "\n" + name }
-
 func (j *journal) remember(e journalEntry) {
-	key := mailboxKey(e.Mailbox, e.Validity)
-	if j.entries[key] == nil {
-		j.entries[key] = map[string]journalEntry{}
+	f := j.folder(e.Mailbox, e.Validity)
+	if last := j.latest[f.name]; last == nil || last.target == "" || e.Target != "" {
+		j.latest[f.name] = f
 	}
-	j.entries[key][e.Key] = e
+	switch {
+	case e.Key != "" && e.Forget:
+		delete(f.entries, e.Key)
+	case e.Key != "":
+		f.entries[e.Key] = e
+	case e.Forget:
+		f.source, f.target, f.appending = "", "", 0
+		clear(f.entries)
+	case e.Target != "":
+		f.source, f.target = e.Source, e.Target
+	default:
+		f.appending = e.UID
+	}
 }
 
-// of returns what is known of a mailbox.
-func (j *journal) of(box *Mailbox) map[string]journalEntry {
-	return j.entries[mailboxKey(box.Name, box.Validity)]
+// folder returns what is known of a mailbox, which may be nothing.
+func (j *journal) folder(name, validity string) *folder {
+	key := folderKey{name, validity}
+	if j.folders[key] == nil {
+		j.folders[key] = &folder{folderKey: key, entries: map[string]journalEntry{}}
+	}
+	return j.folders[key]
 }
 
 // add writes entries; they are on their way to disk when it returns.

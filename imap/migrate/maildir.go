@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,7 +31,7 @@ func OpenMaildir(root string) (Source, error) {
 		return nil, fmt.Errorf("%s is no Maildir: there is no folder cur in it", root)
 	}
 	boxes, err := maildir{root}.Mailboxes(context.Background())
-	if err == nil && len(boxes) == 0 {
+	if err == nil && !slices.ContainsFunc(boxes, func(b Mailbox) bool { return b.err == nil }) {
 		return Mbox{Root: root, Largest: MaxMessage}, nil
 	}
 	return maildir{root}, nil
@@ -41,9 +42,23 @@ func (s maildir) Close() error   { return nil }
 
 func (s maildir) Prefetch(context.Context, *Mailbox, []Message) error { return nil }
 
+// deliveredName matches the name of a file in new, which begins with the time of delivery.
+var deliveredName = regexp.MustCompile(`^\d{9,}\.`)
+
+// isMaildir also accepts one that lost its empty cur in an archive.
 func isMaildir(dir string) bool {
-	info, err := os.Stat(filepath.Join(dir, "cur"))
-	return err == nil && info.IsDir()
+	if info, err := os.Stat(filepath.Join(dir, "cur")); err == nil && info.IsDir() {
+		return true
+	}
+	entries, _ := os.ReadDir(filepath.Join(dir, "new"))
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return deliveredName.MatchString(e.Name()) && !hasMailExtension(e.Name())
+	})
+}
+
+// isMaildirPart reports whether a directory belongs to the Maildir above it.
+func isMaildirPart(dir string) bool {
+	return maildirParts[filepath.Base(dir)] && isMaildir(filepath.Dir(dir)) && !isMaildir(dir)
 }
 
 // maildirParts are the folders of a Maildir itself.
@@ -64,22 +79,48 @@ func subfolders(dir string) []string {
 }
 
 func (s maildir) Mailboxes(context.Context) ([]Mailbox, error) {
-	var out []Mailbox
-	err := filepath.WalkDir(s.root, func(dir string, e fs.DirEntry, err error) error {
+	if _, err := os.ReadDir(s.root); err != nil {
+		return nil, err
+	}
+	return s.appendMailboxes(nil, s.root), nil
+}
+
+// errLink is why a link is skipped: the operator who imports may read more than its owner.
+var errLink = errors.New("it is a symbolic link or a special file; replace it with a copy")
+
+var errStray = errors.New("it is mail outside of cur and new; use 'trivet import mbox'")
+
+// appendMailboxes adds the Maildirs in and below dir, and with an error what else may hold mail.
+func (s maildir) appendMailboxes(out []Mailbox, dir string) []Mailbox {
+	entries, err := os.ReadDir(dir)
+	if err != nil || isMaildir(dir) {
+		name := s.nameOf(dir)
+		out = append(out, Mailbox{Name: name, Use: useByName(name), origin: dir, err: err})
+	}
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
 		switch {
-		case err != nil:
-			return err
-		case !e.IsDir():
-			return nil
-		case maildirParts[e.Name()] && dir != s.root:
-			return fs.SkipDir
-		case isMaildir(dir):
-			name := s.nameOf(dir)
-			out = append(out, Mailbox{Name: name, Use: useByName(name)})
+		case isMaildirPart(path):
+		case e.IsDir():
+			out = s.appendMailboxes(out, path)
+		case e.Type() == fs.ModeSymlink && !isIndexLink(path):
+			out = append(out, Mailbox{Name: s.nameOf(path), origin: path, err: errLink})
+		case e.Type().IsRegular() && holdsMail(path):
+			out = append(out, Mailbox{Name: s.nameOf(path), origin: path, err: errStray})
 		}
-		return nil
-	})
-	return out, err
+	}
+	return out
+}
+
+// isIndexLink reports whether a link is one of a program's own files, such as .dovecot.sieve.
+func isIndexLink(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir() && isIndexFile(filepath.Base(path))
+}
+
+func holdsMail(path string) bool {
+	head, _ := readFile(path, mailfile.HeadSize)
+	return mailfile.IsMbox(head) || mailfile.IsSingle(head)
 }
 
 // nameOf turns a folder into a mailbox name: "." separates levels where it begins the folder's name, as in Maildir++.
@@ -91,7 +132,9 @@ func (s maildir) nameOf(dir string) string {
 	var levels []string
 	for part := range strings.SplitSeq(filepath.ToSlash(rel), "/") {
 		if inner, plus := strings.CutPrefix(part, "."); plus {
-			levels = append(levels, strings.Split(inner, ".")...)
+			for level := range strings.SplitSeq(inner, ".") {
+				levels = append(levels, strings.ReplaceAll(level, escapedDot, "."))
+			}
 		} else {
 			levels = append(levels, part)
 		}
@@ -104,98 +147,105 @@ func (s maildir) nameOf(dir string) string {
 	return strings.Join(levels, storage.Delimiter)
 }
 
-// dirOf finds the folder of a mailbox again.
-func (s maildir) dirOf(name string) (dir string, err error) {
-	err = filepath.WalkDir(s.root, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.IsDir() && maildirParts[e.Name()] && path != s.root {
-			return fs.SkipDir
+func (s maildir) Load(_ context.Context, box *Mailbox) (err error) {
+	dir := box.origin
+	if dir == "" { // the caller knows only its name
+		all := s.appendMailboxes(nil, s.root)
+		at := slices.IndexFunc(all, func(b Mailbox) bool { return b.Name == box.Name })
+		if at < 0 {
+			return unreadable{fs.ErrNotExist}
 		}
-		if err == nil && e.IsDir() && isMaildir(path) && s.nameOf(path) == name {
-			dir = path
-			return fs.SkipAll
-		}
-		return err
-	})
-	return dir, err
-}
-
-func (s maildir) Load(_ context.Context, box *Mailbox) error {
-	dir, err := s.dirOf(box.Name)
-	if err != nil {
-		return err
+		dir = all[at].origin
 	}
 	box.Validity = "maildir"
-	box.Messages, err = listMaildir(dir, MaxMessage)
-	return err
+	if box.Messages, err = listMaildir(dir, MaxMessage); err != nil {
+		return unreadable{err}
+	}
+	return nil
 }
 
 // flagsMark stands ahead of the flags in a file name. Not all file systems allow the colon.
-var flagsMark = regexp.MustCompile(`[:;!\x{f022}\x{f03a}]2,`)
+var flagsMark = regexp.MustCompile(`[:;!\x{f022}\x{f03a}]2,(.*)|[^0-9A-Za-z]2,([A-Za-z]*)$`)
 
-// listMaildir lists the messages of cur and new. A message's key is its file name up to the flags,
-// which never changes.
+// splitFlags divides a file name into the part that never changes and the letters of the flags.
+func splitFlags(name string) (key, letters string) {
+	match := flagsMark.FindStringSubmatch(name)
+	if match == nil {
+		return name, ""
+	}
+	return strings.TrimSuffix(name, match[0]), match[1] + match[2]
+}
+
+// listMaildir lists the messages of cur and new. A message's key is its file name up to the flags.
 func listMaildir(dir string, largest int64) (messages []Message, err error) {
-	dovecot, courier := dovecotKeywords(dir), courierKeywords(dir)
+	dovecot, courier, keys := dovecotKeywords(dir), courierKeywords(dir), nameSet{}
 	for _, part := range []string{"cur", "new"} {
 		entries, err := os.ReadDir(filepath.Join(dir, part))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, e := range entries {
-			info, err := e.Info()
-			if err != nil || !info.Mode().IsRegular() || strings.HasPrefix(e.Name(), ".") {
+			if strings.HasPrefix(e.Name(), ".") { // no message, by the rules of Maildir
 				continue
 			}
-			path := filepath.Join(dir, part, e.Name())
-			name := append(flagsMark.Split(e.Name(), 2), "")
-			m := Message{Key: name[0], Size: info.Size(), Date: info.ModTime()}
-			m.State = maildirFlags(name[1], dovecot)
-			m.Keywords = sortedKeywords(append(m.Keywords, courier[m.Key]...))
-			m.Open = func() (io.ReadCloser, error) { return openMaildirFile(path, largest) }
+			key, letters := splitFlags(string([]rune(e.Name()))) // valid UTF-8, for the journal
+			m := maildirMessage(filepath.Join(dir, part, e.Name()), largest)
+			m.Key, m.State = keys.claimNumbered(key), maildirState(letters, dovecot, courier[key])
 			messages = append(messages, m)
 		}
 	}
 	return messages, nil
 }
 
-// maildirFlags reads the letters behind ":2,".
-func maildirFlags(letters string, keywords map[byte]string) (f State) {
-	for i := range len(letters) {
-		switch c := letters[i]; c {
-		case 'S':
-			f.Flags |= storage.FlagSeen
-		case 'R':
-			f.Flags |= storage.FlagAnswered
-		case 'F':
-			f.Flags |= storage.FlagFlagged
-		case 'T':
-			f.Flags |= storage.FlagDeleted
-		case 'D':
-			f.Flags |= storage.FlagDraft
-		case 'P':
-			f.Keywords = append(f.Keywords, "$Forwarded")
-		default:
-			if k := keywords[c]; k != "" {
-				f.Keywords = append(f.Keywords, k)
-			}
+func maildirMessage(path string, largest int64) Message {
+	switch info, err := os.Lstat(path); {
+	case err != nil:
+		return Message{err: err}
+	case info.IsDir():
+		return Message{err: errors.New("it is a directory")}
+	case !info.Mode().IsRegular():
+		return Message{err: errLink}
+	default:
+		return Message{Size: info.Size(), Date: info.ModTime(),
+			Open: func() (io.ReadCloser, error) { return openMaildirFile(path, largest) }}
+	}
+}
+
+var maildirLetters = map[rune]string{
+	'S': `\Seen`, 'R': `\Answered`, 'F': `\Flagged`, 'T': `\Deleted`, 'D': `\Draft`, 'P': "$Forwarded",
+}
+
+// maildirState reads the letters behind ":2,", and adds further keywords.
+func maildirState(letters string, keywords map[rune]string, more []string) State {
+	names, unknown := slices.Clone(more), ""
+	letters, _, _ = strings.Cut(letters, ",") // other fields may follow
+	for _, letter := range letters {
+		if name := cmp.Or(maildirLetters[letter], keywords[letter]); name != "" {
+			names = append(names, name)
+		} else {
+			unknown += string(letter)
 		}
 	}
-	return f
+	state := stateOf(names)
+	if unknown != "" {
+		state.drop("the flag letters %q were dropped: no file dovecot-keywords explains them", unknown)
+	}
+	return state
 }
 
 // dovecotKeywords reads what the letters a to z stand for in a folder that Dovecot kept.
-func dovecotKeywords(dir string) map[byte]string {
+func dovecotKeywords(dir string) map[rune]string {
+	names := map[rune]string{}
 	f, err := os.Open(filepath.Join(dir, "dovecot-keywords"))
 	if err != nil {
-		return nil
+		return names
 	}
 	defer f.Close()
-	names := map[byte]string{}
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		var n int
 		var name string
-		if _, err := fmt.Sscanf(lines.Text(), "%d %s", &n, &name); err == nil && n >= 0 && n < 26 && validKeyword(name) {
-			names[byte('a'+n)] = name
+		if _, err := fmt.Sscanf(lines.Text(), "%d %s", &n, &name); err == nil && n >= 0 && n < 26 {
+			names['a'+rune(n)] = name
 		}
 	}
 	return names
@@ -215,29 +265,12 @@ func courierKeywords(dir string) map[string][]string {
 		key, numbers, _ := strings.Cut(line, ":")
 		for number := range strings.FieldsSeq(numbers) {
 			n, err := strconv.Atoi(number)
-			if err == nil && n >= 0 && n < len(names) && validKeyword(names[n]) &&
-				len(keywords[key]) < most {
+			if err == nil && n >= 0 && n < len(names) && len(keywords[key]) < most {
 				keywords[key] = append(keywords[key], strings.Clone(names[n]))
 			}
 		}
 	}
 	return keywords
-}
-
-// validKeyword reports whether a name can be a keyword here.
-func validKeyword(name string) bool {
-	return name != "" && len(name) <= storage.MaxKeyword && !strings.ContainsFunc(name, func(r rune) bool {
-		return r <= ' ' || r >= 0x7f || strings.ContainsRune(`(){%*"\]`, r)
-	})
-}
-
-// useByName guesses the special use of a mailbox whose source does not tell it.
-func useByName(name string) storage.SpecialUse {
-	return map[string]storage.SpecialUse{
-		"sent": storage.UseSent, "sent items": storage.UseSent, "sent messages": storage.UseSent, "drafts": storage.UseDrafts,
-		"trash": storage.UseTrash, "deleted items": storage.UseTrash, "deleted messages": storage.UseTrash,
-		"junk": storage.UseJunk, "spam": storage.UseJunk, "junk e-mail": storage.UseJunk, "archive": storage.UseArchive,
-	}[strings.ToLower(name)]
 }
 
 // openMaildirFile reads a message, which may be compressed.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,36 +19,46 @@ import (
 // the same name, so that an export can be repeated.
 type maildirTarget struct {
 	root, dir string
-	keywords  []string // of the mailbox; the letters a to z stand for them, as in Dovecot's
+	keywords  map[rune]string     // of the mailbox, by the letters a to z, as Dovecot has them
+	earlier   map[string][]string // files in cur, by their names up to the flags
+	written   written
 }
 
 // NewMaildir writes a Maildir++: INBOX in the folder, other mailboxes below it as .Sent, .Work.2026.
 func NewMaildir(root string) (Target, error) {
-	return &maildirTarget{root: root}, os.MkdirAll(root, 0o700)
+	return &maildirTarget{root: root, written: written{}}, os.MkdirAll(root, 0o700)
 }
 
-func (t *maildirTarget) begin(mailbox string) error {
-	t.dir, t.keywords = t.root, nil
+func (t *maildirTarget) begin(mailbox string, to *notes) error {
+	t.dir = t.root
 	if mailbox != storage.Inbox {
-		levels := strings.Split(mailbox, storage.Delimiter)
-		for i, l := range levels {
-			levels[i] = strings.ReplaceAll(wire.EncodeUTF7(l), ".", "_")
-		}
-		t.dir = filepath.Join(t.root, "."+strings.Join(levels, "."))
+		name := strings.NewReplacer(".", escapedDot, storage.Delimiter, ".").
+			Replace(wire.EncodeUTF7(mailbox))
+		t.dir = filepath.Join(t.root, fileName("."+name, mailbox, to))
+	}
+	if err := t.written.claim(t.dir); err != nil {
+		return err
 	}
 	for part := range maildirParts {
 		if err := os.MkdirAll(filepath.Join(t.dir, part), 0o700); err != nil {
 			return err
 		}
 	}
-	if t.dir == t.root {
-		return nil
+	// Files of an earlier export may stay, so their letters must keep their meaning.
+	t.keywords, t.earlier = dovecotKeywords(t.dir), map[string][]string{}
+	entries, err := os.ReadDir(filepath.Join(t.dir, "cur"))
+	for _, e := range entries {
+		key, _ := splitFlags(e.Name())
+		t.earlier[key] = append(t.earlier[key], e.Name())
+	}
+	if err != nil || t.dir == t.root {
+		return err
 	}
 	return os.WriteFile(filepath.Join(t.dir, "maildirfolder"), nil, 0o600)
 }
 
 // add writes to tmp and moves to cur, as Maildir has it.
-func (t *maildirTarget) add(m outgoing, octets io.Reader) error {
+func (t *maildirTarget) add(m *outgoing, octets io.Reader) error {
 	name := fmt.Sprintf("%d.U%d.trivet,S=%d", m.date.Unix(), m.uid, m.size)
 	tmp := filepath.Join(t.dir, "tmp", name)
 	if err := writeMessage(tmp, octets); err != nil {
@@ -57,16 +67,14 @@ func (t *maildirTarget) add(m outgoing, octets io.Reader) error {
 	if err := os.Chtimes(tmp, m.date, m.date); err != nil {
 		return err
 	}
-	old, err := filepath.Glob(filepath.Join(t.dir, "cur", name+":2,*"))
-	if err != nil {
-		return err
-	}
-	for _, path := range old {
-		if err := os.Remove(path); err != nil {
-			return err
+	final := name + ":2," + t.letters(&m.State)
+	err := os.Rename(tmp, filepath.Join(t.dir, "cur", final))
+	for _, old := range t.earlier[name] {
+		if err == nil && old != final {
+			err = os.Remove(filepath.Join(t.dir, "cur", old))
 		}
 	}
-	return os.Rename(tmp, filepath.Join(t.dir, "cur", name+":2,"+t.letters(m.State)))
+	return err
 }
 
 func writeMessage(path string, r io.Reader) error {
@@ -80,42 +88,44 @@ func writeMessage(path string, r io.Reader) error {
 }
 
 // letters are the flags as they stand in a file name, in the order of the alphabet.
-func (t *maildirTarget) letters(f State) string {
-	var b []byte
-	for bit, c := range map[storage.Flags]byte{storage.FlagSeen: 'S', storage.FlagAnswered: 'R', storage.FlagFlagged: 'F', storage.FlagDeleted: 'T', storage.FlagDraft: 'D'} {
-		if f.Flags&bit != 0 {
-			b = append(b, c)
+func (t *maildirTarget) letters(f *State) string {
+	var letters []rune
+	for _, name := range append(f.Flags.Names(nil), f.Keywords...) {
+		if letter := t.letter(name); letter != 0 {
+			letters = append(letters, letter)
+		} else {
+			f.drop("the keyword %q was dropped: a Maildir has at most 26; export to mbox", name)
 		}
 	}
-	for _, k := range f.Keywords {
-		if k == "$Forwarded" {
-			b = append(b, 'P')
-			continue
-		}
-		i := slices.Index(t.keywords, k)
-		if i < 0 && len(t.keywords) < 26 {
-			i = len(t.keywords)
-			t.keywords = append(t.keywords, k)
-		}
-		if i >= 0 {
-			b = append(b, byte('a'+i))
-		}
-	}
-	slices.Sort(b)
-	return string(b)
+	slices.Sort(letters)
+	return string(letters)
 }
 
-func (t *maildirTarget) end() error {
-	path := filepath.Join(t.dir, "dovecot-keywords")
-	if len(t.keywords) == 0 {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+// letter returns that of a flag or keyword, and assigns one if need be; 0: none is left.
+func (t *maildirTarget) letter(name string) rune {
+	for _, known := range []map[rune]string{maildirLetters, t.keywords} {
+		for letter, flag := range known {
+			if flag == name {
+				return letter
+			}
 		}
+	}
+	for letter := 'a'; letter <= 'z'; letter++ {
+		if t.keywords[letter] == "" {
+			t.keywords[letter] = name
+			return letter
+		}
+	}
+	return 0
+}
+
+func (t *maildirTarget) end(bool) error {
+	if len(t.keywords) == 0 {
 		return nil
 	}
 	var b strings.Builder
-	for i, k := range t.keywords {
-		fmt.Fprintf(&b, "%d %s\n", i, k)
+	for _, letter := range slices.Sorted(maps.Keys(t.keywords)) {
+		fmt.Fprintf(&b, "%d %s\n", letter-'a', t.keywords[letter])
 	}
-	return os.WriteFile(path, []byte(b.String()), 0o600)
+	return os.WriteFile(filepath.Join(t.dir, "dovecot-keywords"), []byte(b.String()), 0o600)
 }

@@ -39,7 +39,7 @@ func (s Mbox) Prefetch(context.Context, *Mailbox, []Message) error { return nil 
 // Mailboxes reads all files, because any message may name a mailbox, and so loads them too.
 func (s Mbox) Mailboxes(ctx context.Context) ([]Mailbox, error) {
 	c := &catalog{Mbox: s, ctx: ctx, places: map[string]int{}, copies: map[copyKey]int{},
-		spans: &spanReader{}}
+		origins: map[string]int{}, deleted: map[int]int{}, spans: &spanReader{}}
 	info, err := os.Stat(s.Root)
 	switch {
 	case err != nil:
@@ -53,6 +53,11 @@ func (s Mbox) Mailboxes(ctx context.Context) ([]Mailbox, error) {
 		return nil, err
 	case len(c.boxes) == 0:
 		return nil, fmt.Errorf("%s: %w", s.Root, ErrNoMail)
+	}
+	for at, n := range c.deleted {
+		c.omitted.Deleted += n
+		c.boxes[at].notes = append(c.boxes[at].notes,
+			fmt.Sprintf("%d deleted messages were left out", n))
 	}
 	c.boxes[0].omitted = c.omitted
 	return c.boxes, nil
@@ -73,11 +78,7 @@ func (s Mbox) Load(ctx context.Context, box *Mailbox) error {
 // nameOf turns an mbox file, or a folder of messages, into a mailbox name. Thunderbird's
 // "Work.sbd/2026" is Work/2026; Apple's "Work.mbox/mbox" and "Work.mbox/…/Messages" are Work.
 func (s Mbox) nameOf(path string) string {
-	if name := filepath.Base(path); name == "mbox" || name == "Messages" {
-		if at := strings.LastIndex(path, ".mbox"+string(filepath.Separator)); at >= 0 {
-			path = path[:at+len(".mbox")]
-		}
-	}
+	path = appleMailbox(path)
 	rel, err := filepath.Rel(s.Root, path)
 	if err != nil || rel == "." || !filepath.IsLocal(rel) {
 		if s.Into != "" {
@@ -87,9 +88,19 @@ func (s Mbox) nameOf(path string) string {
 	}
 	levels := strings.Split(filepath.ToSlash(rel), "/")
 	for i, l := range levels {
-		levels[i] = strings.TrimSuffix(strings.TrimSuffix(l, ".sbd"), ".mbox")
+		levels[i] = unescapeDirectory(strings.TrimSuffix(strings.TrimSuffix(l, ".sbd"), ".mbox"))
 	}
 	return s.below(strings.Join(levels, storage.Delimiter))
+}
+
+// appleMailbox returns the folder of the Apple Mail mailbox that path is a part of, or else path.
+func appleMailbox(path string) string {
+	if name := filepath.Base(path); name == "mbox" || name == "Messages" {
+		if at := strings.LastIndex(path, ".mbox"+string(filepath.Separator)); at >= 0 {
+			return path[:at+len(".mbox")]
+		}
+	}
+	return path
 }
 
 // below puts a mailbox below Into.
@@ -137,15 +148,30 @@ func SplitMbox(r *bufio.Reader, largest int64, f func(MboxMessage) error) error 
 	})
 }
 
-// withoutStatus takes out the fields that mail programs put into a header to keep flags.
-func withoutStatus(octets []byte) []byte {
+// statusFields are the header fields in which an mbox keeps flags.
+var statusFields = []string{"Status", "X-Status", "X-Keywords"}
+
+// withoutFields returns a message without the header fields of some names.
+func withoutFields(octets []byte, names []string) []byte {
 	out := make([]byte, 0, len(octets))
-	inHeader := true
+	named := false
 	for line := range bytes.Lines(octets) {
-		inHeader = inHeader && len(line) > 2
-		if !inHeader || !isStatusField(line) {
+		if len(line) <= len("\r\n") {
+			break
+		}
+		if octets, named = octets[len(line):], inField(line, names, named); !named {
 			out = append(out, line...)
 		}
 	}
-	return out
+	return append(out, octets...)
+}
+
+// inField reports whether a header line is part of a field with one of the names; before is the
+// result for the previous line.
+func inField(line []byte, names []string, before bool) bool {
+	if line[0] == ' ' || line[0] == '\t' {
+		return before
+	}
+	name, _, ok := bytes.Cut(line, []byte(":"))
+	return ok && slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, string(name)) })
 }

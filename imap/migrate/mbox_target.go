@@ -3,11 +3,14 @@ package migrate
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"trivet/storage"
@@ -25,51 +28,88 @@ func NewMboxStream(w io.Writer) Target {
 	return mboxStream{mboxWriter{bufio.NewWriterSize(w, 64<<10)}}
 }
 
-func (mboxStream) begin(string) error { return nil }
-func (s mboxStream) end() error       { return s.w.Flush() }
+func (mboxStream) begin(string, *notes) error { return nil }
+
+func (s mboxStream) end(complete bool) error {
+	if !complete {
+		return nil
+	}
+	return s.w.Flush()
+}
 
 // mboxTarget writes a file for each mailbox.
 type mboxTarget struct {
 	mboxWriter
-	root string
-	file *os.File
+	root, path string
+	file       *os.File // that becomes path when it is complete
+	written    written
 }
 
 // NewMbox writes an mbox file (mboxrd) for each mailbox into a folder.
 func NewMbox(root string) (Target, error) {
-	return &mboxTarget{root: root}, os.MkdirAll(root, 0o700)
+	return &mboxTarget{root: root, written: written{}}, os.MkdirAll(root, 0o700)
 }
 
-func (t *mboxTarget) begin(mailbox string) (err error) {
-	levels := strings.Split(mailbox, storage.Delimiter)
-	for i, l := range levels {
-		if l == "." || l == ".." {
-			levels[i] = strings.ReplaceAll(l, ".", "_")
-		}
+// escapeDirectory returns the directory for a level of a name. It differs where a file system or
+// an import would give the name another meaning.
+func escapeDirectory(level string) string {
+	switch ext := filepath.Ext(level); {
+	case level == "cur":
+		return "%63ur"
+	case level == "." || level == ".." || ext == ".mbox" || ext == ".sbd" || ext == ".mozmsgs":
+		return strings.ReplaceAll(level, ".", escapedDot)
 	}
-	path := filepath.Join(t.root, filepath.Join(levels...)+".mbox")
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	return level
+}
+
+// unescapeDirectory undoes escapeDirectory, and leaves all other names alone.
+func unescapeDirectory(name string) string {
+	if level, err := url.PathUnescape(name); err == nil && escapeDirectory(level) == name {
+		return level
+	}
+	return name
+}
+
+func (t *mboxTarget) begin(mailbox string, to *notes) (err error) {
+	levels := strings.Split(mailbox, storage.Delimiter)
+	for i, level := range levels {
+		if i < len(levels)-1 {
+			level = escapeDirectory(level)
+		}
+		levels[i] = fileName(level, mailbox, to)
+	}
+	levels[len(levels)-1] += ".mbox"
+	t.path = filepath.Join(t.root, filepath.Join(levels...))
+	if err := cmp.Or(t.written.claim(t.path), os.MkdirAll(filepath.Dir(t.path), 0o700)); err != nil {
 		return err
 	}
-	t.file, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	// No mailbox has a % of its own, so none has this name.
+	t.file, err = os.OpenFile(t.path+".%", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	t.w = bufio.NewWriterSize(t.file, 64<<10)
 	return err
 }
 
-func (t mboxWriter) add(m outgoing, octets io.Reader) error {
+func (t mboxWriter) add(m *outgoing, octets io.Reader) error {
+	for _, keyword := range m.Keywords {
+		if strings.Contains(keyword, ",") {
+			m.drop("the keyword %q will be read as several: in an mbox, commas separate them", keyword)
+		}
+	}
 	fmt.Fprintf(t.w, "From MAILER-DAEMON %s\n", m.date.UTC().Format("Mon Jan _2 15:04:05 2006"))
 	r := bufio.NewReaderSize(octets, 64<<10)
-	inHeader := true
+	inHeader, status := true, false
 	for {
 		line, err := r.ReadBytes('\n')
 		if len(line) > 0 {
 			text := bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
 			if inHeader && len(text) == 0 {
-				t.statusFields(m.State)
+				t.writeFlags(m.State)
 				inHeader = false
 			}
-			if !inHeader || !isStatusField(text) {
+			if status = inHeader && inField(text, statusFields, status); !status {
 				t.line(text)
+			} else if !slices.Contains(m.dropped, ownStatus) {
+				m.drop(ownStatus)
 			}
 		}
 		if errors.Is(err, io.EOF) {
@@ -80,7 +120,7 @@ func (t mboxWriter) add(m outgoing, octets io.Reader) error {
 		}
 	}
 	if inHeader { // there is no body
-		t.statusFields(m.State)
+		t.writeFlags(m.State)
 	}
 	return t.w.WriteByte('\n')
 }
@@ -93,13 +133,9 @@ func (t mboxWriter) line(text []byte) {
 	_ = t.w.WriteByte('\n')
 }
 
-// isStatusField reports whether a header line is one of those that are written anew.
-func isStatusField(line []byte) bool {
-	name, _, ok := bytes.Cut(line, []byte(":"))
-	return ok && (strings.EqualFold(string(name), "Status") || strings.EqualFold(string(name), "X-Status") || strings.EqualFold(string(name), "X-Keywords"))
-}
+const ownStatus = "its own Status, X-Status or X-Keywords field was replaced: an mbox keeps flags there"
 
-func (t mboxWriter) statusFields(f State) {
+func (t mboxWriter) writeFlags(f State) {
 	status, x := "O", ""
 	if f.Flags&storage.FlagSeen != 0 {
 		status = "RO"
@@ -121,4 +157,10 @@ func (t mboxWriter) statusFields(f State) {
 	}
 }
 
-func (t *mboxTarget) end() error { return errors.Join(t.w.Flush(), t.file.Close()) }
+func (t *mboxTarget) end(complete bool) error {
+	err := errors.Join(t.w.Flush(), t.file.Sync(), t.file.Close())
+	if err != nil || !complete {
+		return errors.Join(err, os.Remove(t.file.Name()))
+	}
+	return os.Rename(t.file.Name(), t.path)
+}

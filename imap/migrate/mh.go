@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"cmp"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -56,4 +57,11 @@ func (s sequences) flags(n int) (flags []string) {
 		flags = append(flags, `\Answered`)
 	}
 	return flags
+}
+
+// others returns the names of the sequences that stand for no flag.
+func (s sequences) others() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(name string) bool {
+		return slices.Contains([]string{"", "cur", "unseen", "flagged", "replied"}, name)
+	})
 }

@@ -131,7 +131,7 @@ func (d *Session) response() (string, error) {
 		if _, err = io.ReadFull(d.r, text); err == nil {
 			var more string
 			more, err = d.line()
-			line = line[:strings.LastIndexByte(line, '{')] + strconv.Quote(string(text)) + more
+			line = line[:strings.LastIndexByte(line, '{')] + quoteIMAP(string(text)) + more
 		}
 	}
 	return line, err

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -23,19 +24,45 @@ type Progress interface {
 type State struct {
 	Flags    storage.Flags
 	Keywords []string // sorted
+	dropped  []string // what the source has and Trivet cannot keep, each with the reason
 }
 
-// stateOf reads flags as IMAP names them. What can be no keyword here is left out.
+// stateOf reads flags as IMAP names them.
 func stateOf[Name ~string](names []Name) (f State) {
 	for _, name := range names {
-		if bit, ok := storage.ParseFlag(string(name)); ok {
+		switch bit, ok := storage.ParseFlag(string(name)); {
+		case ok:
 			f.Flags |= bit
-		} else if validKeyword(string(name)) {
+		case validKeyword(string(name)):
 			f.Keywords = append(f.Keywords, strings.Clone(string(name))) // of a long field, maybe
+		case !strings.EqualFold(string(name), `\Recent`): // which only concerns one session
+			f.drop("the keyword %q was dropped: a keyword has at most %d ASCII characters, "+
+				`without spaces and (){%%*"\]`, name, storage.MaxKeyword)
 		}
 	}
-	f.Keywords = sortedKeywords(f.Keywords)
+	slices.Sort(f.Keywords)
+	if f.Keywords = slices.Compact(f.Keywords); len(f.Keywords) > storage.MaxKeywords {
+		f.drop("the keywords from %q on were dropped: a message has at most %d",
+			f.Keywords[storage.MaxKeywords], storage.MaxKeywords)
+		f.Keywords = f.Keywords[:storage.MaxKeywords]
+	}
+	f.Keywords = slices.Clone(f.Keywords) // frees the capacity of those that were repeated
 	return f
+}
+
+// validKeyword reports whether a name can be a keyword here.
+func validKeyword(name string) bool {
+	invalid := func(r rune) bool {
+		return r <= ' ' || r >= 0x7f || strings.ContainsRune(`(){%*"\]`, r)
+	}
+	return name != "" && len(name) <= storage.MaxKeyword && !strings.ContainsFunc(name, invalid)
+}
+
+// drop records that a part of a message is not kept.
+func (f *State) drop(format string, args ...any) {
+	if len(f.dropped) < storage.MaxKeywords {
+		f.dropped = append(slices.Clip(f.dropped), fmt.Sprintf(format, args...))
+	}
 }
 
 // list writes flags as IMAP does, without parentheses.
@@ -52,6 +79,22 @@ type Message struct {
 	Open func() (io.ReadCloser, error) // its octets; Size of them
 	// Elsewhere: another mailbox of the source shows it too, and it comes from there.
 	Elsewhere bool
+
+	oldKey string // that earlier releases gave it, if that differs
+	file   string // that holds it, if Key means nothing to the user
+	number int    // its position in that file, from 1; 0: the file holds no other message
+	err    error  // why it cannot be read, if that is known before it is opened
+}
+
+// describe names a message so that the user can find it at the source.
+func (m Message) describe(box *Mailbox) string {
+	switch {
+	case m.number > 0:
+		return fmt.Sprintf("message %d in %s", m.number, m.file)
+	case m.file != "":
+		return m.file
+	}
+	return m.Key + " of " + box.Name
 }
 
 // Mailbox is a mailbox of a source.
@@ -62,7 +105,17 @@ type Mailbox struct {
 	All      bool   // it shows what the others have, too, and is loaded behind them
 	Messages []Message
 	omitted  Omitted // of the whole source, in its first mailbox
+
+	origin   string   // by which its source opens it
+	original string   // its name at the source, if Name had to differ
+	guessed  bool     // Use comes from its name
+	err      error    // why it cannot be read, if that is known before it is loaded
+	notes    []string // for the report
+	target   string   // the mailbox here that it is imported into
 }
+
+// unreadable is the error of [Source.Load] for a mailbox that failed alone: the import goes on.
+type unreadable struct{ error }
 
 // Source is where mail comes from.
 type Source interface {
@@ -75,48 +128,4 @@ type Source interface {
 	Close() error
 	// String names the source in the journal's name.
 	String() string
-}
-
-// Imported is what an import did, or would do.
-type Imported struct {
-	DryRun    bool     `json:"dry_run"`
-	Mailboxes []Count  `json:"mailboxes"`
-	Messages  int      `json:"messages"`
-	Octets    int64    `json:"octets"`
-	Flags     int      `json:"flags"`    // messages whose flags were brought up to date
-	Expunged  int      `json:"expunged"` // with [Options].Delete
-	Skipped   []string `json:"skipped"`  // messages that could not be imported, with the reason: the first maxSkipped
-	// SkippedMore is how many more could not.
-	SkippedMore int     `json:"skipped_more,omitempty"`
-	Omitted     Omitted `json:"omitted,omitzero"`
-}
-
-// Omitted is what an import of files left out, or could not read.
-type Omitted struct {
-	Deleted int      `json:"deleted"` // messages that their program had deleted
-	Files   int      `json:"files"`   // that are no mail
-	Names   []string `json:"names"`   // of the first of these
-	// Attachments are those that Apple Mail detached, and whose files are not there.
-	Attachments int `json:"attachments"`
-	// Labels counts the messages of Google Takeout in which no system label was recognized.
-	Labels int `json:"labels"`
-}
-
-const (
-	maxSkipped = 1000
-	maxOmitted = 10
-)
-
-// Count is what happened to a mailbox.
-type Count struct {
-	Source   string `json:"source"`
-	Mailbox  string `json:"mailbox"`
-	Messages int    `json:"messages"`
-	Already  int    `json:"already"` // imported by an earlier run
-}
-
-// sortedKeywords returns keywords in order, each once.
-func sortedKeywords(keywords []string) []string {
-	slices.Sort(keywords)
-	return slices.Clone(slices.Compact(keywords)) // without the room of those that were repeated
 }

@@ -28,7 +28,7 @@ func (r *spanReader) open(path string, span mailfile.Span) (io.ReadCloser, error
 		r.path, r.window = path, r.window[:0]
 	}
 	octets, err := span.Read(r)
-	return io.NopCloser(bytes.NewReader(withoutStatus(octets))), err
+	return io.NopCloser(bytes.NewReader(withoutFields(octets, statusFields))), err
 }
 
 // ReadAt implements [io.ReaderAt] for open.

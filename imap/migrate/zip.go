@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
@@ -41,7 +42,7 @@ func (s Mbox) Open(ctx context.Context, scratch string, room int64) (Source, err
 		return nil, err
 	}
 	u.Root = filepath.Join(u.dir, strings.TrimSuffix(filepath.Base(s.Root), ".zip"))
-	if err := unzip(ctx, s.Root, u.Root, room); err != nil {
+	if u.damaged, err = unzip(ctx, s.Root, u.Root, room); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", s.Root, err), u.Close())
 	}
 	return u, nil
@@ -51,6 +52,19 @@ func (s Mbox) Open(ctx context.Context, scratch string, room int64) (Source, err
 type unpacked struct {
 	Mbox
 	name, dir string
+	damaged   []string // names of the entries that could not be unpacked
+}
+
+// Mailboxes adds a mailbox with an error for each damaged entry.
+func (u unpacked) Mailboxes(ctx context.Context) ([]Mailbox, error) {
+	boxes, err := u.Mbox.Mailboxes(ctx)
+	if errors.Is(err, ErrNoMail) && len(u.damaged) > 0 {
+		return nil, fmt.Errorf("unpack %q: %w", u.damaged[0], ErrZIP)
+	}
+	for _, name := range u.damaged {
+		boxes = append(boxes, Mailbox{Name: name, err: errEntry})
+	}
+	return boxes, err
 }
 
 func (u unpacked) String() string { return u.name }
@@ -69,31 +83,37 @@ func (f *meteredFile) ReadAt(p []byte, offset int64) (int, error) {
 	return f.File.ReadAt(p, offset)
 }
 
-func unzip(ctx context.Context, path, dir string, room int64) error {
+// unzip unpacks a file into dir, and returns the names of the entries that are damaged.
+func unzip(ctx context.Context, path, dir string, room int64) (damaged []string, _ error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	metered := &meteredFile{f, maxZIPDirectory}
 	archive, err := zip.NewReader(metered, size)
 	switch {
 	case errors.Is(err, ErrNoRoom), err == nil && !fitsInto(archive, room):
-		return ErrNoRoom
+		return nil, ErrNoRoom
 	case err != nil:
-		return ErrNoMail
+		return nil, ErrNoMail
 	}
 	metered.left = 2*size + maxZIPDirectory // entries that overlap would be read again and again
 	for _, entry := range archive.File {
-		if err := cmp.Or(extract(entry, dir), ctx.Err()); err != nil {
-			return fmt.Errorf("unpack %q: %w", entry.Name, err)
+		switch err := cmp.Or(extract(entry, dir), ctx.Err()); {
+		case errors.Is(err, errEntry) && metered.left >= 0 && len(damaged) < maxListed:
+			damaged = append(damaged, entryName(entry))
+		case errors.Is(err, errEntry):
+			return nil, fmt.Errorf("unpack %q: %w", entry.Name, ErrZIP)
+		case err != nil:
+			return nil, fmt.Errorf("unpack %q: %w", entry.Name, err)
 		}
 	}
-	return os.MkdirAll(dir, 0o700) // also if it had nothing
+	return damaged, os.MkdirAll(dir, 0o700) // also if it had nothing
 }
 
 // fitsInto goes by the sizes in the directory: archive/zip fails on an entry that has more.
@@ -119,6 +139,8 @@ func entryName(entry *zip.File) string {
 // ErrZIP is the error of an entry of a ZIP file that cannot be unpacked.
 var ErrZIP = errors.New("it is damaged or encrypted, or its name leads out of the folder")
 
+var errEntry = errors.New("in the ZIP file it is damaged or encrypted, or its name is unusable")
+
 // extract writes regular files only, so no path leads through a link.
 func extract(entry *zip.File, dir string) error {
 	name := entryName(entry)
@@ -131,19 +153,21 @@ func extract(entry *zip.File, dir string) error {
 	}
 	in, err := entry.Open()
 	if err != nil {
-		return ErrZIP
+		return errEntry
 	}
 	defer in.Close()
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrZIP, err)
+	if errors.Is(err, os.ErrExist) || errors.Is(err, syscall.ENAMETOOLONG) {
+		return errEntry
+	} else if err != nil {
+		return err
 	}
 	_, err = io.Copy(out, in)
 	if _, ofDisk := errors.AsType[*os.PathError](err); err != nil && !ofDisk {
-		err = ErrZIP
+		return cmp.Or(out.Close(), os.Remove(path), errEntry)
 	}
 	return errors.Join(err, out.Close(), os.Chtimes(path, entry.Modified, entry.Modified))
 }

@@ -35,7 +35,6 @@ const (
 	maxImportMailbox  = 200_000          // messages of a mailbox at the other server
 	maxImportFile     = 1_000_000        // messages of a file
 	maxUnpacked       = 2 * mail.MaxMbox // bytes of what a ZIP file has
-	maxImportReasons  = 20               // that the page shows
 )
 
 // ImportJobs does for who is logged in to the webmail what 'trivet import' and 'trivet export' do
@@ -194,7 +193,11 @@ func (j *ImportJobs) begin(
 		result, err := o.bring(ctx, j.replica.Dir, src, a)
 		hitch := hitchOf(ctx, end(err))
 		a.over(result, hitch)
-		note(cmp.Or(string(hitch), "done"))
+		if hitch == "" && Incomplete(result) != nil {
+			note("incomplete")
+		} else {
+			note(cmp.Or(string(hitch), "done"))
+		}
 	}()
 }
 
@@ -204,14 +207,12 @@ func (a *accountImport) over(result migrate.Imported, hitch mail.Hitch) {
 	defer a.mu.Unlock()
 	end := *a.last
 	end.Ended, end.Hitch = true, hitch
-	end.Came, end.Updated, end.Already = result.Messages, result.Flags, 0
-	for _, box := range result.Mailboxes {
-		end.Already += box.Already
-	}
+	end.Found, end.Came, end.Already = result.Found, result.Messages, result.Already
+	end.Updated = result.Flags
 	end.Skipped = len(result.Skipped) + result.SkippedMore
 	end.Deleted, end.NoMail = result.Omitted.Deleted, result.Omitted.Files
 	end.Detached, end.Labels = result.Omitted.Attachments, result.Omitted.Labels
-	end.Reasons = result.Skipped[:min(len(result.Skipped), maxImportReasons)]
+	end.Reasons, end.Notes, end.NoMailNames = result.Skipped, result.Notes, result.Omitted.Names
 	a.last = &end
 }
 

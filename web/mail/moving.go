@@ -44,6 +44,7 @@ type Moving struct {
 	Ended    bool
 	Mailbox  string // that it is at
 	Done, Of int    // messages of it
+	Found    int    // at the source: Came + Already + Skipped, once it has ended
 	Came     int    // messages in all
 	Already  int    // that were here before
 	Updated  int    // whose flags had changed
@@ -54,6 +55,9 @@ type Moving struct {
 	Detached int      // attachments of Apple Mail whose files are missing
 	Labels   int      // messages of Google Takeout without a known system label
 	Hitch    Hitch    // why it ended before its end; empty: it did not
+
+	Notes       []string // what was dropped, renamed or left out, in English
+	NoMailNames []string // of the files that are no mail
 }
 
 // Hitch is why mail cannot be moved.

@@ -1,0 +1,125 @@
+package migrate
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Imported is what an import did, or would do. Found is always
+// Messages + Already + len(Skipped) + SkippedMore.
+type Imported struct {
+	DryRun    bool    `json:"dry_run"`
+	Mailboxes []Count `json:"mailboxes"`
+	// Found counts the messages at the source. A mailbox or file that cannot be read counts as one.
+	Found    int      `json:"found"`
+	Messages int      `json:"messages"`
+	Already  int      `json:"already"`
+	Octets   int64    `json:"octets"`
+	Flags    int      `json:"flags"`    // messages whose flags were brought up to date
+	Expunged int      `json:"expunged"` // with [Options].Delete
+	Skipped  []string `json:"skipped"`  // what could not be imported, with the reason: the first maxListed
+	// SkippedMore is how many more could not.
+	SkippedMore int     `json:"skipped_more,omitempty"`
+	Omitted     Omitted `json:"omitted,omitzero"`
+	// Notes name what was dropped, renamed or left out on purpose, with the reason.
+	Notes []string `json:"notes"`
+}
+
+// Omitted is what an import of files left out, or could not read.
+type Omitted struct {
+	Deleted int      `json:"deleted"` // messages that their program had deleted
+	Files   int      `json:"files"`   // that are no mail
+	Names   []string `json:"names"`   // of the first maxListed of these
+	// Attachments are those that Apple Mail detached, and whose files are not there.
+	Attachments int `json:"attachments"`
+	// Labels counts the messages of Google Takeout in which no system label was recognized.
+	Labels int `json:"labels"`
+}
+
+// Count is what happened to a mailbox.
+type Count struct {
+	Source   string `json:"source"`
+	Mailbox  string `json:"mailbox"`
+	Messages int    `json:"messages"`
+	Already  int    `json:"already"` // imported by an earlier run
+}
+
+// Limits of a list in a report.
+const (
+	maxListed = 1000 // lines
+	maxLine   = 600  // bytes of a line
+)
+
+// skip records an item that was found and cannot be imported.
+func (r *Imported) skip(item string, reason error) {
+	if len(r.Skipped) < maxListed {
+		r.Skipped = append(r.Skipped, shorten(item+": "+reason.Error()))
+	} else {
+		r.SkippedMore++
+	}
+}
+
+// shorten leaves out the middle of a long line: it begins with a name and ends with a reason.
+func shorten(line string) string {
+	if len(line) > maxLine {
+		line = line[:maxLine/2] + "…" + line[len(line)-maxLine/2:]
+	}
+	return strings.ToValidUTF8(line, "\ufffd")
+}
+
+// notes collects the notes of a report.
+type notes struct {
+	lines []string
+	more  int
+}
+
+func (n *notes) add(format string, args ...any) {
+	if len(n.lines) < maxListed {
+		n.lines = append(n.lines, shorten(fmt.Sprintf(format, args...)))
+	} else {
+		n.more++
+	}
+}
+
+func (n *notes) list() []string {
+	list := append([]string{}, n.lines...)
+	if n.more > 0 {
+		list = append(list, fmt.Sprintf("%d more notes are not shown", n.more))
+	}
+	return list
+}
+
+// drops gathers what the messages of a mailbox lost, so that the same loss takes one note.
+type drops struct {
+	texts  []string
+	first  map[string]string // message, by text
+	others map[string]int
+	more   int // losses that do not fit into a report
+}
+
+func (d *drops) add(message string, texts []string) {
+	if d.first == nil {
+		d.first, d.others = map[string]string{}, map[string]int{}
+	}
+	for _, text := range texts {
+		switch _, known := d.first[text]; {
+		case known:
+			d.others[text]++
+		case len(d.texts) < maxListed:
+			d.texts, d.first[text] = append(d.texts, text), message
+		default:
+			d.more++
+		}
+	}
+}
+
+func (d *drops) report(to *notes) {
+	for _, text := range d.texts {
+		if n := d.others[text]; n > 0 {
+			to.add("%s and %d more: %s", d.first[text], n, text)
+		} else {
+			to.add("%s: %s", d.first[text], text)
+		}
+	}
+	to.more += d.more
+}
