@@ -85,6 +85,9 @@ func readRoots(path string) (*string, error) {
 		return &path, nil
 	}
 	data, err := os.ReadFile(path)
+	if err == nil && len(data) == 0 { // it would remove the roots
+		err = fmt.Errorf("--root: %s is empty; give a file of PEM certificates", path)
+	}
 	roots := string(data)
 	return &roots, err
 }

@@ -56,7 +56,7 @@ func TestSilentHandshakeHoldsUpNobody(t *testing.T) {
 
 func TestACMEChangesAreChecked(t *testing.T) {
 	for _, args := range []string{"--challenge=x", "--directory=http://ca.example.org/",
-		"--directory=x", "--email=nobody", "--name=-", "--agree --off"} {
+		"--directory=x", "--email=nobody", "--name=-", "--agree --off", "--root=/dev/null"} {
 		var out, errs strings.Builder
 		status := run(t.Context(), func() {},
 			append([]string{"certificate", "acme", "--data", t.TempDir()}, strings.Fields(args)...),

@@ -2,7 +2,7 @@ package sheet
 
 import (
 	"math"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -17,15 +17,40 @@ const (
 	isTotal
 )
 
-const totalWords = `(grand |sub-? ?|sous-)?tota(ls?|le|al|ux|les)|sum|somme|suma|somma|` +
-	`(gesamt|zwischen|end|teil)?(summe|ergebnis)|(ins)?gesamt(betrag)?|razem|итого|合計|合计|Σ|` +
-	`المجموع|average|mean|durchschnitt|mittelwert|moyenne|promedio`
-
+// The labels of rows that sum up others, in lower case.
 var (
-	totalLabel = regexp.MustCompile(`(?i)^(` + totalWords + `)\s*:?$`)
-	// totalPhrase is a label like "Total 2026" or "North Total".
-	totalPhrase = regexp.MustCompile(`(?i)^(` + totalWords + `)([ :(]|$)| (` + totalWords + `):?$`)
+	totalLabels = strings.Fields(`total totals totale totaal totaux totales subtotal sub-total
+		sous-total sum somme suma somma summe gesamtsumme zwischensumme endsumme teilsumme ergebnis
+		gesamtergebnis teilergebnis gesamt insgesamt gesamtbetrag razem итого 合計 合计 σ المجموع`)
+	meanLabels = strings.Fields(`average mean durchschnitt mittelwert moyenne promedio`)
 )
+
+// label is the first cell of a row that has letters.
+type label struct {
+	at      int  // -1: there is none
+	isTotal bool // it begins or ends with one of the labels: "Total 2026", "North Total"
+	isExact bool // and says nothing else
+	isMean  bool
+}
+
+func labelOf(row []string) label {
+	at := slices.IndexFunc(row, func(cell string) bool {
+		return strings.ContainsFunc(cell, unicode.IsLetter)
+	})
+	const longest = 100
+	if at < 0 || len(row[at]) > longest {
+		return label{at: at}
+	}
+	words := strings.FieldsFunc(strings.ToLower(row[at]),
+		func(r rune) bool { return unicode.IsSpace(r) || r == ':' })
+	among := func(labels []string) bool {
+		return slices.Contains(labels, words[0]) || slices.Contains(labels, words[len(words)-1])
+	}
+	l := label{at: at, isMean: among(meanLabels)}
+	l.isTotal = l.isMean || among(totalLabels)
+	l.isExact = l.isTotal && (len(words) == 1 || len(words) == 2 && words[0] == "grand")
+	return l
+}
 
 // sum adds up the numbers of a column.
 type sum struct {
@@ -40,6 +65,9 @@ type number struct {
 }
 
 func numberOf(cell, mark string) number {
+	if n, err := strconv.Atoi(cell); err == nil {
+		return number{float64(n), 0, true}
+	}
 	v, ok := readNumber(cell, mark)
 	if !ok {
 		return number{}
@@ -67,28 +95,29 @@ var marks = [...]string{".", ","}
 
 // columnSums is what the rows of data have had in a column, with each of the decimal marks.
 type columnSums struct {
-	all, group     [len(marks)]sum // group: since the last total
-	numbers, texts int
+	all, group [len(marks)]sum // group: since the last total
+	misses     [len(marks)]int // cells that are no number
+	texts      int             // with neither mark
 }
-
-// isText reports whether the column need not be read as numbers any more.
-func (c *columnSums) isText() bool { return c.texts > sampleSize && c.texts > c.numbers }
 
 func (c *columnSums) add(cell string) {
 	if cell == "" {
 		return
 	}
 	isNumber := false
-	for i := 0; i < len(marks) && !c.isText(); i++ {
-		if n := numberOf(cell, marks[i]); n.ok {
+	for i, mark := range marks {
+		if c.misses[i] > sampleSize && c.misses[i] > c.all[i].n {
+			continue // the column is not read so, and trying takes time
+		}
+		if n := numberOf(cell, mark); n.ok {
 			c.all[i].add(n)
 			c.group[i].add(n)
 			isNumber = true
+		} else {
+			c.misses[i]++
 		}
 	}
-	if isNumber {
-		c.numbers++
-	} else {
+	if !isNumber {
 		c.texts++
 	}
 }
@@ -117,15 +146,15 @@ type evidence struct {
 	gaps         int // empty cells in a column of text that had none so far
 }
 
-func (t *totals) evidenceOf(row []string, label, least int, orMean bool) (e evidence) {
+func (t *totals) evidenceOf(row []string, l label, least int) (e evidence) {
 	for i, cell := range row {
 		c := &t.columns[i]
 		switch cell = strings.TrimSpace(cell); {
-		case i == label:
+		case i == l.at:
 		case cell == "" && c.texts == t.rows:
 			e.gaps++
-		case i < label, missingValue.MatchString(cell), isUnit(cell):
-		case c.gives(cell, least, orMean):
+		case i < l.at, missingValue.MatchString(cell), isUnit(cell):
+		case c.gives(cell, least, l.isMean):
 			e.sums, e.digits = e.sums+1, max(e.digits, len(cell))
 		case isNumber(cell):
 			e.others++
@@ -136,18 +165,6 @@ func (t *totals) evidenceOf(row []string, label, least int, orMean bool) (e evid
 	return e
 }
 
-var meanLabel = regexp.MustCompile(`(?i)average|mean|durchschnitt|mittel|moyenne|promedio`)
-
-// labelOf returns the first cell of a row that is text; -1: there is none.
-func labelOf(row []string) (at int, label string) {
-	for i, cell := range row {
-		if cell = strings.TrimSpace(cell); strings.ContainsFunc(cell, unicode.IsLetter) {
-			return i, cell
-		}
-	}
-	return -1, ""
-}
-
 // judge takes the next row. A label alone is not enough, since a company may be called Total, and
 // neither is one small number that happens to be a sum.
 func (t *totals) judge(row []string, isLast bool) verdict {
@@ -155,8 +172,8 @@ func (t *totals) judge(row []string, isLast bool) verdict {
 		t.columns = make([]columnSums, len(row))
 	}
 	v := isData
-	if at, label := labelOf(row); t.rows > 0 && len(label) < 100 && (isLast || hasTotalWord(label)) {
-		v = t.weigh(row, at, label, isLast)
+	if l := labelOf(row); t.rows > 0 && (isLast || l.isTotal) {
+		v = t.weigh(row, l, isLast)
 	}
 	for i := range t.columns {
 		if c := &t.columns[i]; v == isTotal {
@@ -171,36 +188,25 @@ func (t *totals) judge(row []string, isLast bool) verdict {
 	return v
 }
 
-func (t *totals) weigh(row []string, at int, label string, isLast bool) verdict {
-	if at >= 0 && isNumber(label) { // an amount with its currency
-		at, label = -1, ""
+func (t *totals) weigh(row []string, l label, isLast bool) verdict {
+	if l.at >= 0 && isNumber(row[l.at]) { // an amount with its currency
+		l = label{at: -1}
 	}
-	isExact, least := totalLabel.MatchString(label), 2
-	if isExact || totalPhrase.MatchString(label) && t.evidenceOf(row, at, 1, false).gaps > 0 {
-		least = 1
+	e := t.evidenceOf(row, l, 2)
+	if l.isExact || l.isTotal && e.gaps > 0 {
+		e = t.evidenceOf(row, l, 1)
 	}
-	e := t.evidenceOf(row, at, least, meanLabel.MatchString(label))
 	onlySums := isLast && e.sums > 0 && e.others == 0
 	switch {
 	case e.texts > 0:
 		return isData
-	case totalPhrase.MatchString(label) && e.sums > 0,
-		isExact && isLast && e.gaps > 0 && e.others > 0,
-		onlySums && e.gaps > 0 && (at < 0 || e.digits > 2),
+	case l.isTotal && e.sums > 0,
+		l.isExact && isLast && e.gaps > 0 && e.others > 0,
+		onlySums && e.gaps > 0 && (l.at < 0 || e.digits > 2),
 		onlySums && t.rows > 2 && e.sums > 1 && e.digits > 2:
 		return isTotal
-	case isExact && isLast && e.others > 0, onlySums && t.rows > 2 && e.digits > 2:
+	case l.isExact && isLast && e.others > 0, onlySums && t.rows > 2 && e.digits > 2:
 		return mayBeTotal
 	}
 	return isData
-}
-
-// hasTotalWord is totalPhrase, with a quick refusal for most cells: it is asked for every row.
-func hasTotalWord(label string) bool {
-	label = strings.TrimRight(label, ": ")
-	first, last := label, label
-	if at := strings.IndexAny(label, " :("); at >= 0 {
-		first, last = label[:at], label[strings.LastIndexByte(label, ' ')+1:]
-	}
-	return totalLabel.MatchString(first) || last != first && totalLabel.MatchString(last)
 }

@@ -1,11 +1,14 @@
 package sqlfile
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
+	"unicode/utf8"
 )
 
 // foreignDumps are those of other databases, by what their first lines have.
@@ -56,6 +59,27 @@ func refuseMySQLValues(dump io.ReaderAt) error {
 			return err
 		}
 		line += bytes.Count(piece[:dumpRead], []byte("\n"))
+	}
+}
+
+// refuseOtherCharset fails for a dump that is not in UTF-8, whose text would be stored as garbage.
+// A dump of SQLite passes, because it has the bytes that were in the database.
+func refuseOtherCharset(dump io.ReaderAt) error {
+	if sqliteSign.Match(headOf(dump)) {
+		return nil
+	}
+	text := bufio.NewReaderSize(io.NewSectionReader(dump, 0, math.MaxInt64), dumpRead)
+	for line := 1; ; {
+		switch r, size, err := text.ReadRune(); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case r == utf8.RuneError && size == 1:
+			return fmt.Errorf("line %d: this is no SQL in UTF-8; save the file in that charset", line)
+		case r == '\n':
+			line++
+		}
 	}
 }
 

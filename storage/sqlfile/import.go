@@ -70,7 +70,7 @@ type Import struct {
 	bar    Progress
 	file   File
 
-	already  int64     // rows that an earlier import in parts has copied
+	already  int64     // rows that an earlier import in parts has copied, or that the table had
 	refusals *refusals // nil: a row that the table refuses fails the import
 
 	marked    bool  // there are marks of an import in parts
@@ -127,7 +127,7 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 	}
 	err := in.begin()
 	if err == nil {
-		err = in.copy()
+		err = in.copyAndCount()
 	}
 	if err == nil {
 		err = in.noteRefusals()

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -106,8 +108,45 @@ func (in *Import) noteRefusals() error {
 	return err
 }
 
-// Balance returns how many rows Run has imported, how many an earlier import in parts had, and how
-// many were skipped. The layout of a CSV file names the last.
+// ignoresRepeats matches a table that drops or replaces a row with a key it has, without an error.
+var ignoresRepeats = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+(IGNORE|REPLACE)\b`)
+
+// copyAndCount is copy. Where the table of a CSV file does not grow by every row that it accepts,
+// the difference counts as already there.
+func (in *Import) copyAndCount() error {
+	silent := false
+	if in.append {
+		err := in.peer.ask(in.ctx, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = "+
+			quoteText(in.file.Table)+" COLLATE NOCASE",
+			func(row []string) { silent = ignoresRepeats.MatchString(row[0]) })
+		if err != nil {
+			return err
+		}
+	}
+	if !silent {
+		return in.copy()
+	}
+	before, err := in.countRows()
+	if err == nil {
+		err = in.copy()
+	}
+	if err != nil {
+		return err
+	}
+	after, err := in.countRows()
+	accepted, _, _ := in.Balance()
+	in.already = accepted - (after - before)
+	return err
+}
+
+func (in *Import) countRows() (n int64, err error) {
+	err = in.peer.ask(in.ctx, "SELECT count(*) FROM "+quoteName(in.file.Table),
+		func(row []string) { n, _ = strconv.ParseInt(row[0], 10, 64) }) // SQLite wrote it
+	return n, err
+}
+
+// Balance returns how many rows Run has imported, how many were there already, and how many were
+// skipped. The layout of a CSV file names the last.
 func (in *Import) Balance() (imported, already, skipped int64) {
 	imported = in.schema.rows() - in.already
 	if in.refusals != nil {

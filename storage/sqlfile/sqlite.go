@@ -67,6 +67,9 @@ func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 			if err := refuseMySQLValues(in); err != nil {
 				return err
 			}
+			if err := refuseOtherCharset(in); err != nil {
+				return explainForeign(in, err)
+			}
 			return explainForeign(in, runDump(c, in))
 		})
 	}

@@ -57,7 +57,7 @@ var fileTypes = map[string]string{"sqlite": "application/vnd.sqlite3", "sql": "a
 type Copied struct {
 	Tables int
 	Rows   int64
-	// Already is how many of Rows an earlier import in parts had copied.
+	// Already is how many of Rows were there before.
 	Already int64
 }
 
