@@ -69,7 +69,7 @@ func (o *transferOptions) settle(
 	default:
 		return "", cli.UsageOf(cmd, errors.New("say --format sqlite, csv or sql"))
 	}
-	return loginPassword(c, o.sqlOptions, o.stdin)
+	return loginPassword(cmd.Context(), c, o.sqlOptions, o.stdin)
 }
 
 func (c databaseCommands) databaseImportCommand() *cobra.Command {

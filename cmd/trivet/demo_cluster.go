@@ -63,6 +63,7 @@ func (c nodeCommands) demoCluster(
 	accounts := demoAccounts()
 	var nodes []*demoNode
 	var watch sync.WaitGroup
+	allowForStopping(stopLimit(s))
 	defer func() {
 		for _, n := range nodes {
 			n.stop.Close()

@@ -1,10 +1,7 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for a machine or an image that has no authorities
 
@@ -16,8 +13,6 @@ func main() {
 	if len(os.Args) == 2 && os.Args[1] == wire.Command {
 		os.Exit(child.Main())
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	status := run(ctx, stop, os.Args[1:], standardStreams())
-	stop()
-	os.Exit(status)
+	ctx, release := handleSignals()
+	os.Exit(run(ctx, release, os.Args[1:], standardStreams()))
 }

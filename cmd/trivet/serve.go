@@ -56,12 +56,13 @@ func tellManager(log *slog.Logger) error {
 	return nil
 }
 
-// impatience is how long after a signal to stop another one ends the process at once. Before that
-// it is the same one: a terminal and timeout(1) send theirs to the process and to its group.
-const impatience = time.Second
-
 // closeTimeout is how long closing the log and the state may take once the sessions have ended.
 const closeTimeout = 15 * time.Second
+
+// stopLimit returns how long a node may take to stop.
+func stopLimit(s config.Settings) time.Duration {
+	return s.DrainTime() + time.Duration(s.ShutdownTimeout) + closeTimeout
+}
 
 // leaveIfStuck ends the process when it has not closed in time, and writes down what it waits for.
 // That is safe: a node is made to be killed, and whatever was acknowledged is on disk.
@@ -99,7 +100,6 @@ func (c nodeCommands) serve(
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	context.AfterFunc(ctx, func() { time.AfterFunc(impatience, c.Release) })
 	go func() {
 		if n.AwaitRestart(ctx) {
 			os.Exit(cli.ExitFailed)
@@ -107,10 +107,8 @@ func (c nodeCommands) serve(
 	}()
 	closed := make(chan struct{})
 	defer close(closed)
-	context.AfterFunc(ctx, func() {
-		limit := s.DrainTime() + time.Duration(s.ShutdownTimeout) + closeTimeout
-		leaveIfStuck(log, c.Err, limit, closed)
-	})
+	allowForStopping(stopLimit(s))
+	context.AfterFunc(ctx, func() { leaveIfStuck(log, c.Err, stopLimit(s), closed) })
 	err = n.Serve(ctx, func() {
 		if err := ready(n); err != nil {
 			cancel(err)

@@ -73,7 +73,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 		case o.query != "" && len(o.commands) > 0, o.query == "" && len(o.set) > 0:
 			return cli.UsageOf(cmd, errors.New("--set is for --query, which takes no --command"))
 		}
-		password, err := loginPassword(c.Invocation, o, *fromStdin)
+		password, err := loginPassword(cmd.Context(), c.Invocation, o, *fromStdin)
 		if err != nil {
 			return err
 		}
@@ -84,7 +84,9 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 
 // loginPassword reads the password for a node elsewhere: the first line of standard input, or what
 // is typed unseen.
-func loginPassword(c *cli.Invocation, o sqlOptions, fromStdin bool) (string, error) {
+func loginPassword(
+	ctx context.Context, c *cli.Invocation, o sqlOptions, fromStdin bool,
+) (string, error) {
 	if fromStdin {
 		return c.ReadPasswordLine()
 	}
@@ -94,6 +96,10 @@ func loginPassword(c *cli.Invocation, o sqlOptions, fromStdin bool) (string, err
 	file, ok := c.In.(*os.File)
 	if !ok || !term.IsTerminal(int(file.Fd())) {
 		return "", config.Usagef("give the password of %s with --password-stdin", o.user)
+	}
+	if echoing, err := term.GetState(int(file.Fd())); err == nil {
+		// A signal ends the process in the middle of the read.
+		defer context.AfterFunc(ctx, func() { _ = term.Restore(int(file.Fd()), echoing) })()
 	}
 	fmt.Fprintf(c.Err, "Password of %s: ", o.user)
 	typed, err := term.ReadPassword(int(file.Fd()))

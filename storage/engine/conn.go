@@ -14,6 +14,7 @@ import (
 // DESIGN.md).
 type Conn struct {
 	db     *sqlite.Conn
+	path   string
 	stmts  map[string]*sqlite.Stmt
 	writes int // statements run that were no SELECT
 }
@@ -68,7 +69,7 @@ func openConn(path string, flags sqlite.OpenFlags) (*Conn, error) {
 		return nil, err
 	}
 	db.SetBusyTimeout(busyTimeout)
-	return &Conn{db: db, stmts: map[string]*sqlite.Stmt{}}, nil
+	return &Conn{db: db, path: path, stmts: map[string]*sqlite.Stmt{}}, nil
 }
 
 func (c *Conn) close() error { return c.db.Close() }
@@ -77,15 +78,23 @@ func (c *Conn) close() error { return c.db.Close() }
 func (c *Conn) script(sql string) error {
 	st, _, err := c.db.PrepareTransient(sql)
 	if err != nil {
-		return err
+		return c.nameIfLocked(err)
 	}
 	defer st.Finalize()
 	for {
 		row, err := st.Step()
 		if err != nil || !row {
-			return err
+			return c.nameIfLocked(err)
 		}
 	}
+}
+
+// nameIfLocked adds the name of the file to an error that says its lock was not released in time.
+func (c *Conn) nameIfLocked(err error) error {
+	if err == nil || sqlite.ErrCode(err).ToPrimary() != sqlite.ResultBusy {
+		return err
+	}
+	return fmt.Errorf("%w (%s; close other programs that have it open)", err, c.path)
 }
 
 // prepare returns the statement for sql with args bound.
@@ -94,7 +103,7 @@ func (c *Conn) prepare(sql string, args []any) (*sqlite.Stmt, error) {
 	if !ok {
 		var err error
 		if st, err = c.db.Prepare(sql); err != nil {
-			return nil, fmt.Errorf("%s: %w", sql, err)
+			return nil, fmt.Errorf("%s: %w", sql, c.nameIfLocked(err))
 		}
 		c.stmts[sql] = st
 	}
@@ -159,7 +168,7 @@ func (c *Conn) Row(sql string, scan func(*sqlite.Stmt), args ...any) (bool, erro
 	for {
 		row, err := st.Step()
 		if err != nil {
-			return false, fmt.Errorf("%s: %w", sql, err)
+			return false, fmt.Errorf("%s: %w", sql, c.nameIfLocked(err))
 		}
 		if !row {
 			break
@@ -181,7 +190,7 @@ func (c *Conn) Rows(sql string, scan func(*sqlite.Stmt) bool, args ...any) error
 	for {
 		row, err := st.Step()
 		if err != nil {
-			return fmt.Errorf("%s: %w", sql, err)
+			return fmt.Errorf("%s: %w", sql, c.nameIfLocked(err))
 		}
 		if !row || !scan(st) {
 			return st.Reset()
