@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// event is a line of go test -json.
+type event struct {
+	Action, Package, Test, Output string
+}
+
+// report turns events into text, and counts them.
+type report struct {
+	out io.Writer
+	// running has the output so far of each unfinished test, by package and test. The test "" is
+	// the package itself.
+	running        map[string]map[string][]string
+	passed, failed int
+	skips          []skip
+}
+
+func newReport(out io.Writer) *report {
+	return &report{out: out, running: map[string]map[string][]string{}}
+}
+
+// read handles all events of in, and copies its other lines.
+func (r *report) read(in io.Reader) error {
+	for lines := bufio.NewReader(in); ; {
+		line, err := lines.ReadString('\n')
+		var e event
+		if json.Unmarshal([]byte(line), &e) == nil && e.Action != "" {
+			r.handle(e)
+		} else {
+			fmt.Fprint(r.out, line)
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+func (r *report) handle(e event) {
+	switch e.Action {
+	case "build-output":
+		fmt.Fprint(r.out, e.Output)
+	case "output":
+		if r.running[e.Package] == nil {
+			r.running[e.Package] = map[string][]string{}
+		}
+		if !strings.HasPrefix(e.Output, "=== ") && e.Output != "PASS\n" {
+			r.running[e.Package][e.Test] = append(r.running[e.Package][e.Test], e.Output)
+		}
+	case "pass", "fail", "skip":
+		if e.Test == "" {
+			r.endPackage(e)
+		} else {
+			r.endTest(e)
+		}
+	}
+}
+
+func (r *report) endTest(e event) {
+	output := r.running[e.Package][e.Test]
+	delete(r.running[e.Package], e.Test)
+	switch e.Action {
+	case "pass":
+		r.passed++
+	case "fail":
+		r.failed++
+		fmt.Fprint(r.out, strings.Join(output, ""))
+	case "skip":
+		r.skips = append(r.skips, skip{test: e.Package + " " + e.Test, reason: skipReason(output)})
+	}
+}
+
+func (r *report) endPackage(e event) {
+	tests := r.running[e.Package]
+	delete(r.running, e.Package)
+	switch own := tests[""]; {
+	case e.Action == "pass" && len(own) > 0:
+		fmt.Fprint(r.out, own[len(own)-1])
+	case e.Action == "fail":
+		// A panic or a timeout is in the output of a test that never ended.
+		names := slices.Sorted(maps.Keys(tests))
+		for _, name := range slices.Backward(names) {
+			fmt.Fprint(r.out, strings.Join(tests[name], ""))
+		}
+	}
+}
+
+func (r *report) summarize() {
+	if len(r.skips) > 0 {
+		fmt.Fprintf(r.out, "\nSkipped:\n%s", listSkips(r.skips))
+	}
+	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, r.failed, len(r.skips))
+}
