@@ -120,13 +120,21 @@ func (s *sqlShell) showSheet(r *pgconn.ResultReader, columns []pgconn.FieldDescr
 	return cmp.Or(err, w.Flush())
 }
 
+// isNumber reports whether the values of a PostgreSQL type are numbers.
+func isNumber(oid uint32) bool {
+	switch oid {
+	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.Float4OID, pgtype.Float8OID,
+		pgtype.NumericOID:
+		return true
+	}
+	return false
+}
+
 func sheetValue(v []byte, oid uint32) any {
 	if v == nil {
 		return nil
 	}
-	switch oid {
-	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.Float4OID, pgtype.Float8OID,
-		pgtype.NumericOID:
+	if isNumber(oid) {
 		if n, err := strconv.ParseInt(string(v), 10, 64); err == nil {
 			return n
 		}
@@ -176,12 +184,12 @@ func jsonValue(v []byte, oid uint32) ([]byte, error) {
 	if v == nil {
 		return []byte("null"), nil
 	}
-	switch oid {
-	case pgtype.Int8OID, pgtype.Float8OID, pgtype.NumericOID, pgtype.JSONOID:
-		if json.Valid(v) {
+	switch {
+	case isNumber(oid), oid == pgtype.JSONOID:
+		if json.Valid(v) { // NaN and Infinity are not
 			return v, nil
 		}
-	case pgtype.BoolOID:
+	case oid == pgtype.BoolOID:
 		if string(v) == "t" {
 			return []byte("true"), nil
 		} else if string(v) == "f" {
@@ -345,7 +353,6 @@ func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.
 
 // interactive asks for statements until the end.
 func (s *sqlShell) interactive(ctx context.Context) error {
-	ctx = context.WithoutCancel(ctx)
 	s.cli.Release() // a signal to end ends the shell, as ever; Ctrl-C is for statements
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
