@@ -12,7 +12,7 @@ import (
 
 // The linker sets these; see the Makefile.
 var (
-	release  = "0.1.0-dev"
+	release  = "0.2.0-dev"
 	revision = "" // of the source; empty when it was not built by make
 )
 
