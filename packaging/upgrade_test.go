@@ -68,12 +68,13 @@ func oldPackage(t *testing.T) string {
 	r := &release{source: "..", work: t.TempDir(), out: t.TempDir(), version: "0.0.1"}
 	unit, err := r.run(nil, "git", "show", oldRelease+":"+copied[service])
 	if err != nil {
-		t.Skip("the history does not reach back: ", err)
+		t.Log(err)
+		t.Skip("needs the Git history: git fetch --unshallow")
 	}
 	path := os.Getenv("TRIVET_OLD_BINARY")
 	if path == "" {
 		old := release{source: t.TempDir(), work: r.work, revision: oldRelease}
-		shell(t, r.source, "git archive "+oldRelease+" | tar -x -C "+old.source)
+		shell(t, r.source, "test/earlier/checkout "+oldRelease+" "+old.source)
 		if path, err = old.build("linux", runtime.GOARCH); err != nil {
 			t.Fatal(err)
 		}

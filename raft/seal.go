@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// The upgrade tests copy this file into earlier releases (see internal/released), so it may use
+// The upgrade tests copy this file into earlier releases (test/earlier/checkout), so it may use
 // only what package raft had in 8e84b96.
 
 // withIndexes returns state with an index for every sealed segment, and writes those that are

@@ -29,7 +29,9 @@ func runTests(m *testing.M) int {
 	// none is to be repeated by chance.
 	os.Setenv("PEBBLE_VA_NOSLEEP", "1")
 	os.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
-	defer os.RemoveAll(releaseBackups)
+	for _, r := range releases {
+		defer os.RemoveAll(r.backups)
+	}
 	if binary = os.Getenv("TRIVET_BINARY"); binary != "" {
 		return m.Run()
 	}
@@ -116,7 +118,7 @@ func free(t testing.TB) string {
 	defer syscall.ForkLock.RUnlock()
 	for range attempts {
 		port := first + rand.IntN(ephemeral-first)
-		if port >= releasePort && port < releasePort+3 {
+		if isReleasePort(port) {
 			continue
 		}
 		if _, taken := chosen.LoadOrStore(port, true); taken {

@@ -8,8 +8,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // logIn tries the user's password at each service named. PostgreSQL's protocol uses SCRAM.
@@ -25,11 +23,7 @@ func (p *probe) logIn(services string) (facts []string) {
 			in = c.authenticate(p.user, p.password) == nil
 			c.close()
 		case "sql":
-			address := "postgres://" + p.node.at(service) + "/mail?sslmode=require"
-			config, err := pgconn.ParseConfig(address)
-			p.must(err)
-			config.User, config.Password = p.user, p.password
-			conn, err := pgconn.ConnectConfig(p.t.Context(), config)
+			conn, err := p.connectPostgres("mail")
 			in = err == nil && conn.Close(p.t.Context()) == nil
 		}
 		facts = append(facts, fmt.Sprint(service, ": ", in))

@@ -18,10 +18,11 @@ import (
 
 // probe makes the requests of a transcript, and turns each answer into facts of one line.
 type probe struct {
-	t      *testing.T
-	node   *node
-	offset time.Duration     // of the node's clock
-	vars   map[string]string // for $name in a request
+	t       *testing.T
+	release release
+	node    *node
+	offset  time.Duration     // of the node's clock
+	vars    map[string]string // for $name in a request
 
 	user, password string
 	browser        *caller     // of the last login to the web
@@ -37,7 +38,7 @@ func (p *probe) ask(request string) []string {
 		"as": p.as, "help": p.help, "trivet": p.values, "keys": p.keys, "settings": p.settings,
 		"header": p.setHeader, "http": p.route, "body": p.body, "event": p.event,
 		"metrics": p.metrics, "web": p.enterWeb, "page": p.page,
-		"sql": p.rows, "columns": p.columns, "digest": p.digest,
+		"dav": p.properties, "pg": p.postgres, "sql": p.rows, "columns": p.columns, "digest": p.digest,
 		"login": p.logIn, "imap": p.imap, "capabilities": p.capabilities,
 		"mailboxes": p.mailboxes, "counters": p.counters, "ehlo": p.ehlo, "send": p.send,
 	}[verb]

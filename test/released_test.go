@@ -5,133 +5,178 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
-// releaseDir has a state that a release stored, and transcripts of what that release answered.
-// Its README.md describes them.
-const releaseDir = "testdata/release-8e84b96"
+// release is a released commit. Its directory has a state that it stored, and transcripts of its
+// answers; testdata/released/README.md describes them.
+type release struct {
+	commit string
+	// stored is when the state was stored. Its nodes run by that clock, so that nothing expires.
+	stored time.Time
+	// port is the first of the three ports on which the stored cluster's nodes listen.
+	port int
+	// backups is where the stored state has its nodes put their scheduled backups.
+	backups string
+	// contents are the transcripts of what its state holds beside mail and databases.
+	contents []string
+	// flags are for every node that opens the state.
+	flags []string
+}
 
-// releaseTime is a minute after the state was stored. Its nodes run by that clock, so that nothing
-// in it expires.
-var releaseTime = time.Date(2026, 12, 23, 6, 34, 8, 0, time.UTC)
+var releases = []release{
+	{commit: "8e84b96", stored: time.Date(2026, 12, 23, 6, 34, 8, 0, time.UTC), port: 21871,
+		backups: "/tmp/trivet-made-up-backup"},
+	{commit: "42b56b6", stored: time.Unix(1798285165, 0), port: 21881,
+		backups: "/tmp/trivet-made-up-backup-42b56b6", contents: []string{"calendars.txt", "sites.txt"},
+		flags: []string{"--scrub-hours", "off"}},
+}
 
-// releaseBackups is where the stored state has its nodes put their scheduled backups.
-const releaseBackups = "/tmp/trivet-made-up-backup"
+// isReleasePort reports whether a stored state has the port in it.
+func isReleasePort(port int) bool {
+	return slices.ContainsFunc(releases, func(r release) bool {
+		return port >= r.port && port <= r.port+3 // the fourth is a site's upstream
+	})
+}
 
-// releasePort is the first of the three ports on which the stored cluster's nodes listen.
-const releasePort = 21871
+// file returns the path of a file in the release's directory.
+func (r release) file(name string) string {
+	return filepath.Join("testdata", "released", r.commit, name)
+}
+
+// forEachRelease runs test as a parallel subtest for each release.
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
 
 // TestReleasedCommands finds every command, flag and default of the release.
 func TestReleasedCommands(t *testing.T) {
-	t.Parallel()
-	(&probe{t: t}).play("commands.txt")
+	forEachRelease(t, func(t *testing.T, r release) {
+		(&probe{t: t, release: r}).play("commands.txt")
+	})
 }
 
 // TestReleasedGoNames compiles a file that uses every exported name of the release.
 func TestReleasedGoNames(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "names.go")
-	if err := run("cp", filepath.Join(releaseDir, "names.go.txt"), file); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command("go", "build", "-gcflags=-e", file).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
+	forEachRelease(t, func(t *testing.T, r release) {
+		file := filepath.Join(t.TempDir(), "names.go")
+		if err := run("cp", r.file("names.go.txt"), file); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := exec.Command("go", "build", "-gcflags=-e", file).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
 }
 
 // TestReleasedInterface finds the release's SQL views, capabilities, HTTP routes, exit statuses,
 // JSON keys and metrics.
 func TestReleasedInterface(t *testing.T) {
-	t.Parallel()
-	p := newProbe(t, unpackRelease(t, "data"), "data")
-	p.node.start()
-	p.play("views.txt", "capabilities.txt", "routes.txt", "json.txt")
+	forEachRelease(t, func(t *testing.T, r release) {
+		p := r.newProbe(t, r.unpack(t, "data"), "data")
+		p.node.start()
+		p.play("views.txt", "capabilities.txt", "routes.txt", "json.txt")
 
-	// Many metrics appear only once they have counted something.
-	w := newWorld(t)
-	w.sink("counted.test", func(s *sink) {
-		s.behave = func(line string) string {
-			return map[string]string{
-				"RCPT TO:<nobody@counted.test>": "550 5.1.1 No such mailbox",
-				"RCPT TO:<later@counted.test>":  "451 4.2.1 Try later",
-			}[line]
-		}
+		// Many metrics appear only once they have counted something.
+		w := newWorld(t)
+		w.sink("counted.test", func(s *sink) {
+			s.behave = func(line string) string {
+				return map[string]string{
+					"RCPT TO:<nobody@counted.test>": "550 5.1.1 No such mailbox",
+					"RCPT TO:<later@counted.test>":  "451 4.2.1 Try later",
+				}[line]
+			}
+		})
+		p.vars["sink"], p.vars["closed"] = fmt.Sprintf("127.0.0.%d:%s", w.last, w.port), free(t)
+		p.node.stop()
+		p.node.flags = append(p.node.flags, "--queue-connections", "5")
+		p.node.start()
+		p.play("metrics.txt")
 	})
-	p.vars["sink"], p.vars["closed"] = fmt.Sprintf("127.0.0.%d:%s", w.last, w.port), free(t)
-	p.node.stop()
-	p.node.flags = append(p.node.flags, "--queue-connections", "5")
-	p.node.start()
-	p.play("metrics.txt")
 }
 
 // TestReleasedStateOpens starts on the data directory as a killed process left it.
 func TestReleasedStateOpens(t *testing.T) {
-	t.Parallel()
-	p := newProbe(t, unpackRelease(t, "data", "backup"), "data")
-	p.node.start()
-	p.play("directory.txt", "mail.txt", "counters.txt", "databases.txt", "logins.txt", "use.txt")
-	p.node.verify()
+	forEachRelease(t, func(t *testing.T, r release) {
+		p := r.newProbe(t, r.unpack(t, "data", "backup"), "data")
+		p.node.start()
+		p.play("directory.txt", "mail.txt", "counters.txt", "databases.txt")
+		p.play(r.contents...)
+		p.play("logins.txt", "use.txt")
+		p.node.verify()
+	})
 }
 
 // TestReleasedLogReplays starts as after a power cut that left only the log: all of the release's
 // commands are applied again.
 func TestReleasedLogReplays(t *testing.T) {
-	t.Parallel()
-	dir := unpackRelease(t, "data/node.toml", "data/raft", "early")
-	p := newProbe(t, dir, "data")
-	err := os.Rename(filepath.Join(dir, "early"), filepath.Join(p.node.data, "state"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.node.start()
-	p.check("directory.txt", "mail.txt", "counters.txt", "databases.txt")
-	p.node.verify()
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t, "data/node.toml", "data/raft", "early")
+		p := r.newProbe(t, dir, "data")
+		err := os.Rename(filepath.Join(dir, "early"), filepath.Join(p.node.data, "state"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.node.start()
+		p.check("directory.txt", "mail.txt", "counters.txt", "databases.txt")
+		p.check(r.contents...)
+		p.node.verify()
+	})
 }
 
 // TestReleasedBackupRestores makes a node of the release's encrypted backup.
 func TestReleasedBackupRestores(t *testing.T) {
-	t.Parallel()
-	p := newProbe(t, unpackRelease(t, "backup"), "restored")
-	p.play("restore.txt")
-	p.node.start()
-	p.check("mail.txt", "databases.txt")
-	p.node.verify()
+	forEachRelease(t, func(t *testing.T, r release) {
+		p := r.newProbe(t, r.unpack(t, "backup"), "restored")
+		p.play("restore.txt")
+		p.node.start()
+		p.check("mail.txt", "databases.txt")
+		p.check(r.contents...)
+		p.node.verify()
+	})
 }
 
 // TestReleasedClusterStarts starts three nodes that the release stopped one after the other.
 func TestReleasedClusterStarts(t *testing.T) {
-	t.Parallel()
-	dir, c := unpackRelease(t, "three"), &cluster{t: t}
-	var probes []*probe
-	for i := range 3 {
-		p := newProbe(t, dir, fmt.Sprintf("three/n%d", i+1),
-			fmt.Sprintf("cluster=127.0.0.1:%d", releasePort+i))
-		p.node.launch()
-		probes, c.nodes = append(probes, p), append(c.nodes, p.node)
-	}
-	c.settle()
-	for _, p := range probes {
-		p.play("cluster.txt")
-	}
-	c.nodes[2].command("", "sql", "-d", "shop", "-c", "INSERT INTO t VALUES (9, 9)")
-	c.agree()
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir, c := r.unpack(t, "three"), &cluster{t: t}
+		var probes []*probe
+		for i := range 3 {
+			p := r.newProbe(t, dir, fmt.Sprintf("three/n%d", i+1),
+				fmt.Sprintf("cluster=127.0.0.1:%d", r.port+i))
+			p.node.launch()
+			probes, c.nodes = append(probes, p), append(c.nodes, p.node)
+		}
+		c.settle()
+		for _, p := range probes {
+			p.play("cluster.txt")
+		}
+		c.nodes[2].command("", "sql", "-d", "shop", "-c", "INSERT INTO t VALUES (9, 9)")
+		c.agree()
+	})
 }
 
-// unpackRelease unpacks some parts of the stored state into a new directory.
-func unpackRelease(t *testing.T, parts ...string) string {
+// unpack unpacks some parts of the stored state into a new directory.
+func (r release) unpack(t *testing.T, parts ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	unpack(t, filepath.Join(releaseDir, "state.tar.zst"), dir, parts...)
+	unpack(t, r.file("state.tar.zst"), dir, parts...)
 	return dir
 }
 
 // newProbe prepares a node on a data directory below dir. It sends no mail out.
-func newProbe(t *testing.T, dir, data string, listen ...string) *probe {
+func (r release) newProbe(t *testing.T, dir, data string, listen ...string) *probe {
 	t.Helper()
-	offset, clock := time.Until(releaseTime), filepath.Join(t.TempDir(), "clock")
+	offset, clock := time.Until(r.stored), filepath.Join(t.TempDir(), "clock")
 	if err := os.WriteFile(clock, []byte(offset.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -140,9 +185,9 @@ func newProbe(t *testing.T, dir, data string, listen ...string) *probe {
 	for name := range strings.FieldsSeq("smtp submission submissions imap imaps http https sql") {
 		n.listen[name] = free(t)
 	}
-	n.flags = []string{"--queue-connections", "0",
-		"--listen", strings.Join(append(listen, n.listenFlag()), ",")}
+	n.flags = append([]string{"--queue-connections", "0",
+		"--listen", strings.Join(append(listen, n.listenFlag()), ",")}, r.flags...)
 	t.Cleanup(n.stop)
-	return &probe{t: t, node: n, offset: offset,
-		vars: map[string]string{"work": dir, "release": releaseDir}}
+	return &probe{t: t, release: r, node: n, offset: offset,
+		vars: map[string]string{"work": dir, "release": r.file(""), "inputs": r.file("../inputs")}}
 }

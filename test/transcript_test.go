@@ -2,7 +2,6 @@ package test
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +19,7 @@ func (e exchange) isComment() bool { return e.request == "" || e.request[0] == '
 
 func (p *probe) readTranscript(name string) (all []exchange) {
 	p.t.Helper()
-	text, err := os.ReadFile(filepath.Join(releaseDir, name))
+	text, err := os.ReadFile(p.release.file(name))
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -64,7 +63,7 @@ func (p *probe) record(name string) {
 		}
 		text.WriteString(strings.Join(append([]string{e.request}, e.facts...), "\n\t") + "\n")
 	}
-	err := os.WriteFile(filepath.Join(releaseDir, name), []byte(text.String()), 0o644)
+	err := os.WriteFile(p.release.file(name), []byte(text.String()), 0o644)
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -1,34 +1,52 @@
 package test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
-)
 
-// upgradeFrom is the commit whose nodes are upgraded: the last one of feature
-// level 4. Where history does not reach back to it, it is the commit before
-// this one.
-const upgradeFrom = "8e84b96"
+	"trivet/internal/need"
+)
 
 // newestLevel is storage.Level.
 const newestLevel = 7
 
-// TestUpgrade runs nodes of the last release beside nodes of this one. TRIVET_OLD_BINARY names that
-// release's binary; without it one is built from the history.
+// TestUpgrade runs nodes of each release beside nodes of this one. It builds the releases from the
+// Git history, or the commit in TRIVET_UPGRADE_FROM; TRIVET_OLD_BINARY names a binary instead.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	old := os.Getenv("TRIVET_OLD_BINARY")
-	if old == "" {
-		old = buildEarlier(t)
+	if old := os.Getenv("TRIVET_OLD_BINARY"); old != "" {
+		upgradeFrom(t, old)
+		return
 	}
+	commits := strings.Fields(os.Getenv("TRIVET_UPGRADE_FROM"))
+	if len(commits) == 0 {
+		for _, r := range releases {
+			commits = append(commits, r.commit)
+		}
+	}
+	for _, commit := range commits {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, buildEarlier(t, commit))
+		})
+	}
+}
+
+func upgradeFrom(t *testing.T, old string) {
 	t.Run("mixed", func(t *testing.T) { mixedCluster(t, old) })
 	t.Run("rolling", func(t *testing.T) { rollingUpgrade(t, old) })
+	t.Run("truncated log", func(t *testing.T) {
+		c := startCluster(t, 3, clusterOptions{binary: old}, "ann")
+		n, mails := c.divergeLeader()
+		n.start()
+		c.checkTruncated(n, mails, "")
+	})
 }
 
 // mixedCluster has a new node join two old ones. Under a leader of either release every node
@@ -140,38 +158,23 @@ func rollingUpgrade(t *testing.T, old string) {
 	}
 }
 
-// buildEarlier builds the binary of an earlier commit, or skips the test.
-func buildEarlier(t *testing.T) string {
+// buildEarlier builds the binary of an earlier commit.
+func buildEarlier(t *testing.T, commit string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("builds another binary")
-	}
-	from := ""
-	for _, commit := range []string{os.Getenv("TRIVET_UPGRADE_FROM"), upgradeFrom, "HEAD~1"} {
-		if commit != "" && exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() == nil {
-			from = commit
-			break
-		}
-	}
-	if from == "" {
-		t.Skip("there is no earlier commit here: no git, no repository, or a shallow clone")
+	need.FullRun(t)
+	if exec.Command(need.Program(t, "git"), "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		need.Missing(t, "the Git history", "git fetch --unshallow")
 	}
 	dir := t.TempDir()
-	archive := exec.Command("sh", "-c", `git -C "$(git rev-parse --show-toplevel)" archive --format=tar "$0" | tar -x -C "$1"`, from, dir)
-	if out, err := archive.CombinedOutput(); err != nil {
-		t.Fatalf("git archive %s: %v %s", from, err, out)
+	if err := run("earlier/checkout", commit, dir); err != nil {
+		t.Fatal(err)
 	}
 	binary := filepath.Join(dir, "earlier-trivet")
 	build := exec.Command("go", "build", "-o", binary, "./cmd/trivet")
 	build.Dir = dir
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath", "PWD="+dir)
-	out, err := build.CombinedOutput()
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Skip("there is no go here")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v %s", commit, err, out)
 	}
-	if err != nil {
-		t.Fatalf("build %s: %v %s", from, err, out)
-	}
-	t.Logf("from %s", from)
 	return binary
 }
