@@ -16,16 +16,19 @@ TOOL := GOGC=400 GOMEMLIMIT=3GiB $(GO)
 # Tests keep their files in memory if 8 GB are free there: every node begins by writing 64 MB. The
 # tests of durability bring their own disk.
 SCRATCH ?= $(shell findmnt -bnf -o AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e9 && !/noexec/ {print "/dev/shm"}')
-TEST    := $(if $(SCRATCH),TMPDIR=$(SCRATCH)) $(GO) test -vet=off
-# System tests wait about half of their time, so two run on each core.
+TEST    := $(if $(SCRATCH),TMPDIR=$(SCRATCH)) $(GO) test -json -vet=off
+# ALLOWED_SKIPS names a file of the only tests that may be skipped, as in CI.
+REPORT  := $(GO) run ./internal/testreport $(if $(ALLOWED_SKIPS),-allow $(ALLOWED_SKIPS)) $(MAKE) --no-print-directory
+# Tests wait about half of their time, so two run on each core.
 JOBS    ?= $(shell echo $$((2 * $$(nproc))))
 
-.PHONY: help build install run test unit system lint nemesis powercut queue big bench dex \
+.PHONY: help build install run check test unit system vet lint nemesis powercut queue big bench dex \
 	benchimap benchdav davclients benchsql sqllogic sqltools eval-spam eval-signs prior fuzz doc \
-	clean package test-package scale benchapps wpt hono benchsites h2spec
+	clean package test-package scale benchapps wpt hono benchsites h2spec \
+	short-json unit-json system-json package-json
 
 help: ## say what there is
-	@grep -hE '^[a-z-]+:.*##' Makefile | sed -E 's/:[^#]*## /\t/' | expand -t 14
+	@grep -hE '^[a-z0-9-]+:.*##' Makefile | sed -E 's/:[^#]*## /\t/' | expand -t 14
 
 build: ## build bin/trivet
 	$(TOOL) build -ldflags '$(LDFLAGS)' -o bin/trivet ./cmd/trivet
@@ -45,16 +48,28 @@ package: ## make archives, .deb, .rpm and an OCI image for amd64 and arm64 in bi
 test-package: ## install each package into an empty root and use it; needs root and what .ci/run names
 	$(TOOL) -C packaging vet
 	staticcheck=$$($(GO) tool -n staticcheck) && cd packaging && $$staticcheck
-	$(TOOL) -C packaging test -vet=off -count=1 -timeout 30m
+	@$(REPORT) package-json
 
 run: build ## build it and run a throw-away appliance with sample mail
 	bin/trivet demo
 
-test: lint unit system ## everything that must hold before a change lands
+check: vet ## the everyday loop: gofmt, go vet and the short tests of the packages
+	@$(REPORT) short-json
 
-lint: ## gofmt, go vet and staticcheck
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted"; exit 1; fi
+test: lint ## everything that must hold before a change lands; ends with what was skipped
+	@$(REPORT) unit-json system-json
+
+unit: ## tests of the packages, with the race detector
+	@$(REPORT) unit-json
+
+system: ## tests that start the real binary, in ./test
+	@$(REPORT) system-json
+
+vet: ## gofmt and go vet
+	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted"; exit 1; fi
 	$(TOOL) vet ./...
+
+lint: vet ## gofmt, go vet and staticcheck
 	$(TOOL) tool staticcheck ./...
 
 # SQLite and its libc, which are C turned into Go, go without the race detector: it does not watch
@@ -64,13 +79,21 @@ RACE       := -race -gcflags=modernc.org/...=-race=0 -gcflags=github.com/hashico
 SEQUENTIAL := trivet/format/recur trivet/cmd/trivet/spamcmd trivet/web/mail/pdf trivet/storage/message trivet/spf/dmarc trivet/imap/inflate
 CONCURRENT := $$($(GO) list ./... | grep -vx $(addprefix -e ,trivet/test $(SEQUENTIAL)))
 
-unit: ## tests of the packages, with the race detector
-	$(TEST) $(SEQUENTIAL)
-	CGO_ENABLED=1 $(TOOL) build $(RACE) ./...
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) $(RACE) -timeout 20m $(CONCURRENT)
+# These targets print the events of go test -json, for REPORT. Only the short tests use cached results:
+# Go would keep a skip after the missing program has been installed.
+short-json:
+	$(TEST) -short -p $(JOBS) $(PACKAGES)
 
-system: build ## tests that start the real binary, in ./test
+unit-json:
+	$(TEST) -count=1 $(SEQUENTIAL)
+	CGO_ENABLED=1 $(TOOL) build $(RACE) ./...
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -count=1 $(RACE) -timeout 20m $(CONCURRENT)
+
+system-json: build
 	TRIVET_BINARY=$(CURDIR)/bin/trivet $(TEST) -count=1 -parallel $(JOBS) -timeout 40m ./test
+
+package-json:
+	$(TOOL) -C packaging test -json -vet=off -count=1 -timeout 30m
 
 nemesis: build ## torment three nodes for ten minutes while mail comes in, and again under SQL
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_NEMESIS=10m $(GO) test -count=1 -parallel 1 -timeout 60m -v -run '^(TestNemesis|TestSQLHistory)$$' ./test
@@ -109,40 +132,23 @@ benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED 
 benchapps: build ## measure an application with one query beside workerd, and mail beside queries; needs npm and wrk
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_APP=3s $(GO) test -count=1 -v -run '^TestBench(App|MailBesideQueries)$$' ./test
 
-WPT           ?= bin/wpt
-HONO_EXAMPLES ?= bin/hono-examples
+# copy returns the absolute path in the variable $1, which names the user's copy of $2.
+copy = $(or $(realpath $($1)),$(error set $1 to the path of $2))
 
-wpt: | $(WPT) ## compare the web interfaces of applications with Node's, on web-platform-tests
-	TRIVET_WPT='$(abspath $(WPT))' $(GO) test -count=1 -v -run '^TestWebPlatform$$' ./app
+wpt: ## compare the web interfaces of applications with Node's: WPT=checkout of web-platform-tests
+	TRIVET_WPT='$(call copy,WPT,a checkout of web-platform-tests)' $(GO) test -count=1 -v -run '^TestWebPlatform$$' ./app
 
-hono: build | $(HONO_EXAMPLES) ## run Hono's examples as applications
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_HONO_EXAMPLES='$(abspath $(HONO_EXAMPLES))' $(GO) test -count=1 -v -run '^TestAppHonoExamples$$' ./test
-
-bin/wpt:
-	rm -rf $@.part
-	git clone --depth 1 --filter=blob:none --sparse https://github.com/web-platform-tests/wpt $@.part
-	git -C $@.part sparse-checkout set common resources url encoding fetch/api
-	mv $@.part $@
-
-bin/hono-examples:
-	git clone --depth 1 https://github.com/honojs/examples $@
+hono: build ## run Hono's examples as applications: HONO_EXAMPLES=checkout of honojs/examples
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_HONO_EXAMPLES='$(call copy,HONO_EXAMPLES,a checkout of honojs/examples)' $(GO) test -count=1 -v -run '^TestAppHonoExamples$$' ./test
 
 benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=requests or mail
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SITES=3 $(GO) test -count=1 -v -run '^TestBenchSites$$/$(ONLY)' ./test
 
-DEX ?= bin/dex
+dex: build ## log in through dex: DEX=its binary
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DEX='$(call copy,DEX,the binary of dex)' $(GO) test -count=1 -v -run '^TestSSOWithDex$$' ./test
 
-dex: build | $(DEX) ## log in through dex, which takes two minutes to build
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DEX='$(abspath $(DEX))' $(GO) test -count=1 -v -run '^TestSSOWithDex$$' ./test
-
-bin/dex:
-	test -d $@-source || git clone --filter=blob:none https://github.com/dexidp/dex $@-source
-	git -C $@-source checkout -q ab64ed778070e983cbb10cfc07ea4bb397d14312
-	$(GO) -C $@-source build -o ../dex ./cmd/dex
-
-h2spec: build ## run the conformance suite of HTTP/2
-	GOBIN=$(CURDIR)/bin $(GO) install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_H2SPEC=$(CURDIR)/bin/h2spec $(GO) test -count=1 -v -run '^TestSiteH2spec$$' ./test
+h2spec: build ## run the conformance suite of HTTP/2: H2SPEC=its binary
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_H2SPEC='$(call copy,H2SPEC,the binary of h2spec)' $(GO) test -count=1 -v -run '^TestSiteH2spec$$' ./test
 
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(GO) test -count=1 -parallel 1 -timeout 120m -v -run '^(TestSQLLogic|TestRandomSQL)$$' ./test

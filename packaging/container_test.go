@@ -48,7 +48,7 @@ const bootScript = `
 func boot(t *testing.T, flags ...string) *container {
 	t.Helper()
 	if _, err := exec.LookPath("systemd-nspawn"); err != nil {
-		t.Skip(err)
+		t.Skip("needs systemd-nspawn: apt-get install systemd-container")
 	}
 	cmd := exec.Command("unshare", append([]string{"--mount", "--cgroup", "--pid",
 		"--kill-child", "--mount-proc", "sh", "-ec", bootScript, "boot"}, flags...)...)
@@ -80,11 +80,12 @@ func boot(t *testing.T, flags ...string) *container {
 func newCgroup(t *testing.T) *os.File {
 	root, err := exec.Command("findmnt", "-nfo", "TARGET", "-t", "cgroup2").Output()
 	if err != nil {
-		t.Skip("needs control groups of version 2")
+		t.Skip("needs control groups of version 2: mount cgroup2")
 	}
 	dir, err := os.MkdirTemp(strings.TrimSpace(string(root)), "trivet-test-")
 	if err != nil {
-		t.Skip("needs the right to make control groups: ", err)
+		t.Log(err)
+		t.Skip("needs to create control groups: run the tests as root")
 	}
 	group, err := os.Open(dir)
 	if err != nil {

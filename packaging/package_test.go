@@ -70,7 +70,7 @@ func TestPackages(t *testing.T) {
 			t.Run(kind+"-"+arch, func(t *testing.T) {
 				t.Parallel()
 				if exec.Command("unshare", "--net", "--pid", "--fork", "true").Run() != nil {
-					t.Skip("needs the right to make namespaces")
+					t.Skip("needs to create namespaces: run the tests as root")
 				}
 				begin := fmt.Sprintf("mkdir root; cd root; ROOT=$PWD OUT=%s ARCH=%s MACHINE=%s\n",
 					out, arch, machine)

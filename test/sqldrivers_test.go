@@ -5,29 +5,43 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"trivet/internal/need"
 )
 
+// driverSetup returns an environment variable and the command of a driver's test program, or skips
+// the test.
+type driverSetup func(*testing.T) (env string, command []string)
+
 // TestSQLDrivers runs a program with each driver: prepared statements, types in
 // text and in binary, transactions, errors by their SQLSTATE, COPY, cancelling and
 // what drivers ask of the catalogue. psql and pgx are in package pgwire.
 func TestSQLDrivers(t *testing.T) {
 	t.Parallel()
-	drivers := []struct {
-		name    string
-		debian  string   // the packages that provide it
-		present []string // succeeds if the driver is there
-		run     []string
-		env     string
-	}{
-		{"node-postgres", "node-pg", []string{"node", "-e", "require('pg')"}, []string{"node", "testdata/sqldrivers/pg.js"}, "NODE_PATH=/usr/share/nodejs:" + os.Getenv("NODE_PATH")},
-		{"psycopg2", "python3-psycopg2", []string{"/usr/bin/python3", "-c", "import psycopg2"}, []string{"/usr/bin/python3", "testdata/sqldrivers/psycopg2_test.py"}, ""},
-		{"psycopg3", "python3-psycopg", []string{"/usr/bin/python3", "-c", "import psycopg"}, []string{"/usr/bin/python3", "testdata/sqldrivers/psycopg3_test.py"}, ""},
-		{"JDBC", "libpostgresql-jdbc-java default-jdk-headless", []string{"sh", "-c", "test -f /usr/share/java/postgresql.jar && java --list-modules | grep -q jdk.compiler"},
-			[]string{"java", "-cp", "/usr/share/java/postgresql.jar", "testdata/sqldrivers/Jdbc.java"}, ""},
+	python := func(module, script string) driverSetup {
+		return func(t *testing.T) (string, []string) {
+			need.PythonModules(t, module)
+			return "", []string{need.DebianPython, "testdata/sqldrivers/" + script}
+		}
+	}
+	drivers := map[string]driverSetup{
+		"node-postgres": func(t *testing.T) (string, []string) {
+			modules := filepath.Join(npmPackage(t, "pg@8.23.1"), "node_modules")
+			return "NODE_PATH=" + modules, []string{"node", "testdata/sqldrivers/pg.js"}
+		},
+		"psycopg2": python("psycopg2", "psycopg2_test.py"),
+		"psycopg3": python("psycopg", "psycopg3_test.py"),
+		"JDBC": func(t *testing.T) (string, []string) {
+			const jar = "/usr/share/java/postgresql.jar"
+			need.Program(t, "javac")
+			if _, err := os.Stat(jar); err != nil {
+				need.Package(t, "the JDBC driver", "libpostgresql-jdbc-java")
+			}
+			return "", []string{"java", "-cp", jar, "testdata/sqldrivers/Jdbc.java"}
+		},
 	}
 	c := startCluster(t, 1, clusterOptions{more: []string{"sql"}})
 	c.createDatabase("shop")
@@ -35,13 +49,10 @@ func TestSQLDrivers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, d := range drivers {
-		t.Run(d.name, func(t *testing.T) {
-			if out, err := driver(d.env, d.present...); err != nil {
-				t.Logf("%v %.200s", err, out)
-				need.Package(t, d.name, d.debian)
-			}
-			out, err := driver(d.env, append(d.run, host, port, "admin@"+domain, password, "shop")...)
+	for name, setUp := range drivers {
+		t.Run(name, func(t *testing.T) {
+			env, command := setUp(t)
+			out, err := driver(env, append(command, host, port, "admin@"+domain, password, "shop")...)
 			if err != nil || strings.TrimSpace(out) != "ok" {
 				t.Errorf("%v\n%s", err, out)
 			}

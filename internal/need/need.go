@@ -22,6 +22,7 @@ var debianPackages = map[string]string{
 	"getmail":               "getmail6",
 	"h2load":                "nghttp2-client",
 	"ip":                    "iproute2",
+	"javac":                 "default-jdk-headless",
 	"mbsync":                "isync",
 	"mkfs.ext4":             "e2fsprogs",
 	"named-checkzone":       "bind9-utils",
