@@ -244,6 +244,9 @@ func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error
 			Hint: "see 'trivet settings export' for what there is",
 		}
 	}
+	if err := keys.checkNames(); err != nil {
+		return nil, &storage.Error{Op: "apply settings", Kind: storage.KindInvalid, Err: err}
+	}
 	now, err := a.settingsNow(ctx)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 
@@ -25,6 +26,24 @@ func (wanted *settingsText) complete(now settingsText, text given) {
 	wanted.Spam = merge(wanted.Spam, now.Spam, text.section("spam"), settingsSpam{})
 	wanted.Databases = merge(wanted.Databases, now.Databases, text.section("database"),
 		settingsDatabase{})
+}
+
+// checkNames refuses two spellings of one address or domain, of which only one would count.
+func (g given) checkNames() error {
+	written := map[[2]string]string{}
+	for section, tables := range sorted(g) {
+		for name := range sorted(tables) {
+			key := [2]string{strings.ToLower(section), name}
+			if key[0] != "database" {
+				key[1] = storedName(name)
+			}
+			if other, taken := written[key]; taken {
+				return fmt.Errorf("%s %q and %q are the same; keep one of them", key[0], other, name)
+			}
+			written[key] = name
+		}
+	}
+	return nil
 }
 
 // section returns the pairs of a table's name and a key. Keys have no case, as for the decoder.
