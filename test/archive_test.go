@@ -183,10 +183,11 @@ func TestErasureLeavesNoByte(t *testing.T) {
 	for _, member := range c.nodes {
 		m := peopleNode{member}
 		m.until("erasure list", `"stage":"nodes"`)
-		wayBack := filepath.Join(m.data, "upgrade-1", "state")
-		m.must(os.MkdirAll(wayBack, 0o700))
-		m.refuses("erasure scrub", "a copy of the state")
-		m.must(os.Remove(wayBack))
+		for _, left := range []string{"upgrade-1/state", "upgrade-1/trial", "local/restore"} {
+			m.must(os.MkdirAll(filepath.Join(m.data, left), 0o700))
+			m.refuses("erasure scrub", "a copy of the state")
+			m.must(os.Remove(filepath.Join(m.data, left)))
+		}
 		m.run("erasure scrub")
 		m.has(m.holding(os.DirFS(m.data), traces...), "!<")
 	}

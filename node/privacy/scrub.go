@@ -103,9 +103,11 @@ func (s *Service) scrub(ctx context.Context, _ control.Nothing) ([]Status, error
 // checkScrubbable refuses a scrub that would leave a copy behind, or take the room of new mail.
 func (s *Service) checkScrubbable() error {
 	dir := os.DirFS(string(s.Dir))
-	if left, _ := fs.Glob(dir, "upgrade-*/state"); len(left) > 0 {
-		return control.Invalid("scrub", "an upgrade has left a copy of the state in %s; "+
-			"delete it first", s.Dir.Path(left[0]))
+	for _, pattern := range []string{"upgrade-*/state", "upgrade-*/trial", "local/restore"} {
+		if left, _ := fs.Glob(dir, pattern); len(left) > 0 {
+			return control.Invalid("scrub", "an upgrade or a restore has a copy of the state in %s; "+
+				"wait for its end, or delete what it has left", s.Dir.Path(left[0]))
+		}
 	}
 	var largest config.Size
 	packs, _ := fs.Glob(dir, "state/packs/*.db")
