@@ -98,14 +98,9 @@ func (c *Contents) piece(p piece) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data := stored
-	if p.Stored != p.Size {
-		if data, err = c.r.codec.decoder.DecodeAll(stored, make([]byte, 0, p.Size)); err != nil {
-			return nil, err
-		}
-	}
-	if sha256.Sum256(data) != p.Sum {
-		return nil, fmt.Errorf("a piece in %s is damaged", c.index.Blobs[p.Blob].Sum.object())
+	data, err := c.r.decodePiece(c.index, p, stored)
+	if err != nil {
+		return nil, err
 	}
 	if o.left--; o.left == 0 {
 		return data, o.close()
@@ -121,11 +116,7 @@ func (c *Contents) stored(o *opened, p piece) ([]byte, error) {
 		}
 	}
 	if o.file == nil { // it is used once
-		end := int64(p.Offset) + int64(p.Stored)
-		if end > int64(len(o.data)) {
-			return nil, errors.New("the index does not fit")
-		}
-		return o.data[p.Offset:end], nil
+		return p.within(o.data)
 	}
 	data := make([]byte, p.Stored)
 	_, err := o.file.ReadAt(data, int64(p.Offset))
@@ -134,10 +125,7 @@ func (c *Contents) stored(o *opened, p piece) ([]byte, error) {
 
 // load gets a blob from the store.
 func (c *Contents) load(o *opened, name sum) error {
-	data, err := getChecked(c.ctx, c.r.store, name, maxBlobObject)
-	if err == nil && len(c.index.Keys) > 0 {
-		data, err = c.r.keys.open(data)
-	}
+	data, err := c.r.readBlob(c.ctx, c.index, name)
 	if err != nil {
 		return err
 	}
@@ -153,4 +141,37 @@ func (c *Contents) load(o *opened, name sum) error {
 	}
 	_, err = o.file.Write(data)
 	return err
+}
+
+// readBlob gets a blob from the store, and decrypts it.
+func (r *Repository) readBlob(ctx context.Context, x *index, name sum) ([]byte, error) {
+	data, err := getChecked(ctx, r.store, name, maxBlobObject)
+	if err == nil && len(x.Keys) > 0 {
+		data, err = r.keys.open(data)
+	}
+	return data, err
+}
+
+var errMisfit = errors.New("the index does not fit")
+
+// within returns the stored bytes of the piece in its blob.
+func (p piece) within(blob []byte) ([]byte, error) {
+	end := int64(p.Offset) + int64(p.Stored)
+	if end > int64(len(blob)) {
+		return nil, errMisfit
+	}
+	return blob[p.Offset:end], nil
+}
+
+// decodePiece decompresses the stored bytes of a piece, and checks them against its hash.
+func (r *Repository) decodePiece(x *index, p piece, data []byte) (_ []byte, err error) {
+	if p.Stored != p.Size {
+		if data, err = r.codec.decoder.DecodeAll(data, make([]byte, 0, p.Size)); err != nil {
+			return nil, err
+		}
+	}
+	if sha256.Sum256(data) != p.Sum {
+		return nil, fmt.Errorf("a piece in %s is damaged", x.Blobs[p.Blob].Sum.object())
+	}
+	return data, nil
 }

@@ -36,7 +36,7 @@ func (r *Repository) List(ctx context.Context) (backups []Backup, problems []err
 		}
 		b, err := decodeBackup(data)
 		if err != nil {
-			problems = append(problems, fmt.Errorf("%s is damaged: %w", o.Name, err))
+			problems = append(problems, &damagedBackup{o.Name, err})
 			return nil
 		}
 		backups = append(backups, b)
@@ -44,6 +44,30 @@ func (r *Repository) List(ctx context.Context) (backups []Backup, problems []err
 	})
 	slices.SortFunc(backups, func(a, b Backup) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.ID, b.ID)) })
 	return backups, problems, err
+}
+
+// damagedBackup is a backup whose own object cannot be read.
+type damagedBackup struct {
+	name string
+	err  error
+}
+
+func (d *damagedBackup) Error() string { return fmt.Sprintf("%s is damaged: %v", d.name, d.err) }
+func (d *damagedBackup) Unwrap() error { return d.err }
+
+// idTime is how an ID begins, in UTC.
+const idTime = "20060102-150405-"
+
+// unlessPassingOver returns b, unless a damaged backup is newer and not after until (zero: any time): that one was asked for.
+func unlessPassingOver(b Backup, problems []error, until time.Time) (Backup, error) {
+	for _, problem := range problems {
+		id := strings.TrimPrefix(problem.(*damagedBackup).name, backupPrefix)
+		made, err := time.Parse(idTime, id[:min(len(id), len(idTime))])
+		if err == nil && id > b.ID && (until.IsZero() || !made.After(until)) {
+			return Backup{}, fmt.Errorf("%w; the last backup before it is %s: ask for that by its ID", problem, b.ID)
+		}
+	}
+	return b, nil
 }
 
 // ErrNone is a store without the backup that was asked for.
@@ -60,7 +84,7 @@ func (r *Repository) Find(ctx context.Context, which string) (Backup, error) {
 		return Backup{}, errors.Join(append(problems, fmt.Errorf("%w in %s", ErrNone, r.store))...)
 	}
 	if which == "" {
-		return backups[len(backups)-1], nil
+		return unlessPassingOver(backups[len(backups)-1], problems, time.Time{})
 	}
 	if i := slices.IndexFunc(backups, func(b Backup) bool { return b.ID == which }); i >= 0 {
 		return backups[i], nil
@@ -71,7 +95,7 @@ func (r *Repository) Find(ctx context.Context, which string) (Backup, error) {
 	}
 	for _, b := range slices.Backward(backups) {
 		if !b.Time.After(until) {
-			return b, nil
+			return unlessPassingOver(b, problems, until)
 		}
 	}
 	return Backup{}, fmt.Errorf("%w: the oldest in %s is of %s", ErrNone, r.store, backups[0].Time.Format(time.RFC3339))

@@ -83,7 +83,7 @@ func (r *Repository) Begin(ctx context.Context, p Plan) (*Writer, error) {
 	var random [3]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
 	began := r.now().UTC()
-	w := &Writer{r: r, cluster: p.Cluster, caller: ctx, began: began, id: began.Format("20060102-150405-") + hex.EncodeToString(random[:]), paced: pace{rate: p.Rate},
+	w := &Writer{r: r, cluster: p.Cluster, caller: ctx, began: began, id: began.Format(idTime) + hex.EncodeToString(random[:]), paced: pace{rate: p.Rate},
 		index: &index{}, lineage: p.Lineage, there: map[string]int64{}, base: map[string]part{}, known: map[sum]piece{}, progress: p.Progress, noted: time.Now()}
 	if w.progress == nil {
 		w.progress = func(Progress) {}

@@ -10,18 +10,19 @@ import (
 // onlyCommands are operations that the administration does not ask for, and what it has in their
 // place.
 var onlyCommands = map[string]string{
-	"account.show":    "the page of the account",
-	"archive.search":  "auditors have a page of their own",
-	"backup.about":    "the cluster makes the backups: backup.order",
-	"backup.note":     "the same",
-	"cluster.skip":    "for the day on which no page can change anything",
-	"imap.submitter":  "for servers of submission, which are set up by commands",
-	"imap.submitters": "the same",
-	"queue.show":      "the queue, and the trace of a message",
-	"sql.limits.show": "the console imports within the node",
-	"spam.check":      "check.message",
-	"spam.key":        "the node looks at what is taught: spam.teach",
-	"spam.learn":      "the same",
+	"account.show":      "the page of the account",
+	"archive.search":    "auditors have a page of their own",
+	"backup.about":      "the cluster makes the backups: backup.order",
+	"backup.note":       "the same",
+	"cluster.skip":      "for the day on which no page can change anything",
+	"disk.reserve.show": "for commands that write files beside the node",
+	"imap.submitter":    "for servers of submission, which are set up by commands",
+	"imap.submitters":   "the same",
+	"queue.show":        "the queue, and the trace of a message",
+	"sql.limits.show":   "the console imports within the node",
+	"spam.check":        "check.message",
+	"spam.key":          "the node looks at what is taught: spam.teach",
+	"spam.learn":        "the same",
 }
 
 // TestNobodyNeedsAShell: whatever a command can ask of a running node, a page of the administration

@@ -69,6 +69,9 @@ func (n *Node) operations() map[string]control.Operation {
 			) ([]admin.Sample, error) {
 				return n.metrics.Activity(n.Now()), nil
 			}),
+			"disk.reserve.show": control.Op(func(context.Context, control.Nothing) (int64, error) {
+				return int64(n.Settings.DiskReserve), nil
+			}),
 		},
 		n.cluster.Operations(),
 		n.integrity.Operations(),

@@ -121,6 +121,10 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err := finishRecovery(ctx, o.Dir, o.Settings, o.Log); err != nil {
 		return nil, err
 	}
+	if err := recoverCopy(ctx, o.Dir, o.Settings, o.Log); err != nil {
+		return nil, err
+	}
+	stamp(o.Dir, o.Log)
 	if err := o.Dir.CheckListens(o.Settings.Listen); err != nil {
 		return nil, err
 	}
@@ -136,7 +140,11 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if n, err = assemble(o, open); err != nil {
 		return nil, err
 	}
-	n.unlock, n.resumed = unlock, len(o.Inherited) > 0
+	n.resumed = len(o.Inherited) > 0
+	n.unlock = func() {
+		stamp(o.Dir, o.Log)
+		unlock()
+	}
 	return n, nil
 }
 

@@ -34,18 +34,11 @@ type Recovered struct {
 
 // Recover makes the node the only one.
 func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
-	if err := dir.CheckSetUp(); err != nil {
-		return r, err
-	}
-	unlock, err := dir.Lock()
+	s, unlock, err := lockStopped(dir)
 	if err != nil {
 		return r, err
 	}
 	defer unlock()
-	s := config.Default()
-	if err := s.ReadFile(dir.SettingsFile()); err != nil {
-		return r, err
-	}
 	again := dir.Has(recoveringFile) // one was cut short
 	if !again {
 		if err := beginRecovery(dir); err != nil {
@@ -60,6 +53,22 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 		return r, err
 	}
 	return endRecovery(ctx, dir, s, log)
+}
+
+// lockStopped locks the directory of a node that does not run, and reads its settings.
+func lockStopped(dir datadir.Dir) (s config.Settings, unlock func(), err error) {
+	if err := dir.CheckSetUp(); err != nil {
+		return s, nil, err
+	}
+	if unlock, err = dir.Lock(); err != nil {
+		return s, nil, err
+	}
+	s = config.Default()
+	if err := s.ReadFile(dir.SettingsFile()); err != nil {
+		unlock()
+		return s, nil, err
+	}
+	return s, unlock, nil
 }
 
 // beginRecovery writes down that nobody is to be served before endRecovery has come to its end.
@@ -98,6 +107,9 @@ func endRecovery(
 		return r, err
 	}
 	if err := raft.Leap(replica.RaftConfig(d, s, log, nil), durable); err != nil {
+		return r, err
+	}
+	if err := d.Stamp(); err != nil { // a copy is safe now
 		return r, err
 	}
 	return r, forgetRecovery(d)

@@ -115,6 +115,7 @@ func (n *node) copyFor(t *testing.T) *node {
 	if err := run("cp", "-a", n.data, c.data); err != nil {
 		t.Fatal(err)
 	}
+	c.hideCopy()
 	c.flags = []string{"--listen", c.listenFlag()}
 	t.Cleanup(c.stop)
 	return c

@@ -175,6 +175,8 @@ var arrows = map[string][]string{
 	"internal/pipenet":    {},
 	"internal/postgres":   {"internal/await", "internal/need"},
 	"internal/pemtext":    {},
+	"internal/owner":      {},
+	"internal/reserve":    {},
 	"internal/testreport": {},
 	// whole-system tests: they start the binary; of its inside they know the names of the
 	// failpoints

@@ -16,6 +16,7 @@ import (
 	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
+	"trivet/node/transfer"
 	"trivet/paging"
 )
 
@@ -98,6 +99,7 @@ func (c backupCommands) backUp(
 		Repository: repository,
 		Keys:       keys,
 		Rate:       int64(o.rate),
+		Disk:       transfer.Reserve(ctx, c.Dir),
 		Progress: func(p backup.Progress, of int64) {
 			bar.Reach("backing up, MiB", int(p.Read>>20), int(of>>20))
 		},
@@ -213,6 +215,7 @@ func (c backupCommands) verifyBackups(
 	if err != nil {
 		return found, err
 	}
+	c.warnIncomplete(backups...)
 	bar := cli.NewProgressBar(c.Err, quiet || c.JSON)
 	defer bar.End()
 	found, err = repository.Check(ctx, backups, func(done, of int64) {

@@ -20,15 +20,20 @@ func (c clusterCommands) recoverCommand() *cobra.Command {
 		"Make this stopped node a cluster of its own, when a majority is lost for good", 0, 0, nil)
 	sure := cmd.Flags().Bool(recoveryFlag, false,
 		"confirm that no other node will ever run again with the data it has")
+	snapshot := cmd.Flags().Bool("after-snapshot", false,
+		"a single node was put back to a snapshot: never reuse the UIDs that clients saw since")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if !*sure {
+		recovery := node.Recover
+		if !*sure && *snapshot {
+			recovery = node.RecoverSnapshot
+		} else if !*sure {
 			return cli.UsageOf(cmd,
 				fmt.Errorf("this makes the node a cluster of its own: what only the others had "+
 					"is lost, and mail is lost or doubled "+
 					"if any of them runs again with the data it has; if that is what you want, "+
 					"add --%s", recoveryFlag))
 		}
-		r, err := node.Recover(cmd.Context(), c.Dir)
+		r, err := recovery(cmd.Context(), c.Dir)
 		if err != nil {
 			return err
 		}
@@ -45,7 +50,7 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 		return
 	}
 	fmt.Fprintf(w,
-		"\nThe lost nodes may have sent mail to %d remote recipients already, so it is held:\n\n",
+		"\nMail to %d remote recipients may have been sent already, so it is held:\n\n",
 		r.Held)
 	flowcmd.QueueTable(w, time.Now(), r.First)
 	if more := r.Held - len(r.First); more > 0 {

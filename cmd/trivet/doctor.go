@@ -29,7 +29,7 @@ func (c nodeCommands) doctorCommand() *cobra.Command {
 		}
 		findings := []health.Result{}
 		if err := c.Ask(cmd.Context(), "doctor", in, &findings); err != nil {
-			return err
+			return c.explainStopped(err)
 		}
 		return c.PrintFindings(findings)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -224,6 +225,7 @@ func (c mailboxCommands) importMboxCommand() *cobra.Command {
 		func(cmd *cobra.Command, root string) (migrate.Source, error) {
 			const maxUnpacked = 64 << 30 // bytes
 			files := migrate.Mbox{Root: root, Largest: migrate.MaxMessage}
-			return files.Open(cmd.Context(), "", maxUnpacked)
+			room := transfer.Reserve(cmd.Context(), c.Dir).Room(os.TempDir())
+			return files.Open(cmd.Context(), "", min(room, maxUnpacked))
 		})
 }

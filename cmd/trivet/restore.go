@@ -13,6 +13,7 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/reserve"
 	"trivet/node"
 	"trivet/node/backups"
 	"trivet/node/config"
@@ -73,7 +74,13 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 			part.Progress = restoreBar{cli.NewProgressBar(c.Err, *quiet || c.JSON)}
 			return keyHint(c.restorePart(cmd.Context(), part))
 		}
-		r, err := c.restore(cmd.Context(), repository, *at, flags, *quiet)
+		// A rehearsal must not take the space of the node that serves.
+		disk := transfer.Reserve(cmd.Context(), defaultDir())
+		var r restored
+		err = disk.Guard(cmd.Context(), string(c.Dir), func(ctx context.Context) (err error) {
+			r, err = c.restore(ctx, repository, *at, flags, *quiet, disk)
+			return err
+		})
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", c.Dir, keyHint(err))
 		}
@@ -92,11 +99,15 @@ func keyHint(err error) error {
 // restore prepares the folder as setup does: at once, or not at all.
 func (c backupCommands) restore(
 	ctx context.Context, repository *backup.Repository, at string, flags *pflag.FlagSet, quiet bool,
+	disk reserve.Disk,
 ) (r restored, err error) {
 	if r.Backup, err = repository.Find(ctx, at); err != nil {
 		return r, err
 	}
 	c.warnIncomplete(r.Backup)
+	if err := disk.Check(string(c.Dir), r.Backup.Size); err != nil {
+		return r, err
+	}
 	unlock, err := c.Dir.LockEmpty()
 	if err != nil {
 		return r, err
@@ -178,6 +189,7 @@ func (c backupCommands) restorePart(ctx context.Context, part backups.Part) erro
 		if err != nil {
 			return err
 		}
+		fmt.Fprintln(c.Err, "note: grants and tokens are not restored; see 'trivet database grant'")
 		return printCopied(c.Invocation, result)
 	}
 	result, err := part.RestoreAccount(ctx)

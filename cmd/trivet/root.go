@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -43,6 +44,11 @@ func run(ctx context.Context, release func(), args []string, s cli.Streams) int 
 	return cli.ExitStatus(err)
 }
 
+// defaultDir returns the data directory of a command without --data.
+func defaultDir() datadir.Dir {
+	return datadir.Dir(cmp.Or(os.Getenv("TRIVET_DATA"), datadir.Default))
+}
+
 func rootCommand(c *cli.Invocation) *cobra.Command {
 	root := cli.Group("trivet", "The mail of a domain and SQL databases, in one binary")
 	root.SilenceErrors = true
@@ -52,10 +58,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		return cli.UsageOf(cmd, err)
 	})
 	flags := root.PersistentFlags()
-	c.Dir = datadir.Dir(datadir.Default)
-	if env := os.Getenv("TRIVET_DATA"); env != "" {
-		c.Dir = datadir.Dir(env)
-	}
+	c.Dir = defaultDir()
 	flags.StringVar((*string)(&c.Dir), "data", string(c.Dir), "data directory; also TRIVET_DATA")
 	flags.BoolVar(&c.JSON, "json", false, "print JSON")
 	root.Version = currentVersion().String()
@@ -108,6 +111,8 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		root.AddCommand(part.commands...)
 	}
 	root.AddCommand(settingsTopic())
+	nodeCommands{c}.spareReserve(root)
+	nodeCommands{c}.runAsOwner(root)
 	cli.PageLists(root)
 	showExamples(root)
 	root.SetHelpCommandGroupID("Checks")

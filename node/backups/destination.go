@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"trivet/backup"
+	"trivet/internal/owner"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -185,10 +187,17 @@ func remedyFor(where string, err error) Remedy {
 			"sudo systemctl daemon-reload && sudo systemctl restart trivet"}, "\n")}
 	case errors.Is(err, syscall.EROFS):
 		return Remedy{Advice: health.Say("place-readonly")}
+	case errors.Is(err, os.ErrPermission) && exists(filepath.Join(where, "backups")):
+		return Remedy{health.Say("place-make"), owner.Current().ChownCommand(where)}
 	case errors.Is(err, os.ErrPermission), errors.Is(err, os.ErrNotExist):
 		return Remedy{health.Say("place-make"), owned}
 	}
 	return Remedy{}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 func shellQuoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
@@ -214,12 +223,13 @@ func Open(location string, access *backup.Access, keys backup.Keys) (*backup.Rep
 
 // RefusePlain keeps a forgotten --recipient from writing for everybody what was secret before.
 func RefusePlain(ctx context.Context, repository *backup.Repository) error {
-	last, err := repository.Find(ctx, "")
-	if errors.Is(err, backup.ErrNone) || err == nil && len(last.Recipients) == 0 {
-		return nil
-	}
-	if err != nil {
+	all, _, err := repository.List(ctx) // a damaged backup must not prevent the next one
+	if err != nil || len(all) == 0 {
 		return err
+	}
+	last := all[len(all)-1]
+	if len(last.Recipients) == 0 {
+		return nil
 	}
 	return config.Usagef("the backups there are encrypted: give --recipient %s, or --plain",
 		strings.Join(last.Recipients, " --recipient "))

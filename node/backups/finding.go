@@ -47,7 +47,11 @@ func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
 	} else if age > most || status.Last.Backup.Time.IsZero() {
 		f.Status = health.Warn
 	}
+	_, ahead, _ := s.lineage(ctx) // others complain of a state that cannot be read
 	switch {
+	case ahead != "":
+		f.Status, f.Found = health.Fail, health.Say("backup-ahead", ahead)
+		f.Advice = health.Say("backup-ahead-advice")
 	case s.Settings.Demonstrates():
 		return health.Finding{Check: f.Check, Status: health.OK, Found: health.Say("backup-demo")}
 	case !status.Failure.At.IsZero():

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/reserve"
 	"trivet/node/clock"
 	"trivet/storage/search"
 )
@@ -15,7 +16,9 @@ import (
 // Run makes the scheduled backups while this node leads, and does what is ordered. What it does not
 // finish the next leader goes on with.
 func (s *Scheduler) Run(ctx context.Context) {
+	compared := false // the state with its backups
 	clock.Every(ctx, backupPoll, s.AsLeader(0, func(ctx context.Context) {
+		compared = compared || s.noticeRollback(ctx) == nil
 		status, err := s.Status(ctx)
 		switch {
 		case err != nil || status.Next.IsZero():
@@ -112,6 +115,7 @@ func (s *Scheduler) backUp(ctx context.Context) error {
 		Repository: repository,
 		Keys:       keys,
 		Rate:       schedule.Rate,
+		Disk:       reserve.Disk{Dir: string(s.Dir), Bytes: int64(s.Settings.DiskReserve)},
 		Progress:   func(backup.Progress, int64) {},
 		Warn:       func(format string, args ...any) { s.Log.Warn(fmt.Sprintf(format, args...)) },
 		Finished: func(ctx context.Context, b backup.Backup) error {

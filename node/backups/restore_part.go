@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
@@ -45,11 +44,9 @@ type RestoreProgress interface {
 	migrate.Progress
 }
 
-// withState reads the state that was backed up into a folder of its own, hands it to take, and
-// removes it.
-func (p *Part) withState(
-	ctx context.Context, take func(backup.Backup, *storage.Store, datadir.Dir) error,
-) (err error) {
+// withState opens the state that was backed up in a folder of its own, hands it to take, and
+// removes it. It stops before the running node lacks the space for mail.
+func (p *Part) withState(ctx context.Context, take func(context.Context, *excerpt) error) (err error) {
 	b, err := p.Repository.Find(ctx, p.At)
 	if err != nil {
 		return err
@@ -75,18 +72,16 @@ func (p *Part) withState(
 	if err := os.RemoveAll(folder.Path("state")); err != nil { // of one that was interrupted
 		return err
 	}
-	store, err := storage.Open(storage.Config{
-		Dir:    string(folder),
-		Logger: slog.New(slog.DiscardHandler),
+	disk := transfer.Reserve(ctx, p.Dir)
+	return disk.Guard(ctx, disk.Dir, func(ctx context.Context) error {
+		archive, err := p.Repository.Browse(ctx, b)
+		if err != nil {
+			return err
+		}
+		e := &excerpt{backup: b, parts: archive.Parts(), folder: folder, disk: disk,
+			progress: p.Progress}
+		return e.use(func() error { return take(ctx, e) })
 	})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, store.Close()) }()
-	if err := unpack(ctx, p.Repository, b, folder, store, p.Progress); err != nil {
-		return err
-	}
-	return take(b, store, folder)
 }
 
 // RestoredAccount is what came back of an account.
@@ -98,10 +93,15 @@ type RestoredAccount struct {
 // RestoreAccount imports the mailboxes of the account below a mailbox of its own, and adds the
 // events, tasks and cards that it lacks.
 func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err error) {
-	err = p.withState(ctx, func(b backup.Backup, store *storage.Store, _ datadir.Dir) error {
+	err = p.withState(ctx, func(ctx context.Context, e *excerpt) error {
+		b, store := e.backup, e.store
 		account, err := store.AccountByAddress(ctx, p.Account)
 		if err != nil {
 			return fmt.Errorf("in the backup of %s: %w", b.ID, err)
+		}
+		// Bodies are stored compressed, so they take no more than all of them did.
+		if err := e.disk.Check(e.disk.Dir, min(account.UsedBytes, e.packBytes())); err != nil {
+			return err
 		}
 		source := &stateMail{store: store, account: account.ID, name: b.ID + " " + account.Address}
 		in := transfer.MailImport{To: transfer.Account{Address: p.Account}}
@@ -114,28 +114,23 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 	return result, err
 }
 
-func unpack(
-	ctx context.Context, repository *backup.Repository, b backup.Backup, folder datadir.Dir,
-	store *storage.Store, progress RestoreProgress,
-) error {
-	if err := HasRoomFor(folder, b); err != nil {
-		return err
-	}
-	contents, err := repository.Read(ctx, b, string(folder))
-	if err != nil {
-		return err
-	}
-	defer progress.End()
-	return errors.Join(store.Machine().Restore(Metered(contents, progress.Restoring)),
-		contents.Close())
-}
-
 // RestoreDatabase imports the database as a new one.
 func (p *Part) RestoreDatabase(ctx context.Context) (result transfer.Copied, err error) {
-	err = p.withState(ctx, func(_ backup.Backup, store *storage.Store, folder datadir.Dir) error {
-		old, err := store.DatabaseByName(ctx, p.Database)
+	err = p.withState(ctx, func(ctx context.Context, e *excerpt) error {
+		old, err := e.store.DatabaseByName(ctx, p.Database)
+		if storage.KindOf(err) == storage.KindNotFound {
+			return &storage.Error{Op: "find database " + p.Database + " in backup " + e.backup.ID,
+				Kind: storage.KindNotFound, Hint: "choose another backup with --at"}
+		}
 		if err == nil {
-			result, err = p.copyDatabase(ctx, old, folder)
+			err = e.disk.Check(e.disk.Dir, 2*old.Bytes) // the unpacked file, and the new database
+		}
+		path := e.folder.Path("database.sqlite")
+		if err == nil {
+			err = e.unpack("databases/"+strconv.FormatInt(old.ID, 10)+".db", path)
+		}
+		if err == nil {
+			result, err = p.copyDatabase(ctx, old, path)
 		}
 		return err
 	})
@@ -143,7 +138,7 @@ func (p *Part) RestoreDatabase(ctx context.Context) (result transfer.Copied, err
 }
 
 func (p *Part) copyDatabase(
-	ctx context.Context, old storage.Database, folder datadir.Dir,
+	ctx context.Context, old storage.Database, path string,
 ) (transfer.Copied, error) {
 	client, name := control.NewClient(p.Dir), cmp.Or(p.As, old.Name)
 	in := manage.NewDatabase{Name: name, Owner: old.Owner, Quota: old.Quota}
@@ -154,7 +149,6 @@ func (p *Part) copyDatabase(
 	if err != nil {
 		return transfer.Copied{}, err
 	}
-	path := folder.Path(filepath.Join("state", "databases", strconv.FormatInt(old.ID, 10)+".db"))
 	to := transfer.SQLTarget{Database: name, Dir: p.Dir, Notices: io.Discard}
 	result, err := to.ImportFile(ctx, sqlfile.File{Path: path, Format: "sqlite"}, true, p.Progress)
 	if err != nil { // so that its name is free when this is tried again

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/backup"
+	"trivet/internal/reserve"
 	"trivet/storage"
 )
 
@@ -39,11 +40,41 @@ type Job struct {
 	// what is not as it should be, and no reason to give up
 	Warn     func(format string, args ...any)
 	Finished func(context.Context, backup.Backup) error // tells the cluster
+	// Disk is that of the node. A backup into a folder there leaves it the space for mail, and for
+	// Copies more copies of the state.
+	Disk   reserve.Disk
+	Copies int64
 }
 
 // Run makes the backup. One that lacks a database is kept for the sake of all else, but is a
 // failure.
-func (j *Job) Run(ctx context.Context) (backup.Backup, error) {
+func (j *Job) Run(ctx context.Context) (b backup.Backup, err error) {
+	job := *j
+	if backup.Remote(j.Repository.String()) {
+		job.Disk = reserve.Disk{}
+	}
+	err = job.Disk.Guard(ctx, j.Repository.String(), func(ctx context.Context) (err error) {
+		b, err = job.run(ctx)
+		return err
+	})
+	return b, err
+}
+
+// checkRoom refuses the first backup in a folder if the state does not fit there. How much a later
+// one adds is not known in advance.
+func (j *Job) checkRoom(ctx context.Context, size int64) error {
+	refusal := j.Disk.Check(j.Repository.String(), (1+j.Copies)*size)
+	if refusal == nil {
+		return nil
+	}
+	earlier, _, err := j.Repository.List(ctx)
+	if err == nil && len(earlier) == 0 {
+		return refusal
+	}
+	return err
+}
+
+func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	about, err := j.State.about(ctx, stateRequest{Encrypted: len(j.Keys.Recipients()) > 0})
 	if err != nil {
 		return backup.Backup{}, err
@@ -80,6 +111,9 @@ func (j *Job) Run(ctx context.Context) (backup.Backup, error) {
 	}
 	defer state.Close()
 	total += state.size
+	if err := j.checkRoom(ctx, total); err != nil {
+		return backup.Backup{}, err
+	}
 	if err := addState(writer, state, about.Sealed, known); err != nil {
 		return backup.Backup{}, err
 	}

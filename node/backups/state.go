@@ -2,8 +2,6 @@ package backups
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io"
@@ -14,7 +12,6 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -76,14 +73,9 @@ func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, er
 		a.Behind = err.Error()
 	}
 	a.Node, a.Release = s.ID(), s.Version
-	authority, err := s.Store.Setting(ctx, cluster.SettingAuthority)
-	if err != nil {
+	if a.Lineage, _, err = s.lineage(ctx); err != nil {
 		return a, err
 	}
-	// Another authority begins wherever a state goes on without its past: after a restore, after
-	// 'cluster recover'.
-	hash := sha256.Sum256(authority)
-	a.Lineage = hex.EncodeToString(hash[:8])
 	if a.Since, err = s.Store.Erasures.CleanFrom(ctx); err != nil {
 		return a, err
 	}

@@ -93,7 +93,7 @@ var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "a
 	"site.app.report", "site.app.show", "site.settings.show",
 	"spam.check", "spam.choices", "spam.dnsbl.check", "spam.greylist", "spam.kept", "spam.key",
 	"spam.policies", "spam.reputation", "spam.scores", "spam.settings.show", "spam.stats",
-	"spam.signs", "directory.totals", "database.totals",
+	"spam.signs", "directory.totals", "database.totals", "disk.reserve.show",
 	"token.list", "vacation.show", "alert.show"}
 
 // OperatorName is who acts over the control socket.

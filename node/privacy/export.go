@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/reserve"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/node/transfer"
@@ -116,13 +117,17 @@ func (e exporter) addDatabases(ctx context.Context, owner storage.Account) error
 			owned = owned || g.Address == owner.Address && g.Privilege == "own"
 		}
 		if err == nil && owned {
-			err = e.addDatabase(ctx, d.Name)
+			err = e.addDatabase(ctx, d.Name, d.Bytes)
 		}
 	}
 	return err
 }
 
-func (e exporter) addDatabase(ctx context.Context, name string) error {
+func (e exporter) addDatabase(ctx context.Context, name string, size int64) error {
+	disk := reserve.Disk{Dir: string(e.Dir), Bytes: int64(e.Settings.DiskReserve)}
+	if err := disk.Check(disk.Dir, size); err != nil {
+		return err
+	}
 	session, err := e.Store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name,
 		storage.ConsistencyLocal)
 	if err != nil {

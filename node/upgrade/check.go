@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/backup"
+	"trivet/internal/reserve"
 	"trivet/node/backups"
 	"trivet/node/control"
 	"trivet/node/integrity"
@@ -19,10 +20,10 @@ import (
 
 // check has this release and the new one open the same backup, whose id it returns, and compares
 // what they find.
-func (u *Upgrade) check(ctx context.Context, r *Result) (id string, err error) {
+func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id string, err error) {
 	self, err := os.Executable()
 	if err == nil && u.Backup == "" {
-		err = u.copyState(ctx)
+		err = u.copyState(ctx, disk)
 	}
 	if err != nil {
 		return "", err
@@ -43,7 +44,7 @@ func (u *Upgrade) check(ctx context.Context, r *Result) (id string, err error) {
 }
 
 // copyState makes a backup that the node does not count as one.
-func (u *Upgrade) copyState(ctx context.Context) error {
+func (u *Upgrade) copyState(ctx context.Context, disk reserve.Disk) error {
 	u.Backup = filepath.Join(u.Work, "state")
 	u.say("copying the state to %s", u.Backup)
 	repository, err := backups.Open(u.Backup, nil, backup.Keys{})
@@ -54,6 +55,8 @@ func (u *Upgrade) copyState(ctx context.Context) error {
 		State:      backups.ControlState{Client: control.NewClient(u.Dir)},
 		Repository: repository,
 		Progress:   func(backup.Progress, int64) {},
+		Disk:       disk,
+		Copies:     1, // that a release opens
 		Warn:       u.say,
 		Finished:   func(context.Context, backup.Backup) error { return nil },
 	}
@@ -70,13 +73,16 @@ func (u *Upgrade) open(
 	dir := filepath.Join(u.Work, "trial")
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	var restored struct{ Backup backup.Backup }
-	err = ask(ctx, binary, &restored, "restore", u.Backup, "--at="+*id, "--identity="+u.Identity,
+	err = u.ask(ctx, binary, &restored, "restore", u.Backup, "--at="+*id, "--identity="+u.Identity,
 		"--data", dir)
+	if err == nil {
+		err = restored.Backup.Incomplete() // or it would be no way back
+	}
 	if err != nil {
 		return found, err
 	}
 	*id = restored.Backup.ID
-	if err = ask(ctx, binary, &found, "verify", "--data", dir); len(found.Problems) > 0 {
+	if err = u.ask(ctx, binary, &found, "verify", "--data", dir); len(found.Problems) > 0 {
 		err = errors.New(strings.Join(found.Problems, "; "))
 	}
 	return found, err
@@ -101,9 +107,10 @@ func compare(before, after integrity.Verification) (databases int, err error) {
 }
 
 // ask runs a command of a binary and reads its JSON, also that of a failure.
-func ask(ctx context.Context, binary string, into any, args ...string) error {
+func (u *Upgrade) ask(ctx context.Context, binary string, into any, args ...string) error {
 	var said bytes.Buffer
 	cmd := exec.CommandContext(ctx, binary, append(args, "--json")...)
+	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // whose space a restore spares
 	cmd.Stderr = &said
 	out, err := cmd.Output()
 	if malformed := json.Unmarshal(out, into); err == nil {

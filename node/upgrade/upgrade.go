@@ -10,7 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"trivet/internal/owner"
 	"trivet/node/datadir"
+	"trivet/node/transfer"
 )
 
 // Upgrade is what was asked for.
@@ -50,7 +52,7 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	if u.Binary, err = filepath.Abs(u.Binary); err != nil {
 		return r, err
 	}
-	if err := ask(ctx, u.Binary, &r.Release, "version"); err != nil || r.Level == 0 {
+	if err := u.ask(ctx, u.Binary, &r.Release, "version"); err != nil || r.Level == 0 {
 		return r, errors.Join(fmt.Errorf("%s is no later release of Trivet", u.Binary), err)
 	}
 	if !u.CheckOnly {
@@ -61,7 +63,11 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	if u.Work, err = os.MkdirTemp(cmp.Or(u.Work, string(u.Dir)), "upgrade-"); err != nil {
 		return r, fmt.Errorf("%w; name a directory for the copies with --work", err)
 	}
-	id, err := u.check(ctx, &r)
+	id, disk := "", transfer.Reserve(ctx, u.Dir)
+	err = disk.Guard(ctx, u.Work, func(ctx context.Context) (err error) {
+		id, err = u.check(ctx, &r, disk)
+		return err
+	})
 	if err != nil || u.CheckOnly {
 		return r, errors.Join(err, os.RemoveAll(u.Work))
 	}
@@ -70,11 +76,25 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	if err := datadir.WriteFile(r.WayBack, steps); err != nil {
 		return r, err
 	}
+	if err := u.handOver(); err != nil {
+		return r, err
+	}
 	u.say("all is there; the way back is in %s", r.WayBack)
 	if r.Upgraded, err = u.roll(ctx, r.Release); err != nil {
 		err = fmt.Errorf("%w; run this again to go on, or see %s", err, r.WayBack)
 	}
 	return r, err
+}
+
+// handOver gives the copy that stays in the data directory to the owner of that. An upgrade does not
+// switch to this user, because its command for installing needs root.
+func (u *Upgrade) handOver() error {
+	user, err := owner.Of(string(u.Dir))
+	if err != nil || user.IsRoot() || !owner.Current().IsRoot() ||
+		filepath.Dir(u.Work) != filepath.Clean(string(u.Dir)) {
+		return err
+	}
+	return user.Take(u.Work)
 }
 
 const wayBack = `The way back from %v

@@ -46,7 +46,7 @@ const readerCache = "cache_size=-256"
 
 // openReader opens a connection that cannot write, not even by mistake.
 func openReader(path string) (*Conn, error) {
-	c, err := openConn(path, sqlite.OpenReadWrite)
+	c, err := openConn(path, sqlite.OpenReadWrite|sqlite.OpenURI)
 	if err != nil {
 		return nil, err
 	}

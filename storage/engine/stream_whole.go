@@ -82,6 +82,21 @@ func (m *Machine) addSealedTo(s *State, without []int64) error {
 	return nil
 }
 
+// ReadPacksFrom has bodies be read from other files: uri returns SQLite's URI for the name that a
+// pack has in a stream. It is for a state to which nothing is applied.
+func (m *Machine) ReadPacksFrom(uri func(name string) string) (err error) {
+	m.swap.Lock()
+	defer m.swap.Unlock()
+	packs := m.files.packs
+	packs.mu.Lock()
+	defer packs.mu.Unlock()
+	for i, f := range packs.table {
+		err = errors.Join(err, f.pool.close())
+		packs.table[i].pool = newPool(uri(packFileName(f.id)), packs.readers)
+	}
+	return err
+}
+
 // StreamParts reads a stream of [Machine.StreamWhole] in parts: one behind the other they are the
 // stream.
 type StreamParts struct {

@@ -137,6 +137,7 @@ func (x *exporter) database(to File) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
+	c.SetInterrupt(x.ctx.Done())
 	// Setting the version writes the header, which the file of an empty database would lack.
 	err = errors.Join(addFunctions(c), pragmas(c, "journal_mode=OFF", "synchronous=OFF", "user_version=0"))
 	if err != nil {

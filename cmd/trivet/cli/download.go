@@ -10,10 +10,17 @@ import (
 
 	"trivet/node/config"
 	"trivet/node/control"
+	"trivet/node/transfer"
 )
 
 // Download saves the node's answer as a new file, which gets its name once it is whole.
 func (c *Invocation) Download(ctx context.Context, route string, in any, path string) error {
+	return transfer.Reserve(ctx, c.Dir).Guard(ctx, path, func(ctx context.Context) error {
+		return c.download(ctx, route, in, path)
+	})
+}
+
+func (c *Invocation) download(ctx context.Context, route string, in any, path string) error {
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s is there already; nothing was written", path)
 	}

@@ -1,0 +1,146 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+)
+
+// How many blobs and pieces an Archive keeps in memory.
+const (
+	cachedBlobs  = 4
+	cachedPieces = 16
+)
+
+// Archive reads single parts of a backup at any offset. It fetches only the objects that these need, and writes nothing to disk.
+// It is safe for concurrent use.
+type Archive struct {
+	r     *Repository
+	ctx   context.Context
+	index *index
+
+	mu     sync.Mutex
+	blobs  recent
+	pieces recent
+}
+
+// Browse opens a backup to read some of it.
+func (r *Repository) Browse(ctx context.Context, b Backup) (*Archive, error) {
+	x, err := r.open(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	return &Archive{r: r, ctx: ctx, index: x, blobs: recent{most: cachedBlobs}, pieces: recent{most: cachedPieces}}, nil
+}
+
+// ArchivePart is one part of an [Archive].
+type ArchivePart struct {
+	archive *Archive
+	name    string
+	pieces  []piece
+	starts  []int64 // the offset of each piece, and the size of the part
+}
+
+// Parts returns the parts by their names.
+func (a *Archive) Parts() map[string]*ArchivePart {
+	parts := map[string]*ArchivePart{}
+	for _, p := range a.index.Parts {
+		starts := make([]int64, len(p.Pieces)+1)
+		for i, piece := range p.Pieces {
+			starts[i+1] = starts[i] + int64(piece.Size)
+		}
+		parts[p.Name] = &ArchivePart{a, p.Name, p.Pieces, starts}
+	}
+	return parts
+}
+
+// Size returns the number of bytes.
+func (p *ArchivePart) Size() int64 { return p.starts[len(p.pieces)] }
+
+// ReadAt implements [io.ReaderAt].
+func (p *ArchivePart) ReadAt(to []byte, offset int64) (n int, err error) {
+	for n < len(to) {
+		at := offset + int64(n)
+		if at < 0 || at >= p.Size() {
+			return n, io.EOF
+		}
+		next, _ := slices.BinarySearch(p.starts, at+1)
+		data, err := p.piece(next - 1)
+		if err != nil {
+			return n, err
+		}
+		n += copy(to[n:], data[at-p.starts[next-1]:])
+	}
+	return n, nil
+}
+
+// Each passes all pieces to f with their offsets, in the order that fetches each object once.
+func (p *ArchivePart) Each(f func(data []byte, offset int64) error) error {
+	order := make([]int, len(p.pieces))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(p.pieces[a].Blob, p.pieces[b].Blob) })
+	for _, i := range order {
+		data, err := p.piece(i)
+		if err == nil {
+			err = cmp.Or(p.archive.ctx.Err(), f(data, p.starts[i]))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *ArchivePart) piece(i int) ([]byte, error) {
+	a, piece := p.archive, p.pieces[i]
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	data, err := a.pieces.get(piece.Sum, func() ([]byte, error) {
+		name := a.index.Blobs[piece.Blob].Sum
+		blob, err := a.blobs.get(name, func() ([]byte, error) { return a.r.readBlob(a.ctx, a.index, name) })
+		if err == nil {
+			blob, err = piece.within(blob)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return a.r.decodePiece(a.index, piece, slices.Clone(blob)) // or it would keep the blob in memory
+	})
+	if err == nil && len(data) != int(piece.Size) {
+		err = errMisfit
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s of the backup: %w", p.name, err)
+	}
+	return data, nil
+}
+
+// recent is a small cache that forgets what was used longest ago.
+type recent struct {
+	most    int
+	entries []cached // the most recently used one last
+}
+
+type cached struct {
+	key  sum
+	data []byte
+}
+
+func (r *recent) get(key sum, load func() ([]byte, error)) (data []byte, err error) {
+	if i := slices.IndexFunc(r.entries, func(c cached) bool { return c.key == key }); i >= 0 {
+		data = r.entries[i].data
+		r.entries = slices.Delete(r.entries, i, i+1)
+	} else if data, err = load(); err != nil {
+		return nil, err
+	}
+	if len(r.entries) == r.most {
+		r.entries = slices.Delete(r.entries, 0, 1)
+	}
+	r.entries = append(r.entries, cached{key, data})
+	return data, nil
+}

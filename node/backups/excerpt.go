@@ -1,0 +1,169 @@
+package backups
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"modernc.org/sqlite/vfs"
+
+	"trivet/backup"
+	"trivet/internal/reserve"
+	"trivet/node/datadir"
+	"trivet/storage"
+)
+
+// excerpt is the state of a backup, of which only what is needed takes space on the disk: mail.db,
+// which may have to be migrated, and the databases that are asked for. SQLite reads message bodies
+// where they are in the backup.
+type excerpt struct {
+	backup   backup.Backup
+	parts    map[string]*backup.ArchivePart
+	folder   datadir.Dir
+	disk     reserve.Disk
+	progress RestoreProgress
+
+	store   *storage.Store
+	failure atomic.Pointer[error] // of a read, which SQLite reports only as an I/O error
+}
+
+// use opens the state in the folder, and calls f while it is open.
+func (e *excerpt) use(f func() error) (err error) {
+	for _, dir := range []string{"state/packs", "state/databases"} {
+		if err := os.MkdirAll(e.folder.Path(dir), 0o700); err != nil {
+			return err
+		}
+	}
+	if err := e.unpack("mail.db", e.folder.Path("state/mail.db")); err != nil {
+		return err
+	}
+	for name := range e.parts {
+		if isPack(name) { // a state does not open without a file for each
+			if err := os.WriteFile(e.folder.Path("state/"+name), nil, 0o600); err != nil {
+				return err
+			}
+		}
+	}
+	name, mounted, err := vfs.New(e)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, mounted.Close()) }()
+	e.store, err = storage.Open(storage.Config{
+		Dir:    string(e.folder),
+		Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, e.store.Close()) }()
+	err = e.store.Machine().ReadPacksFrom(func(pack string) string {
+		return "file:" + pack + "?immutable=1&vfs=" + name
+	})
+	if err == nil {
+		err = f()
+	}
+	if cause := e.failure.Load(); cause != nil && !errors.Is(*cause, context.Canceled) {
+		err = errors.Join(err, fmt.Errorf("%w; see 'trivet backup verify'", *cause))
+	}
+	return err
+}
+
+func isPack(name string) bool { return filepath.Dir(name) == "packs" && !strings.Contains(name, "..") }
+
+// packBytes returns how much space all message bodies take.
+func (e *excerpt) packBytes() (size int64) {
+	for name, part := range e.parts {
+		if isPack(name) {
+			size += part.Size()
+		}
+	}
+	return size
+}
+
+// file returns a file of the state, which in its part has a header before it and a checksum
+// behind it.
+func (e *excerpt) file(name string) (*io.SectionReader, error) {
+	begin, part := e.parts[storage.StreamBegin], e.parts[name]
+	if begin == nil || part == nil {
+		return nil, fmt.Errorf("backup %s has no %s: %w", e.backup.ID, name, fs.ErrNotExist)
+	}
+	stream := storage.NewStreamParts(io.MultiReader(
+		io.NewSectionReader(begin, 0, begin.Size()), io.NewSectionReader(part, 0, part.Size())))
+	if _, err := stream.Next(); err != nil {
+		return nil, err
+	}
+	found, err := stream.Next()
+	lead := int64(found.Lead)
+	return io.NewSectionReader(part, lead, part.Size()-lead-sha256.Size), err
+}
+
+// unpack copies a file of the state to path, if there is room for it.
+func (e *excerpt) unpack(name, path string) (err error) {
+	from, err := e.file(name)
+	if err != nil {
+		return err
+	}
+	_, lead, size := from.Outer()
+	if err := e.disk.Check(e.disk.Dir, size); err != nil {
+		return err
+	}
+	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, to.Truncate(size), to.Close()) }()
+	defer e.progress.End()
+	done := int64(0)
+	return e.parts[name].Each(func(data []byte, offset int64) error {
+		header := min(max(lead-offset, 0), int64(len(data)))
+		n, err := to.WriteAt(data[header:], max(offset-lead, 0))
+		done += int64(n)
+		e.progress.Restoring(min(done, size), size)
+		return err
+	})
+}
+
+// Open implements [fs.FS] for SQLite.
+func (e *excerpt) Open(name string) (fs.File, error) {
+	if e.parts[name] == nil { // SQLite looks for journals
+		return nil, fs.ErrNotExist
+	}
+	file, err := e.file(name)
+	if err != nil {
+		e.failure.Store(&err)
+		return nil, err
+	}
+	return storedFile{file, e}, nil
+}
+
+// storedFile is a file within a backup, and its own [fs.FileInfo].
+type storedFile struct {
+	*io.SectionReader
+	of *excerpt
+}
+
+func (f storedFile) Read(p []byte) (int, error) {
+	n, err := f.SectionReader.Read(p)
+	if err != nil && err != io.EOF {
+		f.of.failure.Store(&err)
+	}
+	return n, err
+}
+
+func (f storedFile) Stat() (fs.FileInfo, error) { return f, nil }
+func (f storedFile) ModTime() time.Time         { return f.of.backup.Time }
+func (storedFile) Close() error                 { return nil }
+func (storedFile) Name() string                 { return "" }
+func (storedFile) Mode() fs.FileMode            { return 0o400 }
+func (storedFile) IsDir() bool                  { return false }
+func (storedFile) Sys() any                     { return nil }
