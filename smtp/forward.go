@@ -202,9 +202,8 @@ func (s expander) sentOnTo(
 	}
 	if !to.Local {
 		to.Remote = []string{target}
-	} else if !to.Known() { // it fails in the queue, where that is traced and reported
-		post.outbound = []storage.OutboundRecipient{{Address: target,
-			Notify: storage.NotifyNever | storage.NotifyPostmaster}}
+	} else if post.missing = to.Missing; !to.Known() {
+		post.missing = []string{target}
 	}
 	for _, a := range to.Accounts {
 		if a.ID != id {

@@ -1,6 +1,7 @@
 package smtp
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,13 +53,7 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 			if got := h.addresses(t); got != "bob@example.org" {
 				t.Fatalf("queued for %q", got)
 			}
-			waiting, told := h.last(t), ""
-			if waiting.Notify.Wants(storage.NotifyFailure) {
-				told = waiting.Message.Sender
-			} else if waiting.Notify&storage.NotifyPostmaster == 0 {
-				told = "nobody"
-			}
-			if told != c.told {
+			if told := toldOf(h.last(t)); told != c.told {
 				t.Errorf("a failure is reported to %q, want %q", told, c.told)
 			}
 		})
@@ -116,8 +111,39 @@ func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
 	h.must(h.store.SetFilters(t.Context(), bob.ID,
 		[]storage.Filter{{Subject: "order", Forward: "gone@example.org"}}))
 	h.accepts(t, "ann@shop.test", bob.Address, "Subject: order\r\n\r\nx")
-	if e := h.last(t); e.Address != "gone@example.org" || e.Notify.Wants(storage.NotifyFailure) ||
-		e.Notify&storage.NotifyPostmaster == 0 {
+	if e := h.last(t); e.Address != "gone@example.org" || toldOf(e) != "" {
 		t.Errorf("queued: %+v", e)
 	}
+}
+
+func TestMemberWhoIsGoneIsReported(t *testing.T) {
+	h := newMailHouse(t, nil)
+	both := []string{"bob@example.org", "me@far.example"}
+	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
+		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))
+	h.must(h.store.SetForward(t.Context(),
+		storage.Forward{Address: "alice@example.org", Targets: both}))
+	h.must(h.store.RemoveAccount(t.Context(), "bob@example.org"))
+	h.accepts(t, "ann@shop.test", "team@example.org", "Subject: x\r\n\r\nx")
+	h.accepts(t, "ann@shop.test", "alice@example.org", "Subject: x\r\n\r\nx")
+	var told []string
+	for _, e := range h.queued(t) {
+		if e.Address == "bob@example.org" {
+			told = append(told, toldOf(e))
+		}
+	}
+	if !slices.Equal(told, []string{"owner@far.example", ""}) {
+		t.Errorf("failures are reported to %q, want the owner and the postmaster", told)
+	}
+}
+
+// toldOf returns who hears of a recipient's failure; empty: the postmaster.
+func toldOf(e storage.QueueEntry) string {
+	switch {
+	case e.Notify.Wants(storage.NotifyFailure):
+		return e.Message.Sender
+	case e.Notify&storage.NotifyPostmaster == 0:
+		return "nobody"
+	}
+	return ""
 }

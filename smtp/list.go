@@ -24,7 +24,7 @@ var listFieldNames = []string{
 // members themselves, and not where somebody's mail is forwarded to, a link of their own to leave.
 func (s expander) members(m *incomingMessage, g storage.Group, post posting) ([]posting, *reply) {
 	here, others, subscribed := post, post, post
-	here.accounts = accountIDs(g.Accounts)
+	here.accounts, here.missing = accountIDs(g.Accounts), g.Missing
 	others.key, others.outbound = post.key+" elsewhere", outboundTo(g.Remote)
 	if links := s.server.cfg.LeaveByLink; links != nil && links() {
 		others.outbound = outboundTo(without(g.Remote, g.Subscribed))

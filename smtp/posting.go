@@ -28,6 +28,7 @@ type posting struct {
 	sealer   string // the domain that seals what was found (ARC); empty: none
 	accounts []int64
 	outbound []storage.OutboundRecipient
+	missing  []string // targets here that do not exist; they fail in the queue, which reports it
 
 	ofGroup    bool             // sender is the owner of a group
 	subscribed bool             // outbound are members of a list, who get a link to leave
@@ -35,7 +36,19 @@ type posting struct {
 	structure  *message.Message // of the message with header
 }
 
-func (p *posting) goesNowhere() bool { return len(p.accounts) == 0 && len(p.outbound) == 0 }
+func (p *posting) goesNowhere() bool { return len(p.accounts)+len(p.outbound)+len(p.missing) == 0 }
+
+// missingRecipients are reported to the owner of a group, or else to the postmaster.
+func (p *posting) missingRecipients() (list []storage.OutboundRecipient) {
+	notify := storage.NotifyNever | storage.NotifyPostmaster
+	if p.ofGroup && p.sender != (path{}) {
+		notify = storage.NotifyFailure
+	}
+	for _, address := range p.missing {
+		list = append(list, storage.OutboundRecipient{Address: address, Notify: notify})
+	}
+	return list
+}
 
 // leaves reports whether it goes to another system.
 func (p *posting) leaves() bool {
@@ -156,6 +169,7 @@ func (s *session) postings(m *incomingMessage) ([]posting, *reply) {
 		for _, a := range r.to.Accounts {
 			own.accounts = append(own.accounts, a.ID)
 		}
+		own.missing = append(own.missing, r.to.Missing...)
 		if s.submits() {
 			own.outbound = append(own.outbound, r.outbound()...)
 			continue
@@ -290,7 +304,8 @@ func (s *session) delivery(
 	if post.key != "" {
 		d.Transaction = derived(m.id, post.key)
 	}
-	if len(post.outbound) > 0 || s.submits() { // a copy that waits has the options of DSN, too
+	// A submitted copy that has to wait for room keeps the options of DSN.
+	if len(post.outbound)+len(post.missing) > 0 || s.submits() {
 		d.Outbound = s.outbound(m, post)
 	}
 	d.Trail = s.trail(post)
@@ -396,7 +411,7 @@ func SigningKeys(known []storage.DKIMKey) []dkim.PrivateKey {
 // outbound is the part of a posting for other systems.
 func (s *session) outbound(m *incomingMessage, post *posting) *storage.Outbound {
 	o := &storage.Outbound{EightBit: m.spool.eight, RequireTLS: s.mail.requireTLS,
-		Recipients: post.outbound, Subscribed: post.subscribed,
+		Recipients: slices.Concat(post.outbound, post.missingRecipients()), Subscribed: post.subscribed,
 		EnvelopeID: s.mail.envelopeID, Return: s.mail.ret}
 	if post.sender != (path{}) {
 		o.Sender = post.sender.String()

@@ -71,6 +71,8 @@ type Group struct {
 	// Subscribed are those of Remote that are members themselves, of it or of a group in it. Mail
 	// for the others goes there by an alias or a forward of somebody.
 	Subscribed []string `json:"-"`
+	// Missing are members that are hosted here, but do not exist.
+	Missing []string `json:"-"`
 }
 
 const groupColumns = "id, address, name, owner, senders, send_as, created"

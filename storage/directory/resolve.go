@@ -25,6 +25,8 @@ type Recipient struct {
 	Owners []int64
 	// Away are those of Accounts that have a vacation notice, in force or not.
 	Away []int64
+	// Missing are targets of its aliases and forwards that are hosted here, but do not exist.
+	Missing []string
 }
 
 // Known reports whether mail for the address goes anywhere.
@@ -154,8 +156,10 @@ func (r *resolver) account(address string, depth int, owns bool) (bool, error) {
 
 func (r *resolver) followAll(targets []string, depth int, owns bool) error {
 	for _, target := range targets {
-		if _, err := r.follow(target, depth+1, owns); err != nil {
+		if found, err := r.follow(target, depth+1, owns); err != nil {
 			return err
+		} else if !found {
+			r.out.Missing = append(r.out.Missing, target)
 		}
 	}
 	return nil
@@ -189,6 +193,7 @@ func (r *resolver) group(address string, depth int, _ bool) (bool, error) {
 		return true, err
 	}
 	g.Accounts, g.Remote = uniqueAccounts(all.out.Accounts), uniqueTexts(all.out.Remote)
+	g.Missing = all.out.Missing
 	for _, address := range g.Remote {
 		if all.members[address] {
 			g.Subscribed = append(g.Subscribed, address)
