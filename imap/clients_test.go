@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	goimap "github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
 	"github.com/xdg-go/scram"
+
+	"trivet/internal/need"
 )
 
 // TestGoIMAPClient is a round of what a mail program does, with the client of go-imap/v2, whose parser

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"trivet/internal/need"
-
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/need"
 )
 
 // TestRealApplications loads the schemas of Roundcube and PowerDNS, as Debian ships them for

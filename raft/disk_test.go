@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 
 	"trivet/internal/await"
 	"trivet/internal/need"
@@ -107,8 +106,9 @@ func fullDisk(t *testing.T, kind string, reserve uint64) {
 	w.waitFor(100)
 	for range 3 {
 		fill(t, ballast)
-		waitFull(t, n)
-		time.Sleep(50 * time.Millisecond) // elections and retries on the full disk
+		for range 10 { // elections and retries on the full disk
+			waitFull(t, n)
+		}
 		if err := os.Remove(ballast); err != nil {
 			t.Fatal(err)
 		}

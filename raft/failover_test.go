@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-
 	hraft "github.com/hashicorp/raft"
+
+	"trivet/internal/await"
 )
 
 // TestEveryAcknowledgedProposalSurvivesItsLeader kills the leader, again and again, under proposals at every node.
@@ -27,6 +27,15 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 	acknowledged := map[string]bool{}
 	var lastAnswer time.Time
 	var gaps []time.Duration
+	awaitAnswers := func() {
+		count := func() int {
+			mu.Lock()
+			defer mu.Unlock()
+			return len(acknowledged)
+		}
+		want := count() + 50
+		await.True(t, "more answers", func() bool { return count() >= want })
+	}
 	for round := range 3 {
 		var callers sync.WaitGroup
 		ctx, cancel := context.WithCancel(t.Context())
@@ -48,7 +57,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 				}
 			})
 		}
-		time.Sleep(300 * time.Millisecond)
+		awaitAnswers()
 		victim := c.leader()
 		killed := time.Now()
 		c.crash(victim)
@@ -63,7 +72,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 			return errors.New("no answer since")
 		})
 		gaps = append(gaps, time.Since(killed))
-		time.Sleep(100 * time.Millisecond)
+		awaitAnswers()
 		cancel()
 		callers.Wait()
 		c.start(victim.cfg, victim.ledger)
@@ -200,9 +209,14 @@ func TestAReplicaIsNeverPromoted(t *testing.T) {
 	replica := c.join("n2", func(cfg *Config) { cfg.Replica = true })
 	waitReady(t, replica.Node)
 	mustPropose(t, replica.Node, "through the replica")
-	time.Sleep(4 * tendEvery)
+	// The leader considers all learners in each round, so it has passed over the replica by then.
+	ordinary := c.join("n3", nil)
+	await.True(t, "a promotion", func() bool {
+		members, _ := ordinary.Members(t.Context())
+		return len(members) == 3 && members[2].Role != RoleLearner
+	})
 	members, err := replica.Members(t.Context())
-	if err != nil || len(members) != 2 || members[1].Role != RoleLearner || !members[1].Replica {
+	if err != nil || len(members) < 2 || members[1].Role != RoleLearner || !members[1].Replica {
 		t.Fatalf("%+v, %v", members, err)
 	}
 }
@@ -314,8 +328,10 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		t.Fatal("a node that was given up was added")
 	}
 	delete(c.nodes, n.cfg.NodeID)
-	c.start(lost.cfg, lost.ledger)
-	time.Sleep(time.Second)
+	returned := c.start(lost.cfg, lost.ledger)
+	await.True(t, "an election by the old member", func() bool {
+		return returned.raft.State() == hraft.Candidate
+	})
 	if got := n.ledger.data(); !slices.Equal(got, []string{"before", "after"}) || !n.leads() {
 		t.Fatalf("%q, leads %t", got, n.leads())
 	}

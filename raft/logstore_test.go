@@ -13,12 +13,12 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/await"
-
 	hraft "github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
+
+	"trivet/internal/await"
 )
 
 // openTestLog opens the log in cfg.Dir without a node.

@@ -194,19 +194,17 @@ func waitReady(t testing.TB, n *Node) {
 
 // mustPropose proposes data until it is taken: while leadership moves, a node
 // may refuse it, which is not a failure and promises that nothing was kept.
-func mustPropose(t testing.TB, n *Node, data string) Result {
+func mustPropose(t testing.TB, n *Node, data string) (r Result) {
 	t.Helper()
 	ctx := testContext(t)
-	for {
-		r, err := n.Propose(ctx, []byte(data))
-		if err == nil {
-			return r
-		}
-		if !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrNoQuorum) || ctx.Err() != nil {
+	await.Success(t, "a leader", func() (err error) {
+		r, err = n.Propose(ctx, []byte(data))
+		if err != nil && !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrNoQuorum) {
 			t.Fatalf("propose: %v", err)
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return err
+	})
+	return r
 }
 
 func TestProposeAnswersWithTheResultOfApply(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-
 	"github.com/hashicorp/go-hclog"
 	hraft "github.com/hashicorp/raft"
+
+	"trivet/internal/await"
 )
 
 // gated applies only while its gate is open.

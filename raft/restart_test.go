@@ -81,12 +81,15 @@ func runCrashingNode(dir string) {
 	select {}
 }
 
-// crash runs a node in dir until it is killed and returns what it acknowledged.
-func crash(t *testing.T, dir string, round int, site string, visits int, after time.Duration) []string {
+// crash runs a node in dir until it kills itself at a site, or, without one, until it has
+// acknowledged that many proposals. It returns what was acknowledged.
+func crash(t *testing.T, dir string, round int, site string, count int) []string {
 	t.Helper()
-	cmd := exec.Command(os.Args[0])
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Args[0])
 	cmd.Env = append(os.Environ(), "RAFT_TEST_NODE="+dir, fmt.Sprint("RAFT_TEST_ROUND=", round),
-		"RAFT_TEST_SITE="+site, fmt.Sprint("RAFT_TEST_VISITS=", visits))
+		"RAFT_TEST_SITE="+site, fmt.Sprint("RAFT_TEST_VISITS=", count))
 	var messages strings.Builder
 	cmd.Stderr = &messages
 	out, err := cmd.StdoutPipe()
@@ -96,8 +99,6 @@ func crash(t *testing.T, dir string, round int, site string, visits int, after t
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	patience := time.AfterFunc(after, func() { _ = cmd.Process.Kill() })
-	defer patience.Stop()
 	var acknowledged []string
 	lines := bufio.NewReader(out)
 	for {
@@ -106,10 +107,16 @@ func crash(t *testing.T, dir string, round int, site string, visits int, after t
 			break // an unfinished line was not acknowledged to anybody
 		}
 		acknowledged = append(acknowledged, strings.TrimSuffix(line, "\n"))
+		if site == "" && len(acknowledged) == count {
+			_ = cmd.Process.Kill() // at any step of the proposals that follow
+		}
 	}
 	var exit *exec.ExitError
 	if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != -1 {
 		t.Fatalf("node ended by itself: %v: %s", err, messages.String())
+	}
+	if ctx.Err() != nil {
+		t.Fatalf("no kill at %q after %d acknowledgements: %s", site, len(acknowledged), messages.String())
 	}
 	return acknowledged
 }
@@ -128,11 +135,7 @@ func TestKilledAtRandomMomentsNothingIsLost(t *testing.T) {
 	dir := t.TempDir()
 	var acknowledged []string
 	for round := range 10 {
-		after := time.Duration(50+37*round%200) * time.Millisecond
-		acknowledged = append(acknowledged, crash(t, dir, round, "", 0, after)...)
-	}
-	if len(acknowledged) == 0 {
-		t.Skip("too slow a machine: nothing was acknowledged before the kill")
+		acknowledged = append(acknowledged, crash(t, dir, round, "", 1+97*round)...)
 	}
 	checkCrashed(t, dir, acknowledged)
 }
@@ -152,9 +155,9 @@ func TestKilledAtEverySiteNothingIsLost(t *testing.T) {
 		t.Run(site, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			acknowledged := crash(t, dir, 0, "", 0, 300*time.Millisecond)
+			acknowledged := crash(t, dir, 0, "", 300)
 			for round, count := range visits[site] {
-				acknowledged = append(acknowledged, crash(t, dir, round+1, site, count, 20*time.Second)...)
+				acknowledged = append(acknowledged, crash(t, dir, round+1, site, count)...)
 			}
 			checkCrashed(t, dir, acknowledged)
 		})

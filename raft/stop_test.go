@@ -10,6 +10,8 @@ import (
 	"time"
 
 	hraft "github.com/hashicorp/raft"
+
+	"trivet/internal/await"
 )
 
 // TestStopUnderLoad closes three nodes one after the other while all of them are given work, as an operator does who shuts a
@@ -35,7 +37,9 @@ func TestStopUnderLoad(t *testing.T) {
 				})
 			}
 		}
-		time.Sleep(300 * time.Millisecond)
+		for _, n := range c.nodes {
+			await.True(t, "load", func() bool { return n.ledger.Applied() > 100 })
+		}
 		order := c.followers()
 		if round%2 == 0 {
 			order = append([]*testNode{c.leader()}, order...)

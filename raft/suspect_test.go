@@ -53,7 +53,9 @@ func TestASilentLeaderIsLeftToTheTimeouts(t *testing.T) {
 	term := n.Status().Term
 	n.failover.lost(leader.cfg.NodeID)
 	n.failover.lost("another")
-	time.Sleep(3 * successionStep)
+	for range cap(n.failover.suspects) + 2 { // once this many are taken, the first has been dealt with
+		n.failover.suspects <- leader.cfg.NodeID
+	}
 	if now := n.Status().Term; now != term {
 		t.Errorf("somebody stood for election: term %d, was %d", now, term)
 	}

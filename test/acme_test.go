@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/letsencrypt/pebble/v2/ca"
+
+	"trivet/internal/await"
 )
 
 // newACMENode is a node whose DNS is a zone of the test, and an authority that finds it.
@@ -86,7 +88,8 @@ func TestACMEOnOneNode(t *testing.T) {
 			}
 			before := n.certificates()["mail.test.example acme"].NotAfter
 			key := n.keyHash("mail.test.example")
-			time.Sleep(time.Second) // certificates count in seconds
+			second := time.Now().Unix() // certificates count in seconds
+			await.True(t, "the next second", func() bool { return time.Now().Unix() > second })
 			n.command("", "certificate", "obtain", "--force", "mail.test.example")
 			if after := n.certificates()["mail.test.example acme"].NotAfter; !after.After(before) || a.orders() != 3 {
 				t.Errorf("renewed: until %v, before %v, %d orders", after, before, a.orders())
@@ -201,7 +204,7 @@ func TestACMERefusal(t *testing.T) {
 		return strings.Contains(n.certificates()["mail.test.example none"].Problem, "connection refused")
 	})
 	orders := a.orders()
-	time.Sleep(3 * time.Second) // longer than the leader waits between two looks
+	time.Sleep(3 * time.Second) // no event shows that nothing is ordered; the leader checks more often
 	if a.orders() != orders {
 		t.Error("it was tried again at once")
 	}

@@ -9,19 +9,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"trivet/internal/await"
 )
 
 // until gets a page until it says something that is done meanwhile.
 func (v *caller) until(path, says string) (text string) {
 	v.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if _, text, _ = v.ask(path); strings.Contains(text, says) {
-			return text
-		}
-	}
-	v.t.Fatalf("%s does not come to say %q:\n%s", path, says, text)
-	return ""
+	await.Success(v.t, path, func() error {
+		_, text, _ = v.ask(path)
+		return contains(text, says)
+	})
+	return text
 }
 
 // What is stored is checked and compared in the browser, a certificate looked at, and a message asked who sent it.

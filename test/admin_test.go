@@ -7,9 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"trivet/internal/await"
 )
 
 // form is a form of the administration, by the action that it asks for.
@@ -121,12 +122,7 @@ func TestBrowserQueue(t *testing.T) {
 // gone waits until the page does not say something any more.
 func (b *browser) gone(what string) {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if text, err := chromedp.Run(b.ctx, chromedp.Text("body")); err == nil && !strings.Contains(text, what) {
-			return
-		}
-	}
-	b.t.Fatalf("the page still says %q", what)
+	b.absentFrom("body", what)
 }
 
 // A node is invited in the browser, joins by the command that is shown there, appears on the page that is open, leads, and is taken out.
@@ -177,11 +173,7 @@ func TestBrowserCluster(t *testing.T) {
 
 	third, _ := join()
 	third.kill()
-	for deadline := time.Now().Add(patience); first.ready(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("a node of two that is alone is ready")
-		}
-	}
+	await.True(t, "the loss of the quorum", func() bool { return !first.ready() })
 	for page, want := range map[string]string{"": "Not ready", "/domains": domain, "/domains/" + domain: "v=DKIM1", "/accounts": "admin@" + domain, "/accounts/admin@" + domain: "New password",
 		"/addresses": "postmaster@", "/queue": "The queue is empty", "/spam": "Policies", "/reports": "No reports yet", "/cluster": "not ready", "/certificates": "mail.", "/settings": "Preview changes", "/audit": "cluster.invite"} {
 		b.open("/admin" + page)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/internal/need"
 )
 
@@ -237,17 +238,13 @@ func checkMemory(t *testing.T, what string, n *node) {
 func (n *node) checkDisk(data int64) {
 	n.t.Helper()
 	var used int64
-	within := func() bool {
-		used = diskUse(n.data)
-		return float64(used-alwaysDisk) <= mostDisk*float64(data)
-	}
-	for deadline := time.Now().Add(patience); !within() && time.Now().Before(deadline); {
-		time.Sleep(50 * time.Millisecond)
-	}
-	if !within() {
+	await.Success(n.t, "the disk use to fall", func() error {
+		if used = diskUse(n.data); float64(used-alwaysDisk) <= mostDisk*float64(data) {
+			return nil
+		}
 		out, _ := exec.Command("du", "-ak", n.data).Output()
-		n.t.Fatalf("%.2f times the data on disk:\n%s", float64(used)/float64(data), out)
-	}
+		return fmt.Errorf("%.2f times the data on disk:\n%s", float64(used)/float64(data), out)
+	})
 	n.t.Logf("%.2f times the data on disk", float64(used)/float64(data))
 }
 

@@ -24,18 +24,15 @@ func TestCatchUpByState(t *testing.T) {
 	late := c.nodes[2]
 	late.kill()
 	var mails []mail
-	for round := 0; len(c.nodes[0].packs()) < 5; round++ {
-		if round == 100 {
-			t.Fatal("no pack is sealed")
-		}
+	c.nodes[0].wait("sealing packs", func() bool {
 		var some []mail
 		for i := range 8 {
 			some = append(some, newMail(nextSeed.Add(1), 100_000+i, "ann@"+domain))
 		}
 		sendAll(t, c.nodes[0].at("smtp"), 4, some)
 		mails = append(mails, some...)
-		time.Sleep(200 * time.Millisecond)
-	}
+		return len(c.nodes[0].packs()) >= 5
+	})
 
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
@@ -51,7 +48,7 @@ func TestCatchUpByState(t *testing.T) {
 		late.kill()
 	}
 	late.launch()
-	time.Sleep(300 * time.Millisecond)
+	late.wait("listening", func() bool { return answers(late.at("cluster")) })
 	leader := c.leader()
 	leader.kill()
 	leader.start()

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/await"
 	"trivet/internal/need"
 )
 
@@ -305,11 +306,12 @@ func (c client) start(program string, args ...string) *running {
 // until waits for something to become so.
 func (r *running) until(what string, so func() bool) {
 	r.t.Helper()
-	for deadline := time.Now().Add(patience); !so(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("it never was so that %s; %s printed\n%s", what, r.name, r.printed())
+	await.Success(r.t, what, func() error {
+		if so() {
+			return nil
 		}
-	}
+		return fmt.Errorf("%s printed\n%s", r.name, r.printed())
+	})
 }
 
 // end tells the client to, and waits for it.

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"golang.org/x/sys/unix"
+
+	"trivet/internal/need"
 )
 
 // davPhone syncs a calendar: sync-collection, then multiget by the hundred.

@@ -51,26 +51,15 @@ func (b *browser) turn(what string, steps ...chromedp.Action[chromedp.Void]) {
 		b.t.Fatalf("%s: %v", what, err)
 	}
 	b.do(what, steps...)
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if fresh, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool]("!document.documentElement.dataset.old && document.readyState === 'complete'")); err == nil && fresh {
-			return
-		}
-	}
-	b.t.Fatalf("%s: the page stays", what)
+	b.until("!document.documentElement.dataset.old && document.readyState === 'complete'")
 }
 
 // isIn waits until somebody is logged in, wherever that leads to.
 func (b *browser) isIn() {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		where, err := chromedp.Run(b.ctx, chromedp.Location())
-		if u, parseErr := url.Parse(where); err == nil && parseErr == nil && !strings.HasPrefix(u.Path, "/login") {
-			b.open("/account")
-			b.text("Where you are logged in")
-			return
-		}
-	}
-	b.text("Log out") // says where it got stuck
+	b.until("!location.pathname.startsWith('/login')")
+	b.open("/account")
+	b.text("Where you are logged in")
 }
 
 // code is what an app shows some steps of 30 s from now.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
-
 	"github.com/emersion/go-imap/v2"
+
+	"trivet/internal/need"
 )
 
 // memoryLimit is what the process may have taken at its peak after all of the

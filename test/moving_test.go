@@ -18,9 +18,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"trivet/internal/need"
-
 	"github.com/chromedp/chromedp"
+
+	"trivet/internal/need"
 )
 
 const movingPage = "/mail/settings/moving"

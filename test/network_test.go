@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"golang.org/x/sys/unix"
+
+	"trivet/internal/need"
 )
 
 // network is a bridge with a network namespace for each node, in which the

@@ -95,11 +95,7 @@ func TestJoinedNodeKeepsItsLog(t *testing.T) {
 func (n *node) manage() {
 	n.t.Helper()
 	n.launch()
-	for deadline := time.Now().Add(patience); !n.ready() && !n.gone(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			n.t.Fatalf("the node is not ready\n%s", n.tail())
-		}
-	}
+	n.wait("ready", func() bool { return n.ready() || n.gone() })
 	if n.gone() {
 		n.t.Logf("it is started again: %s", n.tail())
 		n.start()

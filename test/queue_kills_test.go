@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // assassin kills, at the moment it is armed for, the node of a cluster that holds the lease of what a sink is
@@ -119,11 +121,7 @@ func TestLeaseHolderKilledOfThree(t *testing.T) {
 				entry = c.nodes[(round+1+i)%3]
 			}
 		}
-		for deadline := time.Now().Add(patience); a.dead() == nil; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("round %d: nobody was killed", round)
-			}
-		}
+		await.True(t, fmt.Sprint("a kill in round ", round), func() bool { return a.dead() != nil })
 		victim := a.dead()
 		victim.kill()     // waits for its end
 		if round%5 == 4 { // the others take over

@@ -17,9 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"github.com/miekg/dns"
+
+	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // queueRounds is how often the tests of the queue kill a node, and queueSize how
@@ -533,11 +534,7 @@ func runPostfix(t testing.TB, address, domain, settings, services string) *postf
 			t.Log(log.String())
 		}
 	})
-	for deadline := time.Now().Add(patience); !answers(address); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("Postfix does not answer\n%s", log.String())
-		}
-	}
+	await.True(t, "Postfix", func() bool { return answers(address) })
 	return p
 }
 

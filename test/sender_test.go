@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
 	msgauth "github.com/emersion/go-msgauth/dkim"
+
+	"trivet/internal/need"
 )
 
 // senderKey signs for the domains of the test.
@@ -236,7 +236,6 @@ func TestPolicyThatChanges(t *testing.T) {
 	}
 	z.set(t, append(senderRecords(), `_dmarc.late.example. IN TXT "v=DMARC1; p=reject"`)...)
 	n.wait("policy of late.example", func() bool {
-		time.Sleep(100 * time.Millisecond)
 		return strings.Contains(n.swaks("a@late.example", message+fmt.Sprint(time.Now().UnixNano())+"\r\n"), "550 5.7.1")
 	})
 }

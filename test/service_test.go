@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"golang.org/x/sys/unix"
+
+	"trivet/internal/need"
 )
 
 // logs reports whether a quiet node has written something into its log.

@@ -78,7 +78,6 @@ func TestWebSessionsEndEverywhere(t *testing.T) {
 		if err := os.WriteFile(clock, []byte(d), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(100 * time.Millisecond) // the file is looked at every 20 ms
 	}
 	idle("240h")
 	if !phone.in() { // which is written down

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/need"
-
 	"golang.org/x/net/websocket"
+
+	"trivet/internal/need"
 )
 
 // siteProgram runs a server until the test ends, and returns its process id once it listens.

@@ -17,12 +17,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-
-	"trivet/internal/need"
 
 	"github.com/chromedp/chromedp"
 	"github.com/emersion/go-imap/v2"
+
+	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // spamLetter is a message for ann.
@@ -444,15 +444,14 @@ func newClamd(t *testing.T) string {
 		}
 	}
 	beside(t, "clamd", "--config-file="+filepath.Join(dir, "clamd.conf"))
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		if conn, err := net.Dial("unix", socket); err == nil {
-			conn.Close()
-			return socket
+	await.Success(t, "clamd", func() error {
+		conn, err := net.Dial("unix", socket)
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatal("clamd does not start")
-		}
-	}
+		return conn.Close()
+	})
+	return socket
 }
 
 // A virus is refused; a scanner that does not answer means that mail is put off; without one, and without a virus, it
@@ -521,11 +520,7 @@ regexp { CHEAP { re = 'Subject=/cheap watches/i{header}'; score = 9; } }
 		resp.Body.Close()
 		return resp.StatusCode == http.StatusOK
 	}
-	for deadline := time.Now().Add(patience); !ready(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("rspamd does not start")
-		}
-	}
+	await.True(t, "rspamd", ready)
 	n.command("", "spam", "settings", "--rspamd", "http://"+at)
 	if out := n.swaks("a@here.example", spamLetter("a@here.example", "cheap watches", "", "Buy.")); !strings.Contains(out, "250 2.0.0") {
 		t.Fatal(out)

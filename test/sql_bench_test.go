@@ -26,9 +26,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"trivet/internal/need"
-
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/need"
 )
 
 // TestBenchSQL measures the databases, beside rqlite where TRIVET_BENCH_RQLITED

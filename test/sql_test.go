@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // sqlAnswer is what POST /api/v1/sql says.
@@ -69,17 +72,17 @@ func (n *node) post(body sqlRequest) (answer sqlAnswer, err error) {
 	return answer, json.NewDecoder(response.Body).Decode(&answer)
 }
 
-func (n *node) mustSQL(statements ...string) [][]any {
+func (n *node) mustSQL(statements ...string) (rows [][]any) {
 	n.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	await.Success(n.t, strings.Join(statements, "; "), func() error {
 		answer, err := n.sql(statements...)
-		if err == nil && answer.Error == nil {
-			return answer.Results[len(answer.Results)-1].Rows
+		if err != nil || answer.Error != nil {
+			return fmt.Errorf("%v %+v", err, answer.Error)
 		}
-		if time.Now().After(deadline) {
-			n.t.Fatalf("%v: %v %+v", statements, err, answer.Error)
-		}
-	}
+		rows = answer.Results[len(answer.Results)-1].Rows
+		return nil
+	})
+	return rows
 }
 
 // TestSQLThroughTheDeathOfTheLeader writes on all nodes while the leader is
@@ -119,9 +122,7 @@ func TestSQLThroughTheDeathOfTheLeader(t *testing.T) {
 		return len(acknowledged)
 	}
 	reach := func(most int) {
-		for deadline := time.Now().Add(patience); done() < most && time.Now().Before(deadline); {
-			time.Sleep(10 * time.Millisecond)
-		}
+		await.True(t, fmt.Sprint(most, " rows"), func() bool { return done() >= most })
 	}
 	reach(60)
 	leader := c.leader()

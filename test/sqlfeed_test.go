@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/await"
 )
 
 // subscriber follows the changes of a database as a browser does: when its stream ends
@@ -149,11 +151,7 @@ func TestFeedThroughTheDeathOfTheLeader(t *testing.T) {
 	}
 	reach := func(count int64) {
 		t.Helper()
-		for deadline := time.Now().Add(2 * patience); written.Load() < count; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d of %d rows are written", written.Load(), count)
-			}
-		}
+		await.True(t, fmt.Sprint(count, " rows"), func() bool { return written.Load() >= count })
 	}
 	reach(60)
 	leader := c.leader()

@@ -15,13 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"github.com/chromedp/chromedp"
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-ldap/ldap/v3"
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/oauth2"
+
+	"trivet/internal/need"
 )
 
 // beside runs a server until stop, or the end of the test.

@@ -11,9 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"golang.org/x/sys/unix"
+
+	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestReplayOfTheWholeLog throws the state away and has the log make it again.
@@ -137,7 +138,9 @@ func TestFullDisk(t *testing.T) {
 				defer close(sent)
 				sendAll(t, n.at("smtp"), 4, during)
 			}()
-			time.Sleep(time.Second)
+			for range 20 {
+				n.refuses(during[0])
+			}
 			if n.gone() {
 				t.Fatalf("the node died of a full disk\n%s", n.tail())
 			}
@@ -178,24 +181,20 @@ func TestFullDisk(t *testing.T) {
 // a sender to come back when there is room.
 func (n *node) refuses(m mail) {
 	n.t.Helper()
-	var last error
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	await.Success(n.t, "452 from a full disk", func() error {
 		c, err := dialSMTP(n.at("smtp"))
 		if err != nil {
-			last = err
-			continue
+			return err
 		}
-		err = c.send(m)
-		c.close()
-		var reply *textproto.Error
-		if errors.As(err, &reply) && reply.Code == 452 {
-			return
-		}
-		if last = err; err == nil {
+		defer c.close()
+		if err = c.send(m); err == nil {
 			n.t.Fatal("a full disk took a message")
 		}
-	}
-	n.t.Fatalf("a full disk is never answered with 452: %v\n%s", last, n.tail())
+		if reply, ok := errors.AsType[*textproto.Error](err); ok && reply.Code == 452 {
+			return nil
+		}
+		return err
+	})
 }
 
 // damage changes one octet of every body where it lies, while the node is stopped.

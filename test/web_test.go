@@ -1,8 +1,10 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,10 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // browser is Chromium without a window, which trusts any certificate.
@@ -82,26 +85,40 @@ func (b *browser) open(path string) {
 // text waits until the page says something.
 func (b *browser) text(want string) {
 	b.t.Helper()
-	var text string
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		var err error
-		if text, err = chromedp.Run(b.ctx, chromedp.Text("body")); err == nil && strings.Contains(text, want) {
-			return
-		}
+	await.Success(b.t, "the page", func() error {
+		text, err := chromedp.Run(b.ctx, chromedp.Text("body"))
+		return cmp.Or(err, contains(text, want))
+	})
+}
+
+// contains returns an error that shows text unless it contains want.
+func contains(text, want string) error {
+	if strings.Contains(text, want) {
+		return nil
 	}
-	b.t.Fatalf("the page does not say %q:\n%s", want, text)
+	return fmt.Errorf("no %q in:\n%s", want, text)
+}
+
+// absentFrom waits until the text of an element does not contain what.
+func (b *browser) absentFrom(selector, what string) {
+	b.t.Helper()
+	await.True(b.t, what+" to disappear", func() bool {
+		text, err := chromedp.Run(b.ctx, chromedp.Text(selector))
+		return err == nil && !strings.Contains(text, what)
+	})
 }
 
 // until waits until something is true of the page.
 func (b *browser) until(expression string) {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if is, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](expression)); err == nil && is {
-			return
+	await.Success(b.t, expression, func() error {
+		is, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](expression))
+		if err != nil || is {
+			return err
 		}
-	}
-	text, _ := chromedp.Run(b.ctx, chromedp.Text("body"))
-	b.t.Fatalf("never is %s:\n%s", expression, text)
+		text, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.body?.innerText ?? ''"))
+		return fmt.Errorf("it is false on this page:\n%s", text)
+	})
 }
 
 func (b *browser) logIn(address, password string) {

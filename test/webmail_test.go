@@ -125,12 +125,7 @@ func (b *browser) key(keys string) {
 // absent waits until the page says something no more.
 func (b *browser) absent(what string) {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if text, err := chromedp.Run(b.ctx, chromedp.Text("main")); err == nil && !strings.Contains(text, what) {
-			return
-		}
-	}
-	b.t.Fatalf("the page still says %q", what)
+	b.absentFrom("main", what)
 }
 
 // Somebody reads, answers, takes it back, sends, searches and sorts out spam, with the keyboard where that is quicker.

@@ -11,9 +11,6 @@ import (
 // node is wrong; docs/testing.md has more.
 const clockVariable = "TRIVET_CLOCK_FILE"
 
-// clockPoll is how soon a change of the file is seen.
-const clockPoll = 20 * time.Millisecond
-
 // New returns the wall clock: what time it is for everything that a node decides or writes down.
 // How long something takes is not its business: that is measured by time.Now and time.Since.
 func New() func() time.Time {
@@ -30,20 +27,16 @@ type wrongClock struct {
 	path string
 
 	mu     sync.Mutex
-	read   time.Time
 	offset time.Duration
 }
 
 func (c *wrongClock) now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.read) > clockPoll {
-		c.read = time.Now()
-		if text, err := os.ReadFile(c.path); err == nil {
-			if offset, err := time.ParseDuration(strings.TrimSpace(string(text))); err == nil {
-				// else it is being written
-				c.offset = offset
-			}
+	if text, err := os.ReadFile(c.path); err == nil {
+		if offset, err := time.ParseDuration(strings.TrimSpace(string(text))); err == nil {
+			// else it is being written
+			c.offset = offset
 		}
 	}
 	// without its monotonic part, which no clock's setting moves

@@ -20,7 +20,6 @@ func TestWrongClock(t *testing.T) {
 			if err := os.WriteFile(path, []byte(want.String()+"\n"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(2 * clockPoll)
 			if off := time.Until(now()); off != want {
 				t.Errorf("it is wrong by %v, not by %v", off, want)
 			}

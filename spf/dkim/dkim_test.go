@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-
 	msgauth "github.com/emersion/go-msgauth/dkim"
 	"pgregory.net/rapid"
+
+	"trivet/internal/need"
 )
 
 // records is DNS: a name without records does not exist, one with "!" does not

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"trivet/internal/need"
-
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/need"
 )
 
 // outsider runs each line as a statement, in another process, and prints what came of it.

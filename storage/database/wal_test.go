@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
-
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/need"
 )
 
 // plainConn is a connection without an overlay, whose errors end the test.

@@ -6,9 +6,9 @@ import (
 	"os/exec"
 	"testing"
 
-	"trivet/internal/need"
-
 	"github.com/klauspost/compress/zstd"
+
+	"trivet/internal/need"
 )
 
 var decoder, _ = zstd.NewReader(nil)

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"testing"
 
-	"trivet/internal/need"
-
 	"golang.org/x/sys/unix"
+
+	"trivet/internal/need"
 )
 
 // Disk is a folder on a disk whose power can be cut.
