@@ -19,6 +19,7 @@ import (
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // copying is a COPY statement.
@@ -214,8 +215,21 @@ func (s *copySink) begin(columns []bind.Column) error {
 	return s.write(row)
 }
 
+// copyBuffers is how often a row is in memory on its way out: as a text, with its escapes, and in
+// the buffer of the connection.
+const copyBuffers = 4
+
 func (s *copySink) row(row []storage.SQLValue) error {
 	s.count++
+	size := encodedSize(row, s.columns)
+	var memory database.Reservation
+	defer memory.Release()
+	if err := memory.Take(copyBuffers * int64(size)); err != nil {
+		return err
+	}
+	if size > largeRow {
+		defer func() { s.buffer, s.scratch = bytes.Buffer{}, nil }()
+	}
 	if s.c.binary {
 		return s.writeBinary(row)
 	}

@@ -7,10 +7,14 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net"
 	"os"
+	"slices"
 	"sync/atomic"
 
+	"trivet/pgsql/types"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 const (
@@ -38,7 +42,16 @@ func (n *session) newHeld() *held { return &held{dir: n.server.cfg.SpoolDir, all
 
 // put adds a row. The first of take ends that.
 func (h *held) put(row []storage.SQLValue) error {
-	b := h.scratch[:0]
+	size := 0
+	for _, v := range row {
+		size += types.Type{}.FormatSize(v)
+	}
+	var memory database.Reservation
+	defer memory.Release()
+	if err := memory.Take(int64(size)); err != nil {
+		return err
+	}
+	b := slices.Grow(h.scratch[:0], size)
 	for _, v := range row {
 		switch v := v.(type) {
 		case int64:
@@ -53,13 +66,16 @@ func (h *held) put(row []storage.SQLValue) error {
 			b = append(b, 'n')
 		}
 	}
-	h.scratch = b
+	if size <= largeRow {
+		h.scratch = b
+	}
 	h.octets += int64(len(b))
 	h.rows++
 	if h.all.Add(int64(len(b))) > MaxHeld {
 		return &storage.SQLError{State: "53100", Message: "too many rows wait for clients that have not fetched them", Hint: "close cursors that are not needed, or ask for fewer rows"}
 	}
-	if h.memory = append(h.memory, b...); len(h.memory) < heldMemory {
+	if len(h.memory)+len(b) < heldMemory {
+		h.memory = append(h.memory, b...)
 		return nil
 	}
 	if h.file == nil {
@@ -72,7 +88,7 @@ func (h *held) put(row []storage.SQLValue) error {
 			return fmt.Errorf("keep rows: %w", err)
 		}
 	}
-	_, err := h.file.Write(h.memory)
+	_, err := (&net.Buffers{h.memory, b}).WriteTo(h.file)
 	h.memory = h.memory[:0]
 	if err != nil {
 		return fmt.Errorf("keep rows: %w", err)

@@ -2,6 +2,8 @@ package pgwire
 
 import (
 	"context"
+	"math"
+	"net"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -9,6 +11,7 @@ import (
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
+	"trivet/storage/database"
 )
 
 // simple answers a Query: statements, one after the other.
@@ -106,8 +109,14 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 		return s.keep.put(row)
 	}
 	s.count++
-	if s.scratch == nil { // an empty value is not NULL
-		s.scratch = make([]byte, 0, 64)
+	size := encodedSize(row, s.columns)
+	var memory database.Reservation
+	defer memory.Release()
+	if err := memory.Take(int64(size)); err != nil {
+		return err
+	}
+	if cap(s.scratch) <= size { // never nil: an empty value is not NULL
+		s.scratch = make([]byte, 0, size+1)
 	}
 	values, b, zone := s.message.Values[:0], s.scratch[:0], s.n.zone()
 	for i, v := range row {
@@ -128,9 +137,42 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 		}
 		values = append(values, b[from:])
 	}
+	if size > largeRow {
+		s.message.Values, s.scratch = nil, nil
+		return s.n.writeRow(values)
+	}
 	s.message.Values, s.scratch = values, b
 	s.n.send(&s.message)
 	return s.n.sized(len(b) + 8*len(row))
+}
+
+// largeRow is the size from which a row is neither copied to a buffer, nor its buffer kept.
+const largeRow = 1 << 20
+
+// encodedSize returns an upper bound of the bytes that a row is sent as.
+func encodedSize(row []storage.SQLValue, columns []bind.Column) (size int) {
+	for i, v := range row {
+		size += columns[i].Type.FormatSize(v)
+	}
+	return size
+}
+
+// writeRow sends a DataRow at once, behind what is buffered.
+func (n *session) writeRow(values [][]byte) error {
+	message, size := net.Buffers{nil}, 6
+	for _, v := range values {
+		length := uint32(len(v))
+		if v == nil {
+			length = math.MaxUint32
+		}
+		message, size = append(message, wire.AppendUint32(nil, length), v), size+4+len(v)
+	}
+	message[0] = wire.AppendUint16(wire.AppendUint32([]byte{'D'}, uint32(size)), uint16(len(values)))
+	if err := n.flush(); err != nil {
+		return err
+	}
+	_, err := message.WriteTo(n.conn)
+	return err
 }
 
 // description is RowDescription, or NoData.

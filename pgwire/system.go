@@ -30,6 +30,7 @@ func (e *executor) newCatalog() *catalog.Session {
 		},
 		Functions: e.functions(),
 		Sequences: e,
+		NewMemory: func() catalog.Memory { return &database.Reservation{} },
 	}
 }
 

@@ -136,20 +136,25 @@ func appendField(into []byte, v storage.SQLValue, t types.Type) (_ []byte, err e
 }
 
 func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, bool) {
-	list, err := types.Elements(v)
-	head := []int{1, 1, int(element.OID), len(list), 1} // dimensions, NULLs, type, length, origin
-	if len(list) == 0 {
-		head = []int{0, 0, int(element.OID)}
+	start, count := len(into), 0
+	for _, n := range []uint32{1, 1, uint32(element.OID), 0, 1} { // dimensions, NULLs, type, length, origin
+		into = wire.AppendUint32(into, n)
 	}
-	for _, n := range head {
-		into = wire.AppendUint32(into, uint32(n))
-	}
-	for i := 0; err == nil && i < len(list); i++ {
-		if v, err = types.Cast(list[i], types.Type{}, element); err == nil {
+	err := types.EachElement(types.String(v), func(v any) (err error) {
+		if v, err = types.Cast(v, types.Type{}, element); err == nil {
 			into, err = appendField(into, v, element)
 		}
+		count++
+		return err
+	})
+	if err != nil {
+		return nil, false
+	} else if count == 0 {
+		clear(into[start : start+8])
+		return into[:start+12], true
 	}
-	return into, err == nil
+	wire.PutUint32(into[start+12:], uint32(count))
+	return into, true
 }
 
 // decode reads a parameter.

@@ -103,9 +103,9 @@ func shared(a Args) (count int) {
 }
 
 func arrayToString(a Args) any {
-	var parts []string
-	null := a.Text(2)
-	for _, v := range a.list(0) {
+	list, null := a.list(0), a.Text(2)
+	parts := make([]string, 0, len(list))
+	for _, v := range list {
 		if v != nil {
 			parts = append(parts, types.String(v))
 		} else if len(a) > 2 {
@@ -121,13 +121,13 @@ func series(first, last any, sign int, next func(any) any) any {
 	if sign == 0 {
 		return invalid("step size cannot equal zero")
 	}
-	var list []any
-	for v := first; compare(v, last)*sign <= 0; v = next(v) {
-		if list = append(list, v); len(list) > types.MaxElements {
+	var list types.ArrayBuilder
+	for v, count := first, 1; compare(v, last)*sign <= 0; v, count = next(v), count+1 {
+		if list.Add(v); count > types.MaxElements {
 			pgsql.Abort(types.ErrTooManyElements)
 		}
 	}
-	return types.ArrayOf(list)
+	return list.String()
 }
 
 func numberSeries(a Args) any {
@@ -160,12 +160,18 @@ func zip(a Args) any {
 		longest = max(longest, len(lists[i]))
 		bound(longest*len(a), 2*types.MaxElements)
 	}
-	rows, row := make([]string, longest), make([]any, len(a))
-	for at := range rows {
+	var rows strings.Builder
+	row, separator := make([]any, len(a)), "["
+	for at := range longest {
 		for i, list := range lists {
 			row[i] = list.At(at)
 		}
-		rows[at] = types.ArrayOf(row)
+		rows.WriteString(separator + types.ArrayOf(row))
+		separator = ","
 	}
-	return "[" + strings.Join(rows, ",") + "]"
+	if longest == 0 {
+		return "[]"
+	}
+	rows.WriteByte(']')
+	return rows.String()
 }

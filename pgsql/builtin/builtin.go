@@ -125,6 +125,14 @@ func Install(
 	ctx context.Context, conn *sqlite.Conn, functions map[string]Function, pure bool,
 	failed func(error),
 ) error {
+	return InstallMetered(ctx, conn, functions, pure, failed, unmetered{})
+}
+
+// InstallMetered is [Install] for functions whose memory is counted.
+func InstallMetered(
+	ctx context.Context, conn *sqlite.Conn, functions map[string]Function, pure bool,
+	failed func(error), meter Meter,
+) error {
 	for name, f := range functions {
 		impl := &sqlite.FunctionImpl{NArgs: -1, Deterministic: pure, AllowIndirect: true}
 		impl.Scalar = func(_ sqlite.Context, values []sqlite.Value) (sqlite.Value, error) {
@@ -132,11 +140,7 @@ func Install(
 				failed(pgsql.ErrCanceled)
 				return sqlite.Value{}, pgsql.ErrCanceled
 			}
-			args := make([]any, len(values))
-			for i, v := range values {
-				args[i] = fromSQLite(v)
-			}
-			result, err := f.Call(args)
+			result, err := f.callMetered(name, values, meter)
 			if err != nil {
 				failed(err)
 			}
@@ -147,6 +151,29 @@ func Install(
 		}
 	}
 	return nil
+}
+
+func (f Function) callMetered(name string, values []sqlite.Value, meter Meter) (any, error) {
+	var taken int64
+	defer func() { meter.Give(taken) }()
+	take := func(bytes int64) error {
+		err := meter.Take(bytes)
+		if err == nil {
+			taken += bytes
+		}
+		return err
+	}
+	args := make([]any, len(values))
+	for i, v := range values {
+		args[i] = fromSQLite(v)
+		if err := take(rate{perByte: 1}.of(args[i])); err != nil {
+			return nil, err
+		}
+	}
+	if err := take(Memory(name, args)); err != nil {
+		return nil, err
+	}
+	return f.Call(args)
 }
 
 func fromSQLite(v sqlite.Value) any {

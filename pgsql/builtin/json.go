@@ -21,9 +21,13 @@ func (a Args) document(i int) (v any) {
 	decoder := json.NewDecoder(strings.NewReader(a.Text(i)))
 	decoder.UseNumber()
 	if decoder.Decode(&v) != nil {
-		pgsql.Abort(pgsql.Errorf("22P02", "invalid input syntax for type json: %.60q", a.Text(i)))
+		pgsql.Abort(errJSON(a.Text(i)))
 	}
 	return v
+}
+
+func errJSON(text string) error {
+	return pgsql.Errorf("22P02", "invalid input syntax for type json: %.60q", text)
 }
 
 var documents = map[string]Function{
@@ -47,9 +51,9 @@ var documents = map[string]Function{
 	"jsonb_elements": {"jsonb bool -> text[]", jsonElements},
 	"jsonb_contains": {"jsonb jsonb -> bool", func(a Args) any {
 		bound(len(a.Text(0))*len(a.Text(1)), maxWork)
-		whole, part := a.document(0), a.document(1)
+		whole, part := a.raw(0), a.document(1)
 		_, isObject := part.(object)
-		return contains(whole, part) || !isObject && contains(whole, asList(part))
+		return whole.contains(part) || !isObject && whole.contains(asList(part))
 	}},
 }
 
@@ -128,13 +132,17 @@ func jsonOf(v any, t types.Type) string {
 	case t.Is(types.Timestamp, types.Timestamptz):
 		return types.JSONString(strings.Replace(text, " ", "T", 1))
 	case t.IsArray():
-		var parts []string
-		list := pgsql.Must(types.Elements(v))
-		bound(len(list)*int(t.Scale), maxResult)
-		for _, element := range list {
-			parts = append(parts, jsonOf(element, t.Element()))
-		}
-		return "[" + strings.Join(parts, ",") + "]"
+		bound(strings.Count(types.String(v), ",")*int(t.Scale), maxResult)
+		out := []byte{'['}
+		pgsql.Abort(types.EachElement(types.String(v), func(element any) error {
+			if len(out) > 1 {
+				out = append(out, ',')
+			}
+			out = append(out, jsonOf(element, t.Element())...)
+			bound(len(out), maxResult)
+			return nil
+		}))
+		return string(append(out, ']'))
 	case t.IsJSON(), types.OfValue(v).IsNumber():
 		return text
 	default:
@@ -142,21 +150,7 @@ func jsonOf(v any, t types.Type) string {
 	}
 }
 
-func jsonTypeof(a Args) any {
-	switch a.document(0).(type) {
-	case object:
-		return "object"
-	case []any:
-		return "array"
-	case string:
-		return "string"
-	case bool:
-		return "boolean"
-	case nil:
-		return "null"
-	}
-	return "number"
-}
+func jsonTypeof(a Args) any { return a.raw(0).kind() }
 
 func jsonConcat(a Args) any {
 	x, y := a.document(0), a.document(1)
@@ -263,27 +257,4 @@ func jsonElements(a Args) any {
 		}
 	}
 	return types.ArrayOf(list)
-}
-
-func contains(whole, part any) bool {
-	switch part := part.(type) {
-	case object:
-		o, ok := whole.(object)
-		for key, wanted := range part {
-			v, has := o[key]
-			ok = ok && has && contains(v, wanted)
-		}
-		return ok
-	case []any:
-		list, ok := whole.([]any)
-		for _, wanted := range part {
-			ok = ok && slices.ContainsFunc(list, func(v any) bool { return contains(v, wanted) })
-		}
-		return ok
-	case json.Number:
-		n, ok := whole.(json.Number)
-		fractions := strings.ContainsAny(string(n+part), ".eE")
-		return ok && (n == part || fractions && types.Float(string(n)) == types.Float(string(part)))
-	}
-	return whole == part
 }

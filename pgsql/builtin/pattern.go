@@ -79,6 +79,7 @@ func compile(pattern, flags string, bytes int) *compiled {
 		if err != nil {
 			pgsql.Abort(pgsql.Errorf("2201B", "invalid regular expression: %v", err))
 		}
+		bound(repeated(tree), maxProgram) // before it is written out
 		size := len(pgsql.Must(resyntax.Compile(tree.Simplify())).Inst)
 		bound(size, maxProgram)
 		// Each step may copy the positions of all groups.
@@ -87,6 +88,26 @@ func compile(pattern, flags string, bytes int) *compiled {
 	}
 	bound(c.cost*bytes, maxWork)
 	return c
+}
+
+// repeated returns a lower bound of the instructions that a pattern has with its repeats expanded.
+func repeated(tree *resyntax.Regexp) (size int) {
+	switch tree.Op {
+	case resyntax.OpLiteral:
+		return len(tree.Rune)
+	case resyntax.OpEmptyMatch, resyntax.OpNoMatch:
+		return 0
+	}
+	if len(tree.Sub) == 0 || tree.Op == resyntax.OpCapture {
+		size = 1
+	}
+	for _, sub := range tree.Sub {
+		size += repeated(sub)
+	}
+	if tree.Op == resyntax.OpRepeat {
+		return size * max(tree.Min, tree.Max)
+	}
+	return size
 }
 
 func like(a Args, flags string) bool {

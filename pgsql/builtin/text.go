@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -28,12 +29,10 @@ var texts = map[string]Function{
 	"quote_literal": ofText(syntax.QuoteText),
 	"md5":           ofText(func(s string) string { return fmt.Sprintf("%x", md5.Sum([]byte(s))) }),
 	"left":          {"text int4 -> text", func(a Args) any { return left(a.Text(0), a.Int(1)) }},
-	"right": {"text int4 -> text", func(a Args) any {
-		return reverse(left(reverse(a.Text(0)), a.Int(1)))
-	}},
-	"lpad":   {"text int4 text? -> text", func(a Args) any { s, fill := pad(a); return fill + s }},
-	"rpad":   {"text int4 text? -> text", func(a Args) any { s, fill := pad(a); return s + fill }},
-	"repeat": {"text int4 -> text", func(a Args) any { return repeat(a.Text(0), a.Int(1)) }},
+	"right":         {"text int4 -> text", func(a Args) any { return right(a.Text(0), a.Int(1)) }},
+	"lpad":          {"text int4 text? -> text", func(a Args) any { s, fill := pad(a); return fill + s }},
+	"rpad":          {"text int4 text? -> text", func(a Args) any { s, fill := pad(a); return s + fill }},
+	"repeat":        {"text int4 -> text", func(a Args) any { return repeat(a.Text(0), a.Int(1)) }},
 	"starts_with": {"text text -> bool", func(a Args) any {
 		return strings.HasPrefix(a.Text(0), a.Text(1))
 	}},
@@ -60,18 +59,30 @@ func initcap(s string) string {
 }
 
 func reverse(s string) string {
-	runes := []rune(s)
-	slices.Reverse(runes)
-	return string(runes)
+	s = left(s, len(s)) // valid UTF-8
+	out := make([]byte, len(s))
+	for at, r := range s {
+		utf8.EncodeRune(out[len(s)-at-utf8.RuneLen(r):], r)
+	}
+	return string(out)
 }
 
 // left returns the first n characters, or all but the last -n.
 func left(s string, n int) string {
-	runes := []rune(s)
 	if n < 0 {
-		n = max(len(runes)+n, 0)
+		n += utf8.RuneCountInString(s)
 	}
-	return string(runes[:min(n, len(runes))])
+	return types.Left(s, n)
+}
+
+// right returns the last n characters, or all but the first -n.
+func right(s string, n int) string {
+	skipped := -n
+	if n >= 0 {
+		skipped = utf8.RuneCountInString(s) - n
+	}
+	s = left(s, len(s)) // valid UTF-8
+	return s[len(types.Left(s, skipped)):]
 }
 
 func repeat(s string, n int) string {
@@ -84,7 +95,7 @@ func pad(a Args) (text, fill string) {
 	if text, fill = left(a.Text(0), width), " "; len(a) > 2 {
 		fill = a.Text(2)
 	}
-	missing := width - len([]rune(text))
+	missing := width - utf8.RuneCountInString(text)
 	return text, left(repeat(fill, missing), missing)
 }
 
@@ -96,8 +107,10 @@ func substring(a Args) any {
 	if len(a) > 2 {
 		text = left(text, max(skipped+a.Int(2), 0))
 	}
-	runes := []rune(text)
-	return string(runes[min(max(skipped, 0), len(runes)):])
+	if skipped <= 0 {
+		return left(text, len(text))
+	}
+	return right(text, -skipped)
 }
 
 func split(text, separator string) []string {
@@ -109,16 +122,24 @@ func split(text, separator string) []string {
 }
 
 func splitPart(a Args) any {
-	parts, n := split(a.Text(0), a.Text(1)), a.Int(2)
+	text, separator, n, count := a.Text(0), a.Text(1), a.Int(2), 1
+	if separator != "" {
+		count += strings.Count(text, separator)
+	}
 	if n == 0 {
 		return invalid("field position must not be zero")
 	} else if n < 0 {
-		n += len(parts) + 1
+		n += count + 1
 	}
-	if n < 1 || n > len(parts) {
+	if n < 1 || n > count {
 		return ""
+	} else if count > 1 {
+		for ; n > 1; n-- {
+			_, text, _ = strings.Cut(text, separator)
+		}
+		text, _, _ = strings.Cut(text, separator)
 	}
-	return parts[n-1]
+	return text
 }
 
 func translate(a Args) any {

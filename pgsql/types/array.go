@@ -14,56 +14,81 @@ const MaxElements = 1_000_000
 var ErrTooManyElements = pgsql.Errorf("54000", "an array, a series or a document has more than "+
 	"%d elements", MaxElements)
 
+// maxArray bounds the text of an array that is converted, as SQLite does any value.
+const maxArray = 32 << 20
+
+var errLongArray = pgsql.Errorf("54000", "an array is too large to convert")
+
 // Elements reads an array as it is stored, [1,2], or as PostgreSQL writes it, {1,2}.
 func Elements(v any) ([]any, error) {
-	text := strings.TrimSpace(String(v))
-	switch {
-	case v == nil:
+	if v == nil {
 		return nil, nil
-	case strings.Count(text, ",") > MaxElements:
-		return nil, ErrTooManyElements
-	case strings.HasPrefix(text, "{") && strings.HasSuffix(text, "}"):
-		return literalElements(strings.TrimSpace(text[1 : len(text)-1]))
 	}
-	var raw []json.RawMessage
-	if json.Unmarshal([]byte(text), &raw) != nil {
-		return nil, pgsql.Errorf("22P02", "malformed array literal: %.60q", text)
-	}
-	list := make([]any, len(raw))
-	for i, element := range raw {
-		var err error
-		switch element[0] {
-		case '"', 'n':
-			err = json.Unmarshal(element, &list[i])
-		case '[', '{':
-			list[i] = string(element)
-		case 't', 'f':
-			list[i], err = parseBool(string(element))
-		default:
-			list[i], err = Of(Numeric).Parse(string(element))
-		}
-		if err != nil {
-			return nil, err
-		}
+	text := String(v)
+	list := make([]any, 0, min(strings.Count(text, ",")+1, MaxElements+1))
+	err := EachElement(text, func(element any) error {
+		list = append(list, element)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return list, nil
 }
 
+// EachElement is [Elements] without the memory for all of them. It ends at an error of f.
+func EachElement(array string, f func(any) error) error {
+	switch array = strings.TrimSpace(array); {
+	case strings.Count(array, ",") > MaxElements:
+		return ErrTooManyElements
+	case strings.HasPrefix(array, "{") && strings.HasSuffix(array, "}"):
+		return literalElements(strings.TrimSpace(array[1:len(array)-1]), f)
+	case array == "null":
+		return nil
+	case !strings.HasPrefix(array, "[") || !json.Valid([]byte(array)):
+		return pgsql.Errorf("22P02", "malformed array literal: %.60q", array)
+	}
+	for item := range JSONItems(array) {
+		v, err := storedElement(item)
+		if err == nil {
+			err = f(v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func storedElement(item string) (any, error) {
+	switch item[0] {
+	case 'n':
+		return nil, nil
+	case '"':
+		return JSONText(item), nil
+	case '[', '{':
+		return item, nil
+	case 't', 'f':
+		return parseBool(item)
+	}
+	return Of(Numeric).Parse(item)
+}
+
 // literalElements reads what stands between the braces of an array.
-func literalElements(text string) (list []any, err error) {
+func literalElements(text string, f func(any) error) (err error) {
 	var element []byte
 	inside, quoted := false, false
-	for i := 0; text != "" && i <= len(text); i++ {
+	for i := 0; err == nil && text != "" && i <= len(text); i++ {
 		switch {
 		case i == len(text) && inside:
-			return nil, pgsql.Errorf("22P02", "malformed array literal: %.60q", text)
+			return pgsql.Errorf("22P02", "malformed array literal: %.60q", text)
 		case i == len(text), text[i] == ',' && !inside:
-			if bare := strings.TrimSpace(string(element)); quoted {
-				list = append(list, string(element))
-			} else if strings.EqualFold(bare, "NULL") {
-				list = append(list, nil)
+			if whole := string(element); quoted {
+				err = f(whole)
+			} else if bare := strings.TrimSpace(whole); strings.EqualFold(bare, "NULL") {
+				err = f(nil)
 			} else {
-				list = append(list, bare)
+				err = f(bare)
 			}
 			element, quoted = element[:0], false
 		case text[i] == '\\' && i+1 < len(text):
@@ -72,79 +97,138 @@ func literalElements(text string) (list []any, err error) {
 		case text[i] == '"':
 			inside, quoted = !inside, true
 		case text[i] == '{' && !inside:
-			return nil, pgsql.Unsupported("an array of several dimensions", "use jsonb")
+			return pgsql.Unsupported("an array of several dimensions", "use jsonb")
 		case inside || text[i] != ' ' || !quoted && len(element) > 0:
 			element = append(element, text[i])
 		}
 	}
-	return list, nil
+	return err
 }
 
 // ArrayOf returns the stored form of an array.
 func ArrayOf[T any](list []T) string {
-	out := []byte{'['}
-	for i, v := range list {
-		if i > 0 {
-			out = append(out, ',')
-		}
-		switch v := any(v).(type) {
-		case nil:
-			out = append(out, "null"...)
-		case int64, float64:
-			out = append(out, String(v)...)
-		default:
-			out = append(out, JSONString(Type{}.Format(v))...)
-		}
+	var b ArrayBuilder
+	for _, v := range list {
+		b.Add(v)
 	}
-	return string(append(out, ']'))
+	return b.String()
 }
 
-// JSONString writes a text as JSON, with no more escapes than SQLite uses.
-func JSONString(text string) string {
-	var b strings.Builder
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(text) // a string into memory cannot fail
-	return strings.TrimSuffix(b.String(), "\n")
+// ArrayBuilder writes the stored form of an array, an element at a time.
+type ArrayBuilder struct{ text strings.Builder }
+
+// Add appends an element.
+func (b *ArrayBuilder) Add(v any) {
+	if b.text.Len() == 0 {
+		b.text.WriteByte('[')
+	} else {
+		b.text.WriteByte(',')
+	}
+	switch v := v.(type) {
+	case nil:
+		b.text.WriteString("null")
+	case int64, float64:
+		b.text.WriteString(String(v))
+	case string:
+		b.text.WriteString(JSONString(v))
+	default:
+		b.text.WriteString(JSONString(Type{}.Format(v)))
+	}
 }
 
-// maxPadding bounds the zeros that their scale adds to the numbers of an array.
-const maxPadding = 32 << 20
+// String ends the array and returns it.
+func (b *ArrayBuilder) String() string {
+	if b.text.Len() == 0 {
+		return "[]"
+	}
+	b.text.WriteByte(']')
+	return b.text.String()
+}
 
 // convertArray converts each element, by [Cast] or [Assign].
 func convertArray(v any, from, to Type, by func(any, Type, Type) (any, error)) (any, error) {
-	list, err := Elements(v)
-	if len(list)*int(from.Scale) > maxPadding {
-		return nil, pgsql.Errorf("54000", "an array of %s is too large to convert", from)
+	if strings.Count(String(v), ",")*int(from.Scale) > maxArray {
+		return nil, errLongArray
 	}
-	for i := 0; err == nil && i < len(list); i++ {
-		list[i], err = by(list[i], from, to)
-	}
-	return ArrayOf(list), err
+	var b ArrayBuilder
+	err := EachElement(String(v), func(element any) (err error) {
+		element, err = by(element, from, to)
+		if b.Add(element); err == nil && b.text.Len() > maxArray {
+			return errLongArray
+		}
+		return err
+	})
+	return b.String(), err
 }
 
 var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-func (t Type) appendArray(into []byte, list []any) []byte {
-	parts, element := make([]string, len(list)), t.Element()
+// appendArray writes an array as PostgreSQL does, unless it is malformed.
+func (t Type) appendArray(into []byte, array string) (_ []byte, ok bool) {
+	element, start, separator := t.Element(), len(into), byte(',')
 	if element.Is(Bytea) { // JSON has them as they are printed
 		element = Of(Text)
-	} else if len(list)*int(t.Scale) > maxPadding {
+	} else if strings.Count(array, ",")*int(t.Scale) > maxArray {
 		element = element.Unsized()
 	}
-	for i, v := range list {
+	if t.IsVector() {
+		separator = ' '
+	} else {
+		into = append(into, '{')
+	}
+	first := len(into)
+	err := EachElement(array, func(v any) error {
+		if len(into) > first {
+			into = append(into, separator)
+		}
 		switch text := element.Format(v); {
 		case v == nil:
-			parts[i] = "NULL"
+			into = append(into, "NULL"...)
 		case text == "", strings.EqualFold(text, "NULL"),
 			strings.ContainsAny(text, "{},\"\\ \t\r\n"):
-			parts[i] = `"` + elementEscapes.Replace(text) + `"`
+			into = append(append(append(into, '"'), elementEscapes.Replace(text)...), '"')
 		default:
-			parts[i] = text
+			into = append(into, text...)
 		}
+		return nil
+	})
+	if err != nil {
+		return into[:start], false
+	} else if !t.IsVector() {
+		into = append(into, '}')
 	}
-	if t.IsVector() {
-		return append(into, strings.Join(parts, " ")...)
+	return into, true
+}
+
+// The most that an element of an array grows by when it is written.
+const (
+	elementGrowth  = 16  // a number to its binary form, or two quotes
+	momentGrowth   = 40  // a number to a time
+	exponentGrowth = 330 // 1e308 to its digits
+)
+
+// FormatSize returns an upper bound of the bytes of a value in the text or the binary format.
+func (t Type) FormatSize(v any) int {
+	text, isText := v.(string)
+	blob, _ := v.([]byte)
+	size := len(text) + 2*len(blob)
+	switch {
+	case !isText && blob == nil && t.Is(Numeric):
+		return exponentGrowth + int(t.Scale)
+	case !isText && blob == nil:
+		return momentGrowth
+	case t.Is(Bytea):
+		return size + len(text) + elementGrowth
+	case !t.IsArray():
+		return size + momentGrowth
 	}
-	return append(into, "{"+strings.Join(parts, ",")+"}"...)
+	text = String(v)
+	each, element := elementGrowth, t.Element()
+	if element.Is(Numeric) {
+		each += int(t.Scale)
+		size += exponentGrowth * (strings.Count(text, "e") + strings.Count(text, "E"))
+	} else if element.IsMoment() || element.Is(Time, Interval) {
+		each = momentGrowth
+	}
+	return size + Escapes(text) + each*min(strings.Count(text, ",")+2, MaxElements+2)
 }

@@ -20,7 +20,7 @@ func Cast(v any, from, to Type) (any, error) {
 		return nil, err
 	}
 	if text, ok := v.(string); ok && to.tooLong(text) {
-		return string([]rune(text)[:to.Size]), nil
+		return Left(text, int(to.Size)), nil
 	}
 	return to.fit(v)
 }

@@ -117,9 +117,11 @@ func (t Type) Append(into []byte, v any) []byte {
 		} else if ok {
 			return at.AppendFormat(into, t.layout())
 		}
+	case t.IsArray() && v == nil:
+		return t.Append(into, "[]")
 	case t.IsArray():
-		if list, err := Elements(v); err == nil {
-			return t.appendArray(into, list)
+		if out, ok := t.appendArray(into, String(v)); ok {
+			return out
 		}
 	}
 	switch v := v.(type) {
@@ -132,7 +134,12 @@ func (t Type) Append(into []byte, v any) []byte {
 }
 
 // Format is Append for a string.
-func (t Type) Format(v any) string { return string(t.Append(nil, v)) }
+func (t Type) Format(v any) string {
+	if text, ok := v.(string); ok && (t.IsText() || !t.Known()) {
+		return text
+	}
+	return string(t.Append(nil, v))
+}
 
 // String returns a value as a text, whatever its type; NULL is empty.
 func String(v any) string {
@@ -152,4 +159,15 @@ func String(v any) string {
 		return string(v)
 	}
 	return ""
+}
+
+// Left returns the first n characters of a text. A byte that is not UTF-8 becomes U+FFFD.
+func Left(text string, n int) string {
+	for at := range text {
+		if n--; n < 0 {
+			text = text[:at]
+			break
+		}
+	}
+	return strings.Map(func(r rune) rune { return r }, text)
 }

@@ -52,11 +52,31 @@ type Session struct {
 	// Functions are those that only the server can answer.
 	Functions map[string]builtin.Function
 	Sequences Sequences
+	// NewMemory returns what counts the memory of a query; nil: it has no limit.
+	NewMemory func() Memory
 
 	signatures map[string]builtin.Function
 	deadline   time.Time   // of the query that runs
 	timer      *time.Timer // that ends it then
 }
+
+// Memory counts what one query allocates, in Go and in SQLite.
+type Memory interface {
+	builtin.Meter
+	// Watch counts SQLite's memory for the connection, until Release.
+	Watch(*sqlite.Conn)
+	// Refused returns why SQLite was denied memory, or nil.
+	Refused() error
+	Release()
+}
+
+type unlimited struct{}
+
+func (unlimited) Take(int64) error   { return nil }
+func (unlimited) Give(int64)         {}
+func (unlimited) Watch(*sqlite.Conn) {}
+func (unlimited) Refused() error     { return nil }
+func (unlimited) Release()           {}
 
 // Extend gives the query that runs more time, for a function that is about to wait so long.
 func (s *Session) Extend(by time.Duration) {
@@ -79,6 +99,7 @@ type catalog struct {
 	server  map[string][]Row // of Session.Rows, for functions
 	filled  int
 	failure error // of a function
+	memory  Memory
 
 	// What functions say of the database's objects, once the schema was read.
 	schema      *schema.Schema
@@ -96,6 +117,11 @@ func (s *Session) Query(ctx context.Context, plan *bind.Plan, args []any,
 	c := &catalog{Session: s, wanted: map[string]*relation{}, server: map[string][]Row{}}
 	c.conn = pgsql.Must(sqlite.OpenConn(":memory:", sqlite.OpenReadWrite|sqlite.OpenCreate))
 	defer c.conn.Close()
+	if c.memory = (unlimited{}); s.NewMemory != nil {
+		c.memory = s.NewMemory()
+	}
+	c.memory.Watch(c.conn)
+	defer c.memory.Release()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s.deadline, s.timer = time.Now().Add(s.MaxTime), time.AfterFunc(s.MaxTime, cancel)
@@ -123,8 +149,8 @@ func (c *catalog) create(ctx context.Context, names []string) {
 	c.conn.Limit(sqlite.LimitLength, maxValue)
 	c.conn.Limit(sqlite.LimitLikePatternLength, maxPattern)
 	failed := func(err error) { c.failure = cmp.Or(c.failure, err) }
-	pgsql.Abort(builtin.Install(ctx, c.conn, builtin.All, true, failed))
-	pgsql.Abort(builtin.Install(ctx, c.conn, c.functions(), false, failed))
+	pgsql.Abort(builtin.InstallMetered(ctx, c.conn, builtin.All, true, failed, c.memory))
+	pgsql.Abort(builtin.InstallMetered(ctx, c.conn, c.functions(), false, failed, c.memory))
 	c.exec("ATTACH ':memory:' AS pg_catalog")
 	c.exec("ATTACH ':memory:' AS information_schema")
 	c.exec("BEGIN")
@@ -148,7 +174,7 @@ func (c *catalog) prepare(sql string) *sqlite.Stmt {
 		}
 		found := missingFunction.FindStringSubmatch(err.Error())
 		if found == nil || missing == maxMissing {
-			pgsql.Abort(unsupported(err))
+			pgsql.Abort(cmp.Or(c.memory.Refused(), unsupported(err)))
 		}
 		refuse := func(sqlite.Context, []sqlite.Value) (sqlite.Value, error) {
 			c.failure = pgsql.Errorf("42883", "%s", found[0])
@@ -186,14 +212,21 @@ func (c *catalog) run(st *sqlite.Stmt, args builtin.Args, emit func([]any) error
 	for row := make([]any, st.ColumnCount()); ; {
 		more, err := st.Step()
 		if err != nil {
-			return cmp.Or(c.failure, unsupported(err))
+			return cmp.Or(c.failure, c.memory.Refused(), unsupported(err))
 		} else if !more || c.failure != nil {
 			return c.failure
 		}
+		var copied int64
 		for i := range row {
+			if kind := st.ColumnType(i); kind == sqlite.TypeText || kind == sqlite.TypeBlob {
+				pgsql.Abort(c.memory.Take(int64(st.ColumnLen(i))))
+				copied += int64(st.ColumnLen(i))
+			}
 			row[i] = columnValue(st, i)
 		}
+		pgsql.Abort(c.memory.Refused()) // a value that SQLite could not allocate looks empty
 		pgsql.Abort(emit(row))
+		c.memory.Give(copied)
 	}
 }
 

@@ -33,6 +33,9 @@ type job struct {
 	done   chan struct{}
 	failed bool // in this attempt
 	here   bool // to be run on this node, whoever leads
+
+	memory *Reservation // of whoever waits for it, for the rows that it returns
+	kept   int64        // of memory
 }
 
 const (
@@ -56,7 +59,8 @@ const (
 // Do runs a job, together with those of others: each has a savepoint, and all of
 // them one entry in the log.
 func (d *Database) Do(ctx context.Context, in Job) (JobResult, error) {
-	j := &job{Job: in, ctx: ctx, done: make(chan struct{})}
+	j := &job{Job: in, ctx: ctx, done: make(chan struct{}), memory: &Reservation{}}
+	defer j.memory.Release()
 	if err := d.enqueue(j); err != nil {
 		return JobResult{}, err
 	}
@@ -69,7 +73,8 @@ func (d *Database) Do(ctx context.Context, in Job) (JobResult, error) {
 func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) {
 	results, errs := make([]JobResult, len(jobs)), make([]error, len(jobs))
 	queued := make([]*job, 0, eachJobs)
-	first := 0
+	first, memory := 0, &Reservation{}
+	defer memory.Release()
 	finish := func() {
 		for i, j := range queued {
 			if j.done != nil {
@@ -82,7 +87,7 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 		queued = queued[:0]
 	}
 	for _, in := range jobs {
-		j := &job{Job: in, ctx: ctx, done: make(chan struct{})}
+		j := &job{Job: in, ctx: ctx, done: make(chan struct{}), memory: memory}
 		if err := d.enqueue(j); err != nil {
 			j.err, j.done = err, nil
 		}
@@ -408,10 +413,31 @@ func (j *job) run(w *workspace) {
 	if err == nil {
 		err = w.check(ctx, changes)
 	}
+	if err == nil {
+		err = j.keepRows()
+	}
+	if err != nil {
+		j.result = JobResult{}
+	}
 	j.err, j.failed = err, err != nil
 	if w.calm++; j.failed {
 		w.calm = 0
 	}
+}
+
+// keepRows counts the memory of the job's result, in place of that of an earlier attempt.
+func (j *job) keepRows() error {
+	var size int64
+	for _, rows := range j.result.Rows {
+		for _, row := range rows.Data {
+			size += 2 * sizeOf(row) // numbers and the heads of texts are allocated, too
+		}
+	}
+	err := j.memory.Take(size - j.kept)
+	if err == nil {
+		j.kept = size
+	}
+	return err
 }
 
 // statement runs one statement of a client.

@@ -37,9 +37,10 @@ const (
 
 // Here runs jobs on this node, whoever leads, and returns what became of each.
 func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
-	queued := make([]*job, len(jobs))
+	queued, memory := make([]*job, len(jobs)), &Reservation{}
+	defer memory.Release()
 	for i, in := range jobs {
-		queued[i] = &job{Job: in, ctx: ctx, here: true, done: make(chan struct{})}
+		queued[i] = &job{Job: in, ctx: ctx, here: true, done: make(chan struct{}), memory: memory}
 		if in.Background {
 			queued[i].ctx = d.engine.Background(ctx)
 		}
@@ -95,6 +96,10 @@ func (d *Database) elsewhere(batch []*job) (here []*job) {
 			j.result = answers[i].Result
 			for k := range j.result.Outcomes {
 				j.result.Outcomes[k].Text = j.Statements[k].SQL
+			}
+			if err := j.keepRows(); err != nil {
+				j.finish(fail(StateUnknown, "return less of each row", "it was done, but its rows are lost: %v", err))
+				continue
 			}
 			j.finish(nil)
 		}

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -41,20 +42,37 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_INTERRUPT)
 		return
 	}
-	args := make([]Value, argc)
-	err := copyValues(args, func(i int) Value {
-		return libraryValue(tls, *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)))
-	})
-	var value Value
-	if err == nil {
-		value, err = builtin.All[functionNames[which%count]].Call(args)
-	}
-	if err != nil {
-		conns.of(which / count).cause = Translated(err)
+	c := conns.of(which / count)
+	if err := c.call(functionNames[which%count], result, int(argc), argv); err != nil {
+		c.cause = Translated(err)
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_ERROR)
-	} else if rc := resultValue(tls, result, value); rc != lib.SQLITE_OK {
-		lib.Xsqlite3_result_error_code(tls, result, rc)
 	}
+}
+
+// call calls a function within the connection's memory, and gives SQLite its result.
+func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
+	arg := func(i int) uintptr { return *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
+	args, refused := make([]Value, argc), c.heap.refused
+	copied, err := c.copyValues(args, func(i int) int64 { return librarySize(c.tls, arg(i)) },
+		func(i int) Value { return libraryValue(c.tls, arg(i)) })
+	if err != nil {
+		return err
+	}
+	defer c.heap.grow(-copied)
+	if c.heap.refused != refused { // a value that SQLite could not allocate looks empty
+		return c.heap.refused
+	}
+	var value Value
+	denied := c.heap.during(c.running, builtin.Memory(name, args), func() {
+		value, err = builtin.All[name].Call(args)
+	})
+	if err = cmp.Or(denied, err); err != nil {
+		return err
+	}
+	if rc := resultValue(c.tls, result, value); rc != lib.SQLITE_OK {
+		lib.Xsqlite3_result_error_code(c.tls, result, rc)
+	}
+	return nil
 }
 
 // Translated makes an [Error] of one of package pgsql, and returns others as they are.

@@ -38,7 +38,8 @@ var (
 	heapBudget   = NewBudget(sharedHeap)
 )
 
-// heap counts what SQLite has allocated for one connection.
+// heap counts the memory of one connection: what SQLite has allocated, the copies of a row or of a
+// function's arguments, and what the function needs.
 type heap struct {
 	held     int64
 	borrowed int64  // of heapBudget
@@ -48,11 +49,11 @@ type heap struct {
 }
 
 // grow counts n more octets, or fewer, unless that exceeds a limit.
-func (h *heap) grow(n int32) bool {
-	held := max(h.held+int64(n), 0) // connections free each other's cached pages
+func (h *heap) grow(n int64) bool {
+	held := max(h.held+n, 0) // connections free each other's cached pages
 	more := max(held-ownHeap, 0) - h.borrowed
 	switch {
-	case held > maxHeap+h.extra:
+	case n > 0 && held > maxHeap+h.extra:
 		h.refused = errHeap
 		return false
 	case more > 0 && !heapBudget.take(more):
@@ -65,6 +66,17 @@ func (h *heap) grow(n int32) bool {
 	}
 	h.held, h.borrowed = held, h.borrowed+more
 	return true
+}
+
+// take is grow for memory of Go's.
+func (h *heap) take(n int64) error {
+	before := h.refused
+	if h.grow(n) {
+		return nil
+	}
+	err := h.refused
+	h.refused = before
+	return err
 }
 
 // heavy reports whether the connection holds too much to be kept while it is idle.
@@ -105,7 +117,7 @@ func init() {
 
 func charge(tls *libc.TLS, n int32) bool {
 	h, limited := heaps.Load(tls)
-	return !limited || h.(*heap).grow(n)
+	return !limited || h.(*heap).grow(int64(n))
 }
 
 func heapSize(tls *libc.TLS, p uintptr) int32 {

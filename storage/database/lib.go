@@ -326,9 +326,6 @@ func (s *stmt) step() (row bool, err error) {
 	}
 }
 
-// transient has SQLite copy what is bound.
-const transient = ^uintptr(0)
-
 func (s *stmt) bindAll(args []Value) error {
 	for i, a := range args {
 		if err := s.bind(i+1, a); err != nil {
@@ -410,6 +407,11 @@ func (s *stmt) text(i int) string {
 		return ""
 	}
 	return string(libc.GoBytes(p, n))
+}
+
+// size returns the bytes of a column that is a text or a BLOB, and otherwise 0.
+func (s *stmt) size(i int) int64 {
+	return librarySize(s.c.tls, lib.Xsqlite3_column_value(s.c.tls, s.p, int32(i)))
 }
 
 // value copies a column.

@@ -268,23 +268,30 @@ func resultValue(tls *libc.TLS, result uintptr, value Value) int32 {
 }
 
 func resultOctets(tls *libc.TLS, result uintptr, data *byte, size int, give func(*libc.TLS, uintptr, uintptr, int32, uintptr)) int32 {
-	memory := libc.Xmalloc(tls, libc.Tsize_t(size+1))
+	memory := lib.Xsqlite3_malloc64(tls, uint64(size+1))
 	if memory == 0 {
 		return lib.SQLITE_NOMEM
 	}
-	defer libc.Xfree(tls, memory)
 	copy(libc.GoBytes(memory, size+1), unsafe.Slice(data, size))
-	give(tls, result, memory, int32(size), transient)
+	give(tls, result, memory, int32(size), cFunction(lib.Xsqlite3_free))
 	return lib.SQLITE_OK
+}
+
+// librarySize returns the bytes of a value of SQLite's that is a text or a BLOB, and otherwise 0.
+func librarySize(tls *libc.TLS, pointer uintptr) int64 {
+	if kind := lib.Xsqlite3_value_type(tls, pointer); kind != lib.SQLITE_TEXT && kind != lib.SQLITE_BLOB {
+		return 0
+	}
+	return int64(lib.Xsqlite3_value_bytes(tls, pointer))
 }
 
 // libraryValue copies a value of SQLite's.
 func libraryValue(tls *libc.TLS, pointer uintptr) Value {
 	octets := func(p uintptr) []byte {
 		if n := int(lib.Xsqlite3_value_bytes(tls, pointer)); p != 0 && n > 0 {
-			return append([]byte{}, libc.GoBytes(p, n)...)
+			return libc.GoBytes(p, n)
 		}
-		return []byte{}
+		return nil
 	}
 	switch lib.Xsqlite3_value_type(tls, pointer) {
 	case lib.SQLITE_INTEGER:
@@ -294,7 +301,7 @@ func libraryValue(tls *libc.TLS, pointer uintptr) Value {
 	case lib.SQLITE_TEXT:
 		return string(octets(lib.Xsqlite3_value_text(tls, pointer)))
 	case lib.SQLITE_BLOB:
-		return octets(lib.Xsqlite3_value_blob(tls, pointer))
+		return append([]byte{}, octets(lib.Xsqlite3_value_blob(tls, pointer))...)
 	default:
 		return nil
 	}

@@ -232,20 +232,21 @@ func (s *stmt) rows(row bool, sink Sink, most int64, out *Outcome) error {
 	values := make([]Value, len(columns))
 	sent := int64(0)
 	for row {
-		if err := copyValues(values, s.value); err != nil {
-			return err
+		copied, err := s.c.copyValues(values, s.size, s.value)
+		if err == nil {
+			err = s.c.heap.refused // a value that SQLite could not allocate looks empty
 		}
-		if s.c.heap.refused != nil { // a value that SQLite could not allocate looks empty
-			return s.c.heap.refused
+		if sent += sizeOf(values); err == nil && most > 0 && sent > most {
+			err = fail(StateTooLong, "add a LIMIT, or ask in parts", "the result is more than %d octets", most)
 		}
-		if sent += sizeOf(values); most > 0 && sent > most {
-			return fail(StateTooLong, "add a LIMIT, or ask in parts", "the result is more than %d octets", most)
+		if err == nil {
+			err = sink.Row(values)
 		}
-		if err := sink.Row(values); err != nil {
+		clear(values)
+		if s.c.heap.grow(-copied); err != nil {
 			return err
 		}
 		out.Rows++
-		var err error
 		if row, err = s.step(); err != nil {
 			return err
 		}

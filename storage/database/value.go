@@ -82,14 +82,21 @@ func sizeOf(row []Value) int64 {
 	return n
 }
 
-// copyValues fills a row, up to maxCopied.
-func copyValues(row []Value, value func(int) Value) error {
-	var size int64
+// copyValues fills a row, up to maxCopied. The copies count for the connection's heap until the
+// caller gives back what is returned.
+func (c *conn) copyValues(row []Value, size func(int) int64, value func(int) Value) (int64, error) {
+	var bytes int64
+	for i := range row {
+		bytes += size(i)
+	}
+	if bytes > maxCopied {
+		return 0, errCopied
+	}
+	if err := c.heap.take(bytes); err != nil {
+		return 0, err
+	}
 	for i := range row {
 		row[i] = value(i)
-		if size += sizeOf(row[i : i+1]); size > maxCopied {
-			return errCopied
-		}
 	}
-	return nil
+	return bytes, nil
 }

@@ -64,6 +64,8 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 		return err
 	}
 	defer session.Close()
+	var memory answerMemory
+	defer memory.Release()
 	accept := r.Header.Get("Accept")
 	switch {
 	case len(statements) == 1 && strings.Contains(accept, "text/csv"):
@@ -71,11 +73,11 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	case len(statements) == 1 && strings.Contains(accept, "ndjson"):
 		return stream(r.Context(), w, session, statements[0], "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
 	case database.PrepareRebuild(statements), in.Transaction:
-		return transaction(r.Context(), w, session, statements)
+		return transaction(r.Context(), w, session, statements, &memory)
 	}
 	results := make([]result, 0, len(statements))
 	for _, st := range statements {
-		one, err := run(r.Context(), session, st)
+		one, err := run(r.Context(), session, st, &memory)
 		if err != nil {
 			if len(statements) == 1 {
 				return err
@@ -93,8 +95,8 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 const maxAnswer = 64 << 20
 
 // run runs one statement and keeps its rows.
-func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatement) (result, error) {
-	rows := &limited{}
+func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatement, memory *answerMemory) (result, error) {
+	rows := &limited{memory: memory}
 	st.Alone = true
 	out, _, err := session.Run(ctx, st, rows)
 	if err != nil {
@@ -106,7 +108,8 @@ func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatemen
 // limited keeps rows up to a bound.
 type limited struct {
 	storage.SQLRows
-	size int
+	size   int
+	memory *answerMemory
 }
 
 // Row implements [storage.SQLSink].
@@ -122,6 +125,9 @@ func (l *limited) Row(row []storage.SQLValue) error {
 	}
 	if l.size > maxAnswer {
 		return &storage.SQLError{State: "54000", Message: "the result is more than 64 MiB", Hint: "ask for it with Accept: application/x-ndjson or text/csv, or add a LIMIT"}
+	}
+	if err := l.memory.keep(l.Names, row); err != nil {
+		return err
 	}
 	return l.SQLRows.Row(row)
 }
@@ -161,8 +167,11 @@ func jsonValue(v storage.SQLValue) any {
 	return v
 }
 
-func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, statements []storage.SQLStatement) error {
+func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, statements []storage.SQLStatement, memory *answerMemory) error {
 	done, err := session.Transaction(ctx, statements)
+	if err == nil {
+		err = memory.keepCommitted(done.Rows)
+	}
 	if err != nil {
 		return err
 	}

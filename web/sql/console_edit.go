@@ -103,7 +103,7 @@ func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 	if err != nil {
 		return err
 	}
-	defer a.session.Close() // rolls back what is not committed
+	defer a.close()
 	if a.schema, err = readSchema(ctx, a.session); err != nil {
 		return consoleError(err)
 	}

@@ -84,6 +84,7 @@ type pageSink struct {
 	rows    [][]storage.SQLValue
 	limit   int
 	more    bool
+	memory  *answerMemory
 }
 
 // Columns implements [storage.SQLSink].
@@ -98,13 +99,16 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 		s.more = true
 		return errEnough
 	}
+	if err := s.memory.keep(s.columns, row); err != nil {
+		return err
+	}
 	s.rows = append(s.rows, slices.Clone(row))
 	return nil
 }
 
 // run runs the statement of q and keeps a page of its rows.
 func (a *asked) run(ctx context.Context, limit int) (*pageSink, error) {
-	sink := &pageSink{limit: limit}
+	sink := &pageSink{limit: limit, memory: a.memory}
 	_, _, err := a.session.Run(ctx, a.statement(a.one, limit+1, a.Page*PageRows), sink)
 	if sink.more && errors.Is(err, errEnough) {
 		err = nil

@@ -108,7 +108,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 	if err != nil {
 		return err
 	}
-	defer a.session.Close()
+	defer a.close()
 	p, err := c.prepare(ctx, v, a)
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 		}
 		next := panel{Saved: s}
 		if len(p.Panels) < maxPanels {
-			one := asked{query: s.query, session: a.session, schema: a.schema}
+			one := asked{query: s.query, session: a.session, schema: a.schema, memory: a.memory}
 			if next.Chart, err = one.draw(ctx); err != nil {
 				next.Problem = err.Error()
 			}

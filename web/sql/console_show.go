@@ -23,6 +23,13 @@ type asked struct {
 	one     string // the statement, without what surrounds it
 	about   storage.SQLDescription
 	schema  *schema
+	memory  *answerMemory // of the rows that are shown
+}
+
+// close ends the session, which rolls back what is not committed.
+func (a *asked) close() {
+	a.session.Close()
+	a.memory.Release()
 }
 
 // page is what the template of the console gets.
@@ -87,7 +94,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	if err != nil {
 		return err
 	}
-	defer a.session.Close()
+	defer a.close()
 	if q.Format != "" {
 		return a.download(ctx, w, v.Language)
 	}
@@ -114,7 +121,7 @@ func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*asked, error
 	if err != nil {
 		return nil, err
 	}
-	return &asked{query: q, session: session}, nil
+	return &asked{query: q, session: session, memory: &answerMemory{}}, nil
 }
 
 // prepare is the page around a result.
@@ -348,7 +355,7 @@ func consoleProblem(err error) error {
 }
 
 func (a *asked) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
-	out, err := run(ctx, a.session, st)
+	out, err := run(ctx, a.session, st, a.memory)
 	if err != nil {
 		return err
 	}
@@ -375,7 +382,7 @@ func (c *Console) cell(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	if err != nil {
 		return err
 	}
-	defer a.session.Close()
+	defer a.close()
 	p := &page{}
 	if err := a.describe(ctx, p); err != nil || p.Writes {
 		return consoleProblem(err)

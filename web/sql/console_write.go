@@ -40,7 +40,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	if err != nil {
 		return err
 	}
-	defer a.session.Close()
+	defer a.close()
 	p, err := c.prepare(ctx, v, a)
 	if err != nil {
 		return err

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"trivet/storage/database"
 )
 
 const (
@@ -52,6 +54,20 @@ func TestRebuildKeepsRowsOfOtherTables(t *testing.T) {
 			if got := f.script(path, "SELECT count(*) FROM payment"); !strings.Contains(got, c.payments) {
 				t.Errorf("%s after %s: %s", path, c.script, got)
 			}
+		}
+	}
+}
+
+func TestRowsOfAnAnswerCountAsMemory(t *testing.T) {
+	f := newFixture(t)
+	var others database.Reservation
+	for others.Take(1<<20) == nil {
+	}
+	defer others.Release()
+	script := strings.Repeat("SELECT zeroblob(1000000);", 19) + "SELECT 1"
+	for _, path := range []string{"/api/v1/sql", "/db/execute", "/db/request"} {
+		if got := f.script(path, script); !strings.Contains(got, "need more than 512 MiB") {
+			t.Errorf("%s keeps an answer of %d bytes", path, len(got))
 		}
 	}
 }

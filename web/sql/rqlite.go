@@ -153,8 +153,13 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 	}
 	defer session.Close()
 	done, errs := session.Each(r.Context(), statements)
+	memory := answerMemory{objects: options.Has("associative")}
+	defer memory.Release()
 	results := make([]rqliteResult, len(statements))
 	for i := range statements {
+		if errs[i] == nil {
+			errs[i] = memory.keepCommitted(done[i].Rows)
+		}
 		switch {
 		case errs[i] != nil:
 			results[i].Error = errs[i].Error()
@@ -190,18 +195,23 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 		return err
 	}
 	defer session.Close()
+	memory := answerMemory{objects: options.Has("associative")}
+	defer memory.Release()
 	results := make([]rqliteResult, 0, len(statements))
 	if database.PrepareRebuild(statements) || options.Has("transaction") {
 		done, err := session.Transaction(r.Context(), statements)
+		if err == nil {
+			err = memory.keepCommitted(done.Rows)
+		}
 		if err != nil {
-			results = append(results, rqliteResult{Error: err.Error()})
+			done, results = storage.SQLResult{}, append(results, rqliteResult{Error: err.Error()})
 		}
 		for i, out := range done.Outcomes {
 			results = append(results, rqliteOf(resultOf(out, &done.Rows[i])))
 		}
 	} else {
 		for _, st := range statements {
-			one, err := run(r.Context(), session, st)
+			one, err := run(r.Context(), session, st, &memory)
 			rq := rqliteOf(one)
 			if err != nil {
 				rq.Error = err.Error()

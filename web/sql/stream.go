@@ -25,7 +25,7 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("Cache-Control", "no-store")
 	st.Alone = true
-	out, _, err := session.Run(ctx, st, sink)
+	out, _, err := session.Run(ctx, st, metered{sink})
 	if out.Warning != "" { // only of statements without rows, so nothing has been sent
 		w.Header().Set("Trivet-Warning", out.Warning)
 	}
