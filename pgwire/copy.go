@@ -31,6 +31,7 @@ type copying struct {
 	binary    bool
 	csv       bool
 	header    bool
+	match     bool // the header must name the columns
 	delimiter byte
 	quote     byte // of CSV
 	escape    byte // of a quote in CSV
@@ -74,7 +75,7 @@ func parseCopy(sql string) (*copying, error) {
 	}
 	word := next()
 	if word == "." { // schema.table
-		c.table = next()
+		c.table += "." + next()
 		word = next()
 	}
 	if word == "(" {
@@ -116,6 +117,7 @@ func (c *copying) options(tokens []syntax.Token) error {
 		case "CSV":
 			c.csv = true
 		case "HEADER":
+			c.match = strings.EqualFold(value, "match")
 			c.header = !strings.EqualFold(value, "false") && value != "0" && !strings.EqualFold(value, "off")
 			if up := strings.ToUpper(value); up == "TRUE" || up == "FALSE" || up == "ON" || up == "OFF" || up == "MATCH" || value == "0" || value == "1" {
 				i++
@@ -304,7 +306,7 @@ func (n commands) copyOut(ctx context.Context, c *copying) (int64, error) {
 type copyData struct {
 	n    *session
 	left []byte
-	done bool
+	end  error // io.EOF after CopyDone
 }
 
 // errCopyFail: the client gave up (CopyFail).
@@ -312,8 +314,8 @@ var errCopyFail = &storage.SQLError{State: "57014", Message: "COPY from stdin fa
 
 func (d *copyData) Read(into []byte) (int, error) {
 	for len(d.left) == 0 {
-		if d.done {
-			return 0, io.EOF
+		if d.end != nil {
+			return 0, d.end
 		}
 		message, err := d.n.back.Receive()
 		if err != nil {
@@ -323,10 +325,9 @@ func (d *copyData) Read(into []byte) (int, error) {
 		case *pgproto3.CopyData:
 			d.left = m.Data
 		case *pgproto3.CopyDone:
-			d.done = true
+			d.end = io.EOF
 		case *pgproto3.CopyFail:
-			d.done = true
-			return 0, errCopyFail
+			d.end = errCopyFail
 		case *pgproto3.Flush, *pgproto3.Sync:
 		default:
 			return 0, errors.New("another message in the middle of COPY")
@@ -393,6 +394,9 @@ func (c *copying) insertAll(e *executor, insert *statement, columns []bind.Colum
 			return count, fmt.Errorf("row %d: %w", line, err)
 		}
 		if c.header && line == 1 && !c.binary {
+			if err := c.checkHeader(row, columns); err != nil {
+				return 0, err
+			}
 			continue
 		}
 		if len(row) != len(columns) {
@@ -411,6 +415,31 @@ func (c *copying) insertAll(e *executor, insert *statement, columns []bind.Colum
 	}
 }
 
+// checkHeader compares the first row with the columns, for HEADER MATCH.
+func (c *copying) checkHeader(row []storage.SQLValue, columns []bind.Column) error {
+	named := func(v storage.SQLValue, column bind.Column) bool {
+		return strings.EqualFold(types.String(v), column.Name)
+	}
+	if !c.match || slices.EqualFunc(row, columns, named) {
+		return nil
+	}
+	return &storage.SQLError{State: "22P04", Hint: "name the columns behind the table, in its order",
+		Message: fmt.Sprintf("the header %.60q does not match the columns", row)}
+}
+
+// textFields cuts a line of the text format at the delimiters that no backslash escapes.
+func textFields(line string, delimiter byte) (fields []string) {
+	start := 0
+	for i := 0; i < len(line); i++ {
+		if line[i] == '\\' {
+			i++
+		} else if line[i] == delimiter {
+			fields, start = append(fields, line[start:i]), i+1
+		}
+	}
+	return append(fields, line[start:])
+}
+
 // maxCopyLine bounds a row of COPY, in octets.
 const maxCopyLine = 32 << 20
 
@@ -425,7 +454,7 @@ func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 			return nil, io.EOF
 		}
 		var row []storage.SQLValue
-		for field := range strings.SplitSeq(lines.Text(), string(c.delimiter)) {
+		for _, field := range textFields(lines.Text(), c.delimiter) {
 			if field == c.null {
 				row = append(row, nil)
 				continue

@@ -62,8 +62,10 @@ func binaryRows(r *bufio.Reader, columns []bind.Column) func() ([]storage.SQLVal
 			}
 		}
 		var count int16
-		if err := binary.Read(r, binary.BigEndian, &count); err != nil || count < 0 {
-			return nil, io.EOF
+		if err := binary.Read(r, binary.BigEndian, &count); err != nil {
+			return nil, err // io.EOF: the trailer may be missing
+		} else if count < 0 {
+			return nil, endOfBinary(r, count)
 		}
 		row := make([]storage.SQLValue, count)
 		for i := range row {
@@ -86,6 +88,14 @@ func binaryRows(r *bufio.Reader, columns []bind.Column) func() ([]storage.SQLVal
 		}
 		return row, nil
 	}
+}
+
+// endOfBinary returns io.EOF if a count of fields is the trailer, and nothing follows it.
+func endOfBinary(r *bufio.Reader, count int16) error {
+	if _, err := r.Peek(1); err != nil && count == -1 {
+		return err
+	}
+	return &storage.SQLError{State: "22P04", Message: "received copy data after the end marker"}
 }
 
 // quoted writes a field of CSV. A text that would be taken for NULL is quoted.

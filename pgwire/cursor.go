@@ -19,13 +19,12 @@ import (
 // MaxCursors is how many cursors a connection may hold.
 const MaxCursors = 100
 
-// cursor is what DECLARE makes. Its query runs once, at the first FETCH.
+// cursor is what DECLARE makes. Its query runs at once, so that it sees no later changes.
 type cursor struct {
-	query   string
 	hold    bool // stays when the transaction ends
 	binary  bool
 	columns []bind.Column
-	rows    *held // nil: it has not run
+	rows    *held
 }
 
 func (c *cursor) begin(columns []bind.Column) error {
@@ -36,7 +35,7 @@ func (c *cursor) begin(columns []bind.Column) error {
 func (c *cursor) row(row []storage.SQLValue) error { return c.rows.put(row) }
 
 // declare takes DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
-func (n commands) declare(sql string) error {
+func (n commands) declare(ctx context.Context, sql string) error {
 	tokens := syntax.Tokens(sql)
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FOR") })
 	if at < 3 {
@@ -64,19 +63,13 @@ func (n commands) declare(sql string) error {
 	if len(n.cursors) >= MaxCursors {
 		return tooMany("cursors")
 	}
-	c.query = sql[tokens[at].End():]
+	c.rows = n.newHeld()
+	if _, err := n.in(ctx).run(newStatement(sql[tokens[at].End():]), nil, c); err != nil {
+		c.rows.Close()
+		return err
+	}
 	n.cursors[name] = c
 	return nil
-}
-
-// openCursor runs the query of a cursor, if that has not been done.
-func (n commands) openCursor(ctx context.Context, c *cursor) error {
-	if c.rows != nil {
-		return nil
-	}
-	c.rows = n.newHeld()
-	_, err := n.in(ctx).run(newStatement(c.query), nil, c)
-	return err
 }
 
 // fetch takes FETCH and MOVE [NEXT | FORWARD | count | ALL | FORWARD count | FORWARD ALL] [FROM | IN] name.
@@ -105,9 +98,6 @@ func (n commands) fetch(ctx context.Context, sql string, out *stream) (int64, er
 	if c == nil {
 		return 0, &storage.SQLError{State: "34000",
 			Message: fmt.Sprintf("cursor %q does not exist", name)}
-	}
-	if err := n.openCursor(ctx, c); err != nil {
-		return 0, err
 	}
 	return c.send(ctx, out, count, verb == "MOVE")
 }

@@ -67,6 +67,11 @@ func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag stri
 	if err := e.checkAborted(s); err != nil {
 		return "", err
 	}
+	var memory database.Reservation
+	defer memory.Release()
+	if err := memory.Await(e.ctx, e.treeSize(s)); err != nil {
+		return "", err
+	}
 	if !e.keys.concern(s) {
 		return e.retry(s, args, to)
 	}

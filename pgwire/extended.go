@@ -127,7 +127,7 @@ func (n *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	}
 	s, err := n.statement(m.Name)
 	if err == nil && s.isCommand() {
-		s.columns, err = commands{n}.columns(ctx, s)
+		s.columns = commands{n}.columns(s)
 	}
 	if err != nil {
 		return err
@@ -145,11 +145,10 @@ func (n *session) describePortal(ctx context.Context, name string) error {
 	p, err := n.portal(name)
 	switch c := n.cursors[name]; {
 	case p == nil && c != nil: // a cursor is a portal
-		err = commands{n}.openCursor(ctx, c)
-		p = &portal{columns: c.columns}
+		p, err = &portal{columns: c.columns}, nil
 	case p == nil:
 	case p.s.isCommand():
-		p.columns, err = commands{n}.columns(ctx, p.s)
+		p.columns = commands{n}.columns(p.s)
 	case p.s.guessed:
 		p.columns = typed(p.s.shape, n.sql.Peek(ctx, p.s.SQL, p.args))
 		for i, told := range p.s.columns {

@@ -2,11 +2,14 @@ package pgwire
 
 import (
 	"fmt"
+	"io"
+	"os"
 	"strings"
 	"testing"
+	"testing/iotest"
 )
 
-// These tests are of statements that once lost rows or objects and reported success.
+// These tests are of statements that must not lose rows or objects and report success.
 
 const club = `CREATE TABLE member (id INTEGER PRIMARY KEY, name TEXT);
 CREATE TABLE team (id serial PRIMARY KEY, name text);
@@ -114,4 +117,56 @@ func TestDropSparesOtherObjects(t *testing.T) {
 			COMMENT ON TABLE team IS 'kept'; DROP INDEX IF EXISTS team CASCADE;
 			SELECT value FROM trivet_schema;` + objects, []string{"left|v|v", "kept"}},
 	})
+}
+
+func TestIgnoredClausesAndSettings(t *testing.T) {
+	const names = "SELECT 'names', group_concat(name, '/') FROM member;"
+	runScripts(t, map[string]scriptCase{
+		"a savepoint of a lost transaction": {`BEGIN; INSERT INTO member VALUES (3, 'Cy'); SAVEPOINT a;
+			INSERT OR ROLLBACK INTO member VALUES (1, 'x'); ROLLBACK TO a;
+			INSERT INTO member VALUES (4, 'Di'); COMMIT;` + names,
+			[]string{"ERROR:  UNIQUE", "ERROR:  the transaction was rolled back",
+				"ERROR:  the transaction was rolled back", "names|Ann/Bob\n"}},
+		"TO on the next line": {`BEGIN; INSERT INTO member VALUES (3, 'Cy'); SAVEPOINT a;
+			INSERT INTO member VALUES (1, 'x'); ROLLBACK
+TO a; COMMIT;` + names, []string{"ERROR:  UNIQUE", "names|Ann/Bob/Cy\n"}},
+		"a cursor before a DELETE": {`BEGIN; DECLARE c CURSOR FOR SELECT name FROM member;
+			DELETE FROM member; FETCH ALL c; COMMIT;`, []string{"Ann\nBob"}},
+		"DISCARD PLANS": {"SET default_transaction_read_only = on; DISCARD PLANS; DELETE FROM member;",
+			[]string{"ERROR:  cannot write in a read-only"}},
+		"a replica": {"SET session_replication_role = replica;", []string{"ERROR:  session_repl"}},
+		"settings": {`SET ROLE guest; SET search_path TO test; SET client_encoding = 'LATIN1';
+			SET standard_conforming_strings = off; SET search_path = "$user", public; SET NAMES 'UTF8';`,
+			[]string{`role = "guest" is ignored`, `"test" is ignored`, `"LATIN1" is ignored`,
+				"only in E'…'\nSET\nSET\nSET\n"}},
+		"a trigger without its end": {`CREATE TRIGGER t AFTER INSERT ON member BEGIN SELECT 1;
+			CREATE TABLE u (a);`, []string{"ERROR:  an earlier CREATE TRIGGER is not complete"}},
+		"COPY into another schema": {"COPY other.member FROM STDIN;",
+			[]string{"ERROR:  no such table: other.member"}},
+		"HEADER MATCH": {"COPY payment FROM STDIN (FORMAT csv, HEADER MATCH);\ncents,member\n1,2\n\\.\n" +
+			"COPY payment FROM STDIN (FORMAT csv, HEADER MATCH);\nmember,cents\n1,2\n\\.\n",
+			[]string{"ERROR:  the header", "COPY 1"}},
+		"an escaped delimiter": {"COPY public.member FROM STDIN (DELIMITER ',');\n3,C\\,y\n\\.\n" + names,
+			[]string{"names|Ann/Bob/C,y"}},
+	})
+}
+
+func TestBinaryCopyThatBreaksOff(t *testing.T) {
+	f := newFixture(t)
+	c := f.open("")
+	f.must(c.Exec(t.Context(), "CREATE TABLE t (a text)"))
+	const row = "\x00\x01\x00\x00\x00\x01a"
+	start := string(binaryHeader) + row
+	for name, data := range map[string]io.Reader{
+		"the client gives up":    io.MultiReader(strings.NewReader(start), iotest.ErrReader(os.ErrClosed)),
+		"half a count":           strings.NewReader(start + "\x00"),
+		"rows after the trailer": strings.NewReader(start + string(binaryTrailer) + row),
+	} {
+		_, err := c.PgConn().CopyFrom(t.Context(), data, "COPY t FROM STDIN (FORMAT binary)")
+		var count int
+		if scan := c.QueryRow(t.Context(), "SELECT count(*) FROM t").Scan(&count); err == nil ||
+			scan != nil || count != 0 {
+			t.Errorf("%s: %v, and %d rows are stored (%v)", name, err, count, scan)
+		}
+	}
 }

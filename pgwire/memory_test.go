@@ -24,6 +24,7 @@ func TestGoMemoryIsCounted(t *testing.T) {
 	f.must(c.Exec(t.Context(), `INSERT INTO t VALUES (1, '[' || repeat('{"a":1},', 50000) || '2]')`))
 	spendSharedMemory(t)
 	for sql, want := range map[string]string{
+		"SELECT 1 WHERE 1 IN (" + strings.Repeat("1,", 60000) + "1)":            "53200",
 		"SELECT length((doc || '[]')::text) FROM t":                             "53200",
 		"SELECT count(*) FROM generate_series(1, 500000)":                       "53200",
 		"SELECT cardinality(string_to_array(repeat('a,', 500000), ','))":        "53200",
@@ -34,7 +35,7 @@ func TestGoMemoryIsCounted(t *testing.T) {
 		"SELECT sum(n), array_agg(n) FROM generate_series(1, 10000) AS list(n)": "<nil>",
 	} {
 		if _, err := c.PgConn().Exec(t.Context(), sql).ReadAll(); state(err) != want {
-			t.Errorf("%s: %v, want %s", sql, err, want)
+			t.Errorf("%.80s: %v, want %s", sql, err, want)
 		}
 	}
 }

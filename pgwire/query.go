@@ -14,12 +14,23 @@ import (
 	"trivet/storage/database"
 )
 
+// triggerVerbs begin what may follow a semicolon within CREATE TRIGGER.
+var triggerVerbs = syntax.NewKeywords("SELECT VALUES WITH INSERT REPLACE UPDATE DELETE END")
+
 // simple answers a Query: statements, one after the other.
 func (n *session) simple(ctx context.Context, sql string) error {
+	first := n.pending == ""
+	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
 	sql, n.pending = n.pending+sql, ""
 	_, rest, open := syntax.Cut(sql)
 	switch {
+	case open && stray:
+		return &storage.SQLError{State: "42601", Hint: "end its body with END;",
+			Message: "an earlier CREATE TRIGGER is not complete, so nothing since then has run"}
 	case open && len(sql) < maxPending: // psql cuts a trigger at its semicolons
+		if first && n.settings["application_name"] != "psql" {
+			n.notice("01000", "CREATE TRIGGER is not complete: nothing runs until its END; arrives")
+		}
 		n.pending = sql + "\n"
 		fallthrough
 	case syntax.Verb(sql) == "":

@@ -207,6 +207,11 @@ func (e *executor) prepare(s *statement) error {
 	if err := e.checkAborted(s); err != nil {
 		return err
 	}
+	var memory database.Reservation
+	defer memory.Release()
+	if err := memory.Await(e.ctx, e.treeSize(s)); err != nil {
+		return err
+	}
 	t, d, err := e.describe(s)
 	if err != nil {
 		return placed(err, s.text)
@@ -227,6 +232,21 @@ func (e *executor) prepare(s *statement) error {
 	s.columns, s.reads = typed(s.shape, first), d.Kind.ReadOnly
 	s.prune()
 	return nil
+}
+
+// tokenSize is about the memory of a token with its node, its type and its translation.
+const tokenSize = 160
+
+// treeSize returns the memory that translating a long statement takes, if that is still to be done.
+func (e *executor) treeSize(s *statement) (bytes int64) {
+	if len(s.text) <= keptTree || len(s.text) > syntax.MaxSize || e.current(s.translation) ||
+		e.dialect() == pgsql.SQLite {
+		return 0
+	}
+	for range syntax.Scan(s.text) {
+		bytes += tokenSize
+	}
+	return bytes
 }
 
 // prune drops the tree of a long statement, which takes a hundred times the memory of its text. A

@@ -46,7 +46,7 @@ func (n commands) run(ctx context.Context, s *statement, out *stream) (tag strin
 		count, err := n.copy(ctx, s.text)
 		return "COPY " + strconv.FormatInt(count, 10), err
 	case "DECLARE":
-		return "DECLARE CURSOR", n.declare(s.text)
+		return "DECLARE CURSOR", n.declare(ctx, s.text)
 	case "FETCH", "MOVE":
 		count, err := n.fetch(ctx, s.text, out)
 		return s.verb + " " + strconv.FormatInt(count, 10), err
@@ -55,12 +55,7 @@ func (n commands) run(ctx context.Context, s *statement, out *stream) (tag strin
 	case "PREPARE":
 		err = n.prepareSQL(ctx, s.text)
 	case "DISCARD":
-		clear(n.statements)
-		n.closePortals()
-		n.dropCursors(true)
-		n.reset(nil)
-		n.executor.unlock(true, false)
-		return "DISCARD ALL", nil
+		return n.discard(tokens)
 	case "DEALLOCATE":
 		n.deallocate(tokens)
 	case "LISTEN", "NOTIFY":
@@ -76,6 +71,27 @@ func (n commands) run(ctx context.Context, s *statement, out *stream) (tag strin
 	return s.verb, err
 }
 
+var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
+
+// discard takes DISCARD. Only ALL gives up settings, locks and cursors.
+func (n commands) discard(tokens []syntax.Token) (tag string, err error) {
+	switch {
+	case len(tokens) == 1 && discardable.Has(tokens[0].Text):
+		return "DISCARD " + strings.ToUpper(tokens[0].Text), nil
+	case len(tokens) != 1 || !tokens[0].Is("ALL"):
+		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
+	}
+	clear(n.statements)
+	n.closePortals()
+	n.dropCursors(true)
+	n.reset(nil)
+	n.executor.unlock(true, false)
+	if n.sql.Status() == 'I' {
+		n.executor.keys = foreignKeys{}
+	}
+	return "DISCARD ALL", nil
+}
+
 // moment is how long NOWAIT waits: the leader has to be asked, and may be writing a commit.
 const moment = 500 * time.Millisecond
 
@@ -89,16 +105,15 @@ func (n *session) patience(nowait bool) time.Duration {
 }
 
 // columns are those of a command's answer; nil: it has none.
-func (n commands) columns(ctx context.Context, s *statement) ([]bind.Column, error) {
+func (n commands) columns(s *statement) []bind.Column {
 	tokens := syntax.Tokens(s.text)
 	if s.verb == "SHOW" {
-		return shown(settingName(tokens[1:])), nil
+		return shown(settingName(tokens[1:]))
 	}
 	if c := n.cursors[tokens[len(tokens)-1].Value()]; s.verb == "FETCH" && c != nil {
-		err := n.openCursor(ctx, c)
-		return c.columns, err
+		return c.columns
 	}
-	return nil, nil
+	return nil
 }
 
 func (n commands) deallocate(tokens []syntax.Token) {
@@ -202,6 +217,8 @@ func (n commands) set(tokens []syntax.Token) error {
 	if len(tokens) > 2 && tokens[0].Is("TIME") && tokens[1].Is("ZONE") {
 		name.WriteString("timezone")
 		into, tokens = &value, tokens[2:]
+	} else if len(tokens) == 2 && settingWords[strings.ToUpper(tokens[0].Text)] != "" {
+		return n.checkIgnored(settingWords[strings.ToUpper(tokens[0].Text)], tokens[1].Value())
 	}
 	for _, t := range tokens {
 		if into == &name && (t.Text == "=" || t.Is("TO")) {
@@ -225,8 +242,14 @@ func (n commands) configure(name, value string, local bool) error {
 			return err
 		}
 	}
-	if key == "" || value == "" || len(key) > 64 || len(value) > 1024 || len(n.settings) > 256 {
-		return nil // SET NAMES …
+	if key == "" || value == "" || len(key) > 64 || len(value) > 1024 {
+		return nil // SET CONSTRAINTS …
+	}
+	if _, known := defaults[key]; !known && n.settings[key] == "" && len(n.settings) > 256 {
+		return tooMany("settings")
+	}
+	if err := n.checkIgnored(key, value); err != nil {
+		return err
 	}
 	if key == "trivet.consistency" {
 		if n.sql.Status() != 'I' {

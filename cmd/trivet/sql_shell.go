@@ -24,6 +24,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
 	"trivet/node/transfer"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -41,6 +42,9 @@ type sqlShell struct {
 func (s *sqlShell) run(ctx context.Context, text string) error {
 	if strings.HasPrefix(strings.TrimSpace(text), `\`) {
 		return s.backslash(ctx, strings.Fields(text))
+	}
+	if _, _, open := syntax.Cut(text); open { // the server would wait for the rest
+		return errors.New("CREATE TRIGGER is not complete, so nothing has run; its body must end with ; END")
 	}
 	begun := time.Now()
 	results := s.conn.Exec(ctx, text)

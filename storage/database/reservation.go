@@ -13,8 +13,9 @@ import (
 // wait to be sent, towards the limit that a node's large statements share. The zero value is
 // ready for use by one goroutine at a time, and must be released.
 type Reservation struct {
-	heap heap
-	conn *libc.TLS // see [Reservation.Watch]
+	heap  heap
+	conn  *libc.TLS // see [Reservation.Watch]
+	share int64     // of longTexts
 }
 
 // Take counts more bytes, or fails with [StateMemory].
@@ -23,6 +24,25 @@ func (r *Reservation) Take(bytes int64) error {
 		r.heap.extra = sharedHeap
 	}
 	return r.heap.take(bytes)
+}
+
+// longTexts bounds the memory of the syntax trees that are alive at a time. It is apart from
+// [largeCalls], for which a statement may wait while it holds its tree.
+var longTexts = semaphore.NewWeighted(sharedHeap / 2)
+
+// Await is Take for the syntax tree of a statement that holds nothing yet, and so can wait for
+// other long statements to end. It is called once, before anything else.
+func (r *Reservation) Await(ctx context.Context, bytes int64) error {
+	if bytes > ownHeap {
+		ctx, cancel := context.WithTimeout(ctx, DefaultReadTime)
+		defer cancel()
+		share := min(bytes, sharedHeap/2)
+		if longTexts.Acquire(ctx, share) != nil {
+			return errSharedHeap
+		}
+		r.share = share
+	}
+	return r.Take(bytes)
 }
 
 // Give returns bytes that were taken.
@@ -44,7 +64,9 @@ func (r *Reservation) Release() {
 	if r.conn != nil {
 		heaps.Delete(r.conn)
 	}
-	r.heap.grow(-r.heap.held)
+	if r.heap.grow(-r.heap.held); r.share > 0 {
+		longTexts.Release(r.share)
+	}
 	*r = Reservation{}
 }
 

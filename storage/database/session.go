@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -516,20 +517,29 @@ func (s *Session) spoil(err error) {
 	s.tx.ended = fail(StateAborted, "ROLLBACK and begin it again", "the transaction was rolled back: %v", err)
 }
 
+var (
+	comments    = regexp.MustCompile(`--.*|/\*(?s:.*?)\*/`)
+	toSavepoint = regexp.MustCompile(`(?i)\bTO\b`)
+)
+
 // runSpoiled is what is left to do in a transaction that failed.
 func (s *Session) runSpoiled(in Statement) (out Outcome, rest string, err error) {
 	t := s.tx
 	word := verb(in.SQL)
 	out.Text = in.SQL
-	switch {
-	case word == "ROLLBACK" && t.ended == nil && strings.Contains(strings.ToUpper(in.SQL), " TO "):
+	first, following, _ := strings.Cut(strings.TrimLeft(comments.ReplaceAllString(in.SQL, " "), "; \t\r\n"), ";")
+	switch partial := word == "ROLLBACK" && toSavepoint.MatchString(first); {
+	case partial && t.ended == nil:
 		t.failed = false
 		return s.runInside(context.Background(), in, &Rows{})
+	case partial: // what came before the savepoint is lost, too
+	case in.Alone && verb(following) != "":
 	case word == "ROLLBACK", word == "COMMIT", word == "END":
 		out.Kind.Transaction = "ROLLBACK"
 		ended := t.ended
 		s.end()
-		if ended != nil && ended.State == StateIdle {
+		// PostgreSQL's clients learn from the tag that their COMMIT was a ROLLBACK.
+		if ended != nil && (ended.State == StateIdle || word != "ROLLBACK" && !s.abortOnError) {
 			return out, "", ended
 		}
 		return out, "", nil
@@ -556,6 +566,10 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	}
 	if st == nil {
 		return out, rest, nil
+	}
+	if in.Alone && verb(rest) != "" {
+		st.free(kept)
+		return out, "", errSeveral
 	}
 	out.Kind, out.Text = st.info, in.SQL[:len(in.SQL)-len(rest)]
 	if st.info.Transaction != "" {

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/csv"
@@ -75,20 +76,39 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	case database.PrepareRebuild(statements), in.Transaction:
 		return transaction(r.Context(), w, session, statements, &memory)
 	}
-	results := make([]result, 0, len(statements))
-	for _, st := range statements {
-		one, err := run(r.Context(), session, st, &memory)
-		if err != nil {
-			if len(statements) == 1 {
-				return err
-			}
+	results, errs := runEach(r.Context(), session, statements, &memory)
+	for i, err := range errs {
+		if err != nil && len(statements) == 1 {
+			return err
+		} else if err != nil {
 			p, _ := problemOf(err)
-			one = result{Error: &p}
+			results[i].Error = &p
 		}
-		results = append(results, one)
 	}
 	answer(w, http.StatusOK, map[string]any{"results": results})
 	return nil
+}
+
+var errLeftOpen = &storage.SQLError{State: database.StateAborted,
+	Message: "the request ended within a transaction, which is rolled back",
+	Hint:    `end it with COMMIT, or send "transaction": true instead of BEGIN`}
+
+// runEach runs statements one after the other. Those of a transaction that is left open fail.
+func runEach(
+	ctx context.Context, session storage.SQLSession, statements []storage.SQLStatement,
+	memory *answerMemory,
+) ([]result, []error) {
+	results, errs := make([]result, len(statements)), make([]error, len(statements))
+	ended := 0
+	for i, st := range statements {
+		if results[i], errs[i] = run(ctx, session, st, memory); session.Status() == database.TxIdle {
+			ended = i + 1
+		}
+	}
+	for i := ended; i < len(statements); i++ {
+		results[i], errs[i] = result{}, cmp.Or(errs[i], error(errLeftOpen))
+	}
+	return results, errs
 }
 
 // maxAnswer bounds a result that is not streamed, in octets.

@@ -71,3 +71,25 @@ func TestRowsOfAnAnswerCountAsMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
+	const api, insert = "/api/v1/sql", `{"sql": "INSERT INTO t VALUES (1)"}`
+	f := newFixture(t)
+	f.script(api, "CREATE TABLE t (a UNIQUE)")
+	for _, c := range [][3]string{
+		{api, `{"statements": [{"sql": "BEGIN"}, ` + insert + `]}`, "ended within a transaction"},
+		{"/db/request", `["BEGIN", "INSERT INTO t VALUES (1)"]`, "ended within a transaction"},
+		{"/db/request", `["BEGIN", "SELECT 1; INSERT INTO t VALUES (1)", "COMMIT"]`, "more than one"},
+		{"/db/request", `["BEGIN", "INSERT OR ROLLBACK INTO t VALUES (1), (1)", "COMMIT"]`,
+			"the transaction was rolled back"},
+		{api, `{"sql": "SELECT 1"}` + insert, "more follows"},
+	} {
+		if _, got := f.post(c[0], c[1]); !strings.Contains(got, c[2]) {
+			t.Errorf("%s: %s", c[1], got)
+		}
+	}
+	_, got := f.post(api, `{"sql": "SELECT 1 AS id, 2 AS id"}`, "Accept", "application/x-ndjson")
+	if got != `{"id":2,"id:1":1}` {
+		t.Errorf("two columns with one name: %s", got)
+	}
+}

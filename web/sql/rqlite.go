@@ -210,11 +210,11 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 			results = append(results, rqliteOf(resultOf(out, &done.Rows[i])))
 		}
 	} else {
-		for _, st := range statements {
-			one, err := run(r.Context(), session, st, &memory)
+		done, errs := runEach(r.Context(), session, statements, &memory)
+		for i, one := range done {
 			rq := rqliteOf(one)
-			if err != nil {
-				rq.Error = err.Error()
+			if errs[i] != nil {
+				rq.Error = errs[i].Error()
 			}
 			results = append(results, rq)
 		}

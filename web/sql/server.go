@@ -266,6 +266,9 @@ func decode(body []byte, into any) error {
 	if err := d.Decode(into); err != nil && !errors.Is(err, io.EOF) {
 		return errBody(err)
 	}
+	if d.More() {
+		return errBody(errors.New("more follows its first value"))
+	}
 	return nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 
 	"trivet/storage"
 )
@@ -88,8 +90,18 @@ func (s *ndjsonSink) begun() bool { return s.start }
 
 // Columns implements [storage.SQLSink].
 func (s *ndjsonSink) Columns(columns []storage.SQLColumn) error {
+	taken := map[string]bool{}
 	for _, c := range columns {
-		s.names = append(s.names, c.Name)
+		taken[c.Name] = true
+	}
+	s.names = make([]string, len(columns))
+	seen := map[string]bool{}
+	for i, c := range slices.Backward(columns) { // of columns with one name, the last keeps it
+		name := c.Name
+		for seen[c.Name] && taken[name] {
+			name += ":" + strconv.Itoa(i+1)
+		}
+		s.names[i], seen[c.Name], taken[name] = name, true, true
 	}
 	return nil
 }
