@@ -43,4 +43,6 @@ func TestAppRebuildsATable(t *testing.T) {
 			}
 		}
 	}
+	siteRefused(c.nodes[0], "CREATE TRIGGER is not complete", "sql", "-d", "shop", "-c",
+		"CREATE TRIGGER t AFTER INSERT ON member BEGIN DELETE FROM payment;")
 }

@@ -93,3 +93,9 @@ func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
 		t.Errorf("two columns with one name: %s", got)
 	}
 }
+
+func TestConsoleWarnsBeforeADropCascades(t *testing.T) {
+	d := newDesk(t).as("ann")
+	page := d.post("/sql/shop", 200, "sql", club+"; DROP TABLE member")
+	d.has(page, `cascaded: 2 rows deleted in table "payment"`, "Nothing is changed yet")
+}
