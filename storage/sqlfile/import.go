@@ -29,6 +29,9 @@ const (
 // importMarks is the table that notes how far an import in parts is.
 const importMarks = "trivet_import"
 
+// refusalStep is the step of a mark that has the position of a refused row, and the reason.
+const refusalStep = -1
+
 func digestOf(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -65,13 +68,14 @@ type Import struct {
 	done   func() // closes source
 	schema sqliteSchema
 	parts  bool
-	append bool // to a table that is there already
+	append bool        // to a table that is there already
+	target sqliteTable // that table, with the columns that it takes
 	digest string
 	bar    Progress
 	file   File
 
 	already  int64     // rows that an earlier import in parts has copied, or that the table had
-	refusals *refusals // nil: a row that the table refuses fails the import
+	refusals *refusals // nil: the table keeps each row, or fails the import
 
 	marked    bool  // there are marks of an import in parts
 	step, row int64 // done, by the marks
@@ -119,18 +123,18 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 		return err
 	}
 	bar.Begin("rows", int(in.schema.rows()))
+	if err := in.expectRefusals(); err != nil {
+		return err
+	}
 	if in.parts {
 		if err := in.resume(); err != nil {
 			return err
 		}
-		return in.copy()
+		return in.copyAndAccount()
 	}
-	err := in.begin()
+	err := in.peer.send(ctx, in.begin())
 	if err == nil {
-		err = in.copyAndCount()
-	}
-	if err == nil {
-		err = in.noteRefusals()
+		err = in.copyAndAccount()
 	}
 	if err != nil {
 		in.rollback()
@@ -139,23 +143,12 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 	return in.exec("COMMIT")
 }
 
-// begin starts the one transaction. Where invalid rows are skipped, foreign keys are checked row by
-// row, unless a row may refer to a later one.
-func (in *Import) begin() error {
-	deferred := true
-	if l := in.file.Layout; l != nil && l.SkipInvalid {
-		in.refusals, deferred = &refusals{problems: map[int]string{}}, false
-		table := quoteText(in.file.Table)
-		err := in.peer.ask(in.ctx, "SELECT 1 FROM pragma_foreign_key_list("+table+
-			`) WHERE "table" = `+table+" COLLATE NOCASE", func([]string) { deferred = true })
-		if err != nil {
-			return err
-		}
+// begin returns the statements that start a transaction.
+func (in *Import) begin() []storage.SQLStatement {
+	if in.refusals != nil && in.refusals.keysByRow {
+		return []storage.SQLStatement{{SQL: "BEGIN"}}
 	}
-	if deferred {
-		return in.exec("BEGIN", "PRAGMA defer_foreign_keys = ON")
-	}
-	return in.exec("BEGIN")
+	return []storage.SQLStatement{{SQL: "BEGIN"}, {SQL: "PRAGMA defer_foreign_keys = ON"}}
 }
 
 // rollback ends a transaction that failed, or is over: both are fine, and what went wrong before is told.
@@ -170,7 +163,7 @@ func (in *Import) resume() error {
 		return err
 	}
 	other := false
-	err = in.peer.ask(in.ctx, "SELECT source, step, row FROM "+importMarks, func(row []string) {
+	err = in.peer.ask(in.ctx, "SELECT source, step, row FROM "+importMarks+" WHERE step >= 0", func(row []string) {
 		other = other || row[0] != in.digest
 		in.step, _ = strconv.ParseInt(row[1], 10, 64) // flush wrote them
 		in.row, _ = strconv.ParseInt(row[2], 10, 64)
@@ -179,7 +172,10 @@ func (in *Import) resume() error {
 		return &storage.Error{Op: "import", Kind: storage.KindExists, Hint: "import that file to its end, or DROP TABLE " + importMarks,
 			Err: errors.New("an import of another file was cut in this database")}
 	}
-	return err
+	if err != nil || !in.append {
+		return err
+	}
+	return in.resumeRefusals()
 }
 
 // copy goes through the steps: the tables, the rows of each, and the rest.
@@ -207,6 +203,7 @@ func (in *Import) copy() error {
 			if err := in.fitToTarget(&t); err != nil {
 				return err
 			}
+			in.target = t
 		}
 		if err := in.table(int64(i+1), t); err != nil {
 			return fmt.Errorf("table %s: %w", t.name, err)
@@ -383,26 +380,15 @@ func (in *Import) flushRows(step, row int64) error {
 func (in *Import) flush(step, row int64) error {
 	defer func() { in.queue, in.rows, in.bytes, in.postponed = nil, 0, 0, 0 }()
 	rows := in.rows
-	if in.refusals != nil {
-		defer in.bar.Step(int(rows))
-		return in.sendRows()
-	}
 	if !in.parts {
-		err := in.peer.send(in.ctx, in.queue)
-		in.bar.Step(int(rows))
-		return err
+		defer in.bar.Step(int(rows))
+		return in.sendQueue()
 	}
 	if in.step > step || in.step == step && in.row >= row && in.step+in.row > 0 {
 		return nil // it was done before
 	}
-	mark := []storage.SQLStatement{{SQL: "DELETE FROM " + importMarks}, {SQL: "INSERT INTO " + importMarks + " VALUES ($1, $2, $3)", Args: []storage.SQLValue{in.digest, step, row}}}
-	part := []storage.SQLStatement{{SQL: "BEGIN"}, {SQL: "PRAGMA defer_foreign_keys = ON"}}
-	if !in.marked {
-		part = append(part, storage.SQLStatement{SQL: "CREATE TABLE " + importMarks + " (source TEXT, step INTEGER, row INTEGER)"})
-	}
-	part = append(slices.Concat(part, mark, in.queue), storage.SQLStatement{SQL: "COMMIT"})
 	for try := 0; ; try++ {
-		err := in.peer.send(in.ctx, part)
+		err := in.sendPart(step, row)
 		if err == nil {
 			in.marked = true
 			in.bar.Step(int(rows))
@@ -413,6 +399,42 @@ func (in *Import) flush(step, row int64) error {
 			return err
 		}
 	}
+}
+
+// sendPart commits the queue together with its marks.
+func (in *Import) sendPart(step, row int64) error {
+	head := in.begin()
+	if !in.marked {
+		head = append(head, storage.SQLStatement{
+			SQL: "CREATE TABLE " + importMarks + " (source TEXT, step INTEGER, row INTEGER)"})
+	}
+	head = append(head, storage.SQLStatement{SQL: "DELETE FROM " + importMarks + " WHERE step >= 0"},
+		mark(in.digest, step, row))
+	commit := []storage.SQLStatement{{SQL: "COMMIT"}}
+	if in.refusals == nil {
+		return in.peer.send(in.ctx, slices.Concat(head, in.queue, commit))
+	}
+	before := in.refusals.tally
+	err := in.peer.send(in.ctx, head)
+	if err == nil {
+		err = in.sendQueue()
+	}
+	if err == nil {
+		var marks []storage.SQLStatement
+		for _, r := range in.refusals.refused[len(before.refused):] {
+			marks = append(marks, mark(r.problem, refusalStep, r.position))
+		}
+		err = in.peer.send(in.ctx, append(marks, commit...))
+	}
+	if err != nil {
+		in.refusals.tally = before
+	}
+	return err
+}
+
+func mark(source string, step, row int64) storage.SQLStatement {
+	return storage.SQLStatement{SQL: "INSERT INTO " + importMarks + " VALUES ($1, $2, $3)",
+		Args: []storage.SQLValue{source, step, row}}
 }
 
 func (in *Import) exec(list ...string) error {

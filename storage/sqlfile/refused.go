@@ -1,8 +1,10 @@
 package sqlfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"regexp"
 	"slices"
@@ -15,16 +17,81 @@ import (
 	"trivet/storage"
 )
 
-// refusals collects the rows of a CSV file that the table does not take, so that the others can
-// be imported.
+// refusals collects the rows of a CSV file that the table does not keep, so that they can be named
+// and the others imported.
 type refusals struct {
-	sent     int            // rows so far
-	problems map[int]string // by the position of the row, from 0
+	skipInvalid bool // otherwise the error of a row fails the import
+	keysByRow   bool // foreign keys are checked at once, and not at the commit
+
+	// What the table does to some rows without an error.
+	ignores  bool // it leaves out those with a key that it has
+	replaces bool // it puts them in place of those with the same key
+	drops    bool // it leaves them out for another reason
+
+	tally
 }
 
-// sendRows runs the statements of the queue. An INSERT that fails at one of its rows is repeated
-// for each row alone.
-func (in *Import) sendRows() error {
+// tally is what became of the rows that were sent.
+type tally struct {
+	sent, repeated int64
+	refused        []refusal // by position
+}
+
+type refusal struct {
+	position int64 // of the row, from 0
+	problem  string
+}
+
+var (
+	ignoreClause  = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+IGNORE\b`)
+	replaceClause = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+REPLACE\b`)
+	dropClause    = regexp.MustCompile(`(?i)\bRAISE\s*\(\s*IGNORE\b|\bNULL\s+ON\s+CONFLICT\s+IGNORE\b`)
+)
+
+// expectRefusals sets in.refusals if the table of a CSV file may leave out rows and go on.
+func (in *Import) expectRefusals() error {
+	if !in.append {
+		return nil
+	}
+	r := &refusals{skipInvalid: in.file.Layout != nil && in.file.Layout.SkipInvalid}
+	table, isView := quoteText(in.file.Table)+" COLLATE NOCASE", false
+	err := in.peer.ask(in.ctx, "SELECT type, sql FROM sqlite_schema WHERE tbl_name = "+table,
+		func(row []string) {
+			isView = isView || row[0] == "view"
+			r.ignores = r.ignores || ignoreClause.MatchString(row[1])
+			r.replaces = r.replaces || replaceClause.MatchString(row[1])
+			r.drops = r.drops || dropClause.MatchString(row[1])
+		})
+	r.drops = r.drops && !isView // SQLite does not count the rows that a view takes
+	if r.skipInvalid || r.ignores || r.replaces || r.drops {
+		in.refusals = r
+	}
+	if err != nil || !r.skipInvalid {
+		return err
+	}
+	r.keysByRow = true // unless a row may refer to a later one
+	return in.peer.ask(in.ctx, "SELECT 1 FROM pragma_foreign_key_list("+quoteText(in.file.Table)+
+		`) WHERE "table" = `+table, func([]string) { r.keysByRow = false })
+}
+
+// resumeRefusals reads which rows an interrupted import in parts has left out.
+func (in *Import) resumeRefusals() error {
+	r := cmp.Or(in.refusals, &refusals{}) // the earlier run alone may have skipped invalid rows
+	r.sent = in.row
+	query := fmt.Sprintf("SELECT row, source FROM %s WHERE step = %d ORDER BY row",
+		importMarks, refusalStep)
+	return in.peer.ask(in.ctx, query, func(row []string) {
+		position, _ := strconv.ParseInt(row[0], 10, 64) // sendPart wrote it
+		r.refused = append(r.refused, refusal{position, row[1]})
+		in.refusals, in.already = r, in.already-1
+	})
+}
+
+// sendQueue runs the statements of the queue.
+func (in *Import) sendQueue() error {
+	if in.refusals == nil {
+		return in.peer.send(in.ctx, in.queue)
+	}
 	for _, st := range in.queue {
 		if len(st.Args) == 0 {
 			if err := in.peer.send(in.ctx, []storage.SQLStatement{st}); err != nil {
@@ -39,30 +106,55 @@ func (in *Import) sendRows() error {
 	return nil
 }
 
+// insert runs an INSERT. If the table refuses one of its rows, it is repeated for each row alone.
 func (in *Import) insert(st storage.SQLStatement) error {
-	t := in.schema.tables[0]
-	t.keyed = true
-	width, r := len(t.names()), in.refusals
-	err := in.peer.send(in.ctx, []storage.SQLStatement{{SQL: "SAVEPOINT trivet_rows"}, st,
-		{SQL: "RELEASE trivet_rows"}})
-	if !isAboutARow(err) {
-		r.sent += len(st.Args) / width
-		return err
-	}
-	if undo := in.exec("ROLLBACK TO trivet_rows", "RELEASE trivet_rows"); undo != nil {
-		return errors.Join(err, undo)
-	}
-	if len(st.Args) == width {
-		r.problems[r.sent] = messageOf(err)
-		if r.sent++; len(r.problems) > sheet.MaxSkipped {
-			return fmt.Errorf("the table refuses more than %d rows: %w", sheet.MaxSkipped, err)
+	width, r := len(in.target.names()), in.refusals
+	rows := int64(len(st.Args) / width)
+	kept, err := in.tryInsert(st, rows)
+	isInvalid, isDropped := r.skipInvalid && isAboutARow(err), err == nil && r.drops && kept < rows
+	// A single dropped row is not rolled back: its trigger may have stored it elsewhere.
+	if isInvalid || isDropped && rows > 1 {
+		if undo := in.exec("ROLLBACK TO trivet_rows", "RELEASE trivet_rows"); undo != nil {
+			return errors.Join(err, undo)
 		}
-		return nil
+		if rows > 1 {
+			return in.insertEach(slices.Chunk(st.Args, width))
+		}
+		return r.refuse(messageOf(err))
 	}
-	for row := range slices.Chunk(st.Args, width) {
-		if err := in.insert(storage.SQLStatement{SQL: insertOf(t, 1), Args: row}); err != nil {
+	if err == nil {
+		err = in.exec("RELEASE trivet_rows")
+	}
+	if err == nil && isDropped {
+		return r.refuse("RAISE(IGNORE) or ON CONFLICT IGNORE leaves it out")
+	}
+	r.sent, r.repeated = r.sent+rows, r.repeated+rows-kept
+	return err
+}
+
+func (in *Import) insertEach(rows iter.Seq[[]storage.SQLValue]) error {
+	for row := range rows {
+		if err := in.insert(storage.SQLStatement{SQL: insertOf(in.target, 1), Args: row}); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// tryInsert opens a savepoint, runs an INSERT and returns how many of its rows the table kept.
+func (in *Import) tryInsert(st storage.SQLStatement, rows int64) (int64, error) {
+	err := in.peer.send(in.ctx, []storage.SQLStatement{{SQL: "SAVEPOINT trivet_rows"}, st})
+	if err != nil || !in.refusals.ignores && !in.refusals.drops {
+		return rows, err
+	}
+	return in.askNumber("SELECT changes()")
+}
+
+// refuse records the problem of the next row.
+func (r *refusals) refuse(problem string) error {
+	r.refused = append(r.refused, refusal{r.sent, problem})
+	if r.sent++; len(r.refused) > sheet.MaxSkipped {
+		return fmt.Errorf("the table refuses more than %d rows: %s", sheet.MaxSkipped, problem)
 	}
 	return nil
 }
@@ -86,7 +178,7 @@ func messageOf(err error) string {
 
 // noteRefusals finds the lines of the refused rows, and adds them to the layout of the file.
 func (in *Import) noteRefusals() error {
-	if in.refusals == nil || len(in.refusals.problems) == 0 {
+	if in.refusals == nil || len(in.refusals.refused) == 0 || in.file.Layout == nil {
 		return nil
 	}
 	file, err := os.Open(in.file.Path)
@@ -94,10 +186,11 @@ func (in *Import) noteRefusals() error {
 		return err
 	}
 	defer file.Close()
-	position, problems := 0, map[int]string{}
+	position, left, problems := int64(0), in.refusals.refused, map[int]string{}
 	err = in.file.Layout.EachLine(file, func(_ []string, line int) error {
-		if problem, refused := in.refusals.problems[position]; refused {
-			problems[line] = fmt.Sprintf("line %d: the table refuses it: %s", line, problem)
+		if len(left) > 0 && left[0].position == position {
+			problems[line] = fmt.Sprintf("line %d: the table refuses it: %s", line, left[0].problem)
+			left = left[1:]
 		}
 		position++
 		return nil
@@ -108,39 +201,31 @@ func (in *Import) noteRefusals() error {
 	return err
 }
 
-// ignoresRepeats matches a table that drops or replaces a row with a key it has, without an error.
-var ignoresRepeats = regexp.MustCompile(`(?i)\bON\s+CONFLICT\s+(IGNORE|REPLACE)\b`)
-
-// copyAndCount is copy. Where the table of a CSV file does not grow by every row that it accepts,
-// the difference counts as already there.
-func (in *Import) copyAndCount() error {
-	silent := false
-	if in.append {
-		err := in.peer.ask(in.ctx, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = "+
-			quoteText(in.file.Table)+" COLLATE NOCASE",
-			func(row []string) { silent = ignoresRepeats.MatchString(row[0]) })
-		if err != nil {
+// copyAndAccount is copy, and finds out what became of the rows. Those that replace others count as
+// already there.
+func (in *Import) copyAndAccount() error {
+	if in.refusals == nil || !in.refusals.replaces {
+		if err := in.copy(); err != nil {
 			return err
 		}
+		return in.noteRefusals()
 	}
-	if !silent {
-		return in.copy()
-	}
-	before, err := in.countRows()
+	count := "SELECT count(*) FROM " + quoteName(in.file.Table)
+	before, err := in.askNumber(count)
 	if err == nil {
 		err = in.copy()
 	}
 	if err != nil {
 		return err
 	}
-	after, err := in.countRows()
+	after, err := in.askNumber(count)
 	accepted, _, _ := in.Balance()
-	in.already = accepted - (after - before)
-	return err
+	in.already += accepted - min(max(after-before, 0), accepted) // others may write between parts
+	return errors.Join(err, in.noteRefusals())
 }
 
-func (in *Import) countRows() (n int64, err error) {
-	err = in.peer.ask(in.ctx, "SELECT count(*) FROM "+quoteName(in.file.Table),
+func (in *Import) askNumber(query string) (n int64, err error) {
+	err = in.peer.ask(in.ctx, query,
 		func(row []string) { n, _ = strconv.ParseInt(row[0], 10, 64) }) // SQLite wrote it
 	return n, err
 }
@@ -148,12 +233,13 @@ func (in *Import) countRows() (n int64, err error) {
 // Balance returns how many rows Run has imported, how many were there already, and how many were
 // skipped. The layout of a CSV file names the last.
 func (in *Import) Balance() (imported, already, skipped int64) {
-	imported = in.schema.rows() - in.already
-	if in.refusals != nil {
-		imported -= int64(len(in.refusals.problems))
+	imported, already = in.schema.rows(), in.already
+	if r := in.refusals; r != nil {
+		skipped, already = int64(len(r.refused)), already+r.repeated
 	}
+	imported -= already + skipped
 	if in.file.Layout != nil {
 		skipped = int64(len(in.file.Layout.Skipped))
 	}
-	return imported, in.already, skipped
+	return imported, already, skipped
 }
