@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -238,6 +239,7 @@ type oldMailbox struct {
 	attributes string
 	validity   int
 	refuses    bool
+	listed     string       // its name as LIST sends it; empty: in modified UTF-7
 	messages   []oldMessage // their UIDs are their positions
 }
 
@@ -296,15 +298,21 @@ func (s *oldServer) serve(conn net.Conn) {
 		case "LIST":
 			for _, name := range slices.Sorted(maps.Keys(s.boxes)) {
 				fmt.Fprintf(&out, "* LIST (%s) \".\" %s\r\n", s.boxes[name].attributes,
-					quoteIMAP(wire.EncodeUTF7(name)))
+					cmp.Or(s.boxes[name].listed, quoteIMAP(wire.EncodeUTF7(name))))
 			}
 		case "EXAMINE":
-			name, _ := wire.DecodeUTF7(strings.Trim(rest, `"`))
-			if box = s.boxes[name]; box.refuses {
+			name, err := wire.DecodeUTF7(strings.Trim(rest, `"`))
+			if err != nil {
+				name = strings.Trim(rest, `"`)
+			}
+			if box = s.boxes[name]; box == nil || box.refuses {
 				status = "NO [NOPERM] Permission denied"
 			} else {
 				fmt.Fprintf(&out, "* %d EXISTS\r\n* OK [UIDVALIDITY %d] ok\r\n", len(box.messages),
 					box.validity+1)
+				for _, m := range box.messages[:min(1, len(box.messages))] {
+					fmt.Fprintf(&out, "* FLAGS (%s)\r\n* OK [PERMANENTFLAGS (%[1]s)] ok\r\n", m.flags)
+				}
 			}
 		case "FETCH":
 			status = box.fetch(&out, rest)

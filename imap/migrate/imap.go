@@ -1,11 +1,13 @@
 package migrate
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +16,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
@@ -28,7 +31,8 @@ type IMAP struct {
 	Most   int // messages of a mailbox; at most [MaxMailbox]
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 
-	secret   string // to log in again
+	roots    *x509.CertPool // nil: those of the system
+	secret   string         // to log in again
 	conn     *sourceConn
 	client   *imapclient.Client
 	hangUps  int // since the server last sent a message
@@ -62,22 +66,43 @@ func (s *IMAP) Open(ctx context.Context, secret string) error {
 }
 
 // greet begins the session, with TLS unless the server is on this machine.
-func (s *IMAP) greet(ctx context.Context) (err error) {
-	config := &tls.Config{ServerName: s.Server.Host, MinVersion: tls.VersionTLS12}
-	switch {
-	case !s.Server.plain:
-		secure := tls.Client(s.conn, config)
-		if err = secure.HandshakeContext(ctx); err == nil {
-			s.client = imapclient.New(secure, nil)
-		}
-	case s.Server.loopback():
-		s.client = imapclient.New(s.conn, nil)
-	default:
-		var client *imapclient.Client
-		client, err = imapclient.NewStartTLS(s.conn, &imapclient.Options{TLSConfig: config})
-		s.client = cmp.Or(client, s.client) // Close needs one after a failed second login, too
+func (s *IMAP) greet(ctx context.Context) error {
+	if s.Server.plain && s.Server.loopback() {
+		s.client = imapclient.New(newLenientConn(s.conn, ""), nil)
+		return nil
 	}
-	return err
+	greeting := ""
+	if s.Server.plain {
+		if err := requestTLS(s.conn); err != nil {
+			return err
+		}
+		greeting = "* OK TLS is active\r\n" // the client waits for one
+	}
+	secure := tls.Client(s.conn, &tls.Config{ServerName: s.Server.Host, MinVersion: tls.VersionTLS12,
+		RootCAs: s.roots})
+	if err := secure.HandshakeContext(ctx); err != nil {
+		return err
+	}
+	s.client = imapclient.New(newLenientConn(secure, greeting), nil)
+	return nil
+}
+
+// requestTLS reads the greeting and gives STARTTLS. That of go-imap would leave no place for a
+// lenientConn above TLS. Nothing that came before the handshake is kept.
+func requestTLS(conn net.Conn) error {
+	r := bufio.NewReader(conn)
+	line, err := readLine(r)
+	if err == nil && strings.HasPrefix(strings.ToUpper(line), "* OK") {
+		_, err = io.WriteString(conn, "tls STARTTLS\r\n")
+		for err == nil && strings.HasPrefix(line, "* ") {
+			line, err = readLine(r)
+		}
+		if err == nil && strings.HasPrefix(strings.ToUpper(line), "TLS OK") {
+			return nil
+		}
+	}
+	return cmp.Or(err, fmt.Errorf("the server does not start TLS, and says %.200q; try imaps://",
+		strings.TrimSpace(line)))
 }
 
 // MaxMailbox is how many messages a mailbox of a source may have: an import has a list of them in memory.
@@ -156,7 +181,8 @@ func (s *IMAP) Mailboxes(context.Context) ([]Mailbox, error) {
 		if box.All {
 			s.shown = map[[sha256.Size]byte]*Mailbox{}
 		}
-		if box.original == "" && strings.HasPrefix(l.Mailbox, prefix) || l.Mailbox == storage.Inbox {
+		if box.original == "" && strings.HasPrefix(unalias(l.Mailbox), prefix) ||
+			l.Mailbox == storage.Inbox {
 			exact = append(exact, box)
 		} else {
 			changed = append(changed, box)
@@ -166,14 +192,18 @@ func (s *IMAP) Mailboxes(context.Context) ([]Mailbox, error) {
 }
 
 func mailboxOf(l *imap.ListData, prefix string) Mailbox {
-	box := Mailbox{Name: l.Mailbox, origin: l.Mailbox}
+	name := unalias(l.Mailbox)
+	box := Mailbox{Name: name, origin: l.Mailbox}
+	if !utf8.ValidString(name) {
+		box.original = name
+	}
 	// INBOX.INBOX is not the inbox.
-	if rest := strings.TrimPrefix(l.Mailbox, prefix); rest != "" && l.Mailbox != storage.Inbox &&
+	if rest := strings.TrimPrefix(name, prefix); rest != "" && name != storage.Inbox &&
 		!strings.EqualFold(rest, storage.Inbox) {
 		box.Name = rest
 	}
 	if l.Delim != '/' && strings.Contains(box.Name, "/") {
-		box.Name, box.original = strings.ReplaceAll(box.Name, "/", "_"), l.Mailbox
+		box.Name, box.original = strings.ReplaceAll(box.Name, "/", "_"), name
 	}
 	if l.Delim != 0 {
 		box.Name = strings.ReplaceAll(box.Name, string(l.Delim), "/")
@@ -217,6 +247,9 @@ func (s *IMAP) Load(ctx context.Context, box *Mailbox) error {
 		}
 		if uid := m.UID; !listed[uid] {
 			listed[uid] = true
+			for i, flag := range m.Flags {
+				m.Flags[i] = imap.Flag(unalias(string(flag)))
+			}
 			box.Messages = append(box.Messages, Message{Key: fmt.Sprint(uid), Size: m.RFC822Size,
 				Date: m.InternalDate, State: stateOf(m.Flags), Elsewhere: s.show(box, m),
 				Open: func() (io.ReadCloser, error) { return s.body(uint32(uid)) }})

@@ -55,7 +55,7 @@ func makeNamesUnique(boxes []Mailbox) {
 		}
 	}
 	for _, box := range repeated {
-		box.original = cmp.Or(box.origin, box.Name)
+		box.original = cmp.Or(unalias(box.origin), box.Name)
 		box.Name = taken.claimNumbered(box.Name)
 	}
 }

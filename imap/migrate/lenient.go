@@ -1,0 +1,147 @@
+package migrate
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+
+	"trivet/imap/wire"
+)
+
+// lenientConn stands between a source and go-imap, which ends the session at a mailbox name or a
+// keyword that breaks the grammar of IMAP. It gives such a name a valid alias, and puts the name
+// back into EXAMINE. Literals, and so all messages, pass unchanged.
+type lenientConn struct {
+	net.Conn
+	r       *bufio.Reader
+	ready   []byte // of the current line
+	literal int64  // bytes that follow it
+	inFetch bool   // the next line continues a FETCH response
+}
+
+// newLenientConn returns a connection that begins with greeting, which may be empty.
+func newLenientConn(conn net.Conn, greeting string) *lenientConn {
+	return &lenientConn{Conn: conn, r: bufio.NewReader(conn), ready: []byte(greeting)}
+}
+
+const aliasPrefix = "trivet-alias-"
+
+func alias(name string) string { return aliasPrefix + hex.EncodeToString([]byte(name)) }
+
+// unalias returns the name that an alias stands for, and any other name as it is.
+func unalias(name string) string {
+	if digits, ok := strings.CutPrefix(name, aliasPrefix); ok {
+		if raw, err := hex.DecodeString(digits); err == nil {
+			return string(raw)
+		}
+	}
+	return name
+}
+
+var (
+	examineAlias = regexp.MustCompile(`^(\S+ EXAMINE) "(` + aliasPrefix + `[0-9a-f]+)"\r\n$`)
+	listResponse = regexp.MustCompile(
+		`(?i)^(\* LIST \([^)]*\) (?:NIL|"\\?.") )("(?:[^"\\]|\\.)*"|[^\s"]+)`)
+	fetchResponse = regexp.MustCompile(`(?i)^\* \d+ FETCH `)
+	flagsResponse = regexp.MustCompile(`(?i)^\* (?:OK \[PERMANENT)?FLAGS `)
+	flagList      = regexp.MustCompile(`(?i)FLAGS \([^)]*\)`)
+	flagName      = regexp.MustCompile(`[^ ()]+`)
+	quotedPair    = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
+)
+
+// Write leaves the alias of a name that cannot be quoted, so the server refuses that mailbox.
+func (c *lenientConn) Write(p []byte) (int, error) {
+	command := p
+	if m := examineAlias.FindSubmatch(p); m != nil {
+		if name := unalias(string(m[2])); !strings.ContainsAny(name, "\x00\r\n") {
+			command = []byte(string(m[1]) + " " + quoteIMAP(name) + "\r\n")
+		}
+	}
+	if _, err := c.Conn.Write(command); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+func (c *lenientConn) Read(p []byte) (int, error) {
+	if len(c.ready) == 0 && c.literal > 0 {
+		n, err := c.r.Read(p[:min(int64(len(p)), c.literal)])
+		c.literal -= int64(n)
+		return n, err
+	}
+	if len(c.ready) == 0 {
+		line, err := c.nextLine()
+		if err != nil {
+			return 0, err
+		}
+		c.ready = []byte(line)
+	}
+	n := copy(p, c.ready)
+	c.ready = c.ready[n:]
+	return n, nil
+}
+
+// nextLine reads a line, and replaces its invalid names.
+func (c *lenientConn) nextLine() (string, error) {
+	line, err := readLine(c.r)
+	if err != nil {
+		return "", err
+	}
+	isFetch := c.inFetch || fetchResponse.MatchString(line)
+	if size, ok := literalSize(strings.TrimRight(line, "\r\n")); isFetch {
+		if c.inFetch = ok; ok {
+			c.literal = size
+		}
+	} else if m := listResponse.FindStringSubmatch(line); m != nil {
+		return c.listLine(m[1], m[2], line[len(m[0]):])
+	}
+	if isFetch || flagsResponse.MatchString(line) {
+		line = flagList.ReplaceAllStringFunc(line, aliasFlags)
+	}
+	return line, nil
+}
+
+func aliasFlags(list string) string {
+	return flagName.ReplaceAllStringFunc(list, func(name string) string {
+		if strings.HasPrefix(name, `\`) || validKeyword(name) {
+			return name
+		}
+		return alias(name)
+	})
+}
+
+// listLine returns a LIST response with a valid name. It reads a name that is a literal.
+func (c *lenientConn) listLine(head, token, tail string) (_ string, err error) {
+	name := token
+	if size, ok := literalSize(token); ok && token[0] == '{' {
+		var text bytes.Buffer
+		if _, err := io.CopyN(&text, c.r, size); err != nil {
+			return "", err
+		}
+		name = text.String()
+		tail, err = readLine(c.r)
+	} else if token[0] == '"' {
+		name = quotedPair.Replace(token[1 : len(token)-1])
+	}
+	if _, invalid := wire.DecodeUTF7(name); invalid != nil {
+		name = alias(name)
+	}
+	return head + quoteIMAP(name) + tail, err
+}
+
+// readLine returns a line of a source with its end.
+func readLine(r *bufio.Reader) (string, error) {
+	var line []byte
+	for len(line) <= sourceTalk {
+		piece, err := r.ReadSlice('\n')
+		if line = append(line, piece...); !errors.Is(err, bufio.ErrBufferFull) {
+			return string(line), err
+		}
+	}
+	return "", ErrTooMuch
+}
