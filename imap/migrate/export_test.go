@@ -2,8 +2,10 @@ package migrate
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,5 +61,48 @@ func TestExportBeyondMessageLimit(t *testing.T) {
 		Options{}, count, 0, 0)
 	if r, err := a.export("mbox", t.TempDir()); err != nil || r.Messages != count {
 		t.Errorf("%d messages, %v", r.Messages, err)
+	}
+}
+
+// The test is not parallel, because it replaces syncFile.
+func TestExportIsDurable(t *testing.T) {
+	a := newAccount(t)
+	a.do("CREATE Work/2026")
+	a.add("Work/2026", "later", letter("one"))
+	defer func(real func(*os.File) error) { syncFile = real }(syncFile)
+	for _, format := range []string{"maildir", "mbox"} {
+		type state struct {
+			os.FileInfo
+			entries int
+		}
+		stateOf := func(path string) state {
+			info, err := os.Stat(path)
+			must(t, err)
+			entries, _ := os.ReadDir(path) // a file has none
+			return state{info, len(entries)}
+		}
+		var synced []state
+		syncFile = func(f *os.File) error {
+			synced = append(synced, stateOf(f.Name()))
+			return nil
+		}
+		dir := t.TempDir()
+		_, err := a.export(format, filepath.Join(dir, "new", "ann"))
+		must(t, err)
+		must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+			now := stateOf(path)
+			isEmpty := now.entries == 0 && (now.IsDir() || now.Size() == 0)
+			if !isEmpty && !slices.ContainsFunc(synced, func(s state) bool {
+				return os.SameFile(s.FileInfo, now.FileInfo) && s.entries == now.entries &&
+					(now.IsDir() || s.Size() == now.Size())
+			}) {
+				t.Errorf("%s: %s is not synced", format, path)
+			}
+			return err
+		}))
+		syncFile = func(*os.File) error { return fs.ErrInvalid }
+		if _, err := a.export(format, filepath.Join(dir, "new", "ann")); err == nil {
+			t.Errorf("%s: a failed sync is not reported", format)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"trivet/imap/wire"
 	"trivet/storage"
@@ -26,7 +26,7 @@ type maildirTarget struct {
 
 // NewMaildir writes a Maildir++: INBOX in the folder, other mailboxes below it as .Sent, .Work.2026.
 func NewMaildir(root string) (Target, error) {
-	return &maildirTarget{root: root, written: written{}}, os.MkdirAll(root, 0o700)
+	return &maildirTarget{root: root, written: written{}}, makeDirs(root)
 }
 
 func (t *maildirTarget) begin(mailbox string, to *notes) error {
@@ -40,7 +40,7 @@ func (t *maildirTarget) begin(mailbox string, to *notes) error {
 		return err
 	}
 	for part := range maildirParts {
-		if err := os.MkdirAll(filepath.Join(t.dir, part), 0o700); err != nil {
+		if err := makeDirs(filepath.Join(t.dir, part)); err != nil {
 			return err
 		}
 	}
@@ -61,10 +61,7 @@ func (t *maildirTarget) begin(mailbox string, to *notes) error {
 func (t *maildirTarget) add(m *outgoing, octets io.Reader) error {
 	name := fmt.Sprintf("%d.U%d.trivet,S=%d", m.date.Unix(), m.uid, m.size)
 	tmp := filepath.Join(t.dir, "tmp", name)
-	if err := writeMessage(tmp, octets); err != nil {
-		return err
-	}
-	if err := os.Chtimes(tmp, m.date, m.date); err != nil {
+	if err := writeSynced(tmp, octets, m.date); err != nil {
 		return err
 	}
 	final := name + ":2," + t.letters(&m.State)
@@ -75,16 +72,6 @@ func (t *maildirTarget) add(m *outgoing, octets io.Reader) error {
 		}
 	}
 	return err
-}
-
-func writeMessage(path string, r io.Reader) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	w := bufio.NewWriterSize(f, 64<<10)
-	_, err = io.Copy(w, r)
-	return errors.Join(err, w.Flush(), f.Close())
 }
 
 // letters are the flags as they stand in a file name, in the order of the alphabet.
@@ -120,6 +107,10 @@ func (t *maildirTarget) letter(name string) rune {
 }
 
 func (t *maildirTarget) end(bool) error {
+	return errors.Join(t.writeKeywords(), syncDir(filepath.Join(t.dir, "cur")), syncDir(t.dir))
+}
+
+func (t *maildirTarget) writeKeywords() error {
 	if len(t.keywords) == 0 {
 		return nil
 	}
@@ -127,5 +118,10 @@ func (t *maildirTarget) end(bool) error {
 	for _, letter := range slices.Sorted(maps.Keys(t.keywords)) {
 		fmt.Fprintf(&b, "%d %s\n", letter-'a', t.keywords[letter])
 	}
-	return os.WriteFile(filepath.Join(t.dir, "dovecot-keywords"), []byte(b.String()), 0o600)
+	const name = "dovecot-keywords"
+	tmp := filepath.Join(t.dir, "tmp", name)
+	if err := writeSynced(tmp, strings.NewReader(b.String()), time.Time{}); err != nil {
+		return err
+	}
+	return os.Rename(tmp, filepath.Join(t.dir, name))
 }

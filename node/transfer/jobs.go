@@ -37,6 +37,9 @@ const (
 	maxUnpacked       = 2 * mail.MaxMbox // bytes of what a ZIP file has
 )
 
+// maxExportNotes is how many notes of an account are kept, unless one download has more.
+const maxExportNotes = 100
+
 // ImportJobs does for who is logged in to the webmail what 'trivet import' and 'trivet export' do
 // for operators, in the node that was asked.
 type ImportJobs struct {
@@ -48,6 +51,8 @@ type ImportJobs struct {
 	closed   bool
 	running  int
 	accounts map[int64]*accountImport
+
+	exportNotes map[int64][]string // by account, the latest first
 }
 
 // accountImport is what is remembered of an account. It is a [migrate.Progress].
@@ -71,7 +76,8 @@ func NewImportJobs(r *replica.Replica, serving func() bool) (*ImportJobs, error)
 	for _, dir := range left {
 		err = errors.Join(err, os.RemoveAll(dir))
 	}
-	return &ImportJobs{replica: r, serving: serving, accounts: map[int64]*accountImport{}}, err
+	return &ImportJobs{replica: r, serving: serving, accounts: map[int64]*accountImport{},
+		exportNotes: map[int64][]string{}}, err
 }
 
 // Run ends the imports when ctx ends.
@@ -350,8 +356,26 @@ func (j *ImportJobs) Export(
 	if err != nil {
 		return err
 	}
-	_, err = migrate.Export(ctx, d, migrate.NewMboxStream(w), []string{mailbox}, Silent{})
+	result, err := migrate.Export(ctx, d, migrate.NewMboxStream(w), []string{mailbox}, Silent{})
+	j.keepExportNotes(who.ID, result.Notes)
 	return err
+}
+
+// keepExportNotes puts the notes of a download ahead of those of earlier ones.
+func (j *ImportJobs) keepExportNotes(account int64, notes []string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	earlier := slices.DeleteFunc(slices.Clone(j.exportNotes[account]),
+		func(note string) bool { return slices.Contains(notes, note) })
+	all := slices.Concat(notes, earlier)
+	j.exportNotes[account] = all[:min(len(all), max(len(notes), maxExportNotes))]
+}
+
+// ExportNotes returns what the account's latest downloads from this node could not keep.
+func (j *ImportJobs) ExportNotes(account int64) []string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.exportNotes[account]
 }
 
 // dialOutside connects to a mail server on the internet: nobody who has an account here gets to

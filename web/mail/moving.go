@@ -28,6 +28,11 @@ type Mover interface {
 	Export(ctx context.Context, who storage.Account, mailbox string, w io.Writer) error
 }
 
+// notingMover is a [Mover] that remembers what an account's downloads could not keep, in English.
+type notingMover interface {
+	ExportNotes(account int64) []string
+}
+
 // Elsewhere is an account at another server.
 type Elsewhere struct {
 	Server   string // as it was typed: a name, or imaps://NAME:PORT

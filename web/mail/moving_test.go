@@ -89,3 +89,10 @@ func TestDownloadBreaksOff(t *testing.T) {
 		t.Errorf("%d octets count as all", n)
 	}
 }
+
+func (h *house) ExportNotes(int64) []string { return []string{"3 of Work: <lost>"} }
+
+func TestNotesOfDownloadsAreShown(t *testing.T) {
+	h := newHouse(t)
+	h.has(h.page("/mail/settings/moving"), "3 of Work: &lt;lost&gt;")
+}

@@ -29,6 +29,7 @@ type settings struct {
 	Until      string
 	Days       int // between two answers to a sender
 	Moving     *Moving
+	Notes      []string  // of downloads
 	Elsewhere  Elsewhere // as it was typed, without the password
 	Largest    int64     // octets of a file that is brought in
 }
@@ -98,6 +99,9 @@ func (m *settingsPages) showSettings(w http.ResponseWriter, r *http.Request, v *
 		}
 	case movingTab:
 		s.Moving, s.Largest = m.mover.Import(v.Account.ID), m.maxMbox
+		if mover, ok := m.mover.(notingMover); ok {
+			s.Notes = mover.ExportNotes(v.Account.ID)
+		}
 		s.Elsewhere = Elsewhere{Server: r.PostFormValue("server"), User: r.PostFormValue("user"), Into: r.PostFormValue("into")}
 	case "reading", "folders", "labels", "keys":
 	default:
