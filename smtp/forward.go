@@ -213,7 +213,7 @@ func (s expander) sentOnTo(
 	for _, address := range to.Remote {
 		post.outbound = append(post.outbound, storage.OutboundRecipient{Address: address})
 	}
-	posts, r := s.sentOnToGroups(m, to.Groups)
+	posts, r := s.sentOnToGroups(m, account, to.Groups)
 	if !post.goesNowhere() {
 		posts = append(posts, post)
 	}
@@ -221,17 +221,18 @@ func (s expander) sentOnTo(
 }
 
 // sentOnToGroups is what groups get by a filter. One that does not take the message from its sender
-// keeps it from nobody else.
-func (s expander) sentOnToGroups(m *incomingMessage, groups []storage.Group) ([]posting, *reply) {
+// keeps it from nobody else, and the filter's owner is told, unless the message came from the group.
+func (s expander) sentOnToGroups(
+	m *incomingMessage, owner storage.Account, groups []storage.Group,
+) ([]posting, *reply) {
 	var out []posting
 	for _, g := range groups {
 		posts, r := s.expansion(m, g)
 		if r != nil && r.Temporary() {
 			return nil, r
 		}
-		if r != nil {
-			s.server.log.Warn("a group refuses what a filter forwards",
-				"id", s.transaction, "group", g.Address, "reply", r.Message)
+		if r != nil && r != errLoop {
+			out = append(out, s.notForwarded(m, owner, g.Address, r))
 		}
 		out = append(out, posts...)
 	}

@@ -145,18 +145,26 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 		to      string
 		senders storage.GroupSenders
 		alice   int
+		notices int
 	}{
-		{"bob@example.org", storage.SendersAnyone, 1},
-		{"bob@example.org team@example.org", storage.SendersAnyone, 2},
-		{"bob@example.org", storage.SendersListed, 2},
+		{"bob@example.org", storage.SendersAnyone, 1, 0},
+		{"bob@example.org team@example.org", storage.SendersAnyone, 2, 0},
+		{"bob@example.org", storage.SendersListed, 2, 1},
 	} {
 		team.Senders = c.senders
 		h.must(h.store.SetGroup(t.Context(), team))
 		text := "From: cat@far.example\r\nSubject: invoice\r\n\r\n" + c.senders.String() + c.to
 		h.fromOutside(t, send("cat@far.example", c.to, text))
 		member, owner := inbox(t, h.store, "alice@example.org"), inbox(t, h.store, bob.Address)
-		if len(member) != c.alice || len(owner) != i+1 {
-			t.Errorf("%+v: the member has %d, the filter's owner %d", c, len(member), len(owner))
+		if len(member) != c.alice || len(owner) != i+1+c.notices {
+			t.Fatalf("%+v: the member has %d, the filter's owner %d", c, len(member), len(owner))
+		}
+	}
+	notice := inbox(t, h.store, bob.Address)[3]
+	for _, want := range []string{"Subject: Not forwarded to team@example.org", "Subject: invoice",
+		errNotPoster.Message} {
+		if !strings.Contains(notice, want) {
+			t.Errorf("no %q in\n%s", want, notice)
 		}
 	}
 }

@@ -34,6 +34,7 @@ type posting struct {
 	subscribed bool             // outbound are members of a list, who get a link to leave
 	header     []byte           // in place of the message's own; nil: that
 	structure  *message.Message // of the message with header
+	notice     string           // a message of ours that accounts get instead; empty: none
 }
 
 func (p *posting) goesNowhere() bool { return len(p.accounts)+len(p.outbound)+len(p.missing) == 0 }
@@ -273,6 +274,9 @@ func (s *session) passReport(ctx context.Context, m *incomingMessage) {
 func (s *session) delivery(
 	ctx context.Context, m *incomingMessage, post *posting,
 ) (storage.Delivery, *reply) {
+	if post.notice != "" {
+		return s.noticeDelivery(ctx, m, post)
+	}
 	prefix := s.trace(m.now, post)
 	if !post.leaves() {
 		post.signers = nil // RSA is most of what a submission costs, and nobody here asks for it

@@ -30,6 +30,7 @@ type Outgoing struct {
 	SourceUID     uint32
 	SourceFlag    string
 	Problem       string // why it was refused; empty: it was not
+	Claimed       bool   // a node has begun to send it
 }
 
 type (
@@ -86,13 +87,13 @@ func (s *Store) RecallOutbox(ctx context.Context, account, id int64) error {
 }
 
 const outgoingColumns = "id, account_id, mailbox_id, uid, due, source_mailbox, source_uid, " +
-	"source_flag, problem"
+	"source_flag, problem, claimed <> 0"
 
 func scanOutgoing(st *sqlite.Stmt) Outgoing {
 	return Outgoing{ID: st.ColumnInt64(0), Account: st.ColumnInt64(1), Mailbox: st.ColumnInt64(2),
 		UID: uint32(st.ColumnInt64(3)), Due: engine.Millis(st.ColumnInt64(4)),
 		SourceMailbox: st.ColumnInt64(5), SourceUID: uint32(st.ColumnInt64(6)),
-		SourceFlag: st.ColumnText(7), Problem: st.ColumnText(8)}
+		SourceFlag: st.ColumnText(7), Problem: st.ColumnText(8), Claimed: st.ColumnBool(9)}
 }
 
 func (s *Store) outgoing(ctx context.Context, where string, args ...any) ([]Outgoing, error) {

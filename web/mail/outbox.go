@@ -6,8 +6,10 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net/mail"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"trivet/storage"
@@ -79,8 +81,8 @@ func (m *outbox) sendOne(ctx context.Context, o storage.Outgoing) error {
 	switch {
 	case err == nil:
 		err = m.sent(ctx, o, as)
-	case storage.KindOf(err) == storage.KindNotFound: // the draft was deleted: nobody wants it sent
-		err = nil
+	case storage.KindOf(err) == storage.KindNotFound:
+		err = m.reportMissing(ctx, o)
 	case errors.As(err, &refused) && (!refused.Temporary || trying > outboxGiveUp):
 		return m.store.EndOutbox(ctx, o.ID, refused.Text)
 	}
@@ -88,6 +90,44 @@ func (m *outbox) sendOne(ctx context.Context, o storage.Outgoing) error {
 		return err // the claim runs out, and it is tried again
 	}
 	return m.store.EndOutbox(ctx, o.ID, "")
+}
+
+// reportMissing puts a notice into the inbox of an author whose draft was gone at its time. After an
+// earlier attempt it may be gone because it was sent.
+func (m *outbox) reportMissing(ctx context.Context, o storage.Outgoing) error {
+	author, err := m.store.Account(ctx, o.Account)
+	if err != nil {
+		return err
+	}
+	inbox, err := m.store.Mailbox(ctx, o.Account, storage.Inbox)
+	if err != nil {
+		return err
+	}
+	outcome, advice := "was not sent", "If you still want it to go out, send it again."
+	if o.Claimed {
+		outcome, advice = "may not have been sent", "If it is not in Sent, send it again."
+	}
+	domain := author.Address[strings.LastIndexByte(author.Address, '@')+1:]
+	content, err := m.store.Prepare(ctx, strings.NewReader(strings.Join([]string{
+		"From: Mail Delivery System <MAILER-DAEMON@" + domain + ">",
+		"To: " + (&mail.Address{Address: author.Address}).String(),
+		"Subject: A scheduled message " + outcome,
+		"Date: " + m.now().Format(time.RFC1123Z),
+		"Message-ID: <unsent-" + idText(o.ID) + "@" + domain + ">",
+		"Auto-Submitted: auto-generated",
+		"",
+		"Your message for " + o.Due.UTC().Format("2 January 2006, 15:04 MST") + " " + outcome + ":",
+		"its draft had been moved, changed or deleted by then.",
+		advice,
+		"",
+	}, "\r\n")))
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	_, err = m.store.AppendAll(ctx, inbox.ID, []storage.NewMessage{{Content: content, Date: m.now()}},
+		0, 0)
+	return err
 }
 
 // post sends a draft, and returns as which account.

@@ -45,3 +45,31 @@ func TestSentFolderWithoutItsUse(t *testing.T) {
 	h.later(time.Minute)
 	h.items("Sent", 1)
 }
+
+func TestAuthorIsToldOfAMovedDraft(t *testing.T) {
+	h := newHouse(t)
+	h.submit(200, "/mail/compose", "do", "later:later", "to", "bob@example.org")
+	_, err := h.store.Move(t.Context(), h.boxes["Drafts"].ID, []storage.Range{{First: 1, Last: 1}},
+		h.boxes["Archive"].ID)
+	h.must(err)
+	h.hasNot(h.later(5*time.Hour), "bob@")
+	h.later(time.Hour)
+	h.items("INBOX", 1)
+	h.has(h.page(h.box("INBOX")), "A scheduled message was not sent")
+}
+
+// A node died after it had sent the message and moved it.
+func TestDraftThatIsGoneAfterAnAttempt(t *testing.T) {
+	h := newHouse(t)
+	h.sendTo("bob@example.org")
+	waiting, err := h.store.Outbox(t.Context(), h.ann.ID)
+	h.must(err)
+	h.must(h.store.ClaimOutbox(t.Context(), waiting[0].ID, 0))
+	_, err = h.store.Move(t.Context(), h.boxes["Drafts"].ID, []storage.Range{{First: 1, Last: 1}},
+		h.boxes["Sent"].ID)
+	h.must(err)
+	waiting, err = h.store.DueOutbox(t.Context(), h.clock().Add(time.Hour), 1)
+	h.must(err)
+	h.must(h.room.outbox.sendOne(t.Context(), waiting[0]))
+	h.has(h.page(h.box("INBOX")), "A scheduled message may not have been sent")
+}
