@@ -140,6 +140,10 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 	if len(l.Skipped) > l.Invalid() {
 		fmt.Fprintln(w, "--keep-all-rows imports totals, units and further headers too")
 	}
+	if l.SuspectHeader.Line != 0 {
+		fmt.Fprintf(w, "line %d is taken for data, but may be a second header: %q\n",
+			l.SuspectHeader.Line, l.SuspectHeader.Text)
+	}
 	if l.Suspect.Line != 0 {
 		fmt.Fprintf(w, "line %d is taken for data, but may be a total: %q\n", l.Suspect.Line,
 			l.Suspect.Text)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"trivet/storage/message"
 )
@@ -19,6 +20,9 @@ type Message struct {
 	Span Span // in an mbox
 	// Truncated: it has more labels or keywords than are read into Meta.
 	Truncated bool
+	// Joined: another message seems to begin in it, at a line with a no-break space after "From".
+	// No writer quotes such a line, so it may as well be part of the text.
+	Joined bool
 }
 
 // Span is where a message is in an mbox, without its "From " line.
@@ -46,6 +50,14 @@ const HeadSize = 4096
 const fromPrefix = "From "
 
 func hasFrom(line []byte) bool { return bytes.HasPrefix(line, []byte(fromPrefix)) }
+
+// plainSpaces replaces the no-break spaces, in UTF-8 or Latin-1, that a copy from a web page has.
+func plainSpaces(line []byte) []byte {
+	if utf8.Valid(line) {
+		return bytes.ReplaceAll(line, []byte("\u00a0"), []byte(" "))
+	}
+	return bytes.ReplaceAll(line, []byte("\xa0"), []byte(" "))
+}
 
 func trimLead(head []byte) []byte { return bytes.TrimLeft(head, "\ufeff \t\r\n") }
 
@@ -81,7 +93,7 @@ func Split(r io.Reader, largest int64, f func(Message) error) error {
 	s := &splitter{window: newWindow(r), largest: largest}
 	head := s.peek(HeadSize)
 	s.take(len(head) - len(trimLead(head)))
-	s.undated = !datedLine.Match(s.lineAt(0))
+	s.undated = !datedLine.Match(plainSpaces(s.lineAt(0)))
 	for line := s.lineAt(0); len(line) > 0 && !hasFrom(line); line = s.lineAt(0) {
 		s.takeLine(func([]byte) {})
 	}
@@ -106,7 +118,7 @@ type splitter struct {
 
 // next reads a "From " line and its message.
 func (s *splitter) next() Message {
-	from := string(s.lineAt(0))
+	from, joined := string(plainSpaces(s.lineAt(0))), false
 	s.takeLine(func([]byte) {})
 	span := Span{Offset: s.offset, cr: s.cr}
 	s.raw = s.raw[:0]
@@ -116,7 +128,7 @@ func (s *splitter) next() Message {
 		}
 	}
 	for inHeader, empty := true, false; !s.endsAt(0, empty); {
-		empty = isEmpty(s.lineAt(0))
+		empty, joined = isEmpty(s.lineAt(0)), joined || s.atMangledFrom()
 		s.takeLine(keep)
 		if inHeader && empty {
 			n := s.contentLength()
@@ -124,7 +136,7 @@ func (s *splitter) next() Message {
 			keep(s.take(n))
 		}
 	}
-	m := Message{Span: span}
+	m := Message{Span: span, Joined: joined}
 	if span.Length <= s.largest {
 		m.Octets = unquote(s.raw, span.counted)
 		m.describe(from)
@@ -137,14 +149,24 @@ func (s *splitter) endsAt(at int, afterEmpty bool) bool {
 	switch line := s.lineAt(at); {
 	case !hasFrom(line):
 		return len(line) == 0
-	case datedLine.Match(line):
+	case datedLine.Match(plainSpaces(line)):
 		return true
 	default:
-		if bareLine.Match(line) || s.undated && afterEmpty {
+		if bareLine.Match(plainSpaces(line)) || s.undated && afterEmpty {
 			return fieldLine.Match(s.lineAt(at + len(line)))
 		}
-		return afterEmpty && senderLine.Match(line) && s.headerAt(at+len(line))
+		return afterEmpty && senderLine.Match(plainSpaces(line)) && s.headerAt(at+len(line))
 	}
+}
+
+// atMangledFrom reports whether a message would begin here, but for a no-break space after "From".
+func (s *splitter) atMangledFrom() bool {
+	line := s.lineAt(0)
+	if !bytes.HasPrefix(line, []byte("From")) || hasFrom(line) {
+		return false
+	}
+	plain := plainSpaces(line)
+	return (datedLine.Match(plain) || senderLine.Match(plain)) && fieldLine.Match(s.lineAt(len(line)))
 }
 
 // headerAt reports whether the header of a message begins so many bytes ahead: only fields, and

@@ -35,6 +35,8 @@ type Layout struct {
 	Skipped []SkippedRow `json:"skipped_rows"`
 	// Suspect is a last row that is kept, though it may be a total.
 	Suspect Cell `json:"suspect_row,omitzero"`
+	// SuspectHeader is a first row that is kept, though it may be another header.
+	SuspectHeader Cell `json:"suspect_header,omitzero"`
 	// SkipInvalid is that of the [Options].
 	SkipInvalid bool `json:"-"`
 
@@ -75,9 +77,10 @@ func (c Column) Doubtful() bool { return c.Reason == Mixed || c.Reason == Ambigu
 // Guessed reports whether anything was decided that somebody should look at.
 func (l *Layout) Guessed() bool {
 	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
-		len(l.Skipped) > 0 || l.Suspect.Line != 0 || l.renamed || slices.ContainsFunc(l.Columns, func(c Column) bool {
-		return c.Doubtful() || c.Converted && c.Reason != Chosen
-	})
+		len(l.Skipped) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
+		slices.ContainsFunc(l.Columns, func(c Column) bool {
+			return c.Doubtful() || c.Converted && c.Reason != Chosen
+		})
 }
 
 // Inspect reads a file to its end, in bounded memory.

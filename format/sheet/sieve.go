@@ -49,6 +49,11 @@ func (s *sieve) release(few int) error {
 		}
 		s.held = s.held[1:]
 	}
+	if !s.started && len(s.held) > 1 {
+		if shape := shapeOf(s.held[0].fields, s.held[1:]); shape.values == 0 && len(shape.words) == 1 {
+			s.layout.SuspectHeader = startOf(s.held[0].fields, s.held[0].line)
+		}
+	}
 	s.started = true
 	for ; len(s.held) > few; s.held = s.held[1:] {
 		if err := s.judge(s.held[0], len(s.held) == 1); err != nil {
@@ -170,8 +175,24 @@ func (s *sieve) headerReason(row []string, below []record) SkipReason {
 	case shape.units > 0 && len(shape.words) == 0:
 		return UnitsRow
 	case shape.units+len(shape.words) > 1,
-		len(shape.words) == 1 && (isMerged || shape.gaps > 0 && shape.texts == 0):
+		len(shape.words) == 1 && (isMerged || shape.gaps > 0 && shape.texts == 0 || s.hasName(row, shape)):
 		return HeaderRow
 	}
 	return ""
+}
+
+// numbersName is a common name for a column of numbers.
+var numbersName = regexp.MustCompile(`(?i)^(quantity|qty|amount|price|value|number|weight|cost|` +
+	`menge|anzahl|betrag|preis|wert|gewicht|quantité|montant|prix|valeur|cantidad|importe|precio)\.?$`)
+
+// hasName reports whether a row repeats a name of the header, or has a common one above numbers.
+func (s *sieve) hasName(row []string, shape shape) bool {
+	for i, cell := range row {
+		cell = strings.TrimSpace(cell)
+		if cell != "" && strings.EqualFold(cell, s.header[i]) ||
+			shape.words[cell] && numbersName.MatchString(cell) {
+			return true
+		}
+	}
+	return false
 }

@@ -35,9 +35,14 @@ func TestRowsThatAreNoData(t *testing.T) {
 		"a,b_1,1_1,1_2,2":                                         "",
 		"n,qty_A,0_B,0_,0":                                        "",
 		"n,a,b_A,n/a,unknown_B,1,2_C,3,4":                         "",
-		"n,a,b_A,sick,sick_B,1,2_C,3,4":                           "",
+		"n,a,b_A,sick,sick_B,1,2_C,3,4":                           "suspect 2",
 		"n,a_A,(5)_B,1_C,3":                                       "",
-		"n,a_A,many_B,1_C,3":                                      "",
+		"n,a_A,many_B,1_C,3":                                      "suspect 2",
+		"Name,Menge_name,how many_A,1_B,2":                        "header 2",
+		"Artikel,Preis_item,price_A,1.5_B,2.5":                    "header 2",
+		"Menge_Quantity_1_2":                                      "header 2",
+		"Ort,Höhe_place,altitude_Ulm,478_Kiel,5":                  "suspect 2",
+		"n,qty_A,many_B,1_C,3_Total,7":                            "suspect 2 suspect 5",
 		"n,unit,size_Flour,kg,L_Milk,l,M":                         "",
 		"n,size_Shirt,L_Shoe,42_Boot,44":                          "",
 		"n,a,b_A,,_B,1,2":                                         "",
@@ -51,8 +56,10 @@ func TestRowsThatAreNoData(t *testing.T) {
 		for _, row := range l.Skipped {
 			got = append(got, fmt.Sprint(row.Reason, " ", row.Line))
 		}
-		if l.Suspect.Line != 0 {
-			got = append(got, fmt.Sprint("suspect ", l.Suspect.Line))
+		for _, row := range []Cell{l.SuspectHeader, l.Suspect} {
+			if row.Line != 0 {
+				got = append(got, fmt.Sprint("suspect ", row.Line))
+			}
 		}
 		if strings.Join(got, " ") != want || want != "" && !l.Guessed() {
 			t.Errorf("%q: %s; want %s", file, got, want)

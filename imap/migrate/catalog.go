@@ -241,6 +241,10 @@ func (c *catalog) sort(own func() int, m mailfile.Message, in Message) error {
 	if m.Unrecognized {
 		c.omitted.Labels++
 	}
+	if m.Joined {
+		in.drop(`another message may begin in it, at a line with a no-break space after "From"; ` +
+			"to import it by itself, put an ordinary space there")
+	}
 	if m.Truncated {
 		in.drop("some labels or keywords were dropped: there are too many")
 	}

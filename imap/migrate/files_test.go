@@ -85,3 +85,15 @@ func TestZIPRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestFromLinesWithNoBreakSpaces(t *testing.T) {
+	t.Parallel()
+	file := mboxOf("one") + strings.Replace(mboxOf("two"), "  2", "\u00a0 2", 1) +
+		strings.Replace(mboxOf("three"), "org ", "org\xa0", 1) +
+		strings.Replace(mboxOf("four"), " ", "\u00a0", 1) + "From\u00a0now on\r\n\r\n" + mboxOf("five")
+	a := newAccount(t)
+	r := a.run(openMbox(writeFiles(t, map[string]string{"INBOX": file})), Options{}, 4, 0, 0)
+	if says(t, r.Notes, "3 in INBOX: another message may begin"); len(r.Notes) != 1 {
+		t.Errorf("notes: %q", r.Notes)
+	}
+}
