@@ -10,7 +10,8 @@ import (
 )
 
 // A Dovecot with the prefix "INBOX." serves an exported Maildir. It hangs up at a message that it
-// cannot read, and refuses a mailbox that it cannot open; everything else arrives.
+// cannot read, refuses a mailbox that it cannot open, and sends an invalid keyword; everything else
+// arrives.
 func TestImportFromDovecot(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "dovecot")
@@ -32,6 +33,7 @@ func TestImportFromDovecot(t *testing.T) {
 		newClient(t, "sh").run("sh", "-ec", "cd "+home+"; "+script)
 	}
 	shell("mv .Inner .INBOX.INBOX; mv .Sent '.Other Users.cyd'; mv .Junk '.Ko&Awg-ln'; " +
+		"echo '0 [todo]' >.INBOX.INBOX/dovecot-keywords; " +
 		"chown -R nobody .; chmod 0 .Locked/cur cur/*.U2.*")
 	address, _ := runDovecot(t, "mail_location = maildir:"+home,
 		"namespace inbox {\ninbox = yes\nprefix = INBOX.\nseparator = .\n}")

@@ -287,6 +287,11 @@ func TestMoveMboxInTheBrowser(t *testing.T) {
 	if left, err := filepath.Glob(filepath.Join(n.data, "local", "import", "*")); err != nil || len(left) > 0 {
 		t.Errorf("what is left: %v %v", left, err)
 	}
+	n.put("admin", "Archive", 0, "Status: urgent\n\nx\n")
+	v.ask("/mail/export/" + archive[1])
+	if _, page, _ := v.ask(movingPage); !strings.Contains(page, "of Archive: its own Status") {
+		t.Errorf("no note of the download in\n%s", page)
+	}
 }
 
 // A password goes only to a server that proves by its certificate that it has the name that was typed; and it is the address behind the name
