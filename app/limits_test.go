@@ -8,10 +8,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 func TestSandbox(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	newPool(t)
 	file, err := os.Create(filepath.Join(t.TempDir(), "file"))
 	if err != nil {
@@ -30,6 +33,7 @@ func TestSandbox(t *testing.T) {
 
 func TestRunawayProgramsAreEnded(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	const cpu = 50 * time.Millisecond
 	f := run(t, evaluator, limited(Limits{CPU: int64(cpu)}))
 	for _, c := range [][2]string{
@@ -60,6 +64,7 @@ func TestRunawayProgramsAreEnded(t *testing.T) {
 
 func TestMemory(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := run(t, evaluator, limited(Limits{Memory: 8 * mebibyte}))
 	f.expect(`for (globalThis.all = null; ;) all = { all }`, "memory=8MiB")
 	f.expect(`const f = () => f(); f()`, "stack overflow")
@@ -76,6 +81,7 @@ func TestMemory(t *testing.T) {
 
 func TestRunawaySparesOtherRequests(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	release := make(chan struct{})
 	f := run(t, evaluator, limited(Limits{CPU: 100 * millisecond}), blockFiles(release))
 	answer := make(chan string)
@@ -90,6 +96,7 @@ func TestRunawaySparesOtherRequests(t *testing.T) {
 
 func TestIdleChildrenMakeRoom(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := run(t, evaluator)
 	const count = `return globalThis.n = (globalThis.n ?? 0) + 1`
 	f.expect(count, "200 1")
@@ -107,6 +114,7 @@ func TestIdleChildrenMakeRoom(t *testing.T) {
 
 func TestWallTime(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	const wall, hang = 300 * time.Millisecond, `await new Promise(() => {})`
 	f := run(t, evaluator, limited(Limits{Wall: int64(wall)}))
 	for _, signal := range []os.Signal{syscall.SIGCONT, syscall.SIGSTOP} {
@@ -128,6 +136,7 @@ func TestWallTime(t *testing.T) {
 
 func TestCountedLimitsAreTold(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := run(t, evaluator, func(c *Config) { c.ShowErrors = false },
 		limited(Limits{Body: 2048, Queries: 2, Rows: 3, Mails: 1, CacheSize: 1024}))
 	const query = `await env.DB.prepare('').bind(1).all();`

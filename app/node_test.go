@@ -54,6 +54,7 @@ func inTrivet(t *testing.T, program, body string) []string {
 
 func TestInterfacesAsInNode(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	keys := inNode(t, "keys.js", "")[0]
 	want, got := inNode(t, "interfaces.js", keys), inTrivet(t, "interfaces.js", keys)
 	for i := range want {
@@ -92,6 +93,7 @@ func (s *score) compare(t *testing.T, program, body string) {
 // The module of the URL parser has a copy of the data.
 func TestURLData(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	list := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/nlnwa/whatwg-url")
 	output, err := list.Output()
 	if err != nil {

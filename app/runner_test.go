@@ -15,10 +15,12 @@ import (
 	"testing"
 
 	"trivet/egress"
+	"trivet/internal/need"
 )
 
 func TestBuildErrors(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	pool := newPool(t)
 	for source, want := range map[string]string{
 		"\nlet x: = 1":                 "app.ts:2:8",
@@ -42,6 +44,7 @@ func TestBuildErrors(t *testing.T) {
 
 func TestImports(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	run(t, files{
 		"app.ts": `import a from './lib/a.js'; import b from '@x/b/deep/er'; import c from 'c'
 			import d from './d.txt'
@@ -87,6 +90,7 @@ func blockFiles(release chan struct{}) func(*Config) {
 
 func TestRequestsShareTheModule(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := run(t, evaluator, limited(Limits{Queries: 1}))
 	var all sync.WaitGroup
 	for i := range 20 {
@@ -105,6 +109,7 @@ func TestRequestsShareTheModule(t *testing.T) {
 
 func TestStreams(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := run(t, evaluator, func(c *Config) {
 		c.Files = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Encoding", r.Header.Get("Accept-Encoding"))
@@ -144,6 +149,7 @@ func TestCache(t *testing.T) {
 
 func TestMailComesBackAsItWasSent(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := run(t, evaluator)
 	const send = `await env.MAIL.send({ from: 'Club <a@x.example>', to: 'b@x.example', `
 	f.expect(send+`subject: 'a\r\nBcc: c@x.example' })`, "line breaks")
@@ -175,6 +181,7 @@ func (r *rebinding) LookupNetIP(context.Context, string, string) ([]netip.Addr, 
 
 func TestFetch(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	private := httptest.NewUnstartedServer(http.NotFoundHandler())
 	listener, err := net.Listen("tcp", "127.0.0.2:0")
 	if err != nil {

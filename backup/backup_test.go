@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // state is what is backed up in these tests: parts by name.
@@ -203,6 +205,7 @@ func (c *cutStore) Put(ctx context.Context, name string, data []byte) error {
 }
 
 func TestCutOffBackupGoesOn(t *testing.T) {
+	need.FullRun(t)
 	w := newWorld(t)
 	before := state{"a": random(1, 1<<20)}
 	first := w.backUp(before)

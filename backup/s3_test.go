@@ -144,6 +144,7 @@ func versity(t *testing.T) string {
 }
 
 func TestS3(t *testing.T) {
+	need.FullRun(t)
 	for name, serve := range map[string]func(t *testing.T) string{
 		"small": func(t *testing.T) string {
 			server := httptest.NewServer(&cupboard{objects: map[string][]byte{}})

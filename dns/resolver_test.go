@@ -18,6 +18,7 @@ import (
 	"github.com/miekg/dns"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // zone serves records over UDP and TCP on one port of loopback, until the test ends.
@@ -489,6 +490,7 @@ func TestServerThatIsGone(t *testing.T) {
 
 // A server that waits in vain for the servers of one domain is asked about others as before.
 func TestDomainThatIsGone(t *testing.T) {
+	need.FullRun(t)
 	answer := records(example)
 	z := newZone(t, func(w dns.ResponseWriter, q *dns.Msg) {
 		if !strings.HasSuffix(q.Question[0].Name, "gone.example.") {

@@ -140,6 +140,7 @@ func (f *fixture) goClient(options *imapclient.Options) *imapclient.Client {
 // TestMbsync synchronises a maildir both ways: mail down, mail up, flags and deletions in either
 // direction.
 func TestMbsync(t *testing.T) {
+	need.FullRun(t)
 	mbsync := need.Program(t, "mbsync")
 	f := newFixture(t, nil)
 	f.fill(30)
@@ -213,6 +214,7 @@ func must(t *testing.T, what string, do func() error) {
 
 // TestImaplib does the same with the client of Python's standard library.
 func TestImaplib(t *testing.T) {
+	need.FullRun(t)
 	python := need.Program(t, "python3")
 	f := newFixture(t, nil)
 	f.fill(3)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 func TestConnectionLimits(t *testing.T) {
@@ -131,6 +132,7 @@ func TestLiteralLimits(t *testing.T) {
 }
 
 func TestLiteralBeforeLogin(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, nil)
 	c := f.dial()
 	c.send(fmt.Sprintf("a LOGIN {%d}\r\n", preAuthLiteral+1))

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // recent returns which UIDs have \Recent in a session.
@@ -71,6 +72,7 @@ func TestRecentReadOnly(t *testing.T) {
 // TestRecentElsewhere: what a session was told of is claimed from the sessions of other nodes soon,
 // together with what came after it.
 func TestRecentElsewhere(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, nil)
 	c := f.login()
 	c.ok("SELECT INBOX")

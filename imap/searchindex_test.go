@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
@@ -25,6 +26,7 @@ func (unindexed) Narrow(context.Context, int64, storage.SearchQuery) ([]uint32, 
 
 // TestIndexChangesNoAnswer gives searches with and without the index, before and after messages are in it.
 func TestIndexChangesNoAnswer(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, nil)
 	f.fill(150)
 	c := f.login()

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestTranscripts plays testdata/*.txt, each on a server of its own with the account ann@example.org
@@ -21,6 +23,7 @@ import (
 //
 // A connection is made, and its greeting skipped, when it is first used.
 func TestTranscripts(t *testing.T) {
+	need.FullRun(t)
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)

@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/auth"
+	"trivet/internal/need"
 	"trivet/pgwire"
 	"trivet/storage"
 	"trivet/storage/storagetest"
@@ -405,6 +406,7 @@ func (b *besieged) post(database, text string) (string, error) {
 // and no error may have anything of bob's; what is marked "refused" must fail; nothing may be
 // written beside the databases.
 func TestAttacks(t *testing.T) {
+	need.FullRun(t)
 	b := newBesieged(t)
 	files, err := filepath.Glob("testdata/attacks/*.sql")
 	if err != nil || len(files) == 0 {

@@ -15,6 +15,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 	"trivet/storage"
@@ -316,6 +317,7 @@ func TestWhoMayTransfer(t *testing.T) {
 // TestConsoleImportInParts: what is too much for one transaction says so, and comes in by parts.
 func TestConsoleImportInParts(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	ann, _, _, _ := newVisitors(t, func(s *config.Settings) { s.SQLEffectSize = 4 << 20 })
 	large := ann.read(ann.File("large.sqlite",
 		"CREATE TABLE big (a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "+

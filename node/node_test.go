@@ -12,6 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -115,6 +116,7 @@ func TestNodeStopsServing(t *testing.T) {
 
 // A node whose disk fails says so, refuses changes, serves what it has, and goes on by itself.
 func TestNodeWithAFault(t *testing.T) {
+	need.FullRun(t)
 	o := setUpNode(t)
 	t.Setenv(replica.FailpointVariable, "storage.mail.commit.before=eio@5-12")
 	n, _ := serveNode(t, o)

@@ -23,6 +23,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/internal/pipenet"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -353,6 +354,7 @@ func TestHostileMessages(t *testing.T) {
 }
 
 func TestPsql(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t)
 	run := func(script string) string {
 		out, err := f.psql(script, "-v", "ON_ERROR_STOP=1")

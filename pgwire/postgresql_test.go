@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/internal/need"
 	"trivet/internal/postgres"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
@@ -257,6 +258,7 @@ func (y tally) dumps(t *testing.T, p *peer) {
 // types of parameters and columns, the rows, the command tags and the SQLSTATEs.
 func TestBesidePostgreSQL(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	p, accepted := startPostgres(t), tally{}
 	f := newFixture(t)
 	ours := f.open("").PgConn()
@@ -281,6 +283,7 @@ func TestBesidePostgreSQL(t *testing.T) {
 // differently.
 func TestReportsBesidePostgreSQL(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	theirs := startPostgres(t).conn
 	tally{}.script(t, newFixture(t).open("").PgConn(), theirs, "reports.sql")
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // authority signs the certificates of a test's cluster.
@@ -303,6 +304,7 @@ func (c *testCluster) same() []string {
 }
 
 func TestThreeNodesElectOneAndEveryOneTakesProposals(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	want := 0
 	for round := range 10 {
@@ -327,6 +329,7 @@ func TestThreeNodesElectOneAndEveryOneTakesProposals(t *testing.T) {
 }
 
 func TestReadIndexOnAFollowerSeesWhatWasAcknowledgedElsewhere(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	for i := range 50 {
 		r := mustPropose(t, c.leader().Node, fmt.Sprint(i))
@@ -343,6 +346,7 @@ func TestReadIndexOnAFollowerSeesWhatWasAcknowledgedElsewhere(t *testing.T) {
 }
 
 func TestMembersSayHowTheyDo(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	mustPropose(t, c.leader().Node, "x")
 	c.same()
@@ -368,6 +372,7 @@ func TestMembersSayHowTheyDo(t *testing.T) {
 }
 
 func TestTransferMakesTheNodeLeader(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	for _, to := range []string{"n2", "n3", "n1"} {
 		from := c.followers()[0]
@@ -411,6 +416,7 @@ func TestAnErrorKeepsItsKindWhateverTheSizeOfAGoodAnswer(t *testing.T) {
 }
 
 func TestRemove(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	gone := c.followers()[0]
 	if err := c.followers()[1].Remove(testContext(t), gone.cfg.NodeID); err != nil {

@@ -85,6 +85,7 @@ func fill(t *testing.T, path string) {
 
 // TestFullDisk fills the disk under a node with and without a reserve, and frees it again, with a restart while it is full.
 func TestFullDisk(t *testing.T) {
+	need.FullRun(t)
 	for _, kind := range []string{"tmpfs", "ext4"} {
 		t.Run(kind+" with a reserve", func(t *testing.T) { fullDisk(t, kind, 1<<20) })
 		t.Run(kind+" without", func(t *testing.T) { fullDisk(t, kind, 0) })

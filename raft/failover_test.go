@@ -18,10 +18,12 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestEveryAcknowledgedProposalSurvivesItsLeader kills the leader, again and again, under proposals at every node.
 func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	var mu sync.Mutex
 	acknowledged := map[string]bool{}
@@ -96,6 +98,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 }
 
 func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	old := c.leader()
 	c.wires.isolate(old.cfg.NodeID, true)
@@ -137,6 +140,7 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 }
 
 func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	f := c.followers()
 	c.crash(f[0])
@@ -166,6 +170,7 @@ func small(cfg *Config) {
 }
 
 func TestALateNodeGetsTheState(t *testing.T) {
+	need.FullRun(t)
 	c := newCluster(t, small)
 	first := c.first("n1")
 	body := bytes.Repeat([]byte("x"), 4<<10)
@@ -222,6 +227,7 @@ func TestAReplicaIsNeverPromoted(t *testing.T) {
 }
 
 func TestALeaderWithAFaultHandsOver(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	old := c.leader()
 	old.ledger.setFail(errors.New("bad disk"))
@@ -246,6 +252,7 @@ func TestALeaderWithAFaultHandsOver(t *testing.T) {
 }
 
 func TestANodeThatMovesTellsTheOthers(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	moved := c.followers()[0]
 	c.crash(moved)
@@ -264,6 +271,7 @@ func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 
 // TestTheRestMoves: the one node that has not moved is the only one that can lead. It hears from the others where they are.
 func TestTheRestMoves(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	mustPropose(t, c.leader().Node, "before")
 	c.same()
@@ -298,6 +306,7 @@ func TestTheRestMoves(t *testing.T) {
 }
 
 func TestRecoverFromOneSurvivor(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	mustPropose(t, c.leader().Node, "before")
 	c.same()
@@ -339,6 +348,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 
 // TestRecoverThatCameToNothing: the others were written down, and the log was not changed.
 func TestRecoverThatCameToNothing(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	n := c.followers()[0]
 	c.crash(n)
@@ -428,6 +438,7 @@ func TestThePortRefusesStrangers(t *testing.T) {
 }
 
 func TestThePortSurvivesGarbage(t *testing.T) {
+	need.FullRun(t)
 	c := three(t, nil)
 	config := c.leader().cfg
 	cert := c.ca.certificate("n2", time.Hour)

@@ -10,11 +10,13 @@ import (
 	"testing"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestARemovedNodeGetsNothing removes a node whose certificate stays good: what it has open is cut, and it is let in to
 // nothing, not to ask for its place back either.
 func TestARemovedNodeGetsNothing(t *testing.T) {
+	need.FullRun(t)
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, PeerID(r)) })
 	c := three(t, func(cfg *Config) {
 		cfg.Handlers = map[string]http.Handler{"/further": answer}

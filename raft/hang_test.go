@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestALeaderWhoseDiskHangsIsReplaced has fsync, or apply, not return on the leader. It is not ready, another one leads, and
 // it is back when the disk is.
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
+	need.FullRun(t)
 	for _, site := range []string{siteAppendBefore, siteApplyBefore} {
 		t.Run(site, func(t *testing.T) {
 			var hangs atomic.Pointer[string]

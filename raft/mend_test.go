@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 var _ Mendable = (*ledger)(nil)
@@ -48,6 +49,7 @@ func filled(t *testing.T, n int) *testCluster {
 // TestALostStateIsGotAnew takes the state of one node away, in the ways it can be lost, while proposals go on. The node mends it
 // by itself; its log and its vote stay.
 func TestALostStateIsGotAnew(t *testing.T) {
+	need.FullRun(t)
 	for _, how := range []string{"damaged while it follows", "damaged while it leads", "damaged at the start", "gone at the start"} {
 		t.Run(how, func(t *testing.T) {
 			c := filled(t, 200)
@@ -110,6 +112,7 @@ func TestALostStateIsGotAnew(t *testing.T) {
 
 // TestNoStateFromWhoIsBehind offers a node an older state than the one it has had, and a state of who does not lead.
 func TestNoStateFromWhoIsBehind(t *testing.T) {
+	need.FullRun(t)
 	c := filled(t, 50)
 	leader, followers := c.leader(), c.followers()
 	old, from, err := leader.log.markers.send()

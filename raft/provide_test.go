@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 var _ Provider = (*ledger)(nil)
@@ -70,6 +72,7 @@ func (l *ledger) Prepare(ctx context.Context, get func(context.Context, string) 
 // TestPartsComeBeforeTheState has a late node get the parts that do not change, over cuts and refusals, each once, and then
 // the state, while proposals go on and the log is truncated under it.
 func TestPartsComeBeforeTheState(t *testing.T) {
+	need.FullRun(t)
 	c := newCluster(t, small)
 	first := c.first("n1")
 	asked := map[string]int{}

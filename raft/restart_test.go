@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestMain becomes the crashing node of the tests below when it is asked to.
@@ -141,6 +142,7 @@ func TestKilledAtRandomMomentsNothingIsLost(t *testing.T) {
 }
 
 func TestKilledAtEverySiteNothingIsLost(t *testing.T) {
+	need.FullRun(t)
 	// How often to pass the site before being killed at it. A lone node writes its term and vote only when it starts, and
 	// snapshots are few.
 	visits := map[string][]int{

@@ -13,6 +13,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
+	"trivet/internal/need"
 	"trivet/test/powercut"
 )
 
@@ -123,6 +124,7 @@ func logForTruncation(t *testing.T, cfg *Config, step *truncationStep) *logStore
 // After a power cut at any step the log is the old one, the truncated one, or the new one, and
 // never older than what was acknowledged.
 func TestPowerCutAtEachStepOfATruncation(t *testing.T) {
+	need.FullRun(t)
 	for name, from := range truncations {
 		t.Run(name, func(t *testing.T) {
 			disk := powercut.New(t)

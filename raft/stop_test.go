@@ -12,16 +12,14 @@ import (
 	hraft "github.com/hashicorp/raft"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestStopUnderLoad closes three nodes one after the other while all of them are given work, as an operator does who shuts a
 // cluster down. Each close must end by itself.
 func TestStopUnderLoad(t *testing.T) {
-	rounds := 3
-	if testing.Short() {
-		rounds = 1
-	}
-	for round := range rounds {
+	need.FullRun(t)
+	for round := range 3 {
 		c := three(t, nil)
 		ctx, stop := context.WithCancel(t.Context())
 		var load sync.WaitGroup

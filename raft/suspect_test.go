@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // patient makes elections by time-out take long.
@@ -26,6 +27,7 @@ func patientThree(t *testing.T) *testCluster {
 // TestAnEndedLeaderIsSucceededAtOnce ends the leader's process, as far as a test can: nobody waits for a time-out, of which
 // there was none if the first election was won.
 func TestAnEndedLeaderIsSucceededAtOnce(t *testing.T) {
+	need.FullRun(t)
 	c := patientThree(t)
 	rest := c.followers()
 	mustPropose(t, rest[0].Node, "before")
@@ -45,6 +47,7 @@ func TestAnEndedLeaderIsSucceededAtOnce(t *testing.T) {
 
 // TestASilentLeaderIsLeftToTheTimeouts is told of lost connections to a leader that is there.
 func TestASilentLeaderIsLeftToTheTimeouts(t *testing.T) {
+	need.FullRun(t)
 	c := patientThree(t)
 	leader, n := c.leader(), c.followers()[0]
 	if n.failover.ended(leader.cfg.NodeID) || n.failover.ended("nobody") {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	hraft "github.com/hashicorp/raft"
+
+	"trivet/internal/need"
 )
 
 // clogged is a connection that carries a megabyte, and then says so and takes no more until it is closed.
@@ -50,6 +52,7 @@ func clog(cfg *Config, full chan<- *clogged) {
 
 // TestAppendsEndWithTheirTerm: what a deposed leader went on sending would fill a slow link beside the appends of the next term.
 func TestAppendsEndWithTheirTerm(t *testing.T) {
+	need.FullRun(t)
 	full := make(chan *clogged)
 	c := three(t, func(cfg *Config) {
 		clog(cfg, full)

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestNoStateForAnOlderRelease has a node of an earlier level need the state: it is refused until the node is upgraded.
 func TestNoStateForAnOlderRelease(t *testing.T) {
+	need.FullRun(t)
 	c := newCluster(t, func(cfg *Config) {
 		small(cfg)
 		cfg.Level = 2

@@ -499,6 +499,7 @@ func TestGoSMTPClient(t *testing.T) {
 }
 
 func TestSwaks(t *testing.T) {
+	need.FullRun(t)
 	swaks := need.Program(t, "swaks")
 	store := newFakeStore()
 	_, addr := startServer(t, store, withTLS(t))

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 // replyTimeout is how long a test waits for a reply that must come.
@@ -37,6 +39,7 @@ const replyTimeout = 20 * time.Second
 //	M: pattern             the last of them; * as above, escapes as above
 //	R: 1 2                 its recipients
 func TestTranscripts(t *testing.T) {
+	need.FullRun(t)
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)

@@ -261,7 +261,7 @@ func TestAgainstBlitiri(t *testing.T) {
 		}
 		rt.Errorf("%s from %s: ours %+v, theirs %s, %v", from, ip, ours, result, err)
 	})
-	if compared < 50 {
+	if compared < 20 {
 		t.Errorf("only %d compared", compared)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"trivet/internal/need"
 )
 
 // serve starts a server on loopback and returns its URL.
@@ -217,6 +219,7 @@ func TestFiguresAreForNeighbours(t *testing.T) {
 
 // One server answers listeners with and without TLS, whichever comes first.
 func TestPlainAndTLS(t *testing.T) {
+	need.FullRun(t)
 	certificate := httptest.NewUnstartedServer(nil)
 	certificate.StartTLS()
 	defer certificate.Close()

@@ -167,7 +167,7 @@ var arrows = map[string][]string{
 		"web/mail/threading", "web/mail/pdf",
 		"format/calendar", "format/contacts", "format/mailbody", "format/recipient"},
 	"web/admin":     {"web", "paging", "auth", "storage", "storage/message"},
-	"web/sql":       {"web", "auth", "storage", "storage/message", "format/sheet"},
+	"web/sql":       {"web", "auth", "storage", "storage/message", "storage/database", "format/sheet"},
 	"test/powercut": {"internal/need"},
 
 	"internal/await":      {},

@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 )
 
 // A refused or silent connection does not keep others from imaps.
 func TestSilentHandshakeHoldsUpNobody(t *testing.T) {
+	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	d, _ := startDemo(t, "--listen=smtp=127.0.0.1:0,imaps=127.0.0.1:0,https=127.0.0.1:0",
 		"--imap-connections-per-address=2")

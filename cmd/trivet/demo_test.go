@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/nodetest"
@@ -53,6 +54,7 @@ func startDemo(t *testing.T, args ...string) (d demonstration, stop func() int) 
 const freePorts = "--listen=smtp=127.0.0.1:0,imap=127.0.0.1:0,http=127.0.0.1:0"
 
 func TestDemo(t *testing.T) {
+	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	d, stop := startDemo(t, freePorts)
 	if len(d.Accounts) != 2 || d.Messages != 7 || d.Kept || d.PID != os.Getpid() ||
@@ -110,6 +112,7 @@ func imapTalk(t *testing.T, address, commands string) string {
 }
 
 func TestDemoKeepsTheFolderItIsGiven(t *testing.T) {
+	need.FullRun(t)
 	dir := t.TempDir() + "/demo"
 	d, stop := startDemo(t, "--data="+dir, "--listen=imap=127.0.0.1:0")
 	if !d.Kept || d.Data != dir || d.Messages != 0 || len(d.Listen) != 1 {
@@ -125,6 +128,7 @@ func TestDemoKeepsTheFolderItIsGiven(t *testing.T) {
 
 // Its default ports are handy, but no reason to fail: two demos run side by side.
 func TestDemoTakesFreePorts(t *testing.T) {
+	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	one, _ := startDemo(t)
 	two, _ := startDemo(t)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/need"
 	"trivet/node/config"
 )
 
@@ -26,6 +27,7 @@ func helpOf(t *testing.T, command ...string) string {
 }
 
 func TestEveryHelpHasExamples(t *testing.T) {
+	need.FullRun(t)
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {
 		_, shown, _ := strings.Cut(helpOf(t, strings.Fields(cmd.CommandPath())[1:]...), "Examples:")
@@ -41,6 +43,7 @@ func TestEveryHelpHasExamples(t *testing.T) {
 }
 
 func TestExamplesParse(t *testing.T) {
+	need.FullRun(t)
 	for example := range strings.Lines(strings.ReplaceAll(examples, "\n\n", "\n")) {
 		if err := parseExample(example); err != nil {
 			t.Errorf("%s%v", example, err)

@@ -16,6 +16,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 // TestScripts runs testdata/*.txtar: a file is one story of the command line. Each has an empty
 // data directory of its own in TRIVET_DATA.
 func TestScripts(t *testing.T) {
+	need.FullRun(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(env *testscript.Env) error {

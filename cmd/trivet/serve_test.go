@@ -8,12 +8,14 @@ import (
 	"syscall"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/node/replica"
 )
 
 // A node that is killed at a commit has what it acknowledged when it starts again.
 func TestKilledAtACommit(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	dir := t.TempDir() + "/data"
 	run := func(failpoint string, args ...string) (string, error) {
 		cmd := exec.Command("trivet", append(args, "--data="+dir)...) // TestMain put it on the PATH

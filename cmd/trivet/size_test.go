@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"trivet/internal/need"
 )
 
 // What a package may grow to, without its tests, before it is split.
@@ -21,6 +23,7 @@ const (
 )
 
 func TestSizes(t *testing.T) {
+	need.FullRun(t)
 	for _, p := range listPackages(t) {
 		dir := filepath.Join("../..", strings.TrimPrefix(p.ImportPath, module))
 		for _, excess := range excesses(t, os.DirFS(dir)) {

@@ -13,6 +13,7 @@ import (
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/need"
 	"trivet/node/certs"
 	"trivet/node/nodetest"
 	"trivet/pgwire"
@@ -144,6 +145,7 @@ func TestTransfer(t *testing.T) {
 // TestTransferIsRefused: what is wrong with a file is said, and nothing of it is left.
 func TestTransferIsRefused(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := newTransferee(t)
 	good := f.File("a.sqlite", nodetest.SampleSchema)
 	data, err := os.ReadFile(good)
@@ -198,6 +200,7 @@ func TestTransferIsRefused(t *testing.T) {
 // TestImportGoesOn: an import in parts that is cut goes on, and has each row once.
 func TestImportGoesOn(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	f := newTransferee(t)
 	file := f.File("a.sqlite", "CREATE TABLE n (i INTEGER PRIMARY KEY, a); CREATE TABLE m (i); "+
 		"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) INSERT "+

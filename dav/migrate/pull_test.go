@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"trivet/groupware"
+	"trivet/internal/need"
 	"trivet/storage/storagetest"
 )
 
@@ -81,6 +82,7 @@ func generate(random *rand.Rand) (s source, good, bad int) {
 }
 
 func TestBalanceOfAPull(t *testing.T) {
+	need.FullRun(t)
 	f := storagetest.NewFixture(t)
 	service := groupware.New(groupware.Config{Store: f.Store, Now: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})

@@ -81,6 +81,7 @@ func (s series) explain(theirs []string) string {
 }
 
 func TestAgainstDateutil(t *testing.T) {
+	need.FullRun(t)
 	need.PythonModules(t, "dateutil")
 	random, all := rand.New(rand.NewPCG(5, 545)), make([]series, 3000)
 	var questions strings.Builder

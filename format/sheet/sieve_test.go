@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // In the files of these tests, _ ends a line.
@@ -74,6 +76,7 @@ func TestRowsThatAreNoData(t *testing.T) {
 // Of seeded tables with extra and invalid rows, exactly the rows of data are read, and each other
 // row is named.
 func TestBalanceOfTables(t *testing.T) {
+	need.FullRun(t)
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		lines, sum, invalid := []string{"item,place,weight"}, 0, 0

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // sample runs the tests of testdata/sample that match a pattern, with a list of allowed skips.
@@ -27,6 +29,7 @@ const samplePackage = "trivet/internal/testreport/testdata/sample"
 
 func TestSkipsAreListedAtTheEnd(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	out, err := sample(t, "Pass|Skip", "")
 	want := "\nSkipped:\n" +
 		"  needs no-such-program: apt-get install no-such-program\n" +
@@ -41,6 +44,7 @@ func TestSkipsAreListedAtTheEnd(t *testing.T) {
 
 func TestUnlistedSkipFails(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	allowed := "# a comment\n" + samplePackage + "  TestSkip # another\n"
 	_, err := sample(t, "Skip", allowed)
 	if err == nil || !strings.Contains(err.Error(), "TestSkipPart/part") ||
@@ -54,6 +58,7 @@ func TestUnlistedSkipFails(t *testing.T) {
 
 func TestOnlyFailuresShowTheirOutput(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	for test, want := range map[string]string{"Fail": "the cause", "Exit": "last words"} {
 		out, err := sample(t, "Pass|"+test, "")
 		if err == nil || !strings.Contains(out, want) || strings.Contains(out, "chatter") {

@@ -12,6 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/backup"
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
@@ -31,6 +32,7 @@ func (s loneState) stream(ctx context.Context, in streamRequest) (stateStream, e
 // TestBackupsWhileFilesAreSealed restores each backup of a state whose files of bodies are sealed
 // between them.
 func TestBackupsWhileFilesAreSealed(t *testing.T) {
+	need.FullRun(t)
 	ctx := t.Context()
 	must := func(err error) {
 		t.Helper()

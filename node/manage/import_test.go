@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/node/nodetest"
 )
 
 // Of seeded files, an import names every invalid row. It imports the others if it is told to skip
 // those, and otherwise none.
 func TestBalanceOfAccounts(t *testing.T) {
+	need.FullRun(t)
 	d := &Directory{Replica: nodetest.Replica(t)}
 	nodetest.AddDomain(t, d.Replica, "staff.example")
 	invalid := []string{"#@elsewhere.example,,", "#,,", "#@staff.example,,much", `#@staff.example,a"b,`,

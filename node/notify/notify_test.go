@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/node/nodetest"
 	"trivet/storage"
 	"trivet/web"
@@ -61,6 +62,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func TestNotifyIsBounded(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t)
 	for range 2 * maxPerAccount {
 		f.Notify(f.device.Account, Notification{Title: web.Verbatim("Lunch")})

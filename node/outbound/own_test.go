@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 )
@@ -12,6 +13,7 @@ import (
 // first that can.
 func TestOwnMailIsSigned(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	n := New(nodetest.Replica(t), nil)
 	for domain, want := range map[string]string{
 		"example.org":       "d=example.org",
@@ -30,6 +32,7 @@ func TestOwnMailIsSigned(t *testing.T) {
 // Reports go in the name of this host's own domain, whatever others are hosted.
 func TestReportsAreOfTheHostsDomain(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	for hostname, want := range map[string]string{
 		"mail.example.org":    "example.org",
 		"mx.mail.example.org": "example.org",

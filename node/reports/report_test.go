@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/nodetest"
@@ -60,6 +61,7 @@ func inboxOf(t *testing.T, n *Reporter, address string) (texts [][]byte) {
 // whoever gets it.
 func TestDMARCReportsGoThereAndBack(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	zone := nodetest.TXTZone(t, map[string]string{
 		"_dmarc.sender.example": "v=DMARC1; p=reject; " +
 			"rua=mailto:postmaster@example.org,mailto:x@refuses.example",
@@ -171,6 +173,7 @@ func TestSenderCommands(t *testing.T) {
 // A report on TLS that comes by mail is kept, once, and shown.
 func TestTLSReportsAreKept(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	n := newReporter(nodetest.Replica(t))
 	ctx := t.Context()
 	mail := "From: a@b\r\nSubject: Report Domain: example.org Submitter: them Report-ID: <1>\r\n" +

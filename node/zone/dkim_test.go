@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/node/certs"
 	"trivet/node/cluster"
 	"trivet/node/config"
@@ -19,6 +20,7 @@ import (
 // at no time is something signed that cannot be verified.
 func TestDKIMKeysChangeWithoutAGap(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	var records sync.Map // name to text
 	zone := nodetest.ChangingZone(t, func(name string) (string, bool) {
 		record, ok := records.Load(name)

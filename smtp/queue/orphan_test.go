@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
@@ -28,6 +29,7 @@ func (s *lossyStore) LeaseQueue(
 }
 
 func TestLeaseWithLostAnswerEndsOnABusyNode(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t)
 	f.zone.host("slow.example", "192.0.2.1")
 	f.zone.host("quick.example", "192.0.2.2")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
@@ -317,6 +318,7 @@ func TestConnectionIsReused(t *testing.T) {
 // talks nonsense at each step. Nothing is lost, and only what it may have taken is listed as
 // perhaps a duplicate.
 func TestRepliesNobodyCanTrust(t *testing.T) {
+	need.FullRun(t)
 	for _, step := range []string{"CONNECT", "EHLO", "MAIL", "RCPT", "DATA", "final"} {
 		for _, what := range []string{"drop", "hang", "nonsense", "999 what", "421 4.3.2 going down", "200-" + strings.Repeat("x", 5000)} {
 			t.Run(step+" "+what[:min(8, len(what))], func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
@@ -24,6 +25,7 @@ func sumOf(c tls.Certificate) []byte {
 
 // TestWhatTLSMustProve: who gets the mail, and how, with and without policies.
 func TestWhatTLSMustProve(t *testing.T) {
+	need.FullRun(t)
 	good, pool := newCertificate(t, "mx.example.net", "mta-sts.example.net")
 	other, _ := newCertificate(t, "mx.example.net")
 	wrongName, _ := newCertificate(t, "other.example.net")

@@ -275,6 +275,7 @@ print(cv.decode(), reason)
 
 // Debian's python3-dkim takes our chains.
 func TestDkimpyVerifiesOurs(t *testing.T) {
+	need.FullRun(t)
 	need.PythonModules(t, "dkim", "nacl", "authres")
 	dns := zone(t)
 	text := message
@@ -303,6 +304,7 @@ sys.stdout.buffer.write(b"".join(sig) + text)
 
 // We take the chains of Debian's python3-dkim, and go on with them.
 func TestWeVerifyDkimpys(t *testing.T) {
+	need.FullRun(t)
 	need.PythonModules(t, "dkim", "nacl", "authres")
 	dns := zone(t)
 	pem, err := dkim.MarshalKey(testKey(dkim.RSA))

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/spf"
 	"trivet/spf/dkim"
 )
@@ -93,6 +94,7 @@ func TestReadReports(t *testing.T) {
 }
 
 func TestHostileReports(t *testing.T) {
+	need.FullRun(t)
 	head := sample[:strings.Index(sample, "<record>")]
 	bomb := bytes.Repeat([]byte(" "), maxReportXML)
 	for name, data := range map[string][]byte{

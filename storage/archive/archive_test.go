@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"
@@ -13,6 +14,7 @@ import (
 
 // More mail than one command takes is archived, outlasts the erasure of its owner, and expires.
 func TestSealOutlastsErasure(t *testing.T) {
+	need.FullRun(t)
 	const messages = 1050
 	f, ctx := storagetest.NewFixture(t), t.Context()
 	ann, bob := f.AddAccount("ann@example.org"), f.AddAccount("bob@example.org")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 )
 
 // TestEverySQLiteFeatureIsReplicated runs what is hard to replicate by rows or statements.
@@ -159,6 +160,7 @@ func TestConcurrentWritersShareEntries(t *testing.T) {
 }
 
 func TestWhatIsRefused(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, Limits{ReturnBytes: 10_000, ResultBytes: 100_000, RowsChanged: 100, EffectBytes: 1 << 20})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (id INTEGER PRIMARY KEY, a NOT NULL CHECK (a <> 13))")
@@ -330,6 +332,7 @@ func TestIdleTransactionEnds(t *testing.T) {
 }
 
 func TestLargeTransaction(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, Limits{})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (id INTEGER PRIMARY KEY, a TEXT, b)")

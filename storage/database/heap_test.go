@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/pgsql/builtin"
 )
 
@@ -20,6 +21,7 @@ func listOf(n int, expression string) string {
 }
 
 func TestHeapIsBounded(t *testing.T) {
+	need.FullRun(t)
 	f := newFixture(t, Limits{})
 	s, large := f.session(), make([]byte, 30<<20)
 	f.must(s, "CREATE TABLE t (a)")

@@ -3,6 +3,8 @@ package database
 import (
 	"fmt"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // TestFailureAmongJobsWithoutSavepoints: a job that fails half way leaves nothing, and those
@@ -34,6 +36,7 @@ func TestFailureAmongJobsWithoutSavepoints(t *testing.T) {
 
 // TestReadersStayOpen, and none waits for ever behind those who have the turns.
 func TestReadersStayOpen(t *testing.T) {
+	need.FullRun(t)
 	d := newFixture(t, Limits{}).session().db
 	opened := map[*conn]bool{}
 	for range 2 {

@@ -58,6 +58,7 @@ func randomTransaction(r *rand.Rand) string {
 // Two writers with small caches spill, overwrite and abandon frames. After each transaction the
 // other writer, and SQLite's own recovery of a copy, find what a database in memory has.
 func TestBufferedWAL(t *testing.T) {
+	need.FullRun(t)
 	const content = "SELECT group_concat(id || ':' || length(v) || ltrim(v)) FROM t"
 	path, r := filepath.Join(t.TempDir(), "a.db"), rand.New(rand.NewPCG(1, 2))
 	model := openPlain(t, ":memory:", "")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )
@@ -11,6 +12,7 @@ import (
 // TestAuditCutsAtOneCommand has machines apply the same log in different batches: their audits
 // agree, and one whose state differs does not.
 func TestAuditCutsAtOneCommand(t *testing.T) {
+	need.FullRun(t)
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	exercise(f)

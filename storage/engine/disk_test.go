@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -15,6 +16,7 @@ import (
 // Then the power is cut. What Persist has called durable by then is in the files, and the log
 // brings the rest.
 func TestFailedFsyncLosesNothing(t *testing.T) {
+	need.FullRun(t)
 	small := func(c *storage.Config) { c.PackBytes = 300_000 }
 	f := storagetest.NewFixture(t, small)
 	exercise(f)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -20,6 +21,7 @@ import (
 // 100,000 rows in every table that it touches, and counts SQLite's steps.
 func TestCostDoesNotGrow(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	few, many := costsWith(t, 100), costsWith(t, 100_000)
 	if len(few) < 70 {
 		t.Fatalf("only %d statements were seen", len(few))

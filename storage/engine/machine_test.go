@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -246,6 +247,7 @@ func copyFile(t *testing.T, from, to string) {
 // TestFaultIsNotAResult fails each step once, for every command: the machine reports it, and the
 // same entries applied again give the state of a machine that never failed.
 func TestFaultIsNotAResult(t *testing.T) {
+	need.FullRun(t)
 	f := storagetest.NewFixture(t, func(c *storage.Config) { c.PackBytes = 300_000 })
 	exercise(f)
 	want := f.Sound()

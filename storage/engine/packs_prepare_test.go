@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -175,6 +176,7 @@ func TestPreparingIsResumed(t *testing.T) {
 
 // TestDamageInTransit changes a byte anywhere: it is noticed, and the next attempt ends well.
 func TestDamageInTransit(t *testing.T) {
+	need.FullRun(t)
 	ctx := context.Background()
 	f := manyPacks(t)
 	var whole traffic

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
@@ -259,6 +260,7 @@ func (m *queueModel) check(t *rapid.T) {
 // order. A recipient has one holder at the most, only the holder's result counts, none is
 // forgotten, and every one that was lost is listed.
 func TestQueueModel(t *testing.T) {
+	need.FullRun(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		clock := &skewedClock{Clock: storagetest.NewClock()}
 		f := storagetest.OpenFixture(t, storagetest.EmptyState(t), func(c *storage.Config) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/storage/message"
 )
 
@@ -103,6 +104,7 @@ func randomText(r *rand.Rand, n int) string {
 
 // TestSearchRulesOutNothingThatMatches compares the index with looking at every text, through segments of every age.
 func TestSearchRulesOutNothingThatMatches(t *testing.T) {
+	need.FullRun(t)
 	r := rand.New(rand.NewPCG(3, 4))
 	s := newShelf()
 	dir := t.TempDir()

@@ -44,6 +44,7 @@ func randomText(r *rand.Rand) []byte {
 
 // TestFramesAreRead asks the library, and the reference implementation where it is installed.
 func TestFramesAreRead(t *testing.T) {
+	need.FullRun(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	var texts, frames []byte
 	for range 3000 {

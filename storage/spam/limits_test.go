@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/spam"
 	"trivet/storage/storagetest"
@@ -21,6 +22,7 @@ func fill(f *storagetest.Fixture, n int, statement string, args ...any) {
 
 // What is remembered of senders stays within its numbers: those not heard of the longest go.
 func TestRowsOfSendersAreBounded(t *testing.T) {
+	need.FullRun(t)
 	f := storagetest.NewFixture(t)
 	now := f.Clock.Now().UnixMilli()
 	fill(f, spam.MaxGreylist+1, "INSERT INTO greylist SELECT '192.0.2.0/24', i, "+

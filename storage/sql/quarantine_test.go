@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/database"
 	"trivet/storage/sql"
@@ -136,6 +137,7 @@ func (c *trio) alike() sql.Database {
 }
 
 func TestQuarantine(t *testing.T) {
+	need.FullRun(t)
 	ctx := context.Background()
 	tests := map[string]struct {
 		fails       [3]bool

@@ -12,6 +12,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/format/sheet"
+	"trivet/internal/need"
 )
 
 // dumped is a database in memory that a dump was run on, confined as one from outside.
@@ -78,6 +79,7 @@ func (endless) Read(p []byte) (int, error) {
 
 // TestRecordWithoutEnd: what has no end is not read into memory as a whole.
 func TestRecordWithoutEnd(t *testing.T) {
+	need.FullRun(t)
 	_, err := sheet.Inspect(io.MultiReader(strings.NewReader("a\n\""), endless{}), sheet.Options{})
 	if err == nil || !strings.Contains(err.Error(), "quotation mark") {
 		t.Errorf("CSV: %v", err)

@@ -102,6 +102,10 @@ var remedies = map[string]remedy{
 	"finding.list-advice":        {"/admin/spam/checks", "admin.lists", "admin.advise-list"},
 	"finding.clamd-advice":       {"/admin/spam/checks", "admin.scanners", "admin.advise-clamd"},
 	"finding.rspamd-advice":      {"/admin/spam/checks", "admin.scanners", "admin.advise-rspamd"},
+
+	// This one needs a stopped node, so the page shows the command.
+	"finding.backup-ahead-advice": {"/docs/howto/backup#snapshots-and-copies", "layout.docs",
+		"finding.backup-ahead-advice"},
 }
 
 // Remedy is the room for its advice; without a path there is none.

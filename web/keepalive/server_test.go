@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 const patience = time.Minute
@@ -231,6 +233,7 @@ func TestSlowRequestKeepsItsConnection(t *testing.T) {
 }
 
 func TestSilenceEndsTheConnection(t *testing.T) {
+	need.FullRun(t)
 	for name, last := range map[string]string{"idle": "", "in a body": usual[:len(usual)-1]} {
 		f := start(t, false, func(f *fixture) {
 			f.Config.IdleTimeout, f.Config.ReadTimeout = time.Second, time.Second

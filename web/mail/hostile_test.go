@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // Messages that mean no good are files in testdata/hostile; each has the word "seen" in its text. What they would fetch is
@@ -71,6 +73,7 @@ func TestHostileMessages(t *testing.T) {
 
 // A message of 5 MB of HTML is shown, and one that is all markup does not take long or much.
 func TestLargeHTML(t *testing.T) {
+	need.FullRun(t)
 	h := newHouse(t)
 	head := "From: a@x.example\nSubject: large\nContent-Type: text/html\n\n"
 	for name, body := range map[string]string{"text": "<p>seen</p>" + strings.Repeat("<p style=\"color:red;margin:3px\">some words of a paragraph <a href=\"https://ok.example/\">there</a></p>\n", 50_000),
@@ -92,6 +95,7 @@ func TestLargeHTML(t *testing.T) {
 
 // Messages that are mostly frame are shown, quickly, on pages that stay small.
 func TestEndlessMessages(t *testing.T) {
+	need.FullRun(t)
 	h := newHouse(t)
 	const head = "From: a@x.example\nMIME-Version: 1.0\n"
 	part := func(i int, kind string) string {

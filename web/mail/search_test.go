@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/internal/await"
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
@@ -23,6 +24,7 @@ func (h *house) indexed() {
 }
 
 func TestSearchOperators(t *testing.T) {
+	need.FullRun(t)
 	h := newHouse(t)
 	h.incoming(withFile("one", "tax-2026.pdf", make([]byte, 3000)))
 	h.incoming("Subject: two\n\n" + strings.Repeat("x ", 300) + "paid tax pdf\n")
@@ -63,6 +65,7 @@ func (s countingStore) Items(
 
 // Each query finds the one odd message, without reading the many that are alike.
 func TestSearchReadsLittle(t *testing.T) {
+	need.FullRun(t)
 	var read atomic.Int64
 	h := newHouseOn(t, func(s *storage.Store) Store { return countingStore{s, &read} })
 	h.incoming("From: qz@x\nTo: shop@x\nSubject: odd\n\nA table, a mailer: я\n")

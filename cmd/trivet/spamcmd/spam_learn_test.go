@@ -6,12 +6,14 @@ import (
 	"path/filepath"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/node/antispam"
 )
 
 // A file that is too large for a message is not taught, and not read to its end.
 func TestTrainingFileLimit(t *testing.T) {
 	t.Parallel()
+	need.FullRun(t)
 	for over := range int64(2) {
 		path := filepath.Join(t.TempDir(), "message")
 		if err := os.WriteFile(path, []byte("Subject: large\r\n\r\n"), 0o600); err != nil {

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"trivet/internal/need"
 )
 
 func TestRender(t *testing.T) {
+	need.FullRun(t)
 	file, err := os.ReadFile("testdata/invoice.pdf")
 	if err != nil {
 		t.Fatal(err)
