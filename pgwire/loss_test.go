@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"trivet/internal/need"
 )
 
 // These tests are of statements that must not lose rows or objects and report success.
@@ -38,9 +40,7 @@ type scriptCase struct {
 
 // runScripts runs each after club. An error must be among the texts that are wanted.
 func runScripts(t *testing.T, cases map[string]scriptCase) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	need.FullRun(t)
 	f := newFixture(t)
 	for name, c := range cases {
 		out, _ := f.psql("DROP SCHEMA public CASCADE;"+club+c.script, "-At")

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"trivet/internal/need"
 	"trivet/storage/database"
 )
 
@@ -42,9 +43,7 @@ func TestGoMemoryIsCounted(t *testing.T) {
 
 // TestLargeCallsWaitForEachOther runs calls that do not all fit into the shared memory at once.
 func TestLargeCallsWaitForEachOther(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	need.FullRun(t)
 	f := newFixture(t)
 	var readers sync.WaitGroup
 	for range 6 {

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"trivet/internal/need"
+)
 
 // An FTS5 table without content cannot be copied. The rest is, and the command says so.
 func TestTransferNamesWhatItCannotCopy(t *testing.T) {
@@ -31,9 +35,7 @@ func TestImportKeepsTheCountersOfOtherTables(t *testing.T) {
 // The rows and the two indexes are too much for one transaction, and the first row refers to one
 // of a later part.
 func TestImportInPartsOfRowsThatReferToLaterOnes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	need.FullRun(t)
 	t.Parallel()
 	f := newTransferee(t)
 	file := f.File("a.sqlite", `CREATE TABLE t (id INTEGER PRIMARY KEY, next REFERENCES t, a);

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"trivet/imap"
+	"trivet/internal/need"
 )
 
 func TestExportNamesWhatItDrops(t *testing.T) {
@@ -51,9 +52,7 @@ func TestExportOverwritesNoOtherMailbox(t *testing.T) {
 }
 
 func TestExportBeyondMessageLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	need.FullRun(t)
 	t.Parallel()
 	const count = imap.LeastMessageLimit + 1
 	a := newTrivet(t, imap.Limits{Messages: imap.LeastMessageLimit}).newAccount(t)

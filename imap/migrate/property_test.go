@@ -9,14 +9,13 @@ import (
 	"testing"
 
 	"trivet/imap"
+	"trivet/internal/need"
 	"trivet/storage"
 )
 
 // seeded runs a property for fixed seeds, with one server for all.
 func seeded(t *testing.T, property func(*testing.T, *trivet, *rand.Rand)) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	need.FullRun(t)
 	t.Parallel()
 	v := newTrivet(t, imap.Limits{})
 	for seed := range uint64(8) {

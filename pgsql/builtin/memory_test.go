@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"trivet/internal/need"
 )
 
 // sampleSize is about the size of a large argument; slack is what any call may take.
@@ -128,9 +130,7 @@ func heldBy(f func()) int64 {
 }
 
 func TestMemoryBoundsEveryFunction(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	need.FullRun(t)
 	for _, name := range slices.Sorted(maps.Keys(All)) {
 		for _, args := range append(largeCalls(All[name]), growingCalls[name]...) {
 			call := func() { _, _ = All[name].Call(slices.Clone(args)) }
