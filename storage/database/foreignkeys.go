@@ -19,7 +19,7 @@ import (
 type keyMode uint8
 
 const (
-	keysEnforced keyMode = iota
+	_ keyMode = iota // the zero value enforces them at each statement
 	// keysRestricted follows [RestrictDrops].
 	keysRestricted
 	// keysOff follows PRAGMA foreign_keys=OFF.
