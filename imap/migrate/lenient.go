@@ -19,14 +19,18 @@ import (
 type lenientConn struct {
 	net.Conn
 	r       *bufio.Reader
-	ready   []byte // of the current line
-	literal int64  // bytes that follow it
-	inFetch bool   // the next line continues a FETCH response
+	ready   net.Buffers // the rest of the current line and of its literal
+	literal int64       // the size of that literal, until it has been read
+	inFetch bool        // the next line continues a FETCH response
 }
 
 // newLenientConn returns a connection that begins with greeting, which may be empty.
 func newLenientConn(conn net.Conn, greeting string) *lenientConn {
-	return &lenientConn{Conn: conn, r: bufio.NewReader(conn), ready: []byte(greeting)}
+	c := &lenientConn{Conn: conn, r: bufio.NewReader(conn)}
+	if greeting != "" {
+		c.ready = net.Buffers{[]byte(greeting)}
+	}
+	return c
 }
 
 const aliasPrefix = "trivet-alias-"
@@ -68,22 +72,31 @@ func (c *lenientConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (c *lenientConn) Read(p []byte) (int, error) {
-	if len(c.ready) == 0 && c.literal > 0 {
-		n, err := c.r.Read(p[:min(int64(len(p)), c.literal)])
-		c.literal -= int64(n)
-		return n, err
-	}
+func (c *lenientConn) Read(p []byte) (n int, err error) {
 	if len(c.ready) == 0 {
-		line, err := c.nextLine()
-		if err != nil {
+		if c.ready, err = c.next(); err != nil {
 			return 0, err
 		}
-		c.ready = []byte(line)
 	}
-	n := copy(p, c.ready)
-	c.ready = c.ready[n:]
+	n, _ = c.ready.Read(p) // its only error is the end of what is ready
 	return n, nil
+}
+
+// next returns a line together with its whole literal. If the connection ended within a literal,
+// two goroutines of go-imap would go on reading at once.
+func (c *lenientConn) next() (net.Buffers, error) {
+	line, err := c.nextLine()
+	pieces := net.Buffers{[]byte(line)}
+	for err == nil && c.literal > 0 {
+		piece := make([]byte, min(c.literal, 64<<10))
+		_, err = io.ReadFull(c.r, piece)
+		c.literal -= int64(len(piece))
+		pieces = append(pieces, piece)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return pieces, nil
 }
 
 // nextLine reads a line, and replaces its invalid names.
