@@ -57,7 +57,7 @@ check: vet ## the everyday loop: gofmt, go vet and the short tests of the packag
 	@$(REPORT) short-json
 
 test: lint ## everything that must hold before a change lands; ends with what was skipped
-	@$(REPORT) unit-json system-json
+	@$(REPORT) -k unit-json system-json
 
 unit: ## tests of the packages, with the race detector
 	@$(REPORT) unit-json

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
@@ -28,7 +30,9 @@ func TestBlockedCommandEndsOnSignal(t *testing.T) {
 			if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			cmd := exec.CommandContext(t.Context(), "trivet", "check", "message", pipe)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			defer cancel()
+			cmd := exec.CommandContext(ctx, "trivet", "check", "message", pipe)
 			var stderr strings.Builder
 			cmd.Stderr = &stderr
 			if err := cmd.Start(); err != nil {
@@ -44,9 +48,7 @@ func TestBlockedCommandEndsOnSignal(t *testing.T) {
 			if err := cmd.Process.Signal(signal); err != nil {
 				t.Fatal(err)
 			}
-			ended := make(chan error, 1)
-			go func() { ended <- cmd.Wait() }()
-			await.True(t, "the command to end", func() bool { return len(ended) > 0 })
+			_ = cmd.Wait()
 			if cmd.ProcessState.ExitCode() != cli.ExitFailed ||
 				!strings.Contains(stderr.String(), "stopped by a signal") {
 				t.Errorf("%v: %s", cmd.ProcessState, &stderr)

@@ -67,6 +67,13 @@ func TestOnlyFailuresShowTheirOutput(t *testing.T) {
 	}
 }
 
+func TestRaceIsShownUnderAPassingTest(t *testing.T) {
+	t.Parallel()
+	if out, _ := sample(t, "Race", ""); !strings.Contains(out, "DATA RACE") {
+		t.Error(out)
+	}
+}
+
 func TestOtherOutputAndTheStatusArePassedOn(t *testing.T) {
 	var out strings.Builder
 	err := run([]string{"sh", "-c", `echo plain; echo '{"a":1}'; exit 3`}, "", &out)

@@ -76,9 +76,12 @@ func (r *report) endTest(e event) {
 		r.passed++
 	case "fail":
 		r.failed++
-		fmt.Fprint(r.out, strings.Join(output, ""))
 	case "skip":
 		r.skips = append(r.skips, skip{test: e.Package + " " + e.Test, reason: skipReason(output)})
+	}
+	// go test files the report of a data race under whichever test wrote last.
+	if e.Action == "fail" || slices.Contains(output, "WARNING: DATA RACE\n") {
+		fmt.Fprint(r.out, strings.Join(output, ""))
 	}
 }
 

@@ -2,6 +2,7 @@
 package sample
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -11,6 +12,8 @@ import (
 func TestPass(t *testing.T) { t.Log("chatter") }
 
 func TestFail(t *testing.T) { t.Error("the cause") }
+
+func TestRace(t *testing.T) { fmt.Println("WARNING: DATA RACE") }
 
 func TestExit(t *testing.T) {
 	t.Log("last words")
