@@ -8,7 +8,7 @@ import (
 	"trivet/format/sheet"
 )
 
-// role is what a column of CSV holds. The first five are the fields of the property N.
+// role identifies the content of a CSV column. The first five are the fields of the property N.
 type role int
 
 const (

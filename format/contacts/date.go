@@ -14,7 +14,7 @@ var (
 
 var slashedDate = regexp.MustCompile(`^(\d\d?)[/-](\d\d?)[/-](\d{4})$`)
 
-// dateOrder is what the dates of a file show about how 2/3/1980 is meant.
+// dateOrder records whether the dates of a file put the day or the month first.
 type dateOrder struct{ dayFirst, monthFirst bool }
 
 func (o *dateOrder) learn(cell string) {

@@ -18,7 +18,7 @@ var columnProperties = [...]string{
 	nickname: "NICKNAME", website: "URL", birthday: "BDAY", anniversary: "ANNIVERSARY",
 }
 
-// placeholders are what Outlook writes into a column of dates or settings that was never filled in.
+// placeholders lists the values that Outlook writes for an unset date or setting.
 var placeholders = []string{"0/0/00", "0.0.00", "00/00/00", "00.00.00", "0-0-00", "unspecified",
 	"keine angabe", "normal", "false", "aus", "falsch"}
 

@@ -82,7 +82,7 @@ func (s *sieve) judge(r record, isLast bool) error {
 }
 
 var (
-	// missingValue is what people write where they have no value.
+	// missingValue matches the texts that stand for no value.
 	missingValue = regexp.MustCompile(
 		`(?i)^([-–—?./x*]*|#?n[./ ]?[ad]\.?|#.*|k\. ?a\.|nan|null|nil|` +
 			`none|\\N|tb[acd]|unknown|unbekannt|missing|pending|open|offen|` +

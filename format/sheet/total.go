@@ -93,7 +93,7 @@ func (s sum) gives(n number, least int, orMean bool) bool {
 
 var marks = [...]string{".", ","}
 
-// columnSums is what the rows of data have had in a column, with each of the decimal marks.
+// columnSums accumulates the data rows of a column, once for each decimal mark.
 type columnSums struct {
 	all, group [len(marks)]sum // group: since the last total
 	misses     [len(marks)]int // cells that are no number
@@ -138,7 +138,7 @@ type totals struct {
 	rows    int // of data
 }
 
-// evidence is what the cells of a row show, besides its label.
+// evidence summarizes the cells of a row, apart from its label.
 type evidence struct {
 	sums, others int // numbers that are, and are not, what their column adds up to
 	digits       int // of the longest sum
