@@ -22,7 +22,7 @@ import (
 //   - A step of the schema only adds tables, columns with a constant default and indexes. What has
 //     to be worked out from the rows that are there is done in a trigger on [LevelRaised], at the
 //     same command on every node.
-const Level = 7
+const Level = 8
 
 // firstLevel is that of a state which was never raised.
 const firstLevel = 1
