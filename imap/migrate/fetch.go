@@ -29,8 +29,17 @@ func (s *IMAP) examine(ctx context.Context, box *Mailbox) (uint32, error) {
 	if int64(selected.NumMessages) > int64(s.Most) {
 		return 0, unreadable{fmt.Errorf("it has more than %d messages", s.Most)}
 	}
-	box.Validity = fmt.Sprint(selected.UIDValidity)
+	box.Validity, s.examined = fmt.Sprint(selected.UIDValidity), selected.NumMessages
 	return selected.NumMessages, nil
+}
+
+// exists returns the number of messages in the open mailbox, as the server last announced it.
+// After a reconnection the client may not know it yet: it takes note only after EXAMINE has returned.
+func (s *IMAP) exists() uint32 {
+	if selected := s.client.Mailbox(); selected != nil {
+		return uint32(min(int64(selected.NumMessages), int64(s.Most)))
+	}
+	return s.examined
 }
 
 // resume logs in again if a command failed because the connection ended, as Dovecot's does at a
@@ -157,14 +166,9 @@ func (f *fetching) accept(m *imapclient.FetchMessageBuffer) error {
 // completeList asks for the messages that the server has and did not list, because it failed at one
 // or limits its answers (RFC 9738). Those that it still does not list are added with the reason.
 func (f *fetching) completeList(ctx context.Context) error {
-	exists := func() uint32 { // as the server last announced it
-		if selected := f.client.Mailbox(); selected != nil {
-			return uint32(min(int64(selected.NumMessages), int64(f.Most)))
-		}
-		return 0
-	}
+	exists := f.exists()
 	var missing []uint32
-	for n := uint32(1); n <= exists() && len(f.box.Messages) < int(exists()); n++ {
+	for n := uint32(1); n <= exists && len(f.box.Messages) < int(exists); n++ {
 		if !f.answered[n] {
 			missing = append(missing, n)
 		}

@@ -35,7 +35,8 @@ type IMAP struct {
 	secret   string         // to log in again
 	conn     *sourceConn
 	client   *imapclient.Client
-	hangUps  int // since the server last sent a message
+	examined uint32 // messages that the last EXAMINE counted
+	hangUps  int    // since the server last sent a message
 	bodies   map[uint32][]byte
 	failures map[uint32]error // why other bodies of the batch are missing
 	// shown has the mailbox in which each message was first seen, if there is one that shows all: Gmail has there alone what was archived.

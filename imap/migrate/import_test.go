@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -310,5 +311,19 @@ func TestBalanceOfStoppedImport(t *testing.T) {
 	})), Options{})
 	if !strings.Contains(fmt.Sprint(err), "OVERQUOTA") || r.Found != 4 || r.Messages != 1 {
 		t.Errorf("%v: %+v", err, r)
+	}
+}
+
+// A new client stands for one that has yet to take note of EXAMINE. A count of 0 would leave the
+// messages that the server cannot list out of the report.
+func TestSizeOfMailboxIsKnownAfterReconnecting(t *testing.T) {
+	src := newOldServer(t, map[string]*oldMailbox{"INBOX": holding("a", "b")}).open(t).(*IMAP)
+	_, err := src.examine(t.Context(), &Mailbox{Name: "INBOX"})
+	must(t, err)
+	_, err = src.resume(t.Context(), io.ErrUnexpectedEOF)
+	must(t, err)
+	defer src.Close()
+	if got := src.exists(); got != 2 {
+		t.Errorf("the mailbox has %d messages, want 2", got)
 	}
 }
