@@ -155,6 +155,9 @@ var arrows = map[string][]string{
 	"spam/threat":  {"spam", "storage/message"},
 	"spam/sign":    {"spam", "spam/threat", "storage/message"},
 	"spam/sender":  {"spam", "spam/sign", "spam/threat", "storage"},
+
+	"internal/mail/compose": {"storage/message"},
+
 	"smtp": {"auth", "storage", "storage/message", "spf", "spf/dkim", "spf/dmarc",
 		"spf/arc", "spam", "rule"},
 	"smtp/queue":    {"storage", "storage/message", "spf/dkim", "egress"},
