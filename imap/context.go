@@ -149,21 +149,19 @@ func (s searcher) reconsider(x *searchContext, changed []uint32) (
 	}
 	slices.Sort(numbers)
 	ranges := wire.Compact(slices.Compact(numbers))
-	fields := x.query.program.fields() | sortFields(x.query.order)
+	fields := x.query.program.fields | sortFields(x.query.order)
 	err = s.eachOf(v, ranges, fields, func(n uint32, it *storage.Item) error {
-		cand := candidate{session: s.session, view: v, n: n, item: it}
-		defer cand.close()
-		matches := x.query.program.test(&cand)
+		matches, err := x.query.program.matches(s.server.ctx, v, it)
 		h := hit{it.UID, sortKeyOf(it, x.query.order)}
 		_, in := slices.BinarySearchFunc(x.found, h, compareHits)
 		switch {
-		case cand.err != nil || matches == in:
+		case err != nil || matches == in:
 		case matches:
 			added = append(added, h)
 		default:
 			removed = append(removed, it.UID)
 		}
-		return cand.err
+		return err
 	})
 	return added, removed, err
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"trivet/imap/wire"
+	"trivet/internal/mail/filter"
 	"trivet/storage"
 )
 
@@ -125,17 +126,16 @@ func firstOf(numbers []wire.Range, n int) []wire.Range {
 
 // uidBeyond reads UIDAFTER and UIDBEFORE (RFC 9738 section 3.2): a UID or, for what they are there for, "$", of which they
 // take the nearest. They are no keys where no limit is set.
-func uidBeyond(after bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
+func uidBeyond(after bool) searchKey {
+	return func(p *searchParser) filter.Filter {
 		if p.session.server.limits.Messages == 0 {
 			p.Fail("Unknown search key")
 		}
 		p.SP()
 		lowest, highest := p.oneUID()
-		return criterion{test: func(c *candidate) bool {
-			uid := c.view.uids[c.n-1]
+		return uidFilter(func(uid uint32) bool {
 			return highest != 0 && (after && uid > highest || !after && uid < lowest)
-		}}
+		})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/imap/wire"
+	"trivet/internal/mail/filter"
 	"trivet/storage"
 )
 
@@ -17,7 +18,7 @@ type searching struct {
 	esearch  bool      // the answer is ESEARCH rather than SEARCH
 	order    []sortKey // of SORT; none: by sequence number
 	modseqs  bool      // a key was MODSEQ: the answer has the highest of what was found
-	program  criterion
+	program  *searchProgram
 	progress progress
 	limited  *call // it may look at so many messages only (RFC 9738); nil: at all
 }
@@ -100,10 +101,11 @@ func (s searcher) searchArguments(c *call) (*searching, error) {
 
 // criteria reads the search keys, which end the command.
 func (q *searching) criteria(s searcher, p *searchParser) error {
-	q.program = p.keys()
+	keys := p.keys()
 	if err := p.End(); err != nil {
 		return err
 	}
+	q.program = s.compile(keys, p)
 	if q.modseqs = p.modseqs; p.modseqs {
 		s.enabled |= featureCondstore // RFC 7162 section 3.1
 	}
@@ -143,56 +145,32 @@ func (s searcher) returnOptions(c *call, q *searching) {
 	}
 }
 
-// matching returns the messages that match. What the view alone decides narrows what the index is asked
-// about, what the index says narrows what is read; the cheap criteria are looked at before the dear ones.
+// matching returns the messages that match. The view narrows what the index is asked about, and the
+// index narrows what is read.
 func (s searcher) matching(v *view, q *searching) (result, error) {
 	program := q.program
-	var found result
-	var cand candidate
-	for n := range uint32(len(v.uids)) {
-		cand = candidate{session: s.session, view: v, n: n + 1}
-		if program.cost > costView || program.test(&cand) {
-			found.numbers = append(found.numbers, n+1)
-		}
-	}
-	if program.cost > costView {
-		found.numbers = s.narrow(v, program, found.numbers)
-	}
+	found := result{numbers: program.candidates(v)}
 	if q.limited != nil {
 		found.numbers = s.limitSearch(q.limited, v, found.numbers)
 	}
-	if program.cost == costView {
+	if program.matcher.Needs() == filter.NeedUID {
 		return found, nil
 	}
-	numbers := wire.Compact(found.numbers)
-	numbers = s.narrowByIndex(v, program, numbers)
+	numbers := s.narrowByIndex(v, program.matcher.Index(), wire.Compact(found.numbers))
 	found.numbers = found.numbers[:0]
 	q.progress.goal = count(numbers)
-	err := s.eachOf(v, numbers, program.fields(), func(n uint32, it *storage.Item) error {
+	err := s.eachOf(v, numbers, program.fields, func(n uint32, it *storage.Item) error {
 		s.tellProgress(&q.progress)
-		cand = candidate{session: s.session, view: v, n: n, item: it}
-		defer cand.close()
-		if program.test(&cand) && cand.err == nil {
+		matches, err := program.matches(s.server.ctx, v, it)
+		if matches {
 			found.numbers = append(found.numbers, n)
 			if q.modseqs {
 				found.modseqs = append(found.modseqs, it.ModSeq)
 			}
 		}
-		return cand.err
+		return err
 	})
 	return found, err
-}
-
-// narrow applies those criteria of a conjunction that need nothing but the view.
-func (s searcher) narrow(v *view, program criterion, numbers []uint32) []uint32 {
-	for _, part := range program.all {
-		if part.cost == costView {
-			numbers = slices.DeleteFunc(numbers, func(n uint32) bool {
-				return !part.test(&candidate{session: s.session, view: v, n: n})
-			})
-		}
-	}
-	return numbers
 }
 
 // highestOf is the highest modification sequence of what is returned (RFC 7162 section 3.1.5), or 0.

@@ -11,40 +11,14 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	"trivet/imap/wire"
+	"trivet/internal/mail/filter"
 	"trivet/storage"
-	"trivet/storage/message"
 )
 
-// cost is what evaluating a criterion needs, in ascending order of effort.
-type cost uint8
-
-const (
-	costView     cost = iota // sequence number and UID
-	costItem                 // flags, dates, sizes
-	costEnvelope             // the stored envelope
-	costThread               // the thread it is in
-	costHeader               // the header's octets
-	costText                 // the body's octets
-)
-
-// criterion is a search key with its arguments, or several.
-type criterion struct {
-	cost cost
-	test func(*candidate) bool
-	all  []criterion // of a conjunction
-	// index rules out messages without reading them; empty: it cannot.
-	index storage.SearchQuery
-}
-
-// fields is what storage must read for a criterion.
-func (k criterion) fields() storage.Fields {
-	switch {
-	case k.cost >= costThread:
-		return storage.FieldEnvelope | storage.FieldThread | storage.FieldStructure
-	case k.cost == costEnvelope:
-		return envelopeText
-	}
-	return 0
+// searchTarget is what a search is looking at. Keys that only IMAP has read it.
+type searchTarget struct {
+	view *view
+	item *storage.Item
 }
 
 // Bounds of one SEARCH beyond those of the line.
@@ -53,12 +27,14 @@ const (
 	maxTextKeys   = 50 // BODY and TEXT, which read whole messages
 )
 
-// searchParser reads search keys.
+// searchParser reads search keys into a filter.
 type searchParser struct {
 	*call
 	session *session
 	view    *view                        // nil: more than one mailbox is searched, and there are no sequence numbers
 	decode  func(string) (string, error) // from the CHARSET of the command
+	target  searchTarget
+	fields  storage.Fields // what the keys need beyond the fields of a filter
 	keysN   int
 	textN   int
 	modseqs bool  // MODSEQ was among the keys
@@ -79,136 +55,113 @@ func (p *searchParser) charset(name string) error {
 }
 
 // keys reads keys up to the end of the command.
-func (p *searchParser) keys() criterion {
-	list := []criterion{p.key()}
+func (p *searchParser) keys() filter.Filter {
+	all := filter.And{p.key()}
 	for p.Try(' ') {
-		list = append(list, p.key())
+		all = append(all, p.key())
 	}
-	return conjunction(list)
+	return all
 }
 
-// conjunction holds if all of its parts do; the cheap ones are asked first.
-func conjunction(list []criterion) criterion {
-	if len(list) == 1 {
-		return list[0]
-	}
-	slices.SortStableFunc(list, func(a, b criterion) int { return cmp.Compare(a.cost, b.cost) })
-	index := storage.SearchQuery{}
-	for _, part := range list {
-		if part.index.Narrows() {
-			index.All = append(index.All, part.index)
-		}
-	}
-	return criterion{cost: list[len(list)-1].cost, all: list, index: index, test: func(c *candidate) bool {
-		for i := range list {
-			if !list[i].test(c) {
-				return false
-			}
-		}
-		return true
-	}}
-}
+// The filters that match every message and none.
+var (
+	everything filter.Filter = filter.And{}
+	nothing    filter.Filter = filter.Or{}
+)
 
-func (p *searchParser) key() criterion {
+func (p *searchParser) key() filter.Filter {
 	if p.keysN++; p.keysN > maxSearchKeys {
 		p.Fail("Too many search keys")
 	}
 	switch {
 	case p.Err() != nil:
-		return criterion{test: func(*candidate) bool { return false }}
+		return nothing
 	case p.Peek() == '(':
-		var list []criterion
+		var list filter.And
 		p.List(func() { list = append(list, p.key()) })
 		if len(list) == 0 {
 			p.Fail("Expected a search key")
-			return criterion{}
 		}
-		return conjunction(list)
+		return list
 	case p.AtSet():
 		return p.set(false)
 	}
 	switch word := p.Word(); word {
 	case "NOT": // these two read keys themselves, and so cannot stand in the table
-		return p.not()
+		return filter.Not{Filter: p.operand()}
 	case "OR":
-		return p.or()
+		return filter.Or{p.operand(), p.operand()}
 	default:
 		if read, known := searchKeys[word]; known {
 			return read(p)
 		}
 	}
 	p.Fail("Unknown search key")
-	return criterion{}
+	return nothing
 }
 
-// searchKeys reads the arguments of each key of RFC 3501 and RFC 9051.
-var searchKeys = map[string]func(*searchParser) criterion{
-	"ALL": constant(true), "RECENT": recent(true), "OLD": recent(false), "NEW": isNew,
-	"ANSWERED": flagged(storage.FlagAnswered, true), "UNANSWERED": flagged(storage.FlagAnswered, false),
-	"DELETED": flagged(storage.FlagDeleted, true), "UNDELETED": flagged(storage.FlagDeleted, false),
-	"DRAFT": flagged(storage.FlagDraft, true), "UNDRAFT": flagged(storage.FlagDraft, false),
-	"FLAGGED": flagged(storage.FlagFlagged, true), "UNFLAGGED": flagged(storage.FlagFlagged, false),
-	"SEEN": flagged(storage.FlagSeen, true), "UNSEEN": flagged(storage.FlagSeen, false),
-	"KEYWORD": keyword(true), "UNKEYWORD": keyword(false),
-	"LARGER": (*searchParser).larger, "SMALLER": (*searchParser).smaller,
-	"BEFORE": received(before), "ON": received(on), "SINCE": received(since),
-	"SENTBEFORE": sent(before), "SENTON": sent(on), "SENTSINCE": sent(since),
-	"SUBJECT": inEnvelope(storage.SearchSubject, (*candidate).subject), "FROM": inEnvelope(storage.SearchAddresses, (*candidate).from),
-	"TO": inEnvelope(storage.SearchAddresses, (*candidate).to), "CC": inEnvelope(storage.SearchAddresses, (*candidate).cc), "BCC": inEnvelope(storage.SearchAddresses, (*candidate).bcc),
-	"HEADER": (*searchParser).header, "BODY": (*searchParser).body, "TEXT": (*searchParser).text,
-	"UID": (*searchParser).uid,
+// searchKey reads the arguments of a search key.
+type searchKey func(*searchParser) filter.Filter
 
-	"MODSEQ":  (*searchParser).modseq,         // RFC 7162
-	"YOUNGER": age(true), "OLDER": age(false), // RFC 5032
-	"SAVEDBEFORE": saved(before), "SAVEDON": saved(on), "SAVEDSINCE": saved(since), // RFC 8514
-	"SAVEDATESUPPORTED": constant(true),
-	"UIDAFTER":          uidBeyond(true), "UIDBEFORE": uidBeyond(false), // RFC 9738
+// searchKeys has the keys of RFC 3501, RFC 9051 and their extensions.
+var searchKeys = map[string]searchKey{
+	"ALL": constant(everything), "RECENT": isRecent, "OLD": negated(isRecent), "NEW": isNew,
+	"ANSWERED": flagged(storage.FlagAnswered), "UNANSWERED": negated(flagged(storage.FlagAnswered)),
+	"DELETED": flagged(storage.FlagDeleted), "UNDELETED": negated(flagged(storage.FlagDeleted)),
+	"DRAFT": flagged(storage.FlagDraft), "UNDRAFT": negated(flagged(storage.FlagDraft)),
+	"FLAGGED": flagged(storage.FlagFlagged), "UNFLAGGED": negated(flagged(storage.FlagFlagged)),
+	"SEEN": flagged(storage.FlagSeen), "UNSEEN": negated(flagged(storage.FlagSeen)),
+	"KEYWORD": (*searchParser).keyword, "UNKEYWORD": negated((*searchParser).keyword),
+	"LARGER": (*searchParser).larger, "SMALLER": (*searchParser).smaller,
+	"BEFORE": dated(filter.Received, before), "ON": dated(filter.Received, on),
+	"SINCE":      dated(filter.Received, since),
+	"SENTBEFORE": dated(filter.Sent, before), "SENTON": dated(filter.Sent, on),
+	"SENTSINCE": dated(filter.Sent, since),
+	"SUBJECT":   textIn(filter.Subject), "FROM": textIn(filter.From),
+	"TO": textIn(filter.To), "CC": textIn(filter.Cc), "BCC": textIn(filter.Bcc),
+	"BODY": textIn(filter.Body | filter.Markup | filter.Enclosed), "TEXT": textIn(filter.Anywhere),
+	"HEADER": (*searchParser).header, "UID": (*searchParser).uid,
+
+	"MODSEQ":  (*searchParser).modseq,                                  // RFC 7162
+	"YOUNGER": (*searchParser).younger, "OLDER": (*searchParser).older, // RFC 5032
+	"SAVEDBEFORE": dated(filter.Saved, before), "SAVEDON": dated(filter.Saved, on), // RFC 8514
+	"SAVEDSINCE": dated(filter.Saved, since), "SAVEDATESUPPORTED": constant(everything),
+	"UIDAFTER": uidBeyond(true), "UIDBEFORE": uidBeyond(false), // RFC 9738
 	"EMAILID": (*searchParser).emailID, "THREADID": (*searchParser).threadID, // RFC 8474
 }
 
-func constant(v bool) func(*searchParser) criterion {
-	return func(*searchParser) criterion {
-		return criterion{test: func(*candidate) bool { return v }}
-	}
+func constant(f filter.Filter) searchKey { return func(*searchParser) filter.Filter { return f } }
+
+func negated(key searchKey) searchKey {
+	return func(p *searchParser) filter.Filter { return filter.Not{Filter: key(p)} }
 }
 
-func flagged(f storage.Flags, want bool) func(*searchParser) criterion {
-	return func(*searchParser) criterion {
-		return criterion{cost: costItem, test: func(c *candidate) bool { return (c.item.Flags&f != 0) == want }}
-	}
+func flagged(f storage.Flags) searchKey { return constant(filter.Flag(f)) }
+
+func (p *searchParser) keyword() filter.Filter {
+	p.SP()
+	return filter.Keyword(p.Atom())
 }
 
-func keyword(want bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
-		p.SP()
-		name := p.Atom()
-		return criterion{cost: costItem, test: func(c *candidate) bool { return hasKeyword(c.item.Keywords, name) == want }}
-	}
+// uidFilter returns a filter that looks only at a message's UID.
+func uidFilter(test func(uid uint32) bool) filter.Filter {
+	return filter.Func{Needs: filter.NeedUID, Test: func(m *filter.Message) bool { return test(m.UID) }}
 }
 
-func hasKeyword(keywords, name string) bool {
-	for k := range strings.FieldsSeq(keywords) {
-		if strings.EqualFold(k, name) {
-			return true
-		}
-	}
-	return false
+// isRecent matches what is \Recent in this session (RFC 3501 section 6.4.4).
+func isRecent(p *searchParser) filter.Filter {
+	return uidFilter(func(uid uint32) bool {
+		return within(p.target.view.recent, uid) && !p.session.rev2()
+	})
 }
 
-// recent looks at what is \Recent in this session (RFC 3501 section 6.4.4).
-func recent(want bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
-		return criterion{test: func(c *candidate) bool { return c.recent() == want }}
-	}
-}
-
-func isNew(*searchParser) criterion {
-	return criterion{cost: costItem, test: func(c *candidate) bool { return c.recent() && c.item.Flags&storage.FlagSeen == 0 }}
+func isNew(p *searchParser) filter.Filter {
+	return filter.And{isRecent(p), filter.Not{Filter: filter.Flag(storage.FlagSeen)}}
 }
 
 // modseq reads MODSEQ with the entry and type that may stand before its number. All flags of a message share one
 // modification sequence here, so that these make no difference (RFC 7162 section 3.1.5).
-func (p *searchParser) modseq() criterion {
+func (p *searchParser) modseq() filter.Filter {
 	p.SP()
 	if p.Peek() == '"' {
 		if !strings.HasPrefix(strings.ToLower(p.String()), "/flags/") {
@@ -222,125 +175,93 @@ func (p *searchParser) modseq() criterion {
 	}
 	n := uint64(p.Number64())
 	p.modseqs = true
-	return criterion{cost: costItem, test: func(c *candidate) bool { return c.item.ModSeq >= n }}
-}
-
-// age reads YOUNGER or OLDER: seconds before now (RFC 5032).
-func age(younger bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
-		p.SP()
-		limit := time.Now().Add(-time.Duration(p.NZNumber()) * time.Second)
-		return criterion{cost: costItem, test: func(c *candidate) bool {
-			if younger {
-				return !c.item.InternalDate.Before(limit)
-			}
-			return !c.item.InternalDate.After(limit)
-		}}
-	}
-}
-
-func saved(compare func(day, key time.Time) bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
-		p.SP()
-		key := p.Date()
-		return criterion{cost: costItem, test: func(c *candidate) bool { return compare(dayOf(c.item.SaveDate), key) }}
-	}
-}
-
-func (p *searchParser) emailID() criterion {
-	p.SP()
-	id := p.AString()
-	return criterion{cost: costItem, test: func(c *candidate) bool { return emailID(c.item.MessageID) == id }}
-}
-
-func (p *searchParser) threadID() criterion {
-	p.SP()
-	id := p.AString()
-	return criterion{cost: costThread, test: func(c *candidate) bool {
-		return c.session.selection().threadID(c.item) == id
+	return filter.Func{Needs: filter.NeedMetadata, Test: func(m *filter.Message) bool {
+		return m.ModSeq >= n
 	}}
 }
 
-func (p *searchParser) larger() criterion {
+// age reads a number of seconds, and returns the time that long ago (RFC 5032).
+func (p *searchParser) age() time.Time {
 	p.SP()
-	n := p.Number64()
-	return criterion{cost: costItem, test: func(c *candidate) bool { return c.item.Size > n }}
+	return time.Now().Add(-time.Duration(p.NZNumber()) * time.Second)
 }
 
-func (p *searchParser) smaller() criterion {
+func (p *searchParser) younger() filter.Filter { return filter.Since{Time: p.age()} }
+
+// older includes a message of exactly that age.
+func (p *searchParser) older() filter.Filter {
+	return filter.Before{Time: p.age().Add(time.Nanosecond)}
+}
+
+func (p *searchParser) emailID() filter.Filter {
 	p.SP()
-	n := p.Number64()
-	return criterion{cost: costItem, test: func(c *candidate) bool { return c.item.Size < n }}
+	id := p.AString()
+	return filter.Func{Needs: filter.NeedMetadata, Test: func(m *filter.Message) bool {
+		return emailID(m.ID) == id
+	}}
+}
+
+func (p *searchParser) threadID() filter.Filter {
+	p.SP()
+	id := p.AString()
+	p.fields |= storage.FieldThread
+	return filter.Func{Needs: filter.NeedEnvelope, Test: func(*filter.Message) bool {
+		return p.session.selection().threadID(p.target.item) == id
+	}}
+}
+
+func (p *searchParser) larger() filter.Filter {
+	p.SP()
+	return filter.Larger(p.Number64())
+}
+
+func (p *searchParser) smaller() filter.Filter {
+	p.SP()
+	return filter.Smaller(p.Number64())
 }
 
 // Days compare without time and zone (RFC 9051 section 6.4.4).
-func before(day, key time.Time) bool { return day.Before(key) }
-func on(day, key time.Time) bool     { return day.Equal(key) }
-func since(day, key time.Time) bool  { return !day.Before(key) }
 
-// dayOf is the day that t shows in its own zone.
-func dayOf(t time.Time) time.Time {
-	return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
+func before(of filter.Date, day time.Time) filter.Filter {
+	return filter.Before{Of: of, Time: day, OwnZone: true}
 }
 
-func received(compare func(day, key time.Time) bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
+func since(of filter.Date, day time.Time) filter.Filter {
+	return filter.Since{Of: of, Time: day, OwnZone: true}
+}
+
+func on(of filter.Date, day time.Time) filter.Filter {
+	return filter.And{since(of, day), before(of, day.AddDate(0, 0, 1))}
+}
+
+func dated(of filter.Date, compare func(filter.Date, time.Time) filter.Filter) searchKey {
+	return func(p *searchParser) filter.Filter {
 		p.SP()
-		key := p.Date()
-		return criterion{cost: costItem, test: func(c *candidate) bool { return compare(dayOf(c.item.InternalDate), key) }}
+		return compare(of, p.Date())
 	}
 }
 
-// sent compares the Date field in its own zone, which only the envelope has kept.
-func sent(compare func(day, key time.Time) bool) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
-		p.SP()
-		key := p.Date()
-		return criterion{cost: costEnvelope, test: func(c *candidate) bool {
-			date, ok := c.date()
-			return ok && compare(dayOf(date), key)
-		}}
+// textIn reads a string to look for in some places. Every message has the empty string.
+func textIn(places filter.Place) searchKey {
+	return func(p *searchParser) filter.Filter {
+		if places&filter.Body != 0 {
+			if p.textN++; p.textN > maxTextKeys {
+				p.Fail("Too many searches of text")
+			}
+		}
+		if needle := p.needle(); needle != "" {
+			return filter.Text{In: places, Value: needle}
+		}
+		return everything
 	}
 }
 
-func inEnvelope(field storage.SearchField, text func(*candidate) string) func(*searchParser) criterion {
-	return func(p *searchParser) criterion {
-		needle := p.needle()
-		return criterion{cost: costEnvelope, index: needleIn(field, needle), test: func(c *candidate) bool { return contains(text(c), needle) }}
-	}
-}
-
-func (p *searchParser) header() criterion {
+func (p *searchParser) header() filter.Filter {
 	p.SP()
-	name := p.AString()
-	needle := p.needle()
-	index := needleIn(storage.SearchText, needle)
-	if needle == "" {
-		index.Needle = message.Fold(name + ":")
-	}
-	return criterion{cost: costHeader, index: index, test: func(c *candidate) bool { return c.inHeader(name, needle) }}
+	return filter.Text{In: filter.Header, Field: p.AString(), Value: p.needle()}
 }
 
-func (p *searchParser) body() criterion {
-	needle := p.textNeedle()
-	return criterion{cost: costText, index: needleIn(storage.SearchText, needle), test: func(c *candidate) bool { return c.inBody(needle) }}
-}
-
-func (p *searchParser) text() criterion {
-	needle := p.textNeedle()
-	return criterion{cost: costText, index: needleIn(storage.SearchText, needle), test: func(c *candidate) bool {
-		return c.inHeader("", needle) || c.inBody(needle)
-	}}
-}
-
-func (p *searchParser) textNeedle() string {
-	if p.textN++; p.textN > maxTextKeys {
-		p.Fail("Too many searches of text")
-	}
-	return p.needle()
-}
-
-// needle reads a string to look for and folds it. What is not UTF-8, where it should be, is Latin-1:
+// needle reads a string to look for. What is not UTF-8, where it should be, is Latin-1:
 // programs on JavaMail send that without saying so. It is read as Windows-1252, as it is in messages.
 func (p *searchParser) needle() string {
 	p.SP()
@@ -355,43 +276,40 @@ func (p *searchParser) needle() string {
 		}
 		text = decoded
 	}
-	return message.Fold(text)
+	return text
 }
 
-func (p *searchParser) uid() criterion {
+func (p *searchParser) uid() filter.Filter {
 	p.SP()
 	return p.set(true)
 }
 
-func (p *searchParser) set(uid bool) criterion {
+func (p *searchParser) set(uid bool) filter.Filter {
 	set := p.Set()
 	if p.Err() != nil {
-		return criterion{}
+		return nothing
 	}
 	switch {
 	case !uid && !set.Saved && p.session.byUID():
 		p.err = uidRequired()
 	case p.view == nil && (!uid || set.Saved):
 		p.Fail("Sequence numbers belong to the selected mailbox") // RFC 7377 section 2.2
-		return criterion{}
+		return nothing
 	case set.Saved: // as it was, also if this very search replaces it
 		set, uid = wire.Set{Ranges: slices.Clone(p.view.saved)}, true
 	case !uid:
 		// As they are now, also for a search that is kept up to date (RFC 5267 section 4.3).
 		set, uid = wire.Set{Ranges: p.view.uidsNumbered(set)}, true
 	}
-	// Resolved for each view that is searched, once; for a search that is kept up to date, again when
-	// the view has changed.
-	var resolved *view
-	var size int
-	var numbers []wire.Range
-	return criterion{test: func(c *candidate) bool {
-		if resolved != c.view || size != len(c.view.uids) {
-			resolved, size = c.view, len(c.view.uids)
-			numbers = c.view.numbered(set.Resolve(c.view.lastUID()))
+	// "*" differs between the views searched, and changes for a search that is kept up to date.
+	var last uint32
+	uids := set.Resolve(last)
+	return uidFilter(func(uid uint32) bool {
+		if now := p.target.view.lastUID(); now != last {
+			last, uids = now, set.Resolve(now)
 		}
-		return within(numbers, c.n)
-	}}
+		return within(uids, uid)
+	})
 }
 
 func within(ranges []wire.Range, n uint32) bool {
@@ -399,24 +317,9 @@ func within(ranges []wire.Range, n uint32) bool {
 	return found || i > 0 && n <= ranges[i-1].Hi
 }
 
-func (p *searchParser) not() criterion {
-	k := p.operand()
-	return criterion{cost: k.cost, test: func(c *candidate) bool { return !k.test(c) }}
-}
-
-func (p *searchParser) or() criterion {
-	a := p.operand()
-	b := p.operand()
-	if a.cost > b.cost {
-		a, b = b, a
-	}
-	index := storage.SearchQuery{Any: []storage.SearchQuery{a.index, b.index}}
-	return criterion{cost: b.cost, index: index, test: func(c *candidate) bool { return a.test(c) || b.test(c) }}
-}
-
-func (p *searchParser) operand() criterion {
+func (p *searchParser) operand() filter.Filter {
 	if !p.Deeper() {
-		return criterion{}
+		return nothing
 	}
 	defer p.Leave()
 	p.SP()

@@ -12,6 +12,9 @@ import (
 	"trivet/storage/message"
 )
 
+// envelopeText is what it takes to read subjects and names: raw ones are in the body's charset.
+const envelopeText = storage.FieldEnvelope | storage.FieldStructure
+
 // sortKey is one criterion of SORT (RFC 5256 section 3, RFC 5957).
 type sortKey struct {
 	kind    sortKind

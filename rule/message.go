@@ -1,8 +1,10 @@
 package rule
 
 import (
-	"strings"
+	"errors"
+	"io"
 
+	"trivet/internal/mail/filter"
 	"trivet/storage/message"
 )
 
@@ -14,64 +16,26 @@ type Message struct {
 	// only the envelope.
 	Header func() []byte
 
-	fields map[string][]string // raw, by name in lower case
-	folded map[string][]string
+	decoded *filter.Message // shared by all conditions
 }
 
-// values are the texts that a field is compared by, decoded and folded.
-func (m *Message) values(name string) []string {
-	values, known := m.folded[name]
-	if known {
-		return values
+func (m *Message) forFilter() *filter.Message {
+	if m.decoded == nil {
+		m.decoded = &filter.Message{Size: m.Size, Content: headerOnly{m}}
 	}
-	for _, raw := range m.raw(name) {
-		values = append(values, message.Fold(strings.TrimSpace(message.DecodeHeader(raw))))
-	}
-	if m.folded == nil {
-		m.folded = map[string][]string{}
-	}
-	m.folded[name] = values
-	return values
+	return m.decoded
 }
 
-func (m *Message) raw(name string) []string {
-	switch name {
-	case "from":
-		return addresses(m.Envelope.From)
-	case "to":
-		return addresses(m.Envelope.To)
-	case "cc":
-		return addresses(m.Envelope.Cc)
-	case "subject":
-		if m.Envelope.Subject == "" {
-			return nil
-		}
-		return []string{m.Envelope.Subject}
-	}
-	if m.fields == nil && m.Header != nil {
-		m.fields = map[string][]string{}
-		for f := range message.Fields(m.Header()) {
-			key := strings.ToLower(string(f.Name))
-			m.fields[key] = append(m.fields[key], f.Value())
-		}
-	}
-	values := m.fields[name]
-	if name == "list-id" && len(values) > 0 { // RFC 2919: a phrase, then the id in brackets
-		id := values[0][strings.LastIndexByte(values[0], '<')+1:]
-		return []string{values[0], strings.TrimRight(id, "> ")}
-	}
-	return values
-}
+// headerOnly implements [filter.Content] for a message of which only the header is known.
+type headerOnly struct{ message *Message }
 
-// addresses are each bare address, and the list as a header shows it.
-func addresses(list []message.Address) []string {
-	if len(list) == 0 {
-		return nil
+func (h headerOnly) Envelope() (*message.Envelope, error) { return h.message.Envelope, nil }
+func (headerOnly) Structure() (*message.Part, error)      { return &message.Part{}, nil }
+func (headerOnly) Open() (io.ReaderAt, error)             { return nil, errors.ErrUnsupported }
+
+func (h headerOnly) Header(*message.Part) ([]byte, error) {
+	if h.message.Header == nil {
+		return nil, nil
 	}
-	var bare, named []string
-	for _, a := range list {
-		address := a.Mailbox + "@" + a.Host
-		bare, named = append(bare, address), append(named, a.Name+" <"+address+">")
-	}
-	return append(bare, strings.Join(named, ", "))
+	return h.message.Header(), nil
 }

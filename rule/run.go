@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/storage/message"
+	"trivet/internal/mail/filter"
 )
 
 // Outcome is what the rules that matched decided together.
@@ -52,27 +52,53 @@ func (o *Outcome) add(a Action) {
 	}
 }
 
-func (c Condition) matches(m *Message) bool { return c.holds(m) != c.Not }
+func (c Condition) matches(m *Message) bool {
+	matches, _ := filter.Compile(c.filter()).Match(m.forFilter()) // reading a header cannot fail
+	return matches
+}
 
-func (c Condition) holds(m *Message) bool {
+func (c Condition) filter() filter.Filter {
+	var parts []filter.Filter
+	for _, part := range c.Of {
+		parts = append(parts, part.filter())
+	}
+	var f filter.Filter
 	switch c.Test {
 	case AllOf:
-		return !slices.ContainsFunc(c.Of, func(part Condition) bool { return !part.matches(m) })
+		f = filter.And(parts)
 	case AnyOf:
-		return slices.ContainsFunc(c.Of, func(part Condition) bool { return part.matches(m) })
+		f = filter.Or(parts)
 	case Over:
-		return m.Size > c.Size
+		f = filter.Larger(c.Size)
 	case Under:
-		return m.Size < c.Size
+		f = filter.Smaller(c.Size)
+	default:
+		f = c.fieldFilter()
 	}
-	want := message.Fold(c.Value)
+	if c.Not {
+		return filter.Not{Filter: f}
+	}
+	return f
+}
+
+// envelopeFields are the header fields that are read from the envelope.
+var envelopeFields = map[string]filter.Place{
+	"from": filter.From, "to": filter.To, "cc": filter.Cc, "subject": filter.Subject,
+}
+
+func (c Condition) fieldFilter() (f filter.Or) {
 	for _, name := range c.Headers {
-		for _, value := range m.values(strings.ToLower(name)) {
-			if c.Test == Exists || value == want ||
-				c.Test == Contains && strings.Contains(value, want) {
-				return true
-			}
+		text := filter.Text{In: envelopeFields[strings.ToLower(name)], Value: c.Value}
+		if text.In == 0 {
+			text.In, text.Field = filter.Header, name
 		}
+		switch c.Test {
+		case Exists:
+			text.Value = ""
+		case Is:
+			text.Extent = filter.Whole
+		}
+		f = append(f, text)
 	}
-	return false
+	return f
 }

@@ -2,13 +2,13 @@ package mailbox
 
 import (
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"time"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/filter"
 	"trivet/storage/engine"
 	"trivet/storage/message"
 	"trivet/storage/search"
@@ -35,12 +35,12 @@ const (
 
 // SearchFileMark is in the indexed text of every message with a file, a picture or a message in it,
 // and in [SearchFiles] of just those for which [message.Part.HasFile] holds.
-const SearchFileMark = "\x01\x02\x03"
+const SearchFileMark = filter.FileMark
 
 // Bounds of what is searched in one message, for the index and for whoever reads it to decide.
 const (
-	MaxSearchHeader = 2 << 20 // bytes of a header
-	MaxSearchHTML   = 1 << 20 // bytes of text taken from one HTML part
+	MaxSearchHeader = filter.MaxHeader // bytes of a header
+	MaxSearchHTML   = filter.MaxHTML   // bytes of text taken from one HTML part
 )
 
 // Narrow returns the UIDs of the messages of a mailbox that the index of this node does not rule
@@ -247,19 +247,11 @@ func indexFiles(structure []byte, add TextSink) error {
 
 // SearchAddressText is how addresses are searched: as a header shows them, so that a name and an
 // address in one string match.
-func SearchAddressText(list []message.Address) string {
-	var b []byte
-	for _, a := range list {
-		b = append(append(b, a.Name...), " <"...)
-		b = append(append(b, a.Mailbox...), '@')
-		b = append(append(b, a.Host...), ">, "...)
-	}
-	return string(b)
-}
+func SearchAddressText(list []message.Address) string { return filter.AddressText(list) }
 
 func indexHeader(body *engine.Body, p *message.Part, add TextSink) {
-	header := make([]byte, min(p.BodyOffset-p.HeaderOffset, MaxSearchHeader))
-	if _, err := body.ReadAt(header, p.HeaderOffset); err != nil && !errors.Is(err, io.EOF) {
+	header, err := filter.ReadHeader(body, p)
+	if err != nil {
 		add.Any()
 		return
 	}

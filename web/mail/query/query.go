@@ -52,9 +52,8 @@ type Term struct {
 	Value string // as typed; a day as 2006-01-02
 	Size  int64  // Larger, Smaller: bytes
 
-	typed  string
-	needle string
-	day    time.Time
+	typed string
+	day   time.Time
 }
 
 var operators = map[string]Field{
@@ -128,7 +127,6 @@ func (q *Query) term(word string, zone *time.Location) Term {
 		}
 		t.Field, t.Value = Text, strings.Trim(word, `"`)
 	}
-	t.needle = Fold(t.Value)
 	return t
 }
 

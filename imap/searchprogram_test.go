@@ -118,3 +118,45 @@ func quoted(s string) string {
 	}
 	return strings.Join(words, " ")
 }
+
+// TEXT finds an attachment by its name, however that is encoded, with and without the index.
+func TestSearchTextFindsAttachmentNames(t *testing.T) {
+	f := newFixture(t, nil)
+	c := f.login()
+	names := []struct{ field, needle string }{
+		{`Content-Disposition: attachment; filename="Invoice-4711.pdf"`, "invoice-4711"},
+		{`Content-Type: image/png; name=Holiday.png`, "Holiday.png"},
+		{`Content-Disposition: attachment; filename*=utf-8''K%C3%BCndigung.pdf`, "KÜNDIGUNG"},
+		{`Content-Disposition: attachment; filename*0="Annual-re"; filename*1="port.pdf"`, "l-report"},
+		{`Content-Type: application/pdf; name="=?iso-8859-1?q?Pr=FCfung?=.pdf"`, "Prüfung.pdf"},
+		{"Content-Disposition: attachment; filename=\"\xf1\xf7\xe5\xf2.pdf\"", "счет"},
+	}
+	for _, n := range names {
+		c.append("INBOX", "", "Content-Type: multipart/mixed; boundary=b\r\n\r\n"+
+			"--b\r\nContent-Type: text/plain; charset=windows-1251\r\n\r\nhello\r\n"+
+			"--b\r\n"+n.field+"\r\n\r\nxx\r\n--b--\r\n")
+	}
+	c.ok("SELECT INBOX")
+	check := func(when string) {
+		for i, n := range names {
+			for keys, want := range map[string]string{
+				"TEXT %q":                       fmt.Sprint("* SEARCH ", i+1),
+				"BODY %q":                       "* SEARCH", // RFC 9051: BODY matches no header field
+				fmt.Sprint(i+1, " NOT TEXT %q"): "* SEARCH",
+			} {
+				command := "SEARCH CHARSET UTF-8 " + fmt.Sprintf(keys, n.needle)
+				if got := c.ok(command); !slices.Equal(got, []string{want}) {
+					t.Errorf("%s: %s: %q, want %q", when, command, got, want)
+				}
+			}
+		}
+	}
+	check("not indexed")
+	f.fill(200) // enough to start a segment at once
+	await.True(t, "the messages are indexed", func() bool {
+		st, err := f.store.SearchStatus(t.Context())
+		return err == nil && st.Mark > 0
+	})
+	c.ok("NOOP")
+	check("indexed")
+}
