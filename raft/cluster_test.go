@@ -88,13 +88,13 @@ type wires struct {
 
 type wire struct {
 	net.Conn
-	of *wires
+	resolve *wires
 }
 
 func (w *wire) Close() error {
-	w.of.mu.Lock()
-	delete(w.of.conns, w.Conn)
-	w.of.mu.Unlock()
+	w.resolve.mu.Lock()
+	delete(w.resolve.conns, w.Conn)
+	w.resolve.mu.Unlock()
 	return w.Conn.Close()
 }
 
@@ -115,7 +115,7 @@ func (w *wires) dialer(from string) func(context.Context, string, string) (net.C
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.conns[conn] = [2]string{from, to}
-		return &wire{Conn: conn, of: w}, nil
+		return &wire{Conn: conn, resolve: w}, nil
 	}
 }
 
@@ -253,7 +253,7 @@ func (c *testCluster) leader() *testNode {
 	var found *testNode
 	await.Success(c.t, "led", func() error {
 		for _, n := range c.nodes {
-			if n.leads() && n.Ready() == nil && n.settledTerm.Load() == n.Status().Term {
+			if n.isLeader() && n.Ready() == nil && n.settledTerm.Load() == n.Status().Term {
 				found = n
 				return nil
 			}
@@ -407,7 +407,7 @@ func TestAnErrorKeepsItsKindWhateverTheSizeOfAGoodAnswer(t *testing.T) {
 	c := three(t, nil)
 	f := c.followers()
 	await.Success(t, "refused by a follower", func() error {
-		_, err := f[0].rpc.call(testContext(t), nodeURL(f[1].cfg.NodeID, pathReadIndex), nil, placeBytes)
+		_, err := f[0].rpc.call(testContext(t), nodeURL(f[1].cfg.NodeID, pathReadIndex), nil, positionBytes)
 		if errors.Is(err, ErrNotLeader) {
 			return nil
 		}

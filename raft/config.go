@@ -15,16 +15,20 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// Limits that are not settings, because every node of a cluster must agree on them or because they protect this package.
+// These limits are not settings: all nodes must agree on them, or they protect this package.
 const (
-	// MaxProposalBytes is the largest proposal accepted. Larger things are sent in parts, ahead of the command that uses them.
+	// MaxProposalBytes is the size of the largest proposal. Callers send larger data in parts,
+	// ahead of the command that uses them.
 	MaxProposalBytes = 4 << 20
-	// maxApplyBytes and maxApplyEntries bound what one call of StateMachine.Apply is handed, unless one entry is larger.
+	// maxApplyBytes and maxApplyEntries limit one call of StateMachine.Apply. A single entry may be
+	// larger.
 	maxApplyBytes   = 8 << 20
 	maxApplyEntries = 512
-	// maxAppendEntries bounds an append RPC, whose entries are read before their bytes are counted (see transport).
+	// maxAppendEntries limits an AppendEntries RPC. The library reads all its entries into memory
+	// before transport can limit their total size.
 	maxAppendEntries = 64
-	// commitTimeout is how long a follower may not hear what is committed while nothing new is proposed.
+	// commitTimeout is the longest delay before an idle leader sends its commit index to a
+	// follower.
 	commitTimeout = 20 * time.Millisecond
 )
 
@@ -39,81 +43,90 @@ const (
 	DefaultDiskTimeout   = 10 * time.Second
 )
 
-// Config says where a node lives and how it behaves. Zero values mean the defaults.
+// Config holds the settings of a node. Zero values select the defaults.
 type Config struct {
 	// Dir holds the log, the vote and the snapshot marker. It is created with mode 0700.
 	Dir string
-	// NodeID names this node in the cluster. It is stable and never used again for another.
+	// NodeID identifies this node in the cluster. It never changes and is never reused.
 	NodeID string
-	// Logger receives this node's messages; nil discards them. What the Raft library calls info is debug here.
+	// Logger receives this node's messages; nil discards them. The Raft library's info messages are
+	// logged at debug level.
 	Logger *slog.Logger
-	// Version is the release of this node, told to the other nodes.
+	// Version is this node's release, which it reports to the other nodes.
 	Version string
-	// Level is the feature level of this release, told to the other nodes. A state is only sent to nodes of this level or a
-	// later one. 0 is that of releases that do not tell.
+	// Level is the feature level of this release, which the node reports to the others. A snapshot
+	// is sent only to nodes of this level or a later one. Releases that report no level count as 0.
 	Level int
 
-	// Listener accepts the other nodes' connections, Raft's and the RPC's; the node closes it. nil: this node is alone.
-	// With a Listener, Address, ServerTLS and ClientTLS are required.
+	// Listener accepts Raft and RPC connections from other nodes, and is closed by the node. It is
+	// nil for a single node. With a Listener, Address, ServerTLS and ClientTLS are required.
 	Listener net.Listener
-	// Address is the host:port at which the other nodes reach Listener. It may change between two runs: the node tells
-	// the others.
+	// Address is the host:port at which the other nodes reach Listener. It may change across a
+	// restart; the node then informs the others.
 	Address string
-	// ServerTLS and ClientTLS return this node's half of the mutual TLS, each time a connection is made, so that a renewed
-	// certificate is picked up. Needed of ServerTLS: Certificates and ClientCAs; of ClientTLS: Certificates and RootCAs.
-	// Everything else that matters is set here. A node's certificate names it by a URI trivet://node/ID or its CommonName.
+	// ServerTLS and ClientTLS return this node's mutual TLS configuration. They are called for each
+	// connection, so a renewed certificate takes effect. ServerTLS must set Certificates and
+	// ClientCAs, ClientTLS must set Certificates and RootCAs; this package sets the rest. A
+	// certificate identifies its node by the URI trivet://node/ID or by its CommonName.
 	ServerTLS, ClientTLS func() *tls.Config
-	// Joining allows a folder without a log: the node asks those at Peers (host:port) to be added as a learner, again
-	// and again until it is. Ignored once there is a log.
+	// Joining lets the node start without a log. It asks Peers to add it as a learner until they
+	// do. Joining is ignored once there is a log.
 	Joining bool
-	// Peers are also where members are looked for that are not where they were, while nobody leads.
+	// Peers are host:port addresses of other nodes. While there is no leader, they are also probed
+	// for members whose address has changed.
 	Peers []string
-	// Hosts returns further addresses for that, of the member named id. It is called again and again; nil: there are none.
+	// Hosts returns more addresses to probe for the member id. It is called repeatedly, and may be
+	// nil.
 	Hosts func(ctx context.Context, id string) []netip.Addr
 	// Replica keeps this node a learner: it is never promoted to voter.
 	Replica bool
-	// Barred says whether a node that is no member was one, as far as this node knows; nil: only what it has seen itself counts.
-	// Such a node is refused everything. It is called for each connection and each request of a stranger with a certificate.
+	// Barred reports whether a node is a former member. Such a node is refused. Barred is called
+	// for each connection and request from a non-member with a certificate. If it is nil, only
+	// removals that this process has seen count.
 	Barred func(id string) bool
-	// Handlers are further RPCs on the same port, by path; the caller is a member, see PeerID. The path
-	// /raft/ is this package's.
+	// Handlers are additional RPCs on the cluster port, by path. Only members can call them; see
+	// PeerID. Paths below /raft/ are reserved.
 	Handlers map[string]http.Handler
-	// Public are RPCs, by path, that may be called without a certificate: everything about the request is hostile. The
-	// body is bounded to 64 KiB and the request to 10 s.
+	// Public are RPCs, by path, that need no certificate, so their input is untrusted. The body is
+	// limited to 64 KiB and the request to 10 s.
 	Public map[string]http.Handler
 
-	// LogBytes of the newest entries are kept after a snapshot so that a follower can catch up from the log.
-	// Only whole segments are given back to the disk.
+	// LogBytes is how much of the log is kept after a snapshot, so that a follower can catch up
+	// without one. Only whole segments are deleted.
 	LogBytes int64
-	// SnapshotBytes of new entries make the node persist its state and truncate the log.
+	// SnapshotBytes is how much the log grows before the node takes a snapshot and truncates it.
 	SnapshotBytes int64
 	// SegmentBytes is the size of one log file, preallocated. A file can exceed it by one batch.
 	SegmentBytes int
-	// InflightBytes bounds the proposals that are under way; further callers of Propose wait.
+	// InflightBytes limits the total size of pending proposals. Further calls of Propose wait.
 	InflightBytes int64
-	// MinFreeBytes of the disk are left alone: below it proposals get ErrDiskFull. 0 switches the check off.
+	// MinFreeBytes is the disk reserve: with less free space, proposals fail with ErrDiskFull. 0
+	// disables the check.
 	MinFreeBytes uint64
-	// FreesRoom says whether a proposal frees room on the disk in the end: such a one may use most of MinFreeBytes. nil: none does.
+	// FreesRoom reports whether a proposal will free disk space. Such a proposal may use most of
+	// MinFreeBytes. nil means that none does.
 	FreesRoom func(proposal []byte) bool
-	// HeartbeatTimeout is how long a follower waits for its leader before it stands for election (1 to 2 times, random).
+	// HeartbeatTimeout is how long a follower waits for its leader before it starts an election.
+	// The actual wait is random, between one and two times this value.
 	HeartbeatTimeout time.Duration
 	// ElectionTimeout is how long a candidate waits for votes; at least HeartbeatTimeout.
 	ElectionTimeout time.Duration
-	// LeaseTimeout is how long a leader goes on without a majority; at most HeartbeatTimeout.
+	// LeaseTimeout is how long a leader stays leader without contact to a majority; at most
+	// HeartbeatTimeout.
 	LeaseTimeout time.Duration
-	// DiskTimeout is how long a write of the log, of the vote or of the state may take before it counts as a fault: the disk
-	// hangs without an error. A leader is silent then, so that another one is elected.
+	// DiskTimeout is how long a write of the log, the vote or the state may block before it counts
+	// as a fault. A leader with this fault stops sending heartbeats, so that another is elected.
 	DiskTimeout time.Duration
 	// Failpoint is for tests: it is called at each of Sites, and an error it returns becomes that operation's error.
 	Failpoint func(site string) error
 
-	// dial is for tests: it makes every connection to another node.
+	// dial opens connections to other nodes. Tests replace it.
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-	commitTimeout time.Duration // another than the constant, for tests
+	commitTimeout time.Duration // tests override the constant
 }
 
-// withDefaults returns c with its zero values filled in, or says what is wrong with it.
+// withDefaults validates c and fills in its zero values.
 func (c Config) withDefaults() (Config, error) {
 	if c.Dir == "" || c.NodeID == "" {
 		return c, errors.New("settings Dir and NodeID are required")
@@ -135,7 +148,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.dial == nil {
 		c.dial = (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext
 	}
-	// One proposal of the largest size must fit, or it would wait for ever.
+	// The largest proposal must fit, or it would wait for ever.
 	c.InflightBytes = max(c.InflightBytes, MaxProposalBytes)
 	if c.FreesRoom == nil {
 		c.FreesRoom = func([]byte) bool { return false }
@@ -155,7 +168,7 @@ func (c Config) library() *hraft.Config {
 	lib.HeartbeatTimeout = c.HeartbeatTimeout
 	lib.ElectionTimeout = c.ElectionTimeout
 	lib.LeaderLeaseTimeout = c.LeaseTimeout
-	// Group commit: whatever has queued while the last batch was being fsynced becomes the next one.
+	// Group commit: entries that queue during one fsync form the next batch.
 	lib.BatchApplyCh = true
 	lib.MaxAppendEntries = maxApplyEntries
 	if c.Listener != nil {
@@ -164,7 +177,8 @@ func (c Config) library() *hraft.Config {
 	}
 	lib.NoLegacyTelemetry = true
 	lib.ShutdownOnRemove = false
-	// The state is its own snapshot: nothing to restore at the start, and we decide when to take one.
+	// The state machine's files are the snapshot: there is nothing to restore at start-up, and
+	// snapshotLoop decides when to take one.
 	lib.NoSnapshotRestoreOnStart = true
 	lib.SnapshotInterval = 365 * 24 * time.Hour
 	lib.SnapshotThreshold = math.MaxUint64

@@ -5,35 +5,37 @@ import (
 	"time"
 )
 
-// contactTimeout is how lately a member must have answered to be in contact; the leader asks four times a second.
+// contactTimeout is how recently a member must have answered to count as in contact. The leader
+// polls four times a second.
 const contactTimeout = time.Second
 
 // InContact reports whether the member has answered within the last second.
 func (m Member) InContact() bool { return m.LastContact >= 0 && m.LastContact <= contactTimeout }
 
-// current takes back what members out of contact last said of themselves. Leaders of older releases leave that to who asks.
-func current(members []Member) []Member {
+// expireReadiness marks members that are out of contact as not ready. Leaders of older releases
+// leave this to the caller.
+func expireReadiness(members []Member) []Member {
 	for i, m := range members {
 		members[i].Ready = m.Ready && m.InContact()
 	}
 	return members
 }
 
-// hintRemoved is what to do with a node that was removed.
+// hintRemoved tells the operator what to do with a removed node.
 const hintRemoved = "stop it and delete its data folder; to use the machine as a node again, join it anew"
 
-// lookForPlace asks the others how they are while no leader is known: a node that was removed while it was down learns it
-// from being refused.
-func (n *membership) lookForPlace() {
-	if leader, _ := n.leader.current(); leader != "" || n.removed.Load() {
+// checkRemoved polls the other members while no leader is known. A node that was removed while it
+// was down learns of that from their refusal.
+func (ms *membership) checkRemoved() {
+	if leader, _ := ms.node.leader.current(); leader != "" || ms.removed.Load() {
 		return
 	}
-	n.poll(n.stop)
+	ms.poll(ms.node.stop)
 }
 
-// heed takes note of an answer that says that this node was removed.
-func (n *membership) heed(err error) {
-	if leader, _ := n.leader.current(); leader == "" && errors.Is(err, ErrRemoved) && n.removed.CompareAndSwap(false, true) {
-		n.cfg.Logger.Error(ErrRemoved.Error()+": "+hintRemoved, "node", n.cfg.NodeID)
+// noteRemoval records that this node was removed, if an RPC error says so.
+func (ms *membership) noteRemoval(err error) {
+	if leader, _ := ms.node.leader.current(); leader == "" && errors.Is(err, ErrRemoved) && ms.removed.CompareAndSwap(false, true) {
+		ms.node.cfg.Logger.Error(ErrRemoved.Error()+": "+hintRemoved, "node", ms.node.cfg.NodeID)
 	}
 }

@@ -2,9 +2,9 @@ package raft
 
 import "context"
 
-// Discard deletes the log up to an index that was applied, however much of it Config.LogBytes would
-// keep, and reports whether no file has any of that left. A segment goes only once it is full and
-// the log has grown beyond it.
+// Discard deletes the log up to an applied index, regardless of Config.LogBytes, and reports
+// whether all of those entries are gone from the disk. A segment is deleted only when it is full
+// and the log has grown beyond it.
 func (n *Node) Discard(ctx context.Context, through uint64) (gone bool, err error) {
 	oldest, next := n.log.segmentsAround(through)
 	if oldest > through || next == 0 {
@@ -16,8 +16,8 @@ func (n *Node) Discard(ctx context.Context, through uint64) (gone bool, err erro
 	return oldest > through, err
 }
 
-// segmentsAround returns where the oldest segment begins, and the first one after an index;
-// 0: there is none.
+// segmentsAround returns the first index of the oldest segment, and that of the first segment after
+// index. Each is 0 if there is no such segment.
 func (s *logStore) segmentsAround(index uint64) (oldest, next uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -10,16 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// freeSpaceAge is how old an answer about free space may be: asking costs a system call, and proposals come by the thousand.
+// freeSpaceAge is how long the amount of free space is cached, to save a system call for each
+// proposal.
 const freeSpaceAge = 200 * time.Millisecond
 
-// Of the reserve, proposals that free room may use all but a quarter, and what other nodes have accepted is appended until an
-// eighth is left. The rest is for what is under way then: no write meets a full disk.
+// Proposals that free space may use the reserve down to a quarter. Entries that the leader has
+// accepted are appended down to an eighth. The rest is for writes in progress, so that none meets a
+// full disk.
 const (
 	freeingShare = 4
 	appendShare  = 8
-	// writtenTimes is how often the bytes of an entry are written: to the log, and to a log and a file of the state.
-	writtenTimes = 3
+	// writeAmplification is how often an entry's bytes are written: to the Raft log, and to the
+	// state's write-ahead log and database file.
+	writeAmplification = 3
 )
 
 // reserve watches the free space of the disk under the log.
@@ -32,24 +35,26 @@ type reserve struct {
 	free  uint64
 }
 
-// check returns an ErrDiskFull error while the reserve is used.
+// check returns ErrDiskFull if less than the reserve is free.
 func (r *reserve) check(now time.Time) error { return r.checkFor(now, r.minimum) }
 
-// checkFor returns an ErrDiskFull error while less than least is free. Without a reserve there is none.
+// checkFor returns ErrDiskFull if fewer than least bytes are free. It never fails if no reserve is
+// configured.
 func (r *reserve) checkFor(now time.Time, least uint64) error {
 	if r.minimum == 0 {
 		return nil
 	}
 	free, err := r.available(now)
 	if err != nil || free >= least {
-		return nil // a disk that cannot be asked shows its error where it is written
+		return nil // if statfs fails, the write itself will report the disk's error
 	}
 	return &Error{Op: "propose", Kind: ErrDiskFull,
-		Cause: fmt.Errorf("%d bytes free in %s, %d are the reserve", free, r.dir, r.minimum),
-		Hint:  "free some space; the node goes on by itself"}
+		Cause: fmt.Errorf("%d bytes free in %s, below the reserve of %d", free, r.dir, r.minimum),
+		Hint:  "free some space; the node resumes automatically"}
 }
 
-// available returns the bytes an unprivileged process may still write, at most freeSpaceAge old.
+// available returns the bytes that an unprivileged process may still write. The figure is at most
+// freeSpaceAge old.
 func (r *reserve) available(now time.Time) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,8 +69,8 @@ func (r *reserve) available(now time.Time) (uint64, error) {
 	return r.free, nil
 }
 
-// makeDir makes dir if it is not there. Its name is durable before anything in it is acknowledged: a node that
-// joins makes it when it starts for the first time, and votes by what is in it.
+// makeDir creates dir if necessary, and fsyncs its parent. A joining node creates the directory at
+// its first start, and must not lose the votes and entries in it to a power cut.
 func makeDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -73,8 +78,8 @@ func makeDir(dir string) error {
 	return syncDir(filepath.Dir(dir))
 }
 
-// lockDir makes sure that no other process works in dir. The lock goes with the process, however it ends.
-// bbolt, inside raft-wal, would wait for its own lock for ever and say nothing.
+// lockDir locks dir against other processes. The kernel releases the lock when the process ends.
+// Without it, bbolt inside raft-wal would block silently on its own lock.
 func lockDir(dir string) (*os.File, error) {
 	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -82,12 +87,12 @@ func lockDir(dir string) (*os.File, error) {
 	}
 	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = file.Close()
-		return nil, &Error{Op: "open", Kind: ErrInUse, Cause: err, Hint: "another process works on " + dir}
+		return nil, &Error{Op: "open", Kind: ErrInUse, Cause: err, Hint: "another process is using " + dir}
 	}
 	return file, nil
 }
 
-// syncDir makes the names in dir durable.
+// syncDir makes the directory entries of dir durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

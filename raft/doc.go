@@ -1,20 +1,26 @@
-// Package raft keeps a sequence of opaque entries in the same order on every node of a cluster and hands them, once they
-// are fsynced on a majority, to a state machine. Bytes in, bytes out: it knows nothing of mail or SQL.
+// Package raft replicates a log of opaque entries across the nodes of a cluster. It passes each
+// entry to a state machine once the entry is fsynced on a majority. It knows nothing of mail or
+// SQL.
 //
-// The mental model has four things:
+// It has four concepts:
 //
-//   - [Node] is this machine's membership: Propose puts bytes into the order and returns what applying them answered.
-//   - [StateMachine] is the state the entries are applied to. It keeps its own files, and is its own snapshot: Raft keeps a
-//     small marker saying up to which index those files are fsynced, and may drop log entries only up to there.
-//   - [Entry] is one position of the order: index, term, bytes.
-//   - A fault, which [Node.Fault] returns, is what this node cannot do at the moment: apply, append or remember its vote. It is
-//     never an answer to a proposal. The node says so, refuses work, tries again by itself, and goes on from the same entry.
+//   - A [Node] is one member. Its Propose method appends an entry and returns the result of
+//     applying it.
+//   - A [StateMachine] applies the entries. It keeps its own files, which serve as the snapshot:
+//     this package stores only a small marker with the index up to which those files are fsynced,
+//     and truncates the log only up to that index.
+//   - An [Entry] is an index, a term and the proposed bytes.
+//   - A fault, returned by [Node.Fault], means that the node cannot apply, append or store its vote
+//     at present. It is never the result of a proposal. The node refuses work, retries, and resumes
+//     at the same entry.
 //
-// Without Config.Listener a node is alone. With one it is a [Member] of a cluster: nodes speak to each other on one port, over
-// mutual TLS, and each takes proposals. One that does not lead has the leader put them into the order, and answers when it has
-// applied them itself. A node joins as a learner, gets the entries it lacks or a [State], and votes once it is close.
+// Without Config.Listener a node runs alone. With one it is a [Member] of a cluster whose nodes
+// talk over mutual TLS on one port. Every node accepts proposals: a follower forwards them to the
+// leader, and returns once it has applied them itself. A node joins as a learner, receives the
+// missing entries or a [State], and becomes a voter when it has nearly caught up.
 //
-// What a caller may conclude from an error of Propose is decided by its kind alone; see the Err variables.
+// The kind of an error from Propose tells whether the proposal may have been committed; see the Err
+// variables.
 //
-// DESIGN.md, beside this file, has the durability argument and the defects of the libraries that are worked around here.
+// DESIGN.md has the durability argument, and the library defects that this package works around.
 package raft

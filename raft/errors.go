@@ -6,46 +6,50 @@ import (
 	"syscall"
 )
 
-// The kinds of error this package returns. Test them with errors.Is; an error may be of two kinds (unavailable because the
-// disk is full). Every kind except ErrUnknown promises that the proposal was not kept.
+// The kinds of error that this package returns. Test for them with errors.Is. An error may have two
+// kinds, such as unavailable and disk full. Every kind except ErrUnknown guarantees that the
+// proposal was not committed.
 var (
-	// ErrNotLeader: another node leads; propose there (Status().Leader says which).
+	// ErrNotLeader means that another node is the leader; Status names it.
 	ErrNotLeader = errors.New("this node is not the leader")
-	// ErrNoQuorum: no leader is known, so nothing can be proposed anywhere until a majority is in contact.
+	// ErrNoQuorum means that no leader is known. Nothing can be proposed until a majority is in
+	// contact.
 	ErrNoQuorum = errors.New("no leader is known")
-	// ErrUnknown: the proposal was handed over but its outcome could not be learned. It may be applied later or never.
-	// It is safe to propose again only if the state machine recognises the request.
+	// ErrUnknown means that the outcome of a proposal is unknown: it may or may not be applied. A
+	// retry is safe only if the state machine detects duplicates.
 	ErrUnknown = errors.New("outcome unknown")
-	// ErrUnavailable: a fault of this node (see Node.Fault) or its start-up prevents the operation.
+	// ErrUnavailable means that this node has a fault (see Node.Fault) or is still starting.
 	ErrUnavailable = errors.New("node unavailable")
-	// ErrDiskFull: the disk's reserve is used up, nothing is accepted until space returns.
+	// ErrDiskFull means that free space is below the reserve. Proposals are refused until space is
+	// freed.
 	ErrDiskFull = errors.New("disk full")
-	// ErrTooLarge: the proposal is larger than MaxProposalBytes.
+	// ErrTooLarge means that the proposal exceeds MaxProposalBytes.
 	ErrTooLarge = errors.New("proposal too large")
-	// ErrNotMember: no node of that name is a member of the cluster.
+	// ErrNotMember means that the cluster has no member with that ID.
 	ErrNotMember = errors.New("not a member of the cluster")
-	// ErrRemoved: this node was removed from its cluster, for good.
+	// ErrRemoved means that this node was permanently removed from its cluster.
 	ErrRemoved = errors.New("this node was removed from its cluster")
-	// ErrClosed: the node was closed.
+	// ErrClosed means that the node was closed.
 	ErrClosed = errors.New("node closed")
-	// ErrBootstrapped: Bootstrap was called on a folder that already holds a log.
+	// ErrBootstrapped is returned by Bootstrap for a directory that already has a log.
 	ErrBootstrapped = errors.New("already bootstrapped")
-	// ErrNotBootstrapped: Open was called on a folder without a log.
+	// ErrNotBootstrapped is returned by Open for a directory without a log.
 	ErrNotBootstrapped = errors.New("not bootstrapped")
-	// ErrInUse: another process has the folder open.
+	// ErrInUse means that another process has the directory open.
 	ErrInUse = errors.New("folder in use")
-	// ErrMismatch: state and log do not belong together: one is older than the other remembers.
+	// ErrMismatch means that the state and the log do not belong together, for example because only
+	// one of them was restored.
 	ErrMismatch = errors.New("state and log do not match")
-	// ErrCorrupt: bytes that were fsynced read back differently.
+	// ErrCorrupt means that fsynced data failed its checksum or is missing.
 	ErrCorrupt = errors.New("log is corrupt")
 )
 
-// Error is what every operation of this package returns.
+// Error is the type of all errors that this package returns.
 type Error struct {
 	Op    string // the operation, such as "propose" or "open"
 	Kind  error  // one of the Err variables
-	Cause error  // what lies beneath, or nil
-	Hint  string // what to do about it, or empty
+	Cause error  // the underlying error, or nil
+	Hint  string // the next step for the operator, or empty
 }
 
 func (e *Error) Error() string {
@@ -68,7 +72,7 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Kind, e.Cause}
 }
 
-// kindOf names the kind of an operating system error.
+// kindOf maps an operating system error to one of the Err variables.
 func kindOf(err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, ErrDiskFull):

@@ -66,7 +66,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 		await.Success(t, "serving again", func() error {
 			mu.Lock()
 			defer mu.Unlock()
-			if c.nodes["n1"] != nil && c.nodes["n1"].leads() || c.nodes["n2"] != nil && c.nodes["n2"].leads() || c.nodes["n3"] != nil && c.nodes["n3"].leads() {
+			if c.nodes["n1"] != nil && c.nodes["n1"].isLeader() || c.nodes["n2"] != nil && c.nodes["n2"].isLeader() || c.nodes["n3"] != nil && c.nodes["n3"].isLeader() {
 				if lastAnswer.Sub(killed) > 50*time.Millisecond {
 					return nil
 				}
@@ -109,7 +109,7 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 	}
 	await.Success(t, "led by another", func() error {
 		for _, n := range c.nodes {
-			if n != old && n.leads() && n.Ready() == nil {
+			if n != old && n.isLeader() && n.Ready() == nil {
 				return nil
 			}
 		}
@@ -237,7 +237,7 @@ func TestALeaderWithAFaultHandsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	await.Success(t, "handed over", func() error {
-		if old.leads() {
+		if old.isLeader() {
 			return errors.New("still leads")
 		}
 		return nil
@@ -341,8 +341,8 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	await.True(t, "an election by the old member", func() bool {
 		return returned.raft.State() == hraft.Candidate
 	})
-	if got := n.ledger.data(); !slices.Equal(got, []string{"before", "after"}) || !n.leads() {
-		t.Fatalf("%q, leads %t", got, n.leads())
+	if got := n.ledger.data(); !slices.Equal(got, []string{"before", "after"}) || !n.isLeader() {
+		t.Fatalf("%q, leads %t", got, n.isLeader())
 	}
 }
 
@@ -418,10 +418,10 @@ func TestThePortRefusesStrangers(t *testing.T) {
 		}
 	}
 	// A node with a certificate that is no member can ask for itself, and for nothing else.
-	stranger := &port{cfg: c.config("n8"), handshakes: map[string]int{}, conns: map[*trackedConn]struct{}{}}
-	stranger.cfg.dial = (&net.Dialer{}).DialContext
-	stranger.stop, stranger.cancel = context.WithCancel(t.Context())
-	calls := newRPC(stranger, nil, nil)
+	anonymous := &port{cfg: c.config("n8"), handshakes: map[string]int{}, conns: map[*trackedConn]struct{}{}}
+	anonymous.cfg.dial = (&net.Dialer{}).DialContext
+	anonymous.stop, anonymous.cancel = context.WithCancel(t.Context())
+	calls := newRPC(anonymous, nil, nil)
 	defer calls.client.CloseIdleConnections()
 	if _, err := calls.call(t.Context(), addressURL(n.cfg.Address, "/who/am/i"), nil, 1000); !errors.Is(err, ErrNotMember) {
 		t.Errorf("a stranger called a handler: %v", err)

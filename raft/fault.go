@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// How long to wait between two attempts at what failed.
+// The range of the delay between retries.
 const (
 	retryFirst = 20 * time.Millisecond
-	retryMost  = time.Second
+	retryMax   = time.Second
 )
 
-// faults is what this node cannot do at the moment, by the part that cannot do it.
+// faults holds the current faults of this node, by component.
 type faults struct {
 	logger *slog.Logger
 
 	mu      sync.Mutex
 	current map[string]error
-	// stuck is closed while a fault holds up what is under way, so that whoever waits for an outcome stops waiting. A
-	// failed append holds nothing up: it is answered.
+	// stuck is closed while a fault blocks pending operations, so that their callers stop waiting.
+	// A failed append blocks nothing: it returns an error.
 	stuck chan struct{}
 }
 
@@ -35,16 +35,16 @@ func (f *faults) set(part string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.current[part] == nil {
-		f.logger.Error("node has a fault and refuses work until it passes", "part", part, "error", err)
+		f.logger.Error("node has a fault and refuses work until it clears", "part", part, "error", err)
 	}
-	if part != partAppend && !f.holding() {
+	if part != partAppend && !f.blocking() {
 		close(f.stuck)
 	}
 	f.current[part] = err
 }
 
-// holding says whether a fault holds up what is under way. It requires mu.
-func (f *faults) holding() bool {
+// blocking reports whether a fault blocks pending operations. The caller holds mu.
+func (f *faults) blocking() bool {
 	for part := range f.current {
 		if part != partAppend {
 			return true
@@ -61,13 +61,13 @@ func (f *faults) clear(part string) {
 		return
 	}
 	delete(f.current, part)
-	if part != partAppend && !f.holding() {
+	if part != partAppend && !f.blocking() {
 		f.stuck = make(chan struct{})
 	}
-	f.logger.Info("fault has passed", "part", part)
+	f.logger.Info("fault cleared", "part", part)
 }
 
-// get returns one of the faults, always the same one of several, or nil.
+// get returns a current fault, or nil. Of several it always returns the same one.
 func (f *faults) get() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -78,24 +78,24 @@ func (f *faults) get() error {
 	return &Error{Op: part, Kind: kindOf(f.current[part]), Cause: f.current[part]}
 }
 
-// has says whether part has a fault.
+// has reports whether part has a fault.
 func (f *faults) has(part string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.current[part] != nil
 }
 
-// watch returns a channel that is closed once a fault holds up what is under way.
+// watch returns a channel that is closed when a fault blocks pending operations.
 func (f *faults) watch() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.stuck
 }
 
-// backoff spaces attempts out: doubling from retryFirst to retryMost.
+// backoff is an exponential delay from retryFirst to retryMax.
 type backoff struct{ next time.Duration }
 
-// wait returns false once ctx is done.
+// wait sleeps for the next delay. It returns false if ctx is done.
 func (b *backoff) wait(ctx context.Context) bool {
 	timer := time.NewTimer(b.step())
 	defer timer.Stop()
@@ -107,8 +107,8 @@ func (b *backoff) wait(ctx context.Context) bool {
 	}
 }
 
-// step returns how long to wait this time.
+// step returns the next delay.
 func (b *backoff) step() time.Duration {
-	b.next = min(max(2*b.next, retryFirst), retryMost)
+	b.next = min(max(2*b.next, retryFirst), retryMax)
 	return b.next
 }

@@ -5,46 +5,47 @@ import (
 	"sync"
 )
 
-// former are the nodes that were members. One that was removed has a certificate that is good for a while yet, and data from
-// then: it is refused everything, and what it has open is cut.
+// former tracks past members. A removed node still has a valid certificate and old data, so its
+// requests are refused and its connections closed.
 type former struct {
-	changed chan struct{} // the members may have changed
+	changed chan struct{} // signalled when the membership may have changed
 
 	mu     sync.Mutex
-	seen   map[string]bool // who was a member while this process ran
-	spared map[string]int  // requests about the membership under way, by who asked
+	seen   map[string]bool // nodes that were members while this process ran
+	spared map[string]int  // membership requests in progress, by caller
 }
 
-// refuses says whether a node gets nothing, whatever its certificate: it was left behind by Recover, or removed.
-func (n *membership) refuses(id string) bool {
-	left := slices.Contains(n.expelled, id)
-	if !n.log.running.Load() {
-		return left // cutFormer looks at it later
+// refuses reports whether a node is barred despite its certificate, because it was removed or
+// expelled by Recover.
+func (ms *membership) refuses(id string) bool {
+	left := slices.Contains(ms.expelled, id)
+	if !ms.node.log.running.Load() {
+		return left // disconnectFormer checks again once the node runs
 	}
-	if _, known := n.member(id); known {
-		return false // also one that a Recover would have left behind which came to nothing
+	if _, known := ms.node.member(id); known {
+		return false // even if a failed Recover listed it as expelled
 	}
-	n.former.mu.Lock()
-	defer n.former.mu.Unlock()
-	return left || n.former.seen[id] || n.cfg.Barred != nil && n.cfg.Barred(id)
+	ms.former.mu.Lock()
+	defer ms.former.mu.Unlock()
+	return left || ms.former.seen[id] || ms.node.cfg.Barred != nil && ms.node.cfg.Barred(id)
 }
 
-// cutFormer takes note of the members and cuts the connections with those that are members no more.
-func (n *membership) cutFormer() {
-	n.former.mu.Lock()
-	for _, s := range n.servers() {
-		n.former.seen[string(s.ID)] = true
+// disconnectFormer records the current members, and closes the connections of former ones.
+func (ms *membership) disconnectFormer() {
+	ms.former.mu.Lock()
+	for _, s := range ms.node.servers() {
+		ms.former.seen[string(s.ID)] = true
 	}
-	n.former.mu.Unlock()
-	for id := range n.port.peers() {
-		if n.refuses(id) && !n.former.spares(id) {
-			n.cfg.Logger.Info("a node that is a member no more is cut off", "node", id)
-			n.port.drop(func(c *trackedConn) bool { return c.peer == id })
+	ms.former.mu.Unlock()
+	for id := range ms.node.port.peers() {
+		if ms.refuses(id) && !ms.former.spares(id) {
+			ms.node.cfg.Logger.Info("disconnecting a former member", "node", id)
+			ms.node.port.drop(func(c *trackedConn) bool { return c.peer == id })
 		}
 	}
 }
 
-// spare leaves a node's connections alone until what it returns is called.
+// spare keeps a node's connections open until end is called.
 func (f *former) spare(id string) (end func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

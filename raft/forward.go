@@ -12,67 +12,70 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// FollowsLeader reports whether another node is known to lead: AskLeader would ask it.
+// FollowsLeader reports whether another node is known to be the leader.
 func (n *Node) FollowsLeader() bool {
-	leader, _ := n.elsewhere()
+	leader, _ := n.remoteLeader()
 	return leader != ""
 }
 
-// elsewhere returns the leader if it is another node that can be asked; lasting is done once it leads no more.
-func (n *Node) elsewhere() (leader string, lasting context.Context) {
+// remoteLeader returns the leader's ID if that is another node, and a context that ends when the
+// leader changes.
+func (n *Node) remoteLeader() (leader string, tenure context.Context) {
 	if n.rpc == nil || n.raft.State() == hraft.Leader {
 		return "", nil
 	}
-	leader, lasting = n.leader.current()
+	leader, tenure = n.leader.current()
 	if leader == n.cfg.NodeID {
 		return "", nil
 	}
-	return leader, lasting
+	return leader, tenure
 }
 
-// ask calls an RPC of the leader, until ctx ends or the leader changes. If unsent, nothing reached it.
-func (n *Node) ask(ctx context.Context, leader string, lasting context.Context, path string, body []byte, most int64) ([]byte, error) {
+// callLeader calls an RPC on the leader, until ctx ends or the leader changes. A *dialError means
+// that nothing was sent.
+func (n *Node) callLeader(ctx context.Context, leader string, tenure context.Context, path string, body []byte, limit int64) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(lasting, func() { cancel(errLeaderLost) })()
-	answer, header, err := n.rpc.exchange(ctx, nodeURL(leader, path), body, most)
+	defer context.AfterFunc(tenure, func() { cancel(errLeaderLost) })()
+	answer, header, err := n.rpc.exchange(ctx, nodeURL(leader, path), body, limit)
 	if err != nil && context.Cause(ctx) == errLeaderLost {
 		err = errors.Join(errLeaderLost, err)
 	}
 	announced, _ := hex.DecodeString(header.Get(headerCommitted))
-	if place, _, ok := decodePlace(announced); ok {
-		n.learn(ctx, leader, place)
+	if position, _, ok := decodePosition(announced); ok {
+		n.learn(ctx, leader, position)
 	}
 	return answer, err
 }
 
-// headerCommitted has a place, in the answer of one of Config.Handlers.
+// headerCommitted carries a commitPosition in the response of one of Config.Handlers.
 const headerCommitted = "Raft-Committed"
 
-// Announce returns how far this node has applied, and says in the header of an answer to
-// [Node.AskLeader] that so much is committed. The follower would hear it only after a pause.
+// Announce returns this node's applied index, and marks that index as committed in the header of a
+// response to [Node.AskLeader]. The follower would otherwise learn of the commit only after a
+// delay.
 func (n *Node) Announce(ctx context.Context, answer http.Header) (applied uint64) {
-	place := n.placeOf(ctx, n.applier.applied.Load())
-	answer.Set(headerCommitted, hex.EncodeToString(place.encode()))
-	return place.Index
+	position := n.positionOf(ctx, n.applier.applied.Load())
+	answer.Set(headerCommitted, hex.EncodeToString(position.encode()))
+	return position.Index
 }
 
-// formerLeaderGrace is how long a node that has ceased to lead may take to answer [Node.AskLeader].
-// After a transfer it finishes through its successor, and asking again would not be safe.
+// formerLeaderGrace is how long a former leader may take to answer [Node.AskLeader]. After a
+// transfer it completes the request through its successor, so a retry would not be safe.
 const formerLeaderGrace = 3 * time.Second
 
-// AskLeader calls one of Config.Handlers on the node that leads, and returns the octets of its answer, at most so many. asked is
-// false if nothing was asked: this node leads, nobody is known to, or who does cannot be reached. An error of kind ErrUnknown
-// says that the other may have done what it was asked for.
-func (n *Node) AskLeader(ctx context.Context, path string, body []byte, most int64) (answer []byte, asked bool, err error) {
-	leader, lasting := n.elsewhere()
+// AskLeader calls one of Config.Handlers on the leader, and returns a response of at most limit
+// bytes. asked is false if no request was sent, because this node is the leader or the leader is
+// unknown or unreachable. After ErrUnknown the leader may have executed the request.
+func (n *Node) AskLeader(ctx context.Context, path string, body []byte, limit int64) (answer []byte, asked bool, err error) {
+	leader, tenure := n.remoteLeader()
 	if leader == "" {
 		return nil, false, nil
 	}
-	patient, cancel := context.WithCancel(context.Background())
+	graceCtx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	defer context.AfterFunc(lasting, func() { time.AfterFunc(formerLeaderGrace, cancel) })()
-	answer, err = n.ask(ctx, leader, patient, path, body, most)
+	defer context.AfterFunc(tenure, func() { time.AfterFunc(formerLeaderGrace, cancel) })()
+	answer, err = n.callLeader(ctx, leader, graceCtx, path, body, limit)
 	var unsent *dialError
 	if errors.As(err, &unsent) {
 		return nil, false, nil
@@ -85,26 +88,26 @@ func (n *Node) AskLeader(ctx context.Context, path string, body []byte, most int
 
 var errLeaderLost = errors.New("the leader was lost")
 
-// forward has the leader put data into the order, and waits until this node has applied it, too.
-func (n *Node) forward(ctx context.Context, op, leader string, lasting context.Context, data []byte) (Result, error) {
-	answer, err := n.ask(ctx, leader, lasting, pathPropose, data, maxAnswer)
+// forward sends a proposal to the leader, and waits until this node has applied it.
+func (n *Node) forward(ctx context.Context, op, leader string, tenure context.Context, data []byte) (Result, error) {
+	answer, err := n.callLeader(ctx, leader, tenure, pathPropose, data, maxAnswer)
 	if err != nil {
 		return Result{}, forwardError(op, err, ErrUnknown)
 	}
-	place, value, ok := decodePlace(answer)
+	position, value, ok := decodePosition(answer)
 	if !ok {
 		return Result{}, &Error{Op: op, Kind: ErrUnknown, Cause: io.ErrUnexpectedEOF}
 	}
-	n.learn(ctx, leader, place)
-	result := Result{Index: place.Index, Value: value}
+	n.learn(ctx, leader, position)
+	result := Result{Index: position.Index, Value: value}
 	if err := n.WaitApplied(ctx, result.Index); err != nil {
-		return Result{}, &Error{Op: op, Kind: ErrUnknown, Cause: err, Hint: "it was applied, but not here yet"}
+		return Result{}, &Error{Op: op, Kind: ErrUnknown, Cause: err, Hint: "committed, but not yet applied on this node"}
 	}
 	return result, nil
 }
 
-// forwardError gives the error of an RPC to the leader its kind: what the leader said, or that it could not be reached, or
-// otherwise.
+// forwardError classifies the error of an RPC to the leader. It keeps a kind that the leader sent,
+// uses ErrNoQuorum if the leader was unreachable, and the given kind in all other cases.
 func forwardError(op string, err, otherwise error) error {
 	var typed *Error
 	var unsent *dialError
@@ -117,8 +120,8 @@ func forwardError(op string, err, otherwise error) error {
 	return &Error{Op: op, Kind: otherwise, Cause: err}
 }
 
-// servePropose answers a follower's forward.
-func (n *peerServer) servePropose(w http.ResponseWriter, r *http.Request) {
+// servePropose handles a proposal that a follower forwarded.
+func (ps *peerServer) servePropose(w http.ResponseWriter, r *http.Request) {
 	data, err := readBody(r.Body, r.ContentLength, MaxProposalBytes)
 	if err != nil {
 		kind := ErrUnavailable
@@ -128,32 +131,32 @@ func (n *peerServer) servePropose(w http.ResponseWriter, r *http.Request) {
 		encodeError(w, &Error{Op: "propose", Kind: kind, Cause: err})
 		return
 	}
-	before := n.leading()
-	result, err := n.proposeWith(r.Context(), data, n.groups.add)
+	before := ps.node.leaderTerm()
+	result, err := ps.node.proposeWith(r.Context(), data, ps.node.groups.add)
 	if err != nil {
 		encodeError(w, err)
 		return
 	}
-	// Of a term in which this node led before and leads still, it can say that the entry is of it.
-	place := committed{Index: result.Index, Term: before, Leader: before}
-	if n.leading() != before {
-		place.Leader = 0
+	// The entry's term is known only if this node was leader in the same term throughout.
+	position := commitPosition{Index: result.Index, Term: before, Leader: before}
+	if ps.node.leaderTerm() != before {
+		position.Leader = 0
 	}
-	_, _ = w.Write(append(place.encode(), result.Value...))
+	_, _ = w.Write(append(position.encode(), result.Value...))
 }
 
-// serveReadIndex answers a follower's read index.
-func (n *peerServer) serveReadIndex(w http.ResponseWriter, r *http.Request) {
-	index, err := n.confirmedIndex(r.Context())
+// serveReadIndex handles a follower's read index request.
+func (ps *peerServer) serveReadIndex(w http.ResponseWriter, r *http.Request) {
+	index, err := ps.node.confirmedIndex(r.Context())
 	if err != nil {
 		encodeError(w, err)
 		return
 	}
-	_, _ = w.Write(n.placeOf(r.Context(), index).encode())
+	_, _ = w.Write(ps.node.positionOf(r.Context(), index).encode())
 }
 
-// leading returns the term in which this node leads, or 0.
-func (n *Node) leading() uint64 {
+// leaderTerm returns the current term if this node is the leader, otherwise 0.
+func (n *Node) leaderTerm() uint64 {
 	term := n.raft.CurrentTerm()
 	if n.raft.State() != hraft.Leader || n.raft.CurrentTerm() != term {
 		return 0
@@ -161,61 +164,62 @@ func (n *Node) leading() uint64 {
 	return term
 }
 
-// placeOf waits until the entry at index is committed, if this node leads, and says what it can of it.
-func (n *Node) placeOf(ctx context.Context, index uint64) committed {
-	place, leading := committed{Index: index}, n.leading()
+// positionOf waits until the entry at index is applied and returns its position. The terms are 0
+// unless this node was leader throughout.
+func (n *Node) positionOf(ctx context.Context, index uint64) commitPosition {
+	position, leaderTerm := commitPosition{Index: index}, n.leaderTerm()
 	var entry hraft.Log
-	if leading == 0 || n.WaitApplied(ctx, index) != nil || n.leading() != leading {
-		return place
+	if leaderTerm == 0 || n.WaitApplied(ctx, index) != nil || n.leaderTerm() != leaderTerm {
+		return position
 	}
 	if n.log.read(index, &entry) == nil {
-		place.Term, place.Leader = entry.Term, leading
+		position.Term, position.Leader = entry.Term, leaderTerm
 	}
-	return place
+	return position
 }
 
-const placeBytes = 24
+const positionBytes = 24
 
-func (c committed) encode() []byte {
-	raw := binary.BigEndian.AppendUint64(make([]byte, 0, placeBytes), c.Index)
+func (c commitPosition) encode() []byte {
+	raw := binary.BigEndian.AppendUint64(make([]byte, 0, positionBytes), c.Index)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(raw, c.Term), c.Leader)
 }
 
-func decodePlace(raw []byte) (c committed, rest []byte, ok bool) {
-	if len(raw) < placeBytes {
+func decodePosition(raw []byte) (c commitPosition, rest []byte, ok bool) {
+	if len(raw) < positionBytes {
 		return c, nil, false
 	}
-	c = committed{binary.BigEndian.Uint64(raw), binary.BigEndian.Uint64(raw[8:]), binary.BigEndian.Uint64(raw[16:])}
-	return c, raw[placeBytes:], true
+	c = commitPosition{binary.BigEndian.Uint64(raw), binary.BigEndian.Uint64(raw[8:]), binary.BigEndian.Uint64(raw[16:])}
+	return c, raw[positionBytes:], true
 }
 
-// learn passes on what the leader said of a place, if it said all of it, once this node has the entry; unless by then it knows
-// that the entry is committed.
-func (n *Node) learn(ctx context.Context, leader string, place committed) {
+// learn passes a commit position from the leader to the library, once this node has stored that
+// entry. It does nothing if the position is incomplete or already known to be committed.
+func (n *Node) learn(ctx context.Context, leader string, position commitPosition) {
 	address, known := n.addressOf(leader)
-	if !known || place.Leader == 0 || place.Leader != n.raft.CurrentTerm() || !n.log.arrived(ctx, place.Index, n.cfg.commitTimeout) {
+	if !known || position.Leader == 0 || position.Leader != n.raft.CurrentTerm() || !n.log.awaitIndex(ctx, position.Index, n.cfg.commitTimeout) {
 		return
 	}
-	if n.raft.CommitIndex() < place.Index {
-		n.transport.learn(leader, address, place)
+	if n.raft.CommitIndex() < position.Index {
+		n.transport.learn(leader, address, position)
 	}
 }
 
 // leaderIndex asks the leader for its read index.
 func (n *Node) leaderIndex(ctx context.Context) (uint64, error) {
 	const op = "read index"
-	leader, lasting := n.elsewhere()
+	leader, tenure := n.remoteLeader()
 	if leader == "" {
 		return 0, &Error{Op: op, Kind: ErrNoQuorum}
 	}
-	answer, err := n.ask(ctx, leader, lasting, pathReadIndex, nil, placeBytes)
+	answer, err := n.callLeader(ctx, leader, tenure, pathReadIndex, nil, positionBytes)
 	if err != nil {
 		return 0, forwardError(op, err, ErrUnavailable)
 	}
-	place, _, ok := decodePlace(answer)
+	position, _, ok := decodePosition(answer)
 	if !ok {
 		return 0, &Error{Op: op, Kind: ErrUnavailable, Cause: io.ErrUnexpectedEOF}
 	}
-	n.learn(ctx, leader, place)
-	return place.Index, nil
+	n.learn(ctx, leader, position)
+	return position.Index, nil
 }

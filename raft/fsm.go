@@ -11,65 +11,73 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// Entry is one position of the replicated order.
+// Entry is one command in the replicated log.
 type Entry struct {
-	Index uint64 // increasing, with gaps: some positions hold no proposal
+	Index uint64 // increasing, with gaps for Raft's own entries
 	Term  uint64 // the leader's term in which it was proposed
 	Data  []byte // as proposed; must not be changed
 }
 
-// StateMachine is the replicated state. It keeps its own files; this package keeps only the order.
+// StateMachine is the replicated state. It keeps its own files; this package keeps only the log.
 type StateMachine interface {
-	// Apply applies entries in order as one transaction, records the last index in the same transaction, and returns one
-	// result for each. It is called on one goroutine only, never at the same time as Restore. It is given at most 512
-	// entries and 8 MiB, except that one entry may be larger by itself. The entries belong to the machine.
+	// Apply applies entries in order, in one transaction that also records the last index, and
+	// returns one result for each. It is called from one goroutine, never concurrently with
+	// Restore, with at most 512 entries and 8 MiB; a single entry may be larger. The machine may
+	// keep the entries.
 	//
-	// Entries at or below Applied are skipped, their results are nil: they are seen again after a restart, and after an
-	// error whose change was kept all the same. Results must depend on nothing but the entries before.
+	// Apply must skip entries at or below Applied and return nil results for them. They are passed
+	// again after a restart, and after an error if the transaction did commit. Results must depend
+	// only on the preceding entries.
 	//
-	// An error is a fault of this machine (disk full, I/O, corruption), never an answer: nothing of the batch may be kept,
-	// and the same entries come again until they succeed. Meanwhile the node refuses proposals and is not Ready.
+	// An error is a fault of this node (full disk, I/O error, corruption), never the result of a
+	// command. Nothing of the batch may be kept, and the same entries are retried until they
+	// succeed. Meanwhile the node refuses proposals and is not Ready.
 	Apply(entries []Entry) ([][]byte, error)
 
-	// Applied returns the index of the last entry recorded in the state, 0 if none. Called from any goroutine; cheap.
+	// Applied returns the index of the last applied entry, or 0. It must be cheap and safe for
+	// concurrent use.
 	Applied() uint64
 
-	// Persist makes the state durable (fsync) at least as far as it was applied when Persist was called, and returns the
-	// index up to which it is. Called on a goroutine of its own while Apply goes on; it may take seconds. ctx ends when the
-	// node closes.
+	// Persist fsyncs the state, at least up to what was applied when it was called, and returns the
+	// durable index. It runs concurrently with Apply and may take seconds. ctx ends when the node
+	// closes.
 	Persist(ctx context.Context) (uint64, error)
 
-	// Stream opens the whole state, as of one moment, for a node that lacks it. Called on a goroutine of its own while
-	// Apply goes on. ctx ends when the node closes.
+	// Stream opens a consistent copy of the whole state for another node. It runs concurrently with
+	// Apply. ctx ends when the node closes.
 	Stream(ctx context.Context) (State, error)
 
-	// Restore replaces the state by what State.WriteTo wrote elsewhere, durably and at once: it verifies what it reads
-	// before it replaces anything, and after an error or a crash the state is the old one or the new one. Never called at
-	// the same time as Apply or another Restore.
+	// Restore replaces the state, durably and atomically, by the output of State.WriteTo on another
+	// node. It verifies its input first, and an error or a crash leaves either the old state or the
+	// new one. It never runs concurrently with Apply or another Restore.
 	Restore(r io.Reader) error
 }
 
-// Provider is a StateMachine of whose state parts do not change any more. They are not in what Stream sends: a node that needs the
-// state gets those that it lacks beforehand, whatever way a StateMachine words that, and can go on where an attempt was cut off.
+// Provider is a StateMachine whose state has immutable parts. Stream leaves them out: a node that
+// needs a snapshot first fetches the parts that it lacks, and can resume after an interruption. The
+// state machine defines the queries.
 type Provider interface {
-	// Provide writes what Prepare on another node asked for. Called on several goroutines while Apply goes on.
+	// Provide answers a query from Prepare on another node. It runs concurrently with itself and
+	// with Apply.
 	Provide(ctx context.Context, query string, w io.Writer) error
-	// Prepare gets what the next Restore will need beside its bytes from the node that is about to send them. It does not touch
-	// the state. Called while Apply goes on; it may take as long as it takes, and ends with ctx.
+	// Prepare fetches the immutable parts that the next Restore needs from the node that will send
+	// the snapshot. It does not change the state. It runs concurrently with Apply, without a time
+	// limit, until ctx ends.
 	Prepare(ctx context.Context, get func(ctx context.Context, query string) (io.ReadCloser, error)) error
 }
 
-// Mendable is a StateMachine that can lose its state: its files are damaged, or gone. In a cluster the node gets the state of the
-// leader then, by itself; its log and its vote stay as they are.
+// Mendable is a StateMachine that can detect damaged or missing files. In a cluster the node then
+// restores the state from the leader automatically, and keeps its log and its vote.
 type Mendable interface {
-	// Damaged returns why the state cannot be used, or nil. While it is not nil, Apply, Persist and Stream return errors and
-	// nothing is read; Restore mends it. It is called often.
+	// Damaged returns the reason why the state is unusable, or nil. Until Restore repairs it,
+	// Apply, Persist and Stream fail and nothing can be read. Damaged is called often.
 	Damaged() error
-	// Abandon makes cause the answer of Damaged: entries that the state lacks are gone from the log.
+	// Abandon marks the state as damaged, with cause. It is called when the state lacks entries
+	// that the log no longer has.
 	Abandon(cause error)
 }
 
-// State is a StateMachine's state as of one moment.
+// State is a consistent copy of a StateMachine's state.
 type State interface {
 	Size() int64   // exactly how many bytes WriteTo writes
 	Index() uint64 // the last entry applied in it
@@ -77,31 +85,32 @@ type State interface {
 	Close() error
 }
 
-// Answers that stand in for a result the state machine did not give.
+// These errors replace a result that the state machine did not return.
 var (
 	errHalted  = errors.New("the node is closing")
 	errSkipped = errors.New("applied, but its result was lost with a fault")
 )
 
-// applier calls the state machine for the Raft library. All its methods but progress run on the library's FSM goroutine.
+// applier adapts the state machine to the Raft library. Its methods run on the library's FSM
+// goroutine.
 type applier struct {
 	machine   StateMachine
 	failpoint func(string) error
 	faults    *faults
 	stop      context.Context // done once the node is closing
 	replacing *sync.RWMutex   // see markers
-	// configured gets a value when the members have changed.
+	// configured is signalled when the membership has changed.
 	configured chan struct{}
-	halted     atomic.Bool // a batch was given up: nothing after it may be applied
+	halted     atomic.Bool // a batch was abandoned, so no later one may be applied
 
 	applied  atomic.Uint64 // the last proposal applied by this process or found in the state
 	progress progress
-	working  stopwatch // a batch is being applied
+	working  stopwatch // runs while a batch is being applied
 }
 
 var _ hraft.BatchingFSM = (*applier)(nil)
 
-// ApplyBatch implements raft.BatchingFSM. Each answer is the result's bytes or an error.
+// ApplyBatch implements raft.BatchingFSM. Each answer is a []byte result or an error.
 func (a *applier) ApplyBatch(logs []*hraft.Log) []any {
 	answers := make([]any, len(logs))
 	entries := make([]Entry, 0, len(logs))
@@ -115,7 +124,7 @@ func (a *applier) ApplyBatch(logs []*hraft.Log) []any {
 	}
 	for i, l := range logs {
 		if l.Type != hraft.LogCommand {
-			select { // a configuration: the library has taken note of it
+			select { // a configuration entry, which the library handles
 			case a.configured <- struct{}{}:
 			default:
 			}
@@ -137,7 +146,7 @@ func (a *applier) ApplyBatch(logs []*hraft.Log) []any {
 // Apply implements raft.FSM.
 func (a *applier) Apply(l *hraft.Log) any { return a.ApplyBatch([]*hraft.Log{l})[0] }
 
-// apply hands entries to the state machine until it takes them or the node closes.
+// apply retries entries until the state machine accepts them or the node closes.
 func (a *applier) apply(entries []Entry) []any {
 	answers := make([]any, len(entries))
 	var wait backoff
@@ -166,7 +175,7 @@ func (a *applier) apply(entries []Entry) []any {
 
 // attempt calls the state machine once, between the failpoints.
 func (a *applier) attempt(entries []Entry) ([][]byte, error) {
-	results, err := a.handOver(entries)
+	results, err := a.applyOnce(entries)
 	if err != nil {
 		return nil, err
 	}
@@ -176,8 +185,8 @@ func (a *applier) attempt(entries []Entry) ([][]byte, error) {
 	return results, a.failpoint(siteApplyAfter)
 }
 
-func (a *applier) handOver(entries []Entry) ([][]byte, error) {
-	a.replacing.RLock() // for as long as a state takes to arrive
+func (a *applier) applyOnce(entries []Entry) ([][]byte, error) {
+	a.replacing.RLock() // blocks while a snapshot is being received
 	defer a.replacing.RUnlock()
 	defer a.working.begin()()
 	if err := a.failpoint(siteApplyBefore); err != nil {
@@ -199,7 +208,8 @@ func (a *applier) Snapshot() (hraft.FSMSnapshot, error) {
 	return &durableState{machine: a.machine, replacing: a.replacing, stop: a.stop, need: a.applied.Load()}, nil
 }
 
-// Restore implements raft.FSM. The state machine was given the state while it arrived (markers.replace).
+// Restore implements raft.FSM. markers.replace has already streamed the snapshot into the state
+// machine.
 func (a *applier) Restore(io.ReadCloser) error {
 	if a.halted.Load() {
 		return errHalted
@@ -208,7 +218,8 @@ func (a *applier) Restore(io.ReadCloser) error {
 	return nil
 }
 
-// durableState is a snapshot being taken: the promise that the state's own files are fsynced up to need.
+// durableState is a snapshot in progress. It is complete when the state's files are fsynced up to
+// need.
 type durableState struct {
 	machine   StateMachine
 	replacing *sync.RWMutex
@@ -225,7 +236,7 @@ func (d *durableState) Persist(sink hraft.SnapshotSink) error {
 		return err
 	}
 	if durable < d.need {
-		return fmt.Errorf("state is durable up to %d, %d was applied", durable, d.need)
+		return fmt.Errorf("state is durable only up to entry %d, but entry %d was applied", durable, d.need)
 	}
 	to, ok := sink.(*markerSink)
 	if !ok {
@@ -238,7 +249,7 @@ func (d *durableState) Persist(sink hraft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (d *durableState) Release() {}
 
-// progress wakes those who wait for an index to be applied. Waking costs nothing while nobody waits.
+// progress wakes goroutines that wait for a change. It allocates nothing while none waits.
 type progress struct {
 	mu      sync.Mutex
 	changed chan struct{} // nil while nobody waits

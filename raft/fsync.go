@@ -6,11 +6,12 @@ import (
 	"os"
 )
 
-// A failed fsync is not made good by a second one: Linux takes the pages that it could not write for clean, reports that once,
-// and the next fsync succeeds without having written them, while whoever reads the file still sees them, in the next process
-// too. So no fsync here is simply repeated. What it was for is written again first: a marker from its start (replaceFile), the
-// end of the log and raft-wal's list when they are opened, which is what follows any failed write (logStore.repair) and any
-// end of the process. A folder is the exception: a file system that cannot write its names stops, and does not forget.
+// A failed fsync cannot be retried. Linux marks the pages that it could not write as clean and
+// reports the error once; the next fsync succeeds without writing them, while reads still return
+// them, even in another process. So the data is always written again before the next fsync: a
+// marker in full (replaceFile), and the tail of the log and raft-wal's segment list whenever they
+// are opened, which follows every failed write (logStore.repair) and every restart. Directories are
+// exempt: a file system that cannot write its metadata stops instead of losing it.
 
 // fsync makes a file durable, between failpoints.
 func fsync(file *os.File, failpoint func(string) error) error {
@@ -23,9 +24,9 @@ func fsync(file *os.File, failpoint func(string) error) error {
 	return failpoint(siteFsyncAfter)
 }
 
-// writeAnew writes the bytes from..to of a file over themselves, so that the next fsync covers them whatever became of those
-// before it.
-func writeAnew(file *os.File, from, to int64) error {
+// rewriteRange writes a byte range of a file over itself, so that the next fsync covers it even if
+// an earlier one failed.
+func rewriteRange(file *os.File, from, to int64) error {
 	block := make([]byte, min(to-from, zeroBlock))
 	for from < to {
 		block = block[:min(to-from, int64(len(block)))]
@@ -44,8 +45,8 @@ func writeAnew(file *os.File, from, to int64) error {
 	return nil
 }
 
-// renewFile makes durable what a file reads as, if there is one.
-func renewFile(path string, failpoint func(string) error) error {
+// rewriteFile rewrites and fsyncs a file, if it exists, so that what reads return is durable.
+func rewriteFile(path string, failpoint func(string) error) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -58,7 +59,7 @@ func renewFile(path string, failpoint func(string) error) error {
 	if err != nil {
 		return err
 	}
-	if err := writeAnew(file, 0, info.Size()); err != nil {
+	if err := rewriteRange(file, 0, info.Size()); err != nil {
 		return err
 	}
 	return fsync(file, failpoint)

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData makes the bytes and the size of a file durable. Its time of modification would cost the
-// file system a commit of its journal.
+// syncData makes the content and size of a file durable. It leaves out the modification time, which
+// would cost a journal commit.
 func syncData(file *os.File) error {
 	for {
 		switch err := unix.Fdatasync(int(file.Fd())); err {

@@ -7,29 +7,29 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// groupPatience bounds how long proposals wait for the group before theirs. Where a disk or a link
-// takes longer, several groups are under way.
-const groupPatience = 2 * time.Millisecond
+// maxGroupDelay limits how long proposals wait for the previous group. With a slower disk or
+// network, several groups are in flight.
+const maxGroupDelay = 2 * time.Millisecond
 
-// proposal is data on its way through the log of this node, which must lead.
+// proposal is data to be appended by this node as leader, with a callback for the result.
 type proposal struct {
 	data   []byte
 	answer func(Result, error)
 }
 
-// groups gathers what is proposed while a group is stored and applied. The library would gather
-// only during its fsync, and a transaction of the state costs much the same whatever its size. Who
-// is alone does not wait.
+// groups implements group commit: it collects proposals while the previous group is stored and
+// applied. The library collects only during its fsync, but a transaction of the state costs about
+// the same whatever its size. A lone proposal does not wait.
 type groups struct {
-	*Node
+	node *Node
 
 	mu      sync.Mutex
 	waiting []proposal
-	last    chan struct{} // closed when the newest group is answered
+	last    chan struct{} // closed when the newest group has its results
 }
 
 func newGroups(n *Node) *groups {
-	g := &groups{Node: n, last: make(chan struct{})}
+	g := &groups{node: n, last: make(chan struct{})}
 	close(g.last)
 	return g
 }
@@ -44,14 +44,14 @@ func (g *groups) add(p proposal) {
 	}
 }
 
-// gather returns the next group when its turn has come.
+// gather waits for the previous group, at most maxGroupDelay, and returns the next.
 func (g *groups) gather(before <-chan struct{}) (group []proposal) {
 	select {
 	case <-before:
 	default:
 		select {
 		case <-before:
-		case <-time.After(groupPatience):
+		case <-time.After(maxGroupDelay):
 		}
 	}
 	g.mu.Lock()
@@ -66,7 +66,7 @@ func (g *groups) commit(before <-chan struct{}, answered chan<- struct{}) {
 	futures := make([]hraft.ApplyFuture, len(group))
 	deadline := time.Now().Add(enqueueTimeout)
 	for i, p := range group {
-		futures[i] = g.raft.Apply(p.data, max(time.Until(deadline), 1))
+		futures[i] = g.node.raft.Apply(p.data, max(time.Until(deadline), 1))
 	}
 	for i, p := range group {
 		p.answer(g.outcome(futures[i]))
@@ -75,7 +75,7 @@ func (g *groups) commit(before <-chan struct{}, answered chan<- struct{}) {
 
 func (g *groups) outcome(future hraft.ApplyFuture) (Result, error) {
 	if err := future.Error(); err != nil {
-		return Result{}, g.proposalError(opPropose, err)
+		return Result{}, g.node.proposalError(opPropose, err)
 	}
 	if err, ok := future.Response().(error); ok {
 		return Result{}, &Error{Op: opPropose, Kind: ErrUnknown, Cause: err}

@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// stopwatch is since when something has been going on, one at a time.
+// stopwatch measures how long an operation has been running. It tracks one operation at a time.
 type stopwatch struct{ since atomic.Pointer[time.Time] }
 
-// begin starts it; what it returns stops it.
+// begin starts the stopwatch and returns a function that stops it.
 func (s *stopwatch) begin() (end func()) {
 	now := time.Now()
 	s.since.Store(&now)
 	return func() { s.since.Store(nil) }
 }
 
-// running returns for how long it has been going on.
+// running returns the duration of the current operation, or 0.
 func (s *stopwatch) running() time.Duration {
 	if since := s.since.Load(); since != nil {
 		return time.Since(*since)
@@ -24,8 +24,8 @@ func (s *stopwatch) running() time.Duration {
 	return 0
 }
 
-// watchDisk makes it a fault that a write does not return. Nothing tells of that otherwise: a leader's heartbeats go on beside
-// it, and its followers would wait for ever.
+// watchDisk raises a fault when a write blocks for too long. A leader would otherwise go on sending
+// heartbeats, and its followers would wait for ever.
 func (n *Node) watchDisk() {
 	ticker := time.NewTicker(max(n.cfg.DiskTimeout/20, time.Millisecond))
 	defer ticker.Stop()
@@ -36,7 +36,7 @@ func (n *Node) watchDisk() {
 		case <-ticker.C:
 		}
 		if longest := max(n.log.writing.running(), n.applier.working.running()); longest > n.cfg.DiskTimeout {
-			n.faults.set(partDisk, fmt.Errorf("a write has not returned for %v", longest.Round(time.Second)))
+			n.faults.set(partDisk, fmt.Errorf("a disk write has been blocked for %v", longest.Round(time.Second)))
 		} else {
 			n.faults.clear(partDisk)
 		}

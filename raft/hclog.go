@@ -13,8 +13,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// libraryLogger hands the Raft library's messages to slog, one level lower: what is news to a Raft developer is detail to
-// whoever runs a mail server. Warnings and errors keep their level, unless this node has caused them on purpose.
+// libraryLogger passes the Raft library's messages to slog. Info and below are lowered by one
+// level, since operators do not need them. Warnings and errors keep their level unless this node
+// caused them on purpose.
 type libraryLogger struct {
 	to      *slog.Logger
 	name    string
@@ -37,7 +38,8 @@ func slogLevel(level hclog.Level) slog.Level {
 	return slog.LevelDebug - 4
 }
 
-// intended reports whether an argument is an error because this node has closed the connection, or stopped leading.
+// intended reports whether a log argument is an error that this node caused by closing a connection
+// or stepping down.
 func intended(arg any) bool {
 	err, _ := arg.(error)
 	return errors.Is(err, net.ErrClosed) || errors.Is(err, errDeposed)
@@ -115,7 +117,7 @@ func (l *libraryLogger) Named(name string) hclog.Logger {
 // ResetNamed implements hclog.Logger.
 func (l *libraryLogger) ResetNamed(name string) hclog.Logger { return l.Named(name) }
 
-// SetLevel implements hclog.Logger: the level is slog's affair.
+// SetLevel implements hclog.Logger. It does nothing, because slog controls the level.
 func (l *libraryLogger) SetLevel(hclog.Level) {}
 
 // GetLevel implements hclog.Logger.

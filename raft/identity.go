@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The protocols on the port, told apart by ALPN.
+// The protocols on the cluster port, selected by ALPN.
 const (
 	protocolRaft = "trivet-raft" // the Raft library's own stream
 	protocolRPC  = "h2"          // everything else, HTTP/2
@@ -17,7 +17,7 @@ const (
 
 var errNoCertificate = errors.New("a certificate of this cluster is required")
 
-// certificateID returns the node that a verified certificate belongs to, empty if it names none.
+// certificateID returns the node ID in a verified certificate, or "".
 func certificateID(cert *x509.Certificate) string {
 	for _, uri := range cert.URIs {
 		if uri.Scheme == "trivet" && uri.Host == "node" {
@@ -27,7 +27,7 @@ func certificateID(cert *x509.Certificate) string {
 	return cert.Subject.CommonName
 }
 
-// peerOf returns the node at the other end, empty if it showed no certificate.
+// peerOf returns the ID of the remote node, or "" if it presented no certificate.
 func peerOf(state *tls.ConnectionState) string {
 	if state == nil || len(state.VerifiedChains) == 0 {
 		return ""
@@ -35,11 +35,12 @@ func peerOf(state *tls.ConnectionState) string {
 	return certificateID(state.PeerCertificates[0])
 }
 
-// PeerID returns the ID of the node that sent a request to one of Config.Handlers; empty if it showed no certificate.
+// PeerID returns the ID of the node that sent a request to one of Config.Handlers, or "" if it
+// presented no certificate.
 func PeerID(r *http.Request) string { return peerOf(r.TLS) }
 
-// serverTLS returns the accepting half. A caller without a certificate gets no further than Config.Public; a caller with a
-// wrong one not through the handshake.
+// serverTLS returns the configuration for accepted connections. A client without a certificate can
+// reach only Config.Public; one with an invalid certificate fails the handshake.
 func (c Config) serverTLS() (*tls.Config, error) {
 	base := c.ServerTLS()
 	if base == nil || base.ClientCAs == nil {
@@ -53,7 +54,8 @@ func (c Config) serverTLS() (*tls.Config, error) {
 	return config, nil
 }
 
-// clientTLS returns the calling half for a connection to the node named id, or with an empty id to any node.
+// clientTLS returns the configuration for a connection to the node id. An empty id accepts any
+// node.
 func (c Config) clientTLS(id, protocol string) (*tls.Config, error) {
 	base := c.ClientTLS()
 	if base == nil || base.RootCAs == nil {
@@ -62,7 +64,7 @@ func (c Config) clientTLS(id, protocol string) (*tls.Config, error) {
 	config := base.Clone()
 	config.MinVersion = tls.VersionTLS13
 	config.NextProtos = []string{protocol}
-	// A node is known by its ID, wherever it is: the certificate is verified below, but not against a host name.
+	// Nodes are identified by ID, not by host name, so verifyServer replaces the standard check.
 	config.InsecureSkipVerify = true
 	config.VerifyConnection = func(state tls.ConnectionState) error { return verifyServer(base, state, id, protocol) }
 	return config, nil
@@ -85,12 +87,12 @@ func verifyServer(base *tls.Config, state tls.ConnectionState, id, protocol stri
 	}
 	switch got := certificateID(state.PeerCertificates[0]); {
 	case got == "":
-		return errors.New("the certificate names no node")
+		return errors.New("the certificate has no node ID")
 	case id != "" && got != id:
 		return fmt.Errorf("node %q answers where %q is expected", got, id)
 	}
 	if state.NegotiatedProtocol != protocol {
-		return fmt.Errorf("protocol %q was not agreed on", protocol)
+		return fmt.Errorf("the peer did not negotiate protocol %q", protocol)
 	}
 	return nil
 }

@@ -16,32 +16,35 @@ import (
 )
 
 const (
-	// installName is the marker that will hold once the state being received has replaced the old one.
+	// installName is the file with the marker that takes effect once a received snapshot has
+	// replaced the state.
 	installName = "snapshot.install"
-	// stallTimeout is how long the bytes of a state may fail to come before the transfer is cut off, to be begun again.
+	// stallTimeout is how long a snapshot transfer may make no progress before it is aborted and
+	// restarted.
 	stallTimeout = 10 * time.Second
-	// keepLog is how long after a state was sent the log is kept that its receiver needs next.
+	// keepLog is how long the log is kept after sending a snapshot, for the receiver to catch up.
 	keepLog = time.Minute
 
 	streamMagic  = "trivet1\n"
 	streamHeader = len(streamMagic) + 8 // and the index of the last entry in the state
 )
 
-var errCutOff = errors.New("the state did not arrive whole")
+var errInterrupted = errors.New("the snapshot transfer was interrupted")
 
-// outgoing is a state for a follower. It is opened when its bytes are about to be sent, which is a while after the library has
-// opened it if the follower gets something else before.
+// outgoing is a snapshot for a follower. The state is opened only when its bytes are about to be
+// sent, because Provider.Prepare on the follower can take long.
 type outgoing struct {
 	store *markers
-	index uint64 // of the marker when the library opened it
+	index uint64 // the marker's index when the library opened the snapshot
 	size  int64
 	from  *io.PipeReader // nil before begin
 }
 
-// errMoved: the log was truncated meanwhile, and with this snapshot the follower would lack entries. The library tries again.
+// errMoved means that the log was truncated since the snapshot was opened, so the follower would
+// miss entries. The library retries with the newer snapshot.
 var errMoved = errors.New("there is a newer snapshot")
 
-// begin opens the state as it is now and returns its size. It may be called again.
+// begin opens the current state and returns its size. It is idempotent.
 func (o *outgoing) begin() (size int64, err error) {
 	if o.from != nil {
 		return o.size, nil
@@ -74,7 +77,7 @@ func (o *outgoing) Close() error {
 	return o.from.Close()
 }
 
-// send opens the state, with what a receiver has to know of it in front.
+// send opens the state as a stream, preceded by a header with its last index.
 func (s *markers) send() (size int64, from *io.PipeReader, err error) {
 	s.replacing.RLock()
 	defer s.replacing.RUnlock()
@@ -89,7 +92,7 @@ func (s *markers) send() (size int64, from *io.PipeReader, err error) {
 		if err == nil {
 			var n int64
 			if n, err = state.WriteTo(w); err == nil && n != state.Size() {
-				err = fmt.Errorf("a state of %d bytes wrote %d", state.Size(), n)
+				err = fmt.Errorf("the snapshot announced %d bytes but wrote %d", state.Size(), n)
 			}
 		}
 		w.CloseWithError(errors.Join(err, state.Close()))
@@ -97,27 +100,28 @@ func (s *markers) send() (size int64, from *io.PipeReader, err error) {
 	return int64(streamHeader) + state.Size(), r, nil
 }
 
-// fit returns why the state cannot be sent to a node: its release could not open it.
-func (n *stateTransfer) fit(id hraft.ServerID) error {
-	if !n.leads() {
+// checkCompatible returns an error if the node's release could not open this node's snapshot.
+func (st *stateTransfer) checkCompatible(id hraft.ServerID) error {
+	if !st.node.isLeader() {
 		return &Error{Op: "send state", Kind: ErrNotLeader}
 	}
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(n.stop, reportTimeout)
+	ctx, cancel := context.WithTimeout(st.node.stop, reportTimeout)
 	defer cancel()
-	n.members.pollOne(ctx, string(id))
-	heard, ok := n.reports.get(string(id))
-	if !ok || heard.at.Before(began) {
-		return &Error{Op: "send state", Kind: ErrUnavailable, Cause: fmt.Errorf("%q does not say what release it runs", id)}
+	st.node.members.pollOne(ctx, string(id))
+	latest, ok := st.node.members.reports.get(string(id))
+	if !ok || latest.at.Before(began) {
+		return &Error{Op: "send state", Kind: ErrUnavailable, Cause: fmt.Errorf("node %q did not report its release", id)}
 	}
-	if heard.Level < n.cfg.Level {
-		return &Error{Op: "send state", Kind: ErrUnavailable, Hint: "upgrade it",
-			Cause: fmt.Errorf("%q runs %s, of feature level %d, and the state here is of level %d", id, heard.Version, heard.Level, n.cfg.Level)}
+	if latest.Level < st.node.cfg.Level {
+		return &Error{Op: "send state", Kind: ErrUnavailable, Hint: "upgrade that node",
+			Cause: fmt.Errorf("%q runs %s, of feature level %d, and the state here is of level %d", id, latest.Version, latest.Level, st.node.cfg.Level)}
 	}
 	return nil
 }
 
-// pin keeps the log behind the marker for the node that a state is sent to: it needs that next.
+// pin keeps the log after the marker from being truncated, because the receiver of a snapshot needs
+// it next.
 func (s *markers) pin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,26 +138,27 @@ func (s *markers) sent() {
 	s.lastSent = time.Now()
 }
 
-// needed returns the index behind which the log is needed by a node that receives a state, or has just received one.
+// needed returns the index after which a current or recent receiver of a snapshot needs the log.
 func (s *markers) needed() (index uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.pinned, s.sending > 0 || time.Since(s.lastSent) < keepLog
 }
 
-// incoming is a state that is being received. The state machine reads while it arrives, so nothing is kept twice.
+// incoming is a snapshot being received. The state machine reads it as it arrives, so it is not
+// stored twice.
 type incoming struct {
 	store  *markers
 	to     *io.PipeWriter
-	result chan error // of the state machine, once
+	result chan error // receives the result of the restore, once
 	end    context.CancelFunc
 
 	mu    sync.Mutex
-	busy  bool // the state machine is at work on what has arrived
+	busy  bool // the state machine is processing received bytes
 	since time.Time
 }
 
-// receive begins to replace the state by one whose bytes are written to what it returns.
+// receive starts a restore from the bytes that are written to the result.
 func (s *markers) receive(next marker) *incoming {
 	r, w := io.Pipe()
 	in := &incoming{store: s, to: w, result: make(chan error, 1), since: time.Now()}
@@ -161,7 +166,7 @@ func (s *markers) receive(next marker) *incoming {
 	in.end = end
 	go func() {
 		err := s.replace(r, next)
-		r.CloseWithError(errors.Join(errCutOff, err))
+		r.CloseWithError(errors.Join(errInterrupted, err))
 		in.result <- err
 	}()
 	go in.watch(ctx)
@@ -181,14 +186,15 @@ func (in *incoming) mark(busy bool) {
 	in.busy, in.since = busy, time.Now()
 }
 
-// watch cuts the connections off if nothing more comes: the library would wait for ever, and do nothing else.
+// watch closes the connections if the transfer stalls. The library would block its main goroutine
+// for ever.
 func (in *incoming) watch(ctx context.Context) {
 	ticker := time.NewTicker(stallTimeout / 10)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			in.to.CloseWithError(errCutOff)
+			in.to.CloseWithError(errInterrupted)
 			return
 		case <-ticker.C:
 		}
@@ -202,7 +208,7 @@ func (in *incoming) watch(ctx context.Context) {
 	}
 }
 
-// finish waits for the state machine after the last byte, or after a cut.
+// finish waits for the restore to end, after the last byte or after the error cut.
 func (in *incoming) finish(cut error) error {
 	in.mark(true)
 	in.to.CloseWithError(cut)
@@ -211,8 +217,8 @@ func (in *incoming) finish(cut error) error {
 	return err
 }
 
-// replace has the state machine replace its state by what r holds, and then moves the marker. A process that ends in between
-// finds out at its next start which of the two states it has (resolve).
+// replace restores the state from r, and then advances the marker. After a crash in between,
+// resolve finds out which state the node has.
 func (s *markers) replace(r io.Reader, next marker) error {
 	state, err := readHeader(r)
 	if err != nil {
@@ -228,7 +234,7 @@ func (s *markers) replace(r io.Reader, next marker) error {
 		return err
 	}
 	if applied := s.machine.Applied(); applied < next.State {
-		return fmt.Errorf("%w: the state was to end at %d and ends at %d", ErrCorrupt, next.State, applied)
+		return fmt.Errorf("%w: the snapshot should end at entry %d but ends at %d", ErrCorrupt, next.State, applied)
 	}
 	if err := s.write(next); err != nil {
 		return err
@@ -239,22 +245,22 @@ func (s *markers) replace(r io.Reader, next marker) error {
 	return os.Remove(s.file(installName))
 }
 
-// readHeader reads what comes before the bytes of a state: the last entry in it.
+// readHeader reads the header of a snapshot and returns the index of its last entry.
 func readHeader(r io.Reader) (index uint64, err error) {
 	header := make([]byte, streamHeader)
 	if _, err := io.ReadFull(r, header); err != nil {
 		return 0, err
 	}
 	if !bytes.HasPrefix(header, []byte(streamMagic)) {
-		return 0, fmt.Errorf("%w: not a state", ErrCorrupt)
+		return 0, fmt.Errorf("%w: invalid snapshot header", ErrCorrupt)
 	}
 	return binary.BigEndian.Uint64(header[len(streamMagic):]), nil
 }
 
 func (s *markers) file(name string) string { return filepath.Join(filepath.Dir(s.path), name) }
 
-// resolve decides, at the start, whether a state that was being received has replaced the old one. If the state has what the
-// new marker promises, that marker holds, whichever state it is.
+// resolve completes an interrupted snapshot installation at start-up. The pending marker takes
+// effect if the state has reached its index, whether that state is the old or the new one.
 func (s *markers) resolve(ctx context.Context) error {
 	next, err := readMarker(s.file(installName))
 	if errors.Is(err, os.ErrNotExist) {
@@ -265,7 +271,7 @@ func (s *markers) resolve(ctx context.Context) error {
 	}
 	if last := s.last(); s.machine.Applied() >= next.State && next.Index >= last.Index && next.State >= last.State {
 		if durable, err := s.machine.Persist(ctx); err != nil || durable < next.State {
-			return errors.Join(fmt.Errorf("the state is durable up to %d of %d", durable, next.State), err)
+			return errors.Join(fmt.Errorf("the state is durable only up to entry %d of %d", durable, next.State), err)
 		}
 		if err := s.write(next); err != nil {
 			return err
@@ -274,8 +280,8 @@ func (s *markers) resolve(ctx context.Context) error {
 	return os.Remove(s.file(installName))
 }
 
-// dropStale removes the whole log if it does not go on from the marker: the state was received from another node, and the
-// process ended before the library had removed the log that came before it.
+// dropStale deletes the whole log if it does not continue from the marker. That happens when the
+// process ends after installing a snapshot, before the library has deleted the old log.
 func (s *logStore) dropStale() error {
 	mark, last := s.markers.last(), s.last.Load()
 	first, err := s.FirstIndex()
@@ -288,6 +294,6 @@ func (s *logStore) dropStale() error {
 			return err
 		}
 	}
-	s.logger.Warn("removing a log that ends before the state", "last", last, "state", mark.Index)
+	s.logger.Warn("deleting a log that is older than the snapshot", "last", last, "state", mark.Index)
 	return s.DeleteRange(first, last)
 }

@@ -8,22 +8,23 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// leadership is who leads, as far as this node knows. Whoever waits for a leader's answer stops when it is no longer that.
+// leadership tracks the leader as this node knows it, so that requests to a leader end when it is
+// replaced.
 type leadership struct {
 	mu      sync.Mutex
 	id      string
-	lasting context.Context // done once the leader is another
+	tenure  context.Context // done when the leader changes
 	end     context.CancelFunc
 	changed progress
 }
 
 func newLeadership() *leadership {
 	l := &leadership{}
-	l.lasting, l.end = context.WithCancel(context.Background())
+	l.tenure, l.end = context.WithCancel(context.Background())
 	return l
 }
 
-// set records that id leads.
+// set records that id is the leader.
 func (l *leadership) set(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -32,18 +33,19 @@ func (l *leadership) set(id string) {
 	}
 	l.end()
 	l.id = id
-	l.lasting, l.end = context.WithCancel(context.Background())
+	l.tenure, l.end = context.WithCancel(context.Background())
 	l.changed.wake()
 }
 
-// current returns the leader, empty if none is known, and a context that is done once that has changed.
+// current returns the leader, or "" if none is known, and a context that ends when the leader
+// changes.
 func (l *leadership) current() (string, context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.id, l.lasting
+	return l.id, l.tenure
 }
 
-// wait returns once ok says so of the leader.
+// wait blocks until ok accepts the leader's ID.
 func (l *leadership) wait(ctx context.Context, ok func(id string) bool) error {
 	for {
 		changed := l.changed.next()
@@ -60,7 +62,7 @@ func (l *leadership) wait(ctx context.Context, ok func(id string) bool) error {
 
 // followLeader keeps leadership up to date.
 func (n *Node) followLeader() {
-	events := make(chan hraft.Observation, 1) // what is lost because it is full is seen all the same
+	events := make(chan hraft.Observation, 1) // a dropped event is harmless: the loop reads the current leader
 	observer := hraft.NewObserver(events, false, func(o *hraft.Observation) bool {
 		switch o.Data.(type) {
 		case hraft.LeaderObservation, hraft.RaftState:
@@ -79,7 +81,7 @@ func (n *Node) followLeader() {
 			n.transport.cutAppends()
 		}
 		if id != "" {
-			n.removed.Store(false)
+			n.members.removed.Store(false)
 		}
 		select {
 		case <-events:
@@ -89,26 +91,26 @@ func (n *Node) followLeader() {
 	}
 }
 
-// leads says whether this node is the leader.
-func (n *Node) leads() bool { return n.log.running.Load() && n.raft.State() == hraft.Leader }
+// isLeader reports whether this node is the leader.
+func (n *Node) isLeader() bool { return n.log.running.Load() && n.raft.State() == hraft.Leader }
 
 var (
-	errDiskHangs = errors.New("this node's disk hangs: it leaves the lead to another")
-	errDeposed   = errors.New("this node leads no more")
+	errDiskHangs = errors.New("a disk write is blocked, so this node gives up leadership")
+	errDeposed   = errors.New("this node is no longer the leader")
 )
 
-// silent returns why this node must not speak as the leader of a term, or nil.
-func (n *Node) silent(term uint64) error {
+// checkLeading returns an error if this node must not send RPCs as the leader of term.
+func (n *Node) checkLeading(term uint64) error {
 	switch {
 	case n.faults.has(partDisk):
 		return errDiskHangs
-	case !n.log.running.Load() || n.leading() != term:
+	case !n.log.running.Load() || n.leaderTerm() != term:
 		return errDeposed
 	}
 	return nil
 }
 
-// servers returns the members as this node knows them.
+// servers returns the members in this node's latest configuration.
 func (n *Node) servers() []hraft.Server { return n.raft.GetConfiguration().Configuration().Servers }
 
 // member returns the member named id.

@@ -8,18 +8,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsentMost bounds what the kernel takes before it can send it: that could not be held back any more when a link gets slow.
-const unsentMost = 128 << 10
+// maxUnsent limits the unsent bytes in a socket's buffer, which pacing can no longer hold back when
+// a link becomes slow.
+const maxUnsent = 128 << 10
 
-// boundUnsent has a connection take no more than it will send soon.
-func boundUnsent(conn net.Conn) {
+// limitUnsent applies maxUnsent to a connection.
+func limitUnsent(conn net.Conn) {
 	onSocket(conn, func(fd int) error {
-		return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentMost)
+		return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)
 	})
 }
 
-// look asks the kernel about the link of a connection.
-func look(conn net.Conn) (l link, known bool) {
+// linkInfo returns the kernel's TCP statistics for a connection.
+func linkInfo(conn net.Conn) (l link, known bool) {
 	known = onSocket(conn, func(fd int) error {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 		if err != nil {
@@ -41,7 +42,7 @@ func onSocket(conn net.Conn, do func(fd int) error) bool {
 	if err != nil {
 		return false
 	}
-	var doing error
-	err = raw.Control(func(fd uintptr) { doing = do(int(fd)) })
-	return err == nil && doing == nil
+	var opErr error
+	err = raw.Control(func(fd uintptr) { opErr = do(int(fd)) })
+	return err == nil && opErr == nil
 }

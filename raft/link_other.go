@@ -4,6 +4,6 @@ package raft
 
 import "net"
 
-func boundUnsent(net.Conn) {}
+func limitUnsent(net.Conn) {}
 
-func look(net.Conn) (link, bool) { return link{}, false }
+func linkInfo(net.Conn) (link, bool) { return link{}, false }

@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 )
 
-// Names of the parts of a node that can have a fault.
+// The components of a node that can have a fault.
 const (
 	partApply  = "apply"
 	partState  = "state"
@@ -29,11 +29,12 @@ const (
 	partStable = "store term and vote"
 )
 
-// logStore is the Raft library's log and stable store: raft-wal, made to survive what it and the library do not.
+// logStore is the Raft library's log and stable store. It wraps raft-wal with recovery from errors
+// that neither library survives.
 //
-// After any failed write the WAL is closed, opened again from its files and cut back to what the library was told is
-// stored, because neither raft-wal's memory nor what its files end with can be trusted then. Until that has worked nothing
-// is appended. Lock order: appendMu before mu.
+// After a failed write, neither raft-wal's memory nor the end of its files can be trusted. The WAL
+// is closed, reopened, and truncated to what the library was told is stored. Nothing is appended
+// until that succeeds. Lock order: appendMu before mu.
 type logStore struct {
 	dir       string
 	segment   int
@@ -44,13 +45,13 @@ type logStore struct {
 	markers   *markers
 	reserve   *reserve
 	stop      context.Context // done once the node is closing
-	running   atomic.Bool     // false while opening, when errors are returned instead of waited out
-	leads     func() bool     // this node does; what it appends it has accepted itself
+	running   atomic.Bool     // false during start-up, when errors are returned instead of retried
+	isLeader  func() bool     // a leader has already checked the disk space for its entries
 
 	appendMu sync.Mutex // one writer: append, truncate, stable store, repair
-	// truncated is true from the removal of the newest entries until others are stored.
+	// truncated is true from a tail truncation until the next successful append.
 	truncated atomic.Bool
-	broken    error // why the WAL has to be opened again before it is written, or nil
+	broken    error // if not nil, the WAL must be reopened before the next write
 
 	mu    sync.RWMutex // shared to use wal; exclusive to truncate or replace it
 	wal   *wal.WAL     // nil while it cannot be opened
@@ -61,8 +62,8 @@ type logStore struct {
 	last        atomic.Uint64 // the newest index the library was told is stored
 	lastCommand atomic.Uint64 // the newest command appended by this process
 	grown       atomic.Int64  // bytes appended since the marker
-	appended    progress      // wakes who waits for an entry to arrive
-	threshold   int64         // of grown, at which growth is signalled
+	appended    progress      // wakes goroutines that wait for an entry
+	threshold   int64         // growth is signalled when grown reaches this
 	growth      chan struct{}
 }
 
@@ -70,7 +71,7 @@ func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore
 	s := &logStore{
 		dir: cfg.Dir, segment: cfg.SegmentBytes, logger: cfg.Logger, failpoint: cfg.Failpoint, faults: f, markers: m,
 		reserve: &reserve{dir: cfg.Dir, minimum: cfg.MinFreeBytes}, stop: stop, recent: newRecent(cfg),
-		threshold: cfg.SnapshotBytes, growth: make(chan struct{}, 1), leads: func() bool { return true },
+		threshold: cfg.SnapshotBytes, growth: make(chan struct{}, 1), isLeader: func() bool { return true },
 	}
 	if err := s.open(); err != nil {
 		return nil, err
@@ -86,9 +87,9 @@ func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore
 	return s, nil
 }
 
-// open opens the WAL from its files. The caller holds mu, or nobody else has s yet.
+// open opens the WAL. The caller holds mu or has exclusive use of s.
 func (s *logStore) open() error {
-	if err := renewFile(filepath.Join(s.dir, metadb.FileName), s.failpoint); err != nil {
+	if err := rewriteFile(filepath.Join(s.dir, metadb.FileName), s.failpoint); err != nil {
 		return fmt.Errorf("open log in %s: %w", s.dir, err)
 	}
 	files := newSegments(s.dir, s.logger, s.reserve, s.failpoint)
@@ -96,7 +97,8 @@ func (s *logStore) open() error {
 	w, err := wal.Open(s.dir, wal.WithLogger(newLibraryLogger(s.logger)), wal.WithSegmentSize(s.segment),
 		wal.WithMetaStore(list), wal.WithSegmentFiler(files))
 	if err == nil {
-		// raft-wal makes the name of a new segment durable with its first fsync, but not if the process ended in between.
+		// raft-wal fsyncs the directory with a new segment's first batch, but not if the process
+		// ended in between.
 		err = syncDir(s.dir)
 	}
 	if err != nil {
@@ -122,7 +124,7 @@ func (s *logStore) close() error {
 	return s.closeWAL()
 }
 
-// closeWAL requires mu.
+// closeWAL closes raft-wal's files. The caller holds mu.
 func (s *logStore) closeWAL() error {
 	if s.wal == nil {
 		return nil
@@ -133,7 +135,7 @@ func (s *logStore) closeWAL() error {
 	return err
 }
 
-// using calls fn with the WAL while nobody replaces it.
+// using calls fn with the WAL, which is not replaced meanwhile.
 func (s *logStore) using(fn func(*wal.WAL) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -168,7 +170,7 @@ func (s *logStore) repair() error {
 		return fmt.Errorf("%w: it ends at %d, entries up to %d were fsynced", ErrCorrupt, found, last)
 	}
 	if found > last {
-		// A batch that failed late is there after all. The library has forgotten it and will use its indexes again.
+		// A batch that reported an error was written after all. The library will reuse its indexes.
 		if err := s.wal.DeleteRange(last+1, found); err != nil {
 			return err
 		}
@@ -189,9 +191,9 @@ func (s *logStore) FirstIndex() (first uint64, err error) {
 // LastIndex implements raft.LogStore.
 func (s *logStore) LastIndex() (uint64, error) { return s.last.Load(), nil }
 
-// GetLog implements raft.LogStore. The library panics if it cannot read an entry it has to apply, so while the node runs a
-// failed read is a fault that is waited out, until the node closes: then the goroutine that wanted the entry ends, as it
-// would if the process did.
+// GetLog implements raft.LogStore. The library panics if it cannot read an entry that it must
+// apply, so a failed read is a fault and is retried. If the node closes first, the calling
+// goroutine exits, as it would with the process.
 func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 	var wait backoff
 	for failed := false; ; failed = true {
@@ -222,9 +224,9 @@ func (s *logStore) read(index uint64, entry *hraft.Log) error {
 // StoreLog implements raft.LogStore.
 func (s *logStore) StoreLog(entry *hraft.Log) error { return s.StoreLogs([]*hraft.Log{entry}) }
 
-// StoreLogs implements raft.LogStore: when it returns nil, the entries are fsynced. An error is an *appendError. After the
-// end of the log was removed it is tried until it works, because the library still believes in what was removed and would
-// refuse whatever the leader sends.
+// StoreLogs implements raft.LogStore. It returns nil once the entries are fsynced, or an
+// *appendError. After a tail truncation it retries until it succeeds: the library still has the old
+// last index in memory, and would reject everything that the leader sends.
 func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 	if len(entries) == 0 {
 		return nil
@@ -253,7 +255,7 @@ func (s *logStore) store(entries []*hraft.Log) error {
 	}
 	err := s.append(entries)
 	if errors.Is(err, wal.ErrSealed) {
-		// The segment was full and its successor could not be made. Opening the log makes it.
+		// The segment was full and the next one could not be created. Reopening the log creates it.
 		s.broken = err
 		if err = s.repair(); err == nil {
 			err = s.append(entries)
@@ -304,12 +306,12 @@ func (s *logStore) stored(entries []*hraft.Log) {
 	}
 }
 
-// arrived waits until the log reaches index, no longer than that, and says whether it does.
-func (s *logStore) arrived(ctx context.Context, index uint64, most time.Duration) bool {
+// awaitIndex waits up to timeout for the log to reach index, and reports whether it did.
+func (s *logStore) awaitIndex(ctx context.Context, index uint64, timeout time.Duration) bool {
 	if s.last.Load() >= index {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, most)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		next := s.appended.next()
@@ -324,7 +326,7 @@ func (s *logStore) arrived(ctx context.Context, index uint64, most time.Duration
 	}
 }
 
-// appendError is why entries could not be appended, and whether they may be in the log all the same.
+// appendError is a failed append. If kept is set, the entries may be in the log nevertheless.
 type appendError struct {
 	cause error
 	kept  bool
@@ -333,7 +335,8 @@ type appendError struct {
 func (e *appendError) Error() string { return "append to log: " + e.cause.Error() }
 func (e *appendError) Unwrap() error { return e.cause }
 
-// stamp returns the entries with a checksum each: raft-wal checks a batch when it recovers, but not what it reads later.
+// stamp returns copies of the entries with checksums. raft-wal verifies batches during recovery,
+// but not on later reads.
 func stamp(entries []*hraft.Log) []*hraft.Log {
 	copies := make([]hraft.Log, len(entries))
 	stamped := make([]*hraft.Log, len(entries))
@@ -348,7 +351,7 @@ func stamp(entries []*hraft.Log) []*hraft.Log {
 	return stamped
 }
 
-// verify checks and removes what stamp added.
+// verify checks and removes the checksum that stamp added.
 func verify(e *hraft.Log) error {
 	if len(e.Extensions) != 4 || binary.BigEndian.Uint32(e.Extensions) != checksum(e) {
 		return fmt.Errorf("%w: entry %d does not match its checksum", ErrCorrupt, e.Index)
@@ -357,17 +360,17 @@ func verify(e *hraft.Log) error {
 	return nil
 }
 
-// checksum covers the place of the entry as well as its data.
+// checksum covers the index, term and type of an entry as well as its data.
 func checksum(e *hraft.Log) uint32 {
-	var place [17]byte
-	binary.BigEndian.PutUint64(place[:], e.Index)
-	binary.BigEndian.PutUint64(place[8:], e.Term)
-	place[16] = byte(e.Type)
-	return crc32.Update(crc32.Checksum(place[:], castagnoli), castagnoli, e.Data)
+	var header [17]byte
+	binary.BigEndian.PutUint64(header[:], e.Index)
+	binary.BigEndian.PutUint64(header[8:], e.Term)
+	header[16] = byte(e.Type)
+	return crc32.Update(crc32.Checksum(header[:], castagnoli), castagnoli, e.Data)
 }
 
-// DeleteRange implements raft.LogStore: it removes the oldest entries after a snapshot, or the newest ones that a new
-// leader does not have.
+// DeleteRange implements raft.LogStore. It deletes the oldest entries after a snapshot, or the
+// newest ones if they conflict with a new leader's.
 func (s *logStore) DeleteRange(from, to uint64) error {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
@@ -376,7 +379,7 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 	}
 	tail := to >= s.last.Load() && (from > s.markers.last().Index || s.superseded())
 	if !tail && to > s.markers.last().Index {
-		return fmt.Errorf("refused to truncate up to %d, the state is durable up to %d", to, s.markers.last().Index)
+		return fmt.Errorf("cannot truncate the log up to entry %d: the state is durable only up to %d", to, s.markers.last().Index)
 	}
 	if err := s.finishRotation(); err != nil {
 		return err
@@ -398,12 +401,13 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 	}
 	s.last.Store(last)
 	if tail {
-		s.lastCommand.Store(0) // another node leads; what it sends is counted anew
+		s.lastCommand.Store(0) // the deleted commands no longer count for the read index
 	}
 	return s.failpoint(siteTruncateAfter)
 }
 
-// superseded says whether the log is another than the one the marker is of: the state came from another node.
+// superseded reports whether the log conflicts with the marker, because a snapshot from another
+// node was installed.
 func (s *logStore) superseded() bool {
 	mark := s.markers.last()
 	var entry hraft.Log
@@ -411,8 +415,8 @@ func (s *logStore) superseded() bool {
 	return err == nil && entry.Term != mark.Term
 }
 
-// cutTail removes the entries from that index on, however often it takes: what is left of a removal that has failed half
-// way is nothing the library could go on with. The caller holds appendMu.
+// cutTail deletes the newest entries, and retries until it succeeds: the library cannot continue
+// after a partial deletion. The caller holds appendMu.
 func (s *logStore) cutTail(from, to uint64) error {
 	first, err := s.FirstIndex()
 	if err != nil {
@@ -422,7 +426,7 @@ func (s *logStore) cutTail(from, to uint64) error {
 	if from <= first {
 		s.last.Store(0) // nothing is left
 	}
-	s.lastCommand.Store(0) // another node leads; what it sends is counted anew
+	s.lastCommand.Store(0) // the deleted commands no longer count for the read index
 	s.truncated.Store(true)
 	s.mu.Lock() // a reader must not hold a segment that is being removed
 	err = s.wal.DeleteRange(from, to)
@@ -443,13 +447,14 @@ func (s *logStore) cutTail(from, to uint64) error {
 	return err
 }
 
-// trailing returns how many of the newest entries make up about want bytes.
+// trailing returns how many of the newest entries add up to about want bytes.
 func (s *logStore) trailing(want int64) uint64 {
 	entries, _ := s.back(math.MaxUint64, want)
 	return entries
 }
 
-// pinned returns how many of the newest entries a node needs that is being brought up to date, unless the disk is short.
+// pinned returns how many of the newest entries the receiver of a snapshot needs. It returns 0 if
+// disk space is short.
 func (s *logStore) pinned() uint64 {
 	index, ok := s.markers.needed()
 	free, err := s.reserve.available(time.Now())
@@ -460,13 +465,13 @@ func (s *logStore) pinned() uint64 {
 	return last - min(index, last)
 }
 
-// newest returns about how many bytes the newest entries are.
+// newest returns the approximate size of the newest entries.
 func (s *logStore) newest(entries uint64) int64 {
 	_, bytes := s.back(entries, math.MaxInt64)
 	return bytes
 }
 
-// back walks back from the end of the log until it has passed over so many entries or so many bytes.
+// back counts entries and bytes from the end of the log, until it reaches either limit.
 func (s *logStore) back(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -476,8 +481,8 @@ func (s *logStore) back(maxEntries uint64, maxBytes int64) (entries uint64, byte
 	return s.list.back(maxEntries, maxBytes)
 }
 
-// The stable store holds the term and the vote. The library panics if it cannot store a term, so a failed write is a fault
-// that is waited out.
+// The stable store holds the term and the vote. The library panics if it cannot store a term, so a
+// failed write is a fault and is retried.
 
 var keyCurrentTerm = "CurrentTerm" // the library's name for it
 
@@ -498,7 +503,8 @@ func (s *logStore) Set(key, value []byte) error {
 			continue
 		}
 		if string(key) == keyCurrentTerm {
-			// An error would be a panic. Forgetting a term is safe for a node that neither votes nor stores an entry in it.
+			// Returning an error would cause a panic. Losing a term is safe if the node neither
+			// votes nor stores an entry in it.
 			s.abandon()
 			return nil
 		}
@@ -519,7 +525,8 @@ func (s *logStore) set(key, value []byte) error {
 	if err := s.repair(); err != nil {
 		return err
 	}
-	// A node whose log is full should not stand for election: it could not even append the entry that begins its term.
+	// A node with a full disk should not start an election: it could not append the first entry of
+	// its term.
 	if s.faults.has(partAppend) {
 		if err := s.reserve.checkFor(time.Now(), s.reserve.minimum/appendShare); err != nil {
 			return err
@@ -537,8 +544,8 @@ func (s *logStore) set(key, value []byte) error {
 	return s.failpoint(siteStableAfter)
 }
 
-// SetUint64 implements raft.StableStore. The library stores the current term at every start; what is there already is not
-// written again, so that a node can start on a full disk.
+// SetUint64 implements raft.StableStore. It skips unchanged values: the library stores the term at
+// every start, and a node must be able to start on a full disk.
 func (s *logStore) SetUint64(key []byte, value uint64) error {
 	have, err := s.GetUint64(key)
 	if err == nil && have == value {

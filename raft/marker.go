@@ -19,11 +19,12 @@ import (
 const (
 	markerName    = "snapshot"
 	markerVersion = 1
-	// markerMost bounds the file: a configuration of a hundred nodes is about 10 KB.
-	markerMost = 1 << 20
+	// maxMarkerBytes limits the file. A configuration of a hundred nodes takes about 10 KB.
+	maxMarkerBytes = 1 << 20
 )
 
-// marker says that the state machine's files are durable up to an index. It is the whole of a snapshot.
+// marker records that the state machine's files are durable up to an index. It is all that is
+// stored of a snapshot.
 type marker struct {
 	Version            int
 	Index              uint64 // the log may be truncated up to here
@@ -50,20 +51,21 @@ type markers struct {
 	machine   StateMachine
 
 	stop    context.Context // done once the node is closing
-	stalled func()          // a state that is being received has stopped coming; or nil
-	// replacing is held while another state replaces the machine's, and shared by whoever uses the machine.
+	stalled func()          // called when an incoming snapshot stalls; may be nil
+	// replacing is held exclusively during a restore, and shared by all other users of the machine.
 	replacing sync.RWMutex
 
 	mu       sync.Mutex
 	current  marker    // Index 0: none
-	sending  int       // states under way to followers
+	sending  int       // snapshots being sent to followers
 	lastSent time.Time // when the last of them ended
 	pinned   uint64    // the marker's index when the first of them began
-	received string    // the ID of a snapshot that the machine has restored and the library has yet to
-	// floor, if not 0, replaces current.Index in what the library is told at the start, because the state is older than
-	// the marker and the log still reaches back to it. Term and index of the entry the state ends with.
+	received string    // ID of a snapshot that the machine has restored but the library has yet to open
+	// floor and floorTerm, if set, are reported to the library at start-up in place of the marker's
+	// index and term. They identify the state's last entry when the state is older than the marker
+	// and the log still has the entries in between.
 	floor, floorTerm uint64
-	replayAll        bool // as floor, for a state that is empty
+	replayAll        bool // like floor, for an empty state
 }
 
 func openMarkers(cfg Config, machine StateMachine, stop context.Context) (*markers, error) {
@@ -81,7 +83,7 @@ func readMarker(path string) (m marker, err error) {
 		return m, err
 	}
 	defer file.Close()
-	raw, err := io.ReadAll(io.LimitReader(file, markerMost))
+	raw, err := io.ReadAll(io.LimitReader(file, maxMarkerBytes))
 	if err != nil {
 		return m, err
 	}
@@ -134,8 +136,9 @@ func (s *markers) meta() *hraft.SnapshotMeta {
 
 func snapshotID(index uint64) string { return fmt.Sprintf("%020d", index) }
 
-// Open implements raft.SnapshotStore: the bytes of a snapshot are the state as it is now, which is at the marker or ahead. One
-// that was just received has no bytes: the state machine has it already.
+// Open implements raft.SnapshotStore. A snapshot's content is the current state, which is at or
+// after the marker. A snapshot that was just received is empty, because the state machine has
+// already restored it.
 func (s *markers) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	meta, received := s.meta(), s.received == id
@@ -152,7 +155,7 @@ func (s *markers) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, &outgoing{store: s, index: meta.Index}, nil
 }
 
-// write makes next the marker, durably and atomically. It never goes backwards.
+// write replaces the marker, durably and atomically. It refuses to lower the index.
 func (s *markers) write(next marker) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,7 +205,8 @@ func replaceFile(path string, content []byte, failpoint func(string) error) erro
 	return syncDir(filepath.Dir(path))
 }
 
-// markerSink becomes the marker when it is closed: of this node's own state, or of one that is written to it.
+// markerSink writes the marker when it is closed. If a snapshot from another node was written to
+// it, it restores that first.
 type markerSink struct {
 	store  *markers
 	marker marker
@@ -212,7 +216,7 @@ type markerSink struct {
 // ID implements raft.SnapshotSink.
 func (s *markerSink) ID() string { return snapshotID(s.marker.Index) }
 
-// Write implements raft.SnapshotSink: p is of a state that another node sends.
+// Write implements raft.SnapshotSink. p is part of a snapshot from another node.
 func (s *markerSink) Write(p []byte) (int, error) {
 	if s.state == nil {
 		s.state = s.store.receive(s.marker)
@@ -231,7 +235,7 @@ func (s *markerSink) Close() error {
 // Cancel implements raft.SnapshotSink.
 func (s *markerSink) Cancel() error {
 	if s.state != nil {
-		_ = s.state.finish(errCutOff) // its error is why this was called
+		_ = s.state.finish(errInterrupted) // the caller already has this error
 	}
 	return nil
 }

@@ -14,12 +14,13 @@ import (
 )
 
 const (
-	// enqueueTimeout bounds how long a proposal waits for the library to take it, which it does within one fsync.
+	// enqueueTimeout limits the wait for the library to accept a proposal, which normally takes one
+	// fsync.
 	enqueueTimeout = 10 * time.Second
-	// drainTimeout bounds how long Close waits for proposals that are under way.
+	// drainTimeout limits how long Close waits for pending proposals.
 	drainTimeout = 5 * time.Second
-	// followTimeout and followRetry pace a follower's attempts to catch up with its leader. If it takes longer, what has been
-	// committed in the meantime is waited for, too.
+	// followTimeout and followRetry pace a follower's attempts to catch up at start-up. Each
+	// attempt also waits for the entries committed since the previous one.
 	followTimeout = time.Second
 	followRetry   = 50 * time.Millisecond
 )
@@ -34,22 +35,17 @@ type Node struct {
 	raft    *hraft.Raft
 	leader  *leadership
 
-	groups    *groups
-	members   *membership
-	caretaker *caretaker
-	states    *stateTransfer
-	failover  *failover
-	space     *diskSpace
-	peers     *peerServer
+	groups   *groups
+	members  *membership
+	states   *stateTransfer
+	failover *failover
+	space    *diskSpace
+	peers    *peerServer
 
 	// Nil on a node without a Listener.
 	port      *port
 	transport *transport
 	rpc       *rpc
-	reports   reports
-	expelled  expelled
-	former    former
-	removed   atomic.Bool // the others say so, and no leader is known
 
 	stop       context.Context // done once Close was called
 	cancel     context.CancelFunc
@@ -58,7 +54,8 @@ type Node struct {
 	snapshots  chan chan error // requests to snapshotLoop
 	discarded  atomic.Uint64   // entries up to this index are not kept for followers
 	caughtUp   atomic.Bool     // everything committed at the start is applied
-	// settledTerm is the newest term in which this node led and had applied everything of the terms before.
+	// settledTerm is the latest term in which this node, as leader, has applied all entries of
+	// earlier terms.
 	settledTerm atomic.Uint64
 
 	inflightMu sync.Mutex
@@ -72,44 +69,43 @@ type Node struct {
 func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n := &Node{cfg: cfg, lock: lock, faults: newFaults(cfg.Logger),
 		room: semaphore.NewWeighted(cfg.InflightBytes), snapshots: make(chan chan error), idle: make(chan struct{})}
-	n.leader, n.reports.last = newLeadership(), map[string]heardReport{}
-	n.former = former{seen: map[string]bool{}, spared: map[string]int{}, changed: make(chan struct{}, 1)}
-	n.former.changed <- struct{}{}
-	n.members, n.caretaker = &membership{n}, &caretaker{n}
-	n.states, n.space = &stateTransfer{Node: n}, &diskSpace{Node: n}
-	n.failover = &failover{Node: n, suspects: make(chan string, 1)}
-	n.peers, n.groups = &peerServer{Node: n}, newGroups(n)
+	n.leader, n.members = newLeadership(), newMembership(n)
+	n.states, n.space = &stateTransfer{node: n}, &diskSpace{node: n}
+	n.failover = &failover{node: n, suspects: make(chan string, 1)}
+	n.peers, n.groups = &peerServer{node: n}, newGroups(n)
 	n.peers.own = n.peers.ownHandlers()
 	n.stop, n.cancel = context.WithCancel(context.Background())
-	n.applier = &applier{machine: sm, failpoint: cfg.Failpoint, faults: n.faults, stop: n.stop, configured: n.former.changed}
+	n.applier = &applier{machine: sm, failpoint: cfg.Failpoint, faults: n.faults, stop: n.stop, configured: n.members.former.changed}
 	n.applier.applied.Store(sm.Applied())
 	return n
 }
 
-// Result is what applying a proposal answered.
+// Result is the outcome of an applied proposal.
 type Result struct {
-	Index uint64 // its place in the order
-	Value []byte // what StateMachine.Apply returned for it
+	Index uint64 // its index in the log
+	Value []byte // the value that StateMachine.Apply returned for it
 }
 
-// Propose puts data into the order and returns once it is fsynced on a majority and applied here; a node that does not lead
-// has the leader do it. data must not be changed afterwards, even if ctx ends first. It waits while too many bytes are under way.
+// Propose appends data to the log, and returns once it is fsynced on a majority and applied on this
+// node. A follower forwards it to the leader. Propose blocks while Config.InflightBytes are
+// pending. The caller must not change data afterwards, even if ctx ends first.
 //
-// The error's kind says what is known: ErrUnknown means it may or may not be applied; every other kind, that it was not kept.
+// After ErrUnknown the proposal may or may not be applied. After any other error it will not be.
 func (n *Node) Propose(ctx context.Context, data []byte) (Result, error) {
-	leader, lasting := n.elsewhere()
+	leader, tenure := n.remoteLeader()
 	if leader == "" {
 		return n.proposeWith(ctx, data, n.groups.add)
 	}
 	return n.proposeWith(ctx, data, func(p proposal) {
-		go func() { p.answer(n.forward(ctx, opPropose, leader, lasting, p.data)) }()
+		go func() { p.answer(n.forward(ctx, opPropose, leader, tenure, p.data)) }()
 	})
 }
 
 const opPropose = "propose"
 
-// proposeWith calls hand, which must not wait, once there is room for data.
-func (n *Node) proposeWith(ctx context.Context, data []byte, hand func(proposal)) (Result, error) {
+// proposeWith waits until data fits within the in-flight limit, and passes it to submit, which must
+// not block.
+func (n *Node) proposeWith(ctx context.Context, data []byte, submit func(proposal)) (Result, error) {
 	const op = opPropose
 	if len(data) > MaxProposalBytes {
 		return Result{}, &Error{Op: op, Kind: ErrTooLarge, Cause: fmt.Errorf("%d bytes, at most %d", len(data), MaxProposalBytes)}
@@ -122,11 +118,11 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, hand func(proposal)
 	}
 	weight := int64(len(data)) + entryOverhead
 	if err := n.room.Acquire(ctx, min(weight, n.cfg.InflightBytes)); err != nil {
-		return Result{}, &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "more is proposed than this disk can take"}
+		return Result{}, &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "writes arrive faster than the disk can store them"}
 	}
 	var result Result
 	err := n.awaitAnswer(ctx, op, func(answer func(error)) {
-		hand(proposal{data, func(r Result, err error) {
+		submit(proposal{data, func(r Result, err error) {
 			n.room.Release(min(weight, n.cfg.InflightBytes))
 			result = r
 			answer(err)
@@ -138,27 +134,28 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, hand func(proposal)
 	return result, nil
 }
 
-// accepting returns why new work is refused, or nil.
+// accepting returns an error if the node refuses new work.
 func (n *Node) accepting(op string) error {
 	if n.stop.Err() != nil {
 		return &Error{Op: op, Kind: ErrClosed}
 	}
 	if err := n.faults.get(); err != nil {
-		return &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "the node goes on by itself when the fault has passed"}
+		return &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "the node resumes automatically when the fault clears"}
 	}
 	return nil
 }
 
-// await runs ask, which waits for the library, and returns its error or, if ctx ends or a fault comes first, ErrUnknown. The
-// library's futures know nothing of contexts, and some are never answered once it is shut down; so ask runs on a goroutine of
-// its own, and Close waits for those before it shuts the library down.
-func (n *Node) await(ctx context.Context, op string, ask func() error) error {
+// await runs wait, which blocks on a future of the library, and returns its error. It returns
+// ErrUnknown if ctx ends or a fault occurs first. Futures take no context, and some never resolve
+// after a shutdown, so wait runs in its own goroutine and Close waits for it before stopping the
+// library.
+func (n *Node) await(ctx context.Context, op string, wait func() error) error {
 	return n.awaitAnswer(ctx, op, func(answer func(error)) {
-		go func() { answer(ask()) }()
+		go func() { answer(wait()) }()
 	})
 }
 
-// awaitAnswer is await for work that start has another goroutine do, which answers once.
+// awaitAnswer is like await for asynchronous work: start must arrange for answer to be called once.
 func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer func(error))) error {
 	if !n.begin() {
 		return &Error{Op: op, Kind: ErrClosed}
@@ -222,7 +219,8 @@ func (n *Node) proposalError(op string, err error) error {
 	return &Error{Op: op, Kind: ErrUnknown, Cause: err}
 }
 
-// Barrier returns once everything proposed before it has been applied here. Leader only; it costs an entry.
+// Barrier returns once all earlier proposals are applied on this node, which must be the leader. It
+// appends an entry.
 func (n *Node) Barrier(ctx context.Context) error {
 	const op = "barrier"
 	if err := n.accepting(op); err != nil {
@@ -239,13 +237,14 @@ func (n *Node) Barrier(ctx context.Context) error {
 	})
 }
 
-// ReadIndex asks a majority who leads, and returns the index that a state must have applied to include everything
-// acknowledged before the call; here it is applied when ReadIndex returns. It costs no entry.
+// ReadIndex confirms the leader with a majority, and returns an index that covers every write
+// acknowledged before the call. This node has applied that index when ReadIndex returns. No entry
+// is appended.
 func (n *Node) ReadIndex(ctx context.Context) (index uint64, err error) {
 	if err := n.Ready(); err != nil {
 		return 0, err
 	}
-	if leader, _ := n.elsewhere(); leader != "" {
+	if leader, _ := n.remoteLeader(); leader != "" {
 		index, err = n.leaderIndex(ctx)
 	} else {
 		index, err = n.confirmedIndex(ctx)
@@ -256,7 +255,7 @@ func (n *Node) ReadIndex(ctx context.Context) (index uint64, err error) {
 	return index, n.WaitApplied(ctx, index)
 }
 
-// confirmedIndex is the read index of the leader, which this node must be.
+// confirmedIndex returns the read index of this node, which must be the leader.
 func (n *Node) confirmedIndex(ctx context.Context) (uint64, error) {
 	const op = "read index"
 	if err := n.accepting(op); err != nil {
@@ -265,7 +264,8 @@ func (n *Node) confirmedIndex(ctx context.Context) (uint64, error) {
 	if n.raft.State() == hraft.Leader && n.settledTerm.Load() != n.raft.CurrentTerm() {
 		return 0, &Error{Op: op, Kind: ErrUnavailable, Hint: "a leader has just been elected"}
 	}
-	// Everything acknowledged was appended here in this term, or was applied when the term had settled.
+	// Every acknowledged entry was either appended here in this term, or applied before the term
+	// settled.
 	index := max(n.log.lastCommand.Load(), n.applier.applied.Load())
 	err := n.await(ctx, op, func() error {
 		if err := n.raft.VerifyLeader().Error(); err != nil {
@@ -276,8 +276,8 @@ func (n *Node) confirmedIndex(ctx context.Context) (uint64, error) {
 	return index, err
 }
 
-// WaitApplied returns once this node has applied the proposal with that index: how a session sees what it wrote through
-// another node.
+// WaitApplied returns once this node has applied the entry at index. A session uses it to read what
+// it wrote through another node.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 	for {
 		changed := n.applier.progress.next()
@@ -297,8 +297,8 @@ func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// watchLeadership applies, at the start of each of this node's terms as leader, everything committed in the terms before;
-// and once, on a follower, everything committed when it started.
+// watchLeadership waits, at the start of each term as leader, until all entries of earlier terms
+// are applied. On a follower it waits once for the entries that were committed at start-up.
 func (n *Node) watchLeadership() {
 	var wait backoff
 	retry := time.NewTimer(0)
@@ -332,7 +332,7 @@ func (n *Node) watchLeadership() {
 	}
 }
 
-// follow applies what was committed when it was called, and says whether it could.
+// follow waits until everything committed so far is applied, and reports whether it succeeded.
 func (n *Node) follow() bool {
 	ctx, cancel := context.WithTimeout(n.stop, followTimeout)
 	defer cancel()
@@ -349,18 +349,18 @@ func (n *Node) follow() bool {
 	return true
 }
 
-// Fault returns what this node cannot do at the moment, or nil.
+// Fault returns the current fault of this node, or nil.
 func (n *Node) Fault() error { return n.faults.get() }
 
-// Ready returns nil when a leader is known, there is no fault and everything committed when this node started has been
-// applied; otherwise what is missing.
+// Ready returns nil if a leader is known, the node has no fault, and it has applied everything that
+// was committed when it started. Otherwise it returns the reason.
 func (n *Node) Ready() error {
 	const op = "ready"
 	if err := n.accepting(op); err != nil {
 		return err
 	}
 	if _, leader := n.raft.LeaderWithID(); leader == "" {
-		if n.removed.Load() {
+		if n.members.removed.Load() {
 			return &Error{Op: op, Kind: ErrRemoved, Hint: hintRemoved}
 		}
 		return &Error{Op: op, Kind: ErrNoQuorum}
@@ -374,21 +374,23 @@ func (n *Node) Ready() error {
 	return nil
 }
 
-// Status is a node's view of itself and the cluster, for people and metrics; its fields are not of one instant.
+// Status is a node's view of itself and the cluster, for display and metrics. Its fields are not
+// read atomically.
 type Status struct {
 	ID         string
 	Role       string // "leader", "follower", "candidate" or "shutdown"
 	Leader     string // the leader's node ID, empty if none is known
 	Term       uint64
 	Commit     uint64 // the newest index known to be on a majority
-	Applied    uint64 // the newest proposal applied here; some indexes hold none, so it can stay below Commit
+	Applied    uint64 // the newest proposal applied here; may stay below Commit, which counts Raft's own entries
 	FirstIndex uint64 // the oldest entry in the log
 	LastIndex  uint64 // the newest entry in the log
 	Snapshot   uint64 // the state is durable up to this index
-	LogBytes   int64  // bytes of entries in the log, about
+	LogBytes   int64  // approximate size of the log
 	FreeBytes  uint64 // free space of the log's disk
 	Fault      error  // see Node.Fault
-	// Heard is how long ago the leader was heard: 0 on the leader, negative if none was.
+	// Heard is the time since the last contact with the leader: 0 on the leader, negative if there
+	// was none.
 	Heard time.Duration
 }
 
@@ -397,16 +399,16 @@ func (n *Node) Status() Status {
 	_, leader := n.raft.LeaderWithID()
 	first, _ := n.log.FirstIndex()
 	free, _ := n.log.reserve.available(time.Now())
-	heard := time.Duration(0)
+	latest := time.Duration(0)
 	if last := n.raft.LastContact(); n.raft.State() != hraft.Leader {
-		if heard = -1; !last.IsZero() {
-			heard = time.Since(last)
+		if latest = -1; !last.IsZero() {
+			latest = time.Since(last)
 		}
 	}
 	return Status{
 		ID: n.cfg.NodeID, Role: roleName(n.raft.State()), Leader: string(leader), Term: n.raft.CurrentTerm(),
 		Commit: n.raft.CommitIndex(), Applied: n.applier.applied.Load(), FirstIndex: first, LastIndex: n.log.last.Load(),
-		Snapshot: n.log.markers.last().Index, LogBytes: n.log.newest(^uint64(0)), FreeBytes: free, Fault: n.faults.get(), Heard: heard,
+		Snapshot: n.log.markers.last().Index, LogBytes: n.log.newest(^uint64(0)), FreeBytes: free, Fault: n.faults.get(), Heard: latest,
 	}
 }
 
@@ -422,8 +424,8 @@ func roleName(state hraft.RaftState) string {
 	return "shutdown"
 }
 
-// Close stops the node: it refuses new work, waits for what is under way, at most 5 s and not at all for what a fault
-// holds up, and closes the files. The state machine is not called after it returns.
+// Close stops the node. It refuses new work, waits up to 5 s for pending operations unless a fault
+// blocks them, and closes the files. The state machine is not called after Close returns.
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() { n.closeErr = n.close() })
 	return n.closeErr
@@ -436,13 +438,13 @@ func (n *Node) close() error {
 		close(n.idle)
 	}
 	n.inflightMu.Unlock()
-	n.cancel() // ends every wait for a fault to pass
+	n.cancel() // ends all retries
 	drain := time.NewTimer(drainTimeout)
 	defer drain.Stop()
 	select {
 	case <-n.idle:
 	case <-drain.C:
-		n.cfg.Logger.Warn("closing with proposals under way")
+		n.cfg.Logger.Warn("closing with pending proposals")
 	}
 	err := n.shutdown()
 	return errors.Join(err, n.log.close(), n.lock.Close())

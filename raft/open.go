@@ -12,16 +12,17 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// Bootstrap writes the first configuration of a new cluster into an empty folder: this node alone. It is done once in the
-// life of a cluster; other nodes join. ErrBootstrapped if the folder has a log already. If the process ends in the middle,
-// Bootstrap can be called again.
+// Bootstrap creates a new cluster, with this node as its only member, in an empty directory. Other
+// nodes then join. It returns ErrBootstrapped if the directory already has a log, and can be
+// repeated after a crash.
 func Bootstrap(cfg Config) error { return bootstrap(cfg, writeFirst) }
 
-// foreignGap is how far a log goes on behind a state that others have taken further.
+// foreignGap is the range of indexes that is skipped when a state continues in a new log.
 const foreignGap = 1 << 32
 
-// BootstrapWith is Bootstrap for a state that comes from another cluster, which ends with the entry applied. The log goes on far behind
-// that: whatever took its name from the index of an entry there is never confused with something here.
+// BootstrapWith is like Bootstrap for a state from another cluster whose last entry is applied. The
+// new log starts at a much higher index, so that IDs derived from indexes in the two clusters never
+// collide.
 func BootstrapWith(cfg Config, applied uint64) error {
 	return bootstrap(cfg, func(cfg Config, log *logStore) error {
 		if log.last.Load() > 0 || log.markers.last().Index > 0 {
@@ -36,14 +37,14 @@ func BootstrapWith(cfg Config, applied uint64) error {
 
 func bootstrap(cfg Config, write func(Config, *logStore) error) error {
 	return offline("bootstrap", cfg, func(cfg Config, log *logStore) error {
-		if err := syncDir(filepath.Dir(cfg.Dir)); err != nil { // or a power cut takes the whole folder
+		if err := syncDir(filepath.Dir(cfg.Dir)); err != nil { // or a power cut could lose the directory
 			return err
 		}
 		return write(cfg, log)
 	})
 }
 
-// offline calls do with the log of a node that does not run.
+// offline calls do with the log of a stopped node.
 func offline(op string, cfg Config, do func(Config, *logStore) error) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -69,8 +70,8 @@ func offline(op string, cfg Config, do func(Config, *logStore) error) error {
 	return &Error{Op: op, Kind: kindOf(err), Cause: err}
 }
 
-// writeFirst writes what raft.BootstrapCluster does, in an order that can be repeated: term first, then entry 1. The
-// library's own refuses to go on after a crash between the two.
+// writeFirst writes the term and then entry 1, like raft.BootstrapCluster. Unlike that function, it
+// can be repeated after a crash between the two.
 func writeFirst(cfg Config, log *logStore) error {
 	if log.last.Load() > 0 || log.markers.last().Index > 0 {
 		return &Error{Op: "bootstrap", Kind: ErrBootstrapped, Hint: cfg.Dir + " has a log"}
@@ -100,11 +101,12 @@ func openStores(cfg Config, sm StateMachine, f *faults, stop context.Context) (*
 	return openLog(cfg, m, f, stop)
 }
 
-// Open starts the node whose log is in cfg.Dir with the state sm. It returns as soon as the log is readable; the node is
-// useful once Ready returns nil. sm must be used by nobody else for writing until Close has returned.
+// Open starts the node whose log is in cfg.Dir, with the state machine sm. It returns as soon as
+// the log is readable; use Ready to learn when the node can serve. Nothing else may write to sm
+// until Close has returned.
 //
-// State and log are checked against each other first: ErrMismatch if entries that the state lacks are gone from the log, or
-// if the state holds entries that the log never had.
+// Open returns ErrMismatch if the state lacks entries that are no longer in the log, or has entries
+// that the log never had.
 func Open(cfg Config, sm StateMachine) (*Node, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -136,8 +138,8 @@ func open(cfg Config, sm StateMachine, lock *os.File) (*Node, error) {
 		return nil, err
 	}
 	n.applier.replacing = &n.log.markers.replacing
-	n.log.leads = func() bool { return !n.log.running.Load() || n.leads() }
-	if n.expelled, err = readExpelled(cfg.Dir); err == nil {
+	n.log.isLeader = func() bool { return !n.log.running.Load() || n.isLeader() }
+	if n.members.expelled, err = readExpelled(cfg.Dir); err == nil {
 		err = n.log.markers.resolve(n.stop)
 	}
 	if err == nil {
@@ -154,12 +156,12 @@ func open(cfg Config, sm StateMachine, lock *os.File) (*Node, error) {
 	return n, nil
 }
 
-// reconcile decides from which entry the log is replayed, given what the state has.
+// reconcile checks the state against the log, and decides at which entry the replay starts.
 func (n *Node) reconcile(applied uint64) error {
 	mark, last := n.log.markers.last(), n.log.last.Load()
 	switch {
 	case damaged(n.applier.machine) != nil && n.cfg.Listener != nil && max(last, mark.Index) > 0:
-		return n.log.dropStale() // nothing is applied before the state has been mended
+		return n.log.dropStale() // nothing is applied until the state is repaired
 	case last == 0 && mark.Index == 0 && n.cfg.Joining && n.cfg.Listener != nil && applied == 0:
 		return nil
 	case last == 0 && mark.Index == 0:
@@ -168,7 +170,7 @@ func (n *Node) reconcile(applied uint64) error {
 		return &Error{Op: "open", Kind: ErrMismatch, Hint: "restore the log that belongs to this state",
 			Cause: fmt.Errorf("the state has entry %d, the log ends at %d", applied, max(last, mark.Index, mark.State))}
 	case applied >= mark.State:
-		return n.log.dropStale() // replays from the marker; what the state has of that is skipped
+		return n.log.dropStale() // replay from the marker; the state skips entries that it has
 	}
 	first, err := n.log.FirstIndex()
 	if err != nil {
@@ -187,12 +189,12 @@ func (n *Node) reconcile(applied uint64) error {
 		return &Error{Op: "open", Kind: ErrMismatch, Hint: "restore the state that belongs to this log",
 			Cause: fmt.Errorf("the state ends at entry %d, was durable up to %d, and the log starts at %d", applied, mark.State, first)}
 	}
-	n.cfg.Logger.Warn("the state is older than it was; replaying the log into it", "from", applied, "marker", mark.Index)
+	n.cfg.Logger.Warn("the state is older than the last snapshot; replaying the log", "from", applied, "marker", mark.Index)
 	n.log.markers.floor, n.log.markers.floorTerm = applied, entry.Term
 	return nil
 }
 
-// startRaft starts the library. It panics if it cannot read its log, which here is an error like any other.
+// startRaft starts the library, and turns its panic on an unreadable log into an error.
 func (n *Node) startRaft(transport hraft.Transport) (r *hraft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -226,15 +228,15 @@ func (n *Node) start() error {
 	return nil
 }
 
-// startMember is start for a node that others can reach.
+// startMember starts a node that has a cluster listener.
 func (n *Node) startMember() error {
 	n.port = newPort(n.cfg, n.members.refuses, n.failover.lost)
 	n.transport = newTransport(n.port, func(id hraft.ServerID) bool {
 		_, known := n.member(string(id))
-		return known && n.leads()
-	}, n.states.fit, n.states.prepare, n.silent)
+		return known && n.isLeader()
+	}, n.states.checkCompatible, n.states.prepare, n.checkLeading)
 	n.log.markers.stalled = func() {
-		n.cfg.Logger.Warn("the state that was arriving has stalled; its connection is cut")
+		n.cfg.Logger.Warn("the incoming snapshot has stalled; closing its connection")
 		n.port.dropRaft(func(inbound bool, _ string) bool { return inbound })
 	}
 	r, err := n.startRaft(n.transport)
@@ -244,9 +246,10 @@ func (n *Node) startMember() error {
 	n.rpc = newRPC(n.port, http.HandlerFunc(n.peers.serveHTTP), n.addressOf)
 	n.started(r)
 	n.background.Go(n.rpc.serve)
-	n.background.Go(n.caretaker.tend)
-	n.background.Go(n.failover.succeed)
-	n.background.Go(n.caretaker.keepSeeking)
+	loop := &membershipLoop{node: n}
+	n.background.Go(loop.run)
+	n.background.Go(n.failover.run)
+	n.background.Go(loop.discoverLoop)
 	if n.onlyVoter() {
 		n.background.Go(n.transport.electNow)
 	}
@@ -262,7 +265,7 @@ func (n *Node) started(r *hraft.Raft) {
 	n.background.Go(n.watchDisk)
 }
 
-// shutdown ends what start began.
+// shutdown stops the library and the goroutines that start created.
 func (n *Node) shutdown() error {
 	if n.port == nil {
 		err := n.raft.Shutdown().Error()
@@ -270,10 +273,10 @@ func (n *Node) shutdown() error {
 		return err
 	}
 	n.rpc.close()
-	// A state that is being received would hold the library up.
+	// An incoming snapshot would block the library's shutdown.
 	n.port.dropRaft(func(bool, string) bool { return true })
 	ended := n.raft.Shutdown()
-	n.transport.cancel() // so would what it sends
+	n.transport.cancel() // outgoing RPCs would block it too
 	err := errors.Join(ended.Error(), n.transport.Close(), n.port.close())
 	n.background.Wait()
 	return err
@@ -300,11 +303,10 @@ func (n *Node) addressOf(id string) (string, bool) {
 	return "", false
 }
 
-// starterTimeout, ten times, bounds how long Close can wait for electNow.
+// starterTimeout limits electNow. The library multiplies it by ten, and Close may wait that long.
 const starterTimeout = 20 * time.Millisecond
 
-// electNow makes a node that is alone stand for election at once: nobody else could be leading, so there is nothing to wait
-// for.
+// electNow starts an election at once on a single node, which has no other leader to wait for.
 func (n *Node) electNow(self hraft.ServerAddress, transport *hraft.InmemTransport) {
 	_, starter := hraft.NewInmemTransportWithTimeout("", starterTimeout)
 	starter.Connect(self, transport)

@@ -7,52 +7,53 @@ import (
 	"time"
 )
 
-// A slow link is filled by whatever is sent over it, and what comes behind waits in the queues on its way: heartbeats too, which
-// are then too late to keep the leader. So everything else is written in small pieces, each when those before have nearly arrived.
+// Bulk data fills the queues of a slow link, and heartbeats behind it arrive too late to keep the
+// leader. So bulk data is written in small pieces, each when the previous ones have nearly arrived.
 const (
-	// leastPackets may always be on their way: a single one is acknowledged only after a pause.
-	leastPackets = 2
-	// unprovenRate, in bytes a second, is what a link is taken to carry that has not been kept busy for provenFor. A quicker one
-	// doubles that with each look.
-	unprovenRate = 64 << 10
-	provenFor    = time.Second
-	// lookAgain is how long what a look at the link has allowed holds good.
-	lookAgain = 5 * time.Millisecond
-	// pauseLeast is the time to the second look while there is no room; it doubles up to pauseMost.
-	pauseLeast, pauseMost = 100 * time.Microsecond, 5 * time.Millisecond
+	// minPackets may always be in flight, because TCP delays the acknowledgement of a single one.
+	minPackets = 2
+	// initialRate, in bytes per second, is assumed for a link that has not been measured for
+	// rateLifetime. On a faster link the estimate doubles with each sample.
+	initialRate  = 64 << 10
+	rateLifetime = time.Second
+	// grantLifetime is how long a write allowance stays valid.
+	grantLifetime = 5 * time.Millisecond
+	// The delay between checks of a full window starts at minPause and doubles up to maxPause.
+	minPause, maxPause = 100 * time.Microsecond, 5 * time.Millisecond
 )
 
-// link is what the system knows of a connection's way.
+// link holds the kernel's statistics of a TCP connection.
 type link struct {
-	underWay  int64         // bytes that the other end has not acknowledged
-	packet    int64         // bytes of a full one
-	roundTrip time.Duration // the shortest one lately
+	inFlight  int64         // bytes not yet acknowledged
+	packet    int64         // maximum segment size
+	roundTrip time.Duration // the shortest recent round trip
 }
 
-// pace writes to a connection no faster than its link carries. It serves one Write at a time.
+// pace limits writes to the rate of a connection's link. It supports one Write at a time.
 type pace struct {
 	conn  net.Conn
-	ahead time.Duration // how long what is written may keep a heartbeat waiting
+	ahead time.Duration // the longest delay that these writes may cause for a heartbeat
 
 	written int64
-	granted int64 // bytes that may be written without another look
-	looked  time.Time
+	granted int64 // bytes that may be written without checking the link again
+	checked time.Time
 
-	rate   float64   // bytes a second that arrived while more waited to be written
-	proven time.Time // when that was measured
-	from   int64     // what had arrived at since
-	since  time.Time
+	rate     float64   // bytes per second, measured while the link was busy
+	measured time.Time // when rate was measured
+	from     int64     // bytes acknowledged at the time since
+	since    time.Time
 
-	// patience is what the last deadline left; it begins anew with each byte that arrives: slow is not dead.
-	patience atomic.Int64
+	// idleTimeout is the duration of the last deadline. It restarts whenever bytes are
+	// acknowledged, so that a slow link does not time out.
+	idleTimeout atomic.Int64
 }
 
 func (p *pace) write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
-		var room int64
-		if room, err = p.room(int64(len(b) - n)); err == nil {
+		var allowance int64
+		if allowance, err = p.allowance(int64(len(b) - n)); err == nil {
 			var wrote int
-			wrote, err = p.conn.Write(b[n : n+int(room)])
+			wrote, err = p.conn.Write(b[n : n+int(allowance)])
 			n += wrote
 			p.written += int64(wrote)
 		}
@@ -60,74 +61,75 @@ func (p *pace) write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// room waits until some of want bytes may be written, and returns how many.
-func (p *pace) room(want int64) (int64, error) {
+// allowance waits until some of want bytes may be written, and returns how many.
+func (p *pace) allowance(want int64) (int64, error) {
 	now := time.Now()
-	if p.granted >= want && now.Sub(p.looked) < lookAgain {
+	if p.granted >= want && now.Sub(p.checked) < grantLifetime {
 		p.granted -= want
 		return want, nil
 	}
 	moved, last := now, int64(0)
-	for pause := pauseLeast; ; pause = min(2*pause, pauseMost) {
-		l, known := look(p.conn)
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		l, known := linkInfo(p.conn)
 		if !known {
 			return want, nil
 		}
 		now = time.Now()
-		arrived := p.written - l.underWay
-		p.measure(now, arrived, l, pause > pauseLeast)
-		if arrived > last {
-			last, moved = arrived, now
+		acked := p.written - l.inFlight
+		p.measure(now, acked, l, pause > minPause)
+		if acked > last {
+			last, moved = acked, now
 			p.extend(now)
 		}
-		room := p.window(l) - l.underWay
-		if room >= min(want, l.packet) {
-			given := min(room, want)
-			p.granted, p.looked = room-given, now
+		allowance := p.window(l) - l.inFlight
+		if allowance >= min(want, l.packet) {
+			given := min(allowance, want)
+			p.granted, p.checked = allowance-given, now
 			return given, nil
 		}
-		if patience := time.Duration(p.patience.Load()); patience > 0 && now.Sub(moved) > patience {
+		if idleTimeout := time.Duration(p.idleTimeout.Load()); idleTimeout > 0 && now.Sub(moved) > idleTimeout {
 			return 0, os.ErrDeadlineExceeded
 		}
 		time.Sleep(pause)
 	}
 }
 
-// window is how much may be under way: what arrives in a round trip, and a little more, which shows whether the link carries it.
+// window returns the limit of bytes in flight: one round trip's worth, and a little more to probe
+// for a higher rate.
 func (p *pace) window(l link) int64 {
-	return max(leastPackets*l.packet, int64(p.rate*(min(l.roundTrip, 4*p.ahead)+p.ahead).Seconds()))
+	return max(minPackets*l.packet, int64(p.rate*(min(l.roundTrip, 4*p.ahead)+p.ahead).Seconds()))
 }
 
-// measure learns the rate of the link from what has arrived. The bytes of a sample count as if they had
-// taken all of its time: a traffic shaper lets a burst pass at once, which says nothing about what it does with the rest.
-func (p *pace) measure(now time.Time, arrived int64, l link, waited bool) {
-	if now.Sub(p.proven) > provenFor && (p.rate == 0 || p.rate > unprovenRate) {
-		p.rate = unprovenRate
+// measure updates the rate from the acknowledged bytes. It divides by the whole sample period,
+// because a traffic shaper passes a first burst much faster than the rest.
+func (p *pace) measure(now time.Time, acked int64, l link, waited bool) {
+	if now.Sub(p.measured) > rateLifetime && (p.rate == 0 || p.rate > initialRate) {
+		p.rate = initialRate
 	}
 	took, sample := now.Sub(p.since), max(p.ahead, l.roundTrip)
-	rate := float64(arrived-p.from) / max(took, sample).Seconds()
+	rate := float64(acked-p.from) / max(took, sample).Seconds()
 	switch {
-	case !waited && now.Sub(p.looked) > lookAgain:
-		p.from, p.since = arrived, now
-	case waited && arrived > p.from && took >= sample:
-		p.rate, p.proven = rate, now
-		p.from, p.since = arrived, now
+	case !waited && now.Sub(p.checked) > grantLifetime:
+		p.from, p.since = acked, now
+	case waited && acked > p.from && took >= sample:
+		p.rate, p.measured = rate, now
+		p.from, p.since = acked, now
 	case rate > p.rate:
-		p.rate, p.proven = rate, now
+		p.rate, p.measured = rate, now
 	}
 }
 
-// extend begins the time anew that the last deadline left.
+// extend restarts the idle timeout.
 func (p *pace) extend(now time.Time) {
-	if patience := time.Duration(p.patience.Load()); patience > 0 {
-		_ = p.conn.SetDeadline(now.Add(patience)) // Write says if it is closed
+	if idleTimeout := time.Duration(p.idleTimeout.Load()); idleTimeout > 0 {
+		_ = p.conn.SetDeadline(now.Add(idleTimeout)) // Write reports a closed connection
 	}
 }
 
-func (p *pace) setPatience(t time.Time) {
+func (p *pace) setIdleTimeout(t time.Time) {
 	left := time.Duration(0)
 	if !t.IsZero() {
 		left = time.Until(t)
 	}
-	p.patience.Store(int64(left))
+	p.idleTimeout.Store(int64(left))
 }

@@ -13,16 +13,16 @@ type shapedLink struct {
 
 // fill has a pace write to the link for some time, as fast as it may. It returns the bytes that arrived, and the longest time
 // that a heartbeat would have waited in the queue.
-func (s shapedLink) fill(lasting time.Duration) (arrived int64, wait time.Duration) {
+func (s shapedLink) fill(tenure time.Duration) (awaitIndex int64, wait time.Duration) {
 	const step = 500 * time.Microsecond
 	p := &pace{ahead: DefaultHeartbeat / aheadOfHeartbeat}
 	begun, tokens := time.Now(), s.burst
 	passed := make([]int64, 1+s.roundTrip/step) // after each step; acknowledged a round trip later
-	for i := range int(lasting / step) {
-		arrived = passed[i]
-		l := link{underWay: p.written - arrived, packet: 1448, roundTrip: s.roundTrip}
-		p.measure(begun.Add(time.Duration(i)*step), arrived, l, i > 0)
-		p.written += max(0, p.window(l)-l.underWay)
+	for i := range int(tenure / step) {
+		awaitIndex = passed[i]
+		l := link{inFlight: p.written - awaitIndex, packet: 1448, roundTrip: s.roundTrip}
+		p.measure(begun.Add(time.Duration(i)*step), awaitIndex, l, i > 0)
+		p.written += max(0, p.window(l)-l.inFlight)
 
 		before := passed[len(passed)-1]
 		tokens = min(s.burst, tokens) + s.rate*step.Seconds()
@@ -31,7 +31,7 @@ func (s shapedLink) fill(lasting time.Duration) (arrived int64, wait time.Durati
 		passed = append(passed, through)
 		wait = max(wait, time.Duration(float64(p.written-through)/s.rate*float64(time.Second)))
 	}
-	return arrived, wait
+	return awaitIndex, wait
 }
 
 func TestPaceFillsALinkAndNotItsQueue(t *testing.T) {
@@ -43,12 +43,12 @@ func TestPaceFillsALinkAndNotItsQueue(t *testing.T) {
 		"near":            {rate: 100 * mbit, burst: 128 << 10, roundTrip: 5 * time.Millisecond},
 		"far":             {rate: 20 * mbit, burst: 16 << 10, roundTrip: 30 * time.Millisecond},
 	} {
-		const lasting = 3 * time.Second
-		arrived, wait := s.fill(lasting)
+		const tenure = 3 * time.Second
+		awaitIndex, wait := s.fill(tenure)
 		if wait > DefaultLease/2 {
 			t.Errorf("%s: a heartbeat waits %v", name, wait)
 		}
-		if used := float64(arrived) / s.rate / lasting.Seconds(); used < 0.85 {
+		if used := float64(awaitIndex) / s.rate / tenure.Seconds(); used < 0.85 {
 			t.Errorf("%s: %.2f of the link is used", name, used)
 		}
 	}

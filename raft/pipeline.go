@@ -7,27 +7,28 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// pipeline bounds what it sends, and ends with the first refusal: the library takes no answer after that one, and would wait for
-// ever in AppendEntries for room that only a taken answer makes. Its Shutdown would wait for that.
+// pipeline limits the size of pipelined appends, and closes itself at the first rejection. The
+// library stops consuming responses after a rejection, so its AppendEntries, and then its Shutdown,
+// would block for ever on a full pipeline.
 type pipeline struct {
 	hraft.AppendPipeline
-	silent  func(term uint64) error // see transport
-	answers chan hraft.AppendFuture
-	stop    context.Context // done when it is closed, or the transport
-	cancel  context.CancelFunc
+	checkLeading func(term uint64) error // see transport
+	answers      chan hraft.AppendFuture
+	stop         context.Context // done when the pipeline or the transport is closed
+	cancel       context.CancelFunc
 
-	commit uint64    // the index that the follower was told last
+	commit uint64    // the commit index last sent to the follower
 	told   time.Time // when that changed
 }
 
-func newPipeline(stop context.Context, inner hraft.AppendPipeline, silent func(uint64) error) *pipeline {
-	p := &pipeline{AppendPipeline: inner, silent: silent, answers: make(chan hraft.AppendFuture)}
+func newPipeline(stop context.Context, inner hraft.AppendPipeline, checkLeading func(uint64) error) *pipeline {
+	p := &pipeline{AppendPipeline: inner, checkLeading: checkLeading, answers: make(chan hraft.AppendFuture)}
 	p.stop, p.cancel = context.WithCancel(stop)
 	go p.relay()
 	return p
 }
 
-// relay hands answers on until one is a refusal.
+// relay passes responses on until one is a rejection.
 func (p *pipeline) relay() {
 	defer p.AppendPipeline.Close()
 	for {
@@ -58,15 +59,16 @@ func (p *pipeline) Close() error {
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.AppendEntriesResponse) (hraft.AppendFuture, error) {
-	if err := p.silent(args.Term); err != nil {
+	if err := p.checkLeading(args.Term); err != nil {
 		return nil, err
 	}
 	args.Entries, args.LeaderCommitIndex = bounded(args.Entries), p.paced(args.LeaderCommitIndex)
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-// paced raises the commit index once in a commitTimeout, so that a follower applies many entries
-// in one transaction. It stores them at once all the same, and who waits there learns by itself.
+// paced advances the commit index at most once per commitTimeout, so that a follower applies many
+// entries in one transaction. The follower still stores them at once, and learns of commits that it
+// waits for from the response to its forwarded request.
 func (p *pipeline) paced(commit uint64) uint64 {
 	if commit > p.commit && time.Since(p.told) >= commitTimeout {
 		p.commit, p.told = commit, time.Now()

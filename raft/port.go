@@ -11,27 +11,31 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// Limits of the port. They hold for whoever reaches it, with or without a certificate.
+// Limits of the cluster port. They apply with or without a certificate.
 const (
-	// handshakeTimeout bounds a TLS handshake, either way.
+	// handshakeTimeout limits incoming and outgoing TLS handshakes.
 	handshakeTimeout = 5 * time.Second
-	// maxHandshakes and maxHandshakesEach, of one address, bound the handshakes under way; further connections are closed.
+	// maxHandshakes limits concurrent handshakes, and maxHandshakesEach those from one address.
+	// Further connections are closed.
 	maxHandshakes     = 512
 	maxHandshakesEach = 64
-	// maxStrangers bounds the connections without a certificate.
-	maxStrangers = 64
-	// raftDialTimeout bounds connecting for Raft's stream: while packets are dropped, one attempt must not outlive that for long.
+	// maxAnonymous limits the connections without a certificate.
+	maxAnonymous = 64
+	// raftDialTimeout limits a connection attempt for Raft's stream, so that it ends soon after a
+	// period of packet loss.
 	raftDialTimeout = time.Second
 	acceptPause     = 50 * time.Millisecond // after a failed accept, such as too many open files
-	// aheadOfHeartbeat is the part of the heartbeat's time-out that other data of one connection may keep it waiting.
+	// Other data on a connection may delay a heartbeat by the heartbeat timeout divided by
+	// aheadOfHeartbeat.
 	aheadOfHeartbeat = 8
 )
 
-// keepAlive finds out within some 12 s that the machine at the other end is gone.
+// keepAlive detects a dead peer within about 12 s.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 4 * time.Second, Interval: 2 * time.Second, Count: 4}
 
-// port is this node's end of the network: it accepts, does the handshake, and hands each connection to Raft's stream or to
-// the RPC; and it makes the connections to others. It is the Raft library's StreamLayer.
+// port is the node's cluster port. It accepts connections, performs the handshake, and passes each
+// to the Raft library or the RPC server. It also dials other nodes. It implements the library's
+// StreamLayer.
 type port struct {
 	cfg    Config
 	stop   context.Context
@@ -42,13 +46,13 @@ type port struct {
 	lost   func(id string) // called when a Raft stream from a node has ended
 	active sync.WaitGroup
 
-	mu         sync.Mutex
-	handshakes map[string]int // under way, by the other end's host
-	pending    int            // the sum of handshakes
-	strangers  int
-	conns      map[*trackedConn]struct{}
+	mu             sync.Mutex
+	handshakes     map[string]int // in progress, by remote host
+	pending        int            // the sum of handshakes
+	anonymousConns int
+	conns          map[*trackedConn]struct{}
 
-	whereabouts whereabouts
+	addressBook addressBook
 }
 
 var _ hraft.StreamLayer = (*port)(nil)
@@ -56,7 +60,7 @@ var _ hraft.StreamLayer = (*port)(nil)
 func newPort(cfg Config, refuse func(id string) bool, lost func(id string)) *port {
 	p := &port{cfg: cfg, raft: make(chan net.Conn), rpc: make(chan net.Conn), refuse: refuse, lost: lost,
 		handshakes: map[string]int{}, conns: map[*trackedConn]struct{}{},
-		whereabouts: whereabouts{found: map[string]finding{}, told: map[string]string{}}}
+		addressBook: addressBook{found: map[string]addressOverride{}, told: map[string]string{}}}
 	p.stop, p.cancel = context.WithCancel(context.Background())
 	p.active.Go(p.accept)
 	return p
@@ -100,7 +104,7 @@ func (p *port) accept() {
 	}
 }
 
-// enter counts a handshake, or says that there are too many.
+// enter counts a handshake, or returns false if there are too many.
 func (p *port) enter(host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -168,7 +172,8 @@ func (p *port) handshake(conn net.Conn) (*trackedConn, error) {
 	return tracked, nil
 }
 
-// admit decides who may go on after the handshake. A node that was removed gets as far as a stranger, to be told so.
+// admit reports whether a connection may proceed after the handshake. A removed node is treated as
+// anonymous, so that it can be told of its removal.
 func (p *port) admit(c *trackedConn) bool {
 	if c.peer != "" && !p.refuse(c.peer) {
 		return true
@@ -178,30 +183,31 @@ func (p *port) admit(c *trackedConn) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.strangers >= maxStrangers {
+	if p.anonymousConns >= maxAnonymous {
 		return false
 	}
-	p.strangers++
-	c.stranger = true
+	p.anonymousConns++
+	c.anonymous = true
 	return true
 }
 
-// dropRaft closes the Raft streams that which picks by direction and the node at the other end.
+// dropRaft closes the Raft streams for which the function returns true.
 func (p *port) dropRaft(which func(inbound bool, peer string) bool) {
 	p.drop(func(c *trackedConn) bool { return c.protocol == protocolRaft && which(c.inbound, c.peer) })
 }
 
-// dial connects to the node named id, which the configuration has at address; an empty id is any node.
+// dial connects to the node id, whose configured address may be overridden by discovery. An empty
+// id accepts any node.
 func (p *port) dial(ctx context.Context, id, address, protocol string, lane lane) (*trackedConn, error) {
-	at := p.whereabouts.of(id, address)
+	at := p.addressBook.resolve(id, address)
 	conn, err := p.connect(ctx, id, at, protocol, lane)
 	if err != nil && at != address {
-		p.whereabouts.note(id, finding{}) // it may be back
+		p.addressBook.note(id, addressOverride{}) // try the configured address next time
 	}
 	return conn, err
 }
 
-// connect is dial to exactly that address.
+// connect is like dial, but uses exactly the given address.
 func (p *port) connect(ctx context.Context, id, address, protocol string, lane lane) (*trackedConn, error) {
 	config, err := p.cfg.clientTLS(id, protocol)
 	if err != nil {
@@ -231,7 +237,7 @@ func (p *port) connect(ctx context.Context, id, address, protocol string, lane l
 func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 	tracked := &trackedConn{Conn: conn, port: p, lane: lane}
 	if lane != laneQuick {
-		boundUnsent(conn)
+		limitUnsent(conn)
 		tracked.pace = &pace{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat}
 	}
 	p.mu.Lock()
@@ -240,20 +246,20 @@ func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 	return tracked
 }
 
-// peers returns the nodes at the other ends, without those that are let in as strangers.
+// peers returns the IDs of the connected nodes, without those admitted as anonymous.
 func (p *port) peers() map[string]bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ids := map[string]bool{}
 	for c := range p.conns {
-		if c.peer != "" && !c.stranger {
+		if c.peer != "" && !c.anonymous {
 			ids[c.peer] = true
 		}
 	}
 	return ids
 }
 
-// drop closes the connections that which picks.
+// drop closes the connections for which the function returns true.
 func (p *port) drop(which func(*trackedConn) bool) {
 	var picked []*trackedConn
 	p.mu.Lock()
@@ -278,7 +284,7 @@ func (p *port) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial implements raft.StreamLayer; target is one of joinTarget's.
+// Dial implements raft.StreamLayer. target comes from joinTarget.
 func (p *port) Dial(target hraft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	return p.dialRaft(target, timeout, laneOther)
 }
@@ -297,7 +303,7 @@ func (p *port) dialRaft(target hraft.ServerAddress, timeout time.Duration, lane 
 // Close implements net.Listener for the Raft library; the node closes the port itself.
 func (p *port) Close() error { return nil }
 
-// Addr implements net.Listener: it is what the other nodes call this one.
+// Addr implements net.Listener. It returns the advertised address.
 func (p *port) Addr() net.Addr { return advertised(p.cfg.Address) }
 
 // advertised is the address other nodes use.
@@ -306,27 +312,27 @@ type advertised string
 func (a advertised) Network() string { return "tcp" }
 func (a advertised) String() string  { return string(a) }
 
-// lane is what a connection was made for.
+// lane is the kind of traffic on a connection.
 type lane int
 
 const (
-	laneOther  lane = iota // states, the RPC, and whatever is accepted
-	laneQuick              // heartbeats and votes, which go ahead of all else
-	laneAppend             // entries, which are of no use after their term
+	laneOther  lane = iota // snapshots, RPCs and all accepted connections
+	laneQuick              // heartbeats and votes, which are not paced
+	laneAppend             // entries, which are useless once their term has ended
 )
 
 // trackedConn is a connection that the port can close. secure is the TLS connection on top of it.
 type trackedConn struct {
 	net.Conn
-	port     *port
-	secure   *tls.Conn
-	peer     string
-	protocol string
-	lane     lane
-	inbound  bool
-	stranger bool
-	pace     *pace // nil: it goes ahead of what has one
-	once     sync.Once
+	port      *port
+	secure    *tls.Conn
+	peer      string
+	protocol  string
+	lane      lane
+	inbound   bool
+	anonymous bool
+	pace      *pace // nil if writes are not paced
+	once      sync.Once
 }
 
 // Read implements net.Conn.
@@ -354,7 +360,7 @@ func (c *trackedConn) Write(p []byte) (int, error) {
 // SetDeadline implements net.Conn.
 func (c *trackedConn) SetDeadline(t time.Time) error {
 	if c.pace != nil {
-		c.pace.setPatience(t)
+		c.pace.setIdleTimeout(t)
 	}
 	return c.Conn.SetDeadline(t)
 }
@@ -362,7 +368,7 @@ func (c *trackedConn) SetDeadline(t time.Time) error {
 // SetWriteDeadline implements net.Conn.
 func (c *trackedConn) SetWriteDeadline(t time.Time) error {
 	if c.pace != nil {
-		c.pace.setPatience(t)
+		c.pace.setIdleTimeout(t)
 	}
 	return c.Conn.SetWriteDeadline(t)
 }
@@ -373,8 +379,8 @@ func (c *trackedConn) Close() error {
 		c.port.mu.Lock()
 		defer c.port.mu.Unlock()
 		delete(c.port.conns, c)
-		if c.stranger {
-			c.port.strangers--
+		if c.anonymous {
+			c.port.anonymousConns--
 		}
 	})
 	return c.Conn.Close()

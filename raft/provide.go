@@ -14,74 +14,75 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// stateTransfer sends the state to a node that is far behind or damaged, and receives it there.
+// stateTransfer sends snapshots to nodes that are far behind or damaged, and receives them.
 type stateTransfer struct {
-	*Node
-	mending atomic.Bool
-	// sender is who is about to send the state, for a node that knows no members yet.
+	node      *Node
+	repairing atomic.Bool
+	// sender is the node that is about to send a snapshot. A joining node has no configuration in
+	// which to look up its address.
 	sender atomic.Pointer[change]
 }
 
-// prepare has a follower that needs the state get what that does not contain, from this node, for as long as this one leads.
-// Nothing is held open meanwhile: neither a read transaction nor the log.
-func (n *stateTransfer) prepare(id hraft.ServerID) error {
-	if _, ok := n.applier.machine.(Provider); !ok {
+// prepare asks a follower to fetch the immutable parts of the state, and waits for that while this
+// node is the leader. It holds neither a read transaction nor the log meanwhile.
+func (st *stateTransfer) prepare(id hraft.ServerID) error {
+	if _, ok := st.node.applier.machine.(Provider); !ok {
 		return nil
 	}
-	ctx, cancel := context.WithCancel(n.stop)
+	ctx, cancel := context.WithCancel(st.node.stop)
 	defer cancel()
 	go func() {
 		for ctx.Err() == nil {
-			if n.transport.pause(refusedPause); !n.transport.leads(id) {
+			if st.node.transport.pause(refusedPause); !st.node.transport.isLeader(id) {
 				cancel()
 			}
 		}
 	}()
-	body, err := json.Marshal(change{n.cfg.NodeID, n.cfg.Address})
+	body, err := json.Marshal(change{st.node.cfg.NodeID, st.node.cfg.Address})
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	if _, err = n.rpc.call(ctx, nodeURL(string(id), pathPrepare), body, maxControlBody); err != nil {
-		return &Error{Op: "send state", Kind: ErrUnavailable, Cause: fmt.Errorf("%q prepares for it: %w", id, err)}
+	if _, err = st.node.rpc.call(ctx, nodeURL(string(id), pathPrepare), body, maxControlBody); err != nil {
+		return &Error{Op: "send state", Kind: ErrUnavailable, Cause: fmt.Errorf("node %q failed to prepare for the snapshot: %w", id, err)}
 	}
-	n.cfg.Logger.Debug("raft: a follower has got what the state does not contain", "node", id, "took", time.Since(began))
+	st.node.cfg.Logger.Debug("raft: follower is prepared for the snapshot", "node", id, "took", time.Since(began))
 	return nil
 }
 
-// servePrepare answers prepare: this node needs the state of who asks.
-func (n *stateTransfer) servePrepare(w http.ResponseWriter, r *http.Request) {
-	const op = "prepare for a state"
+// servePrepare fetches the immutable parts of the state from the calling node.
+func (st *stateTransfer) servePrepare(w http.ResponseWriter, r *http.Request) {
+	const op = "prepare for a snapshot"
 	var from change
 	raw, err := readBody(r.Body, r.ContentLength, maxControlBody)
 	if err == nil {
 		err = json.Unmarshal(raw, &from)
 	}
-	machine, ok := n.applier.machine.(Provider)
+	machine, ok := st.node.applier.machine.(Provider)
 	if err == nil && (!ok || from.ID != PeerID(r)) {
-		err = errors.New("nothing to prepare, or not by who asks")
+		err = errors.New("the state has no immutable parts, or the caller is not the sender")
 	}
 	if err == nil {
-		n.sender.Store(&from)
+		st.sender.Store(&from)
 		err = machine.Prepare(r.Context(), func(ctx context.Context, query string) (io.ReadCloser, error) {
-			return n.askProvider(ctx, from.ID, query)
+			return st.askProvider(ctx, from.ID, query)
 		})
 	}
 	if err != nil {
 		if r.Context().Err() == nil {
-			n.cfg.Logger.Warn("the state that this node needs cannot be prepared; it is tried again", "from", from.ID, "error", err)
+			st.node.cfg.Logger.Warn("preparing for a snapshot failed; retrying", "from", from.ID, "error", err)
 		}
 		encodeError(w, &Error{Op: op, Kind: ErrUnavailable, Cause: err})
 	}
 }
 
-// askProvider asks another node's machine. The caller closes the answer.
-func (n *stateTransfer) askProvider(ctx context.Context, id, query string) (io.ReadCloser, error) {
+// askProvider sends a query to another node's Provider. The caller closes the response.
+func (st *stateTransfer) askProvider(ctx context.Context, id, query string) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, nodeURL(id, pathProvide)+"?q="+url.QueryEscape(query), nil)
 	if err != nil {
 		return nil, err
 	}
-	response, err := n.rpc.client.Do(request)
+	response, err := st.node.rpc.client.Do(request)
 	if err != nil {
 		return nil, err
 	}
@@ -92,9 +93,9 @@ func (n *stateTransfer) askProvider(ctx context.Context, id, query string) (io.R
 	return response.Body, nil
 }
 
-// serveProvide answers askProvider.
-func (n *stateTransfer) serveProvide(w http.ResponseWriter, r *http.Request) {
-	machine, ok := n.applier.machine.(Provider)
+// serveProvide handles askProvider.
+func (st *stateTransfer) serveProvide(w http.ResponseWriter, r *http.Request) {
+	machine, ok := st.node.applier.machine.(Provider)
 	if !ok {
 		http.NotFound(w, r)
 		return
@@ -104,13 +105,13 @@ func (n *stateTransfer) serveProvide(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err == nil:
 	case counted.begun:
-		panic(http.ErrAbortHandler) // the other node sees that it is cut off
+		panic(http.ErrAbortHandler) // the client sees a truncated response
 	default:
 		encodeError(w, &Error{Op: "provide", Kind: ErrUnavailable, Cause: err})
 	}
 }
 
-// begunWriter knows whether something was written.
+// begunWriter records whether anything was written.
 type begunWriter struct {
 	w     io.Writer
 	begun bool

@@ -6,11 +6,12 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// maxRecentBytes bounds an entry that is kept. The library's LogCache counts only entries.
+// maxRecentBytes is the size of the largest cached entry. The library's LogCache limits only the
+// number of entries.
 const maxRecentBytes = 32 << 10
 
-// recent has the entries stored last, which are read again at once: by the leader for each
-// follower, and by a follower to apply them. A node without a cluster has none.
+// recent caches the newest entries, which are read again at once: by the leader for each follower,
+// and by a follower to apply them. It is nil on a single node.
 type recent []atomic.Pointer[hraft.Log]
 
 func newRecent(cfg Config) recent {

@@ -11,8 +11,9 @@ import (
 	"os"
 )
 
-// raft-wal's segment file: a header, then frames padded to 8 bytes. A frame starts with its type, three zero bytes and its
-// length; a commit frame has, for a length, the CRC-32C of everything since the commit frame before it.
+// A raft-wal segment has a header, followed by frames padded to 8 bytes. A frame starts with its
+// type, three zero bytes and its length. In place of the length, a commit frame has the CRC-32C of
+// everything since the previous commit frame.
 const (
 	segmentHeaderBytes = 32
 	frameHeaderBytes   = 8
@@ -24,16 +25,17 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// tailScan is what the newest segment holds for certain.
+// tailScan describes the valid part of the newest segment.
 type tailScan struct {
 	entries    int    // entries covered by a valid commit
 	begin      int64  // offset of the last valid batch
-	end        int64  // offset behind the last valid commit
+	end        int64  // offset after the last valid commit
 	indexStart uint64 // offset of the index block that seals the segment, or 0
 }
 
-// scanTail reads a segment from its start and checks every batch. A batch that does not check is the one that was being
-// written when the power went, and is left out; if a later batch does check, fsynced bytes have changed and it is ErrCorrupt.
+// scanTail verifies every batch of a segment. A final batch with a wrong checksum is a torn write
+// and is ignored. If a valid batch follows it, fsynced data has changed, and scanTail returns
+// ErrCorrupt.
 func scanTail(file *os.File) (tailScan, error) {
 	size, err := file.Seek(0, io.SeekEnd)
 	if err != nil {
@@ -46,7 +48,7 @@ func scanTail(file *os.File) (tailScan, error) {
 	return scan, nil
 }
 
-// scanFrames is scanTail for the bytes of a segment.
+// scanFrames implements scanTail on a reader.
 func scanFrames(in *bufio.Reader, size int64) (tailScan, error) {
 	s := frameScanner{crc: crc32.New(castagnoli), size: size, in: in}
 	if !s.take(segmentHeaderBytes) {
@@ -87,7 +89,7 @@ type frameScanner struct {
 	err    error
 }
 
-// take passes over n bytes and reports whether they were all there.
+// take skips n bytes, and reports whether there were that many.
 func (s *frameScanner) take(n int64) bool {
 	if n > s.size-s.offset {
 		return false
@@ -97,8 +99,8 @@ func (s *frameScanner) take(n int64) bool {
 	return s.err == nil
 }
 
-// frame passes over one frame and returns its type, and its length or checksum. It returns false at the end of what was
-// written: at zeros, at the end of the file, or at something that is not a frame.
+// frame skips one frame and returns its type, and its length or checksum. It returns false at
+// zeros, at the end of the file, or at an invalid frame.
 func (s *frameScanner) frame() (kind byte, value uint32, ok bool) {
 	header, err := s.in.Peek(frameHeaderBytes)
 	if err != nil {
@@ -119,16 +121,16 @@ func (s *frameScanner) frame() (kind byte, value uint32, ok bool) {
 
 func padded(n uint32) int64 { return (int64(n) + 7) &^ 7 }
 
-// settleTail makes a segment durable as it was scanned. The last valid batch may be one whose fsync failed: it is written anew.
-// Behind it there is nothing but zeros then: raft-wal would write the next batch over a torn one and later take what is left of
-// it, which may be bytes chosen by whoever sent a mail, for frames of its own. What is zero already is left alone, and the file
-// keeps its size: the log must be able to grow while the disk is full.
+// settleTail makes a segment durable as it was scanned. It rewrites the last valid batch, whose
+// fsync may have failed, and zeroes everything after it. raft-wal would otherwise overwrite part of
+// a torn batch and later parse the remainder, which may come from a hostile message, as frames. The
+// file keeps its size, so that the log can grow on a full disk.
 func settleTail(file *os.File, scan tailScan, failpoint func(string) error) error {
 	size, err := file.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
 	}
-	if err := writeAnew(file, scan.begin, scan.end); err != nil {
+	if err := rewriteRange(file, scan.begin, scan.end); err != nil {
 		return err
 	}
 	block, zeros := make([]byte, zeroBlock), make([]byte, zeroBlock)

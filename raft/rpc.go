@@ -23,19 +23,19 @@ const (
 	maxPublicBody    = 64 << 10
 	publicTimeout    = 10 * time.Second
 	maxControlBody   = 64 << 10 // a request or answer about membership
-	maxAnswer        = 64 << 20 // what applying a proposal answered
+	maxAnswer        = 64 << 20 // the result of a proposal
 	maxErrorAnswer   = 64 << 10 // an error, with its cause and hint
 	maxHeaderBytes   = 16 << 10
 	headerTimeout    = 5 * time.Second
 	idleTimeout      = 5 * time.Minute
-	pingAfter        = time.Second // of silence on a connection
+	pingAfter        = time.Second // of inactivity on a connection
 	pingTimeout      = 2 * time.Second
-	maxRPCs          = 4096 // under way on one connection
+	maxRPCs          = 4096 // concurrent requests on one connection
 	receiveBytes     = 16 << 20
 	receiveEachBytes = 1 << 20
 )
 
-// Where this package's own RPCs are.
+// The paths of this package's RPCs.
 const (
 	pathPropose   = "/raft/propose"
 	pathReadIndex = "/raft/readindex"
@@ -49,7 +49,7 @@ const (
 	pathState     = "/raft/state"
 )
 
-// rpc is both halves of the RPC between nodes: HTTP/2 on the cluster's port.
+// rpc is the client and server for RPCs between nodes, over HTTP/2 on the cluster port.
 type rpc struct {
 	port    *port
 	server  *http.Server
@@ -57,7 +57,7 @@ type rpc struct {
 	address func(id string) (string, bool)
 }
 
-// dialError is why a node could not be reached: nothing was sent to it.
+// dialError means that a node was unreachable, so nothing was sent to it.
 type dialError struct{ cause error }
 
 func (e *dialError) Error() string { return "connect: " + e.cause.Error() }
@@ -126,16 +126,16 @@ func (r *rpc) dial(ctx context.Context, _, hostPort string) (net.Conn, error) {
 	return conn.secure, nil
 }
 
-// call posts body to a URL of nodeURL or addressURL and returns the answer. An error of the other node keeps its kind; any
-// other is a *dialError if nothing was sent.
-func (r *rpc) call(ctx context.Context, to string, body []byte, most int64) ([]byte, error) {
-	answer, _, err := r.exchange(ctx, to, body, most)
+// call posts body to a URL from nodeURL or addressURL, and returns a response of at most limit
+// bytes. An error from the other node keeps its kind. A *dialError means that nothing was sent.
+func (r *rpc) call(ctx context.Context, to string, body []byte, limit int64) ([]byte, error) {
+	answer, _, err := r.exchange(ctx, to, body, limit)
 	return answer, err
 }
 
-// exchange is call with the header of the answer.
+// exchange is like call, and also returns the response header.
 func (r *rpc) exchange(
-	ctx context.Context, to string, body []byte, most int64,
+	ctx context.Context, to string, body []byte, limit int64,
 ) ([]byte, http.Header, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to, bytes.NewReader(body))
 	if err != nil {
@@ -151,9 +151,9 @@ func (r *rpc) exchange(
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		most = maxErrorAnswer // whatever the size of a good answer is
+		limit = maxErrorAnswer // limit applies only to successful responses
 	}
-	answer, err := readBody(response.Body, response.ContentLength, most)
+	answer, err := readBody(response.Body, response.ContentLength, limit)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,24 +163,24 @@ func (r *rpc) exchange(
 	return answer, response.Header, nil
 }
 
-func readBody(body io.Reader, length, most int64) ([]byte, error) {
-	if length > most {
-		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, length, most)
+func readBody(body io.Reader, length, limit int64) ([]byte, error) {
+	if length > limit {
+		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, length, limit)
 	}
 	if length >= 0 {
 		raw := make([]byte, length)
 		_, err := io.ReadFull(body, raw)
 		return raw, err
 	}
-	raw, err := io.ReadAll(io.LimitReader(body, most+1))
-	if err == nil && int64(len(raw)) > most {
-		err = fmt.Errorf("%w: more than %d bytes", ErrTooLarge, most)
+	raw, err := io.ReadAll(io.LimitReader(body, limit+1))
+	if err == nil && int64(len(raw)) > limit {
+		err = fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit)
 	}
 	return raw, err
 }
 
-// kinds are the kinds of error as they travel. The first that an error is of is its kind here, too: whether the outcome is
-// known matters most.
+// kinds maps error kinds to their names on the wire. The first match becomes the error's Kind, so
+// ErrUnknown comes first.
 var kinds = [...]struct {
 	name string
 	kind error
@@ -189,7 +189,7 @@ var kinds = [...]struct {
 	{"no-quorum", ErrNoQuorum}, {"unavailable", ErrUnavailable}, {"closed", ErrClosed}, {"corrupt", ErrCorrupt}, {"disk-full", ErrDiskFull},
 }
 
-// wireError is an error of another node.
+// wireError is the JSON form of an error.
 type wireError struct {
 	Op      string
 	Kinds   []string // at least one
@@ -236,7 +236,7 @@ func decodeError(status int, raw []byte) error {
 	return fmt.Errorf("the node answered with status %d", status)
 }
 
-// remoteError is what lies beneath an error of another node.
+// remoteError is the cause of an error that another node returned.
 type remoteError struct {
 	kinds   []error
 	message string

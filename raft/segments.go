@@ -20,14 +20,15 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// segments is raft-wal's access to its files, which remembers what is open and how full the newest file is.
+// segments gives raft-wal access to its files. It tracks the open files and the size of the newest
+// one.
 type segments struct {
 	*segment.Filer
 	dir    string
 	volume *volume
 
 	mu     sync.Mutex
-	open   []io.Closer // a wal.Open that fails leaves these open; not kept once it has succeeded
+	open   []io.Closer // files to close if wal.Open fails; not tracked after it succeeds
 	isOpen bool
 	newest *segment.Writer // the segment made or recovered last, or nil
 }
@@ -45,8 +46,8 @@ func (s *segments) path(info types.SegmentInfo) string {
 func (s *segments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	writer, err := s.Filer.Create(info)
 	if errors.Is(err, syscall.ENOSPC) {
-		// Preallocation failed and left an empty file behind. Without it the log can at least be opened, and grows as
-		// soon as there is space; with the error raft-wal could neither append nor start.
+		// Preallocation failed and left an empty file. Use that file: it grows once there is space,
+		// whereas after an error raft-wal could neither append nor start.
 		return s.RecoverTail(info)
 	}
 	return s.tail(writer, err)
@@ -81,14 +82,14 @@ func (s *segments) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	return reader, nil
 }
 
-// keep requires mu.
+// keep tracks a file for abandon. The caller holds mu.
 func (s *segments) keep(file io.Closer) {
 	if !s.isOpen {
 		s.open = append(s.open, file)
 	}
 }
 
-// opened forgets what was opened: the WAL is open and closes its files itself.
+// opened stops tracking files: the WAL is open and closes them itself.
 func (s *segments) opened() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,9 +134,9 @@ type segmentList struct {
 	state types.PersistentState
 }
 
-// Load implements types.MetaStore. raft-wal seals a segment within the batch that fills it and lists it as sealed, with its
-// successor, a moment later. If the process ends in between, raft-wal opens the segment again as its tail and then
-// refuses every append. So the list is brought up to date with the file first.
+// Load implements types.MetaStore. raft-wal seals a segment with the batch that fills it, and
+// updates the list a moment later. After a crash in between, it would reopen the sealed segment as
+// its tail and refuse every append. So Load first brings the list up to date with the file.
 func (l *segmentList) Load(dir string) (types.PersistentState, error) {
 	state, err := l.BoltMetaDB.Load(dir)
 	if errors.Is(err, bolterrors.ErrTimeout) {
@@ -208,8 +209,8 @@ func (l *segmentList) remember(state types.PersistentState) {
 	l.state = state
 }
 
-// back walks back from the newest entry until it has passed over so many entries or so many bytes, and returns how many
-// of each. Entries of one segment count as equally large, so nothing has to be read or remembered for it.
+// back counts entries and bytes from the end of the log, until it reaches either limit. It assumes
+// equal sizes within a segment, so it reads no entries.
 func (l *segmentList) back(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

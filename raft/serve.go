@@ -9,21 +9,21 @@ import (
 
 // peerServer answers the requests of other nodes.
 type peerServer struct {
-	*Node
-	own map[string]http.Handler // by path
+	node *Node
+	own  map[string]http.Handler // by path
 }
 
-// serveHTTP gives a request of the cluster's port to whom it is for. Without a certificate only Config.Public is there;
-// Raft's own RPCs are for members, but asking to become one is for whoever has a certificate. A node that was removed gets
-// told so, and nothing else.
-func (n *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
+// serveHTTP authorises and routes a request on the cluster port. Config.Public needs no
+// certificate, a join request needs a valid one, and everything else is for members. A removed node
+// gets only ErrRemoved.
+func (ps *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	peer := PeerID(r)
-	if peer != "" && n.members.refuses(peer) {
+	if peer != "" && ps.node.members.refuses(peer) {
 		w.Header().Set("Connection", "close")
 		encodeError(w, &Error{Op: "call", Kind: ErrRemoved})
 		return
 	}
-	if h := route(n.cfg.Public, r.URL.Path); h != nil {
+	if h := route(ps.node.cfg.Public, r.URL.Path); h != nil {
 		control := http.NewResponseController(w)
 		_ = control.SetReadDeadline(time.Now().Add(publicTimeout))
 		_ = control.SetWriteDeadline(time.Now().Add(publicTimeout))
@@ -37,16 +37,16 @@ func (n *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, errNoCertificate.Error(), http.StatusForbidden)
 		return
 	}
-	if h := route(n.own, r.URL.Path); h != nil {
-		if _, known := n.member(peer); !known && r.URL.Path != pathLearner && !n.expectant(r.URL.Path) {
+	if h := route(ps.own, r.URL.Path); h != nil {
+		if _, known := ps.node.member(peer); !known && r.URL.Path != pathLearner && !ps.joining(r.URL.Path) {
 			encodeError(w, &Error{Op: "call", Kind: ErrNotMember, Hint: "join this node to the cluster"})
 			return
 		}
 		h.ServeHTTP(w, r)
 		return
 	}
-	if h := route(n.cfg.Handlers, r.URL.Path); h != nil {
-		if _, known := n.member(peer); !known {
+	if h := route(ps.node.cfg.Handlers, r.URL.Path); h != nil {
+		if _, known := ps.node.member(peer); !known {
 			encodeError(w, &Error{Op: "call", Kind: ErrNotMember})
 			return
 		}
@@ -56,12 +56,13 @@ func (n *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	http.NotFound(w, r)
 }
 
-// expectant says whether this node knows of no member yet, so that any node may ask for its report, and send it the state.
-func (n *peerServer) expectant(path string) bool {
-	return (path == pathReport || path == pathPrepare) && len(n.servers()) == 0
+// joining reports whether this node has no configuration yet and path is one that any node may then
+// call: to get its report, or to prepare it for a snapshot.
+func (ps *peerServer) joining(path string) bool {
+	return (path == pathReport || path == pathPrepare) && len(ps.node.servers()) == 0
 }
 
-// route returns the handler of exactly that path, or of the longest one above it that ends in a slash.
+// route returns the handler for the exact path, or for its longest prefix that ends in a slash.
 func route(handlers map[string]http.Handler, path string) http.Handler {
 	if h := handlers[path]; h != nil {
 		return h
@@ -74,24 +75,24 @@ func route(handlers map[string]http.Handler, path string) http.Handler {
 	return nil
 }
 
-// ownHandlers are the RPCs of this package.
-func (n *peerServer) ownHandlers() map[string]http.Handler {
+// ownHandlers returns the handlers of this package's RPCs.
+func (ps *peerServer) ownHandlers() map[string]http.Handler {
 	return map[string]http.Handler{
-		pathPropose:   http.HandlerFunc(n.servePropose),
-		pathReadIndex: http.HandlerFunc(n.serveReadIndex),
-		pathReport:    http.HandlerFunc(n.members.serveReport),
-		pathMembers:   http.HandlerFunc(n.members.serveMembers),
-		pathPrepare:   http.HandlerFunc(n.states.servePrepare),
-		pathProvide:   http.HandlerFunc(n.states.serveProvide),
-		pathState:     http.HandlerFunc(n.states.serveState),
-		pathLearner:   n.members.control("add learner", n.members.serveLearner),
-		pathRemove: n.members.control("remove",
+		pathPropose:   http.HandlerFunc(ps.servePropose),
+		pathReadIndex: http.HandlerFunc(ps.serveReadIndex),
+		pathReport:    http.HandlerFunc(ps.node.members.serveReport),
+		pathMembers:   http.HandlerFunc(ps.node.members.serveMembers),
+		pathPrepare:   http.HandlerFunc(ps.node.states.servePrepare),
+		pathProvide:   http.HandlerFunc(ps.node.states.serveProvide),
+		pathState:     http.HandlerFunc(ps.node.states.serveState),
+		pathLearner:   ps.node.members.control("add learner", ps.node.members.serveLearner),
+		pathRemove: ps.node.members.control("remove",
 			func(ctx context.Context, _ string, c change) error {
-				return n.members.remove(ctx, c.ID)
+				return ps.node.members.remove(ctx, c.ID)
 			}),
-		pathTransfer: n.members.control("transfer",
+		pathTransfer: ps.node.members.control("transfer",
 			func(ctx context.Context, _ string, c change) error {
-				return n.members.transfer(ctx, c.ID)
+				return ps.node.members.transfer(ctx, c.ID)
 			}),
 	}
 }

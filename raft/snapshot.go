@@ -12,8 +12,8 @@ import (
 // snapshotRetry is how long to wait after a snapshot has failed.
 const snapshotRetry = 10 * time.Second
 
-// Snapshot makes the state durable, moves the marker and truncates the log, as the node does by itself after
-// Config.SnapshotBytes. It returns nil if there was nothing new.
+// Snapshot makes the state durable, advances the marker and truncates the log, as the node does
+// automatically after Config.SnapshotBytes. It returns nil if there is nothing new.
 func (n *Node) Snapshot(ctx context.Context) error {
 	done := make(chan error, 1)
 	select {
@@ -31,7 +31,7 @@ func (n *Node) Snapshot(ctx context.Context) error {
 	}
 }
 
-// snapshotLoop takes snapshots, one at a time: when the log has grown, and when asked.
+// snapshotLoop takes one snapshot at a time, on request and when the log has grown.
 func (n *Node) snapshotLoop() {
 	again := time.NewTimer(0)
 	defer again.Stop()
@@ -55,13 +55,13 @@ func (n *Node) snapshotLoop() {
 	}
 }
 
-// snapshot takes one.
+// snapshot takes a snapshot and truncates the log.
 func (n *Node) snapshot() error {
 	if err := n.accepting("snapshot"); err != nil {
-		return err // the library would hold us up until the fault has passed
+		return err // the library would block until the fault clears
 	}
 	settings := n.raft.ReloadableConfig()
-	// At least one entry stays: with an empty log raft-wal forgets where it was.
+	// Keep at least one entry: raft-wal forgets the last index of an empty log.
 	keep := min(n.log.trailing(n.cfg.LogBytes), n.log.last.Load()-n.discarded.Load())
 	settings.TrailingLogs = max(keep, n.log.pinned(), 1)
 	if err := n.raft.ReloadConfig(settings); err != nil {

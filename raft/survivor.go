@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	expelledName = "expelled"
-	expelledMost = 1 << 20
+	expelledName     = "expelled"
+	maxExpelledBytes = 1 << 20
 )
 
-// expelled are the nodes that Recover left behind. If one of them came back with its old log, it could undo what has been
-// done since; so this node does not talk to it.
+// expelled lists the nodes that Recover removed. This node refuses them, because one that returned
+// with its old log could overwrite later entries.
 type expelled []string
 
 func readExpelled(dir string) (expelled, error) {
@@ -29,23 +29,25 @@ func readExpelled(dir string) (expelled, error) {
 		return nil, err
 	}
 	var ids expelled
-	if len(raw) > expelledMost || json.Unmarshal(raw, &ids) != nil {
+	if len(raw) > maxExpelledBytes || json.Unmarshal(raw, &ids) != nil {
 		return nil, fmt.Errorf("%w: %s", ErrCorrupt, expelledName)
 	}
 	return ids, nil
 }
 
-// Recover makes the stopped node of cfg the only member of its cluster. Everything in its log becomes committed; what other
-// nodes had acknowledged and this one had not received is lost. The other nodes must never run again with the data they
-// have: this one refuses to talk to them, and new ones join with new IDs. After any error but ErrUnknown it is a member as before.
-func Recover(cfg Config) error { return offline("recover", cfg, leaveAlone) }
+// Recover makes a stopped node the only member of its cluster, and commits everything in its log.
+// Writes that only other nodes had are lost. Those nodes must never run again with their old data:
+// this node refuses them, and replacements join with new IDs. After any error but ErrUnknown, the
+// membership is unchanged.
+func Recover(cfg Config) error { return offline("recover", cfg, appendSoleMember) }
 
-// Leap has the log of the stopped node of cfg, the only member of its cluster, go on far behind where it is, as BootstrapWith does: the
-// nodes that were left behind have given names by indexes that this one would use again. The state ends with the entry applied, durably.
+// Leap continues the log of a stopped single node at a much higher index, as BootstrapWith does.
+// The expelled nodes may have derived IDs from indexes that this node would otherwise reuse. The
+// state must be durable up to applied.
 func Leap(cfg Config, applied uint64) error {
 	return offline("leap", cfg, func(cfg Config, log *logStore) error {
-		if more, err := log.lacks(applied); more || err != nil {
-			return &Error{Op: "leap", Kind: ErrMismatch, Cause: errors.Join(fmt.Errorf("the state ends at entry %d, the log goes on", applied), err)}
+		if more, err := log.hasCommandsAfter(applied); more || err != nil {
+			return &Error{Op: "leap", Kind: ErrMismatch, Cause: errors.Join(fmt.Errorf("the state ends at entry %d, but the log has later commands", applied), err)}
 		}
 		term, err := log.GetUint64([]byte(keyCurrentTerm))
 		if err != nil {
@@ -56,8 +58,8 @@ func Leap(cfg Config, applied uint64) error {
 	})
 }
 
-// lacks says whether a state that ends with the entry applied has yet to get a command of the log.
-func (s *logStore) lacks(applied uint64) (bool, error) {
+// hasCommandsAfter reports whether the log has a command after the index applied.
+func (s *logStore) hasCommandsAfter(applied uint64) (bool, error) {
 	first, err := s.FirstIndex()
 	for i := max(first, applied+1); err == nil && first > 0 && i <= s.last.Load(); i++ {
 		var entry hraft.Log
@@ -68,26 +70,27 @@ func (s *logStore) lacks(applied uint64) (bool, error) {
 	return false, err
 }
 
-// leap has the log go on with this node alone, far behind last. What it has until then is removed at the next start.
+// leap writes a marker far after last, with this node as the only member. The old log is deleted at
+// the next start.
 func (s *logStore) leap(cfg Config, applied, last, term uint64) error {
 	index := last + foreignGap
 	return s.markers.write(marker{Version: markerVersion, Index: index, Term: term, State: applied,
 		ConfigurationIndex: index, Configuration: hraft.EncodeConfiguration(aloneConfiguration(cfg))})
 }
 
-// leaveAlone ends the log with a configuration of this node alone. It can be repeated.
-func leaveAlone(cfg Config, log *logStore) error {
+// appendSoleMember appends a configuration with only this node. It is idempotent.
+func appendSoleMember(cfg Config, log *logStore) error {
 	mark := log.markers.last()
 	if _, err := os.Stat(log.markers.file(installName)); err == nil {
-		return &Error{Op: "recover", Kind: ErrUnavailable, Hint: "a state was being received; start the node once, then try again"}
+		return &Error{Op: "recover", Kind: ErrUnavailable, Hint: "a snapshot transfer was interrupted; start the node once, then try again"}
 	}
 	if max(log.last.Load(), mark.Index) == 0 {
-		return &Error{Op: "recover", Kind: ErrNotBootstrapped, Hint: "start this node once: it has nothing yet"}
+		return &Error{Op: "recover", Kind: ErrNotBootstrapped, Hint: "this node has no data yet; start it once"}
 	}
 	if err := expelOthers(cfg, log, mark); err != nil {
 		return err
 	}
-	last, err := log.passState()
+	last, err := log.lastIndexForRecovery()
 	if err != nil {
 		return err
 	}
@@ -142,9 +145,10 @@ func expelOthers(cfg Config, log *logStore, mark marker) error {
 	return replaceFile(filepath.Join(cfg.Dir, expelledName), raw, cfg.Failpoint)
 }
 
-// passState returns the index the log goes on from. A state that was received can be ahead of the log that came with it; then
-// the marker is moved up to it, or new entries would get the indexes of ones that the state has.
-func (s *logStore) passState() (uint64, error) {
+// lastIndexForRecovery returns the index after which the log continues. A received snapshot can be
+// ahead of the log. The marker is then advanced to it, or the state would skip new entries as
+// already applied.
+func (s *logStore) lastIndexForRecovery() (uint64, error) {
 	mark, last := s.markers.last(), s.last.Load()
 	if mark.State <= max(last, mark.Index) {
 		return max(last, mark.Index), nil

@@ -17,26 +17,28 @@ const (
 	maxAppendBytes = 16 << 20
 	// bulkTimeout bounds an append RPC: sending up to maxAppendBytes, storing them, answering.
 	bulkTimeout = 10 * time.Second
-	// bulkScale bytes of state get bulkTimeout each.
+	// A snapshot gets bulkTimeout for every bulkScale bytes.
 	bulkScale = 16 << 20
-	// quickTimeoutLeast bounds a heartbeat or a vote, if twice the heartbeat's time-out is less.
-	quickTimeoutLeast = 500 * time.Millisecond
-	// silence is how long heartbeats to a node must have failed before what else is under way to it is given up.
-	silence = 3 * time.Second
+	// minQuickTimeout is the lower bound of the timeout for heartbeats and votes, which is
+	// otherwise twice the heartbeat timeout.
+	minQuickTimeout = 500 * time.Millisecond
+	// maxSilence is how long heartbeats to a node may fail before its other RPCs are aborted.
+	maxSilence = 3 * time.Second
 	// pooled is how many idle connections to a node are kept; any of them may be dead.
 	pooled = 3
-	// refusedPause is how long to wait after a follower could not store what it was sent.
+	// refusedPause is the delay after a follower failed to store entries.
 	refusedPause = 100 * time.Millisecond
-	// unfitPause is how long to wait after a node was found not to be fit for a state.
-	unfitPause = 5 * time.Second
-	reachPoll  = 10 * time.Millisecond
+	// incompatiblePause is the delay after a node's release was found too old for a snapshot.
+	incompatiblePause = 5 * time.Second
+	reachPoll         = 10 * time.Millisecond
 )
 
-// transport is the Raft library's view of the network. Heartbeats and votes have connections and time-outs of their own, so
-// that a node that is gone is noticed soon and one that is busy is not given up. It also bounds the bytes of an append, which
-// the library counts in entries, and keeps the library's back-off, up to 10 s, away from a node that has just come back.
+// transport implements the Raft library's Transport. Heartbeats and votes have their own
+// connections and timeouts, so that a dead node is noticed quickly and a busy one is not dropped.
+// transport also limits appends by size, where the library counts only entries, and avoids the
+// library's back-off of up to 10 s for a node that has just returned.
 type transport struct {
-	// bulk sends states, and receives everything.
+	// bulk sends snapshots, and receives all RPCs.
 	quick, appends, bulk *hraft.NetworkTransport
 
 	port     *port
@@ -44,17 +46,17 @@ type transport struct {
 	stop     context.Context
 	cancel   context.CancelFunc
 	active   sync.WaitGroup
-	// leads says whether this node still leads a cluster of which id is a member.
-	leads func(id hraft.ServerID) bool
-	// fit returns why a state cannot be sent to a node, or nil.
-	fit func(id hraft.ServerID) error
-	// silent returns why this node must not speak as the leader of a term, or nil.
-	silent func(term uint64) error
-	// prepare returns once a node has got what a state does not contain.
+	// isLeader reports whether this node still leads a cluster of which id is a member.
+	isLeader func(id hraft.ServerID) bool
+	// checkCompatible returns an error if the node cannot open this node's snapshot.
+	checkCompatible func(id hraft.ServerID) error
+	// checkLeading returns an error if this node must not send RPCs as the leader of term.
+	checkLeading func(term uint64) error
+	// prepare returns once the node has the immutable parts of the state.
 	prepare func(id hraft.ServerID) error
 
-	mu    sync.Mutex
-	heard map[hraft.ServerID]time.Time // the last heartbeat that was answered
+	mu            sync.Mutex
+	lastHeartbeat map[hraft.ServerID]time.Time // time of the last successful heartbeat
 }
 
 var (
@@ -63,13 +65,13 @@ var (
 	_ hraft.WithClose   = (*transport)(nil)
 )
 
-func newTransport(p *port, leads func(hraft.ServerID) bool, fit, prepare func(hraft.ServerID) error, silent func(uint64) error) *transport {
+func newTransport(p *port, isLeader func(hraft.ServerID) bool, checkCompatible, prepare func(hraft.ServerID) error, checkLeading func(uint64) error) *transport {
 	cfg := p.cfg
-	t := &transport{port: p, consumer: make(chan hraft.RPC), leads: leads, fit: fit, prepare: prepare, silent: silent, heard: map[hraft.ServerID]time.Time{}}
+	t := &transport{port: p, consumer: make(chan hraft.RPC), isLeader: isLeader, checkCompatible: checkCompatible, prepare: prepare, checkLeading: checkLeading, lastHeartbeat: map[hraft.ServerID]time.Time{}}
 	t.stop, t.cancel = context.WithCancel(context.Background())
 	logger := newLibraryLogger(cfg.Logger)
 	t.quick = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneQuick},
-		MaxPool: pooled, Timeout: max(2*cfg.HeartbeatTimeout, quickTimeoutLeast)})
+		MaxPool: pooled, Timeout: max(2*cfg.HeartbeatTimeout, minQuickTimeout)})
 	t.appends = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneAppend},
 		MaxPool: pooled, Timeout: bulkTimeout})
 	t.bulk = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: p, Timeout: bulkTimeout})
@@ -78,7 +80,7 @@ func newTransport(p *port, leads func(hraft.ServerID) bool, fit, prepare func(hr
 	return t
 }
 
-// outbound is a StreamLayer that nobody connects to.
+// outbound is a StreamLayer that only dials.
 type outbound struct {
 	*port
 	lane lane
@@ -108,7 +110,7 @@ func (t *transport) relay(from <-chan hraft.RPC) {
 	}
 }
 
-// electNow asks the library to stand for election at once.
+// electNow makes the library start an election at once.
 func (t *transport) electNow() {
 	request := &hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}}
 	select {
@@ -117,16 +119,17 @@ func (t *transport) electNow() {
 	}
 }
 
-// committed is a place in the order of which its leader has said that it is committed.
-type committed struct {
+// commitPosition identifies an entry that the leader has declared committed.
+type commitPosition struct {
 	Index, Term uint64 // of the entry
-	Leader      uint64 // the term in which the leader said so
+	Leader      uint64 // the term of the leader that declared it
 }
 
-// learn tells the library that what leader says is committed. The library's leader says so only with its next entry or after a
-// pause, and whoever waits for this node to apply what it had forwarded would wait for that. It is a request that the leader
-// could have sent: if this node does not hold that very entry, or knows of a later term, nothing comes of it.
-func (t *transport) learn(leader, address string, c committed) {
+// learn tells the library that an entry is committed. The library's leader announces that only with
+// its next entry or after a delay, which every forwarded proposal would have to wait for. The
+// request is one that the leader could have sent: it has no effect if this node lacks that exact
+// entry or knows a later term.
+func (t *transport) learn(leader, address string, c commitPosition) {
 	request := &hraft.AppendEntriesRequest{
 		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax, ID: []byte(leader), Addr: []byte(address)},
 		Term:      c.Leader, PrevLogEntry: c.Index, PrevLogTerm: c.Term, LeaderCommitIndex: c.Index,
@@ -137,8 +140,8 @@ func (t *transport) learn(leader, address string, c committed) {
 	}
 }
 
-// joinTarget and splitTarget put a node's ID in what the library takes for an address: connections are made to a node, not
-// to whoever answers at its address.
+// joinTarget adds a node's ID to its address, and splitTarget separates them, so that a connection
+// is verified against the ID.
 func joinTarget(id hraft.ServerID, address hraft.ServerAddress) hraft.ServerAddress {
 	return hraft.ServerAddress(id) + "|" + address
 }
@@ -150,11 +153,11 @@ func splitTarget(target string) (id, address string) {
 	return "", target
 }
 
-// again repeats a small request that failed at once, because its connection had been closed while it was idle.
-func (t *transport) again(ask func() error) (err error) {
+// retryStale retries a small request that failed at once because its pooled connection was closed.
+func (t *transport) retryStale(ask func() error) (err error) {
 	for range pooled + 1 {
 		began := time.Now()
-		if err = ask(); err == nil || time.Since(began) > quickTimeoutLeast/4 || !closedConn(err) {
+		if err = ask(); err == nil || time.Since(began) > minQuickTimeout/4 || !closedConn(err) {
 			return err
 		}
 	}
@@ -166,8 +169,8 @@ func closedConn(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.As(err, &op) && op.Op != "dial"
 }
 
-// cutAppends gives up the appends under way, when this node leads no more. On a slow link they would go on beside those of the
-// next term and keep its heartbeats waiting, and so each election would cause another.
+// cutAppends aborts pending appends when this node loses leadership. On a slow link they would
+// delay the next term's heartbeats, so each election would cause another.
 func (t *transport) cutAppends() {
 	t.appends.CloseStreams()
 	t.port.drop(func(c *trackedConn) bool { return c.lane == laneAppend })
@@ -180,13 +183,13 @@ func isHeartbeat(args *hraft.AppendEntriesRequest) bool {
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress, args *hraft.AppendEntriesRequest,
 	resp *hraft.AppendEntriesResponse) error {
-	if err := t.silent(args.Term); err != nil {
+	if err := t.checkLeading(args.Term); err != nil {
 		t.pause(refusedPause)
 		return err
 	}
 	to := joinTarget(id, target)
 	if isHeartbeat(args) {
-		err := t.again(func() error { return t.quick.AppendEntries(id, to, args, resp) })
+		err := t.retryStale(func() error { return t.quick.AppendEntries(id, to, args, resp) })
 		t.heartbeat(id, err)
 		return err
 	}
@@ -196,14 +199,15 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	case err != nil:
 		t.untilReached(id)
 	case !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term:
-		// The follower could not store it, such as while its disk is full.
+		// The follower could not store the entries, for example because its disk is full.
 		resp.NoRetryBackoff = true
 		t.pause(refusedPause)
 	}
 	return err
 }
 
-// bounded returns as many of entries as fit into one RPC. The library goes on behind the last one that the request held.
+// bounded returns the entries that fit into one RPC. The library continues after the last entry in
+// the request.
 func bounded(entries []*hraft.Log) []*hraft.Log {
 	size := 0
 	for i, e := range entries {
@@ -214,27 +218,27 @@ func bounded(entries []*hraft.Log) []*hraft.Log {
 	return entries
 }
 
-// heartbeat takes note of how a heartbeat to id went.
+// heartbeat records the outcome of a heartbeat to id.
 func (t *transport) heartbeat(id hraft.ServerID, err error) {
 	t.mu.Lock()
-	last, known := t.heard[id]
+	last, known := t.lastHeartbeat[id]
 	if err == nil || !known {
-		t.heard[id] = time.Now()
+		t.lastHeartbeat[id] = time.Now()
 	}
 	t.mu.Unlock()
-	if err != nil && known && time.Since(last) > silence {
+	if err != nil && known && time.Since(last) > maxSilence {
 		t.port.dropRaft(func(inbound bool, peer string) bool { return !inbound && peer == string(id) })
 	}
 }
 
-// untilReached waits until a heartbeat to id is answered, or there is no more reason to wait.
+// untilReached waits for a successful heartbeat to id, while this node is its leader.
 func (t *transport) untilReached(id hraft.ServerID) {
 	began := time.Now()
-	for t.leads(id) && t.stop.Err() == nil {
+	for t.isLeader(id) && t.stop.Err() == nil {
 		t.mu.Lock()
-		heard := t.heard[id]
+		latest := t.lastHeartbeat[id]
 		t.mu.Unlock()
-		if heard.After(began) {
+		if latest.After(began) {
 			return
 		}
 		t.pause(reachPoll)
@@ -254,30 +258,30 @@ func (t *transport) AppendEntriesPipeline(id hraft.ServerID, target hraft.Server
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(t.stop, inner, t.silent), nil
+	return newPipeline(t.stop, inner, t.checkLeading), nil
 }
 
 // RequestVote implements raft.Transport.
 func (t *transport) RequestVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestVoteRequest, resp *hraft.RequestVoteResponse) error {
-	return t.again(func() error { return t.quick.RequestVote(id, joinTarget(id, target), args, resp) })
+	return t.retryStale(func() error { return t.quick.RequestVote(id, joinTarget(id, target), args, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *transport) RequestPreVote(id hraft.ServerID, target hraft.ServerAddress, args *hraft.RequestPreVoteRequest, resp *hraft.RequestPreVoteResponse) error {
-	return t.again(func() error { return t.quick.RequestPreVote(id, joinTarget(id, target), args, resp) })
+	return t.retryStale(func() error { return t.quick.RequestPreVote(id, joinTarget(id, target), args, resp) })
 }
 
 // TimeoutNow implements raft.Transport.
 func (t *transport) TimeoutNow(id hraft.ServerID, target hraft.ServerAddress, args *hraft.TimeoutNowRequest, resp *hraft.TimeoutNowResponse) error {
-	return t.again(func() error { return t.quick.TimeoutNow(id, joinTarget(id, target), args, resp) })
+	return t.retryStale(func() error { return t.quick.TimeoutNow(id, joinTarget(id, target), args, resp) })
 }
 
 // InstallSnapshot implements raft.Transport.
 func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddress, args *hraft.InstallSnapshotRequest,
 	resp *hraft.InstallSnapshotResponse, data io.Reader) error {
-	if err := t.fit(id); err != nil {
-		t.port.cfg.Logger.Error("a node needs the state and does not get it", "node", id, "error", err)
-		for began := time.Now(); time.Since(began) < unfitPause && t.leads(id) && t.stop.Err() == nil; {
+	if err := t.checkCompatible(id); err != nil {
+		t.port.cfg.Logger.Error("cannot send a snapshot to a node that needs one", "node", id, "error", err)
+		for began := time.Now(); time.Since(began) < incompatiblePause && t.isLeader(id) && t.stop.Err() == nil; {
 			t.pause(refusedPause)
 		}
 		return err
@@ -290,7 +294,7 @@ func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 	return err
 }
 
-// sendState sends a state once the follower has got what is not in it.
+// sendState has the follower fetch the immutable parts of the state, and then sends the snapshot.
 func (t *transport) sendState(id hraft.ServerID, target hraft.ServerAddress, args *hraft.InstallSnapshotRequest,
 	resp *hraft.InstallSnapshotResponse, data io.Reader) (err error) {
 	if err := t.prepare(id); err != nil {

@@ -61,10 +61,10 @@ func TestAppendsEndWithTheirTerm(t *testing.T) {
 	leader, next := c.leader(), c.followers()[0].cfg
 	term := leader.Status().Term
 	leader.raft.Apply(make([]byte, 2<<20), 0)
-	underWay := []*clogged{<-full, <-full}
+	inFlight := []*clogged{<-full, <-full}
 
-	leader.transport.learn(next.NodeID, next.Address, committed{Leader: term + 1})
-	for _, conn := range underWay {
+	leader.transport.learn(next.NodeID, next.Address, commitPosition{Leader: term + 1})
+	for _, conn := range inFlight {
 		select {
 		case <-conn.closed.Done():
 		case <-testContext(t).Done():

@@ -25,7 +25,7 @@ func TestNoStateForAnOlderRelease(t *testing.T) {
 	}
 	late := c.join("n2", func(cfg *Config) { cfg.Level = 1 })
 	await.Success(t, "refused", func() error {
-		err := first.states.fit("n2")
+		err := first.states.checkCompatible("n2")
 		if err == nil || !strings.Contains(err.Error(), `"n2" runs v-n2, of feature level 1, and the state here is of level 2`) {
 			return fmt.Errorf("the state is not refused: %v", err)
 		}

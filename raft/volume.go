@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	// spareName is a segment made ahead of time; its name must not be one that raft-wal takes for a segment.
+	// spareName is the file name of the preallocated next segment. It must not match raft-wal's
+	// segment names.
 	spareName = "spare"
-	// zeroBlock is written at a time. Linux caches a file in pieces as large as its first writes,
-	// and goes through all of a piece for each later write and fsync.
+	// zeroBlock is the size of each write of zeros. Linux caches a file in folios as large as its
+	// first writes, and processes a whole folio for each later write and fsync.
 	zeroBlock = 32 << 10
 )
 
-// volume is the file system as raft-wal sees it. New segments are files full of zeros, made ahead of time: an fsync of bytes
-// that replace others costs the disk little more than half of one that makes the file grow, or that first fills blocks which
-// are only reserved (measured on ext4 for 7 KB: 110 against 190 us).
+// volume is raft-wal's file system. New segments are filled with zeros ahead of time: an fsync of
+// overwritten bytes costs little more than half of one that extends the file or fills fallocated
+// blocks (110 against 190 µs for 7 KB on ext4).
 type volume struct {
 	*walfs.FS
 	dir       string
@@ -34,7 +35,7 @@ type volume struct {
 	failpoint func(string) error
 
 	making sync.WaitGroup
-	busy   atomic.Bool // a spare is being made
+	busy   atomic.Bool // a spare is being created
 }
 
 // Create implements types.VFS.
@@ -43,7 +44,7 @@ func (v *volume) Create(dir, name string, size uint64) (types.WritableFile, erro
 	if _, err := os.Lstat(path); err == nil {
 		return nil, &fs.PathError{Op: "create", Path: path, Err: fs.ErrExist}
 	}
-	v.making.Wait() // rather a moment's wait than two files being filled
+	v.making.Wait() // wait for the spare rather than fill two files at once
 	file, err := v.takeSpare(path, int64(size))
 	if errors.Is(err, fs.ErrNotExist) {
 		file, err = v.makeSegment(path, int64(size))
@@ -77,7 +78,8 @@ func (v *volume) Delete(dir, name string) error {
 	return v.FS.Delete(dir, name)
 }
 
-// takeSpare makes the spare the file at path; fs.ErrNotExist if there is none of that size.
+// takeSpare renames the spare segment to path. It returns fs.ErrNotExist if there is none of that
+// size.
 func (v *volume) takeSpare(path string, size int64) (*os.File, error) {
 	spare := filepath.Join(v.dir, spareName)
 	info, err := os.Stat(spare)
@@ -93,7 +95,8 @@ func (v *volume) takeSpare(path string, size int64) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDWR, 0)
 }
 
-// makeSegment makes a segment of zeros, unless too little of the disk's reserve would be left: then it is like a full disk.
+// makeSegment creates a zero-filled segment. It returns ENOSPC if that would use too much of the
+// disk reserve.
 func (v *volume) makeSegment(path string, size int64) (*os.File, error) {
 	if err := v.reserve.checkFor(time.Now(), v.reserve.minimum/freeingShare+uint64(size)); err != nil {
 		return nil, errors.Join(syscall.ENOSPC, os.WriteFile(path, nil, 0o600))
@@ -101,14 +104,14 @@ func (v *volume) makeSegment(path string, size int64) (*os.File, error) {
 	return makeZeros(path, size)
 }
 
-// makeSpare makes the next segment, unless that would take from the disk's reserve. It is best effort: without a spare
-// the next segment is filled when it is needed.
+// makeSpare creates the next segment, unless that would use the disk reserve. Failure is harmless:
+// the segment is then filled when it is needed.
 func (v *volume) makeSpare(size int64) {
 	if free, err := v.reserve.available(time.Now()); err != nil || free < v.reserve.minimum+uint64(size) {
 		return
 	}
 	unfinished := filepath.Join(v.dir, spareName+".unfinished")
-	err := os.Remove(unfinished) // of a process that was killed
+	err := os.Remove(unfinished) // left by a killed process
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = v.fill(unfinished, size)
 	}
@@ -122,7 +125,7 @@ func (v *volume) fill(unfinished string, size int64) error {
 	if err != nil {
 		return err
 	}
-	// Now, and not with the first batch that is written to it.
+	// Flush the zeros now, so that the first batch does not pay for it.
 	err = fsync(file, v.failpoint)
 	if closeErr := file.Close(); err == nil {
 		err = closeErr
@@ -133,10 +136,10 @@ func (v *volume) fill(unfinished string, size int64) error {
 	return os.Rename(unfinished, filepath.Join(v.dir, spareName))
 }
 
-// zeroFlush is how many zeros go to the disk at a time: the log's own fsync queues behind them.
+// zeroFlush is how many zeros are flushed at a time. The log's own fsync queues behind them.
 const zeroFlush = 2 << 20
 
-// makeZeros makes a file of so many zeros. If the disk is full the file is left, empty.
+// makeZeros creates a zero-filled file. If the disk is full, it leaves the file empty.
 func makeZeros(path string, size int64) (*os.File, error) {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
@@ -155,10 +158,10 @@ func makeZeros(path string, size int64) (*os.File, error) {
 	return file, nil
 }
 
-// wait returns once nothing is being made any more.
+// wait returns once no spare is being created.
 func (v *volume) wait() { v.making.Wait() }
 
-// segmentFile is the segment that takes new entries. Its name is made durable with its first bytes.
+// segmentFile is the segment that receives new entries. Its first Sync also fsyncs the directory.
 type segmentFile struct {
 	*os.File
 	dir       string

@@ -126,7 +126,7 @@ func TestNoStateFromWhoIsBehind(t *testing.T) {
 	mustPropose(t, leader.Node, "later")
 	c.same()
 	n := followers[0]
-	if err := n.log.markers.mend(strings.NewReader(string(older)), n.applier.applied.Load); err == nil || !strings.Contains(err.Error(), "this node has had") {
+	if err := n.log.markers.repair(strings.NewReader(string(older)), n.applier.applied.Load); err == nil || !strings.Contains(err.Error(), "this node had applied") {
 		t.Errorf("an older state was taken: %v", err)
 	}
 	if response, err := n.states.getState(t.Context(), followers[1].cfg.NodeID); err == nil {

@@ -1,0 +1,121 @@
+package raft
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	hraft "github.com/hashicorp/raft"
+)
+
+const (
+	// Address discovery starts after seekAfter without a leader, and repeats every seekEvery.
+	seekAfter = 2 * time.Second
+	seekEvery = time.Second
+	// seekTimeout limits one round of discovery.
+	seekTimeout = 3 * time.Second
+)
+
+// addressBook holds the addresses of nodes that were found somewhere other than at their configured
+// address. When a majority has moved, there is no leader to update the configuration.
+type addressBook struct {
+	mu    sync.Mutex
+	found map[string]addressOverride // by node
+	told  map[string]string          // addresses that nodes have announced, to be probed
+}
+
+// addressOverride replaces a node's configured address by the one at which it answered.
+type addressOverride struct{ configured, address string }
+
+// resolve returns the address to dial for a node with the given configured address.
+func (w *addressBook) resolve(id, address string) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if f := w.found[id]; f.configured == address && f.address != "" {
+		return f.address
+	}
+	return address
+}
+
+func (w *addressBook) note(id string, f addressOverride) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.found[id] = f
+}
+
+// announce records the address that a node has announced for itself.
+func (w *addressBook) announce(id, address string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.told[id] = address
+}
+
+func (w *addressBook) announcedBy(id string) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.told[id]
+}
+
+// discoverLoop probes for moved members while there is no leader.
+func (l *membershipLoop) discoverLoop() {
+	ticker := time.NewTicker(seekEvery)
+	defer ticker.Stop()
+	led := time.Now()
+	for {
+		select {
+		case <-l.node.stop.Done():
+			return
+		case <-ticker.C:
+		}
+		if leader, _ := l.node.leader.current(); leader != "" {
+			led = time.Now()
+		} else if time.Since(led) >= seekAfter {
+			l.discover()
+		}
+	}
+}
+
+// discover probes other addresses for the members that do not answer at their configured one.
+func (l *membershipLoop) discover() {
+	began := time.Now()
+	l.node.members.poll(l.node.stop)
+	ctx, cancel := context.WithTimeout(l.node.stop, seekTimeout)
+	defer cancel()
+	var looking sync.WaitGroup
+	for _, s := range l.node.servers() {
+		if latest, _ := l.node.members.reports.get(string(s.ID)); string(s.ID) != l.node.cfg.NodeID && latest.at.Before(began) {
+			for _, address := range l.candidates(ctx, s) {
+				looking.Go(func() { l.probe(ctx, s, address) })
+			}
+		}
+	}
+	looking.Wait()
+}
+
+// candidates returns the addresses to probe for a member: the one it announced, Config.Peers, and
+// those of its host names.
+func (l *membershipLoop) candidates(ctx context.Context, s hraft.Server) []string {
+	addresses := append([]string{l.node.port.addressBook.announcedBy(string(s.ID))}, l.node.cfg.Peers...)
+	_, port, _ := net.SplitHostPort(string(s.Address))
+	if l.node.cfg.Hosts != nil {
+		for _, host := range l.node.cfg.Hosts(ctx, string(s.ID)) {
+			addresses = append(addresses, net.JoinHostPort(host.String(), port))
+		}
+	}
+	return addresses
+}
+
+// probe records an override if the member's certificate is presented at address.
+func (l *membershipLoop) probe(ctx context.Context, s hraft.Server, address string) {
+	if address == "" || address == string(s.Address) {
+		return
+	}
+	conn, err := l.node.port.connect(ctx, string(s.ID), address, protocolRPC, laneOther)
+	if err != nil {
+		return // another node or none is there
+	}
+	_ = conn.Close()
+	l.node.port.addressBook.note(string(s.ID), addressOverride{string(s.Address), address})
+	l.node.cfg.Logger.Info("found a member at another address", "node", s.ID, "address", address, "before", s.Address)
+}
