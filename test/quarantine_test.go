@@ -83,7 +83,7 @@ func TestUnappliableChange(t *testing.T) {
 		}
 	}
 	one.stop()
-	for _, line := range []string{"cannot take a change", "whole again"} {
+	for _, line := range []string{"cannot write to this node", "current again"} {
 		if !strings.Contains(one.log.String(), line) {
 			t.Errorf("the node did not repair itself: its log lacks %q", line)
 		}

@@ -8,7 +8,7 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// AccountData is all that the state has of an account, as of one command.
+// AccountData is a consistent export of all rows and files that belong to an account.
 type AccountData struct {
 	Tables map[string][]map[string]any
 	Files  []AccountFile
@@ -18,13 +18,13 @@ type AccountData struct {
 type AccountFile struct {
 	Path    string
 	Data    []byte
-	Message int64 // the body that has the content; 0: Data has it
+	Message int64 // ID of the message body with the content, or 0 if Data has it
 }
 
-// secretColumns are left out of exports, like all BLOBs: keys, hashes and verifiers.
+// secretColumns are omitted from exports. So are all BLOBs, which hold keys, hashes and verifiers.
 var secretColumns = []string{"password", "secret", "token"}
 
-// AccountData reads the rows whose account_id is an account's, and its files.
+// AccountData returns the rows and files of an account.
 func (e *Engine) AccountData(ctx context.Context, account int64) (AccountData, error) {
 	data := AccountData{Tables: map[string][]map[string]any{}}
 	err := e.Snapshot(ctx, func(c *Conn) error {

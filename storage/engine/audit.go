@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// auditsKept bounds how many results of audits a node remembers.
+// auditsKept is the number of audit results that a node keeps.
 const auditsKept = 8
 
-// audits are the checksums of this node's state as of the audits in the log.
+// audits holds this node's checksums for the recent audit commands.
 type audits struct {
 	mu      sync.Mutex
 	running sync.WaitGroup
@@ -18,15 +18,15 @@ type audits struct {
 
 type audit struct{}
 
-// Audit has every node digest its state as of one and the same command, and returns the index of
-// that command. The digests are worked out beside the work that goes on; see [Engine.AuditResult].
+// Audit makes every node compute a checksum of its state at the same log index, and returns that
+// index. The checksums are computed in the background; see [Engine.AuditResult].
 func (e *Engine) Audit(ctx context.Context) (index uint64, err error) {
 	_, err = e.Propose(ctx, kindAudit, nil, audit{}, &index)
 	return index, err
 }
 
-// AuditResult returns this node's checksum as of an audit, or false when it is not done yet, or was
-// too long ago.
+// AuditResult returns this node's checksum for an audit, or false if it is not ready or no longer
+// kept.
 func (e *Engine) AuditResult(index uint64) (Checksum, bool) {
 	a := &e.machine.audits
 	a.mu.Lock()
@@ -37,12 +37,12 @@ func (e *Engine) AuditResult(index uint64) (Checksum, bool) {
 
 func applyAudit(t *Tx, _ audit) (any, error) { return t.Index, nil }
 
-// startAudit digests the state as it is now. The caller holds mu. That it cannot be done is no
-// error of the command: others may still compare.
+// startAudit computes the checksum of the current state in the background. A failure is only
+// logged, since the other nodes can still compare theirs. The caller holds mu.
 func (m *Machine) startAudit(index uint64) {
 	c, databases, err := m.frozen()
 	if err != nil {
-		m.log.Warn("audit not done", "index", index, "error", err)
+		m.log.Warn("audit failed", "index", index, "error", err)
 		return
 	}
 	m.audits.running.Go(func() {
@@ -50,7 +50,7 @@ func (m *Machine) startAudit(index uint64) {
 		defer databases.close()
 		sum, err := m.checksum(context.Background(), c, databases)
 		if err != nil {
-			m.log.Warn("audit not done", "index", index, "error", err)
+			m.log.Warn("audit failed", "index", index, "error", err)
 			return
 		}
 		m.log.Debug("audit", "index", index, "checksum", sum.Sum)
@@ -58,8 +58,8 @@ func (m *Machine) startAudit(index uint64) {
 	})
 }
 
-// frozen returns a connection that sees mail.db as of now, and the users' databases as of then. The
-// caller holds mu.
+// frozen returns a consistent read-only view of mail.db and the users' databases. The caller holds
+// mu.
 func (m *Machine) frozen() (*Conn, *frozenDatabases, error) {
 	c, err := openReader(mailFile(m.files.dir))
 	if err != nil {
@@ -92,7 +92,7 @@ func (a *audits) keep(index uint64, sum Checksum) {
 	}
 }
 
-// forget drops the results: they are of a state that was replaced.
+// forget drops all results, after the state was replaced.
 func (a *audits) forget() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

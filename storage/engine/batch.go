@@ -8,22 +8,23 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// batch is one transaction of the machine.
+// batch applies a run of entries in one transaction.
 type batch struct {
 	m       *Machine
 	began   bool            // mail.db is in a transaction
-	touched map[int64]int64 // mailbox id to account id: who must be woken
+	touched map[int64]int64 // changed mailboxes and their accounts, for waking watchers
 	written int64
 	freed   bool   // chunks were deleted
-	level   int    // of the state, as of the command that comes next
-	kept    uint64 // the last command that was not refused
+	level   int    // the feature level for the next command
+	kept    uint64 // index of the last command that was not refused
 	notes   []any  // for the caches
 
 	changed    []Topic
-	savepoints bool // each command gets one, so that a refused one can be undone by itself
+	savepoints bool // take a savepoint for each command, so that it can be undone alone
 }
 
-// errRefusedLate: a command was refused after it had changed something.
+// errRefusedLate means that a command was refused after it had written something. The batch is then
+// repeated with savepoints.
 var errRefusedLate = errors.New("refused after a change")
 
 func (b *batch) run(entries []Entry) ([][]byte, error) {
@@ -60,8 +61,8 @@ func (b *batch) apply(entries []Entry) ([][]byte, error) {
 	return answers, nil
 }
 
-// applyOne applies one command. Its error stops the machine; what the command is refused for is in
-// the answer.
+// applyOne applies one command. A refusal is encoded in the answer; an error is a fault that stops
+// the machine.
 func (b *batch) applyOne(e Entry) ([]byte, error) {
 	c, err := decodeCommand(e.Data)
 	if err != nil {
@@ -69,7 +70,7 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	}
 	if b.m.skips.has(e.Index) {
 		return encodeRefusal(Fail("apply command", KindInternal,
-			"no node could do this; an operator had it left out"))
+			"no node could apply this command, so an operator skipped it"))
 	}
 	kind := b.m.command(c)
 	if kind == nil {
@@ -123,8 +124,8 @@ func (b *batch) savepoint(sql string) error {
 	return err
 }
 
-// keep ends a command that was applied: its answer is remembered under the request id, its chunks
-// go to the pack.
+// keep completes a successful command: it stores the answer under the request ID, and writes the
+// command's changes to the packs and databases.
 func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
 	b.change(t.changed)
 	b.kept, b.level = e.Index, t.Level
@@ -164,7 +165,7 @@ func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
 	return answer, b.savepoint("RELEASE command")
 }
 
-// repeated returns the answer of the same request applied before, or nil.
+// repeated returns the stored answer if the request was applied before, or nil.
 func (b *batch) repeated(c head) ([]byte, error) {
 	var answer []byte
 	_, err := b.m.files.mail.Row("SELECT result FROM request WHERE id = ?", func(st *sqlite.Stmt) {
@@ -176,11 +177,11 @@ func (b *batch) repeated(c head) ([]byte, error) {
 	return answer, err
 }
 
-// commit makes the packs' part of the batch visible before mail.db refers to it.
+// commit commits the packs and the users' databases before mail.db, which refers to them.
 func (b *batch) commit(last Entry) error {
 	m := b.m
 	if last.Index > m.mailApplied && last.Index != b.kept {
-		// The last command was refused, so no request names it.
+		// The last command was refused, so the request table does not record its index.
 		if _, err := m.files.mail.Exec(`UPDATE applied SET "index" = ?`, last.Index); err != nil {
 			return err
 		}
@@ -205,7 +206,7 @@ func (b *batch) commit(last Entry) error {
 	}
 	m.mailApplied = max(m.mailApplied, last.Index)
 	m.applied.Store(max(m.applied.Load(), last.Index))
-	// The batch is in: an error from here on cannot take it back.
+	// The batch is committed, so later errors are only logged.
 	for _, err := range m.files.databases.committed(m.applied.Load()) {
 		if err != nil {
 			m.log.Warn("remove a dropped database", "error", err)
@@ -217,7 +218,7 @@ func (b *batch) commit(last Entry) error {
 	return nil
 }
 
-// commitMail commits, and tells the caches before anybody can hear of it.
+// commitMail commits mail.db, and updates the caches before any client is notified.
 func (b *batch) commitMail() error {
 	b.m.committing.Lock()
 	defer b.m.committing.Unlock()
@@ -231,8 +232,8 @@ func (b *batch) commitMail() error {
 	return nil
 }
 
-// rollback undoes the batch as far as it got. What is left of a failed disk's transaction SQLite
-// rolls back itself; an error here adds nothing to the first.
+// rollback undoes the batch. Errors are only logged: SQLite rolls back an incomplete transaction by
+// itself, and the caller already has the first error.
 func (b *batch) rollback() {
 	b.m.files.packs.rollback()
 	if err := b.m.files.databases.rollback(); err != nil {
@@ -245,8 +246,8 @@ func (b *batch) rollback() {
 	}
 }
 
-// asRefusal returns the refusal in err, or nil when err is this machine's fault. A violated
-// constraint is a refusal: every machine meets it alike.
+// asRefusal returns the refusal in err, or nil if err is a fault of this node. A constraint
+// violation is a refusal, because it happens on every node.
 func asRefusal(err error) *Error {
 	var e *Error
 	if errors.As(err, &e) {

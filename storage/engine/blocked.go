@@ -11,15 +11,15 @@ import (
 	"sync"
 )
 
-// Blocked is a command that this machine cannot apply, for a reason that lies in the command and
-// not in a full disk. Nothing behind it is applied until it can be, or an operator has it skipped.
+// Blocked describes a command that fails to apply for a reason other than a full disk. No later
+// command is applied until it succeeds or an operator skips it.
 type Blocked struct {
 	Index  uint64 `json:"index"`
 	What   string `json:"what"` // the kind of command
 	Reason string `json:"reason"`
 }
 
-// blockedError is what applying it fails with.
+// blockedError is the error of a command that cannot be applied.
 type blockedError struct {
 	entry Entry
 	kind  *Command
@@ -34,12 +34,12 @@ func (e *blockedError) Error() string {
 
 func (e *blockedError) Unwrap() error { return e.cause }
 
-// attempt calls the apply function of a command. One that panics must not end every node's process
-// again and again.
+// attempt calls a command's apply function, and turns a panic into an error. A panic would
+// otherwise crash every node at every restart.
 func (b *batch) attempt(t *Tx, c *Command, body []byte) (value any, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			b.m.log.Error("a command panics", "index", t.Index, "kind", c.String(), "panic", r,
+			b.m.log.Error("command panicked", "index", t.Index, "kind", c.String(), "panic", r,
 				"stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", r)
 		}
@@ -47,8 +47,8 @@ func (b *batch) attempt(t *Tx, c *Command, body []byte) (value any, err error) {
 	return c.apply(t, body)
 }
 
-// skips are the commands that operators had left out, on every node alike. Each is kept as a file
-// of its bytes.
+// skips holds the commands that an operator has skipped. Each is saved in a file named after its
+// index.
 type skips struct {
 	dir string
 
@@ -77,7 +77,7 @@ func (s *skips) has(index uint64) bool {
 	return s.known[index]
 }
 
-// note remembers what a batch failed with, or that it did not.
+// note records the outcome of a batch: the command that blocked it, or none.
 func (s *skips) note(err error) {
 	var blocked *blockedError
 	if errors.As(err, &blocked) && IsDiskFull(err) {
@@ -88,7 +88,7 @@ func (s *skips) note(err error) {
 	s.blocked = blocked
 }
 
-// Blocked returns the command that holds this machine up, if one does.
+// Blocked returns the command that blocks this machine, if there is one.
 func (m *Machine) Blocked() (Blocked, bool) {
 	m.skips.mu.RLock()
 	defer m.skips.mu.RUnlock()
@@ -99,12 +99,12 @@ func (m *Machine) Blocked() (Blocked, bool) {
 	return Blocked{b.entry.Index, b.kind.String(), b.cause.Error()}, true
 }
 
-// Skipped reports whether a command was left out here.
+// Skipped reports whether this node has skipped the command at index.
 func (m *Machine) Skipped(index uint64) bool { return m.skips.has(index) }
 
-// Skip leaves out the command that holds this machine up; the next attempt passes over it. It must
-// be done on all nodes, or their states differ. The command's bytes stay in a file, which is what
-// makes it last.
+// Skip makes the next attempt skip the command that blocks this machine. It must be called on all
+// nodes, or their states diverge. The command is saved in a file, which makes the decision survive
+// a restart.
 func (m *Machine) Skip(index uint64) error {
 	s := m.skips
 	s.mu.Lock()
@@ -114,7 +114,7 @@ func (m *Machine) Skip(index uint64) error {
 	}
 	if s.blocked == nil || s.blocked.entry.Index != index {
 		return Fail("skip entry "+strconv.FormatUint(index, 10), KindInvalid,
-			"this node is not held up by it")
+			"this node is not blocked by that entry")
 	}
 	if err := s.keep(m.disk, s.blocked.entry); err != nil {
 		return &Error{Op: "skip an entry", Kind: openKind(err), Err: err}
@@ -123,7 +123,7 @@ func (m *Machine) Skip(index uint64) error {
 	return nil
 }
 
-// keep writes a command into its file, durably.
+// keep saves a command durably in its file.
 func (s *skips) keep(d *disk, e Entry) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err

@@ -47,7 +47,7 @@ func TestSkip(t *testing.T) {
 	answers, err := f.Machine().Apply([]engine.Entry{bad})
 	f.Must(err)
 	if err := engine.DecodeAnswer(answers[0], nil); err == nil ||
-		!strings.Contains(err.Error(), "left out") {
+		!strings.Contains(err.Error(), "skipped it") {
 		t.Fatalf("whoever asked for it hears %v", err)
 	}
 	f.Log.Entries = append(f.Log.Entries, bad)

@@ -12,23 +12,23 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Body is the bytes of one message, exactly as they came in. It reads and decompresses a chunk at a
-// time and holds nothing of the database between calls. It is for one goroutine.
+// Body gives random access to the original bytes of a message. It decompresses one chunk at a time
+// and holds no database connection between calls. It is not safe for concurrent use.
 type Body struct {
 	engine *Engine
 	id     int64
 	size   int64
 	chunks []int64
 
-	n     int // which chunk plain holds; -1: none
+	n     int // index of the chunk in plain, or -1
 	plain []byte
-	ahead []byte // the first chunk, compressed, when it was read with others
+	ahead []byte // the compressed first chunk, if it was read ahead
 }
 
 var bodyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// OpenBody opens the content with an mailbox.Item.MessageID. KindNotFound: it was expunged
-// everywhere and collected.
+// OpenBody opens the body with the given mailbox.Item.MessageID. It returns KindNotFound if the
+// message was expunged everywhere and garbage-collected.
 func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 	b := &Body{engine: e, id: messageID, n: -1}
 	err := e.Read(ctx, func(c *Conn) error {
@@ -47,10 +47,10 @@ func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 	return b, nil
 }
 
-// Size is the number of bytes.
+// Size returns the length of the body in bytes.
 func (b *Body) Size() int64 { return b.size }
 
-// Close lets the memory of the last chunk be reused.
+// Close releases the body's buffer for reuse.
 func (b *Body) Close() error {
 	if b.plain != nil {
 		plain := b.plain[:0]
@@ -76,10 +76,11 @@ func (b *Body) ReadAt(p []byte, off int64) (int, error) {
 	return done, nil
 }
 
-// Header returns the first size bytes. Where they are a frame of their own, no more is unpacked.
+// Header returns the first size bytes. If the header is a separate zstd frame, only that frame is
+// decompressed.
 func (b *Body) Header(size int64) ([]byte, error) {
 	if b.n < 0 && b.ahead == nil && len(b.chunks) > 0 {
-		b.ahead, _ = b.engine.chunk(context.Background(), b.chunks[0]) // ReadAt repairs, or tells
+		b.ahead, _ = b.engine.chunk(context.Background(), b.chunks[0]) // on an error, ReadAt repairs the chunk or reports it
 	}
 	header := make([]byte, min(size, b.size))
 	if frame := headerFrame(b.ahead); frame != nil {
@@ -92,7 +93,7 @@ func (b *Body) Header(size int64) ([]byte, error) {
 	return header, err
 }
 
-// WriteRange writes n bytes from off to w, less when the body ends before.
+// WriteRange writes n bytes from offset off to w, or fewer if the body ends first.
 func (b *Body) WriteRange(w io.Writer, off, n int64) error {
 	for n > 0 && off < b.size {
 		piece, err := b.at(off)
@@ -122,13 +123,13 @@ func (b *Body) at(off int64) ([]byte, error) {
 	return b.plain[off%ChunkSize:], nil
 }
 
-// load reads a chunk, and has it repaired from another node if it is damaged.
+// load reads a chunk. If the chunk is damaged, load repairs it from another node.
 func (b *Body) load(n int) error {
 	err := b.read(n)
 	if err == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), repairPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), repairTimeout)
 	defer cancel()
 	if rerr := b.engine.repairer.repair(ctx, b.id); rerr != nil {
 		return &Error{Op: "read message", Err: errors.Join(err, rerr)}
@@ -139,15 +140,15 @@ func (b *Body) load(n int) error {
 	return nil
 }
 
-// repairPatience is how long a read waits for another node's copy.
-const repairPatience = 30 * time.Second
+// repairTimeout limits how long a read waits for another node's copy.
+const repairTimeout = 30 * time.Second
 
 func (b *Body) read(n int) error {
 	if n >= len(b.chunks) {
 		return fmt.Errorf("message %d has %d chunks for %d bytes", b.id, len(b.chunks), b.size)
 	}
 	data := b.ahead
-	b.ahead = nil // what does not decompress is read again once it was repaired
+	b.ahead = nil // a damaged chunk must be read again after its repair
 	if n > 0 || data == nil {
 		var err error
 		if data, err = b.engine.chunk(context.Background(), b.chunks[n]); err != nil {
@@ -171,7 +172,7 @@ func (b *Body) read(n int) error {
 }
 
 func newDecoder() (*zstd.Decoder, error) {
-	// Nothing in a pack may make the decoder allocate more than a chunk.
+	// A damaged pack must not make the decoder allocate much more than a chunk.
 	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(0),
 		zstd.WithDecoderMaxMemory(2*ChunkSize), zstd.WithDecoderLowmem(true))
 }

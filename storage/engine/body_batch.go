@@ -6,27 +6,27 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// ReadAhead is how many bytes of compressed bodies [Engine.OpenRefs] reads at once, and one body
-// more: what a client that stops reading holds in memory.
+// ReadAhead is how many compressed bytes [Engine.OpenRefs] reads at once; it may exceed this by one
+// body. It limits the memory that a stalled client holds.
 const ReadAhead = 256 << 10
 
-// BodyRef is a body whose size is known.
+// BodyRef identifies a body and gives its size.
 type BodyRef struct{ MessageID, Size int64 }
 
-// OpenRef opens a body, see [Engine.OpenBody]. A body of one chunk is read at once.
+// OpenRef is like [Engine.OpenBody], but reads a body of one chunk at once.
 func (e *Engine) OpenRef(ctx context.Context, it BodyRef) (*Body, error) {
 	if !it.oneChunk() {
 		return e.OpenBody(ctx, it.MessageID)
 	}
 	data, err := e.chunk(ctx, it.MessageID)
-	if err != nil { // collected, or damaged: that says which
+	if err != nil { // OpenBody distinguishes a deleted body from a damaged one
 		return e.OpenBody(ctx, it.MessageID)
 	}
 	return e.bodyOf(it, data), nil
 }
 
-// oneChunk reports whether the body came with the command that brought the message: then its chunk
-// has the message's id.
+// oneChunk reports whether the body was inline in its command. Its only chunk then has the
+// message's ID.
 func (it BodyRef) oneChunk() bool { return it.Size > 0 && it.Size <= ChunkSize }
 
 func (e *Engine) bodyOf(it BodyRef, data []byte) *Body {
@@ -34,8 +34,8 @@ func (e *Engine) bodyOf(it BodyRef, data []byte) *Body {
 		ahead: data}
 }
 
-// OpenRefs opens the first of n bodies, one at the least, as far as it is good to read them
-// together. One that is nil is opened by itself.
+// OpenRefs opens at least one of n bodies, in order, as many as fit into [ReadAhead]. A nil result
+// means that the caller must open that body separately.
 func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) ([]*Body, error) {
 	e.machine.swap.RLock()
 	defer e.machine.swap.RUnlock()
@@ -55,13 +55,13 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 			return err
 		})
 		if err != nil {
-			return nil, ReadError("read messages", e.machine.noted(err))
+			return nil, ReadError("read messages", e.machine.checkDamage(err))
 		}
 	}
 	return bodies, nil
 }
 
-// openFrom opens the bodies that follow each other in one pack.
+// openFrom opens consecutive bodies that are in the same pack.
 func (e *Engine) openFrom(
 	c *Conn, f packFile, bodies []*Body, octets, n int, ref func(int) BodyRef,
 ) ([]*Body, int, error) {

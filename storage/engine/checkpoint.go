@@ -11,16 +11,15 @@ import (
 )
 
 const (
-	// checkpointRounds bounds how often a file is checkpointed beside the writer before the rest is
-	// done while the writer waits.
+	// checkpointRounds limits the checkpoints of a file that run concurrently with the writer. The
+	// rest is copied while the writer waits.
 	checkpointRounds = 6
-	// checkpointRest is how many pages may be left to that.
+	// checkpointRest is the number of pages that may be left for that last step.
 	checkpointRest = 200
-	// longWAL is the size from which the writers of a users' database wait for a moment, so that
-	// its WAL can start anew: under a steady load there is always a transaction that still reads
-	// it.
+	// longWAL is the WAL size at which the sessions of a user's database are paused briefly, so
+	// that the WAL can be reset. Under steady load some transaction is always reading it.
 	longWAL = 16 << 20
-	// checkpointEvery is how long a change stays in the WAL files at the longest.
+	// checkpointEvery is the longest interval between checkpoints.
 	checkpointEvery = 30 * time.Second
 )
 
@@ -29,9 +28,9 @@ const (
 func (e *Engine) checkpointer(ctx context.Context) {
 	tick := time.NewTicker(checkpointEvery)
 	defer tick.Stop()
-	// what the start has looked at, the next one need not
+	// Record what start-up has verified, so that the next start can skip it.
 	if err := e.machine.noteDurable(); err != nil {
-		e.cfg.Logger.Warn("the next start looks at more databases", "error", err)
+		e.cfg.Logger.Warn("cannot record the databases as durable; the next start will check more of them", "error", err)
 	}
 	for {
 		select {
@@ -45,17 +44,17 @@ func (e *Engine) checkpointer(ctx context.Context) {
 			err = e.machine.noteDurable()
 		}
 		if err == nil && e.cfg.Short() {
-			err = e.machine.giveBack()
+			err = e.machine.reclaim()
 		}
 		if err != nil {
-			e.cfg.Logger.Warn("checkpoint failed; it is tried again", "error", err)
+			e.cfg.Logger.Warn("checkpoint failed; retrying", "error", err)
 		}
 	}
 }
 
-// copyWAL checkpoints the files that grow. The bulk is copied and synced beside the running writer;
-// the little that came meanwhile while the writer waits, so that SQLite can start the WAL anew. The
-// users' statements are kept off their databases meanwhile.
+// copyWAL checkpoints the changed files. Most pages are copied and synced while the writer runs.
+// The rest are copied with the writer and the users' statements paused, so that SQLite can reset
+// the WAL.
 func (m *Machine) copyWAL() (err error) {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
@@ -74,7 +73,7 @@ func (m *Machine) copyWAL() (err error) {
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
 	m.mu.Unlock()
 	var errs []error
-	for _, p := range paths { // one that is damaged must not hold up the others
+	for _, p := range paths { // a damaged file must not hold up the others
 		if err := m.checkpointBeside(p); err != nil {
 			if m.disk.lost(err) {
 				return err
@@ -99,13 +98,13 @@ func (m *Machine) copyWAL() (err error) {
 	return errors.Join(errs...)
 }
 
-// checkpointBeside copies a WAL file until the writer has added little since.
+// checkpointBeside checkpoints a file concurrently with the writer, until little is left.
 func (m *Machine) checkpointBeside(path string) error {
 	c, err := openConn(path, sqlite.OpenReadWrite)
 	if err != nil {
 		return err
 	}
-	// A round knows nothing of what came while it ran; that is little only if it was short.
+	// Each round misses what was written during it, which is little only if the round was short.
 	for round, copied := 0, 0; round < checkpointRounds; round++ {
 		if err = m.disk.writeBack(path); err != nil {
 			break
@@ -116,13 +115,13 @@ func (m *Machine) checkpointBeside(path string) error {
 		}
 	}
 	if m.disk.lost(err) {
-		return err // closing the file would do it again
+		return err // closing the file would retry the failed fsync
 	}
 	return errors.Join(err, c.close())
 }
 
-// checkpoint copies as much of the WAL as nobody reads, without waiting for anybody, and returns
-// how many pages it had when that began, and how many of them are copied by now.
+// checkpoint runs a passive checkpoint. It returns the number of pages in the WAL at the start, and
+// how many of them are now copied.
 func (c *Conn) checkpoint() (frames, copied int, err error) {
 	_, err = c.Row("PRAGMA wal_checkpoint(PASSIVE)", func(st *sqlite.Stmt) {
 		frames, copied = st.ColumnInt(1), st.ColumnInt(2)

@@ -13,19 +13,20 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Checksum is the digest of the logical state. Two nodes that applied the same commands have the
-// same one, whatever their files look like.
+// Checksum is a digest of the logical state. Nodes that have applied the same commands have the
+// same checksum, whatever the layout of their files.
 type Checksum struct {
 	Index uint64 `json:"index"` // last command contained
-	// SHA-256 over the tables', hexadecimal; empty: this node's copy of a users' database is behind
+	// Sum is the hexadecimal SHA-256 of the tables' digests. It is empty if this node's copy of a
+	// user's database is behind.
 	Sum    string            `json:"sum"`
 	Tables map[string]string `json:"tables"`
-	// Schema is the version of mail.db: what releases of different ones say cannot be compared.
+	// Schema is the schema version of mail.db. Checksums of different versions are not comparable.
 	Schema int `json:"schema"`
 }
 
-// Checksum reads the whole directory and index and the users' databases, as of one command, and
-// digests them. Bodies count by the hashes recorded of them; see [Engine.Verify].
+// Checksum computes the digest of mail.db and the users' databases at one log index. Message bodies
+// are represented by their recorded hashes; [Engine.Verify] reads them.
 func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
 	e.machine.mu.Lock()
 	c, databases, err := (*Conn)(nil), (*frozenDatabases)(nil), e.machine.reopen()
@@ -42,7 +43,7 @@ func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
 	return sum, ReadError("checksum", err)
 }
 
-// checksum digests what c sees in its transaction.
+// checksum computes the digest of the state in c's transaction.
 func (r *registry) checksum(
 	ctx context.Context, c *Conn, databases *frozenDatabases,
 ) (Checksum, error) {

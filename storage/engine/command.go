@@ -5,26 +5,26 @@ import (
 	"reflect"
 )
 
-// Command is a kind of command. All that is to be known of it is here and in the methods of its
-// body: see [Layered], [Carrier] and [Replayer].
+// Command describes a kind of log command. Its body type may add behaviour by implementing
+// [Layered], [Carrier] or [Replayer].
 type Command struct {
 	kind    uint16
-	levels  []int // of the state, from which the layouts 1, 2 … may be proposed
+	levels  []int // the feature level required for each layout of the body
 	changes []Topic
-	// layouts from this one on are accepted on a full disk; 0: none is
+	// frees is the first layout that is accepted on a full disk, or 0 for none.
 	frees uint8
-	after func(m *Machine, index uint64) // sees the state as of just this command
+	after func(m *Machine, index uint64) // runs on the state right after this command
 
 	body  reflect.Type
 	apply func(t *Tx, encoded []byte) (answer any, err error)
 }
 
-// Commands are the kinds of command of one part.
+// Commands lists the kinds of command of one [Part].
 type Commands []*Command
 
-// Declare adds a kind of command to a list. Its number is part of the log's format: never reuse
-// one. apply returns the answer, or an [Error] that refuses the command, or any other error, which
-// stops the machine.
+// Declare adds a kind of command to list. The number kind is part of the log format and must never
+// be reused. apply returns the answer, or an [Error] that refuses the command. Any other error is a
+// fault that stops the machine.
 func Declare[B any](list *Commands, kind uint16, apply func(*Tx, B) (any, error)) *Command {
 	c := &Command{kind: kind, body: reflect.TypeFor[B]()}
 	c.apply = func(t *Tx, encoded []byte) (any, error) {
@@ -38,39 +38,39 @@ func Declare[B any](list *Commands, kind uint16, apply func(*Tx, B) (any, error)
 	return c
 }
 
-// Since gives the level from which each layout of the body may be proposed.
+// Since sets the feature level required for each layout of the body, and returns c.
 func (c *Command) Since(levels ...int) *Command {
 	c.levels = levels
 	return c
 }
 
-// Changing names what others keep in memory, or wait for, and the command changes.
+// Changing sets the topics that the command changes, and returns c.
 func (c *Command) Changing(topics ...Topic) *Command {
 	c.changes = topics
 	return c
 }
 
-// Freeing marks a kind that ends with more room on the disk, or that people need to get there: a
-// session to delete in, a mailbox to delete into, and what stops an account that fills the disk. It
-// is accepted when nothing else is any more.
+// Freeing marks a command as accepted on a full disk, and returns c. Use it for commands that free
+// space or that users need for doing so: logging in, creating a trash mailbox, disabling an account
+// that fills the disk.
 func (c *Command) Freeing() *Command { return c.FreeingFrom(1) }
 
-// FreeingFrom does so for the layouts from one on.
+// FreeingFrom is like Freeing, for the given layout and later ones.
 func (c *Command) FreeingFrom(layout uint8) *Command {
 	c.frees = layout
 	return c
 }
 
-// followedBy ends the batch with the command, on every node, and then calls f.
+// followedBy makes the command end its batch on every node, and then call f.
 func (c *Command) followedBy(f func(*Machine, uint64)) *Command {
 	c.after = f
 	return c
 }
 
-// String names a kind by the type of its body.
+// String returns the name of the command's body type.
 func (c *Command) String() string { return cmp.Or(c.body.Name(), c.body.String()) }
 
-// level returns the level that a state must have for a layout.
+// level returns the feature level that a layout requires.
 func (c *Command) level(layout uint8) int {
 	if layout < 1 || int(layout) > len(c.levels) {
 		return Level + 1
@@ -78,7 +78,8 @@ func (c *Command) level(layout uint8) int {
 	return c.levels[layout-1]
 }
 
-// command finds the kind of an entry; nil: this release does not know it, or its layout.
+// command returns the kind of an entry, or nil if this release does not know the kind or its
+// layout.
 func (r *registry) command(h head) *Command {
 	if c := r.kinds[h.kind]; c != nil && c.level(h.layout) <= Level {
 		return c
@@ -86,7 +87,7 @@ func (r *registry) command(h head) *Command {
 	return nil
 }
 
-// FreesRoom reports whether a node accepts an entry although its disk is full.
+// FreesRoom reports whether an entry is accepted on a full disk.
 func (e *Engine) FreesRoom(entry []byte) bool {
 	h, err := decodeCommand(entry)
 	c := e.machine.command(h)

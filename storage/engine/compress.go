@@ -8,10 +8,10 @@ import (
 	"trivet/storage/smallzstd"
 )
 
-// encoders are pooled so that a processor meets the same one again: most of the time for a small
-// message is waiting for its hash table, unless that is in the cache.
+// encoders is a pool so that a CPU tends to reuse the same encoder: for a small message, cache
+// misses in the hash table take most of the time.
 var encoders = sync.Pool{New: func() any {
-	// Attachments are Base64, in which nothing repeats: entropy coding alone takes a quarter off.
+	// Base64 attachments have no repetitions, but entropy coding alone saves a quarter.
 	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithAllLitEntropyCompression(true), zstd.WithWindowSize(ChunkSize),
 		zstd.WithEncoderCRC(true), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
@@ -21,11 +21,12 @@ var encoders = sync.Pool{New: func() any {
 	return e
 }}
 
-// ownFrameFrom is how many bytes must follow a header for it to get a frame of its own.
+// A header gets its own frame if at least ownFrameFrom bytes follow it.
 const ownFrameFrom = 8 << 10
 
-// compress makes a chunk of plain, which begins with a header of so many bytes. That can be
-// unpacked without the rest; any decoder reads two frames as it reads one.
+// compress returns the chunk for plain, whose first header bytes are the message header. The header
+// may become a separate zstd frame, so that it can be decompressed alone; decoders concatenate
+// frames.
 func compress(plain []byte, header int) []byte {
 	if chunk := smallzstd.Compress(plain); chunk != nil {
 		return chunk

@@ -9,25 +9,24 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Conn is one SQLite connection with its prepared statements. Statements are held and only reset:
-// preparing again would make SQLite plan again, at three times the cost of a point read (see
-// DESIGN.md).
+// Conn is a SQLite connection with a cache of prepared statements. Preparing a statement again
+// would cost three times as much as a point read.
 type Conn struct {
 	db     *sqlite.Conn
 	path   string
 	stmts  map[string]*sqlite.Stmt
-	writes int // statements run that were no SELECT
+	writes int // statements other than SELECT run so far
 }
 
-// openWriter opens the one connection of this process that changes path. pageSize and autoVacuum
-// take effect only when the file is created.
+// openWriter opens the only connection of this process that writes to path, with additional
+// pragmas.
 func openWriter(path string, pragmas ...string) (*Conn, error) {
 	c, err := openConn(path, sqlite.OpenReadWrite|sqlite.OpenCreate)
 	if err != nil {
 		return nil, err
 	}
-	// The log replays whatever a power cut takes from the WAL, so commits need no fsync of their
-	// own; checkpoints, which this package runs itself, sync.
+	// Commits need no fsync, because the Raft log replays whatever a power cut takes from the WAL.
+	// This package runs the checkpoints, which do sync.
 	pragmas = append(pragmas, "journal_mode=WAL", "synchronous=NORMAL", "wal_autocheckpoint=0",
 		"foreign_keys=OFF", "temp_store=MEMORY")
 	for _, p := range pragmas {
@@ -39,12 +38,12 @@ func openWriter(path string, pragmas ...string) (*Conn, error) {
 	return c, nil
 }
 
-// readerCache is small because SQLite has one cache for the process, as large as the sizes of all
-// connections together, and a busy reader takes pages from idle ones. Each reader that a burst has
-// opened adds its size for good.
+// readerCache is small because SQLite has one page cache for the process, whose size is the sum
+// over all connections. A busy reader takes pages from idle ones, and each reader opened in a burst
+// adds its share permanently.
 const readerCache = "cache_size=-256"
 
-// openReader opens a connection that cannot write, not even by mistake.
+// openReader opens a read-only connection.
 func openReader(path string) (*Conn, error) {
 	c, err := openConn(path, sqlite.OpenReadWrite|sqlite.OpenURI)
 	if err != nil {
@@ -74,7 +73,7 @@ func openConn(path string, flags sqlite.OpenFlags) (*Conn, error) {
 
 func (c *Conn) close() error { return c.db.Close() }
 
-// script runs one statement that is not worth keeping.
+// script runs one statement without caching it.
 func (c *Conn) script(sql string) error {
 	st, _, err := c.db.PrepareTransient(sql)
 	if err != nil {
@@ -89,7 +88,7 @@ func (c *Conn) script(sql string) error {
 	}
 }
 
-// nameIfLocked adds the name of the file to an error that says its lock was not released in time.
+// nameIfLocked adds the file name and a hint to a lock timeout error.
 func (c *Conn) nameIfLocked(err error) error {
 	if err == nil || sqlite.ErrCode(err).ToPrimary() != sqlite.ResultBusy {
 		return err
@@ -139,7 +138,7 @@ func (c *Conn) prepare(sql string, args []any) (*sqlite.Stmt, error) {
 	return st, nil
 }
 
-// bindNamed binds a number or a text of a part's own type.
+// bindNamed binds a value of a named unsigned or string type.
 func bindNamed(st *sqlite.Stmt, param int, v reflect.Value) bool {
 	switch {
 	case v.CanUint():
@@ -152,13 +151,14 @@ func bindNamed(st *sqlite.Stmt, param int, v reflect.Value) bool {
 	return true
 }
 
-// Exec runs a statement to its end and returns how many rows it changed.
+// Exec runs a statement and returns the number of rows it changed.
 func (c *Conn) Exec(sql string, args ...any) (int, error) {
 	_, err := c.Row(sql, nil, args...)
 	return c.db.Changes(), err
 }
 
-// Row hands the first row, if there is one, to scan.
+// Row runs a statement, passes its first row to scan, and reports whether there was one. scan may
+// be nil.
 func (c *Conn) Row(sql string, scan func(*sqlite.Stmt), args ...any) (bool, error) {
 	st, err := c.prepare(sql, args)
 	if err != nil {
@@ -181,7 +181,7 @@ func (c *Conn) Row(sql string, scan func(*sqlite.Stmt), args ...any) (bool, erro
 	return found, st.Reset()
 }
 
-// Rows hands every row to scan, which may stop with false.
+// Rows runs a statement and passes each row to scan, until scan returns false.
 func (c *Conn) Rows(sql string, scan func(*sqlite.Stmt) bool, args ...any) error {
 	st, err := c.prepare(sql, args)
 	if err != nil {

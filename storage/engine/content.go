@@ -15,21 +15,20 @@ import (
 )
 
 const (
-	// ChunkSize is how much of a body is compressed as one piece, in bytes. A body of one chunk
-	// rides in the command that delivers it, each chunk of a larger one ahead of it in a command of
-	// its own: small writes then wait for one chunk at the most, not for a whole large message.
+	// ChunkSize is the number of bytes of a body that are compressed together. A body of one chunk
+	// is inline in the command that delivers it. Each chunk of a larger body is sent ahead in its
+	// own command, so small writes wait for at most one chunk.
 	ChunkSize = 128 << 10
-	// SpoolMemory is how much of a message is held in memory while it comes in, in bytes; a larger
-	// one goes to a file in DATA/local/spool.
+	// SpoolMemory is the size in bytes up to which an incoming message is held in memory. A larger
+	// one is spooled to DATA/local/spool.
 	SpoolMemory = 1 << 20
-	// PartsInFlight bounds the part commands of one body that wait for the log at a time. With two,
-	// large messages come in as fast as with four, and small ones beside them wait a third as long
-	// (BenchmarkCluster).
+	// PartsInFlight limits the concurrent proposals for the chunks of one command. With two, large
+	// messages arrive as fast as with four, and small ones wait a third as long (BenchmarkCluster).
 	PartsInFlight = 2
 )
 
-// Content is a message that was read whole and is ready to be written. Close it when done, whether
-// it was written or not.
+// Content is a message that has been read completely and is ready to be stored. The caller must
+// close it, whether or not it was stored.
 type Content struct {
 	hash    [sha256.Size]byte
 	message *message.Message
@@ -39,22 +38,23 @@ type Content struct {
 
 	compressed []byte // nil until Compress
 
-	buffers *sync.Pool // where buffer goes back to
+	buffers *sync.Pool // the pool that buffer returns to
 }
 
-// Size is the number of bytes.
+// Size returns the length of the message in bytes.
 func (c *Content) Size() int64 { return c.message.Size }
 
-// Message is what the scanner found in it.
+// Message returns the parsed structure of the message.
 func (c *Content) Message() *message.Message { return c.message }
 
-// Header is the header with its empty line, or the first [SpoolMemory] bytes of it, until Close.
+// Header returns the header including its empty line, truncated to [SpoolMemory] bytes. It is valid
+// until Close.
 func (c *Content) Header() []byte { return c.header }
 
-// Hash is the SHA-256 of the bytes.
+// Hash returns the SHA-256 of the message.
 func (c *Content) Hash() [sha256.Size]byte { return c.hash }
 
-// Close gives back what the content holds.
+// Close releases the content's buffer and spool file.
 func (c *Content) Close() error {
 	if c.buffer != nil {
 		c.buffers.Put(c.buffer)
@@ -65,7 +65,7 @@ func (c *Content) Close() error {
 	}
 	f := c.file
 	c.file = nil
-	return f.Close() // the name went when it was created
+	return f.Close() // the file was unlinked when it was created
 }
 
 func (c *Content) reader() io.Reader {
@@ -75,7 +75,7 @@ func (c *Content) reader() io.Reader {
 	return bytes.NewReader(*c.buffer)
 }
 
-// intake reads messages: it holds what is worth reusing between them.
+// intake reads incoming messages, and pools their buffers.
 type intake struct {
 	spoolDir string
 	copies   sync.Pool // *[]byte, for copying
@@ -88,14 +88,14 @@ func newIntake(spoolDir string) *intake {
 		buffers: sync.Pool{New: func() any { b := make([]byte, 0, 16<<10); return &b }}}
 }
 
-// Prepare reads a message to the end of r, once. The error is r's, or that of the spool
-// (KindDiskFull when there is no room). Nothing is written to the log.
+// Prepare reads a message from r, and hashes, scans and spools it. It returns r's error or that of
+// the spool, which is KindDiskFull if there is no space. It writes nothing to the log.
 func (e *Engine) Prepare(ctx context.Context, r io.Reader) (*Content, error) {
 	return e.PrepareScanned(ctx, r, nil)
 }
 
-// PrepareScanned is [Engine.Prepare] for a message that was scanned before, to m. A message of
-// another size is refused.
+// PrepareScanned is like [Engine.Prepare] for a message whose structure m is already known. It
+// fails if the size differs from m's.
 func (e *Engine) PrepareScanned(
 	ctx context.Context, r io.Reader, m *message.Message,
 ) (*Content, error) {
@@ -145,11 +145,11 @@ func (in *intake) read(
 	}
 }
 
-// spool is a message while it is being read.
+// spool collects a message while it is being read.
 type spool struct {
 	dir     string
 	size    int64
-	scanner *message.Scanner // nil: the message was scanned before
+	scanner *message.Scanner // nil if the message was scanned before
 	hash    hash.Hash
 	memory  *[]byte
 	file    *os.File
@@ -174,7 +174,7 @@ func (sp *spool) write(p []byte) error {
 	return nil
 }
 
-// spill moves what was read so far to a file without a name: nothing is left of it after a crash.
+// spill moves the buffered bytes to an unlinked file, so that a crash leaves nothing behind.
 func (sp *spool) spill() error {
 	f, err := os.CreateTemp(sp.dir, "message-*")
 	if err != nil {

@@ -6,14 +6,14 @@ const (
 	LevelChanged    Topic = "level"
 )
 
-// core is what the engine keeps for all parts: requests, bodies, settings, the level. It is
-// declared as any part is, so that the machine knows no kind of command by name.
+// core returns the engine's own part: requests, bodies, settings and the feature level. It is
+// declared like any other part, so that the machine has no special cases.
 func (e *Engine) core() Part {
 	return Part{Schema: schema, Tables: tables, Commands: commands, Sites: sites,
 		Run: e.checkpointer}
 }
 
-// sites are reached with the named step about to happen (before) or done (after).
+// sites are the failpoints before and after each step that writes.
 var sites = []string{
 	"storage.pack.commit.before", "storage.pack.commit.after",
 	"storage.database.apply", "storage.database.commit.before", "storage.database.commit.after",
@@ -25,7 +25,7 @@ var sites = []string{
 	"storage.fsync.before", "storage.fsync.after",
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands are the engine's own kinds of command.
 var commands Commands
 
 var kindPutPart = Declare(&commands, 32, applyPutPart).Since(1)

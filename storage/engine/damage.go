@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	// damagedState is a folder beside DATA/state: the files of the last state that was found
-	// damaged.
+	// damagedState is the directory, beside DATA/state, that keeps the files of the last damaged
+	// state for inspection.
 	damagedState = "state.damaged"
-	// quickCheckBytes is how large mail.db may be for it to be checked after a crash: that takes a
+	// quickCheckBytes is the size up to which mail.db is checked after a crash. That takes a
 	// fraction of a second.
 	quickCheckBytes = 64 << 20
 )
 
 var errFileMissing = errors.New("the file is missing")
 
-// IsDamaged reports whether err says that a file of this node is not what it was. It goes on being
-// so: only another copy helps.
+// IsDamaged reports whether err means that a file of this node is corrupt or missing. Retrying does
+// not help; the file must be replaced by another copy.
 func IsDamaged(err error) bool {
 	switch sqlite.ErrCode(err).ToPrimary() {
 	case sqlite.ResultCorrupt, sqlite.ResultNotADB:
@@ -33,15 +33,15 @@ func IsDamaged(err error) bool {
 	return errors.Is(err, errFileMissing)
 }
 
-// damage is why the files of a machine cannot be used.
+// damage records why a machine's files are unusable.
 type damage struct {
-	rebuilds atomic.Bool // other nodes have the state
+	rebuilds atomic.Bool // other nodes can supply the state
 	cause    atomic.Pointer[error]
 	alone    sync.Once
 }
 
-// Damaged returns why the state of this node cannot be used, or nil. A state that is restored
-// replaces it; until then nothing is read, applied or sent.
+// Damaged returns the reason why this node's state is unusable, or nil. Nothing is read, applied or
+// sent until Restore has replaced the state.
 func (m *Machine) Damaged() error {
 	if cause := m.damage.cause.Load(); cause != nil {
 		return *cause
@@ -49,25 +49,25 @@ func (m *Machine) Damaged() error {
 	return nil
 }
 
-// Abandon gives the state of this node up, because of cause. It is for nodes that can get it from
-// others; the log of a node is not touched by it.
+// Abandon marks this node's state as damaged, so that it is restored from another node. The Raft
+// log is not affected.
 func (m *Machine) Abandon(cause error) {
 	if m.damage.cause.CompareAndSwap(nil, &cause) {
-		m.log.Error("the state of this node is damaged; it is got anew from another node",
+		m.log.Error("the state of this node is damaged; restoring it from another node",
 			"error", cause)
 		m.feed.publishAll()
 	}
 }
 
-// SetRebuilds says whether there are other nodes to get the state from. A node that is alone goes
-// on with what can be read of a damaged one.
+// SetRebuilds sets whether other nodes can supply the state. A single node keeps serving whatever
+// is readable of a damaged state.
 func (e *Engine) SetRebuilds(can bool) { e.machine.damage.rebuilds.Store(can) }
 
-// Damaged is [Machine.Damaged].
+// Damaged calls [Machine.Damaged].
 func (e *Engine) Damaged() error { return e.machine.Damaged() }
 
-// noted takes notice of damage in an error.
-func (m *Machine) noted(err error) error {
+// checkDamage reacts if err indicates a damaged file, and returns err.
+func (m *Machine) checkDamage(err error) error {
 	if !IsDamaged(err) {
 		return err
 	}
@@ -81,19 +81,19 @@ func (m *Machine) noted(err error) error {
 	return err
 }
 
-const hintAlone = "there is no other node to get it from: stop this one, check the disk, " +
+const hintAlone = "there is no other node to restore it from: stop this one, check the disk, " +
 	"and restore the data directory from a backup"
 
-// Readable returns why nothing can be read, or nil.
+// Readable returns an error if the state cannot be read.
 func (m *Machine) Readable() error {
 	if err := m.Damaged(); err != nil {
 		return &Error{Op: "read", Kind: KindUnavailable,
-			Hint: "ask another node; this one gets its state anew", Err: err}
+			Hint: "use another node while this one restores its state", Err: err}
 	}
 	return nil
 }
 
-// noFiles stands in for files that cannot be opened.
+// noFiles returns a placeholder for files that cannot be opened.
 func noFiles(dir string, disk *disk) *files {
 	closed := newPool(mailFile(dir), 1)
 	closed.close()
@@ -102,8 +102,8 @@ func noFiles(dir string, disk *disk) *files {
 		databases: &databases{stateDir: dir}}
 }
 
-// checkQuickly looks for damage in mail.db after the process had ended without closing it, which
-// leaves a WAL file, if it is small.
+// checkQuickly runs SQLite's quick check on a small mail.db if a leftover WAL file shows that the
+// process crashed.
 func checkQuickly(dir string) error {
 	path := mailFile(dir)
 	wal, err := os.Stat(path + "-wal")
@@ -129,8 +129,8 @@ func checkQuickly(dir string) error {
 	return nil
 }
 
-// keepEvidence links the files that are about to be replaced, but for the sealed packs that stay,
-// so that somebody can look at them. Those of the damage before go.
+// keepEvidence hard-links the damaged files into damagedState before they are replaced, except for
+// sealed packs that stay in use. It deletes the files of an earlier incident.
 func (m *Machine) keepEvidence() error {
 	to := filepath.Join(filepath.Dir(m.dir), damagedState)
 	if err := os.RemoveAll(to); err != nil {

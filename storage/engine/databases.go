@@ -12,31 +12,31 @@ import (
 	"trivet/storage/database"
 )
 
-// databases are the files of the users' databases, as the machine changes them, under its mutex.
-// Each says in its header which effect it contains last.
+// databases are the files of the users' databases. The machine changes them under its mutex. The
+// header of each file records the last effect that it contains.
 type databases struct {
 	stateDir string
 	disk     *disk
 	files    map[int64]*database.File // opened when first changed
-	touched  map[int64]bool           // in the batch
-	purged   []int64                  // by the batch
-	unsynced map[int64]uint64         // changed since they were made durable, and by which command
-	// the last command that all files contain, when a power cut took more from some than from
-	// mail.db; 0: it did not
+	touched  map[int64]bool           // changed in the current batch
+	purged   []int64                  // to be deleted when the batch commits
+	unsynced map[int64]uint64         // the last command of each file that is not yet durable
+	// cut is the last command that all files contain, if a power cut left some of them behind
+	// mail.db; otherwise 0.
 	cut       uint64
-	behind    map[int64]BehindCopy // those that the log does not bring up to mail.db
-	changedBy uint64               // the last command that changed one
-	// the last command up to which mail.db says that all are durable
-	noted  uint64
-	frozen freezer
+	behind    map[int64]BehindCopy // copies that replaying the log cannot bring up to date
+	changedBy uint64               // the last command that changed any database
+	// durable is the index up to which mail.db records all databases as durable.
+	durable uint64
+	frozen  freezer
 }
 
-// openFiles bounds the databases that are kept open for changes.
+// openDatabaseFiles limits the databases that are kept open for writing.
 const openDatabaseFiles = 128
 
 func databaseFileName(id int64) string { return fmt.Sprintf("databases/%d.db", id) }
 
-// DatabasePath is where the file of a users' database is.
+// DatabasePath returns the path of a user's database file.
 func (e *Engine) DatabasePath(id int64) string {
 	return filepath.Join(e.machine.dir, databaseFileName(id))
 }
@@ -45,8 +45,8 @@ func (d *databases) path(id int64) string { return filepath.Join(d.stateDir, dat
 
 func (d *databases) folder() string { return filepath.Join(d.stateDir, "databases") }
 
-// openDatabases compares the files with the catalogue: those that were changed since all were known
-// to be durable.
+// openDatabases checks the files against the catalogue. It opens only those that were changed since
+// all were last durable.
 func openDatabases(stateDir string, mail *Conn, disk *disk) (*databases, error) {
 	d := &databases{stateDir: stateDir, disk: disk, files: map[int64]*database.File{},
 		touched: map[int64]bool{}, unsynced: map[int64]uint64{}, behind: map[int64]BehindCopy{}}
@@ -63,9 +63,10 @@ func openDatabases(stateDir string, mail *Conn, disk *disk) (*databases, error) 
 		switch {
 		case marked:
 			err = d.readMark(id)
-		// one that was removed for good comes back when a power cut takes that from mail.db only
+		// A purged database reappears in the catalogue if a power cut undoes the purge in mail.db
+		// only.
 		case !there[id] && !one.dropped:
-			err = d.giveUp(id, "the file is missing")
+			err = d.markBehind(id, "the file is missing")
 		case there[id] && one.suspect:
 			err = d.compare(id, one.version)
 		}
@@ -76,7 +77,8 @@ func openDatabases(stateDir string, mail *Conn, disk *disk) (*databases, error) 
 	return d, nil
 }
 
-// sweep removes files that no database has, which a crash left, and returns whose are there.
+// sweep deletes files that a crash left without a catalogue entry, and returns the databases whose
+// file exists.
 func (d *databases) sweep(known map[int64]listed) (there map[int64]bool, err error) {
 	entries, err := os.ReadDir(filepath.Join(d.stateDir, "databases"))
 	if err != nil {
@@ -101,7 +103,7 @@ func (d *databases) sweep(known map[int64]listed) (there map[int64]bool, err err
 	return there, nil
 }
 
-// applied returns the last command that all files contain, of those in mail.db.
+// applied returns the last command that all files contain, given the last one in mail.db.
 func (d *databases) applied(mail uint64) uint64 {
 	if d.cut != 0 {
 		return min(mail, d.cut)
@@ -126,8 +128,8 @@ func (d *databases) file(id int64) (*database.File, error) {
 	return f, nil
 }
 
-// closeOne closes a file that the batch has not touched, if there is one: to close all at once
-// would hold the batch up.
+// closeOne closes one file that the batch has not touched, if there is one. Closing all at once
+// would stall the batch.
 func (d *databases) closeOne() error {
 	for id, f := range d.files {
 		if !d.touched[id] {
@@ -138,7 +140,7 @@ func (d *databases) closeOne() error {
 	return nil
 }
 
-// fits reports whether a file lacks the effect of a command.
+// fits reports whether a file is at version base and lacks the command at index.
 func (d *databases) fits(id int64, index, base uint64) (bool, error) {
 	if _, behind := d.behind[id]; behind {
 		return false, nil
@@ -150,7 +152,7 @@ func (d *databases) fits(id int64, index, base uint64) (bool, error) {
 	return f.Index() < index && f.Version() == base, nil
 }
 
-// change does what a command decided; a file that contains it already is left alone.
+// change applies a command's change to a file, unless the file already contains it.
 func (d *databases) change(index uint64, c DatabaseChange) error {
 	d.changedBy = max(d.changedBy, index)
 	d.frozen.keep(c.ID)
@@ -161,7 +163,7 @@ func (d *databases) change(index uint64, c DatabaseChange) error {
 		d.purged = append(d.purged, c.ID)
 		return nil
 	case c.Image != nil:
-		if _, err := os.Stat(d.path(c.ID)); err == nil { // by this command, before a crash
+		if _, err := os.Stat(d.path(c.ID)); err == nil { // this command created it before a crash
 			if f, err := d.file(c.ID); err == nil && f.Index() >= index {
 				return nil
 			}
@@ -187,7 +189,7 @@ func (d *databases) change(index uint64, c DatabaseChange) error {
 	return faultOf(c.ID, err)
 }
 
-// settle makes what a command did to one file visible.
+// settle commits the pending changes of one file.
 func (d *databases) settle(id int64, index uint64) error {
 	if !d.touched[id] {
 		return nil
@@ -200,7 +202,7 @@ func (d *databases) settle(id int64, index uint64) error {
 	return nil
 }
 
-// commit makes the batch visible in all files.
+// commit commits the batch in all files.
 func (d *databases) commit(index uint64) error {
 	if len(d.touched) == 0 {
 		return nil
@@ -216,7 +218,7 @@ func (d *databases) commit(index uint64) error {
 	return d.disk.failpoint("storage.database.commit.after")
 }
 
-// committed is called once mail.db contains the batch.
+// committed deletes purged files, once mail.db contains the batch.
 func (d *databases) committed(applied uint64) (errs []error) {
 	if d.cut != 0 && applied >= d.cut {
 		d.cut = 0
@@ -242,8 +244,7 @@ func (d *databases) rollback() error {
 	return errors.Join(errs...)
 }
 
-// changed returns the files that were changed since they were made durable, and what made them
-// durable says so afterwards.
+// changed returns the files that are not yet durable, and a function to call after syncing them.
 func (d *databases) changed() (paths []string, synced func()) {
 	as := map[int64]uint64{}
 	for id, index := range d.unsynced {
@@ -271,7 +272,7 @@ func (d *databases) sync() error {
 	return nil
 }
 
-// long returns the databases whose WAL file has grown long.
+// long returns the databases whose WAL exceeds longWAL.
 func (d *databases) long() (ids []int64) {
 	for id := range d.files {
 		if info, err := os.Stat(d.path(id) + "-wal"); err == nil && info.Size() > longWAL {
@@ -281,11 +282,11 @@ func (d *databases) long() (ids []int64) {
 	return ids
 }
 
-// checkpoint copies what is left in the WAL files, and empties those of the databases in long if
-// their readers let it.
+// checkpoint checkpoints all open files, and truncates the WALs of the databases in long if no
+// reader prevents it.
 func (d *databases) checkpoint(long []int64) error {
 	var errs []error
-	for id, f := range d.files { // one that is damaged must not hold up the others
+	for id, f := range d.files { // a damaged file must not hold up the others
 		errs = append(errs, f.Checkpoint(slices.Contains(long, id)))
 	}
 	return errors.Join(errs...)
@@ -300,14 +301,14 @@ func (d *databases) close() error {
 	return errors.Join(errs...)
 }
 
-// DatabaseChange is what a command does to the files of databases, once it can no longer be
-// refused.
+// DatabaseChange is a change to the file of a user's database. It is made once its command can no
+// longer be refused.
 type DatabaseChange struct {
 	ID     int64
-	Image  []byte // of a new one
+	Image  []byte // content of a new database
 	Purged bool
-	Synced bool // all files, before what they may need goes
+	Synced bool // fsync all files, before data that a replay would need is deleted
 	Base   uint64
 	Effect *database.Effect
-	Was    uint64 // the last command that the file is to contain: the database is set back
+	Was    uint64 // if set, the database is rolled back to the command with this index
 }

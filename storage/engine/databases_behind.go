@@ -10,15 +10,16 @@ import (
 	"trivet/storage/database"
 )
 
-// BehindCopy is this node's copy of a database that could not take a change. The log has gone on
-// without it, so only another node's copy helps, or a command that sets the database back.
+// BehindCopy describes this node's copy of a database after a change could not be written to it.
+// The log has moved on, so it must be replaced by another node's copy, or the database rolled back
+// to it.
 type BehindCopy struct {
-	Version, Index uint64 // of the file; 0: it cannot be read
+	Version, Index uint64 // of the file; 0 if it is unreadable
 	Pages          uint32
 	Reason         string
 }
 
-// copyFault is a fault of the file of one database. It stops neither the log nor the node.
+// copyFault is an error in one database's file. It stops neither the log nor the node.
 type copyFault struct {
 	id    int64
 	cause error
@@ -28,7 +29,8 @@ func (f *copyFault) Error() string { return databaseFileName(f.id) + ": " + f.ca
 
 func (f *copyFault) Unwrap() error { return f.cause }
 
-// faultOf tells a fault of one file from a full disk and a failed fsync, which are the node's.
+// faultOf wraps err as a copyFault, unless it is a full disk or a failed fsync, which affect the
+// whole node.
 func faultOf(id int64, err error) error {
 	if err == nil || IsDiskFull(err) || database.IsFailedFsync(err) {
 		return err
@@ -36,12 +38,12 @@ func faultOf(id int64, err error) error {
 	return &copyFault{id, err}
 }
 
-// behindMark is what the name of a file ends in that says, durably, that a copy is behind, and why.
+// behindMark is the suffix of the file that marks a copy as behind and holds the reason.
 const behindMark = ".behind"
 
-// giveUp marks the copy of a database as behind.
-func (d *databases) giveUp(id int64, reason string) error {
-	d.forget(id) // what it could not commit is rolled back
+// markBehind durably marks the copy of a database as behind.
+func (d *databases) markBehind(id int64, reason string) error {
+	d.forget(id) // rolls back what was not committed
 	path := d.path(id) + behindMark
 	if err := os.WriteFile(path, []byte(reason), 0o600); err != nil {
 		return err
@@ -53,7 +55,7 @@ func (d *databases) giveUp(id int64, reason string) error {
 	return nil
 }
 
-// readMark reads why a copy is behind, after a start.
+// readMark loads a mark at start-up.
 func (d *databases) readMark(id int64) error {
 	reason, err := os.ReadFile(d.path(id) + behindMark)
 	d.behind[id] = d.measure(id, string(reason))
@@ -63,7 +65,7 @@ func (d *databases) readMark(id int64) error {
 // forget closes the file of a database.
 func (d *databases) forget(id int64) {
 	if f := d.files[id]; f != nil {
-		// whatever else is wrong with it: it is opened anew before it counts again
+		// Only a failed fsync matters here: the file is reopened before it is used again.
 		d.disk.lost(f.Close())
 	}
 	delete(d.files, id)
@@ -71,7 +73,7 @@ func (d *databases) forget(id int64) {
 	delete(d.unsynced, id)
 }
 
-// measure finds out what a copy that is behind has.
+// measure reads the position of a copy that is behind.
 func (d *databases) measure(id int64, reason string) BehindCopy {
 	c := BehindCopy{Reason: reason}
 	f, err := database.OpenFile(d.path(id))
@@ -83,15 +85,15 @@ func (d *databases) measure(id int64, reason string) BehindCopy {
 	return c
 }
 
-// rejoin ends that a copy is behind if it has what mail.db says after all: another was put in its
-// place, or the database was set back to it. changed is the last command that changed the database.
+// rejoin clears the mark if the copy now matches mail.db, because it was replaced or the database
+// was rolled back to it. changed is the last command that changed the database.
 func (d *databases) rejoin(id int64, changed, applied uint64) (bool, error) {
 	c := d.measure(id, d.behind[id].Reason)
 	if c.Index == 0 || c.Index != changed && c.Index <= applied {
 		d.behind[id] = c
 		return false, nil
 	}
-	// A power cut must not take the file, or what mail.db says of it, once the mark is gone.
+	// The file and mail.db must be durable before the mark is removed.
 	if err := errors.Join(d.disk.wal(d.path(id)), d.disk.wal(mailFile(d.stateDir))); err != nil {
 		return false, err
 	}
@@ -103,8 +105,8 @@ func (d *databases) rejoin(id int64, changed, applied uint64) (bool, error) {
 	return true, nil
 }
 
-// setBack takes notice that a database is again what it was after the command was. A copy that has
-// more, which no other node had when this was decided, is worth nothing.
+// setBack handles the rollback of a database to the command c.Was. A copy that is ahead of that has
+// changes which the cluster gave up, and is deleted.
 func (d *databases) setBack(index uint64, c DatabaseChange) error {
 	if _, behind := d.behind[c.ID]; behind {
 		return nil // see rejoin
@@ -113,14 +115,14 @@ func (d *databases) setBack(index uint64, c DatabaseChange) error {
 	if err == nil && (f.Index() == c.Was || f.Index() > index) {
 		return nil
 	}
-	if err := d.giveUp(c.ID, "the other nodes have set this database back"); err != nil {
+	if err := d.markBehind(c.ID, "the other nodes have set this database back"); err != nil {
 		return err
 	}
 	d.behind[c.ID] = BehindCopy{Reason: d.behind[c.ID].Reason}
 	return removeDatabase(d.path(c.ID))
 }
 
-// changeDatabases does to the files what a command decided, and reports whether all took it.
+// changeDatabases applies a command's changes to the files, and reports whether all were written.
 func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken bool, err error) {
 	d := b.m.files.databases
 	taken = true
@@ -132,38 +134,38 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 		if err == nil && b.savepoints {
 			err = d.settle(c.ID, index)
 		}
-		if err := b.spare(index, err); err != nil {
+		if err := b.isolate(index, err); err != nil {
 			return false, err
 		}
 		_, behind := d.behind[c.ID]
 		if behind && c.Was != 0 {
-			b.m.noteBehind() // the copy may be right again
+			b.m.noteBehind() // the copy may be current again
 		}
 		taken = taken && !(behind && c.Effect != nil)
 	}
 	return taken, nil
 }
 
-// spare gives up the copy that err is a fault of, so that the log goes on. Before that each command
-// of the batch was applied by itself: those before this one are in the file.
-func (b *batch) spare(index uint64, err error) error {
+// isolate marks a copy as behind if err is its copyFault, so that the log can continue. It does so
+// only when the batch commits each command separately, so the file contains all earlier ones.
+func (b *batch) isolate(index uint64, err error) error {
 	var fault *copyFault
 	if !b.savepoints || !errors.As(err, &fault) {
 		return err
 	}
-	b.m.log.Error("this node's copy of a database cannot take a change; another copy is got",
+	b.m.log.Error("cannot write to this node's copy of a database; fetching another copy",
 		"database", fault.id, "index", index, "error", fault.cause)
 	reason := "a change could not be written: " + reasonOf(fault.cause)
-	if err := b.m.files.databases.giveUp(fault.id, reason); err != nil {
+	if err := b.m.files.databases.markBehind(fault.id, reason); err != nil {
 		return err
 	}
 	b.m.noteBehind()
 	return nil
 }
 
-// giveUpUnreadable gives up a copy that somebody else could not open, between two batches: when
-// that is asked for again, the others are there.
-func (m *Machine) giveUpUnreadable(id int64, err error) {
+// markUnreadable marks a copy as behind after a reader failed to open it, so that a retry succeeds
+// with the remaining databases.
+func (m *Machine) markUnreadable(id int64, err error) {
 	var fault *copyFault
 	if errors.Is(err, errReplaced) || !errors.As(faultOf(id, err), &fault) {
 		return
@@ -174,13 +176,13 @@ func (m *Machine) giveUpUnreadable(id int64, err error) {
 	if _, behind := d.behind[id]; behind || m.reopen() != nil {
 		return
 	}
-	if err := d.giveUp(id, "the file could not be opened: "+reasonOf(err)); err != nil {
+	if err := d.markBehind(id, "the file could not be opened: "+reasonOf(err)); err != nil {
 		m.log.Error("a database cannot be read", "database", id, "error", err)
 	}
 	m.noteBehind()
 }
 
-// reasonOf is what users may read of a fault: no name of a file.
+// reasonOf returns the text of an error without file paths, for showing to users.
 func reasonOf(err error) string {
 	var at *fs.PathError
 	if errors.As(err, &at) {
@@ -189,21 +191,21 @@ func reasonOf(err error) string {
 	return err.Error()
 }
 
-// errNotTaken answers whoever proposed a change that this node's copy could not take.
+// errNotTaken is the answer to a change that could not be written to this node's copy.
 var errNotTaken = Fail("change a database", KindUnknown, "this node could not write it; "+
-	"look whether it is there once 'trivet database list' has no note on the database")
+	"check whether it took effect once 'trivet database list' has no note on the database")
 
-// BehindChanged is the topic of [Machine.BehindCopies].
+// BehindChanged is the topic for changes of [Machine.BehindCopies].
 const BehindChanged Topic = "copies behind"
 
-// noteBehind lets whoever reads know which copies are behind. The caller holds mu.
+// noteBehind publishes the set of copies that are behind. The caller holds mu.
 func (m *Machine) noteBehind() {
 	behind := maps.Clone(m.files.databases.behind)
 	m.behind.Store(&behind)
-	m.tell(BehindChanged)
+	m.notify(BehindChanged)
 }
 
-// BehindCopies returns those as of the last batch, by database.
+// BehindCopies returns the copies that were behind after the last batch, by database ID.
 func (m *Machine) BehindCopies() map[int64]BehindCopy {
 	if behind := m.behind.Load(); behind != nil {
 		return *behind
@@ -211,8 +213,8 @@ func (m *Machine) BehindCopies() map[int64]BehindCopy {
 	return nil
 }
 
-// markMissing marks the databases that did not come with a state, because the node that sent it had
-// no whole copy. What this node has of them stays: it may be the newest.
+// markMissing marks as behind the databases that a snapshot lacks, because its sender had no intact
+// copy. This node's own files of them are kept, since they may be the newest.
 func (m *Machine) markMissing(incoming string) error {
 	c, err := openReader(mailFile(incoming))
 	if err != nil {
@@ -231,7 +233,7 @@ func (m *Machine) markMissing(incoming string) error {
 				err = errors.Join(err, e)
 			}
 		}
-		const reason = "it did not come with the state"
+		const reason = "it was missing from the received snapshot"
 		err = errors.Join(err, os.WriteFile(path+behindMark, []byte(reason), 0o600),
 			m.disk.sync(path+behindMark))
 	}

@@ -12,16 +12,16 @@ import (
 	"trivet/storage/database"
 )
 
-// CopyHead is what a node says of its copy of a database, in one line; if it is whole, the stream
-// of a state with nothing but this file follows.
+// CopyHead is the JSON line with which a node describes its copy of a database. If the copy is
+// intact, a state stream with only that file follows.
 type CopyHead struct {
 	Whole   bool   `json:"whole"`
-	Version uint64 `json:"version,omitempty"` // of one that is behind; 0: it cannot be read
+	Version uint64 `json:"version,omitempty"` // of a copy that is behind; 0 if it is unreadable
 	Index   uint64 `json:"index,omitempty"`
 	Pages   uint32 `json:"pages,omitempty"`
 }
 
-// SendDatabase answers another node that asks for a copy of a database.
+// SendDatabase writes this node's copy of a database for another node.
 func (e *Engine) SendDatabase(id int64, w io.Writer) error {
 	head, state, err := e.machine.copyOf(id)
 	if err != nil {
@@ -35,7 +35,7 @@ func (e *Engine) SendDatabase(id int64, w io.Writer) error {
 	return err
 }
 
-// copyOf opens this node's copy of a database, between two batches, if it is whole.
+// copyOf opens this node's copy of a database between two batches, if it is intact.
 func (m *Machine) copyOf(id int64) (CopyHead, *State, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,12 +52,13 @@ func (m *Machine) copyOf(id int64) (CopyHead, *State, error) {
 	return CopyHead{Whole: true}, s, nil
 }
 
-// receivedCopy is a folder beside DATA/state, for the copy of a database on its way.
+// receivedCopy is the directory, beside DATA/state, into which a copy of a database is received.
 const receivedCopy = "database.incoming"
 
-var errOlderCopy = errors.New("the copy is older than what this node knows of the database")
+var errOlderCopy = errors.New("the received copy lacks changes that this node has already applied")
 
-// TakeCopy puts what another node's copyOf streamed in the place of this node's copy.
+// TakeCopy replaces this node's copy of a database by the stream from another node's
+// [Engine.SendDatabase].
 func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 	dir := filepath.Join(filepath.Dir(m.dir), receivedCopy)
 	defer os.RemoveAll(dir)
@@ -92,7 +93,7 @@ func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 	return nil
 }
 
-// KnownDatabase is what mail.db says of a database whose copy is behind.
+// KnownDatabase is the catalogue's record of a database whose copy is behind.
 type KnownDatabase struct {
 	Changed     uint64 // the last command that changed it
 	Quarantined bool
@@ -106,8 +107,8 @@ func (m *Machine) lookUp(id int64) (k KnownDatabase, err error) {
 	return k, err
 }
 
-// Rejoin ends that the copy of a database is behind, if the file is what it should be. Otherwise it
-// returns what it has.
+// Rejoin puts a copy that was behind back into use if it is now current. Otherwise it returns the
+// position of the copy and of the catalogue.
 func (m *Machine) Rejoin(id int64) (whole bool, has BehindCopy, known KnownDatabase, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,7 +124,7 @@ func (m *Machine) Rejoin(id int64) (whole bool, has BehindCopy, known KnownDatab
 	}
 	if whole, err = d.rejoin(id, known.Changed, m.mailApplied); whole {
 		m.noteBehind()
-		m.log.Info("this node's copy of a database is whole again", "database", id)
+		m.log.Info("this node's copy of a database is current again", "database", id)
 	}
 	return whole, d.behind[id], known, err
 }

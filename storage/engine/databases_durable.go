@@ -9,17 +9,17 @@ import (
 	"trivet/storage/database"
 )
 
-// listed is a database as the catalogue has it.
+// listed is the catalogue's record of a database.
 type listed struct {
 	version uint64
 	dropped bool
-	suspect bool // it was changed after all were durable
+	suspect bool // changed since all databases were last durable
 }
 
-// catalogue reads which databases there are.
+// catalogue reads the list of databases from mail.db.
 func (d *databases) catalogue(mail *Conn) (map[int64]listed, error) {
 	if _, err := mail.Row("SELECT databases FROM applied",
-		func(st *sqlite.Stmt) { d.noted = uint64(st.ColumnInt64(0)) }); err != nil {
+		func(st *sqlite.Stmt) { d.durable = uint64(st.ColumnInt64(0)) }); err != nil {
 		return nil, err
 	}
 	all := map[int64]listed{}
@@ -27,18 +27,18 @@ func (d *databases) catalogue(mail *Conn) (map[int64]listed, error) {
 		func(st *sqlite.Stmt) bool {
 			changed := uint64(st.ColumnInt64(3))
 			all[st.ColumnInt64(0)] = listed{uint64(st.ColumnInt64(1)), st.ColumnInt64(2) != 0,
-				changed > d.noted}
+				changed > d.durable}
 			d.changedBy = max(d.changedBy, changed)
 			return true
 		})
 }
 
-// compare looks whether a file lacks something of the version that the catalogue has.
+// compare checks whether a file is older than the catalogue's version, and lowers cut if so.
 func (d *databases) compare(id int64, version uint64) error {
 	f, err := database.OpenFile(d.path(id))
 	var fault *copyFault
 	if err = faultOf(id, err); errors.As(err, &fault) {
-		return d.giveUp(id, "the file could not be opened: "+reasonOf(fault.cause))
+		return d.markBehind(id, "the file could not be opened: "+reasonOf(fault.cause))
 	}
 	if err != nil {
 		return err
@@ -46,12 +46,12 @@ func (d *databases) compare(id int64, version uint64) error {
 	if f.Version() < version && (d.cut == 0 || f.Index() < d.cut) {
 		d.cut = max(f.Index(), 1)
 	}
-	d.unsynced[id] = f.Index() // a process that was killed may not have synced it
+	d.unsynced[id] = f.Index() // a killed process may not have synced it
 	return f.Close()
 }
 
-// noteDurable makes the users' databases durable and notes it, if any was changed since the last
-// time.
+// noteDurable syncs the users' databases and records that in mail.db, if any has changed since the
+// last call.
 func (m *Machine) noteDurable() error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
@@ -62,7 +62,7 @@ func (m *Machine) noteDurable() error {
 	}
 	d, index := m.files.databases, m.applied.Load()
 	changed, synced := d.changed()
-	needed := d.changedBy > d.noted
+	needed := d.changedBy > d.durable
 	m.mu.Unlock()
 	if !needed {
 		return nil
@@ -77,12 +77,12 @@ func (m *Machine) noteDurable() error {
 			return nil // the state was replaced meanwhile
 		}
 		if err := m.disk.check(); err != nil {
-			return err // a batch was told of it; whoever asked next was not
+			return err // the kernel reports a failed fsync only once, perhaps to a batch
 		}
 		synced()
 		_, err := f.mail.Exec("UPDATE applied SET databases = ?", int64(index))
 		if err == nil {
-			d.noted = index
+			d.durable = index
 		}
 		return err
 	})

@@ -11,17 +11,17 @@ import (
 	"trivet/storage/database"
 )
 
-// frozenDatabases are the users' databases as of one command. A file is opened when its turn has
-// come or, before that, by whoever is about to change it. So nobody waits until thousands of files
-// are open, and few are at a time.
+// frozenDatabases is a view of the users' databases at one log index. Each file is opened when it
+// is read, or earlier if the machine is about to change it. So few files are open at a time, and
+// the machine never waits for thousands to be opened.
 type frozenDatabases struct {
 	freezer *freezer
 	path    func(id int64) string
 	held    func() error // a failpoint
 	ids     []int64
-	behind  []int64 // those of which this node has no copy as of the command
+	behind  []int64 // databases of which this node has no current copy
 	waiting map[int64]bool
-	early   map[int64]earlyFrozen // opened before their turn
+	early   map[int64]earlyFrozen // opened early because they were about to change
 }
 
 type earlyFrozen struct {
@@ -29,19 +29,19 @@ type earlyFrozen struct {
 	err  error
 }
 
-// freezer knows who needs the users' databases as they were.
+// freezer tracks the open frozenDatabases.
 type freezer struct {
-	mu    sync.Mutex // of all that is below, and held while a file is opened for one of them
-	ended bool       // the files are those of another state now
+	mu    sync.Mutex // guards all views; held while a file is opened for one
+	ended bool       // the state was closed or replaced
 	all   map[*frozenDatabases]bool
 }
 
 var errReplaced = errors.New("the state was replaced meanwhile")
 
-// freezeDatabases returns the databases as of now. The caller holds the machine's mutex.
+// freezeDatabases returns a view of the databases as they are now. The caller holds mu.
 func (m *Machine) freezeDatabases() (*frozenDatabases, error) {
 	if m.files.mail == nil {
-		return nil, errClosed // they could not be opened
+		return nil, errClosed // the files could not be opened
 	}
 	ids, err := databaseIDs(m.files.mail)
 	if err != nil {
@@ -71,7 +71,7 @@ func (m *Machine) freezeDatabases() (*frozenDatabases, error) {
 	return f, nil
 }
 
-// databaseIDs lists the databases of the catalogue, dropped ones too.
+// databaseIDs lists the databases in the catalogue, including dropped ones.
 func databaseIDs(mail *Conn) (ids []int64, err error) {
 	err = mail.Rows("SELECT id FROM database ORDER BY id", func(st *sqlite.Stmt) bool {
 		ids = append(ids, st.ColumnInt64(0))
@@ -80,7 +80,8 @@ func databaseIDs(mail *Conn) (ids []int64, err error) {
 	return ids, err
 }
 
-// keep is called before a database is changed or removed.
+// keep opens a database for the views that still need it. It must be called before the database is
+// changed or deleted.
 func (z *freezer) keep(id int64) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -93,7 +94,7 @@ func (z *freezer) keep(id int64) {
 	}
 }
 
-// end is called before the files are closed or replaced.
+// end must be called before the files are closed or replaced.
 func (z *freezer) end() {
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -118,7 +119,7 @@ func (f *frozenDatabases) take(id int64) (*database.Frozen, error) {
 	return database.Freeze(f.path(id))
 }
 
-// each hands the databases over, one after the other.
+// each calls do for each database in turn.
 func (f *frozenDatabases) each(
 	ctx context.Context, do func(id int64, file *database.Frozen) error,
 ) error {
@@ -137,7 +138,7 @@ func (f *frozenDatabases) each(
 	return nil
 }
 
-// close lets go of those whose turn did not come.
+// close releases the files that were not read.
 func (f *frozenDatabases) close() {
 	f.freezer.mu.Lock()
 	defer f.freezer.mu.Unlock()
@@ -149,7 +150,7 @@ func (f *frozenDatabases) close() {
 	}
 }
 
-// digests digests each, as tables of a checksum.
+// digests returns the digest of each database, by file name.
 func (f *frozenDatabases) digests(ctx context.Context) (map[string]string, error) {
 	digests := map[string]string{}
 	err := f.each(ctx, func(id int64, file *database.Frozen) (err error) {

@@ -15,18 +15,17 @@ import (
 	"trivet/storage/database"
 )
 
-// disk makes the files of the state durable, and remembers if that has failed.
+// disk syncs the files of the state, and remembers a failed fsync.
 //
-// A failed fsync is not made good by a second one: Linux takes the pages that it could not write
-// for clean, reports that once, and the next fsync succeeds without having written them. SQLite
-// tries again all the same, at the next checkpoint and whenever a file is closed. So the first
-// failure ends this process's work on the files: nothing is applied, checkpointed, closed or called
-// durable any more. The log has everything since the last Persist, and the next process begins with
-// renewWALs.
+// A failed fsync cannot be retried. Linux marks the pages that it could not write as clean and
+// reports the error once; the next fsync succeeds without writing them. SQLite would retry
+// nevertheless, at the next checkpoint and on close. So after the first failure this process
+// applies, checkpoints and closes nothing, and reports nothing as durable. The Raft log has
+// everything since the last snapshot, and the next process starts by rewriting the WAL files.
 type disk struct {
 	failpoint func(site string) error
 	cause     atomic.Pointer[error]
-	failed    chan struct{} // closed with the first
+	failed    chan struct{} // closed at the first failure
 }
 
 func newDisk(failpoint func(string) error) *disk {
@@ -36,16 +35,16 @@ func newDisk(failpoint func(string) error) *disk {
 	return &disk{failpoint: failpoint, failed: make(chan struct{})}
 }
 
-// check returns what an fsync has failed with, or nil.
+// check returns an error if an fsync has failed.
 func (f *disk) check() error {
 	if cause := f.cause.Load(); cause != nil {
-		return fmt.Errorf("the disk has lost what was written to it, "+
-			"and this node starts anew when it can be written: %w", *cause)
+		return fmt.Errorf("the disk has lost written data, "+
+			"and this node will restart when the disk is writable: %w", *cause)
 	}
 	return nil
 }
 
-// lost reports whether an fsync has failed: now, if err is SQLite's word for that, or before.
+// lost records err if it is a failed fsync, and reports whether any fsync has failed.
 func (f *disk) lost(err error) bool {
 	code := sqlite.ErrCode(err)
 	if code == sqlite.ResultIOErrFsync || code == sqlite.ResultIOErrDirFsync ||
@@ -61,7 +60,7 @@ func (f *disk) fail(err error) {
 	}
 }
 
-// sync makes a file or the names in a folder durable.
+// sync fsyncs a file or directory.
 func (f *disk) sync(path string) error {
 	if err := f.check(); err != nil {
 		return err
@@ -83,8 +82,8 @@ func (f *disk) sync(path string) error {
 	return err
 }
 
-// wal makes what was committed to a database durable. Opening the WAL file beside SQLite is safe:
-// its locks are on the other two files.
+// wal makes the committed transactions of a database durable. Opening the WAL file outside SQLite
+// is safe, because SQLite's locks are on the other two files.
 func (f *disk) wal(database string) error {
 	err := f.sync(database + "-wal")
 	if errors.Is(err, os.ErrNotExist) {
@@ -93,30 +92,30 @@ func (f *disk) wal(database string) error {
 	return err
 }
 
-// writeBack sends the WAL file of a database to the disk in steps, ahead of an fsync that would
-// send all of it at once.
+// writeBack flushes a database's WAL in small steps, so that the following fsync does not saturate
+// the disk.
 func (f *disk) writeBack(path string) error {
 	file, err := os.Open(path + "-wal")
 	if err != nil {
-		return nil // the fsync will tell whether that matters
+		return nil // the fsync reports the error if it matters
 	}
 	defer file.Close()
 	size, _ := file.Seek(0, io.SeekEnd)
 	for offset := int64(0); offset < size; offset += database.WriteBackStep {
 		if err := database.WriteBack(int(file.Fd()), offset, database.WriteBackStep); err != nil {
-			f.fail(err) // no later fsync is told of it
+			f.fail(err) // the kernel will not report it to a later fsync
 			return err
 		}
 	}
 	return nil
 }
 
-// renewEvery is how long a disk that cannot be written is left alone.
+// renewEvery is the delay between attempts to write to a failed disk.
 const renewEvery = time.Second
 
-// AwaitRestart returns why this process has to end, when the next one can go on: the state has lost
-// what was written to it, and the disk can be written again. Until then the node reads, and takes
-// nothing. It returns nil when ctx ends.
+// AwaitRestart blocks until an fsync has failed and the disk is writable again, and returns the
+// failure. The process must then restart. Until then the node serves reads and refuses writes.
+// AwaitRestart returns nil when ctx ends.
 func (e *Engine) AwaitRestart(ctx context.Context) error {
 	m := e.machine
 	select {
@@ -124,7 +123,7 @@ func (e *Engine) AwaitRestart(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	e.cfg.Logger.Error("nothing is changed until this node has started anew", "error",
+	e.cfg.Logger.Error("writes are refused until this node has restarted", "error",
 		m.disk.check())
 	for m.renew() != nil {
 		select {
@@ -137,14 +136,14 @@ func (e *Engine) AwaitRestart(ctx context.Context) error {
 }
 
 func (m *Machine) renew() error {
-	m.mu.Lock() // nobody writes
+	m.mu.Lock() // excludes the writer
 	defer m.mu.Unlock()
 	return renewWALs(m.dir)
 }
 
-// renewWALs makes durable what the WAL files of a state read as, whatever became of the fsyncs
-// before. They have all that the databases may lack, also of a checkpoint that failed: SQLite does
-// one from the beginning after a restart.
+// renewWALs rewrites and fsyncs the WAL files of a state, so that what reads return is durable even
+// after a failed fsync. That also covers a failed checkpoint, which SQLite repeats from the start
+// after a restart.
 func renewWALs(dir string) error {
 	for _, pattern := range []string{"*-wal", "packs/*-wal", "databases/*-wal"} {
 		paths, err := filepath.Glob(filepath.Join(dir, pattern))

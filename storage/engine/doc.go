@@ -1,10 +1,12 @@
-// Package engine is the bottom of the replicated state: one writer that applies the log to SQLite
-// files, and what keeps those files whole: packs, checkpoints, streams, audits, repair.
+// Package engine is the lowest layer of the replicated state. It applies the log to SQLite files
+// through a single writer, and maintains those files: packs of message bodies, checkpoints,
+// snapshots, audits and repair.
 //
-// An [Engine] takes a [Part] from each package above it, and knows tables and kinds of [Command]
-// only from those. Parts read by [Engine.Read] and write by [Engine.Propose]; the [Machine] calls
-// their apply functions with a [Tx]. A part reaches those above it by [Emit].
+// Each package above it registers a [Part] with the [Engine], which declares that package's tables
+// and kinds of [Command]. Parts read with [Engine.Read] and write with [Engine.Propose]; the
+// [Machine] then calls their apply functions with a [Tx]. A part notifies the parts above it with
+// [Emit].
 //
-// It may touch the data directory and its own tables (schema.go), and imports no part. Only the
-// packages of storage import it. ../DESIGN.md says how the files survive a power cut.
+// The engine owns the state directory and its own tables (schema.go), and imports no part. Only
+// packages below storage import it. ../DESIGN.md explains how the files survive a power cut.
 package engine

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// DefaultPackBytes is the size at which a pack is sealed, unless said otherwise.
+// DefaultPackBytes is the default size at which a pack is sealed.
 const DefaultPackBytes = 1 << 30
 
-// Config is what an [Engine] needs to know; storage.Config describes the fields.
+// Config holds the settings of an [Engine]. storage.Config documents the fields.
 type Config struct {
 	Dir       string
 	Logger    *slog.Logger
@@ -44,8 +44,8 @@ func (cfg *Config) setDefaults() {
 	}
 }
 
-// Engine is the side of the state on which parts read and propose. Once it is open, its methods may
-// be called from any goroutine.
+// Engine is the interface through which parts read the state and propose commands. After Open it is
+// safe for concurrent use.
 type Engine struct {
 	cfg     Config
 	machine *Machine
@@ -61,7 +61,7 @@ type Engine struct {
 	running sync.WaitGroup
 }
 
-// New returns an engine for parts to register with. It touches no file.
+// New returns an engine with which parts can register. It opens no files.
 func New(cfg Config) *Engine {
 	cfg.setDefaults()
 	e := &Engine{cfg: cfg, machine: &Machine{
@@ -81,7 +81,7 @@ func New(cfg Config) *Engine {
 	return e
 }
 
-// Open opens the state, making it if there is none, and starts the parts' background work.
+// Open opens or creates the state, and starts the parts' background work.
 func (e *Engine) Open() error {
 	if err := e.open(); err != nil {
 		e.closeFiles()
@@ -130,7 +130,7 @@ func (e *Engine) open() (err error) {
 	return nil
 }
 
-// openChecked opens the files if they are sound, as far as can be said in no time.
+// openChecked opens the files after a quick check for damage.
 func (m *Machine) openChecked() error {
 	if err := checkQuickly(m.dir); err != nil {
 		return err
@@ -138,32 +138,32 @@ func (m *Machine) openChecked() error {
 	return m.openFiles()
 }
 
-// Now reads the node's clock. Apply never does: it has [Tx.At].
+// Now returns the node's wall-clock time. Apply functions must use [Tx.At] instead.
 func (e *Engine) Now() time.Time { return e.cfg.Now() }
 
-// Uptime is how much time has passed since some moment, whatever the clock was set to.
+// Uptime returns a monotonic time, which setting the clock does not affect.
 func (e *Engine) Uptime() time.Duration { return e.cfg.Uptime() }
 
 // Logger returns the node's logger.
 func (e *Engine) Logger() *slog.Logger { return e.cfg.Logger }
 
-// LocalDir is a directory for what is this node's alone, and never replicated.
+// LocalDir returns the path of a directory for data that is not replicated.
 func (e *Engine) LocalDir(name string) string { return filepath.Join(e.cfg.Dir, "local", name) }
 
-// Machine returns the side of the store that applies commands.
+// Machine returns the state machine that applies the engine's commands.
 func (e *Engine) Machine() *Machine { return e.machine }
 
-// Attach joins the store to its log. Writes before that fail.
+// Attach connects the engine to its log. Writes fail until then.
 func (e *Engine) Attach(log Log) { e.log.Store(&log) }
 
-// Close closes the files. Nothing may be applied any more, and reads that are running are waited
-// for.
+// Close waits for running reads and closes the files. The caller must have stopped applying
+// commands.
 func (e *Engine) Close() error {
 	e.stop()
 	e.running.Wait()
 	e.machine.audits.running.Wait()
 	if err := e.machine.noteDurable(); err != nil {
-		e.cfg.Logger.Warn("the next start looks at more databases", "error", err)
+		e.cfg.Logger.Warn("cannot record the databases as durable; the next start will check more of them", "error", err)
 	}
 	return e.closeFiles()
 }

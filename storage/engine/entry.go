@@ -11,23 +11,22 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// commandFormat is the first byte of every command: the layout of its head.
+// commandFormat is the first byte of every command, and versions the layout of its head.
 const commandFormat = 1
 
-// maxRequestID bounds the request id of a command, in bytes.
+// maxRequestID is the maximum length of a request ID in bytes.
 const maxRequestID = 32
 
-// head is an entry of the log with its body still encoded.
+// head is a decoded log entry whose body is still encoded.
 type head struct {
 	kind    uint16
 	layout  uint8  // of the body, for this kind; see [Layered]
-	request []byte // identifies the request; the same id is applied once
-	at      int64  // when it was decided, Unix milliseconds, by the proposer's clock
+	request []byte // an ID that is applied at most once
+	at      int64  // Unix milliseconds, by the proposer's clock
 	body    []byte // CBOR
 }
 
-// Log bodies come from the network in a cluster: nothing in them may make a decoder allocate more
-// than their own size.
+// Commands arrive over the network, so the decoder limits what they can make it allocate.
 var (
 	commandEncoding = mustEncoding()
 	commandDecoding = mustDecoding()
@@ -50,10 +49,10 @@ func mustDecoding() cbor.DecMode {
 	return m
 }
 
-// encodeCommand lays a command out for the log. An empty request id gets a random one.
+// encodeCommand encodes a command for the log. An empty request ID is replaced by a random one.
 func encodeCommand(k uint16, request []byte, at int64, body any) ([]byte, error) {
 	if len(request) == 0 {
-		// The time comes first, so that a batch changes one page of the index of requests.
+		// The time comes first, so that a batch changes only one page of the request index.
 		request = binary.BigEndian.AppendUint64(make([]byte, 0, 16), uint64(at)<<16)[:16]
 		rand.Read(request[6:])
 	}
@@ -75,7 +74,7 @@ var commandBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 var errMalformedCommand = errors.New("malformed command")
 
-// decodeCommand reads the head of a command; the body keeps pointing into b.
+// decodeCommand decodes the head of a command. The body aliases b.
 func decodeCommand(b []byte) (head, error) {
 	var c head
 	if len(b) == 0 || b[0] != commandFormat {
@@ -101,11 +100,11 @@ func decodeCommand(b []byte) (head, error) {
 	return c, nil
 }
 
-// An answer is what apply says of a command: one byte, then CBOR. The kind of error is the byte, so
-// that answers cross the network between nodes later.
+// An answer, the result of applying a command, is one byte followed by CBOR. The byte is one of
+// these constants, or the [Kind] of a refusal.
 const (
 	answerOK       = 0xff
-	answerRepeated = 0xfe // the request had been applied before; this is its answer of then
+	answerRepeated = 0xfe // the stored answer of a request that was applied before
 )
 
 func encodeAnswer(value any) ([]byte, error) {
@@ -132,7 +131,7 @@ func encodeRefusal(e *Error) ([]byte, error) {
 	return append([]byte{byte(e.Kind)}, b...), nil
 }
 
-// decodeAnswer fills value, or returns the refusal as an [Error].
+// decodeAnswer decodes an answer into value, or returns a refusal as an [Error].
 func decodeAnswer(b []byte, value any) error {
 	if len(b) == 0 {
 		return Fail("read answer", KindInternal, "")

@@ -9,24 +9,24 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Kind classes an [Error]; each protocol maps kinds to its own codes in one table.
+// Kind classifies an [Error]. Each protocol maps the kinds to its own codes in one table.
 type Kind uint8
 
 // The kinds of error.
 const (
 	KindInternal    Kind = iota // a defect or a failing disk; see the log
-	KindNotFound                // what was named does not exist
-	KindExists                  // it exists already
-	KindInvalid                 // the request itself is wrong
+	KindNotFound                // the object does not exist
+	KindExists                  // the object already exists
+	KindInvalid                 // the request is invalid
 	KindOverQuota               // the account's quota is used up
-	KindHasChildren             // the mailbox has inferior names (RFC 9051 section 6.3.5)
-	KindTooLarge                // over a named limit
-	KindUnavailable             // this node cannot serve now; nothing was kept
-	KindUnknown                 // the outcome is not known; asking again is safe
-	KindDiskFull                // no space; nothing was kept
-	KindNoQuorum                // no majority can be reached; nothing was kept
+	KindHasChildren             // the mailbox has child mailboxes (RFC 9051 section 6.3.5)
+	KindTooLarge                // a size limit is exceeded
+	KindUnavailable             // this node cannot serve now; nothing was stored
+	KindUnknown                 // the outcome is unknown; a retry is safe
+	KindDiskFull                // no disk space; nothing was stored
+	KindNoQuorum                // no majority is reachable; nothing was stored
 	KindDenied                  // not permitted
-	KindLimited                 // too much for now; the hint says when to come back
+	KindLimited                 // a rate limit is exceeded; the hint says when to retry
 )
 
 var kindNames = [...]string{"internal error", "not found", "already exists", "invalid",
@@ -41,9 +41,9 @@ func (k Kind) String() string {
 	return "error"
 }
 
-// Error is what every method of this package fails with.
+// Error is the type of the errors that the storage packages return.
 type Error struct {
-	Op   string // what was being done: "create account bob@example.org"
+	Op   string // the operation, such as "create account bob@example.org"
 	Kind Kind
 	Hint string // what to do next; may be empty
 	Err  error  // the cause; may be nil
@@ -83,7 +83,7 @@ func Fail(op string, kind Kind, hint string) *Error {
 	return &Error{Op: op, Kind: kind, Hint: hint}
 }
 
-// ReadError puts what a read failed with into an [Error].
+// ReadError wraps the error of a read in an [Error]. It returns nil for nil.
 func ReadError(op string, err error) error {
 	var e *Error
 	switch {

@@ -9,8 +9,8 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// files are the open databases of DATA/state: for each a writer, which belongs to the machine, and
-// a pool of readers.
+// files are the open databases in DATA/state. Each has one writer, owned by the machine, and a pool
+// of readers.
 type files struct {
 	dir   string // DATA/state
 	mail  *Conn
@@ -21,7 +21,7 @@ type files struct {
 	disk      *disk
 }
 
-// openFiles opens the databases of the machine, making those that do not exist.
+// openFiles opens or creates the machine's databases.
 func (m *Machine) openFiles() error {
 	f := &files{dir: m.dir, disk: m.disk}
 	if err := f.open(m.readers, &m.registry); err != nil {
@@ -37,7 +37,7 @@ func (f *files) open(readers int, parts *registry) error {
 		}
 	}
 	var err error
-	// A commit may look at every page of the cache.
+	// The cache is modest because a commit may scan all of it.
 	if f.mail, err = openWriter(mailFile(f.dir), "cache_size=-8192"); err != nil {
 		return err
 	}
@@ -64,8 +64,8 @@ func (f *files) open(readers int, parts *registry) error {
 	return nil
 }
 
-// ReadApplied reads the last command that mail.db contains: that of the newest request, or the one
-// that was written down because a batch kept none.
+// ReadApplied returns the index of the last command in mail.db: that of the newest request, or the
+// one recorded for a batch that ended with a refusal.
 func ReadApplied(c *Conn) (index uint64, err error) {
 	_, err = c.Row(`SELECT max("index", ifnull((SELECT max("index") FROM request), 0))
 		FROM applied`,
@@ -75,7 +75,7 @@ func ReadApplied(c *Conn) (index uint64, err error) {
 
 func (f *files) close() error {
 	if err := f.disk.check(); err != nil {
-		return err // SQLite would checkpoint; the process ends
+		return err // closing would make SQLite checkpoint; the process is about to exit
 	}
 	var errs []error
 	if f.reads != nil {
@@ -93,7 +93,7 @@ func (f *files) close() error {
 	return errors.Join(errs...)
 }
 
-// stateDirs are the folders in DATA/state.
+// stateDirs are the subdirectories of DATA/state.
 var stateDirs = [...]string{"packs", "databases"}
 
 func mailFile(dir string) string { return filepath.Join(dir, "mail.db") }

@@ -6,28 +6,28 @@ import (
 	"sync/atomic"
 )
 
-// Topic names something that commands change and that others keep in memory or wait for.
+// Topic names a kind of data that commands change and that other code caches or waits for.
 type Topic string
 
-// Generation grows with every change of some topics, once that can be read, and when the state is
-// replaced.
+// Generation is a counter that increases after each commit that changes one of its topics, and when
+// the state is replaced.
 type Generation struct {
 	topics []Topic
 	count  atomic.Uint64
 	wake   chan struct{}
 }
 
-// Follow returns a generation of topics. It is called before [Engine.Open].
+// Follow returns a new generation for the given topics. It must be called before [Engine.Open].
 func (e *Engine) Follow(topics ...Topic) *Generation {
 	g := &Generation{topics: topics, wake: make(chan struct{}, 1)}
 	e.machine.followers = append(e.machine.followers, g)
 	return g
 }
 
-// Load returns the generation.
+// Load returns the current value.
 func (g *Generation) Load() uint64 { return g.count.Load() }
 
-// Changed receives after the generation has grown. It is for one receiver.
+// Changed returns a channel that is signalled after an increase. It supports one receiver.
 func (g *Generation) Changed() <-chan struct{} { return g.wake }
 
 func (g *Generation) advance() {
@@ -38,8 +38,8 @@ func (g *Generation) advance() {
 	}
 }
 
-// tell advances the generations of topics.
-func (r *registry) tell(changed ...Topic) {
+// notify advances the generations that follow any of the changed topics.
+func (r *registry) notify(changed ...Topic) {
 	for _, g := range r.followers {
 		if slices.ContainsFunc(g.topics,
 			func(t Topic) bool { return slices.Contains(changed, t) }) {
@@ -48,18 +48,18 @@ func (r *registry) tell(changed ...Topic) {
 	}
 }
 
-// Memo keeps answers for as long as a generation stays. That is loaded before an answer is looked
-// for, so the answer is at worst newer than it says. The zero value is ready.
+// Memo caches values while a [Generation] is unchanged. Load the generation before computing a
+// value, so that the value is never older than its generation. The zero Memo is ready for use.
 type Memo[K comparable, V any] struct {
 	mu   sync.Mutex
 	asOf uint64
 	all  map[K]V
 }
 
-// memoSize bounds the answers of a memo.
+// memoSize limits the entries of a Memo.
 const memoSize = 10_000
 
-// Get returns the answer as of a generation, from find if it is not known.
+// Get returns the value cached for key at generation asOf, or calls find and caches its result.
 func (m *Memo[K, V]) Get(asOf uint64, key K, find func() (V, error)) (V, error) {
 	if v, known := m.Lookup(asOf, key); known {
 		return v, nil
@@ -71,7 +71,7 @@ func (m *Memo[K, V]) Get(asOf uint64, key K, find func() (V, error)) (V, error) 
 	return v, err
 }
 
-// Lookup returns the answer as of a generation, if it is known.
+// Lookup returns the value cached for key at generation asOf, if there is one.
 func (m *Memo[K, V]) Lookup(asOf uint64, key K) (V, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,7 +79,7 @@ func (m *Memo[K, V]) Lookup(asOf uint64, key K) (V, bool) {
 	return v, known && m.asOf == asOf
 }
 
-// Keep remembers an answer, unless those of a later generation are there.
+// Keep caches a value, unless the Memo is already at a later generation.
 func (m *Memo[K, V]) Keep(asOf uint64, key K, v V) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// CollectAfter is how long a body stays after the last mailbox let go of it: whoever is reading
-	// it can finish.
+	// CollectAfter is how long a body is kept after its last reference is gone, so that running
+	// reads can finish.
 	CollectAfter = 10 * time.Minute
-	// collectBatch bounds the bodies that one command collects, forgetBatch the requests that one
-	// command forgets: both hold up apply.
+	// collectBatch limits the bodies that one command deletes, and ForgetBatch the rows that one
+	// command expires, because both delay other commands.
 	collectBatch = 500
 	ForgetBatch  = 5000
 )
@@ -24,14 +24,13 @@ type (
 		Before int64 `cbor:"1,keyasint"` // Unix milliseconds
 	}
 	forgetOld struct {
-		Through uint64 `cbor:"1,keyasint"` // index of the last command whose request may go
+		Through uint64 `cbor:"1,keyasint"` // requests up to this index may be deleted
 	}
 	collect struct {
 		Before  int64     `cbor:"1,keyasint"` // Unix milliseconds
 		Garbage []garbage `cbor:"2,keyasint"`
 	}
-	// garbage is a body that nothing refers to, or, with Message 0, parts of one that never came
-	// whole.
+	// garbage is an unreferenced body or, if Message is 0, a chunk of an incomplete upload.
 	garbage struct {
 		Message int64   `cbor:"1,keyasint,omitempty"`
 		Hash    []byte  `cbor:"2,keyasint"`
@@ -42,13 +41,13 @@ type (
 	}
 )
 
-// Housekeep decides what may go: requests older than [TransactionWindow], bodies that nothing
-// refers to since [CollectAfter], parts that were never used, and what each [Part] lets go. It
-// seals the open pack when that is full. The leader calls it about once a minute. For some time
-// after a jump of the clock nothing goes for its age by the clock.
+// Housekeep proposes the deletion of expired data: requests older than [TransactionWindow], bodies
+// unreferenced for [CollectAfter], unused chunks, and whatever each [Part] expires. It also seals
+// the open pack when that is full. The leader calls it about once a minute. Expiry by wall-clock
+// age is suspended for a while after the clock has jumped.
 func (e *Engine) Housekeep(ctx context.Context) error { return e.housekeeper.run(ctx) }
 
-// housekeeper knows from round to round how much time has passed.
+// housekeeper tracks elapsed time between calls of Housekeep.
 type housekeeper struct {
 	engine *Engine
 	ages   ages
@@ -77,25 +76,24 @@ func (h *housekeeper) run(ctx context.Context) error {
 	return h.rollFullPack(ctx)
 }
 
-// ages says which commands were applied how long ago, by the time that passed here: the wall clocks
-// of nodes may be wrong, and a request that is forgotten too early is applied twice when it is
-// repeated.
+// ages maps log indexes to the monotonic time at which they were applied. Wall clocks may be wrong,
+// and a request that is forgotten too early would be applied twice on a retry.
 type ages struct {
 	mu    sync.Mutex
 	marks []mark // the oldest first
 }
 
-// mark is the last command that was applied at some time.
+// mark is the applied index at some time.
 type mark struct {
 	index  uint64
 	uptime time.Duration
 }
 
-// agesKept bounds the marks within a [TransactionWindow].
+// agesKept limits the marks within one [TransactionWindow].
 const agesKept = 60
 
-// note takes down that index was the last command at this time, and returns the last one that is
-// older than [TransactionWindow]; 0: none is known to be.
+// note records the current applied index, and returns the latest index that is older than
+// [TransactionWindow], or 0.
 func (a *ages) note(index uint64, uptime time.Duration) (old uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -111,7 +109,7 @@ func (a *ages) note(index uint64, uptime time.Duration) (old uint64) {
 	return 0
 }
 
-// forgetRequests forgets those of commands up to an index.
+// forgetRequests deletes the requests up to an index.
 func (h *housekeeper) forgetRequests(ctx context.Context, through uint64) error {
 	for h.engine.Allows(kindForgetOld, 1) {
 		n := 0
@@ -138,7 +136,7 @@ func applyForgetOld(t *Tx, b forgetOld) (any, error) {
 	return nil, err
 }
 
-// applyForget is what releases of the first level forgot by.
+// applyForget applies the command with which releases of level 1 deleted requests.
 func applyForget(t *Tx, b forget) (any, error) {
 	_, err := t.DB.Exec(`DELETE FROM request WHERE "index" IN (SELECT "index" FROM request
 		ORDER BY "index" LIMIT ?) AND at < ?
@@ -146,7 +144,7 @@ func applyForget(t *Tx, b forget) (any, error) {
 	return nil, err
 }
 
-// collectGarbage collects bodies, and parts that came with commands up to an index.
+// collectGarbage deletes unreferenced bodies, and unused chunks that were uploaded up to an index.
 func (h *housekeeper) collectGarbage(ctx context.Context, through uint64) error {
 	before := h.engine.cfg.Now().Add(-CollectAfter).UnixMilli()
 	for {
@@ -178,11 +176,11 @@ func (h *housekeeper) collectGarbage(ctx context.Context, through uint64) error 
 	}
 }
 
-// Collected is emitted when a message that nothing refers to was deleted.
+// Collected is emitted when an unreferenced message has been deleted.
 type Collected struct{ Message int64 }
 
-// applyCollect deletes what is still garbage: a message may have been referred to again since the
-// leader looked.
+// applyCollect deletes what is still garbage. A message may have gained a reference since the
+// leader listed it.
 func applyCollect(t *Tx, b collect) (any, error) {
 	for _, g := range b.Garbage {
 		if len(g.Chunks) == 0 {
@@ -209,12 +207,12 @@ func applyCollect(t *Tx, b collect) (any, error) {
 func (h *housekeeper) rollFullPack(ctx context.Context) error {
 	id, size, err := h.openPack(ctx)
 	if err != nil || size < h.engine.cfg.PackBytes {
-		return ReadError("look at the open pack", err)
+		return ReadError("measure the open pack", err)
 	}
 	return h.engine.Decide(ctx, kindRollPack, rollPack{id})
 }
 
-// openPack returns the pack that takes new chunks, and the bytes in use in it.
+// openPack returns the ID and the used size of the pack that receives new chunks.
 func (h *housekeeper) openPack(ctx context.Context) (id, size int64, err error) {
 	h.engine.machine.swap.RLock()
 	defer h.engine.machine.swap.RUnlock()

@@ -8,29 +8,29 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Level is the feature level of this release: a number that grows with what a release can apply.
-// The state has a level of its own, from 1. It is raised by a command once every node has a release
-// that knows it, and until then nothing is proposed that an older release would not understand. So
-// releases whose levels are neighbours run side by side.
+// Level is the feature level of this release. It increases when a release can apply something new.
+// The state has its own level, starting at 1, which a command raises once every node supports it.
+// Until then nothing is proposed that an older release could not apply, so releases of adjacent
+// levels can run in one cluster.
 //
-// Rules for whoever changes apply, held by TestLevels:
-//   - A new kind of command is declared with the newest level.
-//   - A kind whose body means more than it did has another layout (see [Layered]), declared with
-//     the newest level, too.
-//   - What an old kind does besides, to new tables, it does only if tx.level says so: on older
-//     releases it would not be done.
-//   - A step of the schema only adds tables, columns with a constant default and indexes. What has
-//     to be worked out from the rows that are there is done in a trigger on [LevelRaised], at the
-//     same command on every node.
+// TestLevels enforces these rules for changes to apply:
+//
+//   - Declare a new kind of command with the newest level.
+//   - If a command's body gains a meaning, give it a new layout (see [Layered]) with the newest
+//     level.
+//   - An existing command may write to new tables only if [Tx.Level] allows it, because older
+//     releases would not.
+//   - A schema step only adds tables, indexes and columns with a constant default. Derive data from
+//     existing rows in a trigger on [LevelRaised], which runs at the same command on every node.
 const Level = 8
 
-// firstLevel is that of a state which was never raised.
+// firstLevel is the level of a state that was never raised.
 const firstLevel = 1
 
 const settingLevel = "cluster.level"
 
-// Layered is a body that has more than one layout; Layout returns the lowest that says all that
-// this one does, from 1.
+// Layered is implemented by a command body with several layouts. Layout returns the lowest layout,
+// from 1, that can express the body's value.
 type Layered interface{ Layout() uint8 }
 
 func layoutOf(body any) uint8 {
@@ -43,20 +43,20 @@ func layoutOf(body any) uint8 {
 // Level returns the level of the state.
 func (e *Engine) Level() int { return int(e.machine.level.Load()) }
 
-// RaiseLevel makes level that of the state. Whoever calls it has made sure that every node knows
-// it; one that does not stops where it meets this.
+// RaiseLevel raises the state's feature level. The caller must have checked that every node
+// supports it: a node that does not stops at this command.
 func (e *Engine) RaiseLevel(ctx context.Context, level int) error {
 	return e.Decide(ctx, kindRaiseLevel, raiseLevel{level})
 }
 
-// SetLaggards says who is asked which nodes keep the level from being raised. The answer goes into
-// the hint of a refusal: "n2 runs 0.1.0".
+// SetLaggards sets the function that describes the nodes which prevent raising the level, such as
+// "n2 runs 0.1.0". Its result goes into the hint of a refusal.
 func (e *Engine) SetLaggards(f func(ctx context.Context) string) { e.laggards.Store(&f) }
 
-// Allows reports whether all nodes understand a layout of a kind of command.
+// Allows reports whether all nodes can apply the given layout of a command.
 func (e *Engine) Allows(k *Command, layout uint8) bool { return k.level(layout) <= e.Level() }
 
-// allowed refuses what an older release in the cluster would not understand.
+// allowed returns an error if an older release in the cluster could not apply the command.
 func (e *Engine) allowed(ctx context.Context, k *Command, layout uint8) error {
 	if e.Allows(k, layout) {
 		return nil
@@ -72,7 +72,7 @@ func (e *Engine) allowed(ctx context.Context, k *Command, layout uint8) error {
 			k.level(layout), e.Level())}
 }
 
-// LevelRaised is emitted for each level that the state comes to.
+// LevelRaised is emitted once for each level that the state reaches.
 type LevelRaised struct{ Level int }
 
 type raiseLevel struct {
@@ -94,7 +94,7 @@ func applyRaiseLevel(t *Tx, b raiseLevel) (any, error) {
 	return applySetSetting(t, setSetting{settingLevel, []byte(strconv.Itoa(t.Level))})
 }
 
-// readLevel reads the level of the state, and refuses one that this release does not know.
+// readLevel returns the state's level, or an error if this release does not support it.
 func readLevel(c *Conn) (level int, err error) {
 	level = firstLevel
 	_, err = c.Row("SELECT value FROM setting WHERE name = ?", func(st *sqlite.Stmt) {

@@ -5,38 +5,37 @@ import (
 	"sync"
 )
 
-// Log is the replicated log that a [Engine] writes through. Propose returns once the command is
-// durable on a majority and applied on this node, with what the machine answered. Its error is an
-// [Error] of kind Unavailable (nothing was kept), Unknown (the outcome is not known; the same
-// command may be proposed again, it is applied once), DiskFull, NoQuorum or TooLarge.
+// Log is the replicated log through which an [Engine] writes. Propose returns the machine's answer
+// once the command is durable on a majority and applied on this node. Its error is an [Error] of
+// kind Unavailable, DiskFull, NoQuorum or TooLarge if nothing was stored, or Unknown if the outcome
+// is not known. The same command may then be proposed again, and is applied once.
 type Log interface {
 	Propose(ctx context.Context, command []byte) (result []byte, err error)
 }
 
-// Entry is one committed command on its way into the [Machine].
+// Entry is a committed command for the [Machine] to apply.
 type Entry struct {
 	Index uint64 // position in the log, never 0
 	Term  uint64
 	Data  []byte // as proposed
 }
 
-// instantLog applies each command at once: a log without Raft, for tests and for building the first
-// state.
+// instantLog applies each command at once, without Raft. It serves tests and the creation of the
+// first state.
 type instantLog struct {
 	mu sync.Mutex
 	m  *Machine
 }
 
-// NewInstantLog returns a log that applies each command at once on this machine alone. Nothing is
-// durable beyond the state files themselves. The state gets the newest level: there is no other
-// node.
+// NewInstantLog returns a log that applies each command at once, on m only. Nothing is written
+// except the state's own files. It raises the state to the newest feature level.
 func NewInstantLog(m *Machine) Log {
 	l := &instantLog{m: m}
 	if m.level.Load() < Level {
 		if raise, err := encodeCommand(kindRaiseLevel.kind, nil, 0, raiseLevel{Level}); err == nil {
 			_, err = l.Propose(context.Background(), raise)
 			if err != nil {
-				m.log.Error("the feature level is not raised", "error", err)
+				m.log.Error("raising the feature level failed", "error", err)
 			}
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Machine applies committed commands to the files. It is deterministic: the commands alone, in
-// order, decide the logical state.
+// Machine applies committed commands to the files. It is deterministic: the logical state depends
+// only on the sequence of commands.
 //
-// Apply, Persist and the checkpointer take mu in turn, so there is one writer. Readers share swap,
-// which Restore takes alone while it replaces the files.
+// Apply, Persist and the checkpointer take mu, so there is one writer. Readers hold swap shared,
+// and Restore holds it exclusively while it replaces the files.
 type Machine struct {
 	registry
 
@@ -25,41 +25,41 @@ type Machine struct {
 	dir     string // DATA/state
 	files   *files
 	readers int
-	shut    bool // files are closed: a replacement of the state failed half way; guarded by mu
+	shut    bool // the files are closed because a restore failed halfway; guarded by mu
 	feed    *feed
 	log     *slog.Logger
 	disk    *disk
-	syncing sync.Mutex  // held while files are made durable beside mu, and taken before it
-	short   func() bool // of room on the disk
+	syncing sync.Mutex  // held while files are synced outside mu; lock it before mu
+	short   func() bool // reports whether disk space is low
 
 	mailApplied uint64        // last command in mail.db; guarded by mu
 	applied     atomic.Uint64 // last command in all files
-	level       atomic.Int64  // of the state, see Level
-	written     atomic.Int64  // bytes since the last checkpoint, roughly
+	level       atomic.Int64  // the state's feature level
+	written     atomic.Int64  // approximate bytes since the last checkpoint
 	checkpoint  chan struct{} // wakes the checkpointer
 	audits      audits
 	skips       *skips
 
 	behind atomic.Pointer[map[int64]BehindCopy] // as of the last batch
 
-	// committing is held from a commit until the caches know of it, see [Engine.Settled].
+	// committing is held from a commit until the caches are updated; see [Engine.Settled].
 	committing sync.RWMutex
 
 	damage    damage
 	decoder   *zstd.Decoder
-	preparing sync.Mutex // held while packs are got, or a state arrives
+	preparing sync.Mutex // held while packs or a snapshot are being received
 	prepared  map[int64]prepared
 }
 
 const (
-	// checkpointBytes is how much the WAL files may grow, roughly, before they are copied into the
-	// databases in the background.
+	// checkpointBytes is the approximate growth of the WAL files that triggers a background
+	// checkpoint.
 	checkpointBytes = 32 << 20
-	// shortCheckpointBytes is the same while the disk is short of room: the databases need some for
-	// what is in the WAL files.
+	// shortCheckpointBytes replaces it while disk space is low, because a checkpoint needs as much
+	// space again.
 	shortCheckpointBytes = 1 << 20
-	// pagesWritten is what one command adds to the WAL files besides its own bytes, roughly: a page
-	// of each B-tree it touches.
+	// pagesWritten estimates what a command adds to the WAL files besides its own bytes: one page
+	// for each B-tree that it touches.
 	pagesWritten = 24 << 10
 )
 
@@ -84,11 +84,10 @@ func (m *Machine) use(f *files) error {
 // Applied returns the index of the last command that the files contain.
 func (m *Machine) Applied() uint64 { return m.applied.Load() }
 
-// Apply applies entries in log order, in one transaction, and returns one answer for each; an entry
-// that the files contain already gets nil. An error is this machine's (a full or failing disk, a
-// damaged file, a command of a newer release): nothing of the batch was applied, or only what
-// Applied says, and the caller hands over the same entries again once that may have passed. It is
-// called from one goroutine at a time.
+// Apply applies entries in log order and returns an answer for each, or nil for an entry that the
+// files already contain. An error is a fault of this node: a full or failing disk, a damaged file,
+// or a command from a newer release. Nothing after Applied has then taken effect, and the caller
+// retries with the same entries. Apply must not be called concurrently.
 func (m *Machine) Apply(entries []Entry) ([][]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,7 +110,8 @@ func (m *Machine) Apply(entries []Entry) ([][]byte, error) {
 	return answers, nil
 }
 
-// nextBatch returns how many entries go into the next transaction, and what is to follow it.
+// nextBatch returns how many entries go into the next transaction, and the function to call after
+// it, if any.
 func (r *registry) nextBatch(entries []Entry) (n int, after func(*Machine, uint64)) {
 	for i, e := range entries {
 		h, err := decodeCommand(e.Data)
@@ -128,8 +128,8 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 	answers, err := b.run(entries)
 	var fault *copyFault
 	if errors.Is(err, errRefusedLate) || errors.As(err, &fault) {
-		// Savepoints copy every page that a command changes; so they are taken only for the batches
-		// that need them.
+		// A savepoint copies every page that its command changes, so only batches that need
+		// savepoints take them.
 		b.rollback()
 		b = &batch{m: m, touched: map[int64]int64{}, level: int(m.level.Load()), savepoints: true}
 		answers, err = b.run(entries)
@@ -139,11 +139,11 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 			b.rollback()
 		}
 		return nil,
-			m.noted(fmt.Errorf("apply %d..%d: %w", entries[0].Index, entries[len(entries)-1].Index,
+			m.checkDamage(fmt.Errorf("apply %d..%d: %w", entries[0].Index, entries[len(entries)-1].Index,
 				err))
 	}
 	m.level.Store(int64(b.level))
-	m.tell(b.changed...)
+	m.notify(b.changed...)
 	m.feed.publish(b.touched)
 	if written := m.written.Add(b.written); written > checkpointBytes ||
 		m.short() && (written > shortCheckpointBytes || b.freed) {
@@ -159,11 +159,11 @@ func (m *Machine) fail(site string) error {
 	return m.disk.failpoint(site)
 }
 
-// Persist makes all commands up to the index it returns durable: after it, a power cut takes none
-// of them from the files, and the log may forget them.
+// Persist makes all commands up to the returned index durable, so that the Raft log may be
+// truncated to it.
 //
-// Committed transactions are in the WAL files or, after a checkpoint that synced, in the databases;
-// so syncing the WAL files is all that is missing.
+// Committed transactions are either in the WAL files or, after a checkpoint, synced in the
+// databases, so only the WAL files need an fsync.
 func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
@@ -197,7 +197,7 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := m.disk.check(); err != nil {
-		// a batch was told of it; whoever asked next was not
+		// The kernel reports a failed fsync only once, perhaps to a batch.
 		return 0, fmt.Errorf("persist: %w", err)
 	}
 	synced()

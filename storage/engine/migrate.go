@@ -6,7 +6,7 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// packMigrations are those of packs/N.db.
+// packMigrations is the schema of packs/N.db.
 var packMigrations = []Step{{Version: 1, SQL: []string{
 	`CREATE TABLE applied (id INTEGER PRIMARY KEY CHECK (id = 1), "index" INTEGER NOT NULL) STRICT`,
 	`INSERT INTO applied VALUES (1, 0)`,
@@ -14,11 +14,11 @@ var packMigrations = []Step{{Version: 1, SQL: []string{
 	`CREATE TABLE chunk (id INTEGER PRIMARY KEY, data BLOB NOT NULL) STRICT`,
 }}}
 
-// versionOf is the user_version that steps lead to.
+// versionOf returns the user_version after all steps.
 func versionOf(steps []Step) int { return steps[len(steps)-1].Version }
 
-// migrate brings a file forward, all steps in one transaction. It refuses a file that a newer
-// release wrote: going back would lose what that one added.
+// migrate runs the missing steps in one transaction. It refuses a file from a newer release, whose
+// additions would be lost.
 func migrate(c *Conn, steps []Step) (err error) {
 	var version int
 	if _, err := c.Row("PRAGMA user_version",

@@ -14,11 +14,11 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// packs are the files that hold the bodies. Chunk ids grow with the log, so each file covers an
-// interval of them; the last one takes new chunks.
+// packs are the files that hold message bodies. Chunk IDs grow with the log, so each pack covers a
+// range of them, and the last one receives new chunks.
 //
-// The writing side is the machine's, under its mutex. Readers find files by a table that changes
-// only when a pack is added.
+// The machine writes under its mutex. Readers find a pack in a table that changes only when one is
+// added.
 type packs struct {
 	stateDir string
 	readers  int
@@ -44,7 +44,7 @@ func (p *packs) path(id int64) string {
 	return filepath.Join(p.stateDir, packFileName(id))
 }
 
-// openPacks opens the files that mail.db names. In a fresh state they are not there yet.
+// openPacks opens the packs that mail.db lists. In a fresh state they do not exist yet.
 func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk) (*packs, error) {
 	p := &packs{stateDir: stateDir, readers: readers, disk: disk, swept: map[int64]*Conn{}}
 	err := mail.Rows("SELECT id, first_chunk FROM pack ORDER BY first_chunk",
@@ -71,9 +71,9 @@ func (p *packs) add(id, first int64) {
 		pool: newPool(p.path(id), p.readers)})
 }
 
-// use makes a pack the one that takes new chunks.
+// use opens a pack as the one that receives new chunks.
 func (p *packs) use(id int64) error {
-	// Freed pages go back to the file system after a collection.
+	// Incremental vacuum returns freed pages to the file system after a collection.
 	c, err := openWriter(p.path(id), "auto_vacuum=INCREMENTAL")
 	if err != nil {
 		return err
@@ -82,8 +82,8 @@ func (p *packs) use(id int64) error {
 		c.close()
 		return fmt.Errorf("pack %d: %w", id, err)
 	}
-	// Chunks name the command that brought them, so a batch need not write its index as well.
-	// Persist does, for batches that brought none.
+	// A chunk's ID contains the index of its command, so batches need not record their index.
+	// Persist records it, for batches without chunks.
 	var applied int64
 	_, err = c.Row(`SELECT max("index", ifnull((SELECT max(id) FROM chunk) / ?, 0)) FROM applied`,
 		func(st *sqlite.Stmt) { applied = st.ColumnInt64(0) }, IDsPerCommand)
@@ -95,7 +95,7 @@ func (p *packs) use(id int64) error {
 	return nil
 }
 
-// put writes a chunk; one that a batch before the crash wrote is left as it is.
+// put writes a chunk, unless it was already written before a crash.
 func (p *packs) put(index uint64, id int64, data []byte) error {
 	if index <= p.applied {
 		return nil
@@ -107,7 +107,7 @@ func (p *packs) put(index uint64, id int64, data []byte) error {
 	return err
 }
 
-// drop deletes chunks, wherever they are.
+// drop deletes chunks from whichever packs hold them.
 func (p *packs) drop(index uint64, ids []int64) error {
 	for _, id := range ids {
 		f, ok := p.find(id)
@@ -132,7 +132,7 @@ func (p *packs) drop(index uint64, ids []int64) error {
 	return nil
 }
 
-// sweep opens a sealed pack for deletions, which end with the batch.
+// sweep opens a sealed pack for deletions, until the end of the batch.
 func (p *packs) sweep(id int64) (*Conn, error) {
 	if c := p.swept[id]; c != nil {
 		return c, nil
@@ -157,8 +157,8 @@ func (p *packs) begin() error {
 	return nil
 }
 
-// commit ends the batch in all packs it touched. Deletions from sealed packs are synced at once,
-// since no replay would look for them again.
+// commit commits the batch in all packs that it touched. Deletions from sealed packs are synced at
+// once, because a replay would not repeat them.
 func (p *packs) commit(index uint64) error {
 	for id, c := range p.swept {
 		if _, err := c.Exec("COMMIT"); err != nil {
@@ -200,7 +200,7 @@ func (p *packs) rollback() {
 	p.began = false
 }
 
-// mark records that the open pack lacks nothing up to index.
+// mark records that the open pack is complete up to index.
 func (p *packs) mark(index uint64) error {
 	if index <= p.applied {
 		return nil
@@ -212,12 +212,12 @@ func (p *packs) mark(index uint64) error {
 	return nil
 }
 
-// unsynced lists the files whose WAL may hold what no fsync has covered.
+// unsynced returns the packs whose WAL may have data that is not yet durable.
 func (p *packs) unsynced() []string { return []string{p.path(p.id)} }
 
-// roll seals the open pack and starts the next one. Both are on disk before mail.db can say so: a
-// sealed pack is never looked at by a replay. A batch that is applied again after a fault finds the
-// pack rolled already.
+// roll seals the open pack and starts the next. Both are durable before mail.db records the change,
+// because a replay never touches a sealed pack. roll does nothing when a batch is retried after a
+// fault.
 func (p *packs) roll(index uint64, next int64) error {
 	if next <= p.id {
 		return nil
@@ -241,7 +241,7 @@ func (p *packs) roll(index uint64, next int64) error {
 	if err := p.use(next); err != nil {
 		return err
 	}
-	// Everything is copied and synced: nobody needs the WAL file, unless somebody reads it now.
+	// Everything is checkpointed and synced, so truncate the WAL unless a reader is using it.
 	sealed.db.SetBusyTimeout(0)
 	if err := errors.Join(sealed.script("PRAGMA wal_checkpoint(TRUNCATE)"),
 		sealed.close()); err != nil {
@@ -268,14 +268,14 @@ func (p *packs) has(id int64) bool {
 	return slices.ContainsFunc(p.table, func(f packFile) bool { return f.id == id })
 }
 
-// last returns the file that takes new chunks.
+// last returns the pack that receives new chunks.
 func (p *packs) last() packFile {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	return p.table[len(p.table)-1]
 }
 
-// find returns the file that covers a chunk.
+// find returns the pack whose range contains a chunk ID.
 func (p *packs) find(id int64) (packFile, bool) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -323,8 +323,8 @@ func (p *packs) close() error {
 	return first
 }
 
-// encodeChunks lays out which chunks make up a message's body, in order. The commonest, one chunk
-// with the id of the message, takes no room.
+// encodeChunks encodes the chunk IDs of a body. The most common case, one chunk with the message's
+// ID, takes no space.
 func encodeChunks(message int64, ids []int64) []byte {
 	if len(ids) == 1 && ids[0] == message {
 		return nil

@@ -18,38 +18,37 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// preparedPacks is a folder beside DATA/state: sealed packs that were got from another node for a
-// state that is to come. They stay over a restart.
+// preparedPacks is the directory, beside DATA/state, for sealed packs fetched ahead of a snapshot.
+// It survives a restart.
 const preparedPacks = "state.packs"
 
 const (
-	// preparedAge is how long packs are kept that no state came for.
+	// preparedAge is how long fetched packs are kept if no snapshot follows.
 	preparedAge = 24 * time.Hour
-	// maxPacks and maxPackChunks bound what another node can say there is.
+	// maxPacks and maxPackChunks limit the counts that another node may announce.
 	maxPacks      = 1 << 20
 	maxPackChunks = 1 << 26
-	// gapChunks is how many chunks that are there already may come again, rather than asking twice.
+	// gapChunks is how many present chunks may be fetched again to join two requests into one.
 	gapChunks = 4
 )
 
-// Get asks the node that is about to send its state. See [Machine.Provide].
+// Get sends a query to the node that is about to send a snapshot; see [Machine.Provide].
 type Get func(ctx context.Context, query string) (io.ReadCloser, error)
 
-// prepared is where a sealed pack of the state that is to come will be taken from.
+// prepared records where a sealed pack of the coming snapshot is.
 type prepared struct {
-	own    bool    // this node's own pack; else the one in preparedPacks
-	extras []int64 // chunks of its own that the other node has deleted
+	own    bool    // this node's own pack; otherwise it is in preparedPacks
+	extras []int64 // chunks in the own pack that the other node has deleted
 }
 
-// Prepare gets the sealed packs that this node lacks, or lacks a part of, for the state that is to
-// come. What it has is not sent again, from earlier attempts that were cut off neither. The state
-// that is there is not touched.
+// Prepare fetches the sealed packs, or the chunks of them, that this node lacks for the coming
+// snapshot. It resumes interrupted attempts, and does not change the current state.
 func (m *Machine) Prepare(ctx context.Context, get Get) error {
 	m.preparing.Lock()
 	defer m.preparing.Unlock()
 	ids, err := askForPacks(ctx, get)
 	if err != nil {
-		return fmt.Errorf("ask for the packs: %w", err)
+		return fmt.Errorf("list the packs: %w", err)
 	}
 	folder := filepath.Join(filepath.Dir(m.dir), preparedPacks)
 	if err := os.MkdirAll(folder, 0o700); err != nil {
@@ -89,7 +88,7 @@ func askForPacks(ctx context.Context, get Get) (ids []int64, err error) {
 	return ids, err
 }
 
-// ask reads one answer.
+// ask sends a query and passes the response to read.
 func ask(ctx context.Context, get Get, query string, read func(*bufio.Reader) error) error {
 	body, err := get(ctx, query)
 	if err != nil {
@@ -98,14 +97,14 @@ func ask(ctx context.Context, get Get, query string, read func(*bufio.Reader) er
 	defer body.Close()
 	if err := read(bufio.NewReaderSize(body, 128<<10)); err != nil {
 		if errors.Is(err, io.EOF) {
-			err = io.ErrUnexpectedEOF // it was cut off
+			err = io.ErrUnexpectedEOF // the response is truncated
 		}
 		return err
 	}
 	return nil
 }
 
-// keepPrepared removes the packs that are not among ids.
+// keepPrepared deletes the fetched packs that are not in ids.
 func keepPrepared(folder string, ids []int64) error {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
@@ -124,23 +123,23 @@ func keepPrepared(folder string, ids []int64) error {
 	return nil
 }
 
-// dropStalePrepared removes packs that no state came for.
+// dropStalePrepared deletes fetched packs that no snapshot has used within preparedAge.
 func dropStalePrepared(dir string) error {
 	folder := filepath.Join(filepath.Dir(dir), preparedPacks)
 	info, err := os.Stat(folder)
 	if err != nil || time.Since(info.ModTime()) < preparedAge {
-		return nil // there is none, or it is new
+		return nil // missing or recent
 	}
 	return os.RemoveAll(folder)
 }
 
-// preparePack sees to one pack.
+// preparePack makes one sealed pack available for the coming snapshot.
 func (m *Machine) preparePack(
 	ctx context.Context, get Get, folder string, id int64,
 ) (prepared, error) {
 	want, err := askForList(ctx, get, id)
 	if err != nil {
-		return prepared{}, fmt.Errorf("ask what is in it: %w", err)
+		return prepared{}, fmt.Errorf("list its chunks: %w", err)
 	}
 	path := filepath.Join(folder, strconv.FormatInt(id, 10)+".db")
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
@@ -148,9 +147,9 @@ func (m *Machine) preparePack(
 			return *p, err
 		}
 	}
-	m.log.Info("getting a pack of messages from another node", "pack", id, "chunks", len(want.ids))
-	// Opened before SQLite opens it, this hears of every write that has failed, also of those that
-	// SQLite was told of.
+	m.log.Info("fetching a pack of messages from another node", "pack", id, "chunks", len(want.ids))
+	// This descriptor is opened before SQLite's, so its fsync reports every failed write, even one
+	// that was already reported to SQLite.
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return prepared{}, err
@@ -163,7 +162,7 @@ func (m *Machine) preparePack(
 		}
 		err = errors.Join(err, c.close())
 	}
-	if syncErr := file.Sync(); IsDamaged(err) || syncErr != nil { // begin anew at the next attempt
+	if syncErr := file.Sync(); IsDamaged(err) || syncErr != nil { // start over at the next attempt
 		err = errors.Join(err, syncErr, removeDatabase(path))
 	}
 	return prepared{}, err
@@ -194,11 +193,11 @@ func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 	return l, err
 }
 
-// ownPack returns this node's own pack if that has everything, or nil.
+// ownPack returns this node's own pack if it has all wanted chunks, otherwise nil.
 func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepared, error) {
 	c, err := openReader(filepath.Join(m.dir, packFileName(id)))
 	if err != nil {
-		return nil, nil // there is none, or it is damaged
+		return nil, nil // missing or damaged
 	}
 	defer c.close()
 	have, err := listPack(ctx, c)
@@ -214,7 +213,7 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 			return nil, nil
 		}
 	}
-	// Chunks that differ and are sound were compressed anew when they were repaired.
+	// An intact chunk with other bytes was recompressed during a repair, and must stay.
 	extras = slices.DeleteFunc(extras, func(id int64) bool {
 		_, found := slices.BinarySearch(want.ids, id)
 		return found
@@ -222,7 +221,7 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 	return &prepared{own: true, extras: extras}, nil
 }
 
-// sound reports whether a chunk is there and can be decompressed, which checks it.
+// sound reports whether a chunk exists and passes zstd's checksum.
 func (m *Machine) sound(c *Conn, id int64) bool {
 	var data []byte
 	found, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
@@ -235,7 +234,7 @@ func (m *Machine) sound(c *Conn, id int64) bool {
 	return err == nil
 }
 
-// minus returns the chunks that other lacks, or has otherwise.
+// minus returns the chunks of l that are missing or different in other.
 func (l packList) minus(other packList) (ids []int64) {
 	at := 0
 	for i, id := range l.ids {
@@ -249,7 +248,7 @@ func (l packList) minus(other packList) (ids []int64) {
 	return ids
 }
 
-// openPrepared opens a pack that is being got.
+// openPrepared opens a pack that is being fetched.
 func openPrepared(path string) (*Conn, error) {
 	c, err := openWriter(path, "auto_vacuum=INCREMENTAL")
 	if err != nil {
@@ -264,13 +263,14 @@ func openPrepared(path string) (*Conn, error) {
 	return c, nil
 }
 
-// removeDatabase removes the file of a database before those beside it: whoever still has it open
-// leaves the names alone then.
+// removeDatabase deletes a database file and then its WAL and index. In this order, a connection
+// that is still open will not delete the files of a successor when it closes.
 func removeDatabase(path string) error {
 	return errors.Join(removeIfThere(path), removeIfThere(path+"-wal"), removeIfThere(path+"-shm"))
 }
 
-// fillPack gets into c what it lacks: from this node's own pack, then from the other node.
+// fillPack copies the missing chunks into c: from this node's own pack if possible, otherwise from
+// the other node.
 func (m *Machine) fillPack(ctx context.Context, get Get, c *Conn, id int64, want packList) error {
 	have, err := listPack(ctx, c)
 	if err != nil {
@@ -282,7 +282,7 @@ func (m *Machine) fillPack(ctx context.Context, get Get, c *Conn, id int64, want
 	if own, err := openReader(filepath.Join(m.dir, packFileName(id))); err == nil {
 		err = errors.Join(copyChunks(ctx, own, c, want, want.minus(have)), own.close())
 		if err != nil {
-			m.log.Warn("this node's own pack cannot be used whole", "pack", id, "error", err)
+			m.log.Warn("part of this node's own pack is unreadable", "pack", id, "error", err)
 		}
 	}
 	if have, err = listPack(ctx, c); err != nil {
@@ -301,7 +301,7 @@ func (m *Machine) fillPack(ctx context.Context, get Get, c *Conn, id int64, want
 		return err
 	}
 	if !have.equal(want) {
-		return errors.New("it arrived damaged")
+		return errors.New("the received pack fails its checksums")
 	}
 	return nil
 }
@@ -320,7 +320,7 @@ func dropChunks(c *Conn, ids []int64) error {
 	})
 }
 
-// inTransaction runs f in one.
+// inTransaction runs f in a write transaction.
 func (c *Conn) inTransaction(f func() error) error {
 	if _, err := c.Exec("BEGIN IMMEDIATE"); err != nil {
 		return err
@@ -337,7 +337,7 @@ func (c *Conn) inTransaction(f func() error) error {
 
 const insertChunk = "INSERT OR REPLACE INTO chunk (id, data) VALUES (?, ?)"
 
-// copyChunks copies those of ids that from has as they should be.
+// copyChunks copies those chunks in ids whose checksum in from matches want.
 func copyChunks(ctx context.Context, from, to *Conn, want packList, ids []int64) error {
 	for len(ids) > 0 && ctx.Err() == nil {
 		n := min(len(ids), 256)
@@ -370,7 +370,7 @@ func (l packList) matches(id int64, data []byte) bool {
 	return found && data != nil && crc32.Checksum(data, castagnoli) == l.sums[i]
 }
 
-// ranges groups chunks that lie close to each other in l.
+// ranges groups chunk IDs that are close to each other in l.
 func (l packList) ranges(ids []int64) (ranges []struct{ first, last int64 }) {
 	before := 0
 	for _, id := range ids {
@@ -385,7 +385,7 @@ func (l packList) ranges(ids []int64) (ranges []struct{ first, last int64 }) {
 	return ranges
 }
 
-// getChunks gets one answer's worth of chunks, and returns from which id to go on.
+// getChunks fetches one response of chunks, and returns the ID at which to continue.
 func getChunks(
 	ctx context.Context, get Get, c *Conn, pack, from, to int64, want packList,
 ) (next int64, err error) {
@@ -398,13 +398,13 @@ func getChunks(
 		return errors.Join(err, cut)
 	})
 	if err == nil && next == 0 {
-		return to + 1, nil // they were deleted there meanwhile
+		return to + 1, nil // the other node has deleted the rest
 	}
 	return next + 1, err
 }
 
-// readChunks puts an answer into c and returns the last id. What came before the answer was cut
-// off, or damaged, stays.
+// readChunks stores the chunks of a response and returns the last ID. If the response is truncated
+// or damaged, the chunks before that point are kept.
 func readChunks(r *bufio.Reader, c *Conn, want packList) (last int64, cut, err error) {
 	for {
 		step, data, err := readChunk(r)
@@ -431,7 +431,7 @@ func readChunk(r *bufio.Reader) (step int64, data []byte, err error) {
 		return 0, nil, err
 	}
 	if size > maxChunkBytes {
-		return 0, nil, fmt.Errorf("a chunk of %d bytes", size)
+		return 0, nil, fmt.Errorf("a chunk of %d bytes exceeds the limit", size)
 	}
 	data = make([]byte, size)
 	_, err = io.ReadFull(r, data)

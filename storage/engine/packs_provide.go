@@ -12,28 +12,28 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// A state that is sent to another node does not contain the sealed packs. The node asks for what it
-// lacks of them beforehand, in these words:
+// A snapshot does not contain the sealed packs. The receiver first fetches what it lacks, with
+// these queries:
 //
-//	packs                  the sealed packs: how many, the id of each
-//	list PACK              the chunks in one: how many, the id of each and the CRC-32C of its bytes
-//	chunks PACK FROM TO    chunks of these ids, from the first on: the id, how many bytes, these
+//   - "packs" returns the number of sealed packs and their IDs.
+//   - "list PACK" returns the number of chunks, and the ID and CRC-32C of each.
+//   - "chunks PACK FROM TO" returns the ID, length and bytes of each chunk in the range. The
+//     response may stop before TO, and ends with the ID 0.
 //
-// Numbers are uvarints, ids of chunks the difference to the one before, CRCs four bytes. An answer
-// to the last may stop short of TO; an id 0 ends it.
+// Numbers are uvarints, chunk IDs are differences from the previous one, and CRCs have four bytes.
 const (
 	askPacks  = "packs"
 	askList   = "list %d"
 	askChunks = "chunks %d %d %d"
-	// provideBytes is about how much one answer holds.
+	// provideBytes is the approximate size of one response.
 	provideBytes = 4 << 20
-	// maxChunkBytes bounds a compressed chunk, which has [ChunkSize] bytes at most before.
+	// maxChunkBytes limits the compressed size of a chunk.
 	maxChunkBytes = 2 * ChunkSize
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Provide answers another node that gets this state, see [Machine.Prepare].
+// Provide answers a query from another node's [Machine.Prepare].
 func (m *Machine) Provide(ctx context.Context, query string, w io.Writer) error {
 	m.swap.RLock()
 	defer m.swap.RUnlock()
@@ -61,7 +61,7 @@ func (m *Machine) Provide(ctx context.Context, query string, w io.Writer) error 
 		_, err = w.Write(list.encode())
 		return err
 	}
-	return fmt.Errorf("unknown question %q", query)
+	return fmt.Errorf("unknown query %q", query)
 }
 
 // sealed returns the ids of the sealed packs.
@@ -93,7 +93,7 @@ func (m *Machine) listSealed(ctx context.Context, pack int64) (packList, error) 
 	return listPack(ctx, c)
 }
 
-// provideChunks collects them first: no read transaction waits for the network.
+// provideChunks buffers the response, so that no read transaction waits for the network.
 func (m *Machine) provideChunks(ctx context.Context, pack, from, to int64, w io.Writer) error {
 	c, err := m.sealedReader(pack)
 	if err != nil {
@@ -122,13 +122,13 @@ func (m *Machine) provideChunks(ctx context.Context, pack, from, to int64, w io.
 	return err
 }
 
-// packList is what a pack contains.
+// packList lists the chunks of a pack with their checksums.
 type packList struct {
 	ids  []int64 // ascending
 	sums []uint32
 }
 
-// listPack reads a whole pack. With an error it returns what came before.
+// listPack reads a whole pack. On an error it also returns the chunks read so far.
 func listPack(ctx context.Context, c *Conn) (packList, error) {
 	var l packList
 	var buffer []byte
@@ -144,7 +144,7 @@ func listPack(ctx context.Context, c *Conn) (packList, error) {
 	return l, err
 }
 
-// readColumn reads a BLOB into buffer, which grows when it must.
+// readColumn reads a BLOB into buffer, growing it if necessary.
 func readColumn(st *sqlite.Stmt, col int, buffer []byte) []byte {
 	n := st.ColumnLen(col)
 	if cap(buffer) < n {

@@ -9,23 +9,24 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Part is all that the engine knows of a package's part of the state. Any field may be left out.
+// Part declares one package's share of the state to the engine. All fields are optional.
 type Part struct {
 	Schema   []Step
 	Tables   []Table
 	Commands Commands
-	// Triggers react to events of the parts below, within the command that emits them.
+	// Triggers handle events from lower parts, within the command that emits them.
 	Triggers []Trigger
 	// Functions are SQL functions for apply, by name.
 	Functions map[string]*sqlite.FunctionImpl
-	// Sites are the names that apply passes to [Tx.Failpoint].
+	// Sites are the names that apply functions pass to [Tx.Failpoint].
 	Sites []string
 
-	// Recounts are queries that give a text for each row whose counters are wrong.
+	// Recounts are queries that return a description of each row whose counters are wrong.
 	Recounts []string
-	// Verify checks what no query can.
+	// Verify runs checks that a query cannot express.
 	Verify func(context.Context, *Verification) error
-	// Housekeep proposes what may go. The clock is not trusted for a day after it has jumped.
+	// Housekeep proposes the deletion of expired data. clockTrusted is false for [TrustAgain] after
+	// the clock has jumped.
 	Housekeep func(ctx context.Context, clockTrusted bool) error
 	// Run works in the background until the engine is closed.
 	Run func(context.Context)
@@ -34,51 +35,55 @@ type Part struct {
 	Sessions Sessions
 }
 
-// Step brings mail.db to a user_version. A released step is never edited, not even its white space,
-// which SQLite stores: add one with the next version of all parts.
+// Step is a migration of mail.db to a user_version. Never edit a released step, not even its white
+// space, which SQLite stores. Add a step with the next version across all parts.
 type Step struct {
 	Version int
 	Piece   int // orders the steps of several parts that share a version
 	SQL     []string
 }
 
-// Table is a table of mail.db, as checksums and audits compare it.
+// Table describes a table of mail.db, for checksums, exports and removal of accounts.
 type Table struct {
-	Rank int // its place in the checksum; a new table takes the next of all parts
+	Rank int // order in the checksum; a new table takes the next rank across all parts
 	Name string
 	Key  string // the columns that order its rows
 
-	OfAccount     bool // rows go with the account that their account_id names
-	HoldsMessages bool // each row is a reference to the message that its message_id names
+	OfAccount     bool // rows are deleted with the account in their account_id
+	HoldsMessages bool // each row counts as a reference to the message in its message_id
 
-	// Names are the columns with addresses or domains, which follow when those are renamed.
+	// Names are the columns that hold addresses or domains, which are updated on a rename.
 	Names []string
-	// Export selects an account's rows, given its id; empty: by account_id, if there is one.
+	// Export is the query for an account's rows, given its ID. If it is empty, rows are selected by
+	// account_id, if the table has that column.
 	Export string
-	// Files selects an account's files: a path, and the content or the id of a body.
+	// Files is the query for an account's files. It returns a path, and the content or a message
+	// ID.
 	Files string
-	// Unpack restores such content, given the size that a third column has; nil: it is plain.
+	// Unpack decompresses that content, given its size from a third column. It is nil for
+	// uncompressed content.
 	Unpack func(stored []byte, size int64) ([]byte, error)
 }
 
-// Cache is what a part keeps of the state in memory, change by change.
+// Cache is an in-memory copy of some of the state, which a part updates incrementally.
 type Cache interface {
-	// Follow takes in what the commands of a batch gave to [Tx.Note], after the commit and before
-	// anybody hears of it.
+	// Follow receives the values that a batch passed to [Tx.Note]. It is called after the commit
+	// and before any client is notified.
 	Follow(notes []any)
-	// Clear forgets everything: the state was replaced.
+	// Clear empties the cache after the state was replaced.
 	Clear()
 }
 
-// Sessions read the users' databases beside the machine.
+// Sessions are the readers of the users' databases, which run concurrently with the machine.
 type Sessions interface {
-	// Hold keeps statements off some databases until release, so that their WAL can start anew.
+	// Hold pauses statements on the given databases until release is called, so that their WAL can
+	// be reset.
 	Hold(ids []int64) (release func())
-	// Replaced says that the files are others now.
+	// Replaced is called when database files have been replaced.
 	Replaced()
 }
 
-// registry is the parts of a state put together. It does not change once the engine is open.
+// registry combines the declarations of all parts. It is immutable once the engine is open.
 type registry struct {
 	parts     []Part
 	kinds     map[uint16]*Command
@@ -90,7 +95,8 @@ type registry struct {
 	followers []*Generation
 }
 
-// Register adds a part, before [Engine.Open]. It panics on a number that is taken.
+// Register adds a part. It must be called before [Engine.Open], and panics on a duplicate command
+// number, schema step or table rank.
 func (e *Engine) Register(p Part) {
 	r := &e.machine.registry
 	r.parts = append(r.parts, p)
@@ -117,14 +123,14 @@ func merge[T any](sorted, more []T, compare func(a, b T) int) []T {
 	for _, one := range more {
 		at, taken := slices.BinarySearchFunc(sorted, one, compare)
 		if taken {
-			panic(fmt.Sprintf("storage: %+v has the place of %+v", one, sorted[at]))
+			panic(fmt.Sprintf("storage: %+v has the same position as %+v", one, sorted[at]))
 		}
 		sorted = slices.Insert(sorted, at, one)
 	}
 	return sorted
 }
 
-// Sites names the points where a fault can be injected.
+// Sites returns the names of all failpoints.
 func (e *Engine) Sites() (all []string) {
 	for _, p := range e.machine.parts {
 		all = append(all, p.Sites...)
@@ -132,7 +138,7 @@ func (e *Engine) Sites() (all []string) {
 	return all
 }
 
-// equip gives the writer of mail.db the functions and the schema of all parts.
+// equip registers the parts' SQL functions on the writer of mail.db, and migrates the schema.
 func (r *registry) equip(c *Conn) error {
 	for _, p := range r.parts {
 		for name, f := range p.Functions {

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// errClosed: the file of a pool is closed, or is being replaced and cannot be opened.
+// errClosed is returned for a file that is closed, or that could not be reopened during a restore.
 var errClosed = Fail("read", KindUnavailable, "the state of this node is closed")
 
 // pool is a bounded set of read-only connections to one file, opened on demand.
@@ -18,7 +18,7 @@ type pool struct {
 	opening sync.Mutex
 
 	mu   sync.Mutex
-	idle []*Conn // a stack: the one that was used last has the warmest cache
+	idle []*Conn // a stack, because the most recently used has the warmest cache
 }
 
 func newPool(path string, size int) *pool {
@@ -35,7 +35,7 @@ func (p *pool) with(ctx context.Context, f func(*Conn) error) error {
 	return f(c)
 }
 
-// snapshot is with inside one read transaction: f sees one state.
+// snapshot is like with, but runs f in one read transaction.
 func (p *pool) snapshot(ctx context.Context, f func(*Conn) error) error {
 	return p.with(ctx, func(c *Conn) error {
 		if _, err := c.Exec("BEGIN"); err != nil {
@@ -63,8 +63,8 @@ func (p *pool) get(ctx context.Context) (*Conn, error) {
 	return c, err
 }
 
-// open opens one connection at a time. That takes as long as hundreds of reads and a MiB for the
-// schema, and who has waited for it mostly finds an idle one.
+// open opens one connection at a time. Opening costs as much as hundreds of reads and a MiB for the
+// schema, and a caller that has waited usually finds an idle connection.
 func (p *pool) open() (*Conn, error) {
 	p.opening.Lock()
 	defer p.opening.Unlock()
@@ -74,7 +74,7 @@ func (p *pool) open() (*Conn, error) {
 	return openReader(p.path)
 }
 
-// await takes a token; one that is free also for a context that has ended.
+// await takes a token. It takes a free one even if ctx has ended.
 func (p *pool) await(ctx context.Context) error {
 	select {
 	case p.lent <- struct{}{}:
@@ -100,7 +100,7 @@ func (p *pool) pop() (c *Conn) {
 	return c
 }
 
-// put gives a connection back; one that an error left inside a transaction is closed.
+// put returns a connection to the pool, or closes it if an error left it in a transaction.
 func (p *pool) put(c *Conn) {
 	defer func() { <-p.lent }()
 	if !c.db.AutocommitEnabled() || c.reset() != nil {
@@ -125,7 +125,7 @@ func (c *Conn) reset() error {
 	return nil
 }
 
-// close closes every connection, waiting for those that are lent out.
+// close waits for the connections in use, and closes all.
 func (p *pool) close() error {
 	for range cap(p.lent) {
 		p.lent <- struct{}{}

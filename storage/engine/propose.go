@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// TransactionWindow is how long a transaction or a request is remembered.
+// TransactionWindow is how long request and transaction IDs are kept to detect retries.
 const TransactionWindow = time.Hour
 
-// Propose sends a decision through the log and reads the answer. The same request id is applied
-// once; nil: a new one. The large messages of a [Carrier] go ahead in parts, and once more if a
-// collection took those in between.
+// Propose sends a command through the log and decodes its result into answer. A request ID is
+// applied at most once, and repeated reports a retry; nil generates a new ID. The large messages of
+// a [Carrier] are uploaded first, and again if garbage collection deleted them in between.
 func (e *Engine) Propose(
 	ctx context.Context, k *Command, request []byte, body, answer any,
 ) (repeated bool, err error) {
@@ -48,7 +48,7 @@ func (e *Engine) propose(
 	return len(result) > 0 && result[0] == answerRepeated, decodeAnswer(result, answer)
 }
 
-// Decide is Propose for commands of which only success matters.
+// Decide is like Propose for a command without a request ID or an answer.
 func (e *Engine) Decide(ctx context.Context, k *Command, body any) error {
 	_, err := e.Propose(ctx, k, nil, body, nil)
 	return err

@@ -6,17 +6,17 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Read lends a read-only connection to mail.db to f.
+// Read calls f with a read-only connection to mail.db.
 func (e *Engine) Read(ctx context.Context, f func(*Conn) error) error {
 	e.machine.swap.RLock()
 	defer e.machine.swap.RUnlock()
 	if err := e.machine.Readable(); err != nil {
 		return err
 	}
-	return e.machine.noted(e.machine.files.reads.with(ctx, f))
+	return e.machine.checkDamage(e.machine.files.reads.with(ctx, f))
 }
 
-// List returns what scan makes of each row of a query.
+// List runs a query and returns the result of scan for each row.
 func List[T any](
 	ctx context.Context, e *Engine, sql string, scan func(*sqlite.Stmt) T, args ...any,
 ) ([]T, error) {
@@ -30,14 +30,14 @@ func List[T any](
 	return all, ReadError("read the state", err)
 }
 
-// Snapshot is with inside one read transaction: f sees one state.
+// Snapshot is like Read, but runs f in one read transaction, so that f sees a consistent state.
 func (e *Engine) Snapshot(ctx context.Context, f func(*Conn) error) error {
 	e.machine.swap.RLock()
 	defer e.machine.swap.RUnlock()
 	if err := e.machine.Readable(); err != nil {
 		return err
 	}
-	return e.machine.noted(e.machine.files.reads.snapshot(ctx, f))
+	return e.machine.checkDamage(e.machine.files.reads.snapshot(ctx, f))
 }
 
 // chunk reads the compressed bytes of a chunk.
@@ -48,11 +48,11 @@ func (e *Engine) chunk(ctx context.Context, id int64) ([]byte, error) {
 		return nil, err
 	}
 	data, err := e.machine.files.packs.read(ctx, id)
-	return data, e.machine.noted(err)
+	return data, e.machine.checkDamage(err)
 }
 
-// Settled returns when the caches know all that could be read until now. Whoever has read from
-// mail.db what a cache keeps, too, waits for it: else what is read next could be older.
+// Settled waits until the caches reflect every commit so far. Call it after reading from mail.db
+// data that is also cached, or a later read from the cache could return older data.
 func (e *Engine) Settled() {
 	e.machine.committing.RLock()
 	defer e.machine.committing.RUnlock()

@@ -11,12 +11,12 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Record is a message as a command carries it.
+// Record is the form in which a command carries a message.
 type Record struct {
 	Hash          []byte `cbor:"1,keyasint"`
 	Size          int64  `cbor:"2,keyasint"`
-	Inline        []byte `cbor:"3,keyasint,omitempty"` // the one chunk, when there is just one
-	Parts         int    `cbor:"4,keyasint,omitempty"` // how many chunks came ahead, otherwise
+	Inline        []byte `cbor:"3,keyasint,omitempty"` // the compressed body, if it is a single chunk
+	Parts         int    `cbor:"4,keyasint,omitempty"` // otherwise, the number of chunks sent ahead
 	Sent          int64  `cbor:"5,keyasint,omitempty"` // Date field, Unix seconds; 0: none
 	Preview       string `cbor:"6,keyasint,omitempty"`
 	Envelope      []byte `cbor:"7,keyasint"`
@@ -24,14 +24,16 @@ type Record struct {
 	Structure     []byte `cbor:"9,keyasint"`
 	Thread        string `cbor:"10,keyasint,omitempty"` // the message ids of the References field
 
-	source *Content // on the node that proposes
+	source *Content // set only on the proposing node
 }
 
-// Carrier is the body of a command that brings messages. The engine sends the large ones ahead of
-// it, and puts back those that a power cut took from the pack.
+// Carrier is implemented by command bodies that carry messages. The engine uploads large messages
+// ahead of the command, and restores bodies to the pack when it replays the command after a power
+// cut.
 type Carrier interface{ Carries() []Record }
 
-// Record describes c for a command. The body is inline, or was uploaded before.
+// Record returns the record of c for a command. A small body is inline; Propose uploads a large
+// one.
 func (e *Engine) Record(c *Content) Record {
 	m := c.message
 	r := Record{source: c, Hash: c.hash[:], Size: m.Size, Preview: m.Preview,
@@ -51,15 +53,15 @@ func (e *Engine) Record(c *Content) Record {
 	return r
 }
 
-// putPart is the body of kindPutPart: chunk N of the body with a hash.
+// putPart uploads chunk N of the body with the given hash.
 type putPart struct {
 	Hash []byte `cbor:"1,keyasint"`
 	N    int    `cbor:"2,keyasint"`
 	Data []byte `cbor:"3,keyasint"`
 }
 
-// sendAhead uploads the large messages of a command that the state does not have. A few parts are
-// under way at a time, of whichever messages, so that they share their waits for the disk.
+// sendAhead uploads those large messages of a command that the state lacks. Several chunks are in
+// flight at a time, so that they share fsyncs.
 func (e *Engine) sendAhead(ctx context.Context, body any) error {
 	carrier, ok := body.(Carrier)
 	if !ok {
@@ -88,7 +90,7 @@ func (e *Engine) sendAhead(ctx context.Context, body any) error {
 	return parts.Wait()
 }
 
-// upload has a group propose the parts of a body.
+// upload proposes the chunks of a body within the group parts.
 func (e *Engine) upload(ctx context.Context, c *Content, parts *errgroup.Group) error {
 	r := c.reader()
 	for n := 0; ctx.Err() == nil && int64(n)*ChunkSize < c.Size(); n++ {
@@ -108,7 +110,8 @@ func (e *Engine) upload(ctx context.Context, c *Content, parts *errgroup.Group) 
 	return context.Cause(ctx)
 }
 
-// opMissingParts marks the refusal of a command whose body is not here whole.
+// opMissingParts marks the refusal of a command whose body is incomplete. Nodes of different
+// releases compare this text, so it must not change.
 const opMissingParts = "find the parts of the body"
 
 func applyPutPart(t *Tx, b putPart) (any, error) {
@@ -137,14 +140,13 @@ func (e *Engine) hasMessage(ctx context.Context, hash []byte) (known bool, err e
 	return known, ReadError("find message", err)
 }
 
-// AddContent makes sure the content has a row and a body, with refs more references, and returns
-// its id.
+// AddContent stores a message unless its hash is known, adds refs references, and returns its ID.
 func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 	var sent any
 	if c.Sent != 0 {
 		sent = c.Sent
 	}
-	var thread any // NULL: not kept
+	var thread any // NULL below level 2
 	if t.Level >= 2 {
 		thread = c.Thread
 	}
@@ -172,7 +174,7 @@ func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 	return id, err
 }
 
-// takeParts turns the parts that came ahead into the chunks of a message.
+// takeParts claims the uploaded chunks of a message, and returns their IDs.
 func (t *Tx) takeParts(c Record) ([]int64, error) {
 	var chunks []int64
 	whole := true
@@ -192,13 +194,13 @@ func (t *Tx) takeParts(c Record) ([]int64, error) {
 	return chunks, err
 }
 
-// HeadSize is what a command says of a message besides its body, in bytes, roughly.
+// HeadSize returns the approximate size in bytes of the record without its body.
 func (c *Record) HeadSize() int {
 	return len(c.Envelope) + len(c.BodyStructure) + len(c.Structure) + len(c.Preview) +
 		len(c.Thread) + 128
 }
 
-// Compress does the larger part of [Engine.Record] ahead of time.
+// Compress compresses the body ahead of time, which is most of the work of [Engine.Record].
 func (c *Content) Compress() {
 	if c.Size() <= ChunkSize {
 		c.compressed = compress(*c.buffer, len(c.header))

@@ -6,14 +6,15 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of what is kept of a References field: real threads have tens of ids.
+// Limits on the stored References field. Real threads have tens of IDs.
 const (
 	maxReferences      = 200
 	maxReferenceOctets = 8 << 10
 )
 
-// references returns the message ids of a header's References field, as mailbox.Thread has them. Of
-// too many the first, which name the thread, and the last, which name the parent, are kept.
+// references returns the message IDs of a header's References field, separated by spaces. If there
+// are too many it keeps the first, which identify the thread, and the last, which identify the
+// parent.
 func references(header []byte) string {
 	value, ok := message.FindHeader(header, "References")
 	if !ok {
@@ -31,8 +32,8 @@ func references(header []byte) string {
 	return joined
 }
 
-// MessageIDs finds the message ids in a field's value, with their angle brackets, without white
-// space. Anything else in it is passed over.
+// MessageIDs returns the message IDs in a field value, with their angle brackets and without white
+// space. It ignores all other text.
 func MessageIDs(value string) []string {
 	var ids []string
 	for {

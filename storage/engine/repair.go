@@ -12,30 +12,28 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Peer fetches the bytes of a message from another node. Ids are the same on all nodes of a
-// cluster.
+// Peer fetches the bytes of a message from another node. Message IDs are the same on all nodes.
 type Peer func(ctx context.Context, messageID int64) (io.ReadCloser, error)
 
-// SetPeer says where the body of a message comes from when this node's own is damaged. Without it,
-// or when it fails, the damage is an error of the read.
+// SetPeer sets the source for repairing damaged bodies. If there is none or it fails, reading a
+// damaged body returns an error.
 func (e *Engine) SetPeer(p Peer) { e.repairer.peer.Store(&p) }
 
-// repairer gets damaged bodies anew, one at a time.
+// repairer replaces damaged bodies, one at a time.
 type repairer struct {
 	engine *Engine
 	peer   atomic.Pointer[Peer]
 	mu     sync.Mutex
 }
 
-// errCollected: the body is not damaged, but gone with its message.
-var errCollected = Fail("repair", KindNotFound, "it was collected meanwhile")
+// errCollected means that the body is missing because its message was deleted.
+var errCollected = Fail("repair", KindNotFound, "the message has been deleted")
 
-// repair replaces the chunks of a body by what a peer has, after checking that those bytes are the
-// ones recorded.
+// repair replaces the chunks of a body by a peer's copy, after verifying its hash.
 func (rp *repairer) repair(ctx context.Context, messageID int64) error {
-	// A collection commits the pack before mail.db.
+	// Garbage collection commits the pack before mail.db, so wait for it to finish.
 	rp.engine.machine.awaitBatch()
-	rp.mu.Lock() // damage is rare, but comes in clusters
+	rp.mu.Lock() // damage is rare, but tends to affect many bodies at once
 	defer rp.mu.Unlock()
 	var hash []byte
 	var size int64
@@ -66,8 +64,7 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 	return nil
 }
 
-// fetch spools a peer's body to disk, so that nothing is replaced before all of it is known to be
-// right, and then replaces the chunks.
+// fetch spools and verifies a peer's copy of a body, and only then replaces the chunks.
 func (rp *repairer) fetch(
 	ctx context.Context, peer Peer, messageID int64, hash []byte, size int64, chunks []int64,
 ) error {
@@ -82,7 +79,7 @@ func (rp *repairer) fetch(
 	}
 	defer c.Close()
 	if sum := c.Hash(); c.Size() != size || string(sum[:]) != string(hash) {
-		return errors.New("it does not have the SHA-256 recorded of it there either")
+		return errors.New("the peer's copy also fails its checksum")
 	}
 	body := c.reader()
 	plain := make([]byte, ChunkSize)
@@ -106,7 +103,7 @@ func (m *Machine) awaitBatch() {
 	defer m.mu.Unlock()
 }
 
-// replaceChunk writes a chunk anew between two batches. It changes nothing of the logical state.
+// replaceChunk overwrites a chunk between two batches. The logical state does not change.
 func (m *Machine) replaceChunk(id int64, data []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +131,7 @@ func (m *Machine) replaceChunk(id int64, data []byte) error {
 	return m.disk.wal(packs.path(f.id))
 }
 
-// hashOf digests a body as it is read.
+// hashOf returns the SHA-256 and the length of a body.
 func hashOf(b *Body) (sum []byte, octets int64, err error) {
 	h := sha256.New()
 	octets, err = io.Copy(h, io.NewSectionReader(b, 0, b.Size()))

@@ -7,19 +7,21 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Replayer is the body of a command that changes other files than mail.db. After a power cut that
-// took more from them than from mail.db the command is in mail.db already, and does only that
-// again. What it did then is read from mail.db: it may have been refused, and others came after it.
+// Replayer is implemented by command bodies that change files other than mail.db. If a power cut
+// leaves those files behind mail.db, Replay repeats only their part of the command. It must look up
+// in mail.db what the command did: it may have been refused, and later commands may have superseded
+// it.
 type Replayer interface{ Replay(Replay) error }
 
-// Replay is what a [Replayer] works with.
+// Replay is the context of a [Replayer].
 type Replay struct {
-	DB    *Conn // mail.db, to be read
+	DB    *Conn // mail.db, for reading only
 	Index uint64
 	batch *batch
 }
 
-// Answer reads what the command answered. If it was refused, value stays as it is.
+// Answer decodes the command's stored answer into value. If the command was refused, value is
+// unchanged.
 func (r Replay) Answer(value any) error {
 	var answer []byte
 	kept, err := r.DB.Row(`SELECT result FROM request WHERE "index" = ?`,
@@ -30,24 +32,24 @@ func (r Replay) Answer(value any) error {
 	return decodeAnswer(answer, value)
 }
 
-// Lacks reports whether the file of a users' database is at version base, without the command.
+// Lacks reports whether the file of a user's database is at version base and lacks the command.
 func (r Replay) Lacks(id int64, base uint64) (bool, error) {
 	fits, err := r.batch.m.files.databases.fits(id, r.Index, base)
-	return fits, r.batch.spare(r.Index, err)
+	return fits, r.batch.isolate(r.Index, err)
 }
 
-// ChangeDatabase changes the file of a users' database.
+// ChangeDatabase changes the file of a user's database.
 func (r Replay) ChangeDatabase(c DatabaseChange) error {
 	_, err := r.batch.changeDatabases(r.Index, []DatabaseChange{c})
 	return err
 }
 
-// replay brings the packs and the databases up to an entry that mail.db contains.
+// replay applies an entry that mail.db already contains to the packs and the users' databases.
 func (b *batch) replay(e Entry) error {
 	h, err := decodeCommand(e.Data)
 	c := b.m.command(h)
 	if err != nil || c == nil {
-		return nil // refused then, too
+		return nil // it was refused the first time too
 	}
 	body := reflect.New(c.body).Interface()
 	if commandDecoding.Unmarshal(h.body, body) != nil {
@@ -64,11 +66,11 @@ func (b *batch) replay(e Entry) error {
 	return nil
 }
 
-// restoreBodies puts back the bodies that a command carried, as far as messages have them.
+// restoreBodies rewrites the inline bodies of a command, for the messages that still exist.
 func (b *batch) restoreBodies(index uint64, contents []Record) error {
 	for _, c := range contents {
 		if c.Parts > 0 {
-			continue // each came by a command of its own
+			continue // each chunk has its own command
 		}
 		id := int64(0)
 		_, err := b.m.files.mail.Row("SELECT id FROM message WHERE hash = ? AND chunks = x''",
@@ -77,7 +79,7 @@ func (b *batch) restoreBodies(index uint64, contents []Record) error {
 			return err
 		}
 		if id/IDsPerCommand != int64(index) {
-			continue // another command brought it
+			continue // another command stored it
 		}
 		if err := b.m.files.packs.put(index, id, c.Inline); err != nil {
 			return err

@@ -14,19 +14,19 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Restore replaces the state by what [Machine.Stream] wrote elsewhere, and the sealed packs that
-// Prepare saw to. The new files are whole and on disk before they take the place of the old ones; a
-// crash in between leaves one or the other, which the next Open finds.
+// Restore replaces the state by the output of another node's [Machine.Stream] and the sealed packs
+// from Prepare. The new files are complete and durable before they replace the old ones, so the
+// next Open after a crash finds one state or the other.
 func (m *Machine) Restore(r io.Reader) error {
 	if !m.preparing.TryLock() {
-		return Fail("restore state", KindUnavailable, "packs are being got from another node")
+		return Fail("restore state", KindUnavailable, "packs are being fetched from another node")
 	}
 	defer m.preparing.Unlock()
 	incoming := filepath.Join(filepath.Dir(m.dir), incomingState)
 	sealed, err := receiveState(incoming, r)
 	for _, id := range sealed {
 		if _, ok := m.prepared[id]; !ok && err == nil {
-			err = fmt.Errorf("pack %d is not here", id)
+			err = fmt.Errorf("pack %d has not been fetched", id)
 		}
 	}
 	if err == nil {
@@ -51,7 +51,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	return os.RemoveAll(filepath.Join(filepath.Dir(m.dir), preparedPacks))
 }
 
-// checkIncoming looks whether this release can use a state that arrived.
+// checkIncoming returns an error if this release cannot use a received state.
 func checkIncoming(dir string, known int) error {
 	c, err := openReader(mailFile(dir))
 	if err != nil {
@@ -72,8 +72,8 @@ func checkIncoming(dir string, known int) error {
 	return err
 }
 
-// replace closes the files and opens the incoming ones in their place. When that fails the machine
-// is shut until reopen succeeds. The caller holds mu.
+// replace closes the files and opens the incoming ones in their place. If that fails, the machine
+// stays shut until reopen succeeds. The caller holds mu.
 func (m *Machine) replace(incoming string, sealed []int64) error {
 	m.swap.Lock() // waits for the reads that are running
 	defer m.swap.Unlock()
@@ -85,7 +85,7 @@ func (m *Machine) replace(incoming string, sealed []int64) error {
 	}
 	if m.Damaged() != nil {
 		if err := m.keepEvidence(); err != nil {
-			m.log.Warn("the damaged files are not kept", "error", err)
+			m.log.Warn("cannot keep the damaged files for inspection", "error", err)
 		}
 	}
 	for _, id := range sealed {
@@ -105,8 +105,8 @@ func (m *Machine) replace(incoming string, sealed []int64) error {
 	return m.openAgain()
 }
 
-// addSealed makes a sealed pack part of the incoming state. It stays where it is as well, until the
-// state has been replaced.
+// addSealed links a sealed pack into the incoming state. The original stays until the state has
+// been replaced.
 func (m *Machine) addSealed(incoming string, id int64) error {
 	from := filepath.Join(filepath.Dir(m.dir), preparedPacks, filepath.Base(packFileName(id)))
 	if m.prepared[id].own {
@@ -118,7 +118,7 @@ func (m *Machine) addSealed(incoming string, id int64) error {
 	return linkOrCopy(from, filepath.Join(incoming, packFileName(id)))
 }
 
-// linkOrCopy copies a file on a file system without links.
+// linkOrCopy creates a hard link, or a copy if the file system has no links.
 func linkOrCopy(from, to string) error {
 	if os.Link(from, to) == nil {
 		return nil
@@ -138,7 +138,7 @@ func linkOrCopy(from, to string) error {
 	return errors.Join(err, out.Close())
 }
 
-// dropExtras deletes chunks that nothing refers to in the new state. The caller holds mu.
+// dropExtras deletes the chunks that the new state does not refer to. The caller holds mu.
 func (m *Machine) dropExtras() {
 	for id, p := range m.prepared {
 		if len(p.extras) == 0 {
@@ -150,13 +150,14 @@ func (m *Machine) dropExtras() {
 				c.script("PRAGMA wal_checkpoint(PASSIVE)"), c.close())
 		}
 		if err != nil {
-			m.log.Warn("chunks that nothing refers to stay in a pack", "pack", id, "chunks",
+			m.log.Warn("cannot delete unreferenced chunks from a pack", "pack", id, "chunks",
 				len(p.extras), "error", err)
 		}
 	}
 }
 
-// reopen opens the files that a failed replacement left closed. The caller holds mu.
+// reopen returns an error if the files are unusable, and reopens them if a failed restore left them
+// closed. The caller holds mu.
 func (m *Machine) reopen() error {
 	if err := errors.Join(m.Damaged(), m.disk.check()); err != nil {
 		return err
@@ -184,14 +185,15 @@ func (m *Machine) openAgain() error {
 	return nil
 }
 
-// Names beside DATA/state while it is being replaced.
+// The directories beside DATA/state during a restore.
 const (
 	incomingState = "state.incoming"
 	replacedState = "state.replaced"
-	wholeMark     = "whole" // a file in incomingState, made last
+	wholeMark     = "whole" // a file in incomingState, created last
 )
 
-// receiveState writes the files of a stream, and returns which sealed packs belong to them.
+// receiveState writes the files of a stream into dir, and returns the IDs of the sealed packs that
+// belong to them.
 func receiveState(dir string, r io.Reader) (sealed []int64, err error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
@@ -213,7 +215,7 @@ func receiveState(dir string, r io.Reader) (sealed []int64, err error) {
 		}
 	case wholeStreamMagic:
 	default:
-		return nil, errors.New("this is not the stream of a state")
+		return nil, errors.New("invalid header in the state stream")
 	}
 	for {
 		more, err := receiveFile(dir, in)
@@ -241,7 +243,7 @@ func receiveSealed(in *bufio.Reader) (ids []int64, err error) {
 	return ids, nil
 }
 
-// markWhole says that all files of an incoming state are there.
+// markWhole durably marks an incoming state as complete.
 func markWhole(dir string) error {
 	for _, d := range []string{filepath.Join(dir, "packs"), filepath.Join(dir, "databases"), dir} {
 		if err := syncDir(d); err != nil {
@@ -262,7 +264,7 @@ func receiveFile(dir string, in *bufio.Reader) (more bool, err error) {
 	return true, receivePages(filepath.Join(dir, h.name), in, h.pageSize*h.pages)
 }
 
-// fileHead is what a stream says of a file before its pages.
+// fileHead precedes the pages of each file in a stream.
 type fileHead struct {
 	name            string
 	pageSize, pages int64
@@ -275,7 +277,7 @@ func (h fileHead) encode() []byte {
 	return binary.AppendUvarint(b, uint64(h.pages))
 }
 
-// readFileHead reads one; more is false at the end of the stream.
+// readFileHead reads a fileHead. more is false at the end of the stream.
 func readFileHead(in *bufio.Reader) (h fileHead, more bool, err error) {
 	n, err := binary.ReadUvarint(in)
 	if err != nil || n == 0 {
@@ -325,7 +327,7 @@ func receivePages(path string, in io.Reader, size int64) error {
 	return f.Sync()
 }
 
-// replaceState puts the incoming state in the place of the one in dir.
+// replaceState replaces the state in dir by the incoming one.
 func replaceState(dir string) error {
 	data := filepath.Dir(dir)
 	replaced := filepath.Join(data, replacedState)
@@ -338,8 +340,7 @@ func replaceState(dir string) error {
 	return settleState(dir)
 }
 
-// settleState finishes a replacement that a crash may have cut short, and clears away what is left
-// of one.
+// settleState completes a replacement that a crash may have interrupted, and deletes its leftovers.
 func settleState(dir string) error {
 	data := filepath.Dir(dir)
 	incoming, replaced := filepath.Join(data, incomingState), filepath.Join(data, replacedState)

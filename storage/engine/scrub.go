@@ -9,8 +9,8 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Scrub rewrites mail.db and the packs of this node, so that no free page, gap in a page or WAL
-// has anything that was deleted. Commands wait while a file is rewritten.
+// Scrub rewrites this node's mail.db and packs, so that no deleted data remains in free pages,
+// unused parts of pages or WAL files. Commands wait while a file is rewritten.
 func (e *Engine) Scrub(ctx context.Context) error {
 	var sealed []int64
 	err := e.machine.rewriting(func(f *files) error {
@@ -41,7 +41,8 @@ func (e *Engine) Scrub(ctx context.Context) error {
 	return ReadError("rewrite the files", err)
 }
 
-// rewriting is writing with no fsync beside it: of two at once, only one may hear of a failure.
+// rewriting is like writing, and also excludes concurrent fsyncs: of two at once, only one may be
+// told of a failure.
 func (m *Machine) rewriting(do func(*files) error) error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()

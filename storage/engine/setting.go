@@ -20,8 +20,8 @@ type (
 	}
 )
 
-// Setting returns what all nodes share under a name, or KindNotFound. Some values are secrets: they
-// are for the code that made them, and in no view.
+// Setting returns the value of a cluster-wide setting, or KindNotFound. Some values are secrets, so
+// no SQL view exposes settings.
 func (e *Engine) Setting(ctx context.Context, name string) ([]byte, error) {
 	var value []byte
 	err := e.Read(ctx, func(c *Conn) error {
@@ -36,7 +36,7 @@ func (e *Engine) Setting(ctx context.Context, name string) ([]byte, error) {
 	return value, ReadError("read setting", err)
 }
 
-// SetSetting replaces the value under a name.
+// SetSetting sets a cluster-wide setting.
 func (e *Engine) SetSetting(ctx context.Context, name string, value []byte) error {
 	if name == "" || len(name) > MaxSettingName || len(value) > MaxSettingValue {
 		return Fail("set "+Quote(name), KindTooLarge,
@@ -45,8 +45,8 @@ func (e *Engine) SetSetting(ctx context.Context, name string, value []byte) erro
 	return e.Decide(ctx, kindSetSetting, setSetting{name, value})
 }
 
-// InitSetting is SetSetting for what is made once, by whichever node needs it first: of calls at
-// the same time on several nodes one counts, whose value all read then.
+// InitSetting is like SetSetting for a value that the first node to need it generates. Of
+// concurrent calls on several nodes only one takes effect, so callers must read the value back.
 func (e *Engine) InitSetting(ctx context.Context, name string, value []byte) error {
 	if name == "" || len(name) > MaxSettingName || len(value) > MaxSettingValue {
 		return Fail("set "+Quote(name), KindTooLarge,

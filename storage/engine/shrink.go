@@ -7,13 +7,12 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// shrinkPages is how many pages a pack is shortened by at a time: each step writes as many to the
-// log of the file.
+// shrinkPages is how many pages a pack shrinks by in one step. Each step writes as many to the WAL.
 const shrinkPages = 1024
 
-// shrink gives the free pages of a pack back to the disk. It is done in steps, with the log of the
-// file emptied after each, because this is wanted most when the disk is full. What cannot be
-// written there now is left to the next time.
+// shrink returns the free pages of a pack to the file system. It works in steps and checkpoints
+// after each, because it is needed most when the disk is full. It leaves the rest for later if it
+// runs out of space.
 func (c *Conn) shrink() error {
 	for more := true; more; {
 		var err error
@@ -50,10 +49,10 @@ func (c *Conn) freePages() (n int, err error) {
 	return n, err
 }
 
-// giveBack gives what is free in the open pack and in the logs of the files back to the disk, in
-// pieces between which commands are applied. As long as there is room it stays, because new mail
-// uses it.
-func (m *Machine) giveBack() error {
+// reclaim returns the free space in the open pack and the WAL files to the file system, in steps
+// between which commands are applied. It is called only when disk space is low; otherwise new mail
+// reuses that space.
+func (m *Machine) reclaim() error {
 	for more := true; more; {
 		err := m.writing(func(f *files) (err error) {
 			more, err = f.packs.current.shrinkStep()
@@ -68,7 +67,7 @@ func (m *Machine) giveBack() error {
 	})
 }
 
-// writing calls do while no command is applied.
+// writing calls do while no command is being applied.
 func (m *Machine) writing(do func(*files) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -80,7 +79,7 @@ func (m *Machine) writing(do func(*files) error) error {
 	return err
 }
 
-// emptyWAL copies the WAL into the file and cuts it, unless somebody reads it.
+// emptyWAL checkpoints and truncates the WAL, unless a reader is using it.
 func (c *Conn) emptyWAL() error {
 	c.db.SetBusyTimeout(0)
 	defer c.db.SetBusyTimeout(busyTimeout)

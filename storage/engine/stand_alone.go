@@ -4,13 +4,14 @@ import "context"
 
 // standAlone is the command that emits [StandingAlone].
 type standAlone struct {
-	// what the owner of a message reads that was about to be sent
+	// Problem is shown to the owners of messages that were about to be sent.
 	Problem string `cbor:"1,keyasint"`
-	// commands behind this one may not be those that clients saw the outcome of; 0: there are none
+	// Behind is the index after which commands may differ from those whose outcome clients saw, or
+	// 0.
 	Behind uint64 `cbor:"2,keyasint,omitempty"`
 }
 
-// Layout implements layered.
+// Layout implements [Layered].
 func (b standAlone) Layout() uint8 {
 	if b.Behind > 0 {
 		return 2
@@ -18,28 +19,27 @@ func (b standAlone) Layout() uint8 {
 	return 1
 }
 
-// What is said of messages that were about to be sent from the webmail.
+// The texts shown for messages that were about to be sent from the webmail.
 const (
 	ProblemRestored  = "the server was restored from a backup: this may have been sent already"
 	ProblemRecovered = "servers were lost, and with them what they knew: " +
 		"this may have been sent already"
 )
 
-// StandAlone makes a state that was restored from a backup one that can go on, and returns how many
-// recipients of the queue are held: their messages may have been sent since, so an operator
-// decides.
+// StandAlone prepares a state that was restored from a backup for use. It holds the outbound queue,
+// whose messages may have been sent since, for an operator to review, and returns the number of
+// held recipients.
 //
-// Clients remember UIDs and modification sequences that were given out after the backup. They are
-// not used again; a client that comes back is told of all flags and of the messages that are gone,
-// and keeps the bodies that it has. Whoever was logged in to the web logs in again: a session may
-// have been ended since.
+// Clients remember UIDs and modification sequences that were assigned after the backup, so those
+// are not reused. A returning client is told of all flags and expunged messages, and keeps its
+// cached bodies. All web sessions end, because some may have been revoked since.
 func (e *Engine) StandAlone(ctx context.Context) (held int, err error) {
 	return e.standAlone(ctx, standAlone{Problem: ProblemRestored})
 }
 
-// Recover is [Engine.StandAlone] for the state of a node that lost the others. applied is the last
-// command that the state had before the end of the log was applied to it: others may have decided
-// otherwise about what is behind that, and clients have seen it.
+// Recover is like [Engine.StandAlone] for a node that has lost the rest of its cluster. applied is
+// the last command that the state had before the uncommitted end of the log was applied. Clients
+// may have seen other outcomes after that index.
 func (e *Engine) Recover(ctx context.Context, applied uint64) (held int, err error) {
 	return e.standAlone(ctx, standAlone{ProblemRecovered, max(applied, 1)})
 }
@@ -49,13 +49,13 @@ func (e *Engine) standAlone(ctx context.Context, b standAlone) (held int, err er
 	return held, err
 }
 
-// StandingAlone is emitted when a state goes on without what came after it: it is from a backup, or
-// the nodes that had more are lost. Each part sees to it that nothing which others remember of the
-// missing time gets another meaning.
+// StandingAlone is emitted when a state continues without its later history: it was restored from a
+// backup, or the nodes that had more are lost. Each part must ensure that no ID which clients
+// remember from that time gets a new meaning.
 type StandingAlone struct {
-	Problem string // what the owner of a message reads that was about to be sent
-	Behind  uint64 // later commands may not be those whose outcome clients saw; 0: there are none
-	Held    int    // the parts add what they hold for an operator
+	Problem string // shown to the owners of messages that were about to be sent
+	Behind  uint64 // commands after this index may differ from what clients saw; 0 if none
+	Held    int    // the parts add the number of items that they hold for review
 }
 
 func applyStandAlone(t *Tx, b standAlone) (any, error) {

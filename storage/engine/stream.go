@@ -16,11 +16,11 @@ import (
 	"trivet/storage/database"
 )
 
-// The stream of a state: streamMagic, how many sealed packs there are, the id of each; then for
-// mail.db and the open pack the name, page size and number of pages, the pages, and their SHA-256;
-// an empty name ends it. All numbers are uvarints. The sealed packs come another way, see
-// [Machine.Prepare]; a stream for a backup, which begins with wholeStreamMagic, has them as well,
-// and no list.
+// A state stream starts with streamMagic, the number of sealed packs and their IDs. Each file
+// follows with its name, page size, number of pages, the pages and their SHA-256. An empty name
+// ends the stream. Numbers are uvarints. The sealed packs are sent separately; see
+// [Machine.Prepare]. A stream for a backup starts with wholeStreamMagic, has no list, and contains
+// the sealed packs.
 const (
 	streamMagic      = "trivet state 2\n"
 	wholeStreamMagic = "trivet state 1\n"
@@ -28,8 +28,8 @@ const (
 
 var streamName = regexp.MustCompile(`^(mail|packs/[1-9][0-9]{0,8}|databases/[1-9][0-9]{0,18})\.db$`)
 
-// State is the whole state as of one moment, ready to be sent. It holds a read transaction on every
-// file until Close: nothing is copied to disk for it, but the WAL files grow meanwhile.
+// State is a consistent snapshot of the whole state, ready to be sent. It holds a read transaction
+// on every file until Close. Nothing is copied to disk, but the WAL files grow meanwhile.
 type State struct {
 	whole   bool // the sealed packs are among sources
 	sealed  []int64
@@ -39,7 +39,7 @@ type State struct {
 	index   uint64
 }
 
-// Stream opens the state as of now, while commands are being applied.
+// Stream opens a snapshot of the current state. Commands continue to be applied.
 func (m *Machine) Stream(ctx context.Context) (*State, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -59,13 +59,13 @@ func (s *State) measure() {
 	}
 }
 
-// Size is the exact number of bytes that WriteTo writes.
+// Size returns the exact number of bytes that WriteTo writes.
 func (s *State) Size() int64 { return s.size }
 
-// Index is the last command that the state contains.
+// Index returns the index of the last command in the snapshot.
 func (s *State) Index() uint64 { return s.index }
 
-// Lacks are the users' databases that are left out, because this node's copies are behind.
+// Lacks returns the users' databases that are omitted because this node's copies are behind.
 func (s *State) Lacks() []int64 { return s.lacks }
 
 // Close ends the read transactions.
@@ -88,7 +88,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 		if err := f.write(out); err != nil {
 			return counted.n, fmt.Errorf("stream %s: %w", f.name, err)
 		}
-		s.sources = s.sources[1:] // its WAL file need not grow for the sake of the others
+		s.sources = s.sources[1:] // release it now, so that its WAL stops growing
 		if err := f.close(); err != nil {
 			return counted.n, fmt.Errorf("stream %s: %w", f.name, err)
 		}
@@ -98,7 +98,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	return counted.n, err
 }
 
-// head is what the stream begins with.
+// head returns the first bytes of the stream.
 func (s *State) head() []byte {
 	if s.whole {
 		return []byte(wholeStreamMagic)
@@ -121,10 +121,10 @@ func (c *countingWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// source is a database with a read transaction open on it.
+// source is a database with an open read transaction.
 type source struct {
 	*Conn
-	users           *database.Frozen // or this: a users' database
+	users           *database.Frozen // set instead of Conn for a user's database
 	name            string
 	pageSize, pages int64
 }
@@ -136,7 +136,7 @@ func (f *source) close() error {
 	return f.Conn.close()
 }
 
-// freeze opens a read transaction on the files that change, as of one moment between two batches.
+// freeze opens read transactions on all mutable files, between two batches.
 func (m *Machine) freeze(s *State) error {
 	m.mu.Lock()
 	err := m.reopen()
@@ -152,13 +152,13 @@ func (m *Machine) freeze(s *State) error {
 	s.lacks = databases.behind
 	for _, id := range s.lacks {
 		m.log.Warn(
-			"a database is left out of a copy of the state: this node has none that is whole",
+			"a database is omitted from the snapshot: this node has no intact copy",
 			"database", id)
 	}
 	for _, id := range databases.ids {
 		file, err := databases.take(id)
 		if err != nil {
-			m.giveUpUnreadable(id, err)
+			m.markUnreadable(id, err)
 			return fmt.Errorf("%s: %w", databaseFileName(id), err)
 		}
 		s.sources = append(s.sources, &source{users: file, name: databaseFileName(id),
@@ -167,11 +167,11 @@ func (m *Machine) freeze(s *State) error {
 	return nil
 }
 
-// freezeFiles does so with mail.db and the open pack, and returns the users' databases as of then.
-// The caller holds mu.
+// freezeFiles opens read transactions on mail.db and the open pack, and returns a view of the
+// users' databases at the same index. The caller holds mu.
 func (m *Machine) freezeFiles(s *State) (*frozenDatabases, error) {
 	s.index = min(m.mailApplied, m.applied.Load())
-	// The receiver finds in the files which command is the last: see use.
+	// The receiver reads the last applied index from the files; see Machine.use.
 	if err := m.files.packs.mark(s.index); err != nil {
 		return nil, err
 	}
@@ -202,7 +202,7 @@ func (f *source) freeze() error {
 	if _, err := f.Exec("BEGIN"); err != nil {
 		return err
 	}
-	// fixes what is seen
+	// The first read starts the snapshot.
 	if _, err := f.Row("SELECT count(*) FROM sqlite_schema", nil); err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (f *source) freeze() error {
 	return err
 }
 
-// head is what the stream says of a file before its pages.
+// head returns the encoded fileHead.
 func (f *source) head() []byte { return fileHead{f.name, f.pageSize, f.pages}.encode() }
 
 func (f *source) write(out *bufio.Writer) error {
@@ -236,7 +236,7 @@ func (f *source) write(out *bufio.Writer) error {
 	return err
 }
 
-// each hands every page to do, in order.
+// each passes every page to do, in order.
 func (f *source) each(do func(page []byte) error) error {
 	if f.users != nil {
 		return f.users.Each(do)

@@ -12,15 +12,15 @@ import (
 	"slices"
 )
 
-// SealedPack is a file of bodies that gets no new ones; what nobody needs any more is deleted from
-// it.
+// SealedPack describes a file of message bodies that receives no new ones. Unreferenced bodies are
+// still deleted from it.
 type SealedPack struct {
 	ID   int64
-	Name string // in a stream
+	Name string // its name in a state stream
 	Size int64  // bytes
 }
 
-// SealedPacks lists them.
+// SealedPacks returns the sealed packs.
 func (m *Machine) SealedPacks() ([]SealedPack, error) {
 	m.swap.RLock()
 	defer m.swap.RUnlock()
@@ -38,15 +38,15 @@ func (m *Machine) SealedPacks() ([]SealedPack, error) {
 	return packs, nil
 }
 
-// StreamWhole is [Machine.Stream] for a backup: the sealed packs are in it, but those that the
-// caller has from before. Restore takes such a stream without Prepare, with the others added before
-// its end.
+// StreamWhole is like [Machine.Stream] for a backup. It includes the sealed packs, except those in
+// without, which the caller already has. Restore accepts such a stream without Prepare, once the
+// omitted packs have been inserted before its end.
 func (m *Machine) StreamWhole(ctx context.Context, without []int64) (*State, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	// First, because they only lose what nothing refers to: no apply waits for them. What is sealed
-	// meanwhile comes behind.
+	// Open the sealed packs first, without blocking apply: they only lose unreferenced chunks.
+	// Packs that are sealed meanwhile are added below.
 	sealed := &State{whole: true}
 	err := m.addSealedTo(sealed, without)
 	s := &State{whole: true}
@@ -82,8 +82,8 @@ func (m *Machine) addSealedTo(s *State, without []int64) error {
 	return nil
 }
 
-// ReadPacksFrom has bodies be read from other files: uri returns SQLite's URI for the name that a
-// pack has in a stream. It is for a state to which nothing is applied.
+// ReadPacksFrom redirects reads of bodies to other files. uri maps a pack's name in a stream to a
+// SQLite URI. No commands may be applied to such a state.
 func (m *Machine) ReadPacksFrom(uri func(name string) string) (err error) {
 	m.swap.Lock()
 	defer m.swap.Unlock()
@@ -97,29 +97,29 @@ func (m *Machine) ReadPacksFrom(uri func(name string) string) (err error) {
 	return err
 }
 
-// StreamParts reads a stream of [Machine.StreamWhole] in parts: one behind the other they are the
+// StreamParts splits the output of [Machine.StreamWhole] into parts, whose concatenation is the
 // stream.
 type StreamParts struct {
 	in    *bufio.Reader
 	begun bool
-	rest  io.Reader // of the last part
+	rest  io.Reader // the unread bytes of the last part
 	ended bool
 }
 
-// StreamPart is the beginning of a stream, a file in it, or its end.
+// StreamPart is the header of a stream, one file in it, or its end.
 type StreamPart struct {
-	Name      string // of the file; StreamBegin, StreamEnd
+	Name      string // a file name, StreamBegin or StreamEnd
 	Lead      int    // bytes before the first page
-	io.Reader        // of its bytes; what is not read is skipped
+	io.Reader        // the part's bytes; Next skips what is not read
 }
 
-// Names of the parts that are no files.
+// The names of the parts that are not files.
 const (
 	StreamBegin = "begin"
 	StreamEnd   = "end"
 )
 
-// NewStreamParts reads from r.
+// NewStreamParts returns a StreamParts that reads from r.
 func NewStreamParts(r io.Reader) *StreamParts {
 	return &StreamParts{in: bufio.NewReaderSize(r, 256<<10), rest: bytes.NewReader(nil)}
 }
@@ -139,7 +139,7 @@ func (p *StreamParts) Next() (StreamPart, error) {
 			return part, err
 		}
 		if string(magic) != wholeStreamMagic {
-			return part, errors.New("this is not the stream of a whole state")
+			return part, errors.New("invalid header in the backup's state stream")
 		}
 		p.begun, part.Reader = true, bytes.NewReader(magic)
 		return part, nil
@@ -158,7 +158,7 @@ func (p *StreamParts) Next() (StreamPart, error) {
 	return StreamPart{Name: h.name, Lead: len(head), Reader: p.rest}, nil
 }
 
-// exactReader is an io.LimitedReader to which an early end is an error.
+// exactReader is like io.LimitedReader, but returns an error if the input ends early.
 type exactReader struct {
 	r    io.Reader
 	left int64

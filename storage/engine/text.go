@@ -2,12 +2,13 @@ package engine
 
 import "strings"
 
-// HasControl reports whether a text has a control character of ASCII.
+// HasControl reports whether s contains an ASCII control character.
 func HasControl(s string) bool {
 	return strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// Quote shortens what came from outside before it goes into an error.
+// Quote makes untrusted text safe for an error message: it truncates it, and replaces control
+// characters and invalid UTF-8.
 func Quote(s string) string {
 	if len(s) > 100 {
 		s = s[:100] + "..."
@@ -20,7 +21,7 @@ func Quote(s string) string {
 	}, s), "?")
 }
 
-// Clip cuts a text to so many bytes of valid UTF-8.
-func Clip(s string, most int) string {
-	return strings.ToValidUTF8(s[:min(len(s), most)], "?")
+// Clip truncates s to limit bytes, and replaces invalid UTF-8.
+func Clip(s string, limit int) string {
+	return strings.ToValidUTF8(s[:min(len(s), limit)], "?")
 }

@@ -2,10 +2,10 @@ package engine
 
 import "time"
 
-// Millis is the time of a column of Unix milliseconds.
+// Millis converts Unix milliseconds to a UTC time.
 func Millis(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
-// MillisOrZero is a time as a column has it; the zero time is 0.
+// MillisOrZero converts t to Unix milliseconds, and the zero time to 0.
 func MillisOrZero(t time.Time) int64 {
 	if t.IsZero() {
 		return 0

@@ -1,7 +1,7 @@
 package engine
 
-// Trigger is how a part takes part in a command of one below it, which cannot import it: when an
-// account is removed its mailboxes go, in the same transaction.
+// Trigger lets a part react to a command of a lower part, which cannot import it. For example,
+// removing an account deletes its mailboxes in the same transaction.
 type Trigger struct{ handler any }
 
 // On returns a trigger for the events of type E.

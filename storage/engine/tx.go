@@ -1,22 +1,22 @@
 package engine
 
-// Tx is what the apply function of one command works with.
+// Tx is the context in which one command is applied.
 type Tx struct {
 	DB    *Conn  // mail.db, within the batch's transaction
 	Index uint64 // of the command in the log
-	At    int64  // Unix milliseconds, the proposer's
-	Level int    // of the state; what an older release would not do waits for it
+	At    int64  // Unix milliseconds, by the proposer's clock
+	Level int    // the state's feature level, which gates behaviour that older releases lack
 
 	machine *Machine
-	ids     int64 // how many this command has taken
+	ids     int64 // IDs allocated by this command
 	touched map[int64]int64
 
-	// What follows counts once the command can no longer be refused.
+	// These changes take effect only if the command is not refused.
 	notes     []any
 	changed   []Topic
 	chunks    []chunk
 	dropped   []int64
-	rollTo    int64 // pack to start; 0: none
+	rollTo    int64 // the pack to start, or 0
 	databases []DatabaseChange
 }
 
@@ -25,26 +25,26 @@ type chunk struct {
 	data []byte
 }
 
-// IDsPerCommand bounds the ids that one command may take.
+// IDsPerCommand is the number of IDs that one command may allocate.
 const IDsPerCommand = 1 << 16
 
-// NewID returns an id that no other row has or will have: ids grow with the log.
+// NewID returns a unique ID. IDs are derived from the log index, so they increase.
 func (t *Tx) NewID() int64 {
 	t.ids++
 	return FirstID(t.Index) + t.ids - 1
 }
 
-// FirstID is the first id that the command at an index can take.
+// FirstID returns the first ID that the command at index can allocate.
 func FirstID(index uint64) int64 { return int64(index) * IDsPerCommand }
 
-// Touch has the watchers of a mailbox woken once the batch is committed.
+// Touch wakes the watchers of a mailbox once the batch is committed.
 func (t *Tx) Touch(mailbox, account int64) { t.touched[mailbox] = account }
 
-// Note tells the caches of a change, see [Cache].
+// Note passes a change to the caches after the commit; see [Cache].
 func (t *Tx) Note(change any) { t.notes = append(t.notes, change) }
 
-// CacheOf returns the cache of a type. It differs from node to node, so it may decide what a
-// command notes and nothing else.
+// CacheOf returns the registered cache of type C. Its content differs between nodes, so it may
+// influence only what a command passes to [Tx.Note].
 func CacheOf[C Cache](t *Tx) (found C) {
 	for _, c := range t.machine.caches {
 		if found, ok := c.(C); ok {
@@ -54,16 +54,16 @@ func CacheOf[C Cache](t *Tx) (found C) {
 	return found
 }
 
-// Changes names a topic that this command changes besides those of its kind.
+// Changes marks a topic as changed, in addition to those declared for the command's kind.
 func (t *Tx) Changes(topic Topic) { t.changed = append(t.changed, topic) }
 
-// ChangeDatabase has the file of a users' database changed.
+// ChangeDatabase schedules a change to the file of a user's database.
 func (t *Tx) ChangeDatabase(c DatabaseChange) { t.databases = append(t.databases, c) }
 
-// Failpoint returns the fault that is injected at one of [Part.Sites], if any.
+// Failpoint returns the fault injected at one of [Part.Sites], if any.
 func (t *Tx) Failpoint(site string) error { return t.machine.fail(site) }
 
-// DeleteRowsOf deletes an account's rows from the tables that say so, see [Table].
+// DeleteRowsOf deletes an account's rows from all tables with [Table.OfAccount].
 func (t *Tx) DeleteRowsOf(account int64) error {
 	for _, table := range t.machine.tables {
 		if !table.OfAccount {
@@ -77,7 +77,7 @@ func (t *Tx) DeleteRowsOf(account int64) error {
 	return nil
 }
 
-// Clear deletes all rows of some tables.
+// Clear deletes all rows of the given tables.
 func (t *Tx) Clear(tables ...string) error {
 	for _, table := range tables {
 		if _, err := t.DB.Exec("DELETE FROM " + table); err != nil {
@@ -87,10 +87,10 @@ func (t *Tx) Clear(tables ...string) error {
 	return nil
 }
 
-// Tables are those of all parts.
+// Tables returns the tables of all parts.
 func (t *Tx) Tables() []Table { return t.machine.tables }
 
-// ExecAll runs statements that share numbered parameters; each may use only some.
+// ExecAll runs statements that share numbered parameters. Each may use only the first few.
 func (t *Tx) ExecAll(statements []string, args ...any) error {
 	for _, sql := range statements {
 		st, err := t.DB.prepare(sql, nil)
@@ -104,7 +104,7 @@ func (t *Tx) ExecAll(statements []string, args ...any) error {
 	return nil
 }
 
-// ExecOr runs a statement, and returns a refusal if it changes no row.
+// ExecOr runs a statement, and returns refusal if it changes no row.
 func (t *Tx) ExecOr(refusal error, sql string, args ...any) error {
 	if n, err := t.DB.Exec(sql, args...); err != nil || n > 0 {
 		return err
@@ -112,7 +112,7 @@ func (t *Tx) ExecOr(refusal error, sql string, args ...any) error {
 	return refusal
 }
 
-// RefuseIf returns a refusal if a query finds a row.
+// RefuseIf runs a query, and returns refusal if it finds a row.
 func (t *Tx) RefuseIf(refusal error, sql string, args ...any) error {
 	if found, err := t.DB.Row(sql, nil, args...); err != nil || !found {
 		return err

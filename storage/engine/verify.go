@@ -10,21 +10,21 @@ import (
 	"trivet/storage/database"
 )
 
-// Verification is what [Engine.Verify] found.
+// Verification is the result of [Engine.Verify].
 type Verification struct {
 	Checksum Checksum `json:"checksum"`
 	Messages int64    `json:"messages"` // bodies read
-	Octets   int64    `json:"octets"`   // of these
-	Repaired int64    `json:"repaired"` // bodies that were damaged and came from another node
-	Problems []string `json:"problems"` // empty: all is well
+	Octets   int64    `json:"octets"`   // their total size
+	Repaired int64    `json:"repaired"` // damaged bodies that were repaired from another node
+	Problems []string `json:"problems"` // empty if the state is intact
 }
 
-// maxProblems bounds what a verification lists.
+// maxProblems limits the problems that a verification lists.
 const maxProblems = 100
 
-// Verify runs SQLite's integrity check on every file, reads every body and compares its SHA-256,
-// and recounts what apply keeps count of. progress, when not nil, is called with the messages read
-// so far and their number.
+// Verify runs SQLite's integrity check on every file, verifies the SHA-256 of every body, and
+// recomputes the stored counters. If progress is not nil, it is called with the number of messages
+// read and their total.
 func (e *Engine) Verify(
 	ctx context.Context, progress func(done, total int64),
 ) (Verification, error) {
@@ -42,7 +42,7 @@ func (e *Engine) Verify(
 	return v.Verification, err
 }
 
-// verifier is a verification under way.
+// verifier runs one verification.
 type verifier struct {
 	Verification
 	engine *Engine
@@ -60,7 +60,7 @@ func (v *verifier) parts(ctx context.Context) error {
 	return nil
 }
 
-// Problem lists something that is wrong.
+// Problem adds a problem to the result.
 func (v *Verification) Problem(format string, args ...any) {
 	if len(v.Problems) < maxProblems {
 		v.Problems = append(v.Problems, fmt.Sprintf(format, args...))
@@ -92,7 +92,7 @@ func (v *verifier) files(ctx context.Context) error {
 			v.Problem("%s: %v", name, err)
 			damaged, err = fmt.Errorf("%s: %w", name, err), nil
 		}
-		_ = v.engine.machine.noted(damaged)
+		_ = v.engine.machine.checkDamage(damaged)
 		if err != nil {
 			return ReadError("check "+name, err)
 		}
@@ -123,7 +123,7 @@ func (v *verifier) databases(ctx context.Context) error {
 		}))
 }
 
-// recounts are those of the parts, and that of the references to messages.
+// recounts returns the parts' counter checks, and the check of the messages' reference counts.
 func (r *registry) recounts() []string {
 	held := "SELECT id, refs, 0 AS held FROM message"
 	for _, t := range r.tables {
@@ -197,7 +197,7 @@ func (v *verifier) bodies(ctx context.Context, progress func(done, total int64))
 func (v *verifier) body(ctx context.Context, id int64, want []byte) {
 	b, err := v.engine.OpenBody(ctx, id)
 	if KindOf(err) == KindNotFound && err != nil {
-		return // collected meanwhile
+		return // deleted in the meantime
 	}
 	if err != nil {
 		v.Problem("message %d: %v", id, err)
@@ -216,7 +216,7 @@ func (v *verifier) body(ctx context.Context, id int64, want []byte) {
 		return
 	}
 	if err != nil {
-		v.Problem("message %d: the body does not have the SHA-256 recorded of it: %v", id, err)
+		v.Problem("message %d: the body fails its SHA-256 checksum: %v", id, err)
 		return
 	}
 	v.Repaired++

@@ -2,8 +2,8 @@ package engine
 
 import "sync"
 
-// Watch wakes somebody when a mailbox changes. C gets a token after each applied change; tokens
-// coalesce, so whoever receives one reads what is new and misses nothing.
+// Watch signals changes of a mailbox. C receives a value after each applied change. Signals
+// coalesce, so the receiver must read everything that is new.
 type Watch struct {
 	C    <-chan struct{}
 	feed *feed
@@ -11,10 +11,10 @@ type Watch struct {
 	key  watchKey
 }
 
-// watchKey is what is watched: one mailbox, or with mailbox 0 all of an account.
+// watchKey identifies one mailbox or, if mailbox is 0, all mailboxes of an account.
 type watchKey struct{ account, mailbox int64 }
 
-// feed is who watches what on this node.
+// feed holds this node's watches.
 type feed struct {
 	mu       sync.Mutex
 	watchers map[watchKey]map[*Watch]struct{}
@@ -22,8 +22,8 @@ type feed struct {
 
 func newFeed() *feed { return &feed{watchers: map[watchKey]map[*Watch]struct{}{}} }
 
-// Watch watches a mailbox, or with mailbox 0 all of the account's, including that one is created,
-// renamed or deleted. Close it when done.
+// Watch starts watching a mailbox. If mailbox is 0 it watches all of the account's mailboxes,
+// including their creation, renaming and deletion. The caller must close the watch.
 func (e *Engine) Watch(account, mailbox int64) *Watch {
 	wake := make(chan struct{}, 1)
 	w := &Watch{C: wake, wake: wake, feed: e.machine.feed, key: watchKey{account, mailbox}}
@@ -49,7 +49,8 @@ func (w *Watch) Close() {
 	}
 }
 
-// publish wakes those who watch what a batch touched: mailbox id to account id.
+// publish signals the watches of the mailboxes that a batch changed. touched maps mailbox IDs to
+// account IDs.
 func (f *feed) publish(touched map[int64]int64) {
 	if len(touched) == 0 {
 		return
@@ -62,7 +63,7 @@ func (f *feed) publish(touched map[int64]int64) {
 	}
 }
 
-// publishAll wakes everybody: anything may have changed.
+// publishAll signals all watches.
 func (f *feed) publishAll() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
