@@ -14,8 +14,12 @@ import (
 // arrows is the import table of docs/architecture.md: what each package may import of ours.
 // cmd/trivet and below may import all; for node, see nodeLayers.
 var arrows = map[string][]string{
-	"storage/smallzstd": {},
-	"storage/engine":    {"storage/message", "storage/database", "storage/smallzstd"},
+	"storage/smallzstd":         {},
+	"storage/internal/disk":     {"storage/database"},
+	"storage/internal/dbfiles":  {"storage/database", "storage/internal/disk"},
+	"storage/internal/statedir": {"storage/internal/disk"},
+	"storage/engine": {"storage/message", "storage/database", "storage/smallzstd",
+		"storage/internal/disk", "storage/internal/dbfiles", "storage/internal/statedir"},
 	"storage/cluster":   {"storage/engine"},
 	"storage/journal":   {"storage/engine"},
 	"storage/push":      {"storage/engine"},

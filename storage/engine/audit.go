@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"sync"
+
+	"trivet/storage/internal/dbfiles"
 )
 
 // auditsKept is the number of audit results that a node keeps.
@@ -47,7 +49,7 @@ func (m *Machine) startAudit(index uint64) {
 	}
 	m.audits.running.Go(func() {
 		defer c.close()
-		defer databases.close()
+		defer databases.Close()
 		sum, err := m.checksum(context.Background(), c, databases)
 		if err != nil {
 			m.log.Warn("audit failed", "index", index, "error", err)
@@ -60,7 +62,7 @@ func (m *Machine) startAudit(index uint64) {
 
 // frozen returns a consistent read-only view of mail.db and the users' databases. The caller holds
 // mu.
-func (m *Machine) frozen() (*Conn, *frozenDatabases, error) {
+func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
 	c, err := openReader(mailFile(m.files.dir))
 	if err != nil {
 		return nil, nil, err
@@ -68,7 +70,7 @@ func (m *Machine) frozen() (*Conn, *frozenDatabases, error) {
 	if _, err = c.Exec("BEGIN"); err == nil {
 		_, err = c.Row("SELECT 1 FROM applied", nil)
 	}
-	var databases *frozenDatabases
+	var databases *dbfiles.View
 	if err == nil {
 		databases, err = m.freezeDatabases()
 	}

@@ -195,7 +195,7 @@ func (b *batch) commit(last Entry) error {
 	if err := m.fail("storage.pack.commit.after"); err != nil {
 		return err
 	}
-	if err := m.files.databases.commit(last.Index); err != nil {
+	if err := m.files.databases.Commit(last.Index); err != nil {
 		return err
 	}
 	if err := m.fail("storage.mail.commit.before"); err != nil {
@@ -207,7 +207,7 @@ func (b *batch) commit(last Entry) error {
 	m.mailApplied = max(m.mailApplied, last.Index)
 	m.applied.Store(max(m.applied.Load(), last.Index))
 	// The batch is committed, so later errors are only logged.
-	for _, err := range m.files.databases.committed(m.applied.Load()) {
+	for _, err := range m.files.databases.Committed(m.applied.Load()) {
 		if err != nil {
 			m.log.Warn("remove a dropped database", "error", err)
 		}
@@ -236,7 +236,7 @@ func (b *batch) commitMail() error {
 // itself, and the caller already has the first error.
 func (b *batch) rollback() {
 	b.m.files.packs.rollback()
-	if err := b.m.files.databases.rollback(); err != nil {
+	if err := b.m.files.databases.Rollback(); err != nil {
 		b.m.log.Error("roll back databases", "error", err)
 	}
 	if b.began && !b.m.files.mail.db.AutocommitEnabled() {

@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"strconv"
 	"sync"
+
+	"trivet/storage/internal/disk"
 )
 
 // Blocked describes a command that fails to apply for a reason other than a full disk. No later
@@ -124,7 +126,7 @@ func (m *Machine) Skip(index uint64) error {
 }
 
 // keep saves a command durably in its file.
-func (s *skips) keep(d *disk, e Entry) error {
+func (s *skips) keep(d *disk.Disk, e Entry) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
@@ -132,8 +134,8 @@ func (s *skips) keep(d *disk, e Entry) error {
 	if err := os.WriteFile(path+".new", e.Data, 0o600); err != nil {
 		return err
 	}
-	if err := errors.Join(d.sync(path+".new"), os.Rename(path+".new", path)); err != nil {
+	if err := errors.Join(d.Sync(path+".new"), os.Rename(path+".new", path)); err != nil {
 		return err
 	}
-	return errors.Join(d.sync(s.dir), d.sync(filepath.Dir(s.dir)))
+	return errors.Join(d.Sync(s.dir), d.Sync(filepath.Dir(s.dir)))
 }

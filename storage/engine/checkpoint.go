@@ -16,9 +16,6 @@ const (
 	checkpointRounds = 6
 	// checkpointRest is the number of pages that may be left for that last step.
 	checkpointRest = 200
-	// longWAL is the WAL size at which the sessions of a user's database are paused briefly, so
-	// that the WAL can be reset. Under steady load some transaction is always reading it.
-	longWAL = 16 << 20
 	// checkpointEvery is the longest interval between checkpoints.
 	checkpointEvery = 30 * time.Second
 )
@@ -58,7 +55,7 @@ func (e *Engine) checkpointer(ctx context.Context) {
 func (m *Machine) copyWAL() (err error) {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
-	defer func() { m.disk.lost(err) }()
+	defer func() { m.disk.Lost(err) }()
 	if err := m.fail("storage.checkpoint.before"); err != nil {
 		return err
 	}
@@ -68,14 +65,14 @@ func (m *Machine) copyWAL() (err error) {
 		m.mu.Unlock()
 		return err
 	}
-	changed, _ := m.files.databases.changed()
-	long := m.files.databases.long()
+	changed, _ := m.files.databases.Unsynced()
+	long := m.files.databases.LongWALs()
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
 	m.mu.Unlock()
 	var errs []error
 	for _, p := range paths { // a damaged file must not hold up the others
 		if err := m.checkpointBeside(p); err != nil {
-			if m.disk.lost(err) {
+			if m.disk.Lost(err) {
 				return err
 			}
 			errs = append(errs, fmt.Errorf("%s: %w", filepath.Base(p), err))
@@ -94,7 +91,7 @@ func (m *Machine) copyWAL() (err error) {
 			return err
 		}
 	}
-	errs = append(errs, m.files.databases.checkpoint(long), m.fail("storage.checkpoint.after"))
+	errs = append(errs, m.files.databases.Checkpoint(long), m.fail("storage.checkpoint.after"))
 	return errors.Join(errs...)
 }
 
@@ -106,7 +103,7 @@ func (m *Machine) checkpointBeside(path string) error {
 	}
 	// Each round misses what was written during it, which is little only if the round was short.
 	for round, copied := 0, 0; round < checkpointRounds; round++ {
-		if err = m.disk.writeBack(path); err != nil {
+		if err = m.disk.WriteBack(path); err != nil {
 			break
 		}
 		before, frames := copied, 0
@@ -114,7 +111,7 @@ func (m *Machine) checkpointBeside(path string) error {
 			break
 		}
 	}
-	if m.disk.lost(err) {
+	if m.disk.Lost(err) {
 		return err // closing the file would retry the failed fsync
 	}
 	return errors.Join(err, c.close())

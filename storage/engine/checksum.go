@@ -10,6 +10,8 @@ import (
 	"math"
 	"slices"
 
+	"trivet/storage/internal/dbfiles"
+
 	"zombiezen.com/go/sqlite"
 )
 
@@ -29,7 +31,7 @@ type Checksum struct {
 // are represented by their recorded hashes; [Engine.Verify] reads them.
 func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
 	e.machine.mu.Lock()
-	c, databases, err := (*Conn)(nil), (*frozenDatabases)(nil), e.machine.reopen()
+	c, databases, err := (*Conn)(nil), (*dbfiles.View)(nil), e.machine.reopen()
 	if err == nil {
 		c, databases, err = e.machine.frozen()
 	}
@@ -38,14 +40,14 @@ func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
 		return Checksum{}, ReadError("checksum", err)
 	}
 	defer c.close()
-	defer databases.close()
+	defer databases.Close()
 	sum, err := e.machine.checksum(ctx, c, databases)
 	return sum, ReadError("checksum", err)
 }
 
 // checksum computes the digest of the state in c's transaction.
 func (r *registry) checksum(
-	ctx context.Context, c *Conn, databases *frozenDatabases,
+	ctx context.Context, c *Conn, databases *dbfiles.View,
 ) (Checksum, error) {
 	sum := Checksum{Tables: map[string]string{}, Schema: versionOf(r.steps)}
 	var err error
@@ -71,7 +73,7 @@ func (r *registry) checksum(
 		sum.Tables[t.Name] = hex.EncodeToString(digest)
 		all.Write(digest)
 	}
-	digests, err := databases.digests(ctx)
+	digests, err := databases.Digests(ctx)
 	if err != nil {
 		return sum, err
 	}
@@ -79,7 +81,7 @@ func (r *registry) checksum(
 		sum.Tables[name] = digests[name]
 		all.Write([]byte(name + digests[name]))
 	}
-	if len(databases.behind) == 0 {
+	if len(databases.Behind) == 0 {
 		sum.Sum = hex.EncodeToString(all.Sum(nil))
 	}
 	return sum, nil

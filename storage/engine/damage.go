@@ -9,6 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"trivet/storage/internal/dbfiles"
+	"trivet/storage/internal/disk"
+
 	"zombiezen.com/go/sqlite"
 )
 
@@ -94,12 +97,12 @@ func (m *Machine) Readable() error {
 }
 
 // noFiles returns a placeholder for files that cannot be opened.
-func noFiles(dir string, disk *disk) *files {
+func noFiles(dir string, disk *disk.Disk) *files {
 	closed := newPool(mailFile(dir), 1)
 	closed.close()
 	return &files{dir: dir, disk: disk, reads: closed,
 		packs:     &packs{stateDir: dir, table: []packFile{{id: 1, pool: closed}}},
-		databases: &databases{stateDir: dir}}
+		databases: new(dbfiles.Set)}
 }
 
 // checkQuickly runs SQLite's quick check on a small mail.db if a leftover WAL file shows that the

@@ -10,6 +10,8 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/database"
+	"trivet/storage/internal/dbfiles"
+	"trivet/storage/internal/statedir"
 )
 
 // CopyHead is the JSON line with which a node describes its copy of a database. If the copy is
@@ -42,11 +44,11 @@ func (m *Machine) copyOf(id int64) (CopyHead, *State, error) {
 	if err := m.reopen(); err != nil {
 		return CopyHead{}, nil, err
 	}
-	if c, behind := m.files.databases.behind[id]; behind {
+	if c, behind := m.files.databases.BehindCopy(id); behind {
 		return CopyHead{Version: c.Version, Index: c.Index, Pages: c.Pages}, nil, nil
 	}
 	s := &State{}
-	if err := s.add(m.files.dir, databaseFileName(id)); err != nil {
+	if err := s.add(m.files.dir, dbfiles.Name(id)); err != nil {
 		return CopyHead{}, nil, errors.Join(err, s.Close())
 	}
 	return CopyHead{Whole: true}, s, nil
@@ -62,10 +64,10 @@ var errOlderCopy = errors.New("the received copy lacks changes that this node ha
 func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 	dir := filepath.Join(filepath.Dir(m.dir), receivedCopy)
 	defer os.RemoveAll(dir)
-	if _, err := receiveState(dir, r); err != nil {
+	if _, err := statedir.Receive(dir, r); err != nil {
 		return err
 	}
-	from := filepath.Join(dir, databaseFileName(id))
+	from := filepath.Join(dir, dbfiles.Name(id))
 	f, err := database.OpenFile(from)
 	if err != nil {
 		return err
@@ -82,11 +84,7 @@ func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 	if known, err := m.lookUp(id); err != nil || index != known.Changed && index <= m.mailApplied {
 		return errors.Join(err, errOlderCopy)
 	}
-	d := m.files.databases
-	d.frozen.keep(id)
-	to := d.path(id)
-	if err := errors.Join(removeDatabase(to), os.Rename(from, to),
-		d.disk.sync(d.folder())); err != nil {
+	if err := m.files.databases.Replace(id, from); err != nil {
 		return err
 	}
 	m.databasesReplaced()
@@ -119,12 +117,13 @@ func (m *Machine) Rejoin(id int64) (whole bool, has BehindCopy, known KnownDatab
 		return false, has, known, err
 	}
 	d := m.files.databases
-	if _, behind := d.behind[id]; !behind {
+	if _, behind := d.BehindCopy(id); !behind {
 		return true, has, known, nil
 	}
-	if whole, err = d.rejoin(id, known.Changed, m.mailApplied); whole {
+	if whole, err = d.Rejoin(id, known.Changed, m.mailApplied); whole {
 		m.noteBehind()
 		m.log.Info("this node's copy of a database is current again", "database", id)
 	}
-	return whole, d.behind[id], known, err
+	has, _ = d.BehindCopy(id)
+	return whole, has, known, err
 }

@@ -10,6 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"trivet/storage/internal/disk"
+	"trivet/storage/internal/statedir"
 )
 
 // DefaultPackBytes is the default size at which a pack is sealed.
@@ -70,7 +73,7 @@ func New(cfg Config) *Engine {
 		readers:    cfg.Readers,
 		feed:       newFeed(),
 		log:        cfg.Logger,
-		disk:       newDisk(cfg.Failpoint),
+		disk:       disk.New(cfg.Failpoint),
 		short:      cfg.Short,
 		checkpoint: make(chan struct{}, 1),
 		prepared:   map[int64]prepared{},
@@ -106,14 +109,14 @@ func (e *Engine) open() (err error) {
 	if err := os.MkdirAll(spool, 0o700); err != nil {
 		return err
 	}
-	if err := errors.Join(settleState(m.dir), dropStalePrepared(m.dir)); err != nil {
+	if err := errors.Join(statedir.Settle(m.dir), dropStalePrepared(m.dir)); err != nil {
 		return err
 	}
 	e.intake = newIntake(spool)
 	if m.decoder, err = newDecoder(); err != nil {
 		return err
 	}
-	if err := renewWALs(m.dir); err != nil {
+	if err := disk.RewriteWALs(m.dir); err != nil {
 		return err
 	}
 	if m.skips, err = openSkips(filepath.Join(e.cfg.Dir, "skipped")); err != nil {

@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"syscall"
 
-	"zombiezen.com/go/sqlite"
+	"trivet/storage/internal/disk"
 )
 
 // Kind classifies an [Error]. Each protocol maps the kinds to its own codes in one table.
@@ -98,10 +97,7 @@ func ReadError(op string, err error) error {
 }
 
 // IsDiskFull reports whether err comes from a full disk or an exhausted disk quota.
-func IsDiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) ||
-		sqlite.ErrCode(err).ToPrimary() == sqlite.ResultFull
-}
+func IsDiskFull(err error) bool { return disk.IsFull(err) }
 
 func openKind(err error) Kind {
 	if IsDiskFull(err) {

@@ -6,6 +6,10 @@ import (
 	"reflect"
 	"sync"
 
+	"trivet/storage/internal/dbfiles"
+	"trivet/storage/internal/disk"
+	"trivet/storage/internal/statedir"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 	"zombiezen.com/go/sqlite"
@@ -17,13 +21,13 @@ const (
 	AskPacks      = askPacks
 	DamagedState  = damagedState
 	FirstLevel    = firstLevel
-	IncomingState = incomingState
-	LongWAL       = longWAL
+	IncomingState = statedir.Incoming
+	LongWAL       = dbfiles.LongWAL
 	MaxReferences = maxReferences
 	PreparedPacks = preparedPacks
-	ReplacedState = replacedState
+	ReplacedState = statedir.Replaced
 	SettingLevel  = settingLevel
-	WholeMark     = wholeMark
+	WholeMark     = statedir.CompleteMark
 )
 
 type (
@@ -33,15 +37,15 @@ type (
 )
 
 var (
-	DatabaseFileName = databaseFileName
+	DatabaseFileName = dbfiles.Name
 	DecodeAnswer     = decodeAnswer
 	EncodeCommand    = encodeCommand
 	MailFile         = mailFile
-	MarkWhole        = markWhole
+	MarkWhole        = statedir.MarkComplete
 	OpenWriter       = openWriter
-	ReceiveState     = receiveState
+	ReceiveState     = statedir.Receive
 	References       = references
-	RemoveIfThere    = removeIfThere
+	RemoveIfThere    = disk.Remove
 )
 
 func (e *Engine) Commands() map[uint16]*Command  { return e.machine.kinds }

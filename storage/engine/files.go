@@ -6,6 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"trivet/storage/internal/dbfiles"
+	"trivet/storage/internal/disk"
+	"trivet/storage/internal/statedir"
+
 	"zombiezen.com/go/sqlite"
 )
 
@@ -17,8 +21,8 @@ type files struct {
 	reads *pool
 	packs *packs
 
-	databases *databases
-	disk      *disk
+	databases *dbfiles.Set
+	disk      *disk.Disk
 }
 
 // openFiles opens or creates the machine's databases.
@@ -31,7 +35,7 @@ func (m *Machine) openFiles() error {
 }
 
 func (f *files) open(readers int, parts *registry) error {
-	for _, dir := range stateDirs {
+	for _, dir := range statedir.Subdirs {
 		if err := os.MkdirAll(filepath.Join(f.dir, dir), 0o700); err != nil {
 			return err
 		}
@@ -52,12 +56,16 @@ func (f *files) open(readers int, parts *registry) error {
 	if f.packs, err = openPacks(f.dir, readers, f.mail, applied == 0, f.disk); err != nil {
 		return err
 	}
-	if f.databases, err = openDatabases(f.dir, f.mail, f.disk); err != nil {
+	catalogue, err := readCatalogue(f.mail)
+	if err != nil {
+		return err
+	}
+	if f.databases, err = dbfiles.Open(f.dir, catalogue, f.disk); err != nil {
 		return err
 	}
 	for _, dir := range []string{filepath.Join(f.dir, "packs"), filepath.Join(f.dir, "databases"),
 		f.dir, filepath.Dir(f.dir)} {
-		if err := f.disk.sync(dir); err != nil {
+		if err := f.disk.Sync(dir); err != nil {
 			return err
 		}
 	}
@@ -74,7 +82,7 @@ func ReadApplied(c *Conn) (index uint64, err error) {
 }
 
 func (f *files) close() error {
-	if err := f.disk.check(); err != nil {
+	if err := f.disk.Check(); err != nil {
 		return err // closing would make SQLite checkpoint; the process is about to exit
 	}
 	var errs []error
@@ -85,7 +93,7 @@ func (f *files) close() error {
 		errs = append(errs, f.packs.close())
 	}
 	if f.databases != nil {
-		errs = append(errs, f.databases.close())
+		errs = append(errs, f.databases.Close())
 	}
 	if f.mail != nil {
 		errs = append(errs, f.mail.close())
@@ -93,18 +101,6 @@ func (f *files) close() error {
 	return errors.Join(errs...)
 }
 
-// stateDirs are the subdirectories of DATA/state.
-var stateDirs = [...]string{"packs", "databases"}
-
 func mailFile(dir string) string { return filepath.Join(dir, "mail.db") }
 
 func packFileName(id int64) string { return fmt.Sprintf("packs/%d.db", id) }
-
-func syncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
-}

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"trivet/storage/internal/dbfiles"
+	"trivet/storage/internal/disk"
+
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -28,7 +31,7 @@ type Machine struct {
 	shut    bool // the files are closed because a restore failed halfway; guarded by mu
 	feed    *feed
 	log     *slog.Logger
-	disk    *disk
+	disk    *disk.Disk
 	syncing sync.Mutex  // held while files are synced outside mu; lock it before mu
 	short   func() bool // reports whether disk space is low
 
@@ -71,7 +74,7 @@ func (m *Machine) use(f *files) error {
 	}
 	var err error
 	m.mailApplied, err = ReadApplied(f.mail)
-	m.applied.Store(min(m.mailApplied, f.packs.applied, f.databases.applied(m.mailApplied)))
+	m.applied.Store(min(m.mailApplied, f.packs.applied, f.databases.Applied(m.mailApplied)))
 	if err != nil {
 		return err
 	}
@@ -126,7 +129,7 @@ func (r *registry) nextBatch(entries []Entry) (n int, after func(*Machine, uint6
 func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 	b := &batch{m: m, touched: map[int64]int64{}, level: int(m.level.Load())}
 	answers, err := b.run(entries)
-	var fault *copyFault
+	var fault *dbfiles.Fault
 	if errors.Is(err, errRefusedLate) || errors.As(err, &fault) {
 		// A savepoint copies every page that its command changes, so only batches that need
 		// savepoints take them.
@@ -135,7 +138,7 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 		answers, err = b.run(entries)
 	}
 	if err != nil {
-		if !m.disk.lost(err) {
+		if !m.disk.Lost(err) {
 			b.rollback()
 		}
 		return nil,
@@ -156,7 +159,7 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 }
 
 func (m *Machine) fail(site string) error {
-	return m.disk.failpoint(site)
+	return m.disk.Failpoint(site)
 }
 
 // Persist makes all commands up to the returned index durable, so that the Raft log may be
@@ -183,20 +186,20 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 		index = m.applied.Load()
 	}
 	err := m.files.packs.mark(index)
-	changed, synced := m.files.databases.changed()
+	changed, synced := m.files.databases.Unsynced()
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
 	m.mu.Unlock()
 	if err != nil {
 		return 0, fmt.Errorf("persist: %w", err)
 	}
 	for _, p := range paths {
-		if err := cmp.Or(m.disk.writeBack(p), m.disk.wal(p)); err != nil {
+		if err := cmp.Or(m.disk.WriteBack(p), m.disk.SyncWAL(p)); err != nil {
 			return 0, fmt.Errorf("persist: %w", err)
 		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := m.disk.check(); err != nil {
+	if err := m.disk.Check(); err != nil {
 		// The kernel reports a failed fsync only once, perhaps to a batch.
 		return 0, fmt.Errorf("persist: %w", err)
 	}

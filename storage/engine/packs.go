@@ -11,6 +11,8 @@ import (
 	"sort"
 	"sync"
 
+	"trivet/storage/internal/disk"
+
 	"zombiezen.com/go/sqlite"
 )
 
@@ -22,7 +24,7 @@ import (
 type packs struct {
 	stateDir string
 	readers  int
-	disk     *disk
+	disk     *disk.Disk
 
 	current *Conn
 	id      int64  // of current
@@ -45,7 +47,7 @@ func (p *packs) path(id int64) string {
 }
 
 // openPacks opens the packs that mail.db lists. In a fresh state they do not exist yet.
-func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk) (*packs, error) {
+func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk.Disk) (*packs, error) {
 	p := &packs{stateDir: stateDir, readers: readers, disk: disk, swept: map[int64]*Conn{}}
 	err := mail.Rows("SELECT id, first_chunk FROM pack ORDER BY first_chunk",
 		func(st *sqlite.Stmt) bool {
@@ -170,7 +172,7 @@ func (p *packs) commit(index uint64) error {
 		if err := c.script("PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
 			return err
 		}
-		if err := p.disk.wal(p.path(id)); err != nil {
+		if err := p.disk.SyncWAL(p.path(id)); err != nil {
 			return err
 		}
 		if err := c.close(); err != nil {
@@ -222,7 +224,7 @@ func (p *packs) roll(index uint64, next int64) error {
 	if next <= p.id {
 		return nil
 	}
-	if err := p.disk.failpoint("storage.seal.before"); err != nil {
+	if err := p.disk.Failpoint("storage.seal.before"); err != nil {
 		return err
 	}
 	if p.began {
@@ -234,7 +236,7 @@ func (p *packs) roll(index uint64, next int64) error {
 	if err := p.current.script("PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
 		return err
 	}
-	if err := p.disk.wal(p.path(p.id)); err != nil {
+	if err := p.disk.SyncWAL(p.path(p.id)); err != nil {
 		return err
 	}
 	sealed := p.current
@@ -253,13 +255,13 @@ func (p *packs) roll(index uint64, next int64) error {
 	if err := p.mark(index); err != nil {
 		return err
 	}
-	if err := p.disk.wal(p.path(next)); err != nil {
+	if err := p.disk.SyncWAL(p.path(next)); err != nil {
 		return err
 	}
-	if err := p.disk.sync(filepath.Join(p.stateDir, "packs")); err != nil {
+	if err := p.disk.Sync(filepath.Join(p.stateDir, "packs")); err != nil {
 		return err
 	}
-	return p.disk.failpoint("storage.seal.after")
+	return p.disk.Failpoint("storage.seal.after")
 }
 
 func (p *packs) has(id int64) bool {

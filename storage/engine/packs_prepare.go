@@ -15,6 +15,9 @@ import (
 	"strings"
 	"time"
 
+	"trivet/storage/internal/disk"
+	"trivet/storage/internal/statedir"
+
 	"zombiezen.com/go/sqlite"
 )
 
@@ -25,8 +28,7 @@ const preparedPacks = "state.packs"
 const (
 	// preparedAge is how long fetched packs are kept if no snapshot follows.
 	preparedAge = 24 * time.Hour
-	// maxPacks and maxPackChunks limit the counts that another node may announce.
-	maxPacks      = 1 << 20
+	// maxPackChunks limits the number of chunks that another node may announce.
 	maxPackChunks = 1 << 26
 	// gapChunks is how many present chunks may be fetched again to join two requests into one.
 	gapChunks = 4
@@ -67,13 +69,13 @@ func (m *Machine) Prepare(ctx context.Context, get Get) error {
 		}
 		m.prepared[id] = p
 	}
-	return syncDir(folder)
+	return disk.SyncDir(folder)
 }
 
 func askForPacks(ctx context.Context, get Get) (ids []int64, err error) {
 	err = ask(ctx, get, askPacks, func(r *bufio.Reader) error {
 		n, err := binary.ReadUvarint(r)
-		if err != nil || n > maxPacks {
+		if err != nil || n > statedir.MaxPacks {
 			return errors.Join(err, fmt.Errorf("%d packs", n))
 		}
 		for range n {
@@ -163,7 +165,7 @@ func (m *Machine) preparePack(
 		err = errors.Join(err, c.close())
 	}
 	if syncErr := file.Sync(); IsDamaged(err) || syncErr != nil { // start over at the next attempt
-		err = errors.Join(err, syncErr, removeDatabase(path))
+		err = errors.Join(err, syncErr, disk.RemoveDatabase(path))
 	}
 	return prepared{}, err
 }
@@ -261,12 +263,6 @@ func openPrepared(path string) (*Conn, error) {
 		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
-}
-
-// removeDatabase deletes a database file and then its WAL and index. In this order, a connection
-// that is still open will not delete the files of a successor when it closes.
-func removeDatabase(path string) error {
-	return errors.Join(removeIfThere(path), removeIfThere(path+"-wal"), removeIfThere(path+"-shm"))
 }
 
 // fillPack copies the missing chunks into c: from this node's own pack if possible, otherwise from

@@ -128,7 +128,7 @@ func (m *Machine) replaceChunk(id int64, data []byte) error {
 	if _, err := c.Exec(sql, id, data); err != nil {
 		return err
 	}
-	return m.disk.wal(packs.path(f.id))
+	return m.disk.SyncWAL(packs.path(f.id))
 }
 
 // hashOf returns the SHA-256 and the length of a body.

@@ -34,7 +34,7 @@ func (r Replay) Answer(value any) error {
 
 // Lacks reports whether the file of a user's database is at version base and lacks the command.
 func (r Replay) Lacks(id int64, base uint64) (bool, error) {
-	fits, err := r.batch.m.files.databases.fits(id, r.Index, base)
+	fits, err := r.batch.m.files.databases.Fits(id, r.Index, base)
 	return fits, r.batch.isolate(r.Index, err)
 }
 

@@ -29,7 +29,7 @@ func (e *Engine) Scrub(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if err = c.vacuum(); e.machine.disk.lost(err) {
+			if err = c.vacuum(); e.machine.disk.Lost(err) {
 				return err // closing would sync again, and delete the WAL if that seems to work
 			}
 			return errors.Join(err, c.close())

@@ -75,7 +75,7 @@ func (m *Machine) writing(do func(*files) error) error {
 		return err
 	}
 	err := do(m.files)
-	m.disk.lost(err)
+	m.disk.Lost(err)
 	return err
 }
 

@@ -9,24 +9,13 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/database"
+	"trivet/storage/internal/dbfiles"
+	"trivet/storage/internal/statedir"
 )
-
-// A state stream starts with streamMagic, the number of sealed packs and their IDs. Each file
-// follows with its name, page size, number of pages, the pages and their SHA-256. An empty name
-// ends the stream. Numbers are uvarints. The sealed packs are sent separately; see
-// [Machine.Prepare]. A stream for a backup starts with wholeStreamMagic, has no list, and contains
-// the sealed packs.
-const (
-	streamMagic      = "trivet state 2\n"
-	wholeStreamMagic = "trivet state 1\n"
-)
-
-var streamName = regexp.MustCompile(`^(mail|packs/[1-9][0-9]{0,8}|databases/[1-9][0-9]{0,18})\.db$`)
 
 // State is a consistent snapshot of the whole state, ready to be sent. It holds a read transaction
 // on every file until Close. Nothing is copied to disk, but the WAL files grow meanwhile.
@@ -101,9 +90,9 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 // head returns the first bytes of the stream.
 func (s *State) head() []byte {
 	if s.whole {
-		return []byte(wholeStreamMagic)
+		return []byte(statedir.WholeMagic)
 	}
-	b := binary.AppendUvarint([]byte(streamMagic), uint64(len(s.sealed)))
+	b := binary.AppendUvarint([]byte(statedir.Magic), uint64(len(s.sealed)))
 	for _, id := range s.sealed {
 		b = binary.AppendUvarint(b, uint64(id))
 	}
@@ -140,7 +129,7 @@ func (f *source) close() error {
 func (m *Machine) freeze(s *State) error {
 	m.mu.Lock()
 	err := m.reopen()
-	var databases *frozenDatabases
+	var databases *dbfiles.View
 	if err == nil {
 		databases, err = m.freezeFiles(s)
 	}
@@ -148,20 +137,20 @@ func (m *Machine) freeze(s *State) error {
 	if err != nil {
 		return err
 	}
-	defer databases.close()
-	s.lacks = databases.behind
+	defer databases.Close()
+	s.lacks = databases.Behind
 	for _, id := range s.lacks {
 		m.log.Warn(
 			"a database is omitted from the snapshot: this node has no intact copy",
 			"database", id)
 	}
-	for _, id := range databases.ids {
-		file, err := databases.take(id)
+	for _, id := range databases.IDs {
+		file, err := databases.Take(id)
 		if err != nil {
 			m.markUnreadable(id, err)
-			return fmt.Errorf("%s: %w", databaseFileName(id), err)
+			return fmt.Errorf("%s: %w", dbfiles.Name(id), err)
 		}
-		s.sources = append(s.sources, &source{users: file, name: databaseFileName(id),
+		s.sources = append(s.sources, &source{users: file, name: dbfiles.Name(id),
 			pageSize: database.ImageBytes, pages: file.Pages()})
 	}
 	return nil
@@ -169,7 +158,7 @@ func (m *Machine) freeze(s *State) error {
 
 // freezeFiles opens read transactions on mail.db and the open pack, and returns a view of the
 // users' databases at the same index. The caller holds mu.
-func (m *Machine) freezeFiles(s *State) (*frozenDatabases, error) {
+func (m *Machine) freezeFiles(s *State) (*dbfiles.View, error) {
 	s.index = min(m.mailApplied, m.applied.Load())
 	// The receiver reads the last applied index from the files; see Machine.use.
 	if err := m.files.packs.mark(s.index); err != nil {
@@ -214,8 +203,10 @@ func (f *source) freeze() error {
 	return err
 }
 
-// head returns the encoded fileHead.
-func (f *source) head() []byte { return fileHead{f.name, f.pageSize, f.pages}.encode() }
+// head returns the encoded head of the file.
+func (f *source) head() []byte {
+	return statedir.FileHead{Name: f.name, PageSize: f.pageSize, Pages: f.pages}.Encode()
+}
 
 func (f *source) write(out *bufio.Writer) error {
 	out.Write(f.head())

@@ -1,15 +1,14 @@
 package engine
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+
+	"trivet/storage/internal/statedir"
 )
 
 // SealedPack describes a file of message bodies that receives no new ones. Unreferenced bodies are
@@ -97,81 +96,19 @@ func (m *Machine) ReadPacksFrom(uri func(name string) string) (err error) {
 	return err
 }
 
-// StreamParts splits the output of [Machine.StreamWhole] into parts, whose concatenation is the
-// stream.
-type StreamParts struct {
-	in    *bufio.Reader
-	begun bool
-	rest  io.Reader // the unread bytes of the last part
-	ended bool
-}
-
-// StreamPart is the header of a stream, one file in it, or its end.
-type StreamPart struct {
-	Name      string // a file name, StreamBegin or StreamEnd
-	Lead      int    // bytes before the first page
-	io.Reader        // the part's bytes; Next skips what is not read
-}
+type (
+	// StreamParts splits the output of [Machine.StreamWhole] into parts, whose concatenation is the
+	// stream. Its Next method returns the next part, or io.EOF after StreamEnd.
+	StreamParts = statedir.Parts
+	// StreamPart is the header of a stream, one file in it, or its end.
+	StreamPart = statedir.Part
+)
 
 // The names of the parts that are not files.
 const (
-	StreamBegin = "begin"
-	StreamEnd   = "end"
+	StreamBegin = statedir.Begin
+	StreamEnd   = statedir.End
 )
 
 // NewStreamParts returns a StreamParts that reads from r.
-func NewStreamParts(r io.Reader) *StreamParts {
-	return &StreamParts{in: bufio.NewReaderSize(r, 256<<10), rest: bytes.NewReader(nil)}
-}
-
-// Next returns the next part, or io.EOF after StreamEnd.
-func (p *StreamParts) Next() (StreamPart, error) {
-	if _, err := io.Copy(io.Discard, p.rest); err != nil {
-		return StreamPart{}, err
-	}
-	if p.ended {
-		return StreamPart{}, io.EOF
-	}
-	part := StreamPart{Name: StreamBegin}
-	if !p.begun {
-		magic := make([]byte, len(wholeStreamMagic))
-		if _, err := io.ReadFull(p.in, magic); err != nil {
-			return part, err
-		}
-		if string(magic) != wholeStreamMagic {
-			return part, errors.New("invalid header in the backup's state stream")
-		}
-		p.begun, part.Reader = true, bytes.NewReader(magic)
-		return part, nil
-	}
-	h, more, err := readFileHead(p.in)
-	if err != nil {
-		return part, err
-	}
-	if !more {
-		p.ended, part.Name, part.Reader = true, StreamEnd, bytes.NewReader([]byte{0})
-		return part, nil
-	}
-	head := h.encode()
-	p.rest = io.MultiReader(bytes.NewReader(head),
-		&exactReader{p.in, h.pageSize*h.pages + sha256.Size})
-	return StreamPart{Name: h.name, Lead: len(head), Reader: p.rest}, nil
-}
-
-// exactReader is like io.LimitedReader, but returns an error if the input ends early.
-type exactReader struct {
-	r    io.Reader
-	left int64
-}
-
-func (e *exactReader) Read(p []byte) (int, error) {
-	if e.left == 0 {
-		return 0, io.EOF
-	}
-	n, err := e.r.Read(p[:min(int64(len(p)), e.left)])
-	e.left -= int64(n)
-	if err == io.EOF && e.left > 0 {
-		err = io.ErrUnexpectedEOF
-	}
-	return n, err
-}
+func NewStreamParts(r io.Reader) *StreamParts { return statedir.NewParts(r) }

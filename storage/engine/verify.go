@@ -8,6 +8,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/database"
+	"trivet/storage/internal/dbfiles"
 )
 
 // Verification is the result of [Engine.Verify].
@@ -108,16 +109,16 @@ func (v *verifier) databases(ctx context.Context) error {
 	if err != nil {
 		return ReadError("check databases", err)
 	}
-	defer databases.close()
-	for _, id := range databases.behind {
-		v.Problem("%s: %s; this node gets another copy", databaseFileName(id),
+	defer databases.Close()
+	for _, id := range databases.Behind {
+		v.Problem("%s: %s; this node gets another copy", dbfiles.Name(id),
 			v.engine.machine.BehindCopies()[id].Reason)
 	}
 	return ReadError("check databases",
-		databases.each(ctx, func(id int64, d *database.Frozen) error {
+		databases.Each(ctx, func(id int64, d *database.Frozen) error {
 			problems, err := d.Problems(ctx)
 			for _, p := range problems {
-				v.Problem("%s: %s", databaseFileName(id), p)
+				v.Problem("%s: %s", dbfiles.Name(id), p)
 			}
 			return err
 		}))
