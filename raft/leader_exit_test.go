@@ -50,7 +50,7 @@ func TestASilentLeaderIsLeftToTheTimeouts(t *testing.T) {
 	need.FullRun(t)
 	c := patientThree(t)
 	leader, n := c.leader(), c.followers()[0]
-	if n.failover.exited(leader.cfg.NodeID) || n.failover.ended("nobody") {
+	if n.failover.exited(leader.cfg.NodeID) || n.failover.exited("nobody") {
 		t.Fatal("a leader that listens is taken for dead")
 	}
 	term := n.Status().Term
