@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/mail/submit"
 	"trivet/node/config"
 	"trivet/smtp"
 )
@@ -44,6 +45,9 @@ func (n *Node) submissionServer(authenticator *auth.Authenticator) *smtp.Server 
 	c.Wrote = n.spam.Senders.Wrote
 	return smtp.New(c)
 }
+
+// submitter returns the service that sends users' mail, or nil while the node starts.
+func (n *Node) submitter() *submit.Service { return n.submission.Load().Submitter() }
 
 // submissionServices are the two listeners of submission: STARTTLS, and TLS at once.
 func (n *Node) submissionServices(open config.Listeners, server *smtp.Server) []service {

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"trivet/auth"
+	"trivet/internal/mail/submit"
 	"trivet/node/antispam"
 	"trivet/node/outbound"
 	"trivet/node/transfer"
-	"trivet/smtp"
 	"trivet/web/mail"
 )
 
@@ -27,20 +26,20 @@ var errStarting = &mail.Refused{
 
 // Check implements [mail.Sender].
 func (p poster) Check(l mail.Letter) error {
-	server := p.node.submission.Load()
-	if server == nil {
+	submitter := p.node.submitter()
+	if submitter == nil {
 		return errStarting
 	}
-	return asRefused(server.CheckPost(postOf(l)))
+	return asRefused(submitter.Check(context.Background(), postOf(l)))
 }
 
 // Send implements [mail.Sender].
 func (p poster) Send(ctx context.Context, l mail.Letter) error {
-	server := p.node.submission.Load()
-	if server == nil {
+	submitter := p.node.submitter()
+	if submitter == nil {
 		return errStarting
 	}
-	return asRefused(server.Post(ctx, postOf(l)))
+	return asRefused(submitter.Send(ctx, postOf(l)))
 }
 
 // Unsubscribe implements [mail.Sender].
@@ -52,13 +51,9 @@ func (p poster) Unsubscribe(ctx context.Context, address string) error {
 	return q.Unsubscribe(ctx, address)
 }
 
-func postOf(l mail.Letter) smtp.Post {
-	return smtp.Post{
-		Who: auth.Identity{
-			AccountID: l.Account.ID,
-			Address:   l.Account.Address,
-			Admin:     l.Account.Admin,
-		},
+func postOf(l mail.Letter) submit.Request {
+	return submit.Request{
+		User:    submit.User{ID: l.Account.ID, Address: l.Account.Address},
 		Via:     "HTTP",
 		Sender:  l.From,
 		To:      l.To,
@@ -69,13 +64,13 @@ func postOf(l mail.Letter) smtp.Post {
 }
 
 func asRefused(err error) error {
-	var refused *smtp.PostError
+	var refused *submit.Error
 	if errors.As(err, &refused) {
 		return &mail.Refused{
 			Text:      refused.Text,
-			Status:    refused.Status,
+			Status:    refused.Status(),
 			Recipient: refused.Recipient,
-			Temporary: refused.Temporary,
+			Temporary: refused.Temporary(),
 		}
 	}
 	return err

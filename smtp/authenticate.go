@@ -14,6 +14,7 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/auth"
+	"trivet/internal/mail/submit"
 )
 
 // Authenticator checks who a client is; [auth.Authenticator] is one.
@@ -94,7 +95,7 @@ func (c *connection) authenticate(arg []byte) *reply {
 		return errHelloFirst
 	case c.s.who.AccountID != 0:
 		return errAuthAlready
-	case c.s.accepted:
+	case c.s.inTransaction():
 		return errAuthNotNow
 	case mechanism == "":
 		return errAuthArgument
@@ -199,5 +200,5 @@ func (s *session) authReply(err error) *reply {
 			return known.reply
 		}
 	}
-	return s.temporary(err)
+	return s.replyTo(submit.Temporary(err))
 }

@@ -184,7 +184,7 @@ func resultsOf(t *testing.T, data string) string {
 	fields := dkim.ParseHeader([]byte(head + "\r\n")).All(fieldAuthenticationResults)
 	var ours []string
 	for _, f := range fields {
-		if serviceName(f.Value()) == "mx.example.org" {
+		if strings.Contains(strings.ToLower(f.Value()), "mx.example.org") {
 			ours = append(ours, string(f))
 		}
 	}
@@ -330,15 +330,14 @@ func TestReportsArePassedOn(t *testing.T) {
 }
 
 func FuzzResults(f *testing.F) {
-	f.Add("mx.example.org; spf=pass", "a@b", "reason (x)")
-	f.Add(" (\\) ) \"q\\\"\" 1;", "\"a b\"@c", "\r\nSubject: x")
-	f.Fuzz(func(t *testing.T, name, from, reason string) {
-		serviceName(name)
+	f.Add("a@b", "reason (x)")
+	f.Add("\"a b\"@c", "\r\nSubject: x")
+	f.Fuzz(func(t *testing.T, from, reason string) {
 		a := &Authenticity{Origin: Origin{IP: netip.MustParseAddr("192.0.2.1"), MailFrom: from, Helo: reason},
 			SPF: spf.Verdict{Reason: reason}, DKIM: []dkim.Result{{Reason: reason, Domain: from, Selector: reason}}, DMARC: dmarc.Verdict{Reason: reason, Domain: from}}
 		field := string(resultsField("mx.example.org", a.Results()))
 		fields := dkim.ParseHeader([]byte(field + "\r\n"))
-		if len(fields) != 1 || string(fields[0]) != field || serviceName(fields[0].Value()) != "mx.example.org" {
+		if len(fields) != 1 || string(fields[0]) != field || !strings.HasPrefix(field, "Authentication-Results: mx.example.org;") {
 			t.Errorf("%q", field)
 		}
 	})

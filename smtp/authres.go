@@ -7,7 +7,6 @@ import (
 	"trivet/spf"
 	"trivet/spf/arc"
 	"trivet/spf/dmarc"
-	"trivet/storage/message"
 )
 
 const fieldAuthenticationResults = "Authentication-Results"
@@ -143,63 +142,4 @@ func resultsField(name string, results []string) []byte {
 		b = append(b, r...)
 	}
 	return append(b, "\r\n"...)
-}
-
-// withoutResults returns header without the results that claim to be ours: whoever
-// reads the message believes those (RFC 8601 section 5).
-func withoutResults(header []byte, ours func(name string) bool) []byte {
-	var out []byte
-	kept := 0 // what of header is in out, if anything was left out
-	at := 0
-	for f := range message.Fields(header) {
-		if f.Is(fieldAuthenticationResults) && ours(serviceName(f.Value())) {
-			out = append(out, header[kept:at]...)
-			kept = at + len(f.Raw)
-		}
-		at += len(f.Raw)
-	}
-	if kept == 0 {
-		return header
-	}
-	return append(out, header[kept:]...)
-}
-
-// hasResults reports whether anybody has left results.
-func hasResults(header []byte) bool {
-	for f := range message.Fields(header) {
-		if f.Is(fieldAuthenticationResults) {
-			return true
-		}
-	}
-	return false
-}
-
-// serviceName is the authserv-id of a value, in lower case: its first word,
-// behind comments and without quotes.
-func serviceName(text string) string {
-	for depth := 0; text != ""; text = text[1:] {
-		switch c := text[0]; {
-		case c == '(':
-			depth++
-			continue
-		case c == ')' && depth > 0:
-			depth--
-			continue
-		case depth > 0 && c == '\\' && len(text) > 1:
-			text = text[1:]
-			continue
-		case depth > 0 || c == ' ' || c == '\t':
-			continue
-		}
-		break
-	}
-	if rest, quoted := strings.CutPrefix(text, `"`); quoted {
-		name, _, _ := strings.Cut(rest, `"`)
-		return strings.ToLower(strings.ReplaceAll(name, `\`, ""))
-	}
-	end := strings.IndexAny(text, " \t;(")
-	if end < 0 {
-		end = len(text)
-	}
-	return strings.ToLower(text[:end])
 }

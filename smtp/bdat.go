@@ -19,9 +19,9 @@ func (c *connection) bdat(arg []byte) ([]byte, *reply) {
 	b.chunked = true
 	b.announce(size, last)
 	switch {
-	case !c.s.accepted:
+	case !c.s.inTransaction():
 		return nil, b.turnAway(errNoMail)
-	case len(c.s.rcpts) == 0:
+	case len(c.s.transaction.Recipients()) == 0:
 		return nil, b.turnAway(errNoRecipients)
 	}
 	c.body, c.mute = b, true // go-smtp's 354
@@ -31,7 +31,7 @@ func (c *connection) bdat(arg []byte) ([]byte, *reply) {
 // turnAway reads and forgets a chunk outside a transaction: it comes whatever the reply is (RFC
 // 3030 section 2).
 func (b *body) turnAway(r *reply) *reply {
-	b.refuse(r)
+	b.checker.Refuse(r)
 	b.drain()
 	return r
 }
@@ -55,8 +55,8 @@ func parseChunk(arg []byte) (size int64, last, ok bool) {
 // announce notes the chunk that comes next.
 func (b *body) announce(size int64, last bool) {
 	b.left, b.last = size, last
-	if limit := b.limits.MaxMessageBytes; limit > 0 && size > limit-b.size {
-		b.refuse(errTooLarge)
+	if limit := b.connection.limits.MaxMessageBytes; limit > 0 && size > limit-b.checker.Size() {
+		b.checker.Refuse(errTooLarge)
 	}
 }
 
@@ -66,14 +66,14 @@ func (b *body) chunk(p []byte) int {
 	for b.left == 0 {
 		switch {
 		case b.last:
-			b.end()
+			b.checker.End()
 			b.err = io.EOF
 			return 0
-		case b.refusal != nil:
+		case b.checker.Err() != nil:
 			b.err = errRefused
 			return 0
 		}
-		b.connection.reply(answer(250, 2, 0, 0, strconv.FormatInt(b.size, 10)+" octets received"))
+		b.connection.reply(answer(250, 2, 0, 0, strconv.FormatInt(b.checker.Size(), 10)+" octets received"))
 		if b.nextChunk(); b.err != nil {
 			return 0
 		}
@@ -85,11 +85,7 @@ func (b *body) chunk(p []byte) int {
 	n := copy(p, in[:min(int64(len(in)), b.left)])
 	b.connection.skip(n)
 	b.left -= int64(n)
-	for rest := p[:n]; len(rest) > 0; {
-		line := firstLine(rest)
-		b.line(line)
-		rest = rest[len(line):]
-	}
+	b.checker.Check(p[:n])
 	return n
 }
 

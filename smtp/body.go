@@ -1,11 +1,11 @@
 package smtp
 
 import (
-	"crypto/sha256"
 	"errors"
-	"hash"
 	"io"
 	"time"
+
+	"trivet/internal/mail/submit"
 )
 
 var (
@@ -16,10 +16,9 @@ var (
 // body is a message on its way in, through DATA or BDAT. Everything but io.EOF means that the
 // message is not to be delivered.
 type body struct {
-	text
+	checker    submit.LineChecker
 	connection *connection
 	started    time.Time
-	digest     hash.Hash     // of the envelope and the message as the client sent it
 	opened     bool          // go-smtp has called Data
 	found      *Authenticity // nil: who sent it is not known
 	// why there is no more: io.EOF when the client said that the message is complete
@@ -35,27 +34,20 @@ type body struct {
 
 func newBody(c *connection) *body {
 	return &body{
-		text:       text{limits: c.limits, mends: c.s.submits()},
+		checker:    c.s.server.submitter.NewLineChecker(c.s.submits()),
 		connection: c,
 		started:    time.Now(),
 		fresh:      true,
 	}
 }
 
-// open makes the body readable.
-func (b *body) open(envelope []byte) {
-	b.opened, b.digest = true, sha256.New()
-	b.digest.Write(envelope)
-}
-
 // Read implements io.Reader. Its error is a *reply as soon as the message is known to be refused;
 // drain then reads the rest of it.
 func (b *body) Read(p []byte) (int, error) {
 	n, err := b.next(p)
-	if b.refusal != nil {
-		return 0, b.refusal
+	if refusal := b.checker.Err(); refusal != nil {
+		return 0, refusal
 	}
-	b.digest.Write(p[:n])
 	return n, err
 }
 
@@ -91,15 +83,17 @@ func (b *body) stop(err error) {
 }
 
 // by is until when the next octets must come.
-func (b *body) by() time.Time {
-	l := b.limits
+func (b *body) by() time.Time { return b.connection.limits.dataDeadline(b.started, b.checker.Size()) }
+
+// dataDeadline returns when more of a message must have arrived, given its start and size so far.
+func (l *Limits) dataDeadline(started time.Time, size int64) time.Time {
 	by := deadline(l.CommandTimeout)
 	if l.DataTime > 0 {
-		by = earliest(by, b.started.Add(l.DataTime))
+		by = earliest(by, started.Add(l.DataTime))
 	}
 	if l.MinDataRate > 0 {
-		paid := time.Duration(float64(b.size) / float64(l.MinDataRate) * float64(time.Second))
-		by = earliest(by, b.started.Add(dataGrace+paid))
+		paid := time.Duration(float64(size) / float64(l.MinDataRate) * float64(time.Second))
+		by = earliest(by, started.Add(dataGrace+paid))
 	}
 	return by
 }
@@ -116,7 +110,7 @@ func (b *body) drain() {
 		if scratch == nil {
 			scratch = make([]byte, outputBuffer)
 		}
-		if limit := b.limits.MaxMessageBytes; limit > 0 && b.size/2 > limit {
+		if limit := b.connection.limits.MaxMessageBytes; limit > 0 && b.checker.Size()/2 > limit {
 			b.err = errTooLarge
 			break
 		}
@@ -132,18 +126,19 @@ func (b *body) inSync() bool {
 	return b.err == io.EOF || b.err == errAborted || b.err == errRefused
 }
 
-// outcome is the reply to a message that was not received or not stored, or nil if it was; err is
-// what the spool made of it.
-func (b *body) outcome(err error) *reply {
+// errIncomplete is the refusal of a message whose transfer broke off.
+var errIncomplete = &submit.Error{Code: 451, Enhanced: [3]int{4, 3, 0},
+	Text: "Message was not received whole"}
+
+// failure returns why the message was refused or not received completely, or nil.
+func (b *body) failure() error {
 	switch {
-	case b.refusal != nil:
-		return b.refusal
+	case b.checker.Err() != nil:
+		return b.checker.Err()
 	case isTimeout(b.err):
 		return errTimeout
 	case b.err != nil && b.err != io.EOF:
-		return b.connection.s.because(errBroken, b.err)
-	case err != nil:
-		return b.connection.s.failure(err)
+		return errIncomplete.WithCause(b.err)
 	}
 	return nil
 }

@@ -2,11 +2,16 @@ package smtp
 
 import (
 	"bytes"
-	"encoding/binary"
+	"cmp"
+	"context"
 	"io"
 	"log/slog"
-	"slices"
+	"strings"
 	"time"
+
+	"trivet/internal/mail/submit"
+	"trivet/spf/dmarc"
+	"trivet/storage/message"
 )
 
 // data checks DATA (RFC 5321 section 4.1.1.4).
@@ -14,9 +19,9 @@ func (c *connection) data(arg []byte) ([]byte, *reply) {
 	switch {
 	case len(arg) > 0:
 		return nil, errDataArgument
-	case !c.s.accepted:
+	case !c.s.inTransaction():
 		return nil, errNoMail
-	case len(c.s.rcpts) == 0:
+	case len(c.s.transaction.Recipients()) == 0:
 		return nil, errNoRecipients // RFC 5321 section 3.3
 	}
 	c.body = newBody(c)
@@ -32,7 +37,7 @@ func (b *body) lines(p []byte) (n int) {
 			switch {
 			case bytes.HasPrefix(in, endOfData):
 				b.connection.skip(len(endOfData))
-				b.end()
+				b.checker.End()
 				b.err = io.EOF
 				return n
 			case bytes.HasPrefix(endOfData, in):
@@ -58,8 +63,8 @@ func (b *body) lines(p []byte) (n int) {
 			continue
 		}
 		m := copy(p[n:], firstLine(in))
-		b.fresh = b.line(p[n : n+m])
-		b.loose = b.mends && !b.fresh && p[n+m-1] == '\n'
+		b.fresh = b.checker.CheckLine(p[n : n+m])
+		b.loose = b.connection.s.submits() && !b.fresh && p[n+m-1] == '\n'
 		b.connection.skip(m)
 		n += m
 	}
@@ -78,48 +83,78 @@ func firstLine(s []byte) []byte {
 // of go-smtp is left alone: see [connection].
 func (s *session) Data(io.Reader) error {
 	b := s.connection.body
-	began := s.server.cfg.Clock()
-	r := s.receive(b, began)
+	b.opened = true
+	r := s.receive(b)
 	if r.Code != 250 {
-		b.refuse(r)
+		b.checker.Refuse(r)
 		b.drain()
 	}
 	s.report(r, b)
 	return r
 }
 
-// envelope is what makes two transactions with the same message differ: the sender and the
-// recipients in any order. Each is preceded by its length.
-func (s *session) envelope() []byte {
-	to := make([]string, len(s.rcpts))
-	for i, r := range s.rcpts {
-		to[i] = r.path.String()
+// receive reads, checks and stores a message. The reply is positive only if the message arrived
+// complete and is stored for every recipient.
+func (s *session) receive(b *body) *reply {
+	ctx, t := s.server.ctx, s.transaction
+	content, evidence := io.Reader(b), (*Evidence)(nil)
+	if !s.submits() && s.server.cfg.Verification != nil {
+		evidence = NewEvidence()
+		content = io.TeeReader(b, evidence)
 	}
-	slices.Sort(to)
-	e := appendCounted([]byte("trivet transaction 1\n"), s.mail.from.String())
-	for _, address := range slices.Compact(to) {
-		e = appendCounted(e, address)
+	m, err := t.Read(ctx, content, &b.checker)
+	if err != nil {
+		return s.replyTo(cmp.Or(b.failure(), err))
 	}
-	return binary.AppendUvarint(e, 0)
+	defer m.Close()
+	if evidence != nil {
+		var refusal *reply
+		if b.found, refusal = s.verifySender(m, evidence); refusal != nil {
+			return refusal
+		}
+	}
+	if err := t.Route(ctx, m); err != nil {
+		return s.replyTo(err)
+	}
+	if r := s.filterSpam(m, b.found); r != nil {
+		return r
+	}
+	if err := t.Deliver(ctx, m); err != nil {
+		return s.replyTo(err)
+	}
+	s.server.passReport(m)
+	return answer(250, 2, 0, 0, "Ok: id="+t.ID())
 }
 
-func appendCounted(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s)+1)), s...)
+// passReport hands a DMARC or TLS report to Config.Report if its sender is authentic (RFC 7489
+// section 7.2.1.1).
+func (s *Server) passReport(m *submit.Message) {
+	if a := m.Authentication; s.cfg.Report == nil || a == nil || a.DMARC.Result != dmarc.Pass {
+		return
+	}
+	subject, _ := message.FindHeader(m.Header(), "Subject")
+	if _, isReport := cutFold([]byte(strings.TrimSpace(subject)), "Report Domain:"); !isReport {
+		return
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, cmp.Or(s.cfg.Limits.DeliverTime, time.Hour))
+	defer cancel()
+	s.cfg.Report(ctx, m.Reader())
 }
 
 // report logs what became of a message, in one line and without its content.
 func (s *session) report(r *reply, b *body) {
+	recipients := s.transaction.Recipients()
 	text, level := "message refused", slog.LevelWarn
-	for _, to := range s.rcpts {
+	for _, to := range recipients {
 		s.tell(r, to)
 	}
 	if r.Code == 250 {
 		text, level = "message accepted", slog.LevelInfo
 	}
 	took := time.Since(b.started)
-	attrs := []slog.Attr{slog.String("id", s.transaction),
-		slog.String("sender", s.mail.from.String()), slog.Int("recipients", len(s.rcpts)),
-		slog.Int64("size", b.size), slog.String("remote", s.remote.String()),
+	attrs := []slog.Attr{slog.String("id", s.transaction.ID()),
+		slog.String("sender", s.sender.Path.String()), slog.Int("recipients", len(recipients)),
+		slog.Int64("size", b.checker.Size()), slog.String("remote", s.remote.String()),
 		slog.Int("code", r.Code), slog.String("reply", r.Message), slog.Duration("took", took)}
 	if b.found != nil {
 		attrs = append(attrs, slog.String("spf", string(b.found.SPF.Result)),
@@ -127,5 +162,5 @@ func (s *session) report(r *reply, b *body) {
 			slog.String("author", b.found.DMARC.Domain))
 	}
 	s.server.log.LogAttrs(s.server.ctx, level, text, attrs...)
-	s.server.cfg.Metrics.Message(r.Code, b.size, took)
+	s.server.cfg.Metrics.Message(r.Code, b.checker.Size(), took)
 }

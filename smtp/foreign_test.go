@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/mail/envelope"
 	"trivet/storage"
 )
 
@@ -119,7 +120,7 @@ func TestForeignTargetsAndMembers(t *testing.T) {
 			before := len(h.queued(t))
 			h.accepts(t, target, to, "From: <"+target+">\r\nSubject: order\r\n\r\nx")
 			if got := h.last(t).Address; len(h.queued(t)) != before+1 ||
-				quoteAddress(got) != target {
+				envelope.Quote(got) != target {
 				t.Errorf("mail to %s goes to %s, want %s", to, got, target)
 			}
 		}

@@ -1,12 +1,10 @@
 package smtp
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"trivet/rule"
 	"trivet/storage"
@@ -162,82 +160,11 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 	}
 	notice := inbox(t, h.store, bob.Address)[3]
 	for _, want := range []string{"Subject: Not forwarded to team@example.org", "Subject: invoice",
-		errNotPoster.Message} {
+		"You may not send to this group"} {
 		if !strings.Contains(notice, want) {
 			t.Errorf("no %q in\n%s", want, notice)
 		}
 	}
-}
-
-func TestSRS(t *testing.T) {
-	h := newMailHouse(t, nil)
-	now := testClock()
-	srv, _ := startServer(t, newFakeStore(), func(cfg *Config) {
-		cfg.Store, cfg.Clock = h.store, func() time.Time { return now }
-		cfg.SRSKey = func(context.Context) ([]byte, error) { return []byte("another secret"), nil }
-	})
-	rewrite := func(address string) string {
-		t.Helper()
-		p, _, ok := parsePath("<" + address + ">")
-		if !ok {
-			t.Fatal(address)
-		}
-		p, err := srv.rewrite(p, "example.org")
-		h.must(err)
-		if again, _, ok := parsePath("<" + p.String() + ">"); !ok || again != p {
-			t.Errorf("%s is no path", p)
-		}
-		return p.String()
-	}
-	restore := func(address string) string {
-		p, _, _ := parsePath("<" + address + ">")
-		p, err := srv.cfg.restore(t.Context(), p.local)
-		if err != nil {
-			return err.Error()
-		}
-		return p.String()
-	}
-	for _, address := range []string{"ann@far.example", "a=b+c@far.example", `"two words"@far.example`, "jürgen@far.example"} {
-		if got := restore(rewrite(address)); got != address {
-			t.Errorf("%s comes back as %s", address, got)
-		}
-	}
-	if got := rewrite("alice@example.org"); got != "alice@example.org" {
-		t.Errorf("one of ours is %s", got)
-	}
-	// A second forwarder does not wrap what is wrapped, and a third not again.
-	once := rewrite("SRS0=abcd=ef=home.example=ann@first.example")
-	if !strings.HasPrefix(once, "SRS1=") || !strings.Contains(once, "=first.example==abcd=ef=home.example=ann@example.org") {
-		t.Errorf("SRS1: %s", once)
-	}
-	if got := restore(once); got != "SRS0=abcd=ef=home.example=ann@first.example" {
-		t.Errorf("back to the first forwarder: %s", got)
-	}
-	twice := rewrite("SRS1=wxyz=first.example==abcd=ef=home.example=ann@second.example")
-	if got := restore(twice); got != "SRS0=abcd=ef=home.example=ann@first.example" {
-		t.Errorf("a third forwarder: %s as %s", got, twice)
-	}
-	old := rewrite("ann@far.example")
-	now = now.Add(srsDays * day)
-	if got := restore(old); got != "ann@far.example" {
-		t.Errorf("on the last day: %s", got)
-	}
-	now = now.Add(day)
-	if got := restore(old); got != errSRSExpired.Error() {
-		t.Errorf("too late: %s", got)
-	}
-}
-
-func FuzzSRSRestore(f *testing.F) {
-	f.Add("SRS0=abcdefgh=ab=x.example=ann")
-	f.Add("SRS1=abcdefgh=x.example==abcd=ef=y.example=ann")
-	f.Add("srs0+x")
-	srv := New(Config{Hostname: "mx.example.org", Store: newFakeStore(), Clock: testClock, SRSKey: func(context.Context) ([]byte, error) { return []byte("k"), nil }})
-	f.Fuzz(func(t *testing.T, local string) {
-		if p, err := srv.cfg.restore(t.Context(), local); err == nil {
-			t.Errorf("%q was made without the key: %v", local, p)
-		}
-	})
 }
 
 func TestGroups(t *testing.T) {
@@ -335,7 +262,7 @@ func TestVacation(t *testing.T) {
 	queue := h.queued(t)
 	text := h.body(t, queue[0])
 	for _, want := range []string{"DKIM-Signature: ", "\r\nFrom: <bob@example.org>\r\nTo: <Cat@far.example>\r\nSubject: =?utf-8?q?Auto:_Gr=C3=BC=C3=9Fe?=\r\n",
-		"\r\nIn-Reply-To: <14@x>\r\nReferences: <14@x>\r\nAuto-Submitted: auto-replied (vacation)\r\n", "\r\n\r\nQmluIGltIFVybGF1YiDigJMgYmlzIGJhbGQuDQouDQpCb2INCg==\r\n"} {
+		"\r\nIn-Reply-To: <14@x>\r\nReferences: <14@x>\r\nAuto-Submitted: auto-replied (vacation)\r\n", "\r\n\r\nBin im Urlaub =E2=80=93 bis bald.\r\n.\r\nBob\r\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in %q", want, text)
 		}

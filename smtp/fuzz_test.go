@@ -182,25 +182,3 @@ func (f *fakeStore) forget() {
 	clear(f.spooled)
 	f.messages = nil
 }
-
-// FuzzPath reads any path back from how it is written.
-func FuzzPath(f *testing.F) {
-	for _, seed := range []string{"<>", "<a@b>", `<"a b"@c>`, `<"\"\\"@c.d> X=1`, "<postmaster>", "<@a,@b:c@d>", "<a@[127.0.0.1]>",
-		"<a@[IPv6:::ffff:1.2.3.4]>", "<ü@bücher.example>", `<"ü"@x>`, "<a..b@c>", `<"@"@c>`, "<a@b", "<a@b@c>", `<"a@b">`, "<A@XN--BCHER-KVA>"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		p, _, ok := parsePath(s)
-		if !ok || p == (path{}) {
-			return
-		}
-		q, rest, ok := parsePath("<" + p.String() + ">")
-		p.international = p.international && !isASCII(p.local) // a domain is ASCII the second time
-		if !ok || rest != "" || p != q {
-			t.Errorf("%q is %+v, written %q, which is %+v, %v", s, p, p, q, ok)
-		}
-		if strings.ContainsAny(p.String(), "\r\n\x00") {
-			t.Errorf("%q has control characters", p)
-		}
-	})
-}

@@ -3,6 +3,8 @@ package smtp
 import (
 	"bytes"
 	"strings"
+
+	"trivet/internal/mail/envelope"
 )
 
 // maxHello bounds the argument of EHLO in octets (RFC 5321 section 4.5.3.1.2).
@@ -26,12 +28,8 @@ func isHello(name string) bool {
 		return false
 	}
 	return !strings.ContainsFunc(name, func(c rune) bool {
-		return !isAlphanumeric(c) && !strings.ContainsRune("-._:[]", c)
+		return !envelope.IsAlphanumeric(c) && !strings.ContainsRune("-._:[]", c)
 	})
-}
-
-func isAlphanumeric(c rune) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
 }
 
 // cutFold is bytes.CutPrefix whatever the case of prefix, with the white space after it cut too:

@@ -70,7 +70,7 @@ func TestVerdicts(t *testing.T) {
 // TestJudgeSeesWhatIsStored compares what is looked at with what was kept, but for the verdict itself.
 func TestJudgeSeesWhatIsStored(t *testing.T) {
 	for name, body := range map[string]string{"small": "From: Ann <ann@Example.NET>\r\nSubject: x\r\n\r\nbody\r\n", "no header": "\r\nbody\r\n",
-		"large": "From: ann@example.net\r\n\r\n" + strings.Repeat("0123456789abcde\r\n", spoolMemory/16)} {
+		"large": "From: ann@example.net\r\n\r\n" + strings.Repeat("0123456789abcde\r\n", (256<<10)/16)} {
 		t.Run(name, func(t *testing.T) {
 			store := newFakeStore()
 			var seen []byte

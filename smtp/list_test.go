@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/spf/dkim"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -149,31 +148,5 @@ func TestUnsignedUserOfAList(t *testing.T) {
 		"Reply-To: \"Alice\" <alice@example.org>\r\n"
 	if got := h.sent(t)["cat@far.example"]; !strings.Contains(got, want) {
 		t.Errorf("%q", got)
-	}
-}
-
-// A signature that names fields of lists as absent does not hold below them.
-func TestSignaturesThatSurviveLists(t *testing.T) {
-	const ours, from = "strict.example", "From: a@strict.example\r\n"
-	found := &Authenticity{DKIM: []dkim.Result{{Status: dkim.Pass, Domain: ours, Selector: "s"}}}
-	found.DMARC.Domain, found.DMARC.Organization, found.DMARC.DKIMAligned = ours, ours, true
-	signature := func(domain, keys string) string {
-		return "DKIM-Signature: v=1; a=ed25519-sha256; c=relaxed/relaxed; s=s; bh=AAAA; b=AAAA;" +
-			" d=" + domain + "; h=" + keys + "\r\n"
-	}
-	const id = "List-Id: <x>\r\n"
-	for header, want := range map[string]bool{
-		signature(ours, "from:subject:from"):                            true,
-		signature(ours, "from:list-id"):                                 false,
-		signature(ours, "from:list-id") + id:                            true,
-		signature(ours, "from:list-id:List-ID") + id:                    false,
-		signature("other.example", "from"):                              false,
-		signature("other.example", "from") + signature(ours, "from:to"): true,
-		signature("x."+ours, "from") + signature(ours, "precedence"):    false,
-		"": false,
-	} {
-		if got := survivesLists([]byte(header+from), found); got != want {
-			t.Errorf("%q: %v", header, got)
-		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"trivet/internal/mail/submit"
 )
 
 // networkBits is how much of an IPv6 address counts as one client.
@@ -43,7 +45,7 @@ func (l *listener) Accept() (net.Conn, error) {
 func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 	network := networkOf(address(conn.RemoteAddr()))
 	if err := s.cfg.Guard.Admit(s.ctx, conn.RemoteAddr()); err != nil {
-		return nil, answer(421, 4, 7, 0, shorten(err.Error())+", closing connection")
+		return nil, answer(421, 4, 7, 0, submit.Printable(err.Error())+", closing connection")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,27 +6,17 @@ import (
 
 	gosmtp "github.com/emersion/go-smtp"
 
+	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 )
-
-// mailCommand is MAIL as the client sent it.
-type mailCommand struct {
-	from path
-	size int64 // what SIZE= declares; 0: it does not
-	utf8 bool  // SMTPUTF8 (RFC 6531 section 3.4)
-
-	// For submission only.
-	requireTLS bool               // REQUIRETLS (RFC 8689)
-	ret        storage.ReturnKind // RET (RFC 3461 section 4.3)
-	envelopeID string             // ENVID (RFC 3461 section 4.4), as xtext
-}
 
 // mail checks MAIL and gives go-smtp the path alone: the rest is in s.mail.
 func (c *connection) mail(arg []byte) ([]byte, *reply) {
 	switch {
 	case c.s.helo == "":
 		return nil, errHelloFirst
-	case c.s.accepted:
+	case c.s.inTransaction():
 		return nil, errNested // RFC 5321 section 4.1.4
 	}
 	if c.s.submits() && c.s.who.AccountID == 0 && !c.s.isDevice() {
@@ -36,24 +26,24 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 	if !ok {
 		return nil, errMailSyntax
 	}
-	from, params, ok := parsePath(string(rest))
-	if !ok || from != (path{}) && from.domain == "" || len(from.local) > maxLocalPart {
+	from, params, ok := envelope.ParsePath(string(rest))
+	if !ok || !from.IsNull() && from.Domain == "" || len(from.Local) > envelope.MaxLocalPart {
 		return nil, errSender
 	}
-	m := mailCommand{from: from}
-	if refusal := m.parameters(params, c.s); refusal != nil {
+	m := submit.Sender{Path: from}
+	if refusal := c.mailParameters(&m, params); refusal != nil {
 		return nil, refusal
 	}
-	if from.international && !m.utf8 {
+	if from.International && !m.UTF8 {
 		return nil, errNeedUTF8
 	}
-	c.s.mail = m
+	c.s.sender = m
 	return []byte("MAIL FROM:<" + from.String() + ">\r\n"), nil
 }
 
 // parameters reads what follows the path. BODY=BINARYMIME is not offered and so not taken; nor are
 // those that are about sending on, where others deliver to us.
-func (m *mailCommand) parameters(s string, session *session) *reply {
+func (c *connection) mailParameters(m *submit.Sender, s string) *reply {
 	seen := ""
 	for field := range strings.FieldsSeq(s) {
 		name, value, _ := strings.Cut(field, "=")
@@ -62,7 +52,7 @@ func (m *mailCommand) parameters(s string, session *session) *reply {
 			return errParamValue
 		}
 		seen += " " + name + " "
-		if refusal := m.parameter(name, value, session); refusal != nil {
+		if refusal := c.mailParameter(m, name, value); refusal != nil {
 			return refusal
 		}
 	}
@@ -72,10 +62,10 @@ func (m *mailCommand) parameters(s string, session *session) *reply {
 	return nil
 }
 
-func (m *mailCommand) parameter(name, value string, session *session) *reply {
+func (c *connection) mailParameter(m *submit.Sender, name, value string) *reply {
 	switch name {
 	case "SIZE": // RFC 1870
-		return m.declare(value, session.connection.limits)
+		return declareSize(m, value, c.limits)
 	case "BODY": // RFC 6152: octets are kept as they come in either case
 		switch strings.ToUpper(value) {
 		case "7BIT", "8BITMIME":
@@ -85,20 +75,20 @@ func (m *mailCommand) parameter(name, value string, session *session) *reply {
 		}
 		return errParamValue
 	case "SMTPUTF8":
-		m.utf8 = true
+		m.UTF8 = true
 		if value != "" {
 			return errParamValue
 		}
 		return nil
 	}
-	if session.submits() {
-		return m.submissionParameter(name, value, session)
+	if c.s.submits() {
+		return c.submissionParameter(m, name, value)
 	}
 	return errParameter
 }
 
 // submissionParameter reads what a user may say about sending on.
-func (m *mailCommand) submissionParameter(name, value string, session *session) *reply {
+func (c *connection) submissionParameter(m *submit.Sender, name, value string) *reply {
 	switch name {
 	case "AUTH": // RFC 4954 section 5: who it is from is known already
 		if _, ok := decodeXtext(value); !ok || value == "" {
@@ -108,9 +98,9 @@ func (m *mailCommand) submissionParameter(name, value string, session *session) 
 	case "RET":
 		switch strings.ToUpper(value) {
 		case "FULL":
-			m.ret = storage.ReturnFull
+			m.Return = storage.ReturnFull
 		case "HDRS":
-			m.ret = storage.ReturnHeaders
+			m.Return = storage.ReturnHeaders
 		default:
 			return errParamValue
 		}
@@ -120,13 +110,13 @@ func (m *mailCommand) submissionParameter(name, value string, session *session) 
 			!isPrintable(id) {
 			return errParamValue
 		}
-		m.envelopeID = value
+		m.EnvelopeID = value
 		return nil
 	case "REQUIRETLS":
-		if session.tls == nil || value != "" {
+		if c.s.tls == nil || value != "" {
 			return errParamValue
 		}
-		m.requireTLS = true
+		m.RequireTLS = true
 		return nil
 	}
 	return errParameter
@@ -162,7 +152,7 @@ func isPrintable(s string) bool {
 }
 
 // declare takes the value of SIZE, up to 20 digits long (RFC 1870 section 5).
-func (m *mailCommand) declare(value string, limits *Limits) *reply {
+func declareSize(m *submit.Sender, value string, limits *Limits) *reply {
 	if value == "" || len(value) > 20 || strings.Trim(value, "0123456789") != "" {
 		return errParamValue
 	}
@@ -170,44 +160,21 @@ func (m *mailCommand) declare(value string, limits *Limits) *reply {
 	if err != nil || limits.MaxMessageBytes > 0 && n > limits.MaxMessageBytes {
 		return errTooLarge
 	}
-	m.size = n
+	m.Size = n
 	return nil
 }
 
-// Mail opens a transaction for the MAIL that the connection let through.
+// Mail begins a transaction for the MAIL command that the connection has parsed.
 func (s *session) Mail(string, *gosmtp.MailOptions) error {
-	if healthy := s.server.cfg.Healthy; healthy != nil {
-		if err := healthy(s.server.ctx); err != nil {
-			return s.failure(err)
-		}
+	ctx, submitter := s.server.ctx, s.server.submitter
+	if err := submitter.Ready(ctx); err != nil {
+		return s.replyTo(err)
 	}
-	if s.submits() {
-		if r := s.maySubmit(); r != nil {
-			return r
-		}
-	}
-	s.begin()
-	return nil
-}
-
-// maySubmit refuses a sender that is not the account's own, and one who has sent too much in this
-// hour. What counts is counted when the message is stored.
-func (s *session) maySubmit() *reply {
-	if s.mail.from != (path{}) {
-		if r := s.mayUse(s.mail.from.String()); r != nil {
-			return r
-		}
-	}
-	state, err := s.server.cfg.Store.Submitted(s.server.ctx, s.who.AccountID,
-		s.server.cfg.Submission)
+	t, err := submitter.Begin(ctx, s.id+"-"+strconv.Itoa(s.messages+1), s.source(), s.sender)
 	if err != nil {
-		return s.failure(err)
+		return s.replyTo(err)
 	}
-	messages, recipients := state.Left()
-	s.mayAddress = recipients
-	if messages < 1 || recipients < 1 {
-		return answer(450, 4, 7, 1, "You have sent as much as you may in an hour, try again after "+
-			state.Until.Format("15:04 MST"))
-	}
+	s.transaction = t
+	s.messages++
 	return nil
 }

@@ -1,76 +1,69 @@
 package smtp
 
 import (
-	"context"
-	"errors"
 	"log/slog"
 	"strings"
 
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/auth"
+	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 )
 
-// rcptCommand is RCPT as the client sent it.
-type rcptCommand struct {
-	to       path
-	notify   storage.Notify // NOTIFY (RFC 3461 section 4.1); 0: not said
-	original string         // ORCPT (RFC 3461 section 4.2) as received; empty: not said
-}
-
 // rcpt checks RCPT and gives go-smtp the path alone.
 func (c *connection) rcpt(arg []byte) ([]byte, *reply) {
-	if !c.s.accepted {
+	if !c.s.inTransaction() {
 		return nil, errNoMail
 	}
 	rest, ok := cutFold(arg, "TO:")
 	if !ok {
 		return nil, errRcptSyntax
 	}
-	to, params, ok := parsePath(string(rest))
-	if !ok || to == (path{}) {
+	to, params, ok := envelope.ParsePath(string(rest))
+	if !ok || to.IsNull() {
 		return nil, errRecipient
 	}
-	r := rcptCommand{to: to}
-	if refusal := r.parameters(params, c.s); refusal != nil {
+	r := submit.Recipient{Path: to}
+	if refusal := c.rcptParameters(&r, params); refusal != nil {
 		return nil, refusal
 	}
-	if to.international && !c.s.mail.utf8 {
+	if to.International && !c.s.sender.UTF8 {
 		return nil, errNeedUTF8
 	}
-	c.s.rcpt = r
+	c.s.recipient = r
 	shown := to
-	if shown.domain == "" {
-		shown.domain = c.s.server.cfg.Hostname // go-smtp wants one
+	if shown.Domain == "" {
+		shown.Domain = c.s.server.cfg.Hostname // go-smtp wants one
 	}
 	return []byte("RCPT TO:<" + shown.String() + ">\r\n"), nil
 }
 
 // parameters reads what follows the path: those of DSN, from users.
-func (r *rcptCommand) parameters(s string, session *session) *reply {
+func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 	if s != "" && s[0] != ' ' {
 		return errRcptSyntax
 	}
 	for field := range strings.FieldsSeq(s) {
 		name, value, _ := strings.Cut(field, "=")
-		if !session.submits() {
+		if !c.s.submits() {
 			return errParameter
 		}
 		switch strings.ToUpper(name) {
 		case "NOTIFY":
-			if r.notify != 0 {
+			if r.Notify != 0 {
 				return errParamValue
 			}
 			var ok bool
-			if r.notify, ok = parseNotify(value); !ok {
+			if r.Notify, ok = parseNotify(value); !ok {
 				return errParamValue
 			}
 		case "ORCPT":
-			if r.original != "" || !isOriginal(value) {
+			if r.Original != "" || !isOriginal(value) {
 				return errParamValue
 			}
-			r.original = value
+			r.Original = value
 		default:
 			return errParameter
 		}
@@ -107,7 +100,7 @@ func parseNotify(value string) (storage.Notify, bool) {
 func isOriginal(value string) bool {
 	kind, text, ok := strings.Cut(value, ";")
 	if !ok || kind == "" || text == "" || len(value) > storage.MaxOriginal ||
-		strings.ContainsFunc(kind, func(c rune) bool { return !isAlphanumeric(c) && c != '-' }) {
+		strings.ContainsFunc(kind, func(c rune) bool { return !envelope.IsAlphanumeric(c) && c != '-' }) {
 		return false
 	}
 	if strings.EqualFold(kind, "utf-8") { // RFC 6533 section 3 has an encoding of its own
@@ -119,21 +112,21 @@ func isOriginal(value string) bool {
 
 // Rcpt accepts the recipient of the RCPT that the connection let through, or not.
 func (s *session) Rcpt(string, *gosmtp.RcptOptions) error {
-	to := s.rcpt.to
-	r := recipient{path: to, notify: s.rcpt.notify, original: s.rcpt.original}
-	refusal := s.resolve(&r)
-	if refusal == nil {
-		s.rcpts = append(s.rcpts, r)
+	err := s.transaction.AddRecipient(s.server.ctx, &s.recipient)
+	if err == nil {
 		return nil
 	}
+	refusal := s.replyTo(err)
 	if refusal.Code >= 500 {
 		s.refusals++
 		refusal = s.slowDown(refusal)
 	}
-	s.tell(refusal, r)
-	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "recipient refused", slog.String("id", s.transaction),
-		slog.String("sender", s.mail.from.String()), slog.String("recipient", to.String()),
-		slog.String("remote", s.remote.String()), slog.Int("code", refusal.Code), slog.String("reply", refusal.Message))
+	s.tell(refusal, s.recipient)
+	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "recipient refused",
+		slog.String("id", s.transaction.ID()), slog.String("sender", s.sender.Path.String()),
+		slog.String("recipient", s.recipient.Path.String()),
+		slog.String("remote", s.remote.String()),
+		slog.Int("code", refusal.Code), slog.String("reply", refusal.Message))
 	return refusal
 }
 
@@ -151,79 +144,4 @@ func (s *session) slowDown(refusal *reply) *reply {
 		}
 	}
 	return refusal
-}
-
-// resolve finds where mail to a recipient goes.
-func (s *session) resolve(r *recipient) *reply {
-	r.domain = r.path.domain
-	if s.submits() && int64(len(s.rcpts)) >= s.mayAddress {
-		return answer(452, 4, 7, 1, "That is as many recipients as you may have in this hour")
-	}
-	if strings.HasPrefix(r.path.domain, "[") {
-		return s.elsewhere(r) // no domain has an address literal for a name
-	}
-	// A rewritten sender of ours is never the catch-all's.
-	sender, err := s.server.cfg.restore(s.server.ctx, r.path.local)
-	switch {
-	case err == nil:
-		return s.comingBack(r, sender)
-	case errors.Is(err, errSRSExpired):
-		return errNoUser
-	case !errors.Is(err, errNoSRS) && !errors.Is(err, errNoSRSKey):
-		return s.temporary(err)
-	}
-	switch err := s.server.lookup(s.server.ctx, r); {
-	case err != nil:
-		return s.failure(err)
-	case !r.to.Local:
-		return s.elsewhere(r)
-	case !r.to.Known():
-		return errNoUser
-	case r.to.Full(s.mail.size):
-		return errOverQuota
-	}
-	return nil
-}
-
-// hosts reports whether a domain is one of ours.
-func (srv *Server) hosts(ctx context.Context, domain string) bool {
-	to, err := srv.cfg.Store.Resolve(ctx, "postmaster@"+domain)
-	return err != nil || to.Local
-}
-
-// comingBack accepts a failure of what was forwarded under a rewritten sender.
-func (s *session) comingBack(r *recipient, to path) *reply {
-	if s.mail.from != (path{}) || !s.server.hosts(s.server.ctx, r.path.domain) {
-		return errNoUser
-	}
-	r.to, r.returned = storage.Recipient{Local: true, Remote: []string{to.String()}}, true
-	return nil
-}
-
-// lookup resolves r. <postmaster> is the first there is: that of the host's
-// name, of a name above it, or of any hosted domain (RFC 5321 section 4.5.1).
-func (srv *Server) lookup(ctx context.Context, r *recipient) (err error) {
-	if r.path.domain != "" {
-		r.to, err = srv.cfg.Store.Resolve(ctx, r.path.String())
-		return err
-	}
-	var names []string
-	for name := srv.cfg.Hostname; name != ""; _, name, _ = strings.Cut(name, ".") {
-		names = append(names, name)
-	}
-	hosted, err := srv.cfg.Store.Domains(ctx)
-	if err != nil {
-		return err
-	}
-	for _, d := range hosted {
-		names = append(names, d.Name)
-	}
-	for _, r.domain = range names {
-		r.to, err = srv.cfg.Store.Resolve(ctx, r.path.local+"@"+r.domain)
-		if err != nil || r.to.Known() {
-			return err
-		}
-	}
-	r.to = storage.Recipient{Local: true}
-	return nil
 }

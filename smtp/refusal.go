@@ -1,6 +1,10 @@
 package smtp
 
-import "strconv"
+import (
+	"strconv"
+
+	"trivet/internal/mail/submit"
+)
 
 // Refusal is mail that was not taken, for now or for good.
 type Refusal struct {
@@ -13,14 +17,15 @@ type Refusal struct {
 }
 
 // tell says what was refused to whom.
-func (s *session) tell(r *reply, to recipient) {
+func (s *session) tell(r *reply, to submit.Recipient) {
 	if s.server.cfg.Refused == nil || r.Code < 400 {
 		return
 	}
-	refusal := Refusal{Sender: s.mail.from.String(), Recipient: to.path.String(), Account: s.who.AccountID, Remote: s.remote.String(),
+	refusal := Refusal{Sender: s.sender.Path.String(), Recipient: to.Path.String(),
+		Account: s.who.AccountID, Remote: s.remote.String(),
 		Code: strconv.Itoa(r.Code), Reply: r.Message}
-	if refusal.Account == 0 && len(to.to.Accounts) == 1 { // of several, it is for administrators to see
-		refusal.Account = to.to.Accounts[0].ID
+	if refusal.Account == 0 && len(to.Target.Accounts) == 1 { // of several, it is for administrators to see
+		refusal.Account = to.Target.Accounts[0].ID
 	}
 	s.server.cfg.Refused(refusal)
 }

@@ -15,6 +15,7 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/auth"
+	"trivet/internal/mail/submit"
 	"trivet/spam"
 	"trivet/spf/dmarc"
 	"trivet/storage"
@@ -149,12 +150,13 @@ type Config struct {
 
 // Server receives mail for local domains, or from local users. Make it with [New].
 type Server struct {
-	cfg    Config
-	log    *slog.Logger
-	tls    *tls.Config
-	goSMTP *gosmtp.Server
-	ctx    context.Context // ends when running transactions are to be given up
-	cancel context.CancelFunc
+	cfg       Config
+	log       *slog.Logger
+	tls       *tls.Config
+	goSMTP    *gosmtp.Server
+	submitter *submit.Service
+	ctx       context.Context // ends when running transactions are to be given up
+	cancel    context.CancelFunc
 
 	mu          sync.Mutex
 	listeners   map[net.Listener]struct{}
@@ -164,7 +166,6 @@ type Server struct {
 	quiet       chan struct{} // closed when draining and no session is left
 
 	verifying chan struct{} // one for each message that is being checked
-	buffers   sync.Pool     // of *buffers
 }
 
 // New makes a server; it does not listen yet.
@@ -191,12 +192,12 @@ func New(cfg Config) *Server {
 	s := &Server{
 		cfg:         cfg,
 		log:         cfg.Logger,
+		submitter:   submit.New(cfg.submitConfig()),
 		listeners:   map[net.Listener]struct{}{},
 		connections: map[*connection]struct{}{},
 		perAddr:     map[netip.Prefix]int{},
 		quiet:       make(chan struct{}),
 	}
-	s.buffers.New = newBuffers
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if v := cfg.Verification; v != nil {
 		s.verifying = make(chan struct{}, cmp.Or(v.Limit, DefaultVerifying))

@@ -22,19 +22,6 @@ func TestNetworkOf(t *testing.T) {
 	}
 }
 
-func TestAppendLiteral(t *testing.T) {
-	for want, a := range map[string]netip.Addr{
-		"[192.0.2.1]":        netip.MustParseAddr("192.0.2.1"),
-		"[IPv6:2001:db8::1]": netip.MustParseAddr("2001:db8::1"),
-		"[IPv6:fe80::1]":     netip.MustParseAddr("fe80::1%eth0"),
-		"unknown":            {},
-	} {
-		if got := string(appendLiteral(nil, a)); got != want {
-			t.Errorf("%v is %s, want %s", a, got, want)
-		}
-	}
-}
-
 func TestIsHello(t *testing.T) {
 	long := strings.Repeat("h", maxHello)
 	for name, want := range map[string]bool{"a": true, "a.b-c_d": true, "[1.2.3.4]": true, "[IPv6:::1]": true, long: true,

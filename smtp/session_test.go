@@ -233,18 +233,16 @@ func TestDataTime(t *testing.T) {
 
 func TestDataDeadline(t *testing.T) {
 	start := time.Now()
-	b := &body{started: start, text: text{limits: &Limits{CommandTimeout: time.Hour, DataTime: 30 * time.Minute, MinDataRate: 100}}}
+	limits := &Limits{CommandTimeout: time.Hour, DataTime: 30 * time.Minute, MinDataRate: 100}
 	for _, test := range []struct {
 		size int64
 		want time.Duration
 	}{{0, time.Minute}, {6000, 2 * time.Minute}, {174000, 30 * time.Minute}, {1 << 30, 30 * time.Minute}} {
-		b.size = test.size
-		if got := b.by().Sub(start); got != test.want {
+		if got := limits.dataDeadline(start, test.size).Sub(start); got != test.want {
 			t.Errorf("after %d octets: %v, want %v", test.size, got, test.want)
 		}
 	}
-	*b.limits = Limits{}
-	if !b.by().IsZero() {
+	if !new(Limits).dataDeadline(start, 0).IsZero() {
 		t.Error("no limits, but a deadline")
 	}
 }

@@ -572,67 +572,6 @@ func TestSubmissionOfALargeMessage(t *testing.T) {
 	}
 }
 
-func TestSpool(t *testing.T) {
-	for _, size := range []int{0, 1, spoolMemory - 1, spoolMemory, spoolMemory + 1, 3 * spoolMemory} {
-		text := strings.Repeat("0123456789abcde\n", size/16+1)[:size]
-		s := &spool{dir: t.TempDir()}
-		for rest := text; len(rest) > 0; {
-			n := min(len(rest), 10_000)
-			if _, err := io.WriteString(s, rest[:n]); err != nil {
-				t.Fatal(err)
-			}
-			rest = rest[n:]
-		}
-		for _, offset := range []int{0, size / 2, size} {
-			got, err := io.ReadAll(s.from(int64(offset)))
-			if err != nil || string(got) != text[offset:] {
-				t.Errorf("%d octets from %d: %d octets, %v", size, offset, len(got), err)
-			}
-		}
-		if got, err := s.first(int64(size)); err != nil || string(got) != text {
-			t.Errorf("%d octets: %d, %v", size, len(got), err)
-		}
-		s.Close()
-	}
-}
-
-// FuzzDraft: what is repaired is a header that reads the same again, has all that
-// a message must have, and nothing that must not go out.
-func FuzzDraft(f *testing.F) {
-	f.Add("From: a@x.example\r\nBcc: b@x.example\r\n c@x.example\r\nSubject: s\r\n")
-	f.Add("Sender: a@x\r\nFROM : \"a\" <a@x.example>, b@y.example\r\nX:\r\n")
-	f.Add("")
-	f.Fuzz(func(t *testing.T, header string) {
-		if strings.Contains(strings.ReplaceAll(header, "\r\n", ""), "\r") || strings.Contains(strings.ReplaceAll(header, "\r\n", ""), "\n") {
-			return // bare line ends are refused earlier
-		}
-		d, r := readDraft([]byte(header))
-		if r != nil {
-			return
-		}
-		d.complete("ann@example.org", "id-1", testClock())
-		d.setSender("ann@example.org")
-		out := d.header()
-		again, r := readDraft(out)
-		if r != nil || !slices.Equal(again.from, d.from) || string(again.header()) != string(out) {
-			t.Fatalf("%q reads as %v (%v), then %v", out, d.from, r, again)
-		}
-		for _, name := range []string{"From", "Date", "Message-ID"} {
-			if !again.seen[name] {
-				t.Errorf("no %s in %q", name, out)
-			}
-		}
-		for _, field := range again.fields {
-			if isOneOf(field, dropped[:]) != "" {
-				t.Errorf("%s is left in %q", field.Name, out)
-			}
-		}
-		if strings.Contains(string(out), "\r\n\r\n") {
-			t.Errorf("%q ends before its end", out)
-		}
-	})
-}
-
 func FuzzDSNParameters(f *testing.F) {
 	f.Add("SUCCESS,FAILURE", "rfc822;a+2Bb@x", "QQ+20x")
 	f.Add("NEVER", "utf-8;j\\x{fc}", "")

@@ -3,17 +3,14 @@ package smtp
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
+	"trivet/internal/mail/submit"
 	"trivet/spf/arc"
-	"trivet/spf/dkim"
 	"trivet/spf/dmarc"
-	"trivet/storage"
 )
 
 // Limits of the checks of a message.
@@ -154,106 +151,28 @@ func (d Decision) reply(a *Authenticity) *reply {
 // maxReplyText keeps a reply within a line (RFC 5321 section 4.5.3.1.5).
 const maxReplyText = 480
 
-// evidence has what is written to sp looked at on the way, if the server checks who sends.
-func (s *session) evidence(sp io.Writer) (io.Writer, *Evidence) {
-	if s.submits() || s.server.cfg.Verification == nil {
-		return sp, nil
-	}
-	e := NewEvidence()
-	return io.MultiWriter(sp, e), e
-}
-
-// examine finds out who sent the message and decides what to do about it: the reply is the refusal,
-// or nil. Results in the header that claim to be ours go, whether the message is from outside or
-// was submitted.
-func (s *session) examine(m *incomingMessage, e *Evidence) *reply {
-	if hasResults(m.header) {
-		ours, err := s.ourNames()
-		if err != nil {
-			return s.failure(err)
-		}
-		m.header = withoutResults(m.header, ours)
-	}
-	m.header = withoutStatus(m.header)
-	if e == nil {
-		return nil
-	}
-	v := s.server.cfg.Verification
+// verifySender checks who sent a message from another server, records the result in m, and applies
+// the sender's DMARC policy. The reply is nil unless the message is refused.
+func (s *session) verifySender(m *submit.Message, e *Evidence) (*Authenticity, *reply) {
+	v, hostname := s.server.cfg.Verification, s.server.cfg.Hostname
 	ctx, cancel := context.WithTimeout(s.server.ctx, cmp.Or(v.Time, DefaultVerifyTime))
 	defer cancel()
-	origin := Origin{IP: s.remote, Helo: s.helo, Receiver: s.server.cfg.Hostname}
-	if s.mail.from != (path{}) {
-		origin.MailFrom = s.mail.from.local + "@" + s.mail.from.domain
-	}
 	select {
-	// a message that gets no place in time is checked with a context that has ended: nothing is
-	// known
 	case s.server.verifying <- struct{}{}:
 		defer func() { <-s.server.verifying }()
-	case <-ctx.Done():
+	case <-ctx.Done(): // no slot in time: every lookup below fails with a temporary error
 	}
-	m.found = e.Examine(ctx, v.Resolver, origin, m.now)
-	decision := v.decide(ctx, m.found, s.server.log)
+	origin := Origin{IP: s.remote, Helo: s.helo, MailFrom: s.sender.Path.Unquoted(), Receiver: hostname}
+	a := e.Examine(ctx, v.Resolver, origin, m.Received())
+	decision := v.decide(ctx, a, s.server.log)
 	if v.Observe != nil {
-		v.Observe(m.found, decision)
+		v.Observe(a, decision)
 	}
-	m.methods = m.found.Results()
-	m.results = resultsField(s.server.cfg.Hostname, m.methods)
-	m.junk = decision.Disposition == dmarc.PolicyQuarantine
-	return decision.reply(m.found)
-}
-
-// ourNames says which names in Authentication-Results are ours: that of this host, and those within
-// the hosted domains, where the other nodes are.
-func (s *session) ourNames() (func(name string) bool, error) {
-	domains, err := s.server.cfg.Store.Domains(s.server.ctx)
-	if err != nil {
-		return nil, err
+	results := a.Results()
+	m.Authentication = &submit.Authentication{
+		SPF: a.SPF.Result, DKIM: a.DKIM, DMARC: a.DMARC, ARC: a.ARC.Status,
+		Results: results, Field: resultsField(hostname, results),
+		Quarantine: decision.Disposition == dmarc.PolicyQuarantine, Monitor: v.Monitor,
 	}
-	return func(name string) bool {
-		return strings.EqualFold(name, s.server.cfg.Hostname) || slices.ContainsFunc(domains,
-			func(d storage.Domain) bool {
-				return name == d.Name || strings.HasSuffix(name, "."+d.Name)
-			})
-	}, nil
-}
-
-// seal returns the ARC set for a message that is sent on: what was found when it came, under the
-// seal of the domain that sends it on (RFC 8617 section 5.1).
-func (s *session) seal(ctx context.Context, m *incomingMessage, post *posting) (string, error) {
-	if post.sealer == "" || m.found == nil {
-		return "", nil
-	}
-	keys, err := s.keys(ctx, post.sealer)
-	if len(keys) == 0 || err != nil {
-		return "", err
-	}
-	key := keys[0]
-	for _, k := range keys { // what every receiver knows, if there is one
-		if algorithm, err := k.Algorithm(); err == nil && algorithm == dkim.RSA {
-			key = k
-		}
-	}
-	results := strings.Join(append([]string{s.server.cfg.Hostname}, m.methods...),
-		";\r\n\t")
-	sealer := &arc.Sealer{Key: key, Chain: m.found.ARC.Status, Results: results}
-	var bodies dkim.Bodies
-	split := dkim.Splitter{
-		Begin: func(h dkim.Header) { sealer.Begin(h, &bodies) },
-		Body:  func(b []byte) { bodies.Write(b) },
-	}
-	if _, err := io.Copy(&split, m.read(post)); err != nil {
-		return "", fmt.Errorf("seal: %w", err)
-	}
-	if err := split.Close(); err != nil {
-		return "", fmt.Errorf("seal: %w", err)
-	}
-	fields, err := sealer.Fields(m.now)
-	if err != nil {
-		// a chain that takes no more, or fields that cannot be signed: it goes on without
-		s.server.log.LogAttrs(ctx, slog.LevelInfo, "message not sealed",
-			slog.String("id", s.transaction), slog.Any("error", err))
-		return "", nil
-	}
-	return fields, nil
+	return a, decision.reply(a)
 }

@@ -165,10 +165,13 @@ var arrows = map[string][]string{
 	"spam/sign":    {"spam", "spam/threat", "storage/message"},
 	"spam/sender":  {"spam", "spam/sign", "spam/threat", "storage"},
 
-	"internal/mail/compose": {"storage/message"},
+	"internal/mail/compose":  {"storage/message"},
+	"internal/mail/envelope": {},
+	"internal/mail/submit": {"internal/mail/compose", "internal/mail/envelope", "storage",
+		"storage/message", "spf", "spf/dkim", "spf/dmarc", "spf/arc", "spam", "rule"},
 
 	"smtp": {"auth", "storage", "storage/message", "spf", "spf/dkim", "spf/dmarc",
-		"spf/arc", "spam", "rule"},
+		"spf/arc", "spam", "internal/mail/envelope", "internal/mail/submit"},
 	"smtp/queue":    {"storage", "storage/message", "spf/dkim", "egress"},
 	"web/keepalive": {},
 	"web":           {"auth", "paging", "storage", "web/keepalive"},

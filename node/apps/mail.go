@@ -3,24 +3,22 @@ package apps
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
-	"trivet/auth"
 	"trivet/hosting/sitelog"
-	"trivet/smtp"
+	"trivet/internal/mail/submit"
 	"trivet/storage"
 )
 
-// postFrom begins a post as the account that a permitted address belongs to, with its limits and
-// keys.
-func (e *environment) postFrom(
+// requestFrom starts a request for the account that owns a permitted sender address. That account's
+// limits and keys apply.
+func (e *environment) requestFrom(
 	ctx context.Context, from string,
-) (_ *smtp.Server, p smtp.Post, _ error) {
+) (_ *submit.Service, r submit.Request, _ error) {
 	settings, err := e.service.store.Apps.Settings(ctx, e.key)
 	if err != nil {
-		return nil, p, err
+		return nil, r, err
 	}
 	local, domain, _ := storage.CanonicalAddress(from) // an invalid one is not permitted
 	id, permitted := settings.Senders[local+"@"+domain]
@@ -29,30 +27,30 @@ func (e *environment) postFrom(
 		id, permitted = settings.Senders[local+"@"+domain]
 	}
 	if !permitted {
-		return nil, p, fmt.Errorf("%s is not a permitted sender; an administrator can run "+
+		return nil, r, fmt.Errorf("%s is not a permitted sender; an administrator can run "+
 			"'trivet site set %s --on %s --send-from %[1]s'", from, e.siteName, e.key.Name)
 	}
 	account, err := e.service.store.Account(ctx, id)
-	server := e.service.submission()
+	submitter := e.service.submission().Submitter()
 	switch {
 	case err != nil:
-		return nil, p, err
+		return nil, r, err
 	case account.Disabled:
-		return nil, p, fmt.Errorf("the account of %s is disabled", from)
-	case server == nil:
-		return nil, p, errors.New("this node is starting; try again in a moment")
+		return nil, r, fmt.Errorf("the account of %s is disabled", from)
+	case submitter == nil:
+		return nil, r, submit.ErrStarting
 	}
-	who := auth.Identity{AccountID: id, Address: account.Address}
-	return server, smtp.Post{Who: who, Via: "HTTP", Sender: from}, nil
+	user := submit.User{ID: id, Address: account.Address}
+	return submitter, submit.Request{User: user, Via: "HTTP", Sender: from}, nil
 }
 
 func (e *environment) send(ctx context.Context, from string, to []string, message []byte) error {
-	server, p, err := e.postFrom(ctx, from)
+	submitter, r, err := e.requestFrom(ctx, from)
 	if err != nil {
 		return err
 	}
-	p.To, p.Message = to, bytes.NewReader(message)
-	return server.Post(ctx, p)
+	r.To, r.Message = to, bytes.NewReader(message)
+	return submitter.Send(ctx, r)
 }
 
 // delivered is a message in an inbox. It implements [trivet/app.Mailbox].
@@ -65,19 +63,19 @@ type delivered struct {
 }
 
 func (d delivered) Forward(ctx context.Context, to string, message io.Reader) error {
-	server, p, err := d.postFrom(ctx, d.address)
+	submitter, r, err := d.requestFrom(ctx, d.address)
 	if err != nil {
 		return err
 	}
-	p.To, p.Message = []string{to}, message
-	return server.Forward(ctx, p)
+	r.To, r.Message = []string{to}, message
+	return submitter.Redirect(ctx, r)
 }
 
 // Reject tells the sender first: a message that has left the inbox is not handed over again.
 func (d delivered) Reject(ctx context.Context, reason string) error {
-	server, p, err := d.postFrom(ctx, d.address)
+	submitter, r, err := d.requestFrom(ctx, d.address)
 	if err == nil {
-		err = server.Reject(ctx, p, d.header, reason)
+		err = submitter.Reject(ctx, r, d.header, reason)
 	}
 	if err != nil {
 		d.log(sitelog.Warn, fmt.Sprintf("no bounce for message %d in the inbox of %s: %v",

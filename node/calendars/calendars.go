@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"trivet/auth"
 	"trivet/groupware"
+	"trivet/internal/mail/submit"
 	"trivet/node/clock"
 	"trivet/node/journal"
 	"trivet/node/replica"
@@ -55,16 +55,16 @@ func New(r *replica.Replica, cfg Config) *Part {
 // submit gives invitations the checks, limits and signatures of all mail that users send.
 func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Delivery, error) {
 	failure := &storage.Error{Op: "tell the attendees", Kind: storage.KindUnavailable}
-	server := p.cfg.Submission()
-	if server == nil {
+	submitter := p.cfg.Submission().Submitter()
+	if submitter == nil {
 		return nil, failure
 	}
-	all, err := server.Deliveries(ctx, smtp.Post{
-		Who: auth.Identity{AccountID: m.Account.ID, Address: m.Account.Address},
-		Via: "HTTP", Sender: m.From, To: m.To, Message: bytes.NewReader(m.Text),
+	all, err := submitter.Prepare(ctx, submit.Request{
+		User: submit.User{ID: m.Account.ID, Address: m.Account.Address},
+		Via:  "HTTP", Sender: m.From, To: m.To, Message: bytes.NewReader(m.Text),
 	})
-	if refused, ok := errors.AsType[*smtp.PostError](err); ok {
-		if failure.Err = err; !refused.Temporary {
+	if refused, ok := errors.AsType[*submit.Error](err); ok {
+		if failure.Err = err; !refused.Temporary() {
 			failure.Kind = storage.KindInvalid
 		}
 		return nil, failure

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/smtp"
+	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
 )
@@ -52,7 +52,7 @@ func (s *Sender) signersOf(ctx context.Context, name string) ([]dkim.PrivateKey,
 		if err != nil {
 			return nil, err
 		}
-		if keys := smtp.SigningKeys(known); len(keys) > 0 {
+		if keys := submit.SigningKeys(known); len(keys) > 0 {
 			return keys, nil
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/submit"
 	"trivet/node/zone"
-	"trivet/smtp"
 	"trivet/spf/dkim"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -45,9 +45,9 @@ func (s *Sender) leaveFields(ctx context.Context, header []byte, member string) 
 	}
 	link, err := s.PageURL("/leave/" + links.Leave(pages.Membership{List: list, Member: member}))
 	if err != nil || len(link) > maxLeaveLink {
-		return "List-Unsubscribe: <" + smtp.LeaveByMail(to.Groups[i]) + ">\r\n", nil
+		return "List-Unsubscribe: <" + submit.UnsubscribeMailto(to.Groups[i]) + ">\r\n", nil
 	}
-	mailto := smtp.LeaveByMail(to.Groups[i])
+	mailto := submit.UnsubscribeMailto(to.Groups[i])
 	fields := "List-Unsubscribe: <" + link + ">,\r\n\t<" + mailto + ">\r\n" +
 		"List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n"
 	signatures, err := s.signAgain(ctx, DomainPart(list), fields, header)
@@ -69,7 +69,7 @@ func (s *Sender) signAgain(
 	}
 	h := dkim.ParseHeader(slices.Concat([]byte(fields), header))
 	var signatures strings.Builder
-	for _, key := range smtp.SigningKeys(known) {
+	for _, key := range submit.SigningKeys(known) {
 		signature, err := dkim.SignField("DKIM-Signature", []string{"v=1"}, key,
 			h, dkim.SignedKeys(h), hash, s.Now())
 		if err != nil { // it has too many fields: the link is there all the same

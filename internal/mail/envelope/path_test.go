@@ -1,4 +1,4 @@
-package smtp
+package envelope
 
 import (
 	"strings"
@@ -51,13 +51,13 @@ func TestParsePath(t *testing.T) {
 		{"<é@Bücher.example>", "é@xn--bcher-kva.example", ""},
 		{"<\xff@b>", "!", ""},
 		{"<a@\u200d.example>", "!", ""},
-		{"<" + strings.Repeat("l", maxLocalPart) + "@b>", strings.Repeat("l", maxLocalPart) + "@b", ""},
-		{"<" + strings.Repeat("l", maxLocalPart+1) + "@b>", "!", ""},
+		{"<" + strings.Repeat("l", MaxLocalPart) + "@b>", strings.Repeat("l", MaxLocalPart) + "@b", ""},
+		{"<" + strings.Repeat("l", MaxLocalPart+1) + "@b>", "!", ""},
 		{"<a@" + long + ">", "a@" + long, ""},
 		{"<a@d." + long[2:] + "d>", "!", ""},
 		{"<a@" + label + "d>", "!", ""},
 	} {
-		p, rest, ok := parsePath(test.in)
+		p, rest, ok := ParsePath(test.in)
 		switch {
 		case !ok && test.want != "!":
 			t.Errorf("%q is refused", test.in)
@@ -65,4 +65,26 @@ func TestParsePath(t *testing.T) {
 			t.Errorf("%q is %q and %q", test.in, p, rest)
 		}
 	}
+}
+
+// FuzzPath reads any path back from how it is written.
+func FuzzPath(f *testing.F) {
+	for _, seed := range []string{"<>", "<a@b>", `<"a b"@c>`, `<"\"\\"@c.d> X=1`, "<postmaster>", "<@a,@b:c@d>", "<a@[127.0.0.1]>",
+		"<a@[IPv6:::ffff:1.2.3.4]>", "<ü@bücher.example>", `<"ü"@x>`, "<a..b@c>", `<"@"@c>`, "<a@b", "<a@b@c>", `<"a@b">`, "<A@XN--BCHER-KVA>"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, s string) {
+		p, _, ok := ParsePath(s)
+		if !ok || p.IsNull() {
+			return
+		}
+		q, rest, ok := ParsePath("<" + p.String() + ">")
+		p.International = p.International && !isASCII(p.Local) // a domain is ASCII the second time
+		if !ok || rest != "" || p != q {
+			t.Errorf("%q is %+v, written %q, which is %+v, %v", s, p, p, q, ok)
+		}
+		if strings.ContainsAny(p.String(), "\r\n\x00") {
+			t.Errorf("%q has control characters", p)
+		}
+	})
 }

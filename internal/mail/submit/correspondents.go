@@ -1,4 +1,4 @@
-package smtp
+package submit
 
 import (
 	"strings"
@@ -6,16 +6,16 @@ import (
 	"trivet/storage/message"
 )
 
-// Correspondent is somebody whom an account wrote to.
+// Correspondent is a recipient of a message that a user has sent.
 type Correspondent struct {
 	Address string // in lower case
-	Name    string // as it is in To or Cc, decoded; may be empty
+	Name    string // the decoded display name from To or Cc; may be empty
 }
 
-// tellWritten says whom an account wrote to, when a person did: not a program that answers (RFC
-// 3834).
-func (s *session) tellWritten(m *incomingMessage) {
-	if s.server.cfg.Wrote == nil || s.who.AccountID == 0 {
+// reportCorrespondents passes the recipients of a user's message to Config.Wrote, unless a program
+// generated the message (RFC 3834).
+func (t *Transaction) reportCorrespondents(m *Message) {
+	if t.service.cfg.Wrote == nil || !t.fromUser() {
 		return
 	}
 	if auto, found := message.FindHeader(m.header, "Auto-Submitted"); found &&
@@ -32,10 +32,10 @@ func (s *session) tellWritten(m *incomingMessage) {
 			}
 		}
 	}
-	to := make([]Correspondent, 0, len(s.rcpts))
-	for _, r := range s.rcpts {
-		address := strings.ToLower(r.path.local + "@" + r.path.domain)
+	to := make([]Correspondent, 0, len(t.recipients))
+	for _, r := range t.recipients {
+		address := strings.ToLower(r.Path.Unquoted())
 		to = append(to, Correspondent{address, names[address]})
 	}
-	s.server.cfg.Wrote(s.who.AccountID, to)
+	t.service.cfg.Wrote(t.source.User.ID, to)
 }

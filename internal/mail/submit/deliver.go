@@ -1,0 +1,152 @@
+package submit
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"trivet/internal/mail/envelope"
+	"trivet/spf"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// Deliver stores the copies of a routed message, and those that rules add, in one command: either
+// all are stored or none, and a retry is recognised as a whole. It returns nil only once they are
+// durable.
+func (t *Transaction) Deliver(ctx context.Context, m *Message) error {
+	cfg := &t.service.cfg
+	if cfg.Limits.StoreTime > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cfg.Limits.StoreTime)
+		defer cancel()
+	}
+	all, err := t.deliveries(ctx, m)
+	if err != nil {
+		return err
+	}
+	defer closeContents(all)
+	if _, err := cfg.Store.DeliverAll(ctx, all); err != nil {
+		return err
+	}
+	t.sendAutoReplies(ctx, m)
+	t.reportCorrespondents(m)
+	return nil
+}
+
+func closeContents(all []storage.Delivery) {
+	for _, d := range all {
+		d.Content.Close()
+	}
+}
+
+// deliveries prepares all copies for the store. The caller must close their contents.
+func (t *Transaction) deliveries(ctx context.Context, m *Message) (all []storage.Delivery, _ error) {
+	redirected, err := t.router(m).ruleCopies(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m.copies = append(m.copies, redirected...)
+	for i := range m.copies {
+		d, err := t.delivery(ctx, m, &m.copies[i])
+		if err != nil {
+			closeContents(all)
+			return nil, err
+		}
+		all = append(all, d)
+	}
+	if len(all) == 0 {
+		return nil, nil
+	}
+	all[0].Trail.To = t.indirectRecipients()
+	if t.fromUser() {
+		all[0].Submission = &storage.Submission{Account: t.source.User.ID,
+			Recipients: int64(len(t.recipients)), Limit: t.service.cfg.Limits.Hourly}
+	}
+	return all, nil
+}
+
+// delivery signs one copy and prepares it for the store.
+func (t *Transaction) delivery(
+	ctx context.Context, m *Message, c *messageCopy,
+) (storage.Delivery, error) {
+	d := storage.Delivery{Transaction: m.id, Received: m.received, Recipients: c.accounts}
+	if c.key != "" {
+		d.Transaction = deriveID(m.id, c.key)
+	}
+	store := t.service.cfg.Store
+	if c.notice != nil {
+		var err error
+		d.Trail = &storage.Trail{ID: t.id + "-notice", Node: t.service.cfg.Node}
+		d.Overflow = &storage.Overflow{Always: true, Silent: true} // a full mailbox only delays it
+		d.Content, err = store.PrepareScanned(ctx, bytes.NewReader(c.notice), nil)
+		return d, err
+	}
+	signatures, err := t.service.signer.signCopy(ctx, t.id, m, c)
+	if err != nil {
+		return d, Temporary(fmt.Errorf("sign the message: %w", err))
+	}
+	prefix := slices.Concat(t.traceFields(m.received, c), []byte(signatures), []byte(m.Spam.Field),
+		m.authentication().Field, c.fields)
+	d.Content, err = store.PrepareScanned(ctx, io.MultiReader(bytes.NewReader(prefix), c.content(m)),
+		cmp.Or(c.structure, m.structure).Below(prefix))
+	if err != nil {
+		return d, err
+	}
+	d.Junk, d.Verdicts = m.authentication().Quarantine, m.Spam.Verdicts
+	d.Proved, d.Overflow, d.Trail = m.provenDomain(), t.overflow(m, c), t.trail(m, c)
+	// A user's local copy may wait in the queue for a full mailbox, and needs its DSN options there.
+	if len(c.external)+len(c.missing) > 0 || t.fromUser() {
+		d.Outbound = t.outbound(m, c)
+	}
+	return d, nil
+}
+
+// outbound returns the envelope with which a copy is queued.
+func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
+	o := &storage.Outbound{
+		Sender:     c.sender.String(),
+		Account:    t.source.User.ID,
+		Recipients: slices.Concat(c.external, c.missingRecipients()),
+		Subscribed: c.subscribed,
+		EightBit:   m.spool.eightBit,
+		RequireTLS: t.sender.RequireTLS,
+		EnvelopeID: t.sender.EnvelopeID,
+		Return:     t.sender.Return,
+	}
+	required, _ := message.FindHeader(m.header, "TLS-Required") // RFC 8689 section 5
+	o.TLSNo = strings.EqualFold(strings.TrimSpace(required), "No") && !o.RequireTLS
+	o.UTF8 = t.sender.UTF8 && (message.HasEightBit(m.header) || !isASCII(o.Sender))
+	for _, r := range c.external {
+		o.UTF8 = o.UTF8 || !isASCII(r.Address)
+	}
+	return o
+}
+
+// overflow decides who gets the bounce if a copy expires while it waits for a full mailbox. The
+// owner of a group gets it for the members. An authenticated sender gets it for mailboxes that it
+// addressed directly, and a user also for all mailboxes in the user's domain. The postmaster gets
+// the rest, so that no bounce goes to a forged address or shows an outsider who is behind an alias.
+func (t *Transaction) overflow(m *Message, c *messageCopy) *storage.Overflow {
+	o := &storage.Overflow{Notify: map[int64]storage.Notify{}}
+	switch {
+	case c.forGroup:
+		for _, id := range c.accounts {
+			o.Notify[id] = 0
+		}
+	case c.key == "" && (t.fromUser() || m.authentication().SPF == spf.Pass):
+		for _, r := range t.recipients {
+			for _, a := range r.Target.Accounts {
+				if strings.EqualFold(a.Address, r.Path.String()) || t.fromUser() &&
+					envelope.Domain(a.Address) == envelope.Domain(t.source.User.Address) {
+					o.Notify[a.ID] = r.Notify
+				}
+			}
+		}
+	}
+	return o
+}

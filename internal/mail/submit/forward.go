@@ -1,0 +1,76 @@
+package submit
+
+import (
+	"context"
+	"strings"
+
+	"trivet/internal/mail/envelope"
+	"trivet/spf"
+	"trivet/spf/dmarc"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// deliveredTo is the field that records for which address a message was forwarded, so that a loop
+// can be detected (RFC 9228).
+const deliveredTo = "Delivered-To"
+
+// wasForwardedFor reports whether the message has already been forwarded for an address.
+func (m *Message) wasForwardedFor(address string) bool {
+	for f := range message.Fields(m.header) {
+		if f.Is(deliveredTo) && strings.EqualFold(f.Value(), address) {
+			return true
+		}
+	}
+	return false
+}
+
+// rewrittenSender returns the envelope sender for a copy that is forwarded from a hosted domain. An
+// external sender is rewritten into that domain (SRS), so that SPF passes and bounces return here.
+func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.Path, error) {
+	if r.from.IsNull() {
+		return r.from, nil
+	}
+	sender := r.from
+	to, err := r.store.Resolve(ctx, sender.String())
+	if err == nil && !to.Local {
+		sender, err = r.service.srs.Rewrite(ctx, sender, domain)
+	}
+	if err != nil {
+		return envelope.Path{}, Temporary(err)
+	}
+	return sender, nil
+}
+
+// forward returns the copy for a recipient whose mail is forwarded to external addresses.
+func (r *router) forward(ctx context.Context, to Recipient) (messageCopy, error) {
+	address := to.Path.String()
+	if r.message.wasForwardedFor(address) {
+		return messageCopy{}, errLoop
+	}
+	sender, err := r.rewrittenSender(ctx, to.domain)
+	return messageCopy{
+		key:      "forward " + address,
+		sender:   sender,
+		fields:   []byte(deliveredTo + ": " + address + crlf),
+		sealer:   to.domain,
+		external: queueEntries(to.Target.Remote, 0),
+	}, err
+}
+
+// toPrimary returns the unchanged copy for the recipients for which this server is a backup MX. If
+// the sender appears to be forged, it gets no bounce.
+func (r *router) toPrimary(recipients []Recipient) messageCopy {
+	var notify storage.Notify
+	if a := r.message.authentication(); a.DMARC.Result != dmarc.Pass &&
+		(a.SPF == spf.Fail || a.SPF == spf.SoftFail) {
+		notify = storage.NotifyNever
+	}
+	var addresses []string
+	for _, to := range recipients {
+		if to.toPrimary {
+			addresses = append(addresses, to.Path.String())
+		}
+	}
+	return messageCopy{key: "secondary", sender: r.from, external: queueEntries(addresses, notify)}
+}

@@ -1,0 +1,188 @@
+package submit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/internal/mail/envelope"
+	"trivet/spf/dmarc"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+var errNotGroupSender = refuse(550, 7, 2, "You may not send to this group")
+
+// expandGroup returns the copies for the members of a group. Their bounces go to the group's owner.
+func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCopy, error) {
+	if r.message.wasForwardedFor(g.Address) {
+		return nil, errLoop
+	}
+	if allowed, err := r.maySendTo(ctx, g); err != nil {
+		return nil, err
+	} else if !allowed {
+		return nil, errNotGroupSender
+	}
+	owner, ok := envelope.ParseAddress(envelope.Quote(g.Owner))
+	if !ok {
+		return nil, Temporary(fmt.Errorf("the owner %q of the group %s is no address; "+
+			"change it with 'trivet group set --owner'", g.Owner, g.Address))
+	}
+	domain := envelope.Domain(g.Address)
+	c := messageCopy{key: "group " + g.Address, sender: owner, fields: listFields(g, true),
+		signers: slices.Compact(append(r.message.authorDomains(), domain)), sealer: domain,
+		forGroup: true}
+	if r.from.IsNull() {
+		c.sender = envelope.Path{} // a bounce must never cause another bounce
+	}
+	if len(g.Accounts)+len(g.Remote) == 0 {
+		return nil, errNoUser
+	}
+	return r.memberCopies(ctx, g, c)
+}
+
+// memberCopies divides the members of a group among up to three variants of base. Local accounts
+// get the message unchanged. External addresses get it with the group in From if DMARC would
+// otherwise make their servers refuse it. Among those, direct members get a personal unsubscribe
+// link; addresses to which a member's mail is forwarded do not.
+func (r *router) memberCopies(
+	ctx context.Context, g storage.Group, base messageCopy,
+) ([]messageCopy, error) {
+	local, external, subscribed := base, base, base
+	local.accounts, local.missing = accountIDs(g.Accounts), g.Missing
+	external.key, external.external = base.key+" elsewhere", queueEntries(g.Remote, 0)
+	if links := r.service.cfg.UnsubscribeLinks; links != nil && links() {
+		external.external = queueEntries(without(g.Remote, g.Subscribed), 0)
+		subscribed.key, subscribed.external = base.key+" subscribed", queueEntries(g.Subscribed, 0)
+		subscribed.subscribed, subscribed.fields = true, listFields(g, false)
+	}
+	rewrite, err := len(g.Remote) > 0, error(nil)
+	if rewrite {
+		rewrite, err = r.mustRewriteFrom(ctx)
+	}
+	if err == nil && rewrite {
+		err = r.message.rewriteFrom(g, &external, &subscribed)
+	}
+	if err != nil {
+		return nil, Temporary(err)
+	}
+	if !rewrite { // one copy serves both
+		local.external, external.external = external.external, nil
+	}
+	return withoutEmpty([]messageCopy{local, external, subscribed}), nil
+}
+
+// without returns the elements of all that are not in the sorted list exclude.
+func without(all, exclude []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(address string) bool {
+		_, found := slices.BinarySearch(exclude, address)
+		return found
+	})
+}
+
+// maySendTo reports whether a group accepts the message. For a user, the account decides. Otherwise
+// the envelope sender and every author must be allowed, which is only as reliable as SPF, DKIM and
+// DMARC make it.
+func (r *router) maySendTo(ctx context.Context, g storage.Group) (bool, error) {
+	switch a := r.message.authentication(); {
+	case g.Senders == storage.SendersAnyone:
+		return true, nil
+	case r.user.ID != 0:
+		return r.userMaySendTo(ctx, g)
+	case a.DMARC.Result == dmarc.Fail && !a.Monitor:
+		return false, nil
+	}
+	addresses := []string{r.from.String()}
+	for f := range message.Fields(r.message.header) {
+		if f.Is("From") {
+			authors, ok := parseAddressList(f.Value())
+			if !ok {
+				return false, nil
+			}
+			addresses = append(addresses, authors...)
+		}
+	}
+	if len(addresses) == 1 { // no author
+		return false, nil
+	}
+	for _, address := range addresses {
+		if allowed, err := r.addressMaySendTo(ctx, g, address); err != nil || !allowed {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func (r *router) userMaySendTo(ctx context.Context, g storage.Group) (bool, error) {
+	if g.Senders == storage.SendersDomain ||
+		g.Senders == storage.SendersMembers && slices.Contains(accountIDs(g.Accounts), r.user.ID) {
+		return true, nil
+	}
+	return ownsAny(ctx, r.store, r.user.ID, g.Listed)
+}
+
+// addressMaySendTo reports whether a sender who has not logged in is an external member or listed
+// sender of a group. A local address counts only after a login.
+func (r *router) addressMaySendTo(
+	ctx context.Context, g storage.Group, address string,
+) (bool, error) {
+	address, err := storage.CanonicalRecipient(address)
+	if err != nil {
+		return false, nil
+	}
+	to, err := r.store.Resolve(ctx, envelope.Quote(address))
+	if err != nil || to.Local {
+		return false, err
+	}
+	return slices.Contains(g.Listed, address) ||
+		g.Senders == storage.SendersMembers && slices.Contains(g.Remote, address), nil
+}
+
+// listFields returns the fields of RFC 2369 and RFC 2919 for a group. List-Unsubscribe is left out
+// for copies to which the queue adds a personal one.
+func listFields(g storage.Group, withUnsubscribe bool) []byte {
+	local, domain, _ := strings.Cut(g.Address, "@")
+	name := ""
+	if g.Name != "" && isASCII(g.Name) {
+		name = `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(g.Name) + `" `
+	}
+	var b strings.Builder
+	b.WriteString(deliveredTo + ": " + g.Address + "\r\n")
+	b.WriteString("List-Id: " + name + "<" + listLabel(local) + "." + domain + ">\r\n")
+	b.WriteString("List-Post: <mailto:" + mailtoEscape(g.Address) + ">\r\n")
+	b.WriteString("List-Owner: <mailto:" + mailtoEscape(g.Owner) + ">\r\n")
+	if withUnsubscribe {
+		b.WriteString("List-Unsubscribe: <" + UnsubscribeMailto(g) + ">\r\n")
+	}
+	b.WriteString("Precedence: list\r\n")
+	return []byte(b.String())
+}
+
+// UnsubscribeMailto returns the mailto URI that asks the owner of a group to remove a member.
+func UnsubscribeMailto(g storage.Group) string {
+	return "mailto:" + mailtoEscape(g.Owner) + "?subject=unsubscribe%20" + mailtoEscape(g.Address)
+}
+
+// listLabel converts a local part to a label of a List-Id (RFC 2919 section 2).
+func listLabel(local string) string {
+	return strings.Map(func(c rune) rune {
+		if envelope.IsAlphanumeric(c) || c == '-' || c == '_' || c == '.' {
+			return c
+		}
+		return '-'
+	}, local)
+}
+
+// mailtoEscape escapes an address for a mailto URI (RFC 6068 section 2).
+func mailtoEscape(address string) string {
+	var b strings.Builder
+	for _, c := range []byte(address) {
+		if envelope.IsAlphanumeric(rune(c)) || strings.IndexByte("-._~!$'*+@", c) >= 0 {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, "%%%02X", c)
+		}
+	}
+	return b.String()
+}

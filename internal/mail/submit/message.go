@@ -1,0 +1,153 @@
+package submit
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"hash"
+	"io"
+	"strings"
+	"time"
+
+	"trivet/spf"
+	"trivet/spf/arc"
+	"trivet/spf/dkim"
+	"trivet/spf/dmarc"
+	"trivet/storage/message"
+)
+
+const crlf = "\r\n"
+
+// Message is a message that has been read completely and is not yet stored. It must be closed.
+type Message struct {
+	// Authentication is nil unless the caller has checked the sender. Set it before Route.
+	Authentication *Authentication
+	// Spam is zero unless the caller has run the spam filter. Set it before Deliver.
+	Spam SpamResult
+
+	spool      *spool
+	header     []byte // without the empty line that ends it
+	separator  string // that empty line; "" if the message has neither it nor a body
+	bodyOffset int64  // in spool
+	id         [sha256.Size]byte
+	received   time.Time
+
+	// Set by Route.
+	authorDomain string // for a user's message, the domain of From, which signs it
+	structure    *message.Message
+	copies       []messageCopy
+}
+
+// Authentication is the result of checking the sender of a message from another server.
+type Authentication struct {
+	SPF     spf.Result
+	DKIM    []dkim.Result
+	DMARC   dmarc.Verdict
+	ARC     arc.Status
+	Results []string // one for each method, in the syntax of RFC 8601
+	Field   []byte   // the Authentication-Results field to be added
+
+	Quarantine bool // the message goes to Junk
+	Monitor    bool // a failure is recorded, but refuses nothing
+}
+
+// Read reads the message from r, which must pass its lines through the given checker.
+func (t *Transaction) Read(ctx context.Context, r io.Reader, lines *LineChecker) (*Message, error) {
+	m := &Message{spool: t.service.newSpool(), received: t.service.cfg.Clock()}
+	err := m.read(r, lines, t.newHash())
+	if err == nil {
+		m.header, err = t.service.removeForgedFields(ctx, m.header)
+	}
+	if err != nil {
+		m.Close()
+		return nil, err
+	}
+	return m, nil
+}
+
+func (m *Message) read(r io.Reader, lines *LineChecker, h hash.Hash) (err error) {
+	if _, err := io.CopyBuffer(m.spool, io.TeeReader(r, h), m.spool.buffers.copying); err != nil {
+		return err
+	}
+	h.Sum(m.id[:0])
+	if m.bodyOffset, err = fixLines(m.spool, lines); err != nil {
+		return err
+	}
+	if m.header, err = m.spool.prefix(m.bodyOffset); err != nil {
+		return Temporary(err)
+	}
+	if string(m.header) == crlf || bytes.HasSuffix(m.header, []byte(crlf+crlf)) {
+		m.header, m.separator = m.header[:len(m.header)-len(crlf)], crlf
+	}
+	return nil
+}
+
+// Close discards the spooled message. Nothing that m has returned may be used afterwards.
+func (m *Message) Close() { m.spool.close() }
+
+// Header returns the header, without the empty line that ends it.
+func (m *Message) Header() []byte { return m.header }
+
+// Received returns when the message began to arrive.
+func (m *Message) Received() time.Time { return m.received }
+
+// Reader returns the message without the fields that delivery adds.
+func (m *Message) Reader() io.Reader { return m.withHeader(m.header) }
+
+// withHeader returns the body of the message below the given header.
+func (m *Message) withHeader(header []byte) io.Reader {
+	return io.MultiReader(bytes.NewReader(header), strings.NewReader(m.separator),
+		m.spool.readerFrom(m.bodyOffset))
+}
+
+// scan parses the MIME structure that the message has with the given header.
+func (m *Message) scan(header []byte) (*message.Message, error) {
+	s := message.NewScanner()
+	s.Write(header)
+	io.WriteString(s, m.separator)
+	if _, err := io.Copy(s, m.spool.readerFrom(m.bodyOffset)); err != nil {
+		return nil, Temporary(err)
+	}
+	return s.Finish(), nil
+}
+
+// authentication returns m.Authentication, or a zero value if the sender was not checked.
+func (m *Message) authentication() *Authentication { return cmp.Or(m.Authentication, &unchecked) }
+
+var unchecked Authentication
+
+// provenDomain returns the author's domain if a login or DMARC has authenticated it.
+func (m *Message) provenDomain() string {
+	if a := m.authentication(); m.authorDomain == "" && a.DMARC.Result == dmarc.Pass {
+		return a.DMARC.Domain
+	}
+	return m.authorDomain
+}
+
+// authorDomains returns the domains that sign the message for its author: one or none.
+func (m *Message) authorDomains() []string {
+	if m.authorDomain == "" {
+		return nil
+	}
+	return []string{m.authorDomain}
+}
+
+// withoutFields returns header without the fields that match. It copies only if there is one.
+func withoutFields(header []byte, match func(message.Field) bool) []byte {
+	var out []byte
+	done, at := 0, 0 // header[:done] has been copied or dropped
+	for f := range message.Fields(header) {
+		if match(f) {
+			out = append(out, header[done:at]...)
+			done = at + len(f.Raw)
+		}
+		at += len(f.Raw)
+	}
+	if done == 0 {
+		return header
+	}
+	return append(out, header[done:]...)
+}
+
+func isASCII(s string) bool { return !message.HasEightBit([]byte(s)) }

@@ -1,0 +1,149 @@
+package submit
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"trivet/internal/mail/envelope"
+	"trivet/storage"
+)
+
+// Recipient is an envelope recipient.
+type Recipient struct {
+	Path     envelope.Path
+	Notify   storage.Notify // NOTIFY (RFC 3461 section 4.1); 0: not given
+	Original string         // ORCPT (RFC 3461 section 4.2) as received; empty: not given
+
+	// Target is where the address leads. AddRecipient sets it, even if it refuses the recipient.
+	Target storage.Recipient
+
+	domain    string // of Path, or the domain that was chosen for a bare <postmaster>
+	toPrimary bool   // this server is a backup MX, and passes the message to the primary
+}
+
+// AddRecipient resolves r and adds it to the transaction, or refuses it.
+func (t *Transaction) AddRecipient(ctx context.Context, r *Recipient) error {
+	if t.fromUser() && int64(len(t.recipients)) >= t.allowance {
+		return refuse(452, 7, 1, "That is as many recipients as you may have in this hour")
+	}
+	if err := t.resolve(ctx, r); err != nil {
+		return err
+	}
+	t.recipients = append(t.recipients, *r)
+	return nil
+}
+
+func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
+	r.domain = r.Path.Domain
+	if r.Path.HasLiteral() { // an address literal is never a hosted domain
+		return t.acceptExternal(ctx, r)
+	}
+	// Rewritten senders come first, so that a catch-all does not get their bounces.
+	original, err := t.service.srs.Restore(ctx, r.Path.Local)
+	switch {
+	case err == nil:
+		return t.acceptSRSBounce(ctx, r, original)
+	case errors.Is(err, envelope.ErrExpired):
+		return errNoUser
+	case !errors.Is(err, envelope.ErrNotRewritten) && !errors.Is(err, envelope.ErrNoKey):
+		return Temporary(err)
+	}
+	switch err := t.service.lookup(ctx, r); {
+	case err != nil:
+		return err
+	case !r.Target.Local:
+		return t.acceptExternal(ctx, r)
+	case !r.Target.Known():
+		return errNoUser
+	case r.Target.Full(t.sender.Size):
+		return errOverQuota
+	}
+	return nil
+}
+
+// acceptExternal decides on a recipient in a domain that is not hosted here.
+func (t *Transaction) acceptExternal(ctx context.Context, r *Recipient) error {
+	if t.fromUser() {
+		return nil
+	}
+	if t.service.cfg.BackupMX == nil || r.Path.HasLiteral() {
+		return errNoRelay
+	}
+	switch isBackup, refusal := t.service.cfg.BackupMX(ctx, r.Path.String()); {
+	case !isBackup:
+		return errNoRelay
+	case refusal != nil:
+		return refusal
+	}
+	r.toPrimary = true
+	return nil
+}
+
+// acceptSRSBounce accepts a bounce to a rewritten sender, and routes it to the original sender.
+func (t *Transaction) acceptSRSBounce(
+	ctx context.Context, r *Recipient, original envelope.Path,
+) error {
+	if !t.sender.Path.IsNull() {
+		return errNoUser
+	}
+	// An error must not refuse the bounce permanently.
+	if to, err := t.service.cfg.Store.Resolve(ctx, "postmaster@"+r.domain); err == nil && !to.Local {
+		return errNoUser
+	}
+	r.Target = storage.Recipient{Local: true, Remote: []string{original.String()}}
+	return nil
+}
+
+// lookup sets r.Target. A bare <postmaster> (RFC 5321 section 4.5.1) is the first that exists: the
+// postmaster of the host name, of a parent domain, or of any hosted domain.
+func (s *Service) lookup(ctx context.Context, r *Recipient) (err error) {
+	if r.Path.Domain != "" {
+		r.Target, err = s.cfg.Store.Resolve(ctx, r.Path.String())
+		return err
+	}
+	var names []string
+	for name := s.cfg.Hostname; name != ""; _, name, _ = strings.Cut(name, ".") {
+		names = append(names, name)
+	}
+	hosted, err := s.cfg.Store.Domains(ctx)
+	if err != nil {
+		return err
+	}
+	for _, d := range hosted {
+		names = append(names, d.Name)
+	}
+	for _, r.domain = range names {
+		r.Target, err = s.cfg.Store.Resolve(ctx, r.Path.Local+"@"+r.domain)
+		if err != nil || r.Target.Known() {
+			return err
+		}
+	}
+	r.Target = storage.Recipient{Local: true}
+	return nil
+}
+
+// queueRecipients returns the queue entries for a recipient of a user's message: the external
+// addresses that it leads to and, if a success report was requested, the local address itself.
+func (r *Recipient) queueRecipients() []storage.OutboundRecipient {
+	address := r.Path.String()
+	itself := storage.OutboundRecipient{Address: address, Original: r.Original, Notify: r.Notify}
+	if !r.Target.Local {
+		return []storage.OutboundRecipient{itself}
+	}
+	original := r.Original
+	if original == "" && r.Notify != 0 {
+		original = "rfc822;" + address // RFC 3461 section 5.2.1
+	}
+	var list []storage.OutboundRecipient
+	for _, target := range r.Target.Remote {
+		list = append(list, storage.OutboundRecipient{
+			Address: target, For: address, Original: original, Notify: r.Notify,
+		})
+	}
+	if r.Notify&storage.NotifySuccess != 0 && len(r.Target.Accounts)+len(r.Target.Groups) > 0 {
+		itself.Delivered = true
+		list = append(list, itself)
+	}
+	return list
+}

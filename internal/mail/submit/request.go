@@ -1,0 +1,126 @@
+package submit
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"trivet/internal/mail/envelope"
+	"trivet/storage"
+)
+
+// Request is a complete message from a user, with its envelope. The methods that take a Request
+// return errors of type [*Error].
+type Request struct {
+	User    User
+	Via     string   // the protocol for Received fields and traces, such as "HTTP"
+	Sender  string   // the envelope sender, which must be one of the user's addresses
+	To      []string // the envelope recipients
+	Message io.Reader
+	// NullSender sends the message with an empty envelope sender, as for a read receipt. Sender is
+	// still checked.
+	NullSender bool
+}
+
+// Check returns the error that Send would return for the envelope of r. It does not read r.Message.
+func (s *Service) Check(ctx context.Context, r Request) error {
+	_, err := s.open(ctx, r)
+	return err
+}
+
+// Send delivers a message to local recipients and queues it for the others. If the same envelope
+// and message, with a Message-ID, are sent again within [storage.TransactionWindow], Send succeeds
+// without a second delivery.
+func (s *Service) Send(ctx context.Context, r Request) error {
+	return s.process(ctx, r, func(t *Transaction, m *Message) error {
+		if err := t.Route(ctx, m); err != nil {
+			return err
+		}
+		return t.Deliver(ctx, m)
+	})
+}
+
+// Prepare is Send for a caller that stores the deliveries in a command of its own, and then closes
+// their contents. A full mailbox delays its copy and never fails that command.
+func (s *Service) Prepare(ctx context.Context, r Request) (all []storage.Delivery, err error) {
+	err = s.process(ctx, r, func(t *Transaction, m *Message) (err error) {
+		if err = t.Route(ctx, m); err == nil {
+			all, err = t.deliveries(ctx, m)
+		}
+		return err
+	})
+	for _, d := range all {
+		d.Overflow.Always = true
+	}
+	return all, err
+}
+
+// Redirect passes on a message that the user has received, as one of the user's rules would: the
+// author and the signatures stay, and the envelope sender is rewritten. Limits and duplicate
+// detection apply as in Send.
+func (s *Service) Redirect(ctx context.Context, r Request) error {
+	return s.process(ctx, r, func(t *Transaction, m *Message) error {
+		if err := t.routeRedirect(ctx, m); err != nil {
+			return err
+		}
+		return t.Deliver(ctx, m)
+	})
+}
+
+// process checks the envelope of r, reads its message, and passes both to finish.
+func (s *Service) process(
+	ctx context.Context, r Request, finish func(*Transaction, *Message) error,
+) error {
+	t, err := s.open(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := s.Ready(ctx); err != nil {
+		return s.Refusal(t.id, err)
+	}
+	lines := s.NewLineChecker(true)
+	m, err := t.Read(ctx, &checkedReader{r.Message, &lines}, &lines)
+	if err == nil {
+		defer m.Close()
+		err = finish(t, m)
+	}
+	if err != nil {
+		return s.Refusal(t.id, err)
+	}
+	return nil
+}
+
+// open begins a transaction with the sender and the recipients of r.
+func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
+	from, ok := envelope.ParseAddress(r.Sender)
+	if !ok {
+		return nil, ErrSenderSyntax
+	}
+	if r.User.ID == 0 { // it would be taken for another server, whose sender is not checked
+		return nil, errNotOwner(r.User, r.Sender)
+	}
+	id := NewID() + "-1"
+	source := Source{User: r.User, Helo: s.cfg.Hostname, Protocol: r.Via}
+	t, err := s.Begin(ctx, id, source, Sender{Path: from, UTF8: true})
+	if err != nil {
+		return nil, s.Refusal(id, err)
+	}
+	if r.NullSender {
+		t.sender.Path = envelope.Path{}
+	}
+	if limit := s.cfg.Limits.Recipients; limit > 0 && len(r.To) > limit || len(r.To) == 0 {
+		return nil, refuse(550, 5, 3, fmt.Sprintf("A message has 1 to %d recipients", limit))
+	}
+	for _, address := range r.To {
+		to, ok := envelope.ParseAddress(address)
+		if !ok {
+			return nil, refuse(501, 1, 3, Printable(address)+" is no address")
+		}
+		if err := t.AddRecipient(ctx, &Recipient{Path: to}); err != nil {
+			refusal := *s.Refusal(id, err)
+			refusal.Text, refusal.Recipient = Printable(address)+": "+refusal.Text, address
+			return nil, &refusal
+		}
+	}
+	return t, nil
+}

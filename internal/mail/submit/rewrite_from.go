@@ -1,0 +1,151 @@
+package submit
+
+import (
+	"cmp"
+	"context"
+	"net/mail"
+	"slices"
+	"strings"
+
+	"trivet/spf/dkim"
+	"trivet/spf/dmarc"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// listFieldNames are the fields that are added to a group's copies, here or by the queue.
+var listFieldNames = []string{
+	deliveredTo, "List-Id", "List-Post", "List-Owner", "List-Unsubscribe", "List-Unsubscribe-Post",
+	"Precedence",
+}
+
+// mustRewriteFrom reports whether other servers would refuse or quarantine a group's copy that keeps
+// the author in From: the author's domain enforces DMARC, and has no signature that is still valid
+// once the list fields are added.
+func (r *router) mustRewriteFrom(ctx context.Context) (bool, error) {
+	m, resolver := r.message, r.service.cfg.Resolver
+	if a := m.Authentication; a != nil {
+		return isEnforced(a.DMARC) && !survivesListFields(m.header, a), nil
+	}
+	if m.authorDomain == "" || resolver == nil {
+		return false, nil
+	}
+	// A user's message is signed after the fields are added, if its domain has a key.
+	keys, err := r.service.signer.keys(ctx, m.authorDomain)
+	if err != nil || len(keys) > 0 {
+		return false, err
+	}
+	return isEnforced(dmarc.Evaluate(ctx, resolver, dmarc.Input{From: m.authorDomain})), nil
+}
+
+// rewriteFrom makes the group the author and the only signer of the copies.
+func (m *Message) rewriteFrom(g storage.Group, copies ...*messageCopy) error {
+	header := headerFromGroup(m.header, g)
+	structure, err := m.scan(header)
+	for _, c := range copies {
+		c.header, c.structure, c.signers = header, structure, []string{c.sealer}
+	}
+	return err
+}
+
+func isEnforced(v dmarc.Verdict) bool {
+	return v.Policy == dmarc.PolicyReject || v.Policy == dmarc.PolicyQuarantine
+}
+
+// survivesListFields reports whether a signature that makes DMARC pass stays valid when the list
+// fields are added. Many servers sign those fields even when they are absent, so adding one breaks
+// the signature (RFC 6376 section 5.4).
+func survivesListFields(header []byte, a *Authentication) bool {
+	if !a.DMARC.DKIMAligned {
+		return false
+	}
+	h := dkim.ParseHeader(header)
+	return slices.ContainsFunc(h.All("DKIM-Signature"), func(f dkim.Field) bool {
+		signature, err := dkim.ParseSignature(f)
+		return err == nil && a.passedAligned(signature) && !oversignsListFields(signature, h)
+	})
+}
+
+// oversignsListFields reports whether a signature covers more instances of a list field than the
+// header has.
+func oversignsListFields(s *dkim.Signature, h dkim.Header) bool {
+	return slices.ContainsFunc(listFieldNames, func(name string) bool {
+		signed := 0
+		for _, key := range s.HeaderKeys {
+			if strings.EqualFold(key, name) {
+				signed++
+			}
+		}
+		return signed > len(h.All(name))
+	})
+}
+
+// passedAligned reports whether a signature is valid and aligned with the author's domain.
+func (a *Authentication) passedAligned(s *dkim.Signature) bool {
+	d := a.DMARC
+	relaxed := d.Record == nil || !d.Record.StrictDKIM
+	aligned := s.Domain == d.Domain ||
+		relaxed && strings.HasSuffix("."+s.Domain, "."+d.Organization)
+	return aligned && slices.ContainsFunc(a.DKIM, func(r dkim.Result) bool {
+		return r.Status == dkim.Pass && r.Domain == s.Domain && r.Selector == s.Selector
+	})
+}
+
+// Limits on the display name of a rewritten From.
+const (
+	maxNameLength   = 60 // characters, for the authors and for the group
+	maxNamedAuthors = 4
+)
+
+// headerFromGroup returns the header with the group's address in From. The real author moves to the
+// display name and to Reply-To. DKIM signatures are dropped, because they all cover From.
+func headerFromGroup(header []byte, g storage.Group) []byte {
+	var kept strings.Builder
+	var authors, replyAddresses []message.Address
+	var replyTo, names []string
+	for f := range message.Fields(header) {
+		switch {
+		case f.Is("From"):
+			authors = append(authors, message.ParseAddressList(f.Value())...)
+		case f.Is("Reply-To"):
+			if value := strings.TrimSpace(string(f.Body)); value != "" {
+				replyTo = append(replyTo, value)
+				replyAddresses = append(replyAddresses, message.ParseAddressList(f.Value())...)
+			}
+		case f.Is("Sender"), f.Is("DKIM-Signature"):
+		default:
+			kept.Write(f.Raw)
+		}
+	}
+	for _, a := range authors {
+		if a.Kind != message.Mailbox || len(names) == maxNamedAuthors {
+			continue
+		}
+		name := shortName(message.DecodeHeader(a.Name))
+		if !slices.ContainsFunc(replyAddresses, func(to message.Address) bool {
+			return strings.EqualFold(to.Addr(), a.Addr())
+		}) {
+			replyTo = append(replyTo, formatMailbox(name, a.Addr()))
+		}
+		names = append(names, cmp.Or(name, a.Mailbox))
+	}
+	local, _, _ := strings.Cut(g.Address, "@")
+	name := shortName(strings.Join(names, ", ")) + " via " + shortName(cmp.Or(g.Name, local))
+	return []byte("From: " + formatMailbox(name, g.Address) + "\r\n" +
+		"Reply-To: " + strings.Join(replyTo, ",\r\n\t") + "\r\n" + kept.String())
+}
+
+// shortName puts a name on one line and truncates it.
+func shortName(name string) string {
+	runes := []rune(singleLine(name))
+	if len(runes) > maxNameLength {
+		return string(runes[:maxNameLength-1]) + "…"
+	}
+	return string(runes)
+}
+
+// formatMailbox formats a name and address, with each encoded word on its own line.
+func formatMailbox(name, address string) string {
+	text := (&mail.Address{Name: name, Address: address}).String()
+	return strings.NewReplacer("?= =?", "?=\r\n\t=?", "?= <", "?=\r\n\t<").Replace(text)
+}

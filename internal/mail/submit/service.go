@@ -1,0 +1,126 @@
+package submit
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"trivet/internal/mail/envelope"
+	"trivet/spf/dmarc"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// Store is the part of [storage.Store] that a [Service] uses.
+type Store interface {
+	Resolve(ctx context.Context, address string) (storage.Recipient, error)
+	Domains(ctx context.Context) ([]storage.Domain, error)
+	Account(ctx context.Context, id int64) (storage.Account, error)
+	DKIMKeys(ctx context.Context, domain string) ([]storage.DKIMKey, error)
+	Submitted(
+		ctx context.Context, account int64, limit storage.SubmissionLimit,
+	) (storage.SubmissionState, error)
+
+	PrepareScanned(
+		ctx context.Context, r io.Reader, scanned *message.Message,
+	) (*storage.Content, error)
+	Deliver(ctx context.Context, d storage.Delivery) (storage.Delivered, error)
+	DeliverAll(ctx context.Context, all []storage.Delivery) ([]storage.Delivered, error)
+
+	Vacation(ctx context.Context, account int64) (storage.Vacation, error)
+	Answered(ctx context.Context, account int64, sender string, since time.Time) (bool, error)
+	FilterForward(
+		ctx context.Context, account int64, envelope func() (*message.Envelope, error),
+	) (string, error)
+}
+
+// Config configures a [Service]. Hostname, Store, Logger and Clock are required.
+type Config struct {
+	Hostname string // this server's name in header fields
+	Node     string // this node's name in traces
+	Store    Store
+	Logger   *slog.Logger
+	Clock    func() time.Time
+	Limits   Limits
+	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
+
+	// RevealClient puts a user's IP address into the Received field. Traces always record it.
+	RevealClient bool
+	// SRSKey returns the secret for rewritten senders. Without it, mail from other domains cannot
+	// be forwarded.
+	SRSKey func(context.Context) ([]byte, error)
+	// Resolver looks up the DMARC policy of a local domain that has no DKIM key, when one of its
+	// users writes to a group.
+	Resolver dmarc.Resolver
+	// UnsubscribeLinks reports whether the queue adds a personal unsubscribe link to the copy for
+	// each external member of a group.
+	UnsubscribeLinks func() bool
+	// BackupMX reports whether this server is a backup MX for a recipient. If so, refusal is the
+	// primary's answer for that recipient, or nil if the primary accepts it or cannot be reached.
+	BackupMX func(ctx context.Context, recipient string) (isBackup bool, refusal *Error)
+	// Wrote is called with the recipients of each message that a user has sent. It must not block.
+	Wrote func(account int64, to []Correspondent)
+	// Healthy returns an error while no mail can be stored, for example because the disk is full.
+	Healthy func(context.Context) error
+}
+
+// Limits are the limits on messages. Zero means no limit.
+type Limits struct {
+	MessageBytes int64
+	HeaderBytes  int64
+	LineBytes    int           // including CRLF
+	Hops         int           // Received fields; more indicate a mail loop
+	Recipients   int           // of one Request
+	StoreTime    time.Duration // for signing and storing one message
+	Hourly       storage.SubmissionLimit
+}
+
+// Service accepts messages. It is safe for concurrent use.
+type Service struct {
+	cfg     Config
+	srs     envelope.SRS
+	signer  signer
+	buffers sync.Pool // of *spoolBuffers
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	return &Service{
+		cfg:     cfg,
+		srs:     envelope.SRS{Key: cfg.SRSKey, Now: cfg.Clock},
+		signer:  signer{store: cfg.Store, hostname: cfg.Hostname, log: cfg.Logger},
+		buffers: sync.Pool{New: newSpoolBuffers},
+	}
+}
+
+// Ready returns an error if no mail can be stored at the moment.
+func (s *Service) Ready(ctx context.Context) error {
+	if s.cfg.Healthy == nil {
+		return nil
+	}
+	return s.cfg.Healthy(ctx)
+}
+
+// owns reports whether an account may send as an address: its own address, with or without a
+// +detail or in an alias domain; an alias or catch-all that leads to it; or the address of a group
+// that lets its members send in its name.
+func owns(ctx context.Context, store Store, account int64, address string) (bool, error) {
+	to, err := store.Resolve(ctx, address)
+	if err != nil && storage.KindOf(err) == storage.KindInvalid {
+		return false, nil
+	}
+	return slices.Contains(to.Owners, account), err
+}
+
+// ownsAny reports whether an account owns at least one of the addresses.
+func ownsAny(ctx context.Context, store Store, account int64, addresses []string) (bool, error) {
+	for _, address := range addresses {
+		if owned, err := owns(ctx, store, account, address); owned || err != nil {
+			return owned, err
+		}
+	}
+	return false, nil
+}

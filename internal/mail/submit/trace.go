@@ -1,0 +1,89 @@
+package submit
+
+import (
+	"net/netip"
+	"strings"
+	"time"
+
+	"trivet/storage"
+)
+
+// traceFields returns the Return-Path and Received fields for a copy (RFC 5321 section 4.4).
+//
+// Return-Path is added only for local recipients; others get it from the server that delivers to
+// them. An existing Return-Path stays below ours. The RFC allows removing it, but then the recipient
+// would not get the bytes that the sender signed. For privacy, a user's address is normally left
+// out of Received.
+func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
+	b := make([]byte, 0, 512)
+	add := func(parts ...string) {
+		for _, part := range parts {
+			b = append(b, part...)
+		}
+	}
+	if len(c.accounts) > 0 {
+		add("Return-Path: <", c.sender.String(), ">\r\n")
+	}
+	add("Received: ")
+	if !t.fromUser() || t.service.cfg.RevealClient {
+		add("from ", t.source.Helo, " (", addressLiteral(t.source.IP), ")\r\n\t")
+	}
+	add("by ", t.service.cfg.Hostname, " with ", t.source.Protocol, " id ", t.id)
+	// With several recipients, naming one would reveal it to the others.
+	if len(t.recipients) == 1 && t.recipients[0].Path.Domain != "" {
+		add("\r\n\tfor <", t.recipients[0].Path.String(), ">")
+	}
+	if t.source.Cipher != "" { // RFC 8314 section 4.3
+		add("\r\n\ttls ", t.source.Cipher)
+	}
+	add(";\r\n\t")
+	return append(now.AppendFormat(b, time.RFC1123Z), crlf...)
+}
+
+// addressLiteral formats an IP address as in RFC 5321 section 4.1.3.
+func addressLiteral(a netip.Addr) string {
+	switch {
+	case !a.IsValid():
+		return "unknown"
+	case a.Is6():
+		return "[IPv6:" + a.WithZone("").String() + "]"
+	}
+	return "[" + a.String() + "]"
+}
+
+// trail returns the record of how a copy arrived, for `trivet trace`.
+func (t *Transaction) trail(m *Message, c *messageCopy) *storage.Trail {
+	trail := &storage.Trail{ID: t.id, Node: t.service.cfg.Node, Via: t.source.Protocol,
+		Sender: c.sender.String(), Verdict: strings.Join(m.authentication().Results, "; ")}
+	if t.source.IP.IsValid() {
+		trail.Remote = t.source.IP.String()
+	}
+	if _, address, derived := strings.Cut(c.key, " "); derived {
+		trail.For = address
+		if t.sender.Path != c.sender {
+			trail.Origin = t.sender.Path.String()
+		}
+	}
+	for _, detail := range [...]string{t.source.Cipher, t.source.User.Address} {
+		if detail != "" {
+			trail.Via += " " + detail
+		}
+	}
+	if m.Spam.Summary != "" {
+		trail.Verdict = strings.TrimPrefix(trail.Verdict+"; "+m.Spam.Summary, "; ")
+	}
+	return trail
+}
+
+// indirectRecipients returns the local recipients that are not an account's own address, such as
+// aliases and groups. People search traces for the address as the sender wrote it.
+func (t *Transaction) indirectRecipients() (list []string) {
+	for _, r := range t.recipients {
+		address, accounts := r.Path.String(), r.Target.Accounts
+		direct := len(accounts) == 1 && strings.EqualFold(accounts[0].Address, address)
+		if r.Target.Local && !direct {
+			list = append(list, address)
+		}
+	}
+	return list
+}

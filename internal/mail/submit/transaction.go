@@ -1,0 +1,134 @@
+package submit
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"hash"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"trivet/internal/mail/envelope"
+	"trivet/storage"
+)
+
+// User is an authenticated account.
+type User struct {
+	ID      int64
+	Address string
+}
+
+// Source says who hands a message over, and how.
+type Source struct {
+	User     User       // zero: another mail server
+	IP       netip.Addr // zero: unknown
+	Helo     string     // the name that the client gave
+	Protocol string     // for the "with" clause of Received
+	Cipher   string     // the TLS cipher suite; empty: no TLS
+}
+
+// Sender is the envelope sender, with the options that apply to the whole message.
+type Sender struct {
+	Path envelope.Path
+	Size int64 // the announced size of the message; 0: unknown
+	UTF8 bool  // SMTPUTF8 (RFC 6531 section 3.4)
+
+	// Only users can set these.
+	RequireTLS bool               // REQUIRETLS (RFC 8689)
+	Return     storage.ReturnKind // RET (RFC 3461 section 4.3)
+	EnvelopeID string             // ENVID (RFC 3461 section 4.4), as xtext
+}
+
+// Transaction is the envelope of one message. It is not safe for concurrent use. Its methods return
+// errors for [Service.Refusal].
+type Transaction struct {
+	service    *Service
+	id         string
+	source     Source
+	sender     Sender
+	recipients []Recipient
+	allowance  int64 // how many recipients the user may still write to in this hour
+}
+
+// NewID returns a random id for a session or transaction.
+func NewID() string { return strings.ToLower(rand.Text()[:16]) }
+
+// Begin starts a transaction; id names it in logs, traces and Received fields. Begin refuses a user
+// who may not send as the sender or has reached an hourly limit. The message counts against the
+// limits only when it is stored.
+func (s *Service) Begin(
+	ctx context.Context, id string, source Source, sender Sender,
+) (*Transaction, error) {
+	t := &Transaction{service: s, id: id, source: source, sender: sender}
+	if !t.fromUser() {
+		return t, nil
+	}
+	if !sender.Path.IsNull() {
+		if err := t.checkOwner(ctx, sender.Path.String()); err != nil {
+			return nil, err
+		}
+	}
+	state, err := s.cfg.Store.Submitted(ctx, source.User.ID, s.cfg.Limits.Hourly)
+	if err != nil {
+		return nil, err
+	}
+	messages, recipients := state.Left()
+	if messages < 1 || recipients < 1 {
+		return nil, refuse(450, 7, 1, "You have sent as much as you may in an hour, try again after "+
+			state.Until.Format("15:04 MST"))
+	}
+	t.allowance = recipients
+	return t, nil
+}
+
+// ID returns the id that was given to Begin.
+func (t *Transaction) ID() string { return t.id }
+
+// Recipients returns the accepted recipients. The caller must not change them.
+func (t *Transaction) Recipients() []Recipient { return t.recipients }
+
+// fromUser reports whether the message is from a user, not from another server.
+func (t *Transaction) fromUser() bool { return t.source.User.ID != 0 }
+
+// checkOwner refuses an address that the user may not send as.
+func (t *Transaction) checkOwner(ctx context.Context, address string) error {
+	owned, err := owns(ctx, t.service.cfg.Store, t.source.User.ID, address)
+	if err == nil && !owned {
+		return errNotOwner(t.source.User, address)
+	}
+	return err
+}
+
+func errNotOwner(user User, address string) *Error {
+	return refuse(550, 7, 1, "You may not send as "+Printable(address)+"; use "+user.Address+
+		" or an alias that leads to it")
+}
+
+// newHash starts the hash that identifies a retry of this transaction. It covers the sender and the
+// sorted recipients, each preceded by its length; the caller adds the message. Nodes of different
+// releases must compute the same hash.
+func (t *Transaction) newHash() hash.Hash {
+	to := make([]string, len(t.recipients))
+	for i, r := range t.recipients {
+		to[i] = r.Path.String()
+	}
+	slices.Sort(to)
+	b := appendCounted([]byte("trivet transaction 1\n"), t.sender.Path.String())
+	for _, address := range slices.Compact(to) {
+		b = appendCounted(b, address)
+	}
+	h := sha256.New()
+	h.Write(binary.AppendUvarint(b, 0))
+	return h
+}
+
+func appendCounted(dst []byte, s string) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(s)+1)), s...)
+}
+
+// deriveID returns the id of one part of a transaction. A retry derives the same id.
+func deriveID(id [sha256.Size]byte, key string) [sha256.Size]byte {
+	return sha256.Sum256(append(id[:], key...))
+}
