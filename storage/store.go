@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/mailindex"
 	"trivet/storage/app"
 	"trivet/storage/archive"
 	"trivet/storage/cluster"
@@ -89,6 +90,8 @@ type Store struct {
 	Identities  *identity.Store
 	Archive     *archive.Store
 	Erasures    *erasure.Store
+	// MailIndex lists mail across mailboxes. It is for Trivet's own packages, and may change.
+	MailIndex *mailindex.Index
 }
 
 // Embedded types need names that differ.
@@ -136,6 +139,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Archive = archive.New(e, s.mailboxStore)
 	s.Erasures = erasure.New(e, s.mailboxStore)
 	s.webmailStore = webmail.New(e)
+	s.MailIndex = mailindex.New(e)
 	return s
 }
 

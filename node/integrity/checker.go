@@ -3,6 +3,7 @@ package integrity
 import (
 	"context"
 	"net/http"
+	"sync"
 	"time"
 
 	"trivet/node/clock"
@@ -47,8 +48,12 @@ func (c *Checker) PeerHandlers() map[string]http.Handler {
 	}
 }
 
-// Run prunes the state, and has the nodes compare theirs, while this node leads.
+// Run prunes the state, and has the nodes compare theirs, while this node leads. It also
+// indexes older mail, apart from the rest because that can take minutes.
 func (c *Checker) Run(ctx context.Context) {
+	var indexing sync.WaitGroup
+	defer indexing.Wait()
+	indexing.Go(func() { clock.Every(ctx, indexEvery, c.AsLeader(0, c.indexOlderMail)) })
 	compared := time.Now()
 	clock.Every(ctx, time.Duration(c.Settings.Housekeeping),
 		c.AsLeader(0, func(ctx context.Context) {
@@ -60,4 +65,19 @@ func (c *Checker) Run(ctx context.Context) {
 				c.reportDifferences(ctx)
 			}
 		}))
+}
+
+// indexEvery is short because listings are slow for a mailbox with mail that is not indexed.
+const indexEvery = time.Second
+
+func (c *Checker) indexOlderMail(ctx context.Context) {
+	err := c.Store.MailIndex.IndexBacklog(ctx)
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	c.Log.Warn("indexing older mail failed; it is tried again", "error", err)
+	select { // so that a lasting failure does not fill the log
+	case <-time.After(time.Duration(c.Settings.Housekeeping)):
+	case <-ctx.Done():
+	}
 }

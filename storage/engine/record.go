@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/msgid"
 )
 
 // Record is the form in which a command carries a message.
@@ -23,6 +25,7 @@ type Record struct {
 	BodyStructure []byte `cbor:"8,keyasint"`
 	Structure     []byte `cbor:"9,keyasint"`
 	Thread        string `cbor:"10,keyasint,omitempty"` // the message ids of the References field
+	IDs           string `cbor:"11,keyasint,omitempty"` // those of Message-ID and In-Reply-To
 
 	source *Content // set only on the proposing node
 }
@@ -42,6 +45,9 @@ func (e *Engine) Record(c *Content) Record {
 		Structure:     m.AppendStructure(nil), Thread: references(c.header)}
 	if !m.Date.IsZero() {
 		r.Sent = m.Date.Unix()
+	}
+	if e.Level() >= idsLevel {
+		r.IDs = validIDs(msgid.Join(m.Envelope.MessageID, m.Envelope.InReplyTo))
 	}
 	if m.Size <= ChunkSize {
 		if r.Inline = c.compressed; r.Inline == nil {
@@ -152,9 +158,10 @@ func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 	}
 	id := t.NewID()
 	added, err := t.DB.Exec(`INSERT INTO message (id, hash, size, refs, unreferenced, sent, chunks,
-		preview, envelope, bodystructure, structure, thread)
-		VALUES (?, ?, ?, ?, 0, ?, x'', ?, ?, ?, ?, ?) ON CONFLICT (hash) DO NOTHING`,
-		id, c.Hash, c.Size, refs, sent, c.Preview, c.Envelope, c.BodyStructure, c.Structure, thread)
+		preview, envelope, bodystructure, structure, thread, ids)
+		VALUES (?, ?, ?, ?, 0, ?, x'', ?, ?, ?, ?, ?, ?) ON CONFLICT (hash) DO NOTHING`,
+		id, c.Hash, c.Size, refs, sent, c.Preview, c.Envelope, c.BodyStructure, c.Structure, thread,
+		c.IDs)
 	if err == nil && added == 0 {
 		_, err = t.DB.Row("UPDATE message SET refs = refs + ? WHERE hash = ? RETURNING id",
 			func(st *sqlite.Stmt) { id = st.ColumnInt64(0) }, refs, c.Hash)
@@ -197,7 +204,7 @@ func (t *Tx) takeParts(c Record) ([]int64, error) {
 // HeadSize returns the approximate size in bytes of the record without its body.
 func (c *Record) HeadSize() int {
 	return len(c.Envelope) + len(c.BodyStructure) + len(c.Structure) + len(c.Preview) +
-		len(c.Thread) + 128
+		len(c.Thread) + len(c.IDs) + 128
 }
 
 // Compress compresses the body ahead of time, which is most of the work of [Engine.Record].

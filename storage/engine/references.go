@@ -3,6 +3,7 @@ package engine
 import (
 	"strings"
 
+	"trivet/internal/msgid"
 	"trivet/storage/message"
 )
 
@@ -12,6 +13,9 @@ const (
 	maxReferenceOctets = 8 << 10
 )
 
+// idsLevel is the feature level from which the IDs of Message-ID and In-Reply-To are stored.
+const idsLevel = 8
+
 // references returns the message IDs of a header's References field, separated by spaces. If there
 // are too many it keeps the first, which identify the thread, and the last, which identify the
 // parent.
@@ -20,7 +24,7 @@ func references(header []byte) string {
 	if !ok {
 		return ""
 	}
-	ids := MessageIDs(value)
+	ids := MessageIDs(validIDs(value))
 	if n := len(ids); n > maxReferences {
 		ids = append(ids[:maxReferences/2:maxReferences/2], ids[n-maxReferences/2:]...)
 	}
@@ -34,24 +38,7 @@ func references(header []byte) string {
 
 // MessageIDs returns the message IDs in a field value, with their angle brackets and without white
 // space. It ignores all other text.
-func MessageIDs(value string) []string {
-	var ids []string
-	for {
-		start := strings.IndexByte(value, '<')
-		if start < 0 {
-			return ids
-		}
-		end := strings.IndexByte(value[start:], '>')
-		if end < 0 {
-			return ids
-		}
-		id := strings.Join(strings.Fields(value[start:start+end+1]), "")
-		if again := strings.LastIndexByte(id, '<'); again > 0 { // "<a <b>": the inner one
-			id = id[again:]
-		}
-		if len(id) > 2 && strings.IndexByte(id, 0) < 0 {
-			ids = append(ids, id)
-		}
-		value = value[start+end+1:]
-	}
-}
+func MessageIDs(value string) []string { return msgid.Find(value) }
+
+// validIDs replaces bytes that are not UTF-8: a command with such text could not be decoded.
+func validIDs(ids string) string { return strings.ToValidUTF8(ids, "?") }

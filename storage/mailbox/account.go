@@ -5,6 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/thread"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -49,6 +50,9 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 			return err
 		}
 		t.Touch(m, a.ID)
+	}
+	if err := thread.RemoveAccount(t, a.ID); err != nil {
+		return err
 	}
 	if _, err := t.DB.Exec("DELETE FROM acl WHERE identifier = ?", a.Address); err != nil {
 		return err

@@ -199,8 +199,10 @@ func applySetRights(t *engine.Tx, b setRights) (any, error) {
 				fmt.Sprintf("a mailbox has at most %d entries in its list", MaxGrants))
 		}
 	}
-	t.Touch(m.ID, m.AccountID)
-	return nil, err
+	if err != nil {
+		return nil, err
+	}
+	return nil, mailboxChanged(t, m.AccountID, m.ID)
 }
 
 func changeRights(old Rights, change byte, given Rights) (Rights, error) {

@@ -6,15 +6,17 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/changelog"
+	"trivet/internal/mailindex/thread"
 	"trivet/storage/engine"
 )
 
 // Limits of what is written to mailboxes.
 const (
-	MaxKeyword  = 128          // bytes of one keyword
-	MaxKeywords = 100          // on one message
-	MaxRanges   = 100_000      // UID ranges of one command
-	maxUID      = "4294967294" // the last UID given out in a mailbox (RFC 9051 section 2.3.1.1)
+	MaxKeyword  = 128       // bytes of one keyword
+	MaxKeywords = 100       // on one message
+	MaxRanges   = 100_000   // UID ranges of one command
+	maxUID      = 1<<32 - 2 // the last UID given out in a mailbox (RFC 9051 section 2.3.1.1)
 )
 
 type (
@@ -69,51 +71,117 @@ type Target struct {
 
 // AddItem gives a message the next UID of a mailbox. The account's quota is counted elsewhere.
 func AddItem(t *engine.Tx, to Target, it NewItem) (uid int64, err error) {
-	var mailbox, account, modseq int64
-	unseen, deleted := 1, 0
-	if it.Flags&FlagSeen != 0 {
-		unseen = 0
-	}
-	if it.Flags&FlagDeleted != 0 {
-		deleted = 1
-	}
-	// Read, then written: RETURNING makes a temporary table, which costs more than both.
-	const next = `SELECT uidnext, highestmodseq + 1, account_id, id FROM mailbox
-		WHERE uidnext <= ` + maxUID
-	query, key := next+" AND id = ?", []any{to.ID}
-	if to.ID == 0 {
-		query, key = next+" AND account_id = ? AND name = ?", []any{to.Account, to.Name}
-	}
-	found, err := t.DB.Row(query,
-		func(st *sqlite.Stmt) {
-			uid, modseq, account, mailbox = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2),
-				st.ColumnInt64(3)
-		}, key...)
+	a, err := startAdding(t, to, 1)
 	if err != nil {
 		return 0, err
 	}
-	if !found {
-		return 0, engine.Fail("add message", engine.KindNotFound,
+	if uid, err = a.add(it, ""); err != nil {
+		return 0, err
+	}
+	return uid, a.finish()
+}
+
+// adder adds messages to one mailbox, and writes the mailbox's counters once.
+type adder struct {
+	tx               *engine.Tx
+	mailbox, account int64
+	uidNext, modseq  int64
+
+	messages, unseen, deleted, size int64 // of those added
+	unindexed                       bool  // one of them has no thread
+
+	threads *thread.Counter
+	log     changelog.Writer
+}
+
+// startAdding prepares to add n messages.
+func startAdding(t *engine.Tx, to Target, n int) (*adder, error) {
+	a := &adder{tx: t}
+	// Read, then written: RETURNING makes a temporary table, which costs more than both.
+	const next = "SELECT uidnext, highestmodseq, account_id, id FROM mailbox WHERE "
+	query, key := next+"id = ?", []any{to.ID}
+	if to.ID == 0 {
+		query, key = next+"account_id = ? AND name = ?", []any{to.Account, to.Name}
+	}
+	found, err := t.DB.Row(query, func(st *sqlite.Stmt) {
+		a.uidNext, a.modseq = st.ColumnInt64(0), st.ColumnInt64(1)
+		a.account, a.mailbox = st.ColumnInt64(2), st.ColumnInt64(3)
+	}, key...)
+	if err != nil {
+		return nil, err
+	}
+	if !found || a.uidNext+int64(n)-1 > maxUID {
+		return nil, engine.Fail("add message", engine.KindNotFound,
 			"the mailbox was deleted, or has no UIDs left")
 	}
-	_, err = t.DB.Exec(`UPDATE mailbox SET uidnext = ?, highestmodseq = ?, messages = messages + 1,
-		unseen = unseen + ?, deleted = deleted + ?, size = size + ? WHERE id = ?`,
-		uid+1, modseq, unseen, deleted, it.Size, mailbox)
-	if err != nil {
+	a.threads = thread.NewCounter(t, a.account, a.mailbox)
+	a.log, err = changelog.Open(t, a.account)
+	return a, err
+}
+
+// add gives a message the next UID and modification sequence. key is the thread that it has in this
+// account, or empty.
+func (a *adder) add(it NewItem, key thread.Key) (uid int64, err error) {
+	t := a.tx
+	if key, err = a.enterThread(it.Message, key); err != nil {
 		return 0, err
+	}
+	uid = a.uidNext
+	a.uidNext, a.modseq, a.messages, a.size = uid+1, a.modseq+1, a.messages+1, a.size+it.Size
+	if it.Flags&FlagSeen == 0 {
+		a.unseen++
+	}
+	if it.Flags&FlagDeleted != 0 {
+		a.deleted++
 	}
 	_, err = t.DB.Exec(`INSERT INTO mailbox_message (mailbox_id, uid, message_id, flags, keywords,
-		modseq, size, internal_date, zone, save_date)
-		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, mailbox, uid, it.Message, it.Flags, it.Keywords,
-		modseq, it.Size, it.Date, it.Zone, t.At)
-	t.Touch(mailbox, account)
-	t.Note(&cacheChange{mailbox: mailbox, modseq: uint64(modseq), keywords: it.Keywords,
-		row: cacheRow{message: it.Message, modseq: uint64(modseq), size: it.Size, date: it.Date,
-			saved: t.At, uid: uint32(uid), zone: int16(it.Zone), flags: it.Flags}})
+		modseq, size, internal_date, zone, save_date, thread)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, a.mailbox, uid, it.Message, it.Flags,
+		it.Keywords, a.modseq, it.Size, it.Date, it.Zone, t.At, key.Value())
 	if err != nil {
 		return 0, err
 	}
-	return uid, engine.Emit(t, Added{account, it.Message, it.Flags&FlagDraft != 0})
+	t.Note(&cacheChange{mailbox: a.mailbox, modseq: uint64(a.modseq), keywords: it.Keywords,
+		row: cacheRow{message: it.Message, modseq: uint64(a.modseq), size: it.Size, date: it.Date,
+			saved: t.At, uid: uint32(uid), zone: int16(it.Zone), flags: it.Flags}})
+	err = a.log.Add(changelog.Entry{Kind: changelog.MessageAdded, Mailbox: a.mailbox, UID: uid,
+		Message: it.Message, Thread: key})
+	if err != nil {
+		return 0, err
+	}
+	return uid, engine.Emit(t, Added{a.account, it.Message, it.Flags&FlagDraft != 0})
+}
+
+// enterThread assigns a thread unless key is one, and counts the message in it.
+func (a *adder) enterThread(message int64, key thread.Key) (_ thread.Key, err error) {
+	if a.tx.Level < thread.Level {
+		return "", nil
+	}
+	if key == "" {
+		if key, err = thread.Assign(a.tx, a.account, message); err != nil || key == "" {
+			a.unindexed = true
+			return "", err
+		}
+	}
+	return key, a.threads.Entering(key)
+}
+
+func (a *adder) finish() error {
+	t := a.tx
+	t.Touch(a.mailbox, a.account)
+	threads, err := a.threads.Flush()
+	if err == nil && a.unindexed {
+		_, err = t.DB.Exec("INSERT OR REPLACE INTO thread_backlog VALUES (?, ?)",
+			a.mailbox, a.uidNext)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = t.DB.Exec(`UPDATE mailbox SET uidnext = ?, highestmodseq = ?, messages = messages + ?,
+		unseen = unseen + ?, deleted = deleted + ?, size = size + ?, threads = threads + ?
+		WHERE id = ?`,
+		a.uidNext, a.modseq, a.messages, a.unseen, a.deleted, a.size, threads, a.mailbox)
+	return err
 }
 
 // Charge counts messages against an account's quota, and refuses when it is exceeded.

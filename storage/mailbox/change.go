@@ -6,6 +6,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/changelog"
+	"trivet/internal/mailindex/thread"
 	"trivet/storage/engine"
 )
 
@@ -112,6 +114,10 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 		StoringFlags{m, b.UIDs, b.Op, b.Flags, b.Keywords, since}); err != nil {
 		return nil, err
 	}
+	log, err := changelog.Open(t, m.AccountID)
+	if err != nil {
+		return nil, err
+	}
 	var out Stored
 	modseq := int64(m.HighestModSeq) + 1
 	update, args := storeQuery(b)
@@ -141,6 +147,11 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 			continue
 		}
 		after, err := countFlags(t, b, r)
+		if err != nil {
+			return nil, err
+		}
+		err = log.Add(changelog.Entry{Kind: changelog.FlagsChanged, Mailbox: m.ID,
+			UID: int64(r.First), LastUID: int64(min(r.Last, m.UIDNext-1)), ModSeq: modseq})
 		if err != nil {
 			return nil, err
 		}
@@ -245,7 +256,8 @@ func applyMove(t *engine.Tx, b transferBody) (any, error) { return transfer(t, b
 
 // transferred is a message that is being copied.
 type transferred struct {
-	uid int64
+	uid    int64
+	thread thread.Key
 	NewItem
 }
 
@@ -268,19 +280,13 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 			return nil, err
 		}
 	}
-	out := Copied{UIDValidity: dest.UIDValidity}
+	out, err := addCopies(t, source, dest, moved)
+	if err != nil {
+		return nil, err
+	}
 	messages := make([]int64, len(moved))
 	for i, m := range moved {
 		messages[i] = m.Message
-		uid, err := AddItem(t, Target{ID: dest.ID}, m.NewItem)
-		if err != nil {
-			return nil, err
-		}
-		if _, err := t.DB.Exec("UPDATE message SET refs = refs + 1 WHERE id = ?",
-			m.Message); err != nil {
-			return nil, err
-		}
-		out.Source, out.Dest = append(out.Source, uint32(m.uid)), append(out.Dest, uint32(uid))
 	}
 	if err := engine.Emit(t, Transferred{source, dest, messages}); err != nil {
 		return nil, err
@@ -297,6 +303,33 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 	return out, err
 }
 
+// addCopies adds messages of source to dest. Within an account they keep their threads.
+func addCopies(t *engine.Tx, source, dest Mailbox, items []transferred) (Copied, error) {
+	out := Copied{UIDValidity: dest.UIDValidity}
+	if len(items) == 0 {
+		return out, nil
+	}
+	a, err := startAdding(t, Target{ID: dest.ID}, len(items))
+	if err != nil {
+		return out, err
+	}
+	for _, m := range items {
+		if dest.AccountID != source.AccountID {
+			m.thread = ""
+		}
+		uid, err := a.add(m.NewItem, m.thread)
+		if err != nil {
+			return out, err
+		}
+		if _, err := t.DB.Exec("UPDATE message SET refs = refs + 1 WHERE id = ?",
+			m.Message); err != nil {
+			return out, err
+		}
+		out.Source, out.Dest = append(out.Source, uint32(m.uid)), append(out.Dest, uint32(uid))
+	}
+	return out, a.finish()
+}
+
 // The rows of a mailbox, and those of them with \Deleted.
 const (
 	allItems     = "mailbox_message WHERE mailbox_id = ?"
@@ -309,11 +342,11 @@ func itemsOf(
 	t *engine.Tx, mailbox int64, uids []Range, from string,
 ) (items []transferred, size int64, err error) {
 	for _, r := range uids {
-		err := t.DB.Rows(`SELECT uid, message_id, size, flags, keywords, internal_date, zone
-			FROM `+from+` AND uid BETWEEN ? AND ? ORDER BY uid`,
+		err := t.DB.Rows(`SELECT uid, message_id, size, flags, keywords, internal_date, zone,
+			thread FROM `+from+` AND uid BETWEEN ? AND ? ORDER BY uid`,
 			func(st *sqlite.Stmt) bool {
 				items = append(items,
-					transferred{st.ColumnInt64(0),
+					transferred{st.ColumnInt64(0), thread.Column(st, 7),
 						NewItem{Message: st.ColumnInt64(1), Size: st.ColumnInt64(2),
 							Flags: Flags(st.ColumnInt64(3)), Keywords: st.ColumnText(4),
 							Date: st.ColumnInt64(5), Zone: st.ColumnInt(6)}})
@@ -363,6 +396,9 @@ func removeItems(t *engine.Tx, mailbox, account int64, items []transferred) erro
 			return err
 		}
 	}
+	if err := unindex(t, mailbox, account, items); err != nil {
+		return err
+	}
 	t.Touch(mailbox, account)
 	gone := make([]uint32, len(items))
 	for i := range items {
@@ -370,6 +406,32 @@ func removeItems(t *engine.Tx, mailbox, account int64, items []transferred) erro
 	}
 	t.Note(&cacheChange{mailbox: mailbox, modseq: uint64(modseq), gone: gone})
 	return nil
+}
+
+// unindex takes messages whose rows were deleted out of their threads, and logs their removal.
+func unindex(t *engine.Tx, mailbox, account int64, items []transferred) error {
+	log, err := changelog.Open(t, account)
+	if err != nil {
+		return err
+	}
+	keys := make([]thread.Key, len(items))
+	for i, m := range items {
+		keys[i] = m.thread
+		err := log.Add(changelog.Entry{Kind: changelog.MessageRemoved, Mailbox: mailbox, UID: m.uid,
+			Message: m.Message, Thread: m.thread})
+		if err != nil {
+			return err
+		}
+	}
+	counter := thread.NewCounter(t, account, mailbox)
+	if err := counter.Left(keys); err != nil {
+		return err
+	}
+	threads, err := counter.Flush()
+	if err == nil && threads != 0 {
+		_, err = t.DB.Exec("UPDATE mailbox SET threads = threads + ? WHERE id = ?", threads, mailbox)
+	}
+	return err
 }
 
 func applyExpunge(t *engine.Tx, b expunge) (any, error) {

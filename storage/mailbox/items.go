@@ -3,10 +3,12 @@ package mailbox
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/thread"
 	"trivet/storage/engine"
 )
 
@@ -164,6 +166,9 @@ func (s *Store) AppendItems(
 func (s *Store) readItems(
 	ctx context.Context, out []Item, mailbox int64, uids []Range, fields Fields, limit int,
 ) ([]Item, error) {
+	if fields&FieldThreadID != 0 {
+		fields |= FieldEnvelope | FieldThread
+	}
 	sql := itemsQuery(fields)
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		zones := map[int]*time.Location{0: time.UTC}
@@ -185,7 +190,31 @@ func (s *Store) readItems(
 		return nil
 	})
 	s.engine.Settled()
+	for i := 0; i < len(out) && fields&FieldThreadID != 0 && err == nil; i++ {
+		err = s.completeThread(ctx, &out[i])
+	}
 	return out, engine.ReadError("read messages", err)
+}
+
+// completeThread derives what the state does not store of a message's thread.
+func (s *Store) completeThread(ctx context.Context, it *Item) error {
+	th := &it.Thread
+	if !th.Known {
+		references, err := thread.ReadReferences(ctx, s.engine, it.MessageID)
+		if err != nil {
+			return err
+		}
+		th.Known, th.References = true, strings.Join(references, " ")
+	}
+	if th.Root != "" {
+		return nil
+	}
+	m := thread.Parse(it.MessageID, it.Envelope, th.References)
+	th.Root = m.Root()
+	if th.ID == "" {
+		th.ID = m.RootName().ID()
+	}
+	return nil
 }
 
 // fieldColumns are the columns of table message that each of [Fields] reads, in order.
@@ -204,6 +233,9 @@ func itemsQuery(fields Fields) string {
 			columns += ", m." + f.column
 			join = " JOIN message m ON m.id = i.message_id"
 		}
+	}
+	if fields&FieldThreadID != 0 {
+		columns += ", i.thread, (SELECT root FROM thread_root r WHERE r.thread = i.thread)"
 	}
 	return "SELECT " + columns + " FROM mailbox_message i" + join +
 		" WHERE i.mailbox_id = ? AND i.uid BETWEEN ? AND ? ORDER BY i.uid"
@@ -239,6 +271,9 @@ func scanItem(st *sqlite.Stmt, fields Fields, zones map[int]*time.Location) Item
 			it.Thread = Thread{Known: !st.ColumnIsNull(col), References: st.ColumnText(col)}
 		}
 		col++
+	}
+	if fields&FieldThreadID != 0 && !st.ColumnIsNull(col) {
+		it.Thread.ID, it.Thread.Root = thread.Column(st, col).Name().ID(), st.ColumnText(col+1)
 	}
 	return it
 }

@@ -3,6 +3,7 @@ package mailbox
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -10,6 +11,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/changelog"
+	"trivet/internal/mailindex/thread"
 	"trivet/storage/engine"
 )
 
@@ -238,8 +241,11 @@ func createMailbox(t *engine.Tx, account int64, name string, use SpecialUse) (in
 		uidnext, highestmodseq, messages, unseen, deleted, size, created)
 		VALUES (?, ?, ?, ?, ?, 1, 1, 0, 0, 0, 0, ?)`,
 		id, account, name, use, validity&0xffffffff, t.At)
+	if err != nil {
+		return 0, err
+	}
 	t.Touch(id, account)
-	return id, err
+	return id, changelog.AddMailbox(t, account, changelog.MailboxCreated, id)
 }
 
 // createSuperiors adds the mailboxes above name that do not exist.
@@ -317,14 +323,28 @@ func applyDeleteMailbox(t *engine.Tx, b mailboxName) (any, error) {
 		}
 	}
 	t.Touch(id, b.Account)
-	return nil, removeMailbox(t, id)
+	if t.Level < thread.Level {
+		return nil, removeMailbox(t, id)
+	}
+	items, _, err := itemsOf(t, id, []Range{{1, lastUID}}, allItems)
+	if err == nil {
+		err = removeMailbox(t, id)
+	}
+	if err == nil {
+		err = unindex(t, id, b.Account, items)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, changelog.AddMailbox(t, b.Account, changelog.MailboxDeleted, id)
 }
 
 // afterDelimiter is the byte behind [Delimiter]: the names below a mailbox lie between
 // name+Delimiter and name+afterDelimiter.
 const afterDelimiter = "0"
 
-// removeMailbox deletes a mailbox with its messages and what they used.
+// removeMailbox deletes a mailbox with its messages and what they used. The caller sees to their
+// threads.
 func removeMailbox(t *engine.Tx, id int64) error {
 	t.Note(&cacheChange{mailbox: id, dropped: true})
 	_, err := t.DB.Exec(`UPDATE account SET (used_bytes, used_messages) =
@@ -346,6 +366,7 @@ func removeMailbox(t *engine.Tx, id int64) error {
 		"DELETE FROM expunged WHERE mailbox_id = ?",
 		"DELETE FROM acl WHERE mailbox_id = ?", "DELETE FROM annotation WHERE mailbox_id = ?",
 		"DELETE FROM url_key WHERE mailbox_id = ?",
+		"DELETE FROM thread_backlog WHERE mailbox_id = ?",
 		"DELETE FROM mailbox WHERE id = ?",
 	} {
 		if _, err := t.DB.Exec(sql, id); err != nil {
@@ -386,11 +407,29 @@ func applyRenameMailbox(t *engine.Tx, b renameMailbox) (any, error) {
 	if err := longestName(t, op, b); err != nil {
 		return nil, err
 	}
-	err = t.DB.Rows(`UPDATE mailbox SET name = ?3 || substr(name, ?5) WHERE account_id = ?1
+	return nil, renameTree(t, b)
+}
+
+// renameTree renames a mailbox and those below it.
+func renameTree(t *engine.Tx, b renameMailbox) error {
+	var renamed []int64
+	err := t.DB.Rows(`UPDATE mailbox SET name = ?3 || substr(name, ?5) WHERE account_id = ?1
 		AND (name = ?2 OR name > ?2 || '/' AND name < ?4) RETURNING id`,
-		func(st *sqlite.Stmt) bool { t.Touch(st.ColumnInt64(0), b.Account); return true },
+		func(st *sqlite.Stmt) bool { renamed = append(renamed, st.ColumnInt64(0)); return true },
 		b.Account, b.From, b.To, b.From+afterDelimiter, utf8.RuneCountInString(b.From)+1)
-	return nil, err
+	slices.Sort(renamed) // RETURNING promises no order
+	for _, id := range renamed {
+		if err == nil {
+			err = mailboxChanged(t, b.Account, id)
+		}
+	}
+	return err
+}
+
+// mailboxChanged logs a change of a mailbox's name, rights or subscription, and wakes its watchers.
+func mailboxChanged(t *engine.Tx, account, id int64) error {
+	t.Touch(id, account)
+	return changelog.AddMailbox(t, account, changelog.MailboxChanged, id)
 }
 
 // longestName refuses a rename that would make a name below it too long.
@@ -413,5 +452,15 @@ func applySubscribe(t *engine.Tx, b subscribe) (any, error) {
 	if !known {
 		return nil, engine.Fail("subscribe", engine.KindNotFound, "there is no such account")
 	}
-	return nil, setSubscribed(t, b.Account, b.Name, b.On)
+	if err := setSubscribed(t, b.Account, b.Name, b.On); err != nil {
+		return nil, err
+	}
+	id, err := mailboxID(t, "subscribe", b.Account, b.Name)
+	if engine.KindOf(err) == engine.KindNotFound {
+		return nil, nil // a subscription needs no mailbox
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, mailboxChanged(t, b.Account, id)
 }

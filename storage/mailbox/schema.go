@@ -86,6 +86,16 @@ var schema = []engine.Step{
 		// The rules of an account in JSON, if mail_filter cannot express them.
 		`CREATE TABLE mail_rules (account_id INTEGER PRIMARY KEY, rules TEXT NOT NULL) STRICT`,
 	}},
+	// thread is a thread.Key; NULL: the message is not indexed yet. The indexes start empty, and
+	// package mailindex fills them in steps.
+	{Version: 37, Piece: 2, SQL: []string{
+		`ALTER TABLE mailbox ADD COLUMN threads INTEGER NOT NULL DEFAULT 0`,
+		`ALTER TABLE mailbox_message ADD COLUMN thread BLOB`,
+		`CREATE INDEX mailbox_message_thread ON mailbox_message
+		(thread, mailbox_id, internal_date, message_id) WHERE thread IS NOT NULL`,
+		`CREATE INDEX mailbox_message_date ON mailbox_message
+		(mailbox_id, internal_date, message_id, uid, thread) WHERE thread IS NOT NULL`,
+	}},
 }
 
 var tables = []engine.Table{

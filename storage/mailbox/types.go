@@ -94,7 +94,8 @@ const (
 	FieldStructure                        // Item.Structure
 	FieldPreview                          // Item.Preview
 	FieldSentDate                         // Item.SentDate
-	FieldThread                           // Item.Thread
+	FieldThread                           // Item.Thread.References, if it is Known
+	FieldThreadID                         // all of Item.Thread, and Item.Envelope
 )
 
 // Item is a message as one mailbox shows it.
@@ -116,10 +117,17 @@ type Item struct {
 	Thread        Thread
 }
 
-// Thread is what the References field of a message says.
+// Thread is a message's place in a conversation.
 type Thread struct {
-	Known      bool   // false: the message came before this was kept; see its header
+	Known      bool   // false: the message came before References was kept; see its header
 	References string // message ids in angle brackets, oldest first, separated by spaces
+
+	// ID identifies the thread within the account. It is equal in all mailboxes and on all nodes,
+	// and never changes (THREADID of RFC 8474).
+	ID string
+	// Root is the message id that names the thread: the oldest one that its first message had or
+	// named. It is empty if that message had none.
+	Root string
 }
 
 // Change is a message whose metadata changed since some modification sequence.

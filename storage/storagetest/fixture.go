@@ -276,9 +276,14 @@ func (f *Fixture) Count(sql string) (n int64) {
 // ErrorOf drops the first result of a call.
 func ErrorOf[T any](_ T, err error) error { return err }
 
-// SetLevel gives the state another level, also a lower one.
+// SetLevel gives the state another level, also a lower one. A higher one is reached by the command,
+// so that mail from the lower level is indexed.
 func (f *Fixture) SetLevel(level int) {
 	f.T.Helper()
+	if level > f.Level() && level <= storage.Level {
+		f.Must(f.RaiseLevel(context.Background(), level))
+		return
+	}
 	f.Exec("UPDATE setting SET value = ? WHERE name = 'cluster.level'", fmt.Append(nil, level))
 	f.Reload()
 }

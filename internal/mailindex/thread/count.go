@@ -1,0 +1,139 @@
+package thread
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/storage/engine"
+)
+
+// Counter keeps the numbers of threads right while messages enter or leave one mailbox.
+//
+// mailbox.threads counts the threads with a message in that mailbox. thread_spread counts, for each
+// set of two or more mailboxes, the threads that have messages in exactly those. Together they give
+// the number of threads in any set of mailboxes, see [Overlap].
+type Counter struct {
+	db               *engine.Conn
+	account, mailbox int64
+	threads          int
+	spreads          map[string]int
+}
+
+// NewCounter starts counting for a mailbox. [Counter.Flush] must follow in the same command.
+func NewCounter(t *engine.Tx, account, mailbox int64) *Counter {
+	return &Counter{db: t.DB, account: account, mailbox: mailbox, spreads: map[string]int{}}
+}
+
+// Entering counts a message of a thread, before its row has the key.
+func (c *Counter) Entering(thread Key) error {
+	others, err := Mailboxes(c.db, thread)
+	if err == nil && !slices.Contains(others, c.mailbox) {
+		c.count(others, 1)
+	}
+	return err
+}
+
+// Left counts the threads of messages whose rows were deleted, and forgets those that have no
+// message left. It reorders threads.
+func (c *Counter) Left(threads []Key) error {
+	slices.Sort(threads)
+	for _, thread := range slices.Compact(threads) {
+		if thread == "" {
+			continue
+		}
+		others, err := Mailboxes(c.db, thread)
+		if err == nil && len(others) == 0 {
+			err = forget(c.db, thread)
+		}
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(others, c.mailbox) {
+			c.count(others, -1)
+		}
+	}
+	return nil
+}
+
+// count notes that a thread which has messages in others entered (1) or left (-1) the mailbox.
+func (c *Counter) count(others []int64, n int) {
+	c.threads += n
+	if len(others) > 1 {
+		c.spreads[formatSet(others)] -= n
+	}
+	if len(others) > 0 {
+		at, _ := slices.BinarySearch(others, c.mailbox)
+		c.spreads[formatSet(slices.Insert(others, at, c.mailbox))] += n
+	}
+}
+
+// Flush writes the spreads. It returns what the caller has to add to mailbox.threads, which it can
+// do in a statement that it runs anyway.
+func (c *Counter) Flush() (threads int, err error) {
+	for _, set := range slices.Sorted(maps.Keys(c.spreads)) {
+		_, err := c.db.Exec(`INSERT INTO thread_spread VALUES (?, ?, ?)
+			ON CONFLICT DO UPDATE SET threads = threads + excluded.threads`,
+			c.account, set, c.spreads[set])
+		if err == nil && c.spreads[set] <= 0 {
+			_, err = c.db.Exec(`DELETE FROM thread_spread WHERE account_id = ? AND mailboxes = ?
+				AND threads = 0`, c.account, set)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return c.threads, nil
+}
+
+func formatSet(mailboxes []int64) string {
+	var text []byte
+	for _, id := range mailboxes {
+		text = strconv.AppendInt(append(text, ' '), id, 10)
+	}
+	return string(text[1:])
+}
+
+// Overlap returns by how much the sum of mailbox.threads over some mailboxes of an account exceeds
+// the number of their threads.
+func Overlap(c *engine.Conn, account int64, chosen func(mailbox int64) bool) (n int, err error) {
+	err = c.Rows("SELECT mailboxes, threads FROM thread_spread WHERE account_id = ?",
+		func(st *sqlite.Stmt) bool {
+			counted := 0
+			for text := range strings.SplitSeq(st.ColumnText(0), " ") {
+				if id, _ := strconv.ParseInt(text, 10, 64); chosen(id) {
+					counted++
+				}
+			}
+			n += max(counted-1, 0) * st.ColumnInt(1)
+			return true
+		}, account)
+	return n, err
+}
+
+// rowsPerSeek is how many rows Mailboxes reads before it seeks the next mailbox instead.
+const rowsPerSeek = 8
+
+// Mailboxes returns the mailboxes with messages of a thread, ascending. Its cost does not grow with
+// the number of these messages.
+func Mailboxes(c *engine.Conn, thread Key) ([]int64, error) {
+	var found []int64
+	for last, rows := int64(0), rowsPerSeek; rows == rowsPerSeek; {
+		rows = 0
+		err := c.Rows(`SELECT mailbox_id FROM mailbox_message INDEXED BY mailbox_message_thread
+			WHERE thread = ? AND mailbox_id > ? ORDER BY mailbox_id`, func(st *sqlite.Stmt) bool {
+			if id := st.ColumnInt64(0); id != last {
+				found, last = append(found, id), id
+			}
+			rows++
+			return rows < rowsPerSeek
+		}, thread.Value(), last)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
