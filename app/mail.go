@@ -5,14 +5,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
+	"net/mail"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
-	"github.com/emersion/go-message/mail"
+	"trivet/internal/mail/compose"
 )
 
 const maxAttachments = 100
@@ -34,122 +34,88 @@ type (
 )
 
 func (e *event) mail(m outgoing, contents []byte) (reply, error) {
-	recipients := slices.Concat(m.To, m.Cc, m.Bcc)
-	if err := e.spend(Mails, max(len(recipients), 1)); err != nil {
+	if err := e.spend(Mails, max(len(m.To)+len(m.Cc)+len(m.Bcc), 1)); err != nil {
 		return reply{}, err
 	}
-	parsed, err := parseAddresses(append(recipients, m.From))
+	message, err := m.message(contents)
 	if err != nil {
 		return reply{}, err
 	}
-	from, to := parsed[len(recipients)].Address, make([]string, len(recipients))
-	for i := range to {
-		to[i] = parsed[i].Address
+	var to []string
+	for _, a := range slices.Concat(message.To, message.Cc, message.Bcc) {
+		to = append(to, a.Address)
 	}
-	header, err := m.header(from[strings.LastIndexByte(from, '@')+1:])
-	var message bytes.Buffer
+	message.Bcc = nil
+	raw, err := message.Bytes()
 	if err == nil {
-		err = m.write(&message, header, contents)
+		err = e.Send(e.ctx, message.From.Address, to, raw)
 	}
-	if err == nil {
-		err = e.Send(e.ctx, from, to, message.Bytes())
+	span := message.ID + " to " + strings.Join(to, ", ")
+	return reply{head: map[string]string{"messageId": message.ID}, span: span}, err
+}
+
+// message checks what the application has passed, and converts it.
+func (m outgoing) message(contents []byte) (*compose.Message, error) {
+	if strings.ContainsAny(m.Subject, "\r\n\x00") {
+		return nil, errors.New("a subject cannot have line breaks")
 	}
-	id := header.Get("Message-Id")
-	span := id + " to " + strings.Join(to, ", ")
-	return reply{head: map[string]string{"messageId": id}, span: span}, err
+	var invalid error
+	parse := func(list ...address) (all []mail.Address) {
+		for _, a := range list {
+			parsed, err := a.parse()
+			all, invalid = append(all, parsed), cmp.Or(invalid, err)
+		}
+		return all
+	}
+	out := &compose.Message{
+		To: parse(m.To...), Cc: parse(m.Cc...), Bcc: parse(m.Bcc...), From: parse(m.From)[0],
+		ReplyTo: parse(m.ReplyTo...), Subject: m.Subject, Date: time.Now(),
+		AutoSubmitted: "auto-generated",
+	}
+	body, err := m.body(contents)
+	out.ID, out.Body = compose.NewID(out.From.Address), body
+	return out, cmp.Or(invalid, err)
 }
 
 func hasControl(text string) bool { return strings.ContainsFunc(text, unicode.IsControl) }
 
-func parseAddresses(list []address) (all []*mail.Address, _ error) {
-	for _, a := range list {
-		parsed, err := mail.ParseAddress(a.Email)
-		if err != nil || hasControl(a.Name+a.Email) {
-			return nil, fmt.Errorf("invalid address %.200q", strings.TrimSpace(a.Name+" "+a.Email))
-		}
-		parsed.Name = cmp.Or(a.Name, parsed.Name)
-		all = append(all, parsed)
+func (a address) parse() (mail.Address, error) {
+	parsed, err := mail.ParseAddress(a.Email)
+	if err != nil || hasControl(a.Name+a.Email) {
+		return mail.Address{}, fmt.Errorf("invalid address %.200q", strings.TrimSpace(a.Name+" "+a.Email))
 	}
-	return all, nil
+	return mail.Address{Name: cmp.Or(a.Name, parsed.Name), Address: parsed.Address}, nil
 }
 
-func (m outgoing) header(domain string) (h mail.Header, _ error) {
-	if strings.ContainsAny(m.Subject, "\r\n\x00") {
-		return h, errors.New("a subject cannot have line breaks")
+func (m outgoing) body(contents []byte) (compose.Part, error) {
+	if len(m.Attachments) > maxAttachments {
+		return compose.Part{}, fmt.Errorf("a message has at most %d attachments", maxAttachments)
 	}
-	h.Set("Auto-Submitted", "auto-generated")
-	h.SetDate(time.Now())
-	h.SetSubject(m.Subject)
-	lists := [][]address{m.ReplyTo, m.Cc, m.To, {m.From}}
-	for i, name := range []string{"Reply-To", "Cc", "To", "From"} {
-		addresses, err := parseAddresses(lists[i])
-		if err != nil {
-			return h, err
-		}
-		h.SetAddressList(name, addresses)
-	}
-	err := h.GenerateMessageIDWithHostname(domain)
-	return h, err
-}
-
-func (m outgoing) write(to io.Writer, h mail.Header, contents []byte) error {
-	switch {
-	case len(m.Attachments) > maxAttachments:
-		return fmt.Errorf("a message has at most %d attachments", maxAttachments)
-	case len(m.Attachments) == 0 && m.HTML == "":
-		h.Set("Content-Type", "text/plain; charset=utf-8")
-		return content(m.Text).fill(mail.CreateSingleInlineWriter(to, h))
-	case len(m.Attachments) == 0:
-		return m.alternatives(mail.CreateInlineWriter(to, h))
-	}
-	mixed, err := mail.CreateWriter(to, h)
-	if err != nil {
-		return err
-	}
-	err = m.alternatives(mixed.CreateInline())
-	rest := bytes.NewBuffer(contents)
-	for _, a := range m.Attachments {
-		err = errors.Join(err, a.write(mixed, rest.Next(int(a.Size))))
-	}
-	return errors.Join(err, mixed.Close())
-}
-
-func (m outgoing) alternatives(w *mail.InlineWriter, err error) error {
-	if err != nil {
-		return err
-	}
-	add := func(mediaType, text string) error {
-		var h mail.InlineHeader
-		h.Set("Content-Type", mediaType+"; charset=utf-8")
-		return content(text).fill(w.CreatePart(h))
-	}
+	var texts []compose.Part
 	if m.Text != "" || m.HTML == "" {
-		err = add("text/plain", m.Text)
+		texts = append(texts, compose.ExactText("text/plain", m.Text))
 	}
 	if m.HTML != "" {
-		err = errors.Join(err, add("text/html", m.HTML))
+		texts = append(texts, compose.ExactText("text/html", m.HTML))
 	}
-	return errors.Join(err, w.Close())
+	parts, rest := []compose.Part{compose.Alternative(texts...)}, bytes.NewBuffer(contents)
+	for _, a := range m.Attachments {
+		part, err := a.part(compose.Data(rest.Next(int(a.Size))))
+		if err != nil {
+			return compose.Part{}, err
+		}
+		parts = append(parts, part)
+	}
+	return compose.Mixed(parts...), nil
 }
 
-func (a attachment) write(w *mail.Writer, data content) error {
-	mediaType, params, err := mime.ParseMediaType(cmp.Or(a.Type, "application/octet-stream"))
-	if err != nil || strings.HasPrefix(mediaType, "multipart/") || hasControl(a.Filename) {
-		return fmt.Errorf("invalid name or type of the attachment %.200q", a.Filename)
+func (a attachment) part(content compose.Opener) (compose.Part, error) {
+	mediaType, _, err := mime.ParseMediaType(cmp.Or(a.Type, "application/octet-stream"))
+	switch {
+	case err != nil || strings.HasPrefix(mediaType, "multipart/") || hasControl(a.Filename):
+		return compose.Part{}, fmt.Errorf("invalid name or type of the attachment %.200q", a.Filename)
+	case mediaType == "message/rfc822":
+		return compose.AttachedMessage(a.Filename, content), nil
 	}
-	var h mail.AttachmentHeader
-	h.SetContentType(mediaType, params)
-	h.SetFilename(cmp.Or(a.Filename, "attachment"))
-	return data.fill(w.CreateAttachment(h))
-}
-
-// content is that of a MIME part.
-type content []byte
-
-func (c content) fill(part io.WriteCloser, err error) error {
-	if err != nil {
-		return err
-	}
-	_, err = part.Write(c)
-	return errors.Join(err, part.Close())
+	return compose.Attachment(cmp.Or(a.Filename, "attachment"), a.Type, content), nil
 }

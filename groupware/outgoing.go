@@ -1,20 +1,16 @@
 package groupware
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"mime"
-	"mime/quotedprintable"
 	"net/mail"
 	"slices"
-	"strings"
 	"time"
 
 	"trivet/format/calendar"
 	"trivet/format/itip"
+	"trivet/internal/mail/compose"
 	"trivet/storage"
-	"trivet/storage/message"
 )
 
 // recipientsPerMessage is well below what servers take.
@@ -39,8 +35,19 @@ func (t *transaction) mail(
 	if t.cfg.Translate != nil {
 		subject = t.cfg.Translate(t.ctx, a.ID, verb(c)) + ": " + subject
 	}
+	e := c.Main()
+	summary := fmt.Sprintf("%s\n\n%s\n%s\n\n%s", subject, when(e.Start()), e.Text("LOCATION"),
+		e.Text("DESCRIPTION"))
+	m := compose.Message{
+		From: mail.Address{Name: a.Name, Address: from}, Subject: subject, Date: t.Now,
+		Body: compose.Alternative(compose.Text(summary), compose.Calendar(c.Method(), c.Bytes())),
+	}
 	for some := range slices.Chunk(to, recipientsPerMessage) {
-		text := compose(mail.Address{Name: a.Name, Address: from}, some, subject, c, t.Now)
+		m.To, m.ID = compose.Addresses(some...), compose.NewID(from)
+		text, err := m.Bytes()
+		if err != nil {
+			return &storage.Error{Op: "tell the attendees", Kind: storage.KindInvalid, Err: err}
+		}
 		deliveries, err := t.cfg.Submit(t.ctx, Message{a, from, some, text})
 		if err != nil {
 			return err
@@ -48,29 +55,6 @@ func (t *transaction) mail(
 		t.change.Mail = append(t.change.Mail, deliveries...)
 	}
 	return nil
-}
-
-func compose(
-	from mail.Address, to []string, subject string, c *calendar.Calendar, now time.Time,
-) []byte {
-	var b bytes.Buffer
-	e, id := c.Main(), NewUID()
-	fields := func(lines ...string) { b.WriteString(strings.Join(lines, "\r\n") + "\r\n\r\n") }
-	fields("From: "+from.String(), "To: <"+strings.Join(to, ">,\r\n <")+">",
-		"Subject: "+mime.BEncoding.Encode("utf-8", subject), "Date: "+now.Format(time.RFC1123Z),
-		"Message-ID: <"+id+"@"+domainOf(from.Address)+">", "MIME-Version: 1.0",
-		`Content-Type: multipart/alternative; boundary="`+id+`"`)
-	fields("--"+id, "Content-Type: text/plain; charset=utf-8",
-		"Content-Transfer-Encoding: quoted-printable")
-	plain := quotedprintable.NewWriter(&b)
-	fmt.Fprintf(plain, "%s\n\n%s\n%s\n\n%s\n", subject, when(e.Start()), e.Text("LOCATION"),
-		e.Text("DESCRIPTION"))
-	plain.Close()
-	fields("--"+id, "Content-Type: text/calendar; charset=utf-8; method="+c.Method(),
-		"Content-Transfer-Encoding: base64")
-	message.WriteBase64(&b, c.Bytes())
-	b.WriteString("\r\n--" + id + "--\r\n")
-	return b.Bytes()
 }
 
 // verb is the key of the word that a subject begins with.

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"crypto/sha256"
+	"net/mail"
 	"strings"
 	"time"
 
 	"trivet/dav"
 	"trivet/groupware"
+	"trivet/internal/mail/compose"
 	"trivet/node/notify"
 	"trivet/node/outbound"
 	"trivet/web"
@@ -44,11 +46,22 @@ func (n *Node) remind(ctx context.Context, r groupware.Reminder) error {
 		return nil
 	}
 	domain := outbound.DomainPart(r.Account.Address)
-	text := "Auto-Submitted: auto-generated\r\n" + outbound.TextMessage("postmaster@"+domain,
-		r.Account.Address, r.Title+", "+r.When, r.Title+"\n"+details, r.ID+"@"+domain, n.Now())
-	signature, err := n.outbound.SignOrNot(ctx, domain, []byte(text))
+	text, err := (&compose.Message{
+		From:          mail.Address{Address: "postmaster@" + domain},
+		To:            []mail.Address{{Address: r.Account.Address}},
+		Subject:       r.Title + ", " + r.When,
+		Date:          n.Now(),
+		ID:            "<" + r.ID + "@" + domain + ">",
+		AutoSubmitted: "auto-generated",
+		Body:          compose.Text(r.Title + "\n" + details),
+	}).Bytes()
 	if err != nil {
 		return err
 	}
-	return n.outbound.QueueOwn(ctx, sha256.Sum256([]byte(r.ID)), r.Account.Address, signature+text)
+	signature, err := n.outbound.SignOrNot(ctx, domain, text)
+	if err != nil {
+		return err
+	}
+	return n.outbound.QueueOwn(ctx, sha256.Sum256([]byte(r.ID)), r.Account.Address,
+		signature+string(text))
 }

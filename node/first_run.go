@@ -1,12 +1,15 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"net/mail"
 	"strings"
 
+	"trivet/internal/mail/compose"
 	"trivet/node/certs"
 	"trivet/node/control"
 	"trivet/node/outbound"
@@ -103,13 +106,18 @@ func (f firstRun) SendTest(
 	var random [8]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
 	id := hex.EncodeToString(random[:])
-	composed := outbound.TextMessage(from.Address, to, subject, text, id+"@"+n.Hostname(), n.Now())
-	if signatures, err := n.outbound.Sign(ctx, outbound.DomainPart(from.Address),
-		[]byte(composed)); err == nil {
-		// without a key, it goes unsigned
-		composed = signatures + composed
+	composed, err := (&compose.Message{
+		From: mail.Address{Address: from.Address}, To: compose.Addresses(to), Subject: subject,
+		Date: n.Now(), ID: "<" + id + "@" + n.Hostname() + ">", Body: compose.Text(text),
+	}).Bytes()
+	if err != nil {
+		return "", &storage.Error{Op: "send a test message", Kind: storage.KindInvalid, Err: err}
 	}
-	content, err := n.Store.Prepare(ctx, strings.NewReader(composed))
+	// Without a key, the message goes unsigned.
+	if signatures, err := n.outbound.Sign(ctx, outbound.DomainPart(from.Address), composed); err == nil {
+		composed = append([]byte(signatures), composed...)
+	}
+	content, err := n.Store.Prepare(ctx, bytes.NewReader(composed))
 	if err != nil {
 		return "", err
 	}

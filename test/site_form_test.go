@@ -52,7 +52,7 @@ func TestSiteForm(t *testing.T) {
 	siteDeploy(n, siteWithForm)
 	v.post("/contact", "name=Ann+O'Neil&E-Mail=ann@else.example&search=x").is(303).
 		has("Location", "/thanks")
-	n.arrives("admin@"+domain, "Reply-To: ann@else.example", "name: Ann O'Neil")
+	n.arrives("admin@"+domain, "Reply-To: <ann@else.example>", "name: Ann O'Neil")
 	siteQuery(n, "SELECT name || e_mail || _spam || _other FROM contact",
 		`Ann O'Neilann@else.example0{"search":"x"}`)
 

@@ -51,8 +51,12 @@ func FuzzMessage(f *testing.F) {
 		}
 		text := s.Message(join, "www.example.org", "example.org", time.Now())
 		m, err := mail.ReadMessage(bytes.NewReader(text))
-		if err != nil || len(m.Header)-len(m.Header["Reply-To"]) != 8 {
-			t.Errorf("%v\n%s", err, text)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		delete(m.Header, "Content-Transfer-Encoding") // only a message without files has it
+		if len(m.Header)-len(m.Header["Reply-To"]) != 8 {
+			t.Errorf("unexpected fields in\n%s", text)
 		}
 	})
 }

@@ -1,14 +1,15 @@
 package antispam
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"mime"
-	"mime/quotedprintable"
+	"net/mail"
 	"strings"
 	"time"
 
+	"trivet/internal/mail/compose"
 	"trivet/node/clock"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -169,30 +170,23 @@ func (s *Service) deliverDigest(
 ) error {
 	id := sha256.Sum256(fmt.Appendf(nil, "spam digest %d %s", c.Account, key))
 	domain := c.Address[strings.LastIndexByte(c.Address, '@')+1:]
-	var m strings.Builder
-	for _, field := range [][2]string{
-		{"From", "Mail server <postmaster@" + domain + ">"},
-		{"To", "<" + c.Address + ">"},
-		{"Subject", fmt.Sprintf("Junk: %d new", count)},
-		{"Date", now.Format(time.RFC1123Z)},
-		{"Message-ID", fmt.Sprintf("<%x@%s>", id[:10], s.Hostname())},
-		{"Auto-Submitted", "auto-generated"},
-		{"MIME-Version", "1.0"},
-		{"Content-Type", mime.FormatMediaType("text/plain", map[string]string{"charset": "utf-8"})},
-		{"Content-Transfer-Encoding", "quoted-printable"},
-	} {
-		m.WriteString(field[0] + ": " + field[1] + "\r\n")
-	}
-	m.WriteString("\r\n")
-	body := quotedprintable.NewWriter(&m)
-	fmt.Fprintf(body, "This came to Junk since the last digest. Open the link below a message "+
+	text := fmt.Sprintf("This came to Junk since the last digest. Open the link below a message "+
 		"that is not spam, and press the button:\n"+
 		"it goes to your inbox, and the filter learns from it. The links are good for %d "+
 		"days.\n\n%s", int(digestLinks.Hours()/24), list)
-	if err := body.Close(); err != nil {
+	m, err := (&compose.Message{
+		From:          mail.Address{Name: "Mail server", Address: "postmaster@" + domain},
+		To:            []mail.Address{{Address: c.Address}},
+		Subject:       fmt.Sprintf("Junk: %d new", count),
+		Date:          now,
+		ID:            fmt.Sprintf("<%x@%s>", id[:10], s.Hostname()),
+		AutoSubmitted: "auto-generated",
+		Body:          compose.Text(text),
+	}).Bytes()
+	if err != nil {
 		return err
 	}
-	content, err := s.Store.Prepare(ctx, strings.NewReader(m.String()+"\r\n"))
+	content, err := s.Store.Prepare(ctx, bytes.NewReader(m))
 	if err != nil {
 		return err
 	}

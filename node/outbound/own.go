@@ -5,12 +5,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"mime"
-	"mime/quotedprintable"
 	"slices"
 	"strings"
 	"time"
 
+	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
@@ -123,9 +122,7 @@ func (s *Sender) SendUrgent(ctx context.Context, id, to, subject, text string) e
 		domain = s.Hostname()
 	}
 	from, sum := "postmaster@"+domain, sha256.Sum256([]byte(id+" "+to))
-	message := "Auto-Submitted: auto-generated\r\n" +
-		TextMessage(from, to, subject, text, fmt.Sprintf("%x@%s", sum[:16], domain), s.Now())
-	signature, err := s.SignOrNot(ctx, domain, []byte(message))
+	message, err := s.signedNotice(ctx, from, to, subject, text, fmt.Sprintf("%x@%s", sum[:16], domain))
 	if err != nil {
 		return err
 	}
@@ -135,33 +132,36 @@ func (s *Sender) SendUrgent(ctx context.Context, id, to, subject, text string) e
 	case resolved.Full(int64(len(message))): // or it would count as sent while it waits
 		return fmt.Errorf("the mailbox of %s is full", to)
 	case resolved.Local:
-		return s.QueueOwn(ctx, sum, to, signature+message)
+		return s.QueueOwn(ctx, sum, to, message)
 	case s.Queue() == nil:
 		return errors.New("the node is starting")
 	}
-	return s.Queue().SendNow(ctx, from, to, signature+message)
+	return s.Queue().SendNow(ctx, from, to, message)
 }
 
-// TextMessage composes a plain text message.
-func TextMessage(from, to, subject, text, id string, now time.Time) string {
-	var b strings.Builder
-	for _, field := range [][2]string{
-		{"From", "<" + from + ">"},
-		{"To", "<" + to + ">"},
-		{"Subject", mime.QEncoding.Encode("utf-8", subject)},
-		{"Date", now.Format(time.RFC1123Z)},
-		{"Message-ID", "<" + id + ">"},
-		{"MIME-Version", "1.0"},
-		{"Content-Type", "text/plain; charset=utf-8"},
-		{"Content-Transfer-Encoding", "quoted-printable"},
-	} {
-		fmt.Fprintf(&b, "%s: %s\r\n", field[0], field[1])
+// signedNotice composes an automatic text message, signed for the domain of from if there is a key.
+func (s *Sender) signedNotice(ctx context.Context, from, to, subject, text, id string) (string, error) {
+	m := textMessage(from, to, subject, text, id, s.Now())
+	m.AutoSubmitted = "auto-generated"
+	raw, err := m.Bytes()
+	if err != nil {
+		return "", err
 	}
-	b.WriteString("\r\n")
-	w := quotedprintable.NewWriter(&b)
-	_, _ = w.Write([]byte(text + "\r\n")) // a builder takes all
-	_ = w.Close()
-	return b.String()
+	signatures, err := s.SignOrNot(ctx, DomainPart(from), raw)
+	return signatures + string(raw), err
+}
+
+func textMessage(from, to, subject, text, id string, now time.Time) *compose.Message {
+	return &compose.Message{From: compose.Addresses(from)[0], To: compose.Addresses(to),
+		Subject: subject, Date: now, ID: "<" + id + ">", Body: compose.Text(text)}
+}
+
+// TextMessage composes a plain text message. It returns "" if an address or the id is invalid.
+//
+// Deprecated: Trivet composes its messages with package internal/mail/compose, which reports errors.
+func TextMessage(from, to, subject, text, id string, now time.Time) string {
+	raw, _ := textMessage(from, to, subject, text, id, now).Bytes()
+	return string(raw)
 }
 
 // DomainPart is what follows the last @ of an address.

@@ -138,19 +138,17 @@ func (s *Sender) tellOwner(ctx context.Context, g storage.Group, member string) 
 	if len(owner.Accounts) > 0 {
 		reader.Language = cmp.Or(s.languageOf(ctx, owner.Accounts[0].ID), reader.Language)
 	}
-	now := s.Now()
-	hour := now.Unix() / int64(time.Hour/time.Second)
+	hour := s.Now().Unix() / int64(time.Hour/time.Second)
 	id := sha256.Sum256(fmt.Appendf(nil, "left list %s %s %d", g.Address, member, hour))
 	from := zone.ReportsTo + "@" + DomainPart(g.Address)
 	subject := reader.T("release.left-subject", g.Address)
 	text := reader.T("release.left-text", member, g.Address)
-	composed := "Auto-Submitted: auto-generated\r\n" +
-		TextMessage(from, g.Owner, subject, text, fmt.Sprintf("%x@%s", id[:10], s.Hostname()), now)
-	signatures, err := s.SignOrNot(ctx, DomainPart(from), []byte(composed))
+	notice, err := s.signedNotice(ctx, from, g.Owner, subject, text,
+		fmt.Sprintf("%x@%s", id[:10], s.Hostname()))
 	if err != nil {
 		return err
 	}
-	err = s.QueueOwn(ctx, id, g.Owner, signatures+composed)
+	err = s.QueueOwn(ctx, id, g.Owner, notice)
 	if err != nil && storage.KindOf(err) == storage.KindNotFound { // the member leaves all the same
 		s.Log.Warn("the owner of a group cannot be told who left", "group", g.Address, "error", err)
 		return nil

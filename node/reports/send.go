@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"strings"
+	"net/mail"
 	"sync"
 	"time"
 
+	"trivet/internal/mail/compose"
 	"trivet/node/clock"
 	"trivet/node/outbound"
 	"trivet/node/replica"
@@ -203,32 +203,21 @@ func (r *Reporter) mailReport(
 	ctx context.Context, report *dmarc.Report, domain, to string, packed []byte,
 ) error {
 	id := sha256.Sum256(fmt.Appendf(nil, "dmarc report %s %s", report.Metadata.ID, to))
-	now := r.Now()
-	var m strings.Builder
-	for _, field := range [][2]string{
-		{"From", "<" + zone.ReportsTo + "@" + domain + ">"},
-		{"To", "<" + to + ">"},
-		{"Subject", strings.Replace(report.Subject(), " Report-ID:", "\r\n\tReport-ID:", 1)},
-		{"Date", now.Format(time.RFC1123Z)},
-		{"Message-ID", fmt.Sprintf("<%x@%s>", id[:10], r.Hostname())},
-		{"Auto-Submitted", "auto-generated"},
-		{"MIME-Version", "1.0"},
-		{"Content-Type", "application/gzip"},
-		{"Content-Transfer-Encoding", "base64"},
-		{"Content-Disposition", "attachment;\r\n\tfilename=\"" + report.FileName() + "\""},
-	} {
-		m.WriteString(field[0] + ": " + field[1] + "\r\n")
+	m, err := (&compose.Message{
+		From:          mail.Address{Address: zone.ReportsTo + "@" + domain},
+		To:            compose.Addresses(to),
+		Subject:       report.Subject(),
+		Date:          r.Now(),
+		ID:            fmt.Sprintf("<%x@%s>", id[:10], r.Hostname()),
+		AutoSubmitted: "auto-generated",
+		Body:          compose.Attachment(report.FileName(), "application/gzip", compose.Data(packed)),
+	}).Bytes()
+	if err != nil { // the address is unusable, and a retry would not change that
+		return &storage.Error{Op: "mail a DMARC report", Kind: storage.KindNotFound, Err: err}
 	}
-	m.WriteString("\r\n")
-	encoded := base64.StdEncoding.EncodeToString(packed)
-	for len(encoded) > 0 {
-		n := min(len(encoded), 76)
-		m.WriteString(encoded[:n] + "\r\n")
-		encoded = encoded[n:]
-	}
-	signatures, err := r.outbound.Sign(ctx, domain, []byte(m.String()))
+	signatures, err := r.outbound.Sign(ctx, domain, m)
 	if err != nil {
 		return err
 	}
-	return r.outbound.QueueOwn(ctx, id, to, signatures+m.String())
+	return r.outbound.QueueOwn(ctx, id, to, signatures+string(m))
 }

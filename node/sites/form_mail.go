@@ -70,7 +70,9 @@ func (s forms) judge(
 		remote: slices.Compact(slices.Sorted(slices.Values(to.Remote))),
 		trail: storage.Trail{ID: rand.Text(), Node: s.ID(), Remote: v.Client.String(),
 			Via: "form " + host + f.Path}}
-	m.text = sent.Message(f, host, m.domain, s.Now())
+	if m.text = sent.Message(f, host, m.domain, s.Now()); m.text == nil {
+		return nil, fmt.Errorf("the form %s has the invalid mail address %q", f.Path, f.Mail)
+	}
 	if m.verdicts, err = s.verdicts(ctx, m, to.Accounts); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/mail/compose"
 	"trivet/storage"
 )
 
@@ -184,15 +185,18 @@ func TestReturnedMessage(t *testing.T) {
 		f.must(err)
 		about, err := q.reports.openOriginal(context.Background(), m)
 		f.must(err)
-		header, body, err := about.returned(m, c.kind)
+		part, err := about.returned(m, c.kind)
 		f.must(errors.Join(err, about.body.Close()))
+		written, err := (&compose.Message{Body: part}).Bytes()
+		f.must(err)
+		header, body, _ := strings.Cut(string(written), "\r\n\r\n")
 		got := "something else"
-		switch text := string(body); {
+		switch text := body; {
 		case text == raw && strings.Contains(header, "message/rfc822"):
 			got = "message"
 		case text == "Subject: hello\r\n" && strings.Contains(header, "text/rfc822-headers"):
 			got = "header"
-		case strings.HasPrefix(text, "Subject: hello\r\n") && strings.Contains(text, "eHh4eHh4eHh4") && len(text) < 2*maxReturnedText && strings.Contains(header, "message/rfc822"):
+		case strings.HasPrefix(text, "Subject: hello\r\n") && strings.Contains(text, "xxxxxxxx") && len(text) < 2*maxReturnedText && strings.Contains(header, "message/rfc822"):
 			got = "text"
 		}
 		if got != c.as {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/compose"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -39,7 +40,7 @@ func (q *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*o
 
 // compose makes the report (RFC 3464, and RFC 6533 where addresses need UTF-8).
 func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, reader reportReader,
-	kind storage.Notice, recipients []storage.QueueRecipient) (*mimeMessage, error) {
+	kind storage.Notice, recipients []storage.QueueRecipient) (*ownMessage, error) {
 	about, err := q.openOriginal(ctx, m)
 	if err != nil {
 		return nil, err
@@ -53,24 +54,25 @@ func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, reader r
 	until := m.Created.Add(q.cfg.Limits.Expire)
 	words := reportText{words: q.wordsFor(ctx, m, about), kind: kind, about: about.seen, created: m.Created, until: until, recipients: recipients, host: q.cfg.Hostname}
 	words.attached = kind == storage.NoticeFailed && m.Return != storage.ReturnHeaders
-	out := &mimeMessage{from: "postmaster@" + q.cfg.Hostname, to: to, subject: words.subject(), hostname: q.cfg.Hostname, now: q.cfg.Now(),
-		kind: "multipart/report; report-type=delivery-status", auto: "auto-replied", utf8: utf8}
+	out := q.newMessage("postmaster@"+q.cfg.Hostname, to, words.subject(), "auto-replied")
+	out.utf8 = utf8
 	thread(out, about.seen)
 	text := words.text()
 	if out.toPostmaster = reader.end == EndPostmaster; out.toPostmaster {
 		text = fmt.Sprintf(words.words.inPlaceOf, printable(m.Sender), m.TraceID) + "\n\n" + text
 	}
-	out.text(text)
 	status := "message/delivery-status"
 	if utf8 {
 		status = "message/global-delivery-status"
 	}
-	out.part("Content-Type: "+status+"\r\n"+eightBitEncoding(utf8), q.deliveryStatus(m, kind, recipients, until, utf8))
-	header, returned, err := about.returned(m, kind)
+	returned, err := about.returned(m, kind)
 	if err != nil {
 		return nil, err
 	}
-	out.part(header, returned)
+	out.Body = compose.Report("delivery-status",
+		compose.Verbatim("text/plain; charset=utf-8", []byte(text)),
+		compose.Verbatim(status, q.deliveryStatus(m, kind, recipients, until, utf8)),
+		returned)
 	return out, nil
 }
 
@@ -78,17 +80,17 @@ func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, reader r
 const maxReferences = 10
 
 // thread puts the report where mail clients show the message that it is about (RFC 5322 section 3.6.4).
-func thread(out *mimeMessage, about *message.Message) {
+func thread(out *ownMessage, about *message.Message) {
 	own := messageIDs(about.Envelope.MessageID)
 	if len(own) != 1 {
 		return
 	}
-	out.header("In-Reply-To", own[0])
+	out.InReplyTo = own[0]
 	ids := append(messageIDs(about.References), own[0])
 	if len(ids) > maxReferences {
 		ids = append(ids[:1], ids[len(ids)-maxReferences+1:]...)
 	}
-	out.header("References", strings.Join(ids, "\r\n "))
+	out.References = strings.Join(ids, " ")
 }
 
 // maxMessageID bounds one that is repeated, in bytes.
@@ -112,13 +114,6 @@ func hostSaid(r storage.QueueRecipient) string {
 func remoteHost(r storage.QueueRecipient) string {
 	host, _, _ := strings.Cut(r.Remote, " ")
 	return strings.TrimSuffix(host, ",")
-}
-
-func eightBitEncoding(on bool) string {
-	if on {
-		return "Content-Transfer-Encoding: 8bit\r\n"
-	}
-	return ""
 }
 
 // deliveryStatus is the part for machines (RFC 3464 section 2).
@@ -213,7 +208,7 @@ func decodeXtext(s string) string {
 
 // returned is the part with the message. Of one that is too large it has the header and the text; where the sender
 // asked for no more, and in reports of what was not lost, the header alone.
-func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (header string, body []byte, err error) {
+func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (_ compose.Part, err error) {
 	data, name := []byte(nil), "message/rfc822"
 	switch {
 	case kind != storage.NoticeFailed || m.Return == storage.ReturnHeaders:
@@ -224,15 +219,12 @@ func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (header
 		data, err = o.textAlone()
 	}
 	if err != nil {
-		return "", nil, err
+		return compose.Part{}, err
 	}
 	if !isASCII(string(headerOf(data))) { // RFC 6533 section 4
 		name = map[string]string{"message/rfc822": "message/global", "text/rfc822-headers": "message/global-headers"}[name]
 	}
-	if !bytes.HasSuffix(data, []byte("\r\n")) {
-		data = append(data, "\r\n"...)
-	}
-	return "Content-Type: " + name + "\r\n" + eightBitEncoding(!isASCII(string(data))), data, nil
+	return compose.Verbatim(name, data), nil
 }
 
 // whole is the message, or only its text if it has long lines that cannot be shortened: a strict
@@ -266,13 +258,17 @@ func (o *original) textAlone() ([]byte, error) {
 			b.Write(f.Raw)
 		}
 	}
-	b.WriteString("MIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n")
-	text := o.firstText()
-	if text == nil {
-		return b.Bytes(), nil
+	var decoded []byte
+	if text := o.firstText(); text != nil {
+		encoded := io.NewSectionReader(o.source, o.skip+text.BodyOffset, text.BodySize)
+		var err error
+		decoded, err = io.ReadAll(io.LimitReader(message.DecodeText(text, encoded), maxReturnedText))
+		if err != nil {
+			return nil, err
+		}
 	}
-	decoded, err := io.ReadAll(io.LimitReader(message.DecodeText(text, io.NewSectionReader(o.source, o.skip+text.BodyOffset, text.BodySize)), maxReturnedText))
-	message.WriteBase64(&b, decoded)
+	// The MIME fields of the text continue the header.
+	err := (&compose.Message{Body: compose.Text(string(decoded))}).Write(&b)
 	return b.Bytes(), err
 }
 

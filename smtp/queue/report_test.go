@@ -105,7 +105,7 @@ func TestReportIsForPeople(t *testing.T) {
 	f.send(thought, nil, "full@example.net", "no@example.net")
 	f.wait("the sender hears", func() bool { return len(f.inbox()) == 1 })
 	report := f.inbox()[0]
-	for _, want := range []string{"In-Reply-To: <m3@example.org>\r\n", "References: <m1@example.org>\r\n <m2@example.org>\r\n <m3@example.org>\r\n",
+	for _, want := range []string{"In-Reply-To: <m3@example.org>\r\n", "References: <m1@example.org> <m2@example.org> <m3@example.org>\r\n",
 		"konnte an 2 Empfänger nicht zugestellt werden", "mx.example.net said: 552 5.2.2 over quota", "full@example.net:\r\nDas Postfach ist voll.", "no@example.net:\r\nDiese Adresse gibt es nicht.",
 		"Betreff: Grüße", "(UTC+01:00)", "Hallo!", "552 5.2.2 over quota"} {
 		if !strings.Contains(report, want) {

@@ -351,8 +351,8 @@ func TestTLSReport(t *testing.T) {
 	if len(box) != 1 {
 		t.Fatalf("%d reports", len(box))
 	}
-	for _, want := range []string{"TLS-Report-Domain: example.net", "application/tlsrpt+gzip", "report-type=\"tlsrpt\"", "Report-ID: <"} {
-		if !strings.Contains(box[0], want) {
+	for _, want := range []string{"TLS-Report-Domain: example.net", "application/tlsrpt+gzip", "report-type=tlsrpt", "Report-ID: <"} {
+		if !strings.Contains(strings.ReplaceAll(box[0], "\r\n ", " "), want) {
 			t.Errorf("no %q in\n%s", want, box[0])
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/compose"
 	"trivet/storage"
 )
 
@@ -266,16 +267,18 @@ func (q *reporter) mailReport(ctx context.Context, r *tlsReport, u *url.URL, pac
 	if err != nil || !strings.Contains(to, "@") || strings.ContainsAny(to, "\r\n<>\x00 ") {
 		return fmt.Errorf("%s is no mail address", u.Redacted())
 	}
-	m := &mimeMessage{from: r.Contact, to: to, hostname: q.cfg.Hostname, now: q.cfg.Now(),
-		subject: "Report Domain: " + r.domain + " Submitter: " + q.cfg.Hostname + " Report-ID: <" + r.ID + ">",
-		kind:    `multipart/report; report-type="tlsrpt"`,
-		noTLS:   true} // RFC 8460 section 5.3.1: what is reported does not keep the report back
-	m.header("TLS-Required", "No") // and tells a relay so (RFC 8689 section 5)
-	m.header("TLS-Report-Domain", r.domain)
-	m.header("TLS-Report-Submitter", q.cfg.Hostname)
-	m.text("This is a report of TLS sessions with the mail servers of " + r.domain + " (RFC 8460).\n")
+	subject := "Report Domain: " + r.domain + " Submitter: " + q.cfg.Hostname + " Report-ID: <" + r.ID + ">"
+	m := q.newMessage(r.Contact, to, subject, "auto-generated")
+	m.noTLS = true // RFC 8460 section 5.3.1: the failure that is reported must not block the report
+	m.Fields = []compose.Field{
+		{Name: "TLS-Required", Value: "No"}, // the same for a relay (RFC 8689 section 5)
+		{Name: "TLS-Report-Domain", Value: r.domain},
+		{Name: "TLS-Report-Submitter", Value: q.cfg.Hostname},
+	}
 	name := fmt.Sprintf("%s!%s!%d!%d.json.gz", q.cfg.Hostname, r.domain, r.Range.Start.Unix(), r.Range.End.Unix())
-	m.attach("application/tlsrpt+gzip", name, packed)
+	m.Body = compose.Report("tlsrpt",
+		compose.Text("This is a report of TLS sessions with the mail servers of "+r.domain+" (RFC 8460)."),
+		compose.Attachment(name, "application/tlsrpt+gzip", compose.Data(packed)))
 	id := sha256.Sum256(fmt.Appendf(nil, "tlsrpt %s %d %s", r.domain, day, to))
 	return q.deliver(ctx, m, to, "", id, nil)
 }

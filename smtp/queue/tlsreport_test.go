@@ -162,7 +162,7 @@ func TestReportsAreSigned(t *testing.T) {
 	f.start(sign)
 	f.send(sample, nil, "bob@example.net")
 	f.wait("the sender hears", func() bool { return len(f.inbox()) == 1 })
-	if got := f.inbox()[0]; !strings.HasPrefix(got, fmt.Sprintf("DKIM-Signature: of %d octets for mail.example.org\r\nFrom: Mail Delivery System", len(got)-strings.Index(got, "From:"))) {
+	if got := f.inbox()[0]; !strings.HasPrefix(got, fmt.Sprintf("DKIM-Signature: of %d octets for mail.example.org\r\nFrom: \"Mail Delivery System\"", len(got)-strings.Index(got, "From:"))) {
 		t.Errorf("the report is not signed:\n%s", got)
 	}
 }

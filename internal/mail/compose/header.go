@@ -138,7 +138,11 @@ func displayName(name string) []string {
 // parameters adds a field such as Content-Type, folded between its parameters.
 func (h *header) parameters(name, value string, params map[string]string) {
 	words := []string{value}
-	for _, key := range slices.Sorted(maps.Keys(params)) {
+	keys := slices.Sorted(maps.Keys(params))
+	if len(keys) > 1 && keys[0] == "boundary" { // last, so that the first line shows the full type
+		keys = append(keys[1:], keys[0])
+	}
+	for _, key := range keys {
 		written := mime.FormatMediaType("x", map[string]string{key: params[key]})
 		words[len(words)-1] += ";"
 		words = append(words, strings.TrimPrefix(written, "x; "))

@@ -14,6 +14,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"trivet/storage/message"
 )
@@ -40,19 +41,21 @@ func Data(content []byte) Opener {
 
 const octetStream = "application/octet-stream"
 
-// Text returns a text/plain part. Lines may end in CRLF, LF or CR; the last one need not end.
-func Text(text string) Part { return textPart("text/plain", text) }
+// Text returns a text/plain part. Lines may end in CRLF, LF or CR. A missing final line break is
+// added.
+func Text(text string) Part { return ExactText("text/plain", withCRLF(text)) }
 
-// HTML returns a text/html part.
-func HTML(document string) Part { return textPart("text/html", document) }
+// HTML is like Text for text/html.
+func HTML(document string) Part { return ExactText("text/html", withCRLF(document)) }
 
 var lineEnds = strings.NewReplacer("\r\n", "\r\n", "\r", "\r\n", "\n", "\r\n")
 
 // withCRLF ends every line of text, including the last, in CRLF.
 func withCRLF(text string) string { return strings.TrimSuffix(lineEnds.Replace(text), "\r\n") + "\r\n" }
 
-func textPart(mediaType, text string) Part {
-	content := []byte(withCRLF(strings.ToValidUTF8(text, "\uFFFD")))
+// ExactText returns a part of a text/* type without adding a final line break.
+func ExactText(mediaType, text string) Part {
+	content := []byte(lineEnds.Replace(strings.ToValidUTF8(text, "\uFFFD")))
 	p := Part{seed: sha256.Sum256(content), write: func(w io.Writer) error {
 		encoder := quotedprintable.NewWriter(w)
 		if _, err := encoder.Write(content); err != nil {
@@ -177,9 +180,13 @@ func copyAll(w io.Writer, r io.Reader) error {
 func Verbatim(mediaType string, content []byte) Part {
 	var b []byte
 	for line := range strings.Lines(withCRLF(strings.ReplaceAll(string(content), "\x00", " "))) {
-		for len(line) > maxLine+len("\r\n") {
-			b = append(append(b, line[:maxWord]...), "\r\n"...)
-			line = " " + line[maxWord:]
+		for limit := maxLine; len(line) > limit+len("\r\n"); {
+			n := maxWord
+			for n > maxWord-utf8.UTFMax && !utf8.RuneStart(line[n]) {
+				n--
+			}
+			b = append(append(b, line[:n]...), "\r\n "...)
+			line, limit = line[n:], maxLine-1
 		}
 		b = append(b, line...)
 	}

@@ -1,0 +1,105 @@
+package queue
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/mail"
+	"slices"
+
+	"trivet/internal/mail/compose"
+	"trivet/storage"
+)
+
+// ownMessage is a report that this server sends.
+type ownMessage struct {
+	compose.Message
+	toPostmaster bool // it goes to the postmaster instead of the sender
+	utf8         bool // its addresses need SMTPUTF8 (RFC 6531)
+	noTLS        bool // it is sent regardless of TLS policies
+}
+
+// newMessage returns a report without a body.
+func (q *reporter) newMessage(from, to, subject, autoSubmitted string) *ownMessage {
+	return &ownMessage{Message: compose.Message{
+		From: mail.Address{Name: "Mail Delivery System", Address: from}, To: compose.Addresses(to),
+		Subject: subject, Date: q.cfg.Now(), ID: compose.NewID(q.cfg.Hostname),
+		AutoSubmitted: autoSubmitted,
+	}}
+}
+
+// deliver gives one of our own messages to its recipient: a mailbox here, or the
+// queue. id makes it one transaction however often it is tried; about says
+// what it reports.
+func (q *reporter) deliver(ctx context.Context, m *ownMessage, to, about string, id [32]byte,
+	reports []storage.QueueReport) error {
+	raw, err := m.Bytes()
+	if err != nil {
+		return err
+	}
+	if q.cfg.Sign != nil {
+		fields, err := q.cfg.Sign(ctx, q.cfg.Hostname, raw)
+		if err != nil {
+			return err
+		}
+		raw = append([]byte(fields), raw...)
+	}
+	accounts, elsewhere, err := q.readers(ctx, to)
+	if err != nil {
+		return err
+	}
+	content, err := q.cfg.Store.Prepare(ctx, bytes.NewReader(raw))
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	d := storage.Delivery{Transaction: id, Content: content, Received: m.Date, Reports: reports,
+		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: q.cfg.Node, Via: storage.ViaReport, Verdict: about},
+		Overflow: &storage.Overflow{Always: true, Silent: m.toPostmaster}}
+	if m.toPostmaster {
+		d.Trail.Via = storage.ViaPostmasterReport
+	}
+	for _, a := range accounts {
+		d.Recipients = append(d.Recipients, a.ID)
+	}
+	if len(elsewhere) > 0 {
+		d.Outbound = &storage.Outbound{UTF8: m.utf8, TLSNo: m.noTLS, EightBit: !isASCII(string(raw))}
+	}
+	for _, address := range elsewhere {
+		d.Outbound.Recipients = append(d.Outbound.Recipients, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever}) // RFC 3461 section 6.1
+	}
+	_, err = q.cfg.Store.Deliver(ctx, d)
+	return err
+}
+
+// readers are who reads what we say to an address: its mailboxes, where its mail is forwarded to, and of a group its owner.
+func (q *reporter) readers(ctx context.Context,
+	address string) (accounts []storage.Account, elsewhere []string, err error) {
+	to, err := q.cfg.Store.Resolve(ctx, address)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case !to.Local:
+		return nil, []string{address}, nil
+	}
+	accounts, elsewhere = slices.Clone(to.Accounts), slices.Clone(to.Remote) // others read what the store remembers
+	for _, g := range to.Groups {
+		owner, err := q.cfg.Store.Resolve(ctx, g.Owner)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !owner.Local {
+			elsewhere = append(elsewhere, g.Owner)
+		}
+		accounts, elsewhere = append(accounts, owner.Accounts...), append(elsewhere, owner.Remote...)
+		for _, owners := range owner.Groups {
+			accounts, elsewhere = append(accounts, owners.Accounts...), append(elsewhere, owners.Remote...)
+		}
+	}
+	if len(accounts) == 0 && len(elsewhere) == 0 {
+		err = errNobody
+	}
+	slices.SortFunc(accounts, func(a, b storage.Account) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.CompactFunc(accounts, func(a, b storage.Account) bool { return a.ID == b.ID }), elsewhere, err
+}
