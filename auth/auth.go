@@ -26,6 +26,8 @@ var (
 	ErrMechanism = errors.New("unknown authentication mechanism")
 	// ErrInsecure: the mechanism shows the password, and somebody may read along.
 	ErrInsecure = errors.New("the mechanism needs TLS")
+	// ErrRevoked: the credential that opened a connection, or a right that it used, is gone.
+	ErrRevoked = errors.New("access was revoked")
 	// ErrThrottled: too many failures; see [ThrottledError] for how long.
 	ErrThrottled = errors.New("too many failed logins")
 )
@@ -50,6 +52,8 @@ type Identity struct {
 	// AppPassword is the name of the app password that was used; empty: it was
 	// the account's own.
 	AppPassword string
+
+	login *login // for [Identity.Watch]; nil: it is not watched
 }
 
 // Directory is what is known of accounts; [storage.Store] is one.
@@ -76,7 +80,8 @@ type Config struct {
 	Observe  func(Outcome)    // called after each attempt, for metrics; nil: nobody is
 	Attempts func(Attempt)    // called after each guess at a password; nil: nobody is
 
-	Federation Federation // nil: only local passwords count
+	Federation  Federation   // nil: only local passwords count
+	Connections *Connections // nil: connections outlast their credentials
 }
 
 // Attempt is a guess at a password, right or wrong.
@@ -114,6 +119,8 @@ type Authenticator struct {
 	slots      chan struct{} // held while a guess is checked: as many as there are cores
 	federation Federation
 	waiting    domainSlots // held while another system is asked
+
+	connections *Connections
 }
 
 // NewAuthenticator returns an authenticator over directory.
@@ -140,6 +147,8 @@ func NewAuthenticator(directory Directory, cfg Config) *Authenticator {
 		attempts:   cfg.Attempts,
 		slots:      make(chan struct{}, runtime.GOMAXPROCS(0)),
 		federation: cfg.Federation,
+
+		connections: cfg.Connections,
 	}
 }
 
@@ -172,7 +181,7 @@ func (a *Authenticator) password(ctx context.Context, c Channel, user, password 
 		return Identity{}, err
 	}
 	own := func() (storage.AppPassword, bool) {
-		candidates := cred.candidates(c.Service)
+		candidates := candidates(cred.Credentials, c.Service)
 		if used, ok := a.remembered.find(candidates, password); ok {
 			return used, true
 		}
@@ -192,20 +201,22 @@ func (a *Authenticator) password(ctx context.Context, c Channel, user, password 
 // like it and that no password opens.
 type credential struct {
 	storage.Credentials
-	user     string // the canonical address, or what there is for one: the key of the throttle
-	verifier storage.Verifier
-	known    bool
+	user  string // the canonical address, or what there is for one: the key of the throttle
+	known bool
 }
 
 // lookup finds the credentials of user, and makes some up where there are none.
 func (a *Authenticator) lookup(ctx context.Context, user string) (credential, error) {
+	if err := a.connections.available(); err != nil {
+		return credential{}, err
+	}
 	if len(user) > MaxUserLength {
 		return a.unknown(user[:MaxUserLength]), nil
 	}
 	user = canonical(user)
 	cred, err := a.directory.Credentials(ctx, user)
 	if err == nil {
-		return credential{Credentials: cred, user: cred.Address, verifier: cred.Verifier, known: true}, nil
+		return credential{Credentials: cred, user: cred.Address, known: true}, nil
 	}
 	switch storage.KindOf(err) {
 	case storage.KindNotFound, storage.KindInvalid:
@@ -217,10 +228,10 @@ func (a *Authenticator) lookup(ctx context.Context, user string) (credential, er
 
 // candidates are the passwords that may be used for a service, the account's own
 // first, with an empty name.
-func (c credential) candidates(service Service) []storage.AppPassword {
-	candidates := []storage.AppPassword{{Verifier: c.verifier}}
+func candidates(c storage.Credentials, service Service) []storage.AppPassword {
+	candidates := []storage.AppPassword{{Verifier: c.Verifier}}
 	for _, p := range c.AppPasswords {
-		if p.Scope == "" || p.Scope == string(service) {
+		if service.inScope(p) {
 			candidates = append(candidates, p)
 		}
 	}
@@ -240,7 +251,7 @@ func verify(candidates []storage.AppPassword, password string) (storage.AppPassw
 }
 
 func (a *Authenticator) unknown(user string) credential {
-	return credential{user: user, verifier: fakeVerifier(a.secret, user)}
+	return credential{user: user, Credentials: storage.Credentials{Verifier: fakeVerifier(a.secret, user)}}
 }
 
 // checker finds out whether the client knows a password of the account, and which.
@@ -250,21 +261,10 @@ type checker func() (storage.AppPassword, bool)
 // slot from the look at the throttle to the count of the failure bounds how many
 // guesses made at once get past it.
 func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, check checker) (Identity, error) {
-	if cred.Service && c.Service != ServiceSQL { // as a wrong password, after the same time
-		right := check
-		check = func() (storage.AppPassword, bool) {
-			used, _ := right()
-			return used, false
-		}
-	}
-	if cred.Apart && c.Service != ServiceWeb { // likewise: only an app password has a name
-		right := check
-		check = func() (storage.AppPassword, bool) {
-			used, ok := right()
-			return used, ok && used.Name != ""
-		}
-	}
-	id, err := a.decide(ctx, c.Remote, cred, check)
+	id, err := a.decide(ctx, c, cred, func() (storage.AppPassword, bool) {
+		used, ok := check() // a password that the service refuses fails like a wrong one
+		return used, ok && c.Service.admits(cred.Credentials, used.Name == "")
+	})
 	attempt := Attempt{Remote: c.Remote, Service: c.Service, Outcome: outcome(err)}
 	if cred.known {
 		attempt.Account, attempt.Address = cred.AccountID, cred.Address
@@ -273,15 +273,15 @@ func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, c
 	return id, err
 }
 
-func (a *Authenticator) decide(ctx context.Context, remote net.Addr, cred credential, check checker) (Identity, error) {
+func (a *Authenticator) decide(ctx context.Context, c Channel, cred credential, check checker) (Identity, error) {
 	select {
 	case a.slots <- struct{}{}:
 	case <-ctx.Done():
 		return Identity{}, fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 	}
-	used, ok, wait := a.checked(remote, cred, check)
+	used, ok, wait := a.checked(c.Remote, cred, check)
 	<-a.slots
-	a.report(remote, cred, ok)
+	a.report(c.Remote, cred, ok)
 	switch {
 	case wait > 0:
 		return Identity{}, &ThrottledError{RetryAfter: wait}
@@ -290,9 +290,7 @@ func (a *Authenticator) decide(ctx context.Context, remote net.Addr, cred creden
 	case cred.Disabled:
 		return Identity{}, ErrDisabled
 	}
-	id, err := a.identity(ctx, cred)
-	id.AppPassword = used.Name
-	return id, err
+	return a.identity(ctx, c, cred, passwordLogin(used))
 }
 
 // report tells the guard. A login that is put off counts as one that failed.
@@ -316,12 +314,16 @@ func (a *Authenticator) checked(remote net.Addr, cred credential, check checker)
 	return used, ok, 0
 }
 
-func (a *Authenticator) identity(ctx context.Context, cred credential) (Identity, error) {
+// identity reads the account again: SCRAM may have read the credentials long ago.
+func (a *Authenticator) identity(ctx context.Context, c Channel, cred credential, l login) (Identity, error) {
 	account, err := a.directory.Account(ctx, cred.AccountID)
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	return Identity{AccountID: account.ID, Address: account.Address, Admin: account.Admin}, nil
+	if account.Disabled {
+		return Identity{}, ErrDisabled
+	}
+	return a.connections.identify(account, c, l)
 }
 
 func outcome(err error) Outcome {

@@ -9,18 +9,6 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Service is what somebody logs in for. An app password may be good for some only.
-type Service string
-
-// The services.
-const (
-	ServiceSubmission Service = "smtp"
-	ServiceIMAP       Service = "imap"
-	ServiceSQL        Service = "sql"
-	ServiceWeb        Service = "web"
-	ServiceDAV        Service = "dav" // calendars and contacts
-)
-
 // Channel is the connection that a client logs in over.
 type Channel struct {
 	Remote net.Addr

@@ -111,7 +111,7 @@ func cramResponse(challenge []byte) step {
 			return nil, nil, ErrMalformed
 		}
 		e.identity, err = e.auth.guess(e.ctx, e.channel, cred, func() (storage.AppPassword, bool) {
-			return storage.AppPassword{}, hmac.Equal(got, want)
+			return storage.AppPassword{Verifier: cred.Verifier}, hmac.Equal(got, want)
 		})
 		return nil, nil, err
 	}

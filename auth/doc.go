@@ -23,6 +23,11 @@
 // A [Federation] adds passwords that an LDAP server checks, and OAuth 2.0 tokens
 // (OAUTHBEARER, XOAUTH2). Throttle, bans and second factors hold for them too.
 //
+// A connection ends with the credential that opened it. Each protocol calls
+// [Identity.Watch] after a login, and [Connection.Require] for a grant or share that
+// it goes on using; the node's [Connections] do the rest. A new protocol also needs a
+// [Service], whose row in service.go says which credentials open it.
+//
 // A password is never logged and never part of an error. A storage that cannot
 // answer is [ErrUnavailable], never a wrong password.
 package auth

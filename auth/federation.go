@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,8 +23,18 @@ type Federation interface {
 type Voucher struct {
 	Address      string
 	SecondFactor bool // the account's own was shown, if it has one
+	// Credential says how long it holds; nil: as long as the account.
+	Credential *Credential
 
-	appPassword string
+	local *login // set if one of the account's own passwords was used
+}
+
+func (v Voucher) login() login {
+	if v.local != nil {
+		return *v.local
+	}
+	return login{Credential: *cmp.Or(v.Credential, &Credential{Kind: KindPassword}),
+		singleFactor: !v.SecondFactor}
 }
 
 // Person is what an identity provider says of somebody.
@@ -47,7 +58,7 @@ func (a *Authenticator) federatedPassword(
 ) (Identity, error) {
 	return a.federated(ctx, c, cred, func() (Voucher, error) {
 		if used, ok := own(); ok && cred.known {
-			return Voucher{Address: cred.Address, appPassword: used.Name}, nil
+			return Voucher{Address: cred.Address, local: new(passwordLogin(used))}, nil
 		}
 		if len(password) > MaxPasswordLength {
 			return Voucher{}, ErrCredentials
@@ -84,8 +95,7 @@ func (a *Authenticator) federated(
 		err = ErrDisabled
 	}
 	if err == nil {
-		id, err = a.identity(ctx, cred)
-		id.AppPassword = voucher.appPassword
+		id, err = a.identity(ctx, c, cred, voucher.login())
 	}
 	a.attempts(Attempt{c.Remote, c.Service, cred.AccountID, cred.Address, outcome(err)})
 	return id, err
@@ -100,8 +110,7 @@ func (a *Authenticator) vouched(
 	case err != nil:
 		return claimed, err
 	case !cred.known, claimed.known && claimed.AccountID != cred.AccountID,
-		cred.Service && service != ServiceSQL,
-		cred.Apart && service != ServiceWeb && v.appPassword == "" && !v.SecondFactor:
+		!service.admits(cred.Credentials, v.login().singleFactor):
 		return claimed, ErrCredentials
 	}
 	return cred, nil

@@ -149,7 +149,8 @@ func (r *request) serve() error {
 		r.w.Header().Set("Allow", strings.Join(allowed, ", "))
 		return r.done(http.StatusOK)
 	}
-	if err := r.login(); err != nil {
+	who, err := r.login()
+	if err != nil {
 		return err
 	}
 	// A first sync over a slow network takes longer than a page may. Without deadlines of its own,
@@ -157,6 +158,10 @@ func (r *request) serve() error {
 	deadline, _ := r.ctx.Deadline()
 	connection := http.NewResponseController(r.w.ResponseWriter)
 	_, _ = connection.SetReadDeadline(deadline), connection.SetWriteDeadline(deadline)
+	ctx, cancel := context.WithCancelCause(r.ctx)
+	defer cancel(nil)
+	defer who.Watch(connection, cancel).Release()
+	r.ctx = ctx
 	target, err := r.locate(r.URL.EscapedPath())
 	if err != nil {
 		return err
@@ -194,28 +199,28 @@ func (r *request) unlessStale(denial error) error {
 }
 
 // login counts no request without a password as a failure: that is how every client begins.
-func (r *request) login() error {
+func (r *request) login() (who auth.Identity, err error) {
 	name, password, _ := r.BasicAuth()
 	switch {
 	case !r.secure():
-		return errNoTLS
+		return who, errNoTLS
 	case password == "":
-		return errLogin
+		return who, errLogin
 	}
 	if err := r.catchUp(); err != nil {
-		return err
+		return who, err
 	}
 	channel := auth.Channel{Remote: r.remote(), Secure: true, Service: auth.ServiceDAV}
-	who, err := r.cfg.Auth().Password(r.ctx, channel, name, password)
+	who, err = r.cfg.Auth().Password(r.ctx, channel, name, password)
 	switch _, throttled := errors.AsType[*auth.ThrottledError](err); {
 	case throttled:
-		return problem{status: http.StatusTooManyRequests, text: err.Error()}
+		return who, problem{status: http.StatusTooManyRequests, text: err.Error()}
 	case errors.Is(err, auth.ErrUnavailable):
-		return problem{status: http.StatusServiceUnavailable, text: auth.ErrUnavailable.Error()}
+		return who, problem{status: http.StatusServiceUnavailable, text: auth.ErrUnavailable.Error()}
 	case err != nil:
-		return r.unlessStale(errLogin)
+		return who, r.unlessStale(errLogin)
 	}
 	account, err := r.cfg.Store.Account(r.ctx, who.AccountID)
 	r.user = r.cfg.Service.For(account)
-	return err
+	return who, err
 }

@@ -41,6 +41,7 @@ func (s negotiator) welcome(c *call, who auth.Identity) error {
 // enter makes the session that of an account.
 func (s *session) enter(who auth.Identity) {
 	s.who, s.state = who, authenticated
+	s.watchLogin()
 	s.log = s.log.With("account", who.Address)
 	s.stream.loginBy = time.Time{}
 	s.r.SetLimits(s.limits.loggedIn())
@@ -95,6 +96,7 @@ func (s negotiator) unauthenticate(c *call) error {
 	s.selection().claimArrived()
 	s.deselect()
 	s.stopNotify()
+	s.stream.login.Release()
 	s.who, s.state, s.enabled, s.withheld = auth.Identity{}, notAuthenticated, 0, nil
 	s.w.UTF8 = false
 	s.stream.loginBy = time.Now().Add(s.server.limits.Login)

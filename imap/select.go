@@ -29,6 +29,7 @@ func (s selection) open(c *call, readOnly bool) error {
 	v.readOnly = readOnly || permanentFlags(v.rights) == "" && !v.rights.Has(storage.RightExpunge) // RFC 4314 section 5.2
 	s.claimRecent(v)
 	s.view, s.state = v, selected
+	s.requireShare(v)
 	s.selectResponses(firstUnseen)
 	s.urlResolver().tellURLMechanisms(v)
 	s.warnIfOld()

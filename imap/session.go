@@ -52,6 +52,9 @@ type session struct {
 	log     *slog.Logger
 	limits  *Limits // the server's, or those of [Server.ServeAs]
 
+	ctx    context.Context // ends with the server, or with the credential
+	cancel context.CancelCauseFunc
+
 	state    state
 	who      auth.Identity // once logged in
 	enabled  feature
@@ -89,7 +92,7 @@ func (s *session) interrupt() { _ = s.socket.SetReadDeadline(time.Unix(1, 0)) }
 
 // storage returns the context for one use of storage.
 func (s *session) storage() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(s.server.ctx, s.server.limits.Storage)
+	return context.WithTimeout(s.ctx, s.server.limits.Storage)
 }
 
 // goAhead asks for a synchronising literal; the read that follows flushes it.
@@ -100,6 +103,8 @@ func (s *session) goAhead() error {
 
 // run serves the connection to its end.
 func (s *session) run() {
+	s.ctx, s.cancel = context.WithCancelCause(s.server.ctx)
+	defer s.cancel(nil)
 	defer s.end()
 	defer func() {
 		// One session's defect must not end the others.
@@ -151,6 +156,9 @@ func (s *session) next() error {
 	if err := s.await(); err != nil {
 		return err
 	}
+	if err := s.stream.login.Err(); err != nil { // commands may wait in the buffer
+		return err
+	}
 	s.stream.timeout = s.server.limits.Stall
 	d, err := s.r.Next()
 	if err != nil {
@@ -171,7 +179,11 @@ func (s *session) await() error {
 
 // depart says BYE where the client can make sense of it.
 func (s *session) depart(err error) {
-	switch {
+	switch ended := s.stream.login.Err(); {
+	case errors.Is(ended, auth.ErrUnavailable):
+		s.bye("UNAVAILABLE", ended.Error())
+	case ended != nil:
+		s.bye("", ended.Error())
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 	case errors.Is(err, errEnding):
 		s.bye("UNAVAILABLE", "The server is shutting down")
@@ -217,6 +229,7 @@ const (
 )
 
 func (s *session) end() {
+	defer s.stream.login.Release()
 	s.deselect()
 	s.stopNotify()
 	err := s.w.Flush()

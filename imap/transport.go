@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+
+	"trivet/auth"
 )
 
 // errEnding says that the server is shutting down and the session was waiting for its client.
@@ -25,7 +27,8 @@ type transport struct {
 	inflated io.Reader
 	deflated io.Writer
 
-	waiting atomic.Bool // between commands or in IDLE: Shutdown may interrupt
+	login   *auth.Connection // no read succeeds once it has ended; nil before a login
+	waiting atomic.Bool      // between commands or in IDLE: Shutdown may interrupt
 }
 
 // Read reads what the client sent, without its compression.
@@ -54,6 +57,9 @@ func (t *transport) readPlain(p []byte) (int, error) {
 		// one of the two is seen.
 		if t.waiting.Load() && t.server.ending.Load() {
 			return 0, errEnding
+		}
+		if err := t.login.Err(); err != nil {
+			return 0, err
 		}
 		n, err := t.conn.Read(p)
 		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || !time.Now().Before(deadline) {

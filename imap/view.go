@@ -132,6 +132,7 @@ func (s *session) deselect() {
 		return
 	}
 	s.view.watch.Close()
+	s.stream.login.Require(nil)
 	s.view, s.state = nil, authenticated
 }
 

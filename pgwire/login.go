@@ -193,6 +193,10 @@ func (n *session) exchange(channel auth.Channel) error {
 		return err
 	}
 	n.identity = e.Identity()
+	n.watch = n.identity.Watch(n.conn, func(cause error) {
+		n.askToEnd(cause.Error())
+		n.interrupt()
+	})
 	n.send(&pgproto3.AuthenticationSASLFinal{Data: challenge})
 	return nil
 }
@@ -215,6 +219,9 @@ func (n *session) open() error {
 		}
 	}
 	if err := checkSetting("trivet.dialect", n.settings["trivet.dialect"]); err != nil {
+		return err
+	}
+	if err := n.watch.RequireDatabase(n.server.ctx, n.sqlUser(), n.database); err != nil {
 		return err
 	}
 	sql, err := n.server.cfg.Databases.OpenSQL(n.server.ctx, n.sqlUser(), n.database, consistency)

@@ -28,6 +28,7 @@ type session struct {
 
 	user     string // as the client wrote it
 	identity auth.Identity
+	watch    *auth.Connection // nil for the operator
 	database string
 	sql      storage.SQLSession
 	settings map[string]string // by SET and the StartupMessage, lower case
@@ -61,6 +62,7 @@ var errEnd = errors.New("the session is over")
 func (n *session) serve() {
 	defer n.server.gone(n)
 	defer func() { n.conn.Close() }()
+	defer func() { n.watch.Release() }()
 	defer func() {
 		if p := recover(); p != nil {
 			n.log.Error("a session failed; only its connection is closed", "panic", p)
@@ -97,7 +99,7 @@ func (n *session) next() error {
 	}
 	message, err := n.back.Receive()
 	ctx, why := n.working()
-	if why != "" && err != nil {
+	if why != "" && (err != nil || n.watch.Err() != nil) {
 		n.conn.SetDeadline(time.Now().Add(time.Second))
 		n.fatal("57P01", why)
 		return errEnd

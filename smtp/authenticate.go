@@ -124,7 +124,7 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 			return c.loginFailed(mechanism, err)
 		}
 		if done {
-			c.s.who = x.Identity()
+			c.logIn(x.Identity())
 			c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "logged in",
 				slog.String("session", c.s.id), slog.String("account", c.s.who.Address),
 				slog.String("app_password", c.s.who.AppPassword),
@@ -151,6 +151,18 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 			return errAuthBase64
 		}
 	}
+}
+
+// logIn makes the session that of an account for as long as its credential holds. The zero identity
+// logs out.
+func (c *connection) logIn(who auth.Identity) {
+	c.login.Release()
+	c.s.who, c.login = who, who.Watch(c.conn, nil)
+}
+
+// loginEnded is the last reply of a session whose credential no longer holds.
+func loginEnded(cause error) *reply {
+	return answer(421, 4, 7, 0, "Closing connection: "+cause.Error())
 }
 
 // decodeResponse decodes a response; "=" is an empty one (RFC 4954 section 4), which is not none.

@@ -88,7 +88,7 @@ func (c *connection) next() {
 	}
 	for len(c.pending) == 0 && !c.closing {
 		line, err := c.command()
-		if err != nil {
+		if err != nil || c.login.Err() != nil {
 			c.refuseLine(err)
 			continue
 		}
@@ -114,6 +114,8 @@ func (c *connection) command() ([]byte, error) {
 // long.
 func (c *connection) refuseLine(err error) {
 	switch {
+	case c.login.Err() != nil:
+		c.finish(loginEnded(c.login.Err()))
 	case errors.Is(err, errLongLine):
 		c.reply(errCommandLong)
 	case errors.Is(err, errNoLine):
@@ -270,6 +272,7 @@ func (c *connection) Close() error {
 		return net.ErrClosed
 	}
 	c.closed = true
+	c.login.Release()
 	if c.closing {
 		c.linger()
 	} else {

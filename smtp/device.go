@@ -12,7 +12,7 @@ func (s *session) isDevice() bool {
 	if !known {
 		return false
 	}
-	s.who = who
+	s.connection.logIn(who)
 	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "device sends without login",
 		slog.String("session", s.id),
 		slog.String("account", who.Address), slog.String("remote", s.remote.String()))

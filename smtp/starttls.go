@@ -25,7 +25,8 @@ func (c *connection) startTLS(arg []byte) ([]byte, *reply) {
 		return nil, nil
 	}
 	// The client has to start again, and log in again (section 4.2).
-	c.s.helo, c.s.who, c.mute = "", auth.Identity{}, true
+	c.logIn(auth.Identity{})
+	c.s.helo, c.mute = "", true
 	return resetCommand, nil
 }
 

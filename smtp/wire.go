@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"trivet/auth"
 )
 
 const (
@@ -40,6 +42,8 @@ type wire struct {
 	out    []byte
 	werr   error // the first failed write; nothing is sent after it
 
+	login *auth.Connection // no read succeeds once it has ended; nil before a login
+
 	mu            sync.Mutex // guards what follows
 	conn          net.Conn   // the network connection, or TLS above it
 	draining      bool
@@ -66,6 +70,9 @@ func (w *wire) fill(by time.Time, interruptible bool) error {
 	}
 	conn, err := w.arm(by, interruptible)
 	if err != nil {
+		return err
+	}
+	if err := w.login.Err(); err != nil {
 		return err
 	}
 	n, err := conn.Read(w.in[w.e:])

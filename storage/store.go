@@ -91,7 +91,8 @@ type Store struct {
 	Archive     *archive.Store
 	Erasures    *erasure.Store
 	// MailIndex lists mail across mailboxes. It is for Trivet's own packages, and may change.
-	MailIndex *mailindex.Index
+	MailIndex   *mailindex.Index
+	Revocations *directory.Revocations
 }
 
 // Embedded types need names that differ.
@@ -140,6 +141,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Erasures = erasure.New(e, s.mailboxStore)
 	s.webmailStore = webmail.New(e)
 	s.MailIndex = mailindex.New(e)
+	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }
 

@@ -213,6 +213,7 @@ func applySetPassword(t *engine.Tx, b setPassword) (any, error) {
 	if err := setVerifier(t, id, b.Verifier); err != nil {
 		return nil, err
 	}
+	Revoke(t, id)
 	return nil, setCRAM(t, id, b.CRAM)
 }
 
@@ -221,6 +222,7 @@ func applySetDisabled(t *engine.Tx, b setDisabled) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	Revoke(t, id)
 	_, err = t.DB.Exec("UPDATE account SET disabled = ? WHERE id = ?", b.Disabled, id)
 	return nil, err
 }

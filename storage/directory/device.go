@@ -115,6 +115,7 @@ func (s *Store) DeviceAccount(ctx context.Context, remote netip.Addr) (Account, 
 
 func applySetDevice(t *engine.Tx, b setDevice) (any, error) {
 	op := "let " + b.Network + " send"
+	Revoke(t, AllAccounts) // the network may have sent as another account
 	if b.Account == "" {
 		n, err := t.DB.Exec("DELETE FROM device WHERE network = ?", b.Network)
 		if err == nil && n == 0 {

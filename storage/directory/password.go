@@ -45,9 +45,10 @@ func (cr *Credentials) readOthers(c *engine.Conn) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.Row(`SELECT EXISTS (SELECT 1 FROM second_factor WHERE account_id = ?1) AND NOT EXISTS
-		(SELECT 1 FROM second_factor_choice WHERE account_id = ?1)`,
-		func(st *sqlite.Stmt) { cr.Apart = st.ColumnBool(0) }, cr.AccountID)
+	_, err = c.Row(`SELECT EXISTS (SELECT 1 FROM second_factor_choice WHERE account_id = ?1)
+		FROM second_factor WHERE account_id = ?1 LIMIT 1`, func(st *sqlite.Stmt) {
+		cr.OptedOut, cr.Apart = st.ColumnBool(0), !st.ColumnBool(0)
+	}, cr.AccountID)
 	if err != nil {
 		return err
 	}
@@ -116,6 +117,7 @@ func applyRemoveAppPassword(t *engine.Tx, b removeAppPassword) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	Revoke(t, id)
 	n, err := t.DB.Exec("DELETE FROM app_password WHERE account_id = ? AND name = ?", id, b.Name)
 	if err == nil && n == 0 {
 		err = engine.Fail(op, engine.KindNotFound,

@@ -61,6 +61,7 @@ func (c AccountChange) apply(t *engine.Tx) error {
 	if err != nil {
 		return err
 	}
+	Revoke(t, id)
 	_, err = t.DB.Exec(`UPDATE account SET name = ifnull(?, name), disabled = ifnull(?, disabled),
 		admin = ifnull(? AND NOT service, admin), quota_bytes = ifnull(?, quota_bytes),
 		quota_messages = ifnull(?, quota_messages) WHERE id = ?`, orNull(c.Name),

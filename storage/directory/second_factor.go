@@ -270,6 +270,7 @@ func applySetFactor(t *engine.Tx, b setFactor) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	Revoke(t, b.Account)
 	switch {
 	case b.Open > 0:
 		_, err = t.DB.Exec("INSERT OR IGNORE INTO second_factor_choice (account_id) VALUES (?)",

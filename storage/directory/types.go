@@ -66,4 +66,7 @@ type Credentials struct {
 	// Apart: there is a second factor, so that the account's own password opens the web only, and
 	// all else takes an app password.
 	Apart bool
+	// OptedOut: there is a second factor, and the account has chosen to waive it where package auth
+	// allows that.
+	OptedOut bool
 }

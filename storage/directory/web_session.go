@@ -136,6 +136,7 @@ func applyCreateWebSession(t *engine.Tx, b createWebSession) (any, error) {
 		ORDER BY used DESC, id DESC LIMIT -1 OFFSET ?)`, b.Account, MaxWebSessions-1); err != nil {
 		return nil, err
 	}
+	Revoke(t, b.Account) // a session may have made way for this one
 	_, err := t.DB.Exec(`INSERT INTO web_session (hash, id, account_id, created, used, expires,
 		address, client) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 		b.Hash, t.NewID(), b.Account, t.At, t.At, t.At+b.Life, b.Address, b.Client)
@@ -150,6 +151,7 @@ func applyTouchWebSession(t *engine.Tx, b touchWebSession) (any, error) {
 }
 
 func applyEndWebSessions(t *engine.Tx, b endWebSessions) (any, error) {
+	Revoke(t, b.Account)
 	_, err := t.DB.Exec(
 		"DELETE FROM web_session WHERE account_id = ?1 AND (?2 = 0 OR id = ?2) AND id <> ?3",
 		b.Account, b.ID, b.Except)

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
 
@@ -66,6 +67,7 @@ func scanClient(st *sqlite.Stmt) Client {
 func applySetClient(t *engine.Tx, b Client) (any, error) {
 	op, hint := "client "+engine.Quote(b.Name), "see 'trivet sso client list'"
 	if len(b.Redirects) == 0 {
+		directory.Revoke(t, directory.AllAccounts)
 		return nil, t.ExecOr(engine.Fail(op, engine.KindNotFound, hint),
 			"DELETE FROM oauth_client WHERE name = ?", b.Name)
 	}

@@ -45,6 +45,7 @@ func applySetSource(t *engine.Tx, b Source) (any, error) {
 			domain, b.Kind, b.Settings)
 		return nil, err
 	}
+	directory.Revoke(t, directory.AllAccounts)
 	const where = " WHERE domain_id = ? AND kind = ?"
 	if _, err := t.DB.Exec("DELETE FROM identity_link"+where, domain, b.Kind); err != nil {
 		return nil, err

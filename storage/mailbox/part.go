@@ -95,7 +95,8 @@ var kindDeleteMailbox = engine.Declare(&commands, 17, applyDeleteMailbox).Since(
 var kindRenameMailbox = engine.Declare(&commands, 18, applyRenameMailbox).Since(1)
 var kindSubscribe = engine.Declare(&commands, 19, applySubscribe).Since(1)
 var kindClaimRecent = engine.Declare(&commands, 20, applyClaimRecent).Since(2).Freeing()
-var kindSetRights = engine.Declare(&commands, 21, applySetRights).Since(2)
+var kindSetRights = engine.Declare(&commands, 21, applySetRights).
+	Since(2).Changing(directory.RightsChanged)
 var kindAnnotate = engine.Declare(&commands, 22, applyAnnotate).Since(2)
 var kindForgetExpunged = engine.Declare(&commands, 23, applyForgetExpunged).Since(3).Freeing()
 var kindAppend = engine.Declare(&commands, 34, applyAppend).Since(1)

@@ -186,9 +186,7 @@ func (s *Store) openSQL(
 		return s.openViews(ctx, user, before)
 	}
 	asOf := s.catalogue.Load()
-	found, err := s.access.Get(asOf, sqlAsk{user, name}, func() (sqlAnswer, error) {
-		return s.sqlAccess(ctx, user, name)
-	})
+	found, err := s.cachedAccess(ctx, asOf, user, name)
 	if err != nil {
 		return nil, err
 	}
@@ -206,6 +204,33 @@ func (s *Store) openSQL(
 	session := s.host(found.id).NewSession(s.accessCheck(user, found, asOf))
 	session.Before = before
 	return session, nil
+}
+
+// KeepsPrivilege returns a function that reports whether a user still has the privilege on a
+// database that the user has now. It is nil for the mail views, which need no grant.
+func (s *Store) KeepsPrivilege(
+	ctx context.Context, user SQLUser, name string,
+) (func(context.Context) (bool, error), error) {
+	if name == MailDatabase {
+		return nil, nil
+	}
+	had, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
+	return func(ctx context.Context) (kept bool, err error) {
+		err = s.engine.Read(ctx, func(c *engine.Conn) error {
+			may, err := privilege(c, user, had.id)
+			kept = may >= max(had.may, database.PrivilegeRead)
+			return err
+		})
+		return kept, engine.ReadError("check privileges", err)
+	}, err
+}
+
+func (s *Store) cachedAccess(
+	ctx context.Context, asOf uint64, user SQLUser, name string,
+) (sqlAnswer, error) {
+	return s.access.Get(asOf, sqlAsk{user, name}, func() (sqlAnswer, error) {
+		return s.sqlAccess(ctx, user, name)
+	})
 }
 
 func (s *Store) barrierFor(c Consistency) (func(context.Context) error, error) {

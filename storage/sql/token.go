@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -69,6 +70,20 @@ func (s *Store) RemoveToken(ctx context.Context, address, name string) error {
 	})
 }
 
+const (
+	tokenColumns = "t.name, a.address, t.created, t.expires"
+	fromTokens   = " FROM token t JOIN account a ON a.id = t.account_id"
+)
+
+func scanToken(st *sqlite.Stmt) Token {
+	t := Token{Name: st.ColumnText(0), Address: st.ColumnText(1),
+		Created: time.UnixMilli(st.ColumnInt64(2)).UTC()}
+	if at := st.ColumnInt64(3); at != 0 {
+		t.Expires = new(time.UnixMilli(at).UTC())
+	}
+	return t
+}
+
 // Tokens lists the tokens of an account, without their secrets.
 func (s *Store) Tokens(ctx context.Context, address string) ([]Token, error) {
 	address, err := directory.Canonical(address)
@@ -77,16 +92,9 @@ func (s *Store) Tokens(ctx context.Context, address string) ([]Token, error) {
 	}
 	tokens := []Token{}
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT t.name, a.address, t.created, t.expires FROM token t
-			JOIN account a ON a.id = t.account_id WHERE a.address = ? ORDER BY t.name`,
+		return c.Rows("SELECT "+tokenColumns+fromTokens+" WHERE a.address = ? ORDER BY t.name",
 			func(st *sqlite.Stmt) bool {
-				t := Token{Name: st.ColumnText(0), Address: st.ColumnText(1),
-					Created: time.UnixMilli(st.ColumnInt64(2)).UTC()}
-				if at := st.ColumnInt64(3); at != 0 {
-					end := time.UnixMilli(at).UTC()
-					t.Expires = &end
-				}
-				tokens = append(tokens, t)
+				tokens = append(tokens, scanToken(st))
 				return true
 			}, address)
 	})
@@ -98,30 +106,39 @@ var errNoToken = engine.Fail("log in", engine.KindDenied,
 
 // AccountByToken returns whose token this is. KindDenied: nobody's, or no longer.
 func (s *Store) AccountByToken(ctx context.Context, secret string) (directory.Account, error) {
+	known, err := s.validToken(ctx, secret)
+	return known.account, err
+}
+
+// TokenOf returns the token that has a secret. It fails like [Store.AccountByToken].
+func (s *Store) TokenOf(ctx context.Context, secret string) (Token, error) {
+	known, err := s.validToken(ctx, secret)
+	return known.token, err
+}
+
+func (s *Store) validToken(ctx context.Context, secret string) (knownToken, error) {
 	if !strings.HasPrefix(secret, tokenPrefix) || len(secret) > 100 {
-		return directory.Account{}, errNoToken
+		return knownToken{}, errNoToken
 	}
 	hash := sha256.Sum256([]byte(secret))
 	known, err := s.tokens.Get(s.catalogue.Load(), hash, func() (knownToken, error) {
 		return s.tokenAccount(ctx, hash[:])
 	})
-	if err == nil && known.expires != 0 && known.expires <= s.engine.Now().UnixMilli() {
+	if err == nil && known.token.Expires != nil && !known.token.Expires.After(s.engine.Now()) {
 		err = errNoToken
 	}
 	if err != nil {
-		return directory.Account{}, err
+		return knownToken{}, err
 	}
-	return known.account, nil
+	return known, nil
 }
 
 // tokenAccount finds whose token has this hash.
 func (s *Store) tokenAccount(ctx context.Context, hash []byte) (known knownToken, err error) {
 	var id int64
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		_, err := c.Row("SELECT account_id, expires FROM token WHERE hash = ?",
-			func(st *sqlite.Stmt) {
-				id, known.expires = st.ColumnInt64(0), st.ColumnInt64(1)
-			}, hash)
+		_, err := c.Row("SELECT "+tokenColumns+", a.id"+fromTokens+" WHERE t.hash = ?",
+			func(st *sqlite.Stmt) { known.token, id = scanToken(st), st.ColumnInt64(4) }, hash)
 		return err
 	})
 	if err != nil {
@@ -165,18 +182,19 @@ func applyAddToken(t *engine.Tx, b addToken) (any, error) {
 }
 
 func applyRemoveToken(t *engine.Tx, b removeToken) (any, error) {
-	n, err := t.DB.Exec(`DELETE FROM token WHERE name = ? AND account_id = (SELECT id FROM account
-		WHERE address = ?)`, b.Name, b.Address)
-	if err == nil && n == 0 {
-		err = engine.Fail("remove token "+engine.Quote(b.Name), engine.KindNotFound, "")
+	found, err := t.DB.Row(`SELECT a.id`+fromTokens+` WHERE t.name = ? AND a.address = ?`,
+		func(st *sqlite.Stmt) { directory.Revoke(t, st.ColumnInt64(0)) }, b.Name, b.Address)
+	if err != nil || !found {
+		return nil, cmp.Or(err,
+			error(engine.Fail("remove token "+engine.Quote(b.Name), engine.KindNotFound, "")))
 	}
+	_, err = t.DB.Exec(`DELETE FROM token WHERE name = ? AND account_id = (SELECT id FROM account
+		WHERE address = ?)`, b.Name, b.Address)
 	return nil, err
 }
 
-// sqlAsk is who wants to open which database, sqlAnswer what becomes of it.
-type (
-	knownToken struct {
-		account directory.Account
-		expires int64 // Unix milliseconds; 0: never
-	}
-)
+// knownToken is a valid token with its account.
+type knownToken struct {
+	account directory.Account
+	token   Token
+}
