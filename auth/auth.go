@@ -53,7 +53,7 @@ type Identity struct {
 	// the account's own.
 	AppPassword string
 
-	login *login // for [Identity.Watch]; nil: it is not watched
+	proof *proof // for [Identity.Watch]; nil: it is not watched
 }
 
 // Directory is what is known of accounts; [storage.Store] is one.
@@ -181,7 +181,7 @@ func (a *Authenticator) password(ctx context.Context, c Channel, user, password 
 		return Identity{}, err
 	}
 	own := func() (storage.AppPassword, bool) {
-		candidates := candidates(cred.Credentials, c.Service)
+		candidates := cred.candidates(c.Service)
 		if used, ok := a.remembered.find(candidates, password); ok {
 			return used, true
 		}
@@ -201,13 +201,18 @@ func (a *Authenticator) password(ctx context.Context, c Channel, user, password 
 // like it and that no password opens.
 type credential struct {
 	storage.Credentials
-	user  string // the canonical address, or what there is for one: the key of the throttle
-	known bool
+	user     string // the canonical address, or what there is for one: the key of the throttle
+	verifier storage.Verifier
+	known    bool
+}
+
+func knownCredential(c storage.Credentials) credential {
+	return credential{Credentials: c, user: c.Address, verifier: c.Verifier, known: true}
 }
 
 // lookup finds the credentials of user, and makes some up where there are none.
 func (a *Authenticator) lookup(ctx context.Context, user string) (credential, error) {
-	if err := a.connections.available(); err != nil {
+	if err := a.connections.Available(); err != nil {
 		return credential{}, err
 	}
 	if len(user) > MaxUserLength {
@@ -216,7 +221,7 @@ func (a *Authenticator) lookup(ctx context.Context, user string) (credential, er
 	user = canonical(user)
 	cred, err := a.directory.Credentials(ctx, user)
 	if err == nil {
-		return credential{Credentials: cred, user: cred.Address, known: true}, nil
+		return knownCredential(cred), nil
 	}
 	switch storage.KindOf(err) {
 	case storage.KindNotFound, storage.KindInvalid:
@@ -228,8 +233,8 @@ func (a *Authenticator) lookup(ctx context.Context, user string) (credential, er
 
 // candidates are the passwords that may be used for a service, the account's own
 // first, with an empty name.
-func candidates(c storage.Credentials, service Service) []storage.AppPassword {
-	candidates := []storage.AppPassword{{Verifier: c.Verifier}}
+func (c credential) candidates(service Service) []storage.AppPassword {
+	candidates := []storage.AppPassword{{Verifier: c.verifier}}
 	for _, p := range c.AppPasswords {
 		if service.inScope(p) {
 			candidates = append(candidates, p)
@@ -251,7 +256,7 @@ func verify(candidates []storage.AppPassword, password string) (storage.AppPassw
 }
 
 func (a *Authenticator) unknown(user string) credential {
-	return credential{user: user, Credentials: storage.Credentials{Verifier: fakeVerifier(a.secret, user)}}
+	return credential{user: user, verifier: fakeVerifier(a.secret, user)}
 }
 
 // checker finds out whether the client knows a password of the account, and which.
@@ -290,7 +295,7 @@ func (a *Authenticator) decide(ctx context.Context, c Channel, cred credential, 
 	case cred.Disabled:
 		return Identity{}, ErrDisabled
 	}
-	return a.identity(ctx, c, cred, passwordLogin(used))
+	return a.identity(ctx, c, cred, passwordProof(used))
 }
 
 // report tells the guard. A login that is put off counts as one that failed.
@@ -315,7 +320,7 @@ func (a *Authenticator) checked(remote net.Addr, cred credential, check checker)
 }
 
 // identity reads the account again: SCRAM may have read the credentials long ago.
-func (a *Authenticator) identity(ctx context.Context, c Channel, cred credential, l login) (Identity, error) {
+func (a *Authenticator) identity(ctx context.Context, c Channel, cred credential, p proof) (Identity, error) {
 	account, err := a.directory.Account(ctx, cred.AccountID)
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
@@ -323,7 +328,7 @@ func (a *Authenticator) identity(ctx context.Context, c Channel, cred credential
 	if account.Disabled {
 		return Identity{}, ErrDisabled
 	}
-	return a.connections.identify(account, c, l)
+	return a.connections.identify(account, c, p)
 }
 
 func outcome(err error) Outcome {

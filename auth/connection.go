@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,7 +16,7 @@ const (
 	cutInterval = 50 * time.Millisecond
 )
 
-// Socket is a [net.Conn] or an [http.ResponseController].
+// Socket is a [net.Conn] or a [net/http.ResponseController].
 type Socket interface {
 	SetReadDeadline(time.Time) error
 	SetWriteDeadline(time.Time) error
@@ -50,23 +49,13 @@ type Connection struct {
 //
 // Watch returns nil for an identity without a credential, such as the operator's.
 func (who Identity) Watch(socket Socket, stop func(cause error)) *Connection {
-	if who.login == nil {
+	if who.proof == nil {
 		return nil
 	}
 	c := &Connection{who: who, socket: socket, stop: stop, since: time.Now()}
 	c.due.Store(true) // the credential may have been revoked since it was read
-	who.login.connections.add(c)
+	who.proof.connections.add(c)
 	return c
-}
-
-// WatchRequest is [Identity.Watch] for an HTTP request. It returns the request with a context that
-// the revocation cancels, and that has the reason as its cause.
-func (who Identity) WatchRequest(w http.ResponseWriter, r *http.Request) (*http.Request, *Connection) {
-	if who.login == nil {
-		return r, nil
-	}
-	ctx, cancel := context.WithCancelCause(r.Context())
-	return r.WithContext(ctx), who.Watch(http.NewResponseController(w), cancel)
 }
 
 // Require also ends the connection when it loses a right that it is using, such as a grant or a
@@ -88,7 +77,7 @@ func (c *Connection) RequireDatabase(ctx context.Context, user storage.SQLUser, 
 	if c == nil {
 		return nil
 	}
-	kept, err := c.who.login.connections.cfg.Store.KeepsPrivilege(ctx, user, name)
+	kept, err := c.who.proof.connections.cfg.Store.KeepsPrivilege(ctx, user, name)
 	c.Require(kept)
 	return err
 }
@@ -107,7 +96,7 @@ func (c *Connection) Release() {
 	if c == nil {
 		return
 	}
-	c.who.login.connections.remove(c)
+	c.who.proof.connections.remove(c)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.released = true

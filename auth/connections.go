@@ -29,7 +29,7 @@ type ConnectionsConfig struct {
 	Logger *slog.Logger
 	Now    func() time.Time // the clock by which credentials expire
 	// InContact reports whether this node would learn of a revocation now.
-	InContact func(context.Context) bool
+	InContact func() bool
 	// MaxIsolation is how long credentials are trusted without that; 0: for ever.
 	MaxIsolation time.Duration
 }
@@ -119,10 +119,10 @@ type ConnectionInfo struct {
 // List returns the connections of an account on this node, the oldest first.
 func (c *Connections) List(account int64) (list []ConnectionInfo) {
 	for _, conn := range c.of(account) {
-		l := conn.who.login
-		info := ConnectionInfo{ID: conn.name(), Service: l.service, Credential: l.Kind, Name: l.Name,
+		p := conn.who.proof
+		info := ConnectionInfo{ID: conn.name(), Service: p.service, Credential: p.Kind, Name: p.Name,
 			Since: c.cfg.Now().Add(-time.Since(conn.since)).UTC()}
-		if ip, known := addressOf(l.remote); known {
+		if ip, known := addressOf(p.remote); known {
 			info.Remote = ip.String()
 		}
 		list = append(list, info)
@@ -149,13 +149,13 @@ func (c *Connections) end(conn *Connection, cause error) bool {
 	ended := conn.end(cause)
 	if ended {
 		c.cfg.Logger.Info("connection ended", "account", conn.who.Address,
-			"service", conn.who.login.service, "remote", conn.who.login.remote, "reason", cause)
+			"service", conn.who.proof.service, "remote", conn.who.proof.remote, "reason", cause)
 	}
 	return ended
 }
 
-// available fails while this node may have missed revocations for too long.
-func (c *Connections) available() error {
+// Available fails with [ErrUnavailable] while this node may have missed revocations for too long.
+func (c *Connections) Available() error {
 	if c != nil && c.cutOff.Load() {
 		return errCutOff
 	}
@@ -173,10 +173,10 @@ func (c *Connections) Run(ctx context.Context) {
 			return
 		case <-c.cfg.Store.Revocations.Changed():
 		case <-tick.C:
-			c.checkContact(ctx)
+			c.checkContact()
 			now, cutOff := c.cfg.Now(), c.cutOff.Load()
 			c.checkWhere(ctx, func(conn *Connection) bool {
-				return cutOff || conn.due.Load() || conn.who.login.expired(now)
+				return cutOff || conn.due.Load() || conn.who.proof.expired(now)
 			})
 		}
 		c.checkRevoked(ctx)
@@ -184,8 +184,8 @@ func (c *Connections) Run(ctx context.Context) {
 	}
 }
 
-func (c *Connections) checkContact(ctx context.Context) {
-	if c.cfg.MaxIsolation == 0 || c.cfg.InContact(ctx) {
+func (c *Connections) checkContact() {
+	if c.cfg.InContact() {
 		c.contact = time.Now()
 	}
 	cutOff := c.cfg.MaxIsolation > 0 && time.Since(c.contact) > c.cfg.MaxIsolation
@@ -197,7 +197,7 @@ func (c *Connections) checkContact(ctx context.Context) {
 
 func (c *Connections) checkRevoked(ctx context.Context) {
 	for _, account := range c.cfg.Store.Revocations.Take() {
-		if account == 0 {
+		if account == 0 { // all of them
 			c.checkWhere(ctx, func(*Connection) bool { return true })
 		} else if open := c.of(account); open != nil {
 			c.check(ctx, account, open)
@@ -245,7 +245,7 @@ func (c *Connections) check(ctx context.Context, id int64, open []*Connection) {
 func (c *Connections) read(
 	ctx context.Context, id int64,
 ) (account storage.Account, credentials storage.Credentials, err error) {
-	if err = c.available(); err != nil {
+	if err = c.Available(); err != nil {
 		return account, credentials, err
 	}
 	if account, err = c.cfg.Store.Account(ctx, id); err == nil {
@@ -262,7 +262,7 @@ func (c *Connections) verify(
 	if conn.who.Admin && !account.Admin {
 		return revoked("the account is no longer an administrator")
 	}
-	if err := conn.who.login.verify(ctx, credentials, c.cfg.Now()); err != nil {
+	if err := conn.who.proof.verify(ctx, credentials, c.cfg.Now()); err != nil {
 		return err
 	}
 	if conn.who.Address != account.Address {

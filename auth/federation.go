@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Federation checks credentials that other systems keep. It fails with [ErrCredentials] for wrong
@@ -26,14 +27,14 @@ type Voucher struct {
 	// Credential says how long it holds; nil: as long as the account.
 	Credential *Credential
 
-	local *login // set if one of the account's own passwords was used
+	local *proof // set if one of the account's own passwords was used
 }
 
-func (v Voucher) login() login {
+func (v Voucher) proof() proof {
 	if v.local != nil {
 		return *v.local
 	}
-	return login{Credential: *cmp.Or(v.Credential, &Credential{Kind: KindPassword}),
+	return proof{Credential: *cmp.Or(v.Credential, &Credential{Kind: KindPassword}),
 		singleFactor: !v.SecondFactor}
 }
 
@@ -43,6 +44,7 @@ type Person struct {
 	Address string
 	Name    string
 	Groups  []string
+	Expires time.Time // of the access token that says so; zero: not known
 }
 
 func (a *Authenticator) offers(ctx context.Context) (passwords, tokens bool) {
@@ -58,7 +60,7 @@ func (a *Authenticator) federatedPassword(
 ) (Identity, error) {
 	return a.federated(ctx, c, cred, func() (Voucher, error) {
 		if used, ok := own(); ok && cred.known {
-			return Voucher{Address: cred.Address, local: new(passwordLogin(used))}, nil
+			return Voucher{Address: cred.Address, local: new(passwordProof(used))}, nil
 		}
 		if len(password) > MaxPasswordLength {
 			return Voucher{}, ErrCredentials
@@ -95,7 +97,7 @@ func (a *Authenticator) federated(
 		err = ErrDisabled
 	}
 	if err == nil {
-		id, err = a.identity(ctx, c, cred, voucher.login())
+		id, err = a.identity(ctx, c, cred, voucher.proof())
 	}
 	a.attempts(Attempt{c.Remote, c.Service, cred.AccountID, cred.Address, outcome(err)})
 	return id, err
@@ -110,7 +112,7 @@ func (a *Authenticator) vouched(
 	case err != nil:
 		return claimed, err
 	case !cred.known, claimed.known && claimed.AccountID != cred.AccountID,
-		!service.admits(cred.Credentials, v.login().singleFactor):
+		!service.admits(cred.Credentials, v.proof().singleFactor):
 		return claimed, ErrCredentials
 	}
 	return cred, nil

@@ -75,7 +75,7 @@ func (e *Exchange) scramChallenge(first string, binding scram.ChannelBinding) ([
 			user = e.channel.User // PostgreSQL's drivers write nothing here, or *
 		}
 		attempt.cred, lookup = e.auth.lookup(e.ctx, user)
-		return attempt.cred.Verifier, lookup
+		return attempt.cred.verifier, lookup
 	})
 	switch {
 	case lookup != nil:
@@ -109,8 +109,8 @@ func (s *scramAttempt) begin(find func(user string) (storage.Verifier, error)) (
 func (s *scramAttempt) final(e *Exchange, response []byte) ([]byte, step, error) {
 	var proof string
 	check := func() (storage.AppPassword, bool) {
-		for _, candidate := range candidates(s.cred.Credentials, e.channel.Service) {
-			if !sameSalt(candidate.Verifier, s.cred.Verifier) {
+		for _, candidate := range s.cred.candidates(e.channel.Service) {
+			if !sameSalt(candidate.Verifier, s.cred.verifier) {
 				continue
 			}
 			conversation, _, err := s.begin(func(string) (storage.Verifier, error) { return candidate.Verifier, nil })

@@ -46,7 +46,7 @@ func (v *Visit) admitPath(r *http.Request) (*static.File, error) {
 		return nil, errPath
 	}
 	file, _ := v.Deployment.Public.Find(r.URL.Path)
-	if len(v.release.rules) == 0 {
+	if len(v.release.rules) == 0 && v.User.ID == 0 { // a user's visit must heed later rules too
 		return file, nil
 	}
 	spellings := rules.Spellings(r.URL.Path)
@@ -67,6 +67,7 @@ func (v *Visit) admit(r *http.Request, of *release, spellings []string) error {
 		}
 		v.matched = append(v.matched, rule)
 	}
+	v.requireAdmission(spellings...)
 	return nil
 }
 

@@ -78,7 +78,7 @@ func (v *Visit) identify(r *http.Request) error {
 	}
 	p, err := v.unseal(r.Context(), sealed, passCookie)
 	if err == nil && p.account != 0 && !crossOrigin(r) {
-		v.User, err = v.server.holder(r.Context(), p)
+		err = v.enterByPass(r.Context(), p)
 	}
 	return err
 }
@@ -108,16 +108,18 @@ func crossOrigin(r *http.Request) bool {
 }
 
 // requireUser accepts HTTP Basic from programs, which have no cookie.
-func (v *Visit) requireUser(r *http.Request) (err error) {
+func (v *Visit) requireUser(r *http.Request) error {
 	if v.User.ID != 0 {
 		return nil
 	}
 	if !v.private() {
 		return errInsecure
 	}
-	if v.User, err = v.server.Basic(r, v.Client, "site"); err == nil && v.User.ID == 0 {
+	account, who, err := v.server.Login(r, v.Client, auth.ServiceSite)
+	if err == nil && account.ID == 0 {
 		return errLogin
 	}
+	v.enter(account, who)
 	r.Header.Del("Authorization")
 	return err
 }
@@ -147,31 +149,43 @@ func (v *Visit) hasLogin() bool {
 		slices.ContainsFunc(v.release.rules, func(r *rules.Rule) bool { return r.Allow != nil })
 }
 
-// Basic returns the account whose password a request has, or the zero value. An account with a
-// second factor needs an app password.
-func (s *Server) Basic(
+// Login returns the account whose password a request has, and its identity, or zero values. An
+// account with a second factor needs an app password.
+func (s *Server) Login(
 	r *http.Request, client netip.Addr, service auth.Service,
-) (none storage.Account, err error) {
+) (account storage.Account, who auth.Identity, err error) {
 	user, password, given := r.BasicAuth()
 	if !given {
-		return none, nil
+		return account, who, nil
 	}
 	authenticator := s.cfg.Auth()
 	if authenticator == nil {
-		return none, auth.ErrUnavailable
+		return account, who, auth.ErrUnavailable
 	}
-	channel := auth.Channel{Remote: &net.TCPAddr{IP: client.AsSlice()}, Secure: true,
-		Service: service}
-	who, err := authenticator.Password(r.Context(), channel, user, password)
+	who, err = authenticator.Password(r.Context(), channel(client, service), user, password)
 	switch _, throttled := errors.AsType[*auth.ThrottledError](err); {
 	case err == nil:
-		return s.cfg.Store.Account(r.Context(), who.AccountID)
+		account, err = s.cfg.Store.Account(r.Context(), who.AccountID)
 	case throttled:
-		return none, ErrRate
-	case errors.Is(err, auth.ErrUnavailable):
-		return none, err
+		err = ErrRate
+	case !errors.Is(err, auth.ErrUnavailable):
+		err = nil
 	}
-	return none, nil
+	return account, who, err
+}
+
+// Basic is [Server.Login] without the identity.
+//
+// Deprecated: a request needs the identity to end with its password.
+func (s *Server) Basic(
+	r *http.Request, client netip.Addr, service auth.Service,
+) (storage.Account, error) {
+	account, _, err := s.Login(r, client, service)
+	return account, err
+}
+
+func channel(client netip.Addr, service auth.Service) auth.Channel {
+	return auth.Channel{Remote: &net.TCPAddr{IP: client.AsSlice()}, Secure: true, Service: service}
 }
 
 // askToLogIn reports whether it has sent a browser to the webmail.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/auth"
 	"trivet/storage"
 )
 
@@ -37,16 +38,22 @@ func (e *environment) unseal(ctx context.Context, sealed, purpose string) (p pas
 	return p, nil
 }
 
-// holder returns the account of a pass while its session lasts, else the zero value.
-func (s *Server) holder(ctx context.Context, p pass) (storage.Account, error) {
-	sessions, err := s.cfg.Store.WebSessions(ctx, p.account)
-	named := func(w storage.WebSession) bool { return w.ID == p.session }
-	if !slices.ContainsFunc(sessions, named) {
-		return storage.Account{}, err
+// enterByPass makes the account of a pass the user, if its session still lasts.
+func (v *Visit) enterByPass(ctx context.Context, p pass) error {
+	cfg := &v.server.cfg
+	sessions, err := cfg.Store.WebSessions(ctx, p.account)
+	i := slices.IndexFunc(sessions, func(w storage.WebSession) bool { return w.ID == p.session })
+	if i < 0 {
+		return err
 	}
-	account, err := s.cfg.Store.Account(ctx, p.account)
+	account, err := cfg.Store.Account(ctx, p.account)
 	if err != nil || account.Disabled {
-		return storage.Account{}, err
+		return err
 	}
-	return account, nil
+	// A node that is cut off trusts no session, but still serves what is public.
+	who, err := cfg.Connections.Session(account, channel(v.Client, auth.ServiceSite), sessions[i])
+	if err == nil {
+		v.enter(account, who)
+	}
+	return nil
 }

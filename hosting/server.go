@@ -39,6 +39,8 @@ type Config struct {
 	Node  Node
 	Store *storage.Store
 	Auth  func() *auth.Authenticator // returns nil while the node starts
+	// Connections end requests with their credentials; nil: nothing does.
+	Connections *auth.Connections
 	// Trusted connects to the upstreams of administrators, Untrusted to those of others.
 	Trusted, Untrusted proxy.Dial
 	// App answers for a deployment with an application.

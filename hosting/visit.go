@@ -37,8 +37,9 @@ type Visit struct {
 	file     string        // the path of the file that asked leads to, if any
 	matched  []*rules.Rule // those that hold for it
 	nonce    string        // of a login that is under way
-	problem  string        // for the log
-	note     string        // for the log, if there is no problem
+	login    login
+	problem  string // for the log
+	note     string // for the log, if there is no problem
 }
 
 // refusal is an answer other than the one asked for. Visitors read its text, the log has its cause.
@@ -91,6 +92,8 @@ func (v *Visit) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	if strings.HasPrefix(r.URL.Path, ownPaths) {
 		return v.serveOwn(w, r)
 	}
+	r = v.login.cancelable(r)
+	defer v.login.end()
 	if err := v.identify(r); err != nil {
 		return err
 	}

@@ -88,6 +88,7 @@ func (n *Node) operations() map[string]control.Operation {
 		n.backups.Operations(),
 		n.sites.Operations(),
 		n.apps.Operations(),
+		n.access.Operations(),
 		n.manifest.Operations(),
 		n.doctor.Operations(),
 		n.alerts.Operations(),

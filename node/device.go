@@ -21,7 +21,19 @@ func (n *Node) device(ctx context.Context, remote netip.Addr) (auth.Identity, bo
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {
 		n.Log.Warn("whether a device may send is not known", "remote", remote, "error", err)
 	}
-	return auth.Identity{AccountID: a.ID, Address: a.Address}, err == nil
+	if err != nil {
+		return auth.Identity{}, false
+	}
+	channel := auth.Channel{Remote: &net.TCPAddr{IP: remote.AsSlice()}, Service: auth.ServiceSubmission}
+	who, err := n.connections.Identify(a, channel, auth.Credential{Kind: auth.KindDevice,
+		Valid: func(ctx context.Context) (bool, error) {
+			now, err := n.Store.DeviceAccount(ctx, remote)
+			if err != nil && storage.KindOf(err) != storage.KindNotFound {
+				return false, err
+			}
+			return now.ID == a.ID, nil
+		}})
+	return who, err == nil
 }
 
 // deviceListener takes the connections of devices out of those to port 25, for the server that

@@ -8,9 +8,11 @@ import (
 	"maps"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"trivet/auth"
 	"trivet/imap"
+	"trivet/node/access"
 	"trivet/node/alerts"
 	"trivet/node/antispam"
 	"trivet/node/apps"
@@ -74,8 +76,11 @@ type parts struct {
 	provision *provision.API
 	privacy   *privacy.Service
 	apps      *apps.Service
+	access    *access.Service
 	doctor    *doctor.Node
 	alerts    *alerts.Monitor
+
+	connections *auth.Connections
 }
 
 // servers are made by [Node.Serve].
@@ -179,6 +184,9 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 
 func (n *Node) makeParts() {
 	r := n.Replica
+	n.connections = auth.NewConnections(auth.ConnectionsConfig{Store: r.Store, Logger: r.Log,
+		Now: r.Now, MaxIsolation: time.Duration(r.Settings.MaxIsolation),
+		InContact: func() bool { return r.Raft.InContact() }}) // the log is not open yet
 	n.jobs = jobs.NewRunner()
 	n.journal = journal.New(r)
 	n.notifier = notify.New(r)
@@ -196,12 +204,13 @@ func (n *Node) makeParts() {
 	n.spam = antispam.New(r, n.cluster, n.metrics)
 	n.backups = backups.New(r, n.cluster, n.jobs)
 	n.sites = sites.New(r, sites.Parts{Cluster: n.cluster, Certs: n.certs, Journal: n.journal,
-		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load})
+		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
 	n.sso = sso.New(r, n.journal)
 	n.provision = provision.New(r, n.journal)
 	n.privacy = privacy.New(r, n.journal, n.directory, n.backups, n.sites)
 	n.apps = apps.New(n.sites, n.submission.Load)
 	n.sites.Runtime = n.apps
+	n.access = access.New(n.sites, n.connections)
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
@@ -217,6 +226,7 @@ func (n *Node) network(c *raft.Config) error {
 	maps.Copy(c.Handlers, n.backups.PeerHandlers())
 	maps.Copy(c.Handlers, n.sites.PeerHandlers())
 	maps.Copy(c.Handlers, n.apps.PeerHandlers())
+	maps.Copy(c.Handlers, n.access.PeerHandlers())
 	return n.cluster.Configure(c)
 }
 

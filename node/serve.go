@@ -45,6 +45,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	run.wait.Go(func() { n.certs.Keyring.Run(background) })
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
 	run.wait.Go(func() { n.guard.Run(background) })
+	run.wait.Go(func() { n.connections.Run(background) })
 	n.waitForMail(ctx)
 	if ctx.Err() == nil {
 		// so that a node that says it is ready has written what it has to say

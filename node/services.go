@@ -33,6 +33,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	controlServer := &http.Server{Handler: n.controlRoutes(), ReadHeaderTimeout: control.Timeout}
 	services := []service{{"control", socket, controlServer.Serve, controlServer.Shutdown}}
 	sqlServer := sql.New(n.Store, n.authenticator.Load, n.Raft.Ready)
+	sqlServer.SetConnections(n.connections)
 	handlers := n.davServer().Handlers()
 	maps.Copy(handlers, sqlServer.Handlers())
 	webServer, err := web.NewServer(web.Config{
@@ -50,6 +51,8 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Manual:     docs.Manual,
 		Handlers:   handlers,
 		Frequent:   sql.StatementPaths(),
+
+		Connections: n.connections,
 	})
 	if err != nil {
 		socket.Close()
@@ -74,6 +77,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 }
 
 func (n *Node) mountPages(api *sql.Server) error {
+	n.access.Mount(n.shell)
 	links := linkPages{n.spam.Backend(), n.outbound.Unsubscriber()}
 	return errors.Join(
 		n.mountWebmail(),
@@ -102,7 +106,8 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 		Guard:    n.guard,
 		Attempts: n.journal.NoteLogin,
 
-		Federation: n.sso,
+		Federation:  n.sso,
+		Connections: n.connections,
 	})
 	imapServer := imap.NewServer(imap.Config{
 		Store:   n.Store,

@@ -374,6 +374,10 @@ func (n *Node) Ready() error {
 	return nil
 }
 
+// InContact reports whether this node learns of what is committed: it is ready, or no other node
+// can commit anything. It does not wait.
+func (n *Node) InContact() bool { return n.Ready() == nil || n.onlyVoter() }
+
 // Status is a node's view of itself and the cluster, for display and metrics. Its fields are not
 // read atomically.
 type Status struct {

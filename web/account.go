@@ -24,7 +24,7 @@ func (s accountPages) mount() {
 type accountPage struct {
 	Sessions []storage.WebSession
 	Programs []storage.AppPassword
-	Scopes   []string
+	Scopes   []auth.Service
 	Factors  int    // that it has besides the password
 	Apart    bool   // its own password opens only the web
 	Done     string // a key of the catalogue: what was done; empty: nothing
@@ -58,7 +58,7 @@ func (s accountPages) renderAccount(w http.ResponseWriter, r *http.Request, v *V
 	if err != nil {
 		return err
 	}
-	page.Programs, page.Scopes, page.Factors, page.Apart = have.AppPasswords, appScopes[:], len(second.Factors), have.Apart
+	page.Programs, page.Scopes, page.Factors, page.Apart = have.AppPasswords, auth.Scopes(), len(second.Factors), have.Apart
 	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Narrow: true, Status: status})
 }
 

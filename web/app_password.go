@@ -18,9 +18,8 @@ func (s accountPages) mountAppPasswords() {
 	s.Mount("GET /account/apple.png", user, s.applePicture)
 }
 
-// appScopes are what an app password can be good for; empty: all of these.
-var appScopes = [...]string{"", string(auth.ServiceIMAP), string(auth.ServiceSubmission),
-	string(auth.ServiceDAV), string(auth.ServiceSQL)}
+// appleScopes are those of the programs that a profile for Apple devices sets up.
+var appleScopes = []auth.Service{"", auth.ServiceIMAP, auth.ServiceSubmission, auth.ServiceDAV}
 
 // addAppPassword makes a password up, which is shown once.
 func (s accountPages) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
@@ -30,8 +29,8 @@ func (s accountPages) addAppPassword(w http.ResponseWriter, r *http.Request, v *
 	if status, problem := s.confirm(r, v); status != 0 {
 		return refuse(status, problem)
 	}
-	name, scope := strings.TrimSpace(r.PostFormValue("name")), r.PostFormValue("scope")
-	if !slices.Contains(appScopes[:], scope) {
+	name, scope := strings.TrimSpace(r.PostFormValue("name")), auth.Service(r.PostFormValue("scope"))
+	if scope != "" && !slices.Contains(auth.Scopes(), scope) {
 		return refuse(http.StatusBadRequest, "security.name-wrong")
 	}
 	have, err := s.store.Credentials(r.Context(), v.Account.Address)
@@ -43,7 +42,7 @@ func (s accountPages) addAppPassword(w http.ResponseWriter, r *http.Request, v *
 	if err != nil {
 		return err
 	}
-	err = s.store.AddAppPassword(r.Context(), v.Account.Address, name, scope, verifier)
+	err = s.store.AddAppPassword(r.Context(), v.Account.Address, name, string(scope), verifier)
 	if problem := map[storage.Kind]string{storage.KindExists: "security.exists", storage.KindInvalid: "security.name-wrong",
 		storage.KindTooLarge: "app.too-many"}[storage.KindOf(err)]; err != nil && problem != "" {
 		return refuse(http.StatusBadRequest, problem)
@@ -52,7 +51,7 @@ func (s accountPages) addAppPassword(w http.ResponseWriter, r *http.Request, v *
 		return err
 	}
 	s.note(r, v, "password.add", name)
-	return s.showOnce(w, r, v, shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: scope != string(auth.ServiceSQL)})
+	return s.showOnce(w, r, v, shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)})
 }
 
 func (s accountPages) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {

@@ -50,6 +50,9 @@ type securityPage struct {
 	Problem  string
 }
 
+// OptOuts are the services that the choice is about.
+func (securityPage) OptOuts() []auth.Service { return auth.OptOuts() }
+
 // Passkey reports whether a factor is one.
 func (securityPage) Passkey(f storage.Factor) bool { return f.Kind == storage.FactorPasskey }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"trivet/auth"
 	"trivet/web/keepalive"
 )
 
@@ -56,6 +57,8 @@ type Config struct {
 
 	// Store keeps the sessions; nil: there are no pages.
 	Store Store
+	// Connections end requests with their sessions; nil: nothing does.
+	Connections *auth.Connections
 	// Host is this node's own name, with the port of https unless that is 443:
 	// where clients are sent that come without TLS. nil: they are refused.
 	Host func() string

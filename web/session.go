@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -69,6 +70,10 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 		}
 		return v, err
 	}
+	channel := auth.Channel{Remote: remoteAddr(r), Service: auth.ServiceWeb}
+	if v.who, err = s.connections.Session(account, channel, session); err != nil {
+		return v, &storage.Error{Op: "check the session", Kind: storage.KindNoQuorum, Err: err}
+	}
 	v.Session, v.Account, v.secret = session, account, hash
 	if s.now().Sub(session.Used) > sessionTouch {
 		// One that cannot be written now goes on, and is written the next time.
@@ -77,6 +82,50 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 		}
 	}
 	return v, nil
+}
+
+// whileLoggedIn answers a request for as long as its session lasts. A short form is watched only until
+// it has been read, because it may end its own session and must still be answered.
+func whileLoggedIn(w http.ResponseWriter, r *http.Request, v *Visit, a Access, h Handler) error {
+	short := r.Method != http.MethodGet && a.Time == 0
+	if a.Role == Anyone || short && r.ContentLength == 0 {
+		return h(w, r, v)
+	}
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	watch := v.who.Watch(http.NewResponseController(w), cancel)
+	defer watch.Release()
+	r = r.WithContext(ctx)
+	if short {
+		r.Body = watchedBody{r.Body, watch}
+	}
+	defer removeUploads(r)
+	err := h(w, r, v)
+	if err != nil && watch.Err() != nil {
+		return errLoggedOut
+	}
+	return err
+}
+
+// removeUploads deletes the temporary files of a form, which net/http does only for its own request.
+func removeUploads(r *http.Request) {
+	if r.MultipartForm != nil {
+		_ = r.MultipartForm.RemoveAll() // nothing else can be done about a file that stays
+	}
+}
+
+// watchedBody releases a connection at its end.
+type watchedBody struct {
+	io.ReadCloser
+	watch *auth.Connection
+}
+
+func (b watchedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err == io.EOF {
+		b.watch.Release()
+	}
+	return n, err
 }
 
 // maxZone is the longest name of a time zone, in octets.

@@ -83,6 +83,7 @@ type Visit struct {
 	Problem  string // why changes are refused at the moment; empty: they are not
 
 	secret [sha256.Size]byte // hash of the session's secret
+	who    auth.Identity
 }
 
 // LoggedIn reports whether somebody is.
@@ -131,6 +132,8 @@ type Shell struct {
 
 	federation Federation // nil: none
 	localized  localized
+
+	connections *auth.Connections
 }
 
 // NavItem leads to a room of the web.
@@ -149,7 +152,8 @@ func (i NavItem) leads(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil
 // newShell makes the shell with the pages it has by itself. Nobody can log in
 // before SetAuth.
 func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
-	s := &Shell{log: cfg.Logger, store: cfg.Store, ready: cfg.Ready, host: cfg.Host, mux: mux, assets: newAssets(), now: cfg.Now, closing: make(chan struct{})}
+	s := &Shell{log: cfg.Logger, store: cfg.Store, ready: cfg.Ready, host: cfg.Host, mux: mux, assets: newAssets(), now: cfg.Now, closing: make(chan struct{}),
+		connections: cfg.Connections}
 	if s.now == nil {
 		s.now = time.Now
 	}
@@ -275,7 +279,7 @@ func (s *Shell) admit(w http.ResponseWriter, r *http.Request, v *Visit, a Access
 	}
 	switch {
 	case v.May(a.Role):
-		return h(w, r, v)
+		return whileLoggedIn(w, r, v, a, h)
 	case v.LoggedIn():
 		return errNotForYou
 	case r.Method == http.MethodGet:

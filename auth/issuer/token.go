@@ -39,6 +39,8 @@ type Grant struct {
 	Client       string `json:"client_id"`
 	Registration int64  `json:"reg,string"` // [storage.OAuthClient].ID
 	Scope        string `json:"scope"`
+
+	expires time.Time // of the token that it was read from
 }
 
 // Has reports whether a scope was granted.
@@ -129,8 +131,21 @@ func (i *Issuer) Verify(
 		!registered.Expiry.Time().After(i.now()) {
 		return g, a, auth.ErrCredentials
 	}
+	g.expires = registered.Expiry.Time()
 	a, _, err = i.standing(ctx, g)
 	return g, a, err
+}
+
+// Credential describes the token of a grant that [Issuer.Verify] has returned.
+func (i *Issuer) Credential(g Grant) *auth.Credential {
+	return &auth.Credential{Kind: auth.KindToken, Name: g.Client, Expires: g.expires,
+		Valid: func(ctx context.Context) (bool, error) {
+			_, _, err := i.standing(ctx, g)
+			if errors.Is(err, auth.ErrCredentials) {
+				return false, nil
+			}
+			return err == nil, err
+		}}
 }
 
 // standing returns the two sides of a grant that was not revoked.

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
@@ -39,7 +40,10 @@ func (p *Provider) Token(ctx context.Context, token string) (auth.Person, error)
 	who, err := p.person(c)
 	// Not every token is good for userinfo; a linked account needs no address.
 	if err == nil && who.Address == "" && p.addUserInfo(ctx, token, c) == nil {
-		return p.person(c)
+		who, err = p.person(c)
+	}
+	if expires, given := c["exp"].(float64); given {
+		who.Expires = time.Unix(int64(expires), 0)
 	}
 	return who, err
 }

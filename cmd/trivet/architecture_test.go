@@ -217,7 +217,7 @@ var nodeLayers = [][]string{
 	{"node/certs", "node/zone", "node/antispam"},
 	{"node/calendars", "node/manage", "node/outbound"},
 	{"node/backups", "node/reports", "node/manifest", "node/sites", "node/sso", "node/provision"},
-	{"node/doctor", "node/apps", "node/privacy", "node/upgrade"},
+	{"node/doctor", "node/apps", "node/privacy", "node/upgrade", "node/access"},
 	{"node/alerts"},
 	{"node"},
 }

@@ -22,7 +22,7 @@ import (
 const (
 	// maxPerAccount bounds the requests and tunnels of one account on a node.
 	maxPerAccount = 512
-	// recheck is how often what is under way is held against the policy again.
+	// recheck is how often what is under way is held against the times and lists of the policy.
 	recheck = 15 * time.Second
 )
 
@@ -32,7 +32,11 @@ type Config struct {
 	Now   func() time.Time
 	// Policy returns nil while the proxy is off.
 	Policy func(context.Context) *Policy
-	// Basic is [trivet/hosting.Server.Basic].
+	// Login is [trivet/hosting.Server.Login].
+	Login func(*http.Request, netip.Addr, auth.Service) (storage.Account, auth.Identity, error)
+	// Basic is used if there is no Login.
+	//
+	// Deprecated: with it, a tunnel outlasts its password.
 	Basic func(*http.Request, netip.Addr, auth.Service) (storage.Account, error)
 	// Trusted connects for administrators, Untrusted for others.
 	Trusted, Untrusted proxy.Dial
@@ -50,6 +54,14 @@ type Server struct {
 
 // New returns a server.
 func New(cfg Config) *Server {
+	if cfg.Login == nil {
+		cfg.Login = func(
+			r *http.Request, client netip.Addr, service auth.Service,
+		) (storage.Account, auth.Identity, error) {
+			account, err := cfg.Basic(r, client, service)
+			return account, auth.Identity{}, err
+		}
+	}
 	return &Server{cfg: cfg,
 		trusted: proxy.NewHTTP(cfg.Trusted), untrusted: proxy.NewHTTP(cfg.Untrusted)}
 }
@@ -64,7 +76,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	exchange, r := pace.Begin(w, r)
 	defer exchange.End()
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // a TCP listener's is valid
-	who, err := s.authenticate(r, peer.Addr().Unmap())
+	who, identity, err := s.authenticate(r, peer.Addr().Unmap())
 	if err != nil {
 		refuse(exchange, err)
 		return
@@ -75,7 +87,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.cfg.Record(entry)
 	}()
 	if entry.Host, err = normalize(r); err == nil {
-		err = s.serve(exchange, r, who)
+		err = s.serve(exchange, r, who, identity)
 	}
 	if err != nil {
 		entry.Problem = err.Error()
@@ -83,19 +95,22 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) authenticate(r *http.Request, client netip.Addr) (who storage.Account, err error) {
+func (s *Server) authenticate(
+	r *http.Request, client netip.Addr,
+) (who storage.Account, identity auth.Identity, err error) {
 	if s.cfg.Policy(r.Context()) == nil {
-		return who, errOff
+		return who, identity, errOff
 	}
 	if r.TLS == nil && egress.IsPublic(client) {
-		return who, denial("from the internet, this proxy needs TLS")
+		return who, identity, denial("from the internet, this proxy needs TLS")
 	}
 	login := r.WithContext(r.Context())
 	login.Header = http.Header{"Authorization": r.Header["Proxy-Authorization"]}
-	if who, err = s.cfg.Basic(login, client, "proxy"); err == nil && who.ID == 0 {
+	who, identity, err = s.cfg.Login(login, client, auth.ServiceProxy)
+	if err == nil && who.ID == 0 {
 		err = errLogin
 	}
-	return who, err
+	return who, identity, err
 }
 
 // normalize gives a request's URL the HOST:PORT that is checked and dialled, and returns that.
@@ -110,7 +125,9 @@ func normalize(r *http.Request) (string, error) {
 	return r.URL.Host, nil
 }
 
-func (s *Server) serve(w *pace.Exchange, r *http.Request, who storage.Account) error {
+func (s *Server) serve(
+	w *pace.Exchange, r *http.Request, who storage.Account, identity auth.Identity,
+) error {
 	count, _ := s.active.LoadOrStore(who.ID, new(atomic.Int32))
 	defer count.(*atomic.Int32).Add(-1)
 	if count.(*atomic.Int32).Add(1) > maxPerAccount {
@@ -122,7 +139,11 @@ func (s *Server) serve(w *pace.Exchange, r *http.Request, who storage.Account) e
 	}
 	ctx, end := context.WithCancel(r.Context())
 	defer end()
-	go s.supervise(ctx, end, who, r.URL.Hostname())
+	allowed := s.stillAllowed(who, r.URL.Hostname())
+	watch := identity.Watch(http.NewResponseController(w), func(error) { end() })
+	defer watch.Release()
+	watch.Require(allowed)
+	go supervise(ctx, end, allowed)
 	via := filter{rule, s.untrusted}
 	if who.Admin {
 		via.transport = s.trusted
@@ -133,8 +154,23 @@ func (s *Server) serve(w *pace.Exchange, r *http.Request, who storage.Account) e
 	return via.relay(w, r.WithContext(ctx))
 }
 
-// supervise ends a request once it would be refused: a browser keeps its tunnels for hours.
-func (s *Server) supervise(ctx context.Context, end func(), who storage.Account, host string) {
+// stillAllowed checks that a request would not be refused now: browsers keep tunnels for hours.
+func (s *Server) stillAllowed(who storage.Account, host string) auth.Check {
+	return func(ctx context.Context) (bool, error) {
+		now, err := s.cfg.Store.Account(ctx, who.ID)
+		if err == nil {
+			_, err = s.decide(ctx, now, host)
+		}
+		if _, denied := errors.AsType[denial](err); denied {
+			return false, nil
+		}
+		return err == nil && !now.Disabled && now.Admin == who.Admin, err
+	}
+}
+
+// supervise ends a request that is refused without any change of the state: by the time of day, or
+// by a list that was fetched again.
+func supervise(ctx context.Context, end func(), allowed auth.Check) {
 	defer end()
 	for {
 		select {
@@ -142,11 +178,7 @@ func (s *Server) supervise(ctx context.Context, end func(), who storage.Account,
 			return
 		case <-time.After(recheck):
 		}
-		now, err := s.cfg.Store.Account(ctx, who.ID)
-		if err == nil {
-			_, err = s.decide(ctx, now, host)
-		}
-		if err != nil || now.Disabled || now.Admin != who.Admin {
+		if still, _ := allowed(ctx); !still {
 			return
 		}
 	}

@@ -81,6 +81,7 @@ type Settings struct {
 	LoginFailures        Number
 	LoginFailuresNetwork Number
 	LoginLockout         Duration
+	MaxIsolation         Duration
 }
 
 // The defaults that no room decides.
@@ -157,6 +158,7 @@ func Default() Settings {
 		LoginFailures:        auth.DefaultAccountFailures,
 		LoginFailuresNetwork: auth.DefaultNetworkFailures,
 		LoginLockout:         Duration(auth.DefaultMaxDelay),
+		MaxIsolation:         Duration(5 * time.Minute),
 	}
 }
 
@@ -276,6 +278,8 @@ func (s *Settings) Keys() []Key {
 			&s.LoginFailuresNetwork},
 		{"login-lockout", "longest time for which logins are refused after failed ones",
 			&s.LoginLockout},
+		{"max-isolation", "how long a node without a majority keeps connections open and accepts " +
+			"logins; 0: for ever", &s.MaxIsolation},
 	}, s.Queue.keys()...)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"trivet/auth"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -54,8 +55,12 @@ func (d *Directory) saltOf(ctx context.Context, in control.Named) (storage.Verif
 }
 
 func (d *Directory) addAppPassword(ctx context.Context, in AppPassword) (AppPassword, error) {
-	err := d.Store.AddAppPassword(ctx, in.Address, in.Name, in.Scope, in.Verifier)
-	return AppPassword{Address: in.Address, Name: in.Name, Scope: in.Scope}, err
+	scope, err := auth.ParseScope(in.Scope)
+	if err != nil {
+		return AppPassword{}, control.Invalid("add an app password", "%v", err)
+	}
+	err = d.Store.AddAppPassword(ctx, in.Address, in.Name, string(scope), in.Verifier)
+	return AppPassword{Address: in.Address, Name: in.Name, Scope: string(scope)}, err
 }
 
 func (d *Directory) listAppPasswords(

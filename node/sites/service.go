@@ -36,6 +36,8 @@ type Parts struct {
 	Spam     *antispam.Service
 	Outbound *outbound.Sender
 	Auth     func() *auth.Authenticator
+
+	Connections *auth.Connections
 }
 
 // Service manages and serves the sites.
@@ -57,7 +59,8 @@ type Service struct {
 func New(r *replica.Replica, parts Parts) *Service {
 	s := &Service{Replica: r, parts: parts, uploads: make(chan struct{}, maxUploads)}
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
-		Trusted: upstreams{s}.dialTrusted, Untrusted: upstreams{s}.dialUntrusted,
+		Connections: parts.Connections,
+		Trusted:     upstreams{s}.dialTrusted, Untrusted: upstreams{s}.dialUntrusted,
 		App: s.serveApp, FinishSwitch: s.finishSwitch, Submit: forms{s}.submit})
 	s.forwarder = newForwarder(s)
 	return s

@@ -70,7 +70,8 @@ func (s *Service) Password(ctx context.Context, user, password string) (v auth.V
 	if err != nil {
 		return v, err
 	}
-	return auth.Voucher{Address: account.Address},
+	credential := &auth.Credential{Kind: auth.KindPassword, Valid: s.stillConfigured(at)}
+	return auth.Voucher{Address: account.Address, Credential: credential},
 		s.entitle(ctx, at, settings.Policy, account, entry.Groups)
 }
 

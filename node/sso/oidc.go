@@ -122,7 +122,8 @@ func (s *Service) Token(ctx context.Context, user, token string) (v auth.Voucher
 		return v, auth.ErrCredentials
 	}
 	if !errors.Is(err, auth.ErrCredentials) {
-		return auth.Voucher{Address: account.Address, SecondFactor: true}, err
+		return auth.Voucher{Address: account.Address, SecondFactor: true,
+			Credential: s.Issuer.Credential(grant)}, err
 	}
 	p, err := s.providerOf(ctx, user)
 	if err != nil {
@@ -133,5 +134,6 @@ func (s *Service) Token(ctx context.Context, user, token string) (v auth.Voucher
 		return v, err
 	}
 	account, err = s.admit(ctx, p.source, p.policy, who)
-	return auth.Voucher{Address: account.Address}, err
+	return auth.Voucher{Address: account.Address, Credential: &auth.Credential{
+		Kind: auth.KindToken, Expires: who.Expires, Valid: s.stillConfigured(p.source)}}, err
 }

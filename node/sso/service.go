@@ -58,6 +58,19 @@ func (s *Service) source(
 	return storage.IdentitySource{}, auth.ErrCredentials
 }
 
+// stillConfigured checks that the provider which has vouched for a login was not removed.
+func (s *Service) stillConfigured(at storage.IdentitySource) auth.Check {
+	return func(ctx context.Context) (bool, error) {
+		domain, err := s.Store.People.CurrentName(ctx, at.Domain)
+		if err != nil {
+			return false, err
+		}
+		all, err := s.sources(ctx, at.Kind)
+		same := func(source storage.IdentitySource) bool { return source.Domain == domain }
+		return slices.ContainsFunc(all, same), err
+	}
+}
+
 // locate returns the current address and domain of a user name.
 func (s *Service) locate(ctx context.Context, user string) (address, domain string, err error) {
 	address, err = s.Store.People.CurrentName(ctx, user)

@@ -161,6 +161,8 @@ type QueueFilter struct {
 	Limit int `json:"limit,omitempty"`
 	// only the mail of these hosted domains, separated by spaces
 	Within string `json:"within,omitempty"`
+	// only what this account has submitted, whatever the sender
+	Account int64 `json:"-"`
 }
 
 // QueueEntry is a recipient with its message.
@@ -190,6 +192,9 @@ func (f QueueFilter) where() (string, []any) {
 	}
 	if f.Address != "" {
 		add("r.address = ? COLLATE NOCASE", f.Address)
+	}
+	if f.Account != 0 {
+		add("m.account_id = ?", f.Account)
 	}
 	if f.Within != "" {
 		add(ofDomains, f.Within)

@@ -43,6 +43,7 @@ var accountActions = map[string]action{
 	"account-disable": {op: "account.disable", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
 		return object{"address": f.text("address"), "disabled": f.on("disabled")}, nil
 	}},
+	"account-lock": {op: "account.lock", subject: by("address"), scoped: true, input: named("address"), sure: "lock.sure", show: true},
 	"account-quota": {op: "account.quota", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
 		bytes, err := f.octets("quota")
 		messages, messagesErr := f.whole("messages")
@@ -161,6 +162,9 @@ type accountPage struct {
 	Choice    storage.SpamChoice
 	Forward   storage.Forward
 }
+
+// Scopes are the services that an app password can be limited to.
+func (accountPage) Scopes() []auth.Service { return auth.Scopes() }
 
 // QuotaMB is the quota in the field of the form.
 func (p accountPage) QuotaMB() string { return megabytes(p.QuotaBytes) }

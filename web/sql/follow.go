@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"trivet/storage"
@@ -18,7 +17,7 @@ const (
 	// MaxFollowing is how many there are at once; beyond: 503.
 	MaxFollowing = 64
 	// followBeat is how often a line is sent that says nothing, so that a
-	// connection that is dead is found out, and the client's rights are looked at.
+	// connection that is dead is found out.
 	followBeat = 15 * time.Second
 	// followWrite is how long a client may take for what it is sent.
 	followWrite = 30 * time.Second
@@ -38,6 +37,10 @@ var unknownRows = json.RawMessage(`[{"op":"unknown"}]`)
 // behind ?after=VERSION or the Last-Event-ID on, or from now on.
 func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
 	name := r.PathValue("database")
+	watch := watchOf(r)
+	if err := watch.RequireDatabase(r.Context(), user, name); err != nil {
+		return err
+	}
 	after, err := s.followFrom(r, user, name)
 	if err != nil {
 		return err
@@ -70,11 +73,11 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 		changes, err = s.databases.DatabaseChanges(wait, user, name, after)
 		stop()
 		cancel()
-		if err == nil && len(changes) == 0 && strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
-			user, err = s.user(r)
+		if watch.Err() != nil {
+			err = loginError(watch.Err())
 		}
 		switch {
-		case r.Context().Err() != nil, s.stopping.Err() != nil:
+		case watch.Err() == nil && r.Context().Err() != nil, s.stopping.Err() != nil:
 			return nil
 		case err != nil:
 			p, _ := problemOf(err)

@@ -2,11 +2,11 @@ package sql
 
 import (
 	"crypto/sha256"
+	"net/netip"
 	"sync"
 	"time"
 
 	"trivet/auth"
-	"trivet/storage"
 )
 
 // Bounds of the logins that are known.
@@ -28,7 +28,7 @@ type known struct {
 }
 
 type login struct {
-	user  storage.SQLUser
+	user  auth.Identity
 	until time.Time
 }
 
@@ -37,9 +37,10 @@ func newKnown() *known {
 }
 
 // hash hides a password: it is kept in memory only, and keyed.
-func (k *known) hash(credentials string) [sha256.Size]byte {
+func (k *known) hash(from netip.Addr, credentials string) [sha256.Size]byte {
 	b := make([]byte, 0, 256)
-	return sha256.Sum256(append(append(b, k.key...), credentials...))
+	address := from.As16() // an identity says where it comes from
+	return sha256.Sum256(append(append(append(b, k.key...), address[:]...), credentials...))
 }
 
 // at forgets what was known of another state of the catalogue, and reports
@@ -53,7 +54,7 @@ func (k *known) at(asOf uint64) bool {
 }
 
 // login returns who logged in with these credentials lately.
-func (k *known) login(asOf uint64, sum [sha256.Size]byte) (storage.SQLUser, bool) {
+func (k *known) login(asOf uint64, sum [sha256.Size]byte) (auth.Identity, bool) {
 	k.mu.Lock()
 	current := k.at(asOf)
 	l, ok := k.logins[sum]
@@ -62,7 +63,7 @@ func (k *known) login(asOf uint64, sum [sha256.Size]byte) (storage.SQLUser, bool
 }
 
 // remember notes a login that was good as of the catalogue asOf, or later.
-func (k *known) remember(asOf uint64, sum [sha256.Size]byte, user storage.SQLUser) {
+func (k *known) remember(asOf uint64, sum [sha256.Size]byte, user auth.Identity) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.at(asOf) {

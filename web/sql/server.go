@@ -44,6 +44,8 @@ type Server struct {
 	following chan struct{}
 	stopping  context.Context
 	stop      context.CancelFunc
+
+	connections *auth.Connections
 }
 
 // staleHeader is in the answers of a node that cannot tell what others have
@@ -57,6 +59,9 @@ func New(databases Databases, authenticator func() *auth.Authenticator, fresh fu
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
 }
+
+// SetConnections makes requests end with their tokens. Call it before the server is used.
+func (s *Server) SetConnections(c *auth.Connections) { s.connections = c }
 
 // statementRoutes are those that run statements, by their patterns.
 var statementRoutes = map[string]func(
@@ -115,15 +120,54 @@ func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handle
 		if s.fresh != nil && s.fresh() != nil {
 			w.Header().Set(staleHeader, "no quorum")
 		}
-		user, err := s.user(r)
+		who, err := s.user(r)
 		if err == nil {
 			r.Body = http.MaxBytesReader(w, r.Body, MaxBody)
-			err = answer(w, r, user)
+			err = watched(w, r, who, answer)
 		}
 		if err != nil {
 			fail(w, err)
 		}
 	})
+}
+
+// watchKey is the context key of a request's [auth.Connection].
+type watchKey struct{}
+
+// watched answers a request for as long as its credential holds.
+func watched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer answerer) error {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	watch := who.Watch(http.NewResponseController(w), cancel)
+	defer watch.Release()
+	r = r.WithContext(context.WithValue(ctx, watchKey{}, watch))
+	err := answer(w, r, storage.SQLUser{AccountID: who.AccountID, Admin: who.Admin})
+	if err != nil && watch.Err() != nil {
+		return loginError(watch.Err())
+	}
+	return err
+}
+
+// watchOf returns the connection of a request; nil: it is not watched.
+func watchOf(r *http.Request) *auth.Connection {
+	watch, _ := r.Context().Value(watchKey{}).(*auth.Connection)
+	return watch
+}
+
+// loginError converts an error of package auth or of a token; nil stays nil.
+func loginError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, auth.ErrUnavailable):
+		return &storage.SQLError{State: "57P03", Message: err.Error()}
+	case errors.Is(err, auth.ErrRevoked):
+		return &storage.SQLError{State: errLogin.State, Message: err.Error()}
+	}
+	if failed, is := errors.AsType[*storage.Error](err); is && failed.Kind != storage.KindDenied {
+		return err
+	}
+	return errLogin
 }
 
 var errLogin = &storage.SQLError{State: "28000", Message: "log in with 'Authorization: Bearer TOKEN' or Basic", Hint: "make a token with 'trivet database token add ADDRESS'"}
@@ -132,47 +176,45 @@ var errLogin = &storage.SQLError{State: "28000", Message: "log in with 'Authoriz
 var errStarting = &storage.SQLError{State: "57P03", Message: "this node is starting", Hint: "try again later"}
 
 // user finds out who asks. Secrets come over TLS or from this machine only.
-func (s *Server) user(r *http.Request) (storage.SQLUser, error) {
+func (s *Server) user(r *http.Request) (auth.Identity, error) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http made the text of an address
-	remote := net.TCPAddrFromAddrPort(from)
-	if r.TLS == nil && !auth.Loopback(remote) {
-		return storage.SQLUser{}, &storage.SQLError{State: "28000", Message: "from other machines use https"}
+	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSQL}
+	if r.TLS == nil && !auth.Loopback(channel.Remote) {
+		return auth.Identity{}, &storage.SQLError{State: "28000", Message: "from other machines use https"}
 	}
-	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
-		account, err := s.databases.AccountByToken(r.Context(), strings.TrimSpace(token))
-		if storage.KindOf(err) == storage.KindDenied && err != nil {
-			return storage.SQLUser{}, errLogin
-		}
-		return storage.SQLUser{AccountID: account.ID, Admin: account.Admin}, err
+	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if !ok {
+		return s.basic(r, channel, from.Addr())
 	}
-	return s.basic(r, remote)
+	token = strings.TrimSpace(token)
+	account, err := s.databases.AccountByToken(r.Context(), token)
+	if err != nil {
+		return auth.Identity{}, loginError(err)
+	}
+	who, err := s.connections.Token(r.Context(), account, channel, token)
+	return who, loginError(err)
 }
 
 // basic finds out who asks with a password.
-func (s *Server) basic(r *http.Request, remote net.Addr) (storage.SQLUser, error) {
+func (s *Server) basic(r *http.Request, channel auth.Channel, from netip.Addr) (auth.Identity, error) {
 	name, password, ok := r.BasicAuth()
 	if !ok {
-		return storage.SQLUser{}, errLogin
+		return auth.Identity{}, errLogin
 	}
 	authenticator := s.auth()
 	if authenticator == nil {
-		return storage.SQLUser{}, errStarting
+		return auth.Identity{}, errStarting
 	}
-	asOf, sum := s.databases.Catalogue(), s.known.hash(r.Header.Get("Authorization"))
-	if user, ok := s.known.login(asOf, sum); ok {
-		return user, nil
+	asOf, sum := s.databases.Catalogue(), s.known.hash(from, r.Header.Get("Authorization"))
+	if who, ok := s.known.login(asOf, sum); ok {
+		return who, loginError(s.connections.Available())
 	}
 	name, _ = splitLogin(name)
-	id, err := authenticator.Password(r.Context(), auth.Channel{Remote: remote, Secure: true, Service: auth.ServiceSQL}, name, password)
-	switch {
-	case errors.Is(err, auth.ErrUnavailable):
-		return storage.SQLUser{}, &storage.SQLError{State: "57P03", Message: err.Error()}
-	case err != nil:
-		return storage.SQLUser{}, errLogin
+	who, err := authenticator.Password(r.Context(), channel, name, password)
+	if err == nil {
+		s.known.remember(asOf, sum, who)
 	}
-	user := storage.SQLUser{AccountID: id.AccountID, Admin: id.Admin}
-	s.known.remember(asOf, sum, user)
-	return user, nil
+	return who, loginError(err)
 }
 
 // statuses map classes of SQLSTATEs, and some of them, to HTTP.
@@ -234,6 +276,9 @@ func (s *Server) open(r *http.Request, user storage.SQLUser, name string, consis
 	if name == "" {
 		login, _, _ := r.BasicAuth()
 		_, name = splitLogin(login)
+	}
+	if err := watchOf(r).RequireDatabase(r.Context(), user, name); err != nil {
+		return nil, err
 	}
 	return s.databases.OpenSQL(r.Context(), user, name, consistency)
 }

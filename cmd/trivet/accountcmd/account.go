@@ -37,7 +37,9 @@ func (c accountCommands) accountCommand() *cobra.Command {
 		c.appPasswordCommand(),
 		c.factorCommand(),
 		c.sessionCommand(),
+		c.connectionCommand(),
 		c.accountDisableCommand(),
+		c.lockCommand(),
 		c.accountQuotaCommand(),
 		c.accountLimitCommand(),
 	)

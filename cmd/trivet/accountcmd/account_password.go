@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -77,21 +75,18 @@ func (c accountCommands) appPasswordCommand() *cobra.Command {
 	return app
 }
 
-var scopes = []string{string(auth.ServiceSubmission), string(auth.ServiceIMAP),
-	string(auth.ServiceDAV), string(auth.ServiceSQL), string(auth.ServiceWeb)}
-
 func (c accountCommands) appPasswordAddCommand() *cobra.Command {
 	cmd := cli.Command("add ADDRESS NAME", "Create an app password", 2, 2, nil)
 	fromStdin := cli.PasswordFlag(cmd)
-	scope := cmd.Flags().String("scope", "", "service it is valid for: "+strings.Join(scopes,
-		", ")+"; without it, all")
+	scope := cmd.Flags().String("scope", "",
+		fmt.Sprintf("the one service that it is valid for, of %v; without it, all", auth.Scopes()))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
 			return err
 		}
-		if *scope != "" && !slices.Contains(scopes, *scope) {
-			return cli.UsageOf(cmd, fmt.Errorf("--scope is one of %s", strings.Join(scopes, ", ")))
+		if _, err := auth.ParseScope(*scope); err != nil {
+			return cli.UsageOf(cmd, fmt.Errorf("--%w", err))
 		}
 		password, made, err := c.TakePassword(*fromStdin)
 		if err != nil {

@@ -32,8 +32,8 @@ type Credential struct {
 	Valid Check
 }
 
-// login ties an [Identity] to its credential. It does not change, and connections may share it.
-type login struct {
+// proof ties an [Identity] to its credential. It does not change, and connections may share it.
+type proof struct {
 	Credential
 	connections *Connections
 	service     Service
@@ -43,14 +43,14 @@ type login struct {
 	singleFactor bool // see [Service.admits]
 }
 
-// passwordLogin is a login with the account's own password, which has no name, or an app password.
-func passwordLogin(used storage.AppPassword) login {
-	l := login{Credential: Credential{Kind: KindAppPassword, Name: used.Name},
+// passwordProof is that of a login with the account's own password, which has no name, or an app password.
+func passwordProof(used storage.AppPassword) proof {
+	p := proof{Credential: Credential{Kind: KindAppPassword, Name: used.Name},
 		storedKey: used.Verifier.StoredKey}
 	if used.Name == "" {
-		l.Kind, l.singleFactor = KindPassword, true
+		p.Kind, p.singleFactor = KindPassword, true
 	}
-	return l
+	return p
 }
 
 // Identify returns the identity of an account whose credential the caller has checked without an
@@ -58,20 +58,20 @@ func passwordLogin(used storage.AppPassword) login {
 func (c *Connections) Identify(
 	account storage.Account, channel Channel, credential Credential,
 ) (Identity, error) {
-	return c.identify(account, channel, login{Credential: credential})
+	return c.identify(account, channel, proof{Credential: credential})
 }
 
-func (c *Connections) identify(account storage.Account, channel Channel, l login) (Identity, error) {
-	if err := c.available(); err != nil {
+func (c *Connections) identify(account storage.Account, channel Channel, p proof) (Identity, error) {
+	if err := c.Available(); err != nil {
 		return Identity{}, err
 	}
 	who := Identity{AccountID: account.ID, Address: account.Address, Admin: account.Admin}
-	if l.Kind == KindAppPassword {
-		who.AppPassword = l.Name
+	if p.Kind == KindAppPassword {
+		who.AppPassword = p.Name
 	}
 	if c != nil {
-		l.connections, l.service, l.remote = c, channel.Service, channel.Remote
-		who.login = &l
+		p.connections, p.service, p.remote = c, channel.Service, channel.Remote
+		who.proof = &p
 	}
 	return who, nil
 }
@@ -116,24 +116,25 @@ func revoked(reason string) error { return fmt.Errorf("%w: %s", ErrRevoked, reas
 
 // verify returns an [ErrRevoked] if the login would be refused now, and another error if that
 // cannot be told.
-func (l *login) verify(ctx context.Context, account storage.Credentials, now time.Time) error {
-	same := func(p storage.AppPassword) bool {
-		return p.Name == l.Name && bytes.Equal(p.Verifier.StoredKey, l.storedKey)
+func (p *proof) verify(ctx context.Context, account storage.Credentials, now time.Time) error {
+	same := func(a storage.AppPassword) bool {
+		return a.Name == p.Name && bytes.Equal(a.Verifier.StoredKey, p.storedKey)
 	}
 	switch {
 	case account.Disabled:
 		return revoked("the account is disabled")
-	case l.storedKey != nil && !slices.ContainsFunc(candidates(account, l.service), same):
+	case p.storedKey != nil &&
+		!slices.ContainsFunc(knownCredential(account).candidates(p.service), same):
 		return revoked("the password was changed or removed")
-	case !l.service.admits(account, l.singleFactor):
+	case !p.service.admits(account, p.singleFactor):
 		return revoked("an app password is required now")
-	case l.expired(now):
-		return revoked("the " + l.Kind + " has expired")
+	case p.expired(now):
+		return revoked("the " + p.Kind + " has expired")
 	}
-	return l.Valid.require(ctx, "the "+l.Kind+" is no longer valid")
+	return p.Valid.require(ctx, "the "+p.Kind+" is no longer valid")
 }
 
-func (l *login) expired(now time.Time) bool { return !l.Expires.IsZero() && !now.Before(l.Expires) }
+func (p *proof) expired(now time.Time) bool { return !p.Expires.IsZero() && !now.Before(p.Expires) }
 
 // require returns an [ErrRevoked] with a reason unless the check holds or is nil.
 func (check Check) require(ctx context.Context, reason string) error {

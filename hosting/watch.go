@@ -1,0 +1,93 @@
+package hosting
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"trivet/auth"
+	"trivet/storage"
+)
+
+// login ends a visit when its user's credential, role or rule is taken away. WebSockets and streams
+// last for hours.
+type login struct {
+	cancel    context.CancelCauseFunc // of the request; nil: it has no credentials
+	watch     *auth.Connection        // nil until somebody has logged in
+	spellings []string                // of the paths that were admitted
+}
+
+// cancelable returns the request with a context that a revocation can cancel.
+func (l *login) cancelable(r *http.Request) *http.Request {
+	if r.Header["Cookie"] == nil && r.Header["Authorization"] == nil {
+		return r
+	}
+	var ctx context.Context
+	ctx, l.cancel = context.WithCancelCause(r.Context())
+	return r.WithContext(ctx)
+}
+
+func (l *login) end() {
+	if l.watch.Release(); l.cancel != nil {
+		l.cancel(nil)
+	}
+}
+
+// enter makes an account the user of the visit.
+func (v *Visit) enter(account storage.Account, who auth.Identity) {
+	v.User = account
+	v.login.watch = who.Watch(http.NewResponseController(v.exchange), v.login.cancel)
+	v.requireAdmission()
+}
+
+// requireAdmission ends the visit when its user would no longer be admitted to the environment, or
+// to a path that was admitted so far.
+func (v *Visit) requireAdmission(spellings ...string) {
+	v.login.spellings = append(v.login.spellings, spellings...)
+	if v.login.watch == nil {
+		return
+	}
+	server, site, name, user := v.server, v.site.ID, v.Name, v.User.ID
+	admitted := slices.Clone(v.login.spellings)
+	v.login.watch.Require(func(ctx context.Context) (bool, error) {
+		e := server.table(ctx).environment(site, name)
+		if e == nil {
+			return false, nil
+		}
+		return e.admits(ctx, user, admitted)
+	})
+}
+
+// environment returns that of a site, or nil.
+func (t *table) environment(site int64, name string) *environment {
+	i := slices.IndexFunc(t.catalogue.Sites, func(s *storage.Site) bool { return s.ID == site })
+	if i < 0 {
+		return nil
+	}
+	if e := t.catalogue.Sites[i].Environment(name); e != nil && len(e.Hosts) > 0 {
+		return t.hosts[e.Hosts[0]]
+	}
+	return nil
+}
+
+// admits reports whether the roles and the current rules let an account see some paths.
+func (e *environment) admits(ctx context.Context, id int64, spellings []string) (bool, error) {
+	store := e.server.cfg.Store
+	account, err := store.Account(ctx, id)
+	if err != nil || !e.Public && !e.site.RoleOf(account).Includes(storage.SiteViewer) {
+		return false, err
+	}
+	current, err := e.load(ctx, 0)
+	if err != nil {
+		return false, err
+	}
+	for _, rule := range current.rules {
+		if rule.Allow == nil || !rule.Matches(spellings) {
+			continue
+		}
+		if allowed, err := Includes(ctx, store, rule.Allow, account.Address); !allowed {
+			return false, err
+		}
+	}
+	return true, nil
+}
