@@ -80,7 +80,7 @@ func TestAppEnvironments(t *testing.T) {
 	files["migrations/10.sql"] = "ALTER TABLE t ADD b DEFAULT ';'"
 	for _, c := range [][3]string{
 		{"migrations/11.sql", "DELETE FROM t;\n\nDROP TABLE u;", "migrations/11.sql:3: no such"},
-		{"migrations/11.sql", "DELETE FROM t; COMMIT;", "11.sql:1: statements that begin or end"},
+		{"migrations/11.sql", "DELETE FROM t; COMMIT;", "11.sql:1: transaction control statements"},
 		{"migrations/9.sql", "CREATE TABLE u (a)", "has changed since it ran"},
 		{"app.ts", "\nthrow Error('early')", "app.ts:2"},
 	} {

@@ -10,15 +10,15 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// Privilege is what an account may do with a database; each includes those before it.
+// Privilege is an account's level of access to a database. Each level includes the lower ones.
 type Privilege uint8
 
 // The privileges.
 const (
 	PrivilegeNone  Privilege = iota
 	PrivilegeRead            // SELECT
-	PrivilegeWrite           // and INSERT, UPDATE, DELETE
-	PrivilegeOwn             // and change the schema, grant, drop
+	PrivilegeWrite           // also INSERT, UPDATE and DELETE
+	PrivilegeOwn             // also schema changes, grants and dropping the database
 )
 
 var privilegeNames = [...]string{"none", "read", "write", "own"}
@@ -36,7 +36,7 @@ func ParsePrivilege(name string) (Privilege, bool) {
 	return Privilege(max(i, 0)), i >= 0
 }
 
-// StatementKind is what is known of a prepared statement.
+// StatementKind classifies a prepared statement.
 type StatementKind struct {
 	ReadOnly    bool      `cbor:"1,keyasint,omitempty"`
 	Explain     bool      `cbor:"2,keyasint,omitempty"`
@@ -45,44 +45,44 @@ type StatementKind struct {
 	Savepoint   string    `cbor:"5,keyasint,omitempty"` // BEGIN, RELEASE or ROLLBACK
 	ForeignKeys string    `cbor:"-"`                    // ON or OFF, of PRAGMA foreign_keys
 	deferKeys   string    // ON or OFF, of PRAGMA defer_foreign_keys
-	restricts   bool      // it is [RestrictDrops]
+	restricts   bool      // the statement is [RestrictDrops]
 	drops       string    // the table of DROP TABLE
 	checks      bool      // PRAGMA integrity_check or quick_check
 }
 
-// rule decides what the statements of a connection may do. SQLite asks while it
-// prepares them, so that no text, view or trigger gets around it.
-type rule struct {
+// authorizer decides what the statements of a connection may do. SQLite calls it while preparing
+// them, so no view or trigger can bypass it.
+type authorizer struct {
 	seen     StatementKind
-	refused  *Error // why the last statement was refused, in better words than SQLite's
-	vacuum   bool   // the statement that runs is a VACUUM, which attaches a file of its own
-	internal bool   // statements of our own
+	refused  *Error // the reason for the last refusal; SQLite's own message is generic
+	vacuum   bool   // a VACUUM is running, which attaches a temporary file
+	internal bool   // the statement is Trivet's own, and is not checked
 	// untouched are the tables that no statement has changed since foreign keys were turned off.
 	untouched map[string]bool
 }
 
-// rules are the rules of open connections, by their sqlite3 pointer: the
-// callback of the library gets no Go value.
-var rules = ruleTable{open: map[uintptr]*rule{}}
+// authorizers maps each sqlite3 pointer to its authorizer, because a C callback cannot carry a Go
+// value.
+var authorizers = authorizerTable{open: map[uintptr]*authorizer{}}
 
-type ruleTable struct {
+type authorizerTable struct {
 	mu   sync.RWMutex
-	open map[uintptr]*rule
+	open map[uintptr]*authorizer
 }
 
-func (t *ruleTable) drop(db uintptr) {
+func (t *authorizerTable) drop(db uintptr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.open, db)
 }
 
-func (t *ruleTable) of(db uintptr) *rule {
+func (t *authorizerTable) of(db uintptr) *authorizer {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.open[db]
 }
 
-// restrict makes the connection one for a client's statements.
+// restrict applies the limits and the authorizer for client statements.
 func (c *conn) restrict() {
 	c.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1)
 	c.configure(lib.SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0)
@@ -90,15 +90,15 @@ func (c *conn) restrict() {
 		lib.Xsqlite3_limit(c.tls, c.db, l.limit, l.value)
 	}
 	c.limitHeap()
-	c.rule = &rule{}
-	rules.mu.Lock()
-	rules.open[c.db] = c.rule
-	rules.mu.Unlock()
+	c.authorizer = &authorizer{}
+	authorizers.mu.Lock()
+	authorizers.open[c.db] = c.authorizer
+	authorizers.mu.Unlock()
 	lib.Xsqlite3_set_authorizer(c.tls, c.db, cFunction(authorize), c.db)
 }
 
 func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ uintptr) int32 {
-	r := rules.of(db)
+	r := authorizers.of(db)
 	if r == nil || r.internal {
 		return lib.SQLITE_OK
 	}
@@ -108,26 +108,26 @@ func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ u
 	}
 	if action == lib.SQLITE_PRAGMA && second != 0 &&
 		strings.HasSuffix(strings.ToLower(libc.GoString(first)), "foreign_keys") {
-		return lib.SQLITE_IGNORE // SQLite would carry it out now, even if it is only described
+		return lib.SQLITE_IGNORE // SQLite would execute it during prepare, even for a Describe
 	}
 	return lib.SQLITE_OK
 }
 
-// modules are the virtual tables that a database may be made of.
+// modules are the permitted virtual table modules.
 var modules = []string{"fts5", "fts5vocab", "rtree", "rtree_i32", "geopoly", "vec0"}
 
-// forbiddenFunctions reach outside of the database.
+// forbiddenFunctions have effects outside the database.
 var forbiddenFunctions = []string{"load_extension", "fts3_tokenizer", "sqlite_log"}
 
-// hiddenTables show what lies below the rows.
+// hiddenTables expose pages or SQLite's internals.
 var hiddenTables = []string{"sqlite_dbpage", "dbstat", "sqlite_stmt", "sqlite_dbdata", "sqlite_dbptr", "bytecode", "tables_used"}
 
-func (r *rule) need(p Privilege) *Error {
+func (r *authorizer) need(p Privilege) *Error {
 	r.seen.Needs = max(r.seen.Needs, p)
 	return nil
 }
 
-func (r *rule) allow(action int32, first, second, schema string) *Error {
+func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 	switch action {
 	case lib.SQLITE_SELECT, lib.SQLITE_RECURSIVE:
 		return r.need(PrivilegeRead)
@@ -161,20 +161,20 @@ func (r *rule) allow(action int32, first, second, schema string) *Error {
 		if r.vacuum && (action == lib.SQLITE_DETACH || first == "") {
 			return nil
 		}
-		return fail(StateDenied, "each database is reached by a connection of its own", "ATTACH and DETACH are not allowed")
+		return fail(StateDenied, "open a separate connection for each database", "ATTACH and DETACH are not allowed")
 	case lib.SQLITE_CREATE_TEMP_INDEX, lib.SQLITE_CREATE_TEMP_TABLE, lib.SQLITE_CREATE_TEMP_TRIGGER, lib.SQLITE_CREATE_TEMP_VIEW,
 		lib.SQLITE_DROP_TEMP_INDEX, lib.SQLITE_DROP_TEMP_TABLE, lib.SQLITE_DROP_TEMP_TRIGGER, lib.SQLITE_DROP_TEMP_VIEW:
 		return fail(StateUnsupported, "use a WITH clause, or an ordinary table", "temporary tables, views and triggers are not supported")
 	case lib.SQLITE_CREATE_VTABLE, lib.SQLITE_DROP_VTABLE:
 		if action == lib.SQLITE_CREATE_VTABLE && !slices.Contains(modules, strings.ToLower(second)) {
-			return fail(StateDenied, "there are "+strings.Join(modules, ", "), "virtual tables of module %s are not allowed", second)
+			return fail(StateDenied, "the allowed modules are "+strings.Join(modules, ", "), "virtual tables of module %s are not allowed", second)
 		}
 		return r.need(PrivilegeOwn)
 	}
-	return r.need(PrivilegeOwn) // everything else changes the schema, or is new
+	return r.need(PrivilegeOwn) // any other action changes the schema, or is unknown
 }
 
-func (r *rule) write(table, schema string) *Error {
+func (r *authorizer) write(table, schema string) *Error {
 	if slices.Contains(hiddenTables, strings.ToLower(table)) {
 		return fail(StateDenied, "", "permission denied for table %s", table)
 	}
@@ -184,12 +184,12 @@ func (r *rule) write(table, schema string) *Error {
 	return r.need(PrivilegeWrite)
 }
 
-// readPragmas only tell; they take an argument that is a name.
+// readPragmas are read-only. Their argument is a name.
 var readPragmas = []string{"table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo", "foreign_key_list",
 	"foreign_key_check", "integrity_check", "quick_check", "collation_list", "function_list", "module_list", "pragma_list",
 	"compile_options"}
 
-// plainPragmas tell when they have no argument.
+// plainPragmas are read-only when they have no argument.
 var plainPragmas = []string{"encoding", "page_count", "page_size", "freelist_count", "schema_version", "auto_vacuum",
 	"foreign_keys", "data_version", "recursive_triggers", "max_page_count", "journal_mode", "synchronous", "query_only", "application_id", "user_version"}
 
@@ -202,7 +202,7 @@ var switches = map[string]string{
 	"0": "OFF", "off": "OFF", "no": "OFF", "false": "OFF",
 }
 
-func (r *rule) pragma(name, argument string) *Error {
+func (r *authorizer) pragma(name, argument string) *Error {
 	r.seen.checks = r.seen.checks || name == "integrity_check" || name == "quick_check"
 	switch {
 	case slices.Contains(readPragmas, name), argument == "" && slices.Contains(plainPragmas, name):
@@ -223,5 +223,5 @@ func (r *rule) pragma(name, argument string) *Error {
 	case slices.Contains(writePragmas, name):
 		return r.need(PrivilegeOwn)
 	}
-	return fail(StateDenied, "see docs/howto/sql.md for those that are", "PRAGMA %s is not allowed here", name)
+	return fail(StateDenied, "see docs/howto/sql.md for the allowed pragmas", "PRAGMA %s is not allowed here", name)
 }

@@ -6,22 +6,24 @@ import (
 )
 
 const (
-	// timeSlice is how long a statement in the background runs in one turn.
+	// timeSlice is how long a background statement runs before it yields.
 	timeSlice = time.Millisecond
-	// sliceCalls is after how many calls of [progress] a statement looks at its turn. One that ends
-	// before never waits.
+	// sliceCalls is the number of [progress] calls between checks of the time slice. Shorter
+	// statements never wait.
 	sliceCalls = 16
 )
 
-// Turn waits until work in the background may use the processor, or ctx ends.
+// Turn blocks until background work may use the CPU or ctx ends. The caller calls end when its time
+// slice is over.
 type Turn func(ctx context.Context) (end func())
 
 type turnKey struct{}
 
-// SetBackground says how statements in the background get their turns.
+// SetBackground sets the scheduler for background statements.
 func (e *Engine) SetBackground(turn Turn) { e.turn.Store(&turn) }
 
-// Background returns a context whose statements run in turns, also where the leader runs them.
+// Background returns a context whose statements run in time slices at low priority, also when they
+// are forwarded to the leader.
 func (e *Engine) Background(ctx context.Context) context.Context {
 	return context.WithValue(ctx, turnKey{}, e.turn.Load())
 }
@@ -31,11 +33,11 @@ func turnOf(ctx context.Context) *Turn {
 	return turn
 }
 
-// slicer cuts a statement into turns.
+// slicer divides a background statement into time slices.
 type slicer struct {
 	calls int
 	begun time.Time
-	end   func() // nil: it has no turn
+	end   func() // ends the current slice; nil between slices
 }
 
 func (s *slicer) step(ctx context.Context) {

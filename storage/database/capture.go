@@ -12,26 +12,25 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// RowChange is a row that a transaction changed. Values are as in JSON; a BLOB is
+// RowChange describes a changed row for the change feed. Values are JSON values; a BLOB is
 // {"base64": "…"}.
 type RowChange struct {
 	Table string `json:"table,omitempty"`
-	Op    string `json:"op"` // insert, update, delete; unknown: something changed of which no rows are told
-	// Row are the values of a row that was inserted, and those that an update changed.
+	Op    string `json:"op"` // insert, update, delete, or unknown if the rows were not captured
+	// Row holds all values of an inserted row, or the new values of updated columns.
 	Row map[string]any `json:"row,omitempty"`
-	// Old are the values of a row that was deleted, and of one that was updated its
-	// key and what was changed.
+	// Old holds all values of a deleted row, or the key and the old values of updated columns.
 	Old map[string]any `json:"old,omitempty"`
 }
 
-// MaxCaptured bounds what is told of one transaction, in octets, compressed.
+// MaxCaptured limits the compressed size of one transaction's row changes, in bytes.
 const MaxCaptured = 256 << 10
 
-// maxCapturing bounds it before that.
+// maxCapturing limits their size before compression.
 const maxCapturing = 8 << 20
 
-// capture begins to note which rows change. SQLite's session extension finds the
-// net effect: what a savepoint or an error took back is not in it.
+// capture starts recording changed rows. SQLite's session extension records the net effect, without
+// changes that were rolled back.
 func (w *workspace) capture() error {
 	w.endCapture()
 	name, err := libc.CString("main")
@@ -55,7 +54,7 @@ func (w *workspace) capture() error {
 	return nil
 }
 
-// limitCapture gives up on rows that are too many to be told, before they fill the heap.
+// limitCapture stops recording before the changed rows fill the heap.
 func (w *workspace) limitCapture() {
 	if w.session != 0 && lib.Xsqlite3session_memory_used(w.tls, w.session) > maxHeap/4 {
 		lib.Xsqlite3session_enable(w.tls, w.session, 0)
@@ -69,14 +68,14 @@ func (w *workspace) endCapture() {
 	}
 }
 
-// captured returns the rows that the transaction changed, as JSON compressed by
-// zstd; nil: they are not told, because nothing is captured or they are too many.
+// captured returns the transaction's changed rows as zstd-compressed JSON. It returns nil if
+// capturing is off or there are too many.
 func (w *workspace) captured() ([]byte, error) {
 	if w.session == 0 {
 		return nil, nil
 	}
-	w.rule.internal = true
-	defer func() { w.rule.internal = false }()
+	w.authorizer.internal = true
+	defer func() { w.authorizer.internal = false }()
 	defer w.endCapture()
 	if lib.Xsqlite3session_enable(w.tls, w.session, -1) == 0 {
 		return nil, nil
@@ -113,9 +112,9 @@ func (w *workspace) captured() ([]byte, error) {
 	return packed, nil
 }
 
-// capturedTable is what is known of a table while its changes are read.
+// capturedTable holds the column names of a table in a changeset.
 type capturedTable struct {
-	columns []string // nil: its rows are not told
+	columns []string // nil if the table is omitted from the feed
 }
 
 // rowsOf reads a changeset.
@@ -156,8 +155,7 @@ func (w *workspace) rowsOf(size int32, data uintptr) (changes []RowChange, err e
 	return changes, nil
 }
 
-// capturedTable finds the names of a table's columns. Tables that virtual ones
-// are made of are not told.
+// capturedTable looks up a table's column names. Shadow tables of virtual tables are omitted.
 func (w *workspace) capturedTable(name string, width int) (t capturedTable, err error) {
 	shadow := false
 	if _, err := w.row("SELECT type = 'shadow' FROM pragma_table_list WHERE schema = 'main' AND name = ?", func(st *stmt) { shadow = st.int(0) != 0 }, name); err != nil || shadow || strings.HasPrefix(name, "sqlite_") {
@@ -170,7 +168,7 @@ func (w *workspace) capturedTable(name string, width int) (t capturedTable, err 
 	if err := json.Unmarshal([]byte(names), &t.columns); err != nil {
 		return t, err
 	}
-	if len(t.columns) == width-1 { // it has no key of its own
+	if len(t.columns) == width-1 { // the table has no primary key, so the changeset adds the rowid
 		t.columns = append([]string{"_rowid_"}, t.columns...)
 	}
 	for len(t.columns) < width {
@@ -180,7 +178,7 @@ func (w *workspace) capturedTable(name string, width int) (t capturedTable, err 
 	return t, nil
 }
 
-// side reads the old or the new values of a change, as far as it has them.
+// side reads the old or the new values that a change contains.
 func (w *workspace) side(walk uintptr, t capturedTable, p uintptr, get func(*libc.TLS, uintptr, int32, uintptr) int32) map[string]any {
 	values := map[string]any{}
 	for i, name := range t.columns {
@@ -206,7 +204,7 @@ func jsonOf(v Value) any {
 	return v
 }
 
-// UnpackChanges returns the JSON of what a transaction changed.
+// UnpackChanges decompresses the JSON of a transaction's row changes.
 func UnpackChanges(packed []byte) ([]byte, error) {
 	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(8*maxCapturing))
 	if err != nil {

@@ -6,70 +6,70 @@ import (
 	"time"
 )
 
-// Job is what is to be done in one transaction of its own: all of it or nothing.
+// Job is a list of statements to execute atomically.
 type Job struct {
 	Statements []Statement `cbor:"1,keyasint"`
-	Privilege  Privilege   `cbor:"2,keyasint"`           // of whoever asks
-	LastID     int64       `cbor:"3,keyasint,omitempty"` // what last_insert_rowid() says at first
-	// Answers are what each statement must answer, as it did before, or else the job fails; nil: anything. Its
-	// rows are not returned then.
+	Privilege  Privilege   `cbor:"2,keyasint"`           // the client's
+	LastID     int64       `cbor:"3,keyasint,omitempty"` // initial value of last_insert_rowid()
+	// Answers, if set, are the digests of the statements' earlier results. The job fails if a
+	// result differs, and returns no rows.
 	Answers []uint64 `cbor:"4,keyasint,omitempty"`
-	// Background tells the leader of [Engine.Background]. Older releases ignore it.
+	// Background marks a job from [Engine.Background] for the leader. Older releases ignore it.
 	Background bool `cbor:"5,keyasint,omitempty"`
 }
 
-// JobResult is what became of a [Job]: for each statement an outcome and its rows.
+// JobResult holds the outcome and the rows of each statement of a [Job].
 type JobResult struct {
 	Outcomes []Outcome `cbor:"1,keyasint"`
 	Rows     []Rows    `cbor:"2,keyasint"`
 }
 
-// job is one that waits for its turn.
+// job is a queued Job.
 type job struct {
 	Job
 	ctx    context.Context
 	result JobResult
 	err    error
 	done   chan struct{}
-	failed bool // in this attempt
-	here   bool // to be run on this node, whoever leads
+	failed bool // in the current attempt
+	here   bool // run on this node even if it is not the leader
 
-	memory *Reservation // of whoever waits for it, for the rows that it returns
-	kept   int64        // of memory
+	memory *Reservation // the caller's reservation for the returned rows
+	kept   int64        // bytes taken from memory
 }
 
 const (
-	// batchJobs bounds the jobs that share an entry of the log.
+	// batchJobs limits the jobs that share one log entry.
 	batchJobs = 512
-	// enoughJobs are worth an fsync. Beyond them it is better that some clients run while the
-	// batch of the others is on its way.
+	// enoughJobs is the batch size that justifies an fsync. Waiting for more would leave the CPU
+	// idle, where other clients could run during the commit.
 	enoughJobs = 24
-	// eachJobs bounds those of one client that wait at a time.
+	// eachJobs limits the queued jobs of one client.
 	eachJobs = 256
-	// calmJobs is after how many jobs without a failure the next are expected to succeed, too.
+	// After calmJobs successful jobs in a row, batches are tried without savepoints.
 	calmJobs = 1024
-	// attempts bounds how often jobs are run again because another node was faster.
+	// attempts limits the retries of a batch after a conflict with another node.
 	attempts = 20
-	// gatherTime bounds how long a batch waits for more jobs.
+	// gatherTime limits how long a batch waits for more jobs.
 	gatherTime = 5 * time.Millisecond
-	// restPeriod is how long a committer without work keeps its connections.
-	restPeriod = time.Minute
+	// committerIdleTime is how long an idle committer keeps its connections.
+	committerIdleTime = time.Minute
 )
 
-// Do runs a job, together with those of others: each has a savepoint, and all of
-// them one entry in the log.
+// Do executes a job atomically and returns once it is replicated. Concurrent jobs share one log
+// entry.
 func (d *Database) Do(ctx context.Context, in Job) (JobResult, error) {
 	j := &job{Job: in, ctx: ctx, done: make(chan struct{}), memory: &Reservation{}}
 	defer j.memory.Release()
 	if err := d.enqueue(j); err != nil {
 		return JobResult{}, err
 	}
-	<-j.done // not earlier: whether it was done must be known
+	<-j.done // ignore ctx: the caller must learn whether the job was committed
 	return j.result, j.err
 }
 
-// Each runs jobs one after the other, each by itself, without waiting for one
-// before the next is queued: so they share entries of the log.
+// Each executes jobs in order, each as its own transaction. It queues them without waiting for
+// results, so that they share log entries.
 func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) {
 	results, errs := make([]JobResult, len(jobs)), make([]error, len(jobs))
 	queued := make([]*job, 0, eachJobs)
@@ -110,8 +110,8 @@ func (d *Database) enqueue(j *job) error {
 	default:
 		return fail(StateUnavailable, "try again later", "too many changes of this database are waiting")
 	}
-	if !d.committed {
-		d.committed = true
+	if !d.committerRunning {
+		d.committerRunning = true
 		d.committer.Go(d.commit)
 	}
 	if d.wanted > 0 && len(d.jobs) >= d.wanted {
@@ -121,7 +121,7 @@ func (d *Database) enqueue(j *job) error {
 	return nil
 }
 
-// commit is the goroutine that runs the jobs of a database, while there are any.
+// commit is the goroutine that executes a database's jobs. It exits when it is idle.
 func (d *Database) commit() {
 	var w *workspace
 	release := func() {
@@ -131,7 +131,7 @@ func (d *Database) commit() {
 		}
 	}
 	defer release()
-	rest := time.NewTimer(restPeriod)
+	rest := time.NewTimer(committerIdleTime)
 	defer rest.Stop()
 	var last pace
 	for {
@@ -140,21 +140,21 @@ func (d *Database) commit() {
 			if !open {
 				return
 			}
-			// Who is alone does not wait.
+			// A single client does not wait.
 			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime))
 			began, batch := time.Now(), d.collect(j)
 			size := len(batch)
-			if batch := d.elsewhere(batch); len(batch) > 0 {
+			if batch := d.forward(batch); len(batch) > 0 {
 				d.gate <- struct{}{}
 				w = d.runBatch(w, batch)
 				<-d.gate
 			}
 			last = last.next(size+len(d.jobs), time.Since(began))
-			rest.Reset(restPeriod)
+			rest.Reset(committerIdleTime)
 		case <-rest.C:
 			d.mu.Lock()
 			if len(d.jobs) == 0 {
-				d.committed = false
+				d.committerRunning = false
 				d.mu.Unlock()
 				return
 			}
@@ -163,19 +163,19 @@ func (d *Database) commit() {
 	}
 }
 
-// pace is what the last batches tell of the next: clients that were answered
-// together ask again one after the other.
+// pace predicts the size of the next batch from the last two: clients that were answered together
+// send their next statements at about the same time.
 type pace struct {
-	jobs   int // of the last batch, and those that came meanwhile
-	before int // of the one before it
+	jobs   int // in the last batch, plus those that arrived during it
+	before int // the same for the batch before
 	took   time.Duration
 }
 
 func (p pace) next(jobs int, took time.Duration) pace { return pace{jobs, p.jobs, took} }
 
-// gather waits until so many jobs wait, no longer than patience: a batch costs an
-// fsync, whatever its size.
-func (d *Database) gather(wanted int, patience time.Duration) {
+// gather waits up to timeout for the wanted number of jobs, because a batch costs one fsync
+// whatever its size.
+func (d *Database) gather(wanted int, timeout time.Duration) {
 	d.mu.Lock()
 	if d.closed || len(d.jobs) >= wanted {
 		d.mu.Unlock()
@@ -184,7 +184,7 @@ func (d *Database) gather(wanted int, patience time.Duration) {
 	gathered := make(chan struct{})
 	d.wanted, d.gathered = wanted, gathered
 	d.mu.Unlock()
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-gathered:
@@ -195,7 +195,7 @@ func (d *Database) gather(wanted int, patience time.Duration) {
 	}
 }
 
-// collect returns the jobs that wait, from first on.
+// collect returns a batch of first and the queued jobs.
 func (d *Database) collect(first *job) []*job {
 	batch := []*job{first}
 	for len(batch) < batchJobs && !batch[len(batch)-1].alone() {
@@ -217,7 +217,7 @@ func (j *job) alone() bool {
 	return len(j.Statements) == 1 && verb(j.Statements[0].SQL) == "VACUUM"
 }
 
-// finish answers whoever waits for the job.
+// finish passes the result to the waiting caller.
 func (j *job) finish(err error) {
 	if err != nil {
 		j.result, j.err = JobResult{}, err
@@ -225,8 +225,8 @@ func (j *job) finish(err error) {
 	close(j.done)
 }
 
-// runBatch runs jobs in the order in which they came and answers them. It
-// returns the workspace for the next batch, or nil.
+// runBatch executes jobs in order and completes them. It returns the workspace for the next batch,
+// or nil.
 func (d *Database) runBatch(w *workspace, batch []*job) *workspace {
 	if last := batch[len(batch)-1]; last.alone() && len(batch) > 1 {
 		w = d.runBatch(w, batch[:len(batch)-1])
@@ -246,14 +246,14 @@ func (d *Database) runBatch(w *workspace, batch []*job) *workspace {
 		if batch, err = w.attempt(batch); len(batch) == 0 || !errors.Is(err, ErrVersion) {
 			break
 		}
-		w.done() // spoiled: another is opened
+		w.done() // it has seen an unreplicated commit, so it is closed
 		w = nil
 		time.Sleep(time.Duration(attempt) * 2 * time.Millisecond)
 	}
 	if errors.Is(err, ErrVersion) {
-		err = fail(StateConflict, "try again", "the database is changed by others all the time")
+		err = fail(StateConflict, "try again", "too many conflicts with concurrent changes of the database")
 	}
-	if StateOf(err) == StateFull && len(batch) > 1 { // one that frees room is not refused for the sake of the others
+	if StateOf(err) == StateFull && len(batch) > 1 { // retry separately, so that a job that frees space is not refused with the others
 		if w != nil {
 			w.done()
 		}
@@ -273,11 +273,11 @@ func (d *Database) runBatch(w *workspace, batch []*job) *workspace {
 	return w
 }
 
-// idle lets go of what the last transaction needed, and reports whether the
-// workspace is fit for another.
+// idle releases the resources of the last transaction, and reports whether the workspace can be
+// reused.
 func (w *workspace) idle() bool {
-	w.over.rest(nothing{}, 0, false)
-	return !w.spoiled && !w.inTransaction() && w.snap.end() == nil && !w.heap.heavy()
+	w.over.rebase(emptySource{}, 0, false)
+	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.heavy()
 }
 
 func (w *workspace) stale() bool {
@@ -286,10 +286,10 @@ func (w *workspace) stale() bool {
 	return w.generation != w.d.generation
 }
 
-// attempt runs the jobs and replicates what they changed. It answers the jobs
-// that are over, and returns the others with what they failed with.
+// attempt executes the jobs and replicates their changes. It completes the jobs that are finished,
+// and returns the others with the error.
 func (w *workspace) attempt(batch []*job) ([]*job, error) {
-	if err := w.rest(); err != nil {
+	if err := w.rebase(); err != nil {
 		return batch, clientError(context.Background(), err)
 	}
 	batch, err := w.runJobs(batch)
@@ -312,8 +312,8 @@ func (w *workspace) attempt(batch []*job) ([]*job, error) {
 	return nil, nil
 }
 
-// runJobs runs the jobs in one transaction of the overlay. One whose error ends
-// the transaction is answered, and the others run again without it.
+// runJobs executes the jobs in one transaction on the overlay. If a job's error ends that
+// transaction, the job is completed and the others are executed again.
 func (w *workspace) runJobs(batch []*job) ([]*job, error) {
 	if batch[0].alone() {
 		batch[0].run(w)
@@ -325,7 +325,7 @@ func (w *workspace) runJobs(batch []*job) ([]*job, error) {
 		}
 	}
 again:
-	if err := w.ours("BEGIN"); err != nil {
+	if err := w.execInternal("BEGIN"); err != nil {
 		return batch, err
 	}
 	for i, j := range batch {
@@ -334,7 +334,7 @@ again:
 		}
 		if !w.inTransaction() {
 			if j.err == nil {
-				j.err = fail(StateInternal, "", "the transaction ended by itself")
+				j.err = fail(StateInternal, "", "the transaction ended unexpectedly")
 			}
 			if len(batch) == 1 {
 				return batch, nil
@@ -344,13 +344,13 @@ again:
 			goto again
 		}
 	}
-	return batch, w.ours("COMMIT")
+	return batch, w.execInternal("COMMIT")
 }
 
-// runTogether runs jobs without a savepoint for each, which would copy every page that it changes.
-// If one of several fails, nothing is done.
+// runTogether executes jobs without savepoints, which would copy every changed page. If one of
+// several jobs fails, it rolls back and returns false.
 func (w *workspace) runTogether(batch []*job) (done bool, err error) {
-	if err := w.ours("BEGIN"); err != nil {
+	if err := w.execInternal("BEGIN"); err != nil {
 		return false, err
 	}
 	for _, j := range batch {
@@ -358,15 +358,15 @@ func (w *workspace) runTogether(batch []*job) (done bool, err error) {
 			return j.failed && len(batch) == 1, nil
 		}
 		if j.failed {
-			return len(batch) == 1, w.ours("ROLLBACK")
+			return len(batch) == 1, w.execInternal("ROLLBACK")
 		}
 	}
-	return true, w.ours("COMMIT")
+	return true, w.execInternal("COMMIT")
 }
 
-// runOne runs a job below a savepoint.
+// runOne executes a job within a savepoint.
 func (w *workspace) runOne(j *job) error {
-	if err := w.ours("SAVEPOINT job"); err != nil {
+	if err := w.execInternal("SAVEPOINT job"); err != nil {
 		return err
 	}
 	j.run(w)
@@ -374,17 +374,17 @@ func (w *workspace) runOne(j *job) error {
 		return nil
 	}
 	if j.failed {
-		if err := w.ours("ROLLBACK TO job"); err != nil {
+		if err := w.execInternal("ROLLBACK TO job"); err != nil {
 			return err
 		}
 	}
-	return w.ours("RELEASE job")
+	return w.execInternal("RELEASE job")
 }
 
-// run runs the statements of the job.
+// run executes the statements of the job.
 func (j *job) run(w *workspace) {
 	j.result, j.err, j.failed = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}, nil, false
-	ctx, cancel := w.d.clock(j.ctx, w.d.engine.Limits.WriteTime)
+	ctx, cancel := w.d.withTimeout(j.ctx, w.d.engine.Limits.WriteTime)
 	defer cancel()
 	err := clientError(ctx, w.resetKeys())
 	if ctx.Err() != nil {
@@ -425,12 +425,12 @@ func (j *job) run(w *workspace) {
 	}
 }
 
-// keepRows counts the memory of the job's result, in place of that of an earlier attempt.
+// keepRows reserves memory for the job's result, replacing the reservation of an earlier attempt.
 func (j *job) keepRows() error {
 	var size int64
 	for _, rows := range j.result.Rows {
 		for _, row := range rows.Data {
-			size += 2 * sizeOf(row) // numbers and the heads of texts are allocated, too
+			size += 2 * sizeOf(row) // numbers and string headers are allocated too
 		}
 	}
 	err := j.memory.Take(size - j.kept)
@@ -440,7 +440,7 @@ func (j *job) keepRows() error {
 	return err
 }
 
-// statement runs one statement of a client.
+// statement executes one client statement.
 func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, sink Sink) (Outcome, error) {
 	undo, err := w.ready(in, may)
 	if err != nil {
@@ -462,21 +462,21 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, err
 	}
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
-		return Outcome{}, fail(StateInTransaction, "", "statements that begin or end a transaction cannot stand here")
+		return Outcome{}, fail(StateInTransaction, "", "transaction control statements are not allowed here")
 	}
 	if err := st.fill(in); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
-	w.rule.vacuum = verb(in.SQL) == "VACUUM"
+	w.authorizer.vacuum = verb(in.SQL) == "VACUUM"
 	out, err := w.execute(ctx, st, sink, 0)
-	w.rule.vacuum = false
+	w.authorizer.vacuum = false
 	if out.Text = in.SQL; err == nil {
 		return out, nil
 	}
 	return out, clientError(ctx, w.explain(causeOf(err)))
 }
 
-// causeOf returns what SQLite said, when that is what err comes from.
+// causeOf unwraps a StateFull error to SQLite's own, so that explain can give the specific reason.
 func causeOf(err error) error {
 	var s *sqliteError
 	var e *Error
@@ -486,7 +486,7 @@ func causeOf(err error) error {
 	return err
 }
 
-// permitted refuses a statement for which the privilege is not enough.
+// permitted returns an error if the statement needs more than the given privilege.
 func (s *stmt) permitted(may Privilege) error {
 	if s.info.Needs > may {
 		return fail(StateDenied, "ask the owner of the database for a grant", "permission denied: the statement needs the privilege %q, you have %q", s.info.Needs, may)
@@ -494,10 +494,10 @@ func (s *stmt) permitted(may Privilege) error {
 	return nil
 }
 
-// check refuses what goes beyond the limits of a transaction.
+// check enforces the row limit and the foreign keys at the end of a job.
 func (w *workspace) check(ctx context.Context, changesBefore int64) error {
 	if most := w.d.engine.Limits.RowsChanged; w.changes()-changesBefore > most {
-		return fail(StateTooLong, "change fewer in one transaction", "more than %d rows were changed", most)
+		return fail(StateTooLong, "change fewer rows in one transaction", "more than %d rows were changed", most)
 	}
 	if w.unresolved() {
 		return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")

@@ -12,7 +12,7 @@ func TestGather(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{})
 		f.mu.Lock()
-		f.committed = true // nobody takes the jobs
+		f.committerRunning = true // nobody takes the jobs
 		f.mu.Unlock()
 		gathered, start := make(chan struct{}), time.Now()
 		go func() {

@@ -11,44 +11,44 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// Host is what a database needs of the node it is on.
+// Host connects a database to its node.
 type Host interface {
-	// Propose replicates an effect that was computed on version base, and returns
-	// once it is applied on this node. [ErrVersion]: the database has another
-	// version by now, and nothing was changed. Other errors are [*Error]s. It is
-	// called from any goroutine.
-	// changes are the rows that changed, packed, or nil. frees: fewer pages are in use afterwards, which a full
-	// disk is no reason to refuse.
+	// Propose replicates an effect that was computed on version base, and returns once it is
+	// applied on this node. It returns [ErrVersion] if the database has changed since, and
+	// otherwise errors of type [*Error]. It must be safe for concurrent use.
+	//
+	// changes holds the compressed row changes for the feed, or nil. frees is true if the effect
+	// reduces the pages in use, so that a full disk need not refuse it.
 	Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error
-	// RunElsewhere has the node that leads run jobs, and returns once what they
-	// changed is applied here. asked is false if they are to be run here.
+	// RunElsewhere executes jobs on the leader, and returns once their changes are applied on this
+	// node. If asked is false, the caller must execute them locally.
 	RunElsewhere(ctx context.Context, jobs []Job) (answers []Answer, asked bool, err error)
-	// HoldElsewhere is [Database.Hold] on the node that leads, and returns once
-	// what was done before is applied here; release is nil if it could not be had.
+	// HoldElsewhere calls [Database.Hold] on the leader, and returns once all earlier changes are
+	// applied on this node. release is nil if the lock was not obtained.
 	HoldElsewhere(ctx context.Context, most time.Duration) (release func(), asked bool)
-	// QuotaPages is the most pages the database may have; 0: no limit.
+	// QuotaPages returns the maximum number of pages of the database, or 0 for no limit.
 	QuotaPages() int64
-	// Feed reports whether somebody wants to know which rows change.
+	// Feed reports whether the change feed is enabled.
 	Feed() bool
 }
 
-// Engine is what the databases of a node share.
+// Engine holds the limits that all databases of a node share.
 type Engine struct {
 	Limits Limits
 	Budget *Budget
 
-	running      chan struct{} // a token for each statement that reads
-	transactions chan struct{} // and for each transaction that is open
+	running      chan struct{} // semaphore for read statements
+	transactions chan struct{} // semaphore for open transactions
 	turn         atomic.Pointer[Turn]
 }
 
-// Bounds of one node.
+// Limits for one node.
 const (
 	maxRunning      = 64
 	maxTransactions = 64
 )
 
-// NewEngine returns an engine with limits; zero ones are the defaults.
+// NewEngine returns an engine with the given limits. Zero values select the defaults.
 func NewEngine(limits Limits, budget *Budget) *Engine {
 	if budget == nil {
 		budget = NewBudget(0)
@@ -57,16 +57,16 @@ func NewEngine(limits Limits, budget *Budget) *Engine {
 		running: make(chan struct{}, maxRunning), transactions: make(chan struct{}, maxTransactions)}
 }
 
-// Database is one database as its sessions on this node use it.
+// Database gives this node's sessions access to one database.
 type Database struct {
 	engine *Engine
 	path   string
 	host   Host
 
-	tables []Table  // instead of a file: see [Engine.Views]
-	views  []string // statements that make views on them
+	tables []Table  // set instead of a file; see [Engine.Views]
+	views  []string // CREATE VIEW statements on those tables
 
-	turns chan struct{} // a token for each reader that came in turn, see [Database.queue]
+	turns chan struct{} // semaphore for readers; see [Database.queue]
 
 	mu         sync.Mutex
 	generation int     // grows when the file is replaced
@@ -74,13 +74,13 @@ type Database struct {
 	spaces     []*workspace
 	closed     bool
 
-	jobs      chan *job
-	wanted    int // how many shall wait in jobs before gathered is closed; 0: nobody waits for them
-	gathered  chan struct{}
-	gate      chan struct{} // full while jobs run, or wait for a transaction
-	newest    atomic.Uint64 // version that this node has made last
-	committer sync.WaitGroup
-	committed bool // the committer runs
+	jobs             chan *job
+	wanted           int // queue length at which gathered is closed; 0 if the committer is not waiting
+	gathered         chan struct{}
+	gate             chan struct{} // the write lock: full while a batch runs or a transaction holds it
+	newest           atomic.Uint64 // the last version that this node has produced
+	committer        sync.WaitGroup
+	committerRunning bool // the committer goroutine is running
 }
 
 const (
@@ -94,7 +94,7 @@ func (e *Engine) Database(path string, host Host) *Database {
 		gate: make(chan struct{}, 1), turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 }
 
-// Replaced forgets the connections to a file that another has taken the place of.
+// Replaced closes the idle connections after the database's file was replaced.
 func (d *Database) Replaced() {
 	d.mu.Lock()
 	d.generation++
@@ -110,7 +110,7 @@ func (d *Database) Replaced() {
 	}
 }
 
-// Close ends the use of the database. Jobs that wait are refused.
+// Close closes the database. Queued jobs are refused.
 func (d *Database) Close() {
 	d.mu.Lock()
 	if d.closed {
@@ -126,7 +126,7 @@ func (d *Database) Close() {
 	d.Replaced()
 }
 
-// reader is a restricted connection that only reads.
+// reader is a read-only connection for client statements.
 type reader struct {
 	*conn
 	d          *Database
@@ -134,13 +134,14 @@ type reader struct {
 	inTurn     bool
 }
 
-// queuePatience is how long a reader waits for its turn.
-const queuePatience = 5 * time.Millisecond
+// queueTimeout is how long a reader waits in queue.
+const queueTimeout = 5 * time.Millisecond
 
-// queue has as many read at a time as there are processors, so that few connections with warm
-// caches do all the work. Who would wait behind long statements goes beside them.
+// queue limits concurrent readers to the number of CPUs, so that a few connections with warm caches
+// do all the work. A reader that would wait behind long statements proceeds anyway, and queue
+// returns false.
 func (d *Database) queue() (inTurn bool) {
-	if d.turns == nil { // the views of one session
+	if d.turns == nil { // views, which belong to one session
 		return false
 	}
 	select {
@@ -151,7 +152,7 @@ func (d *Database) queue() (inTurn bool) {
 	select {
 	case d.turns <- struct{}{}:
 		return true
-	case <-time.After(queuePatience):
+	case <-time.After(queueTimeout):
 		return false
 	}
 }
@@ -208,7 +209,7 @@ func openReader(path string) (*conn, error) {
 	return c, nil
 }
 
-// done gives the reader back.
+// done returns the reader to the pool.
 func (r *reader) done() {
 	r.d.mu.Lock()
 	keep := !r.d.closed && r.d.generation == r.generation && !r.heap.heavy()
@@ -225,20 +226,20 @@ func (r *reader) done() {
 	}
 }
 
-// workspace is where a transaction that writes runs: an overlay, a connection
-// on it, and the snapshot below it.
+// workspace executes write transactions. It consists of a connection to an overlay, and the
+// snapshot under the overlay.
 type workspace struct {
 	*conn
 	d          *Database
 	snap       *snapshot
 	over       *overlay
 	generation int
-	expect     uint64 // the version that this connection has seen the content of
+	expect     uint64 // the version that the connection's page cache reflects
 	quota      int64
-	calm       int  // jobs since one failed
-	spoiled    bool // the connection has seen what never was
+	calm       int  // jobs since the last failure
+	tainted    bool // the connection has seen a commit that was not replicated
 	keys       foreignKeys
-	session    uintptr // of SQLite's session extension, while rows are captured
+	session    uintptr // SQLite's session object, while rows are captured
 }
 
 func (d *Database) workspace() (*workspace, error) {
@@ -267,7 +268,7 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	if err := snap.refresh(); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
-	w.over.rest(snap, 0, false)
+	w.over.rebase(snap, 0, false)
 	w.expect = snap.version
 	if w.conn, err = openOverlay(w.over); err != nil {
 		return nil, errors.Join(err, snap.close())
@@ -280,7 +281,7 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	}
 	w.restrict()
 	w.heap.onBorrow = w.limitCapture
-	// A page that changes can be in two journals.
+	// A changed page can be in both the rollback journal and the statement journal.
 	w.heap.extra = 2 * max(d.engine.Limits.EffectBytes-DefaultEffectBytes, 0)
 	return w, nil
 }
@@ -288,11 +289,11 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 func (w *workspace) close() error {
 	w.endCapture()
 	err := errors.Join(w.conn.close(), w.snap.close())
-	w.over.gone()
+	w.over.unregister()
 	return err
 }
 
-// done gives the workspace back. Nothing may be open in it.
+// done returns the workspace to the pool, or closes it. It must have no open transaction.
 func (w *workspace) done() {
 	fit := w.over.err == nil && w.idle()
 	w.d.mu.Lock()
@@ -306,25 +307,25 @@ func (w *workspace) done() {
 	}
 }
 
-// ours runs a statement that no client wrote.
-func (w *workspace) ours(sql string) error {
-	_, err := w.ourRow(sql, nil)
+// execInternal executes one of Trivet's own statements, bypassing the authorizer.
+func (w *workspace) execInternal(sql string) error {
+	_, err := w.rowInternal(sql, nil)
 	return err
 }
 
-// ourRow is [conn.row] for a statement that no client wrote.
-func (w *workspace) ourRow(sql string, scan func(*stmt), args ...Value) (found bool, err error) {
-	w.rule.internal = true
-	defer func() { w.rule.internal = false }()
+// rowInternal is like [conn.row] for one of Trivet's own statements.
+func (w *workspace) rowInternal(sql string, scan func(*stmt), args ...Value) (found bool, err error) {
+	w.authorizer.internal = true
+	defer func() { w.authorizer.internal = false }()
 	return w.row(sql, scan, args...)
 }
 
-// rest lays the overlay on the newest version of the file.
-func (w *workspace) rest() error {
+// rebase empties the overlay and places it on the newest version of the file.
+func (w *workspace) rebase() error {
 	if err := w.snap.refresh(); err != nil {
 		return err
 	}
-	w.over.rest(w.snap, int(w.d.engine.Limits.EffectBytes/pageSize), w.snap.version != w.expect)
+	w.over.rebase(w.snap, int(w.d.engine.Limits.EffectBytes/pageSize), w.snap.version != w.expect)
 	w.expect = w.snap.version
 	if err := w.resetKeys(); err != nil {
 		return err
@@ -335,7 +336,7 @@ func (w *workspace) rest() error {
 	}
 	if quota != w.quota {
 		w.quota = quota
-		if err := w.ours("PRAGMA max_page_count=" + itoa(quota)); err != nil {
+		if err := w.execInternal("PRAGMA max_page_count=" + itoa(quota)); err != nil {
 			return err
 		}
 	}
@@ -346,13 +347,13 @@ func (w *workspace) rest() error {
 	return nil
 }
 
-// replicate proposes what the workspace changed, after its COMMIT. After an
-// error the workspace is spoiled: its connection has seen what never was.
+// replicate proposes the workspace's changes after its COMMIT. After an error the workspace is
+// tainted, because its connection has seen a commit that did not happen.
 func (w *workspace) replicate(ctx context.Context) (version uint64, err error) {
 	version = w.snap.version
 	effect, err := w.over.effect()
 	if err != nil {
-		w.spoiled = true
+		w.tainted = true
 		return 0, err
 	}
 	if effect == nil {
@@ -360,19 +361,19 @@ func (w *workspace) replicate(ctx context.Context) (version uint64, err error) {
 	}
 	encoded, err := effect.Encode()
 	if err != nil {
-		w.spoiled = true
+		w.tainted = true
 		return 0, err
 	}
 	changes, err := w.captured()
 	if err == nil {
-		err = w.snap.end() // or the WAL could not start anew with this effect
+		err = w.snap.end() // an open read transaction would keep the WAL from being reset
 	}
 	if err != nil {
-		w.spoiled = true
+		w.tainted = true
 		return 0, err
 	}
 	if err := w.d.host.Propose(ctx, version, encoded, changes, w.over.frees()); err != nil {
-		w.spoiled = true
+		w.tainted = true
 		return 0, err
 	}
 	w.expect = version + 1
@@ -380,7 +381,7 @@ func (w *workspace) replicate(ctx context.Context) (version uint64, err error) {
 	return version + 1, nil
 }
 
-// explain says what became of a statement that failed because the overlay could not go on.
+// explain replaces SQLite's error by the overlay's reason for failing, if there is one.
 func (w *workspace) explain(err error) error {
 	var s *sqliteError
 	if !errors.As(err, &s) {
@@ -392,32 +393,32 @@ func (w *workspace) explain(err error) error {
 	case s.primary() == lib.SQLITE_FULL && w.over.full && w.over.over:
 		return fail(StateTooLong, "change less in one transaction", "the transaction changes more than %d MiB", w.d.engine.Limits.EffectBytes>>20)
 	case s.primary() == lib.SQLITE_FULL && w.over.full:
-		return fail(StateMemory, "try again later", "the transactions of this node hold more memory than they may")
+		return fail(StateMemory, "try again later", "the open transactions of this node exceed their memory limit")
 	case s.primary() == lib.SQLITE_FULL && w.quota == maxPages:
-		return fail(StateFull, "delete something, or keep part of it in another database", "the database would exceed %d GiB, the most that one may have", MaxBytes>>30)
+		return fail(StateFull, "delete something, or keep part of it in another database", "the database would exceed %d GiB, the maximum size of a database", MaxBytes>>30)
 	case s.primary() == lib.SQLITE_FULL:
-		return fail(StateFull, "delete something and run VACUUM, or raise the quota with 'trivet database quota'", "the database would exceed its quota of %d octets", w.quota*pageSize)
+		return fail(StateFull, "delete something and run VACUUM, or raise the quota with 'trivet database quota'", "the database would exceed its quota of %d bytes", w.quota*pageSize)
 	}
 	return err
 }
 
-// clock returns the context of a statement, which ends after so long.
-func (d *Database) clock(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
-	if d.tables != nil { // Go code may wait for it
+// withTimeout returns a statement's context with a time limit.
+func (d *Database) withTimeout(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+	if d.tables != nil { // Go code may block on Done
 		return context.WithTimeout(ctx, most)
 	}
-	return timed{ctx, time.Now().Add(most)}, func() {}
+	return polledContext{ctx, time.Now().Add(most)}, func() {}
 }
 
-// timed is a context for who asks Err from time to time, as SQLite does
-// ([progress]): it needs no timer, but its Done is only the parent's.
-type timed struct {
+// polledContext is a context with a deadline but no timer, for callers that poll Err, as [progress]
+// does. Its Done channel is the parent's.
+type polledContext struct {
 	context.Context
 	until time.Time
 }
 
 // Deadline implements [context.Context].
-func (t timed) Deadline() (time.Time, bool) {
+func (t polledContext) Deadline() (time.Time, bool) {
 	if until, ok := t.Context.Deadline(); ok && until.Before(t.until) {
 		return until, true
 	}
@@ -425,7 +426,7 @@ func (t timed) Deadline() (time.Time, bool) {
 }
 
 // Err implements [context.Context].
-func (t timed) Err() error {
+func (t polledContext) Err() error {
 	if err := t.Context.Err(); err != nil {
 		return err
 	}

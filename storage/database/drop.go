@@ -46,10 +46,11 @@ func countRow(_ *libc.TLS, handle, _ uintptr, operation int32, _, table uintptr,
 	conns.of(handle).changed[rowEvent{libc.GoString(table), rowVerbs[operation]}]++
 }
 
-// dropTable runs DROP TABLE, which in SQLite first deletes the table's rows and so sets off the
-// ON DELETE actions of other tables. It reports those as a warning, or fails after [RestrictDrops].
+// dropTable executes DROP TABLE. SQLite first deletes the table's rows, which triggers the ON
+// DELETE actions of other tables. dropTable reports those as a warning, or fails after
+// [RestrictDrops].
 func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome, error) {
-	w.endCapture() // it needs the same hook, and the feed has no rows for a change of the schema
+	w.endCapture() // capture uses the same hook, and the feed has no rows for schema changes
 	counts := rowCounts{}
 	w.changed = counts
 	lib.Xsqlite3_preupdate_hook(w.tls, w.db, cFunction(countRow), w.handle)
@@ -66,7 +67,7 @@ func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome
 		out.Warning = fmt.Sprintf("DROP TABLE %q cascaded: %s", st.info.drops, counts)
 		return out, nil
 	}
-	if err := w.ours("ROLLBACK"); err != nil {
+	if err := w.execInternal("ROLLBACK"); err != nil {
 		return out, err
 	}
 	return out, fail(StateDependent,

@@ -11,39 +11,38 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Effect is what a transaction changed of a file: octets of pages. It says
-// nothing of how they came about.
+// Effect is the set of bytes that a transaction changed in a database file.
 type Effect struct {
-	Pages   uint32 // how many pages the file has then
+	Pages   uint32 // the size of the file afterwards
 	patches []patch
 }
 
-// Written is how many bytes applying it writes: whole pages, however little they change.
+// Written returns the number of bytes that applying the effect writes, in whole pages.
 func (e *Effect) Written() int64 { return int64(len(e.patches)) * pageSize }
 
-// patch is how one page changes.
+// patch is the change of one page.
 type patch struct {
 	number uint32
-	sum    uint32 // CRC-32C of the page then, so that a file that is not what it should be is found out at once
-	runs   []byte // pairs of uvarints, gap and length, each with so many octets
+	sum    uint32 // CRC-32C of the resulting page, which detects a diverged file at once
+	runs   []byte // for each run: the gap and the length as uvarints, then the bytes
 }
 
-// The first octet of an encoded effect.
+// The first byte of an encoded effect.
 const (
 	effectPlain  = 1
 	effectPacked = 2 // zstd
 )
 
-// packFrom is the size from which an effect is compressed, in octets: below it, an
-// fsync and a packet take as long either way.
+// packFrom is the size in bytes from which an effect is compressed. Below it, compression would not
+// make the fsync or the network faster.
 const packFrom = 4 << 10
 
-// Bounds of a database and of an effect.
+// Limits of a database and of an effect.
 const (
-	// MaxBytes is the most octets that the file of a database may have.
+	// MaxBytes is the maximum size of a database file.
 	MaxBytes = 16 << 30
 	maxPages = MaxBytes / pageSize
-	// maxEffectPages bounds an effect that is decoded: 4 GiB of pages.
+	// maxEffectPages limits a decoded effect to 4 GiB of pages.
 	maxEffectPages = 1 << 20
 )
 
@@ -52,23 +51,23 @@ var (
 	errEffect  = errors.New("malformed effect")
 )
 
-// mergeGap is how many equal octets between two changes are carried along,
-// because they cost less than a run of their own.
+// mergeGap is the number of unchanged bytes that a run may include, because starting a new run
+// would cost more.
 const mergeGap = 4
 
-// add notes in what the page of this number differs, if in anything.
+// add records the differences of a page, if there are any.
 func (e *Effect) add(number uint32, old, page []byte) {
 	if runs := differences(number, old, page); runs != nil {
 		e.patches = append(e.patches, patch{number, pageSum(number, page), runs})
 	}
 }
 
-// addNew notes what a page behind the end of the file is, against an empty one.
+// addNew records a page beyond the end of the file, as its differences from an empty one.
 func (e *Effect) addNew(number uint32, empty, page []byte) {
 	e.patches = append(e.patches, patch{number, pageSum(number, page), differences(number, empty, page)})
 }
 
-// differences returns the runs that make page of old.
+// differences returns the runs that turn old into page.
 func differences(number uint32, old, page []byte) (runs []byte) {
 	last := 0 // end of the last run
 	for i := 0; i < pageSize; {
@@ -81,7 +80,7 @@ func differences(number uint32, old, page []byte) (runs []byte) {
 			i += 8
 			continue
 		}
-		if old[i] == page[i] || number == 1 && ours(i) {
+		if old[i] == page[i] || number == 1 && isLocalHeaderByte(i) {
 			i++
 			continue
 		}
@@ -96,19 +95,19 @@ func differences(number uint32, old, page []byte) (runs []byte) {
 
 // runEnd extends a run for as long as another change follows closely.
 func runEnd(number uint32, old, page []byte, end int) int {
-	for j := end; j < pageSize && j < end+mergeGap && !(number == 1 && ours(j)); j++ {
+	for j := end; j < pageSize && j < end+mergeGap && !(number == 1 && isLocalHeaderByte(j)); j++ {
 		if old[j] == page[j] {
 			continue
 		}
 		for number != 1 && j+mergeGap < pageSize && old[j+mergeGap] != page[j+mergeGap] {
-			j += mergeGap // what lies between is carried along either way
+			j += mergeGap // the bytes in between are included in any case
 		}
 		end = j + 1
 	}
 	return end
 }
 
-// pageSum is the checksum of a page, without what each file keeps there for itself.
+// pageSum returns the checksum of a page, without the header fields that differ between nodes.
 func pageSum(number uint32, page []byte) uint32 {
 	if number != 1 {
 		return crc32.Checksum(page, castagnoli)
@@ -116,15 +115,15 @@ func pageSum(number uint32, page []byte) uint32 {
 	var head [headerEnd]byte
 	copy(head[:], page)
 	for i := range head {
-		if ours(i) {
+		if isLocalHeaderByte(i) {
 			head[i] = 0
 		}
 	}
 	return crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, page[headerEnd:])
 }
 
-// each calls f with the octets that the patch changes, and their place in the page.
-func (p patch) each(f func(at int, octets []byte)) error {
+// each calls f with the offset and the bytes of each run.
+func (p patch) each(f func(at int, data []byte)) error {
 	at := 0
 	for runs := p.runs; len(runs) > 0; {
 		gap, n := binary.Uvarint(runs)
@@ -146,11 +145,11 @@ func (p patch) each(f func(at int, octets []byte)) error {
 
 // change applies the patch to the page it was computed on.
 func (p patch) change(page []byte) error {
-	if err := p.each(func(at int, octets []byte) { copy(page[at:], octets) }); err != nil {
+	if err := p.each(func(at int, data []byte) { copy(page[at:], data) }); err != nil {
 		return err
 	}
 	if sum := pageSum(p.number, page); sum != p.sum {
-		return fmt.Errorf("page %d is not what the effect was computed on", p.number)
+		return fmt.Errorf("page %d differs from the one that the effect was computed on", p.number)
 	}
 	return nil
 }
@@ -163,7 +162,7 @@ var unpacker = sync.OnceValues(func() (*zstd.Decoder, error) {
 	return zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxEffectPages*pageSize))
 })
 
-// Encode lays the effect out for the log.
+// Encode returns the effect's encoding for the log.
 func (e *Effect) Encode() ([]byte, error) {
 	b := []byte{effectPlain}
 	b = binary.AppendUvarint(b, uint64(e.Pages))
@@ -187,7 +186,7 @@ func (e *Effect) Encode() ([]byte, error) {
 	return b, nil
 }
 
-// Check finds what no file can take: the effect alone says so, whatever it is applied to.
+// Check returns an error if the effect is malformed, regardless of the file that it is applied to.
 func (e *Effect) Check() error {
 	if e.Pages == 0 {
 		return errEffect
@@ -203,7 +202,7 @@ func (e *Effect) Check() error {
 	return nil
 }
 
-// DecodeEffect reads what [Effect.Encode] wrote.
+// DecodeEffect decodes the output of [Effect.Encode].
 func DecodeEffect(b []byte) (*Effect, error) {
 	if len(b) == 0 || b[0] != effectPlain && b[0] != effectPacked {
 		return nil, errEffect

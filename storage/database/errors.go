@@ -13,17 +13,17 @@ import (
 // (https://www.postgresql.org/docs/current/errcodes-appendix.html).
 type State string
 
-// The states that this package fails with.
+// The states that this package returns.
 const (
 	StateSyntax        State = "42601"
 	StateDenied        State = "42501"
 	StateUndefined     State = "42P01" // no such table
 	StateColumn        State = "42703" // no such column
 	StateFunction      State = "42883" // no such function
-	StateExists        State = "42P07" // the table is there already
-	StateDependent     State = "2BP01" // other objects or their rows depend on it
+	StateExists        State = "42P07" // the table already exists
+	StateDependent     State = "2BP01" // other objects or their rows depend on the object
 	StateParameter     State = "22023"
-	StateTooLong       State = "54000" // over a limit of the program
+	StateTooLong       State = "54000" // a limit is exceeded
 	StateUnique        State = "23505"
 	StateForeignKey    State = "23503"
 	StateNotNull       State = "23502"
@@ -31,14 +31,14 @@ const (
 	StateConstraint    State = "23000"
 	StateDatatype      State = "42804"
 	StateConflict      State = "40001" // another transaction changed the database first
-	StateStale         State = "40T01" // ours: the schema is not that of [Statement.Schema]
-	StateUnknown       State = "40003" // whether it was done is not known
+	StateStale         State = "40T01" // Trivet's own: the schema version is not [Statement.Schema]
+	StateUnknown       State = "40003" // the outcome is unknown
 	StateAborted       State = "25P02" // an earlier statement of the transaction failed
 	StateNoTransaction State = "25P01"
 	StateInTransaction State = "25001"
 	StateIdle          State = "25P03" // the transaction was left open for too long
 	StateReadOnly      State = "25006"
-	StateLocked        State = "55P03" // another transaction has the turn
+	StateLocked        State = "55P03" // another transaction holds the write lock
 	StateCanceled      State = "57014"
 	StateUnavailable   State = "57P03"
 	StateNoQuorum      State = "57P01"
@@ -50,12 +50,12 @@ const (
 	StateDamaged       State = "XX001"
 )
 
-// Error is what every method of this package fails with towards a client.
+// Error is the type of the errors that this package returns for clients.
 type Error struct {
 	State   State  `cbor:"1,keyasint"`
 	Message string `cbor:"2,keyasint"`
 	Hint    string `cbor:"3,keyasint,omitempty"` // what to do next; may be empty
-	Offset  int    `cbor:"4,keyasint,omitempty"` // of what is wrong in the statement, in octets from 1; 0: not known
+	Offset  int    `cbor:"4,keyasint,omitempty"` // byte position of the error in the statement, from 1; 0 if unknown
 	Err     error  `cbor:"-"`                    // the cause; may be nil
 }
 
@@ -81,7 +81,7 @@ func fail(state State, hint, format string, args ...any) *Error {
 	return &Error{State: state, Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// statesOfSQLite map the primary and, before that, the extended result codes.
+// statesOfSQLite maps SQLite's extended and primary result codes to states.
 var statesOfSQLite = map[int32]State{
 	lib.SQLITE_CONSTRAINT_UNIQUE:     StateUnique,
 	lib.SQLITE_CONSTRAINT_PRIMARYKEY: StateUnique,
@@ -104,7 +104,7 @@ var statesOfSQLite = map[int32]State{
 	lib.SQLITE_INTERRUPT:             StateCanceled,
 }
 
-// messages are how SQLite begins to say what has no code of its own.
+// messages maps the prefixes of SQLite's messages to states, for errors without a specific code.
 var messages = [...]struct {
 	begin string
 	state State
@@ -116,7 +116,7 @@ var messages = [...]struct {
 	{"duplicate column name", "42701"}, {"no such collation", "42704"},
 }
 
-// clientError makes an [Error] of what a statement failed with.
+// clientError converts the error of a statement to an [Error].
 func clientError(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
@@ -138,7 +138,7 @@ func clientError(ctx context.Context, err error) error {
 			return typed
 		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			e.Message, e.Hint = "the statement ran into its time limit", "ask for less, or raise the limit"
+			e.Message, e.Hint = "the statement exceeded its time limit", "simplify the statement, or raise the limit"
 		} else {
 			e.Message = "the statement was cancelled"
 		}

@@ -9,15 +9,15 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// File is the replicated side of a database: the one connection of this node
-// that changes it. Its methods are called by whoever applies the log, one at a time.
+// File applies replicated effects to a database. It is this node's only connection that writes to
+// the file, and is not safe for concurrent use.
 type File struct {
 	path    string
 	c       *conn
 	scratch [pageSize]byte
 	began   bool
-	version uint64 // effects applied, in the transaction that is open
-	index   uint64 // of the last of them
+	version uint64 // number of effects applied, including uncommitted ones
+	index   uint64 // log index of the last of them
 	pages   uint32
 	before  struct {
 		version, index uint64
@@ -25,10 +25,10 @@ type File struct {
 	}
 }
 
-// ErrVersion: the effect was computed on another version of the file.
+// ErrVersion means that an effect was computed on another version of the file.
 var ErrVersion = errors.New("the effect was computed on another version of the database")
 
-// ImageBytes is the size of what [Image] returns.
+// ImageBytes is the size of the result of [Image].
 const ImageBytes = pageSize
 
 // Image returns the content of a new database: one page.
@@ -38,33 +38,33 @@ func Image() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer o.gone()
+	defer o.unregister()
 	defer c.close()
-	o.rest(nothing{}, 16, false)
+	o.rebase(emptySource{}, 16, false)
 	for _, sql := range []string{"PRAGMA page_size=4096", "PRAGMA journal_mode=MEMORY", "PRAGMA encoding='UTF-8'", "PRAGMA user_version=1", "PRAGMA user_version=0"} {
 		if err := c.exec(sql); err != nil {
-			return nil, fmt.Errorf("make an empty database: %w", err)
+			return nil, fmt.Errorf("create an empty database: %w", err)
 		}
 	}
 	page := o.pages[1]
 	if page == nil || o.count != 1 {
-		return nil, errors.New("make an empty database: it is not one page")
+		return nil, errors.New("create an empty database: the result is not one page")
 	}
 	page[headerFormat], page[headerFormat+1] = 2, 2
 	clear(page[headerVersion:headerValid])
 	return page, nil
 }
 
-// nothing is the source of a file that does not exist yet.
-type nothing struct{}
+// emptySource is the source of a file that does not exist yet.
+type emptySource struct{}
 
-func (nothing) page(uint32, []byte) error { return errors.New("there is no page") }
-func (nothing) size() uint32              { return 0 }
+func (emptySource) page(uint32, []byte) error { return errors.New("there is no page") }
+func (emptySource) size() uint32              { return 0 }
 
-// Create makes the file of a new database, durably, whatever is there.
+// Create durably creates the file of a new database, replacing any existing one.
 func Create(path string, image []byte, index uint64) error {
 	if len(image) != pageSize {
-		return fmt.Errorf("create %s: the image has %d octets", path, len(image))
+		return fmt.Errorf("create %s: the image has %d bytes", path, len(image))
 	}
 	for _, suffix := range []string{"-wal", "-shm"} {
 		if err := os.Remove(path + suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -82,7 +82,7 @@ func Create(path string, image []byte, index uint64) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path)) // it could be read, and yet not be on the disk
+		return errors.Join(err, os.Remove(path)) // it may be readable without being durable
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func OpenFile(path string) (*File, error) {
 		return nil, fmt.Errorf("open the file: %w", err)
 	}
 	f := &File{path: path, c: c}
-	// writable_schema: whatever the schema says, pages can be read and written.
+	// With writable_schema, pages are accessible even if the schema is malformed.
 	for _, p := range []string{"journal_mode=WAL", "synchronous=NORMAL", "wal_autocheckpoint=0", "temp_store=MEMORY", "cache_size=-2048", "writable_schema=ON"} {
 		if err := c.exec("PRAGMA " + p); err != nil {
 			return nil, errors.Join(fmt.Errorf("open the file: pragma %s: %w", p, err), c.close())
@@ -107,7 +107,7 @@ func OpenFile(path string) (*File, error) {
 }
 
 func (f *File) readHeader() error {
-	found, err := f.c.row(readPage, func(st *stmt) { f.header(st.octets(0)) }, int64(1))
+	found, err := f.c.row(readPage, func(st *stmt) { f.header(st.bytes(0)) }, int64(1))
 	if err == nil && !found {
 		err = errors.New("the file is empty")
 	}
@@ -127,22 +127,21 @@ const (
 	writePage = "INSERT INTO sqlite_dbpage (pgno, data, schema) VALUES (?, ?, 'main')"
 )
 
-// Version is how many effects the file contains.
+// Version returns the number of effects in the file.
 func (f *File) Version() uint64 { return f.version }
 
-// Index is the log's index of the last effect in the file.
+// Index returns the log index of the last effect in the file.
 func (f *File) Index() uint64 { return f.index }
 
-// Pages is the size of the file, in pages of 4096 octets.
+// Pages returns the size of the file, in pages of 4096 bytes.
 func (f *File) Pages() uint32 { return f.pages }
 
-// Path is where the file is.
+// Path returns the path of the file.
 func (f *File) Path() string { return f.path }
 
-// Apply applies an effect that was computed on version base, as part of a
-// transaction that Commit ends. One that the file contains is left out;
-// [ErrVersion] for one that does not fit. Any other error is this machine's, and
-// the caller rolls back.
+// Apply applies an effect that was computed on version base, in a transaction that Commit ends. It
+// skips an effect that the file already contains, and returns [ErrVersion] if the version differs.
+// Any other error is a fault of this node, and the caller must roll back.
 func (f *File) Apply(index, base uint64, encoded []byte) error {
 	if index <= f.index {
 		return nil
@@ -154,7 +153,7 @@ func (f *File) Apply(index, base uint64, encoded []byte) error {
 	return f.ApplyEffect(index, base, e)
 }
 
-// ApplyEffect is [File.Apply] for an effect that was decoded.
+// ApplyEffect is like [File.Apply] for a decoded effect.
 func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 	if index <= f.index {
 		return nil
@@ -163,8 +162,8 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 		return ErrVersion
 	}
 	if f.began && f.pages != f.before.pages {
-		// Within a transaction sqlite_dbpage does not find pages that were added.
-		// What is committed here is in the log, and is left out when it comes again.
+		// sqlite_dbpage does not find pages that were added in the current transaction. Committing
+		// early is safe: the effects are in the log, and are skipped on a retry.
 		if err := f.Commit(); err != nil {
 			return err
 		}
@@ -186,9 +185,9 @@ func (f *File) patch(index uint64, e *Effect) error {
 	for _, p := range e.patches {
 		switch p.number {
 		case 1:
-			first, hasFirst = p, true // last, with the header
+			first, hasFirst = p, true // written last, with the header
 			continue
-		case lockBytePage: // which effects had before releases of level 5
+		case lockBytePage: // effects of releases below level 5 include it
 			continue
 		}
 		if err := f.read(p.number, page); err != nil {
@@ -216,16 +215,16 @@ func (f *File) patch(index uint64, e *Effect) error {
 	if err := f.c.exec(writePage, int64(1), page); err != nil || !shrunk {
 		return err
 	}
-	return f.c.exec(writePage, int64(e.Pages)+1, nil) // cuts the file before this page
+	return f.c.exec(writePage, int64(e.Pages)+1, nil) // truncates the file before this page
 }
 
-// read reads a page; one behind the end is empty.
+// read reads a page. One beyond the end of the file is empty.
 func (f *File) read(number uint32, into []byte) error {
 	clear(into)
 	if number > f.pages {
 		return nil
 	}
-	_, err := f.c.row(readPage, func(st *stmt) { copy(into, st.octets(0)) }, int64(number))
+	_, err := f.c.row(readPage, func(st *stmt) { copy(into, st.bytes(0)) }, int64(number))
 	return err
 }
 
@@ -241,7 +240,7 @@ func (f *File) Commit() error {
 	return nil
 }
 
-// Rollback undoes what Commit has not made visible.
+// Rollback undoes the uncommitted effects.
 func (f *File) Rollback() error {
 	if !f.began {
 		return nil
@@ -254,22 +253,22 @@ func (f *File) Rollback() error {
 	return f.c.exec("ROLLBACK")
 }
 
-// Checkpoint copies as much of the WAL into the file as nobody reads. empty: it also
-// waits a moment for those who read the WAL, and empties it if there is none left.
+// Checkpoint copies as much of the WAL into the file as readers allow. If empty is set, it waits
+// briefly for readers and then truncates the WAL.
 func (f *File) Checkpoint(empty bool) error {
 	if !empty {
 		return f.c.exec("PRAGMA wal_checkpoint(PASSIVE)")
 	}
 	lib.Xsqlite3_busy_timeout(f.c.tls, f.c.db, readersTimeout)
 	defer lib.Xsqlite3_busy_timeout(f.c.tls, f.c.db, busyTimeout)
-	return f.c.exec("PRAGMA wal_checkpoint(TRUNCATE)") // that somebody reads is no error, but in its row
+	return f.c.exec("PRAGMA wal_checkpoint(TRUNCATE)") // a remaining reader is not an error
 }
 
 // readersTimeout is how long Checkpoint waits for readers of the WAL, in milliseconds.
 const readersTimeout = 20
 
-// Close closes the file. SQLite checkpoints then, and tells nobody if that fails; so it is done before. A file whose fsync
-// has failed stays open: see [IsFailedFsync].
+// Close closes the file. It checkpoints first, because SQLite's checkpoint on close reports no
+// errors. After a failed fsync the file stays open; see [IsFailedFsync].
 func (f *File) Close() error {
 	if err := f.Checkpoint(false); IsFailedFsync(err) {
 		return err
@@ -277,8 +276,8 @@ func (f *File) Close() error {
 	return f.c.close()
 }
 
-// IsFailedFsync reports whether err says that an fsync of a database has failed. What it was for may be lost, whatever the
-// next one says.
+// IsFailedFsync reports whether err is a failed fsync of a database. The data may be lost even if a
+// later fsync succeeds.
 func IsFailedFsync(err error) bool {
 	var s *sqliteError
 	return errors.As(err, &s) && (s.code == lib.SQLITE_IOERR_FSYNC || s.code == lib.SQLITE_IOERR_DIR_FSYNC)

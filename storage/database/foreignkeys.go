@@ -11,25 +11,25 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// SQLite ignores PRAGMA foreign_keys within a transaction, and never checks what was written while
-// it was off. Here the pragma takes effect at once, lasts until the transaction ends, and the keys
+// SQLite ignores PRAGMA foreign_keys within a transaction, and never checks rows written while it
+// was off. Here the pragma takes effect at once and lasts until the transaction ends, and the keys
 // are checked before the commit.
 
-// keyMode says when the transaction of a workspace enforces foreign keys.
+// keyMode selects when a transaction enforces foreign keys.
 type keyMode uint8
 
 const (
 	_ keyMode = iota // the zero value enforces them at each statement
-	// keysRestricted follows [RestrictDrops].
+	// keysRestricted is the mode after [RestrictDrops].
 	keysRestricted
-	// keysOff follows PRAGMA foreign_keys=OFF.
+	// keysOff is the mode after PRAGMA foreign_keys=OFF.
 	keysOff
-	// keysResumed follows PRAGMA foreign_keys=ON after that. DROP TABLE still cascades nowhere:
-	// drizzle-kit turns the keys on again after the first of several tables that it rebuilds.
+	// keysResumed is the mode after turning them on again. DROP TABLE still does not cascade,
+	// because drizzle-kit turns the keys on after the first of several tables that it rebuilds.
 	keysResumed
 )
 
-// foreignKeys is the state of one transaction.
+// foreignKeys is the foreign key state of one transaction.
 type foreignKeys struct {
 	mode      keyMode
 	suspended bool // the connection does not enforce them now
@@ -73,7 +73,7 @@ func (w *workspace) suspendKeys(suspend bool) {
 func (w *workspace) resetKeys() error {
 	w.suspendKeys(false)
 	deferred := w.keys.deferred
-	w.keys, w.rule.untouched = foreignKeys{}, nil
+	w.keys, w.authorizer.untouched = foreignKeys{}, nil
 	if deferred {
 		return w.deferKeys("OFF")
 	}
@@ -96,13 +96,13 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 		return w.dropTable(ctx, st, sink)
 	}
 	out, err := st.run(ctx, sink, most)
-	if err != nil && w.keys.mode >= keysOff && st.awaitedBy(err) {
+	if err != nil && w.keys.mode >= keysOff && st.isFinalRename(err) {
 		return w.renameInPlace(ctx, st, sink)
 	}
 	return out, err
 }
 
-// applyPragma carries out the pragmas that the authorizer has kept from SQLite.
+// applyPragma executes the pragmas that the authorizer has hidden from SQLite.
 func (w *workspace) applyPragma(kind StatementKind) error {
 	switch {
 	case kind.Explain:
@@ -116,7 +116,7 @@ func (w *workspace) applyPragma(kind StatementKind) error {
 	case kind.deferKeys != "":
 		if w.keys.deferred = kind.deferKeys == "ON"; !w.keys.deferred && w.unresolved() {
 			// SQLite is about to forget the violations that it has counted.
-			w.keys.unchecked, w.rule.untouched = true, map[string]bool{}
+			w.keys.unchecked, w.authorizer.untouched = true, map[string]bool{}
 		}
 		return w.deferKeys(kind.deferKeys)
 	}
@@ -125,8 +125,8 @@ func (w *workspace) applyPragma(kind StatementKind) error {
 
 // deferKeys sets PRAGMA defer_foreign_keys, which takes effect when it is prepared.
 func (w *workspace) deferKeys(value string) error {
-	w.rule.internal = true
-	defer func() { w.rule.internal = false }()
+	w.authorizer.internal = true
+	defer func() { w.authorizer.internal = false }()
 	st, _, err := w.prepare("PRAGMA defer_foreign_keys="+value, 0)
 	if err == nil {
 		st.finalize()
@@ -134,33 +134,33 @@ func (w *workspace) deferKeys(value string) error {
 	return err
 }
 
-// watchTables has the authorizer note from now on which tables stay as they are.
+// watchTables makes the authorizer track which tables remain unchanged.
 func (w *workspace) watchTables() error {
-	if w.rule.untouched != nil {
+	if w.authorizer.untouched != nil {
 		return nil
 	}
 	var list string
-	_, err := w.ourRow("SELECT json_group_object(name, json('true')) FROM sqlite_schema "+
+	_, err := w.rowInternal("SELECT json_group_object(name, json('true')) FROM sqlite_schema "+
 		"WHERE type = 'table'", func(st *stmt) { list = st.text(0) })
 	if err != nil {
 		return err
 	}
-	w.suspendKeys(true) // statements that are kept get prepared again, so the authorizer sees them
-	return json.Unmarshal([]byte(list), &w.rule.untouched)
+	w.suspendKeys(true) // forces cached statements to be prepared again, so the authorizer sees them
+	return json.Unmarshal([]byte(list), &w.authorizer.untouched)
 }
 
-// firstViolation looks at the tables that have changed, or that refer to one that has.
+// firstViolation checks the tables that have changed or that refer to a changed one.
 const firstViolation = `WITH same(name) AS (SELECT value FROM json_each(?))
 	SELECT c."table", c.parent FROM sqlite_schema t CROSS JOIN pragma_foreign_key_check(t.name) c
 	WHERE t.type = 'table' AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(t.name) k
 		WHERE t.name NOT IN same OR k."table" COLLATE NOCASE NOT IN same) LIMIT 1`
 
-// checkKeys fails if what was written without foreign keys violates one.
+// checkKeys returns an error if rows written without enforcement violate a foreign key.
 func (w *workspace) checkKeys(ctx context.Context) error {
 	if !w.keys.unchecked {
 		return nil
 	}
-	same, err := json.Marshal(slices.AppendSeq([]string{}, maps.Keys(w.rule.untouched)))
+	same, err := json.Marshal(slices.AppendSeq([]string{}, maps.Keys(w.authorizer.untouched)))
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (w *workspace) checkKeys(ctx context.Context) error {
 	defer func() { w.running = nil }()
 	defer w.slicer.stop()
 	var violation error
-	_, err = w.ourRow(firstViolation, func(st *stmt) {
+	_, err = w.rowInternal(firstViolation, func(st *stmt) {
 		violation = fail(StateForeignKey,
 			"the transaction is rolled back; keep the rows that are referred to, or delete "+
 				"those that refer to them",
@@ -183,9 +183,10 @@ func (w *workspace) checkKeys(ctx context.Context) error {
 
 var missingTable = regexp.MustCompile(`^error in (?:view|trigger) .*: no such table: main\.(.+)$`)
 
-// awaitedBy reports whether the statement gives a table the name whose absence it failed for: the
-// last step of a rebuild, which SQLite refuses while a view or a trigger uses the dropped table.
-func (s *stmt) awaitedBy(err error) bool {
+// isFinalRename reports whether the statement renames a table to the name that err reports as
+// missing. That is the last step of a rebuild, which SQLite refuses while a view or trigger refers
+// to the dropped table.
+func (s *stmt) isFinalRename(err error) bool {
 	missing := missingTable.FindStringSubmatch(err.Error())
 	if missing == nil {
 		return false
@@ -195,10 +196,10 @@ func (s *stmt) awaitedBy(err error) bool {
 	return err == nil && renames.MatchString(s.source())
 }
 
-// renameInPlace runs ALTER TABLE … RENAME TO again, without a look at views and triggers.
+// renameInPlace retries ALTER TABLE … RENAME TO without checking views and triggers.
 func (w *workspace) renameInPlace(ctx context.Context, st *stmt, sink Sink) (Outcome, error) {
 	st.reset()
-	w.suspendKeys(false) // so that a key of the table to itself follows
+	w.suspendKeys(false) // so that self-referencing keys follow the rename
 	w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 1)
 	defer w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0)
 	return st.run(ctx, sink, 0)

@@ -7,7 +7,7 @@ import (
 	"errors"
 )
 
-// Frozen is a file as of one moment.
+// Frozen is a consistent read-only view of a database file.
 type Frozen struct{ s *snapshot }
 
 // Freeze opens a read transaction on the file at path.
@@ -22,15 +22,15 @@ func Freeze(path string) (*Frozen, error) {
 	return &Frozen{s}, nil
 }
 
-// Digest is the SHA-256 of the content, in hexadecimal: the same on all nodes
-// whose files contain the same effects.
+// Digest returns the hexadecimal SHA-256 of the content. It is equal on all nodes whose files
+// contain the same effects.
 func (f *Frozen) Digest(ctx context.Context) (string, error) {
 	h := sha256.New()
 	first := true
 	err := f.Each(func(page []byte) error {
 		if first {
 			for i := range headerEnd {
-				if ours(i) && (i < headerVersion || i >= headerIndex) { // the version counts
+				if isLocalHeaderByte(i) && (i < headerVersion || i >= headerIndex) { // the version is part of the digest
 					page[i] = 0
 				}
 			}
@@ -42,10 +42,10 @@ func (f *Frozen) Digest(ctx context.Context) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), err
 }
 
-// Pages is the size of the file, in pages of [ImageBytes].
+// Pages returns the size of the file, in pages of [ImageBytes].
 func (f *Frozen) Pages() int64 { return int64(f.s.pages) }
 
-// Each hands every page to do, in order, which may change the octets.
+// Each calls do with every page, in order. do may modify the slice.
 func (f *Frozen) Each(do func(page []byte) error) error {
 	var page [pageSize]byte
 	for number := uint32(1); number <= f.s.pages; number++ {
@@ -59,7 +59,7 @@ func (f *Frozen) Each(do func(page []byte) error) error {
 	return nil
 }
 
-// Problems runs SQLite's integrity check and returns what it says but "ok".
+// Problems runs SQLite's integrity check and returns the problems that it finds.
 func (f *Frozen) Problems(ctx context.Context) (problems []string, err error) {
 	f.s.c.running = ctx
 	defer func() { f.s.c.running = nil }()

@@ -14,10 +14,10 @@ import (
 	"trivet/pgsql/builtin"
 )
 
-// functionNames number the functions of package builtin: the library keeps no Go value.
+// functionNames numbers the functions of package builtin, because SQLite cannot hold a Go value.
 var functionNames = slices.Sorted(maps.Keys(builtin.All))
 
-// addFunctions gives the connection those of PostgreSQL. A schema may use them: they are pure.
+// addFunctions registers PostgreSQL's functions. They are pure, so a schema may use them.
 func (c *conn) addFunctions() error {
 	const flags = lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | lib.SQLITE_INNOCUOUS
 	for i, name := range functionNames {
@@ -38,7 +38,7 @@ func (c *conn) addFunctions() error {
 
 func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	which, count := lib.Xsqlite3_user_data(tls, result), uintptr(len(functionNames))
-	if progress(tls, which/count) != 0 { // one call may take as long as many steps
+	if progress(tls, which/count) != 0 { // check for cancellation: one call may take as long as many VM steps
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_INTERRUPT)
 		return
 	}
@@ -49,7 +49,7 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	}
 }
 
-// call calls a function within the connection's memory, and gives SQLite its result.
+// call calls a function within the connection's memory limit, and passes its result to SQLite.
 func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 	arg := func(i int) uintptr { return *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 	args, refused := make([]Value, argc), c.heap.refused
@@ -75,7 +75,7 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 	return nil
 }
 
-// Translated makes an [Error] of one of package pgsql, and returns others as they are.
+// Translated converts a pgsql.Error to an [Error]. It returns other errors unchanged.
 func Translated(err error) error {
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
 		return &Error{State: State(e.State), Message: e.Message, Hint: e.Hint, Offset: e.Offset}

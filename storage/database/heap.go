@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// A client's connection may always allocate ownHeap. The rest, up to maxHeap, it borrows from
-	// sharedHeap, so that ordinary statements never fail for what others do.
+	// A client's connection may always allocate ownHeap. It borrows the rest, up to maxHeap, from
+	// sharedHeap, so other clients cannot make ordinary statements fail.
 	ownHeap    = 16 << 20
 	maxHeap    = 256 << 20
 	sharedHeap = 512 << 20
-	// maxCopied bounds the copy of a row, or of a function's arguments: SQLite may hold one value
-	// for all of them.
+	// maxCopied limits the copy of a row or of a function's arguments. SQLite may hold a single
+	// value that is copied for each column.
 	maxCopied = 128 << 20
-	// maxKept bounds the memory of a statement that stays prepared.
+	// maxKept limits the memory of a cached prepared statement.
 	maxKept = 1 << 20
 )
 
@@ -34,21 +34,21 @@ var (
 // SQLite has one allocator for the process.
 var (
 	standardHeap lib.Tsqlite3_mem_methods
-	heaps        sync.Map // by *libc.TLS, of clients' connections only: apply has no limit
+	heaps        sync.Map // by *libc.TLS; only client connections are limited, never apply
 	heapBudget   = NewBudget(sharedHeap)
 )
 
-// heap counts the memory of one connection: what SQLite has allocated, the copies of a row or of a
-// function's arguments, and what the function needs.
+// heap counts the memory of one connection: SQLite's allocations, copies of rows and arguments, and
+// the working memory of functions.
 type heap struct {
 	held     int64
 	borrowed int64  // of heapBudget
-	extra    int64  // what it may hold beyond maxHeap
-	refused  error  // why an allocation has failed
+	extra    int64  // allowance beyond maxHeap
+	refused  error  // the reason for the last failed allocation
 	onBorrow func() // may be nil; must not allocate
 }
 
-// grow counts n more octets, or fewer, unless that exceeds a limit.
+// grow adds n bytes, which may be negative. It returns false if that would exceed a limit.
 func (h *heap) grow(n int64) bool {
 	held := max(h.held+n, 0) // connections free each other's cached pages
 	more := max(held-ownHeap, 0) - h.borrowed
@@ -68,7 +68,7 @@ func (h *heap) grow(n int64) bool {
 	return true
 }
 
-// take is grow for memory of Go's.
+// take is like grow for memory allocated in Go, and returns the error.
 func (h *heap) take(n int64) error {
 	before := h.refused
 	if h.grow(n) {
@@ -89,8 +89,8 @@ func (c *conn) releaseHeap() {
 	heapBudget.give(c.heap.borrowed)
 }
 
-// The allocator can be replaced only while the library is shut down. Importing vec has started it,
-// and shutting it down forgets that extension.
+// The allocator can be replaced only while SQLite is shut down. Importing vec has started it, and
+// shutting it down unregisters that extension.
 func init() {
 	tls := libc.NewTLS()
 	defer tls.Close()

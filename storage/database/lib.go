@@ -10,42 +10,41 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// This file is a thin layer over the C interface of SQLite, for what the
-// drivers do not offer: statements that know whether they only read, declared
-// types, authorizers with little cost, a file system of our own.
+// This file is a thin layer over SQLite's C interface, for what the Go drivers lack: read-only
+// checks of statements, declared types, a cheap authorizer and a custom VFS.
 
-// cFunction makes a pointer that the library can call of a top-level function.
+// cFunction converts a top-level function to a pointer that SQLite can call.
 func cFunction[F any](f F) uintptr { return *(*uintptr)(unsafe.Pointer(&f)) }
 
 // goFunction is the reverse of cFunction.
 func goFunction[F any](pointer uintptr) F { return *(*F)(unsafe.Pointer(&pointer)) }
 
-// at is what lies at an address of the library's memory, which Go does not move.
+// at converts an address in SQLite's memory, which Go does not move, to a pointer.
 func at[T any](address uintptr) *T { return *(**T)(unsafe.Pointer(&address)) }
 
-// conn is one SQLite connection, for one goroutine at a time.
+// conn is a SQLite connection. It is not safe for concurrent use.
 type conn struct {
-	tls  *libc.TLS
-	db   uintptr
-	rule *rule // what statements may do; nil: everything
-	heap heap
+	tls        *libc.TLS
+	db         uintptr
+	authorizer *authorizer // nil allows every statement
+	heap       heap
 
-	module   uintptr         // of our tables, as the library knows it; 0: there are none
-	tableSet uintptr         // and its number
-	running  context.Context // of the statement that runs; nil: none does
+	module   uintptr         // the virtual table module, or 0
+	tableSet uintptr         // its handle in tableSets
+	running  context.Context // of the running statement, or nil
 	slicer   slicer          // of that statement
 	handle   uintptr         // in conns
-	changed  rowCounts       // by the DROP TABLE that runs
-	cause    error           // what a table or a function failed with
+	changed  rowCounts       // by the running DROP TABLE
+	cause    error           // the error of a virtual table or a function
 
-	kept  map[string]*stmt // statements kept prepared, by their text
-	order []string         // of kept, the one used least lately first
+	kept  map[string]*stmt // cached prepared statements, by text
+	order []string         // keys of kept, least recently used first
 }
 
-// conns are the open connections: the callbacks of the library get no Go value.
+// conns maps handles to open connections, because a C callback cannot carry a Go value.
 var conns = handles[*conn]{open: map[uintptr]*conn{}}
 
-// keptStatements bounds the statements that a connection keeps prepared.
+// keptStatements limits the cached statements of a connection.
 const keptStatements = 64
 
 // busyTimeout is how long a statement waits for a lock, in milliseconds.
@@ -97,7 +96,7 @@ func (c *conn) configure(option, value int32) {
 }
 
 func (c *conn) close() error {
-	if c.tls == nil { // it is closed
+	if c.tls == nil { // already closed
 		return nil
 	}
 	for _, st := range c.kept {
@@ -106,23 +105,23 @@ func (c *conn) close() error {
 	rc := lib.Xsqlite3_close(c.tls, c.db)
 	conns.drop(c.handle)
 	c.dropTables()
-	if c.rule != nil {
-		rules.drop(c.db)
+	if c.authorizer != nil {
+		authorizers.drop(c.db)
 	}
 	c.releaseHeap()
 	c.tls.Close()
 	c.tls = nil
 	if rc != lib.SQLITE_OK {
-		return fmt.Errorf("close a database: SQLite says %d", rc)
+		return fmt.Errorf("close a database: SQLite error %d", rc)
 	}
 	return nil
 }
 
-// progressSteps is after how many steps of its machine SQLite asks whether to go
-// on: some 50 µs. A statement that is shorter needs no clock.
+// progressSteps is the number of VM steps, about 50 µs, between calls of progress. Shorter
+// statements never read the clock.
 const progressSteps = 2000
 
-// progress ends the statement that runs when its context has ended.
+// progress interrupts the running statement if its context has ended.
 func progress(_ *libc.TLS, handle uintptr) int32 {
 	c := conns.of(handle)
 	if c == nil || c.running == nil {
@@ -134,18 +133,18 @@ func progress(_ *libc.TLS, handle uintptr) int32 {
 	return 0
 }
 
-// sqliteError is what SQLite answered.
+// sqliteError is an error from SQLite.
 type sqliteError struct {
 	code    int32 // extended
 	message string
-	offset  int // of what is wrong in the statement, in octets; -1: not known
+	offset  int // byte position of the error in the statement, or -1
 }
 
 func (e *sqliteError) Error() string { return e.message }
 
 func (e *sqliteError) primary() int32 { return e.code & 0xff }
 
-// Is says that a full disk is one, in the words of the operating system.
+// Is makes SQLITE_FULL match syscall.ENOSPC.
 func (e *sqliteError) Is(target error) bool {
 	return target == syscall.ENOSPC && e.primary() == lib.SQLITE_FULL
 }
@@ -170,13 +169,13 @@ func (c *conn) failure(rc int32) error {
 	return e
 }
 
-// exec runs one statement of ours to its end.
+// exec executes one of Trivet's own statements.
 func (c *conn) exec(sql string, args ...Value) error {
 	_, err := c.row(sql, nil, args...)
 	return err
 }
 
-// row runs a statement of ours, which stays prepared, and hands its first row to scan.
+// row executes and caches one of Trivet's own statements, and passes its first row to scan.
 func (c *conn) row(sql string, scan func(*stmt), args ...Value) (found bool, err error) {
 	st, err := c.keep(sql)
 	if err != nil {
@@ -198,7 +197,7 @@ func (c *conn) row(sql string, scan func(*stmt), args ...Value) (found bool, err
 	}
 }
 
-// keep returns a statement that stays prepared. The text must be one statement.
+// keep returns the cached prepared statement for sql, which must be a single statement.
 func (c *conn) keep(sql string) (*stmt, error) {
 	if st := c.kept[sql]; st != nil {
 		c.use(sql)
@@ -222,7 +221,7 @@ func (c *conn) keep(sql string) (*stmt, error) {
 	return st, nil
 }
 
-// use makes a statement the one used last.
+// use marks a cached statement as most recently used.
 func (c *conn) use(sql string) {
 	last := len(c.order) - 1
 	for i := last; i >= 0; i-- {
@@ -234,7 +233,7 @@ func (c *conn) use(sql string) {
 	}
 }
 
-// forget drops a statement that is no longer fit to be kept.
+// forget removes a statement from the cache.
 func (c *conn) forget(sql string) {
 	if st := c.kept[sql]; st != nil {
 		st.finalize()
@@ -250,22 +249,22 @@ func (c *conn) forget(sql string) {
 
 // stmt is a prepared statement of a connection.
 type stmt struct {
-	c      *conn
-	p      uintptr
-	info   StatementKind // what the authorizer saw
-	ours   bool          // it was not asked: no client wrote this
-	params []parameter
-	schema *int64 // [Statement.Schema] of this run
+	c        *conn
+	p        uintptr
+	info     StatementKind // as recorded by the authorizer
+	internal bool          // prepared without the authorizer, so clients must not reuse it
+	params   []parameter
+	schema   *int64 // [Statement.Schema] of the current execution
 
-	columns  []Column // of the result, as of so many preparations
+	columns  []Column // result columns, valid until SQLite prepares the statement again
 	prepared int32
 }
 
-// prepare prepares the first statement of sql and returns what follows it. A
-// text without any gives nil.
+// prepare prepares the first statement of sql, and returns the remaining text. The statement is nil
+// if sql has none.
 func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
-	if c.rule != nil {
-		c.rule.seen = StatementKind{}
+	if c.authorizer != nil {
+		c.authorizer.seen = StatementKind{}
 	}
 	text, err := libc.CString(sql)
 	if err != nil {
@@ -277,8 +276,8 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 	rc := lib.Xsqlite3_prepare_v3(c.tls, c.db, text, int32(len(sql)+1), flags, pointers, pointers+8)
 	if rc != lib.SQLITE_OK {
 		err := c.failure(rc)
-		if c.rule != nil && c.rule.refused != nil {
-			err, c.rule.refused = c.rule.refused, nil
+		if c.authorizer != nil && c.authorizer.refused != nil {
+			err, c.authorizer.refused = c.authorizer.refused, nil
 		}
 		return nil, "", err
 	}
@@ -292,13 +291,13 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 	for i := range st.params {
 		st.params[i] = st.parameter(i + 1)
 	}
-	if c.rule != nil {
-		st.info, st.ours = c.rule.seen, c.rule.internal
+	if c.authorizer != nil {
+		st.info, st.internal = c.authorizer.seen, c.authorizer.internal
 	}
 	st.info.ReadOnly = lib.Xsqlite3_stmt_readonly(c.tls, p) != 0
 	st.info.Explain = lib.Xsqlite3_stmt_isexplain(c.tls, p) != 0
 	if !st.info.ReadOnly && !st.info.Explain && st.info.Transaction == "" && st.info.Savepoint == "" && st.info.Needs < PrivilegeWrite {
-		st.info.Needs = PrivilegeOwn // VACUUM: SQLite asks about it only while it runs
+		st.info.Needs = PrivilegeOwn // VACUUM, which reaches the authorizer only when it runs
 	}
 	return st, rest, nil
 }
@@ -310,7 +309,7 @@ func (s *stmt) finalize() { lib.Xsqlite3_finalize(s.c.tls, s.p) }
 
 func (s *stmt) reset() { lib.Xsqlite3_reset(s.c.tls, s.p) }
 
-// step goes to the next row.
+// step advances to the next row.
 func (s *stmt) step() (row bool, err error) {
 	switch rc := lib.Xsqlite3_step(s.c.tls, s.p); rc {
 	case lib.SQLITE_ROW:
@@ -319,8 +318,8 @@ func (s *stmt) step() (row bool, err error) {
 		return false, nil
 	default:
 		err := s.c.failure(rc)
-		if s.c.rule != nil && s.c.rule.refused != nil { // prepared again after a change of the schema
-			err, s.c.rule.refused = s.c.rule.refused, nil
+		if s.c.authorizer != nil && s.c.authorizer.refused != nil { // it was prepared again after a schema change
+			err, s.c.authorizer.refused = s.c.authorizer.refused, nil
 		}
 		return false, err
 	}
@@ -348,13 +347,13 @@ func (s *stmt) bind(i int, value Value) error {
 	case bool:
 		rc = lib.Xsqlite3_bind_int64(s.c.tls, s.p, n, map[bool]int64{true: 1}[v])
 	case string:
-		rc = s.bindOctets(n, unsafe.StringData(v), len(v), lib.Xsqlite3_bind_text)
+		rc = s.bindBytes(n, unsafe.StringData(v), len(v), lib.Xsqlite3_bind_text)
 	case []byte:
 		if len(v) == 0 {
 			rc = lib.Xsqlite3_bind_zeroblob(s.c.tls, s.p, n, 0)
 			break
 		}
-		rc = s.bindOctets(n, unsafe.SliceData(v), len(v), lib.Xsqlite3_bind_blob)
+		rc = s.bindBytes(n, unsafe.SliceData(v), len(v), lib.Xsqlite3_bind_blob)
 	default:
 		return &Error{State: StateParameter, Message: fmt.Sprintf("parameter %d has type %T", i, value)}
 	}
@@ -364,8 +363,8 @@ func (s *stmt) bind(i int, value Value) error {
 	return nil
 }
 
-// bindOctets copies through memory of the library: the stack of a goroutine moves.
-func (s *stmt) bindOctets(i int32, data *byte, size int, bind func(*libc.TLS, uintptr, int32, uintptr, int32, uintptr) int32) int32 {
+// bindBytes binds a copy in SQLite's memory, because goroutine stacks move.
+func (s *stmt) bindBytes(i int32, data *byte, size int, bind func(*libc.TLS, uintptr, int32, uintptr, int32, uintptr) int32) int32 {
 	memory := lib.Xsqlite3_malloc64(s.c.tls, uint64(size+1))
 	if memory == 0 {
 		return lib.SQLITE_NOMEM
@@ -380,7 +379,7 @@ func (s *stmt) columnName(i int) string {
 	return libc.GoString(lib.Xsqlite3_column_name(s.c.tls, s.p, int32(i)))
 }
 
-// declared is the type that the column was declared with; empty for an expression.
+// declared returns a column's declared type, or "" for an expression.
 func (s *stmt) declared(i int) string {
 	if p := lib.Xsqlite3_column_decltype(s.c.tls, s.p, int32(i)); p != 0 {
 		return libc.GoString(p)
@@ -390,8 +389,8 @@ func (s *stmt) declared(i int) string {
 
 func (s *stmt) int(i int) int64 { return lib.Xsqlite3_column_int64(s.c.tls, s.p, int32(i)) }
 
-// octets is a column's content where SQLite has it, until the next step.
-func (s *stmt) octets(i int) []byte {
+// bytes returns a column's content without copying. It is valid until the next step.
+func (s *stmt) bytes(i int) []byte {
 	p := lib.Xsqlite3_column_blob(s.c.tls, s.p, int32(i))
 	n := int(lib.Xsqlite3_column_bytes(s.c.tls, s.p, int32(i)))
 	if p == 0 || n == 0 {
@@ -409,12 +408,12 @@ func (s *stmt) text(i int) string {
 	return string(libc.GoBytes(p, n))
 }
 
-// size returns the bytes of a column that is a text or a BLOB, and otherwise 0.
+// size returns the length of a text or BLOB column, and 0 for other types.
 func (s *stmt) size(i int) int64 {
 	return librarySize(s.c.tls, lib.Xsqlite3_column_value(s.c.tls, s.p, int32(i)))
 }
 
-// value copies a column.
+// value returns a copy of a column.
 func (s *stmt) value(i int) Value {
 	switch lib.Xsqlite3_column_type(s.c.tls, s.p, int32(i)) {
 	case lib.SQLITE_INTEGER:
@@ -424,7 +423,7 @@ func (s *stmt) value(i int) Value {
 	case lib.SQLITE_TEXT:
 		return s.text(i)
 	case lib.SQLITE_BLOB:
-		return append([]byte{}, s.octets(i)...)
+		return append([]byte{}, s.bytes(i)...)
 	default:
 		return nil
 	}

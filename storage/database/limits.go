@@ -8,16 +8,16 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// Limits bound what one client can cost. The zero value of a field means the default.
+// Limits bound the resources of one client. Zero values select the defaults.
 type Limits struct {
-	ReadTime        time.Duration // of a statement that only reads, with the sending of its rows
-	WriteTime       time.Duration // of a statement or list of statements that writes by itself: it holds up others of its database
+	ReadTime        time.Duration // of a read statement, including sending its rows
+	WriteTime       time.Duration // of an autocommit write or batch, which blocks other writers
 	TransactionTime time.Duration // of a transaction from its first statement to COMMIT
 	IdleTime        time.Duration // between two statements of a transaction
-	ResultBytes     int64         // of the rows of a statement that only reads
-	ReturnBytes     int64         // of the rows of a statement that writes, which are kept until it is replicated
+	ResultBytes     int64         // of the rows of a read statement
+	ReturnBytes     int64         // of the rows of a write statement, which are buffered until it is replicated
 	RowsChanged     int64         // by a transaction
-	EffectBytes     int64         // pages that a transaction may change
+	EffectBytes     int64         // of the pages that a transaction changes
 }
 
 // The defaults.
@@ -30,11 +30,12 @@ const (
 	DefaultReturnBytes     = 16 << 20
 	DefaultRowsChanged     = 1_000_000
 	DefaultEffectBytes     = 64 << 20
-	// DefaultBudget bounds the pages that all transactions of a node hold in memory, in octets.
+	// DefaultBudget limits the bytes of changed pages that all transactions of a node hold in
+	// memory.
 	DefaultBudget = 256 << 20
 )
 
-// orDefault fills in what is not set.
+// orDefault fills in the zero values.
 func (l Limits) orDefault() Limits {
 	l.ReadTime = cmp.Or(l.ReadTime, DefaultReadTime)
 	l.WriteTime = cmp.Or(l.WriteTime, DefaultWriteTime)
@@ -47,11 +48,10 @@ func (l Limits) orDefault() Limits {
 	return l
 }
 
-// MaxStatement is the longest text of a statement, in octets.
+// MaxStatement is the maximum length of a statement in bytes.
 const MaxStatement = 1 << 20
 
-// libraryLimits are those of each connection that runs a client's statements;
-// see https://www.sqlite.org/limits.html.
+// libraryLimits are SQLite's limits on client connections; see https://www.sqlite.org/limits.html.
 var libraryLimits = [...]struct{ limit, value int32 }{
 	{lib.SQLITE_LIMIT_LENGTH, 32 << 20},
 	{lib.SQLITE_LIMIT_SQL_LENGTH, MaxStatement},
@@ -65,13 +65,13 @@ var libraryLimits = [...]struct{ limit, value int32 }{
 	{lib.SQLITE_LIMIT_WORKER_THREADS, 0},
 }
 
-// Budget bounds the memory that all overlays of a node hold.
+// Budget limits memory that several users share, such as all overlays of a node.
 type Budget struct {
 	most int64
 	used atomic.Int64
 }
 
-// NewBudget returns a budget of so many octets; 0: [DefaultBudget].
+// NewBudget returns a budget of the given size in bytes. 0 selects [DefaultBudget].
 func NewBudget(most int64) *Budget {
 	most = cmp.Or(most, DefaultBudget)
 	return &Budget{most: most}
@@ -87,5 +87,5 @@ func (b *Budget) take(n int64) bool {
 
 func (b *Budget) give(n int64) { b.used.Add(-n) }
 
-// Used is how much is in use, in octets.
+// Used returns the number of bytes in use.
 func (b *Budget) Used() int64 { return b.used.Load() }

@@ -119,14 +119,14 @@ func TestLargestDatabase(t *testing.T) {
 func TestUnappliableEffects(t *testing.T) {
 	var empty, page [pageSize]byte
 	page[7] = 1
-	behind, nothing, run := &Effect{Pages: 2}, &Effect{}, &Effect{Pages: 2}
+	behind, emptySource, run := &Effect{Pages: 2}, &Effect{}, &Effect{Pages: 2}
 	behind.addNew(3, empty[:], page[:])
 	run.addNew(2, empty[:], page[:])
 	if err := run.Check(); err != nil {
 		t.Errorf("an effect that is sound: %v", err)
 	}
 	run.patches[0].runs = []byte{1, 200, 1}
-	for name, e := range map[string]*Effect{"a page behind the end": behind, "no pages": nothing, "a run that is cut": run} {
+	for name, e := range map[string]*Effect{"a page behind the end": behind, "no pages": emptySource, "a run that is cut": run} {
 		if err := e.Check(); !errors.Is(err, errEffect) {
 			t.Errorf("%s: %v", name, err)
 		}

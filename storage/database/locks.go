@@ -9,11 +9,11 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// The bytes of a WAL's index that are locked; see https://www.sqlite.org/walformat.html#locks.
+// The lock bytes of a WAL index; see https://www.sqlite.org/walformat.html#locks.
 const (
 	writeByte     = 120
 	firstReadByte = 123
-	openByte      = 128 // first of all, by a process that has opened the file
+	openByte      = 128 // locked first by each process that opens the file
 )
 
 type fcntlFunc = func(tls *libc.TLS, fd, command int32, args uintptr) int32
@@ -23,9 +23,9 @@ var (
 	indexLocks    sync.Map // *heldLocks by file descriptor
 )
 
-// retainLocks has the process keep its locks on a WAL's index between transactions, which spares
-// two to four system calls in each. SQLite orders the connections of one process in memory; these
-// locks are for other processes. Those can still read, but not write or checkpoint.
+// retainLocks makes the process keep its locks on a WAL index between transactions, which saves two
+// to four system calls in each. SQLite coordinates connections within a process in memory, so these
+// locks affect only other processes. They can still read, but cannot write or checkpoint.
 func retainLocks(tls *libc.TLS) (rc int32) {
 	name, err := libc.CString("fcntl")
 	if err != nil {
@@ -56,7 +56,7 @@ func retainingFcntl(tls *libc.TLS, fd, command int32, args uintptr) int32 {
 	return call()
 }
 
-// heldLocks are those that the process has on one index.
+// heldLocks records the locks that the process holds on one WAL index.
 type heldLocks struct {
 	mu    sync.Mutex
 	types []int16 // from writeByte on
@@ -66,7 +66,7 @@ func newHeldLocks() *heldLocks {
 	return &heldLocks{types: slices.Repeat([]int16{unix.F_UNLCK}, openByte-writeByte)}
 }
 
-// set makes the call for a lock, unless that changes nothing.
+// set makes the system call for a lock, unless it would change nothing.
 func (h *heldLocks) set(lock *unix.Flock_t, call func() int32) int32 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -86,7 +86,7 @@ func (h *heldLocks) set(lock *unix.Flock_t, call func() int32) int32 {
 	return 0
 }
 
-// retained is the lock that stays on a byte.
+// retained returns the lock type that a byte keeps after an unlock.
 func retained(offset int64) int16 {
 	switch {
 	case offset == writeByte:

@@ -8,11 +8,11 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// This file is the C side of [Table]: SQLite's interface of virtual tables
-// (https://www.sqlite.org/vtab.html), as far as tables that are only read need it.
+// This file implements SQLite's virtual table interface (https://www.sqlite.org/vtab.html) for
+// [Table], read-only.
 
-// tableHead and cursorHead are what the library knows of a table and a walk
-// through its rows: its own part, and our number behind it.
+// tableHead and cursorHead extend SQLite's structs for a table and a cursor with the handle of the
+// Go value.
 type tableHead struct {
 	lib.Tsqlite3_vtab
 	id uintptr
@@ -23,9 +23,9 @@ type cursorHead struct {
 	id uintptr
 }
 
-// addTables tells the library of tables.
+// addTables registers the module for the given tables.
 func (c *conn) addTables(tables []Table) error {
-	// The library keeps the module until the connection is closed; then it frees it.
+	// SQLite refers to the module until the connection is closed; dropTables frees it.
 	pointer := libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_module{})))
 	if pointer == 0 {
 		return c.failure(lib.SQLITE_NOMEM)
@@ -51,7 +51,7 @@ func (c *conn) addTables(tables []Table) error {
 	return nil
 }
 
-// dropTables forgets the tables of a connection that is closed.
+// dropTables frees the module of a closed connection.
 func (c *conn) dropTables() {
 	if c.module != 0 {
 		tableSets.drop(c.tableSet)
@@ -60,7 +60,8 @@ func (c *conn) dropTables() {
 	}
 }
 
-// createTable is connectTable; were it the same function, the module would be a table itself.
+// createTable must differ from connectTable, or SQLite would treat the module as an eponymous
+// table.
 func createTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, message uintptr) int32 {
 	return connectTable(tls, db, aux, argc, argv, into, message)
 }
@@ -88,7 +89,7 @@ func (s *tableSet) connect(tls *libc.TLS, db uintptr, t *Table, into uintptr) in
 	if rc := lib.Xsqlite3_declare_vtab(tls, db, declaration); rc != lib.SQLITE_OK {
 		return rc
 	}
-	// Views on the tables are ours: TRUSTED_SCHEMA is off all the same.
+	// Views may use the table although TRUSTED_SCHEMA is off.
 	if rc := lib.Xsqlite3_vtab_config(tls, db, lib.SQLITE_VTAB_INNOCUOUS, 0); rc != lib.SQLITE_OK {
 		return rc
 	}
@@ -107,17 +108,17 @@ func disconnectTable(tls *libc.TLS, pointer uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
-// tableOps are the comparisons that help to find rows.
+// tableOps are the comparisons that are passed to a table.
 var tableOps = map[uint8]Op{lib.SQLITE_INDEX_CONSTRAINT_EQ: OpEqual, lib.SQLITE_INDEX_CONSTRAINT_LT: OpLess, lib.SQLITE_INDEX_CONSTRAINT_LE: OpAtMost,
 	lib.SQLITE_INDEX_CONSTRAINT_GT: OpGreater, lib.SQLITE_INDEX_CONSTRAINT_GE: OpAtLeast}
 
-// tableSize is how many rows a table is taken to have.
+// tableSize is the assumed number of rows of a table.
 const tableSize = 1e6
 
-// rangeKeeps is the part of the rows that a comparison other than = is taken to leave.
+// rangeKeeps is the assumed selectivity of an inequality.
 const rangeKeeps = 0.25
 
-// bestIndex decides which constraints of a statement the table is told of.
+// bestIndex selects the constraints that are passed to the table, and estimates the cost.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	t := connecteds.of(at[tableHead](pointer).id)
 	info := at[lib.Tsqlite3_index_info](infoPointer)
@@ -137,7 +138,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		}
 		column := t.table.Columns[c.FiColumn]
 		if column.Argument && c.Fusable == 0 && op == OpEqual {
-			return lib.SQLITE_CONSTRAINT // another order of the tables gives it
+			return lib.SQLITE_CONSTRAINT // another join order supplies the argument
 		}
 		if c.Fusable == 0 || column.Key == 0 && !column.Argument || !binaryCollation(tls, infoPointer, int32(i)) {
 			continue
@@ -153,7 +154,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		at[lib.Tsqlite3_index_constraint_usage](info.FaConstraintUsage + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint_usage{})).FargvIndex = int32(len(q.Constraints))
 	}
 	if missing > 0 {
-		rows = 0 // it gives none
+		rows = 0 // without its arguments the table is empty
 	}
 	text := q.text()
 	copied := lib.Xsqlite3_malloc(tls, int32(len(text)+1))
@@ -167,7 +168,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
-// binaryCollation reports whether a constraint compares octet by octet, as Go code does.
+// binaryCollation reports whether a constraint compares bytewise, as Go does.
 func binaryCollation(tls *libc.TLS, info uintptr, i int32) bool {
 	name := lib.Xsqlite3_vtab_collation(tls, info, i)
 	return name == 0 || libc.GoString(name) == "BINARY"
@@ -246,7 +247,7 @@ func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	return resultValue(tls, result, value)
 }
 
-// resultValue gives SQLite a value.
+// resultValue sets the result of a function or column.
 func resultValue(tls *libc.TLS, result uintptr, value Value) int32 {
 	switch v := value.(type) {
 	case nil:
@@ -258,16 +259,16 @@ func resultValue(tls *libc.TLS, result uintptr, value Value) int32 {
 	case float64:
 		lib.Xsqlite3_result_double(tls, result, v)
 	case string:
-		return resultOctets(tls, result, unsafe.StringData(v), len(v), lib.Xsqlite3_result_text)
+		return resultBytes(tls, result, unsafe.StringData(v), len(v), lib.Xsqlite3_result_text)
 	case []byte:
-		return resultOctets(tls, result, unsafe.SliceData(v), len(v), lib.Xsqlite3_result_blob)
+		return resultBytes(tls, result, unsafe.SliceData(v), len(v), lib.Xsqlite3_result_blob)
 	default:
 		return lib.SQLITE_INTERNAL
 	}
 	return lib.SQLITE_OK
 }
 
-func resultOctets(tls *libc.TLS, result uintptr, data *byte, size int, give func(*libc.TLS, uintptr, uintptr, int32, uintptr)) int32 {
+func resultBytes(tls *libc.TLS, result uintptr, data *byte, size int, give func(*libc.TLS, uintptr, uintptr, int32, uintptr)) int32 {
 	memory := lib.Xsqlite3_malloc64(tls, uint64(size+1))
 	if memory == 0 {
 		return lib.SQLITE_NOMEM
@@ -277,7 +278,7 @@ func resultOctets(tls *libc.TLS, result uintptr, data *byte, size int, give func
 	return lib.SQLITE_OK
 }
 
-// librarySize returns the bytes of a value of SQLite's that is a text or a BLOB, and otherwise 0.
+// librarySize returns the length of a sqlite3_value that is text or a BLOB, and otherwise 0.
 func librarySize(tls *libc.TLS, pointer uintptr) int64 {
 	if kind := lib.Xsqlite3_value_type(tls, pointer); kind != lib.SQLITE_TEXT && kind != lib.SQLITE_BLOB {
 		return 0
@@ -285,7 +286,7 @@ func librarySize(tls *libc.TLS, pointer uintptr) int64 {
 	return int64(lib.Xsqlite3_value_bytes(tls, pointer))
 }
 
-// libraryValue copies a value of SQLite's.
+// libraryValue returns a copy of a sqlite3_value.
 func libraryValue(tls *libc.TLS, pointer uintptr) Value {
 	octets := func(p uintptr) []byte {
 		if n := int(lib.Xsqlite3_value_bytes(tls, pointer)); p != 0 && n > 0 {

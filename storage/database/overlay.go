@@ -10,52 +10,50 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// pageSize is that of every database. A page number is the place of a page in
-// the file, from 1.
+// pageSize is the page size of every database. Pages are numbered from 1.
 const pageSize = 4096
 
-// lockBytePage is the page that holds the octet 2^30. SQLite locks files there, and never reads
-// or writes it; see https://www.sqlite.org/fileformat2.html#the_lock_byte_page.
+// lockBytePage contains the byte at offset 2^30. SQLite uses it for file locks and never reads or
+// writes it; see https://www.sqlite.org/fileformat2.html#the_lock_byte_page.
 const lockBytePage = 1<<30/pageSize + 1
 
-// The octets of the first page that are ours or each file's own; see
-// https://www.sqlite.org/fileformat2.html#the_database_header.
+// Offsets in the database header; see https://www.sqlite.org/fileformat2.html#the_database_header.
 const (
 	headerFormat  = 18 // and 19: 1 with a rollback journal, 2 with a WAL
-	headerCounter = 24 // 4 octets: changes of the file, which SQLite counts itself
-	headerPages   = 28 // 4 octets: how many pages there are
-	headerFree    = 36 // 4 octets: how many of them are free
-	headerVersion = 72 // 8 octets of those reserved for expansion: our version of the file
-	headerIndex   = 80 // 8 octets more: the log's index of the last effect
-	headerValid   = 92 // 4 octets: the counter for which headerPages holds
+	headerCounter = 24 // 4 bytes: SQLite's file change counter
+	headerPages   = 28 // 4 bytes: the number of pages
+	headerFree    = 36 // 4 bytes: the number of free pages
+	headerVersion = 72 // 8 of the reserved bytes: the number of effects applied
+	headerIndex   = 80 // 8 more: the log index of the last effect
+	headerValid   = 92 // 4 bytes: the change counter for which headerPages is valid
 	headerEnd     = 100
 )
 
-// ours reports whether octet i of the first page belongs to the file as it lies
-// on one node, not to the content.
-func ours(i int) bool {
+// isLocalHeaderByte reports whether byte i of the first page is managed by each node itself, and is
+// not part of effects.
+func isLocalHeaderByte(i int) bool {
 	return i == headerFormat || i == headerFormat+1 || i >= headerCounter && i < headerPages || i >= headerVersion && i < headerEnd
 }
 
-// source is what an overlay lies on: a file as of one version.
+// source is the read-only version of a file under an overlay.
 type source interface {
 	page(number uint32, into []byte) error
 	size() uint32 // in pages
 }
 
-// overlay is a private copy-on-write view of a file, to which SQLite writes as
-// if it were a file with a rollback journal.
+// overlay is a private copy-on-write view of a file. SQLite treats it as a file with a rollback
+// journal.
 type overlay struct {
 	base    source
-	pages   map[uint32][]byte // those written
-	count   uint32            // pages there are now
-	counter uint32            // what the first page says of changes
+	pages   map[uint32][]byte // the written pages
+	count   uint32            // current size in pages
+	counter uint32            // the file change counter that SQLite sees
 	budget  *Budget
-	held    int64 // octets taken from the budget
+	held    int64 // bytes taken from the budget
 	limit   int   // pages that may be written
 	full    bool  // the limit or the budget stopped a write
-	over    bool  // it was the limit
-	err     error // reading the base failed: this node's fault
+	over    bool  // the limit, not the budget
+	err     error // a read of the base failed, which is a fault of this node
 	scratch [pageSize]byte
 	handle  uintptr
 }
@@ -69,9 +67,9 @@ func newOverlay(budget *Budget) *overlay {
 	return &overlay{pages: map[uint32][]byte{}, budget: budget, counter: 1}
 }
 
-// rest makes the overlay lie on base, with nothing written. moved: the content
-// is not the one that the connection saw last.
-func (o *overlay) rest(base source, limit int, moved bool) {
+// rebase empties the overlay and places it on base. moved is true if the content differs from what
+// the connection saw last.
+func (o *overlay) rebase(base source, limit int, moved bool) {
 	o.budget.give(o.held)
 	o.held = 0
 	for _, page := range o.pages {
@@ -84,7 +82,7 @@ func (o *overlay) rest(base source, limit int, moved bool) {
 	}
 }
 
-// read implements the read of a file.
+// read implements xRead.
 func (o *overlay) read(into []byte, at int64) int32 {
 	number := uint32(at/pageSize) + 1
 	from := int(at % pageSize)
@@ -111,7 +109,7 @@ func (o *overlay) read(into []byte, at int64) int32 {
 	return lib.SQLITE_OK
 }
 
-// write implements the write of a file.
+// write implements xWrite.
 func (o *overlay) write(data []byte, at int64) int32 {
 	if at%pageSize != 0 || len(data) != pageSize {
 		return lib.SQLITE_IOERR_WRITE
@@ -120,7 +118,7 @@ func (o *overlay) write(data []byte, at int64) int32 {
 	page := o.pages[number]
 	if page == nil {
 		if over := len(o.pages) >= o.limit; over || !o.budget.take(pageSize) {
-			o.full, o.over = true, over // and stay so: what SQLite writes to roll back succeeds
+			o.full, o.over = true, over // a rollback rewrites only pages that are already here, so it succeeds
 			return lib.SQLITE_FULL
 		}
 		o.held += pageSize
@@ -146,7 +144,7 @@ func (o *overlay) truncate(size int64) {
 	}
 }
 
-// effect returns what the pages written differ in from the base, or nil.
+// effect returns the differences from the base, or nil if there are none.
 func (o *overlay) effect() (*Effect, error) {
 	e := &Effect{Pages: o.count}
 	old := &o.scratch
@@ -159,8 +157,8 @@ func (o *overlay) effect() (*Effect, error) {
 		}
 		e.add(number, old[:], o.pages[number])
 	}
-	// Each new page is written, an empty one too: a file that shrank may have
-	// something else in this place.
+	// Include every new page, even an empty one: a file that once shrank may have stale content
+	// there.
 	for number := o.base.size() + 1; number <= o.count; number++ {
 		if number == lockBytePage {
 			continue

@@ -12,37 +12,39 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// A transaction that a client began was computed on the version of its first statement. If others have changed the
-// database before its COMMIT, it is run again, as a [Job] among theirs, and counts if each statement gives the answer
-// that the client has seen: then nobody can tell that it was not run at that moment. So only those conflict that
-// depend on what others changed.
+// An explicit transaction runs on the version at its first statement. If the database has changed
+// by its COMMIT, the transaction is executed again as a [Job]. It commits if every statement
+// returns the result that the client has seen, which is equivalent to having run at that moment. So
+// only transactions that depend on the other changes conflict.
 
-// Bounds of what is kept of a transaction to run it again. One that is beyond them conflicts with any change.
+// Limits on what is recorded for executing a transaction again. A larger one conflicts with any
+// concurrent change.
 const (
 	rerunStatements = 1000
-	rerunBytes      = 1 << 20 // of texts, parameters
-	// rerunTime bounds how long its statements took: others wait while it runs again.
+	rerunBytes      = 1 << 20 // of statement texts and parameters
+	// rerunTime limits the total time of its statements, because other writers wait during the
+	// rerun.
 	rerunTime = time.Second
 )
 
-// rerun is what a transaction has done so far.
+// rerun records the statements and results of a transaction.
 type rerun struct {
 	statements []Statement
 	answers    []uint64
 	savepoints []savepoint
 	size       int64
 	took       time.Duration
-	given      bool // it cannot be run again
+	abandoned  bool // the transaction cannot be executed again
 }
 
-// savepoint is a statement that sets or releases one. That changes nothing, so only a transaction
-// that goes on after it was run again needs it.
+// savepoint is a SAVEPOINT or RELEASE statement. It changes no data, so it is replayed only for a
+// transaction that continues after the rerun.
 type savepoint struct {
-	before int // which statement
+	before int // index of the statement that it precedes
 	sql    string
 }
 
-// mark notes such a statement.
+// mark records a savepoint statement.
 func (r *rerun) mark(sql string) {
 	r.savepoints = append(r.savepoints, savepoint{len(r.statements), sql})
 	if r.size += int64(len(sql)); r.size > rerunBytes {
@@ -50,9 +52,9 @@ func (r *rerun) mark(sql string) {
 	}
 }
 
-// add notes a statement and what it answered.
+// add records a statement and the digest of its result.
 func (r *rerun) add(in Statement, out Outcome, seen *answer, took time.Duration) {
-	if r.given {
+	if r.abandoned {
 		return
 	}
 	r.took += took
@@ -77,10 +79,10 @@ func (r *rerun) add(in Statement, out Outcome, seen *answer, took time.Duration)
 	r.answers = append(r.answers, seen.sum(out))
 }
 
-// giveUp has the transaction conflict with any change.
-func (r *rerun) giveUp() { *r = rerun{given: true} }
+// giveUp discards the record, so the transaction conflicts with any concurrent change.
+func (r *rerun) giveUp() { *r = rerun{abandoned: true} }
 
-// kept copies a parameter whose octets the caller may use again.
+// kept copies a parameter whose bytes the caller may reuse.
 func kept(v Value) Value {
 	if b, ok := v.([]byte); ok {
 		return append([]byte{}, b...)
@@ -88,11 +90,12 @@ func kept(v Value) Value {
 	return v
 }
 
-// first shuts the gate for the COMMIT of a transaction, unless others are at it or have been since it began, as far as
-// this node knows: then it would lose, and is run again at once. Together they need one entry of the log.
-func (t *transaction) first() (ok bool, open func()) {
+// tryLock takes the write lock for a COMMIT. It fails if another writer holds the lock or is known
+// to have committed since the transaction began. The commit would then conflict, so the transaction
+// is rerun at once and shares a log entry with the other writers.
+func (t *transaction) tryLock() (ok bool, open func()) {
 	d := t.w.d
-	if t.rerun.given || t.letGo != nil || !t.w.writing() {
+	if t.rerun.abandoned || t.unlock != nil || !t.w.writing() {
 		return true, func() {}
 	}
 	if d.newest.Load() > t.w.snap.version {
@@ -106,15 +109,15 @@ func (t *transaction) first() (ok bool, open func()) {
 	}
 }
 
-// writing reports whether the transaction that is open has changed anything.
+// writing reports whether the open transaction has changed anything.
 func (c *conn) writing() bool {
 	return lib.Xsqlite3_txn_state(c.tls, c.db, 0) == lib.SQLITE_TXN_WRITE
 }
 
-// again runs the transaction once more, on what the database is now.
-func (s *Session) again(ctx context.Context, t *transaction) error {
-	if t.rerun.given {
-		return errOvertaken
+// commitByRerun executes the transaction again on the current version.
+func (s *Session) commitByRerun(ctx context.Context, t *transaction) error {
+	if t.rerun.abandoned {
+		return errSerialization
 	}
 	result, err := s.db.Do(ctx, Job{Statements: t.rerun.statements, Answers: t.rerun.answers, Privilege: t.may, LastID: t.lastID})
 	if err != nil {
@@ -128,19 +131,19 @@ func (s *Session) again(ctx context.Context, t *transaction) error {
 	return nil
 }
 
-// sameAnswer runs a statement of a job that must answer what it did before.
+// sameAnswer executes statement i of a job, and fails if its result differs from the recorded one.
 func (w *workspace) sameAnswer(ctx context.Context, j *Job, i int) (Outcome, error) {
 	seen := newAnswer(nil)
 	out, err := w.statement(ctx, j.Statements[i], j.Privilege, seen)
 	if err != nil || i >= len(j.Answers) || seen.sum(out) != j.Answers[i] {
-		return out, errOvertaken
+		return out, errSerialization
 	}
 	return out, nil
 }
 
-// answer is a sink that sums up what a client sees of a statement.
+// answer is a sink that computes a digest of a statement's result.
 type answer struct {
-	to     Sink // nil: nobody wants the rows
+	to     Sink // nil if the rows are not needed
 	digest xxhash.Digest
 	number [9]byte
 }
@@ -197,7 +200,7 @@ func (a *answer) text(kind byte, s string) {
 	a.digest.WriteString(s)
 }
 
-// sum returns a number for the rows, and for how many rows were changed.
+// sum returns the digest of the rows and of the number of changed rows.
 func (a *answer) sum(out Outcome) uint64 {
 	a.put('c', uint64(out.Changed))
 	return a.digest.Sum64()

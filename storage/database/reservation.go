@@ -9,16 +9,16 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// Reservation counts memory that a statement holds outside of its connection, such as rows that
-// wait to be sent, towards the limit that a node's large statements share. The zero value is
-// ready for use by one goroutine at a time, and must be released.
+// Reservation counts memory that a statement holds outside its connection, such as rows waiting to
+// be sent, against the limit that a node's large statements share. The zero value is ready for use,
+// is not safe for concurrent use, and must be released.
 type Reservation struct {
 	heap  heap
 	conn  *libc.TLS // see [Reservation.Watch]
 	share int64     // of longTexts
 }
 
-// Take counts more bytes, or fails with [StateMemory].
+// Take reserves more bytes, or fails with [StateMemory].
 func (r *Reservation) Take(bytes int64) error {
 	if r.conn == nil {
 		r.heap.extra = sharedHeap
@@ -26,12 +26,12 @@ func (r *Reservation) Take(bytes int64) error {
 	return r.heap.take(bytes)
 }
 
-// longTexts bounds the memory of the syntax trees that are alive at a time. It is apart from
-// [largeCalls], for which a statement may wait while it holds its tree.
+// longTexts limits the total memory of syntax trees. It is separate from [largeCalls], because a
+// statement may wait for that while it holds its tree.
 var longTexts = semaphore.NewWeighted(sharedHeap / 2)
 
-// Await is Take for the syntax tree of a statement that holds nothing yet, and so can wait for
-// other long statements to end. It is called once, before anything else.
+// Await is like Take for a statement's syntax tree, but waits for other long statements to finish.
+// It must be the first call on r: waiting is safe only while nothing is held.
 func (r *Reservation) Await(ctx context.Context, bytes int64) error {
 	if bytes > ownHeap {
 		ctx, cancel := context.WithTimeout(ctx, DefaultReadTime)
@@ -45,21 +45,22 @@ func (r *Reservation) Await(ctx context.Context, bytes int64) error {
 	return r.Take(bytes)
 }
 
-// Give returns bytes that were taken.
+// Give releases bytes that were taken.
 func (r *Reservation) Give(bytes int64) { r.heap.grow(-bytes) }
 
-// Watch also counts what SQLite allocates for a connection of another package, within the limit of
-// one statement. [Reservation.Release] must be called before the connection is closed.
+// Watch also counts SQLite's allocations for another package's connection, within the limit of one
+// statement. [Reservation.Release] must be called before that connection is closed.
 func (r *Reservation) Watch(conn *sqlite.Conn) {
-	// The driver has no accessor for the thread state, by which the allocator knows connections.
+	// The driver has no accessor for the thread state, by which the allocator identifies
+	// connections.
 	r.conn = (*libc.TLS)(reflect.ValueOf(conn).Elem().FieldByName("tls").UnsafePointer())
 	heaps.Store(r.conn, &r.heap)
 }
 
-// Refused returns why SQLite was denied memory for the watched connection, or nil.
+// Refused returns the reason why an allocation of the watched connection failed, or nil.
 func (r *Reservation) Refused() error { return r.heap.refused }
 
-// Release returns everything.
+// Release releases all reserved memory.
 func (r *Reservation) Release() {
 	if r.conn != nil {
 		heaps.Delete(r.conn)
@@ -70,21 +71,21 @@ func (r *Reservation) Release() {
 	*r = Reservation{}
 }
 
-// largeCall is the memory from which a call of a function waits for [largeCalls].
+// A function call that needs largeCall bytes or more waits for [largeCalls].
 const largeCall = 1 << 20
 
-// largeCalls bounds the memory of the function calls that run at a time. A call needs nothing else
-// to end, so others can wait for it and need not fail. Half of the shared heap is left for what
-// cannot wait.
+// largeCalls limits the memory of concurrent function calls. A call needs no other resource to
+// finish, so others can wait instead of failing. Half of the shared heap is left for allocations
+// that cannot wait.
 var largeCalls = semaphore.NewWeighted(sharedHeap / 2)
 
-// during counts memory while f runs, for a statement whose context is ctx, or nil.
+// during reserves memory while f runs. ctx is the statement's context, or nil.
 func (h *heap) during(ctx context.Context, bytes int64, f func()) error {
 	if bytes >= largeCall && ctx != nil && h.held+bytes > ownHeap {
 		if h.held+bytes > maxHeap+h.extra {
 			return errHeap
 		}
-		if until, ok := ctx.Deadline(); ok { // a [timed] context has no timer
+		if until, ok := ctx.Deadline(); ok { // a [polledContext] has no timer
 			waiting, cancel := context.WithDeadline(context.WithoutCancel(ctx), until)
 			defer cancel()
 			defer context.AfterFunc(ctx, cancel)()

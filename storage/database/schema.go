@@ -10,24 +10,24 @@ import (
 	"trivet/pgsql/builtin"
 )
 
-// This file serves clients that write their statements by what they have read of the schema.
+// This file supports clients that translate statements according to the schema.
 
 var errStale = fail(StateStale, "try again", "the schema has changed")
 
-// Inspect runs a query about the schema, as the session sees it. Its rows are no answer of the
-// transaction, and its failure does not spoil that.
+// Inspect runs a query about the schema as the session sees it. Its rows do not count as a result
+// of the transaction, and its failure does not abort the transaction.
 func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.tx != nil && s.tx.idle.Stop() {
-		defer s.rest()
+		defer s.startIdleTimer()
 	}
 	if s.tx == nil || s.tx.w == nil {
 		if _, err := s.admit(ctx); err != nil {
 			return nil, err
 		}
 	}
-	ctx, cancel := s.db.clock(ctx, s.db.engine.Limits.ReadTime)
+	ctx, cancel := s.db.withTimeout(ctx, s.db.engine.Limits.ReadTime)
 	defer cancel()
 	rows := Rows{most: s.db.engine.Limits.EffectBytes}
 	err := s.borrow(ctx, func(c *conn) error {
@@ -39,16 +39,16 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 	return rows.Data, clientError(ctx, err)
 }
 
-// schemaVersion is that which the connection read last. It costs no look at the file.
+// schemaVersion returns the schema version that the connection last read, without reading the file.
 func (c *conn) schemaVersion() int64 {
 	main := at[lib.TDb](at[lib.Tsqlite3](c.db).FaDb)
 	return int64(at[lib.TSchema](main.FpSchema).Fschema_cookie)
 }
 
-// knows reports whether that is a version, if one is asked for.
+// knows reports whether version is nil or the connection's schema version.
 func (c *conn) knows(version *int64) bool { return version == nil || *version == c.schemaVersion() }
 
-// checkSchema fails unless the file's has a version, if one is asked for.
+// checkSchema returns errStale unless version is nil or the file's current schema version.
 func (c *conn) checkSchema(version *int64) error {
 	if version == nil {
 		return nil
@@ -59,7 +59,7 @@ func (c *conn) checkSchema(version *int64) error {
 	return errStale
 }
 
-// ready readies the workspace for a statement, and returns what undoes that.
+// ready configures the workspace for a statement, and returns a function that undoes that.
 func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) {
 	if err := w.checkSchema(in.Schema); err != nil || !in.Rebuild {
 		w.suspendKeys(w.keys.suspendsFor(in.SQL))
@@ -70,14 +70,14 @@ func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) 
 			"permission denied: the statement needs the privilege %q, you have %q", PrivilegeOwn,
 			may)
 	}
-	// rows that are moved are not new: the feed says that it does not know
+	// Copied rows are not new, so the feed reports an unknown change.
 	w.endCapture()
 	w.suspendKeys(true)
 	w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 1)
 	return func() { w.configure(lib.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0) }, nil
 }
 
-// Translated reports whether the job may need what nodes have from feature level 5 on.
+// Translated reports whether the job may need features of level 5 or later.
 func (j Job) Translated() bool {
 	return slices.ContainsFunc(j.Statements, func(in Statement) bool {
 		return in.Rebuild || strings.Contains(in.SQL, builtin.Prefix)

@@ -12,57 +12,56 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// Access says what a session may do now; it is asked before each statement that
-// begins a transaction, so that a grant taken away counts at once.
+// Access returns a session's current privilege. It is called at the start of each transaction, so
+// that a revoked grant takes effect at once.
 type Access func(ctx context.Context) (Privilege, error)
 
-// Session is one client's conversation with a database. Its methods are for one
-// goroutine at a time.
+// Session is one client's connection to a database. It is not safe for concurrent use.
 type Session struct {
 	db     *Database
 	access Access
-	// abortOnError: an error spoils the transaction, as in PostgreSQL: only
-	// ROLLBACK is left. Otherwise it undoes the statement, as in SQLite.
+	// If abortOnError is set, an error aborts the transaction, as in PostgreSQL. Otherwise it
+	// undoes only the statement, as in SQLite.
 	abortOnError bool
-	// Before is called before a statement reads what other nodes may have
-	// changed; nil: what this node has is good enough.
+	// Before, if set, is called before a transaction first reads, and can wait for changes from
+	// other nodes.
 	Before func(ctx context.Context) error
 
-	mu     sync.Mutex // the timer ends a transaction that was left open
+	mu     sync.Mutex // against the timer that ends an idle transaction
 	tx     *transaction
-	lost   time.Duration // how long the last transaction took, if it lost against another; or else 0
+	lost   time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
 	lastID int64
 }
 
-// transaction is one that the client began.
+// transaction is an explicit transaction, begun by the client.
 type transaction struct {
 	w       *workspace // nil until the first statement
-	begun   time.Time  // when that came
+	begun   time.Time  // time of the first statement
 	may     Privilege
 	until   time.Time
 	changes int64
-	lastID  int64 // of the session, when it began
+	lastID  int64 // the session's, at the start
 	rerun   rerun
 	idle    *time.Timer
-	letGo   func() // of others that wait for it; nil: nobody does
+	unlock  func() // releases the write lock; nil if it is not held
 	failed  bool
-	ended   *Error // why it was ended meanwhile
+	ended   *Error // why the server has rolled it back, or nil
 }
 
 // NewSession returns a session.
 func (d *Database) NewSession(access Access) *Session { return &Session{db: d, access: access} }
 
-// TxStatus is where a session stands.
+// TxStatus is the transaction status of a session.
 type TxStatus byte
 
-// What PostgreSQL's protocol calls them.
+// The values are those of PostgreSQL's ReadyForQuery message.
 const (
 	TxIdle   TxStatus = 'I'
 	TxOpen   TxStatus = 'T'
 	TxFailed TxStatus = 'E'
 )
 
-// Status returns where the session stands.
+// Status returns the session's transaction status.
 func (s *Session) Status() TxStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,14 +74,14 @@ func (s *Session) Status() TxStatus {
 	return TxOpen
 }
 
-// Close ends the session, and the transaction that is open.
+// Close ends the session, and rolls back an open transaction.
 func (s *Session) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.end()
 }
 
-// end gives up the transaction. The caller holds mu.
+// end rolls back the transaction. The caller holds mu.
 func (s *Session) end() {
 	if s.tx == nil {
 		return
@@ -91,14 +90,14 @@ func (s *Session) end() {
 	s.tx = nil
 }
 
-// release rolls back and gives back what the transaction holds.
+// release rolls back and releases the transaction's resources.
 func (t *transaction) release() {
 	if t.idle != nil {
 		t.idle.Stop()
 	}
-	if t.letGo != nil {
-		defer t.letGo()
-		t.letGo = nil
+	if t.unlock != nil {
+		defer t.unlock()
+		t.unlock = nil
 	}
 	if t.w == nil {
 		return
@@ -109,23 +108,23 @@ func (t *transaction) release() {
 	<-engine.transactions
 }
 
-// abandon rolls back what is open in the workspace, and gives that back.
+// abandon rolls back the workspace's transaction and releases the workspace.
 func (w *workspace) abandon() {
-	if w.inTransaction() && w.ours("ROLLBACK") != nil {
-		w.spoiled = true
+	if w.inTransaction() && w.execInternal("ROLLBACK") != nil {
+		w.tainted = true
 	}
 	w.done()
 }
 
-// Description is what is known of a statement before it runs.
+// Description describes a prepared statement.
 type Description struct {
 	Kind       StatementKind
 	Parameters int // numbered ones
 	Named      []string
 	Columns    []Column
-	Empty      bool   // there is no statement
-	Rest       string // what follows it
-	Schema     int64  // the schema_version that this is true of
+	Empty      bool   // the text has no statement
+	Rest       string // the text after the statement
+	Schema     int64  // the schema_version for which the description is valid
 }
 
 // Describe prepares the first statement of sql without running it.
@@ -133,7 +132,7 @@ func (s *Session) Describe(ctx context.Context, sql string) (d Description, err 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err = s.borrow(ctx, func(c *conn) error {
-		// Not one that was prepared before: it knows the columns of then.
+		// A cached statement may have outdated columns.
 		c.forget(sql)
 		if err := c.refreshSchema(); err != nil {
 			return clientError(ctx, err)
@@ -154,10 +153,10 @@ func (s *Session) Describe(ctx context.Context, sql string) (d Description, err 
 	return d, err
 }
 
-// SetAbortOnError has an error spoil the transaction, as in PostgreSQL.
+// SetAbortOnError makes any error abort the transaction, as in PostgreSQL.
 func (s *Session) SetAbortOnError() { s.abortOnError = true }
 
-// Fail spoils the transaction that is open, if that is how errors are taken.
+// Fail marks the open transaction as aborted, if SetAbortOnError was called.
 func (s *Session) Fail() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,7 +165,7 @@ func (s *Session) Fail() {
 	}
 }
 
-// peekTime bounds Peek.
+// peekTime is the time limit of Peek.
 const peekTime = 50 * time.Millisecond
 
 // errEnough ends a statement after its first row.
@@ -181,21 +180,21 @@ func (f *firstRow) Row(row []Value) error {
 	return errEnough
 }
 
-// Peek returns the first row of a statement that only reads, or nil.
+// Peek returns the first row of a read statement, or nil if there is none or the statement fails.
 func (s *Session) Peek(ctx context.Context, sql string, args []Value) []Value {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ctx, cancel := s.db.clock(ctx, peekTime)
+	ctx, cancel := s.db.withTimeout(ctx, peekTime)
 	defer cancel()
 	var first firstRow
-	// Without a row nothing is known, which does no harm.
+	// An error only means that there is no row to return.
 	_ = s.borrow(ctx, func(c *conn) error {
 		return c.read(ctx, Statement{SQL: sql, Args: args}, &first)
 	})
 	return first.row
 }
 
-// read runs a statement if it only reads.
+// read executes a statement if it is read-only, and otherwise does nothing.
 func (c *conn) read(ctx context.Context, in Statement, sink Sink) error {
 	st, _, kept, err := c.clientStatement(in.SQL)
 	if err != nil || st == nil {
@@ -212,7 +211,7 @@ func (c *conn) read(ctx context.Context, in Statement, sink Sink) error {
 	return err
 }
 
-// admit returns what the session may do, once it may read.
+// admit returns the session's privilege, after calling Before.
 func (s *Session) admit(ctx context.Context) (Privilege, error) {
 	may, err := s.access(ctx)
 	if err == nil && s.Before != nil {
@@ -221,7 +220,7 @@ func (s *Session) admit(ctx context.Context) (Privilege, error) {
 	return may, err
 }
 
-// borrow lends the connection of the transaction, or one that only reads.
+// borrow calls f with the transaction's connection, or else a read-only one.
 func (s *Session) borrow(ctx context.Context, f func(*conn) error) error {
 	if s.tx != nil && s.tx.w != nil {
 		return f(s.tx.w.conn)
@@ -234,7 +233,8 @@ func (s *Session) borrow(ctx context.Context, f func(*conn) error) error {
 	return f(r.conn)
 }
 
-// Run runs the first statement of in.SQL and returns what follows it. Rows go to sink.
+// Run executes the first statement of in.SQL, sends its rows to sink, and returns the remaining
+// text.
 func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -259,7 +259,7 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	return out, rest, err
 }
 
-// runReading runs the statement on a connection that only reads, unless it writes.
+// runReading executes a statement on a read-only connection, or reports that it writes.
 func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, sink Sink) (out Outcome, rest string, writes bool, err error) {
 	r, err := s.db.reader(ctx)
 	if err != nil {
@@ -298,7 +298,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	if err := st.fill(in); err != nil {
 		return out, "", false, clientError(ctx, err)
 	}
-	ctx, cancel := s.db.clock(ctx, s.db.engine.Limits.ReadTime)
+	ctx, cancel := s.db.withTimeout(ctx, s.db.engine.Limits.ReadTime)
 	defer cancel()
 	r.setLastID(s.lastID)
 	text := out.Text
@@ -306,7 +306,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	out.Text = text
 	var said *sqliteError
 	if errors.As(err, &said) && said.primary() == lib.SQLITE_READONLY {
-		// DROP … IF EXISTS of what there was not when it was prepared: it writes now.
+		// A DROP … IF EXISTS whose object was created after it was prepared.
 		st.info.ReadOnly = false
 		out.Kind = st.info
 		return out, rest, true, nil
@@ -314,7 +314,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	return out, rest, false, err
 }
 
-// autocommit runs one statement that writes, in a transaction of its own.
+// autocommit executes one write statement as its own transaction.
 func (s *Session) autocommit(ctx context.Context, in Statement, may Privilege, sink Sink) (Outcome, error) {
 	result, err := s.db.Do(ctx, Job{Statements: []Statement{in}, Privilege: may, LastID: s.lastID})
 	if err != nil {
@@ -328,8 +328,8 @@ func (s *Session) autocommit(ctx context.Context, in Statement, may Privilege, s
 	return out, result.Rows[0].send(sink)
 }
 
-// Transaction runs statements as one transaction. It is run again when others
-// were faster, up to a bound.
+// Transaction executes statements as one transaction, with a limited number of retries on
+// conflicts.
 func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -341,13 +341,13 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 		return JobResult{}, err
 	}
 	if s.db.tables != nil {
-		return s.lookAll(ctx, statements, may)
+		return s.runAllOnViews(ctx, statements, may)
 	}
 	return s.db.Do(ctx, Job{Statements: statements, Privilege: may, LastID: s.lastID})
 }
 
-// Each runs statements one after the other, each in a transaction of its own. It
-// is quicker than Run for each, because they share entries of the log.
+// Each executes statements in order, each as its own transaction. It is faster than calling Run for
+// each, because they share log entries.
 func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult, []error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -365,7 +365,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 	if s.db.tables != nil {
 		results := make([]JobResult, len(statements))
 		for i := range statements {
-			results[i], errs[i] = s.lookAll(ctx, statements[i:i+1], may)
+			results[i], errs[i] = s.runAllOnViews(ctx, statements[i:i+1], may)
 		}
 		return results, errs
 	}
@@ -391,12 +391,12 @@ func (r *Rows) send(sink Sink) error {
 	return nil
 }
 
-// control runs a statement that begins or ends a transaction while none is open.
+// control executes a transaction control statement while no transaction is open.
 func (s *Session) control(ctx context.Context, sql string, kind StatementKind, may Privilege) error {
 	switch {
 	case kind.Transaction == "BEGIN":
 		s.tx = &transaction{may: may, until: time.Now().Add(s.db.engine.Limits.TransactionTime)}
-		s.rest()
+		s.startIdleTimer()
 		return nil
 	case kind.Savepoint != "":
 		return fail(StateNoTransaction, "BEGIN one first", "%s can only be used in a transaction", verb(sql))
@@ -404,50 +404,50 @@ func (s *Session) control(ctx context.Context, sql string, kind StatementKind, m
 	return fail(StateNoTransaction, "", "there is no transaction in progress")
 }
 
-// rest starts the clock of a transaction between two statements.
-func (s *Session) rest() {
+// startIdleTimer limits the time until the transaction's next statement.
+func (s *Session) startIdleTimer() {
 	t := s.tx
 	t.idle = time.AfterFunc(min(s.db.engine.Limits.IdleTime, time.Until(t.until)), func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.tx == t && t.ended == nil {
 			t.release()
-			t.ended = fail(StateIdle, "begin it again, and end it sooner", "the transaction was left open for too long")
+			t.ended = fail(StateIdle, "retry the transaction, and commit it sooner", "the transaction was left open for too long")
 		}
 	})
 }
 
-// runInside runs a statement in the transaction that the client began.
+// runInside executes a statement in an explicit transaction.
 func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	t := s.tx
 	t.idle.Stop()
 	if t.failed || t.ended != nil {
-		return s.runSpoiled(in)
+		return s.runAborted(in)
 	}
-	if in.Lock && t.letGo == nil && t.may >= PrivilegeWrite {
-		if err := s.takeTurn(ctx, in.Patience); err == errLocked {
+	if in.Lock && t.unlock == nil && t.may >= PrivilegeWrite {
+		if err := s.lockForUpdate(ctx, in.Patience); err == errLocked {
 			t.failed = s.abortOnError
-			s.rest()
+			s.startIdleTimer()
 			return out, "", err
 		} else if err != nil {
-			s.spoil(err)
+			s.abort(err)
 			return out, "", err
 		}
 	}
 	if t.w == nil && s.db.tables == nil {
 		if err := s.enter(ctx); err != nil {
-			s.spoil(err)
+			s.abort(err)
 			return out, "", err
 		}
 	}
 	if t.w != nil {
 		out, rest, err = s.statement(ctx, in, sink)
 	} else {
-		out, rest, err = s.look(ctx, in, sink)
+		out, rest, err = s.runOnViews(ctx, in, sink)
 	}
-	if err == nil && s.tx == t && t.w != nil { // it goes on
+	if err == nil && s.tx == t && t.w != nil { // the transaction is still open
 		if err = t.check(); err != nil {
-			s.spoil(err)
+			s.abort(err)
 			return out, rest, err
 		}
 	}
@@ -455,12 +455,12 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 		s.afterError(err)
 	}
 	if s.tx == t && t.ended == nil {
-		s.rest()
+		s.startIdleTimer()
 	}
 	return out, rest, err
 }
 
-// enter begins the transaction for real.
+// enter acquires a workspace for the transaction's first statement.
 func (s *Session) enter(ctx context.Context) error {
 	if s.Before != nil {
 		if err := s.Before(ctx); err != nil {
@@ -472,8 +472,8 @@ func (s *Session) enter(ctx context.Context) error {
 	default:
 		return fail("53300", "try again later", "too many transactions are open on this node")
 	}
-	if s.lost > 0 && s.tx.letGo == nil {
-		s.tx.letGo, _ = s.db.hold(ctx, s.lost)
+	if s.lost > 0 && s.tx.unlock == nil {
+		s.tx.unlock, _ = s.db.hold(ctx, s.lost)
 	}
 	s.tx.begun = time.Now()
 	w, err := s.db.workspace()
@@ -482,10 +482,10 @@ func (s *Session) enter(ctx context.Context) error {
 		return err
 	}
 	s.tx.w = w
-	if err := w.rest(); err != nil {
+	if err := w.rebase(); err != nil {
 		return clientError(ctx, err)
 	}
-	if err := w.ours("BEGIN"); err != nil {
+	if err := w.execInternal("BEGIN"); err != nil {
 		return clientError(ctx, err)
 	}
 	s.tx.changes, s.tx.lastID = w.changes(), s.lastID
@@ -495,24 +495,25 @@ func (s *Session) enter(ctx context.Context) error {
 
 func (t *transaction) check() error {
 	if most := t.w.d.engine.Limits.RowsChanged; t.w.changes()-t.changes > most {
-		return fail(StateTooLong, "change fewer in one transaction", "more than %d rows were changed", most)
+		return fail(StateTooLong, "change fewer rows in one transaction", "more than %d rows were changed", most)
 	}
 	return nil
 }
 
-// afterError keeps the transaction or gives it up.
+// afterError updates the transaction's status after a failed statement.
 func (s *Session) afterError(err error) {
 	t := s.tx
 	t.rerun.giveUp()
 	if t.w != nil && (!t.w.inTransaction() || t.w.over.err != nil) { // SQLite has rolled it back
-		s.spoil(err)
+		s.abort(err)
 		return
 	}
 	t.failed = s.abortOnError
 }
 
-// spoil ends the transaction; the session stays in it until the client ends it.
-func (s *Session) spoil(err error) {
+// abort rolls the transaction back. The session stays in a failed transaction until the client ends
+// it.
+func (s *Session) abort(err error) {
 	s.tx.release()
 	s.tx.ended = fail(StateAborted, "ROLLBACK and begin it again", "the transaction was rolled back: %v", err)
 }
@@ -522,8 +523,8 @@ var (
 	toSavepoint = regexp.MustCompile(`(?i)\bTO\b`)
 )
 
-// runSpoiled is what is left to do in a transaction that failed.
-func (s *Session) runSpoiled(in Statement) (out Outcome, rest string, err error) {
+// runAborted handles a statement in a failed transaction.
+func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error) {
 	t := s.tx
 	word := verb(in.SQL)
 	out.Text = in.SQL
@@ -532,7 +533,7 @@ func (s *Session) runSpoiled(in Statement) (out Outcome, rest string, err error)
 	case partial && t.ended == nil:
 		t.failed = false
 		return s.runInside(context.Background(), in, &Rows{})
-	case partial: // what came before the savepoint is lost, too
+	case partial: // the work before the savepoint is lost too
 	case in.Alone && verb(following) != "":
 	case word == "ROLLBACK", word == "COMMIT", word == "END":
 		out.Kind.Transaction = "ROLLBACK"
@@ -552,7 +553,7 @@ func (s *Session) runSpoiled(in Statement) (out Outcome, rest string, err error)
 	return out, "", fail(StateAborted, "ROLLBACK and begin it again", "current transaction is aborted, commands ignored until end of transaction block")
 }
 
-// statement runs one statement on the overlay of the transaction.
+// statement executes one statement on the transaction's overlay.
 func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	w := s.tx.w
 	undo, err := w.ready(in, s.tx.may)
@@ -585,7 +586,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 		return out, "", clientError(ctx, err)
 	}
 	most := min(s.db.engine.Limits.ReadTime, time.Until(s.tx.until))
-	ctx, cancel := s.db.clock(ctx, most)
+	ctx, cancel := s.db.withTimeout(ctx, most)
 	defer cancel()
 	text, seen, began := out.Text, newAnswer(sink), time.Now()
 	out, err = w.execute(ctx, st, seen, s.db.engine.Limits.ResultBytes)
@@ -604,8 +605,8 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	return out, rest, clientError(ctx, w.explain(causeOf(err)))
 }
 
-// finish ends the transaction as the client asked. A COMMIT is over when its
-// effect is applied here.
+// finish handles BEGIN, COMMIT or ROLLBACK within a transaction. A COMMIT returns once its effect
+// is applied on this node.
 func (s *Session) finish(ctx context.Context, how string) error {
 	switch how {
 	case "BEGIN":
@@ -616,9 +617,9 @@ func (s *Session) finish(ctx context.Context, how string) error {
 	}
 	t, took := s.tx, time.Since(s.tx.begun)
 	err := t.commit(ctx)
-	s.end() // before it runs again: others may be waiting for it
+	s.end() // release the write lock before a rerun
 	if errors.Is(err, ErrVersion) {
-		err = s.again(context.WithoutCancel(ctx), t)
+		err = s.commitByRerun(context.WithoutCancel(ctx), t)
 	}
 	s.lost = 0
 	if StateOf(err) == StateConflict {
@@ -627,21 +628,22 @@ func (s *Session) finish(ctx context.Context, how string) error {
 	return err
 }
 
-var errOvertaken = fail(StateConflict, "begin the transaction again", "could not serialize access: another transaction changed the database first")
+var errSerialization = fail(StateConflict, "begin the transaction again", "could not serialize access: another transaction changed the database first")
 
-// commit makes the changes those of the database. [ErrVersion]: others were first, or are about to be.
+// commit replicates the transaction's changes. It returns [ErrVersion] if another writer has
+// committed first or is about to.
 func (t *transaction) commit(ctx context.Context) error {
-	first, open := t.first()
+	first, open := t.tryLock()
 	if !first {
 		return ErrVersion
 	}
 	defer open()
-	checking, cancel := t.w.d.clock(ctx, t.w.d.engine.Limits.ReadTime)
+	checking, cancel := t.w.d.withTimeout(ctx, t.w.d.engine.Limits.ReadTime)
 	defer cancel()
 	if err := t.w.checkKeys(checking); err != nil {
 		return err
 	}
-	if err := t.w.ours("COMMIT"); err != nil {
+	if err := t.w.execInternal("COMMIT"); err != nil {
 		return clientError(ctx, t.w.explain(err))
 	}
 	_, err := t.w.replicate(context.WithoutCancel(ctx))

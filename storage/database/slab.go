@@ -10,19 +10,19 @@ import (
 const (
 	// slotSize holds a cached page with its headers. It is an odd number of cache lines.
 	slotSize = pageSize + 5*64
-	// slabSize bounds the slab. A slot takes memory from its first use on.
+	// slabSize limits the slab. A slot uses memory only from its first use.
 	slabSize = 7500 * slotSize
 )
 
-// slab is where SQLite's cached pages lie. The standard heap rounds to powers of two: there a page
-// takes twice its size, and the headers of all pages compete for a few lines of the processor's
-// cache. SQLITE_CONFIG_PAGECACHE would touch every slot at the start, and bypass the heap limits.
+// slab allocates SQLite's cached pages. The standard heap rounds up to powers of two, so a page
+// would take twice its size, and all page headers would compete for a few CPU cache lines.
+// SQLITE_CONFIG_PAGECACHE would touch every slot at start-up and bypass the heap limits.
 type slab struct {
 	start atomic.Uintptr // 0 until it is needed
 
 	mu    sync.Mutex
-	used  uintptr // bytes from the start that were ever taken
-	freed uintptr // the slot given back last, which holds the address of the one before
+	used  uintptr // high-water mark in bytes
+	freed uintptr // head of the free list, which is linked through the slots
 }
 
 var pageSlab slab

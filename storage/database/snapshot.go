@@ -8,15 +8,14 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// snapshot is a file as of one version: a connection with a read transaction.
-// It is the base of overlays.
+// snapshot is one version of a file, held by a read transaction. It is the base of an overlay.
 type snapshot struct {
 	c       *conn
 	read    *stmt
 	open    bool
 	version uint64
 	pages   uint32
-	first   [pageSize]byte // which every transaction asks for several times
+	first   [pageSize]byte // cached, because every transaction reads it several times
 }
 
 func openSnapshot(path string) (*snapshot, error) {
@@ -32,7 +31,7 @@ func openSnapshot(path string) (*snapshot, error) {
 	return &snapshot{c: c}, nil
 }
 
-// refresh goes to the newest version.
+// refresh moves to the newest version.
 func (s *snapshot) refresh() error {
 	if err := s.end(); err != nil {
 		return err
@@ -52,7 +51,7 @@ func (s *snapshot) refresh() error {
 	return nil
 }
 
-// end lets go of the version, so that the WAL can be used anew.
+// end ends the read transaction, so that the WAL can be reset.
 func (s *snapshot) end() error {
 	if !s.open {
 		return nil

@@ -15,23 +15,24 @@ import (
 type Statement struct {
 	SQL   string           `cbor:"1,keyasint"`
 	Args  []Value          `cbor:"2,keyasint,omitempty"` // for ?, ?1 and $1
-	Named map[string]Value `cbor:"3,keyasint,omitempty"` // for :name, @name and $name, without the sign
-	// Alone has [Session.Run] refuse SQL in which another statement follows, instead of returning that.
+	Named map[string]Value `cbor:"3,keyasint,omitempty"` // for :name, @name and $name, without the prefix
+	// Alone makes [Session.Run] refuse SQL with more than one statement.
 	Alone bool `cbor:"-"`
-	// Schema is the schema_version that the statement was written for; nil: any. On another it
-	// fails with [StateStale] and does no harm, not even to a transaction.
+	// Schema, if set, is the schema_version that the statement was written for. On another version
+	// the statement fails with [StateStale], without aborting the transaction.
 	Schema *int64 `cbor:"4,keyasint,omitempty"`
-	// Rebuild is for the owner who makes a table anew: foreign keys are not enforced, and they and
-	// views do not follow a table that is renamed.
+	// Rebuild marks a step of rebuilding a table, which only the owner may do. Foreign keys are not
+	// enforced, and neither they nor views follow a renamed table.
 	Rebuild bool `cbor:"5,keyasint,omitempty"`
-	// Lock has a transaction wait for its turn first, and other writers for the transaction.
+	// Lock makes the transaction take the database's write lock first.
 	Lock bool `cbor:"-"`
-	// Patience bounds that wait, which then fails with [StateLocked]; 0: no bound of its own.
+	// Patience limits the wait for that lock, after which the statement fails with [StateLocked]. 0
+	// sets no limit of its own.
 	Patience time.Duration `cbor:"-"`
 }
 
-// Complete reports whether text ends with the end of a statement. A semicolon in a
-// text, a comment or a trigger is none.
+// Complete reports whether text ends with a complete statement. Semicolons in strings, comments and
+// trigger bodies do not count.
 func Complete(text string) bool {
 	tls := libc.NewTLS()
 	defer tls.Close()
@@ -47,13 +48,14 @@ var errSeveral = fail(StateSyntax, "send them one by one", "there is more than o
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 
-// parameter is one of a statement: it has a number, or else a name.
+// parameter is a numbered or a named parameter of a statement.
 type parameter struct {
 	number int
-	name   string // without its sign
+	name   string // without its prefix
 }
 
-// parameter returns the one at place i: its number is that in its name, or its place.
+// parameter returns the parameter at position i. Its number comes from its name, as in $2, or else
+// from its position.
 func (s *stmt) parameter(i int) parameter {
 	p := lib.Xsqlite3_bind_parameter_name(s.c.tls, s.p, int32(i))
 	if p == 0 {
@@ -77,7 +79,7 @@ func (s *stmt) parameters() (count int, names []string) {
 	return count, names
 }
 
-// fill binds the parameters of a client.
+// fill binds the client's parameters.
 func (s *stmt) fill(in Statement) error {
 	s.schema = in.Schema
 	for i, p := range s.params {
@@ -101,8 +103,8 @@ func (s *stmt) fill(in Statement) error {
 	return nil
 }
 
-// describe returns the columns of the result, which are not to be changed. SQLite
-// prepares a statement again by itself when the schema has changed.
+// describe returns the result columns, which the caller must not modify. They are read again if
+// SQLite has prepared the statement again after a schema change.
 func (s *stmt) describe() []Column {
 	if again := lib.Xsqlite3_stmt_status(s.c.tls, s.p, lib.SQLITE_STMTSTATUS_REPREPARE, 0); again != s.prepared {
 		s.columns, s.prepared = make([]Column, s.width()), again
@@ -113,26 +115,26 @@ func (s *stmt) describe() []Column {
 	return s.columns
 }
 
-// clientStatement prepares the first statement of sql on a connection for
-// clients, and returns what follows. One that stands alone stays prepared.
+// clientStatement prepares the first statement of sql, and returns the remaining text. A statement
+// that is alone in its text is cached.
 func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, err error) {
 	same := c.kept[sql]
-	if same != nil && !same.ours {
+	if same != nil && !same.internal {
 		c.use(sql)
 		return same, "", true, nil
 	}
 	if len(sql) > MaxStatement {
-		return nil, "", false, fail(StateTooLong, "", "the text is longer than %d octets", MaxStatement)
+		return nil, "", false, fail(StateTooLong, "", "the statement is longer than %d bytes", MaxStatement)
 	}
 	if strings.IndexByte(sql, 0) >= 0 {
-		return nil, "", false, fail(StateSyntax, "", "the text has a NUL octet")
+		return nil, "", false, fail(StateSyntax, "", "the statement contains a NUL byte")
 	}
 	before := c.heap.held
 	if st, rest, err = c.prepareAfresh(sql); err != nil || st == nil {
 		return nil, rest, false, err
 	}
 	if same != nil || strings.TrimSpace(rest) != "" || !st.info.ReadOnly && st.info.Needs >= PrivilegeOwn {
-		return st, rest, false, nil // schema statements are not run twice
+		return st, rest, false, nil // DDL is rarely repeated, so it is not cached
 	}
 	if c.heap.held-before > maxKept {
 		return st, "", false, nil
@@ -145,9 +147,9 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	return st, "", true, nil
 }
 
-// prepareAfresh prepares a statement; one that is refused once more, with the
-// schema as it is now: SQLite does not always look whether another connection has
-// changed it before it says that a table is there already, or that an index is not.
+// prepareAfresh prepares a statement, and retries after reloading the schema if that fails. SQLite
+// does not always check for another connection's schema change before it reports that an object
+// exists or is missing.
 func (c *conn) prepareAfresh(sql string) (*stmt, string, error) {
 	st, rest, err := c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
 	var s *sqliteError
@@ -160,10 +162,10 @@ func (c *conn) prepareAfresh(sql string) (*stmt, string, error) {
 	return c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
 }
 
-// refreshSchema has the connection know the schema as it is now.
+// refreshSchema makes the connection load the current schema.
 func (c *conn) refreshSchema() error { return c.exec("SELECT 1 FROM sqlite_schema LIMIT 1") }
 
-// free ends the use of what clientStatement returned.
+// free releases a statement from clientStatement.
 func (s *stmt) free(kept bool) {
 	if kept {
 		s.reset()
@@ -173,21 +175,21 @@ func (s *stmt) free(kept bool) {
 	}
 }
 
-// run runs a statement to its end.
+// run executes a statement to completion.
 func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, error) {
 	out := Outcome{Kind: s.info}
 	before := lib.Xsqlite3_total_changes64(s.c.tls, s.c.db)
 	s.c.running, s.c.heap.refused = ctx, nil
 	defer func() { s.c.running = nil }()
 	defer s.c.slicer.stop()
-	if s.info.checks && s.c.module == 0 { // tables of Go code remember nothing
+	if s.info.checks && s.c.module == 0 { // Trivet's virtual tables cache nothing
 		s.c.renewVirtual()
 	}
 	row, err := s.step()
-	if s.info.ReadOnly && !s.c.knows(s.schema) { // the first step has looked at the file
+	if s.info.ReadOnly && !s.c.knows(s.schema) { // the first step has checked the schema version
 		return out, errStale
 	}
-	if err == nil && s.width() > 0 { // known only now: the schema may have changed since it was prepared
+	if err == nil && s.width() > 0 { // known only now, because the schema may have changed
 		err = s.rows(row, sink, mostBytes, &out)
 	}
 	if err != nil {
@@ -200,12 +202,13 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	return out, nil
 }
 
-// renewVirtual has virtual tables forget what they remember of the file, by opening each. SQLite (3.54) does not before it checks
-// them: FTS5 finds a "checksum mismatch" in a sound table that another connection has changed.
+// renewVirtual opens each virtual table to drop its cached state. SQLite 3.54 does not do so before
+// an integrity check, and FTS5 then reports a "checksum mismatch" in an intact table that another
+// connection has changed.
 func (c *conn) renewVirtual() {
-	if c.rule != nil {
-		c.rule.internal = true
-		defer func() { c.rule.internal = false }()
+	if c.authorizer != nil {
+		c.authorizer.internal = true
+		defer func() { c.authorizer.internal = false }()
 	}
 	st, _, err := c.prepare("SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'virtual'", 0)
 	for err == nil {
@@ -213,7 +216,7 @@ func (c *conn) renewVirtual() {
 		if more, err = st.step(); !more {
 			break
 		}
-		// One that cannot be opened is for the check to tell.
+		// The integrity check reports a table that cannot be opened.
 		if one, _, err := c.prepare(`SELECT 1 FROM "`+strings.ReplaceAll(st.text(0), `"`, `""`)+`" LIMIT 1`, 0); err == nil {
 			_, _ = one.step()
 			one.finalize()
@@ -237,7 +240,7 @@ func (s *stmt) rows(row bool, sink Sink, most int64, out *Outcome) error {
 			err = s.c.heap.refused // a value that SQLite could not allocate looks empty
 		}
 		if sent += sizeOf(values); err == nil && most > 0 && sent > most {
-			err = fail(StateTooLong, "add a LIMIT, or ask in parts", "the result is more than %d octets", most)
+			err = fail(StateTooLong, "add a LIMIT, or fetch the rows in pages", "the result exceeds %d bytes", most)
 		}
 		if err == nil {
 			err = sink.Row(values)
@@ -262,10 +265,10 @@ func (c *conn) unresolved() bool {
 	return libc.GoBytes(out, 4)[0] != 0
 }
 
-// inTransaction reports whether a transaction is open: some errors end it.
+// inTransaction reports whether a transaction is open. Some errors roll it back.
 func (c *conn) inTransaction() bool { return lib.Xsqlite3_get_autocommit(c.tls, c.db) == 0 }
 
-// verb returns the first word of a statement in capitals, behind comments.
+// verb returns the first word of a statement in upper case, skipping comments.
 func verb(sql string) string {
 	for {
 		sql = strings.TrimLeft(sql, " \t\r\n\f;\ufeff")
@@ -284,7 +287,7 @@ func verb(sql string) string {
 	}
 }
 
-// changes is how many rows the connection has changed.
+// changes returns the total number of rows that the connection has changed.
 func (c *conn) changes() int64 { return lib.Xsqlite3_total_changes64(c.tls, c.db) }
 
 // setLastID sets what last_insert_rowid() returns.

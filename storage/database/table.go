@@ -10,13 +10,13 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// Table is a read-only table whose rows are found by Go code: SQL reaches what
-// that code gives it, and nothing else.
+// Table is a read-only virtual table implemented in Go. SQL can reach only the rows that it
+// returns.
 type Table struct {
 	Name    string
 	Columns []TableColumn
-	// Rows finds the rows that the query may need: all that satisfy its
-	// constraints. More is allowed, because SQLite looks at each again.
+	// Rows returns at least the rows that satisfy the query's constraints. It may return more,
+	// because SQLite checks each again.
 	Rows func(ctx context.Context, q TableQuery) (TableRows, error)
 }
 
@@ -24,15 +24,14 @@ type Table struct {
 type TableColumn struct {
 	Name string
 	Type string // as declared
-	// Key is the part of the rows, about, that have one value of this column; 0: a
-	// constraint on it does not help to find rows.
+	// Key estimates the fraction of rows that have any one value in this column. 0 means that
+	// constraints on it do not narrow the scan.
 	Key float64
-	// Argument: the column is hidden, and an argument of the table as a function,
-	// without which there are no rows.
+	// Argument marks a hidden column that is a required argument of a table-valued function.
 	Argument bool
 }
 
-// Op is how a constraint compares.
+// Op is the comparison operator of a constraint.
 type Op byte
 
 // The comparisons.
@@ -44,14 +43,14 @@ const (
 	OpAtLeast
 )
 
-// Constraint is what a row must satisfy: column Op Value.
+// Constraint is a condition on rows: Column Op Value.
 type Constraint struct {
 	Column int
 	Op     Op
 	Value  Value
 }
 
-// TableQuery is what SQLite asks of a table.
+// TableQuery describes a scan of a table.
 type TableQuery struct {
 	Constraints []Constraint
 	used        uint64
@@ -60,7 +59,7 @@ type TableQuery struct {
 // Needs reports whether the values of a column are needed.
 func (q TableQuery) Needs(column int) bool { return q.used&(1<<min(column, 63)) != 0 }
 
-// Equal returns the value that a column must have, if it must have one.
+// Equal returns the value of an equality constraint on a column, if there is one.
 func (q TableQuery) Equal(column int) (Value, bool) {
 	for _, c := range q.Constraints {
 		if c.Column == column && c.Op == OpEqual {
@@ -70,21 +69,21 @@ func (q TableQuery) Equal(column int) (Value, bool) {
 	return nil, false
 }
 
-// TableRows goes through rows. It is used by one goroutine.
+// TableRows iterates over rows. It is used by one goroutine.
 type TableRows interface {
-	// Next goes to the next row; false: there is none. The first call goes to the first.
+	// Next advances to the next row, initially the first. It returns false at the end.
 	Next() (bool, error)
-	// Value returns a value of the row.
+	// Value returns a column of the current row.
 	Value(column int) (Value, error)
 }
 
-// Views returns a database of tables, and of views on them, that is nowhere but
-// in the memory of this node. Nothing in it can be changed.
+// Views returns a read-only in-memory database with the given virtual tables and CREATE VIEW
+// statements.
 func (e *Engine) Views(tables []Table, views []string) *Database {
 	return &Database{engine: e, tables: tables, views: views}
 }
 
-// tableModule is the name by which SQLite knows what implements the tables.
+// tableModule is the name of the virtual table module.
 const tableModule = "trivet"
 
 func (d *Database) openTables() (*conn, error) {
@@ -106,14 +105,14 @@ func (d *Database) openTables() (*conn, error) {
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
-	for _, sql := range statements { // none is to be kept
+	for _, sql := range statements { // do not cache them
 		c.forget(sql)
 	}
 	c.restrict()
 	return c, nil
 }
 
-// declaration is the table in SQL.
+// declaration returns the table's CREATE TABLE statement.
 func (t *Table) declaration() string {
 	var b strings.Builder
 	b.WriteString("CREATE TABLE x (")
@@ -129,8 +128,7 @@ func (t *Table) declaration() string {
 	return b.String() + ")"
 }
 
-// handles are the Go values that the library knows by a number: its callbacks
-// get no Go value.
+// handles maps numbers to Go values, because a C callback cannot carry a Go value.
 type handles[T any] struct {
 	mu   sync.RWMutex
 	last uintptr
@@ -157,20 +155,20 @@ func (h *handles[T]) drop(id uintptr) {
 	delete(h.open, id)
 }
 
-// tableSet is what the module of one connection knows.
+// tableSet holds the virtual tables of one connection.
 type tableSet struct {
 	c      *conn
 	tables []Table
 }
 
-// connected is a table as one connection has it.
+// connected is a table within one connection.
 type connected struct {
 	set   *tableSet
 	table *Table
 }
 
-// text is a query without its values, as a statement that is prepared keeps it:
-// the columns that are needed, and the constraints in the order of their arguments.
+// text encodes a query without its values, for SQLite to keep in the prepared statement: the needed
+// columns, and the constraints in argument order.
 func (q TableQuery) text() string {
 	b := strconv.AppendUint(nil, q.used, 36)
 	for _, c := range q.Constraints {
@@ -180,12 +178,12 @@ func (q TableQuery) text() string {
 	return string(b)
 }
 
-// queryOf reads what text wrote.
+// queryOf decodes the result of text.
 func queryOf(text string) (q TableQuery) {
 	next := func() (n uint64) {
 		word, rest, _ := strings.Cut(text, " ")
 		text = rest
-		n, _ = strconv.ParseUint(word, 36, 64) // we wrote it
+		n, _ = strconv.ParseUint(word, 36, 64) // text produced it
 		return n
 	}
 	q.used = next()
@@ -197,7 +195,7 @@ func queryOf(text string) (q TableQuery) {
 	return q
 }
 
-// scan is a walk through the rows of a table.
+// scan is a cursor over a table.
 type scan struct {
 	at   *connected
 	rows TableRows
@@ -211,7 +209,7 @@ var (
 	scans      = handles[*scan]{open: map[uintptr]*scan{}}
 )
 
-// failed notes why a callback failed, for whoever runs the statement.
+// failed records the error of a callback, to be returned for the statement.
 func (s *tableSet) failed(err error) int32 {
 	if s.c.running != nil && s.c.running.Err() != nil {
 		return lib.SQLITE_INTERRUPT
@@ -220,7 +218,7 @@ func (s *tableSet) failed(err error) int32 {
 	return lib.SQLITE_ERROR
 }
 
-// context is that of the statement that runs.
+// context returns the running statement's context.
 func (s *tableSet) context() context.Context {
 	if s.c.running == nil {
 		return context.Background()

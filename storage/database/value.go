@@ -1,40 +1,40 @@
 package database
 
-// Value is what a column or a parameter holds: nil, int64, float64, string or
-// []byte; a parameter may be a bool as well.
+// Value is the value of a column or a parameter: nil, int64, float64, string or []byte. A parameter
+// may also be a bool.
 type Value = any
 
 // Column is a column of a result.
 type Column struct {
 	Name     string `cbor:"1,keyasint"`
-	Declared string `cbor:"2,keyasint,omitempty"` // the type its table declares, as it is written there; empty for an expression
+	Declared string `cbor:"2,keyasint,omitempty"` // the type as written in its table; empty for an expression
 }
 
-// Sink takes the rows of a result, as they come. An error of its ends the statement.
+// Sink receives the rows of a result. An error from it aborts the statement.
 type Sink interface {
 	// Columns is called once before any row.
 	Columns([]Column) error
-	// Row is called for each row. The slice is used again; what is in it is not.
+	// Row is called for each row. The slice is reused, but the values in it are not.
 	Row([]Value) error
 }
 
-// Outcome is how a statement ended.
+// Outcome is the result of a statement, apart from its rows.
 type Outcome struct {
 	Kind         StatementKind `cbor:"1,keyasint"`
-	Rows         int64         `cbor:"2,keyasint,omitempty"` // sent
+	Rows         int64         `cbor:"2,keyasint,omitempty"` // rows returned
 	Changed      int64         `cbor:"3,keyasint,omitempty"` // rows inserted, updated or deleted, without those of triggers
 	LastInsertID int64         `cbor:"4,keyasint,omitempty"` // rowid of the last row this session inserted
 	Version      uint64        `cbor:"5,keyasint,omitempty"`
-	Warning      string        `cbor:"6,keyasint,omitempty"` // of a side effect that the client may not expect
+	Warning      string        `cbor:"6,keyasint,omitempty"` // describes a side effect that the client may not expect
 	Text         string        `cbor:"-"`                    // of the statement
 }
 
-// Rows is a sink that keeps the rows.
+// Rows is a sink that buffers the rows.
 type Rows struct {
 	Names []Column  `cbor:"1,keyasint,omitempty"`
 	Data  [][]Value `cbor:"2,keyasint,omitempty"`
 	size  int64
-	most  int64 // octets; 0: any number
+	most  int64 // limit in bytes, or 0
 }
 
 // Columns implements [Sink].
@@ -59,15 +59,15 @@ func (r *Rows) Row(row []Value) error {
 func (r *Rows) grow(n int64) error {
 	r.size += n
 	if r.most > 0 && r.size > r.most {
-		return fail(StateTooLong, "return less of each row", "the rows returned are more than %d octets", r.most)
+		return fail(StateTooLong, "return fewer rows or columns", "the returned rows exceed %d bytes", r.most)
 	}
 	return nil
 }
 
-// Size is about what the rows take, in octets.
+// Size returns the approximate size of the rows in bytes.
 func (r *Rows) Size() int64 { return r.size }
 
-// sizeOf is about what a row takes, in octets.
+// sizeOf returns the approximate size of a row in bytes.
 func sizeOf(row []Value) int64 {
 	n := int64(24)
 	for _, v := range row {
@@ -82,8 +82,8 @@ func sizeOf(row []Value) int64 {
 	return n
 }
 
-// copyValues fills a row, up to maxCopied. The copies count for the connection's heap until the
-// caller gives back what is returned.
+// copyValues fills row with copies of at most maxCopied bytes. It charges them to the connection's
+// heap, and returns the amount for the caller to release.
 func (c *conn) copyValues(row []Value, size func(int) int64, value func(int) Value) (int64, error) {
 	var bytes int64
 	for i := range row {

@@ -10,12 +10,11 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// overlayFS is the name of the file system whose files are overlays. SQLite
-// keeps one list of file systems for the process, so there is one table of open
-// overlays beside it.
+// overlayFS is the name of the VFS whose files are overlays. SQLite's list of VFSs is global, and
+// so is the table of overlays.
 const overlayFS = "trivet-overlay"
 
-// overlays are the overlays that connections can be opened on, by their handle.
+// overlays maps handles to the overlays that connections can open.
 var overlays = struct {
 	mu       sync.RWMutex
 	register sync.Once
@@ -24,8 +23,7 @@ var overlays = struct {
 	methods  uintptr // sqlite3_io_methods
 }{open: map[uintptr]*overlay{}}
 
-// overlayFile is a sqlite3_file of the overlay file system, at the start of what
-// SQLite allocates for one.
+// overlayFile is the overlay VFS's sqlite3_file.
 type overlayFile struct {
 	methods uintptr
 	handle  uintptr
@@ -41,13 +39,13 @@ func openOverlay(o *overlay) (*conn, error) {
 	overlays.mu.Unlock()
 	c, err := openConn("/"+strconv.FormatUint(uint64(o.handle), 10), lib.SQLITE_OPEN_READWRITE, overlayFS)
 	if err != nil {
-		o.gone()
+		o.unregister()
 	}
 	return c, err
 }
 
-// gone takes the overlay from the table, after its connection was closed.
-func (o *overlay) gone() {
+// unregister removes the overlay from the table, after its connection was closed.
+func (o *overlay) unregister() {
 	overlays.mu.Lock()
 	delete(overlays.open, o.handle)
 	overlays.mu.Unlock()
@@ -61,8 +59,7 @@ func overlayOf(handle uintptr) *overlay {
 	return overlays.open[handle]
 }
 
-// registerOverlays makes the file system known to SQLite: the standard one with
-// files of our own.
+// registerOverlays registers the overlay VFS with SQLite.
 func registerOverlays() {
 	tls := libc.NewTLS()
 	defer tls.Close()
@@ -97,7 +94,7 @@ var standardFS = sync.OnceValue(func() uintptr {
 	return lib.Xsqlite3_vfs_find(tls, 0)
 })
 
-// registerFS gives SQLite a changed copy of its standard file system.
+// registerFS registers a modified copy of SQLite's standard VFS.
 func registerFS(name string, asDefault bool, change func(*lib.Tsqlite3_vfs)) {
 	tls := libc.NewTLS()
 	defer tls.Close()
@@ -105,7 +102,7 @@ func registerFS(name string, asDefault bool, change func(*lib.Tsqlite3_vfs)) {
 	vfs := at[lib.Tsqlite3_vfs](own)
 	*vfs = *at[lib.Tsqlite3_vfs](standardFS())
 	vfs.FpNext = 0
-	vfs.FzName, _ = libc.CString(name) // fails only without memory, and then nothing can be opened
+	vfs.FzName, _ = libc.CString(name) // fails only when out of memory, when nothing can be opened anyway
 	change(vfs)
 	lib.Xsqlite3_vfs_register(tls, own, libc.Bool32(asDefault))
 }
@@ -117,7 +114,7 @@ func standardOpen(tls *libc.TLS, name, file uintptr, flags int32, outFlags uintp
 }
 
 func fsOpen(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	if flags&lib.SQLITE_OPEN_MAIN_DB == 0 { // temporary: what does not fit into memory while sorting
+	if flags&lib.SQLITE_OPEN_MAIN_DB == 0 { // a temporary file, such as for a large sort
 		return standardOpen(tls, name, file, flags, outFlags)
 	}
 	f := at[overlayFile](file)
@@ -135,7 +132,7 @@ func fsOpen(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintpt
 
 func fsDelete(*libc.TLS, uintptr, uintptr, int32) int32 { return lib.SQLITE_OK }
 
-// fsAccess: there are no journals to find.
+// fsAccess reports that no journal exists.
 func fsAccess(_ *libc.TLS, _, _ uintptr, _ int32, out uintptr) int32 {
 	*at[int32](out) = 0
 	return lib.SQLITE_OK
@@ -181,7 +178,7 @@ func fileSize(_ *libc.TLS, file, out uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
-// fileLock: an overlay belongs to one connection.
+// fileLock does nothing, because an overlay has only one connection.
 func fileLock(*libc.TLS, uintptr, int32) int32 { return lib.SQLITE_OK }
 
 func fileReserved(_ *libc.TLS, _, out uintptr) int32 {

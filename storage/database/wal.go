@@ -8,8 +8,8 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// bufferWALs changes SQLite's default file system in two ways: the frames of a commit reach the WAL
-// in one system call, not in two for each page, and a checkpoint goes to the disk in steps.
+// bufferWALs changes SQLite's default VFS in two ways. A commit writes its WAL frames with one
+// system call instead of two for each page, and a checkpoint is flushed to disk in steps.
 func bufferWALs() {
 	registerFS("trivet", true, func(vfs *lib.Tsqlite3_vfs) {
 		vfs.FxOpen = cFunction(walOpen)
@@ -20,14 +20,14 @@ func bufferWALs() {
 const (
 	// frameHeader precedes each page; see https://www.sqlite.org/fileformat2.html#wal_file_format.
 	frameHeader = 24
-	// walBuffer stays below the 128 KiB that the standard file system takes in one write.
+	// walBuffer stays below the 128 KiB that the standard VFS accepts in one write.
 	walBuffer = 31 * (frameHeader + pageSize)
-	// writeLock is the lock of the WAL's index that a transaction holds while it writes.
+	// writeLock is the WAL index lock that a write transaction holds.
 	writeLock = 0
 )
 
-// walFile lies behind the standard sqlite3_file of one connection's WAL. Its buffer has only
-// frames of the transaction under way.
+// walFile is stored after the standard sqlite3_file of one connection's WAL. Its buffer holds only
+// frames of the current transaction.
 type walFile struct {
 	wal, main hook
 	buffer    uintptr // 0 until it is needed
@@ -37,9 +37,9 @@ type walFile struct {
 	copied    int64 // bytes that checkpoints have written since the last step
 }
 
-// hook stands in for the methods of a sqlite3_file.
+// hook overrides the methods of a sqlite3_file.
 type hook struct {
-	lib.Tsqlite3_io_methods // first: the file points here
+	lib.Tsqlite3_io_methods // must be first, because the file points to it
 
 	file, replaced, owner uintptr
 }
@@ -72,11 +72,11 @@ func walOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr
 	return rc
 }
 
-// transfer is a file's method that reads or writes.
+// transfer is the type of xRead and xWrite.
 type transfer = func(tls *libc.TLS, file, data uintptr, size int32, offset int64) int32
 
-// walWrite gathers frames that follow one another, up to the page that commits: SQLite tells
-// readers of them only when that write has succeeded.
+// walWrite buffers consecutive frames up to the commit frame. SQLite makes them visible to readers
+// only after that write has succeeded.
 func walWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64) int32 {
 	w, data := walOf(file), libc.GoBytes(from, int(size))
 	if offset != w.offset+int64(w.size) || w.size+size > walBuffer {
@@ -109,7 +109,8 @@ func (w *walFile) allocate(tls *libc.TLS) bool {
 	return w.buffer != 0
 }
 
-// flush keeps what it cannot write: a transaction may outlive a statement that met a full disk.
+// flush writes the buffer, and keeps it on an error: a transaction may outlive a statement that met
+// a full disk.
 func (w *walFile) flush(tls *libc.TLS) int32 {
 	if w.size == 0 {
 		return lib.SQLITE_OK
@@ -123,7 +124,7 @@ func (w *walFile) flush(tls *libc.TLS) int32 {
 
 func walRead(tls *libc.TLS, file, into uintptr, size int32, offset int64) int32 {
 	w := walOf(file)
-	if offset+int64(size) > w.offset { // a rollback reads below, and needs no room on the disk
+	if offset+int64(size) > w.offset { // a rollback reads only earlier frames, so it needs no disk space
 		if rc := w.flush(tls); rc != lib.SQLITE_OK {
 			return rc
 		}
@@ -131,7 +132,8 @@ func walRead(tls *libc.TLS, file, into uintptr, size int32, offset int64) int32 
 	return goFunction[transfer](w.wal.standard().FxRead)(tls, file, into, size, offset)
 }
 
-// walLock drops what a transaction leaves uncommitted: another connection may write in its place.
+// walLock discards uncommitted frames when the write lock is released, because another connection
+// may write there.
 func walLock(tls *libc.TLS, file uintptr, first, n, flags int32) int32 {
 	w := walOf(file)
 	if first == writeLock && flags&lib.SQLITE_SHM_UNLOCK != 0 {

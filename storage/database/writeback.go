@@ -5,11 +5,12 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// WriteBackStep is how many bytes of the state the log's fsync may have to wait for.
+// WriteBackStep is how many bytes of the state are flushed at a time, and so the most that the
+// log's fsync waits for.
 const WriteBackStep = 256 << 10
 
-// checkpointWrite sends the pages of a checkpoint to the disk as it goes. SQLite syncs only in the
-// round that reaches the end of the WAL, for which writers wait.
+// checkpointWrite flushes the pages of a checkpoint as they are written. SQLite itself syncs only
+// in the round that reaches the end of the WAL, for which writers wait.
 func checkpointWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64) int32 {
 	w := walOf(file)
 	rc := goFunction[transfer](w.main.standard().FxWrite)(tls, file, from, size, offset)

@@ -2,15 +2,15 @@ package database
 
 import "context"
 
-// look runs a statement in a transaction on tables of Go code. There is nothing
-// to hold for it: each statement sees what there is then.
-func (s *Session) look(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
+// runOnViews executes a statement of a transaction on virtual tables. They have no snapshots: each
+// statement sees the current data.
+func (s *Session) runOnViews(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	out, rest, control, err := s.runReading(ctx, in, s.tx.may, sink)
 	if err != nil || !control {
 		return out, rest, err
 	}
 	switch {
-	case out.Kind.Savepoint != "": // nothing can be rolled back
+	case out.Kind.Savepoint != "": // there is nothing to roll back
 	case out.Kind.Transaction == "BEGIN":
 		err = fail(StateInTransaction, "", "there is already a transaction in progress")
 	case out.Kind.Transaction != "":
@@ -21,8 +21,8 @@ func (s *Session) look(ctx context.Context, in Statement, sink Sink) (out Outcom
 	return out, rest, err
 }
 
-// lookAll runs statements that only read, and keeps their rows.
-func (s *Session) lookAll(ctx context.Context, statements []Statement, may Privilege) (JobResult, error) {
+// runAllOnViews executes read statements on virtual tables, and buffers their rows.
+func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, may Privilege) (JobResult, error) {
 	var result JobResult
 	left := s.db.engine.Limits.ReturnBytes
 	for _, in := range statements {

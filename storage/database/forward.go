@@ -7,35 +7,33 @@ import (
 	"time"
 )
 
-// Statements outside of a transaction run on the node that leads, whichever a
-// client asked: two nodes that execute on the same version would conflict all
-// the time. A transaction that a client began runs where it is. When it lost
-// against others before, the single statements wait for it, for a moment.
+// Autocommit statements are forwarded to the leader, because two nodes that execute on the same
+// version would conflict constantly. An explicit transaction runs on the client's node. After it
+// has lost a conflict, its retry briefly holds the leader's write lock.
 
-// Answer is what became of a [Job] that another node ran.
+// Answer is the result of a [Job] that another node executed.
 type Answer struct {
 	Result JobResult `cbor:"1,keyasint"`
 	Err    *Error    `cbor:"2,keyasint,omitempty"`
 }
 
-// refusesPragma reports whether the job failed for a pragma, which this node may know though a
+// refusesPragma reports whether the job failed on a pragma, which this node may support although a
 // leader of an older release does not.
 func (a Answer) refusesPragma() bool {
 	return a.Err != nil && a.Err.State == StateDenied && strings.HasPrefix(a.Err.Message, "PRAGMA ")
 }
 
-// Bounds of a [Database.Hold].
+// Limits of [Database.Hold].
 const (
-	// A transaction that lost against others has single statements wait for it when it is begun again: for
-	// half as long again as it took, but at least HoldTime, and at most MaxHold.
+	// A transaction that is retried after a conflict holds the write lock for 1.5 times its
+	// previous duration, but at least HoldTime and at most MaxHold.
 	HoldTime = 250 * time.Millisecond
 	MaxHold  = 2 * time.Second
-	// holdPatience is how long such a transaction waits for them at most, before
-	// it goes on without.
-	holdPatience = 5 * time.Second
+	// holdTimeout is how long a transaction waits for the lock before it proceeds without.
+	holdTimeout = 5 * time.Second
 )
 
-// Here runs jobs on this node, whoever leads, and returns what became of each.
+// Here executes jobs on this node, even if it is not the leader, and returns their results.
 func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	queued, memory := make([]*job, len(jobs)), &Reservation{}
 	defer memory.Release()
@@ -58,9 +56,8 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	return answers
 }
 
-// elsewhere has the node that leads run what can be, and returns the jobs that
-// are to be run here.
-func (d *Database) elsewhere(batch []*job) (here []*job) {
+// forward sends jobs to the leader, and returns those that must be executed locally.
+func (d *Database) forward(batch []*job) (here []*job) {
 	var away []*job
 	for _, j := range batch {
 		if j.here || j.ctx.Err() != nil {
@@ -82,7 +79,7 @@ func (d *Database) elsewhere(batch []*job) (here []*job) {
 		return batch
 	}
 	if err == nil && len(answers) != len(away) {
-		err = fail(StateUnknown, "", "the node that leads gave %d answers to %d questions", len(answers), len(away))
+		err = fail(StateUnknown, "", "the leader returned %d results for %d jobs", len(answers), len(away))
 	}
 	for i, j := range away {
 		switch {
@@ -98,7 +95,7 @@ func (d *Database) elsewhere(batch []*job) (here []*job) {
 				j.result.Outcomes[k].Text = j.Statements[k].SQL
 			}
 			if err := j.keepRows(); err != nil {
-				j.finish(fail(StateUnknown, "return less of each row", "it was done, but its rows are lost: %v", err))
+				j.finish(fail(StateUnknown, "return less of each row", "the statement was committed, but its rows could not be returned: %v", err))
 				continue
 			}
 			j.finish(nil)
@@ -107,24 +104,25 @@ func (d *Database) elsewhere(batch []*job) (here []*job) {
 	return here
 }
 
-// Hold keeps single statements from running on this node until release is
-// called, for most at the most. An error says that it could not be had soon.
+// Hold takes the write lock of the database on this node, which blocks autocommit statements. The
+// lock ends when release is called, or after the given duration. Hold fails if it cannot get the
+// lock within five seconds.
 func (d *Database) Hold(ctx context.Context, most time.Duration) (release func(), err error) {
-	patience := time.NewTimer(holdPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(holdTimeout)
+	defer timeout.Stop()
 	select {
 	case d.gate <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-patience.C:
-		return nil, fail(StateConflict, "", "others are at it all the time")
+	case <-timeout.C:
+		return nil, fail(StateConflict, "", "timed out waiting for the write lock of the database")
 	}
 	open := sync.OnceFunc(func() { <-d.gate })
 	timer := time.AfterFunc(min(most, MaxHold), open)
 	return func() { timer.Stop(); open() }, nil
 }
 
-// hold is Hold on the node that leads, for a transaction that took so long when it lost.
+// hold takes the write lock on the leader, for a transaction whose last attempt ran for took.
 func (d *Database) hold(ctx context.Context, took time.Duration) (release func(), had bool) {
 	most := min(max(took+took/2, HoldTime), MaxHold)
 	release, asked := d.host.HoldElsewhere(ctx, most)
@@ -135,7 +133,7 @@ func (d *Database) hold(ctx context.Context, took time.Duration) (release func()
 		}
 	}
 	if release == nil {
-		return func() {}, false // it tries its luck
+		return func() {}, false // proceed without the lock
 	}
 	return release, true
 }

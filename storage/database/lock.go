@@ -10,29 +10,29 @@ import (
 var errLocked = fail(StateLocked, "try again",
 	"could not obtain lock: another transaction has locked the database")
 
-// takeTurn has other writers wait for the transaction, for [MaxHold] at most, and has it see what
-// those before it have committed. This is SELECT … FOR UPDATE, with the database as the one lock.
-func (s *Session) takeTurn(ctx context.Context, patience time.Duration) error {
+// lockForUpdate takes the database's write lock for at most [MaxHold], and moves the transaction to the
+// newest version. It implements SELECT … FOR UPDATE.
+func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) error {
 	t, waiting := s.tx, ctx
-	if patience > 0 {
+	if timeout > 0 {
 		var cancel context.CancelFunc
-		waiting, cancel = context.WithTimeout(ctx, patience)
+		waiting, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	for t.letGo == nil {
+	for t.unlock == nil {
 		asked := time.Now()
 		release, had := s.db.hold(waiting, MaxHold)
 		switch {
 		case !had && waiting.Err() != nil && ctx.Err() == nil:
 			return errLocked
-		case had, ctx.Err() == nil && time.Since(asked) < holdPatience: // or there is nobody to ask
-			t.letGo = release
+		case had, ctx.Err() == nil && time.Since(asked) < holdTimeout: // or the leader is unreachable
+			t.unlock = release
 		case ctx.Err() != nil, time.Now().After(t.until):
 			return fail(StateCanceled, "",
-				"the statement was cancelled while it waited for its turn")
+				"the statement was cancelled while it waited for the write lock")
 		}
 	}
-	if t.w == nil || t.rerun.given {
+	if t.w == nil || t.rerun.abandoned {
 		return nil
 	}
 	w, err := s.db.workspace()
@@ -47,19 +47,19 @@ func (s *Session) takeTurn(ctx context.Context, patience time.Duration) error {
 	return nil
 }
 
-// replay reports whether there is a newer version on which the transaction so far has the same
-// answers. If not, it stays where it is, and its COMMIT decides.
+// replay executes the transaction so far on w, and reports whether w has a newer version with the
+// same results. If not, the transaction keeps its version, and any conflict shows at COMMIT.
 func (t *transaction) replay(ctx context.Context, w *workspace) bool {
-	if w.rest() != nil || w.snap.version == t.w.snap.version || w.ours("BEGIN") != nil {
+	if w.rebase() != nil || w.snap.version == t.w.snap.version || w.execInternal("BEGIN") != nil {
 		return false
 	}
-	ctx, cancel := w.d.clock(ctx, MaxHold)
+	ctx, cancel := w.d.withTimeout(ctx, MaxHold)
 	defer cancel()
 	w.setLastID(t.lastID)
 	job := Job{Statements: t.rerun.statements, Answers: t.rerun.answers, Privilege: t.may}
 	for i, savepoints := 0, t.rerun.savepoints; ; i++ {
 		for ; len(savepoints) > 0 && savepoints[0].before == i; savepoints = savepoints[1:] {
-			if w.ours(savepoints[0].sql) != nil {
+			if w.execInternal(savepoints[0].sql) != nil {
 				return false
 			}
 		}
