@@ -6,16 +6,17 @@ import (
 	"trivet/pgsql/types"
 )
 
-// An aggregate that SQLite lacks collects its values into an array, which a function folds.
+// An aggregate that SQLite lacks is emulated by collecting its values in an array and passing that
+// to a function.
 
 var statistics = syntax.NewKeywords("stddev stddev_samp stddev_pop variance var_samp var_pop")
 
-func (b calls) statistic(c invocation) (value, bool) {
+func (b *binder) statistic(c invocation) (value, bool) {
 	if !statistics.Has(c.name) || len(c.args) != 1 {
 		return value{}, false
 	}
 	t := float
-	if x := b.coerce(c.args[0], float); x.exact() && (x.IsInteger() || x.Is(types.Numeric)) {
+	if x := b.coerce(c.args[0], float); x.isStrict() && (x.IsInteger() || x.Is(types.Numeric)) {
 		t = numeric
 	}
 	b.scope.folds = true
@@ -23,8 +24,8 @@ func (b calls) statistic(c invocation) (value, bool) {
 	return b.yield(c, call("statistic", literal(c.name), b.Text(c)), t), true
 }
 
-// withinGroup binds the aggregates of sorted values.
-func (b calls) withinGroup(c invocation) (value, bool) {
+// withinGroup binds ordered-set aggregates, which have WITHIN GROUP.
+func (b *binder) withinGroup(c invocation) (value, bool) {
 	if c.Within == nil {
 		return value{}, false
 	}
@@ -42,18 +43,18 @@ func (b calls) withinGroup(c invocation) (value, bool) {
 	}
 	b.scope.folds = true
 	element := b.sql(x)
-	queries(b).ordering(c.Within, x)
+	b.ordering(c.Within, x)
 	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+b.Text(c.Within))
 	b.Replace(c, call("sorted_"+c.name, append([]string{b.Text(c)}, args...)...))
-	if name := literal(result.String()); b.stored && result.exact() { // so that a view has the type
+	if name := literal(result.String()); b.stored && result.isStrict() { // the cast records the type in a view's definition
 		b.Replace(c, call("cast", b.Text(c), name, name))
 	}
 	return result, true
 }
 
-// sortDistinct has an aggregate with DISTINCT take its values in order, as PostgreSQL's do. key is
-// the SQL of its first argument.
-func (b calls) sortDistinct(c invocation, key string) {
+// sortDistinct makes an aggregate with DISTINCT process its values in sorted order, as PostgreSQL
+// does. key is the SQL of its first argument.
+func (b *binder) sortDistinct(c invocation, key string) {
 	if !c.Distinct || c.Order != nil || len(c.args) == 0 {
 		return
 	}
@@ -63,8 +64,8 @@ func (b calls) sortDistinct(c invocation, key string) {
 	b.Wrap("", through(c.Args[0], c.Args[len(c.Args)-1]), " ORDER BY "+key+" NULLS LAST")
 }
 
-// joinDistinct binds string_agg(DISTINCT x, separator): SQLite allows no second argument there.
-func (b calls) joinDistinct(c invocation) value {
+// joinDistinct binds string_agg(DISTINCT x, separator), for which SQLite allows no second argument.
+func (b *binder) joinDistinct(c invocation) value {
 	x, separator := b.sql(b.coerce(c.args[0], text)), b.sql(b.coerce(c.args[1], text))
 	b.Replace(c.Name, "json_group_array")
 	b.Replace(through(c.Args[0], c.Args[1]), x)

@@ -9,15 +9,15 @@ import (
 	"trivet/pgsql/types"
 )
 
-func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
-	if x.Is(types.JSONB) && n.Op == "-" && x.exact() {
+func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
+	if x.Is(types.JSONB) && n.Op == "-" && x.isStrict() {
 		if y.IsArray() {
 			return b.undefined(n, x, y)
 		}
 		return b.yield(n, call("jsonb_delete", b.sql(x), b.sql(b.coerce(y, text))), jsonb)
 	}
-	for _, v := range []value{x, y} { // SQLite concatenates first, PostgreSQL last
-		if inner, ok := v.node.(*syntax.Binary); ok && inner.Op == "||" && v.exact() {
+	for _, v := range []value{x, y} { // || binds tighter than arithmetic in SQLite, looser in PostgreSQL
+		if inner, ok := v.node.(*syntax.Binary); ok && inner.Op == "||" && v.isStrict() {
 			b.check(n, pgsql.Unsupported("|| beside "+n.Op+" without parentheses",
 				"write a || (b + c)"))
 		}
@@ -25,8 +25,8 @@ func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
 	if x.temporal() || y.temporal() {
 		return b.temporal(n, x, y)
 	}
-	if (n.Op == "<<" || n.Op == ">>") && (x.spelled() || y.spelled()) &&
-		(x.exact() || b.onStrictTables()) { // those of networks and ranges
+	if (n.Op == "<<" || n.Op == ">>") && (x.isNonNumericText() || y.isNonNumericText()) &&
+		(x.isStrict() || b.onStrictTables()) { // the operators of networks and ranges
 		return b.undefined(n, b.coerce(x, text), b.coerce(y, text))
 	}
 	operands := b.operands(x, y)
@@ -38,7 +38,7 @@ func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
 		}
 	}
 	if n.Op == "/" && t.Is(types.Float4, types.Float8) && t.Rigor == types.Strict {
-		b.Wrap("CAST(", x.node, " AS REAL)") // it may be the 1 of coalesce(f, 1)
+		b.Wrap("CAST(", x.node, " AS REAL)") // it may hold an integer, as in coalesce(f, 1)
 	}
 	switch {
 	case !t.IsNumber():
@@ -55,8 +55,8 @@ func (b operators) arithmetic(n *syntax.Binary, x, y value) value {
 	return value{Type: t, neutral: x.neutral && y.neutral}
 }
 
-// spelled reports whether a value is a text, or a literal that is no number.
-func (v value) spelled() bool {
+// isNonNumericText reports whether v is text, or a string literal that is not a number.
+func (v value) isNonNumericText() bool {
 	if written, ok := v.constant.(string); ok && v.open {
 		_, err := numeric.Parse(written)
 		return err != nil
@@ -64,8 +64,8 @@ func (v value) spelled() bool {
 	return v.IsText() && v.member == nil
 }
 
-// operands makes numbers of those of arithmetic that may be something else.
-func (b operators) operands(x, y value) []value {
+// operands converts the untyped operands of an arithmetic operator to numbers.
+func (b *binder) operands(x, y value) []value {
 	both := []value{x, y}
 	for i, v := range both {
 		if other := both[1-i]; other.Is(types.Numeric) {
@@ -80,19 +80,19 @@ func (b operators) operands(x, y value) []value {
 	return both
 }
 
-// small reports whether a value is a literal whose product with another such is an int4.
+// small reports whether v is a literal so small that the product of two fits an int4.
 func (v value) small() bool {
 	return v.constant != nil && math.Abs(types.Float(v.constant)) <= math.MaxInt16
 }
 
-// maxPlaces is the scale up to which rounding undoes the error of a float.
+// maxPlaces is the largest scale at which rounding removes the error of a float.
 const maxPlaces = 8
 
-// decimal computes with numerics, which are stored as integers and floats.
-func (b operators) decimal(n *syntax.Binary, x, y value, t types.Type) value {
+// decimal binds arithmetic on numeric values, which are stored as integers and floats.
+func (b *binder) decimal(n *syntax.Binary, x, y value, t types.Type) value {
 	declared := func(v value) bool { return v.Is(types.Numeric) && !v.neutral && v.Sized }
-	if t.Rigor != types.Strict && !declared(x) && !declared(y) && !x.exact() && !y.exact() {
-		return value{Type: t.Unsized()} // NUMERIC alone is a word of SQLite's
+	if t.Rigor != types.Strict && !declared(x) && !declared(y) && !x.isStrict() && !y.isStrict() {
+		return value{Type: t.Unsized()} // NUMERIC without a precision is SQLite's own type
 	}
 	if n.Op == "*" && t.Sized {
 		t.Scale = min(x.Scale+y.Scale, maxScale)
@@ -109,7 +109,7 @@ func (b operators) decimal(n *syntax.Binary, x, y value, t types.Type) value {
 	return b.yield(n, call("decimal", b.sql(x), literal(n.Op), b.sql(y)), t)
 }
 
-// rounded has a sum or a product be the float nearest to its exact value.
+// rounded rounds a sum or a product to its scale, which gives the float nearest to the exact value.
 func (b *binder) rounded(n syntax.Node, t types.Type) value {
 	if t.Scale > 0 {
 		b.Wrap("round(", n, ", "+literal(int64(t.Scale))+")")
@@ -121,8 +121,8 @@ func (v value) temporal() bool {
 	return (v.IsMoment() || v.Is(types.Time, types.Interval)) && v.Rigor != types.Counted
 }
 
-// temporal computes with days, times and intervals.
-func (b operators) temporal(n *syntax.Binary, x, y value) value {
+// temporal binds arithmetic on dates, times and intervals.
+func (b *binder) temporal(n *syntax.Binary, x, y value) value {
 	x, y = b.temporalOperands(n.Op, x, y)
 	if x.IsZoned() || y.IsZoned() {
 		x, y = b.instant(x), b.instant(y)
@@ -142,14 +142,15 @@ func (b operators) temporal(n *syntax.Binary, x, y value) value {
 		return b.yield(n, "CAST("+days+" AS INTEGER)", integer)
 	case n.Op == "-" && (x.IsMoment() && y.IsMoment() || x.Is(types.Time) && y.Is(types.Time)):
 		return b.yield(n, call("timestamp_diff", left, right), interval)
-	case x.Is(types.Interval), y.Is(types.Interval), x.exact() && x.column, b.strict():
+	case x.Is(types.Interval), y.Is(types.Interval), x.isStrict() && x.column, b.strict():
 		return b.undefined(n, x, y)
 	}
 	return value{}
 }
 
-// temporalOperands gives them types, and puts the one first that is moved or multiplied.
-func (b operators) temporalOperands(op string, x, y value) (value, value) {
+// temporalOperands assigns types to the operands, and puts the one that is shifted or multiplied
+// first.
+func (b *binder) temporalOperands(op string, x, y value) (value, value) {
 	if op == "+" && (x.Is(types.Interval) && !y.open || y.IsMoment()) || op == "*" && y.temporal() {
 		x, y = y, x
 	}
@@ -167,7 +168,7 @@ func (b operators) temporalOperands(op string, x, y value) (value, value) {
 }
 
 // shift adds an interval to x, or subtracts it.
-func (b operators) shift(n *syntax.Binary, x value, by string) value {
+func (b *binder) shift(n *syntax.Binary, x value, by string) value {
 	if n.Op == "-" {
 		by = call("interval_mul", by, "-1")
 	}

@@ -10,79 +10,73 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Env is what names mean.
+// Env is the context in which names are resolved.
 type Env struct {
 	Schema    *schema.Schema
 	Dialect   pgsql.Dialect
-	Zone      *time.Location    // of the session; nil: UTC
-	Constants map[string]string // current_user and the like
-	System    System            // nil: there is none
+	Zone      *time.Location    // the session's time zone; nil means UTC
+	Constants map[string]string // values such as current_user
+	System    System            // nil if there is no system catalogue
 }
 
-// System is the catalogue, which is a database of its own.
+// System describes the system catalogue, which is a separate database.
 type System interface {
-	// Relation returns a table by its name; nil: there is none. namespace may be empty.
+	// Relation returns the named catalogue table, or nil. namespace may be empty.
 	Relation(namespace, name string) *schema.Table
-	// Signature returns that of a function; empty: there is none.
+	// Signature returns the signature of a catalogue function, or "".
 	Signature(name string) builtin.Signature
 }
 
-// Plan is a statement for SQLite, and what a client is told of it.
+// Plan is a statement translated for SQLite, with its description for the client.
 type Plan struct {
 	SQL     string
 	Params  []types.Type
-	Columns []Column        // nil: only SQLite knows
-	Tables  []*schema.Table // of the database, that it names
-	Warning string          // for the client, each time it runs; may be empty
+	Columns []Column        // nil if the binder could not determine them
+	Tables  []*schema.Table // the user tables that the statement names
+	Warning string          // sent to the client at each execution; may be empty
 
-	System    bool     // it is for the catalogue
-	Relations []string // that it reads there
-	Arguments string   // a query of the database, whose row has the parameters of SQL; may be empty
+	System    bool     // the statement runs on the catalogue
+	Relations []string // the catalogue tables that it reads
+	Arguments string   // if set, a query on the user's database whose row supplies the parameters of SQL
 
-	// Counts is the table whose serial key gets a new number for each row; empty: there is none.
+	// Counts is the table whose serial key is generated for each row, or "".
 	Counts string
-	// Written are the literals and parameters that the one row of an INSERT or UPDATE gets, by
-	// the column's name in lower case.
+	// Written maps lower-case column names to the literals and parameters that a single-row INSERT
+	// or an UPDATE assigns.
 	Written map[string]syntax.Node
-	// Keys writes a query for the values that an INSERT or UPDATE gives some columns; empty: there
-	// is none. It may be nil.
+	// Keys, if set, returns a query for the values that an INSERT or UPDATE assigns to the given
+	// columns, or "" if it cannot.
 	Keys func(columns []string) string
-	// Origin returns the position in the client's text for one in SQL.
+	// Origin maps a position in SQL to the position in the client's text.
 	Origin func(position int) int
 }
 
-// Column is one of a result.
+// Column describes a result column.
 type Column struct {
 	Name  string
 	Type  types.Type
-	Width *schema.Width // of the table's column that it is, if that has one
+	Width *schema.Width // the width of the underlying table column, if any
 }
 
-// binder is the state of one walk. It ends at the first error, by [pgsql.Abort].
+// binder holds the state of one pass over a syntax tree. The first error ends the pass through
+// [pgsql.Abort].
 type binder struct {
 	Env
 	*syntax.Writer
 	tree    *syntax.Tree
 	plan    *Plan
 	scope   *scope
-	uses    map[string]int  // of each parameter
-	fields  map[string]bool // the words behind dots
-	stored  bool            // what is written stays in the schema
-	sets    int             // tables made of arrays so far
+	uses    map[string]int  // number of occurrences of each parameter
+	fields  map[string]bool // names that follow a dot
+	stored  bool            // the SQL will be stored in the schema
+	sets    int             // number of json_each tables generated so far
 	views   map[*schema.Table][]column
-	nesting int // the views around the tree
+	nesting int // depth of the enclosing views
 	work    int
 
-	strictTables, lenientTables bool // such have been named so far
+	strictTables, lenientTables bool // tables of each kind have been named so far
 	inLike                      bool // the operands of LIKE are being bound
 }
-
-// The walk has three parts, each of which uses the others.
-type (
-	operators struct{ *binder }
-	calls     struct{ *binder }
-	queries   struct{ *binder }
-)
 
 func newBinder(tree *syntax.Tree, env Env) *binder {
 	b := &binder{Env: env, Writer: syntax.NewWriter(tree), tree: tree, scope: &scope{},
@@ -98,7 +92,8 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 	return b
 }
 
-// Statement binds one that does not change the schema. given are the types that the client named.
+// Statement binds a statement other than DDL. given holds the parameter types that the client
+// declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
 	b := newBinder(tree, env)
@@ -123,9 +118,9 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 func (b *binder) statement(n syntax.Node) []column {
 	switch n := n.(type) {
 	case *syntax.Query:
-		return queries{b}.query(n, destination{client: true})
+		return b.query(n, destination{client: true})
 	case *syntax.Change:
-		return queries{b}.change(n)
+		return b.change(n)
 	case *syntax.Explain:
 		b.statement(n.Statement)
 	case *syntax.Transaction:
@@ -136,8 +131,9 @@ func (b *binder) statement(n syntax.Node) []column {
 	return nil
 }
 
-// resultColumns names an expression as PostgreSQL does, count for count(*). Where that is no name
-// or one that is taken, SQLite's is of more use: the text of the expression.
+// resultColumns names expressions as PostgreSQL does, such as count for count(*). Outside
+// PostgreSQL's dialect, an empty or duplicate name is replaced by SQLite's: the text of the
+// expression.
 func resultColumns(columns []column, strict bool) (result []Column) {
 	taken := map[string]int{}
 	for _, c := range columns {
@@ -154,18 +150,18 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 	return result
 }
 
-// strict reports whether words that both dialects have mean what they do in PostgreSQL.
+// strict reports whether syntax common to both dialects has PostgreSQL's meaning.
 func (b *binder) strict() bool { return b.Dialect == pgsql.PostgreSQL }
 
-// onStrictTables reports whether that goes for what has no operand to tell by, as count(*): the
-// statement has named strict tables, and no others so far.
+// onStrictTables reports whether an expression without a typed operand, such as count(*), has
+// PostgreSQL's meaning. It does if the statement has so far named only strict tables.
 func (b *binder) onStrictTables() bool { return b.strict() || b.strictTables && !b.lenientTables }
 
-// Bounds of one statement.
+// Limits for one statement.
 const (
-	maxWork    = 100_000_000 // names that are compared, and bytes that are copied
-	copyWork   = 200         // of a column or a node
-	maxNesting = 32          // of views; deeper ones have the types that SQLite declares
+	maxWork    = 100_000_000 // counts name comparisons and copied bytes
+	copyWork   = 200         // the cost of copying a column or a node
+	maxNesting = 32          // of views; deeper ones get SQLite's declared types
 )
 
 func (b *binder) spend(work int) {
@@ -174,7 +170,7 @@ func (b *binder) spend(work int) {
 	}
 }
 
-// check aborts with an error that points at a node.
+// check aborts with err, if it is not nil, and sets its position to n.
 func (b *binder) check(n syntax.Node, err error) {
 	if e, ok := err.(*pgsql.Error); ok {
 		placed := *e

@@ -9,15 +9,15 @@ import (
 	"trivet/pgsql/types"
 )
 
-// What SQLite computes now() and gen_random_uuid() by, so that defaults work wherever the file
-// goes.
+// Plain SQLite expressions for now() and gen_random_uuid(), so that column defaults also work
+// outside Trivet.
 const (
 	Now        = "CURRENT_TIMESTAMP"
 	RandomUUID = "lower(format('%s-%s-4%.3s-%x%.3s-%s', hex(randomblob(4)), hex(randomblob(2)), " +
 		"hex(randomblob(2)), 8 + (random() & 3), hex(randomblob(2)), hex(randomblob(6))))"
 )
 
-// natives are the signatures of functions that SQLite has.
+// natives are the signatures of SQLite's built-in functions.
 var natives = func() map[string]builtin.Signature {
 	all := map[string]builtin.Signature{}
 	for signature, names := range map[builtin.Signature]string{
@@ -40,7 +40,7 @@ var natives = func() map[string]builtin.Signature {
 	return all
 }()
 
-// synonyms are SQLite's names of PostgreSQL's functions.
+// synonyms maps PostgreSQL's function names to SQLite's.
 var synonyms = map[string]string{
 	"char_length": "length", "character_length": "length", "strpos": "instr", "btrim": "trim",
 	"ascii": "unicode", "chr": "char", "bool_and": "min", "every": "min", "bool_or": "max",
@@ -54,7 +54,7 @@ type invocation struct {
 	args []value
 }
 
-// arg returns an argument; one that is not there has no type.
+// arg returns argument i, or an untyped value if there is none.
 func (c invocation) arg(i int) value {
 	if i < len(c.args) {
 		return c.args[i]
@@ -62,7 +62,7 @@ func (c invocation) arg(i int) value {
 	return value{node: syntax.Span{}}
 }
 
-func (b calls) invocation(n *syntax.Call) invocation {
+func (b *binder) invocation(n *syntax.Call) invocation {
 	c := invocation{n, strings.ToLower(n.Name.Name), b.exprs(n.Args)}
 	b.exprs(n.Clauses)
 	b.scope.folds = b.scope.folds || n.Clauses != nil || aggregates.Has(c.name)
@@ -75,7 +75,7 @@ func (b calls) invocation(n *syntax.Call) invocation {
 	return c
 }
 
-func (b calls) call(n *syntax.Call) value {
+func (b *binder) call(n *syntax.Call) value {
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
 		b.withinGroup, b.extreme, b.statistic,
@@ -96,14 +96,14 @@ func (b calls) call(n *syntax.Call) value {
 }
 
 var (
-	// selectors return their first argument, of one row or another.
+	// selectors return their first argument as evaluated on some row.
 	selectors = syntax.NewKeywords("lag lead first_value last_value nth_value")
-	// counters have no argument that says whose they are.
+	// counters have no argument from which to infer the dialect.
 	counters = syntax.NewKeywords("count row_number rank dense_rank ntile")
 )
 
-// bySignature binds a call that needs no more than types and a name.
-func (b calls) bySignature(c invocation) types.Type {
+// bySignature binds a call that needs only argument types and perhaps another name.
+func (b *binder) bySignature(c invocation) types.Type {
 	if other, ok := synonyms[c.name]; ok {
 		c.name = other
 		b.Replace(c.Name, other)
@@ -131,7 +131,7 @@ func (b calls) bySignature(c invocation) types.Type {
 	return types.Type{}
 }
 
-func (b calls) native(c invocation, signature builtin.Signature) types.Type {
+func (b *binder) native(c invocation, signature builtin.Signature) types.Type {
 	t := b.apply(c, signature, b.derived(types.Any, c.args...).Rigor)
 	if c.Keywords {
 		b.Replace(c, c.name+"("+strings.Join(b.sqls(c.args), ", ")+")")
@@ -144,22 +144,22 @@ func (b calls) native(c invocation, signature builtin.Signature) types.Type {
 	return t
 }
 
-// builtin has a call be one of a function of package builtin.
-func (b calls) builtin(c invocation, name string) value {
+// builtin rewrites a call to the named function of package builtin.
+func (b *binder) builtin(c invocation, name string) value {
 	t := b.apply(c, builtin.All[name].Signature, types.Strict)
 	if strings.HasPrefix(name, "regexp_") {
 		if b.pattern(c.args[1]); c.arg(3).IsNumber() {
 			b.check(c, pgsql.Unsupported("a start position in "+c.name+"()", "use substring()"))
 		}
 	}
-	if name == "cast" { // as a view has it
+	if name == "cast" { // as stored in a view
 		t = types.Named(types.String(c.arg(2).constant))
 	}
 	return b.yield(c, call(name, b.sqls(c.args)...), t)
 }
 
-// apply gives the arguments the types of a signature, and returns that of the result.
-func (b calls) apply(c invocation, signature builtin.Signature, rigor types.Rigor) types.Type {
+// apply coerces the arguments to a signature, and returns the result type.
+func (b *binder) apply(c invocation, signature builtin.Signature, rigor types.Rigor) types.Type {
 	if !signature.Takes(len(c.args)) {
 		b.check(c, pgsql.Errorf("42883", "wrong number of arguments to function %s()", c.name))
 	}

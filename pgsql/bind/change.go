@@ -12,7 +12,7 @@ import (
 )
 
 // change binds INSERT, UPDATE or DELETE, and returns the columns of RETURNING.
-func (b queries) change(n *syntax.Change) []column {
+func (b *binder) change(n *syntax.Change) []column {
 	defer b.leave(b.enter())
 	b.with(n.With)
 	t := b.userTable(n.Table)
@@ -39,7 +39,7 @@ func (b queries) change(n *syntax.Change) []column {
 		b.assignment(a, t)
 	}
 	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && mayRead(b.plan.Tables[named:], t) {
-		// Only with FROM does SQLite compute all rows before it writes the first.
+		// SQLite computes all rows before the first write only if there is a FROM.
 		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
 	}
 	for _, condition := range n.Conditions {
@@ -55,15 +55,15 @@ func (b queries) change(n *syntax.Change) []column {
 	return b.returning(n, target)
 }
 
-// mayRead reports whether a table is among some, or perhaps behind one that is a view.
+// mayRead reports whether tables include t, or a view that could read it.
 func mayRead(tables []*schema.Table, t *schema.Table) bool {
 	return slices.ContainsFunc(tables, func(read *schema.Table) bool {
 		return read.Name == t.Name || read.Kind == "view"
 	})
 }
 
-// into returns some columns of a table as the destination of a query.
-func (b queries) into(t *schema.Table, names []*syntax.Name) destination {
+// into returns the named columns of t as the destination of a query.
+func (b *binder) into(t *schema.Table, names []*syntax.Name) destination {
 	to := destination{table: t}
 	for _, name := range names {
 		b.quoteReserved(name)
@@ -73,14 +73,15 @@ func (b queries) into(t *schema.Table, names []*syntax.Name) destination {
 	return to
 }
 
-// store binds the values that a column gets, one for each row. The column may be unknown.
-func (b queries) store(values []value, t *schema.Table, c *schema.Column) {
+// store binds the values that are assigned to a column, one for each row. c is nil for an unknown
+// column.
+func (b *binder) store(values []value, t *schema.Table, c *schema.Column) {
 	for _, v := range values {
 		switch word, _ := v.node.(*syntax.Literal); {
 		case v.node == nil:
 		case word != nil && word.Is("DEFAULT"):
 			b.Replace(word, b.defaultOf(t, c))
-		case c == nil, t.Kind == "view" && c.Type.Is(types.Bytea): // as SQLite says for none
+		case c == nil, t.Kind == "view" && c.Type.Is(types.Bytea): // SQLite reports BLOB for a view column without a type
 			b.coerce(v, types.Type{})
 		default:
 			if b.assign(v, c.Type); len(values) == 1 {
@@ -90,7 +91,7 @@ func (b queries) store(values []value, t *schema.Table, c *schema.Column) {
 	}
 }
 
-func (b queries) assignment(a syntax.Assignment, t *schema.Table) {
+func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 	if sub, ok := a.X.(*syntax.Subquery); ok && len(a.Columns) > 1 {
 		to := b.into(t, a.Columns)
 		b.convertRows(sub.Query, b.query(sub.Query, to), to.columns)
@@ -108,8 +109,8 @@ func (b queries) assignment(a syntax.Assignment, t *schema.Table) {
 	}
 }
 
-// updatedKeys is [Plan.Keys] for the rows in which an UPDATE changes them.
-func (b queries) updatedKeys(n *syntax.Change, alias string, keys []string) string {
+// updatedKeys implements [Plan.Keys] for the rows whose keys an UPDATE changes.
+func (b *binder) updatedKeys(n *syntax.Change, alias string, keys []string) string {
 	values := make([]string, len(keys))
 	for i, key := range keys {
 		values[i] = syntax.QuoteName(key)
@@ -130,7 +131,7 @@ func (b queries) updatedKeys(n *syntax.Change, alias string, keys []string) stri
 	return sql
 }
 
-func (b queries) conflictTarget(n *syntax.Change, t *schema.Table) {
+func (b *binder) conflictTarget(n *syntax.Change, t *schema.Table) {
 	for _, key := range n.Keys {
 		b.expr(key.X)
 	}
@@ -148,8 +149,8 @@ func (b queries) conflictTarget(n *syntax.Change, t *schema.Table) {
 		n.Constraint.Name, n.Table.Name))
 }
 
-// returning binds RETURNING, in which SQLite knows neither an alias of the table nor table.*.
-func (b queries) returning(n *syntax.Change, target *relation) []column {
+// returning binds RETURNING, where SQLite accepts neither the table's alias nor table.*.
+func (b *binder) returning(n *syntax.Change, target *relation) []column {
 	if n.Alias != nil {
 		target.columns = slices.Clone(target.columns)
 		for i, c := range target.columns {

@@ -8,31 +8,32 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Parts binds those of a statement that changes the schema, each of them once. Its methods end by
-// [pgsql.Abort].
+// Parts binds the expressions and queries within a DDL statement, each at most once. Its methods
+// report errors through [pgsql.Abort].
 type Parts struct {
 	*syntax.Writer
 	b *binder
 }
 
-// NewParts returns a binder for a definition. What stays in the schema depends on no session.
+// NewParts returns a binder for a DDL statement. The SQL that it writes is independent of the
+// session, because it is stored in the schema.
 func NewParts(tree *syntax.Tree, env Env) Parts {
 	b := newBinder(tree, env)
 	b.stored = true
 	return Parts{b.Writer, b}
 }
 
-// within has the columns of a table in scope, under each of the names.
+// within puts the columns of t in scope under each of the names.
 func (p Parts) within(t *schema.Table, names ...string) {
 	p.b.scope = &scope{}
 	for _, name := range names {
-		r := &relation{name: name, columns: queries{p.b}.columnsOf(t)}
+		r := &relation{name: name, columns: p.b.columnsOf(t)}
 		p.b.scope.relations = append(p.b.scope.relations, r)
 	}
 }
 
-// Expr binds an expression over the rows of a table, for a place of a type that may be unknown. It
-// returns the expression's own.
+// Expr binds an expression over the columns of t, converts it to the type to if that is known, and
+// returns the expression's own type.
 func (p Parts) Expr(x syntax.Node, t *schema.Table, to types.Type) types.Type {
 	p.within(t, t.Name)
 	v := p.b.expr(x)
@@ -40,27 +41,28 @@ func (p Parts) Expr(x syntax.Node, t *schema.Table, to types.Type) types.Type {
 	return v.Type
 }
 
-// Using is Expr for what is computed once, and does not stay in the schema.
+// Using is like Expr for an expression that is evaluated once and not stored in the schema.
 func (p Parts) Using(x syntax.Node, t *schema.Table) types.Type {
 	p.b.stored = false
 	defer func() { p.b.stored = true }()
 	return p.Expr(x, t, types.Type{})
 }
 
-// Rows binds the query of CREATE TABLE … AS. It returns the columns of a strict table, or nil.
+// Rows binds the query of CREATE TABLE … AS. It returns the columns if the new table is strict,
+// otherwise nil.
 func (p Parts) Rows(q *syntax.Query) []Column {
 	p.b.stored = false
-	columns := queries{p.b}.query(q, destination{})
+	columns := p.b.query(q, destination{})
 	if p.b.strict() || slices.ContainsFunc(p.b.plan.Tables, isStrict) {
 		return resultColumns(columns, p.b.strict())
 	}
 	return nil
 }
 
-// Query binds that of a view.
-func (p Parts) Query(q *syntax.Query) { queries{p.b}.query(q, destination{}) }
+// Query binds the query of a view.
+func (p Parts) Query(q *syntax.Query) { p.b.query(q, destination{}) }
 
-// Trigger binds one on a table.
+// Trigger binds the condition and the body of a trigger on t.
 func (p Parts) Trigger(trigger *syntax.Trigger, t *schema.Table) {
 	if p.within(t, "new", "old"); trigger.When != nil {
 		p.b.condition(trigger.When)
@@ -70,14 +72,14 @@ func (p Parts) Trigger(trigger *syntax.Trigger, t *schema.Table) {
 	}
 }
 
-// Columns returns those of a table or a view, as a query of it has them.
+// Columns returns the columns of a table or view, as SELECT * would.
 func Columns(s *schema.Schema, t *schema.Table) []Column {
 	b := newBinder(&syntax.Tree{}, Env{Schema: s})
-	return resultColumns(queries{b}.columnsOf(t), false)
+	return resultColumns(b.columnsOf(t), false)
 }
 
-// Reads reports whether a view names a table or another view, as far as it can be bound.
+// Reads reports whether a view refers to the named table or view, as far as it can be bound.
 func Reads(s *schema.Schema, view *schema.Table, name string) bool {
-	_, tables, _ := queries{newBinder(&syntax.Tree{}, Env{Schema: s})}.viewResults(view)
+	_, tables, _ := newBinder(&syntax.Tree{}, Env{Schema: s}).viewResults(view)
 	return slices.ContainsFunc(tables, func(t *schema.Table) bool { return t.Name == name })
 }

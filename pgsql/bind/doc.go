@@ -1,8 +1,11 @@
-// Package bind gives the nodes of a statement their types, and writes it for SQLite.
+// Package bind resolves the names and types in a statement, and rewrites the statement for SQLite.
 //
-// It walks a tree once, from the leaves up. Each expression yields a value: its type, or the fact
-// that it is a literal or parameter that waits for the type of its place. Where SQLite would
-// compute something else than the types ask for, the node is replaced; all else stays as it was
-// written. A name that is not found has no type and is left to SQLite, which has the last word on
-// what is valid. The package reads the schema through an [Env] and runs nothing.
+// It walks the syntax tree once, bottom-up. Each expression gets a type, or is open: a literal or
+// parameter that takes its type from the context. A node is replaced only where SQLite would
+// compute a different result; the rest of the text stays as written. An unresolved name has no type
+// and is left for SQLite to accept or reject. The package reads the schema through an [Env] and
+// executes nothing.
+//
+// A strict table, type or value follows PostgreSQL's rules, and a lenient one SQLite's;
+// ../DESIGN.md says how that is decided.
 package bind

@@ -23,18 +23,18 @@ func (b *binder) expr(n syntax.Node) (v value) {
 			v = v.fields[0]
 		}
 	case *syntax.Unary:
-		v = operators{b}.unary(n)
+		v = b.unary(n)
 	case *syntax.Binary:
-		v = operators{b}.binary(n)
+		v = b.binary(n)
 	case *syntax.Among:
 		values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
 		v = b.derived(types.Bool, values...)
-		operators{b}.checkPrecedence(n, values[0])
-		operators{b}.compareBy(values, n.Between)
+		b.checkPrecedence(n, values[0])
+		b.compareBy(values, n.Between)
 	case *syntax.Quantified:
-		v = operators{b}.quantified(n)
+		v = b.quantified(n)
 	case *syntax.Call:
-		v = calls{b}.call(n)
+		v = b.call(n)
 	case *syntax.Cast:
 		v = b.cast(n)
 	case *syntax.Case:
@@ -47,11 +47,11 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		v = b.subscript(n)
 	case *syntax.Slice:
 		v = b.slice(n)
-	case *syntax.Field: // only the catalogue has records, and they have numbers
+	case *syntax.Field: // only the catalogue has records, and their fields are integers
 		b.Replace(n, "("+b.sql(b.expr(n.X))+" ->> "+literal(strings.ToLower(n.Name))+")")
 		v.Type, v.name = integer, n.Name
 	case *syntax.Ordering:
-		queries{b}.ordering(n, b.expr(n.X))
+		b.ordering(n, b.expr(n.X))
 	}
 	v.node = n
 	return v
@@ -89,7 +89,7 @@ func (b *binder) literal(n *syntax.Literal) value {
 }
 
 func (b *binder) param(n *syntax.Param) value {
-	if b.tree.Text(n) == "?" { // it may be written twice, or in another order
+	if b.tree.Text(n) == "?" { // number it, because the rewrite may repeat or reorder it
 		b.Replace(n, "?"+strconv.Itoa(n.Number))
 	}
 	t := b.plan.Params[n.Number-1]
@@ -101,14 +101,14 @@ func (b *binder) param(n *syntax.Param) value {
 
 func (b *binder) choice(n *syntax.Case) value {
 	if n.X != nil {
-		operators{b}.compare(append([]value{b.expr(n.X)}, b.exprs(n.Whens)...))
+		b.compare(append([]value{b.expr(n.X)}, b.exprs(n.Whens)...))
 	} else {
 		for _, when := range n.Whens {
 			b.condition(when)
 		}
 	}
 	results := b.exprs(n.Results)
-	for i, v := range results { // literals alone would be SQLite's
+	for i, v := range results { // literals alone would get SQLite's semantics
 		if b.onStrictTables() && v.neutral && !v.open && !v.isParam() {
 			results[i].Type, results[i].neutral = v.decimal(), false
 			results[i].Rigor = types.Strict
@@ -123,7 +123,7 @@ func (b *binder) choice(n *syntax.Case) value {
 }
 
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
-	for _, c := range (queries{b}).query(n.Query, destination{}) {
+	for _, c := range b.query(n.Query, destination{}) {
 		v.fields = append(v.fields,
 			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum})
 	}
@@ -140,12 +140,13 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	return v
 }
 
-// overRows writes a subquery that computes something of a query's one column, pg_value.
+// overRows returns a subquery that computes result over a one-column query, whose column is named
+// pg_value.
 func overRows(query, result string) string {
 	return "(WITH pg_rows(pg_value) AS (" + query + ") SELECT " + result + " FROM pg_rows)"
 }
 
-// maxArguments is how many a function of SQLite's is given at most.
+// maxArguments is the most arguments that are passed to a SQLite function.
 const maxArguments = 100
 
 func (b *binder) array(n *syntax.Array) value {
@@ -167,7 +168,7 @@ func (b *binder) array(n *syntax.Array) value {
 func (b *binder) subscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.IsJSON() {
-		return operators{b}.member(n, x, index, "->")
+		return b.member(n, x, index, "->")
 	}
 	place := b.sql(b.coerce(index, integer))
 	if x.IsVector() {
@@ -191,7 +192,7 @@ func (b *binder) slice(n *syntax.Slice) value {
 	return value{Type: x.Element().Array(), name: x.name}
 }
 
-// affinities are the types whose names SQLite's CAST has a meaning of its own for.
+// affinities are the types whose names have their own meaning in SQLite's CAST.
 var affinities = []types.OID{types.Unknown, types.Int2, types.Int4, types.Int8, types.Float4,
 	types.Float8, types.Numeric, types.Text, types.Varchar, types.Char}
 
@@ -201,10 +202,10 @@ func (b *binder) cast(n *syntax.Cast) value {
 	if b.isEnum(n.Type.Name, to) {
 		enum = n.Type.Name
 	}
-	ours := !n.Standard || b.strict() || !slices.Contains(affinities, to.OID) ||
-		v.exact() && to.Known() || enum != "" ||
+	asPostgreSQL := !n.Standard || b.strict() || !slices.Contains(affinities, to.OID) ||
+		v.isStrict() && to.Known() || enum != "" ||
 		to.Is(types.Numeric) && (to.Sized || b.onStrictTables())
-	if !ours {
+	if !asPostgreSQL {
 		if to = types.Declared(n.Type.Name); v.isParam() && (to.IsNumber() || to.IsText()) {
 			b.coerce(v, to)
 		} else {
@@ -212,7 +213,7 @@ func (b *binder) cast(n *syntax.Cast) value {
 		}
 		return value{Type: to.Unsized(), name: v.name}
 	}
-	if !to.Known() { // an enum, or another type that is kept as a text
+	if !to.Known() { // an enum, or another type that is stored as text
 		to = text
 	}
 	v = b.convert(v, to)
@@ -231,7 +232,7 @@ func (b *binder) isEnum(name string, t types.Type) bool {
 	return !t.Known() && pgsql.Must(b.Schema.Enum(name)) != nil
 }
 
-// convert casts a value, in SQLite's own words where they are exact.
+// convert casts a value, using plain SQLite expressions where they give the same result.
 func (b *binder) convert(v value, to types.Type) value {
 	if to.Is(types.Numeric) {
 		v = b.number(v)
@@ -271,7 +272,7 @@ func (b *binder) convert(v value, to types.Type) value {
 	return v
 }
 
-// conversion writes a cast.
+// conversion returns the SQL for casting x.
 func conversion(x string, from, to types.Type) string {
 	plain := from.IsText() || from.IsInteger() || from.Is(types.Unknown, types.UUID, types.JSON)
 	switch same := from.OID == to.OID; {
@@ -299,7 +300,7 @@ func conversion(x string, from, to types.Type) string {
 	return call("cast", x, literal(from.String()), literal(to.String()))
 }
 
-// referenceName has a regclass or its like be the name that it is printed as.
+// referenceName converts a regclass, regtype or regproc to its printed name.
 func (b *binder) referenceName(v value) value {
 	b.Replace(v.node, call("reference_name", b.sql(v), literal(v.String())))
 	v.Type = text

@@ -10,16 +10,16 @@ import (
 	"trivet/pgsql/types"
 )
 
-// This file has the functions whose SQL or type depends on their arguments. Each family reports
-// whether a call is its own.
+// This file binds the functions whose SQL or type depends on their arguments. Each on… method
+// reports whether it has handled the call.
 
-func (b calls) onNumbers(c invocation) (value, bool) {
+func (b *binder) onNumbers(c invocation) (value, bool) {
 	x := c.arg(0)
 	number := func() value { return b.coerce(x, b.shared(types.Numeric)) }
 	switch c.name {
 	case "sum", "avg", "min", "max":
 		adds := c.name == "sum" || c.name == "avg"
-		if x.Is(types.Interval) || adds && x.Is(types.Time) && x.exact() {
+		if x.Is(types.Interval) || adds && x.Is(types.Time) && x.isStrict() {
 			b.Replace(c.Name, "json_group_array")
 			return b.yield(c, call("interval_fold", literal(c.name), b.Text(c)), interval), true
 		}
@@ -34,9 +34,9 @@ func (b calls) onNumbers(c invocation) (value, bool) {
 			return b.yield(c, call("interval_fold", how, list), interval), true
 		}
 	case "abs", "ceil", "ceiling", "floor", "trunc", "sign":
-		if x = number(); !x.IsNumber() || c.name == "sign" && !x.exact() {
+		if x = number(); !x.IsNumber() || c.name == "sign" && !x.isStrict() {
 			return value{}, true
-		} else if c.name != "abs" && x.IsInteger() && x.exact() {
+		} else if c.name != "abs" && x.IsInteger() && x.isStrict() {
 			x.Type = float
 		} else if c.name != "abs" && x.Sized {
 			x.Type = scaled(x.Type, 0)
@@ -64,7 +64,7 @@ func (b calls) onNumbers(c invocation) (value, bool) {
 }
 
 // takenForInteger recognises SQLite's idioms, such as abs(random()) and random() % 6.
-func (b calls) takenForInteger(c invocation) bool {
+func (b *binder) takenForInteger(c invocation) bool {
 	if c.To == len(b.tree.Tokens) {
 		return false
 	}
@@ -73,13 +73,13 @@ func (b calls) takenForInteger(c invocation) bool {
 }
 
 // total binds sum and avg.
-func (b calls) total(c invocation, x value) value {
+func (b *binder) total(c invocation, x value) value {
 	switch t := x.Unsized(); {
 	case x.Is(types.Numeric) && c.name == "sum" && x.Sized:
 		return b.rounded(c, scaled(t, x.Scale))
-	case x.Is(types.Numeric) && (x.exact() || x.Sized && !b.stored):
+	case x.Is(types.Numeric) && (x.isStrict() || x.Sized && !b.stored):
 		return b.yield(c, conversion(b.Text(c), float, numeric), t)
-	case x.Is(types.Numeric), x.IsInteger() && x.exact() && (c.name == "avg" || x.Is(types.Int8)):
+	case x.Is(types.Numeric), x.IsInteger() && x.isStrict() && (c.name == "avg" || x.Is(types.Int8)):
 		return value{Type: types.Type{OID: types.Numeric, Rigor: x.Rigor}}
 	case c.name == "avg":
 		return b.derived(types.Float8, x)
@@ -91,14 +91,14 @@ func (b calls) total(c invocation, x value) value {
 	return value{}
 }
 
-func (b calls) round(c invocation, x value) value {
+func (b *binder) round(c invocation, x value) value {
 	places := b.coerce(c.arg(1), b.shared(types.Int4))
 	switch {
-	case x.exact() && x.Is(types.Float4, types.Float8) && len(c.args) == 1:
+	case x.isStrict() && x.Is(types.Float4, types.Float8) && len(c.args) == 1:
 		return b.yield(c, call("rint", b.sql(x)), float)
-	case !x.Is(types.Numeric) && !(x.exact() && x.IsInteger() && len(c.args) > 1):
+	case !x.Is(types.Numeric) && !(x.isStrict() && x.IsInteger() && len(c.args) > 1):
 		return b.derived(types.Float8, x)
-	case x.exact(), x.Sized && !b.stored:
+	case x.isStrict(), x.Sized && !b.stored:
 		b.Replace(c, call("round", b.sqls(c.args)...))
 	}
 	t := types.Type{OID: types.Numeric, Rigor: x.Rigor}
@@ -108,38 +108,39 @@ func (b calls) round(c invocation, x value) value {
 	return value{Type: t}
 }
 
-// Patterns of format(): with a specifier that only PostgreSQL has, and with none but %s.
+// formatWords matches format specifiers that only PostgreSQL has, and onlyStrings a format with
+// none but %s.
 var (
 	formatWords = regexp.MustCompile(`%([IL]|\d+\$)`)
 	onlyStrings = regexp.MustCompile(`^([^%]|%%|%-?\d*s)+$`)
 )
 
-func (b calls) onTexts(c invocation) (value, bool) {
+func (b *binder) onTexts(c invocation) (value, bool) {
 	x := c.arg(0)
 	switch c.name {
 	case "upper", "lower":
-		// Not by the argument's rigor: both sides of lower(a) = lower($1) must fold alike, and an
-		// index must be on the same function. LIKE uses none.
+		// The argument's dialect does not decide: both sides of lower(a) = lower($1) must fold case
+		// alike, and must match an index on that function. LIKE uses no index.
 		if b.strict() || b.inLike && b.onStrictTables() {
 			return b.builtin(c, c.name), true
 		}
 	case "format":
-		ours := b.strict() || formatWords.MatchString(types.String(x.constant))
-		if ours || b.onStrictTables() && onlyStrings.MatchString(types.String(x.constant)) {
+		asPostgreSQL := b.strict() || formatWords.MatchString(types.String(x.constant))
+		if asPostgreSQL || b.onStrictTables() && onlyStrings.MatchString(types.String(x.constant)) {
 			for i, arg := range c.args {
 				b.output(arg)
 				c.args[i] = value{Type: text, node: arg.node}
 			}
 		}
-		if ours {
+		if asPostgreSQL {
 			return b.builtin(c, c.name), true
 		}
 	case "quote_literal":
 		if x.IsNumber() || x.IsMoment() || x.IsArray() || x.isBool() {
-			b.printed(x)
+			b.castToText(x)
 		}
 	case "array_to_string":
-		if e := x.Element(); x.exact() && (e.IsMoment() || e.Is(types.Bool, types.Numeric)) {
+		if e := x.Element(); x.isStrict() && (e.IsMoment() || e.Is(types.Bool, types.Numeric)) {
 			b.convert(x, text)
 		}
 	case "string_agg":
@@ -168,15 +169,15 @@ func (b calls) onTexts(c invocation) (value, bool) {
 	return value{}, false
 }
 
-func (b calls) substring(c invocation) value {
+func (b *binder) substring(c invocation) value {
 	x, from := c.arg(0), c.arg(1)
-	ours := (c.Keywords || b.strict()) && !x.Is(types.Bytea)
+	asPostgreSQL := (c.Keywords || b.strict()) && !x.Is(types.Bytea)
 	if _, pattern := from.constant.(string); c.name == "substring" && (pattern || from.IsText()) {
-		if len(c.args) == 2 && (ours || x.exact()) {
+		if len(c.args) == 2 && (asPostgreSQL || x.isStrict()) {
 			return b.builtin(c, "regexp_group")
 		}
 	}
-	if ours {
+	if asPostgreSQL {
 		return b.builtin(c, "substring")
 	}
 	if t := b.native(c, natives[c.name]); t.Is(types.Bytea) {
@@ -185,7 +186,7 @@ func (b calls) substring(c invocation) value {
 	return b.derived(types.Text, x)
 }
 
-func (b calls) onTimes(c invocation) (value, bool) {
+func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
 		"current_timestamp":
@@ -197,7 +198,7 @@ func (b calls) onTimes(c invocation) (value, bool) {
 	case "timezone":
 		return b.zone(c), true
 	case "date":
-		if len(c.args) == 1 && c.args[0].exact() {
+		if len(c.args) == 1 && c.args[0].isStrict() {
 			b.wall(c.args[0])
 			return value{Type: date}, true
 		}
@@ -218,8 +219,8 @@ func (b calls) onTimes(c invocation) (value, bool) {
 	return value{}, false
 }
 
-// truncate binds date_trunc, whose third argument is a zone in place of the session's.
-func (b calls) truncate(c invocation) value {
+// truncate binds date_trunc, whose optional third argument replaces the session's time zone.
+func (b *binder) truncate(c invocation) value {
 	if c.arg(1).Is(types.Interval, types.Time) {
 		b.check(c, pgsql.Unsupported("date_trunc of an interval or a time of day", "use EXTRACT"))
 	}
@@ -231,14 +232,13 @@ func (b calls) truncate(c invocation) value {
 	return value{Type: zoned}
 }
 
-// fractions are the decimal places of the fields of a time that have any.
+// fractions gives the scale of the time fields that have a fractional part.
 var fractions = map[string]int32{"epoch": 6, "second": 6, "millisecond": 3}
 
-func (b calls) extract(c invocation) value {
+func (b *binder) extract(c invocation) value {
 	x, function := c.arg(1), "date_part"
 	if difference := subtraction(x.node); difference != nil && !x.Known() {
-		// Times that are declared as texts, or not at all: only here is it sure that they are
-		// times.
+		// The operands are declared as text or untyped. Only EXTRACT shows that they are times.
 		b.Replace(x.node, call("timestamp_diff", b.Text(difference.X), b.Text(difference.Y)))
 		x.Type = interval
 	}
@@ -248,9 +248,9 @@ func (b calls) extract(c invocation) value {
 	b.inZone(c, function, x.IsZoned())
 	unit := strings.TrimSuffix(strings.ToLower(types.String(c.args[0].constant)), "s")
 	switch {
-	case !b.strict() && (!c.args[1].exact() || x.neutral) && fractions[unit] == 0 && unit != "":
+	case !b.strict() && (!c.args[1].isStrict() || x.neutral) && fractions[unit] == 0 && unit != "":
 		return value{Type: b.shared(types.Int8)}
-	case c.name == "date_part", !b.strict() && !c.args[1].exact():
+	case c.name == "date_part", !b.strict() && !c.args[1].isStrict():
 		return b.yield(c, conversion(b.Text(c), numeric, float), float)
 	case x.Is(types.Date):
 		return value{Type: scaled(numeric, 0)}
@@ -258,7 +258,7 @@ func (b calls) extract(c invocation) value {
 	return value{Type: scaled(numeric, fractions[unit])}
 }
 
-// subtraction returns the one that a node is, in parentheses or not; nil: it is none.
+// subtraction returns n as a subtraction, ignoring parentheses, or nil.
 func subtraction(n syntax.Node) *syntax.Binary {
 	if row, ok := n.(*syntax.Row); ok && len(row.Items) == 1 {
 		return subtraction(row.Items[0])
@@ -270,7 +270,7 @@ func subtraction(n syntax.Node) *syntax.Binary {
 }
 
 // zone binds AT TIME ZONE.
-func (b calls) zone(c invocation) value {
+func (b *binder) zone(c invocation) value {
 	x, function, t := c.arg(1), "to_zone", timestamp
 	if x.Is(types.Timestamp) {
 		function, t = "from_zone", zoned
@@ -284,13 +284,13 @@ func (b calls) zone(c invocation) value {
 	return b.builtin(c, function)
 }
 
-// constructors are SQLite's names of the functions that make JSON of their arguments.
+// constructors maps PostgreSQL's JSON constructors to SQLite's.
 var constructors = map[string]string{
 	"json_build_object": "json_object", "json_build_array": "json_array",
 	"json_agg": "json_group_array", "json_object_agg": "json_group_object",
 }
 
-func (b calls) onDocuments(c invocation) (value, bool) {
+func (b *binder) onDocuments(c invocation) (value, bool) {
 	name, t := strings.Replace(c.name, "jsonb", "json", 1), jsonb
 	if name == c.name {
 		t = types.Of(types.JSON)
@@ -306,17 +306,17 @@ func (b calls) onDocuments(c invocation) (value, bool) {
 		for _, arg := range c.args {
 			b.Replace(arg.node, b.document(arg))
 		}
-		if c.arg(0).Known() { // and so no whole row
+		if c.arg(0).Known() { // not a whole row
 			b.sortDistinct(c, key)
 		}
 		if b.Replace(c.Name, constructors[name]); strings.HasSuffix(name, "_agg") {
-			b.Wrap("nullif(nullif(", c, ", '[]'), '{}')") // of no rows
+			b.Wrap("nullif(nullif(", c, ", '[]'), '{}')") // NULL if there are no rows
 		}
 		return value{Type: t}, true
 	case name == "to_json" && c.arg(0).IsJSON():
 		return b.yield(c, b.document(c.args[0]), t), true
 	case c.name == "jsonb_set" && (len(c.args) == 4 || takesPath(c)):
-		if !c.args[0].exact() { // it may be in SQLite's binary form
+		if !c.args[0].isStrict() { // it may be in SQLite's binary JSONB format
 			c.args[0] = b.coerce(c.args[0], t)
 			b.Wrap("json(", c.args[0].node, ")")
 		}
@@ -330,14 +330,14 @@ func (b calls) onDocuments(c invocation) (value, bool) {
 	return value{}, false
 }
 
-// takesPath tells PostgreSQL's jsonb_set from SQLite's.
+// takesPath distinguishes PostgreSQL's jsonb_set from SQLite's.
 func takesPath(c invocation) bool {
-	return len(c.args) == 3 && (c.args[1].IsArray() || c.args[0].exact() && c.args[1].isParam() ||
+	return len(c.args) == 3 && (c.args[1].IsArray() || c.args[0].isStrict() && c.args[1].isParam() ||
 		strings.HasPrefix(types.String(c.args[1].constant), "{"))
 }
 
-// document writes a value, or the row of a table, as an argument of SQLite's JSON functions.
-func (b calls) document(v value) string {
+// document returns the SQL for a value or a whole row as an argument of SQLite's JSON functions.
+func (b *binder) document(v value) string {
 	table := ""
 	if star, ok := v.node.(*syntax.Star); ok {
 		table = star.Table
@@ -358,7 +358,7 @@ func (b calls) document(v value) string {
 	return b.asJSON(b.sql(v), v.Type)
 }
 
-func (b calls) asJSON(sql string, t types.Type) string {
+func (b *binder) asJSON(sql string, t types.Type) string {
 	switch {
 	case t.IsJSON():
 		return "json(" + sql + ")"

@@ -11,7 +11,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-func (b queries) insert(n *syntax.Change, t *schema.Table) {
+func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	if n.Rows == nil {
 		b.serials(n, t, nil)
 		if more, values := b.omitted(t, nil); more != nil {
@@ -30,7 +30,7 @@ func (b queries) insert(n *syntax.Change, t *schema.Table) {
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
 	} else if !enclosed && selects && n.Upsert && last.SourcesEnd == n.Rows.To && !b.stored {
-		b.Wrap("", n.Rows, " WHERE true") // or SQLite takes ON for that of a join
+		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
 	all := slices.Concat(to.columns, more)
 	if n.Columns == nil && len(to.columns) < len(t.Stored()) {
@@ -46,8 +46,9 @@ func (b queries) insert(n *syntax.Change, t *schema.Table) {
 	}
 }
 
-// serials notes that a serial key is left to count, and refuses that for other serial columns.
-func (b queries) serials(n *syntax.Change, t *schema.Table, given []*schema.Column) {
+// serials records that the serial key is generated, and refuses to generate any other serial
+// column.
+func (b *binder) serials(n *syntax.Change, t *schema.Table, given []*schema.Column) {
 	for _, c := range t.Columns {
 		switch {
 		case t.Counter(c) == nil || !leftToDefault(n, slices.Index(given, c)):
@@ -60,7 +61,8 @@ func (b queries) serials(n *syntax.Change, t *schema.Table, given []*schema.Colu
 	}
 }
 
-// leftToDefault reports whether the last row has no value at a position, which may be -1.
+// leftToDefault reports whether the last row gives no value for the column at a position, which is
+// -1 if the column is not listed.
 func leftToDefault(n *syntax.Change, at int) bool {
 	if at < 0 {
 		return true
@@ -81,7 +83,8 @@ func columnList(columns []*schema.Column) string {
 	return syntax.Identifiers(names)
 }
 
-// leading returns the columns of an INSERT that names none. PostgreSQL takes fewer values too.
+// leading returns the target columns of an INSERT without a column list. PostgreSQL accepts fewer
+// values than columns.
 func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
 	columns := t.Stored()
 	if values, ok := n.Rows.Terms[0].(*syntax.Values); ok && t.Strict && n.Alias == nil {
@@ -90,9 +93,9 @@ func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
 	return columns
 }
 
-// omitted returns the columns, besides those given, for which SQLite would take another default
-// than the session means, and the list of their values.
-func (b queries) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
+// omitted returns the unlisted columns whose default depends on the session's time zone, and the
+// SQL list of their values.
+func (b *binder) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
 	var columns []*schema.Column
 	var values []string
 	for _, k := range t.Constraints {
@@ -105,8 +108,8 @@ func (b queries) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Col
 	return columns, strings.Join(values, ", ")
 }
 
-// defaultOf writes that of a column, which may be unknown.
-func (b queries) defaultOf(t *schema.Table, c *schema.Column) string {
+// defaultOf returns the SQL for a column's default. c may be nil.
+func (b *binder) defaultOf(t *schema.Table, c *schema.Column) string {
 	switch clause := t.Clause(c, syntax.Default); {
 	case clause == nil:
 		return "NULL"
@@ -117,8 +120,9 @@ func (b queries) defaultOf(t *schema.Table, c *schema.Column) string {
 	}
 }
 
-// convertRows converts the columns of a * in a query around it, and reports whether there are any.
-func (b queries) convertRows(q *syntax.Query, from []column, to []*schema.Column) (found bool) {
+// convertRows wraps q in a query that converts the columns coming from *, and reports whether any
+// needed that.
+func (b *binder) convertRows(q *syntax.Query, from []column, to []*schema.Column) (found bool) {
 	names, values := make([]string, len(from)), make([]string, len(from))
 	for i, c := range from {
 		names[i] = fmt.Sprint("c", i)

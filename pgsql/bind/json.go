@@ -10,41 +10,41 @@ import (
 	"trivet/pgsql/types"
 )
 
-// member is document ->> key, which is a text in PostgreSQL, and in SQLite a number for a number or
-// a boolean. It has the meaning of its document's dialect, unless its place has a use for the
-// other.
+// member is the expression document ->> key. PostgreSQL returns text, while SQLite returns a number
+// for numbers and booleans. The document's dialect decides, unless the context needs the other
+// form.
 type member struct{ document, key string }
 
 func (m *member) json() string   { return m.document + " -> " + m.key }
 func (m *member) native() string { return "(" + m.document + " ->> " + m.key + ")" }
 
-// text is PostgreSQL's: the two agree on strings and null.
+// text returns SQL with PostgreSQL's result. The dialects agree on strings and null.
 func (m *member) text() string {
 	return "iif(" + m.json() + ` GLOB '["n]*', ` + m.native() + ", " + m.json() + " || '')"
 }
 
-// printed looks like text to a client, and sorts like native.
+// printed returns SQL that a client sees as text and that sorts like native.
 func (m *member) printed() string {
 	return "iif(" + m.json() + " GLOB '[tf]*', " + m.json() + ", " + m.native() + ")"
 }
 
-// looseMember reports whether a value is a member in SQLite's meaning.
-func (v value) looseMember() bool { return v.member != nil && !v.exact() }
+// looseMember reports whether v is a member with SQLite's semantics.
+func (v value) looseMember() bool { return v.member != nil && !v.isStrict() }
 
-// wantsText reports whether SQLite finds a value equal to no number.
+// wantsText reports whether v is text that SQLite would never find equal to a number.
 func (v value) wantsText() bool { return v.open || v.IsText() && v.Rigor != types.Verbatim }
 
 // member binds ->, ->>, #> and #>>.
-func (b operators) member(n syntax.Node, x, key value, op string) value {
+func (b *binder) member(n syntax.Node, x, key value, op string) value {
 	x = b.coerce(x, b.shared(types.JSON))
-	ours := op[0] == '#' || x.IsJSON() && x.Rigor < types.Verbatim && (x.exact() || !b.stored)
-	if op[0] == '#' && x.exact() && x.Is(types.JSONB) && mayCount(key) {
+	asPostgreSQL := op[0] == '#' || x.IsJSON() && x.Rigor < types.Verbatim && (x.isStrict() || !b.stored)
+	if op[0] == '#' && x.isStrict() && x.Is(types.JSONB) && mayCount(key) {
 		b.Replace(x.node, call("jsonb_at", b.sql(x), b.sql(b.coerce(key, text.Array()))))
 		b.Replace(key.node, "'$'")
 	} else if op[0] == '#' {
 		b.path(key)
 	} else if key = b.coerce(key, text); strings.HasPrefix(types.String(key.constant), "$") {
-		ours = false // a path of SQLite's
+		asPostgreSQL = false // a path in SQLite's syntax
 	}
 	if !x.IsJSON() {
 		x.Type = types.Type{OID: types.JSON, Rigor: types.Verbatim}
@@ -56,9 +56,9 @@ func (b operators) member(n syntax.Node, x, key value, op string) value {
 		return value{Type: x.Type}
 	case !strings.HasSuffix(op, ">>"):
 		return b.yield(n, "("+m.json()+")", x.Type)
-	case !ours:
+	case !asPostgreSQL:
 		return value{Type: loose}
-	case x.exact():
+	case x.isStrict():
 		b.Replace(n, m.text())
 		return value{Type: text, member: m}
 	case op == "#>>":
@@ -69,13 +69,13 @@ func (b operators) member(n syntax.Node, x, key value, op string) value {
 
 var numberInPath = regexp.MustCompile(`\b\d+\b`)
 
-// mayCount reports whether a path may have a number, which is a position or a key as the document
-// has it. SQLite's paths must say which.
+// mayCount reports whether a path may contain a number. Whether that is an array index or a key
+// depends on the document, but SQLite's paths must say which.
 func mayCount(path value) bool {
 	return path.constant == nil || numberInPath.MatchString(types.String(path.constant))
 }
 
-// path has an array of keys be a path of SQLite's.
+// path converts an array of keys to SQLite's path syntax.
 func (b *binder) path(keys value) {
 	if keys = b.coerce(keys, text.Array()); keys.constant != nil {
 		b.set(keys, builtin.JSONPath(pgsql.Must(types.Elements(keys.constant))))

@@ -10,19 +10,19 @@ import (
 	"trivet/pgsql/types"
 )
 
-// yield replaces a node by SQL of a type.
+// yield replaces a node by the given SQL, and returns a value of type t.
 func (b *binder) yield(n syntax.Node, sql string, t types.Type) value {
 	b.Replace(n, sql)
 	return value{Type: t}
 }
 
-func (b operators) undefined(n *syntax.Binary, x, y value) value {
+func (b *binder) undefined(n *syntax.Binary, x, y value) value {
 	b.check(n, pgsql.Errorf("42883", "operator does not exist: %s %s %s", x.Unsized(), n.Op,
 		y.Unsized()))
 	return value{}
 }
 
-func (b operators) unary(n *syntax.Unary) value {
+func (b *binder) unary(n *syntax.Unary) value {
 	x := b.expr(n.X)
 	switch {
 	case n.Op == "NOT":
@@ -51,7 +51,7 @@ func (b operators) unary(n *syntax.Unary) value {
 	return v
 }
 
-func (b operators) binary(n *syntax.Binary) value {
+func (b *binder) binary(n *syntax.Binary) value {
 	outside := b.inLike
 	b.inLike = n.Op == "LIKE" || outside && n.Op == "||"
 	x, y, truth := b.expr(n.X), b.expr(n.Y), b.shared(types.Bool)
@@ -95,17 +95,17 @@ func (b operators) binary(n *syntax.Binary) value {
 	return b.derived(types.Bool, x, y)
 }
 
-// checkPrecedence refuses a = b IN (…) and its like, where SQLite compares first and PostgreSQL
-// last. x is the left operand of n.
-func (b operators) checkPrecedence(n syntax.Node, x value) {
+// checkPrecedence refuses expressions such as a = b IN (…), where the dialects differ in
+// precedence. x is the left operand of n.
+func (b *binder) checkPrecedence(n syntax.Node, x value) {
 	inner, ok := x.node.(*syntax.Binary)
-	if ok && x.exact() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
+	if ok && x.isStrict() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
 		b.check(n, pgsql.Unsupported(inner.Op+" before IN, LIKE or BETWEEN without parentheses",
 			"write a = (b IN (…))"))
 	}
 }
 
-// pattern has the classes of a regular expression know all letters, as PostgreSQL's do.
+// pattern makes the character classes of a regular expression match Unicode, as in PostgreSQL.
 func (b *binder) pattern(v value) {
 	if written, ok := v.constant.(string); ok {
 		b.set(v, builtin.UnicodeClasses(written))
@@ -114,11 +114,12 @@ func (b *binder) pattern(v value) {
 	}
 }
 
-// compare brings values into forms that are equal in SQLite if the values are in PostgreSQL.
-func (b operators) compare(values []value) { b.compareBy(values, false) }
+// compare converts values to forms that are equal in SQLite exactly if the values are equal in
+// PostgreSQL.
+func (b *binder) compare(values []value) { b.compareBy(values, false) }
 
-// compareBy is compare; order: the forms also sort as the values do.
-func (b operators) compareBy(values []value, order bool) {
+// compareBy is like compare. If order is set, the forms also sort like the values.
+func (b *binder) compareBy(values []value, order bool) {
 	if width := len(values[0].fields); width > 0 {
 		for i := range width {
 			var fields []value
@@ -141,7 +142,7 @@ func (b operators) compareBy(values []value, order bool) {
 	t := value{enum: enumOf(values)}
 	t.Type = b.unify(values)
 	for _, v := range values {
-		if numbers && v.Is(types.Interval) && v.node != nil { // they are seconds
+		if numbers && v.Is(types.Interval) && v.node != nil { // the numbers are seconds
 			b.rewrite(v, func(sql string) string { return call(sortKey(interval), sql) + " / 1e6" })
 		}
 		if texts && v.looseMember() {
@@ -159,10 +160,11 @@ func (b operators) compareBy(values []value, order bool) {
 	}
 }
 
-// computed reports whether a value is a number that SQLite would not convert a text for.
-func (v value) computed() bool { return v.IsNumber() && !v.column && !v.neutral && !v.exact() }
+// computed reports whether v is a number without affinity, so that SQLite would not convert text
+// that it is compared with.
+func (v value) computed() bool { return v.IsNumber() && !v.column && !v.neutral && !v.isStrict() }
 
-// sortKey names the function that makes values comparable whose stored forms are not.
+// sortKey returns the function that normalises stored values of t for comparison, or "".
 func sortKey(t types.Type) string {
 	switch {
 	case t.Is(types.Interval):
@@ -175,11 +177,11 @@ func sortKey(t types.Type) string {
 	return ""
 }
 
-// match writes an operator on patterns; empty: it is SQLite's own.
-func (b operators) match(n *syntax.Binary, x value, operands []string) (sql string) {
+// match returns the SQL for a pattern matching operator, or "" if SQLite's own applies.
+func (b *binder) match(n *syntax.Binary, x value, operands []string) (sql string) {
 	op, not := strings.CutPrefix(n.Op, "!")
 	switch {
-	case op == "~~", op == "LIKE" && (b.strict() || x.exact()):
+	case op == "~~", op == "LIKE" && (b.strict() || x.isStrict()):
 		sql = call("like", operands...)
 	case op == "~~*", op == "ILIKE":
 		sql = call("ilike", operands...)
@@ -196,8 +198,8 @@ func (b operators) match(n *syntax.Binary, x value, operands []string) (sql stri
 	return sql
 }
 
-// listed returns the elements of ARRAY[…], each with the cast that the array has.
-func (b operators) listed(n syntax.Node) ([]syntax.Node, bool) {
+// listed returns the elements of ARRAY[…], with the array's cast applied to each.
+func (b *binder) listed(n syntax.Node) ([]syntax.Node, bool) {
 	switch n := n.(type) {
 	case *syntax.Array:
 		return slices.Clone(n.Items), true
@@ -217,15 +219,15 @@ func (b operators) listed(n syntax.Node) ([]syntax.Node, bool) {
 	return nil, false
 }
 
-// quantified binds ANY and ALL. As IN and NOT IN they use indexes.
-func (b operators) quantified(n *syntax.Quantified) value {
+// quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
+func (b *binder) quantified(n *syntax.Quantified) value {
 	x, in := b.expr(n.X), ""
 	if n.Op == "=" && !n.All {
 		in = " IN ("
 	} else if (n.Op == "<>" || n.Op == "!=") && n.All {
 		in = " NOT IN ("
 	}
-	if items, ok := b.listed(n.Y); ok && in != "" { // a CHECK may have no subquery
+	if items, ok := b.listed(n.Y); ok && in != "" { // a list, because a CHECK may have no subquery
 		values := append([]value{x}, b.exprs(items)...)
 		b.compare(values)
 		return b.yield(n, b.sql(x)+in+strings.Join(b.sqls(values[1:]), ", ")+")", boolean)
@@ -238,7 +240,7 @@ func (b operators) quantified(n *syntax.Quantified) value {
 	if test == "" {
 		test = "(" + b.sql(x) + ") " + n.Op + " pg_value"
 	}
-	// NULL counts as half true.
+	// NULL is encoded as 0.5, between false and true.
 	fold := "coalesce(max(coalesce(" + test + ", 0.5)), 0)"
 	if n.All {
 		fold = "coalesce(min(coalesce(" + test + ", 0.5)), 1)"
@@ -246,8 +248,8 @@ func (b operators) quantified(n *syntax.Quantified) value {
 	return b.yield(n, overRows(rows, "nullif("+fold+", 0.5)"), boolean)
 }
 
-// candidates writes a query for what ANY or ALL compares x with.
-func (b operators) candidates(x value, set syntax.Node, order bool) string {
+// candidates returns a query for the values that ANY or ALL compares with x.
+func (b *binder) candidates(x value, set syntax.Node, order bool) string {
 	if sub, ok := set.(*syntax.Subquery); ok {
 		b.compareBy([]value{x, b.expr(sub)}, order)
 		return "SELECT * FROM " + b.Text(sub)
@@ -269,15 +271,15 @@ func (b operators) candidates(x value, set syntax.Node, order bool) string {
 	return "SELECT " + element + " FROM json_each(coalesce(" + b.elements(array) + ", '[null]'))"
 }
 
-// elements writes an array for json_each.
+// elements returns the SQL for an array as the argument of json_each.
 func (b *binder) elements(array value) string {
-	if array.exact() && array.IsArray() {
+	if array.isStrict() && array.IsArray() {
 		return b.sql(array)
 	}
 	return call("array", b.sql(array))
 }
 
-func (b operators) concat(n *syntax.Binary, x, y value) value {
+func (b *binder) concat(n *syntax.Binary, x, y value) value {
 	both := []value{x, y}
 	switch t := b.common(x, y); {
 	case t.Is(types.JSONB):
@@ -294,30 +296,30 @@ func (b operators) concat(n *syntax.Binary, x, y value) value {
 		b.unify(both)
 		return b.yield(n, "CAST("+b.Text(n)+" AS BLOB)", t)
 	}
-	b.printed(x)
-	b.printed(y)
+	b.castToText(x)
+	b.castToText(y)
 	return b.derived(types.Text, x, y)
 }
 
-// printed has a value of PostgreSQL's be the text that it is there.
-func (b *binder) printed(v value) {
-	if v = b.coerce(v, text); v.exact() && !v.IsText() && !v.IsInteger() {
+// castToText converts a strict value to PostgreSQL's text form.
+func (b *binder) castToText(v value) {
+	if v = b.coerce(v, text); v.isStrict() && !v.IsText() && !v.IsInteger() {
 		b.convert(v, text)
 	}
 }
 
-// output is printed for the arguments of functions, where a boolean is t or f.
+// output is like castToText for function arguments, where a boolean becomes t or f.
 func (b *binder) output(values ...value) {
 	for _, v := range values {
-		if v.isBool() && v.exact() {
+		if v.isBool() && v.isStrict() {
 			b.Wrap("substr('ft', 1 + (", v.node, "), 1)")
 		} else {
-			b.printed(v)
+			b.castToText(v)
 		}
 	}
 }
 
-func (b operators) containment(n *syntax.Binary, x, y value) value {
+func (b *binder) containment(n *syntax.Binary, x, y value) value {
 	function := "array_contains"
 	if n.Op == "&&" || n.Op == "?|" {
 		function = "array_overlaps"

@@ -12,27 +12,27 @@ import (
 	"trivet/pgsql/types"
 )
 
-// maxColumns is how many a result of SQLite's may have.
+// maxColumns is SQLite's limit on result columns.
 const maxColumns = 2000
 
-// destination is where the rows of a query go; the zero value: into another query.
+// destination describes where the rows of a query go. The zero value is an enclosing query.
 type destination struct {
 	client  bool
 	table   *schema.Table // of INSERT
 	columns []*schema.Column
-	common  *relation // that the query defines, and may use
-	names   []string  // of its columns
+	common  *relation // the CTE that the query defines, and may refer to
+	names   []string  // the CTE's column names
 }
 
-// term is a bound part of a query. Its expressions are still within reach.
+// term is one bound operand of a compound query. Its expressions can still be rewritten.
 type term struct {
 	node  syntax.Node
 	scope *scope
-	rows  [][]column // one, unless it is VALUES; nil: the columns are not known
-	items []column   // by the items of SELECT
+	rows  [][]column // one, except for VALUES; nil if the columns are unknown
+	items []column   // one for each item of the SELECT list
 }
 
-func (b queries) with(tables []*syntax.CommonTable) {
+func (b *binder) with(tables []*syntax.CommonTable) {
 	for _, t := range tables {
 		b.scope.common = append(b.scope.common, &relation{name: t.Name})
 	}
@@ -42,8 +42,8 @@ func (b queries) with(tables []*syntax.CommonTable) {
 	}
 }
 
-// query binds one and returns its columns; nil: they are not known.
-func (b queries) query(q *syntax.Query, to destination) []column {
+// query binds a query and returns its columns, or nil if they are unknown.
+func (b *binder) query(q *syntax.Query, to destination) []column {
 	defer b.leave(b.enter())
 	b.with(q.With)
 	terms := make([]term, len(q.Terms))
@@ -71,8 +71,9 @@ func (b queries) query(q *syntax.Query, to destination) []column {
 	return columns
 }
 
-// intersectFirst has INTERSECT bind more tightly than UNION and EXCEPT. SQLite goes left to right.
-func (b queries) intersectFirst(terms []syntax.Node) {
+// intersectFirst makes INTERSECT bind tighter than UNION and EXCEPT. SQLite evaluates left to
+// right.
+func (b *binder) intersectFirst(terms []syntax.Node) {
 	for first := 0; first < len(terms) && b.onStrictTables(); {
 		last := first
 		for last+1 < len(terms) && b.tree.Tokens[terms[last].Extent().To].Is("INTERSECT") {
@@ -85,22 +86,23 @@ func (b queries) intersectFirst(terms []syntax.Node) {
 	}
 }
 
-// through returns two nodes and what is between them.
+// through returns the span from the first node to the last.
 func through(first, last syntax.Node) syntax.Span {
 	return syntax.Span{From: first.Extent().From, To: last.Extent().To}
 }
 
-// widened returns the columns that a recursion begins with, in which a small number may grow.
+// widened widens the lenient integer columns of a recursive CTE to int8, because their values may
+// grow.
 func widened(columns []column) []column {
 	for i, c := range columns {
-		if columns[i].width = nil; c.IsInteger() && !c.exact() {
+		if columns[i].width = nil; c.IsInteger() && !c.isStrict() {
 			columns[i].OID = types.Int8
 		}
 	}
 	return columns
 }
 
-func (b queries) term(n syntax.Node) term {
+func (b *binder) term(n syntax.Node) term {
 	defer b.leave(b.enter())
 	t := term{node: n, scope: b.scope}
 	switch n := n.(type) {
@@ -133,7 +135,7 @@ func (b queries) term(n syntax.Node) term {
 }
 
 // items binds the list of SELECT or RETURNING. It returns the columns, and one for each item.
-func (b queries) items(items []*syntax.Item) (columns, byItem []column) {
+func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 	b.scope.listing = true
 	defer func() { b.scope.listing = false }()
 	columns, byItem = slices.Grow(columns, len(items)), slices.Grow(byItem, len(items))
@@ -162,8 +164,8 @@ func (b queries) items(items []*syntax.Item) (columns, byItem []column) {
 	return columns, byItem
 }
 
-// star returns the columns of *, and spells them out where SQLite would find others.
-func (b queries) star(n *syntax.Star, spell bool) (columns []column) {
+// star returns the columns of *, and expands it where SQLite would produce other columns.
+func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 	var list []string
 	for _, r := range b.scope.relations {
 		if n.Table != "" && !strings.EqualFold(r.name, n.Table) {
@@ -177,19 +179,20 @@ func (b queries) star(n *syntax.Star, spell bool) (columns []column) {
 				list = append(list, r.reference(c)+" AS "+syntax.QuoteName(c.name))
 				v := value{Type: c.Type, name: c.name, column: true, width: c.width, enum: c.enum,
 					required: c.required && !r.optional}
-				columns, spell = append(columns, column{value: v, source: c.source}), spell ||
+				columns, expand = append(columns, column{value: v, source: c.source}), expand ||
 					c.sql != ""
 			}
 		}
 	}
-	if spell {
+	if expand {
 		b.Replace(n, strings.Join(list, ", "))
 	}
 	return columns
 }
 
-// results gives each column one type in all rows, which is that of its destination if there is one.
-func (b queries) results(rows [][]column, to destination) []column {
+// results unifies the type of each column across all rows, or converts it to the destination's
+// type.
+func (b *binder) results(rows [][]column, to destination) []column {
 	if slices.ContainsFunc(rows, func(row []column) bool { return len(row) != len(rows[0]) }) {
 		return nil
 	}
@@ -219,8 +222,8 @@ func (b queries) results(rows [][]column, to destination) []column {
 	return columns
 }
 
-// result returns the column of a result that a key of ORDER BY names or counts, or nil.
-func (b queries) result(key syntax.Node, columns []column) *column {
+// result returns the result column that an ORDER BY key refers to by name or position, or nil.
+func (b *binder) result(key syntax.Node, columns []column) *column {
 	switch key := key.(type) {
 	case *syntax.Name:
 		if key.Qualifier == "" {
@@ -234,7 +237,7 @@ func (b queries) result(key syntax.Node, columns []column) *column {
 	return nil
 }
 
-func (b queries) order(q *syntax.Query, columns []column, terms []term) {
+func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 	s, _ := q.Terms[0].(*syntax.Select)
 	single := len(terms) == 1 && s != nil
 	for _, key := range q.Order {
@@ -242,7 +245,7 @@ func (b queries) order(q *syntax.Query, columns []column, terms []term) {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
 		} else if c != nil && c.ranked() {
 			b.check(key, pgsql.Unsupported("sorting a UNION by a column of this type",
-				"put it into FROM"))
+				"move the UNION into a subquery in FROM"))
 		} else if c != nil {
 			b.ordering(key, value{Type: c.Type})
 		} else {
@@ -256,25 +259,26 @@ func (b queries) order(q *syntax.Query, columns []column, terms []term) {
 	}
 }
 
-// sortValue binds a key, which may stand for a column of the result. spell: SQLite does not know
-// the result's names where the key goes.
-func (b queries) sortValue(key syntax.Node, c *column, spell bool) value {
+// sortValue binds a sort key, which may refer to the result column c. If expand is set, the key is
+// replaced by the column's expression, because it is moved to where SQLite does not know result
+// names.
+func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	name, named := key.(*syntax.Name)
 	switch {
 	case c == nil, c.node == nil && named:
 		return b.expr(key)
-	case c.node == nil && (spell || c.ranked()):
+	case c.node == nil && (expand || c.ranked()):
 		b.check(key, pgsql.Unsupported("the position of this column of *", "write its name"))
 	}
 	if named {
 		if _, source, _ := b.resolve(name); c.source != "" && !b.strict() && source != nil &&
 			source.node == nil && !b.Changed(c.node) {
-			return b.expr(key) // SQLite does not call count(*) count
+			return b.expr(key) // SQLite does not name count(*) "count"
 		}
 		b.quoteReserved(name)
 	}
-	// In SQLite only an alias hides the columns of the tables.
-	if spell || c.ranked() || named && (c.source != "" || b.strict() && c.column) &&
+	// In SQLite, only an explicit alias hides a table's column.
+	if expand || c.ranked() || named && (c.source != "" || b.strict() && c.column) &&
 		c.constant == nil {
 		b.Replace(key, b.sql(c.value))
 	}
@@ -283,13 +287,13 @@ func (b queries) sortValue(key syntax.Node, c *column, spell bool) value {
 	return v
 }
 
-// ordering has a key sort as its type does.
-func (b queries) ordering(key *syntax.Ordering, v value) {
+// ordering makes a key sort as its type does in PostgreSQL.
+func (b *binder) ordering(key *syntax.Ordering, v value) {
 	if v.ranked() {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}
 	switch {
-	case key.Nulls || v.required || !b.strict() && !v.exact():
+	case key.Nulls || v.required || !b.strict() && !v.isStrict():
 	case key.Desc:
 		b.Wrap("", key, " NULLS FIRST")
 	default:
@@ -297,7 +301,7 @@ func (b queries) ordering(key *syntax.Ordering, v value) {
 	}
 }
 
-func (b queries) paging(q *syntax.Query) {
+func (b *binder) paging(q *syntax.Query) {
 	count := func(n syntax.Node, otherwise string) string {
 		if n == nil {
 			return otherwise
@@ -312,8 +316,8 @@ func (b queries) paging(q *syntax.Query) {
 	}
 }
 
-// finish writes what a term needs besides its expressions.
-func (b queries) finish(t term, q *syntax.Query) {
+// finish rewrites the structure of a term, after its expressions are bound.
+func (b *binder) finish(t term, q *syntax.Query) {
 	switch n := t.node.(type) {
 	case *syntax.Subquery:
 		b.Wrap("SELECT * FROM ", n, "")
@@ -337,8 +341,8 @@ func (b queries) finish(t term, q *syntax.Query) {
 	}
 }
 
-// label names the items that SQLite would call by a text that the client has not written.
-func (b queries) label(items []*syntax.Item, columns []column) {
+// label adds aliases to items that SQLite would otherwise name after rewritten SQL.
+func (b *binder) label(items []*syntax.Item, columns []column) {
 	for i, item := range items {
 		_, star := item.X.(*syntax.Star)
 		c := columns[i]
@@ -348,13 +352,14 @@ func (b queries) label(items []*syntax.Item, columns []column) {
 	}
 }
 
-// named reports whether the statement asks for an expression by PostgreSQL's name, as q.count.
-func (b queries) named(c column) bool {
+// named reports whether the statement refers to an expression by PostgreSQL's implicit name, as in
+// q.count.
+func (b *binder) named(c column) bool {
 	return c.source != "" && !b.stored && b.fields[c.name]
 }
 
-// distinctOn numbers the rows of each group, and keeps the first.
-func (b queries) distinctOn(n *syntax.Select, q *syntax.Query, t term) {
+// distinctOn emulates DISTINCT ON by numbering the rows of each group and keeping the first.
+func (b *binder) distinctOn(n *syntax.Select, q *syntax.Query, t term) {
 	if len(q.Terms) > 1 || t.rows[0] == nil || t.scope.set != "" {
 		b.check(n, pgsql.Unsupported("DISTINCT ON in this query", "put it into a subquery in FROM"))
 	}

@@ -8,12 +8,12 @@ import (
 	"trivet/pgsql/types"
 )
 
-// ranked reports whether the stored form of a value sorts in another way than the value.
+// ranked reports whether the stored form of v sorts differently from its value.
 func (v value) ranked() bool {
-	return v.enum != "" || v.Is(types.Interval) || v.exact() && (v.IsArray() || v.Is(types.JSONB))
+	return v.enum != "" || v.Is(types.Interval) || v.isStrict() && (v.IsArray() || v.Is(types.JSONB))
 }
 
-// rank returns what writes the sort key for values like a ranked one.
+// rank returns a function that produces the SQL of the sort key for values of like's type.
 func (b *binder) rank(like value) func(sql string) string {
 	function, more := "jsonb_rank", []string(nil)
 	switch {
@@ -27,7 +27,7 @@ func (b *binder) rank(like value) func(sql string) string {
 	return func(sql string) string { return call(function, append([]string{sql}, more...)...) }
 }
 
-// labels writes those of an enum, as an argument.
+// labels returns the labels of an enum as a SQL literal.
 func (b *binder) labels(enum string) string {
 	b.spend(lookupWork)
 	note := pgsql.Must(b.Schema.Enum(enum))
@@ -38,7 +38,7 @@ func (b *binder) labels(enum string) string {
 	return literal(builtin.Labels(pgsql.Must(types.Elements(note.Value))))
 }
 
-// enumOf returns the enum that values have in common; empty: none.
+// enumOf returns the enum type that the values share, or "".
 func enumOf(values []value) (enum string) {
 	for _, v := range values {
 		if v.enum != "" {
@@ -50,8 +50,8 @@ func enumOf(values []value) (enum string) {
 	return enum
 }
 
-// extreme binds min, max, greatest and least of what is ranked, but for intervals.
-func (b calls) extreme(c invocation) (value, bool) {
+// extreme binds min, max, greatest and least on ranked types other than interval.
+func (b *binder) extreme(c invocation) (value, bool) {
 	if !slices.Contains([]string{"min", "max", "greatest", "least"}, c.name) {
 		return value{}, false
 	}

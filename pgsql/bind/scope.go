@@ -7,36 +7,36 @@ import (
 	"trivet/pgsql/types"
 )
 
-// scope is the names that one SELECT or WITH brings.
+// scope holds the names that one SELECT or WITH introduces.
 type scope struct {
 	outer     *scope
-	common    []*relation // of WITH
+	common    []*relation // CTEs
 	relations []*relation
-	results   []column // SQLite knows their names in all clauses
-	listing   bool     // the result's columns are being bound
+	results   []column // SQLite accepts their names in all clauses
+	listing   bool     // the SELECT list is being bound
 	folds     bool     // it has an aggregate or a window function
-	arrays    []string // that they make rows of
-	set       string   // the name of the table of these rows
+	arrays    []string // SQL of the arrays that set-returning functions in the list expand
+	set       string   // name of the json_each table that expands them
 }
 
-// relation is a table as a statement sees it.
+// relation is a table, view or subquery in scope.
 type relation struct {
 	name     string
-	columns  []column // nil: they are not known
-	optional bool     // an outer join may find no row of it
+	columns  []column // nil if unknown
+	optional bool     // on the nullable side of an outer join
 }
 
-// column is one of a relation or of a result.
+// column is a column of a relation or of a result.
 type column struct {
 	value
-	sql     string // what stands for it, if not its name
+	sql     string // SQL that replaces a reference to it, if not its name
 	source  string // the text of an expression that has no alias
-	starred bool   // it is of a * that is inserted, so there was no expression to convert
-	hidden  bool   // * leaves it out
-	merged  bool   // and this one, unless it is table.*: USING has joined it with another
+	starred bool   // it comes from * in an INSERT, so there was no expression to convert
+	hidden  bool   // omitted from *
+	merged  bool   // joined by USING, so omitted from * but not from table.*
 }
 
-// enter opens a scope, and returns the one to go back to.
+// enter opens a scope, and returns the enclosing one.
 func (b *binder) enter() *scope {
 	b.scope = &scope{outer: b.scope}
 	return b.scope.outer
@@ -54,11 +54,11 @@ func (b *binder) find(columns []column, name string) *column {
 	return nil
 }
 
-// resolve finds a column. sure: no table whose columns are unknown may have it.
-func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, sure bool) {
-	for s, sure := b.scope, true; ; s = s.outer {
-		if s == nil || !sure {
-			return nil, nil, sure
+// resolve finds a column. certain is false if a table with unknown columns might have it.
+func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) {
+	for s, certain := b.scope, true; ; s = s.outer {
+		if s == nil || !certain {
+			return nil, nil, certain
 		}
 		b.spend(len(s.relations))
 		for _, r := range s.relations {
@@ -66,29 +66,29 @@ func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, sure bool) {
 				if c := b.find(r.columns, n.Name); c != nil {
 					return r, c, true
 				}
-				sure = sure && r.columns != nil
+				certain = certain && r.columns != nil
 			}
 		}
-		if c := b.find(s.results, n.Name); c != nil && n.Qualifier == "" && sure {
+		if c := b.find(s.results, n.Name); c != nil && n.Qualifier == "" && certain {
 			return &relation{}, c, true
 		}
 	}
 }
 
-// keywordTypes are those of the words that are values, unless a column has their name.
+// keywordTypes gives the types of keywords that are values, unless a column has that name.
 var keywordTypes = map[string]types.OID{
 	"true": types.Bool, "false": types.Bool, "current_date": types.Date,
 	"current_timestamp": types.Timestamptz, "rowid": types.Int8,
 }
 
-// eachColumns are those of json_each, which would take the place of others with their names.
+// eachColumns are the columns of json_each, which would make unqualified names ambiguous.
 var eachColumns = syntax.NewKeywords("key value type atom id parent fullkey path json root")
 
 func (b *binder) column(n *syntax.Name) value {
-	r, c, sure := b.resolve(n)
+	r, c, certain := b.resolve(n)
 	switch {
 	case c == nil:
-		return b.word(n, sure)
+		return b.word(n, certain)
 	case c.sql != "":
 		b.Replace(n, c.sql)
 	case n.Qualifier == "" && r.name != "" && b.sets > 0 && eachColumns.Has(n.Name):
@@ -100,8 +100,8 @@ func (b *binder) column(n *syntax.Name) value {
 		width: c.width, enum: c.enum}
 }
 
-// word binds a name that is not that of a known column.
-func (b *binder) word(n *syntax.Name, sure bool) value {
+// word binds a name that is not a known column.
+func (b *binder) word(n *syntax.Name, certain bool) value {
 	word := strings.ToLower(n.Name)
 	if oid, ok := keywordTypes[word]; ok && !n.Quoted {
 		if oid == types.Date && b.zoneOf(zoned, date) != nil && b.forPostgreSQL() {
@@ -110,7 +110,7 @@ func (b *binder) word(n *syntax.Name, sure bool) value {
 		}
 		return value{Type: b.shared(oid), neutral: true}
 	}
-	if sure && n.Qualifier == "" {
+	if certain && n.Qualifier == "" {
 		if constant, ok := b.Constants[word]; ok && word != "version" && !n.Quoted {
 			b.Replace(n, syntax.QuoteText(constant))
 			return value{Type: text, name: word}
@@ -123,14 +123,14 @@ func (b *binder) word(n *syntax.Name, sure bool) value {
 	return value{name: n.Name, column: true}
 }
 
-// quoteReserved quotes a name that is one in PostgreSQL only.
+// quoteReserved quotes a name that is a keyword in SQLite but not in PostgreSQL.
 func (b *binder) quoteReserved(n *syntax.Name) {
 	if n != nil && !n.Quoted && syntax.Reserved(n.Name) {
 		b.Replace(syntax.Span{From: n.To - 1, To: n.To}, syntax.QuoteName(n.Name))
 	}
 }
 
-// reference writes a column of the relation.
+// reference returns the SQL that refers to a column of the relation.
 func (r *relation) reference(c column) string {
 	switch {
 	case c.sql != "":

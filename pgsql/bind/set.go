@@ -11,14 +11,15 @@ import (
 	"trivet/pgsql/types"
 )
 
-// A function that returns rows becomes an array for each of its columns, which json_each walks.
+// A set-returning function is emulated by one array for each of its columns, which json_each
+// expands.
 
 var setFunctions = syntax.NewKeywords(`unnest generate_series generate_subscripts _pg_expandarray
 	json_array_elements jsonb_array_elements json_array_elements_text jsonb_array_elements_text
 	jsonb_object_keys jsonb_each jsonb_each_text pg_partition_ancestors`)
 
-// arrays returns the columns of such a function, each with the SQL of its array.
-func (b calls) arrays(c invocation) (columns []column) {
+// arrays returns the columns of a set-returning function, each with the SQL of its array.
+func (b *binder) arrays(c invocation) (columns []column) {
 	add := func(sql string, t types.Type, name string) {
 		columns = append(columns, column{value: value{Type: t, name: name}, sql: sql})
 	}
@@ -64,8 +65,8 @@ func (b calls) arrays(c invocation) (columns []column) {
 	return columns
 }
 
-// series has generate_series be an array, and returns the type of its elements.
-func (b calls) series(c invocation) types.Type {
+// series rewrites generate_series to an array, and returns the element type.
+func (b *binder) series(c invocation) types.Type {
 	if c.arg(0).IsMoment() || c.arg(1).IsMoment() || c.arg(2).Is(types.Interval) {
 		if b.common(c.arg(0), c.arg(1)).Is(types.Timestamp) {
 			b.builtin(c, "time_series")
@@ -88,16 +89,16 @@ func (b *binder) newSet() string {
 	return fmt.Sprint("pg_set", b.sets)
 }
 
-// each writes the table of the rows that arrays make side by side.
+// each returns the SQL of a table whose rows zip the given arrays.
 func each(arrays []string, name string) string {
 	return "json_each(" + call("zip", arrays...) + ") AS " + name
 }
 
-// field writes a column of that table.
+// field returns the SQL for column i of a table from each.
 func field(table string, i int) string { return fmt.Sprintf("(%s.value ->> %d)", table, i) }
 
-// setInList binds such a function among the columns of a result.
-func (b calls) setInList(c invocation) (value, bool) {
+// setInList binds a set-returning function in a SELECT list.
+func (b *binder) setInList(c invocation) (value, bool) {
 	if !setFunctions.Has(c.name) {
 		return value{}, false
 	}
@@ -120,8 +121,9 @@ func (b calls) setInList(c invocation) (value, bool) {
 var aggregates = syntax.NewKeywords(`count sum avg min max total group_concat string_agg array_agg
 	json_agg jsonb_agg bool_and bool_or every row_number`)
 
-// checkSets refuses rows that PostgreSQL makes after grouping: a join makes them before.
-func (b queries) checkSets(n *syntax.Select) {
+// checkSets refuses a set-returning function beside an aggregate. PostgreSQL expands it after
+// grouping, but the emulating join would do so before.
+func (b *binder) checkSets(n *syntax.Select) {
 	s := b.scope
 	grouped := func(key syntax.Node) bool {
 		c := b.result(key, s.results)
@@ -133,7 +135,7 @@ func (b queries) checkSets(n *syntax.Select) {
 	}
 }
 
-// listsSets reports whether the columns of a result may call such a function.
+// listsSets reports whether a SELECT list may call a set-returning function.
 func (b *binder) listsSets(items []*syntax.Item) bool {
 	return slices.ContainsFunc(items, func(item *syntax.Item) bool {
 		b.spend(item.To - item.From)
@@ -143,8 +145,8 @@ func (b *binder) listsSets(items []*syntax.Item) bool {
 	})
 }
 
-// setInFrom binds a function of PostgreSQL's as a table.
-func (b calls) setInFrom(s *syntax.Source, n *syntax.Call, name string) (columns []column) {
+// setInFrom binds a PostgreSQL function in FROM.
+func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (columns []column) {
 	table := b.newSet()
 	if setFunctions.Has(n.Name.Name) {
 		columns = b.arrays(b.invocation(n))
@@ -157,7 +159,7 @@ func (b calls) setInFrom(s *syntax.Source, n *syntax.Call, name string) (columns
 		arrays = append(arrays, c.sql)
 		columns[i].sql, columns[i].name = field(table, i), cmp.Or(c.name, name)
 	}
-	whole := columns[0] // the name of the table stands for its column, too
+	whole := columns[0] // the table's name also refers to its column
 	whole.name, whole.hidden = name, true
 	if s.Ordinality {
 		place := value{Type: bigint, name: "ordinality"}
@@ -167,9 +169,9 @@ func (b calls) setInFrom(s *syntax.Source, n *syntax.Call, name string) (columns
 	return append(renamed(columns, s.Columns), whole)
 }
 
-// lateral makes an array of a query's rows: in SQLite only the argument of a function may use the
-// tables before it.
-func (b queries) lateral(s *syntax.Source, q *syntax.Query, columns []column) []column {
+// lateral emulates LATERAL by collecting the query's rows in an array. In SQLite, only the argument
+// of a table-valued function may refer to earlier tables.
+func (b *binder) lateral(s *syntax.Source, q *syntax.Query, columns []column) []column {
 	table := b.newSet()
 	names, values := make([]string, len(columns)), make([]string, len(columns))
 	for i, c := range columns {

@@ -7,11 +7,11 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// setval binds the one statement that may use both the catalogue and the database, by parting it:
-// SELECT setval(sequence, max(id)) FROM table.
+// setval binds SELECT setval(sequence, max(id)) FROM table, the only statement that may use both
+// the catalogue and the database, by splitting it in two.
 func setval(tree *syntax.Tree, env Env) *Plan {
 	apart := pgsql.Unsupported("using the system catalogues or their functions together with a "+
-		"table, or in a change,", "ask for each in a statement of its own")
+		"table, or in a change,", "use a separate statement for each")
 	call := onlyCall(tree.Root)
 	if call == nil || !strings.EqualFold(call.Name.Name, "setval") || len(call.Args) < 2 ||
 		strings.Count(strings.ToLower(tree.Source), "setval") > 1 || tree.Params > 0 {
@@ -33,7 +33,7 @@ func setval(tree *syntax.Tree, env Env) *Plan {
 	return plan
 }
 
-// onlyCall returns the call that is all that a statement selects, or nil.
+// onlyCall returns the function call that is the only item of a SELECT, or nil.
 func onlyCall(root syntax.Node) (call *syntax.Call) {
 	if q, ok := root.(*syntax.Query); ok {
 		if s, ok := q.Terms[0].(*syntax.Select); ok && len(s.Items) == 1 {

@@ -12,8 +12,8 @@ import (
 	"trivet/pgsql/types"
 )
 
-// sources brings the tables of FROM into scope, and then binds what joins them.
-func (b queries) sources(sources []*syntax.Source) {
+// sources brings the tables of FROM into scope, and then binds the join conditions.
+func (b *binder) sources(sources []*syntax.Source) {
 	for _, s := range sources {
 		before := len(b.scope.relations)
 		b.spend(before)
@@ -40,8 +40,8 @@ func (b queries) sources(sources []*syntax.Source) {
 	}
 }
 
-// merges reports whether a join makes one column of two with a name.
-func (b queries) merges(s *syntax.Source, name string) bool {
+// merges reports whether a NATURAL or USING join merges the named column.
+func (b *binder) merges(s *syntax.Source, name string) bool {
 	if b.spend(len(s.Using) + 1); s.Natural {
 		return slices.ContainsFunc(b.scope.relations, func(r *relation) bool {
 			return b.find(r.columns, name) != nil
@@ -50,7 +50,7 @@ func (b queries) merges(s *syntax.Source, name string) bool {
 	return slices.ContainsFunc(s.Using, func(u string) bool { return strings.EqualFold(u, name) })
 }
 
-func (b queries) relation(s *syntax.Source) *relation {
+func (b *binder) relation(s *syntax.Source) *relation {
 	r := &relation{}
 	if b.quoteReserved(s.Alias); s.Alias != nil {
 		r.name = s.Alias.Name
@@ -68,7 +68,7 @@ func (b queries) relation(s *syntax.Source) *relation {
 		}
 	case *syntax.Call:
 		if r.name = cmp.Or(r.name, n.Name.Name); b.isFunction(n.Name.Name) {
-			r.columns = calls(b).setInFrom(s, n, r.name)
+			r.columns = b.setInFrom(s, n, r.name)
 			return r
 		}
 		for _, arg := range b.exprs(n.Args) {
@@ -89,8 +89,8 @@ func (b queries) relation(s *syntax.Source) *relation {
 	return r
 }
 
-// isFunction tells one of PostgreSQL's from a virtual table with arguments.
-func (b queries) isFunction(name string) bool {
+// isFunction distinguishes a PostgreSQL function from a virtual table with arguments.
+func (b *binder) isFunction(name string) bool {
 	name = strings.ToLower(name)
 	if name == "jsonb_each" && !b.onStrictTables() { // SQLite has one too
 		return false
@@ -100,7 +100,7 @@ func (b queries) isFunction(name string) bool {
 	return known && pgsql.Must(b.Schema.Table(name)) == nil
 }
 
-// renamed returns columns as others see them, the first of them under new names.
+// renamed returns a copy of columns whose first ones have the given names.
 func renamed(columns []column, names []string) []column {
 	columns = slices.Clone(columns)
 	for i, name := range names {
@@ -112,8 +112,8 @@ func renamed(columns []column, names []string) []column {
 	return columns
 }
 
-// table returns the columns of what a name in FROM means.
-func (b queries) table(n *syntax.Name) []column {
+// table resolves a name in FROM and returns its columns.
+func (b *binder) table(n *syntax.Name) []column {
 	for s := b.scope; s != nil && n.Qualifier == ""; s = s.outer {
 		for _, r := range s.common {
 			if b.spend(1); strings.EqualFold(r.name, n.Name) {
@@ -133,10 +133,10 @@ func (b queries) table(n *syntax.Name) []column {
 	return nil
 }
 
-// lookupWork is what reading the schema counts for.
+// lookupWork is the cost of a schema lookup.
 const lookupWork = maxWork / 20_000
 
-func (b queries) userTable(n *syntax.Name) *schema.Table {
+func (b *binder) userTable(n *syntax.Name) *schema.Table {
 	if n.Qualifier != "" && !strings.EqualFold(n.Qualifier, "main") {
 		return nil
 	}
@@ -148,7 +148,7 @@ func (b queries) userTable(n *syntax.Name) *schema.Table {
 	return t
 }
 
-func (b queries) columnsOf(t *schema.Table) (columns []column) {
+func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
 		return known
 	}
@@ -164,8 +164,8 @@ func (b queries) columnsOf(t *schema.Table) (columns []column) {
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}
 	if t.Kind == "view" && columns != nil {
-		b.views[t] = nil // SQLite refuses one that is made of itself
-		// One that cannot be bound has no types; it runs as it is stored.
+		b.views[t] = nil // ends the recursion for a circular view, which SQLite rejects
+		// A view that cannot be bound has no column types, and runs as stored.
 		results, tables, _ := b.viewResults(t)
 		b.warnOfZone(t, tables)
 		for i := range columns {
@@ -179,7 +179,7 @@ func (b queries) columnsOf(t *schema.Table) (columns []column) {
 	return columns
 }
 
-func (b queries) viewResults(
+func (b *binder) viewResults(
 	t *schema.Table,
 ) (columns []column, tables []*schema.Table, err error) {
 	defer pgsql.Recover(&err)
@@ -191,7 +191,7 @@ func (b queries) viewResults(
 	inner := newBinder(tree, Env{Schema: b.Schema, Zone: b.Zone})
 	inner.views, inner.stored, inner.work, inner.nesting = b.views, true, b.work, b.nesting+1
 	defer func() { b.work = inner.work }()
-	columns = queries{inner}.query(d.Query, destination{})
+	columns = inner.query(d.Query, destination{})
 	b.plan.Warning = cmp.Or(b.plan.Warning, inner.plan.Warning)
 	b.strictTables = b.strictTables || inner.strictTables
 	b.lenientTables = b.lenientTables || inner.lenientTables

@@ -27,24 +27,24 @@ var (
 	jsonb     = types.Of(types.JSONB)
 )
 
-// value is what is known of an expression.
+// value describes a bound expression.
 type value struct {
 	types.Type
 	node     syntax.Node
-	name     string  // as a column of a result
-	open     bool    // a string, NULL or parameter that takes the type of its place
-	param    int     // its number, if it is one
-	constant any     // its stored form, if it is a literal
-	neutral  bool    // it is of neither dialect, as a number is: the rigor of others counts
-	column   bool    // it is one, with SQLite's affinity
-	required bool    // it is never NULL
-	member   *member // if it is of ->>
-	enum     string  // the name of its type, if that is one
-	fields   []value // of a row
+	name     string  // its name as a result column
+	open     bool    // a string, NULL or parameter that takes its type from the context
+	param    int     // the number of a parameter, or 0
+	constant any     // the stored form of a literal
+	neutral  bool    // dialect-neutral, like a number: the other operand decides
+	column   bool    // a column reference, which has SQLite's affinity
+	required bool    // never NULL
+	member   *member // set for the result of ->>
+	enum     string  // the name of its enum type
+	fields   []value // the fields of a row value
 	width    *schema.Width
 }
 
-// shared returns a type of what both dialects have.
+// shared returns a type that both dialects have, with the statement's default strictness.
 func (b *binder) shared(oid types.OID) types.Type {
 	if b.strict() {
 		return types.Of(oid)
@@ -52,20 +52,20 @@ func (b *binder) shared(oid types.OID) types.Type {
 	return types.Type{OID: oid, Rigor: types.Lenient}
 }
 
-// exact reports whether a value is of PostgreSQL's, so that SQLite's meaning cannot be wanted.
-func (v value) exact() bool { return v.Known() && v.Rigor == types.Strict }
+// isStrict reports whether v has a known type with PostgreSQL's semantics.
+func (v value) isStrict() bool { return v.Known() && v.Rigor == types.Strict }
 
-// derived returns a type of what is computed of some values: PostgreSQL's, if one of them is.
+// derived returns a value of the given type that is strict if one of its operands is.
 func (b *binder) derived(oid types.OID, from ...value) value {
 	if slices.ContainsFunc(from, func(v value) bool {
-		return v.exact() && !v.neutral || slices.ContainsFunc(v.fields, value.exact)
+		return v.isStrict() && !v.neutral || slices.ContainsFunc(v.fields, value.isStrict)
 	}) {
 		return value{Type: types.Of(oid)}
 	}
 	return value{Type: b.shared(oid)}
 }
 
-// rewrite has a value be a function of itself; a subquery, in each of its rows.
+// rewrite wraps v in a function. For a subquery it applies the function to each row.
 func (b *binder) rewrite(v value, function func(sql string) string) {
 	if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" {
 		b.Replace(sub, overRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
@@ -74,7 +74,7 @@ func (b *binder) rewrite(v value, function func(sql string) string) {
 	}
 }
 
-// literal writes a stored value.
+// literal returns the SQL for a stored value.
 func literal(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -93,7 +93,7 @@ func literal(v any) string {
 	return types.String(v)
 }
 
-// call writes that of a function of package builtin.
+// call returns the SQL for a call of a function in package builtin.
 func call(name string, args ...string) string {
 	return builtin.Prefix + name + "(" + strings.Join(args, ", ") + ")"
 }
@@ -108,7 +108,7 @@ func (b *binder) sqls(values []value) []string {
 	return written
 }
 
-// set has a literal be another.
+// set replaces the value of a literal.
 func (b *binder) set(v value, constant any) value {
 	if written := literal(constant); written != literal(v.constant) {
 		b.Replace(v.node, written)
@@ -117,9 +117,9 @@ func (b *binder) set(v value, constant any) value {
 	return v
 }
 
-// coerce gives an open value the type of its place. Others stay what they are.
+// coerce gives an open value the type that its context needs. Other values are unchanged.
 func (b *binder) coerce(v value, to types.Type) value {
-	if v.member != nil && v.exact() && (to.IsNumber() || to.Is(types.Bool)) {
+	if v.member != nil && v.isStrict() && (to.IsNumber() || to.Is(types.Bool)) {
 		b.Replace(v.node, v.member.native())
 		return value{node: v.node}
 	}
@@ -136,7 +136,7 @@ func (b *binder) coerce(v value, to types.Type) value {
 	case v.param > 0:
 		b.plan.Params[v.param-1] = v.Type
 	case !isText:
-	case to.IsNumber() && to.Rigor != types.Strict: // SQLite converts it, where it does
+	case to.IsNumber() && to.Rigor != types.Strict: // SQLite's affinity rules apply
 		v.Type = types.Type{}
 	case written == "now" && to.IsMoment() && to.Rigor == types.Strict:
 		b.Replace(v.node, "CURRENT_TIMESTAMP")
@@ -155,7 +155,7 @@ func (b *binder) coerce(v value, to types.Type) value {
 	return v
 }
 
-// ladders are the types that mix; each goes into those behind it.
+// ladders lists compatible types. Each converts implicitly to the later ones in its list.
 var ladders = [][]types.OID{
 	{types.Int2, types.Int4, types.Int8, types.ObjectID, types.RegClass, types.RegType,
 		types.Numeric, types.Float4, types.Float8},
@@ -179,7 +179,7 @@ func wider(a, b types.Type) types.Type {
 	return types.Type{}
 }
 
-// scale returns how many decimal places a number has at most, if that is known.
+// scale returns the maximum number of decimal places of v, if that is known.
 func (v value) scale() (places int32, known bool) {
 	if v.Is(types.Numeric) && v.Sized || v.IsInteger() || v.open && v.param == 0 &&
 		v.constant == nil {
@@ -188,19 +188,19 @@ func (v value) scale() (places int32, known bool) {
 	return 0, false
 }
 
-// maxScale bounds the decimal places of what is computed.
+// maxScale limits the scale of computed values.
 const maxScale = 300
 
 func scaled(t types.Type, places int32) types.Type {
 	return types.Type{OID: t.OID, Rigor: t.Rigor, Sized: true, Scale: places}
 }
 
-// decimals takes literals with a point for numeric, as PostgreSQL does, beside a value that is no
-// float of SQLite's.
+// decimals treats decimal literals as numeric, as PostgreSQL does, if another value is numeric or
+// strict.
 func decimals(values []value) {
 	if !slices.ContainsFunc(values, func(v value) bool {
 		return v.Is(types.Numeric) ||
-			v.exact()
+			v.isStrict()
 	}) {
 		return
 	}
@@ -211,7 +211,7 @@ func decimals(values []value) {
 	}
 }
 
-// common returns the type that values have together; text, if all are open.
+// common returns the common type of values, which is text if all are open.
 func (b *binder) common(values ...value) types.Type {
 	decimals(values)
 	t, typed := b.shared(types.Text), false
@@ -239,7 +239,7 @@ func (b *binder) common(values ...value) types.Type {
 	return t
 }
 
-// unify brings values to their common type, and returns that.
+// unify coerces values to their common type, and returns that type.
 func (b *binder) unify(values []value) types.Type {
 	if slices.ContainsFunc(values, value.IsNumber) || slices.ContainsFunc(values, value.isBool) {
 		for i, v := range values {
@@ -270,10 +270,10 @@ func (b *binder) unify(values []value) types.Type {
 func (v value) isBool() bool  { return v.Is(types.Bool) }
 func (v value) isParam() bool { return v.param > 0 }
 
-// assign makes a value fit for a column.
+// assign converts and checks a value for a column of type to.
 func (b *binder) assign(v value, to types.Type) {
 	if v.open && v.isParam() && to.Known() && b.uses[b.tree.Text(v.node)] == 1 {
-		b.plan.Params[v.param-1] = to // it is fitted when it is bound
+		b.plan.Params[v.param-1] = to // it is checked when the parameter is bound
 		return
 	}
 	if v.open && !v.isParam() && v.constant == nil {
@@ -293,7 +293,7 @@ func (b *binder) assign(v value, to types.Type) {
 		b.set(v, constant)
 	case v.constant != nil && rounds:
 		b.set(v, types.Round(v.constant, int(to.Scale)))
-	case v.IsMoment() && to.IsMoment() && (checks || v.exact() && to.Rigor == types.Lenient) &&
+	case v.IsMoment() && to.IsMoment() && (checks || v.isStrict() && to.Rigor == types.Lenient) &&
 		(b.stored || !to.Sized):
 		b.convert(v, to.Unsized())
 	case checks && !b.stored && !fits(v, to):
@@ -305,7 +305,8 @@ func (b *binder) assign(v value, to types.Type) {
 	}
 }
 
-// Assignment writes the conversion of an expression for a column. The zone may be nil.
+// Assignment returns the SQL that converts an expression for assignment to a column. zone may be
+// nil.
 func Assignment(sql string, from, to types.Type, zone *time.Location) string {
 	if from.IsZoned() == to.IsZoned() {
 		zone = nil
@@ -313,7 +314,7 @@ func Assignment(sql string, from, to types.Type, zone *time.Location) string {
 	return callIn(zone, "assign", sql, literal(from.String()), literal(to.String()))
 }
 
-// fits reports whether all that a value may be is of a type.
+// fits reports whether every possible value of v is valid for the type without a check.
 func fits(v value, to types.Type) bool {
 	switch {
 	case v.Type == to && (v.column || v.isParam()):
@@ -321,17 +322,17 @@ func fits(v value, to types.Type) bool {
 	case to.Sized, to.IsInteger():
 		return false
 	}
-	return v.IsText() && to.IsText() || v.OID == to.OID && (v.exact() || v.neutral)
+	return v.IsText() && to.IsText() || v.OID == to.OID && (v.isStrict() || v.neutral)
 }
 
-// decimal returns the type that PostgreSQL gives the value.
+// decimal returns the type that PostgreSQL would give v, in which a decimal literal is numeric.
 func (v value) decimal() types.Type {
 	both := []value{v, {Type: numeric}}
 	decimals(both)
 	return both[0].Type
 }
 
-// number reads a string literal that is a number as one.
+// number converts a string literal to a number, if it parses as one.
 func (b *binder) number(v value) value {
 	if written, ok := v.constant.(string); ok && v.open {
 		if n, err := numeric.Parse(written); err == nil {
@@ -342,7 +343,7 @@ func (b *binder) number(v value) value {
 	return v
 }
 
-// numberType returns that of a literal.
+// numberType returns the type of a numeric literal.
 func (b *binder) numberType(n any, written string) types.Type {
 	if whole, ok := n.(int64); ok && integer.CheckRange(whole) == nil {
 		return b.shared(types.Int4)

@@ -13,10 +13,11 @@ import (
 	"trivet/pgsql/types"
 )
 
-// The session's zone is written into the statement, so that it means the same on any node.
+// The session's time zone is written into the statement, so that the statement has the same meaning
+// on any node.
 
-// zoneOf returns the zone in which one type becomes another; nil: none matters, or it is UTC, as it
-// is in the schema and for the days and times of SQLite's tables.
+// zoneOf returns the time zone for converting between two types. It returns nil if none is involved
+// or it is UTC, as in stored SQL and for the dates and times of lenient tables.
 func (b *binder) zoneOf(from, to types.Type) *time.Location {
 	universal := func(t types.Type) bool {
 		return t.Is(types.Date, types.Timestamp) && t.Rigor != types.Strict && !b.strict()
@@ -28,14 +29,14 @@ func (b *binder) zoneOf(from, to types.Type) *time.Location {
 	return b.Zone
 }
 
-// forPostgreSQL reports whether the statement has named no table with SQLite's meaning so far.
+// forPostgreSQL reports whether the statement has so far named no lenient table.
 func (b *binder) forPostgreSQL() bool {
 	return b.strict() || !slices.ContainsFunc(b.plan.Tables, func(t *schema.Table) bool {
 		return !t.Strict && t.Kind != "view"
 	})
 }
 
-// callIn is [call] with a zone as the last argument, unless that is nil.
+// callIn is like [call], and appends the time zone as an argument unless it is nil.
 func callIn(zone *time.Location, name string, args ...string) string {
 	if zone != nil {
 		args = append(args, literal(zone.String()))
@@ -43,8 +44,8 @@ func callIn(zone *time.Location, name string, args ...string) string {
 	return call(name, args...)
 }
 
-// inZone is [calls.builtin] for a function that takes the session's zone if it applies.
-func (b calls) inZone(c invocation, name string, applies bool) value {
+// inZone is like [binder.builtin], and passes the session's time zone if applies is set.
+func (b *binder) inZone(c invocation, name string, applies bool) value {
 	t := b.apply(c, builtin.All[name].Signature, types.Strict)
 	zone := b.zoneOf(zoned, timestamp)
 	if !applies {
@@ -53,7 +54,8 @@ func (b calls) inZone(c invocation, name string, applies bool) value {
 	return b.yield(c, callIn(zone, name, b.sqls(c.args)...), t)
 }
 
-// instant has a day or a timestamp, or an array of them, be what it is in the session's zone.
+// instant converts a date or timestamp, or an array of them, to timestamptz in the session's time
+// zone.
 func (b *binder) instant(v value) value {
 	switch {
 	case b.zoneOf(v.Type, zoned) == nil, !v.IsMoment() && !v.Element().IsMoment():
@@ -67,7 +69,7 @@ func (b *binder) instant(v value) value {
 	return b.convert(v, zoned)
 }
 
-// wall has a timestamptz be what the session's clocks show then.
+// wall converts a timestamptz to the local time of the session.
 func (b *binder) wall(v value) value {
 	if b.zoneOf(v.Type, timestamp) == nil {
 		return v
@@ -75,7 +77,7 @@ func (b *binder) wall(v value) value {
 	return b.convert(v, timestamp)
 }
 
-// local rewrites SQL so that SQLite's words for the present give what the session's clocks show.
+// local rewrites CURRENT_TIMESTAMP, CURRENT_DATE and CURRENT_TIME to the session's local time.
 func (b *binder) local(sql string) string {
 	if b.zoneOf(zoned, timestamp) == nil {
 		return sql
@@ -83,7 +85,7 @@ func (b *binder) local(sql string) string {
 	return withPresent(sql, call("to_zone", literal(b.Zone.String()), Now))
 }
 
-// Universal rewrites a default so that it is the same in the zones of all sessions.
+// Universal rewrites a default expression so that it does not depend on the session's time zone.
 func Universal(sql string) string { return withPresent(sql, "datetime('now')") }
 
 func withPresent(sql, now string) string {
@@ -101,11 +103,11 @@ func withPresent(sql, now string) string {
 	return out.String() + sql[done:]
 }
 
-// calendarWords are those by which a stored query may ask for the day or the hour of an instant.
+// calendarWords matches SQL that may extract a local date or time from a timestamptz.
 var calendarWords = regexp.MustCompile(
 	`(?i)current_(date|time)|pg_(date_|to_char|timestamp_add|age)|\bdate\(|, 1, 10\)|time zone'`)
 
-// warnOfZone tells a session outside of UTC that a view of PostgreSQL's tables does not follow it.
+// warnOfZone warns a session outside UTC that a view on strict tables ignores its time zone.
 func (b *binder) warnOfZone(view *schema.Table, tables []*schema.Table) {
 	if b.Zone != nil && slices.ContainsFunc(tables, isStrict) &&
 		calendarWords.MatchString(view.SQL) {
