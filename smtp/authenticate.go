@@ -17,42 +17,41 @@ import (
 	"trivet/internal/mail/submit"
 )
 
-// Authenticator checks who a client is; [auth.Authenticator] is one.
+// Authenticator verifies logins. [auth.Authenticator] implements it.
 type Authenticator interface {
 	Mechanisms(ctx context.Context, c auth.Channel) []string
 	Start(ctx context.Context, mechanism string, c auth.Channel) (*auth.Exchange, error)
 }
 
-// maxAuthLine is what a line of an exchange may have in octets: RFC 4954 section 4.2 has the
-// receiver take 12,288.
+// maxAuthLine is the length of a SASL line that RFC 4954 section 4.2 requires servers to accept.
 const maxAuthLine = 12288
 
-// authReplies are the answers to what [auth] fails with (RFC 4954 section 6).
+// authReplies maps the errors of package auth to replies (RFC 4954 section 6).
 var authReplies = []struct {
 	err   error
 	reply *reply
 }{
-	{auth.ErrCredentials, answer(535, 5, 7, 8, "Authentication credentials invalid")},
-	{auth.ErrDisabled, answer(525, 5, 7, 13, "The account is disabled")},
-	{auth.ErrMalformed, answer(501, 5, 5, 2, "Malformed authentication response")},
-	{auth.ErrMechanism, answer(504, 5, 5, 4, "Unrecognized authentication mechanism")},
+	{auth.ErrCredentials, newReply(535, 5, 7, 8, "Authentication credentials invalid")},
+	{auth.ErrDisabled, newReply(525, 5, 7, 13, "The account is disabled")},
+	{auth.ErrMalformed, newReply(501, 5, 5, 2, "Malformed authentication response")},
+	{auth.ErrMechanism, newReply(504, 5, 5, 4, "Unrecognized authentication mechanism")},
 	{auth.ErrInsecure,
-		answer(538, 5, 7, 11, "Encryption required for this mechanism: STARTTLS first")},
-	{auth.ErrUnavailable, answer(454, 4, 7, 0, "Temporary authentication failure, try again")},
+		newReply(538, 5, 7, 11, "Encryption required for this mechanism: STARTTLS first")},
+	{auth.ErrUnavailable, newReply(454, 4, 7, 0, "Temporary authentication failure, try again")},
 }
 
 var (
-	errNeedAuth     = answer(530, 5, 7, 0, "Authentication required")
-	errAuthAlready  = answer(503, 5, 5, 1, "Already authenticated")
-	errAuthNotNow   = answer(503, 5, 5, 1, "AUTH is not allowed during a mail transaction")
-	errAuthArgument = answer(501, 5, 5, 4, "Syntax: AUTH mechanism [initial-response]")
-	errAuthBase64   = answer(501, 5, 5, 2, "Authentication response is not base64")
-	errAuthCancel   = answer(501, 5, 7, 0, "Authentication cancelled")
-	errAuthTooMany  = answer(421, 4, 7, 0, "Too many failed logins, closing connection")
-	authenticated   = answer(235, 2, 7, 0, "Authentication successful")
+	errNeedAuth     = newReply(530, 5, 7, 0, "Authentication required")
+	errAuthAlready  = newReply(503, 5, 5, 1, "Already authenticated")
+	errAuthNotNow   = newReply(503, 5, 5, 1, "AUTH is not allowed during a mail transaction")
+	errAuthArgument = newReply(501, 5, 5, 4, "Syntax: AUTH mechanism [initial-response]")
+	errAuthBase64   = newReply(501, 5, 5, 2, "Authentication response is not base64")
+	errAuthCancel   = newReply(501, 5, 7, 0, "Authentication cancelled")
+	errAuthTooMany  = newReply(421, 4, 7, 0, "Too many failed logins, closing connection")
+	authenticated   = newReply(235, 2, 7, 0, "Authentication successful")
 )
 
-// channel is what the session tells auth of the connection.
+// channel describes the connection to package auth.
 func (s *session) channel() auth.Channel {
 	remote := s.connection.conn.RemoteAddr()
 	return auth.Channel{
@@ -64,16 +63,16 @@ func (s *session) channel() auth.Channel {
 	}
 }
 
-// offersBinding reports whether a login can be tied to this session's TLS.
+// offersBinding reports whether SCRAM with TLS channel binding is available.
 func (s *session) offersBinding() bool {
 	c := s.channel()
 	c.BindingUnlisted = false
 	return slices.Contains(s.server.cfg.Auth.Mechanisms(s.server.ctx, c), auth.MechanismSCRAMPlus)
 }
 
-// AuthMechanisms is what go-smtp lists in its answer to EHLO.
+// AuthMechanisms returns the mechanisms that go-smtp lists in its reply to EHLO.
 func (s *session) AuthMechanisms() []string {
-	if !s.submits() || s.who.AccountID != 0 {
+	if !s.isSubmission() || s.who.AccountID != 0 {
 		return nil
 	}
 	return s.server.cfg.Auth.Mechanisms(s.server.ctx, s.channel())
@@ -84,12 +83,12 @@ func (s *session) Auth(string) (gosasl.Server, error) { return nil, errNoAuth }
 
 var _ gosmtp.AuthSession = (*session)(nil)
 
-// authenticate answers AUTH (RFC 4954 section 4). go-smtp is told nothing: it limits neither lines
-// nor failures.
+// authenticate handles AUTH (RFC 4954 section 4). It bypasses go-smtp, which limits neither the
+// length of lines nor the number of failures.
 func (c *connection) authenticate(arg []byte) *reply {
 	mechanism, initial, hasInitial := strings.Cut(string(arg), " ")
 	switch {
-	case !c.s.submits():
+	case !c.s.isSubmission():
 		return errNoAuth
 	case c.s.helo == "":
 		return errHelloFirst
@@ -116,7 +115,7 @@ func (c *connection) authenticate(arg []byte) *reply {
 	return c.exchange(exchange, mechanism, response)
 }
 
-// exchange runs the mechanism to its end.
+// exchange runs a SASL exchange to its end. It returns nil if it has already replied.
 func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byte) *reply {
 	for {
 		challenge, done, err := x.Next(response)
@@ -153,19 +152,20 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 	}
 }
 
-// logIn makes the session that of an account for as long as its credential holds. The zero identity
-// logs out.
+// logIn binds the session to an account until its credential is revoked. The zero identity logs
+// out.
 func (c *connection) logIn(who auth.Identity) {
 	c.login.Release()
 	c.s.who, c.login = who, who.Watch(c.conn, nil)
 }
 
-// loginEnded is the last reply of a session whose credential no longer holds.
+// loginEnded returns the last reply of a session whose credential has been revoked.
 func loginEnded(cause error) *reply {
-	return answer(421, 4, 7, 0, "Closing connection: "+cause.Error())
+	return newReply(421, 4, 7, 0, "Closing connection: "+cause.Error())
 }
 
-// decodeResponse decodes a response; "=" is an empty one (RFC 4954 section 4), which is not none.
+// decodeResponse decodes a SASL response. "=" is an empty response, which differs from a missing
+// one (RFC 4954 section 4).
 func decodeResponse(text []byte) ([]byte, bool) {
 	if string(text) == "=" {
 		return []byte{}, true
@@ -175,8 +175,8 @@ func decodeResponse(text []byte) ([]byte, bool) {
 	return response[:n], err == nil
 }
 
-// loginFailed answers a failed attempt after a while, and ends the session after some. What is not
-// the client's fault is not held against it.
+// loginFailed delays the reply to a failed login, and ends the session after too many. A failure on
+// the server's side does not count.
 func (c *connection) loginFailed(mechanism string, err error) *reply {
 	r := c.s.authReply(err)
 	c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "login failed",
@@ -194,7 +194,7 @@ func (c *connection) loginFailed(mechanism string, err error) *reply {
 	return r
 }
 
-// pause waits, unless the server is being stopped.
+// pause waits for d, or until the server is stopped.
 func (c *connection) pause(d time.Duration) {
 	ctx, cancel := context.WithTimeout(c.s.server.ctx, d)
 	defer cancel()
@@ -204,7 +204,7 @@ func (c *connection) pause(d time.Duration) {
 func (s *session) authReply(err error) *reply {
 	var throttled *auth.ThrottledError
 	if errors.As(err, &throttled) {
-		return answer(454, 4, 7, 0, "Too many failed logins, try again in "+
+		return newReply(454, 4, 7, 0, "Too many failed logins, try again in "+
 			throttled.RetryAfter.Round(time.Second).String())
 	}
 	for _, known := range authReplies {

@@ -17,8 +17,7 @@ import (
 	"trivet/storage/message"
 )
 
-// Resolver is the DNS, with the methods of [net.Resolver]. Its errors are
-// *[net.DNSError].
+// Resolver has the DNS methods of [net.Resolver]. Its errors are of type *[net.DNSError].
 type Resolver interface {
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 	LookupMX(ctx context.Context, name string) ([]*net.MX, error)
@@ -26,16 +25,16 @@ type Resolver interface {
 	LookupAddr(ctx context.Context, addr string) ([]string, error)
 }
 
-// Origin is who brought a message, and what they said of it.
+// Origin describes the client that delivered a message, and the names that it gave.
 type Origin struct {
-	IP       netip.Addr // of the client; zero: not known, so that SPF and iprev say nothing
+	IP       netip.Addr // of the client; zero: unknown, so SPF and iprev are skipped
 	Helo     string
-	MailFrom string // without <>; empty: the null sender
-	Receiver string // our name, for explanations of SPF
+	MailFrom string // without angle brackets; empty: the null sender
+	Receiver string // this server's name, for SPF explanations
 }
 
-// Evidence is what a message brings along that can be checked. It takes the message as it
-// comes, in pieces of any size, and keeps its header.
+// Evidence collects what is needed to authenticate a message: its header and its body hashes. Write
+// the message to it in pieces of any size, then call Examine.
 type Evidence struct {
 	splitter dkim.Splitter
 	bodies   dkim.Bodies
@@ -44,10 +43,10 @@ type Evidence struct {
 	from     []string // domains of From
 }
 
-// maxAuthors is how many domains of From are looked at. Readers show the first.
+// maxAuthors limits how many domains in From are checked. Mail clients show the first.
 const maxAuthors = 4
 
-// NewEvidence is for one message.
+// NewEvidence returns an Evidence for one message.
 func NewEvidence() *Evidence {
 	e := &Evidence{}
 	e.splitter.Begin = func(h dkim.Header) {
@@ -62,7 +61,8 @@ func NewEvidence() *Evidence {
 // Write implements io.Writer; it never fails.
 func (e *Evidence) Write(p []byte) (int, error) { return e.splitter.Write(p) }
 
-// authorDomains are the first domains of addresses in the fields From, each once. A header has room for 100,000 others.
+// authorDomains returns the first distinct domains in the From fields. The limit matters: a header
+// has room for 100,000 of them.
 func authorDomains(h dkim.Header) []string {
 	var domains []string
 	for _, f := range h.All("From") {
@@ -79,29 +79,29 @@ func authorDomains(h dkim.Header) []string {
 	return domains
 }
 
-// ReverseName is what iprev came to (RFC 8601 section 3).
+// ReverseName is the result of the iprev check (RFC 8601 section 3).
 type ReverseName struct {
 	Result string // pass, fail, temperror, permerror
-	Name   string // that leads back to the address
+	Name   string // the client's name, if it resolves back to the client's address
 }
 
-// Authenticity is what was found out about who sent a message.
+// Authenticity holds the results of authenticating the sender of a message.
 type Authenticity struct {
 	Origin
 	Reverse ReverseName
-	SPF     spf.Verdict // of the reverse-path; of Helo if that is null
+	SPF     spf.Verdict // for the envelope sender, or for the HELO name if the sender is null
 	Helo    spf.Verdict
 	DKIM    []dkim.Result
 	ARC     arc.Verdict
-	DMARC   dmarc.Verdict // of the author's domain; with several, what the strictest asks for
-	Problem string        // why the signatures could not be looked at; empty: they were
+	DMARC   dmarc.Verdict // for the author's domain; with several authors, the strictest
+	Problem string        // why the signatures could not be checked; empty if they were
 
-	authors int    // domains in From
+	authors int    // the number of domains in From
 	sealer  string // see Trust
 }
 
-// Examine checks the message, which is complete, side by side, and returns when
-// all is known or ctx ends; what is not known then is a temporary error.
+// Examine runs all checks on the complete message concurrently. It returns when they finish or ctx
+// ends; an unfinished check yields a temporary error.
 func (e *Evidence) Examine(ctx context.Context, r Resolver, o Origin, now time.Time) *Authenticity {
 	a := &Authenticity{Origin: o, ARC: arc.Verdict{Status: arc.None}}
 	problem := e.splitter.Close()
@@ -132,7 +132,7 @@ func (e *Evidence) Examine(ctx context.Context, r Resolver, o Origin, now time.T
 	return a
 }
 
-// dmarc evaluates the policies of all authors and returns that of the strictest.
+// dmarc evaluates the policy of each author's domain and returns the strictest verdict.
 func (e *Evidence) dmarc(ctx context.Context, r Resolver, a *Authenticity) dmarc.Verdict {
 	if len(e.from) == 0 {
 		return dmarc.Evaluate(ctx, r, dmarc.Input{})
@@ -149,7 +149,7 @@ func (e *Evidence) dmarc(ctx context.Context, r Resolver, a *Authenticity) dmarc
 	return strictest
 }
 
-// reverseName looks for a name of the client that leads back to it.
+// reverseName looks for a PTR name of ip that resolves back to ip.
 func reverseName(ctx context.Context, r Resolver, ip netip.Addr) ReverseName {
 	if !ip.IsValid() {
 		return ReverseName{Result: "permerror"}
@@ -175,10 +175,10 @@ func reverseName(ctx context.Context, r Resolver, ip netip.Addr) ReverseName {
 	return ReverseName{Result: result}
 }
 
-// maxReverseNames is how many names of an address are looked up.
+// maxReverseNames limits how many PTR names of an address are tried.
 const maxReverseNames = 5
 
-// reverseFailure is the result for a look-up that failed: RFC 8601 section 2.7.3.
+// reverseFailure returns the iprev result for a failed lookup (RFC 8601 section 2.7.3).
 func reverseFailure(err error) string {
 	if dnsErr, ok := err.(*net.DNSError); ok && dnsErr.IsNotFound {
 		return "permerror"

@@ -19,7 +19,7 @@ import (
 	"trivet/storage"
 )
 
-// fakeDNS has TXT records, addresses (also of in-addr.arpa: names) by name; "!" does not answer.
+// fakeDNS maps names to TXT records, addresses and PTR names. The value "!" makes the lookup fail.
 type fakeDNS map[string]string
 
 func (d fakeDNS) find(name string) (string, error) {
@@ -63,7 +63,7 @@ func (d fakeDNS) LookupAddr(_ context.Context, addr string) ([]string, error) {
 
 var signingKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
-// senders publish: strict.example rejects what is not signed, junk.example puts it aside.
+// senders holds the senders' DNS records: strict.example has p=reject, junk.example p=quarantine.
 func senders(t testing.TB) fakeDNS {
 	record, err := dkim.Record(signingKey)
 	if err != nil {
@@ -93,7 +93,7 @@ func signedFor(t testing.TB, domain, message string) string {
 	return fields + message
 }
 
-// sealedBy has a relay seal a message with what it found.
+// sealedBy returns a message with a relay's ARC seal over the given results.
 func sealedBy(t testing.TB, domain, results, message string) string {
 	s := &arc.Sealer{Key: dkim.PrivateKey{Domain: domain, Selector: "s", Key: signingKey}, Results: results, Chain: arc.None}
 	var bodies dkim.Bodies
@@ -177,7 +177,7 @@ func TestSendersAreChecked(t *testing.T) {
 	}
 }
 
-// resultsOf is the one field of ours.
+// resultsOf returns this server's only Authentication-Results field.
 func resultsOf(t *testing.T, data string) string {
 	t.Helper()
 	head, _, _ := strings.Cut(data, "\r\n\r\n")
@@ -216,8 +216,7 @@ func TestReplySaysWhy(t *testing.T) {
 	}
 }
 
-// Results that claim to be ours are removed; others stay, and so does the rest of the
-// header, octet by octet.
+// Forged results in this server's name are removed. The rest of the header stays byte for byte.
 func TestForgedResultsAreRemoved(t *testing.T) {
 	const others = "Authentication-Results: mx.example.com; spf=pass\r\nX-Odd :  value \r\n\tfolded\r\nno field\r\n"
 	forged := []string{
@@ -277,11 +276,10 @@ func TestChecksHaveADeadline(t *testing.T) {
 	}
 }
 
-// What is passed on carries what was found here, under a seal that others can check, one more with
-// each host.
+// A forwarded message carries this server's results under a valid seal, and each hop adds one.
 func TestForwardedMailIsSealed(t *testing.T) {
 	dns := senders(t)
-	h := newMailHouse(t, func(c *Config) { c.Verification = &Verification{Resolver: dns} })
+	h := newFixture(t, func(c *Config) { c.Verification = &Verification{Resolver: dns} })
 	h.giveKey(t, "example.org")
 	keys, err := h.store.DKIMKeys(t.Context(), "example.org")
 	h.must(err)
@@ -308,7 +306,7 @@ func TestForwardedMailIsSealed(t *testing.T) {
 	}
 }
 
-// A report is passed to who reads it if its sender is proven, and nothing else is.
+// Config.Report gets only reports, and only from authenticated senders.
 func TestReportsArePassedOn(t *testing.T) {
 	var passed []string
 	store := newFakeStore()

@@ -11,30 +11,30 @@ import (
 
 const fieldAuthenticationResults = "Authentication-Results"
 
-// Results writes what was found in the form of RFC 8601, each method on a line of
-// its own, without our name in front.
+// Results formats the results in the syntax of RFC 8601, one string for each method, without this
+// server's name.
 func (a *Authenticity) Results() []string {
 	out := make([]string, 0, 6)
 	if a.IP.IsValid() {
-		out = append(out, "iprev="+a.Reverse.Result+comment(a.Reverse.Name)+" policy.iprev="+value(a.IP.String()))
+		out = append(out, "iprev="+a.Reverse.Result+comment(a.Reverse.Name)+" policy.iprev="+propertyValue(a.IP.String()))
 		if a.MailFrom != "" {
 			out = append(out, spfResult(a.SPF, "mailfrom", a.MailFrom))
 		}
 		out = append(out, spfResult(a.Helo, "helo", a.Origin.Helo))
 	}
-	out = append(out, a.signatures()...)
+	out = append(out, a.dkimResults()...)
 	if a.ARC.Status != arc.None {
-		out = append(out, a.chain())
+		out = append(out, a.arcResult())
 	}
-	return append(out, a.policy())
+	return append(out, a.dmarcResult())
 }
 
 func spfResult(v spf.Verdict, identity, name string) string {
-	return "spf=" + string(v.Result) + comment(v.Reason) + " smtp." + identity + "=" + value(name)
+	return "spf=" + string(v.Result) + comment(v.Reason) + " smtp." + identity + "=" + propertyValue(name)
 }
 
-// signatures are the results of DKIM (section 2.7.1).
-func (a *Authenticity) signatures() []string {
+// dkimResults formats the DKIM results (RFC 8601 section 2.7.1).
+func (a *Authenticity) dkimResults() []string {
 	if a.Problem != "" {
 		return []string{"dkim=permerror" + comment(a.Problem)}
 	}
@@ -53,7 +53,7 @@ func (a *Authenticity) signatures() []string {
 		line := "dkim=" + string(s.Status) + comment(note)
 		for _, property := range [][2]string{{"header.d", s.Domain}, {"header.s", s.Selector}, {"header.a", string(s.Algorithm)}, {"header.b", s.Signature}} {
 			if property[1] != "" {
-				line += " " + property[0] + "=" + value(property[1])
+				line += " " + property[0] + "=" + propertyValue(property[1])
 			}
 		}
 		out = append(out, line)
@@ -61,39 +61,38 @@ func (a *Authenticity) signatures() []string {
 	return out
 }
 
-func (a *Authenticity) chain() string {
+func (a *Authenticity) arcResult() string {
 	note := a.ARC.Reason
 	if a.ARC.Status == arc.Pass {
 		note = fmt.Sprintf("i=%d, sealed by %s", len(a.ARC.Domains), a.ARC.Domains[len(a.ARC.Domains)-1])
 	}
 	status := a.ARC.Status
 	if status == arc.TempError {
-		status = arc.Fail // RFC 8617 section 10.1 has no other word
+		status = arc.Fail // RFC 8617 section 10.1 defines no temporary error
 	}
 	line := "arc=" + string(status) + comment(note)
 	if a.IP.IsValid() {
-		line += " smtp.remote-ip=" + value(a.IP.String())
+		line += " smtp.remote-ip=" + propertyValue(a.IP.String())
 	}
 	return line
 }
 
-// policy is the result of DMARC.
-func (a *Authenticity) policy() string {
+func (a *Authenticity) dmarcResult() string {
 	note := a.DMARC.Reason
 	if a.DMARC.Record != nil && a.DMARC.Result != dmarc.Fail {
 		note = "p=" + string(a.DMARC.Policy)
 	}
 	line := "dmarc=" + string(a.DMARC.Result) + comment(note)
 	if a.DMARC.Domain != "" {
-		line += " header.from=" + value(a.DMARC.Domain)
+		line += " header.from=" + propertyValue(a.DMARC.Domain)
 	}
 	return line
 }
 
-// maxComment bounds what is said in a comment, in octets; a line has 998 at most.
+// maxComment limits a comment, in bytes, so that its line stays below 998.
 const maxComment = 200
 
-// comment writes text as a comment (RFC 5322 section 3.2.2); none for none.
+// comment formats text as a header comment (RFC 5322 section 3.2.2), or returns "" for no text.
 func comment(text string) string {
 	if text == "" {
 		return ""
@@ -110,8 +109,8 @@ func comment(text string) string {
 	return " (" + text[:min(len(text), maxComment)] + ")"
 }
 
-// value writes a value of a property (RFC 8601 section 2.2), as quoted-string where it has to be.
-func value(text string) string {
+// propertyValue formats the value of a property (RFC 8601 section 2.2), quoted if necessary.
+func propertyValue(text string) string {
 	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
 		return r <= ' ' || r >= 0x7f && r < 0xa0
 	}) && !strings.ContainsAny(text, `()<>,;:\"/[]?=`)
@@ -134,7 +133,7 @@ func value(text string) string {
 	return out.String()
 }
 
-// resultsField is the header field that says what was found.
+// resultsField returns the Authentication-Results field of the server with the given name.
 func resultsField(name string, results []string) []byte {
 	b := append(make([]byte, 0, 1024), fieldAuthenticationResults+": "+name...)
 	for _, r := range results {

@@ -7,36 +7,36 @@ import (
 	"strconv"
 )
 
-// bdat checks the BDAT that begins a message (RFC 3030 section 2) and shows it to go-smtp as DATA;
-// [body.chunk] reads the chunks.
+// bdat validates the BDAT command that starts a message (RFC 3030 section 2), and presents it to
+// go-smtp as DATA. [body.readChunk] reads the chunks.
 func (c *connection) bdat(arg []byte) ([]byte, *reply) {
 	size, last, ok := parseChunk(arg)
 	if !ok {
-		c.finish(errChunkSize) // how much follows is not known
+		c.finish(errChunkSize) // without a size, the next command cannot be found
 		return nil, nil
 	}
 	b := newBody(c)
 	b.chunked = true
-	b.announce(size, last)
+	b.startChunk(size, last)
 	switch {
 	case !c.s.inTransaction():
-		return nil, b.turnAway(errNoMail)
+		return nil, b.discardChunk(errNoMail)
 	case len(c.s.transaction.Recipients()) == 0:
-		return nil, b.turnAway(errNoRecipients)
+		return nil, b.discardChunk(errNoRecipients)
 	}
-	c.body, c.mute = b, true // go-smtp's 354
+	c.body, c.mute = b, true // suppresses go-smtp's 354
 	return dataCommand, nil
 }
 
-// turnAway reads and forgets a chunk outside a transaction: it comes whatever the reply is (RFC
-// 3030 section 2).
-func (b *body) turnAway(r *reply) *reply {
+// discardChunk reads and drops a chunk outside a transaction, and returns r. The client sends the
+// chunk whatever the reply is (RFC 3030 section 2).
+func (b *body) discardChunk(r *reply) *reply {
 	b.checker.Refuse(r)
 	b.drain()
 	return r
 }
 
-// parseChunk reads "size [LAST]".
+// parseChunk parses the arguments of BDAT: "size [LAST]".
 func parseChunk(arg []byte) (size int64, last, ok bool) {
 	fields := bytes.Fields(arg)
 	if len(fields) == 0 || len(fields) > 2 {
@@ -52,17 +52,17 @@ func parseChunk(arg []byte) (size int64, last, ok bool) {
 	return int64(n), last, err == nil
 }
 
-// announce notes the chunk that comes next.
-func (b *body) announce(size int64, last bool) {
+// startChunk records the size of the next chunk.
+func (b *body) startChunk(size int64, last bool) {
 	b.left, b.last = size, last
 	if limit := b.connection.limits.MaxMessageBytes; limit > 0 && size > limit-b.checker.Size() {
 		b.checker.Refuse(errTooLarge)
 	}
 }
 
-// chunk copies octets of a chunked message to p. Between two chunks it answers the first and reads
-// the command that brings the second.
-func (b *body) chunk(p []byte) int {
+// readChunk copies bytes of a chunked message to p. At the end of a chunk it acknowledges the chunk
+// and reads the next BDAT command.
+func (b *body) readChunk(p []byte) int {
 	for b.left == 0 {
 		switch {
 		case b.last:
@@ -73,7 +73,7 @@ func (b *body) chunk(p []byte) int {
 			b.err = errRefused
 			return 0
 		}
-		b.connection.reply(answer(250, 2, 0, 0, strconv.FormatInt(b.checker.Size(), 10)+" octets received"))
+		b.connection.reply(newReply(250, 2, 0, 0, strconv.FormatInt(b.checker.Size(), 10)+" octets received"))
 		if b.nextChunk(); b.err != nil {
 			return 0
 		}
@@ -89,10 +89,10 @@ func (b *body) chunk(p []byte) int {
 	return n
 }
 
-// nextChunk reads commands until the next BDAT, or one that gives the message up.
+// nextChunk reads commands until the next BDAT, or until one aborts the message.
 func (b *body) nextChunk() {
 	for b.err == nil {
-		line, err := b.connection.readLine(b.by(), false)
+		line, err := b.connection.readLine(b.deadline(), false)
 		switch {
 		case errors.Is(err, errLongLine):
 			b.connection.reply(errCommandLong)
@@ -104,7 +104,7 @@ func (b *body) nextChunk() {
 			}
 		}
 		if b.connection.closing {
-			b.giveUp(io.ErrUnexpectedEOF)
+			b.abandon(io.ErrUnexpectedEOF)
 		}
 	}
 }
@@ -122,21 +122,21 @@ func (b *body) betweenChunks(line []byte) bool {
 			b.connection.finish(errChunkSize)
 			return false
 		}
-		b.announce(size, last)
+		b.startChunk(size, last)
 		return true
 	case "NOOP":
-		b.connection.reply(answer(250, 2, 0, 0, "OK"))
+		b.connection.reply(newReply(250, 2, 0, 0, "OK"))
 	case "RSET", "QUIT", "EHLO", "HELO":
-		b.connection.stash = bytes.Clone(line)
-		b.giveUp(errAborted)
+		b.connection.deferred = bytes.Clone(line)
+		b.abandon(errAborted)
 	default:
 		b.connection.reply(refusal)
 	}
 	return false
 }
 
-// giveUp ends the message without a reply to it: what ended it has its own.
-func (b *body) giveUp(err error) {
+// abandon ends the message without a reply, because the command that ended it gets its own.
+func (b *body) abandon(err error) {
 	b.err = err
 	b.connection.mute = true
 }

@@ -35,7 +35,7 @@ func (nullStore) Deliver(context.Context, storage.Delivery) (storage.Delivered, 
 	return storage.Delivered{}, nil
 }
 
-// message5k has 5,000 octets in lines of 76.
+// message5k has 5,000 bytes in lines of 76.
 var message5k = "From: a@b.c\r\n\r\n" + strings.Repeat(strings.Repeat("x", 74)+"\r\n", 65) + strings.Repeat("y", 44) + "\r\n"
 
 var (
@@ -43,8 +43,8 @@ var (
 	message5kChunk = "MAIL FROM:<a@example.net>\r\nRCPT TO:<alice@example.org>\r\nBDAT 5000 LAST\r\n" + message5k
 )
 
-// benchmark sends b.N messages on 10 connections that stay, a command at a
-// time as smtp-source does, and reports the CPU time of client and server.
+// benchmark sends b.N messages over 10 persistent connections without pipelining, as smtp-source
+// does, and reports the CPU time of client and server.
 func benchmark(b *testing.B, addr string, send func(*testing.B, net.Conn, *bufio.Reader)) {
 	const conns = 10
 	var wg sync.WaitGroup
@@ -109,8 +109,7 @@ func sendByChunk(b *testing.B, conn net.Conn, r *bufio.Reader) {
 	expectCode(b, r, "250")
 }
 
-// BenchmarkReceive is what this package costs with a storage that costs
-// nothing, beside go-smtp alone in the same run.
+// BenchmarkReceive measures the server with a store that does nothing, next to plain go-smtp.
 func BenchmarkReceive(b *testing.B) {
 	_, addr := startServer(b, nil, func(cfg *Config) { cfg.Store = nullStore{}; cfg.Healthy = nil })
 	l, err := net.Listen("tcp", "127.0.0.1:0")

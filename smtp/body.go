@@ -9,40 +9,40 @@ import (
 )
 
 var (
-	errAborted = errors.New("the client gave the message up")
+	errAborted = errors.New("the client aborted the message")
 	errRefused = errors.New("the message was refused before its last chunk")
 )
 
-// body is a message on its way in, through DATA or BDAT. Everything but io.EOF means that the
-// message is not to be delivered.
+// body reads a message that arrives by DATA or BDAT. After any error but io.EOF, the message must
+// not be delivered.
 type body struct {
-	checker    submit.LineChecker
-	connection *connection
-	started    time.Time
-	opened     bool          // go-smtp has called Data
-	found      *Authenticity // nil: who sent it is not known
-	// why there is no more: io.EOF when the client said that the message is complete
+	checker      submit.LineChecker
+	connection   *connection
+	started      time.Time
+	opened       bool          // go-smtp has called Data
+	authenticity *Authenticity // nil: the sender was not checked
+	// err says why reading has ended; io.EOF means that the message is complete.
 	err error
 
-	fresh bool // DATA: at the start of a line
-	loose bool // DATA: the same, but the last line ended in LF alone
+	atLineStart bool // DATA: at the start of a line
+	afterBareLF bool // DATA: at the start of a line after a bare LF
 
 	chunked bool  // BDAT
-	left    int64 // BDAT: octets of the chunk to come
+	left    int64 // BDAT: unread bytes of the current chunk
 	last    bool  // BDAT: the chunk is the last one
 }
 
 func newBody(c *connection) *body {
 	return &body{
-		checker:    c.s.server.submitter.NewLineChecker(c.s.submits()),
-		connection: c,
-		started:    time.Now(),
-		fresh:      true,
+		checker:     c.s.server.submitter.NewLineChecker(c.s.isSubmission()),
+		connection:  c,
+		started:     time.Now(),
+		atLineStart: true,
 	}
 }
 
-// Read implements io.Reader. Its error is a *reply as soon as the message is known to be refused;
-// drain then reads the rest of it.
+// Read implements io.Reader. It returns the refusal as soon as one is known; drain then reads the
+// rest of the message.
 func (b *body) Read(p []byte) (int, error) {
 	n, err := b.next(p)
 	if refusal := b.checker.Err(); refusal != nil {
@@ -51,13 +51,13 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// next reads some of the message, whether it is going to be refused or not.
+// next reads more of the message, even if the message is already refused.
 func (b *body) next(p []byte) (n int, err error) {
 	for n == 0 && b.err == nil && len(p) > 0 {
 		if b.chunked {
-			n = b.chunk(p)
+			n = b.readChunk(p)
 		} else {
-			n = b.lines(p)
+			n = b.readLines(p)
 		}
 	}
 	if n > 0 {
@@ -66,15 +66,15 @@ func (b *body) next(p []byte) (n int, err error) {
 	return 0, b.err
 }
 
-// fill waits for more input; it reports whether there is some.
+// fill waits for more input, and reports whether any arrived.
 func (b *body) fill() bool {
-	if err := b.connection.fill(b.by(), false); err != nil {
+	if err := b.connection.fill(b.deadline(), false); err != nil {
 		b.stop(err)
 	}
 	return b.err == nil
 }
 
-// stop notes that no more can be read.
+// stop records that the connection failed or closed inside the message.
 func (b *body) stop(err error) {
 	if errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF
@@ -82,8 +82,10 @@ func (b *body) stop(err error) {
 	b.err = err
 }
 
-// by is until when the next octets must come.
-func (b *body) by() time.Time { return b.connection.limits.dataDeadline(b.started, b.checker.Size()) }
+// deadline returns when the next bytes must have arrived.
+func (b *body) deadline() time.Time {
+	return b.connection.limits.dataDeadline(b.started, b.checker.Size())
+}
 
 // dataDeadline returns when more of a message must have arrived, given its start and size so far.
 func (l *Limits) dataDeadline(started time.Time, size int64) time.Time {
@@ -92,18 +94,17 @@ func (l *Limits) dataDeadline(started time.Time, size int64) time.Time {
 		by = earliest(by, started.Add(l.DataTime))
 	}
 	if l.MinDataRate > 0 {
-		paid := time.Duration(float64(size) / float64(l.MinDataRate) * float64(time.Second))
-		by = earliest(by, started.Add(dataGrace+paid))
+		allowed := time.Duration(float64(size) / float64(l.MinDataRate) * float64(time.Second))
+		by = earliest(by, started.Add(dataGrace+allowed))
 	}
 	return by
 }
 
-// dataGrace is how long a message may take whatever MinDataRate says.
+// dataGrace is the time that a message gets before MinDataRate applies.
 const dataGrace = time.Minute
 
-// drain reads the rest of a message that is refused, so that the next command is found where it
-// starts: what is left of a message must never be executed. Where that cannot be had the session
-// ends.
+// drain reads the rest of a refused message, so that none of it is executed as a command. If that
+// is impossible, it ends the session.
 func (b *body) drain() {
 	var scratch []byte
 	for b.err == nil {
@@ -121,7 +122,7 @@ func (b *body) drain() {
 	}
 }
 
-// inSync reports whether what comes next on the wire is a command.
+// inSync reports whether the next input is a command.
 func (b *body) inSync() bool {
 	return b.err == io.EOF || b.err == errAborted || b.err == errRefused
 }

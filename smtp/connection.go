@@ -13,39 +13,36 @@ import (
 	"trivet/auth"
 )
 
-// connection is the net.Conn that go-smtp has instead of the network: it stands above TLS and
-// between the two. Reading from it gives one command line at a time, when go-smtp is done with
-// those before, so the connection may answer a command itself and every reply still comes in order.
-// What reaches go-smtp has been checked and put into canonical form.
+// connection is the net.Conn that go-smtp uses in place of the network connection; TLS is below it.
+// Each read returns one validated command in canonical form, and happens only after go-smtp has
+// finished the previous one. So the connection can answer a command itself, and replies stay in
+// order.
 //
-// Of go-smtp's defects (v0.25.1) it closes those that its Session interface cannot:
-//   - ReadTimeout is one deadline for the whole of DATA, and what comes after
-//     it is executed: here each read has its own, and a message that ends in
-//     an error of the network ends the connection.
-//   - A message is read byte by byte through go-smtp's buffers, does not end
-//     at CR CRLF.CRLF and loses the CR of ".\rx": the Session reads from
-//     [body] instead, and go-smtp sees an empty message.
-//   - BDAT hands a message over as complete when the connection breaks in its
-//     last chunk, applies the line limit to chunks, and runs the session on a
-//     second goroutine: chunks are read by [body] too, and go-smtp sees DATA.
-//   - Limits of errors and of command lines are fixed, <postmaster> is refused,
-//     SIZE fails from 2^32 on, AUTH has no limit of tries or lines, parameters are refused
-//     with the wrong codes.
+// It works around defects of go-smtp v0.25.1 that the Session interface cannot fix:
+//   - ReadTimeout is one deadline for all of DATA, and the input after it is executed as commands.
+//     Here each read has its own deadline, and a network error inside a message ends the connection.
+//   - go-smtp reads a message byte by byte, does not end it at CR CRLF.CRLF, and loses the CR of
+//     ".\rx". The session reads from [body] instead, and go-smtp sees an empty message.
+//   - With BDAT, it treats a message as complete if the connection breaks in the last chunk, applies
+//     the line limit to chunks, and runs the session on a second goroutine. So [body] also reads the
+//     chunks, and go-smtp sees DATA.
+//   - Its limits on errors and command length are fixed, it refuses <postmaster>, SIZE fails from
+//     2^32 on, AUTH has no limit on attempts or line length, and bad parameters get the wrong codes.
 type connection struct {
 	*wire
 	s *session
 
-	pending []byte // what go-smtp reads next
-	stash   []byte // a command that ended a chunked message, to be executed next
-	body    *body  // the message being received; nil outside DATA and BDAT
-	mute    bool   // the next reply of go-smtp is not for the client
-	closing bool   // no command is read any more
-	closed  bool
-	errors  int // protocol errors so far
-	logins  int // failed logins so far
+	pending  []byte // the input that go-smtp reads next
+	deferred []byte // a command that aborted a chunked message; it runs next
+	body     *body  // the message being received; nil outside DATA and BDAT
+	mute     bool   // the next reply of go-smtp is not sent to the client
+	closing  bool   // no further command is read
+	closed   bool
+	errors   int // protocol errors so far
+	logins   int // failed logins so far
 
 	implicitTLS bool      // the handshake comes before the greeting
-	tls         *tls.Conn // nil: none so far
+	tls         *tls.Conn // nil before the handshake
 	greeted     bool
 }
 
@@ -63,7 +60,8 @@ var (
 	bindingLine    = []byte("250-AUTH " + auth.MechanismSCRAMPlus + "\r\n")
 )
 
-// Read hands go-smtp one command, or the end of the message it is in. Its only error is io.EOF.
+// Read passes go-smtp one command, or the end marker of the current message. Its only error is
+// io.EOF.
 func (c *connection) Read(p []byte) (int, error) {
 	if len(c.pending) == 0 {
 		c.next()
@@ -76,7 +74,7 @@ func (c *connection) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next finds what go-smtp is to read; none means the end of the session.
+// next sets c.pending to go-smtp's next input. Leaving it empty ends the session.
 func (c *connection) next() {
 	if b := c.body; b != nil {
 		c.body = nil
@@ -84,7 +82,7 @@ func (c *connection) next() {
 			c.pending = endOfData
 			return
 		}
-		c.closing = true // go-smtp and we disagree about where in the session we are
+		c.closing = true // go-smtp did not call Data, so its state differs from ours
 	}
 	for len(c.pending) == 0 && !c.closing {
 		line, err := c.command()
@@ -98,8 +96,8 @@ func (c *connection) next() {
 
 // command reads a command line, CRLF included.
 func (c *connection) command() ([]byte, error) {
-	if line := c.stash; line != nil {
-		c.stash = nil
+	if line := c.deferred; line != nil {
+		c.deferred = nil
 		return line, nil
 	}
 	line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.s.ends),
@@ -110,15 +108,15 @@ func (c *connection) command() ([]byte, error) {
 	return line, err
 }
 
-// refuseLine answers a line that could not be read, which ends the session unless it was only too
-// long.
+// refuseLine replies to a line that could not be read. It ends the session unless the line was
+// merely too long.
 func (c *connection) refuseLine(err error) {
 	switch {
 	case c.login.Err() != nil:
 		c.finish(loginEnded(c.login.Err()))
 	case errors.Is(err, errLongLine):
 		c.reply(errCommandLong)
-	case errors.Is(err, errNoLine):
+	case errors.Is(err, errEndlessLine):
 		c.finish(errCommandLong)
 	case errors.Is(err, errDraining):
 		c.finish(errShutdown)
@@ -129,7 +127,7 @@ func (c *connection) refuseLine(err error) {
 	}
 }
 
-// execute answers a command, or returns what go-smtp is to execute.
+// execute either replies to a command itself, or returns the command for go-smtp to execute.
 func (c *connection) execute(line []byte) []byte {
 	verb, arg, refusal := splitCommand(line)
 	if refusal != nil {
@@ -155,9 +153,9 @@ func (c *connection) execute(line []byte) []byte {
 			return nil
 		}
 	case "RSET", "NOOP", "QUIT", "VRFY", "EXPN", "HELP":
-		forward = append(verb, "\r\n"...) // their arguments have no effect; there is room in line
+		forward = append(verb, "\r\n"...) // arguments are ignored; this appends in place
 	case "GET", "POST", "PUT", "HEAD", "CONNECT", "OPTIONS":
-		c.finish(errUnknown) // a web browser that was talked into this
+		c.finish(errUnknown) // a cross-protocol attack through a web browser
 	default:
 		refusal = errUnknown
 	}
@@ -167,7 +165,7 @@ func (c *connection) execute(line []byte) []byte {
 	return forward
 }
 
-// splitCommand returns the verb in upper case and what follows its space.
+// splitCommand returns the verb in upper case, and its arguments.
 func splitCommand(line []byte) (verb, arg []byte, refusal *reply) {
 	text, ok := bytes.CutSuffix(line, []byte("\r\n"))
 	if !ok {
@@ -187,7 +185,7 @@ func splitCommand(line []byte) (verb, arg []byte, refusal *reply) {
 	return verb, bytes.TrimSpace(arg), nil
 }
 
-// Write takes a reply line of go-smtp.
+// Write sends one reply line from go-smtp, adjusting the list of extensions.
 func (c *connection) Write(p []byte) (int, error) {
 	if !c.greeted && !c.greet() {
 		return len(p), nil
@@ -198,25 +196,26 @@ func (c *connection) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	if c.s.tls != nil && bytes.Equal(p, startTLSLine) {
-		return len(p), nil // go-smtp does not know that it is above TLS
+		return len(p), nil // go-smtp does not know that TLS is active
 	}
-	if c.s.tls != nil && bytes.HasPrefix(p, sizeCapability) && c.s.submits() {
-		c.write(requireTLSLine) // RFC 8689 section 2: over TLS only, which go-smtp does not see
+	if c.s.tls != nil && bytes.HasPrefix(p, sizeCapability) && c.s.isSubmission() {
+		c.write(requireTLSLine) // RFC 8689 section 2: offered only over TLS
 	}
 	if bytes.HasPrefix(p, authCapability) && c.s.offersBinding() {
-		// a line of its own: see auth.Channel.BindingUnlisted. Clients go by the last one, or by
-		// all
+		// On a separate line; see auth.Channel.BindingUnlisted. Clients use either the last AUTH
+		// line or all of them.
 		c.write(bindingLine)
 	}
 	c.write(p)
 	return len(p), nil
 }
 
-// greet does what comes before the greeting; false: there will be none.
+// greet does the TLS handshake or the delay that precedes the greeting. It reports whether the
+// greeting is to be sent.
 func (c *connection) greet() bool {
 	c.greeted = true
 	if !c.implicitTLS {
-		return c.hearsFirst()
+		return c.waitsForGreeting()
 	}
 	if err := c.upgrade(); err != nil {
 		c.handshakeFailed(err)
@@ -225,17 +224,17 @@ func (c *connection) greet() bool {
 	return true
 }
 
-// hearsFirst reports whether the client waits for the greeting, as RFC 5321 section 3.1 has it. Who
-// sends to thousands often does not.
-func (c *connection) hearsFirst() bool {
+// waitsForGreeting reports whether the client stays silent until the greeting, as RFC 5321 section
+// 3.1 requires. Spam senders often do not.
+func (c *connection) waitsForGreeting() bool {
 	delay := c.s.server.cfg.GreetingDelay
-	if delay <= 0 || c.s.submits() || auth.Loopback(c.conn.RemoteAddr()) {
+	if delay <= 0 || c.s.isSubmission() || auth.Loopback(c.conn.RemoteAddr()) {
 		return true
 	}
 	switch err := c.fill(deadline(delay), true); {
 	case err == nil:
 		c.s.server.cfg.Guard.Offend(c.conn.RemoteAddr(), auth.OffenceEarlyTalk)
-		c.finish(errEarly)
+		c.finish(errEarlyTalker)
 	case errors.Is(err, errDraining):
 		c.finish(errShutdown)
 	case isTimeout(err):
@@ -246,11 +245,11 @@ func (c *connection) hearsFirst() bool {
 	return false
 }
 
-// reply answers a command instead of go-smtp.
+// reply sends a reply without involving go-smtp, and counts protocol errors.
 func (c *connection) reply(r *reply) {
 	if isProtocolError(r.Code) {
 		if c.errors++; c.limits.MaxErrors > 0 && c.errors > c.limits.MaxErrors {
-			r = errTooMany
+			r = errTooManyErrors
 			c.s.server.cfg.Guard.Offend(c.conn.RemoteAddr(), auth.OffenceProtocol)
 		}
 	}
@@ -260,13 +259,13 @@ func (c *connection) reply(r *reply) {
 	c.out = appendReply(c.out, r)
 }
 
-// finish answers and ends the session.
+// finish sends a reply and ends the session.
 func (c *connection) finish(r *reply) {
 	c.closing = true
 	c.reply(r)
 }
 
-// Close sends what waits and closes the connection. It may be called twice.
+// Close sends pending replies and closes the connection. It may be called twice.
 func (c *connection) Close() error {
 	if c.closed {
 		return net.ErrClosed
@@ -279,27 +278,27 @@ func (c *connection) Close() error {
 		c.flush()
 	}
 	c.abort()
-	c.s.server.forget(c)
+	c.s.server.unregister(c)
 	return nil
 }
 
 func (c *connection) LocalAddr() net.Addr  { return c.conn.LocalAddr() }
 func (c *connection) RemoteAddr() net.Addr { return c.conn.RemoteAddr() }
 
-// The deadlines are the wire's own: go-smtp is configured not to set any.
+// The wire sets its own deadlines, and go-smtp is configured to set none.
 
 func (c *connection) SetDeadline(time.Time) error      { return nil }
 func (c *connection) SetReadDeadline(time.Time) error  { return nil }
 func (c *connection) SetWriteDeadline(time.Time) error { return nil }
 
-// newConnection joins a connection to a session of its own.
+// newConnection returns a connection with a new session.
 func newConnection(srv *Server, conn net.Conn) *connection {
 	c := &connection{wire: newWire(conn, &srv.cfg.Limits)}
 	c.s = newSession(srv, c)
 	return c
 }
 
-// backend gives go-smtp the session that its connection came with.
+// backend returns the session of a connection to go-smtp.
 func backend(c *gosmtp.Conn) (gosmtp.Session, error) {
 	return c.Conn().(*connection).s, nil
 }

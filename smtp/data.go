@@ -14,7 +14,7 @@ import (
 	"trivet/storage/message"
 )
 
-// data checks DATA (RFC 5321 section 4.1.1.4).
+// data validates DATA (RFC 5321 section 4.1.1.4).
 func (c *connection) data(arg []byte) ([]byte, *reply) {
 	switch {
 	case len(arg) > 0:
@@ -28,12 +28,12 @@ func (c *connection) data(arg []byte) ([]byte, *reply) {
 	return dataCommand, nil
 }
 
-// lines copies octets of a message to p, without the dots of RFC 5321 section 4.5.2, until p is
-// full, the input is used up or CRLF.CRLF has come.
-func (b *body) lines(p []byte) (n int) {
+// readLines copies the message to p and undoes dot-stuffing (RFC 5321 section 4.5.2). It stops when
+// p is full, the input is used up, or CRLF.CRLF arrives.
+func (b *body) readLines(p []byte) (n int) {
 	for n < len(p) {
 		in := b.connection.input()
-		if b.fresh && len(in) > 0 && in[0] == '.' {
+		if b.atLineStart && len(in) > 0 && in[0] == '.' {
 			switch {
 			case bytes.HasPrefix(in, endOfData):
 				b.connection.skip(len(endOfData))
@@ -41,14 +41,15 @@ func (b *body) lines(p []byte) (n int) {
 				b.err = io.EOF
 				return n
 			case bytes.HasPrefix(endOfData, in):
-				in = nil // more must come before it is known
+				in = nil // more input is needed to decide
 			default:
 				b.connection.skip(1)
 				in = in[1:]
 			}
 		}
-		if b.loose && len(in) > 0 && in[0] == '.' {
-			// never the end, but a program that writes LF doubles dots, too
+		if b.afterBareLF && len(in) > 0 && in[0] == '.' {
+			// A dot after a bare LF never ends the message, but clients that send LF still double
+			// it.
 			if len(in) == 1 {
 				in = nil
 			} else if in[1] == '.' {
@@ -63,15 +64,15 @@ func (b *body) lines(p []byte) (n int) {
 			continue
 		}
 		m := copy(p[n:], firstLine(in))
-		b.fresh = b.checker.CheckLine(p[n : n+m])
-		b.loose = b.connection.s.submits() && !b.fresh && p[n+m-1] == '\n'
+		b.atLineStart = b.checker.CheckLine(p[n : n+m])
+		b.afterBareLF = b.connection.s.isSubmission() && !b.atLineStart && p[n+m-1] == '\n'
 		b.connection.skip(m)
 		n += m
 	}
 	return n
 }
 
-// firstLine is the first line of s with its LF, or s if there is no LF.
+// firstLine returns s up to and including the first LF, or all of s.
 func firstLine(s []byte) []byte {
 	if i := bytes.IndexByte(s, '\n'); i >= 0 {
 		return s[:i+1]
@@ -79,8 +80,8 @@ func firstLine(s []byte) []byte {
 	return s
 }
 
-// Data receives and delivers the message whose DATA or BDAT the connection let through. The reader
-// of go-smtp is left alone: see [connection].
+// Data receives and delivers the message that DATA or BDAT has started. It ignores go-smtp's
+// reader; see [connection].
 func (s *session) Data(io.Reader) error {
 	b := s.connection.body
 	b.opened = true
@@ -89,7 +90,7 @@ func (s *session) Data(io.Reader) error {
 		b.checker.Refuse(r)
 		b.drain()
 	}
-	s.report(r, b)
+	s.recordOutcome(r, b)
 	return r
 }
 
@@ -98,7 +99,7 @@ func (s *session) Data(io.Reader) error {
 func (s *session) receive(b *body) *reply {
 	ctx, t := s.server.ctx, s.transaction
 	content, evidence := io.Reader(b), (*Evidence)(nil)
-	if !s.submits() && s.server.cfg.Verification != nil {
+	if !s.isSubmission() && s.server.cfg.Verification != nil {
 		evidence = NewEvidence()
 		content = io.TeeReader(b, evidence)
 	}
@@ -109,21 +110,21 @@ func (s *session) receive(b *body) *reply {
 	defer m.Close()
 	if evidence != nil {
 		var refusal *reply
-		if b.found, refusal = s.verifySender(m, evidence); refusal != nil {
+		if b.authenticity, refusal = s.verifySender(m, evidence); refusal != nil {
 			return refusal
 		}
 	}
 	if err := t.Route(ctx, m); err != nil {
 		return s.replyTo(err)
 	}
-	if r := s.filterSpam(m, b.found); r != nil {
+	if r := s.filterSpam(m, b.authenticity); r != nil {
 		return r
 	}
 	if err := t.Deliver(ctx, m); err != nil {
 		return s.replyTo(err)
 	}
 	s.server.passReport(m)
-	return answer(250, 2, 0, 0, "Ok: id="+t.ID())
+	return newReply(250, 2, 0, 0, "Ok: id="+t.ID())
 }
 
 // passReport hands a DMARC or TLS report to Config.Report if its sender is authentic (RFC 7489
@@ -141,12 +142,12 @@ func (s *Server) passReport(m *submit.Message) {
 	s.cfg.Report(ctx, m.Reader())
 }
 
-// report logs what became of a message, in one line and without its content.
-func (s *session) report(r *reply, b *body) {
+// recordOutcome logs the outcome of a message without its content, and updates the metrics.
+func (s *session) recordOutcome(r *reply, b *body) {
 	recipients := s.transaction.Recipients()
 	text, level := "message refused", slog.LevelWarn
 	for _, to := range recipients {
-		s.tell(r, to)
+		s.reportRefusal(r, to)
 	}
 	if r.Code == 250 {
 		text, level = "message accepted", slog.LevelInfo
@@ -156,10 +157,10 @@ func (s *session) report(r *reply, b *body) {
 		slog.String("sender", s.sender.Path.String()), slog.Int("recipients", len(recipients)),
 		slog.Int64("size", b.checker.Size()), slog.String("remote", s.remote.String()),
 		slog.Int("code", r.Code), slog.String("reply", r.Message), slog.Duration("took", took)}
-	if b.found != nil {
-		attrs = append(attrs, slog.String("spf", string(b.found.SPF.Result)),
-			slog.String("dmarc", string(b.found.DMARC.Result)),
-			slog.String("author", b.found.DMARC.Domain))
+	if b.authenticity != nil {
+		attrs = append(attrs, slog.String("spf", string(b.authenticity.SPF.Result)),
+			slog.String("dmarc", string(b.authenticity.DMARC.Result)),
+			slog.String("author", b.authenticity.DMARC.Domain))
 	}
 	s.server.log.LogAttrs(s.server.ctx, level, text, attrs...)
 	s.server.cfg.Metrics.Message(r.Code, b.checker.Size(), took)

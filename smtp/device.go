@@ -2,9 +2,9 @@ package smtp
 
 import "log/slog"
 
-// isDevice lets in who need not log in: a printer sends as the account that an administrator named
-// for it.
-func (s *session) isDevice() bool {
+// logInDevice logs in a client by its IP address, and reports whether it did. A printer, for
+// example, sends as the account that an administrator assigned to it.
+func (s *session) logInDevice() bool {
 	if s.server.cfg.Device == nil || !s.remote.IsValid() {
 		return false
 	}

@@ -1,66 +1,49 @@
-// Package smtp receives mail for local domains, the MX side of RFC 5321, and takes mail from users
-// for anywhere, the submission of RFC 6409. A [Server] does one of the two: with an [Authenticator]
-// it is for users.
+// Package smtp is the SMTP server. A [Server] either receives mail from other servers (RFC 5321) or,
+// if it has an [Authenticator], accepts mail from users for any destination (RFC 6409).
 //
-// Five types carry it.
+// This package speaks the protocol, authenticates senders (SPF, DKIM, DMARC, ARC) and runs the spam
+// filter. Package internal/mail/submit decides who may send to whom, and stores the message.
 //
-//   - A [Server] is a listener's configuration and the set of its sessions. Its
-//     listener lets connections in, or tells them 421 at once.
-//   - A wire is the octets of one connection: input not yet used, replies not
-//     yet sent, deadlines, the TLS below. It knows lines but no commands.
-//   - A connection stands above the wire and is the net.Conn that go-smtp has. It
-//     hands over one checked command at a time, answers some itself, and
-//     closes the defects of go-smtp that are listed at its declaration.
-//   - A session is what is known of one client: who it says it is, its
-//     transaction, its recipients. Its verbs (Mail, Rcpt, Data, Reset) are
-//     called by go-smtp, which keeps the order and speaks for us.
-//   - A body is one message coming in, by DATA or BDAT: strict about line ends
-//     and limits, hashed and spooled as it passes by.
+// # Structure
 //
-// So a command takes this way, on the one goroutine of its connection:
+//   - A [Server] holds the configuration and the open connections. Its listener admits a
+//     connection or answers 421 at once.
+//   - A wire buffers the input and output of one connection, and handles deadlines and TLS. It
+//     knows lines but not commands.
+//   - A connection is the net.Conn that go-smtp reads from. It validates each command, answers some
+//     itself, and works around the defects of go-smtp that its comment lists.
+//   - A session holds the state of one client: its identity and its transaction. go-smtp calls its
+//     methods Mail, Rcpt, Data and Reset.
+//   - A body reads one message, sent by DATA or BDAT.
 //
-//	network > wire > connection.execute (syntax, place) > go-smtp > session verb > Store
+// Each connection has one goroutine. A command and its reply take this path:
+//
+//	network > wire > connection.execute (syntax, order) > go-smtp > session > submit.Transaction
 //	network < wire < connection.Write                   < go-smtp < reply
 //
-// and a message this one, while go-smtp waits in Data:
+// A message bypasses go-smtp, which waits in session.Data:
 //
-//	network > wire > body (transparency, checks, digest) > Store.Prepare, Store.Deliver
+//	network > wire > body (dot-stuffing, chunks, line checks) > submit.Transaction
 //
 // # What a 250 means
 //
-// The reply to a message is 250 only after [Store.Deliver] has returned nil. A message that did not
-// come whole is delivered to nobody. One that is refused is read to its end first, so the next
-// command is found where it starts; where that cannot be had (timeouts, a broken chunk, more than
-// twice the size limit) the connection is closed, and what was left of the message is never
-// executed. A client that sends the same envelope and the same octets again within an hour gets a
-// 250 and no second copy. A full mailbox refuses only mail that nobody else gets; otherwise its copy
-// waits in the queue.
+// A message gets a 250 only once it is stored durably for every recipient. An incomplete message is
+// delivered to nobody. A refused message is read to its end, so that none of it is taken for a
+// command; if that is impossible (a timeout, a broken chunk, more than twice the size limit), the
+// connection is closed. A client that repeats the same envelope and message within an hour gets a
+// 250 and no second copy is stored. A full mailbox causes a refusal only if nobody else gets the
+// message; otherwise its copy waits in the queue.
 //
 // # What is accepted
 //
-// Lines end with CRLF. A CR or LF alone is refused, in a command (500) and in a message (550
-// 5.6.0), and never ends anything: only CRLF.CRLF ends DATA. A NUL in a message is refused: IMAP
-// could not show it. Octets above 127 are accepted in messages whether or not BODY=8BITMIME was
-// said, and in addresses with SMTPUTF8. A message need not end with CRLF in BDAT. Header and body
-// are kept as they came; Return-Path and Received go in front.
+// Lines end in CRLF, and only CRLF.CRLF ends DATA. A bare CR or LF is refused in a command (500) and
+// in a message (550 5.6.0), except that a bare LF in a user's message is converted. A NUL is
+// refused, because IMAP cannot transmit it. Bytes above 127 are accepted in messages with or without
+// BODY=8BITMIME, and in addresses with SMTPUTF8. With BDAT, a message need not end in CRLF.
 //
-// From other servers AUTH is not taken: there is nothing to guess. BINARYMIME, DSN and REQUIRETLS
-// are not either: they are promises about sending on.
+// A server for other servers does not offer AUTH, so no password can be guessed there. Nor does it
+// offer BINARYMIME, DSN or REQUIRETLS, which would be promises about relaying. A user must log in
+// before MAIL, over TLS or from this machine.
 //
-// # Users
-//
-// A user logs in before MAIL, in their own TLS session or from this machine; the connection answers
-// AUTH itself. The reverse path and every author in From is the account's own address, or the
-// message is refused. Then a draft is made of its header: what only servers say goes, what is
-// missing comes, two of what may be once are refused. From here on it is an incomingMessage, read
-// once and kept in a spool, and stored as one or more postings: itself, signed, for its recipients
-// here and elsewhere in one command; a copy for the members of each group; and for who is away, an
-// answer. From other servers, too, a message is spooled when it is stored in more than one form.
-//
-// Each posting has a transaction id of its own, derived from that of the message: where the second
-// of two fails, the client is told to come again, and the first is recognised.
-//
-// # Limits
-//
-// All are in [Limits].
+// All limits are in [Limits].
 package smtp

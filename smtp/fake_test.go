@@ -22,7 +22,7 @@ import (
 	"trivet/storage/message"
 )
 
-// fakeStore keeps what it is given. It hosts example.org and bücher.example.
+// fakeStore records deliveries. It hosts example.org and bücher.example.
 type fakeStore struct {
 	mu       sync.Mutex
 	accounts map[string][]storage.Account
@@ -31,7 +31,7 @@ type fakeStore struct {
 	messages []fakeMessage
 	attempts int
 
-	// what fails, and how
+	// Errors to inject.
 	resolveErr, prepareErr, deliverErr, health error
 	deliver                                    func(context.Context) // called before a delivery is accepted
 }

@@ -11,14 +11,14 @@ import (
 )
 
 // fromOutside delivers from another server and returns the codes after EHLO's.
-func (h *mailHouse) fromOutside(t *testing.T, text string) string {
+func (h *fixture) fromOutside(t *testing.T, text string) string {
 	t.Helper()
 	got := codes(talk(t, h.incoming, "EHLO c.example\r\n"+text+"QUIT\r\n"))
 	return strings.TrimSuffix(strings.TrimPrefix(got, "220 250 "), " 221")
 }
 
-// addresses are those in the queue.
-func (h *mailHouse) addresses(t *testing.T) string {
+// addresses returns the recipients in the queue.
+func (h *fixture) addresses(t *testing.T) string {
 	t.Helper()
 	var all []string
 	for _, e := range h.queued(t) {
@@ -29,7 +29,7 @@ func (h *mailHouse) addresses(t *testing.T) string {
 }
 
 func TestForwarding(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 	text := "Subject: hello\r\n\r\nx"
 	if got := h.fromOutside(t, send("ann@elsewhere.example", "bob@example.org alice@example.org", text)); got != "250 250 250 354 250" {
@@ -47,7 +47,8 @@ func TestForwarding(t *testing.T) {
 	if !strings.HasPrefix(body, "Received: ") || !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\nSubject: hello\r\n\r\nx\r\n") {
 		t.Errorf("body %q", body)
 	}
-	// What comes back is a loop, a failure goes to who sent it, and nobody else uses the address.
+	// A returning message is a loop, a bounce goes to the original sender, and other mail to the
+	// rewritten address is refused.
 	_, back, _ := strings.Cut(body, "Delivered-To")
 	for _, test := range []struct{ name, text, want string }{
 		{"loop", send("x@far.example", "bob@example.org", "Delivered-To"+back), "250 250 354 554"},
@@ -79,9 +80,9 @@ func TestForwarding(t *testing.T) {
 	}
 }
 
-// What a user sends to an address that leads elsewhere goes there with the rest.
+// A user's message to a forwarded address is queued together with the other recipients.
 func TestForwardingOfSubmissions(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	_, err := h.store.CreateAlias(t.Context(), "far@example.org", []string{"me@far.example", "alice@example.org"})
 	h.must(err)
 	if got := h.session(t, send("alice@example.org", "far@example.org", "From: alice@example.org\r\n\r\nx")); got != "250 250 354 250" {
@@ -93,9 +94,9 @@ func TestForwardingOfSubmissions(t *testing.T) {
 	}
 }
 
-// A filter sends a copy on, and its owner has the message too.
+// A rule redirects a copy, and its owner keeps the message.
 func TestForwardingByFilter(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	set := func(to string) {
@@ -115,7 +116,7 @@ func TestForwardingByFilter(t *testing.T) {
 	if !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\n") {
 		t.Errorf("body %q", body)
 	}
-	// To an account here; what has been sent on for bob before is not again.
+	// Redirect to a local account. A message already redirected for bob is not redirected again.
 	set("alice@example.org")
 	for i, header := range []string{"", "Delivered-To: bob@example.org\r\n"} {
 		if got := h.session(t, send("alice@example.org", "bob@example.org", header+"From: alice@example.org\r\nSubject: invoice\r\n\r\nx")); got != "250 250 354 250" {
@@ -131,7 +132,7 @@ func TestForwardingByFilter(t *testing.T) {
 }
 
 func TestForwardingByFilterToAGroup(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	team := storage.Group{Address: "team@example.org", Owner: "alice@example.org",
@@ -168,7 +169,7 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 }
 
 func TestGroups(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Name: `The "A" team`, Owner: "alice@example.org",
 		Senders: storage.SendersMembers, Members: []string{"alice@example.org", "bob@example.org", "cat@far.example"}, Listed: []string{"boss@far.example"}}))
@@ -220,7 +221,7 @@ func TestGroups(t *testing.T) {
 }
 
 func TestVacation(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	h.must(h.store.SetVacation(t.Context(), storage.Vacation{Address: "bob@example.org", Text: "Bin im Urlaub – bis bald.\n.\nBob\n"}))
 	n := 0
@@ -285,7 +286,7 @@ func TestVacation(t *testing.T) {
 }
 
 func TestDetailsAndCatchAll(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	ctx := t.Context()
 	_, err := h.store.CreateDomain(ctx, "bücher.example")
 	h.must(err)
@@ -305,7 +306,7 @@ func TestDetailsAndCatchAll(t *testing.T) {
 }
 
 func TestForwardingByRawSubject(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	filters := []storage.Filter{{Subject: "да", Forward: "books@far.example"}}
@@ -319,7 +320,7 @@ func TestForwardingByRawSubject(t *testing.T) {
 }
 
 func TestForwardingBySeveralRules(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	var rules []rule.Rule

@@ -8,9 +8,10 @@ import (
 	"trivet/storage"
 )
 
-// withFullMember has an alias and a group of alice and bob, whose mailbox has some bytes left.
-func withFullMember(t *testing.T, room int64) *mailHouse {
-	h := newMailHouse(t, nil)
+// withFullMember creates an alias and a group for alice and bob, and leaves bob's mailbox few free
+// bytes.
+func withFullMember(t *testing.T, room int64) *fixture {
+	h := newFixture(t, nil)
 	both := []string{"alice@example.org", "bob@example.org"}
 	_, err := h.store.CreateAlias(t.Context(), "office@example.org", both)
 	h.must(err)
@@ -24,7 +25,7 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 	const text = "From: alice@example.org\r\nSubject: minutes\r\n\r\nx"
 	for _, c := range []struct {
 		from, to string
-		told     string // of a failure; empty: the postmaster
+		told     string // who gets the bounce; empty: the postmaster
 	}{
 		{"ann@shop.test", "office@example.org", ""},
 		{"", "office@example.org", ""},
@@ -105,7 +106,7 @@ func TestNoReportOfSuccessForFullMailbox(t *testing.T) {
 }
 
 func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	h.must(h.store.SetFilters(t.Context(), bob.ID,
@@ -117,7 +118,7 @@ func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
 }
 
 func TestMemberWhoIsGoneIsReported(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	both := []string{"bob@example.org", "me@far.example"}
 	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
 		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))
@@ -137,7 +138,7 @@ func TestMemberWhoIsGoneIsReported(t *testing.T) {
 	}
 }
 
-// toldOf returns who hears of a recipient's failure; empty: the postmaster.
+// toldOf returns who gets the bounce for a recipient, or "" for the postmaster.
 func toldOf(e storage.QueueEntry) string {
 	switch {
 	case e.Notify.Wants(storage.NotifyFailure):

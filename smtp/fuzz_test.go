@@ -13,11 +13,10 @@ import (
 	"time"
 )
 
-// scriptConn is a client that sends its script in pieces and does not care
-// what it is told.
+// scriptConn is a client that sends its script in pieces and ignores the replies.
 type scriptConn struct {
 	script []byte
-	piece  int // octets that one Read gives at the most; 0: all
+	piece  int // the most bytes that one Read returns; 0: all
 	out    bytes.Buffer
 	closed chan struct{}
 }
@@ -60,7 +59,7 @@ func (l *scriptListener) Accept() (net.Conn, error) {
 func (l *scriptListener) Close() error   { close(l.done); return nil }
 func (l *scriptListener) Addr() net.Addr { return &net.UnixAddr{} }
 
-// startScripts serves connections that run does.
+// startScripts starts a server for scripted connections.
 func startScripts(t testing.TB, store *fakeStore, change func(*Config)) (run func(script []byte, piece int) string) {
 	cfg := Config{Hostname: "mx.example.org", Store: store, Limits: DefaultLimits(), Clock: testClock,
 		Logger: slog.New(slog.DiscardHandler)}
@@ -79,13 +78,13 @@ func startScripts(t testing.TB, store *fakeStore, change func(*Config)) (run fun
 	}
 }
 
-// variable is what may differ between two runs of a session: ids, and which of
-// several faults in one line of a message was met first.
+// variable matches what may differ between two runs of a session: ids, and which of several faults
+// in one line was found first.
 var variable = regexp.MustCompile(`id=\S+|55[02] 5\.[36]\..*`)
 
 // FuzzSession sends anything. A session must not panic, must answer the same
-// however the octets are cut into segments, and may deliver only what was
-// terminated: in DATA with CRLF.CRLF, in BDAT with LAST and all of its octets.
+// however the bytes are cut into segments, and may deliver only what was
+// terminated: in DATA with CRLF.CRLF, in BDAT with LAST and all of its bytes.
 func FuzzSession(f *testing.F) {
 	const start = "EHLO c\r\nMAIL FROM:<a@example.net>\r\nRCPT TO:<alice@example.org>\r\n"
 	for _, seed := range []string{
@@ -130,7 +129,7 @@ func FuzzSession(f *testing.F) {
 
 var dataLine = regexp.MustCompile(`(?i)DATA[ \t]*\r\n`)
 
-// checkTerminated fails unless the script has the message with its end.
+// checkTerminated fails unless the script contains the message and its terminator.
 func checkTerminated(t *testing.T, script, message string) {
 	_, data, _ := strings.Cut(message, "\r\n\tSun, 22 Nov 2026 14:30:00 +0000\r\n")
 	for _, at := range dataLine.FindAllStringIndex(script, -1) {
@@ -146,7 +145,7 @@ func checkTerminated(t *testing.T, script, message string) {
 
 var chunkLine = regexp.MustCompile(`(?i)BDAT[ \t]+([0-9]+)([ \t]+LAST)?[ \t]*\r\n`)
 
-// chunk is what follows a BDAT that is there whole.
+// chunk is the data of a complete BDAT command.
 type chunk struct {
 	data string
 	last bool
@@ -162,7 +161,7 @@ func chunksOf(script string) (all []chunk) {
 	return all
 }
 
-// chunked reports whether data is some of the chunks, the last one a LAST.
+// chunked reports whether data is a sequence of the chunks that ends in a LAST.
 func chunked(data string, chunks []chunk, end bool) bool {
 	if data == "" && !end {
 		return true

@@ -14,7 +14,7 @@ import (
 	"trivet/auth"
 )
 
-// watcher notes what a server tells its guard.
+// watcher is a Guard that records its calls.
 type watcher struct {
 	mu       sync.Mutex
 	offences []auth.Offence
@@ -51,7 +51,7 @@ func (w *watcher) seen() (offences []auth.Offence, points int) {
 	return w.offences, points
 }
 
-// serveGuarded serves clients that seem to be elsewhere.
+// serveGuarded serves clients that appear to have remote addresses.
 func serveGuarded(t *testing.T, change func(*Config)) (*watcher, string) {
 	t.Helper()
 	w := new(watcher)
@@ -122,7 +122,7 @@ func TestEarlyTalkers(t *testing.T) {
 	expectCode(t, r, "220")
 	io.WriteString(conn, "QUIT\r\n")
 	expectCode(t, r, "221")
-	// This machine is not put off: nobody would wait a minute here.
+	// Loopback clients get no greeting delay; otherwise this would take a minute.
 	_, local := startServer(t, newFakeStore(), func(cfg *Config) { cfg.GreetingDelay = time.Hour })
 	if got := codes(talk(t, local, "QUIT\r\n")); got != "220 221" {
 		t.Errorf("on loopback: %s", got)

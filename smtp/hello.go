@@ -7,11 +7,11 @@ import (
 	"trivet/internal/mail/envelope"
 )
 
-// maxHello bounds the argument of EHLO in octets (RFC 5321 section 4.5.3.1.2).
+// maxHello limits the argument of EHLO, in bytes (RFC 5321 section 4.5.3.1.2).
 const maxHello = 255
 
-// hello notes who the client says it is (RFC 5321 section 4.1.1.1). A name that is wrong is no
-// reason to refuse mail (section 4.1.4); one that is not a name would get into Received fields.
+// hello records the client's name (RFC 5321 section 4.1.1.1). A false name is no reason to refuse
+// mail (section 4.1.4), but a malformed one is refused because it would go into Received fields.
 func (c *connection) hello(verb string, arg []byte) ([]byte, *reply) {
 	name, _, _ := strings.Cut(string(arg), " ")
 	if !isHello(name) {
@@ -21,8 +21,8 @@ func (c *connection) hello(verb string, arg []byte) ([]byte, *reply) {
 	return []byte(verb + " " + name + "\r\n"), nil
 }
 
-// isHello permits any domain or address literal, and the underscores that many hosts have in their
-// names.
+// isHello reports whether name looks like a domain or an address literal. It allows underscores,
+// which many host names have.
 func isHello(name string) bool {
 	if name == "" || len(name) > maxHello {
 		return false
@@ -32,8 +32,8 @@ func isHello(name string) bool {
 	})
 }
 
-// cutFold is bytes.CutPrefix whatever the case of prefix, with the white space after it cut too:
-// many clients send "MAIL FROM: <a@b>".
+// cutFold is a case-insensitive bytes.CutPrefix that also drops white space after the prefix,
+// because many clients send "MAIL FROM: <a@b>".
 func cutFold(s []byte, prefix string) ([]byte, bool) {
 	if len(s) < len(prefix) || !strings.EqualFold(string(s[:len(prefix)]), prefix) {
 		return s, false

@@ -2,76 +2,69 @@ package smtp
 
 import "time"
 
-// Limits are the bounds of one listener. A zero switches the limit it stands in
-// off, other than MaxCommandLine, which is never less than [minCommandLine].
-// Start from [DefaultLimits].
+// Limits are the limits of one server. Zero disables a limit, except for MaxCommandLine, which is
+// at least 512. Start from [DefaultLimits]. Each comment ends with the reply that exceeding the
+// limit causes.
 type Limits struct {
-	// MaxMessageBytes bounds a message in octets, as the client sends it and
-	// without the dots that transparency adds (RFC 1870 section 3). Over it:
-	// 552 5.3.4. It is what EHLO answers after SIZE.
+	// MaxMessageBytes limits the size of a message without dot-stuffing (RFC 1870 section 3). EHLO
+	// announces it as SIZE. 552 5.3.4.
 	MaxMessageBytes int64
-	// MaxHeaderBytes bounds the header of a message in octets. Over it: 552 5.3.4.
+	// MaxHeaderBytes limits the size of a message's header. 552 5.3.4.
 	MaxHeaderBytes int64
-	// MaxTextLine bounds a line of a message in octets, CRLF included. Over it:
-	// 550 5.6.0. RFC 5321 section 4.5.3.1.6 asks servers to take 1,000; real
-	// mail has far longer ones, and Postfix takes any by folding it.
+	// MaxTextLine limits the bytes in a line of a message, including CRLF. RFC 5321 section
+	// 4.5.3.1.6 requires 1,000, but real mail has far longer lines, and Postfix accepts any length
+	// by folding. 550 5.6.0.
 	MaxTextLine int
-	// MaxReceived bounds the Received fields a message may have when it comes:
-	// more mean a loop (RFC 5321 section 6.3). Over it: 554 5.4.6.
+	// MaxReceived limits the Received fields of an arriving message; more indicate a loop (RFC 5321
+	// section 6.3). 554 5.4.6.
 	MaxReceived int
-	// MaxRecipients bounds the recipients of a message. Over it: 452 4.5.3, and
-	// the client sends the rest in another transaction (RFC 5321 section
-	// 4.5.3.1.8 asks for at least 100).
+	// MaxRecipients limits the recipients of a message; the client sends to the rest in another
+	// transaction. RFC 5321 section 4.5.3.1.8 requires at least 100. 452 4.5.3.
 	MaxRecipients int
 
-	// MaxCommandLine bounds a command line in octets, CRLF included. RFC 5321
-	// section 4.5.3.1.4 says 512, to which SMTPUTF8 and SIZE add. Over it: 500 5.5.2.
+	// MaxCommandLine limits the bytes in a command line, including CRLF. RFC 5321 section 4.5.3.1.4
+	// says 512, and SMTPUTF8 and SIZE add to that. 500 5.5.2.
 	MaxCommandLine int
-	// MaxErrors bounds the commands of a session that are refused for their
-	// syntax or their place. The next one: 421 4.7.0.
+	// MaxErrors limits the malformed or out-of-order commands in a session. 421 4.7.0.
 	MaxErrors int
-	// MaxRefusedRecipients bounds the recipients of a session that are refused
-	// for good, so that nobody can try a dictionary. The next one: 421 4.7.0.
+	// MaxRefusedRecipients limits the permanently refused recipients in a session, to stop address
+	// harvesting. 421 4.7.0.
 	MaxRefusedRecipients int
 
-	// MaxFailedLogins bounds the failed logins of a session. The last one: 421 4.7.0.
+	// MaxFailedLogins is the number of failed logins that ends a session. 421 4.7.0.
 	MaxFailedLogins int
-	// AuthDelay is how long the answer to a failed login takes.
+	// AuthDelay delays the reply to a failed login.
 	AuthDelay time.Duration
 
-	// MaxConnections bounds the sessions at a time. Over it: 421 4.7.0 instead
-	// of the greeting.
+	// MaxConnections limits concurrent sessions. 421 4.7.0 instead of the greeting.
 	MaxConnections int
-	// MaxConnectionsPerAddress bounds the sessions at a time from one IPv4
-	// address or one IPv6 /64. Over it: 421 4.7.0 instead of the greeting.
+	// MaxConnectionsPerAddress limits concurrent sessions from one IPv4 address or IPv6 /64. 421
+	// 4.7.0 instead of the greeting.
 	MaxConnectionsPerAddress int
 
-	// CommandTimeout is how long a whole command line, or the next octets of a
-	// message, may take to come. After it: 421 4.4.2. RFC 5321 section
-	// 4.5.3.2.7 asks for at least 5 minutes.
+	// CommandTimeout limits the wait for a complete command line, or for the next bytes of a
+	// message. RFC 5321 section 4.5.3.2.7 asks for at least 5 minutes. 421 4.4.2.
 	CommandTimeout time.Duration
-	// WriteTimeout is how long a client may take to read replies.
+	// WriteTimeout limits how long a client may take to read replies. The connection is closed.
 	WriteTimeout time.Duration
-	// HandshakeTimeout is how long the TLS handshake may take.
+	// HandshakeTimeout limits the TLS handshake. The connection is closed.
 	HandshakeTimeout time.Duration
-	// SessionTime is how long after connecting the last command may come.
-	// After it: 421 4.4.2.
+	// SessionTime limits how long after connecting a client may send commands. 421 4.4.2.
 	SessionTime time.Duration
-	// DataTime is how long one message may take to come. After it: 421 4.4.2.
+	// DataTime limits the transfer of one message. 421 4.4.2.
 	DataTime time.Duration
-	// MinDataRate is how many octets a second a message must bring, its first
-	// minute aside. Below it: 421 4.4.2.
+	// MinDataRate is the slowest allowed transfer of a message after its first minute, in bytes per
+	// second. 421 4.4.2.
 	MinDataRate int64
-	// DeliverTime is how long the storage may take to accept a message. After
-	// it: 451 4.3.0. RFC 5321 section 4.5.3.2.6 makes clients wait 10 minutes.
+	// DeliverTime limits how long storing a message may take. Clients wait 10 minutes (RFC 5321
+	// section 4.5.3.2.6). 451 4.3.0.
 	DeliverTime time.Duration
 }
 
-// minCommandLine is the least MaxCommandLine: what every client may use (RFC
-// 5321 section 4.5.3.1.4).
+// minCommandLine is the line length that every client may use (RFC 5321 section 4.5.3.1.4).
 const minCommandLine = 512
 
-// DefaultLimits are meant for a host on the internet.
+// DefaultLimits returns limits that suit a host on the internet.
 func DefaultLimits() Limits {
 	return Limits{
 		MaxMessageBytes: 50 << 20,
@@ -99,7 +92,7 @@ func DefaultLimits() Limits {
 	}
 }
 
-// authTime bounds one attempt to log in, with what the client takes to answer.
+// authTime returns the time limit for one login attempt, including the client's responses.
 func (l *Limits) authTime() time.Duration {
 	if l.CommandTimeout <= 0 {
 		return time.Hour
@@ -107,7 +100,7 @@ func (l *Limits) authTime() time.Duration {
 	return 2 * l.CommandTimeout
 }
 
-// deadline is d from now, or never.
+// deadline returns the time d from now, or the zero time (no deadline) if d is not positive.
 func deadline(d time.Duration) time.Time {
 	if d <= 0 {
 		return time.Time{}
@@ -115,7 +108,7 @@ func deadline(d time.Duration) time.Time {
 	return time.Now().Add(d)
 }
 
-// earliest is the first of two deadlines; the zero one is never.
+// earliest returns the earlier of two deadlines, where the zero time means none.
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

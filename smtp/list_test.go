@@ -9,13 +9,13 @@ import (
 	"trivet/storage/message"
 )
 
-// listHouse has a list with members here, one elsewhere, one behind a forward, and one of a list
-// within.
-func listHouse(t *testing.T, links bool) *mailHouse {
+// listFixture creates a group with local members, an external one, a forwarded one and a nested
+// group.
+func listFixture(t *testing.T, links bool) *fixture {
 	t.Helper()
 	dns := senders(t)
 	dns["txt _dmarc.example.org"] = "v=DMARC1; p=reject"
-	h := newMailHouse(t, func(c *Config) {
+	h := newFixture(t, func(c *Config) {
 		c.Resolver = dns
 		if c.Auth == nil {
 			c.Verification = &Verification{Resolver: dns}
@@ -35,8 +35,8 @@ func listHouse(t *testing.T, links bool) *mailHouse {
 	return h
 }
 
-// sent are the messages that are queued, by recipient.
-func (h *mailHouse) sent(t *testing.T) map[string]string {
+// sent returns the queued messages by recipient.
+func (h *fixture) sent(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	for _, e := range h.queued(t) {
@@ -49,14 +49,13 @@ func (h *mailHouse) sent(t *testing.T) map[string]string {
 	return all
 }
 
-// A list sends in its own name what would be refused in the author's, to members elsewhere. All else
-// stays as it is.
+// A group rewrites From only for external members, and only if DMARC would refuse the author.
 func TestListsKeepTheirMembers(t *testing.T) {
 	const rest = "Message-ID: <1@x>\r\nSubject: Hello\r\n\r\nHello, all.\r\n"
 	const here = "a@here.example" // whose domain has p=reject, and is proven by SPF
 	for name, test := range map[string]struct {
 		from, header string
-		renamed      string // empty: it stays as it was
+		renamed      string // empty: From is unchanged
 	}{
 		"proven by SPF only": {here, "From: \"Ann, Example\" <a@here.example>\r\n",
 			"From: \"Ann, Example via The team\" <team@example.org>\r\n" +
@@ -72,7 +71,7 @@ func TestListsKeepTheirMembers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := strings.TrimSuffix(test.header, rest) + rest
-			h := listHouse(t, false)
+			h := listFixture(t, false)
 			post := send(test.from, "team@example.org", strings.TrimSuffix(text, "\r\n"))
 			if got := h.fromOutside(t, post); got != "250 250 354 250" {
 				t.Fatal(got)
@@ -97,9 +96,9 @@ func TestListsKeepTheirMembers(t *testing.T) {
 	}
 }
 
-// What a client is told of a renamed message is what is in it.
+// The stored structure of a rewritten message matches its content.
 func TestRenamedMessageIsScannedAnew(t *testing.T) {
-	h := listHouse(t, false)
+	h := listFixture(t, false)
 	text := "From: Ann Example <a@here.example>\r\nSubject: Hello\r\n\r\nx"
 	h.fromOutside(t, send("a@here.example", "team@example.org", text))
 	m, err := message.Scan(strings.NewReader(h.sent(t)["cat@far.example"]))
@@ -111,10 +110,10 @@ func TestRenamedMessageIsScannedAnew(t *testing.T) {
 	}
 }
 
-// Members elsewhere who can leave by a link have a posting without any other way; whoever gets it by
-// a forward has not.
+// External members get a copy without the mailto List-Unsubscribe, because they get a link.
+// Forwarded addresses keep it.
 func TestMembersWithLinks(t *testing.T) {
-	h := listHouse(t, true)
+	h := listFixture(t, true)
 	h.giveKey(t, "example.org")
 	text := "From: alice@example.org\r\nSubject: Hello\r\n\r\nx"
 	post := send("alice@example.org", "team@example.org", text)
@@ -136,9 +135,9 @@ func TestMembersWithLinks(t *testing.T) {
 	}
 }
 
-// Our own users whose domain has no key are no better off than others.
+// From is also rewritten for a local user whose domain has no DKIM key.
 func TestUnsignedUserOfAList(t *testing.T) {
-	h := listHouse(t, false)
+	h := listFixture(t, false)
 	text := "From: Alice <alice@example.org>\r\nSubject: Hello\r\n\r\nx"
 	post := send("alice@example.org", "team@example.org", text)
 	if got := h.session(t, post); got != "250 250 354 250" {

@@ -11,21 +11,21 @@ import (
 	"trivet/internal/mail/submit"
 )
 
-// networkBits is how much of an IPv6 address counts as one client.
+// networkBits is the length of the IPv6 prefix that counts as one client.
 const networkBits = 64
 
-// refusalTime bounds the writing of a refusal to a new connection.
+// refusalTime limits how long writing a refusal to a new connection may take.
 const refusalTime = time.Second
 
-// listener is the net.Listener that go-smtp has: it lets in no more connections than the limits
-// permit, and puts a [connection] before each.
+// listener is the net.Listener that go-smtp uses. It enforces the connection limits and wraps each
+// admitted client in a [connection].
 type listener struct {
 	net.Listener
 	server      *Server
 	implicitTLS bool
 }
 
-// Accept waits for a connection that may come in.
+// Accept returns the next admitted connection.
 func (l *listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
@@ -37,15 +37,15 @@ func (l *listener) Accept() (net.Conn, error) {
 			c.implicitTLS = l.implicitTLS
 			return c, nil
 		}
-		l.server.turnAway(conn, refusal)
+		l.server.refuseConnection(conn, refusal)
 	}
 }
 
-// admit counts a connection, or says why not.
+// admit registers a connection, or returns the reply that refuses it.
 func (s *Server) admit(conn net.Conn) (*connection, *reply) {
-	network := networkOf(address(conn.RemoteAddr()))
+	network := networkOf(ipAddress(conn.RemoteAddr()))
 	if err := s.cfg.Guard.Admit(s.ctx, conn.RemoteAddr()); err != nil {
-		return nil, answer(421, 4, 7, 0, submit.Printable(err.Error())+", closing connection")
+		return nil, newReply(421, 4, 7, 0, submit.Printable(err.Error())+", closing connection")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,8 +65,8 @@ func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 	return c, nil
 }
 
-// forget undoes admit.
-func (s *Server) forget(c *connection) {
+// unregister undoes admit.
+func (s *Server) unregister(c *connection) {
 	network := networkOf(c.s.remote)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,11 +74,11 @@ func (s *Server) forget(c *connection) {
 	if s.perAddr[network]--; s.perAddr[network] == 0 {
 		delete(s.perAddr, network)
 	}
-	s.settle()
+	s.signalIfDrained()
 	s.cfg.Metrics.Session(-1)
 }
 
-// networkOf is what MaxConnectionsPerAddress counts by.
+// networkOf returns the prefix by which MaxConnectionsPerAddress counts a client.
 func networkOf(a netip.Addr) netip.Prefix {
 	bits := a.BitLen()
 	if a.Is6() {
@@ -86,24 +86,25 @@ func networkOf(a netip.Addr) netip.Prefix {
 	}
 	p, err := a.Prefix(bits)
 	if err != nil {
-		return netip.Prefix{} // not IP: all of these are one client
+		return netip.Prefix{} // all clients without an IP address count as one
 	}
 	return p
 }
 
-// turnAway answers a connection instead of greeting it (RFC 5321 section 3.1).
-func (s *Server) turnAway(conn net.Conn, r *reply) {
+// refuseConnection sends r instead of the greeting, and closes the connection (RFC 5321 section
+// 3.1).
+func (s *Server) refuseConnection(conn net.Conn, r *reply) {
 	defer conn.Close()
 	s.cfg.Metrics.Refused()
 	s.log.LogAttrs(s.ctx, slog.LevelWarn, "connection refused",
-		slog.String("remote", address(conn.RemoteAddr()).String()), slog.Int("code", r.Code),
+		slog.String("remote", ipAddress(conn.RemoteAddr()).String()), slog.Int("code", r.Code),
 		slog.String("reply", r.Message))
 	if conn.SetWriteDeadline(time.Now().Add(refusalTime)) == nil {
 		conn.Write(appendReply(nil, r))
 	}
 }
 
-// goSMTPLog takes what go-smtp logs: panics and failures to accept.
+// goSMTPLog passes go-smtp's log output (panics and accept errors) to slog.
 type goSMTPLog struct{ log *slog.Logger }
 
 func (l goSMTPLog) Printf(format string, v ...any) {

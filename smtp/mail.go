@@ -11,7 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// mail checks MAIL and gives go-smtp the path alone: the rest is in s.mail.
+// mail parses MAIL into the session's sender, and passes only the path to go-smtp.
 func (c *connection) mail(arg []byte) ([]byte, *reply) {
 	switch {
 	case c.s.helo == "":
@@ -19,7 +19,7 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 	case c.s.inTransaction():
 		return nil, errNested // RFC 5321 section 4.1.4
 	}
-	if c.s.submits() && c.s.who.AccountID == 0 && !c.s.isDevice() {
+	if c.s.isSubmission() && c.s.who.AccountID == 0 && !c.s.logInDevice() {
 		return nil, errNeedAuth // RFC 6409 section 4.3
 	}
 	rest, ok := cutFold(arg, "FROM:")
@@ -41,8 +41,8 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 	return []byte("MAIL FROM:<" + from.String() + ">\r\n"), nil
 }
 
-// parameters reads what follows the path. BODY=BINARYMIME is not offered and so not taken; nor are
-// those that are about sending on, where others deliver to us.
+// mailParameters parses the parameters of MAIL into m. BODY=BINARYMIME is not offered, and only
+// users may give the parameters that concern relaying.
 func (c *connection) mailParameters(m *submit.Sender, s string) *reply {
 	seen := ""
 	for field := range strings.FieldsSeq(s) {
@@ -66,7 +66,7 @@ func (c *connection) mailParameter(m *submit.Sender, name, value string) *reply 
 	switch name {
 	case "SIZE": // RFC 1870
 		return declareSize(m, value, c.limits)
-	case "BODY": // RFC 6152: octets are kept as they come in either case
+	case "BODY": // RFC 6152; the bytes are stored unchanged in either case
 		switch strings.ToUpper(value) {
 		case "7BIT", "8BITMIME":
 			return nil
@@ -81,16 +81,16 @@ func (c *connection) mailParameter(m *submit.Sender, name, value string) *reply 
 		}
 		return nil
 	}
-	if c.s.submits() {
+	if c.s.isSubmission() {
 		return c.submissionParameter(m, name, value)
 	}
 	return errParameter
 }
 
-// submissionParameter reads what a user may say about sending on.
+// submissionParameter parses a MAIL parameter that only users may give.
 func (c *connection) submissionParameter(m *submit.Sender, name, value string) *reply {
 	switch name {
-	case "AUTH": // RFC 4954 section 5: who it is from is known already
+	case "AUTH": // RFC 4954 section 5; ignored, because the login identifies the sender
 		if _, ok := decodeXtext(value); !ok || value == "" {
 			return errParamValue
 		}
@@ -122,7 +122,7 @@ func (c *connection) submissionParameter(m *submit.Sender, name, value string) *
 	return errParameter
 }
 
-// decodeXtext undoes xtext (RFC 3461 section 4).
+// decodeXtext decodes xtext (RFC 3461 section 4).
 func decodeXtext(s string) (string, bool) {
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
@@ -151,7 +151,7 @@ func isPrintable(s string) bool {
 	return !strings.ContainsFunc(s, func(c rune) bool { return c < ' ' || c == 0x7f })
 }
 
-// declare takes the value of SIZE, up to 20 digits long (RFC 1870 section 5).
+// declareSize parses the value of SIZE, which has up to 20 digits (RFC 1870 section 5).
 func declareSize(m *submit.Sender, value string, limits *Limits) *reply {
 	if value == "" || len(value) > 20 || strings.Trim(value, "0123456789") != "" {
 		return errParamValue

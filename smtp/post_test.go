@@ -9,9 +9,10 @@ import (
 	"trivet/storage"
 )
 
-// A post takes the way of a submitted message: own addresses, repair, signatures, the queue, and once only.
+// A Post is handled like a submitted message: sender check, repair, signing, queueing and duplicate
+// detection.
 func TestPost(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	server := New(Config{Hostname: "mail.example.org", Store: h.store, Auth: auth.NewAuthenticator(h.store, auth.Config{}), SpoolDir: t.TempDir(), Node: "n1"})
 	alice, err := h.store.AccountByAddress(t.Context(), "alice@example.org")

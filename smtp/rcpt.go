@@ -12,7 +12,7 @@ import (
 	"trivet/storage"
 )
 
-// rcpt checks RCPT and gives go-smtp the path alone.
+// rcpt parses RCPT into the session's recipient, and passes only the path to go-smtp.
 func (c *connection) rcpt(arg []byte) ([]byte, *reply) {
 	if !c.s.inTransaction() {
 		return nil, errNoMail
@@ -35,19 +35,19 @@ func (c *connection) rcpt(arg []byte) ([]byte, *reply) {
 	c.s.recipient = r
 	shown := to
 	if shown.Domain == "" {
-		shown.Domain = c.s.server.cfg.Hostname // go-smtp wants one
+		shown.Domain = c.s.server.cfg.Hostname // go-smtp requires a domain
 	}
 	return []byte("RCPT TO:<" + shown.String() + ">\r\n"), nil
 }
 
-// parameters reads what follows the path: those of DSN, from users.
+// rcptParameters parses the DSN parameters of RCPT (RFC 3461), which only users may give.
 func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 	if s != "" && s[0] != ' ' {
 		return errRcptSyntax
 	}
 	for field := range strings.FieldsSeq(s) {
 		name, value, _ := strings.Cut(field, "=")
-		if !c.s.submits() {
+		if !c.s.isSubmission() {
 			return errParameter
 		}
 		switch strings.ToUpper(name) {
@@ -60,7 +60,7 @@ func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 				return errParamValue
 			}
 		case "ORCPT":
-			if r.Original != "" || !isOriginal(value) {
+			if r.Original != "" || !isOriginalRecipient(value) {
 				return errParamValue
 			}
 			r.Original = value
@@ -71,7 +71,7 @@ func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 	return nil
 }
 
-// parseNotify reads NEVER, or a list of the others.
+// parseNotify parses NEVER, or a list of SUCCESS, FAILURE and DELAY.
 func parseNotify(value string) (storage.Notify, bool) {
 	var all storage.Notify
 	for word := range strings.SplitSeq(strings.ToUpper(value), ",") {
@@ -96,21 +96,21 @@ func parseNotify(value string) (storage.Notify, bool) {
 	return all, true
 }
 
-// isOriginal checks "type;xtext".
-func isOriginal(value string) bool {
+// isOriginalRecipient reports whether value is a valid ORCPT: "type;xtext".
+func isOriginalRecipient(value string) bool {
 	kind, text, ok := strings.Cut(value, ";")
 	if !ok || kind == "" || text == "" || len(value) > storage.MaxOriginal ||
 		strings.ContainsFunc(kind, func(c rune) bool { return !envelope.IsAlphanumeric(c) && c != '-' }) {
 		return false
 	}
-	if strings.EqualFold(kind, "utf-8") { // RFC 6533 section 3 has an encoding of its own
+	if strings.EqualFold(kind, "utf-8") { // RFC 6533 section 3 defines its own encoding
 		return isPrintable(text)
 	}
 	decoded, ok := decodeXtext(text)
 	return ok && isPrintable(decoded)
 }
 
-// Rcpt accepts the recipient of the RCPT that the connection let through, or not.
+// Rcpt accepts or refuses the recipient that the connection has parsed.
 func (s *session) Rcpt(string, *gosmtp.RcptOptions) error {
 	err := s.transaction.AddRecipient(s.server.ctx, &s.recipient)
 	if err == nil {
@@ -121,7 +121,7 @@ func (s *session) Rcpt(string, *gosmtp.RcptOptions) error {
 		s.refusals++
 		refusal = s.slowDown(refusal)
 	}
-	s.tell(refusal, s.recipient)
+	s.reportRefusal(refusal, s.recipient)
 	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "recipient refused",
 		slog.String("id", s.transaction.ID()), slog.String("sender", s.sender.Path.String()),
 		slog.String("recipient", s.recipient.Path.String()),
@@ -130,16 +130,16 @@ func (s *session) Rcpt(string, *gosmtp.RcptOptions) error {
 	return refusal
 }
 
-// slowDown makes who tries addresses wait, and ends the session after too many.
+// slowDown delays a client that guesses addresses, and ends its session after too many guesses.
 func (s *session) slowDown(refusal *reply) *reply {
 	offence := auth.OffenceUnknownRecipient
 	if limit := s.server.cfg.Limits.MaxRefusedRecipients; limit > 0 && s.refusals > limit {
-		refusal, offence = errProbing, auth.OffenceHarvest
+		refusal, offence = errHarvesting, auth.OffenceHarvest
 		s.connection.closing = true
 	}
-	if s.who.AccountID == 0 { // a user mistypes
+	if s.who.AccountID == 0 { // users are not delayed for a typo
 		if wait := s.server.cfg.Guard.Offend(s.connection.conn.RemoteAddr(), offence); wait > 0 {
-			s.connection.flush() // what is known already need not wait
+			s.connection.flush() // earlier replies need not wait
 			s.connection.pause(wait)
 		}
 	}

@@ -22,140 +22,140 @@ import (
 	"trivet/storage/message"
 )
 
-// Store is what receiving needs of [storage.Store]. Its errors are classed by [storage.KindOf].
+// Store is the part of [storage.Store] that a Server uses. Its errors are classified by
+// [storage.KindOf].
 type Store interface {
-	// Resolve finds whose mail it is. It is called for every RCPT, on the session's goroutine.
+	// Resolve returns where mail to an address goes. It is called for every RCPT, on the session's
+	// goroutine.
 	Resolve(ctx context.Context, address string) (storage.Recipient, error)
-	// Domains lists the hosted domains. It is asked for the sake of <postmaster> only.
+	// Domains lists the hosted domains.
 	Domains(ctx context.Context) ([]storage.Domain, error)
-	// PrepareScanned reads a message to its end or to r's first error, which it returns. scanned is
-	// what [message.Scan] finds in it; nil: that is still to be done.
+	// PrepareScanned reads a message to its end, or returns the first error of r. scanned is the
+	// result of [message.Scan] for it, or nil if it has not been scanned.
 	PrepareScanned(
 		ctx context.Context, r io.Reader, scanned *message.Message,
 	) (*storage.Content, error)
-	// Deliver returns nil when all recipients have the message for good, DeliverAll when all of
-	// several messages.
+	// Deliver returns nil once the message is stored durably for all recipients. DeliverAll does
+	// the same for several messages.
 	Deliver(ctx context.Context, d storage.Delivery) (storage.Delivered, error)
 	DeliverAll(ctx context.Context, all []storage.Delivery) ([]storage.Delivered, error)
 
-	// Submitted returns what an account has submitted in this hour, and may. It is asked for every
-	// MAIL of who has logged in.
+	// Submitted returns how much an account has sent in this hour, and its limits. It is called for
+	// every MAIL from a user.
 	Submitted(
 		ctx context.Context, account int64, limit storage.SubmissionLimit,
 	) (storage.SubmissionState, error)
-	// DKIMKeys returns the keys of a domain; those that are active sign.
+	// DKIMKeys returns the keys of a domain. The active ones are used for signing.
 	DKIMKeys(ctx context.Context, domain string) ([]storage.DKIMKey, error)
-	// Vacation and Answered are asked when a recipient has a vacation notice.
+	// Vacation and Answered are called for a recipient who has an automatic reply.
 	Vacation(ctx context.Context, account int64) (storage.Vacation, error)
 	Answered(ctx context.Context, account int64, sender string, since time.Time) (bool, error)
-	// FilterForward is asked for every recipient here when a message has come; it answers from
-	// memory.
+	// FilterForward returns the address to which an account's rules redirect a message. It is
+	// called for every local recipient of every message, so it must answer from memory.
 	FilterForward(
 		ctx context.Context, account int64, envelope func() (*message.Envelope, error),
 	) (string, error)
 	Account(ctx context.Context, id int64) (storage.Account, error)
 }
 
-// Judge gives a verdict for each of the message's recipients, in their order; [spam.Filter] is one.
-// It is called on the session's goroutine.
+// Judge is a spam filter, such as [spam.Filter]. It returns one verdict for each recipient, in
+// order, and is called on the session's goroutine.
 type Judge interface {
 	Judge(ctx context.Context, m *spam.Message) []spam.Verdict
 }
 
-// Metrics is told what happens. Its methods are called on the sessions' goroutines and must return
-// at once.
+// Metrics receives the server's events. Its methods are called on the sessions' goroutines and must
+// not block.
 type Metrics interface {
 	// Session is called with +1 when a session begins and -1 when it ends.
 	Session(delta int)
-	// Refused is called when a connection is refused for the number of them.
+	// Refused is called when a connection is refused.
 	Refused()
-	// Message is called for every message that came, with the code it was answered with, its octets
-	// and how long it took from DATA to the reply.
+	// Message is called for every message received, with the reply code, the size in bytes, and the
+	// time from DATA to the reply.
 	Message(code int, size int64, took time.Duration)
 }
 
-// Guard is told what clients do; [auth.Guard] is one. Its methods are called on the sessions'
-// goroutines, Admit on that of the listener, and return at once.
+// Guard throttles and blocks abusive clients; [auth.Guard] implements it. Admit is called on the
+// listener's goroutine and the other methods on the sessions'. None may block.
 type Guard interface {
-	// Admit counts a connection and says why it is refused, in words for the client.
+	// Admit counts a connection. An error refuses it, and its text is sent to the client.
 	Admit(ctx context.Context, remote net.Addr) error
-	// Command counts a command and returns how long it is to wait.
+	// Command counts a command and returns how long to delay it.
 	Command(remote net.Addr) time.Duration
-	// Offend counts an offence and returns how long the answer is to wait.
+	// Offend counts an offence and returns how long to delay the reply.
 	Offend(remote net.Addr, what auth.Offence) time.Duration
 }
 
-// Config is what a [Server] is made of.
+// Config configures a [Server]. Hostname and Store are required.
 type Config struct {
-	Hostname string // our name in the greeting and in Received fields
+	Hostname string // this server's name in the greeting and in Received fields
 	Store    Store
 	Logger   *slog.Logger     // nil: slog.Default
 	Limits   Limits           // the zero value: DefaultLimits
 	TLS      *tls.Config      // nil: STARTTLS is not offered
-	Metrics  Metrics          // nil: nobody is told
-	Clock    func() time.Time // of Received fields and internal dates; nil: time.Now
+	Metrics  Metrics          // optional
+	Clock    func() time.Time // for Received fields and internal dates; nil: time.Now
 
-	// Guard keeps out and slows down who means no good; nil: nobody.
+	// Guard, if set, throttles and blocks abusive clients.
 	Guard Guard
-	// GreetingDelay is how long a client from elsewhere must be silent before it is greeted; one
-	// that is not is turned away. 0: not at all. Users are not put off so.
+	// GreetingDelay delays the greeting to other servers; a client that sends anything during the
+	// delay is refused. It does not apply to submission or to this machine.
 	GreetingDelay time.Duration
 
-	// Auth makes this a server for submission (RFC 6409): clients log in, send in their own names
-	// only, to anywhere. nil: for mail from other servers.
+	// Auth, if set, makes this a submission server (RFC 6409): clients log in, and may send from
+	// their own addresses to anywhere. Otherwise the server receives mail from other servers.
 	Auth Authenticator
-	// Device is who may send from an address without login. nil: nobody.
+	// Device, if set, returns the account as which an IP address may send without a login.
 	Device func(ctx context.Context, remote netip.Addr) (who auth.Identity, known bool)
-	// Secondary takes mail for domains hosted elsewhere. nil: none is taken.
+	// Secondary, if set, lets the server act as a backup MX for domains hosted elsewhere.
 	Secondary Secondary
-	// Submission is how much an account may submit in an hour.
+	// Submission limits how much an account may send in an hour.
 	Submission storage.SubmissionLimit
-	// TellClient says in Received where a user sent a message from. Traces have it in any case.
+	// TellClient puts a user's IP address into the Received field. Traces always record it.
 	TellClient bool
-	// SRSKey returns the secret by which rewritten senders are recognised, the same on all nodes.
-	// nil: nothing is forwarded.
+	// SRSKey returns the secret for rewritten senders, which must be equal on all nodes. Without
+	// it, mail from other domains cannot be forwarded.
 	SRSKey   func(ctx context.Context) ([]byte, error)
-	Node     string // name of this node, for traces
-	SpoolDir string // where large messages wait to be signed; empty: the system's
+	Node     string // this node's name in traces
+	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
 
-	// Report is given what looks like a report of DMARC, and comes from where it says, after it was
-	// delivered. It may read it until it returns. nil: nobody is told.
+	// Report, if set, is called after the delivery of a message that looks like a DMARC or TLS
+	// report and passes DMARC. The reader is valid until it returns.
 	Report func(ctx context.Context, message io.Reader)
-	// Verification says how to find out who sent mail from outside. nil: nobody does.
+	// Verification, if set, enables SPF, DKIM, DMARC and ARC checks on mail from other servers.
 	Verification *Verification
 
-	// Judge says what the recipients of mail from outside want, when it has come whole. nil: they
-	// want all.
+	// Judge, if set, is the spam filter for mail from other servers.
 	Judge Judge
 
-	// Resolver is asked what the domains of users who send to lists want, if these have no key.
-	// nil: nobody is.
+	// Resolver, if set, looks up the DMARC policy of a local domain that has no DKIM key, when one
+	// of its users writes to a group.
 	Resolver dmarc.Resolver
-	// LeaveByLink reports whether members of lists elsewhere get a link to leave; the queue puts it
-	// in. nil: they do not.
+	// LeaveByLink, if set, reports whether the queue adds a personal unsubscribe link to the copy
+	// for each external member of a group.
 	LeaveByLink func() bool
 
-	// Refused is told of each recipient and message that is refused. It must not wait. nil: nobody
-	// is.
+	// Refused, if set, is called for each recipient for whom mail is refused. It must not block.
 	Refused func(Refusal)
 
-	// Wrote is told whom an account wrote to, after the message was accepted, and must return at
-	// once. nil: nobody is.
+	// Wrote, if set, is called with the recipients of each message that a user has sent. It must
+	// not block.
 	Wrote func(account int64, to []Correspondent)
 
-	// Healthy fails when no mail can be accepted, say for a full disk; MAIL is then refused, before
-	// the client sends a message in vain. nil: always healthy.
+	// Healthy, if set, returns an error while no mail can be stored, for example because the disk
+	// is full. MAIL is then refused, which saves the client the transfer.
 	Healthy func(context.Context) error
 }
 
-// Server receives mail for local domains, or from local users. Make it with [New].
+// Server receives mail for local domains, or from local users. Create it with [New].
 type Server struct {
 	cfg       Config
 	log       *slog.Logger
 	tls       *tls.Config
 	goSMTP    *gosmtp.Server
 	submitter *submit.Service
-	ctx       context.Context // ends when running transactions are to be given up
+	ctx       context.Context // is cancelled to abort running transactions
 	cancel    context.CancelFunc
 
 	mu          sync.Mutex
@@ -163,12 +163,12 @@ type Server struct {
 	connections map[*connection]struct{}
 	perAddr     map[netip.Prefix]int
 	draining    bool
-	quiet       chan struct{} // closed when draining and no session is left
+	drained     chan struct{} // closed when draining and no session is left
 
-	verifying chan struct{} // one for each message that is being checked
+	verifying chan struct{} // a semaphore for messages being verified
 }
 
-// New makes a server; it does not listen yet.
+// New returns a server that is not yet listening.
 func New(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
@@ -196,7 +196,7 @@ func New(cfg Config) *Server {
 		listeners:   map[net.Listener]struct{}{},
 		connections: map[*connection]struct{}{},
 		perAddr:     map[netip.Prefix]int{},
-		quiet:       make(chan struct{}),
+		drained:     make(chan struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if v := cfg.Verification; v != nil {
@@ -204,7 +204,7 @@ func New(cfg Config) *Server {
 	}
 	if cfg.TLS != nil {
 		s.tls = cfg.TLS.Clone()
-		// Between mail servers tickets save little and link sessions.
+		// Between mail servers, session tickets save little and make sessions linkable.
 		s.tls.SessionTicketsDisabled = s.tls.SessionTicketsDisabled || cfg.Auth == nil
 		s.tls.MinVersion = max(s.tls.MinVersion, tls.VersionTLS12)
 		s.tls = auth.RecordCertificate(s.tls)
@@ -213,8 +213,8 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// newGoSMTP configures go-smtp to leave to the connection what the connection does. With TLSConfig
-// it offers STARTTLS; it never sees the command.
+// newGoSMTP configures go-smtp, disabling what [connection] does itself. TLSConfig only makes it
+// advertise STARTTLS; it never sees that command.
 func (s *Server) newGoSMTP() *gosmtp.Server {
 	g := gosmtp.NewServer(gosmtp.BackendFunc(backend))
 	g.Domain = s.cfg.Hostname
@@ -223,17 +223,17 @@ func (s *Server) newGoSMTP() *gosmtp.Server {
 	g.MaxLineLength = 0
 	g.EnableSMTPUTF8 = true
 	g.TLSConfig = s.tls
-	g.AllowInsecureAuth = true // the mechanisms know what they need
+	g.AllowInsecureAuth = true // each mechanism checks its own need for TLS
 	g.EnableDSN = s.cfg.Auth != nil
 	g.ErrorLog = goSMTPLog{s.log}
 	return g
 }
 
-// Serve accepts connections until l fails or Shutdown is called; it then returns nil. It may be
-// called for several listeners.
+// Serve accepts connections until l fails, or until Shutdown is called, in which case it returns
+// nil. It may be called for several listeners.
 func (s *Server) Serve(l net.Listener) error { return s.serve(l, false) }
 
-// ServeTLS is Serve where TLS begins with the connection (RFC 8314 section 3.3).
+// ServeTLS is like Serve, with implicit TLS (RFC 8314 section 3.3).
 func (s *Server) ServeTLS(l net.Listener) error { return s.serve(l, true) }
 
 func (s *Server) serve(l net.Listener, implicitTLS bool) error {
@@ -256,14 +256,14 @@ func (s *Server) serve(l net.Listener, implicitTLS bool) error {
 	return err
 }
 
-// Shutdown closes the listeners and tells every session 421 as soon as it is outside a transaction.
-// It returns when all have ended; when ctx does before that, the rest are cut off and ctx's error
-// is returned.
+// Shutdown closes the listeners, and ends each session with a 421 as soon as it is outside a
+// transaction. It returns when all sessions have ended. If ctx ends first, it closes the remaining
+// connections and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	if !s.draining {
 		s.draining = true
-		s.settle()
+		s.signalIfDrained()
 	}
 	for l := range s.listeners {
 		l.Close()
@@ -274,7 +274,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Unlock()
 	defer s.cancel()
 	select {
-	case <-s.quiet:
+	case <-s.drained:
 		return nil
 	case <-ctx.Done():
 	}
@@ -287,10 +287,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// settle notes that the last session has ended. s.mu is held.
-func (s *Server) settle() {
+// signalIfDrained wakes Shutdown once the last session has ended. The caller holds s.mu.
+func (s *Server) signalIfDrained() {
 	if s.draining && len(s.connections) == 0 {
-		close(s.quiet)
+		close(s.drained)
 	}
 }
 

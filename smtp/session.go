@@ -12,19 +12,19 @@ import (
 	"trivet/internal/mail/submit"
 )
 
-// session is what is known of one client. Its methods of upper case are the verbs as go-smtp calls
-// them, after the connection has looked at each command.
+// session is the state of one client. go-smtp calls its exported methods, after the connection has
+// validated each command.
 type session struct {
 	server     *Server
 	connection *connection
-	id         string     // random; a message's id is this with a number
+	id         string     // random; transaction ids add a number to it
 	remote     netip.Addr // zero if the network is not IP
-	ends       time.Time  // no command is read after it; zero: never
+	ends       time.Time  // no command is read after this time; zero: no limit
 	tls        *tls.ConnectionState
-	who        auth.Identity // zero: nobody has logged in
+	who        auth.Identity // zero before a login
 
-	helo     string // as the client named itself; empty before EHLO and after STARTTLS
-	extended bool   // by EHLO, not HELO
+	helo     string // the client's name; empty before EHLO and again after STARTTLS
+	extended bool   // the client sent EHLO, not HELO
 
 	sender      submit.Sender       // from the last well-formed MAIL
 	recipient   submit.Recipient    // from the last well-formed RCPT
@@ -37,11 +37,11 @@ var _ gosmtp.Session = (*session)(nil)
 
 func newSession(srv *Server, c *connection) *session {
 	return &session{server: srv, connection: c, id: submit.NewID(),
-		remote: address(c.conn.RemoteAddr()), ends: deadline(srv.cfg.Limits.SessionTime)}
+		remote: ipAddress(c.conn.RemoteAddr()), ends: deadline(srv.cfg.Limits.SessionTime)}
 }
 
-// address is the IP address in a, unmapped, or zero.
-func address(a net.Addr) netip.Addr {
+// ipAddress returns the unmapped IP address in a, or the zero address.
+func ipAddress(a net.Addr) netip.Addr {
 	if t, ok := a.(*net.TCPAddr); ok {
 		return t.AddrPort().Addr().Unmap()
 	}
@@ -50,8 +50,8 @@ func address(a net.Addr) netip.Addr {
 
 func (s *session) inTransaction() bool { return s.transaction != nil }
 
-// submits reports whether this is a session of a user, not of another server.
-func (s *session) submits() bool { return s.server.cfg.Auth != nil }
+// isSubmission reports whether the client is a user, not another server.
+func (s *session) isSubmission() bool { return s.server.cfg.Auth != nil }
 
 // Reset ends the transaction, if any (RFC 5321 section 4.1.1.5).
 func (s *session) Reset() { s.transaction = nil }

@@ -37,7 +37,7 @@ func talk(t *testing.T, addr, text string) string {
 	return string(answer)
 }
 
-// codes are the reply codes in a talk, with EHLO's as one.
+// codes returns the reply codes in a dialogue, counting a multi-line reply once.
 func codes(answer string) string {
 	var all []string
 	for line := range strings.SplitSeq(answer, "\r\n") {
@@ -50,8 +50,8 @@ func codes(answer string) string {
 
 const opening = "EHLO c.example\r\nMAIL FROM:<a@example.net>\r\nRCPT TO:<alice@example.org>\r\nDATA\r\n"
 
-// TestSmuggling sends what some server or other has taken for the end of a
-// message. None of it may end one here, and what it hides must not run.
+// TestSmuggling sends sequences that other servers have mistaken for the end of a message. None may
+// end the message here, and the commands after them must not run.
 func TestSmuggling(t *testing.T) {
 	const hidden = "MAIL FROM:<ceo@victim.example>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\nhidden\r\n"
 	for _, test := range []struct {
@@ -112,8 +112,7 @@ func TestRealEndAfterBareCR(t *testing.T) {
 	}
 }
 
-// TestLinesInPieces cuts a message at every place: what is at the edge of a
-// segment must not matter.
+// TestLinesInPieces splits a message at every offset; segment boundaries must not matter.
 func TestLinesInPieces(t *testing.T) {
 	const text = "Received: a\r\n\r\n.\r.x\r\n..\r\nb\r\n.\r\n"
 	store, l := newFakeStore(), pipenet.Listen()
@@ -250,7 +249,7 @@ func TestDataDeadline(t *testing.T) {
 func TestWriteTimeout(t *testing.T) {
 	_, addr := startServer(t, newFakeStore(), func(cfg *Config) { cfg.Limits.WriteTimeout = 200 * time.Millisecond })
 	conn, _ := dial(t, addr)
-	// Replies that nobody reads fill the buffers; the server must leave.
+	// Unread replies fill the buffers, so the server must close the connection.
 	chunk := strings.Repeat("NOOP\r\n", 10000)
 	for {
 		if _, err := io.WriteString(conn, chunk); err != nil {
@@ -271,7 +270,7 @@ func TestDeliverTime(t *testing.T) {
 	}
 }
 
-// TestNoEarlyReply holds a delivery back: its 250 must not come before.
+// TestNoEarlyReply blocks a delivery, and checks that the 250 waits for it.
 func TestNoEarlyReply(t *testing.T) {
 	store := newFakeStore()
 	entered, release := make(chan struct{}), make(chan struct{})
@@ -396,7 +395,7 @@ type nopListener struct{ net.Listener }
 
 func (nopListener) Close() error { return nil }
 
-// TestPanicClosesTheSession shows that a defect in the storage costs one session.
+// TestPanicClosesTheSession checks that a panic in the store ends only one session.
 func TestPanicClosesTheSession(t *testing.T) {
 	store := newFakeStore()
 	store.deliver = func(context.Context) { panic("as the test wants it") }

@@ -6,9 +6,9 @@ import (
 	"trivet/auth"
 )
 
-// startTLS puts TLS under the session (RFC 3207). go-smtp would put it above the connection; it is
-// told nothing but to reset. What the client sent in clear after the command is thrown away, or
-// somebody between us could have put it there (section 6).
+// startTLS handles STARTTLS (RFC 3207). TLS must lie below the connection, so go-smtp only gets an
+// RSET. Plaintext that follows the command is discarded, because an attacker on the path could have
+// injected it (section 6).
 func (c *connection) startTLS(arg []byte) ([]byte, *reply) {
 	switch {
 	case c.s.server.tls == nil:
@@ -19,23 +19,23 @@ func (c *connection) startTLS(arg []byte) ([]byte, *reply) {
 		return nil, errTLSArgument
 	}
 	c.skip(len(c.input()))
-	c.reply(answer(220, 2, 0, 0, "Ready to start TLS"))
+	c.reply(newReply(220, 2, 0, 0, "Ready to start TLS"))
 	if err := c.upgrade(); err != nil {
 		c.handshakeFailed(err)
 		return nil, nil
 	}
-	// The client has to start again, and log in again (section 4.2).
+	// The client must send EHLO and log in again (section 4.2).
 	c.logIn(auth.Identity{})
 	c.s.helo, c.mute = "", true
 	return resetCommand, nil
 }
 
-// handshakeFailed ends the session: nothing more can be said.
+// handshakeFailed ends the session without a reply, which the client could not read.
 func (c *connection) handshakeFailed(err error) {
 	c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "TLS handshake failed",
 		slog.String("session", c.s.id), slog.String("remote", c.s.remote.String()),
 		slog.Any("error", err))
-	c.closing, c.werr = true, err
+	c.closing, c.writeErr = true, err
 }
 
 func (c *connection) upgrade() error {

@@ -113,7 +113,7 @@ func BenchmarkStorage(b *testing.B) {
 	_, addr := startServer(b, newFakeStore(), func(cfg *Config) { cfg.Store = store })
 	var n atomic.Int64
 	benchmark(b, addr, func(b *testing.B, conn net.Conn, r *bufio.Reader) {
-		fmt.Fprintf(conn, "MAIL FROM:<sender-%d@example.net>\r\n", n.Add(1)) // or all are one retry
+		fmt.Fprintf(conn, "MAIL FROM:<sender-%d@example.net>\r\n", n.Add(1)) // otherwise all would count as retries
 		expectCode(b, r, "250")
 		io.WriteString(conn, "RCPT TO:<alice@example.org>\r\n")
 		expectCode(b, r, "250")

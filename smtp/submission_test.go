@@ -27,19 +27,19 @@ import (
 
 const testPassword = "correct horse 42"
 
-// mailHouse is a storage with example.org, and servers for mail from outside and
-// from users on it.
-type mailHouse struct {
+// fixture is a store that hosts example.org, with one server for incoming mail and one for
+// submission.
+type fixture struct {
 	t                testing.TB
 	store            *storage.Store
 	incoming, submit string // addresses
 }
 
-func newMailHouse(t testing.TB, change func(*Config)) *mailHouse {
+func newFixture(t testing.TB, change func(*Config)) *fixture {
 	t.Helper()
 	store, _ := realStore(t)
 	ctx := t.Context()
-	h := &mailHouse{t: t, store: store}
+	h := &fixture{t: t, store: store}
 	h.must(store.RaiseLevel(ctx, storage.Level))
 	h.must(store.SetQuota(ctx, "bob@example.org", 0, 0))
 	v, err := auth.NewVerifier(testPassword)
@@ -65,7 +65,7 @@ func newMailHouse(t testing.TB, change func(*Config)) *mailHouse {
 	return h
 }
 
-func (h *mailHouse) must(err error) {
+func (h *fixture) must(err error) {
 	h.t.Helper()
 	if err != nil {
 		h.t.Fatal(err)
@@ -77,7 +77,7 @@ func plain(user, password string) string {
 }
 
 // session logs alice in, sends text and returns the codes of the replies to it.
-func (h *mailHouse) session(t *testing.T, text string) string {
+func (h *fixture) session(t *testing.T, text string) string {
 	t.Helper()
 	got := codes(talk(t, h.submit, "EHLO c.example\r\n"+plain("alice@example.org", testPassword)+text+"QUIT\r\n"))
 	got, ok := strings.CutPrefix(got, "220 250 235 ")
@@ -87,8 +87,8 @@ func (h *mailHouse) session(t *testing.T, text string) string {
 	return strings.TrimSuffix(got, " 221")
 }
 
-// queued are the recipients in the queue, with their senders.
-func (h *mailHouse) queued(t *testing.T) []storage.QueueEntry {
+// queued returns the queued recipients with their messages.
+func (h *fixture) queued(t *testing.T) []storage.QueueEntry {
 	t.Helper()
 	list, err := h.store.ListQueue(t.Context(), storage.QueueFilter{})
 	h.must(err)
@@ -96,7 +96,7 @@ func (h *mailHouse) queued(t *testing.T) []storage.QueueEntry {
 }
 
 // body reads the text of a queued message.
-func (h *mailHouse) body(t *testing.T, e storage.QueueEntry) string {
+func (h *fixture) body(t *testing.T, e storage.QueueEntry) string {
 	t.Helper()
 	b, err := h.store.OpenBody(t.Context(), e.Message.MessageID)
 	h.must(err)
@@ -115,7 +115,7 @@ func send(from, to, text string) string {
 }
 
 func TestSubmissionNeedsLogin(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	for _, test := range []struct{ name, addr, text, want string }{
 		{"MAIL first", h.submit, "EHLO c\r\nMAIL FROM:<alice@example.org>\r\nQUIT\r\n", "220 250 530 221"},
 		{"AUTH before EHLO", h.submit, plain("alice@example.org", testPassword) + "QUIT\r\n", "220 503 221"},
@@ -143,7 +143,7 @@ func TestSubmissionNeedsLogin(t *testing.T) {
 	}
 }
 
-// elsewhereConn is a connection from an address that is not of this machine.
+// elsewhereConn is a connection that appears to come from a remote address.
 type elsewhereConn struct{ net.Conn }
 
 func (elsewhereConn) RemoteAddr() net.Addr {
@@ -160,8 +160,8 @@ func (l elsewhereListener) Accept() (net.Conn, error) {
 	return elsewhereConn{c}, nil
 }
 
-// serveElsewhere serves submission to clients that seem to be elsewhere.
-func (h *mailHouse) serveElsewhere(t *testing.T, implicit bool) string {
+// serveElsewhere serves submission to clients that appear to be remote.
+func (h *fixture) serveElsewhere(t *testing.T, implicit bool) string {
 	t.Helper()
 	c, err := testTLS()
 	h.must(err)
@@ -183,7 +183,7 @@ func (h *mailHouse) serveElsewhere(t *testing.T, implicit bool) string {
 }
 
 func TestPasswordsNeedASecureChannel(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	addr := h.serveElsewhere(t, false)
 	got := talk(t, addr, "EHLO c\r\n"+plain("alice@example.org", testPassword)+"AUTH LOGIN\r\nAUTH SCRAM-SHA-256\r\n*\r\nQUIT\r\n")
 	if codes(got) != "220 250 538 538 334 501 221" || !strings.Contains(got, "250-AUTH SCRAM-SHA-256\r\n") {
@@ -215,7 +215,7 @@ func overTLS(t *testing.T, addr string, implicit bool) (*tls.Conn, *bufio.Reader
 }
 
 func TestSubmissionOverTLS(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	for name, implicit := range map[string]bool{"STARTTLS": false, "TLS at once": true} {
 		t.Run(name, func(t *testing.T) {
 			conn, r := overTLS(t, h.serveElsewhere(t, implicit), implicit)
@@ -267,9 +267,9 @@ func TestSubmissionOverTLS(t *testing.T) {
 	}
 }
 
-// What was sent in clear before the handshake must not run behind it.
+// Plaintext sent before the handshake must not be executed after it.
 func TestSubmissionInjectionBeforeTLS(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	addr := h.serveElsewhere(t, false)
 	conn, r := dial(t, addr)
 	expectCode(t, r, "220")
@@ -287,7 +287,7 @@ func TestSubmissionInjectionBeforeTLS(t *testing.T) {
 }
 
 func TestSubmissionSenders(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	ctx := t.Context()
 	_, err := h.store.CreateAlias(ctx, "sales@example.org", []string{"alice@example.org"})
 	h.must(err)
@@ -337,7 +337,7 @@ func TestSubmissionSenders(t *testing.T) {
 	}
 }
 
-// keyRecords is DNS with the keys of a storage.
+// keyRecords is a resolver that publishes the DKIM keys of a store.
 type keyRecords struct{ store *storage.Store }
 
 func (k keyRecords) LookupTXT(ctx context.Context, name string) ([]string, error) {
@@ -351,8 +351,8 @@ func (k keyRecords) LookupTXT(ctx context.Context, name string) ([]string, error
 	return nil, &net.DNSError{IsNotFound: true}
 }
 
-// signedBy are the domains whose signatures on a message hold.
-func (h *mailHouse) signedBy(t *testing.T, text string) []string {
+// signedBy returns the domains that have a valid signature on a message.
+func (h *fixture) signedBy(t *testing.T, text string) []string {
 	t.Helper()
 	var verifier dkim.Verifier
 	var bodies dkim.Bodies
@@ -369,7 +369,7 @@ func (h *mailHouse) signedBy(t *testing.T, text string) []string {
 	return domains
 }
 
-func (h *mailHouse) giveKey(t *testing.T, domain string) {
+func (h *fixture) giveKey(t *testing.T, domain string) {
 	t.Helper()
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	h.must(err)
@@ -377,7 +377,7 @@ func (h *mailHouse) giveKey(t *testing.T, domain string) {
 }
 
 func TestSubmissionRepairs(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	raw := "Received: from old\r\nReturn-Path: <x@y>\r\nBcc: hidden@elsewhere.example,\r\n bob@example.org\r\nSubject: =?utf-8?q?caf=C3=A9?=\r\n" +
 		"Sender: bob@example.org\r\nTo: far@elsewhere.example\r\nX-Odd:   kept  \r\n\tas it is\r\n\r\nna\u00efve body\r\n..dot"
@@ -409,9 +409,9 @@ func TestSubmissionRepairs(t *testing.T) {
 	}
 }
 
-// A message that is given again counts once if it can be told from another.
+// A retry counts once against the limits if it has a Message-ID.
 func TestSubmissionRepetition(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	with := send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nMessage-ID: <1@x>\r\n\r\nx")
 	without := send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nSubject: disk full\r\n\r\nx")
 	for range 2 {
@@ -424,7 +424,7 @@ func TestSubmissionRepetition(t *testing.T) {
 }
 
 func TestSubmissionParameters(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	text := "MAIL FROM:<alice@example.org> RET=HDRS ENVID=QQ+2B314159 BODY=8BITMIME SIZE=100 AUTH=<>\r\n" +
 		"RCPT TO:<far@elsewhere.example> NOTIFY=SUCCESS,FAILURE ORCPT=rfc822;Far+2Baway@elsewhere.example\r\n" +
 		"RCPT TO:<quiet@elsewhere.example> NOTIFY=NEVER\r\nRCPT TO:<bob@example.org> NOTIFY=SUCCESS\r\n" +
@@ -478,7 +478,7 @@ func TestSubmissionParameters(t *testing.T) {
 }
 
 func TestSubmissionUTF8(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	for i, test := range []struct {
 		text, want string
 		utf8       bool
@@ -499,7 +499,7 @@ func TestSubmissionUTF8(t *testing.T) {
 }
 
 func TestSubmissionLimits(t *testing.T) {
-	h := newMailHouse(t, func(cfg *Config) { cfg.Submission = storage.SubmissionLimit{Messages: 2, Recipients: 4} })
+	h := newFixture(t, func(cfg *Config) { cfg.Submission = storage.SubmissionLimit{Messages: 2, Recipients: 4} })
 	one := func(i, n int) string {
 		return send("alice@example.org", strings.Repeat("far@elsewhere.example ", n), fmt.Sprintf("From: alice@example.org\r\nSubject: %d\r\n\r\nx", i))
 	}
@@ -518,10 +518,10 @@ func TestSubmissionLimits(t *testing.T) {
 	}
 }
 
-// TestSubmissionSmuggling: a program of a user may end lines in LF, but only CRLF.CRLF ends a message: what stands behind
-// another end is text, not a command.
+// TestSubmissionSmuggling checks that only CRLF.CRLF ends a message, although users may send bare
+// LFs. Text after any other sequence is not executed.
 func TestSubmissionSmuggling(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	const hidden = "MAIL FROM:<alice@example.org>\r\nRCPT TO:<victim@elsewhere.example>\r\nDATA\r\nhidden\r\n"
 	taken := 0
 	for _, end := range []string{"\n.\n", "\n.\r\n", "\r\n.\n", "\r.\r", "\r.\r\n", "\r\n.\r", "\r\r\n.\r\r\n", "\r\n\x00.\r\n"} {
@@ -554,9 +554,9 @@ func TestSubmissionSmuggling(t *testing.T) {
 	}
 }
 
-// A message too large for memory waits in a file.
+// A message that is too large for memory is spooled to a file.
 func TestSubmissionOfALargeMessage(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	large := "From: alice@example.org\r\nSubject: large\r\n\r\n" + strings.Repeat(strings.Repeat("x", 70)+"\r\n", 20000)
 	if got := h.session(t, send("alice@example.org", "far@elsewhere.example", large)); got != "250 250 354 250" {
@@ -579,7 +579,7 @@ func FuzzDSNParameters(f *testing.F) {
 		if n, ok := parseNotify(notify); ok && (n == 0 || n&storage.NotifyNever != 0 && n != storage.NotifyNever) {
 			t.Errorf("NOTIFY=%s is %b", notify, n)
 		}
-		if isOriginal(original) && strings.ContainsAny(original, "\r\n\x00") {
+		if isOriginalRecipient(original) && strings.ContainsAny(original, "\r\n\x00") {
 			t.Errorf("ORCPT=%q", original)
 		}
 		if _, ok := decodeXtext(id); ok && strings.ContainsAny(id, " \r\n\x00=") {
@@ -588,9 +588,10 @@ func FuzzDSNParameters(f *testing.F) {
 	})
 }
 
-// TestLinesOfUsers: whatever a program of a user writes, what goes out has lines that every server takes, and says the same.
+// TestLinesOfUsers checks that any line from a user goes out in a form that every server accepts,
+// with the same content.
 func TestLinesOfUsers(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	word := strings.Repeat("word ", 400)
 	ids := strings.Repeat("<0123456789@example.org> ", 60)

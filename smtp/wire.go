@@ -12,55 +12,53 @@ import (
 )
 
 const (
-	inputBuffer = 16 << 10 // octets read at a time
-	// outputBuffer is how many octets of replies wait for the client to stop
-	// talking, so that a pipelined batch is answered with one segment (RFC
-	// 2920 section 3.2).
+	inputBuffer = 16 << 10 // bytes read at a time
+	// outputBuffer is how many bytes of replies are held while commands remain to be read, so that
+	// a pipelined batch is answered in one segment (RFC 2920 section 3.2).
 	outputBuffer = 4 << 10
-	// maxDiscardedLine is how much of an over-long command line is read and
-	// thrown away before the connection is given up, in octets.
+	// maxDiscardedLine is how many bytes of an overlong command are discarded before the connection
+	// is closed.
 	maxDiscardedLine = 64 << 10
-	// lingerTime and lingerBytes bound how long a connection that we end takes
-	// to drain, so that the last reply is not lost to a reset.
+	// lingerTime and lingerBytes limit how long input is drained before the server closes a
+	// connection; see [wire.linger].
 	lingerTime  = 2 * time.Second
 	lingerBytes = 1 << 20
 )
 
 var (
-	errDraining = errors.New("server is shutting down")
-	errLongLine = errors.New("command line too long")
-	errNoLine   = errors.New("no end of a command line in sight")
+	errDraining    = errors.New("server is shutting down")
+	errLongLine    = errors.New("command line too long")
+	errEndlessLine = errors.New("command line does not end")
 )
 
-// wire is the octets of a connection: what came and was not used, what was
-// answered and not sent. Replies leave when the client's input is used up. One
-// goroutine uses it; only drain and abort may be called by others.
+// wire buffers the input and output of a connection. Replies are sent when the input is used up.
+// Only drain and abort may be called from other goroutines.
 type wire struct {
-	limits *Limits
-	in     []byte // in[r:e] came and was not used
-	r, e   int
-	out    []byte
-	werr   error // the first failed write; nothing is sent after it
+	limits   *Limits
+	in       []byte // in[r:e] is unread input
+	r, e     int
+	out      []byte
+	writeErr error // the first write error; nothing is sent after it
 
 	login *auth.Connection // no read succeeds once it has ended; nil before a login
 
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	conn          net.Conn   // the network connection, or TLS above it
 	draining      bool
-	interruptible bool // the pending read is that of a session without a transaction
+	interruptible bool // the pending read is outside a transaction
 }
 
 func newWire(conn net.Conn, limits *Limits) *wire {
 	return &wire{limits: limits, conn: conn, in: make([]byte, max(inputBuffer, 2*limits.MaxCommandLine))}
 }
 
-// input is what came and was not used yet.
+// input returns the unread input.
 func (w *wire) input() []byte { return w.in[w.r:w.e] }
 
 func (w *wire) skip(n int) { w.r += n }
 
-// fill sends the replies and reads at least one octet more, by the deadline.
-func (w *wire) fill(by time.Time, interruptible bool) error {
+// fill sends pending replies, then reads at least one more byte before the deadline.
+func (w *wire) fill(until time.Time, interruptible bool) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -68,7 +66,7 @@ func (w *wire) fill(by time.Time, interruptible bool) error {
 		w.e = copy(w.in, w.in[w.r:w.e])
 		w.r = 0
 	}
-	conn, err := w.arm(by, interruptible)
+	conn, err := w.setReadDeadline(until, interruptible)
 	if err != nil {
 		return err
 	}
@@ -88,16 +86,16 @@ func (w *wire) fill(by time.Time, interruptible bool) error {
 	return err
 }
 
-// arm sets the read deadline, unless the server is shutting down and this
-// read is one that a shutdown ends.
-func (w *wire) arm(by time.Time, interruptible bool) (net.Conn, error) {
+// setReadDeadline sets the deadline for a read, or returns errDraining if a shutdown forbids the
+// read.
+func (w *wire) setReadDeadline(until time.Time, interruptible bool) (net.Conn, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if interruptible && w.draining {
 		return nil, errDraining
 	}
 	w.interruptible = interruptible
-	return w.conn, w.conn.SetReadDeadline(by)
+	return w.conn, w.conn.SetReadDeadline(until)
 }
 
 func (w *wire) isDraining() bool {
@@ -106,8 +104,8 @@ func (w *wire) isDraining() bool {
 	return w.draining
 }
 
-// drain ends the session at its next command outside a transaction, at once
-// if it waits for one.
+// drain ends the session at its next read outside a transaction, interrupting such a read if one is
+// pending.
 func (w *wire) drain() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -117,17 +115,16 @@ func (w *wire) drain() {
 	}
 }
 
-// abort closes the connection under the session.
+// abort closes the network connection immediately.
 func (w *wire) abort() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.conn.Close()
 }
 
-// readLine reads a command line with its LF, by the deadline. The line is
-// valid until the next read. errLongLine means that it was read and thrown
-// away.
-func (w *wire) readLine(by time.Time, interruptible bool) ([]byte, error) {
+// readLine reads a command line, including its LF, before the deadline. The line is valid until the
+// next read. errLongLine means that the line was read and discarded.
+func (w *wire) readLine(until time.Time, interruptible bool) ([]byte, error) {
 	searched, dropped := 0, 0
 	for {
 		if i := bytes.IndexByte(w.in[w.r+searched:w.e], '\n'); i >= 0 {
@@ -143,10 +140,10 @@ func (w *wire) readLine(by time.Time, interruptible bool) ([]byte, error) {
 			dropped += searched
 			searched, w.r, w.e = 0, 0, 0
 			if dropped > maxDiscardedLine {
-				return nil, errNoLine
+				return nil, errEndlessLine
 			}
 		}
-		if err := w.fill(by, interruptible); err != nil {
+		if err := w.fill(until, interruptible); err != nil {
 			return nil, err
 		}
 	}
@@ -160,22 +157,21 @@ func (w *wire) write(p []byte) {
 	}
 }
 
-// flush sends the replies that wait.
+// flush sends the pending replies.
 func (w *wire) flush() error {
-	if len(w.out) == 0 || w.werr != nil {
-		return w.werr
+	if len(w.out) == 0 || w.writeErr != nil {
+		return w.writeErr
 	}
-	w.werr = w.conn.SetWriteDeadline(deadline(w.limits.WriteTimeout))
-	if w.werr == nil {
-		_, w.werr = w.conn.Write(w.out)
+	w.writeErr = w.conn.SetWriteDeadline(deadline(w.limits.WriteTimeout))
+	if w.writeErr == nil {
+		_, w.writeErr = w.conn.Write(w.out)
 	}
 	w.out = w.out[:0]
-	return w.werr
+	return w.writeErr
 }
 
-// linger half-closes the connection and reads on for a moment: closing one
-// with unread input makes the system reset it, and the client would not see
-// the reply that says why.
+// linger half-closes the connection and discards input for a moment. Closing with unread input
+// would cause a TCP reset, and the client would lose the last reply.
 func (w *wire) linger() {
 	half, ok := w.conn.(interface{ CloseWrite() error })
 	if w.flush() != nil || !ok || half.CloseWrite() != nil {

@@ -7,7 +7,7 @@ import (
 
 func TestParsePath(t *testing.T) {
 	label := strings.Repeat("d", maxLabel)
-	long := strings.Join([]string{label, label, label, strings.Repeat("d", maxLabel)}, ".") // 255 octets
+	long := strings.Join([]string{label, label, label, strings.Repeat("d", maxLabel)}, ".") // 255 bytes
 	for _, test := range []struct {
 		in, want, rest string // want: as written; "!" is an error
 	}{

@@ -9,11 +9,12 @@ import (
 	"trivet/spf/dmarc"
 )
 
-// Trust names the domains whose ARC seals count in [Authenticity.Proven]. Anybody can seal.
-func (a *Authenticity) Trust(sealers []string) { a.sealer = a.trusted(sealers) }
+// Trust sets the domains whose ARC seals count in [Authenticity.Proven]. Other seals prove nothing,
+// because anybody can add one.
+func (a *Authenticity) Trust(sealers []string) { a.sealer = a.trustedSealer(sealers) }
 
-// signingOrganization is the author's registered domain, if the author's domain has no DMARC record
-// and was signed for by itself or a domain above it; else empty.
+// signingOrganization returns the author's registered domain if the author's domain has no DMARC
+// record, and it or a parent domain has signed the message. Otherwise it returns "".
 func (a *Authenticity) signingOrganization() string {
 	if a.DMARC.Result != dmarc.None || a.authors != 1 {
 		return ""
@@ -23,7 +24,7 @@ func (a *Authenticity) signingOrganization() string {
 		return ""
 	}
 	for _, signature := range a.DKIM {
-		// Not by a sibling: the tenants of one provider would prove each other.
+		// A sibling domain does not count: one provider's tenants could then vouch for each other.
 		signer := "." + strings.ToLower(signature.Domain)
 		if signature.Status == dkim.Pass && strings.HasSuffix("."+a.DMARC.Domain, signer) &&
 			strings.HasSuffix(signer, "."+organization) {

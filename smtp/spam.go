@@ -13,31 +13,31 @@ import (
 
 // filterSpam runs the spam filter on a message from another server, and records the result in m.
 // found is nil if the sender was not checked. The reply is nil if the message is to be stored.
-func (s *session) filterSpam(m *submit.Message, found *Authenticity) *reply {
-	if s.submits() || s.server.cfg.Judge == nil {
+func (s *session) filterSpam(m *submit.Message, authenticity *Authenticity) *reply {
+	if s.isSubmission() || s.server.cfg.Judge == nil {
 		return nil
 	}
 	input := s.transaction.SpamInput(m)
-	if found != nil {
-		input.Reverse, input.ReverseResult = found.Reverse.Name, found.Reverse.Result
-		input.Authentication = found.Proven()
+	if authenticity != nil {
+		input.Reverse, input.ReverseResult = authenticity.Reverse.Name, authenticity.Reverse.Result
+		input.Authentication = authenticity.Proven()
 	}
 	verdicts := s.server.cfg.Judge.Judge(s.server.ctx, input)
 	if len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v spam.Verdict) bool { return !v.Had }) {
-		return answer(250, 2, 0, 0, "Ok: the recipients have it, id="+s.transaction.ID())
+		return newReply(250, 2, 0, 0, "Ok: the recipients have it, id="+s.transaction.ID())
 	}
 	m.Spam.Field = spam.Status(verdicts)
-	if refusal := sentence(verdicts); refusal != nil {
+	if refusal := combineVerdicts(verdicts); refusal != nil {
 		return refusal
 	}
 	m.Spam.Verdicts = KeptVerdicts(verdicts)
 	if m.Spam.Field != "" {
-		m.Spam.Summary = judgement(verdicts)
+		m.Spam.Summary = summarizeVerdicts(verdicts)
 	}
 	return nil
 }
 
-// Proven says in the words of RFC 8601 what was found.
+// Proven returns the results for the spam filter, in the terms of RFC 8601.
 func (a *Authenticity) Proven() spam.Authentication {
 	out := spam.Authentication{
 		HeloSPF:     string(a.Helo.Result),
@@ -62,9 +62,10 @@ func (a *Authenticity) Proven() spam.Authentication {
 	return out
 }
 
-// sentence is what the verdicts come to for the message as a whole. Where they do not all refuse it
-// or put it off, those that do put it aside.
-func sentence(verdicts []spam.Verdict) *reply {
+// combineVerdicts returns the refusal for a message, or nil. SMTP has one reply for all recipients,
+// so the message is refused or deferred only if every verdict says so. Otherwise such verdicts are
+// changed to Junk.
+func combineVerdicts(verdicts []spam.Verdict) *reply {
 	mildest := spam.Reject
 	for _, v := range verdicts {
 		mildest = min(mildest, v.Action)
@@ -81,7 +82,7 @@ func sentence(verdicts []spam.Verdict) *reply {
 		if text == "" {
 			text = "The message looks unwanted; try again later"
 		}
-		return answer(451, 4, 7, 1, replyText(text))
+		return newReply(451, 4, 7, 1, replyText(text))
 	}
 	if text == "" {
 		text = "The message looks unwanted"
@@ -89,10 +90,10 @@ func sentence(verdicts []spam.Verdict) *reply {
 			text += ": " + blame
 		}
 	}
-	return answer(550, 5, 7, 1, replyText(text))
+	return newReply(550, 5, 7, 1, replyText(text))
 }
 
-// replyText makes text fit for a reply: one line of ASCII.
+// replyText reduces text to one line of printable ASCII.
 func replyText(text string) string {
 	text = strings.Map(func(c rune) rune {
 		if c < ' ' || c > '~' {
@@ -103,12 +104,12 @@ func replyText(text string) string {
 	return text[:min(len(text), maxReplyText)]
 }
 
-// KeptVerdicts returns what is kept of verdicts with their message.
+// KeptVerdicts converts verdicts to the form in which they are stored with a message, leaving out
+// neutral ones.
 func KeptVerdicts(judged []spam.Verdict) []storage.SpamVerdict {
 	var out []storage.SpamVerdict
 	for _, v := range judged {
 		if v.Recipient.Account == 0 || len(v.Reasons) == 0 && v.Action == spam.Accept {
-			// neutral: nothing to keep
 			continue
 		}
 		kept := storage.SpamVerdict{
@@ -126,8 +127,8 @@ func KeptVerdicts(judged []spam.Verdict) []storage.SpamVerdict {
 	return out
 }
 
-// judgement is what the message came to, for `trivet trace`.
-func judgement(verdicts []spam.Verdict) string {
+// summarizeVerdicts returns the spam result for `trivet trace`.
+func summarizeVerdicts(verdicts []spam.Verdict) string {
 	if len(verdicts) > 1 {
 		junk := 0
 		for _, v := range verdicts {

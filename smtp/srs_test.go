@@ -27,7 +27,7 @@ var foreignAddresses = []string{
 }
 
 // last returns the recipient that was queued last.
-func (h *mailHouse) last(t *testing.T) storage.QueueEntry {
+func (h *fixture) last(t *testing.T) storage.QueueEntry {
 	t.Helper()
 	queue := h.queued(t)
 	if len(queue) == 0 {
@@ -36,7 +36,7 @@ func (h *mailHouse) last(t *testing.T) storage.QueueEntry {
 	return queue[len(queue)-1]
 }
 
-func (h *mailHouse) accepts(t *testing.T, from, to, text string) {
+func (h *fixture) accepts(t *testing.T, from, to, text string) {
 	t.Helper()
 	want := "250 " + strings.Repeat("250 ", len(strings.Fields(to))) + "354 250"
 	if got := h.fromOutside(t, send(from, to, text)); got != want {
@@ -45,7 +45,7 @@ func (h *mailHouse) accepts(t *testing.T, from, to, text string) {
 }
 
 func TestForwardsAndBouncesForEverySender(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.must(h.store.SetForward(t.Context(),
 		storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 	alice, err := h.store.AccountByAddress(t.Context(), "alice@example.org")
@@ -71,7 +71,7 @@ func TestForwardsAndBouncesForEverySender(t *testing.T) {
 }
 
 func TestForwardOfPostmasterWithoutDomain(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.must(h.store.SetForward(t.Context(),
 		storage.Forward{Address: "alice@example.org", Targets: []string{"me@far.example"}}))
 	if to, _ := h.store.Resolve(t.Context(), "postmaster@example.org"); !to.Known() {
@@ -86,7 +86,7 @@ func TestForwardOfPostmasterWithoutDomain(t *testing.T) {
 }
 
 func TestRepliesReachEverySender(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	h.must(h.store.SetVacation(t.Context(),
 		storage.Vacation{Address: "bob@example.org", Text: "Away."}))
 	for _, sender := range foreignAddresses[4:] { // the others look like robots
@@ -102,7 +102,7 @@ func TestRepliesReachEverySender(t *testing.T) {
 }
 
 func TestForeignTargetsAndMembers(t *testing.T) {
-	h := newMailHouse(t, nil)
+	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	for i, target := range foreignAddresses[4:] {
@@ -140,7 +140,7 @@ func TestTemporaryFailureHasItsCauseInTheLog(t *testing.T) {
 		}, "451"},
 	} {
 		var log lockedBuffer
-		h := newMailHouse(t, func(cfg *Config) {
+		h := newFixture(t, func(cfg *Config) {
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			c.change(cfg)
 		})

@@ -13,54 +13,55 @@ import (
 	"trivet/spf/dmarc"
 )
 
-// Limits of the checks of a message.
+// Limits on sender authentication.
 const (
-	// DefaultVerifyTime is how long the checks of a message may take in all. What is not known then
-	// is a temporary error.
+	// DefaultVerifyTime limits all checks of one message together. An unfinished check yields a
+	// temporary error.
 	DefaultVerifyTime = 15 * time.Second
-	// DefaultVerifying is how many messages are checked at once.
+	// DefaultVerifying limits how many messages are checked concurrently.
 	DefaultVerifying = 200
 )
 
-// Verification is how a server checks who really sent a message.
+// Verification configures sender authentication.
 type Verification struct {
 	Resolver Resolver
-	// Monitor: what was found is written into the message, and nothing is refused or put aside for
-	// it.
+	// Monitor records the results in the message, but refuses and quarantines nothing.
 	Monitor bool
-	// Overrides returns what this site decides for itself. It is called for each message that a
-	// policy is against. nil: nothing.
+	// Overrides, if set, returns the local exceptions. It is called for each message that fails
+	// DMARC or cannot be evaluated.
 	Overrides func(ctx context.Context) (Overrides, error)
-	// Observe is told of every message that was checked, and must return at once. nil: nobody is.
+	// Observe, if set, is called for every checked message. It must not block.
 	Observe func(*Authenticity, Decision)
 	Time    time.Duration // 0: DefaultVerifyTime
-	Limit   int           // messages checked at once; 0: DefaultVerifying
+	Limit   int           // concurrent checks; 0: DefaultVerifying
 }
 
-// Overrides are decisions of this site that go before those of senders' domains.
+// Overrides are local exceptions that take precedence over published DMARC policies.
 type Overrides struct {
-	// Policies are used instead of what a domain, or the organisation it belongs to, publishes.
+	// Policies replace the published policy of a domain or organizational domain.
 	Policies map[string]dmarc.Policy
-	// Sealers are domains that are believed when they sealed a message (ARC) which they had found
-	// authentic.
+	// Sealers are trusted forwarders: a message passes if one of them attests by ARC that it passed
+	// DMARC there.
 	Sealers []string
 }
 
-// Decision is what is done with a message because of who sent it.
+// Decision is the action taken on a message as a result of sender authentication.
 type Decision struct {
-	Disposition dmarc.Policy // what was done: none, quarantine or reject
-	// Override says why that is not what the domain asks for, in the words of RFC 7489 appendix C:
-	// sampled_out, trusted_forwarder or local_policy; empty: it is.
+	Disposition dmarc.Policy // none, quarantine or reject
+	// Override says why Disposition differs from the published policy, in the terms of RFC 7489
+	// appendix C: sampled_out, trusted_forwarder or local_policy. It is empty if the policy was
+	// applied.
 	Override string
 	Note     string
-	Deferred bool // DNS did not say what decides: the sender is to come again
+	Deferred bool // a DNS failure prevented a decision, so the sender must retry
 }
 
-// errUndecided is the reply where a policy is known and what it depends on is not.
-var errUndecided = answer(451, 4, 7, 0,
+// errUndecided is the reply when a domain enforces DMARC and a lookup that decides the result
+// fails.
+var errUndecided = newReply(451, 4, 7, 0,
 	"DNS does not answer, and this domain wants its mail checked (DMARC): try again")
 
-// decide says what is to be done with a message.
+// decide applies the DMARC policy and the local exceptions.
 func (v *Verification) decide(ctx context.Context, a *Authenticity, log *slog.Logger) Decision {
 	d := Decision{Disposition: a.DMARC.Disposition}
 	undecided := a.DMARC.Result == dmarc.TempError && a.DMARC.Policy != dmarc.PolicyNone
@@ -84,7 +85,7 @@ func (v *Verification) decide(ctx context.Context, a *Authenticity, log *slog.Lo
 	return d
 }
 
-// override applies what this site decides for itself.
+// override applies the local exceptions to d.
 func (v *Verification) override(
 	ctx context.Context, a *Authenticity, d *Decision, log *slog.Logger,
 ) {
@@ -116,9 +117,9 @@ func (v *Verification) override(
 	}
 }
 
-// trusted returns the domain that sealed the message last, if it is one of sealers and had found
-// that the author's domain stands behind the message.
-func (a *Authenticity) trusted(sealers []string) string {
+// trustedSealer returns the domain of the last ARC seal if it is one of sealers and attests a DMARC
+// pass. Otherwise it returns "".
+func (a *Authenticity) trustedSealer(sealers []string) string {
 	n := len(a.ARC.Domains)
 	if a.ARC.Status != arc.Pass || n == 0 || !slices.Contains(sealers, a.ARC.Domains[n-1]) {
 		return ""
@@ -132,7 +133,7 @@ func (a *Authenticity) trusted(sealers []string) string {
 	return ""
 }
 
-// reply is what a message is refused with, or nil.
+// reply returns the refusal that d calls for, or nil.
 func (d Decision) reply(a *Authenticity) *reply {
 	switch {
 	case d.Deferred:
@@ -143,12 +144,12 @@ func (d Decision) reply(a *Authenticity) *reply {
 		if a.SPF.Explanation != "" {
 			text += "; it says: " + a.SPF.Explanation
 		}
-		return answer(550, 5, 7, 1, text[:min(len(text), maxReplyText)])
+		return newReply(550, 5, 7, 1, text[:min(len(text), maxReplyText)])
 	}
 	return nil
 }
 
-// maxReplyText keeps a reply within a line (RFC 5321 section 4.5.3.1.5).
+// maxReplyText keeps a reply within the line limit (RFC 5321 section 4.5.3.1.5).
 const maxReplyText = 480
 
 // verifySender checks who sent a message from another server, records the result in m, and applies

@@ -9,7 +9,7 @@ import (
 	"trivet/spam"
 )
 
-// judgeFunc gives actions by account.
+// judgeFunc is a Judge that returns a fixed action for each account.
 type judgeFunc func(m *spam.Message) map[int64]spam.Action
 
 func (f judgeFunc) Judge(_ context.Context, m *spam.Message) []spam.Verdict {
@@ -24,7 +24,7 @@ func (f judgeFunc) Judge(_ context.Context, m *spam.Message) []spam.Verdict {
 
 const toBoth = "EHLO c.example\r\nMAIL FROM:<a@example.net>\r\nRCPT TO:<alice@example.org>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\n"
 
-// TestVerdicts has two recipients: only what both refuse is refused.
+// TestVerdicts checks that a message is refused only if both of its recipients refuse it.
 func TestVerdicts(t *testing.T) {
 	const body = "X-Spam-Status: No, they said\r\nSubject: x\r\nx-spam-FLAG: YES\r\n\r\nbody\r\n"
 	for _, c := range []struct {
@@ -67,7 +67,8 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// TestJudgeSeesWhatIsStored compares what is looked at with what was kept, but for the verdict itself.
+// TestJudgeSeesWhatIsStored checks that the filter sees the stored message, apart from the status
+// field.
 func TestJudgeSeesWhatIsStored(t *testing.T) {
 	for name, body := range map[string]string{"small": "From: Ann <ann@Example.NET>\r\nSubject: x\r\n\r\nbody\r\n", "no header": "\r\nbody\r\n",
 		"large": "From: ann@example.net\r\n\r\n" + strings.Repeat("0123456789abcde\r\n", (256<<10)/16)} {
