@@ -36,7 +36,7 @@ var authReplies = []struct {
 	{auth.ErrMalformed, newReply(501, 5, 5, 2, "Malformed authentication response")},
 	{auth.ErrMechanism, newReply(504, 5, 5, 4, "Unrecognized authentication mechanism")},
 	{auth.ErrInsecure,
-		newReply(538, 5, 7, 11, "Encryption required for this mechanism: STARTTLS first")},
+		newReply(538, 5, 7, 11, "Encryption required for this mechanism; send STARTTLS first")},
 	{auth.ErrUnavailable, newReply(454, 4, 7, 0, "Temporary authentication failure, try again")},
 }
 

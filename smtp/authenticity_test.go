@@ -210,7 +210,7 @@ func TestAuthorsAreBounded(t *testing.T) {
 func TestReplySaysWhy(t *testing.T) {
 	_, addr := startServer(t, newFakeStore(), func(c *Config) { c.Verification = &Verification{Resolver: senders(t)} })
 	answer := talk(t, addr, strings.Replace(opening, "a@example.net", "a@strict.example", 1)+"From: a@strict.example\r\n\r\n.\r\nQUIT\r\n")
-	want := "550 5.7.1 Refused by the policy of strict.example (DMARC): neither SPF nor DKIM passes for that domain; it says: not from 127.0.0.1\r\n"
+	want := "550 5.7.1 Refused by the policy of strict.example (DMARC): neither SPF nor DKIM passes for that domain; SPF explanation: not from 127.0.0.1\r\n"
 	if !strings.Contains(answer, want) {
 		t.Error(answer)
 	}

@@ -129,7 +129,7 @@ func (b *body) inSync() bool {
 
 // errIncomplete is the refusal of a message whose transfer broke off.
 var errIncomplete = &submit.Error{Code: 451, Enhanced: [3]int{4, 3, 0},
-	Text: "Message was not received whole"}
+	Text: "The message arrived incomplete; send it again"}
 
 // failure returns why the message was refused or not received completely, or nil.
 func (b *body) failure() error {

@@ -111,7 +111,7 @@ func TestRefusedByTheGuard(t *testing.T) {
 
 func TestEarlyTalkers(t *testing.T) {
 	w, addr := serveGuarded(t, func(cfg *Config) { cfg.GreetingDelay = time.Minute })
-	if got := talk(t, addr, "EHLO c\r\nMAIL FROM:<a@example.net>\r\n"); !strings.HasPrefix(got, "554 5.5.1 You spoke before") || codes(got) != "554" {
+	if got := talk(t, addr, "EHLO c\r\nMAIL FROM:<a@example.net>\r\n"); !strings.HasPrefix(got, "554 5.5.1 Data received before") || codes(got) != "554" {
 		t.Errorf("%q", got)
 	}
 	if offences, _ := w.seen(); len(offences) != 1 || offences[0] != auth.OffenceEarlyTalk {

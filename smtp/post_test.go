@@ -55,10 +55,10 @@ func TestPost(t *testing.T) {
 		"another's address":         {func(p *Post) { p.Sender = "bob@example.org" }, "may not send as bob@example.org"},
 		"another's name in From":    {func(p *Post) { p.Message = strings.NewReader(strings.Replace(text, "<alice@", "<bob@", 1)) }, "may not send as bob@example.org"},
 		"nobody":                    {func(p *Post) { p.To = nil }, "recipients"},
-		"what is no address":        {func(p *Post) { p.To = []string{"x> SIZE=1 <y@z.example"} }, "is no address"},
+		"what is no address":        {func(p *Post) { p.To = []string{"x> SIZE=1 <y@z.example"} }, "is not a valid address"},
 		"an address nobody has":     {func(p *Post) { p.To = []string{"nobody@example.org"} }, "nobody@example.org"},
 		"a line end that smuggles":  {func(p *Post) { p.Message = strings.NewReader(text + "x\r.\r\ny\r\n") }, "CR"},
-		"a header that is no field": {func(p *Post) { p.Message = strings.NewReader("no field\r\n" + text) }, "no field"},
+		"a header that is no field": {func(p *Post) { p.Message = strings.NewReader("no field\r\n" + text) }, "not a header field"},
 	} {
 		err := post(test.change)
 		var refused *PostError

@@ -24,7 +24,7 @@ func (s *session) filterSpam(m *submit.Message, authenticity *Authenticity) *rep
 	}
 	verdicts := s.server.cfg.Judge.Judge(s.server.ctx, input)
 	if len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v spam.Verdict) bool { return !v.Had }) {
-		return newReply(250, 2, 0, 0, "Ok: the recipients have it, id="+s.transaction.ID())
+		return newReply(250, 2, 0, 0, "Ok: already delivered, id="+s.transaction.ID())
 	}
 	m.Spam.Field = spam.Status(verdicts)
 	if refusal := combineVerdicts(verdicts); refusal != nil {
@@ -80,12 +80,12 @@ func combineVerdicts(verdicts []spam.Verdict) *reply {
 	text := verdicts[i].Reply
 	if mildest == spam.Defer {
 		if text == "" {
-			text = "The message looks unwanted; try again later"
+			text = "Message deferred as suspected spam; try again later"
 		}
 		return newReply(451, 4, 7, 1, replyText(text))
 	}
 	if text == "" {
-		text = "The message looks unwanted"
+		text = "Message rejected as spam"
 		if blame := verdicts[i].Blame(); blame != "" {
 			text += ": " + blame
 		}

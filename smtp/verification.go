@@ -59,7 +59,7 @@ type Decision struct {
 // errUndecided is the reply when a domain enforces DMARC and a lookup that decides the result
 // fails.
 var errUndecided = newReply(451, 4, 7, 0,
-	"DNS does not answer, and this domain wants its mail checked (DMARC): try again")
+	"A DNS lookup for the DMARC check failed; try again later")
 
 // decide applies the DMARC policy and the local exceptions.
 func (v *Verification) decide(ctx context.Context, a *Authenticity, log *slog.Logger) Decision {
@@ -94,7 +94,7 @@ func (v *Verification) override(
 	}
 	local, err := v.Overrides(ctx)
 	if err != nil {
-		log.Warn("the local policy for senders could not be read", "error", err)
+		log.Warn("cannot read the local DMARC overrides", "error", err)
 		return
 	}
 	a.Trust(local.Sealers)
@@ -142,7 +142,7 @@ func (d Decision) reply(a *Authenticity) *reply {
 		text := "Refused by the policy of " + a.DMARC.Domain +
 			" (DMARC): neither SPF nor DKIM passes for that domain"
 		if a.SPF.Explanation != "" {
-			text += "; it says: " + a.SPF.Explanation
+			text += "; SPF explanation: " + a.SPF.Explanation
 		}
 		return newReply(550, 5, 7, 1, text[:min(len(text), maxReplyText)])
 	}

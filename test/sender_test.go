@@ -120,7 +120,7 @@ func TestWhoSentThis(t *testing.T) {
 		{"dkim broken", "bounces@elsewhere.example", signedBy(t, "signed.example", text("a@signed.example")) + "Send money.\r\n",
 			"550 5.7.1 Refused by the policy of signed.example (DMARC)", "", nil},
 		{"nothing published", "a@plain.example", text("a@plain.example"), "250 2.0.0", "INBOX", []string{"spf=none", "dkim=none", "dmarc=none"}},
-		{"rejected", "a@strict.example", text("a@strict.example"), "it says: 127.0.0.1 does not send for us", "", nil},
+		{"rejected", "a@strict.example", text("a@strict.example"), "SPF explanation: 127.0.0.1 does not send for us", "", nil},
 		{"put aside", "a@junk.example", text("a@junk.example"), "250 2.0.0", "Junk", []string{"spf=fail", "dmarc=fail"}},
 		{"forged", "a@plain.example", forged + text("a@plain.example"), "250 2.0.0", "INBOX", []string{"spf=none", "dmarc=none"}},
 	}

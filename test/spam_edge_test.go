@@ -288,7 +288,7 @@ func TestChallengeDeferred(t *testing.T) {
 	if status, body := pages(n, "POST", found[1], url.Values{"proof": {proofOf(strings.TrimPrefix(found[1], "/challenge/"))}}); status != http.StatusOK {
 		t.Fatalf("%d\n%s", status, body)
 	}
-	if out := n.swaks("bea@here.example", hello); !strings.Contains(out, "250 2.0.0 Ok: the recipients have it") {
+	if out := n.swaks("bea@here.example", hello); !strings.Contains(out, "250 2.0.0 Ok: already delivered") {
 		t.Errorf("it comes again:\n%s", out)
 	}
 	if got := n.stored("INBOX"); len(got) != 1 {

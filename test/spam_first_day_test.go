@@ -83,7 +83,7 @@ func firstDay(t *testing.T, n *node, kinds []firstDayKind, leastPercent int) {
 		for serial := range copies[k.label] {
 			raw := fmt.Appendf(nil, "Message-ID: <%d@%s.%s>\n%s", serial, k.name, k.label, k.text)
 			_, err := c.post(k.sender, raw, [2]string{}, "ann@"+domain)
-			if err != nil && !strings.Contains(err.Error(), "looks unwanted") {
+			if err != nil && !strings.Contains(err.Error(), " spam") {
 				t.Fatal(k.name, err)
 			}
 		}

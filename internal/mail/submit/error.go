@@ -43,7 +43,7 @@ var (
 )
 
 var (
-	errLoop      = refuse(554, 4, 6, "Too many hops, this is a mail loop")
+	errLoop      = refuse(554, 4, 6, "Mail loop detected: too many hops, or the message was forwarded back here")
 	errNoUser    = refuse(550, 1, 1, "No such user here")
 	errNoRelay   = refuse(550, 7, 1, "Relaying denied")
 	errOverQuota = refuse(452, 2, 2, "Mailbox full")

@@ -26,7 +26,7 @@ func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCop
 	}
 	owner, ok := envelope.ParseAddress(envelope.Quote(g.Owner))
 	if !ok {
-		return nil, Temporary(fmt.Errorf("the owner %q of the group %s is no address; "+
+		return nil, Temporary(fmt.Errorf("the owner %q of the group %s is not a valid address; "+
 			"change it with 'trivet group set --owner'", g.Owner, g.Address))
 	}
 	domain := envelope.Domain(g.Address)

@@ -16,7 +16,7 @@ var (
 	errBareLF         = refuse(550, 6, 0, "Bare LF in message (RFC 5321 section 2.3.8)")
 	errNUL            = refuse(550, 6, 0, "NUL in message (RFC 5322 section 3.5)")
 	errTooLargeToFix  = refuse(550, 6, 0,
-		"The lines of so large a message must end in CRLF (RFC 5321 section 2.3.8)")
+		"Bare LF in a message over 32 MiB; end its lines with CRLF (RFC 5321 section 2.3.8)")
 )
 
 const receivedPrefix = "received:"

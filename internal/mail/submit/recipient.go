@@ -25,7 +25,7 @@ type Recipient struct {
 // AddRecipient resolves r and adds it to the transaction, or refuses it.
 func (t *Transaction) AddRecipient(ctx context.Context, r *Recipient) error {
 	if t.fromUser() && int64(len(t.recipients)) >= t.allowance {
-		return refuse(452, 7, 1, "That is as many recipients as you may have in this hour")
+		return refuse(452, 7, 1, "Hourly recipient limit reached; send to the remaining recipients later")
 	}
 	if err := t.resolve(ctx, r); err != nil {
 		return err

@@ -198,7 +198,7 @@ func (t *Transaction) routeRedirect(ctx context.Context, m *Message) (err error)
 			return err
 		}
 		if len(copies) == 0 {
-			return refuse(550, 7, 1, "That is the account itself, or a group that refuses it")
+			return refuse(550, 7, 1, "Cannot redirect to the account itself, or to a group that refuses the message")
 		}
 		m.copies = append(m.copies, copies...)
 	}

@@ -23,7 +23,7 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 	if to.IsNull() || isAutomatedSender(to.Local) || summarize(header).automatic ||
 		slices.ContainsFunc(message.AllHeaders(header, "Authentication-Results"),
 			failedAuthentication.MatchString) {
-		return refuse(550, 7, 1, "The message is automatic, or its sender is forged")
+		return refuse(550, 7, 1, "No bounce is sent for an automatic message or to a forged sender")
 	}
 	quoted := withoutFields(header, func(f message.Field) bool {
 		return matchName(f, singleFields) == ""

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errHeaderSyntax = refuse(550, 6, 0, "A line of the header is no field (RFC 5322 section 2.2)")
+	errHeaderSyntax = refuse(550, 6, 0, "The message header has a line that is not a header field (RFC 5322 section 2.2)")
 	errFromSyntax   = refuse(550, 6, 0,
 		"The From field is not a list of addresses of the form user@domain (RFC 5322 section 3.6.2)")
 )
@@ -79,7 +79,7 @@ func parseHeader(header []byte) (*parsedHeader, error) {
 		}
 		name := matchName(f, singleFields)
 		if h.has[name] {
-			return nil, refuse(550, 6, 0, "The header has more than one "+name+" (RFC 5322 section 3.6)")
+			return nil, refuse(550, 6, 0, "The message has more than one "+name+" field (RFC 5322 section 3.6)")
 		}
 		h.has[name] = name != ""
 		switch name {

@@ -109,12 +109,12 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 		t.sender.Path = envelope.Path{}
 	}
 	if limit := s.cfg.Limits.Recipients; limit > 0 && len(r.To) > limit || len(r.To) == 0 {
-		return nil, refuse(550, 5, 3, fmt.Sprintf("A message has 1 to %d recipients", limit))
+		return nil, refuse(550, 5, 3, fmt.Sprintf("A message must have 1 to %d recipients", limit))
 	}
 	for _, address := range r.To {
 		to, ok := envelope.ParseAddress(address)
 		if !ok {
-			return nil, refuse(501, 1, 3, Printable(address)+" is no address")
+			return nil, refuse(501, 1, 3, Printable(address)+" is not a valid address")
 		}
 		if err := t.AddRecipient(ctx, &Recipient{Path: to}); err != nil {
 			refusal := *s.Refusal(id, err)

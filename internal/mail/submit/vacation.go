@@ -36,7 +36,7 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 			reply := autoReply{service: t.service, id: t.id + "-vacation", account: account,
 				to: t.sender.Path, original: m}
 			if err := reply.sendIfDue(ctx); err != nil {
-				t.service.cfg.Logger.LogAttrs(ctx, slog.LevelWarn, "vacation notice not sent",
+				t.service.cfg.Logger.LogAttrs(ctx, slog.LevelWarn, "automatic reply not sent",
 					slog.String("id", t.id), slog.Any("error", err))
 			}
 		}
