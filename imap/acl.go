@@ -44,8 +44,8 @@ func (s properties) getACL(c *call) error {
 func (s properties) administered(c *call) (string, listed, error) {
 	c.SP()
 	name := c.Mailbox(s.utf8())
-	if c.Err() != nil {
-		return "", listed{}, c.Err()
+	if err := c.Names(); err != nil {
+		return "", listed{}, err
 	}
 	box, err := s.lookupMailbox(name, storage.RightAdmin)
 	return name, box, err

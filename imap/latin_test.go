@@ -42,12 +42,23 @@ func TestSearchInLatin1(t *testing.T) {
 // grammar.
 func TestLatin1IsNoMailbox(t *testing.T) {
 	c := newFixture(t, nil).login()
-	for _, command := range []string{"SELECT", "STATUS", "CREATE", "LIST \"\""} {
+	for _, command := range []string{"SELECT", "STATUS", "CREATE"} {
 		command += " \"Entw\xfcrfe\""
 		if command[:6] == "STATUS" {
 			command += " (MESSAGES)"
 		}
 		c.no(command, "NO [CANNOT] The mailbox name is not UTF-8…")
 	}
+	if got := c.ok("LIST \"\" \"Entw\xfcrfe\""); len(got) != 0 {
+		t.Errorf("LIST: %q", got)
+	}
 	c.no("LOGIN", "BAD …")
+}
+
+// A SELECT that fails leaves no mailbox selected (RFC 9051 section 6.3.2), also for an invalid name.
+func TestSelectOfInvalidNameDeselects(t *testing.T) {
+	c := newFixture(t, nil).login()
+	c.ok("SELECT INBOX")
+	c.no("SELECT R&D", "NO [CANNOT] …")
+	c.no("EXPUNGE", "BAD Select a mailbox first")
 }

@@ -2,7 +2,9 @@ package imap
 
 import (
 	"strings"
+	"unicode/utf8"
 
+	"trivet/imap/wire"
 	"trivet/storage"
 )
 
@@ -15,6 +17,7 @@ const (
 // listing is a LIST command (RFC 9051 section 6.3.9, RFC 5258, RFC 6154).
 type listing struct {
 	patterns []string
+	extended bool // it has options, or its patterns are in parentheses (RFC 5258 section 1)
 
 	// Selection options.
 	subscribed, recursive, specialUse bool
@@ -54,27 +57,28 @@ func listArguments(s hierarchy, c *call) (listing, error) {
 	var l listing
 	c.SP()
 	if c.Peek() == '(' {
+		l.extended = true
 		c.List(func() { l.selectOption(c) })
 		c.SP()
 	}
-	reference := c.Mailbox(s.utf8())
+	reference := c.Octets()
 	c.SP()
 	pattern := func() {
-		p := c.MailboxPattern(s.utf8())
-		if p != "" { // an empty one asks for the root of the reference, which is that of all names here
-			p = reference + p
+		if p, ok := readPattern(c, reference, s.utf8()); ok {
+			l.patterns = append(l.patterns, p)
 		}
-		if len(l.patterns) == maxPatterns || len(p) > maxPatternLen {
-			c.Fail("Too many or too long patterns")
+		if len(l.patterns) > maxPatterns {
+			c.Fail("Too many patterns")
 		}
-		l.patterns = append(l.patterns, p)
 	}
 	if c.Peek() == '(' {
+		l.extended = true
 		c.List(pattern)
 	} else {
 		pattern()
 	}
 	if c.Try(' ') {
+		l.extended = true
 		if !c.TryWord("RETURN") {
 			c.Fail("Expected RETURN")
 		}
@@ -85,6 +89,37 @@ func listArguments(s hierarchy, c *call) (listing, error) {
 		c.Fail("RECURSIVEMATCH needs another selection option")
 	}
 	return l, c.End()
+}
+
+// readPattern reads a pattern of LIST or LSUB and joins it to the reference. If either is not a
+// valid name, ok is false: it matches no mailbox, which is not an error.
+func readPattern(c *call, reference string, utf8Names bool) (pattern string, ok bool) {
+	if c.Peek() == '"' {
+		pattern = c.Octets()
+	} else {
+		pattern = c.ListMailbox()
+	}
+	if pattern == "" { // asks for the root of the reference, which is that of all names here
+		return "", true
+	}
+	reference, referenceOK := decodeName(reference, utf8Names)
+	pattern, ok = decodeName(pattern, utf8Names)
+	if len(reference)+len(pattern) > maxPatternLen {
+		c.Fail("The pattern is too long")
+	}
+	return reference + pattern, ok && referenceOK
+}
+
+// decodeName decodes a name as [wire.Decoder.Mailbox] does, but leaves the failure to its caller.
+func decodeName(name string, utf8Names bool) (string, bool) {
+	switch {
+	case strings.EqualFold(name, storage.Inbox):
+		return storage.Inbox, true
+	case utf8Names || strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }):
+		return name, utf8.ValidString(name)
+	}
+	name, err := wire.DecodeUTF7(name)
+	return name, err == nil
 }
 
 func (l *listing) selectOption(c *call) {
@@ -184,12 +219,14 @@ func (l *listing) childInfo(names *names, name string) string {
 func (s hierarchy) listResponse(l *listing, names *names, name string) error {
 	box, exists := names.boxes[name]
 	s.w.Raw("* LIST (")
-	if exists {
-		s.w.Raw(names.childrenAttribute(name))
-	} else {
-		// A client of RFC 3501 knows \Noselect only.
-		s.w.Raw(`\NonExistent \Noselect ` + names.childrenAttribute(name))
+	switch {
+	case exists:
+	case l.extended: // implies \Noselect (RFC 5258 section 3)
+		s.w.Raw(`\NonExistent `)
+	default: // a client of RFC 3501 knows only this
+		s.w.Raw(`\Noselect `)
 	}
+	s.w.Raw(names.childrenAttribute(name))
 	if box.SpecialUse != storage.UseNone {
 		s.w.SP()
 		s.w.Raw(string(box.SpecialUse))

@@ -14,14 +14,18 @@ func (s selection) open(c *call, readOnly bool) error {
 	c.SP()
 	name := c.Mailbox(s.utf8())
 	k := s.selectParameters(c)
-	if err := c.End(); err != nil {
+	err := c.End()
+	if c.Err() != nil {
 		return err
 	}
 	s.claimArrived()
 	if s.view != nil { // RFC 7162 section 3.2.11, whatever is enabled
 		s.untagged("OK", "CLOSED", "The previous mailbox is no longer selected")
 	}
-	s.deselect() // also when what follows fails
+	s.deselect() // also when the name is invalid, or what follows fails
+	if err != nil {
+		return err
+	}
 	v, firstUnseen, err := s.newView(name)
 	if err != nil {
 		return err

@@ -22,13 +22,10 @@ func (s hierarchy) setSubscribed(c *call, on bool) error {
 // lsub answers LSUB (RFC 3501 section 6.3.9).
 func (s hierarchy) lsub(c *call) error {
 	c.SP()
-	reference := c.Mailbox(s.utf8())
+	reference := c.Octets()
 	c.SP()
-	pattern := reference + c.MailboxPattern(s.utf8())
-	if len(pattern) > maxPatternLen {
-		c.Fail("Too long pattern")
-	}
-	if err := c.End(); err != nil {
+	pattern, ok := readPattern(c, reference, s.utf8())
+	if err := c.End(); err != nil || !ok {
 		return err
 	}
 	names, err := s.names()
