@@ -7,11 +7,12 @@ import (
 	"fmt"
 
 	"trivet/auth"
+	"trivet/imap/internal/command"
 )
 
 // authenticate answers AUTHENTICATE (RFC 9051 section 6.2.2), with an initial response if the client
 // sends one (RFC 4959).
-func (s negotiator) authenticate(c *call) error {
+func (s *session) authenticate(c *command.Call) error {
 	c.SP()
 	mechanism := c.Word()
 	var initial []byte
@@ -27,13 +28,13 @@ func (s negotiator) authenticate(c *call) error {
 	if err := s.r.Finish(); err != nil {
 		return err
 	}
-	ctx, cancel := s.storage()
+	ctx, cancel := s.Storage()
 	defer cancel()
 	x, err := s.server.cfg.Auth.Start(ctx, mechanism, s.channel())
 	if err == nil {
 		err = s.exchange(x, initial)
 	}
-	var st *status
+	var st *command.Status
 	switch {
 	case err == nil:
 		return s.welcome(c, x.Identity())
@@ -58,7 +59,7 @@ func initialResponse(text string) ([]byte, error) {
 }
 
 // exchange runs the mechanism to its end.
-func (s negotiator) exchange(x *auth.Exchange, response []byte) error {
+func (s *session) exchange(x *auth.Exchange, response []byte) error {
 	for {
 		challenge, done, err := x.Next(response)
 		if err != nil {
@@ -67,20 +68,20 @@ func (s negotiator) exchange(x *auth.Exchange, response []byte) error {
 		if done {
 			return nil
 		}
-		s.w.Raw("+ " + base64.StdEncoding.EncodeToString(challenge) + "\r\n")
+		s.W.Raw("+ " + base64.StdEncoding.EncodeToString(challenge) + "\r\n")
 		if response, err = s.saslResponse(); err != nil {
 			return err
 		}
 	}
 }
 
-func (s negotiator) saslResponse() ([]byte, error) {
+func (s *session) saslResponse() ([]byte, error) {
 	line, err := s.r.ReadLine()
 	if err != nil {
 		return nil, err
 	}
 	if string(line) == "*" {
-		return nil, bad("Authentication cancelled")
+		return nil, command.Bad("Authentication cancelled")
 	}
 	response := make([]byte, base64.StdEncoding.DecodedLen(len(line)))
 	n, err := base64.StdEncoding.Decode(response, line)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/auth"
+	"trivet/imap/internal/command"
 )
 
 // always are the capabilities that do not depend on the session. Each of them works.
@@ -23,13 +24,13 @@ var afterLogin = []string{
 }
 
 // capability answers CAPABILITY (RFC 9051 section 6.1.1).
-func (s *session) capability(c *call) error {
+func (s *session) capability(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	s.w.Raw("* CAPABILITY ")
-	s.w.Raw(s.capabilities())
-	s.w.CRLF()
+	s.W.Raw("* CAPABILITY ")
+	s.W.Raw(s.capabilities())
+	s.W.CRLF()
 	return nil
 }
 
@@ -42,13 +43,13 @@ func (s *session) capabilities() string {
 		if s.server.limits.Messages > 0 {
 			names = append(names, "MESSAGELIMIT="+strconv.Itoa(s.server.limits.Messages)) // RFC 9738 section 3
 		}
-		if keys := s.server.urlKeys(); keys != nil && keys.KeepsURLKeys() {
+		if s.urls.Offered() {
 			names = append(names, "URLAUTH")
 		}
-		if !s.can("LITERAL+") { // a client has one of the two (RFC 7888 section 5); what is announced is all that differs
+		if !s.Can("LITERAL+") { // a client has one of the two (RFC 7888 section 5); what is announced is all that differs
 			names = append(names, "LITERAL-")
 		}
-		names = slices.DeleteFunc(names, func(name string) bool { return !s.can(name) })
+		names = slices.DeleteFunc(names, func(name string) bool { return !s.Can(name) })
 		return strings.Join(names, " ")
 	}
 	if s.canStartTLS() {
@@ -64,7 +65,3 @@ func (s *session) capabilities() string {
 	}
 	return strings.Join(names, " ")
 }
-
-// can reports whether a capability is on offer: none is withheld but from accounts and clients that
-// were found to misbehave with it.
-func (s *session) can(name string) bool { return !s.withheld[strings.ToUpper(name)] }

@@ -1,7 +1,10 @@
 package imap
 
 import (
-	"maps"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"regexp"
 	"slices"
 	"strings"
@@ -190,21 +193,37 @@ func spelled(command string, spell func(int, rune) rune) string {
 func TestGrammarIsWhole(t *testing.T) {
 	between := func(r rune) bool { return strings.ContainsRune(" \n⏎()[]<>", r) }
 	sent := " " + strings.Join(strings.FieldsFunc(strings.ToUpper(grammar), between), " ") + " "
-	for table, words := range map[string][]string{
-		"verbs":            slices.Collect(maps.Keys(verbs)),
-		"searchKeys":       slices.Collect(maps.Keys(searchKeys)),
-		"sortKinds":        slices.Collect(maps.Keys(sortKinds)),
-		"fetchWords":       slices.Collect(maps.Keys(fetchWords)),
-		"fetchMacros":      slices.Collect(maps.Keys(fetchMacros)),
-		"statusItems":      slices.Collect(maps.Keys(statusItems)),
-		"features":         slices.Collect(maps.Keys(features)),
-		"notifyEventNames": slices.Collect(maps.Keys(notifyEventNames)),
-		"specialUses":      slices.Collect(maps.Keys(specialUses)),
+	for table, file := range map[string]string{
+		"verbs": "dispatch.go", "features": "enable.go",
+		"searchKeys": "internal/search/keys.go", "sortKinds": "internal/search/sort.go",
+		"fetchWords": "internal/fetch/request.go", "fetchMacros": "internal/fetch/request.go",
+		"statusItems": "internal/folder/status.go", "specialUses": "internal/folder/create.go",
+		"notifyEventNames": "internal/notify/notify.go",
 	} {
-		for _, word := range words {
+		for _, word := range keysOf(t, file, table) {
 			if !strings.Contains(sent, " "+word+" ") && !slices.Contains(elsewhere, word) {
 				t.Errorf("%s has %s, which is not tried in other cases", table, word)
 			}
 		}
 	}
+}
+
+// keysOf returns the keys of a map literal in a source file. The parts do not export their tables.
+func keysOf(t *testing.T, file, variable string) (keys []string) {
+	t.Helper()
+	source, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node := range ast.Preorder(source) {
+		if spec, ok := node.(*ast.ValueSpec); ok && spec.Names[0].Name == variable {
+			for _, entry := range spec.Values[0].(*ast.CompositeLit).Elts {
+				keys = append(keys, strings.Trim(types.ExprString(entry.(*ast.KeyValueExpr).Key), "\"`"))
+			}
+		}
+	}
+	if len(keys) == 0 {
+		t.Fatalf("%s has no table %s", file, variable)
+	}
+	return keys
 }

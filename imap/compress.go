@@ -4,11 +4,12 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"trivet/imap/inflate"
+	"trivet/imap/internal/command"
 )
 
 // compress answers COMPRESS (RFC 4978). What the client pipelined behind the command in the clear would be taken for compressed;
 // such a client is refused.
-func (s negotiator) compress(c *call) error {
+func (s *session) compress(c *command.Call) error {
 	c.SP()
 	mechanism := c.Word()
 	if err := c.End(); err != nil {
@@ -16,18 +17,18 @@ func (s negotiator) compress(c *call) error {
 	}
 	switch {
 	case mechanism != "DEFLATE":
-		return no("", "Unknown compression")
+		return command.No("", "Unknown compression")
 	case s.stream.deflated != nil:
-		return no("COMPRESSIONACTIVE", "The connection is compressed already")
+		return command.No("COMPRESSIONACTIVE", "The connection is compressed already")
 	case s.r.Buffered() > 0:
-		return bad("Nothing may follow COMPRESS before its answer")
+		return command.Bad("Nothing may follow COMPRESS before its answer")
 	}
-	s.w.Raw(c.tag + " OK DEFLATE active\r\n")
-	if err := s.w.Flush(); err != nil {
+	s.W.Raw(c.Tag + " OK DEFLATE active\r\n")
+	if err := s.W.Flush(); err != nil {
 		return err
 	}
 	s.stream.deflate()
-	return errAnswered
+	return command.ErrAnswered
 }
 
 // deflate compresses from here on, in both directions. The compressor keeps nothing between two
@@ -43,5 +44,6 @@ type (
 	plainWriter struct{ t *transport }
 )
 
-func (r plainReader) Read(p []byte) (int, error)  { return r.t.readPlain(p) }
+func (r plainReader) Read(p []byte) (int, error) { return r.t.readPlain(p) }
+
 func (w plainWriter) Write(p []byte) (int, error) { return w.t.writePlain(p) }

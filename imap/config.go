@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/imap/internal/edit"
 	"trivet/imap/wire"
 	"trivet/storage"
 )
@@ -151,5 +152,9 @@ func (l Limits) preAuth() wire.Limits {
 // with LITERAL+ hears NO instead of losing its connection.
 func (l Limits) loggedIn() wire.Limits {
 	return wire.Limits{Line: l.Line, Literal: l.Literal, InMemory: 4 * l.Literal, Discard: l.AppendSize,
-		Literals: maxAppendMessages + maxCatenation}
+		Literals: edit.MaxAppendMessages + edit.MaxCatenation}
 }
+
+// LeastMessageLimit is the lowest limit of messages that RFC 9738 section 3 would have announced.
+// [Limits].Messages may be lower, for tests; the settings of a node may not.
+const LeastMessageLimit = 1000

@@ -111,6 +111,7 @@ func TestContextsAreBounded(t *testing.T) {
 	f.fill(1)
 	c := f.login()
 	c.ok("SELECT INBOX")
+	const maxContexts = 16
 	for range maxContexts {
 		if got := c.ok("UID SORT RETURN (UPDATE) (DATE) UTF-8 ALL"); len(got) != 1 {
 			t.Fatal(got)

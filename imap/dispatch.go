@@ -4,23 +4,16 @@ import (
 	"errors"
 	"fmt"
 
+	"trivet/imap/internal/command"
+	"trivet/imap/internal/edit"
+	"trivet/imap/internal/fetch"
+	"trivet/imap/internal/folder"
+	"trivet/imap/internal/notify"
+	"trivet/imap/internal/search"
+	"trivet/imap/internal/selection"
+	"trivet/imap/internal/urlauth"
 	"trivet/imap/wire"
-	"trivet/storage"
 )
-
-// call is one command while it runs. The embedded Decoder stands at its arguments, before the space.
-type call struct {
-	*wire.Decoder
-	tag  string
-	name string // in upper case: "FETCH", "UID FETCH"
-	uid  bool   // numbers are UIDs, and so are those in responses
-	code string // response code of the tagged OK; may be empty
-	text string // its text; empty: "NAME completed"
-	// limit is the response code that says that not all messages were processed (RFC 9738); empty: they were
-	limit string
-	// owner is whose mailbox is appended to, read once for all messages; nil: not yet
-	owner *storage.Account
-}
 
 // verb is what the table knows of a command.
 type verb struct {
@@ -37,104 +30,104 @@ type verb struct {
 var verbs = map[string]verb{
 	"CAPABILITY":   {states: anyState, run: (*session).capability},
 	"NOOP":         {states: anyState, run: (*session).noop},
-	"LOGOUT":       {states: anyState, run: by(negotiator.logout)},
-	"ID":           {states: anyState, run: by(negotiator.id)},
-	"STARTTLS":     {states: notAuthenticated, run: by(negotiator.startTLS)},
-	"AUTHENTICATE": {states: notAuthenticated, run: by(negotiator.authenticate)},
-	"LOGIN":        {states: notAuthenticated, run: by(negotiator.login)},
+	"LOGOUT":       {states: anyState, run: (*session).logout},
+	"ID":           {states: anyState, run: (*session).id},
+	"STARTTLS":     {states: notAuthenticated, run: (*session).startTLS},
+	"AUTHENTICATE": {states: notAuthenticated, run: (*session).authenticate},
+	"LOGIN":        {states: notAuthenticated, run: (*session).login},
 
 	"ENABLE":      {states: loggedIn, run: (*session).enable},
-	"SELECT":      {states: loggedIn, run: by(selection.selectMailbox)},
-	"EXAMINE":     {states: loggedIn, run: by(selection.examine)},
-	"CREATE":      {states: loggedIn, run: by(hierarchy.create)},
-	"DELETE":      {states: loggedIn, run: by(hierarchy.delete)},
-	"RENAME":      {states: loggedIn, run: by(hierarchy.rename)},
-	"SUBSCRIBE":   {states: loggedIn, run: by(hierarchy.subscribe)},
-	"UNSUBSCRIBE": {states: loggedIn, run: by(hierarchy.unsubscribe)},
-	"LIST":        {states: loggedIn, run: by(hierarchy.list)},
-	"LSUB":        {states: loggedIn, run: by(hierarchy.lsub)},
-	"NAMESPACE":   {states: loggedIn, run: by(hierarchy.namespace)},
-	"STATUS":      {states: loggedIn, run: by(hierarchy.mailboxStatus)},
-	"APPEND":      {states: loggedIn, run: byView(editor.append)},
-	"IDLE":        {states: loggedIn, run: by(notifier.idle)},
+	"SELECT":      {states: loggedIn, run: (*session).selectMailbox},
+	"EXAMINE":     {states: loggedIn, run: (*session).examine},
+	"CREATE":      {states: loggedIn, run: byFolders((*folder.Folders).Create)},
+	"DELETE":      {states: loggedIn, run: (*session).deleteMailbox},
+	"RENAME":      {states: loggedIn, run: (*session).renameMailbox},
+	"SUBSCRIBE":   {states: loggedIn, run: byFolders((*folder.Folders).Subscribe)},
+	"UNSUBSCRIBE": {states: loggedIn, run: byFolders((*folder.Folders).Unsubscribe)},
+	"LIST":        {states: loggedIn, run: byFolders((*folder.Folders).List)},
+	"LSUB":        {states: loggedIn, run: byFolders((*folder.Folders).Lsub)},
+	"NAMESPACE":   {states: loggedIn, run: byFolders((*folder.Folders).Namespace)},
+	"STATUS":      {states: loggedIn, run: byFolders((*folder.Folders).AnswerStatus)},
+	"APPEND":      {states: loggedIn, run: byEditor((*edit.Editor).Append)},
+	"IDLE":        {states: loggedIn, run: (*session).idle},
 
-	"NOTIFY":         {states: loggedIn, run: by(notifier.setNotify)},
-	"COMPRESS":       {states: loggedIn, run: by(negotiator.compress)},
-	"UNAUTHENTICATE": {states: loggedIn, run: by(negotiator.unauthenticate)},
-	"GETQUOTA":       {states: loggedIn, run: by(properties.getQuota)},
-	"GETQUOTAROOT":   {states: loggedIn, run: by(properties.getQuotaRoot)},
-	"SETQUOTA":       {states: loggedIn, run: by(properties.setQuota)},
-	"GETACL":         {states: loggedIn, run: by(properties.getACL)},
-	"SETACL":         {states: loggedIn, run: by(properties.setACL)},
-	"DELETEACL":      {states: loggedIn, run: by(properties.deleteACL)},
-	"LISTRIGHTS":     {states: loggedIn, run: by(properties.listRights)},
-	"MYRIGHTS":       {states: loggedIn, run: by(properties.myRights)},
-	"GETMETADATA":    {states: loggedIn, run: by(properties.getMetadata)},
-	"SETMETADATA":    {states: loggedIn, run: by(properties.setMetadata)},
-	"GENURLAUTH":     {states: loggedIn, run: by(withURLKeys(urlResolver.genURLAuth))},
-	"URLFETCH":       {states: loggedIn, run: by(withURLKeys(urlResolver.urlFetch))},
-	"RESETKEY":       {states: loggedIn, run: by(withURLKeys(urlResolver.resetKey))},
-	"REPLACE":        {states: selected, run: byView(editor.replace), numbered: true},
-	"UID REPLACE":    {states: selected, run: byView(editor.replace)},
-	"ESEARCH":        {states: loggedIn, run: byView(searcher.multisearch)},
+	"NOTIFY":         {states: loggedIn, run: byNotifier((*notify.Notifier).Notify)},
+	"COMPRESS":       {states: loggedIn, run: (*session).compress},
+	"UNAUTHENTICATE": {states: loggedIn, run: (*session).unauthenticate},
+	"GETQUOTA":       {states: loggedIn, run: byFolders((*folder.Folders).GetQuota)},
+	"GETQUOTAROOT":   {states: loggedIn, run: byFolders((*folder.Folders).GetQuotaRoot)},
+	"SETQUOTA":       {states: loggedIn, run: byFolders((*folder.Folders).SetQuota)},
+	"GETACL":         {states: loggedIn, run: byFolders((*folder.Folders).GetACL)},
+	"SETACL":         {states: loggedIn, run: byFolders((*folder.Folders).SetACL)},
+	"DELETEACL":      {states: loggedIn, run: byFolders((*folder.Folders).DeleteACL)},
+	"LISTRIGHTS":     {states: loggedIn, run: byFolders((*folder.Folders).ListRights)},
+	"MYRIGHTS":       {states: loggedIn, run: byFolders((*folder.Folders).MyRights)},
+	"GETMETADATA":    {states: loggedIn, run: byFolders((*folder.Folders).GetMetadata)},
+	"SETMETADATA":    {states: loggedIn, run: byFolders((*folder.Folders).SetMetadata)},
+	"GENURLAUTH":     {states: loggedIn, run: byURLs((*urlauth.Resolver).GenURLAuth)},
+	"URLFETCH":       {states: loggedIn, run: byURLs((*urlauth.Resolver).URLFetch)},
+	"RESETKEY":       {states: loggedIn, run: byURLs((*urlauth.Resolver).ResetKey)},
+	"REPLACE":        {states: selected, run: byEditor((*edit.Editor).Replace), numbered: true},
+	"UID REPLACE":    {states: selected, run: byEditor((*edit.Editor).Replace)},
+	"ESEARCH":        {states: loggedIn, run: bySearcher((*search.Searcher).Multisearch)},
 
 	"CHECK":        {states: selected, run: (*session).noop},
-	"CLOSE":        {states: selected, run: by(selection.close)},
-	"UNSELECT":     {states: selected, run: by(selection.leave)},
-	"EXPUNGE":      {states: selected, run: byView(editor.expunge)},
-	"SEARCH":       {states: selected, run: byView(searcher.search), quiet: true, numbered: true},
-	"FETCH":        {states: selected, run: byView(fetcher.fetch), quiet: true, numbered: true},
-	"STORE":        {states: selected, run: byView(editor.store), quiet: true, numbered: true},
-	"COPY":         {states: selected, run: byView(editor.copy), numbered: true},
-	"MOVE":         {states: selected, run: byView(editor.move), numbered: true},
-	"SORT":         {states: selected, run: byView(searcher.sort), quiet: true, numbered: true},
-	"THREAD":       {states: selected, run: byView(searcher.thread), quiet: true, numbered: true},
-	"UID SORT":     {states: selected, run: byView(searcher.sort)},
-	"UID THREAD":   {states: selected, run: byView(searcher.thread)},
-	"CANCELUPDATE": {states: selected, run: byView(searcher.cancelUpdate)},
-	"UID EXPUNGE":  {states: selected, run: byView(editor.expunge)},
-	"UID SEARCH":   {states: selected, run: byView(searcher.search)},
-	"UID FETCH":    {states: selected, run: byView(fetcher.fetch)},
-	"UID STORE":    {states: selected, run: byView(editor.store)},
-	"UID COPY":     {states: selected, run: byView(editor.copy)},
-	"UID MOVE":     {states: selected, run: byView(editor.move)},
+	"CLOSE":        {states: selected, run: (*session).close},
+	"UNSELECT":     {states: selected, run: (*session).leave},
+	"EXPUNGE":      {states: selected, run: byEditor((*edit.Editor).Expunge)},
+	"SEARCH":       {states: selected, run: bySearcher((*search.Searcher).Search), quiet: true, numbered: true},
+	"FETCH":        {states: selected, run: byFetcher((*fetch.Fetcher).Fetch), quiet: true, numbered: true},
+	"STORE":        {states: selected, run: byEditor((*edit.Editor).StoreFlags), quiet: true, numbered: true},
+	"COPY":         {states: selected, run: byEditor((*edit.Editor).Copy), numbered: true},
+	"MOVE":         {states: selected, run: byEditor((*edit.Editor).Move), numbered: true},
+	"SORT":         {states: selected, run: bySearcher((*search.Searcher).Sort), quiet: true, numbered: true},
+	"THREAD":       {states: selected, run: bySearcher((*search.Searcher).Thread), quiet: true, numbered: true},
+	"UID SORT":     {states: selected, run: bySearcher((*search.Searcher).Sort)},
+	"UID THREAD":   {states: selected, run: bySearcher((*search.Searcher).Thread)},
+	"CANCELUPDATE": {states: selected, run: bySearcher((*search.Searcher).CancelUpdate)},
+	"UID EXPUNGE":  {states: selected, run: byEditor((*edit.Editor).Expunge)},
+	"UID SEARCH":   {states: selected, run: bySearcher((*search.Searcher).Search)},
+	"UID FETCH":    {states: selected, run: byFetcher((*fetch.Fetcher).Fetch)},
+	"UID STORE":    {states: selected, run: byEditor((*edit.Editor).StoreFlags)},
+	"UID COPY":     {states: selected, run: byEditor((*edit.Editor).Copy)},
+	"UID MOVE":     {states: selected, run: byEditor((*edit.Editor).Move)},
 }
 
 // dispatch runs one command to its tagged response. Its error ends the connection.
 func (s *session) dispatch(d *wire.Decoder) error {
 	s.commands++
-	c := &call{Decoder: d, tag: d.Tag()}
+	c := &command.Call{Decoder: d, Tag: d.Tag()}
 	err := s.perform(c)
 	// Whatever of the command was not read is skipped before it is answered, so that the answer is
 	// to all of it and nothing of it can be taken for the next command.
 	if finish := s.r.Finish(); finish != nil {
 		return finish
 	}
-	if s.w.Err() != nil {
-		return s.w.Err()
+	if s.W.Err() != nil {
+		return s.W.Err()
 	}
-	if !errors.Is(err, errAnswered) {
+	if !errors.Is(err, command.ErrAnswered) {
 		s.tagged(c, err)
 	}
 	return nil
 }
 
-func (s *session) perform(c *call) error {
+func (s *session) perform(c *command.Call) error {
 	v, err := s.lookup(c)
 	if err != nil {
 		return err
 	}
-	enabled, selected := s.enabled, s.view
+	enabled, selected := s.Enabled, s.selection.View
 	err = v.run(s, c)
-	if isBad(err) {
-		s.enabled = enabled // what is malformed has no effect, however much of it was read
+	if command.IsBad(err) {
+		s.Enabled = enabled // what is malformed has no effect, however much of it was read
 	}
-	if s.view != nil && s.view == selected && s.condstore() && enabled&featureCondstore == 0 {
+	if s.selection.View != nil && s.selection.View == selected && s.Condstore() && enabled&command.Condstore == 0 {
 		// RFC 7162 section 3.1
-		s.untagged("OK", highestModSeq(selected.known), "Modification sequences are told from here on")
+		s.Untagged("OK", selection.HighestModSeq(selected.Known), "Modification sequences are told from here on")
 	}
-	if s.view != nil && !s.leaving {
-		if polled := s.selection().poll(!v.quiet); err == nil {
+	if s.selection.View != nil && !s.Leaving {
+		if polled := s.selection.Poll(!v.quiet); err == nil {
 			err = polled
 		}
 	}
@@ -142,71 +135,71 @@ func (s *session) perform(c *call) error {
 }
 
 // lookup reads the command's name and finds its handler.
-func (s *session) lookup(c *call) (verb, error) {
+func (s *session) lookup(c *command.Call) (verb, error) {
 	c.SP()
-	c.name = c.Word()
-	if c.name == "UID" {
+	c.Name = c.Word()
+	if c.Name == "UID" {
 		c.SP()
-		c.name, c.uid = "UID "+c.Word(), true
+		c.Name, c.UID = "UID "+c.Word(), true
 	}
 	if c.Err() != nil {
 		return verb{}, c.Err()
 	}
-	v, ok := verbs[c.name]
+	v, ok := verbs[c.Name]
 	switch {
 	case !ok:
-		return verb{}, bad("Unknown command")
-	case v.numbered && s.byUID():
-		return verb{}, uidRequired()
+		return verb{}, command.Bad("Unknown command")
+	case v.numbered && s.ByUID():
+		return verb{}, command.UIDRequired()
 	case v.states&s.state != 0:
 		return v, nil
 	case s.state == notAuthenticated:
-		return verb{}, bad("Log in first")
+		return verb{}, command.Bad("Log in first")
 	case s.state == authenticated && v.states == selected:
-		return verb{}, bad("Select a mailbox first")
+		return verb{}, command.Bad("Select a mailbox first")
 	}
-	return verb{}, bad("Not possible after login")
+	return verb{}, command.Bad("Not possible after login")
 }
 
 // tagged writes the response that ends the command.
-func (s *session) tagged(c *call, err error) {
+func (s *session) tagged(c *command.Call, err error) {
 	if err == nil {
-		s.tellLimit(c)
+		s.TellLimit(c)
 	}
-	tag := c.tag
+	tag := c.Tag
 	if tag == "" {
 		tag = "*" // RFC 9051 section 7.1.3: what cannot be attributed to a command
 	}
-	s.w.Raw(tag)
-	s.w.SP()
+	s.W.Raw(tag)
+	s.W.SP()
 	if err == nil {
 		s.bad = 0
-		if c.text == "" {
-			c.text = c.name + " completed"
+		if c.Text == "" {
+			c.Text = c.Name + " completed"
 		}
-		s.status("OK", c.code, c.text)
+		s.Status("OK", c.Code, c.Text)
 		return
 	}
-	st, ok := answer(err)
+	st, ok := command.Answer(err)
 	if !ok {
-		s.log.Error("imap command failed", "command", c.name, "account", s.who.Address, "error", err)
+		s.Log.Error("imap command failed", "command", c.Name, "account", s.Who.Address, "error", err)
 	}
-	s.status(st.word, st.code, st.text)
+	s.Status(st.Word, st.Code, st.Text)
 	s.countBad(st)
 }
 
 // countBad gives up on a client that does not speak IMAP.
-func (s *session) countBad(st *status) {
-	if st.word != "BAD" {
+func (s *session) countBad(st *command.Status) {
+	if st.Word != "BAD" {
 		return
 	}
 	s.bad++
 	if most := s.server.limits.BadCommands; most > 0 && s.bad >= most {
 		s.linger = true
-		s.bye("", fmt.Sprintf("%d bad commands in a row", s.bad))
+		s.Bye("", fmt.Sprintf("%d bad commands in a row", s.bad))
 	}
 }
 
 // noop answers NOOP and CHECK (RFC 9051 section 6.1.2, RFC 3501 section 6.4.1): dispatch announces
 // what is new.
-func (s *session) noop(c *call) error { return c.End() }
+func (s *session) noop(c *command.Call) error { return c.End() }

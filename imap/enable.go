@@ -1,18 +1,22 @@
 package imap
 
-import "strings"
+import (
+	"strings"
+
+	"trivet/imap/internal/command"
+)
 
 // features are what ENABLE knows, by capability.
-var features = map[string]feature{
-	"IMAP4REV2":   featureRev2,
-	"UTF8=ACCEPT": featureUTF8,
-	"CONDSTORE":   featureCondstore,
-	"QRESYNC":     featureQresync | featureCondstore, // RFC 7162 section 3.2.3
-	"UIDONLY":     featureUIDOnly,
+var features = map[string]command.Feature{
+	"IMAP4REV2":   command.Rev2,
+	"UTF8=ACCEPT": command.UTF8,
+	"CONDSTORE":   command.Condstore,
+	"QRESYNC":     command.Qresync | command.Condstore, // RFC 7162 section 3.2.3
+	"UIDONLY":     command.UIDOnly,
 }
 
 // enable answers ENABLE (RFC 9051 section 6.3.1). What it does not know it leaves out.
-func (s *session) enable(c *call) error {
+func (s *session) enable(c *command.Call) error {
 	var names []string
 	for {
 		c.SP()
@@ -24,22 +28,17 @@ func (s *session) enable(c *call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	s.w.Raw("* ENABLED")
+	s.W.Raw("* ENABLED")
 	for _, name := range names {
 		f, known := features[strings.ToUpper(name)]
-		if !known || s.enabled&f == f || !s.can(strings.ToUpper(name)) {
+		if !known || s.Enabled&f == f || !s.Can(strings.ToUpper(name)) {
 			continue
 		}
-		s.enabled |= f
-		s.w.SP()
-		s.w.Raw(name)
+		s.Enabled |= f
+		s.W.SP()
+		s.W.Raw(name)
 	}
-	s.w.CRLF()
-	s.w.UTF8 = s.utf8()
+	s.W.CRLF()
+	s.W.UTF8 = s.UTF8()
 	return nil
 }
-
-// utf8 reports whether mailbox names and quoted strings are UTF-8 (RFC 9051 section 5.1, RFC 6855).
-func (s *session) utf8() bool { return s.enabled&(featureRev2|featureUTF8) != 0 }
-
-func (s *session) rev2() bool { return s.enabled&featureRev2 != 0 }

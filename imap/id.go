@@ -1,6 +1,10 @@
 package imap
 
-import "strings"
+import (
+	"strings"
+
+	"trivet/imap/internal/command"
+)
 
 // Bounds of RFC 2971 section 3.3.
 const (
@@ -10,26 +14,26 @@ const (
 
 // id answers ID (RFC 2971). What the client says of itself is logged, and changes nothing but which capabilities are
 // withheld from it.
-func (s negotiator) id(c *call) error {
+func (s *session) id(c *command.Call) error {
 	fields, err := idArguments(c)
 	if err != nil {
 		return err
 	}
 	if len(fields) > 0 {
-		s.log.Debug("imap client", "id", strings.Join(fields, " "))
+		s.Log.Debug("imap client", "id", strings.Join(fields, " "))
 	}
-	s.client = strings.Join(fields, " ")
+	s.Program = strings.Join(fields, " ")
 	s.withhold()
-	s.w.Raw(`* ID ("name" "Trivet"`)
+	s.W.Raw(`* ID ("name" "Trivet"`)
 	if v := s.server.cfg.Version; v != "" {
-		s.w.Raw(` "version" `)
-		s.w.String(v)
+		s.W.Raw(` "version" `)
+		s.W.String(v)
 	}
-	s.w.Raw(")\r\n")
+	s.W.Raw(")\r\n")
 	return nil
 }
 
-func idArguments(c *call) ([]string, error) {
+func idArguments(c *command.Call) ([]string, error) {
 	c.SP()
 	if c.TryWord("NIL") {
 		return nil, c.End()

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/imap/internal/command"
 )
 
 // login answers LOGIN (RFC 9051 section 6.2.3).
-func (s negotiator) login(c *call) error {
+func (s *session) login(c *command.Call) error {
 	if !s.secure() {
 		// Before the arguments are read: a literal is not even asked for.
-		return no("PRIVACYREQUIRED", "Start TLS first")
+		return command.No("PRIVACYREQUIRED", "Start TLS first")
 	}
 	c.SP()
 	user := c.AString()
@@ -21,7 +22,7 @@ func (s negotiator) login(c *call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	ctx, cancel := s.storage()
+	ctx, cancel := s.Storage()
 	defer cancel()
 	who, err := s.server.cfg.Auth.Password(ctx, s.channel(), user, password)
 	if err != nil {
@@ -31,77 +32,89 @@ func (s negotiator) login(c *call) error {
 }
 
 // welcome enters the authenticated state.
-func (s negotiator) welcome(c *call, who auth.Identity) error {
+func (s *session) welcome(c *command.Call, who auth.Identity) error {
 	s.enter(who)
-	c.code = "CAPABILITY " + s.capabilities()
-	c.text = "Logged in"
+	c.Code = "CAPABILITY " + s.capabilities()
+	c.Text = "Logged in"
 	return nil
 }
 
 // enter makes the session that of an account.
 func (s *session) enter(who auth.Identity) {
-	s.who, s.state = who, authenticated
+	s.Who, s.state = who, authenticated
 	s.watchLogin()
-	s.log = s.log.With("account", who.Address)
+	s.Log = s.Log.With("account", who.Address)
 	s.stream.loginBy = time.Time{}
 	s.r.SetLimits(s.limits.loggedIn())
-	s.log.Info("imap login", "tls", s.tls)
+	s.Log.Info("imap login", "tls", s.tls)
 	s.withhold()
 }
 
 // loginFailed answers a failed attempt after a while, and ends the connection after some. What is not
 // the client's fault is not held against it.
-func (s negotiator) loginFailed(c *call, err error) error {
+func (s *session) loginFailed(c *command.Call, err error) error {
 	for _, known := range authStatus {
 		if !errors.Is(err, known.err) {
 			continue
 		}
-		s.log.Info("imap login failed", "reason", known.err.Error())
+		s.Log.Info("imap login failed", "reason", known.err.Error())
 		if !errors.Is(err, auth.ErrUnavailable) {
 			s.punish()
 		}
-		st := known.status
-		return &st
+		return known.response
 	}
 	return err
 }
 
-func (s negotiator) punish() {
+func (s *session) punish() {
 	s.failures++
 	ctx, cancel := context.WithTimeout(s.server.ctx, s.server.limits.AuthDelay)
 	defer cancel()
 	<-ctx.Done()
 	if most := s.server.limits.AuthFailures; most > 0 && s.failures >= most {
 		s.linger = true
-		s.bye("", "Too many failed logins")
+		s.Bye("", "Too many failed logins")
 	}
 }
 
 // logout answers LOGOUT (RFC 9051 section 6.1.3).
-func (s negotiator) logout(c *call) error {
+func (s *session) logout(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	s.selection().claimArrived()
-	s.bye("", "Good bye")
+	s.selection.ClaimArrived()
+	s.Bye("", "Good bye")
 	return nil
 }
 
 // unauthenticate answers UNAUTHENTICATE (RFC 8437): nothing is left of the session but the
 // connection with its TLS and its compression.
-func (s negotiator) unauthenticate(c *call) error {
+func (s *session) unauthenticate(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	s.selection().claimArrived()
+	s.selection.ClaimArrived()
 	s.deselect()
-	s.stopNotify()
+	s.notifier.Stop()
 	s.stream.login.Release()
-	s.who, s.state, s.enabled, s.withheld = auth.Identity{}, notAuthenticated, 0, nil
-	s.w.UTF8 = false
+	s.Who, s.state, s.Enabled, s.Withheld = auth.Identity{}, notAuthenticated, 0, nil
+	s.W.UTF8 = false
 	s.stream.loginBy = time.Now().Add(s.server.limits.Login)
 	s.r.SetLimits(s.server.limits.preAuth())
-	s.log = s.server.log.With("remote", s.socket.RemoteAddr().String())
-	c.code = "CAPABILITY " + s.capabilities()
+	s.Log = s.server.log.With("remote", s.socket.RemoteAddr().String())
+	c.Code = "CAPABILITY " + s.capabilities()
 	return nil
+}
+
+// authStatus maps auth's errors, first match.
+var authStatus = []struct {
+	err, response error
+}{
+	{auth.ErrCredentials, command.No("AUTHENTICATIONFAILED", "User name or password is wrong")},
+	{auth.ErrDisabled, command.No("CONTACTADMIN", "The account is disabled")},
+	{auth.ErrThrottled, command.No("LIMIT", "Too many failed logins; try again later")},
+	{auth.ErrUnavailable, command.No("UNAVAILABLE", "Authentication is not available now; try again")},
+	{auth.ErrMalformed, command.Bad("Malformed authentication message")},
+	{auth.ErrInsecure, command.No("PRIVACYREQUIRED", "Start TLS first")},
+	{auth.ErrMechanism, command.No("CANNOT", "Unknown authentication mechanism")},
 }

@@ -8,7 +8,7 @@ import (
 
 // What is cut is read in several batches, and comes from the highest UID down.
 func TestMessageLimitInBatches(t *testing.T) {
-	const limit = 2*batchSize + 1
+	const limit = 1001 // more than two batches
 	f := newFixture(t, func(c *Config) { c.Limits.Messages = limit })
 	f.fill(limit + 1)
 	c := f.login()

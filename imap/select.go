@@ -1,138 +1,126 @@
 package imap
 
 import (
+	"trivet/imap/internal/command"
 	"trivet/storage"
 )
 
 // selectMailbox answers SELECT (RFC 9051 section 6.3.2).
-func (s selection) selectMailbox(c *call) error { return s.open(c, false) }
+func (s *session) selectMailbox(c *command.Call) error { return s.open(c, false) }
 
 // examine answers EXAMINE (RFC 9051 section 6.3.3).
-func (s selection) examine(c *call) error { return s.open(c, true) }
+func (s *session) examine(c *command.Call) error { return s.open(c, true) }
 
-func (s selection) open(c *call, readOnly bool) error {
+func (s *session) open(c *command.Call, readOnly bool) error {
 	c.SP()
-	name := c.Mailbox(s.utf8())
-	k := s.selectParameters(c)
+	name := c.Mailbox(s.UTF8())
+	k := s.selection.SelectParameters(c)
 	err := c.End()
 	if c.Err() != nil {
 		return err
 	}
-	s.claimArrived()
-	if s.view != nil { // RFC 7162 section 3.2.11, whatever is enabled
-		s.untagged("OK", "CLOSED", "The previous mailbox is no longer selected")
+	s.selection.ClaimArrived()
+	if s.selection.View != nil { // RFC 7162 section 3.2.11, whatever is enabled
+		s.Untagged("OK", "CLOSED", "The previous mailbox is no longer selected")
 	}
 	s.deselect() // also when the name is invalid, or what follows fails
 	if err != nil {
 		return err
 	}
-	v, firstUnseen, err := s.newView(name)
+	box, err := s.folders.Lookup(name, storage.RightRead)
 	if err != nil {
 		return err
 	}
-	v.readOnly = readOnly || permanentFlags(v.rights) == "" && !v.rights.Has(storage.RightExpunge) // RFC 4314 section 5.2
-	s.claimRecent(v)
-	s.view, s.state = v, selected
+	if err := s.selection.Open(box, readOnly); err != nil {
+		return err
+	}
+	v := s.selection.View
+	s.state = selected
 	s.requireShare(v)
-	s.selectResponses(firstUnseen)
-	s.urlResolver().tellURLMechanisms(v)
+	s.urls.TellMechanisms(v.Mailbox.ID)
 	s.warnIfOld()
-	c.code, c.text = "READ-WRITE", c.name+" completed"
-	if v.readOnly {
-		c.code = "READ-ONLY"
+	c.Code, c.Text = "READ-WRITE", c.Name+" completed"
+	if v.ReadOnly {
+		c.Code = "READ-ONLY"
 	}
-	return s.resynchronise(k)
-}
-
-// newView reads a mailbox. The watch is set before the reading: what changes in between wakes it, and
-// is read again rather than missed.
-func (s selection) newView(name string) (v *view, firstUnseen uint32, err error) {
-	ctx, cancel := s.storage()
-	defer cancel()
-	store := s.server.cfg.Store
-	box, err := s.find(ctx, name, storage.RightRead)
-	if err != nil {
-		return nil, 0, err
-	}
-	watch := store.Watch(box.AccountID, box.ID)
-	got, err := store.Select(ctx, box.ID)
-	if err != nil {
-		watch.Close()
-		return nil, 0, err
-	}
-	if box.Owner != "" {
-		name = fullName(box.Owner, box.Name)
-	} else {
-		name = box.Name
-	}
-	return &view{mailbox: got.Mailbox, name: name, rights: box.Rights, uids: got.UIDs,
-		modseq: got.Mailbox.HighestModSeq, known: got.Mailbox.HighestModSeq, watch: watch,
-		keywords: commonKeywords()}, got.FirstUnseen, nil
+	return s.selection.Resynchronise(k)
 }
 
 // warnIfOld marks what is read on a node that is not in contact with the others. An untagged NO is a
 // warning: the command succeeds (RFC 9051 section 7.1.2).
-func (s selection) warnIfOld() {
+func (s *session) warnIfOld() {
 	if err := s.server.cfg.Current(); err != nil {
-		s.untagged("NO", "UNAVAILABLE", "What this node shows may be old, and changes have to wait: it is not in contact with the others, or catching up")
-	}
-}
-
-func (s selection) selectResponses(firstUnseen uint32) {
-	v := s.view
-	s.flagsAnnouncement()
-	s.w.Raw("* OK [PERMANENTFLAGS (")
-	if !v.readOnly {
-		s.w.Raw(permanentFlags(v.rights))
-	}
-	s.w.Raw(")] Flags that are kept\r\n")
-	s.exists()
-	if n := v.sequence(firstUnseen); n != 0 && !s.rev2() && !s.byUID() { // dropped by RFC 9051, appendix E, item 9
-		s.w.Raw("* OK [UNSEEN ")
-		s.w.Uint32(n)
-		s.w.Raw("] First unseen\r\n")
-	}
-	s.w.Raw("* OK [UIDVALIDITY ")
-	s.w.Uint32(v.mailbox.UIDValidity)
-	s.w.Raw("] UIDs valid\r\n* OK [UIDNEXT ")
-	s.w.Uint32(v.mailbox.UIDNext)
-	s.w.Raw("] Next UID\r\n")
-	s.untagged("OK", highestModSeq(v.modseq), "Highest modification sequence")
-	s.untagged("OK", "MAILBOXID ("+mailboxID(v.mailbox.ID)+")", "The same under any name") // RFC 8474 section 4.2
-	if s.rev2() {
-		s.w.Raw("* LIST ()")
-		s.listName(v.name)
-		s.w.CRLF()
+		s.Untagged("NO", "UNAVAILABLE", "What this node shows may be old, and changes have to wait: it is not in contact with the others, or catching up")
 	}
 }
 
 // leave answers UNSELECT (RFC 9051 section 6.4.2).
-func (s selection) leave(c *call) error {
+func (s *session) leave(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	s.claimArrived()
+	s.selection.ClaimArrived()
 	s.deselect()
 	return nil
 }
 
 // close answers CLOSE: what is marked \Deleted goes without a word, unless the mailbox was opened by
 // EXAMINE (RFC 9051 section 6.4.1).
-func (s selection) close(c *call) error {
+func (s *session) close(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	v := s.view
-	s.claimArrived()
+	v := s.selection.View
+	s.selection.ClaimArrived()
 	s.deselect()
-	if v.readOnly || !v.rights.Has(storage.RightExpunge) {
+	if v.ReadOnly || !v.Rights.Has(storage.RightExpunge) {
 		return nil
 	}
-	ctx, cancel := s.storage()
+	ctx, cancel := s.Storage()
 	defer cancel()
-	_, err := s.server.cfg.Store.Expunge(ctx, v.mailbox.ID, nil)
+	_, err := s.server.cfg.Store.Expunge(ctx, v.Mailbox.ID, nil)
 	if err != nil && storage.KindOf(err) == storage.KindNotFound {
 		return nil // deleted meanwhile: nothing is left to expunge
 	}
 	return err
+}
+
+// deleteMailbox answers DELETE, and deselects the mailbox if it was selected.
+func (s *session) deleteMailbox(c *command.Call) error {
+	id, err := s.folders.Delete(c)
+	if err == nil && s.selection.IsSelected(id) {
+		s.deselect()
+		if s.Rev2() {
+			s.Untagged("OK", "CLOSED", "The mailbox was deleted")
+		}
+	}
+	return err
+}
+
+// renameMailbox answers RENAME. Renaming INBOX takes its messages away, so the view may be stale.
+func (s *session) renameMailbox(c *command.Call) error {
+	if v := s.selection.View; v != nil {
+		v.Dirty = true
+	}
+	return s.folders.Rename(c)
+}
+
+// Changed implements [selection.Observer].
+func (s *session) Changed(changed, expunged []uint32) { s.searcher.UpdateContexts(changed, expunged) }
+
+// Announced implements [selection.Observer].
+func (s *session) Announced(last uint32) error {
+	s.searcher.AnnounceAdditions()
+	return s.notifier.TellArrived(last)
+}
+
+// deselect leaves the selected state, if that is where the session is.
+func (s *session) deselect() {
+	if s.selection.View == nil {
+		return
+	}
+	s.selection.Close()
+	s.searcher.DropContexts()
+	s.stream.login.Require(nil)
+	s.state = authenticated
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/imap/internal/recent"
 )
 
 // refusalTime is how long a refused connection may take to hear why.
@@ -36,7 +37,7 @@ type Server struct {
 	sessions  map[*session]struct{}
 	byAddress map[netip.Addr]int
 	running   sync.WaitGroup
-	arrivals  arrivals
+	claims    *recent.Claims
 }
 
 // NewServer returns a server that serves nothing yet.
@@ -55,15 +56,16 @@ func NewServer(cfg Config) *Server {
 	if starttls != nil {
 		starttls = auth.RecordCertificate(starttls)
 	}
-	return &Server{
+	srv := &Server{
 		tls: starttls,
 		cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.Logger, ctx: ctx, cancel: cancel,
 		listeners: map[net.Listener]struct{}{},
 		sessions:  map[*session]struct{}{},
 		byAddress: map[netip.Addr]int{},
-		arrivals:  arrivals{next: map[int64]uint32{}},
 		closing:   make(chan struct{}),
 	}
+	srv.claims = recent.New(ctx, cfg.Store, srv.log, srv.closing, &srv.running)
+	return srv
 }
 
 // Sessions is the number of open connections.
@@ -120,7 +122,7 @@ func (srv *Server) forget(l net.Listener) {
 func (srv *Server) ServeAs(conn net.Conn, who auth.Identity) {
 	s, limits := newSession(srv, conn), srv.limits
 	limits.AppendSize = max(limits.AppendSize, 256<<20)
-	s.local, s.who, s.limits = true, who, &limits
+	s.local, s.Who, s.limits, s.AppendSize = true, who, &limits, limits.AppendSize
 	if refusal := srv.admit(s); refusal != "" {
 		refuse(conn, refusal)
 		return

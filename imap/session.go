@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"net/netip"
 	"os"
@@ -13,6 +12,14 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/imap/internal/command"
+	"trivet/imap/internal/edit"
+	"trivet/imap/internal/fetch"
+	"trivet/imap/internal/folder"
+	"trivet/imap/internal/notify"
+	"trivet/imap/internal/search"
+	"trivet/imap/internal/selection"
+	"trivet/imap/internal/urlauth"
 	"trivet/imap/wire"
 )
 
@@ -28,19 +35,10 @@ const (
 	loggedIn = authenticated | selected
 )
 
-// feature is something a client has enabled for the rest of the session (RFC 5161).
-type feature uint8
-
-const (
-	featureRev2      feature = 1 << iota // IMAP4rev2
-	featureUTF8                          // UTF8=ACCEPT (RFC 6855)
-	featureCondstore                     // CONDSTORE (RFC 7162)
-	featureQresync                       // QRESYNC (RFC 7162)
-	featureUIDOnly                       // UIDONLY (RFC 9586)
-)
-
-// session is one connection.
+// session is one connection: its stream, its login, and the parts that answer its commands.
 type session struct {
+	command.Client // what the parts share
+
 	server  *Server
 	socket  net.Conn   // as accepted; never replaced
 	address netip.Addr // of the peer
@@ -48,25 +46,23 @@ type session struct {
 	tls     bool
 	stream  *transport
 	r       *wire.Reader
-	w       *wire.Writer
-	log     *slog.Logger
 	limits  *Limits // the server's, or those of [Server.ServeAs]
 
-	ctx    context.Context // ends with the server, or with the credential
 	cancel context.CancelCauseFunc
 
 	state    state
-	who      auth.Identity // once logged in
-	enabled  feature
-	withheld map[string]bool // capabilities, in capitals, that are not on offer
-	view     *view           // the selected mailbox, in state selected
-	notify   *notification   // nil: the client did not ask
-	client   string          // what it calls itself
-	failures int             // failed logins
-	bad      int             // BAD responses since the last good command
-	commands int             // for the log
-	leaving  bool            // LOGOUT was given, or BYE was said
-	linger   bool            // the client may still be sending: see end
+	failures int  // failed logins
+	bad      int  // BAD responses since the last good command
+	commands int  // for the log
+	linger   bool // the client may still be sending: see end
+
+	folders   *folder.Folders
+	selection *selection.Selection
+	fetcher   *fetch.Fetcher
+	searcher  *search.Searcher
+	editor    *edit.Editor
+	urls      *urlauth.Resolver
+	notifier  *notify.Notifier
 }
 
 func newSession(srv *Server, conn net.Conn) *session {
@@ -74,14 +70,31 @@ func newSession(srv *Server, conn net.Conn) *session {
 	s := &session{
 		server: srv, socket: conn, address: addressOf(conn.RemoteAddr()), tls: isTLS,
 		local: auth.Loopback(conn.RemoteAddr()), state: notAuthenticated, limits: &srv.limits,
-		log: srv.log.With("remote", conn.RemoteAddr().String()),
+		Client: command.Client{
+			Log: srv.log.With("remote", conn.RemoteAddr().String()),
+			Ctx: srv.ctx, StorageTimeout: srv.limits.Storage,
+			AppendSize: srv.limits.AppendSize, MaxMessages: srv.limits.Messages,
+		},
 	}
 	s.stream = &transport{conn: conn, server: srv, timeout: srv.limits.Stall}
 	s.stream.loginBy = time.Now().Add(srv.limits.Login)
-	s.w = wire.NewWriter(s.stream)
-	s.stream.flush = s.w.Flush
+	s.W = wire.NewWriter(s.stream)
+	s.stream.flush = s.W.Flush
 	s.r = wire.NewReader(s.stream, srv.limits.preAuth(), s.goAhead)
+	s.assemble()
 	return s
+}
+
+// assemble creates the parts, each on those before it.
+func (s *session) assemble() {
+	store, claims := s.server.cfg.Store, s.server.claims
+	s.folders = folder.New(&s.Client, store, claims)
+	s.selection = selection.New(&s.Client, store, claims, s)
+	s.fetcher = fetch.New(s.selection, store)
+	s.searcher = search.New(s.selection, store, s.folders)
+	s.urls = urlauth.New(&s.Client, store, s.folders, s.server.cfg.Clock)
+	s.editor = edit.New(s.selection, store, s.folders, s.urls)
+	s.notifier = notify.New(s.selection, store, s.folders, s.fetcher)
 }
 
 // secure reports whether passwords may be sent in the clear.
@@ -90,41 +103,36 @@ func (s *session) secure() bool { return s.tls || s.local }
 // interrupt wakes the session if it waits for its client. Called by Shutdown, on its goroutine.
 func (s *session) interrupt() { _ = s.socket.SetReadDeadline(time.Unix(1, 0)) }
 
-// storage returns the context for one use of storage.
-func (s *session) storage() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(s.ctx, s.server.limits.Storage)
-}
-
 // goAhead asks for a synchronising literal; the read that follows flushes it.
 func (s *session) goAhead() error {
-	s.w.Raw("+ OK\r\n")
-	return s.w.Err()
+	s.W.Raw("+ OK\r\n")
+	return s.W.Err()
 }
 
 // run serves the connection to its end.
 func (s *session) run() {
-	s.ctx, s.cancel = context.WithCancelCause(s.server.ctx)
+	s.Ctx, s.cancel = context.WithCancelCause(s.server.ctx)
 	defer s.cancel(nil)
 	defer s.end()
 	defer func() {
 		// One session's defect must not end the others.
 		if v := recover(); v != nil {
-			s.log.Error("imap session panicked", "panic", v, "stack", string(debug.Stack()))
-			s.bye("SERVERBUG", "Internal error")
+			s.Log.Error("imap session panicked", "panic", v, "stack", string(debug.Stack()))
+			s.Bye("SERVERBUG", "Internal error")
 		}
 	}()
 	if !s.handshake() {
 		return
 	}
 	greeting := "OK"
-	if s.who.AccountID != 0 {
+	if s.Who.AccountID != 0 {
 		greeting = "PREAUTH"
-		s.enter(s.who)
+		s.enter(s.Who)
 	}
-	s.w.Raw("* " + greeting + " [CAPABILITY ")
-	s.w.Raw(s.capabilities())
-	s.w.Raw("] Trivet ready\r\n")
-	for !s.leaving && s.w.Err() == nil {
+	s.W.Raw("* " + greeting + " [CAPABILITY ")
+	s.W.Raw(s.capabilities())
+	s.W.Raw("] Trivet ready\r\n")
+	for !s.Leaving && s.W.Err() == nil {
 		if err := s.next(); err != nil {
 			s.depart(err)
 			return
@@ -141,7 +149,7 @@ func (s *session) handshake() bool {
 	ctx, cancel := context.WithDeadline(s.server.ctx, s.stream.loginBy)
 	defer cancel()
 	if err := conn.HandshakeContext(ctx); err != nil {
-		s.log.Debug("imap TLS handshake", "error", err)
+		s.Log.Debug("imap TLS handshake", "error", err)
 		return false
 	}
 	return true
@@ -169,8 +177,8 @@ func (s *session) next() error {
 
 // await waits for the first octet of a command. A client that asked to be told is told meanwhile.
 func (s *session) await() error {
-	if s.notify != nil && s.r.Buffered() == 0 {
-		return s.notifier().meanwhile(s.notifier().announceBetween, s.r.Wait)
+	if s.notifier.Active() && s.r.Buffered() == 0 {
+		return s.meanwhile(s.announceBetween, s.r.Wait)
 	}
 	s.stream.waiting.Store(true)
 	defer s.stream.waiting.Store(false)
@@ -181,44 +189,20 @@ func (s *session) await() error {
 func (s *session) depart(err error) {
 	switch ended := s.stream.login.Err(); {
 	case errors.Is(ended, auth.ErrUnavailable):
-		s.bye("UNAVAILABLE", ended.Error())
+		s.Bye("UNAVAILABLE", ended.Error())
 	case ended != nil:
-		s.bye("", ended.Error())
+		s.Bye("", ended.Error())
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 	case errors.Is(err, errEnding):
-		s.bye("UNAVAILABLE", "The server is shutting down")
+		s.Bye("UNAVAILABLE", "The server is shutting down")
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		s.bye("", "Nothing was heard for too long")
+		s.Bye("", "Nothing was heard for too long")
 	case errors.Is(err, wire.ErrFlood):
 		s.linger = true
-		s.bye("TOOBIG", "The refused command is too long to skip")
+		s.Bye("TOOBIG", "The refused command is too long to skip")
 	default:
-		s.log.Debug("imap connection", "error", err)
+		s.Log.Debug("imap connection", "error", err)
 	}
-}
-
-// bye ends the session after what is being done.
-func (s *session) bye(code, text string) {
-	s.leaving = true
-	s.untagged("BYE", code, text)
-}
-
-// untagged writes "* OK [CODE] text" and its like.
-func (s *session) untagged(word, code, text string) {
-	s.w.Raw("* ")
-	s.status(word, code, text)
-}
-
-func (s *session) status(word, code, text string) {
-	s.w.Raw(word)
-	if code != "" {
-		s.w.Raw(" [")
-		s.w.Raw(code)
-		s.w.Byte(']')
-	}
-	s.w.SP()
-	s.w.Raw(text)
-	s.w.CRLF()
 }
 
 // Closing while octets of the client are still on their way makes TCP throw away the BYE that it
@@ -231,13 +215,13 @@ const (
 func (s *session) end() {
 	defer s.stream.login.Release()
 	s.deselect()
-	s.stopNotify()
-	err := s.w.Flush()
+	s.notifier.Stop()
+	err := s.W.Flush()
 	half, ok := s.stream.conn.(interface{ CloseWrite() error })
 	if s.linger && ok && err == nil && half.CloseWrite() == nil {
 		_ = s.socket.SetReadDeadline(time.Now().Add(lingerTime))
 		_, _ = io.CopyN(io.Discard, s.socket, lingerOctets)
 	}
 	_ = s.socket.Close()
-	s.log.Info("imap session ended", "commands", s.commands)
+	s.Log.Info("imap session ended", "commands", s.commands)
 }

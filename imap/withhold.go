@@ -21,7 +21,7 @@ func (s *session) withhold() {
 	if s.state == notAuthenticated {
 		return
 	}
-	ctx, cancel := s.storage()
+	ctx, cancel := s.Storage()
 	defer cancel()
 	value, err := s.server.cfg.Store.Setting(ctx, WithheldSetting)
 	var w Withheld
@@ -30,14 +30,14 @@ func (s *session) withhold() {
 	}
 	if err != nil {
 		if storage.KindOf(err) != storage.KindNotFound {
-			s.log.Warn("imap read what is withheld", "error", err)
+			s.Log.Warn("imap read what is withheld", "error", err)
 		}
 		return
 	}
-	s.withheld = map[string]bool{}
-	s.addWithheld(w.Accounts[s.who.Address])
+	s.Withheld = map[string]bool{}
+	s.addWithheld(w.Accounts[s.Who.Address])
 	for name, capabilities := range w.Clients {
-		if s.client != "" && strings.Contains(strings.ToLower(s.client), strings.ToLower(name)) {
+		if s.Program != "" && strings.Contains(strings.ToLower(s.Program), strings.ToLower(name)) {
 			s.addWithheld(capabilities)
 		}
 	}
@@ -45,6 +45,6 @@ func (s *session) withhold() {
 
 func (s *session) addWithheld(capabilities []string) {
 	for _, c := range capabilities {
-		s.withheld[strings.ToUpper(c)] = true
+		s.Withheld[strings.ToUpper(c)] = true
 	}
 }

@@ -1,0 +1,63 @@
+package command
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"trivet/auth"
+	"trivet/imap/wire"
+)
+
+// Client is what every command of a session knows: who is logged in, what they have enabled and
+// where responses go. It gives no access to the connection or to the login.
+type Client struct {
+	W        *wire.Writer
+	Log      *slog.Logger
+	Who      auth.Identity // once logged in
+	Program  string        // what the client calls itself in ID
+	Enabled  Feature
+	Withheld map[string]bool // capabilities, in capitals, that are not on offer
+	Leaving  bool            // LOGOUT was given, or BYE was said
+
+	Ctx            context.Context // ends when running commands must stop
+	StorageTimeout time.Duration   // of one read or write of storage
+	AppendSize     int64           // bytes of an appended message
+	MaxMessages    int             // processed by one command (RFC 9738); 0: any number
+}
+
+// Storage returns the context for one use of storage.
+func (s *Client) Storage() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(s.Ctx, s.StorageTimeout)
+}
+
+// Bye ends the session after what is being done.
+func (s *Client) Bye(code, text string) {
+	s.Leaving = true
+	s.Untagged("BYE", code, text)
+}
+
+// Untagged writes "* OK [CODE] text" and its like.
+func (s *Client) Untagged(word, code, text string) {
+	s.W.Raw("* ")
+	s.Status(word, code, text)
+}
+
+// Status writes the rest of a status response, after its tag.
+func (s *Client) Status(word, code, text string) {
+	s.W.Raw(word)
+	if code != "" {
+		s.W.Raw(" [")
+		s.W.Raw(code)
+		s.W.Byte(']')
+	}
+	s.W.SP()
+	s.W.Raw(text)
+	s.W.CRLF()
+}
+
+// ListName appends the delimiter and the name.
+func (s *Client) ListName(name string) {
+	s.W.Raw(` "/" `)
+	s.W.Mailbox(name)
+}

@@ -1,0 +1,96 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+
+	"trivet/imap/wire"
+	"trivet/storage"
+)
+
+// ErrAnswered says that a handler has written the tagged response itself.
+var ErrAnswered = errors.New("imap: answered")
+
+// Status is how a command ended other than well: it becomes the tagged response.
+type Status struct {
+	Word string // NO or BAD
+	Code string // response code (RFC 9051 section 7.1, RFC 5530); may be empty
+	Text string
+}
+
+func (e *Status) Error() string {
+	if e.Code == "" {
+		return e.Word + " " + e.Text
+	}
+	return fmt.Sprintf("%s [%s] %s", e.Word, e.Code, e.Text)
+}
+
+// No returns the error that is answered by NO.
+func No(code, text string) error { return &Status{"NO", code, text} }
+
+// Bad returns the error that is answered by BAD.
+func Bad(text string) error { return &Status{"BAD", "", text} }
+
+// UIDRequired refuses sequence numbers (RFC 9586 section 3).
+func UIDRequired() error { return &Status{"BAD", "UIDREQUIRED", "Use UIDs, as you asked to"} }
+
+// storageStatus maps the kinds of storage's errors.
+var storageStatus = map[storage.Kind]Status{
+	storage.KindInternal:    {"NO", "SERVERBUG", "Internal error; the server's log has it"},
+	storage.KindNotFound:    {"NO", "NONEXISTENT", "No such mailbox"},
+	storage.KindExists:      {"NO", "ALREADYEXISTS", "The mailbox exists already"},
+	storage.KindInvalid:     {"NO", "CANNOT", "That is not possible"},
+	storage.KindOverQuota:   {"NO", "OVERQUOTA", "Over quota"},
+	storage.KindHasChildren: {"NO", "HASCHILDREN", "The mailbox has mailboxes below it"},
+	storage.KindTooLarge:    {"NO", "LIMIT", "Over a limit of the server"},
+	storage.KindUnavailable: {"NO", "UNAVAILABLE", "Not available now, nothing was changed; try again"},
+	storage.KindUnknown:     {"NO", "UNAVAILABLE", "The outcome is not known; look before you try again"},
+	storage.KindDiskFull:    {"NO", "UNAVAILABLE", "The server's disk is full, nothing was changed"},
+	storage.KindNoQuorum:    {"NO", "UNAVAILABLE", "The cluster has no quorum, nothing was changed; try again"},
+	storage.KindDenied:      {"NO", "NOPERM", "Not permitted"},
+}
+
+// Answer turns a handler's error into a response. ok is false for what is neither the client's
+// doing nor storage's: it is logged, and answered as a defect.
+func Answer(err error) (st *Status, ok bool) {
+	var syntax *wire.SyntaxError
+	var name *wire.NameError
+	var big *wire.TooBigError
+	var stored *storage.Error
+	switch {
+	case errors.As(err, &st):
+		return st, true
+	case errors.As(err, &syntax):
+		return &Status{"BAD", "", syntax.Text}, true
+	case errors.As(err, &name):
+		return &Status{"NO", "CANNOT", name.Text}, true
+	case errors.As(err, &big):
+		return &Status{"NO", "TOOBIG", fmt.Sprintf("The literal is larger than %d octets", big.Limit)}, true
+	case errors.As(err, &stored):
+		st, ok := storageStatus[stored.Kind]
+		if !ok {
+			st = storageStatus[storage.KindInternal]
+		}
+		return &st, ok && stored.Kind != storage.KindInternal
+	}
+	internal := storageStatus[storage.KindInternal]
+	return &internal, false
+}
+
+// IsBad reports whether a handler's error is answered by BAD.
+func IsBad(err error) bool {
+	if err == nil || errors.Is(err, ErrAnswered) {
+		return false
+	}
+	st, _ := Answer(err)
+	return st.Word == "BAD"
+}
+
+// TryCreate is err, or TRYCREATE if it says that the mailbox to put a message into does not exist
+// (RFC 9051 section 6.3.12).
+func TryCreate(err error) error {
+	if err != nil && storage.KindOf(err) == storage.KindNotFound {
+		return No("TRYCREATE", "No such mailbox")
+	}
+	return err
+}

@@ -1,0 +1,228 @@
+package edit
+
+import (
+	"fmt"
+	"time"
+
+	"trivet/imap/internal/command"
+	"trivet/imap/internal/folder"
+	"trivet/imap/wire"
+	"trivet/storage"
+)
+
+// MaxAppendMessages bounds the messages of one APPEND.
+const MaxAppendMessages = storage.MaxAppend
+
+// Append answers APPEND (RFC 9051 section 6.3.12), with several messages (RFC 3502), put together from parts (RFC 4469),
+// binary (RFC 3516) or with UTF-8 in their headers (RFC 6855). A literal is asked for only once the mailbox, the size and
+// the quota are known to be good, and goes to storage as it comes: byte for byte, with at most storage's spool in
+// memory. All messages are appended or none is. A message with the same Message-ID as another is another message.
+func (s *Editor) Append(c *command.Call) error {
+	c.SP()
+	box, err := s.destination(c)
+	if err != nil {
+		return err
+	}
+	messages, err := s.receiveAll(c, box, MaxAppendMessages)
+	defer closeAll(messages)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	store := s.store
+	var done []storage.Appended
+	if len(messages) == 1 {
+		m := messages[0]
+		done = make([]storage.Appended, 1)
+		done[0], err = store.Append(ctx, box.ID, m.Content, m.Flags, m.Keywords, m.Date)
+	} else {
+		done, err = store.AppendAll(ctx, box.ID, messages, 0, 0)
+	}
+	if err != nil {
+		return command.TryCreate(err)
+	}
+	s.changed(box.ID)
+	c.Code = appendUID(done)
+	return nil
+}
+
+// appendUID is the response code of RFC 4315.
+func appendUID(done []storage.Appended) string {
+	uids := make([]uint32, len(done))
+	for i, a := range done {
+		uids[i] = a.UID
+	}
+	return string(wire.AppendRanges(fmt.Appendf(nil, "APPENDUID %d ", done[0].UIDValidity), wire.Compact(uids)))
+}
+
+func closeAll(messages []storage.NewMessage) {
+	for _, m := range messages {
+		_ = m.Content.Close()
+	}
+}
+
+// destination reads the mailbox to put messages into.
+func (s *Editor) destination(c *command.Call) (folder.Mailbox, error) {
+	name := c.Mailbox(s.UTF8())
+	if err := c.Names(); err != nil {
+		return folder.Mailbox{}, err
+	}
+	box, err := s.folders.Lookup(name, storage.RightInsert)
+	return box, command.TryCreate(err)
+}
+
+// receiveAll reads messages to the end of the command, of which there may be most. What it returns must be closed, also with
+// an error.
+func (s *Editor) receiveAll(c *command.Call, box folder.Mailbox, most int) ([]storage.NewMessage, error) {
+	var messages []storage.NewMessage
+	left := s.AppendSize
+	for {
+		if s.OverLimit(len(messages) + 1) { // before the next literal is asked for
+			return messages, command.No(s.MessageLimit(), "Too many messages in one command") // RFC 9738 section 3.1: all or none
+		}
+		if len(messages) == most {
+			return messages, command.No("LIMIT", "Too many messages in one command")
+		}
+		m, err := s.receiveOne(c, box, left)
+		if m.Content != nil {
+			messages = append(messages, m)
+			left -= m.Content.Size()
+			m.Content.Compress() // now, so that little is left to do when the command ends
+		}
+		if err != nil {
+			return messages, err
+		}
+		if c.AtEnd() || c.Err() != nil {
+			return messages, c.End()
+		}
+	}
+}
+
+// receiveOne reads " [flags] [date] message".
+func (s *Editor) receiveOne(c *command.Call, box folder.Mailbox, left int64) (storage.NewMessage, error) {
+	m := storage.NewMessage{Date: time.Now()}
+	c.SP()
+	if c.Peek() == '(' {
+		m.Flags, m.Keywords = splitFlags(c.FlagList())
+		m.Flags, m.Keywords = permitted(box.Rights, m.Flags, m.Keywords)
+		c.SP()
+	}
+	if c.Peek() == '"' {
+		m.Date = c.DateTime()
+		c.SP()
+	}
+	if c.Err() != nil {
+		return m, c.Err()
+	}
+	var err error
+	m.Content, err = s.receive(c, box, left)
+	return m, err
+}
+
+// receive reads the message: a literal, "UTF8 (…)" (RFC 6855 section 4) or "CATENATE (…)" (RFC 4469).
+func (s *Editor) receive(c *command.Call, box folder.Mailbox, left int64) (*storage.Content, error) {
+	if c.TryWord("CATENATE") {
+		return s.catenate(c, box, left)
+	}
+	wrapped := c.TryWord("UTF8")
+	if wrapped {
+		if s.Enabled&(command.UTF8|command.Rev2) == 0 {
+			c.Fail("Enable UTF8=ACCEPT first")
+		}
+		c.SP()
+		c.Expect('(')
+	}
+	if size, _, ok := c.AtLiteral(); ok {
+		if err := s.fits(c, box, size); err != nil {
+			return nil, err
+		}
+	}
+	literal := c.Stream(left)
+	if literal == nil {
+		return nil, c.Err()
+	}
+	// No time limit but that of the literal's own reads: a large message may take long to arrive.
+	content, err := s.store.Prepare(s.Ctx, literal)
+	if err == nil && wrapped {
+		c.Expect(')')
+	}
+	return content, err
+}
+
+// fits refuses a message over quota before its octets are on their way. Apply decides in the end.
+func (s *Editor) fits(c *command.Call, box folder.Mailbox, size int64) error {
+	if size == 0 {
+		return command.No("", "The message is empty") // to RFC 3502 section 6.3.11 a cancelled one
+	}
+	if c.Owner == nil {
+		ctx, cancel := s.Storage()
+		defer cancel()
+		account, err := s.store.Account(ctx, box.AccountID)
+		if err != nil {
+			return err
+		}
+		c.Owner = &account
+	}
+	if c.Owner.Over(size) {
+		return command.No("OVERQUOTA", "Over quota")
+	}
+	return nil
+}
+
+// Replace answers REPLACE and UID REPLACE (RFC 8508): a message comes, another goes, in one step.
+func (s *Editor) Replace(c *command.Call) error {
+	c.SP()
+	set := c.Set()
+	c.SP()
+	if c.Err() != nil {
+		return c.Err()
+	}
+	box, err := s.destination(c)
+	if err != nil {
+		return err
+	}
+	if err := s.Writable(storage.RightMark + storage.RightExpunge); err != nil {
+		return err
+	}
+	numbers, err := s.View.Messages(set, c.UID)
+	if err != nil {
+		return err
+	}
+	if command.Count(numbers) != 1 {
+		return command.No("", "There is no such message") // RFC 8508 section 3.4
+	}
+	messages, err := s.receiveAll(c, box, 1)
+	defer closeAll(messages)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	done, err := s.store.AppendAll(ctx, box.ID, messages, s.View.Mailbox.ID, s.View.UIDs[numbers[0].Lo-1])
+	s.View.Dirty = true
+	if err != nil {
+		return command.TryCreate(err)
+	}
+	s.Untagged("OK", appendUID(done), "Replaced") // ahead of EXPUNGE (RFC 8508 section 3.2)
+	return s.TellModSeq(c)
+}
+
+// changed notes that this session has changed a mailbox, so that the next poll looks.
+func (s *Editor) changed(mailbox int64) {
+	if s.IsSelected(mailbox) {
+		s.View.Dirty = true
+	}
+}
+
+// splitFlags separates system flags from keywords.
+func splitFlags(names []string) (flags storage.Flags, keywords []string) {
+	for _, name := range names {
+		if bit, ok := storage.ParseFlag(name); ok {
+			flags |= bit
+		} else {
+			keywords = append(keywords, name)
+		}
+	}
+	return flags, keywords
+}

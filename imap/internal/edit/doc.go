@@ -1,0 +1,3 @@
+// Package edit answers the IMAP commands that change messages: APPEND, REPLACE, STORE, COPY, MOVE
+// and EXPUNGE.
+package edit

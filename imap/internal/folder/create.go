@@ -1,0 +1,109 @@
+package folder
+
+import (
+	"context"
+	"strings"
+
+	"trivet/imap/internal/command"
+	"trivet/storage"
+)
+
+// Create answers CREATE (RFC 9051 section 6.3.4), with the USE of RFC 6154 section 3.
+func (s *Folders) Create(c *command.Call) error {
+	c.SP()
+	given := c.Mailbox(s.UTF8())
+	use := storage.UseNone
+	if c.Try(' ') {
+		use = createUse(c)
+	}
+	if err := c.End(); err != nil {
+		return err
+	}
+	// The delimiter at the end says that names below are to follow; every name may have some.
+	name := strings.TrimSuffix(given, storage.Delimiter)
+	if use == useImpossible {
+		return command.No("USEATTR", "That special use is not possible") // RFC 6154 section 3
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	at, err := s.placeOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	box, err := s.store.CreateMailbox(ctx, at.account, at.name, use)
+	if err != nil {
+		return s.useTaken(ctx, name, use, err)
+	}
+	if at.above.ID != 0 {
+		if err := s.inheritRights(ctx, at.above.ID, box.ID); err != nil {
+			return err
+		}
+	}
+	c.Code = "MAILBOXID (" + command.MailboxID(box.ID) + ")" // RFC 8474 section 4.1
+	if box.Name != at.name && s.Rev2() {
+		// The name was normalised (RFC 9051 section 6.3.9.7).
+		s.W.Raw("* LIST ()")
+		s.ListName(box.Name)
+		s.W.Raw(` ("OLDNAME" (`)
+		s.W.Mailbox(name)
+		s.W.Raw("))\r\n")
+	}
+	return nil
+}
+
+// inheritRights gives a mailbox that was made with somebody else the rights of the one above it, without which whoever
+// made it could not use it (RFC 4314 section 3.1 leaves that to the server).
+func (s *Folders) inheritRights(ctx context.Context, above, box int64) error {
+	grants, err := s.store.Grants(ctx, above)
+	if err != nil {
+		return err
+	}
+	for _, g := range grants {
+		if err := s.store.SetRights(ctx, box, g.Identifier, 0, g.Rights); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// useTaken tells a special use that another mailbox has from a name that is taken.
+func (s *Folders) useTaken(ctx context.Context, name string, use storage.SpecialUse,
+	err error) error {
+	if use == storage.UseNone || storage.KindOf(err) != storage.KindExists {
+		return err
+	}
+	if _, missing := s.store.Mailbox(ctx, s.Who.AccountID, name); missing != nil {
+		return command.No("USEATTR", "Another mailbox has that special use")
+	}
+	return err
+}
+
+// specialUses are the attributes a client may ask for.
+var specialUses = map[string]storage.SpecialUse{
+	`\ARCHIVE`: storage.UseArchive, `\DRAFTS`: storage.UseDrafts, `\JUNK`: storage.UseJunk,
+	`\SENT`: storage.UseSent, `\TRASH`: storage.UseTrash,
+}
+
+// useImpossible stands for \All and \Flagged, which would be virtual mailboxes, for attributes that
+// nobody knows, and for several at once.
+const useImpossible storage.SpecialUse = "impossible"
+
+func createUse(c *command.Call) storage.SpecialUse {
+	use := storage.UseNone
+	c.List(func() {
+		if !c.TryWord("USE") {
+			c.Fail("Unknown CREATE parameter")
+		}
+		c.SP()
+		c.List(func() { use = specialUse(c, use) })
+	})
+	return use
+}
+
+func specialUse(c *command.Call, before storage.SpecialUse) storage.SpecialUse {
+	use, known := specialUses[strings.ToUpper(c.Attribute())]
+	if !known || before != storage.UseNone {
+		return useImpossible
+	}
+	return use
+}

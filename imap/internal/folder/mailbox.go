@@ -1,0 +1,95 @@
+package folder
+
+import (
+	"context"
+	"strings"
+
+	"trivet/imap/internal/command"
+	"trivet/storage"
+)
+
+// othersPrefix is the first level of the names of mailboxes that belong to others: behind it come the
+// owner's address and the name that the mailbox has for its owner (RFC 2342, "Other Users' Namespace").
+const othersPrefix = storage.OthersPrefix
+
+// Mailbox is a mailbox as its user may see it.
+type Mailbox struct {
+	storage.Mailbox
+	Owner  string // address of the account it belongs to; empty: one's own
+	Rights storage.Rights
+}
+
+// FullName returns the name by which the client knows the mailbox.
+func (m Mailbox) FullName() string {
+	if m.Owner == "" {
+		return m.Name
+	}
+	return othersPrefix + m.Owner + storage.Delimiter + m.Name
+}
+
+// Find looks a mailbox up by the name the client uses, one's own or somebody else's, and holds the rights
+// against what is needed. Of what one may not even see it says that it does not exist (RFC 4314 section 6).
+func (s *Folders) Find(ctx context.Context, name string, need storage.Rights) (Mailbox, error) {
+	return s.FindFor(ctx, s.Who.AccountID, s.Who.Address, name, need)
+}
+
+// FindFor is like Find, for an account that need not be logged in.
+func (s *Folders) FindFor(
+	ctx context.Context, account int64, address, name string, need storage.Rights,
+) (Mailbox, error) {
+	rest, others := strings.CutPrefix(name, othersPrefix)
+	if !others {
+		box, err := s.store.Mailbox(ctx, account, name)
+		return Mailbox{Mailbox: box, Rights: storage.RightsAll}, err
+	}
+	owner, inner, _ := strings.Cut(rest, storage.Delimiter)
+	shared, err := s.store.SharedMailboxes(ctx, account, address)
+	if err != nil {
+		return Mailbox{}, err
+	}
+	for _, m := range shared {
+		if strings.EqualFold(m.Owner, owner) && (m.Name == inner || m.Name == storage.Inbox && strings.EqualFold(inner, storage.Inbox)) {
+			if !m.Rights.Has(need) {
+				return Mailbox{}, command.No("NOPERM", "You may not do that with this mailbox")
+			}
+			return Mailbox{m.Mailbox, m.Owner, m.Rights}, nil
+		}
+	}
+	return Mailbox{}, command.No("NONEXISTENT", "No such mailbox")
+}
+
+// Lookup is like Find, with a context of its own.
+func (s *Folders) Lookup(name string, need storage.Rights) (Mailbox, error) {
+	ctx, cancel := s.Storage()
+	defer cancel()
+	return s.Find(ctx, name, need)
+}
+
+// place is where a name that does not exist yet would be: whose account, under which name there.
+type place struct {
+	account int64
+	name    string
+	above   Mailbox // the mailbox above it, when it is somebody else's
+}
+
+// placeOf finds the place for a new name. With somebody else it must be below a mailbox in which one may create.
+func (s *Folders) placeOf(ctx context.Context, name string) (place, error) {
+	rest, others := strings.CutPrefix(name+storage.Delimiter, othersPrefix)
+	if !others {
+		return place{account: s.Who.AccountID, name: name}, nil
+	}
+	rest = strings.TrimSuffix(rest, storage.Delimiter)
+	above := name
+	if i := strings.LastIndex(name, storage.Delimiter); i > 0 {
+		above = name[:i]
+	}
+	box, err := s.Find(ctx, above, storage.RightCreate)
+	if err != nil {
+		if storage.KindOf(err) == storage.KindNotFound || strings.Count(rest, storage.Delimiter) < 2 {
+			err = command.No("NOPERM", "You may not create mailboxes there")
+		}
+		return place{}, err
+	}
+	_, inner, _ := strings.Cut(rest, storage.Delimiter)
+	return place{account: box.AccountID, name: inner, above: box}, nil
+}

@@ -1,0 +1,94 @@
+package folder
+
+import (
+	"strings"
+
+	"trivet/imap/internal/command"
+	"trivet/storage"
+)
+
+// Quotas (RFC 9208): each account is a quota root, named by its address, with STORAGE and MESSAGE.
+
+// GetQuota answers GETQUOTA. One sees one's own.
+func (s *Folders) GetQuota(c *command.Call) error {
+	c.SP()
+	root := c.AString()
+	if err := c.End(); err != nil {
+		return err
+	}
+	if !strings.EqualFold(root, s.Who.Address) {
+		return command.No("NONEXISTENT", "No such quota root")
+	}
+	return s.quotaResponse(s.Who.AccountID)
+}
+
+// GetQuotaRoot answers GETQUOTAROOT.
+func (s *Folders) GetQuotaRoot(c *command.Call) error {
+	c.SP()
+	name := c.Mailbox(s.UTF8())
+	if err := c.End(); err != nil {
+		return err
+	}
+	box, err := s.Lookup(name, storage.RightRead)
+	if err != nil {
+		return err
+	}
+	s.W.Raw("* QUOTAROOT ")
+	s.W.Mailbox(name)
+	if box.Owner != "" { // what somebody else has left is theirs to know
+		s.W.CRLF()
+		return nil
+	}
+	s.W.SP()
+	s.W.AString(s.Who.Address)
+	s.W.CRLF()
+	return s.quotaResponse(s.Who.AccountID)
+}
+
+// quotaResponse writes the limits that there are, storage in units of 1024 octets (RFC 9208 section 5.1).
+func (s *Folders) quotaResponse(account int64) error {
+	ctx, cancel := s.Storage()
+	defer cancel()
+	a, err := s.store.Account(ctx, account)
+	if err != nil {
+		return err
+	}
+	s.W.Raw("* QUOTA ")
+	s.W.AString(a.Address)
+	s.W.Raw(" (")
+	if a.QuotaBytes > 0 {
+		s.resource("STORAGE", (a.UsedBytes+1023)/1024, a.QuotaBytes/1024)
+	}
+	if a.QuotaMessages > 0 {
+		if a.QuotaBytes > 0 {
+			s.W.SP()
+		}
+		s.resource("MESSAGE", a.UsedMessages, a.QuotaMessages)
+	}
+	s.W.Raw(")\r\n")
+	return nil
+}
+
+func (s *Folders) resource(name string, used, limit int64) {
+	s.W.Raw(name)
+	s.W.SP()
+	s.W.Number(used)
+	s.W.SP()
+	s.W.Number(limit)
+}
+
+// SetQuota answers SETQUOTA: quotas are set by the administrator, with trivet account quota.
+func (s *Folders) SetQuota(c *command.Call) error {
+	c.SP()
+	_ = c.AString()
+	c.SP()
+	c.List(func() {
+		_ = c.Atom()
+		c.SP()
+		_ = c.Number64()
+	})
+	if err := c.End(); err != nil {
+		return err
+	}
+	return command.No("NOPERM", "Quotas are set by the administrator")
+}

@@ -1,0 +1,174 @@
+package selection
+
+import (
+	"slices"
+	"strconv"
+
+	"trivet/imap/internal/command"
+	"trivet/imap/wire"
+	"trivet/storage"
+)
+
+// CONDSTORE and QRESYNC (RFC 7162). Storage keeps the modification sequence of every message and of
+// the most recent expunges, so a client is told exactly what it missed. A client that was away for
+// longer is told all UIDs that are gone; the sequence match data of SELECT is parsed and ignored.
+
+// FetchHead begins the response about a message: FETCH, or UIDFETCH of RFC 9586.
+func (s *Selection) FetchHead(n, uid uint32) {
+	s.W.Raw("* ")
+	if s.ByUID() {
+		s.W.Uint32(uid)
+		s.W.Raw(" UIDFETCH (")
+		return
+	}
+	s.W.Uint32(n)
+	s.W.Raw(" FETCH (")
+}
+
+// modSeq writes " MODSEQ (n)".
+func (s *Selection) modSeq(n uint64) {
+	s.W.Raw(" MODSEQ (")
+	s.W.Number(int64(n))
+	s.W.Byte(')')
+}
+
+// Vanished writes a VANISHED response, or nothing for no UIDs.
+func (s *Selection) Vanished(uids []wire.Range, earlier bool) {
+	if len(uids) == 0 {
+		return
+	}
+	s.W.Raw("* VANISHED ")
+	if earlier {
+		s.W.Raw("(EARLIER) ")
+	}
+	s.W.Ranges(uids)
+	s.W.CRLF()
+}
+
+// HighestModSeq is the response code of RFC 7162 section 3.1.2.1. It never claims more than the client was told.
+func HighestModSeq(modseq uint64) string { return "HIGHESTMODSEQ " + strconv.FormatUint(modseq, 10) }
+
+// known is what a client with QRESYNC says it knows of the mailbox it selects.
+type known struct {
+	given       bool
+	uidValidity uint32
+	modseq      uint64
+	uids        wire.Set // none: all
+}
+
+// SelectParameters reads "(CONDSTORE)" and "(QRESYNC (…))" behind a mailbox name.
+func (s *Selection) SelectParameters(c *command.Call) known {
+	var k known
+	if !c.Try(' ') {
+		return k
+	}
+	c.List(func() {
+		switch word := c.Word(); {
+		case word == "CONDSTORE" && s.Can("CONDSTORE"):
+			s.Enabled |= command.Condstore
+		case word == "QRESYNC" && s.Qresync():
+			k = qresyncParameter(c)
+		case word == "QRESYNC":
+			c.Fail("Enable QRESYNC first")
+		default:
+			c.Fail("Unknown SELECT parameter")
+		}
+	})
+	return k
+}
+
+// qresyncParameter reads " (uidvalidity modseq [known-uids] [(sequence-match)])".
+func qresyncParameter(c *command.Call) known {
+	k := known{given: true}
+	c.SP()
+	c.Expect('(')
+	k.uidValidity = c.NZNumber()
+	c.SP()
+	k.modseq = uint64(c.Number64())
+	if c.Try(' ') && c.Peek() != '(' {
+		k.uids = c.Set()
+		c.Try(' ')
+	}
+	if c.Try('(') {
+		numbers := c.Set()
+		c.SP()
+		uids := c.Set()
+		c.Expect(')')
+		if numbers.Saved || uids.Saved {
+			c.Fail("Bad sequence match data")
+		}
+	}
+	if k.uids.Saved {
+		c.Fail("Bad set of known UIDs")
+	}
+	c.Expect(')')
+	return k
+}
+
+// Resynchronise tells what happened since the client last knew, behind the responses of SELECT (RFC
+// 7162 section 3.2.5). The view may be older than the changes: what came in between is told by the
+// next poll.
+func (s *Selection) Resynchronise(k known) error {
+	v := s.View
+	if !k.given || k.uidValidity != v.Mailbox.UIDValidity || k.modseq >= v.modseq {
+		return nil
+	}
+	ch, err := s.ChangesSince(v, k.modseq)
+	if err != nil {
+		return err
+	}
+	within := everyUID
+	if len(k.uids.Ranges) > 0 {
+		within = k.uids.Resolve(v.Mailbox.UIDNext - 1)
+	}
+	s.Vanished(v.VanishedWithin(&ch, within), true)
+	for i := range ch.Changed {
+		s.flagsResponse(&ch.Changed[i])
+	}
+	return nil
+}
+
+// everyUID is all UIDs there can be.
+var everyUID = []wire.Range{{Lo: 1, Hi: 1<<32 - 1}}
+
+// ChangesSince reads what happened in a mailbox after a modification sequence.
+func (s *Selection) ChangesSince(v *View, modseq uint64) (storage.Changes, error) {
+	ctx, cancel := s.Storage()
+	defer cancel()
+	return s.store.Changes(ctx, v.Mailbox.ID, modseq)
+}
+
+// VanishedWithin returns which UIDs in ranges are told to have vanished. Where it is forgotten who was expunged, those are all that
+// nothing has (RFC 7162 section 3.2.5.1).
+func (v *View) VanishedWithin(ch *storage.Changes, ranges []wire.Range) []wire.Range {
+	if ch.Forgotten {
+		return v.missingWithin(ranges)
+	}
+	return wire.Compact(v.expungedWithin(ch.Expunged, ranges))
+}
+
+// missingWithin returns the UIDs in ascending ranges, below the next one, that no message of the view has.
+func (v *View) missingWithin(ranges []wire.Range) (missing []wire.Range) {
+	for _, r := range ranges {
+		next, last := r.Lo, min(r.Hi, max(v.Mailbox.UIDNext-1, v.LastUID()))
+		at, _ := slices.BinarySearch(v.UIDs, next)
+		for ; at < len(v.UIDs) && v.UIDs[at] <= last; at++ {
+			if v.UIDs[at] > next {
+				missing = append(missing, wire.Range{Lo: next, Hi: v.UIDs[at] - 1})
+			}
+			next = v.UIDs[at] + 1
+		}
+		if next <= last {
+			missing = append(missing, wire.Range{Lo: next, Hi: last})
+		}
+	}
+	return missing
+}
+
+// expungedWithin returns those of the expunged UIDs that are in ranges and that the client does not
+// still count among its messages.
+func (v *View) expungedWithin(expunged []uint32, ranges []wire.Range) []uint32 {
+	return slices.DeleteFunc(expunged, func(uid uint32) bool {
+		return !command.Within(ranges, uid) || v.Sequence(uid) != 0
+	})
+}

@@ -1,0 +1,177 @@
+package selection
+
+import (
+	"errors"
+	"slices"
+
+	"trivet/imap/internal/command"
+	"trivet/imap/wire"
+	"trivet/storage"
+)
+
+// stale reports whether storage may know more than the view.
+func (v *View) stale() bool {
+	select {
+	case <-v.Watch.C:
+		v.Dirty = true
+	default:
+	}
+	return v.Dirty
+}
+
+// Poll tells the client what happened in its mailbox. Without expunge, sequence numbers stay what
+// they are: the messages that went are kept in mind for later.
+func (s *Selection) Poll(expunge bool) error {
+	v := s.View
+	var changed []storage.Change
+	arrived := false
+	before := v.LastUID()
+	if v.stale() {
+		ctx, cancel := s.Storage()
+		defer cancel()
+		ch, err := s.store.Changes(ctx, v.Mailbox.ID, v.modseq)
+		if err != nil {
+			return s.pollFailed(err)
+		}
+		if ch.Forgotten {
+			if ch.Expunged, err = s.missing(); err != nil {
+				return s.pollFailed(err)
+			}
+		}
+		v.Dirty = false
+		v.modseq = max(v.modseq, ch.ModSeq)
+		all := uidsChanged(ch.Changed) // merge keeps only those that are to be told
+		changed, arrived = v.merge(ch)
+		v.told, v.news = v.told[:0], v.news[:0]
+		s.observer.Changed(all, ch.Expunged)
+	}
+	if expunge {
+		s.expungeResponses()
+	}
+	if arrived {
+		s.arrivedRecent(before)
+		s.exists()
+	}
+	err := s.observer.Announced(before)
+	for i := range changed {
+		s.flagsResponse(&changed[i])
+	}
+	if len(v.gone) == 0 {
+		v.Known = v.modseq
+	}
+	return err
+}
+
+// missing lists the UIDs of the view that the mailbox does not have any more.
+func (s *Selection) missing() ([]uint32, error) {
+	ctx, cancel := s.Storage()
+	defer cancel()
+	got, err := s.store.Select(ctx, s.View.Mailbox.ID)
+	return without(s.View.UIDs, got.UIDs), err
+}
+
+func uidsChanged(changes []storage.Change) []uint32 {
+	uids := make([]uint32, len(changes))
+	for i := range changes {
+		uids[i] = changes[i].UID
+	}
+	return uids
+}
+
+// merge takes changes into the view and returns those of messages the client knows.
+func (v *View) merge(ch storage.Changes) (changed []storage.Change, arrived bool) {
+	for _, uid := range ch.Expunged {
+		if v.Sequence(uid) == 0 {
+			continue
+		}
+		if i, known := slices.BinarySearch(v.gone, uid); !known {
+			v.gone = slices.Insert(v.gone, i, uid)
+		}
+	}
+	last := v.LastUID()
+	changed = ch.Changed[:0]
+	for _, c := range ch.Changed {
+		switch {
+		case c.UID > last:
+			v.UIDs = append(v.UIDs, c.UID)
+			arrived = true
+		case !v.isTold(&c):
+			changed = append(changed, c)
+		}
+	}
+	return changed, arrived
+}
+
+// pollFailed: a mailbox that was deleted under the session cannot stay selected, and the client has
+// no other way to hear of it (RFC 2180 section 3.3). Any other failure can wait for the next poll.
+func (s *Selection) pollFailed(err error) error {
+	if storage.KindOf(err) == storage.KindNotFound {
+		s.Bye("", "The selected mailbox was deleted")
+		return nil
+	}
+	s.View.Dirty = true
+	var e *storage.Error
+	if errors.As(err, &e) {
+		s.Log.Warn("imap poll", "error", err)
+		return nil
+	}
+	return err
+}
+
+// expungeResponses announces the messages that are gone, from the last to the first, so that each
+// number is right whatever came before it.
+func (s *Selection) expungeResponses() {
+	v := s.View
+	if len(v.gone) == 0 {
+		return
+	}
+	if s.Vanishes() {
+		s.Vanished(wire.Compact(v.gone), false)
+	}
+	for i := len(v.gone) - 1; i >= 0 && !s.Vanishes(); i-- {
+		s.W.Raw("* ")
+		s.W.Uint32(v.Sequence(v.gone[i]))
+		s.W.Raw(" EXPUNGE\r\n")
+	}
+	v.UIDs, v.gone = without(v.UIDs, v.gone), nil
+}
+
+// without returns the UIDs that are not among those gone; both ascend. It is
+// another list: other sessions look at the first one.
+func without(uids, gone []uint32) []uint32 {
+	left := make([]uint32, 0, len(uids))
+	for _, uid := range uids {
+		for len(gone) > 0 && gone[0] < uid {
+			gone = gone[1:]
+		}
+		if len(gone) == 0 || gone[0] != uid {
+			left = append(left, uid)
+		}
+	}
+	return left
+}
+
+// exists announces the number of messages (RFC 9051 section 7.4.1).
+func (s *Selection) exists() {
+	s.W.Raw("* ")
+	s.W.Number(int64(len(s.View.UIDs)))
+	s.W.Raw(" EXISTS\r\n")
+	if !s.Rev2() { // dropped by RFC 9051, appendix E, item 8
+		s.W.Raw("* ")
+		s.W.Number(int64(s.View.recentCount()))
+		s.W.Raw(" RECENT\r\n")
+	}
+}
+
+// TellModSeq announces what was expunged, and then the modification sequence that the client is at,
+// in the tagged response (RFC 7162 section 3.2.7).
+func (s *Selection) TellModSeq(c *command.Call) error {
+	if !s.Condstore() {
+		return nil
+	}
+	err := s.Poll(true)
+	if err == nil && s.View != nil {
+		c.Code = HighestModSeq(s.View.modseq)
+	}
+	return err
+}

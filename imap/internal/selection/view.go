@@ -1,0 +1,127 @@
+package selection
+
+import (
+	"slices"
+
+	"trivet/imap/internal/command"
+	"trivet/imap/wire"
+	"trivet/storage"
+)
+
+// View is the selected mailbox as the client knows it.
+type View struct {
+	Mailbox      storage.Mailbox // as it was when selected
+	name         string          // as the client names it
+	Rights       storage.Rights  // of the client's user
+	ReadOnly     bool            // EXAMINE, or no right to change anything
+	UIDs         []uint32        // UIDs[n-1] has sequence number n; shared, so only appended to
+	gone         []uint32        // of these, ascending: expunged, the client not told yet
+	modseq       uint64          // all changes up to this one are in uids, gone or with the client
+	Known        uint64          // all changes up to this one are with the client, expunges too
+	Watch        *storage.Watch
+	Dirty        bool            // this session changed the mailbox since the last poll
+	told         []uint64        // modification sequences of changes the client knows from their cause
+	news         []uint32        // UIDs of which that is not all that changed
+	Recent       []wire.Range    // UIDs that are \Recent, ascending; not with IMAP4rev2
+	Saved        []wire.Range    // UIDs of the last SEARCH with SAVE (RFC 5182)
+	keywords     map[string]bool // announced in FLAGS
+	lastKeywords string          // of the message looked at last: most have the same
+}
+
+// LastUID is the largest UID the client can know of, or 0.
+func (v *View) LastUID() uint32 {
+	if len(v.UIDs) == 0 {
+		return 0
+	}
+	return v.UIDs[len(v.UIDs)-1]
+}
+
+// isTold reports whether the client knows a change from its cause.
+func (v *View) isTold(c *storage.Change) bool {
+	return slices.Contains(v.told, c.ModSeq) && !slices.Contains(v.news, c.UID)
+}
+
+// Sequence returns the sequence number of a UID, or 0.
+func (v *View) Sequence(uid uint32) uint32 {
+	if i, ok := slices.BinarySearch(v.UIDs, uid); ok {
+		return uint32(i + 1)
+	}
+	return 0
+}
+
+// sequenceNear is like Sequence with a guess, which is right when messages are looked at in order.
+func (v *View) sequenceNear(uid, guess uint32) uint32 {
+	if i := int(guess) - 1; i >= 0 && i < len(v.UIDs) && v.UIDs[i] == uid {
+		return guess
+	}
+	return v.Sequence(uid)
+}
+
+// Messages resolves what a command addresses into ascending ranges of sequence numbers. UIDs of no
+// message are nobody's mistake (RFC 9051 section 6.4.9), sequence numbers of none are.
+func (v *View) Messages(set wire.Set, uid bool) ([]wire.Range, error) {
+	switch {
+	case set.Saved:
+		return v.numbered(v.Saved), nil
+	case uid:
+		return v.numbered(set.Resolve(v.LastUID())), nil
+	}
+	count := uint32(len(v.UIDs))
+	for _, r := range set.Ranges {
+		if r.Lo != wire.Star && r.Hi != wire.Star && max(r.Lo, r.Hi) > count {
+			return nil, command.Bad("No message has that number")
+		}
+	}
+	ranges := set.Resolve(count)
+	if n := len(ranges); n > 0 {
+		ranges[n-1].Hi = min(ranges[n-1].Hi, count) // "9:*" in a mailbox of five
+	}
+	return ranges, nil
+}
+
+// UIDsNumbered returns the UIDs that a search means by sequence numbers. Those of no message match
+// nothing.
+func (v *View) UIDsNumbered(set wire.Set) (uids []wire.Range) {
+	last := uint32(len(v.UIDs))
+	for _, r := range set.Resolve(last) {
+		if r.Lo <= last {
+			uids = append(uids, wire.Range{Lo: v.UIDs[r.Lo-1], Hi: v.UIDs[min(r.Hi, last)-1]})
+		}
+	}
+	return uids
+}
+
+// numbered turns ascending ranges of UIDs into ranges of sequence numbers.
+func (v *View) numbered(uids []wire.Range) []wire.Range {
+	out := make([]wire.Range, 0, len(uids))
+	for _, r := range uids {
+		lo, _ := slices.BinarySearch(v.UIDs, r.Lo)
+		hi, found := slices.BinarySearch(v.UIDs, r.Hi)
+		if found {
+			hi++
+		}
+		if lo < hi {
+			out = append(out, wire.Range{Lo: uint32(lo + 1), Hi: uint32(hi)})
+		}
+	}
+	return out
+}
+
+// UIDRanges turns ranges of sequence numbers into ranges of UIDs that hold no message the client has
+// not been told of: UIDs only grow, so none can appear in between.
+func (v *View) UIDRanges(numbers []wire.Range) []storage.Range {
+	out := make([]storage.Range, len(numbers))
+	for i, r := range numbers {
+		out[i] = storage.Range{First: v.UIDs[r.Lo-1], Last: v.UIDs[r.Hi-1]}
+	}
+	return out
+}
+
+// UIDsOf lists the UIDs of ranges of sequence numbers.
+func (v *View) UIDsOf(numbers []wire.Range) []uint32 {
+	var uids []uint32
+	for _, r := range numbers {
+		uids = append(uids, v.UIDs[r.Lo-1:r.Hi]...)
+	}
+	return uids
+}

@@ -1,0 +1,70 @@
+package urlauth
+
+import (
+	"bytes"
+	"context"
+	"io"
+
+	"trivet/imap/imapurl"
+	"trivet/imap/internal/command"
+	"trivet/imap/internal/fetch"
+	"trivet/imap/internal/folder"
+	"trivet/imap/wire"
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// octets are what a URL names. Whoever has them closes the body.
+type octets struct {
+	*io.SectionReader
+	Body *storage.Body
+}
+
+// Locate finds the octets that a URL names, with the rights of who is logged in.
+func (s *Resolver) Locate(u imapurl.URL) (octets, error) {
+	ctx, cancel := s.Storage()
+	defer cancel()
+	box, err := s.folders.Find(ctx, u.Mailbox, storage.RightRead)
+	if err != nil {
+		return octets{}, err
+	}
+	return s.octetsOf(ctx, box, u)
+}
+
+// octetsOf finds what a URL names in its mailbox.
+func (s *Resolver) octetsOf(ctx context.Context, box folder.Mailbox, u imapurl.URL) (octets, error) {
+	one := []storage.Range{{First: u.UID, Last: u.UID}}
+	items, err := s.store.Items(ctx, box.ID, one, storage.FieldStructure, 1)
+	if err != nil {
+		return octets{}, err
+	}
+	if len(items) == 0 || u.UIDValidity != 0 && u.UIDValidity != box.UIDValidity {
+		return octets{}, command.No("", "There is no such message")
+	}
+	root, err := message.ParseStructure(items[0].Structure)
+	if err != nil {
+		return octets{}, err
+	}
+	span, ok := message.Span{Size: items[0].Size}, true
+	if len(u.Section.Part) > 0 || u.Section.Kind != wire.SectionAll {
+		span, ok = root.Span(u.Section.Part, fetch.Specifiers[u.Section.Kind])
+	}
+	if !ok {
+		return octets{}, command.No("", "There is no such section")
+	}
+	body, err := s.store.OpenBody(ctx, items[0].MessageID)
+	if err != nil {
+		return octets{}, err
+	}
+	found := io.NewSectionReader(body, span.Offset, span.Size)
+	if u.Section.Kind == wire.SectionFields || u.Section.Kind == wire.SectionFieldsNot {
+		fields, err := fetch.HeaderFields(body, span, u.Section)
+		if err != nil {
+			_ = body.Close()
+			return octets{}, err
+		}
+		found = io.NewSectionReader(bytes.NewReader(fields), 0, int64(len(fields)))
+	}
+	offset, size := u.Partial.Slice(found.Size())
+	return octets{io.NewSectionReader(found, offset, size), body}, nil
+}

@@ -1,0 +1,264 @@
+package urlauth
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"trivet/imap/imapurl"
+	"trivet/imap/internal/command"
+	"trivet/imap/internal/fetch"
+	"trivet/imap/internal/folder"
+	"trivet/storage"
+)
+
+// maxURLs bounds the URLs of one command.
+const maxURLs = 100
+
+// urlList reads URLs to the end of the command, each with what is behind it.
+func urlList(c *command.Call, behind func()) ([]string, error) {
+	var urls []string
+	for c.SP() {
+		urls = append(urls, c.AString())
+		behind()
+		if len(urls) > maxURLs {
+			c.Fail("Too many URLs")
+		}
+		if c.AtEnd() {
+			break
+		}
+	}
+	return urls, c.End()
+}
+
+func readMechanism(c *command.Call) {
+	if c.SP(); c.Word() != imapurl.Mechanism {
+		c.Fail("INTERNAL is the only mechanism")
+	}
+}
+
+// urlKeyStore is a [Store] with which URLAUTH is offered.
+type urlKeyStore interface {
+	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
+	KeepsURLKeys() bool
+	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
+	MakeURLKey(ctx context.Context, account, mailbox int64, anew bool) ([]byte, error)
+	RemoveURLKeys(ctx context.Context, account int64) error
+	URLSubmitters(ctx context.Context) ([]string, error)
+}
+
+var _ urlKeyStore = (*storage.Store)(nil)
+
+// Offered reports whether the capability URLAUTH is announced.
+func (s *Resolver) Offered() bool { return s.keys != nil && s.keys.KeepsURLKeys() }
+
+// errNoKeys answers the commands of URLAUTH if the store keeps no keys.
+var errNoKeys = command.No("CANNOT", "URLAUTH is not offered here")
+
+// GenURLAuth answers GENURLAUTH.
+func (s *Resolver) GenURLAuth(c *command.Call) error {
+	if s.keys == nil {
+		return errNoKeys
+	}
+	urls, err := urlList(c, func() { readMechanism(c) })
+	if err != nil {
+		return err
+	}
+	for i, text := range urls {
+		if urls[i], err = s.authorise(text); err != nil {
+			return err
+		}
+	}
+	s.W.Raw("* GENURLAUTH")
+	for _, text := range urls {
+		s.W.SP()
+		s.W.String(text)
+	}
+	s.W.CRLF()
+	return nil
+}
+
+// authorise adds its token to a URL, which has to be of who is logged in.
+func (s *Resolver) authorise(text string) (string, error) {
+	u, ok := imapurl.ParseAuthorised(text)
+	switch {
+	case !ok:
+		return "", command.Bad("That is no URL of a message with URLAUTH= and who may read it")
+	case u.Token != "":
+		return "", command.Bad("The URL is authorised already")
+	case !strings.EqualFold(u.Owner, s.Who.Address):
+		return "", command.Bad("The URL has to name you ahead of the server, with %40 for @")
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	box, err := s.folders.Find(ctx, u.Mailbox, storage.RightRead)
+	if isMissing(err) {
+		return "", command.Bad("The URL names no mailbox that you may read")
+	}
+	if err != nil {
+		return "", err
+	}
+	key, err := s.keys.URLKey(ctx, s.Who.AccountID, box.ID)
+	if err == nil && key == nil {
+		key, err = s.keys.MakeURLKey(ctx, s.Who.AccountID, box.ID, false)
+	}
+	return u.Sign(key), err
+}
+
+// isMissing reports whether an error says that there is no such thing, or none for who asks.
+func isMissing(err error) bool {
+	var st *command.Status
+	if err == nil || errors.As(err, &st) {
+		return err != nil
+	}
+	kind := storage.KindOf(err)
+	return kind == storage.KindNotFound || kind == storage.KindInvalid
+}
+
+// URLFetch answers URLFETCH. What is not to be had is NIL, whatever the reason.
+func (s *Resolver) URLFetch(c *command.Call) error {
+	if s.keys == nil {
+		return errNoKeys
+	}
+	urls, err := urlList(c, func() {})
+	if err != nil {
+		return err
+	}
+	found := make([]octets, len(urls))
+	defer func() {
+		for _, o := range found {
+			if o.Body != nil {
+				_ = o.Body.Close()
+			}
+		}
+	}()
+	for i, text := range urls {
+		if found[i], err = s.fetchURL(text); err != nil && !isMissing(err) {
+			return err
+		}
+	}
+	s.W.Raw("* URLFETCH")
+	for i, text := range urls {
+		s.W.SP()
+		s.W.String(text)
+		if found[i].Body == nil {
+			s.W.Raw(" NIL")
+			continue
+		}
+		s.W.SP()
+		s.W.LiteralHeader(found[i].Size(), false)
+		if _, err := io.Copy(fetch.WithoutNUL{W: s.W}, found[i]); err != nil {
+			s.W.Fail(err)
+		}
+	}
+	s.W.CRLF()
+	return nil
+}
+
+// fetchURL finds what an authorised URL names, if it is still so and whoever is logged in may use
+// it.
+func (s *Resolver) fetchURL(text string) (octets, error) {
+	refused := command.No("", "That URL is not to be had")
+	u, ok := imapurl.ParseAuthorised(text)
+	if !ok || u.Token == "" {
+		return octets{}, refused
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	box, key, err := s.authority(ctx, u)
+	if err != nil && !isMissing(err) {
+		return octets{}, err
+	}
+	if key == nil { // takes as long as if there were one: nobody learns which mailboxes there are
+		key = make([]byte, sha256.Size)
+		rand.Read(key)
+	}
+	if !u.Verify(key) || !u.Expires.IsZero() && s.now().After(u.Expires) {
+		return octets{}, refused
+	}
+	may, err := s.mayUse(ctx, u)
+	if err != nil {
+		return octets{}, err
+	}
+	if !may {
+		return octets{}, refused
+	}
+	return s.octetsOf(ctx, box, u.URL)
+}
+
+// authority finds the mailbox of a URL as its owner may read it now, and the key that its token is
+// made with.
+func (s *Resolver) authority(ctx context.Context,
+	u imapurl.Authorised) (box folder.Mailbox, key []byte, err error) {
+	store := s.keys
+	owner, err := store.AccountByAddress(ctx, u.Owner)
+	if err == nil && owner.Disabled {
+		err = command.No("", "The account is disabled")
+	}
+	if err == nil {
+		box, err = s.folders.FindFor(ctx, owner.ID, owner.Address, u.Mailbox, storage.RightRead)
+	}
+	if err == nil {
+		key, err = store.URLKey(ctx, owner.ID, box.ID)
+	}
+	return box, key, err
+}
+
+// mayUse reports whether a URL is for who is logged in.
+func (s *Resolver) mayUse(ctx context.Context, u imapurl.Authorised) (bool, error) {
+	switch u.Access {
+	case "user":
+		return strings.EqualFold(u.User, s.Who.Address), nil
+	case "submit": // for whom it submits is for that server to check
+		submitters, err := s.keys.URLSubmitters(ctx)
+		return slices.Contains(submitters, s.Who.Address), err
+	}
+	return true, nil // nobody is anonymous here
+}
+
+// ResetKey answers RESETKEY.
+func (s *Resolver) ResetKey(c *command.Call) error {
+	if s.keys == nil {
+		return errNoKeys
+	}
+	if c.AtEnd() {
+		ctx, cancel := s.Storage()
+		defer cancel()
+		return s.keys.RemoveURLKeys(ctx, s.Who.AccountID)
+	}
+	c.SP()
+	name := c.Mailbox(s.UTF8())
+	for c.Peek() == ' ' {
+		readMechanism(c)
+	}
+	if err := c.End(); err != nil {
+		return err
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	box, err := s.folders.Find(ctx, name, storage.RightRead)
+	if err != nil {
+		return err
+	}
+	c.Code = "URLMECH " + imapurl.Mechanism
+	_, err = s.keys.MakeURLKey(ctx, s.Who.AccountID, box.ID, true)
+	return err
+}
+
+// TellMechanisms tells whoever has authorised URLs to a mailbox how that is done, when it is
+// selected.
+func (s *Resolver) TellMechanisms(mailbox int64) {
+	if s.keys == nil {
+		return
+	}
+	ctx, cancel := s.Storage()
+	defer cancel()
+	key, err := s.keys.URLKey(ctx, s.Who.AccountID, mailbox)
+	if err == nil && key != nil {
+		s.Untagged("OK", "URLMECH "+imapurl.Mechanism, "URLs to this mailbox are authorised")
+	}
+}
