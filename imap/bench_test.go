@@ -3,10 +3,13 @@ package imap
 import (
 	"bufio"
 	"bytes"
+	"encoding/base64"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -134,4 +137,51 @@ func heapAndStack() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return m.HeapInuse + m.StackInuse
+}
+
+// BenchmarkFetch500Bodies fetches messages that compress like real ones: prose, and every third
+// with an attachment.
+func BenchmarkFetch500Bodies(b *testing.B) {
+	for _, size := range []int{4 << 10, 40 << 10} {
+		b.Run(fmt.Sprint(size>>10, "KiB"), func(b *testing.B) {
+			c := newFixture(b, nil).login()
+			random := rand.New(rand.NewPCG(1, 1))
+			for i := range 500 {
+				c.append("INBOX", "", proseMessage(random, size, i%3 == 0))
+			}
+			c.ok("SELECT INBOX")
+			c.r = bufio.NewReaderSize(c.Conn, 256<<10)
+			b.ReportAllocs()
+			for b.Loop() {
+				c.send("x FETCH 1:* BODY.PEEK[]\r\n")
+				for range 500 {
+					line := c.line()
+					n, _ := strconv.Atoi(line[strings.IndexByte(line, '{')+1 : len(line)-1])
+					if _, err := c.r.Discard(n + len(")\r\n")); err != nil {
+						b.Fatal(err)
+					}
+				}
+				c.discardUntil(b, "x")
+			}
+		})
+	}
+}
+
+// proseMessage returns a message of about size bytes, in words from a skewed vocabulary.
+func proseMessage(random *rand.Rand, size int, attachment bool) string {
+	text := []byte("Subject: prose\r\n\r\n")
+	for attachment && len(text) < size*3/4 {
+		line := make([]byte, 57)
+		for i := range line {
+			line[i] = byte(random.Uint32())
+		}
+		text = append(base64.StdEncoding.AppendEncode(text, line), "\r\n"...)
+	}
+	for len(text) < size {
+		for word := 100 + int(5000*random.Float64()*random.Float64()); word > 0; word /= 25 {
+			text = append(text, "bcdfg"[word%5]+byte(word%25/5*3), "aeiou"[word%5])
+		}
+		text = append(text, []string{" ", " ", " ", " ", " ", "\r\n"}[random.IntN(6)]...)
+	}
+	return string(text)
 }

@@ -249,3 +249,19 @@ func (f *Request) add(c *command.Call, it fetchItem) {
 		}
 	}
 }
+
+// wholeOnce reports whether the request needs nothing of a body but all its bytes, once.
+func (f *Request) wholeOnce() bool {
+	whole := 0
+	for _, it := range f.items {
+		switch {
+		case it.kind < itemBody:
+		case it.kind == itemSection && it.section.Kind == wire.SectionAll &&
+			len(it.section.Part) == 0 && it.partial == wire.Partial{}:
+			whole++
+		default:
+			return false
+		}
+	}
+	return whole == 1
+}

@@ -22,7 +22,11 @@ type source struct {
 	root *message.Part // nil unless an item needs it
 	body *storage.Body // nil unless an item needs it
 
-	fields []byte // in place of both, see [fetcher.excerpts]
+	fields []byte // in place of both, see [Fetcher.excerpts]
+
+	// In place of body, see [Fetcher.fetchWhole].
+	first []byte
+	rest  *readAhead
 }
 
 // fetchOne writes the FETCH response of one message. All that can fail without harm is done before
@@ -82,6 +86,11 @@ func (s *Fetcher) FetchAll(f *Request, v *selection.View, numbers []wire.Range) 
 	walk := s.Walk(f.descending)
 	if !f.body {
 		return s.EachIn(walk, v, numbers, f.fields, func(n uint32, it *storage.Item) error { return s.fetchOne(f, n, it, nil) })
+	}
+	if f.wholeOnce() {
+		return walk(v, numbers, f.fields, func(items []storage.Item) error {
+			return s.fetchWhole(f, v, items)
+		})
 	}
 	f.excerpts = s.excerpts(f)
 	return walk(v, numbers, f.fields, func(items []storage.Item) error {
@@ -177,6 +186,10 @@ var Specifiers = map[wire.SectionKind]message.Specifier{
 
 // fetchSection writes the octets of BODY[…], or NIL where there is no such section.
 func (s *Fetcher) fetchSection(f *Request, it *fetchItem, src *source) {
+	if src.rest != nil {
+		s.writeWhole(src)
+		return
+	}
 	if src.body == nil {
 		s.writeFields(it, src.fields)
 		return
