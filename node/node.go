@@ -12,6 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
+	"trivet/internal/mail"
 	"trivet/node/access"
 	"trivet/node/alerts"
 	"trivet/node/antispam"
@@ -42,7 +43,7 @@ import (
 	"trivet/raft"
 	"trivet/smtp"
 	"trivet/web"
-	"trivet/web/mail"
+	webmail "trivet/web/mail"
 )
 
 // Node is a replica, the parts that work on it, and the servers in front of them.
@@ -88,7 +89,8 @@ type servers struct {
 	guard    *auth.Guard
 	web      *web.Server
 	shell    *web.Shell
-	webmail  *mail.Room
+	mail     *mail.Service
+	webmail  *webmail.Room
 	imports  *transfer.ImportJobs
 	sqlConns *connQueue // of 'trivet sql'
 

@@ -91,7 +91,7 @@ func (n *Node) workers() []func(context.Context) {
 		n.reports.Run,
 		n.spam.Train,
 		n.spam.Senders.Run,
-		n.webmail.Run,
+		func(ctx context.Context) { n.mail.Run(ctx, n.Leads) },
 		n.calendars.Run,
 		n.imports.Run,
 		n.certs.Run,

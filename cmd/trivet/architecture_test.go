@@ -206,11 +206,15 @@ var arrows = map[string][]string{
 	"web/mail": {"web", "groupware",
 		"auth", "storage", "storage/message", "rule", "web/mail/label",
 		"web/mail/query", "web/mail/richtext", "web/mail/ruleform", "web/mail/sanitize",
-		"web/mail/threading", "web/mail/pdf",
+		"web/mail/pdf", "internal/mail", "internal/mail/compose", "internal/mail/submit",
 		"format/calendar", "format/contacts", "format/mailbody", "format/recipient"},
 	"web/admin":     {"web", "paging", "auth", "storage", "storage/message"},
 	"web/sql":       {"web", "auth", "storage", "storage/message", "storage/database", "format/sheet"},
 	"test/powercut": {"internal/need"},
+
+	"internal/mail": {"internal/mail/compose", "internal/mail/filter", "internal/mail/find",
+		"internal/mail/submit", "internal/mailindex", "storage", "storage/mailbox", "storage/message",
+		"rule", "format/recipient"},
 
 	"internal/await":      {},
 	"internal/need":       {},

@@ -6,13 +6,14 @@ import (
 	"reflect"
 	"time"
 
+	service "trivet/internal/mail"
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/web"
 )
 
-// basicStore makes a [FullStore] of a [Store]. Rules are its filters. Of snoozes, templates and
-// shared mail it has none, and refuses to make any.
+// basicStore adapts a [Store] to [FullStore]. It stores rules as filters. It reports no snoozes,
+// templates or shared mail, and refuses to create any.
 type basicStore struct{ Store }
 
 var errUnsupported = web.Refusal(storage.KindInvalid, "mail.problem-unsupported")
@@ -33,7 +34,7 @@ func (s basicStore) Mailbox(
 			return b, err
 		}
 	}
-	return storage.Mailbox{}, cmp.Or(err, web.ErrNotFound)
+	return storage.Mailbox{}, cmp.Or(err, service.ErrNoMailbox)
 }
 
 func (s basicStore) Rules(ctx context.Context, account int64) (rules []rule.Rule, err error) {
@@ -54,7 +55,7 @@ func (s basicStore) SetRules(ctx context.Context, account int64, rules []rule.Ru
 	return s.SetFilters(ctx, account, filters)
 }
 
-// filterOf is as much of a rule as a filter can say.
+// filterOf converts the part of a rule that a filter can express.
 func filterOf(r rule.Rule) storage.Filter {
 	f := storage.Filter{
 		Mailbox: r.Action(rule.FileInto).Mailbox, Forward: r.Action(rule.Forward).Value,

@@ -22,7 +22,7 @@ func TestBasicStore(t *testing.T) {
 	h.has(h.act(400, "snooze:later", name), "does not offer")
 	h.act(200, "move:new", name, "folder", "Meals")
 	h.items("Meals", 1)
-	h.sendTo("bob@example.org")
+	h.submit(200, "/mail/compose", "do", "send", "to", "bob@example.org")
 	h.has(h.later(UndoTime), "-> bob@example.org")
 	h.items("Sent", 1)
 }

@@ -19,8 +19,8 @@ import (
 
 // Limits of the page of contacts.
 const (
-	contactsPage = 100     // of a page
-	MaxVCards    = 1 << 30 // bytes of a file of them, with its photos
+	contactsPage = 100     // contacts on a page
+	MaxVCards    = 1 << 30 // bytes of an imported file, with its photos
 )
 
 // addressBook is a page of contacts, by name.
@@ -30,16 +30,16 @@ type addressBook struct {
 	Total   int
 	Page    int // from 1
 	Pages   int
-	Prefill person // of the form that adds one
-	Done    string // what was done last: a key of the catalogue
+	Prefill person // for the form that adds a contact
+	Done    string // the key of the text that reports the last action
 	N       int
 	Import  *bookImport // nil: no file was sent
 }
 
-// Back and Next are the pages beside this one; empty: there is none.
+// Back returns the path of the previous page, or "".
 func (b *addressBook) Back() string { return b.at(b.Page - 1) }
 
-// Next is the page behind this one.
+// Next returns the path of the next page, or "".
 func (b *addressBook) Next() string { return b.at(b.Page + 1) }
 
 func (b *addressBook) at(page int) string {
@@ -49,13 +49,12 @@ func (b *addressBook) at(page int) string {
 	return "/mail/contacts?" + url.Values{"q": {b.Query}, "page": {strconv.Itoa(page)}}.Encode()
 }
 
-// deedsOfBook are what can have been done to the book.
-var deedsOfBook = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed"}
+// contactResults has the key of the text for the result of each action.
+var contactResults = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed"}
 
-// contactsShown shows the book.
-func (m *contactPages) contactsShown(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	b := &addressBook{Done: deedsOfBook[r.URL.Query().Get("done")]}
-	b.N, _ = strconv.Atoi(r.URL.Query().Get("n")) // 0 for what is no number
+func (m *contactPages) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	b := &addressBook{Done: contactResults[r.URL.Query().Get("done")]}
+	b.N, _ = strconv.Atoi(r.URL.Query().Get("n")) // 0 if it is malformed
 	return m.showContacts(w, r, v, b, "", http.StatusOK)
 }
 
@@ -63,11 +62,7 @@ func (m *contactPages) showContacts(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, b *addressBook, problem string,
 	status int,
 ) error {
-	f, err := m.newFrame(r, v)
-	if err != nil {
-		return err
-	}
-	all, err := m.contacts(r.Context(), v.Account.ID, f.With(storage.UseSent).ID)
+	all, err := m.addressBook(r.Context(), v)
 	if err != nil {
 		return err
 	}
@@ -75,7 +70,8 @@ func (m *contactPages) showContacts(
 	b.Query = oneLine(q.Get("q"))
 	all = matching(all, b.Query)
 	slices.SortStableFunc(all, func(a, b correspondent) int {
-		return cmp.Or(strings.Compare(message.Fold(a.Shown()), message.Fold(b.Shown())), strings.Compare(a.Address, b.Address))
+		return cmp.Or(strings.Compare(message.Fold(a.Shown()), message.Fold(b.Shown())),
+			strings.Compare(a.Address, b.Address))
 	})
 	b.Total, b.Pages = len(all), max(1, (len(all)+contactsPage-1)/contactsPage)
 	page, err := strconv.Atoi(q.Get("page"))
@@ -84,11 +80,15 @@ func (m *contactPages) showContacts(
 	}
 	b.Page = min(max(page, 1), b.Pages)
 	b.People = all[(b.Page-1)*contactsPage : min(len(all), b.Page*contactsPage)]
-	f.Contacts, f.Problem = b, problem
-	return m.render(w, r, v, f, "mail.contacts", status)
+	p, err := m.newPage(r, v)
+	if err != nil {
+		return err
+	}
+	p.Contacts, p.Problem = b, problem
+	return m.render(w, r, v, p, "mail.contacts", status)
 }
 
-// matching are those whose names or addresses have a text.
+// matching returns the contacts whose name or address contains a text.
 func matching(all []correspondent, text string) []correspondent {
 	wanted := query.Fold(text)
 	return slices.DeleteFunc(all, func(c correspondent) bool {
@@ -96,26 +96,23 @@ func matching(all []correspondent, text string) []correspondent {
 	})
 }
 
-// complete answers the form for writing with the contacts that fit what is typed, a line each: it has only the most frequent ones itself.
+// complete sends the contacts that match what is being typed, one on each line. The compose form
+// includes only the most frequent ones.
 func (m *contactPages) complete(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	f, err := m.newFrame(r, v)
+	all, err := m.addressBook(r.Context(), v)
 	if err != nil {
 		return err
 	}
-	all, err := m.contacts(r.Context(), v.Account.ID, f.With(storage.UseSent).ID)
-	if err != nil {
-		return err
-	}
-	const most = 10
+	const maxMatches = 10
 	found := matching(all, oneLine(r.URL.Query().Get("q")))
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	for _, c := range found[:min(len(found), most)] {
+	for _, c := range found[:min(len(found), maxMatches)] {
 		_, _ = io.WriteString(w, oneLine(c.Typed())+"\n") // fails only when the client has gone away
 	}
 	return nil
 }
 
-// changeContacts keeps a contact, takes one out or reads a file of them.
+// changeContacts saves or removes a contact, or imports a file.
 func (m *contactPages) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	form, file, err := formFile(r)
 	if err != nil {
@@ -125,12 +122,12 @@ func (m *contactPages) changeContacts(w http.ResponseWriter, r *http.Request, v 
 	b, done := &addressBook{Prefill: typed}, "saved"
 	switch do := form.Get("do"); {
 	case do == "save":
-		err = m.keepContacts(r, v, []person{typed}, false)
+		err = m.saveContacts(r, v, []person{typed}, false)
 	case do == "remove":
-		done, err = "removed", m.keepContacts(r, v, []person{typed}, true)
-	case do == "import" || file != http.NoBody: // the button comes behind the file
+		done, err = "removed", m.saveContacts(r, v, []person{typed}, true)
+	case do == "import" || file != http.NoBody: // the button follows the file in the form
 		b.Import, err = m.importContacts(r, v, file)
-		_, _ = io.Copy(io.Discard, r.Body) // browsers look at the answer when they have sent all
+		_, _ = io.Copy(io.Discard, r.Body) // browsers read the response only after sending everything
 	default:
 		err = &storage.Error{Op: "change contacts", Kind: storage.KindInvalid}
 	}
@@ -147,19 +144,21 @@ func (m *contactPages) changeContacts(w http.ResponseWriter, r *http.Request, v 
 	if b.Import != nil {
 		return m.showContacts(w, r, v, b, "", http.StatusOK)
 	}
-	http.Redirect(w, r, "/mail/contacts?"+url.Values{"done": {done}, "n": {"1"}}.Encode(), http.StatusSeeOther)
-	return nil
+	return redirect(w, r, "/mail/contacts?"+url.Values{"done": {done}, "n": {"1"}}.Encode())
 }
 
-// keepContacts notes names of addresses, or that these are not wanted in the book.
-func (m *contactPages) keepContacts(r *http.Request, v *web.Visit, people []person, hidden bool) error {
-	list := make([]storage.AddressBookEntry, len(people))
-	for i, p := range people {
+// saveContacts stores contacts, or hides their addresses from the address book.
+func (m *contactPages) saveContacts(
+	r *http.Request, v *web.Visit, all []person, hidden bool,
+) error {
+	list := make([]storage.AddressBookEntry, len(all))
+	for i, p := range all {
 		a, err := mail.ParseAddress(p.Address)
 		if err != nil {
 			return web.Refusal(storage.KindInvalid, "mail.problem-contact")
 		}
-		list[i] = storage.AddressBookEntry{Address: strings.ToLower(a.Address), Name: cmp.Or(p.Name, a.Name), Hidden: hidden}
+		list[i] = storage.AddressBookEntry{Address: strings.ToLower(a.Address),
+			Name: cmp.Or(p.Name, a.Name), Hidden: hidden}
 	}
 	for some := range slices.Chunk(list, storage.MaxContactsAtOnce) {
 		if err := m.store.SetContacts(r.Context(), v.Account.ID, some); err != nil {
@@ -169,13 +168,9 @@ func (m *contactPages) keepContacts(r *http.Request, v *web.Visit, people []pers
 	return nil
 }
 
-// exportContacts sends the book as vCards of the version that all programs read.
+// exportContacts sends the address book in the version of vCard that all programs read.
 func (m *contactPages) exportContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	f, err := m.newFrame(r, v)
-	if err != nil {
-		return err
-	}
-	all, err := m.contacts(r.Context(), v.Account.ID, f.With(storage.UseSent).ID)
+	all, err := m.addressBook(r.Context(), v)
 	if err != nil {
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 // maxOddCards is how many cards with a problem are named.
 const maxOddCards = 10_000
 
-// bookImport is what a file of contacts had. A card is imported if it brings an address or a name
-// that is new, and skipped if it has no address that can be kept.
+// bookImport is the result of an import. A card is imported if it brings an address or a name
+// that is new, and skipped if it has no address that is valid.
 type bookImport struct {
 	people []person          // each address once
 	seen   map[string]bool   // addresses of the file
@@ -31,7 +31,7 @@ type bookImport struct {
 	MoreOdd int
 }
 
-// importContacts reads an address book as it comes: photos make it too large to be kept. It refuses
+// importContacts streams an address book, which photos can make too large for memory. It refuses
 // a file of which only a part would fit.
 func (m *contactPages) importContacts(
 	r *http.Request, v *web.Visit, file io.Reader,
@@ -50,7 +50,7 @@ func (m *contactPages) importContacts(
 	case err != nil:
 		return nil, err
 	}
-	if err := m.keepContacts(r, v, in.people, false); err != nil {
+	if err := m.saveContacts(r, v, in.people, false); err != nil {
 		return nil, err
 	}
 	return in, nil
@@ -62,7 +62,7 @@ func (in *bookImport) add(c contacts.Card) error {
 	outcome := &in.Skipped
 	for _, address := range c.Addresses {
 		switch {
-		case !canKeep(address):
+		case !isValidAddress(address):
 			c.Problem = contacts.BadAddress
 		case in.addAddress(name, address):
 			outcome = &in.Imported
@@ -96,7 +96,7 @@ func (in *bookImport) addAddress(name, address string) bool {
 	return !known || in.hidden[key] || in.names[key] != old
 }
 
-func canKeep(address string) bool {
+func isValidAddress(address string) bool {
 	const longest = 254 // RFC 5321, 4.5.3.1.3
 	_, err := mail.ParseAddress(address)
 	return err == nil && len(address) <= longest

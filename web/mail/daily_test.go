@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 )
 
@@ -76,8 +77,7 @@ func (h *house) items(name string, n int) []storage.Item {
 // later lets time pass, and returns all that was sent by then.
 func (h *house) later(d time.Duration) string {
 	h.advance(d)
-	h.room.outbox.sendDue(h.t.Context())
-	h.room.organizer.wakeDue(h.t.Context())
+	h.room.mail.ProcessDue(h.t.Context())
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return strings.ReplaceAll(strings.Join(h.sent, "\n"), "=\r\n", "")
@@ -137,7 +137,7 @@ func TestSendLater(t *testing.T) {
 	h := newHouse(t)
 	h.has(h.submit(200, "/mail/compose", "do", "later:later", "to", "bob@example.org"), "Scheduled")
 	h.has(h.page("/mail/compose?draft="+messageName(h.boxes["Drafts"].ID, 1)), "Cancel sending")
-	due := moments(h.clock())[0].At
+	due := timePresets(h.clock())[0].At
 	h.hasNot(h.later(time.Minute), "bob@")
 	h.has(h.later(5*time.Hour), "Date: "+due.Format(time.RFC1123Z))
 	h.has(h.submit(422, "/mail/compose", "do", "later", "text", "typed"), "in the future", "typed")
@@ -189,7 +189,7 @@ func TestTemplatesAndLogo(t *testing.T) {
 func TestReadReceipts(t *testing.T) {
 	h := newHouse(t)
 	for i, do := range []string{"ignore", "send"} {
-		name := h.incoming(receiptField + ": " + do + "@x.example\n" + note1("s", do, ""))
+		name := h.incoming(service.ReceiptField + ": " + do + "@x.example\n" + note1("s", do, ""))
 		at := fmt.Sprint(h.box("INBOX"), "/", i+1)
 		h.has(h.page(at), do+"@x.example asks")
 		h.hasNot(h.submit(200, "/mail/receipt", "do", do, "sel", name, "back", at), "example asks")
@@ -200,7 +200,7 @@ func TestReadReceipts(t *testing.T) {
 		t.Errorf("%d receipts", len(h.sent))
 	}
 	h.submit(200, "/mail/compose", "do", "send", "to", "b@x.example", "receipt", "1")
-	h.has(h.later(UndoTime), receiptField+`: "Ann Bauer"`)
+	h.has(h.later(UndoTime), service.ReceiptField+`: "Ann Bauer"`)
 }
 
 func TestShareTarget(t *testing.T) {

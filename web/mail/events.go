@@ -2,116 +2,76 @@ package mail
 
 import (
 	"context"
-	"slices"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
-	"trivet/storage/message"
 	"trivet/web"
 )
 
-// watch wakes the stream of events of a page when a mailbox of its account changes, or one of an
-// account that shares some with it.
-func (m *backend) watch(v *web.Visit) (<-chan struct{}, func()) {
-	ctx, stop := context.WithCancel(context.Background())
-	accounts := []int64{v.Account.ID}
-	shared, _ := m.sharedBoxes(ctx, v.Account) // tell meets the same error
-	for _, b := range shared {
-		accounts = append(accounts, b.account)
-	}
-	wake := make(chan struct{}, 1)
-	for _, account := range slices.Compact(accounts) {
-		go relay(ctx, m.store.Watch(account, 0), wake)
-	}
-	return wake, stop
+// maxArrivals is how many new messages are announced at a time.
+const maxArrivals = 5
+
+// countEvent has the numbers of the side bar.
+type countEvent struct {
+	Counts map[int64]uint32 `json:"boxes"` // by mailbox
+	State  string           `json:"state"` // see folderList.State
 }
 
-func relay(ctx context.Context, w *storage.Watch, wake chan<- struct{}) {
-	defer w.Close()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-w.C:
-		}
-		select {
-		case wake <- struct{}{}:
-		default:
-		}
-	}
-}
-
-// counts are the numbers of the side bar, by mailbox.
-type counts struct {
-	Boxes map[int64]uint32 `json:"boxes"`
-	State string           `json:"state"` // see stateOf
-}
-
-// arrival is a message that came.
-type arrival struct {
+// arrivalEvent announces a new message in the inbox.
+type arrivalEvent struct {
 	From    string `json:"from"`
 	Subject string `json:"subject"`
 	Path    string `json:"path"`
 }
 
-// maxArrivals bounds the messages that are told one by one.
-const maxArrivals = 5
+// watch wakes a page's event stream when the visitor's mail changes.
+func (m *backend) watch(v *web.Visit) (<-chan struct{}, func()) {
+	ctx, stop := context.WithCancel(context.Background())
+	return m.user(v).Watch(ctx), stop
+}
 
-// tell sends the numbers when they change, what came into INBOX, and that something changed at all.
-func (m *backend) tell(v *web.Visit) func(context.Context, *web.Stream) error {
-	state, next := "", uint32(0)
+// eventSender returns the function that sends a stream the changes since its last call.
+func (m *backend) eventSender(v *web.Visit) func(context.Context, *web.Stream) error {
+	state, nextUID := "", uint32(0)
 	return func(ctx context.Context, s *web.Stream) error {
-		var f frame
-		if err := m.readBoxes(ctx, v, &f); err != nil {
+		folders, err := m.folders(ctx, v)
+		if err != nil || folders.State() == state {
 			return err
 		}
-		c := counts{Boxes: map[int64]uint32{}, State: f.State}
-		if c.State == state {
-			return nil
+		inbox := folders.inbox()
+		if state == "" {
+			nextUID = inbox.UIDNext
 		}
-		for _, b := range f.All() {
-			c.Boxes[b.ID] = b.Count()
+		state = folders.State()
+		event := countEvent{Counts: map[int64]uint32{}, State: state}
+		for _, f := range folders {
+			event.Counts[f.ID] = f.Count()
 		}
-		first := state == ""
-		state = c.State
-		if err := s.Send("count", c); err != nil {
+		if err := s.Send("count", event); err != nil {
 			return err
 		}
-		inbox := f.Inbox() // of the same moment as the state
-		if first {
-			next = inbox.uidNext
-			return nil
+		arrived := service.Selection{Mailbox: inbox.ID}
+		nextUID = max(nextUID, inbox.UIDNext-min(inbox.UIDNext, maxArrivals))
+		for ; nextUID < inbox.UIDNext; nextUID++ {
+			arrived.UIDs = append(arrived.UIDs, nextUID)
 		}
-		if inbox.uidNext > next {
-			if err := m.tellArrivals(ctx, s, inbox, next); err != nil {
-				return err
-			}
-			next = inbox.uidNext
-		}
-		return nil
+		return m.sendArrivals(ctx, v, s, arrived)
 	}
 }
 
-func (m *backend) tellArrivals(ctx context.Context, s *web.Stream, inbox box, from uint32) error {
-	from = max(from, inbox.uidNext-min(inbox.uidNext, maxArrivals))
-	items, err := m.store.Items(ctx, inbox.ID, []storage.Range{{First: from, Last: inbox.uidNext}},
-		rowFields, maxArrivals)
-	if err != nil {
-		return err
-	}
-	for _, it := range items {
-		if it.Flags&storage.FlagSeen != 0 {
+func (m *backend) sendArrivals(
+	ctx context.Context, v *web.Visit, s *web.Stream, arrived service.Selection,
+) error {
+	messages, err := m.user(v).Messages(ctx, arrived.Refs())
+	for _, msg := range messages {
+		if msg.Has(storage.FlagSeen) {
 			continue
 		}
-		a := arrival{Path: boxPath(inbox.ID) + "/" + idText(int64(it.UID))}
-		if e, err := message.ReadEnvelope(it.Envelope, it.Structure); err == nil {
-			if people := peopleOf(e.From); len(people) > 0 {
-				a.From = people[0]
-			}
-			a.Subject = shownHeader(e.Subject, maxSubject)
-		}
-		if err := s.Send("mail", a); err != nil {
+		e := msg.ParseEnvelope()
+		event := arrivalEvent{authorOf(e).Shown(), subjectOf(e), messagePath(msg.Ref())}
+		if err := s.Send("mail", event); err != nil {
 			return err
 		}
 	}
-	return nil
+	return err
 }

@@ -6,22 +6,26 @@ import (
 	"unicode"
 )
 
-// The longest name of a file, and how much of it may be its extension, in octets.
+// The longest file name and extension, in bytes.
 const (
 	maxFileName  = 150
 	maxExtension = 10
 )
 
-// joiners are the invisible letters that some languages write with.
+// joiners are invisible characters that some scripts need.
 const joiners = "\u200c\u200d"
 
-// cleanName is a name without folders, without what some system takes amiss, and without what makes it look like another: letters that
-// nobody sees, or that turn the order around, and room that pushes its end out of sight.
+// blankLetters are characters that look like spaces, but are not classed as such.
+const blankLetters = "\u2800\u3164\u115f\u1160\uffa0"
+
+// cleanName makes a file name safe. It removes directories, characters that some file system
+// forbids, and those that disguise a name: invisible ones, changes of direction, and runs of spaces
+// that push the extension out of sight.
 func cleanName(name string) string {
 	name = name[strings.LastIndexAny(name, `/\`)+1:]
 	name = strings.Map(func(r rune) rune {
 		switch {
-		case unicode.IsSpace(r) || r == '\u2800' || r == '\u3164' || r == '\u115f' || r == '\u1160' || r == '\uffa0': // the latter are letters and look like spaces
+		case unicode.IsSpace(r) || strings.ContainsRune(blankLetters, r):
 			return ' '
 		case strings.ContainsRune(`"<>|:*?`, r) || !unicode.IsGraphic(r) && !strings.ContainsRune(joiners, r):
 			return -1
@@ -29,25 +33,25 @@ func cleanName(name string) string {
 		return r
 	}, strings.ToValidUTF8(name, ""))
 	name = strings.Join(strings.Fields(name), " ")
-	if stem, extension := split(name); len(name) > maxFileName {
+	if stem, extension := splitExtension(name); len(name) > maxFileName {
 		name = strings.ToValidUTF8(stem[:maxFileName-len(extension)], "") + extension
 	}
 	return strings.Trim(name, " .")
 }
 
-// split separates the end of a name that says what a file is: it is always shown.
-func split(name string) (stem, extension string) {
+// splitExtension splits a name before its extension, if it has a plausible one.
+func splitExtension(name string) (stem, extension string) {
 	if extension = path.Ext(name); len(extension) > maxExtension || len(extension) == len(name) {
 		extension = ""
 	}
 	return name[:len(name)-len(extension)], extension
 }
 
-// fileName is a name that is shown in two pieces, of which only the first may be cut short.
+// fileName is shown in two parts, so that a long name is shortened and its extension stays visible.
 type fileName string
 
-// Stem is the name without its end.
-func (n fileName) Stem() string { stem, _ := split(string(n)); return stem }
+// Stem returns the name without its extension.
+func (n fileName) Stem() string { stem, _ := splitExtension(string(n)); return stem }
 
-// Extension is the end, with its dot.
-func (n fileName) Extension() string { _, extension := split(string(n)); return extension }
+// Extension returns the extension with its dot.
+func (n fileName) Extension() string { _, extension := splitExtension(string(n)); return extension }

@@ -153,7 +153,7 @@ func TestFileNames(t *testing.T) {
 		t.Errorf("%q and %q", n.Stem(), n.Extension())
 	}
 	taken := map[string]bool{}
-	if a, b, c := another(taken, "A.png"), another(taken, "a.png"), another(taken, "a.png"); a != "A.png" || b != "a (2).png" || c != "a (3).png" {
+	if a, b, c := uniqueName(taken, "A.png"), uniqueName(taken, "a.png"), uniqueName(taken, "a.png"); a != "A.png" || b != "a (2).png" || c != "a (3).png" {
 		t.Error(a, b, c)
 	}
 }

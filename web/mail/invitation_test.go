@@ -1,6 +1,7 @@
 package mail
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/url"
 	"strings"
@@ -26,17 +27,21 @@ func TestInvitation(t *testing.T) {
 		t.Fatal(r.Status)
 	}
 	h.advance(UndoTime)
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	if len(h.sent) != 1 {
 		t.Fatal("no answer")
 	}
-	h.has(strings.ReplaceAll(strings.ReplaceAll(h.sent[0], "=\r\n", ""), "\r\n ", ""), "sales@example.org -> priya@studio.example", "Subject: Accepted: Planning, the kitchen <b>", "text/calendar; charset=utf-8; method=REPLY",
-		"METHOD:REPLY", "UID:1@studio", "SEQUENCE:2", "PARTSTAT=3DACCEPTED", "mailto:sales@example.org")
+	_, part, _ := strings.Cut(h.sent[0], "base64\r\n\r\n")
+	part, _, _ = strings.Cut(part, "--")
+	reply, err := base64.StdEncoding.DecodeString(part)
+	h.must(err)
+	h.has(strings.ReplaceAll(h.sent[0], "\r\n ", " "), "sales@example.org -> priya@studio.example", "Subject: Accepted: Planning, the kitchen <b>", "text/calendar; charset=utf-8; method=REPLY")
+	h.has(strings.ReplaceAll(string(reply), "\r\n ", ""), "METHOD:REPLY", "UID:1@studio", "SEQUENCE:2", "PARTSTAT=ACCEPTED", "mailto:sales@example.org")
 	h.has(h.page(path), "You accepted.")
 	h.post("/mail/invitation",
 		url.Values{"do": {"declined"}, "sel": {messageName(h.boxes["INBOX"].ID, uid)}})
 	h.advance(UndoTime)
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	h.has(h.page(path), "You declined.")
 
 	for name, c := range map[string]struct{ method, event, want, not string }{

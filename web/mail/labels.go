@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail/label"
@@ -15,70 +16,66 @@ import (
 // prefLabels lists the labels that an account's menus offer. Messages may have others.
 const prefLabels = "mail.labels"
 
-// Offered are the account's labels and those on the page, which mail programs may have set.
-func (f *frame) Offered() label.Set {
-	all := f.Labels
-	for i := range f.List.Rows {
-		all = all.With(f.List.Rows[i].Labels.String())
-	}
-	return all
-}
+var errLabel = web.Refusal(storage.KindInvalid, "mail.problem-label")
 
-// keepLabel adds a label to the account's list.
-func (m *backend) keepLabel(ctx context.Context, v *web.Visit, f *frame, l label.Label) error {
-	if !l.Valid() {
-		return web.Refusal(storage.KindInvalid, "mail.problem-label")
-	}
-	if f.Labels.Has(l) {
-		return nil
-	}
-	f.Labels = f.Labels.With(string(l))
-	slices.SortFunc(f.Labels, func(a, b label.Label) int {
-		return strings.Compare(query.Fold(a.Name()), query.Fold(b.Name()))
-	})
-	return m.store.SetPreference(ctx, v.Account.ID, prefLabels, f.Labels.String())
-}
-
-// label gives messages the label in the action's argument, or a new one from the form.
-func (m *organizer) label(a *action) error {
-	l := label.Label(a.argument)
-	if l == "" {
-		l, _ = label.New(a.r.PostFormValue("label")) // keepLabel refuses
-	}
-	if err := m.keepLabel(a.r.Context(), a.v, a.frame, l); err != nil {
-		return err
-	}
-	return m.markChosen(a, labelling(storage.FlagsAdd, string(l)))
-}
-
-func (m *organizer) unlabel(a *action) error {
-	return m.markChosen(a, labelling(storage.FlagsRemove, a.argument))
-}
-
-func labelling(op storage.FlagOp, keywords ...string) storage.FlagChange {
-	return storage.FlagChange{Op: op, Keywords: keywords}
-}
-
-// changeLabels adds a label, or takes one off all of the account's messages and off its list.
-func (m *settingsPages) changeLabels(r *http.Request, v *web.Visit) error {
-	f, err := m.newFrame(r, v)
+// editLabels replaces the account's list of labels with the result of edit.
+func (m *backend) editLabels(
+	ctx context.Context, v *web.Visit, edit func(label.Set) label.Set,
+) error {
+	prefs, err := m.store.Preferences(ctx, v.Account.ID)
 	if err != nil {
 		return err
 	}
-	ctx, gone := r.Context(), r.PostFormValue("remove")
-	if gone == "" {
-		l, _ := label.New(r.PostFormValue("label")) // keepLabel refuses
-		return m.keepLabel(ctx, v, f, l)
+	if edited := edit(label.Parse(prefs[prefLabels])).String(); edited != prefs[prefLabels] {
+		return m.store.SetPreference(ctx, v.Account.ID, prefLabels, edited)
 	}
-	for _, b := range f.Boxes {
-		view, err := m.store.Select(ctx, b.ID)
-		if err == nil {
-			err = m.mark(ctx, selection{b.ID, view.UIDs}, labelling(storage.FlagsRemove, gone))
-		}
-		if err != nil {
-			return err
-		}
+	return nil
+}
+
+// addLabel adds a label to the account's list.
+func (m *backend) addLabel(ctx context.Context, v *web.Visit, l label.Label) error {
+	if !l.Valid() {
+		return errLabel
 	}
-	left := slices.DeleteFunc(f.Labels, label.Label(gone).Is)
-	return m.store.SetPreference(ctx, v.Account.ID, prefLabels, left.String())
+	return m.editLabels(ctx, v, func(all label.Set) label.Set {
+		all = all.With(string(l))
+		slices.SortFunc(all, func(a, b label.Label) int {
+			return strings.Compare(query.Fold(a.Name()), query.Fold(b.Name()))
+		})
+		return all
+	})
+}
+
+// label gives the messages the label in the action's argument, or a new one from the form.
+func (a *action) label(ctx context.Context) error {
+	l := label.Label(a.argument)
+	if l == "" {
+		l, _ = label.New(a.request.PostFormValue("label")) // checked below
+	}
+	if !l.Valid() {
+		return errLabel
+	}
+	if err := changeFlags(service.AddFlags(0, string(l)))(a, ctx); err != nil {
+		return err
+	}
+	return a.addLabel(ctx, a.visit, l)
+}
+
+func (a *action) unlabel(ctx context.Context) error {
+	return changeFlags(service.RemoveFlags(0, a.argument))(a, ctx)
+}
+
+// changeLabels adds a label, or removes one from the account's messages and from its list.
+func (m *settingsPages) changeLabels(r *http.Request, v *web.Visit) error {
+	ctx, removed := r.Context(), r.PostFormValue("remove")
+	if removed == "" {
+		l, _ := label.New(r.PostFormValue("label")) // addLabel checks it
+		return m.addLabel(ctx, v, l)
+	}
+	if err := m.user(v).RemoveKeyword(ctx, removed); err != nil {
+		return err
+	}
+	return m.editLabels(ctx, v, func(all label.Set) label.Set {
+		return slices.DeleteFunc(all, label.Label(removed).Is)
+	})
 }

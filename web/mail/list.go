@@ -3,334 +3,194 @@ package mail
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"trivet/storage"
-	"trivet/storage/message"
+	service "trivet/internal/mail"
 	"trivet/web"
 	"trivet/web/mail/label"
 	"trivet/web/mail/query"
-	"trivet/web/mail/threading"
 )
 
-// listing is a page of a mailbox, or of what was found.
+// maxPage is the highest page number of a list.
+const maxPage = 100_000
+
+// listing is one page of a folder or of search results.
 type listing struct {
-	Box     box
+	Folder  folder // for a search, its Label is the text of the query
 	Search  bool
-	Query   query.Query // what of a search was understood
-	Unclear []string    // what of a search was not understood
-	Partial bool        // not all that there is was looked at
+	Query   query.Query // the part of a search that was understood
+	Unclear []string    // notices about the rest
+	Partial bool        // there may be more results than Total
 	Rows    []row
 	Total   int
 	Page    int    // from 1
-	Pages   int    // at least 1
 	Path    string // of the first page
-	Back    string // of this page
-	Open    uint32 // UID of the message that is shown beside it
 }
 
-// row is a thread.
-type row struct {
-	Mailbox    int64
-	UID        uint32 // of its newest message
-	Selection  string // names its messages in forms
-	Path       string
-	Who        string
-	Subject    string
-	Preview    string
-	Date       time.Time
-	Count      int
-	Unseen     bool
-	Flagged    bool
-	Answered   bool
-	Draft      bool
-	Attachment bool
-	Where      box // of what was found
-	Open       bool
-	Labels     label.Set
-	Assignee   string    // who has taken it, in a shared mailbox
-	Due        time.Time // when it is sent, or returns to the inbox
-	Refused    bool      // a draft that could not be sent
-	ids        []int64   // of its messages' contents, the newest first
-}
-
-// ID is that of its newest message's content.
-func (r *row) ID() int64 { return cmp.Or(r.ids...) }
-
-// Tagged reports whether anything stands in front of its subject.
-func (r *row) Tagged() bool {
-	return len(r.Labels) > 0 || r.Assignee != "" || !r.Due.IsZero() || r.Refused || r.Where.ID != 0
-}
-
-// Name is what a screen reader says of the row's link.
-func (r row) Name() string { return strings.TrimSpace(r.Who + ": " + r.Subject) }
-
-// maxThreadOfList is how many messages of a thread a list looks at, the newest.
-const maxThreadOfList = 50
-
-// maxPage bounds how far a list is turned.
-const maxPage = 100_000
-
-// listed makes a page of a mailbox.
-func (m *reader) listed(
-	r *http.Request, f *frame, b storage.Mailbox, open uint32,
-) (*listing, error) {
+// requestedPage returns the page number in a request, or 1 if it is not between 1 and last.
+func requestedPage(r *http.Request, last int) int {
 	page, err := strconv.Atoi(r.URL.Query().Get("page"))
-	if err != nil || page < 1 || page > maxPage {
-		page = 1
+	if err != nil || page < 1 || page > last {
+		return 1
 	}
-	view, err := m.store.Select(r.Context(), b.ID)
+	return page
+}
+
+func (m *reader) showList(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	p, err := m.newPage(r, v)
+	if err != nil {
+		return err
+	}
+	p.Current, p.Pane = parseID(r.PathValue("mailbox")), "list"
+	if p.List, err = m.listFolder(r, v, p.Folders.ByID(p.Current)); err != nil {
+		return err
+	}
+	return m.render(w, r, v, p, p.List.Folder.Label, http.StatusOK)
+}
+
+// listFolder lists conversations. Drafts are listed singly, because each is edited and scheduled by
+// itself. The order is that of filing, so a message whose snooze has ended comes first.
+func (m *reader) listFolder(r *http.Request, v *web.Visit, f folder) (*listing, error) {
+	ctx, u := r.Context(), m.user(v)
+	l := &listing{Folder: f, Page: requestedPage(r, maxPage), Path: f.Path()}
+	page, err := u.Query(ctx, service.Query{Mailboxes: []int64{f.ID}, Conversations: !f.Drafts(),
+		Order: service.LastFiledFirst, Offset: l.offset(), Limit: PageSize})
 	if err != nil {
 		return nil, err
 	}
-	shown := f.around(b.ID).Box(b.ID)
-	l := &listing{Box: shown, Page: page, Path: boxPath(b.ID), Open: open}
-	var groups [][]uint32
-	if l.Drafts() { // each is edited and scheduled by itself
-		l.Total = len(view.UIDs)
-		for i := l.Total - 1 - (page-1)*PageSize; i >= 0 && len(groups) < PageSize; i-- {
-			groups = append(groups, view.UIDs[i:i+1])
-		}
-	} else if err := m.threads.With(r.Context(), view, func(k *threading.Mailbox) {
-		groups, l.Total = k.Page(view.UIDs, (page-1)*PageSize, PageSize)
-	}); err != nil {
+	l.Total = page.Total
+	if l.Rows, err = readRows(ctx, u, page.Rows, f); err != nil {
 		return nil, err
 	}
-	l.Pages = max(1, (l.Total+PageSize-1)/PageSize)
-	l.Back = l.pagePath(page)
-	l.Rows, err = m.rows(r.Context(), b.ID, groups, shown.Use == storage.UseSent || shown.Use == storage.UseDrafts)
 	for i := range l.Rows {
 		row := &l.Rows[i]
-		row.Open = open != 0 && slices.Contains(groups[i], open)
-		row.Path = l.pathOf(row)
+		row.Path = withPage(permalink(row.newest(), row.contentID()), l.Page)
+		if f.Drafts() && f.Owner == "" {
+			row.Path = draftPath(row.newest(), "")
+		}
 	}
-	return l, cmp.Or(err, m.addTimes(r.Context(), l), m.addAssignees(r.Context(), l))
+	if f.Drafts() {
+		return l, cmp.Or(l.addOutbox(ctx, u), l.addAssignees(ctx, u))
+	}
+	return l, cmp.Or(l.countWholeThreads(ctx, u), l.addSnoozeTimes(ctx, u), l.addAssignees(ctx, u))
 }
 
-// byContent finds the rows by the ids of their messages' contents.
-func (l *listing) byContent() map[int64]*row {
-	rows := map[int64]*row{}
+// countWholeThreads makes the count of each row include the thread's messages in other folders.
+func (l *listing) countWholeThreads(ctx context.Context, u *service.User) error {
+	refs := make([]service.Ref, len(l.Rows))
 	for i := range l.Rows {
-		for _, id := range l.Rows[i].ids {
-			rows[id] = &l.Rows[i]
-		}
+		refs[i] = l.Rows[i].newest()
 	}
-	return rows
+	threads, err := u.Threads(ctx, refs...)
+	for i, ref := range refs {
+		l.Rows[i].Count = max(l.Rows[i].Count, len(threads[ref]))
+	}
+	return err
 }
 
-// addTimes says when snoozed messages return, and what has become of drafts in the outbox.
-func (m *reader) addTimes(ctx context.Context, l *listing) error {
+// addOutbox marks the drafts that are scheduled or were refused.
+func (l *listing) addOutbox(ctx context.Context, u *service.User) error {
+	outbox, err := u.Outbox(ctx, l.Folder.ID)
+	for i := range l.Rows {
+		entry := outbox[l.Rows[i].newest().UID]
+		l.Rows[i].Due, l.Rows[i].Refused = entry.Due, entry.Problem != ""
+	}
+	return err
+}
+
+func (l *listing) addSnoozeTimes(ctx context.Context, u *service.User) error {
+	if !l.Folder.Snoozed() {
+		return nil
+	}
+	var contents []int64
+	for i := range l.Rows {
+		contents = append(contents, l.Rows[i].contents...)
+	}
+	times, err := u.SnoozeTimes(ctx, l.Folder.ID, contents)
+	for i := range l.Rows {
+		for _, id := range l.Rows[i].contents {
+			l.Rows[i].Due = cmp.Or(l.Rows[i].Due, times[id])
+		}
+	}
+	return err
+}
+
+// addAssignees shows who has taken each thread of a shared folder.
+func (l *listing) addAssignees(ctx context.Context, u *service.User) error {
+	shown, rowOf := service.Selection{Mailbox: l.Folder.ID}, map[int64]*row{}
+	for i := range l.Rows {
+		for _, ref := range l.Rows[i].summarized() {
+			shown.UIDs = append(shown.UIDs, ref.UID)
+		}
+		for _, id := range l.Rows[i].contents {
+			rowOf[id] = &l.Rows[i]
+		}
+	}
+	assignments, err := u.Assignments(ctx, shown)
+	for _, a := range slices.Backward(assignments) { // the newest message decides
+		if row := rowOf[a.Message]; row != nil {
+			row.Assignee = cmp.Or(a.Assignee.Name, a.Assignee.Address)
+		}
+	}
+	return err
+}
+
+// withRowLabels returns labels together with those of the rows.
+func (l *listing) withRowLabels(labels label.Set) label.Set {
+	for i := range l.Rows {
+		labels = labels.With(l.Rows[i].Labels.String())
+	}
+	return labels
+}
+
+// withPage adds a page number above 1 to a path.
+func withPage(path string, page int) string {
 	switch {
-	case l.Box.Snoozed():
-		rows := l.byContent()
-		all, err := m.store.Snoozes(ctx, l.Box.ID, slices.Collect(maps.Keys(rows)))
-		for _, z := range all {
-			for _, id := range z.Messages {
-				rows[id].Due = z.Due
-			}
-		}
-		return err
-	case l.Drafts():
-		all, err := m.store.Outbox(ctx, l.Box.account)
-		for _, o := range all {
-			for i := range l.Rows {
-				if r := &l.Rows[i]; r.Mailbox == o.Mailbox && r.UID == o.UID {
-					r.Due, r.Refused = o.Due, o.Problem != ""
-				}
-			}
-		}
-		return err
+	case page <= 1:
+		return path
+	case strings.Contains(path, "?"):
+		return path + "&page=" + strconv.Itoa(page)
 	}
-	return nil
+	return path + "?page=" + strconv.Itoa(page)
 }
 
-// pathOf is where a row leads: to its message, or to what is being written.
-func (l *listing) pathOf(r *row) string {
-	if l.Drafts() && l.Box.Owner == "" {
-		return "/mail/compose?draft=" + messageName(r.Mailbox, r.UID)
-	}
-	path := permalink(r.Mailbox, r.UID, r.ID())
-	if l.Page > 1 {
-		path += "&page=" + strconv.Itoa(l.Page)
-	}
-	return path
-}
+func (l *listing) offset() int { return (l.Page - 1) * PageSize }
 
-func (l *listing) pagePath(page int) string {
-	if page <= 1 {
-		return l.Path
-	}
-	separator := "?"
-	if strings.Contains(l.Path, "?") {
-		separator = "&"
-	}
-	return l.Path + separator + "page=" + strconv.Itoa(page)
-}
+// Pages returns the number of pages, at least 1.
+func (l *listing) Pages() int { return max(1, (l.Total+PageSize-1)/PageSize) }
 
-// Previous and Next are the pages beside this one; empty: there is none.
+// Back returns the path of this page.
+func (l *listing) Back() string { return withPage(l.Path, l.Page) }
+
+// Previous returns the path of the page with newer messages, or "".
 func (l *listing) Previous() string {
 	if l.Page <= 1 {
 		return ""
 	}
-	return l.pagePath(l.Page - 1)
+	return withPage(l.Path, l.Page-1)
 }
 
-// Next is the page with older messages.
+// Next returns the path of the page with older messages, or "".
 func (l *listing) Next() string {
-	if l.Page >= l.Pages {
+	if l.Page >= l.Pages() {
 		return ""
 	}
-	return l.pagePath(l.Page + 1)
+	return withPage(l.Path, l.Page+1)
 }
 
-// First and Last number the rows of the page.
-func (l *listing) First() int { return (l.Page-1)*PageSize + min(1, len(l.Rows)) }
+// First returns the number of the first row on the page.
+func (l *listing) First() int { return l.offset() + min(1, len(l.Rows)) }
 
-// Last is the number of the last row.
-func (l *listing) Last() int { return (l.Page-1)*PageSize + len(l.Rows) }
+// Last returns the number of the last row on the page.
+func (l *listing) Last() int { return l.offset() + len(l.Rows) }
 
-// Every names all messages of the list in a form.
+// Every returns the form value that selects the whole list; see [organizer.selectList].
 func (l *listing) Every() string {
 	if l.Search {
-		return "q:" + l.Box.Label
+		return "q:" + l.Folder.Label
 	}
-	return strconv.FormatInt(l.Box.ID, 10)
-}
-
-// Junk, Trash, Drafts and Archive report what kind of mailbox is shown.
-func (l *listing) Junk() bool { return l.Box.Use == storage.UseJunk }
-
-// Trash reports whether the trash is shown.
-func (l *listing) Trash() bool { return l.Box.Use == storage.UseTrash }
-
-// Drafts reports whether drafts are shown.
-func (l *listing) Drafts() bool { return l.Box.Use == storage.UseDrafts }
-
-// Archive reports whether the archive is shown.
-func (l *listing) Archive() bool { return l.Box.Use == storage.UseArchive }
-
-// rowFields are what a row is made of.
-const rowFields = storage.FieldEnvelope | storage.FieldPreview | storage.FieldStructure
-
-// rows reads what a list shows of threads, each with its UIDs descending. toOthers: who they are for, not from.
-func (m *reader) rows(ctx context.Context, mailbox int64, groups [][]uint32, toOthers bool) ([]row, error) {
-	var wanted []uint32
-	for _, g := range groups {
-		wanted = append(wanted, g[:min(len(g), maxThreadOfList)]...)
-	}
-	slices.Sort(wanted)
-	items := make(map[uint32]*storage.Item, len(wanted))
-	if err := m.each(ctx, mailbox, wanted, rowFields, func(it *storage.Item) error {
-		items[it.UID] = it
-		return nil
-	}); err != nil {
-		return nil, err
-	}
-	rows := make([]row, 0, len(groups))
-	for _, g := range groups {
-		r := row{Mailbox: mailbox, Count: len(g), UID: g[0], Selection: selection{mailbox, g}.String()}
-		r.fill(g, items, toOthers)
-		rows = append(rows, r)
-	}
-	return rows, nil
-}
-
-// fill puts a thread into its row.
-func (r *row) fill(uids []uint32, items map[uint32]*storage.Item, toOthers bool) {
-	var names []string
-	for _, uid := range uids {
-		it := items[uid]
-		if it == nil {
-			continue
-		}
-		r.ids, r.Labels = append(r.ids, it.MessageID), r.Labels.With(it.Keywords)
-		r.Unseen = r.Unseen || it.Flags&storage.FlagSeen == 0
-		r.Flagged = r.Flagged || it.Flags&storage.FlagFlagged != 0
-		e, err := message.ReadEnvelope(it.Envelope, it.Structure)
-		if err != nil {
-			continue
-		}
-		who := e.From
-		if toOthers {
-			who = append(append(slices.Clone(e.To), e.Cc...), e.Bcc...)
-		}
-		for _, name := range peopleOf(who) {
-			if !slices.Contains(names, name) {
-				names = append(names, name)
-			}
-		}
-		if r.Date.IsZero() {
-			r.Date, r.Preview = it.InternalDate, it.Preview
-			r.Subject = shownHeader(e.Subject, maxSubject)
-			r.Answered, r.Draft = it.Flags&storage.FlagAnswered != 0, it.Flags&storage.FlagDraft != 0
-		}
-		r.Attachment = r.Attachment || hasAttachment(it.Structure)
-	}
-	const most = 3
-	if len(names) > most {
-		names = append(names[:most:most], "…")
-	}
-	if len(names) > 1 {
-		for i, n := range names {
-			names[i] = shortName(n)
-		}
-	}
-	r.Who = strings.Join(names, ", ")
-}
-
-// peopleOf are addresses as people know them.
-func peopleOf(list []message.Address) []string {
-	var names []string
-	for _, a := range list {
-		if a.Kind != message.Mailbox {
-			continue
-		}
-		names = append(names, personOf(a))
-	}
-	return names
-}
-
-// personOf is the name of an address, or the address.
-func personOf(a message.Address) string {
-	if name := shownHeader(a.Name, maxName); name != "" {
-		return name
-	}
-	return a.Addr()
-}
-
-// shortName is the first of somebody's names, where there are several people.
-func shortName(name string) string {
-	if strings.Contains(name, "@") {
-		return name
-	}
-	first, _, _ := strings.Cut(name, " ")
-	return strings.TrimSuffix(first, ",")
-}
-
-// hasAttachment reports whether a message has a file.
-func hasAttachment(structure []byte) bool {
-	root, err := message.ParseStructure(structure)
-	return err == nil && root.HasFile()
-}
-
-// list shows a mailbox.
-func (m *reader) list(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	b, err := m.mailbox(r, v)
-	if err != nil {
-		return err
-	}
-	f, err := m.newFrame(r, v)
-	if err != nil {
-		return err
-	}
-	f.Current, f.Pane = b.ID, "list"
-	if f.List, err = m.listed(r, f, b, 0); err != nil {
-		return err
-	}
-	return m.render(w, r, v, f, f.List.Box.Label, http.StatusOK)
+	return idText(l.Folder.ID)
 }

@@ -1,14 +1,12 @@
 package mail
 
 import (
-	"cmp"
 	"context"
 	"html/template"
 	"io"
 	"net/http"
 	"strings"
 
-	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/web"
 	"trivet/web/mail/richtext"
@@ -25,7 +23,7 @@ type preview struct {
 	Page, Pages int
 }
 
-// Previous and Next are the pages beside this one; 0: there is none.
+// Previous and Next return the numbers of the adjacent pages, or 0.
 func (p *preview) Previous() int { return p.Page - 1 }
 func (p *preview) Next() int     { return (p.Page + 1) % (p.Pages + 1) }
 
@@ -35,10 +33,10 @@ func isPDF(p *message.Part) bool {
 
 // drawPage leaves the preview empty for a file that cannot be drawn.
 func (m *reader) drawPage(r *http.Request, p *preview, file io.Reader) {
-	p.Page = int(max(1, number(r.FormValue("page"))))
+	p.Page = int(max(1, parseID(r.FormValue("page"))))
 	page, err := m.pdf.Render(r.Context(), file, p.Page)
 	if err != nil {
-		m.log.Debug("a PDF file has no preview", "error", err)
+		m.log.Debug("cannot render a page of a PDF file", "error", err)
 		return
 	}
 	p.Text, p.Pages = page.Text, page.Pages
@@ -62,7 +60,7 @@ func (m *reader) documentText(
 
 func hasPreview(p *message.Part) bool { return isPDF(p) || p.IsDocument() || p.Type == "text" }
 
-// Preview is where a file can be looked at; empty: it cannot.
+// Preview returns the path of the file's preview, or "" if it has none.
 func (f file) Preview() string {
 	if f.source.part == nil || !hasPreview(f.source.part) {
 		return ""
@@ -71,34 +69,29 @@ func (f file) Preview() string {
 }
 
 func (m *reader) preview(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	b, it, err := m.item(r, v, storage.FieldStructure)
+	c, n, err := m.openRequestedPart(r, v)
 	if err != nil {
 		return err
 	}
-	_, n, err := findPart(it, r.PathValue("at"))
-	if err != nil || !hasPreview(n.part) {
-		return cmp.Or(err, web.ErrNotFound)
+	defer c.Close()
+	if !hasPreview(n.part) {
+		return web.ErrNotFound
 	}
-	f, err := m.newFrame(r, v)
+	page, err := m.newPage(r, v)
 	if err != nil {
 		return err
 	}
-	body, err := m.store.OpenBody(r.Context(), it.MessageID)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
 	p := &preview{
-		Name: nameOf(n.part, n.at), Back: permalink(b.ID, it.UID, it.MessageID),
+		Name: partFileName(n.part, n.at), Back: permalink(c.Ref(), c.MessageID),
 		Download: strings.Replace(r.URL.Path, "/preview/", "/part/", 1),
 	}
 	switch part := n.part; {
 	case isPDF(part):
-		m.drawPage(r, p, decodedPart(body, part))
+		m.drawPage(r, p, decodedPart(c.Body, part))
 	case part.IsDocument():
-		p.Text, err = m.documentText(r.Context(), body, part)
+		p.Text, err = m.documentText(r.Context(), c.Body, part)
 	default:
-		p.Text, err = readText(body, part, MaxText+1)
+		p.Text, err = readText(c.Body, part, MaxText+1)
 	}
 	if err != nil {
 		return err
@@ -106,6 +99,6 @@ func (m *reader) preview(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 	if p.Cut = len(p.Text) > MaxText; p.Cut {
 		p.Text = strings.ToValidUTF8(p.Text[:MaxText], "")
 	}
-	f.Preview, f.Current = p, b.ID
-	return m.render(w, r, v, f, p.Name, http.StatusOK)
+	page.Preview, page.Current = p, c.Mailbox
+	return m.render(w, r, v, page, p.Name, http.StatusOK)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestDocumentPreviewsTakeTurns(t *testing.T) {
-	m := assemble(Config{}).reader
+	m := newRoom(Config{}).reader
 	for range maxUnzipping + 1 { // each gives its turn back
 		if _, err := m.documentText(t.Context(), nil, &message.Part{}); err != nil {
 			t.Fatal(err)

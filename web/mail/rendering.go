@@ -13,14 +13,13 @@ import (
 	"trivet/web/mail/richtext"
 )
 
-// maxDecoration is the size in bytes above which a picture is a file even if the HTML shows it.
+// maxDecoration is the size in bytes above which an image is also listed as an attachment.
 const maxDecoration = 32 << 10
 
-// rendering makes what is shown of the body of a message, and of the messages in it.
+// rendering builds the display of a message's body, and of the messages attached to it.
 type rendering struct {
 	reader *reader
-	letter *letter
-	id     int64
+	view   *messageView
 	root   *message.Part
 	body   *storage.Body
 	left   int     // bytes of plain text that may still be shown
@@ -28,7 +27,7 @@ type rendering struct {
 	shown  []int64 // as in sanitize.Page
 }
 
-func (r *rendering) display(ctx context.Context, p reading) (d display, err error) {
+func (r *rendering) display(ctx context.Context, p bodyPlan) (d display, err error) {
 	for _, t := range p.texts {
 		switch {
 		case r.left <= 0:
@@ -42,12 +41,12 @@ func (r *rendering) display(ctx context.Context, p reading) (d display, err erro
 		}
 	}
 	slices.Sort(r.shown)
-	photos := slices.DeleteFunc(p.inline, func(n numbered) bool {
+	photos := slices.DeleteFunc(p.inline, func(n numberedPart) bool {
 		_, shown := slices.BinarySearch(r.shown, n.part.BodyOffset)
 		return shown && decodedSize(n.part) <= maxDecoration
 	})
 	for _, n := range append(p.files, photos...) {
-		found, err := attachmentsOf(r.body, n, r.letter.Path)
+		found, err := attachmentsOf(r.body, n, r.view.Path)
 		if err != nil {
 			return d, err
 		}
@@ -62,43 +61,43 @@ func (r *rendering) display(ctx context.Context, p reading) (d display, err erro
 }
 
 func (f *files) add(found []attachment) {
-	room := min(len(found), maxFiles-len(f.Shown))
-	for _, a := range found[:room] {
+	n := min(len(found), maxFiles-len(f.Shown))
+	for _, a := range found[:n] {
 		f.Shown = append(f.Shown, a.file)
 	}
-	f.More += len(found) - room
+	f.More += len(found) - n
 }
 
-// html adds a frame: HTML is shown at an address of its own.
-func (r *rendering) html(ctx context.Context, d *display, t numbered) error {
-	l := r.letter
+// html adds a frame, in which the HTML is loaded from its own URL.
+func (r *rendering) html(ctx context.Context, d *display, t numberedPart) error {
+	view := r.view
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	page, err := r.reader.clean.Clean(r.id, r.root, t.part, r.body, l.Remote)
+	page, err := r.reader.clean.Clean(view.ID, r.root, t.part, r.body, view.Remote)
 	if err != nil {
 		return err
 	}
-	b := block{Source: l.Path + "/part/" + t.at, Frame: l.Path + "/html/" + t.at,
+	b := block{Source: view.Path + "/part/" + t.at, Frame: view.Path + "/html/" + t.at,
 		Height: page.Height, Native: page.Native, Cut: page.Cut}
-	if l.Remote {
+	if view.Remote {
 		b.Frame += "?images=1"
 	} else {
-		l.Blocked += page.Remote
+		view.Blocked += page.Remote
 	}
 	d.Blocks, r.shown = append(d.Blocks, b), append(r.shown, page.Shown...)
 	return nil
 }
 
-func (r *rendering) text(d *display, t numbered) error {
+func (r *rendering) text(d *display, t numberedPart) error {
 	u, err := unpack(r.body, t.part)
 	r.show(d, t, u.text)
-	d.Files.add(u.attachments(r.letter.Path + "/part/" + t.at))
+	d.Files.add(u.attachments(r.view.Path + "/part/" + t.at))
 	return err
 }
 
 // winmail shows the text of a winmail.dat, unless Outlook has sent it as plain text too.
-func (r *rendering) winmail(d *display, n numbered) error {
+func (r *rendering) winmail(d *display, n numberedPart) error {
 	u, err := unpack(r.body, n.part)
 	words := strings.Fields(u.text[:min(len(u.text), r.left)])
 	if len(words) > 0 && !slices.Equal(words, strings.Fields(r.plain)) {
@@ -107,27 +106,23 @@ func (r *rendering) winmail(d *display, n numbered) error {
 	return err
 }
 
-func (r *rendering) show(d *display, t numbered, whole string) {
+func (r *rendering) show(d *display, t numberedPart, whole string) {
 	text := strings.ToValidUTF8(whole[:min(len(whole), r.left)], "")
 	r.left, r.plain = r.left-len(whole), text
-	b := block{Source: r.letter.Path + "/part/" + t.at, Cut: r.left <= 0}
+	b := block{Source: r.view.Path + "/part/" + t.at, Cut: r.left <= 0}
 	b.Text = richtext.Linkify(unflow(t.part, text))
-	d.Blocks, r.letter.Seal = append(d.Blocks, b), cmp.Or(r.letter.Seal, armorOf(text))
+	d.Blocks, r.view.Seal = append(d.Blocks, b), cmp.Or(r.view.Seal, armorOf(text))
 }
 
-// enclosed reads a message that is in another one. Those within it are files.
-func (r *rendering) enclosed(ctx context.Context, n numbered) (e *enclosed, err error) {
+// enclosed renders an attached message. Messages attached to that one are listed as files.
+func (r *rendering) enclosed(ctx context.Context, n numberedPart) (e *enclosed, err error) {
 	env := n.part.Envelope
-	e = &enclosed{Subject: shownHeader(env.Subject, maxSubject),
-		Date: shownHeader(env.Date, maxName)}
-	if from := persons(env.From); len(from) > 0 {
-		e.From = from[0]
-	}
-	e.display, err = r.display(ctx, planFrom(n.part.Children[0], n.at))
+	e = &enclosed{Subject: subjectOf(env), Date: headerText(env.Date, maxName), From: authorOf(env)}
+	e.display, err = r.display(ctx, planEnclosed(n.part.Children[0], n.at))
 	return e, err
 }
 
-// readText is a text part as UTF-8, at most limit bytes of it.
+// readText returns up to limit bytes of a text part, as UTF-8.
 func readText(body *storage.Body, p *message.Part, limit int64) (string, error) {
 	var b strings.Builder
 	text := message.DecodeText(p, io.NewSectionReader(body, p.BodyOffset, p.BodySize))
@@ -135,7 +130,7 @@ func readText(body *storage.Body, p *message.Part, limit int64) (string, error) 
 	return strings.ToValidUTF8(b.String(), "\ufffd"), err
 }
 
-// unflow makes paragraphs of the text of a part that is format=flowed.
+// unflow joins the lines of a part in format=flowed into paragraphs.
 func unflow(p *message.Part, text string) string {
 	if !strings.EqualFold(p.Params.Get("format"), "flowed") {
 		return text

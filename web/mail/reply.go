@@ -6,159 +6,109 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/storage"
+	service "trivet/internal/mail"
 	"trivet/storage/message"
 	"trivet/web"
 	"trivet/web/mail/richtext"
 )
 
-// origin is a message that is answered or forwarded.
-type origin struct {
-	selection
-	content
-	owner int64 // of its mailbox
-	item  storage.Item
-	env   *message.Envelope
-	body  *storage.Body
+// responseForm opens a message, and begins the form that answers or forwards it. The form's body is
+// that of the message. The caller must close the form.
+func (m *composer) responseForm(
+	ctx context.Context, v *web.Visit, name string, mark service.Mark,
+) (*composeForm, *service.Content, error) {
+	original, err := m.user(v).Open(ctx, parseRef(name))
+	if err != nil {
+		return nil, nil, err
+	}
+	body, err := readDraftBody(original, false)
+	if err != nil {
+		original.Close()
+		return nil, nil, err
+	}
+	d := &draft{draftBody: body, References: original.ReplyReferences(), source: original}
+	return &composeForm{draft: d, Source: sourceName(original.Ref(), mark),
+		Back: permalink(original.Ref(), original.MessageID)}, original, nil
 }
 
-func (m *composer) origin(ctx context.Context, v *web.Visit, name string) (*origin, error) {
-	s, b, err := m.readable(ctx, v, name)
+// replyForm begins a reply (RFC 5322 section 3.6.4). With all=1 it goes to all recipients.
+func (m *composer) replyForm(
+	r *http.Request, v *web.Visit, identities service.Identities,
+) (*composeForm, error) {
+	c, original, err := m.responseForm(r.Context(), v, r.URL.Query().Get("reply"),
+		service.MarkAnswered)
 	if err != nil {
 		return nil, err
 	}
-	o := &origin{selection: s, owner: b.AccountID}
-	if o.item, err = m.one(ctx, s.mailbox, s.uids[0], messageFields); err != nil {
+	defer c.close()
+	// In a shared folder, the owner's addresses come first if the visitor may use them.
+	e, own := original.ParseEnvelope(), identities.Of(original.Owner, v.Account.ID)
+	to, cc := replyRecipients(e, own)
+	if c.To = typedList(to); r.URL.Query().Get("all") == "1" {
+		c.Cc = typedList(cc)
+	}
+	c.Subject, c.InReplyTo = withPrefix("Re: ", subjectOf(e), "re:", "aw:"), e.MessageID
+	from := identity{own.AddressedBy(e)}
+	date := v.When(original.InternalDate, m.now().AddDate(1, 0, 0)) // always with its year
+	head := from.signatureText() + "\n\n" + v.T("mail.wrote", authorOf(e).Shown(), date) + "\n"
+	if c.Text, c.Files = head+quote(c.Text), nil; c.HTML != "" {
+		c.HTML = richtext.Editable(head) + "<blockquote>" + c.HTML + "</blockquote>"
+	}
+	c.setSender(from)
+	return c, nil
+}
+
+// replyRecipients returns the recipients of a reply, and the further ones of a reply to all. A
+// reply to the user's own message goes to the recipients of that message.
+func replyRecipients(e *message.Envelope, own service.Identities) (to, cc []person) {
+	isOwn := func(p person) bool { return own.Has(p.Address) }
+	to = people(e.ReplyTo)
+	if (len(to) == 0 || len(to) == 1 && isOwn(to[0])) && slices.ContainsFunc(people(e.From), isOwn) {
+		to = people(e.To)
+	}
+	return to, slices.DeleteFunc(people(slices.Concat(e.To, e.Cc)), func(p person) bool {
+		return isOwn(p) || slices.ContainsFunc(to, func(q person) bool {
+			return strings.EqualFold(p.Address, q.Address)
+		})
+	})
+}
+
+// forwardForm begins a forward. If the message has attachments, it saves a draft that holds them.
+func (m *composer) forwardForm(
+	r *http.Request, v *web.Visit, identities service.Identities,
+) (*composeForm, error) {
+	c, original, err := m.responseForm(r.Context(), v, r.URL.Query().Get("forward"),
+		service.MarkForwarded)
+	if err != nil {
 		return nil, err
 	}
-	root, err := message.ReadStructure(o.item.Structure)
-	if err == nil {
-		o.env, err = message.ReadEnvelope(o.item.Envelope, o.item.Structure)
+	defer c.close()
+	e := original.ParseEnvelope()
+	c.Subject = withPrefix("Fwd: ", subjectOf(e), "fwd:", "fw:", "wg:")
+	from := identity{identities.Of(original.Owner, v.Account.ID).AddressedBy(e)}
+	head := from.signatureText() + "\n\n" + v.T("mail.forwarded-head", typedList(people(e.From)),
+		original.InternalDate.In(v.Zone).Format("2006-01-02 15:04"), subjectOf(e),
+		typedList(people(e.To))) + "\n\n"
+	if c.Text = head + c.Text; c.HTML != "" {
+		c.HTML = richtext.Editable(head) + c.HTML
 	}
-	if err != nil {
-		return nil, &storage.Error{Op: "read message", Err: err}
+	if c.setSender(from); len(c.Files) == 0 {
+		return c, nil
 	}
-	if o.body, err = m.store.OpenBody(ctx, o.item.MessageID); err != nil {
-		return nil, err
-	}
-	o.content, err = contents(o.body, root, false)
-	return o, err
+	return c, c.save(r.Context(), m.user(v), m.now())
 }
 
-// references names the thread (RFC 5322 section 3.6.4): its first message and the latest ones.
-func (o *origin) references() string {
-	const most = 50
-	ids := strings.Fields(o.item.Thread.References + " " + o.env.MessageID)
-	if len(ids) > most {
-		ids = append(ids[:1], ids[len(ids)-most+1:]...)
-	}
-	return strings.Join(ids, " ")
-}
-
-// answer begins a reply (RFC 5322 section 3.6.4), with all=1 to everybody.
-func (m *composer) answer(r *http.Request, v *web.Visit, c *composing, name string, own []identity) error {
-	o, err := m.origin(r.Context(), v, name)
-	if err != nil {
-		return err
-	}
-	defer o.body.Close()
-	own = answering(own, o.owner, v.Account.ID)
-	to := persons(o.env.ReplyTo)
-	if len(to) == 0 || isOneOf(own, to) && len(to) == 1 {
-		to = persons(o.env.ReplyTo)
-		if isOneOf(own, persons(o.env.From)) { // one's own: to whom it went
-			to = persons(o.env.To)
-		}
-	}
-	c.To = typedList(to)
-	if r.URL.Query().Get("all") == "1" {
-		var others []person
-		for _, p := range append(persons(o.env.To), persons(o.env.Cc)...) {
-			if !isOneOf(own, []person{p}) && !slices.ContainsFunc(to, func(q person) bool { return strings.EqualFold(p.Address, q.Address) }) {
-				others = append(others, p)
-			}
-		}
-		c.Cc = typedList(others)
-	}
-	from := addressed(own, o.env)
-	c.From = from.Address
-	c.Subject = prefixed("Re: ", shownHeader(o.env.Subject, maxSubject), "re:", "aw:")
-	c.InReplyTo = o.env.MessageID
-	c.References = o.references()
-	c.Source = name + ":Answered"
-	c.Back = permalink(o.mailbox, o.item.UID, o.item.MessageID)
-	who := ""
-	if author := persons(o.env.From); len(author) > 0 {
-		who = author[0].Shown()
-	}
-	head := from.below() + "\n\n" + v.T("mail.wrote", who, v.When(o.item.InternalDate, m.now().AddDate(1, 0, 0))) + "\n"
-	c.Text = head + quote(o.text)
-	if o.html != "" {
-		c.HTML = richtext.Editable(head) + "<blockquote>" + o.html + "</blockquote>"
-	}
-	c.sign(from)
-	return nil
-}
-
-// forward begins a message that has another in it, with its files.
-func (m *composer) forward(r *http.Request, v *web.Visit, f *frame, c *composing, name string, own []identity) error {
-	o, err := m.origin(r.Context(), v, name)
-	if err != nil {
-		return err
-	}
-	defer o.body.Close()
-	subject := shownHeader(o.env.Subject, maxSubject)
-	c.Subject = prefixed("Fwd: ", subject, "fwd:", "fw:", "wg:")
-	c.References = o.references()
-	c.Source = name + ":$Forwarded"
-	c.Back = permalink(o.mailbox, o.item.UID, o.item.MessageID)
-	from := addressed(answering(own, o.owner, v.Account.ID), o.env)
-	c.From = from.Address
-	head := from.below() + "\n\n" + v.T("mail.forwarded-head", typedList(persons(o.env.From)), o.item.InternalDate.In(v.Zone).Format("2006-01-02 15:04"), subject, typed(o.env.To)) + "\n\n"
-	c.Text = head + o.text
-	if o.html != "" {
-		c.HTML = richtext.Editable(head) + o.html
-	}
-	c.sign(from)
-	if len(o.files) == 0 {
-		return nil
-	}
-	drafts, err := m.forUse(r.Context(), f, v.Account.ID, storage.UseDrafts)
-	if err != nil {
-		return err
-	}
-	d := &draft{From: from.author(), Subject: c.Subject, Text: c.Text, HTML: c.HTML, References: c.References,
-		ID: newMessageID(c.From), Date: m.now(), Files: o.files}
-	uid, err := m.save(r.Context(), drafts, d, 0)
-	if err != nil {
-		return err
-	}
-	c.Draft, c.ID, c.Files = messageName(drafts, uid), d.ID, o.files
-	for i := range c.Files {
-		c.Files[i].At = numberOf("", i+1)
-	}
-	return nil
-}
-
-func typedList(people []person) string {
-	out := make([]string, len(people))
-	for i, p := range people {
-		out[i] = p.Typed()
-	}
-	return strings.Join(out, ", ")
-}
-
-// prefixed is a subject with what says that it is an answer, once.
-func prefixed(prefix, subject string, known ...string) string {
+// withPrefix adds a prefix to a subject, unless that starts with one of the known ones.
+func withPrefix(prefix, subject string, known ...string) string {
 	for _, k := range known {
-		if strings.HasPrefix(strings.ToLower(strings.TrimSpace(subject)), k) {
+		if strings.HasPrefix(strings.ToLower(subject), k) {
 			return subject
 		}
 	}
 	return prefix + subject
 }
 
-// quote is a text as an answer quotes it.
+// quote prefixes each line of a text with ">".
 func quote(text string) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {

@@ -11,7 +11,7 @@ func TestWritingRich(t *testing.T) {
 	send := func(html string) string {
 		h.write(url.Values{"do": {"send"}, "from": {"ann@example.org"}, "to": {"bob@example.org"}, "subject": {"s"}, "html": {html}, "text": {"stale"}}, map[string]string{})
 		h.advance(UndoTime)
-		h.room.outbox.sendDue(t.Context())
+		h.room.mail.ProcessDue(t.Context())
 		return h.sent[len(h.sent)-1]
 	}
 	got := send(`<div>Hello <b>Bob</b></div><script>alert(1)</script>`)

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 	"trivet/web"
@@ -222,7 +223,16 @@ func (h *house) write(fields url.Values, files map[string]string) (*http.Respons
 	return r, string(b)
 }
 
-func (h *house) box(name string) string { return boxPath(h.boxes[name].ID) }
+func messageName(mailbox int64, uid uint32) string {
+	return refName(service.Ref{Mailbox: mailbox, UID: uid})
+}
+
+func (h *house) message(mailbox string, uid uint32) (service.Message, error) {
+	ref := service.Ref{Mailbox: h.boxes[mailbox].ID, UID: uid}
+	return h.room.mail.For(h.ann).Message(h.t.Context(), ref)
+}
+
+func (h *house) box(name string) string { return folderPath(h.boxes[name].ID) }
 
 // count is how many messages a mailbox has.
 func (h *house) count(name string) uint32 {
@@ -267,17 +277,17 @@ func TestListOfThreads(t *testing.T) {
 	if strings.Index(body, "Re: plan") > strings.Index(body, "other &lt;b&gt;") {
 		t.Error("the newest thread is not the first")
 	}
-	// A message that names two threads makes one of them.
+	// A message that names two threads joins one: thread ids never change.
 	h.put("INBOX", note1("both", "4", "<2> <3>"))
-	h.has(h.page(h.box("INBOX")), `title="4 messages"`, "1–1 of 1")
-	if r, _ := h.get(boxPath(h.boxes["INBOX"].ID + 999)); r.StatusCode != http.StatusNotFound {
+	h.has(h.page(h.box("INBOX")), "both", "Re: plan", "1–2 of 2")
+	if r, _ := h.get(folderPath(h.boxes["INBOX"].ID + 999)); r.StatusCode != http.StatusNotFound {
 		t.Errorf("no mailbox: %d", r.StatusCode)
 	}
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	theirs, err := h.store.Mailbox(t.Context(), bob.ID, "INBOX")
 	h.must(err)
-	for _, path := range []string{boxPath(theirs.ID), boxPath(theirs.ID) + "/1", fmt.Sprintf("/mail/m/%d/1/raw", theirs.ID)} {
+	for _, path := range []string{folderPath(theirs.ID), folderPath(theirs.ID) + "/1", fmt.Sprintf("/mail/m/%d/1/raw", theirs.ID)} {
 		if r, _ := h.get(path); r.StatusCode != http.StatusNotFound {
 			t.Errorf("another's %s: %d", path, r.StatusCode)
 		}
@@ -308,7 +318,7 @@ func TestReading(t *testing.T) {
 	h.has(body, "Jörg", "Grüße &lt;script&gt;", `href="https://x.example/?a=1&amp;b=2" target="_blank" rel="noopener noreferrer"`, `<details class="quote">`, "My answer", "Text of 1", "evilgpj.html",
 		"Reply to all", `aria-current="true"`)
 	h.hasNot(body, "<script>alert", "../evil")
-	it, err := h.room.one(t.Context(), h.boxes["INBOX"].ID, uid, 0)
+	it, err := h.message("INBOX", uid)
 	h.must(err)
 	if it.Flags&storage.FlagSeen == 0 {
 		t.Error("it is not marked as read")
@@ -389,7 +399,7 @@ func TestActions(t *testing.T) {
 	act("move:"+fmt.Sprint(h.boxes["Drafts"].ID), nil, names[3])
 	act("flag", nil, messageName(h.boxes["INBOX"].ID, 5))
 	act("read", nil, messageName(h.boxes["INBOX"].ID, 5))
-	it, err := h.room.one(t.Context(), h.boxes["INBOX"].ID, 5, 0)
+	it, err := h.message("INBOX", 5)
 	h.must(err)
 	if it.Flags != storage.FlagFlagged|storage.FlagSeen || h.count("Drafts") != 1 {
 		t.Errorf("flags %v", it.Flags)
@@ -436,7 +446,7 @@ func TestWriting(t *testing.T) {
 	if h.count("Drafts") != 1 || len(h.sent) != 0 {
 		t.Fatal("it is sent at once, or there are two drafts")
 	}
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	if len(h.sent) != 0 {
 		t.Fatal("it is sent before its time")
 	}
@@ -445,22 +455,22 @@ func TestWriting(t *testing.T) {
 	r, body = h.post("/mail/outbox/"+id+"/recall", nil)
 	h.has(body, "Taken back", "Hällo", "second.txt")
 	h.advance(time.Minute)
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	if len(h.sent) != 0 {
 		t.Fatal("it is sent although it was taken back")
 	}
 	form.Set("draft", r.Request.URL.Query().Get("draft"))
 	h.write(form, nil)
 	h.advance(UndoTime)
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	if len(h.sent) != 1 || h.count("Drafts") != 0 || h.count("Sent") != 1 {
 		t.Fatalf("sent %d, %d drafts", len(h.sent), h.count("Drafts"))
 	}
 	h.has(h.sent[0], "ann@example.org -> bob@example.org j@x.example eve@x.example\n", `From: "Ann Bauer" <ann@example.org>`, "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe_Bcc:_mallory@x.example?=\r\n",
 		"H=C3=A4llo\r\n", "second.txt", base64.StdEncoding.EncodeToString([]byte("two")))
 	h.hasNot(h.sent[0], "\r\nBcc: mallory")
-	if strings.Count(h.sent[0], "Zeugnis") != 1 {
-		t.Errorf("the first file is there %d times", strings.Count(h.sent[0], "Zeugnis"))
+	if strings.Count(h.sent[0], "filename*=utf-8''Zeugnis") != 1 {
+		t.Errorf("the first file is there %d times", strings.Count(h.sent[0], "filename*=utf-8''Zeugnis"))
 	}
 	if r, _ := h.post("/mail/outbox/"+id+"/recall", nil); r.StatusCode != http.StatusNotFound {
 		t.Errorf("taken back after it was sent: %d", r.StatusCode)
@@ -484,12 +494,12 @@ func TestAnswering(t *testing.T) {
 	draft := regexp.MustCompile(`name="draft" value="([0-9.]+)"`).FindStringSubmatch(body)
 	h.write(url.Values{"do": {"send"}, "to": {"carol@x.example"}, "text": {"see below"}, "draft": {draft[1]}, "source": {name + ":$Forwarded"}}, nil)
 	h.advance(UndoTime)
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	if len(h.sent) != 2 {
 		t.Fatalf("%d are sent", len(h.sent))
 	}
 	h.has(h.sent[1], "AAAA", "a.bin")
-	it, err := h.room.one(t.Context(), h.boxes["INBOX"].ID, uid, 0)
+	it, err := h.message("INBOX", uid)
 	h.must(err)
 	if it.Flags&storage.FlagAnswered == 0 || it.Keywords != "$Forwarded" {
 		t.Errorf("flags %v %s", it.Flags, it.Keywords)
@@ -530,25 +540,18 @@ func TestWhatCannotBeSent(t *testing.T) {
 	h.checked, h.refuse = nil, &Refused{Text: "No such host"}
 	send(url.Values{"to": {"bob@example.org"}})
 	h.advance(UndoTime)
-	h.room.outbox.sendDue(t.Context())
+	h.room.mail.ProcessDue(t.Context())
 	waiting, err := h.store.Outbox(t.Context(), h.ann.ID)
 	h.must(err)
 	if len(waiting) != 1 || waiting[0].Problem != "No such host" {
 		t.Fatalf("the outbox has %+v", waiting)
 	}
 	h.has(h.page("/mail/compose?draft="+messageName(waiting[0].Mailbox, waiting[0].UID)), "This was not sent:", "No such host")
-	// For the moment: tried again when the claim has run out, and given up in the end.
 	h.refuse = &Refused{Text: "Later", Temporary: true}
 	send(url.Values{"to": {"bob@example.org"}})
-	h.advance(UndoTime)
-	h.room.outbox.sendDue(t.Context())
+	h.later(UndoTime)
 	if waiting, err = h.store.Outbox(t.Context(), h.ann.ID); err != nil || len(waiting) != 1 || waiting[0].Problem != "" {
-		t.Fatalf("the outbox has %+v, %v", waiting, err)
-	}
-	h.advance(time.Hour)
-	h.must(h.room.outbox.sendOne(t.Context(), waiting[0]))
-	if waiting, err = h.store.Outbox(t.Context(), h.ann.ID); err != nil || waiting[0].Problem != "Later" {
-		t.Errorf("given up: %+v, %v", waiting, err)
+		t.Errorf("after a temporary refusal the outbox has %+v, %v", waiting, err)
 	}
 }
 
@@ -640,7 +643,7 @@ func TestSettings(t *testing.T) {
 		tab  string
 		form url.Values
 	}{"no field": {"filters", url.Values{"do": {"add"}}}, "no filter": {"filters", url.Values{"do": {"remove:9"}}}, "no verb": {"filters", url.Values{}}, "no days": {"vacation", url.Values{"text": {"x"}}},
-		"no day": {"vacation", url.Values{"text": {"x"}, "days": {"1"}, "from": {"x"}}}, "long": {"writing", url.Values{"address": {"ann@example.org"}, "signature": {strings.Repeat("x", maxSignature+1)}}},
+		"no day": {"vacation", url.Values{"text": {"x"}, "days": {"1"}, "from": {"x"}}}, "long": {"writing", url.Values{"address": {"ann@example.org"}, "signature": {strings.Repeat("x", service.MaxSignature+1)}}},
 		"of another": {"writing", url.Values{"address": {"bob@example.org"}, "signature": {"x"}}},
 		"INBOX":      {"folders", url.Values{"do": {"delete:" + idText(h.boxes["INBOX"].ID)}}}, "bad name": {"folders", url.Values{"do": {"create"}, "name": {"a*"}}},
 		"full": {"folders", url.Values{"do": {"rename:x"}}}} {

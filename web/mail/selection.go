@@ -1,23 +1,19 @@
 package mail
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
+	service "trivet/internal/mail"
 	"trivet/storage"
 )
 
-// selection names messages of a mailbox in a form: 7.3-9:12 are 3 and 9 to 12 of mailbox 7.
-type selection struct {
-	mailbox int64
-	uids    []uint32
-}
-
-func (s selection) String() string {
-	b := strconv.AppendInt(nil, s.mailbox, 10)
+// selectionName returns the name of some messages in forms and URLs. "7.3-9:12" names the UIDs 3
+// and 9 to 12 of mailbox 7.
+func selectionName(s service.Selection) string {
+	b := strconv.AppendInt(nil, s.Mailbox, 10)
 	separator := byte('.')
-	for _, r := range ranges(slices.Sorted(slices.Values(s.uids))) {
+	for _, r := range s.Ranges() {
 		b = append(b, separator)
 		b = strconv.AppendUint(b, uint64(r.First), 10)
 		if r.Last > r.First {
@@ -29,34 +25,43 @@ func (s selection) String() string {
 	return string(b)
 }
 
-// messageName names one message.
-func messageName(mailbox int64, uid uint32) string { return selection{mailbox, []uint32{uid}}.String() }
+func refName(ref service.Ref) string { return selectionName(ref.Selection()) }
 
-// parseSelection reads what String wrote.
-func parseSelection(text string) (selection, bool) {
-	mailbox, list, ok := parseRanges(text)
-	s := selection{mailbox: mailbox}
-	for _, r := range list {
-		if int64(r.Last)-int64(r.First) >= int64(MaxSelected-len(s.uids)) {
-			return selection{}, false
+// parseRef parses the name of one message. Anything else gives the zero Ref, which the mail service
+// does not find.
+func parseRef(name string) service.Ref {
+	s, ok := parseSelection(name)
+	if !ok || len(s.UIDs) != 1 {
+		return service.Ref{}
+	}
+	return s.Refs()[0]
+}
+
+// parseSelection parses a name of at most MaxSelected messages.
+func parseSelection(name string) (service.Selection, bool) {
+	mailbox, ranges, ok := parseRanges(name)
+	s := service.Selection{Mailbox: mailbox}
+	for _, r := range ranges {
+		if int64(r.Last)-int64(r.First) >= int64(MaxSelected-len(s.UIDs)) {
+			return service.Selection{}, false
 		}
 		for uid := int64(r.First); uid <= int64(r.Last); uid++ {
-			s.uids = append(s.uids, uint32(uid))
+			s.UIDs = append(s.UIDs, uint32(uid))
 		}
 	}
 	return s, ok
 }
 
-// parseRanges reads the same, however many messages it names.
-func parseRanges(text string) (mailbox int64, out []storage.Range, ok bool) {
-	box, rest, _ := strings.Cut(text, ".")
-	mailbox, err := strconv.ParseInt(box, 10, 64)
+// parseRanges parses a name of any number of messages.
+func parseRanges(name string) (mailbox int64, ranges []storage.Range, ok bool) {
+	id, rest, _ := strings.Cut(name, ".")
+	mailbox, err := strconv.ParseInt(id, 10, 64)
 	if err != nil {
 		return 0, nil, false
 	}
 	for field := range strings.SplitSeq(rest, "-") {
-		from, to, several := strings.Cut(field, ":")
-		if !several {
+		from, to, isRange := strings.Cut(field, ":")
+		if !isRange {
 			to = from
 		}
 		first, err := strconv.ParseUint(from, 10, 32)
@@ -64,36 +69,14 @@ func parseRanges(text string) (mailbox int64, out []storage.Range, ok bool) {
 		if err != nil || lastErr != nil || first == 0 || last < first {
 			return 0, nil, false
 		}
-		out = append(out, storage.Range{First: uint32(first), Last: uint32(last)})
+		ranges = append(ranges, storage.Range{First: uint32(first), Last: uint32(last)})
 	}
-	return mailbox, out, true
+	return mailbox, ranges, true
 }
 
-// ranges are ascending UIDs as few ranges.
-func ranges(uids []uint32) []storage.Range {
-	var out []storage.Range
-	for _, uid := range uids {
-		if n := len(out); n > 0 && out[n-1].Last+1 == uid {
-			out[n-1].Last = uid
-		} else if n == 0 || out[n-1].Last < uid {
-			out = append(out, storage.Range{First: uid, Last: uid})
-		}
+func countMessages(selections []service.Selection) (n int) {
+	for _, s := range selections {
+		n += len(s.UIDs)
 	}
-	return out
-}
-
-// after is what is left of ranges when some items came of it: none came, or less than there are.
-func after(rest []storage.Range, got []storage.Item) []storage.Range {
-	if len(got) == 0 {
-		return nil
-	}
-	last := got[len(got)-1].UID
-	for len(rest) > 0 && rest[0].Last <= last {
-		rest = rest[1:]
-	}
-	if len(rest) > 0 && rest[0].First <= last {
-		rest = slices.Clone(rest)
-		rest[0].First = last + 1
-	}
-	return rest
+	return n
 }

@@ -34,7 +34,7 @@ func TestSharedRights(t *testing.T) {
 	bob, name := h.colleague(), h.incoming(note1("order", "1", ""))
 	inbox := idText(h.boxes["INBOX"].ID)
 	h.put("Sent", note1("Re: order", "private", "<1>"))
-	link := permalink(h.boxes["INBOX"].ID, 1, h.items("INBOX", 1)[0].MessageID)
+	link := permalink(parseRef(name), h.items("INBOX", 1)[0].MessageID)
 	hidden := func(paths ...string) {
 		t.Helper()
 		for _, path := range paths {
@@ -53,7 +53,8 @@ func TestSharedRights(t *testing.T) {
 	h.hasNot(bob.page(link), "private")
 	hidden(h.box("Sent"), "/mail/export/"+inbox, "/mail/compose?draft="+name)
 	for do := range actions {
-		bob.act(403, do, name)
+		bob.act(403, do, name, "label", "Tax", "when", "2999-01-01T08:00", "to", inbox,
+			"undo", name+"~"+inbox)
 	}
 	bob.submit(403, "/mail/act", "do", "delete", "every", "q:in:shared")
 	bob.submit(403, "/mail/team", "do", "take", "sel", name)
@@ -94,7 +95,5 @@ func TestSharedAddress(t *testing.T) {
 	h.has(bob.page(h.box("Archive")+"/1"), "Refund &lt;now&gt;", "Taken by Ann Bauer")
 
 	h.share("edit", "")
-	if as, err := h.room.principal(t.Context(), bob.ann, h.ann.Address); as.ID != bob.ann.ID {
-		t.Errorf("bob still sends as %s, %v", as.Address, err)
-	}
+	h.hasNot(bob.page("/mail/compose"), "sales@example.org")
 }

@@ -12,21 +12,21 @@ import (
 	"trivet/storage/message"
 )
 
-// maxPacked is how many bytes of a part are looked through for files within it.
+// maxPacked is how many bytes of a part are searched for embedded files.
 const maxPacked = 32 << 20
 
-// unpacked is what a part has within it.
+// unpacked is the text and the files that are embedded in a part.
 type unpacked struct {
 	text  string // without the files
 	files []mailbody.File
-	whole bool // the files are all that the part has
+	whole bool // the part consists of nothing but these files
 }
 
 func isTNEF(p *message.Part) bool {
 	return strings.HasSuffix(p.Subtype, "ms-tnef") || strings.EqualFold(p.Filename(), "winmail.dat")
 }
 
-// unpack opens a winmail.dat, or plain text with uuencoded files. Other parts have nothing.
+// unpack decodes a winmail.dat, or plain text with uuencoded files. Other parts give nothing.
 func unpack(body *storage.Body, p *message.Part) (u unpacked, err error) {
 	switch {
 	case isTNEF(p):
@@ -51,7 +51,7 @@ type attachment struct {
 	open func() io.Reader
 }
 
-// attachments are the files within a part that is at a path.
+// attachments returns the embedded files. path is the URL of their part.
 func (u unpacked) attachments(path string) (all []attachment) {
 	for i, f := range u.files {
 		name := cmp.Or(cleanName(f.Name), fmt.Sprint("file-", i+1))
@@ -64,20 +64,20 @@ func (u unpacked) attachments(path string) (all []attachment) {
 	return all
 }
 
-// attachmentsOf returns the files that a part of the message at a path stands for.
-func attachmentsOf(body *storage.Body, n numbered, path string) ([]attachment, error) {
+// attachmentsOf returns the files that a part contributes. path is the partsPath of its message.
+func attachmentsOf(body *storage.Body, n numberedPart, path string) ([]attachment, error) {
 	path += "/part/" + n.at
 	u, err := unpack(body, n.part)
 	all := u.attachments(path)
 	if u.whole || isText(n.part) {
 		return all, err
 	}
-	f := file{Name: fileName(nameOf(n.part, n.at)), Size: decodedSize(n.part), Path: path,
+	f := file{Name: fileName(partFileName(n.part, n.at)), Size: decodedSize(n.part), Path: path,
 		Picture: n.part.IsPicture(), source: n}
 	return append(all, attachment{f, func() io.Reader { return decodedPart(body, n.part) }}), err
 }
 
-// sealOf is the key of the text that says how a message is encrypted or signed; empty: it is not.
+// sealOf returns the key of the notice for an encrypted or signed message, or "".
 func sealOf(root *message.Part) (key string) {
 	root.Walk(func(p *message.Part) bool {
 		switch subtype := strings.TrimPrefix(p.Subtype, "x-"); {

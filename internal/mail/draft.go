@@ -1,0 +1,89 @@
+package mail
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"trivet/internal/mail/compose"
+	"trivet/storage"
+)
+
+// recentDrafts is how many of the newest drafts [User.FindDraft] searches.
+const recentDrafts = 100
+
+// DraftsMailbox returns the id of the mailbox that holds the user's drafts, and creates it if
+// necessary.
+func (u *User) DraftsMailbox(ctx context.Context) (int64, error) {
+	return u.service.ensureSpecial(ctx, u.Account.ID, storage.UseDrafts)
+}
+
+// SaveDraft stores a draft and removes its previous version in the same step. previous is zero for
+// a new draft. If the previous version is gone, the draft is stored all the same.
+func (u *User) SaveDraft(ctx context.Context, draft *compose.Message, previous Ref) (Ref, error) {
+	drafts, err := u.DraftsMailbox(ctx)
+	if err != nil {
+		return Ref{}, err
+	}
+	if previous != (Ref{}) && previous.Mailbox != drafts {
+		return Ref{}, ErrNoMailbox
+	}
+	header := *draft
+	header.Body = compose.Part{}
+	if err := header.Write(io.Discard); err != nil {
+		return Ref{}, &storage.Error{Op: "save the draft", Kind: storage.KindInvalid, Err: err}
+	}
+	return u.service.append(ctx, drafts, draft, storage.FlagDraft|storage.FlagSeen, previous)
+}
+
+// FindDraft returns the newest draft with a Message-ID, or [ErrNoMessage]. It finds a draft that
+// another client has saved again, which changes its UID.
+func (u *User) FindDraft(ctx context.Context, messageID string) (Ref, error) {
+	mailbox, err := u.DraftsMailbox(ctx)
+	if err != nil {
+		return Ref{}, err
+	}
+	drafts, err := u.service.selectAll(ctx, mailbox)
+	if err != nil {
+		return Ref{}, err
+	}
+	drafts.UIDs = drafts.UIDs[max(0, len(drafts.UIDs)-recentDrafts):]
+	messages, err := u.service.messages(ctx, drafts.Refs())
+	if err != nil {
+		return Ref{}, err
+	}
+	for _, m := range slices.Backward(messages) {
+		if messageID != "" && m.ParseEnvelope().MessageID == messageID {
+			return m.Ref(), nil
+		}
+	}
+	return Ref{}, ErrNoMessage
+}
+
+// append streams a message into a mailbox, in place of previous if that exists.
+func (s *Service) append(
+	ctx context.Context, mailbox int64, m *compose.Message, flags storage.Flags, previous Ref,
+) (Ref, error) {
+	r, w := io.Pipe()
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		w.CloseWithError(m.Write(w))
+	}()
+	content, err := s.store.Prepare(ctx, r)
+	r.CloseWithError(err)
+	<-written // the caller may close the attachments after this
+	if err != nil {
+		return Ref{}, err
+	}
+	defer content.Close()
+	messages := []storage.NewMessage{{Content: content, Flags: flags, Date: m.Date}}
+	appended, err := s.store.AppendAll(ctx, mailbox, messages, previous.Mailbox, previous.UID)
+	if isNotFound(err) && previous.UID != 0 {
+		appended, err = s.store.AppendAll(ctx, mailbox, messages, 0, 0)
+	}
+	if err != nil {
+		return Ref{}, err
+	}
+	return Ref{mailbox, appended[0].UID}, nil
+}

@@ -1,0 +1,223 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	netmail "net/mail"
+	"slices"
+	"strings"
+
+	"trivet/storage"
+	"trivet/storage/message"
+)
+
+// MaxSignature is the longest signature, in bytes.
+const MaxSignature = 4 << 10
+
+// Identities are stored in the user's preferences and snippets, under these names.
+const (
+	prefSignature = "mail.signature" // followed by ":" and the address, except for the first one
+	prefName      = "mail.name:"     // followed by the address
+	snippetLogo   = "logo"           // a kind; the snippet is named like its signature
+)
+
+// Identity is an address that a user may send from.
+type Identity struct {
+	Address string
+	Account storage.Colleague // the owner of the address
+	Name    string            // empty: the name of Account
+	// Signature is the identity's own text. If it is empty, DefaultSignature applies.
+	Signature, DefaultSignature string
+	Logo                        string // HTML below the signature, which the caller has sanitized
+	OwnLogo                     bool   // false: Logo is inherited from the first identity
+}
+
+// From returns the value of the From field.
+func (i Identity) From() netmail.Address {
+	return netmail.Address{Name: cmp.Or(i.Name, i.Account.Name), Address: i.Address}
+}
+
+// Identities is a list of identities, with the default first.
+type Identities []Identity
+
+// Find returns the identity with an address, in any case.
+func (all Identities) Find(address string) (Identity, bool) {
+	for _, i := range all {
+		if strings.EqualFold(i.Address, address) {
+			return i, true
+		}
+	}
+	return Identity{}, false
+}
+
+// Has reports whether an address is that of an identity.
+func (all Identities) Has(address string) bool {
+	_, found := all.Find(address)
+	return found
+}
+
+// Of returns the identities that belong to some accounts, in the order of the accounts.
+func (all Identities) Of(accounts ...int64) (some Identities) {
+	for _, account := range slices.Compact(accounts) {
+		for _, i := range all {
+			if i.Account.ID == account {
+				some = append(some, i)
+			}
+		}
+	}
+	return some
+}
+
+// AddressedBy returns the identity that a message was sent to, or else the default.
+func (all Identities) AddressedBy(e *message.Envelope) Identity {
+	for _, a := range slices.Concat(e.To, e.Cc) {
+		if i, found := all.Find(a.Addr()); found {
+			return i
+		}
+	}
+	return all[0]
+}
+
+// Identities returns the user's address, then its aliases, then the addresses of the accounts
+// that have made the user a delegate.
+func (u *User) Identities(ctx context.Context) (Identities, error) {
+	a := u.Account
+	prefs, err := u.store.Preferences(ctx, a.ID)
+	if err != nil {
+		return nil, err
+	}
+	delegators, err := u.store.MailDelegators(ctx, a.ID)
+	if err != nil {
+		return nil, err
+	}
+	var all Identities
+	self := storage.Colleague{ID: a.ID, Address: a.Address, Name: a.Name}
+	for _, owner := range slices.Insert(delegators, 0, self) {
+		addresses, err := u.service.addressesOf(ctx, owner)
+		if err != nil {
+			return nil, err
+		}
+		for _, address := range addresses {
+			if !all.Has(address) {
+				all = append(all, Identity{Address: address, Account: owner,
+					Name: prefs[prefName+address], Signature: prefs[signatureKey(a, address)],
+					DefaultSignature: prefs[prefSignature]})
+			}
+		}
+	}
+	all[0].Name = a.Name
+	return all, u.service.addLogos(ctx, a, all)
+}
+
+// UpdateIdentities stores the names, signatures and logos of identities. It stores nothing if one
+// of them is invalid. The name of the first identity is the name of the account.
+func (u *User) UpdateIdentities(ctx context.Context, changed ...Identity) error {
+	current, err := u.Identities(ctx)
+	if err != nil {
+		return err
+	}
+	for _, i := range changed {
+		switch {
+		case !current.Has(i.Address):
+			return ErrNoIdentity
+		case len(i.Signature) > MaxSignature:
+			return ErrSignatureTooLong
+		case !storage.ValidDisplayName(i.Name):
+			return ErrInvalidName
+		}
+	}
+	for _, i := range changed {
+		old, _ := current.Find(i.Address)
+		if err := u.service.updateIdentity(ctx, u.Account, old, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func signatureKey(a storage.Account, address string) string {
+	if address == a.Address {
+		return prefSignature
+	}
+	return prefSignature + ":" + address
+}
+
+// addLogos gives each identity its logo. One that inherits the signature inherits the logo too.
+func (s *Service) addLogos(ctx context.Context, a storage.Account, all Identities) error {
+	for n, i := range all {
+		logo, err := s.store.Snippet(ctx, a.ID, snippetLogo, signatureKey(a, i.Address))
+		if err != nil {
+			return err
+		}
+		all[n].Logo, all[n].OwnLogo = logo.HTML, logo.HTML != ""
+		if logo.HTML == "" && i.Signature == "" {
+			all[n].Logo = all[0].Logo
+		}
+	}
+	return nil
+}
+
+func (s *Service) updateIdentity(
+	ctx context.Context, a storage.Account, old, i Identity,
+) (err error) {
+	key := signatureKey(a, old.Address)
+	if i.Logo != old.Logo || i.OwnLogo != old.OwnLogo {
+		err = s.store.SetSnippet(ctx,
+			storage.Snippet{Account: a.ID, Kind: snippetLogo, Name: key, HTML: i.Logo})
+	}
+	switch {
+	case err != nil || i.Name == old.Name:
+	case old.Address == a.Address:
+		err = s.store.SetAccountName(ctx, a.Address, i.Name)
+	default:
+		err = s.store.SetPreference(ctx, a.ID, prefName+old.Address, i.Name)
+	}
+	if err == nil && i.Signature != old.Signature {
+		err = s.store.SetPreference(ctx, a.ID, key, i.Signature)
+	}
+	return err
+}
+
+// addressesOf returns an account's address, followed by the aliases that it may send from.
+func (s *Service) addressesOf(ctx context.Context, a storage.Colleague) ([]string, error) {
+	aliases, err := s.store.Aliases(ctx)
+	if err != nil {
+		return nil, err
+	}
+	addresses := []string{a.Address}
+	for _, alias := range aliases {
+		if !slices.Contains(alias.Targets, a.Address) {
+			continue
+		}
+		resolved, err := s.store.Resolve(ctx, alias.Address)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(resolved.Owners, a.ID) {
+			addresses = append(addresses, alias.Address)
+		}
+	}
+	return addresses, nil
+}
+
+// sendingAccount returns the account that sends for an author: the owner of the From address if
+// the author is its delegate, or else the author. Submission then decides whether that account may
+// use the address.
+func (s *Service) sendingAccount(
+	ctx context.Context, author storage.Account, from string,
+) (storage.Account, error) {
+	delegators, err := s.store.MailDelegators(ctx, author.ID)
+	if len(delegators) == 0 || author.Disabled {
+		return author, err
+	}
+	resolved, err := s.store.Resolve(ctx, from)
+	if err != nil || slices.Contains(resolved.Owners, author.ID) {
+		return author, err
+	}
+	for _, d := range delegators {
+		if slices.Contains(resolved.Owners, d.ID) {
+			return s.store.Account(ctx, d.ID)
+		}
+	}
+	return author, nil
+}

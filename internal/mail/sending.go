@@ -1,0 +1,206 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	netmail "net/mail"
+	"strings"
+	"time"
+
+	"trivet/format/recipient"
+	"trivet/internal/mail/compose"
+	"trivet/internal/mail/submit"
+	"trivet/storage"
+)
+
+const (
+	sendBatch    = 20               // entries in one pass, besides those that were tried before
+	retryAfter   = 5 * time.Second  // between two claims of one entry
+	claimTimeout = 2 * time.Minute  // after which another node may take over a claimed entry
+	giveUpAfter  = 30 * time.Minute // of temporary refusals
+)
+
+// errDisabled keeps the scheduled mail of a disabled account from leaving.
+var errDisabled = &submit.Error{Code: 550, Enhanced: [3]int{5, 7, 1},
+	Text: "The account is disabled."}
+
+// attempts records when this node first and last tried to send an entry of the outbox.
+type attempts struct{ first, last time.Time }
+
+// sendDue sends the entries of the outbox that are due. It reads past those that were deferred,
+// which stay at the head of the outbox.
+func (s *Service) sendDue(ctx context.Context) {
+	due, err := s.store.DueOutbox(ctx, s.now(), len(s.attempts)+sendBatch)
+	if err != nil {
+		s.log.Debug("cannot read the outbox", "error", err)
+		return
+	}
+	previous := s.attempts
+	s.attempts = map[int64]attempts{}
+	for _, o := range due {
+		a, now := previous[o.ID], s.now()
+		if now.Sub(a.last) < retryAfter {
+			s.attempts[o.ID] = a
+			continue
+		}
+		s.attempts[o.ID] = attempts{cmp.Or(a.first, now), now}
+		if err := s.store.ClaimOutbox(ctx, o.ID, claimTimeout); err != nil {
+			continue // it was recalled, or another node is sending it
+		}
+		if err := s.sendClaimed(ctx, o); err != nil {
+			s.log.Warn("cannot send a message from the outbox; will retry",
+				"account", o.Account, "error", err)
+		}
+	}
+}
+
+// sendClaimed submits a draft and moves it to Sent. If the node dies between the two steps, its
+// successor submits the same bytes again, and submission recognizes the duplicate.
+func (s *Service) sendClaimed(ctx context.Context, o storage.Outgoing) error {
+	account, err := s.store.Account(ctx, o.Account)
+	if err != nil {
+		return err
+	}
+	d := &dispatch{author: s.For(account), entry: o}
+	err = d.send(ctx)
+	switch {
+	case err == nil:
+		err = d.file(ctx)
+	case isNotFound(err):
+		err = s.reportMissingDraft(ctx, account, o)
+	default:
+		if problem := s.finalProblem(o, err); problem != "" {
+			return s.store.EndOutbox(ctx, o.ID, problem)
+		}
+	}
+	if err != nil {
+		return err // the claim expires, and the entry is tried again
+	}
+	return s.store.EndOutbox(ctx, o.ID, "")
+}
+
+// finalProblem returns the text to show the author if an error ends the attempts to send.
+func (s *Service) finalProblem(o storage.Outgoing, err error) string {
+	if invalid, ok := errors.AsType[*recipient.Error](err); ok {
+		return invalid.Error()
+	}
+	// The time counts from the first attempt, because all nodes may have been down when it was due.
+	expired := s.now().Sub(s.attempts[o.ID].first) > giveUpAfter
+	if refusal, ok := errors.AsType[*submit.Error](err); ok && (!refusal.Temporary() || expired) {
+		return refusal.Text
+	}
+	return ""
+}
+
+// dispatch is the sending of one entry of the outbox, with its author's current rights.
+type dispatch struct {
+	author *User
+	entry  storage.Outgoing
+	sentAs int64 // the account that submitted it: the author, or one whose delegate the author is
+}
+
+func (d *dispatch) draft() Ref { return Ref{d.entry.Mailbox, d.entry.UID} }
+
+// send submits the draft.
+func (d *dispatch) send(ctx context.Context) error {
+	if d.author.Account.Disabled {
+		return errDisabled
+	}
+	draft, err := d.author.openOwn(ctx, d.draft())
+	if err != nil {
+		return err
+	}
+	defer draft.Close()
+	from, to, err := envelopeOf(draft)
+	if err != nil {
+		return err
+	}
+	request, err := d.author.request(ctx, from, to)
+	if err != nil {
+		return err
+	}
+	d.sentAs, request.Message = request.User.ID, io.NewSectionReader(draft.Body, 0, draft.Body.Size())
+	return d.author.service.sender.Send(ctx, request)
+}
+
+// file moves the draft to Sent, and marks the message that it answers or forwards.
+func (d *dispatch) file(ctx context.Context) error {
+	s, author, draft := d.author.service, d.author.Account.ID, d.draft().Selection()
+	sent, err := s.ensureSpecial(ctx, author, storage.UseSent)
+	if err != nil {
+		return err
+	}
+	seen := FlagChange{Op: storage.FlagsReplace, Flags: storage.FlagSeen}
+	if err := s.changeFlags(ctx, draft, seen); err != nil {
+		return err
+	}
+	if d.sentAs != author {
+		s.log.Info("a delegate sent a message", "account", d.sentAs, "delegate", author)
+		if err := s.copyToSent(ctx, draft, d.sentAs); err != nil {
+			s.log.Warn("cannot copy a delegate's message to Sent", "account", d.sentAs, "error", err)
+		}
+	}
+	if _, err := s.move(ctx, draft, sent); err != nil || d.entry.SourceUID == 0 {
+		return err
+	}
+	if err = d.markSource(ctx); errors.Is(err, ErrDenied) {
+		return nil
+	}
+	return ignoreNotFound(err)
+}
+
+func (d *dispatch) markSource(ctx context.Context) error {
+	source, mark := Ref{d.entry.SourceMailbox, d.entry.SourceUID}.Selection(), Mark(d.entry.SourceFlag)
+	change := AddFlags(0, string(mark))
+	switch {
+	case mark == MarkAnswered:
+		change = AddFlags(storage.FlagAnswered)
+	case mark.answersInvitation():
+		change.Flags = storage.FlagAnswered
+		earlier := RemoveFlags(0, invitationKeywords...)
+		if err := d.author.ChangeFlags(ctx, earlier, source); err != nil {
+			return err
+		}
+	}
+	return d.author.ChangeFlags(ctx, change, source)
+}
+
+// copyToSent lets everybody who shares an account's mail see what a delegate sent for it.
+func (s *Service) copyToSent(ctx context.Context, draft Selection, account int64) error {
+	sent, err := s.ensureSpecial(ctx, account, storage.UseSent)
+	if err == nil {
+		_, err = s.store.Copy(ctx, draft.Mailbox, draft.Ranges(), sent)
+	}
+	return err
+}
+
+// reportMissingDraft puts a notice into the inbox of an author whose draft was gone when it was
+// due. After an earlier claim, the draft may be gone because it was sent.
+func (s *Service) reportMissingDraft(
+	ctx context.Context, author storage.Account, o storage.Outgoing,
+) error {
+	inbox, err := s.store.Mailbox(ctx, author.ID, storage.Inbox)
+	if err != nil {
+		return err
+	}
+	outcome, advice := "was not sent", "If you still want it to go out, send it again."
+	if o.Claimed {
+		outcome, advice = "may not have been sent", "If it is not in Sent, send it again."
+	}
+	domain := author.Address[strings.LastIndexByte(author.Address, '@')+1:]
+	_, err = s.append(ctx, inbox.ID, &compose.Message{
+		From:          netmail.Address{Name: "Mail Delivery System", Address: "MAILER-DAEMON@" + domain},
+		To:            []netmail.Address{{Address: author.Address}},
+		Subject:       "A scheduled message " + outcome,
+		Date:          s.now(),
+		ID:            fmt.Sprintf("<unsent-%d@%s>", o.ID, domain),
+		AutoSubmitted: "auto-generated",
+		Body: compose.Text(fmt.Sprintf(
+			"Your message for %s %s:\nits draft had been moved, changed or deleted by then.\n%s\n",
+			o.Due.UTC().Format("2 January 2006, 15:04 MST"), outcome, advice)),
+	}, 0, Ref{})
+	return err
+}

@@ -1,0 +1,94 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"trivet/internal/mail/submit"
+	"trivet/internal/mailindex"
+	"trivet/storage"
+)
+
+// pollInterval is how often the leader looks for due messages and snoozes.
+const pollInterval = 500 * time.Millisecond
+
+// Sender submits the messages that users write; [submit.Service] is one. It refuses with a
+// [*submit.Error].
+type Sender interface {
+	Check(ctx context.Context, r submit.Request) error
+	Send(ctx context.Context, r submit.Request) error
+}
+
+// Config holds the dependencies of a [Service].
+type Config struct {
+	Store Store
+	// Index is the Store's index of threads, dates and changes. Without it, lists and threads read
+	// whole mailboxes, and there are no states.
+	Index  *mailindex.Index
+	Sender Sender
+	// Unsubscribe sends a one-click request (RFC 8058) to a URL that a stranger has chosen.
+	Unsubscribe func(ctx context.Context, url string) error
+	Logger      *slog.Logger     // nil: slog.Default
+	Now         func() time.Time // nil: time.Now
+}
+
+// Service is the mail of all accounts. It is safe for concurrent use.
+type Service struct {
+	store       Store
+	index       *mailindex.Index
+	sender      Sender
+	unsubscribe func(ctx context.Context, url string) error
+	log         *slog.Logger
+	now         func() time.Time
+	recipients  recipientCache
+
+	processing sync.Mutex         // held by ProcessDue
+	attempts   map[int64]attempts // by outbox entry
+}
+
+// New returns a service.
+func New(cfg Config) *Service {
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	return &Service{store: cfg.Store, index: cfg.Index, sender: cfg.Sender,
+		unsubscribe: cfg.Unsubscribe, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Now}
+}
+
+// User is the service as one account sees it. Every method checks the account's current rights.
+type User struct {
+	Account storage.Account
+	service *Service
+	store   Store
+}
+
+// For returns the view of an account that the caller has authenticated.
+func (s *Service) For(a storage.Account) *User { return &User{a, s, s.store} }
+
+// Run calls [Service.ProcessDue] periodically while leads reports true, until ctx ends.
+func (s *Service) Run(ctx context.Context, leads func() bool) {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if leads() {
+			s.ProcessDue(ctx)
+		}
+	}
+}
+
+// ProcessDue sends the messages and ends the snoozes that are due. It logs failures, and a later
+// call retries them.
+func (s *Service) ProcessDue(ctx context.Context) {
+	s.processing.Lock()
+	defer s.processing.Unlock()
+	s.sendDue(ctx)
+	s.wakeDue(ctx)
+}

@@ -1,0 +1,103 @@
+package mail
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"trivet/storage"
+)
+
+// Share is the access that one colleague has to the user's mail.
+type Share struct {
+	Address  string                   // of the colleague, or [storage.Anyone]
+	Rights   map[int64]storage.Rights // by mailbox
+	Delegate bool                     // the colleague may send as the user
+}
+
+// Grant is a change of a colleague's access.
+type Grant struct {
+	Address string
+	Mailbox int64          // 0: all of the user's mailboxes
+	Rights  storage.Rights // empty: access ends
+	// Delegate lets the colleague send as the user. False withdraws that only if Mailbox is 0.
+	Delegate bool
+}
+
+// Shares returns who has access to the user's mail, by address.
+func (u *User) Shares(ctx context.Context) ([]Share, error) {
+	own, err := u.service.mailboxesOf(ctx, u.Account.ID)
+	if err != nil {
+		return nil, err
+	}
+	byAddress := map[string]*Share{}
+	shareOf := func(address string) *Share {
+		if byAddress[address] == nil {
+			byAddress[address] = &Share{Address: address, Rights: map[int64]storage.Rights{}}
+		}
+		return byAddress[address]
+	}
+	for _, b := range own {
+		grants, err := u.store.Grants(ctx, b.ID)
+		if err != nil {
+			return nil, err
+		}
+		for _, g := range grants {
+			shareOf(g.Identifier).Rights[b.ID] = g.Rights
+		}
+	}
+	delegates, err := u.store.MailDelegates(ctx, u.Account.ID)
+	for _, d := range delegates {
+		shareOf(d.Address).Delegate = true
+	}
+	var shares []Share
+	for _, address := range slices.Sorted(maps.Keys(byAddress)) {
+		shares = append(shares, *byAddress[address])
+	}
+	return shares, err
+}
+
+// Share replaces a colleague's rights in one or all of the user's mailboxes. The rights of
+// [storage.Anyone] can only be withdrawn here.
+func (u *User) Share(ctx context.Context, g Grant) error {
+	own, err := u.service.mailboxesOf(ctx, u.Account.ID)
+	if err != nil {
+		return err
+	}
+	if g.Mailbox != 0 {
+		if own = (Mailboxes{own.ByID(g.Mailbox)}); own[0].ID == 0 {
+			return ErrNoMailbox
+		}
+	}
+	if g.Address != storage.Anyone || g.Rights != "" || g.Delegate {
+		colleague, err := u.store.AccountByAddress(ctx, g.Address)
+		if isNotFound(err) || storage.KindOf(err) == storage.KindInvalid ||
+			colleague.ID == u.Account.ID {
+			return ErrNoColleague
+		}
+		if err == nil && (g.Mailbox == 0 || g.Delegate) {
+			err = u.service.setDelegate(ctx, u.Account.ID, colleague.ID, g.Delegate)
+		}
+		if err != nil {
+			return err
+		}
+		g.Address = colleague.Address
+	}
+	for _, b := range own {
+		if err := u.store.SetRights(ctx, b.ID, g.Address, 0, g.Rights); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setDelegate writes only if something changes, so that mailboxes can be shared in a cluster whose
+// feature level has no delegates.
+func (s *Service) setDelegate(ctx context.Context, account, delegate int64, allowed bool) error {
+	all, err := s.store.MailDelegates(ctx, account)
+	current := slices.ContainsFunc(all, func(c storage.Colleague) bool { return c.ID == delegate })
+	if err != nil || current == allowed {
+		return err
+	}
+	return s.store.SetMailDelegate(ctx, account, delegate, allowed)
+}

@@ -1,0 +1,143 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+
+	"trivet/internal/mailindex"
+	"trivet/storage"
+	"trivet/storage/mailbox"
+)
+
+const threadField = mailbox.FieldThreadID
+
+// Threads returns the whole thread of each given message, oldest message first. A message that is
+// gone has no entry.
+//
+// A thread spans the mailboxes of the message's owner that the user may read. Drafts, Junk and
+// Trash count only for a message that is in that mailbox itself. A message that was copied to
+// several mailboxes appears once, preferably in the mailbox of the given message.
+func (u *User) Threads(ctx context.Context, refs ...Ref) (map[Ref][]Ref, error) {
+	visible, err := u.Mailboxes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	threads := make(map[Ref][]Ref, len(refs))
+	for _, selection := range Group(refs) {
+		home := visible.ByID(selection.Mailbox)
+		if home.ID == 0 {
+			return nil, ErrNoMailbox
+		}
+		ids, err := u.service.threadIDs(ctx, selection.Refs())
+		if err != nil {
+			return nil, err
+		}
+		distinct := slices.Compact(slices.Sorted(maps.Values(ids)))
+		entries, err := u.service.threadEntries(ctx, threadScope(visible, home), distinct)
+		if err != nil {
+			return nil, err
+		}
+		members := make(map[string][]Ref, len(entries))
+		for id, thread := range entries {
+			members[id] = withoutCopies(thread, home.ID)
+		}
+		for ref, id := range ids {
+			threads[ref] = members[id]
+		}
+	}
+	return threads, nil
+}
+
+func threadScope(visible Mailboxes, home Mailbox) mailindex.Scope {
+	scope := mailindex.Scope{Account: home.AccountID}
+	for _, b := range visible {
+		separate := b.SpecialUse == storage.UseDrafts || b.SpecialUse == storage.UseJunk ||
+			b.SpecialUse == storage.UseTrash
+		if b.ID == home.ID || b.AccountID == home.AccountID && !separate {
+			scope.Mailboxes = append(scope.Mailboxes, b.ID)
+		}
+	}
+	return scope
+}
+
+// withoutCopies sorts the entries of a thread, oldest first. It keeps all that are in the mailbox
+// home, and one copy of each other message.
+func withoutCopies(entries []mailindex.Entry, home int64) (refs []Ref) {
+	slices.SortFunc(entries, func(a, b mailindex.Entry) int {
+		// Content ids grow, so they order the messages of one second.
+		return cmp.Or(a.Date.Compare(b.Date), cmp.Compare(a.Message, b.Message),
+			cmp.Compare(a.Mailbox, b.Mailbox), cmp.Compare(a.UID, b.UID))
+	})
+	listed := map[int64]bool{}
+	for _, e := range entries {
+		listed[e.Message] = listed[e.Message] || e.Mailbox == home
+	}
+	for _, e := range entries {
+		if e.Mailbox == home || !listed[e.Message] {
+			listed[e.Message], refs = true, append(refs, Ref{e.Mailbox, e.UID})
+		}
+	}
+	return refs
+}
+
+// threadIDs returns the thread id of each message that still exists.
+func (s *Service) threadIDs(ctx context.Context, refs []Ref) (map[Ref]string, error) {
+	ids := make(map[Ref]string, len(refs))
+	for _, selection := range Group(refs) {
+		if err := s.scan(ctx, selection, threadField, func(m Message) error {
+			ids[m.Ref()] = threadID(m)
+			return nil
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return ids, nil
+}
+
+// threadID makes each message a thread of its own if the store gives no ids.
+func threadID(m Message) string {
+	if m.Thread.ID == "" {
+		return strconv.FormatInt(m.MessageID, 10)
+	}
+	return m.Thread.ID
+}
+
+// threadEntries returns the messages of some threads within a scope. ids must be sorted.
+func (s *Service) threadEntries(
+	ctx context.Context, scope mailindex.Scope, ids []string,
+) (map[string][]mailindex.Entry, error) {
+	if s.index == nil {
+		return s.scanForThreads(ctx, scope, ids)
+	}
+	threads, err := s.index.Threads(ctx, scope, ids...)
+	entries := make(map[string][]mailindex.Entry, len(threads))
+	for _, t := range threads {
+		entries[t.ID] = t.Entries
+	}
+	return entries, err
+}
+
+func (s *Service) scanForThreads(
+	ctx context.Context, scope mailindex.Scope, ids []string,
+) (map[string][]mailindex.Entry, error) {
+	entries := map[string][]mailindex.Entry{}
+	for _, mailbox := range scope.Mailboxes {
+		all, err := s.selectAll(ctx, mailbox)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.scan(ctx, all, threadField, func(m Message) error {
+			if i, wanted := slices.BinarySearch(ids, threadID(m)); wanted {
+				entries[ids[i]] = append(entries[ids[i]], mailindex.Entry{
+					Mailbox: mailbox, UID: m.UID, Message: m.MessageID, Date: m.InternalDate})
+			}
+			return nil
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return entries, nil
+}

@@ -1,0 +1,84 @@
+package mail
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	service "trivet/internal/mail"
+)
+
+// actionResult reports the outcome of an action on the next page. It travels in that page's URL.
+type actionResult struct {
+	Action string // its text has the key "mail.did-" + Action
+	Count  int
+	// Undo has the values for the undo form. For a move, each is the name of the messages at their
+	// new place, a tilde, and the id of the mailbox that they came from.
+	Undo     []string
+	OutboxID int64     // of a message that can still be recalled
+	Until    time.Time // when the messages return or are sent
+}
+
+// maxUndo limits the bytes of Undo in a URL. Messages that were moved together have consecutive
+// UIDs, so it is rarely reached.
+const maxUndo = 4000
+
+// uncountedResults are the results whose texts have no number.
+var uncountedResults = []string{"sent", "recalled", "apart", "discarded", "left",
+	"scheduled", "taken", "receipt", "template", "answered", "unanswered"}
+
+// Counted reports whether the result's text has a number.
+func (a *actionResult) Counted() bool { return !slices.Contains(uncountedResults, a.Action) }
+
+// addMoves counts moved messages and records how to move them back.
+func (a *actionResult) addMoves(moves []service.Moved) {
+	for _, moved := range moves {
+		a.Count += len(moved.To.UIDs)
+		a.Undo = append(a.Undo, selectionName(moved.To)+"~"+idText(moved.From))
+	}
+}
+
+// parseActionResult returns the result in a request's URL, or nil.
+func parseActionResult(r *http.Request) *actionResult {
+	q := r.URL.Query()
+	a := &actionResult{Action: q.Get("did"), Count: int(parseID(q.Get("n"))), Undo: q["undo"],
+		OutboxID: parseID(q.Get("out"))}
+	if actions[a.Action] == nil && a.Action != "rules" && a.Counted() {
+		return nil
+	}
+	if until := parseID(q.Get("until")); until > 0 {
+		a.Until = time.Unix(until, 0)
+	}
+	return a
+}
+
+// addTo returns a path with the result in its query, in place of any earlier result.
+func (a actionResult) addTo(path string) string {
+	u, err := url.Parse(path)
+	if err != nil {
+		return "/mail"
+	}
+	q := u.Query()
+	for _, name := range []string{"undo", "out", "until"} {
+		q.Del(name)
+	}
+	q.Set("did", a.Action)
+	q.Set("n", strconv.Itoa(a.Count))
+	if len(strings.Join(a.Undo, "")) <= maxUndo {
+		q["undo"] = a.Undo
+	}
+	if a.OutboxID != 0 {
+		q.Set("out", idText(a.OutboxID))
+	}
+	if !a.Until.IsZero() {
+		q.Set("until", idText(a.Until.Unix()))
+	}
+	u.RawQuery = q.Encode()
+	return u.String()
+}
+
+// withResult returns a path that reports an action without a count.
+func withResult(path, action string) string { return actionResult{Action: action}.addTo(path) }

@@ -1,0 +1,61 @@
+package mail
+
+import (
+	"errors"
+
+	service "trivet/internal/mail"
+	"trivet/internal/mail/submit"
+	"trivet/storage"
+	"trivet/web"
+)
+
+// translations has the page's error for each error of the mail service that users can cause.
+var translations = map[error]error{
+	service.ErrNoMailbox:        web.ErrNotFound,
+	service.ErrNoUnsubscribe:    web.ErrNotFound,
+	service.ErrNoMessage:        web.Refusal(storage.KindNotFound, "mail.problem-gone"),
+	service.ErrDenied:           web.Refusal(storage.KindDenied, "mail.problem-rights"),
+	service.ErrNotEmpty:         web.Refusal(storage.KindInvalid, "mail.folder-not-empty"),
+	service.ErrAlreadySent:      web.Refusal(storage.KindNotFound, "mail.problem-sent"),
+	service.ErrSignatureTooLong: web.Refusal(storage.KindTooLarge, "mail.problem-signature"),
+	service.ErrInvalidName:      web.Refusal(storage.KindTooLarge, "mail.problem-long"),
+}
+
+// translate replaces an error of the mail service with one that has a text in each language.
+func translate(err error) error {
+	for cause, translated := range translations {
+		if errors.Is(err, cause) {
+			return translated
+		}
+	}
+	return err
+}
+
+// explainInvalid replaces an error about invalid input with the text that has a key.
+func explainInvalid(err error, key string) error {
+	if storage.KindOf(err) == storage.KindInvalid && !errors.Is(err, errUnsupported) {
+		return web.Refusal(storage.KindInvalid, key)
+	}
+	return err
+}
+
+func isNotFound(err error) bool {
+	return errors.Is(err, web.ErrNotFound) || storage.KindOf(err) == storage.KindNotFound
+}
+
+// refusalKeys are the texts for the refusals of submission, by enhanced status code.
+var refusalKeys = map[string]string{
+	"5.1.1": "mail.refused-unknown", "4.2.2": "mail.refused-full",
+	"4.7.1": "mail.refused-limit", "4.3.0": "mail.refused-later",
+}
+
+// refusalText says why a message cannot be sent, in the visitor's language if possible.
+func refusalText(v *web.Visit, err error) string {
+	if refusal, ok := errors.AsType[*submit.Error](err); ok {
+		if key := refusalKeys[refusal.Status()]; key != "" {
+			return v.T(key, refusal.Recipient)
+		}
+		return refusal.Text
+	}
+	return err.Error()
+}

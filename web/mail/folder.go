@@ -1,0 +1,136 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	service "trivet/internal/mail"
+	"trivet/storage"
+	"trivet/web"
+)
+
+// folder is a mailbox as the pages show it.
+type folder struct {
+	service.Mailbox
+	Label string // a key of the catalogue, or the last level of the name
+	Sign  string // its icon
+	Depth int
+	rank  int // in the side bar; folders of equal rank are sorted by name
+}
+
+// standardFolders are the folders that every account has, in the order of the side bar.
+var standardFolders = []struct {
+	use         storage.SpecialUse
+	label, sign string
+}{
+	{service.UseInbox, "mail.inbox", "inbox"}, {storage.UseDrafts, "mail.drafts", "draft"},
+	{storage.UseSent, "mail.sent", "send"}, {storage.UseArchive, "mail.archive", "archive"},
+	{storage.UseJunk, "mail.junk", "junk"}, {storage.UseTrash, "mail.trash", "trash"},
+}
+
+func newFolder(b service.Mailbox) folder {
+	for rank, standard := range standardFolders {
+		if b.Use() == standard.use {
+			return folder{Mailbox: b, Label: standard.label, Sign: standard.sign, rank: rank}
+		}
+	}
+	b.SpecialUse = storage.UseNone // the webmail treats other uses as ordinary folders
+	if b.Name == service.SnoozedMailbox {
+		return folder{Mailbox: b, Label: "mail.snoozed", Sign: "clock"}
+	}
+	return folder{Mailbox: b, Label: b.Name[strings.LastIndex(b.Name, storage.Delimiter)+1:],
+		Sign: "folder", Depth: strings.Count(b.Name, storage.Delimiter), rank: len(standardFolders)}
+}
+
+// Path returns the path of the folder's list.
+func (f folder) Path() string { return folderPath(f.ID) }
+
+// Indent returns the level of indentation in the side bar.
+func (f folder) Indent() int { return min(f.Depth, 4) }
+
+// Count returns the number in the side bar: all messages for Drafts, and otherwise the unread ones
+// where those matter.
+func (f folder) Count() uint32 {
+	switch f.Use() {
+	case storage.UseDrafts:
+		return f.Messages
+	case storage.UseSent, storage.UseTrash, storage.UseArchive:
+		return 0
+	}
+	return f.Unseen
+}
+
+// Total returns the number of messages.
+func (f folder) Total() int { return int(f.Messages) }
+
+// Custom reports whether the folder is none of the standard folders.
+func (f folder) Custom() bool { return f.Use() == storage.UseNone }
+
+func (f folder) Inbox() bool   { return f.Use() == service.UseInbox }
+func (f folder) Drafts() bool  { return f.Use() == storage.UseDrafts }
+func (f folder) Archive() bool { return f.Use() == storage.UseArchive }
+func (f folder) Junk() bool    { return f.Use() == storage.UseJunk }
+func (f folder) Trash() bool   { return f.Use() == storage.UseTrash }
+func (f folder) Snoozed() bool { return f.Name == service.SnoozedMailbox }
+
+// Incoming reports whether the folder is the visitor's own and holds wanted mail from others.
+func (f folder) Incoming() bool { return f.Owner == "" && (f.Inbox() || f.Custom() || f.Archive()) }
+
+// MayWrite reports whether to offer stars and labels.
+func (f folder) MayWrite() bool { return f.Rights.Has(service.MayWrite) }
+
+// MayRemove reports whether to offer moving messages out of the folder.
+func (f folder) MayRemove() bool { return f.Rights.Has(service.MayRemove) }
+
+// folderList has the visitor's own folders first, then the shared ones by owner.
+type folderList []folder
+
+func (m *backend) folders(ctx context.Context, v *web.Visit) (folderList, error) {
+	mailboxes, err := m.user(v).Mailboxes(ctx)
+	all := make(folderList, len(mailboxes))
+	for i, b := range mailboxes {
+		all[i] = newFolder(b)
+	}
+	slices.SortStableFunc(all, func(a, b folder) int {
+		return cmp.Or(strings.Compare(a.Owner, b.Owner), cmp.Compare(a.rank, b.rank),
+			strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)))
+	})
+	return all, err
+}
+
+func (all folderList) where(keep func(folder) bool) folderList {
+	return slices.DeleteFunc(slices.Clone(all), func(f folder) bool { return !keep(f) })
+}
+
+// first returns the first folder that matches, or the zero folder.
+func (all folderList) first(match func(folder) bool) folder {
+	if i := slices.IndexFunc(all, match); i >= 0 {
+		return all[i]
+	}
+	return folder{}
+}
+
+// ByID returns the folder with an id, or the zero folder.
+func (all folderList) ByID(id int64) folder {
+	return all.first(func(f folder) bool { return f.ID == id })
+}
+
+func (all folderList) inbox() folder { return all.first(folder.Inbox) }
+
+// Own returns the folders that are not shared by somebody else.
+func (all folderList) Own() folderList {
+	return all.where(func(f folder) bool { return f.Owner == "" })
+}
+
+// State returns a value that differs after any change, because modification sequences and ids only
+// grow.
+func (all folderList) State() string {
+	sum := uint64(0)
+	for _, f := range all {
+		sum += f.HighestModSeq + uint64(f.ID)
+	}
+	return strconv.FormatUint(sum, 10)
+}

@@ -1,0 +1,95 @@
+package mail
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"trivet/storage"
+	"trivet/web"
+	"trivet/web/mail/label"
+)
+
+// pageData is the data for the templates: the parts that every page has, and the content of this
+// one.
+type pageData struct {
+	Folders folderList
+	Current int64         // the highlighted folder
+	Pane    string        // "list" or "item": the pane that a small window shows
+	Query   string        // in the search box
+	Result  *actionResult // of the last action, or nil
+	Problem string        // why the last action failed
+
+	Labels  label.Set
+	Compact bool              // the density of lists
+	Away    *storage.Vacation // nil unless an automatic reply is active
+	now     time.Time         // in the visitor's zone
+
+	Basic     bool // the store is not a FullStore
+	Groupware bool // calendars and contacts have their own pages
+
+	Preview  *preview
+	List     *listing
+	Thread   *conversation
+	Compose  *composeForm
+	Contacts *addressBook
+	Settings *settings
+	Source   *source
+}
+
+// newPage reads the parts that every page has.
+func (m *backend) newPage(r *http.Request, v *web.Visit) (*pageData, error) {
+	p := &pageData{Pane: "item", Result: parseActionResult(r), now: m.now().In(v.Zone),
+		Basic: m.basic, Groupware: m.calendars != nil}
+	prefs, err := m.store.Preferences(r.Context(), v.Account.ID)
+	if err != nil {
+		return nil, err
+	}
+	p.Labels, p.Compact = label.Parse(prefs[prefLabels]), prefs[prefDensity] != ""
+	away, err := m.store.Vacation(r.Context(), v.Account.ID)
+	if err != nil {
+		return nil, err
+	}
+	if away.Active(p.now) {
+		p.Away = &away
+	}
+	p.Folders, err = m.folders(r.Context(), v)
+	return p, err
+}
+
+func (m *backend) render(
+	w http.ResponseWriter, r *http.Request, v *web.Visit, p *pageData, title string, status int,
+) error {
+	if unread := p.Folders.inbox().Unseen; unread > 0 {
+		title = fmt.Sprintf("(%d) %s", unread, v.T(title))
+	}
+	return m.shell.Render(w, r, v, web.View{Title: title, Page: m.page, Data: p, Status: status,
+		App: true, Styles: []string{"mail.css"}, Modules: []string{"mail.js"}})
+}
+
+// menus is the data for the toolbar above a list or a conversation.
+type menus struct {
+	*pageData
+	In       folder    // that holds the messages
+	Labelled label.Set // the labels that can be removed
+	Open     bool      // the messages are an open conversation, which has all of Labelled
+}
+
+// ListMenus returns the toolbar of the list.
+func (p *pageData) ListMenus() menus {
+	return menus{pageData: p, In: p.List.Folder, Labelled: p.List.withRowLabels(nil)}
+}
+
+// ThreadMenus returns the toolbar of the open conversation.
+func (p *pageData) ThreadMenus() menus { return menus{p, p.Thread.Folder, p.Thread.Labels, true} }
+
+// Offered returns the account's labels and those on the page, which other clients may have set.
+func (m menus) Offered() label.Set { return m.List.withRowLabels(m.Labels) }
+
+// Targets returns the folders that the messages can be moved to.
+func (m menus) Targets() folderList {
+	return m.Folders.where(func(f folder) bool {
+		return f.Owner == m.In.Owner && f.ID != m.In.ID && !f.Snoozed() &&
+			f.Rights.Has(storage.RightInsert)
+	})
+}

@@ -1,0 +1,62 @@
+package mail
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	service "trivet/internal/mail"
+	"trivet/storage"
+	"trivet/web"
+)
+
+// share is one colleague's access, as the settings show it.
+type share struct {
+	Address    string
+	Read, Edit []folder
+	Send       bool
+}
+
+func (m *settingsPages) shares(
+	ctx context.Context, v *web.Visit, folders folderList,
+) ([]share, error) {
+	stored, err := m.user(v).Shares(ctx)
+	all := make([]share, len(stored))
+	for i, s := range stored {
+		all[i] = share{Address: s.Address, Send: s.Delegate}
+		for _, f := range folders {
+			switch rights, granted := s.Rights[f.ID]; {
+			case !granted:
+			case (service.MayRead + storage.RightSeen).Has(rights):
+				all[i].Read = append(all[i].Read, f)
+			default:
+				all[i].Edit = append(all[i].Edit, f)
+			}
+		}
+	}
+	return all, err
+}
+
+// shareLevels are the levels of access that the form offers.
+var shareLevels = map[string]service.Grant{
+	"none": {},
+	"read": {Rights: service.MayRead},
+	"edit": {Rights: service.MayEdit},
+	"send": {Rights: service.MayEdit, Delegate: true},
+}
+
+// changeSharing gives a colleague a level of access to one folder, or to all if none is named.
+func (m *settingsPages) changeSharing(r *http.Request, v *web.Visit) error {
+	grant, known := shareLevels[r.PostFormValue("level")]
+	grant.Address = strings.TrimSpace(r.PostFormValue("address"))
+	grant.Mailbox = parseID(r.PostFormValue("mailbox"))
+	if !known || grant.Mailbox == 0 && r.PostFormValue("mailbox") != "" {
+		return web.ErrNotFound
+	}
+	err := m.user(v).Share(r.Context(), grant)
+	if errors.Is(err, service.ErrNoColleague) {
+		return web.Refusal(storage.KindInvalid, "mail.problem-colleague", grant.Address)
+	}
+	return err
+}

@@ -1,0 +1,43 @@
+package mail
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"slices"
+
+	"trivet/internal/mail/compose"
+)
+
+// formMemory is how many bytes of a form are kept in memory. Files beyond that go to disk.
+const formMemory = 4 << 20
+
+// parseUpload parses a form that may have files. cleanup removes those that went to disk.
+func parseUpload(r *http.Request) (cleanup func() error, err error) {
+	if err := r.ParseForm(); err != nil {
+		return nil, err
+	}
+	if err = r.ParseMultipartForm(formMemory); errors.Is(err, http.ErrNotMultipart) {
+		r.MultipartForm, err = &multipart.Form{}, nil
+	}
+	return r.MultipartForm.RemoveAll, err
+}
+
+// uploadedFiles returns the files in a field of such a form, except empty ones.
+func uploadedFiles(r *http.Request, field string) []*multipart.FileHeader {
+	return slices.DeleteFunc(slices.Clone(r.MultipartForm.File[field]),
+		func(h *multipart.FileHeader) bool { return h.Size == 0 })
+}
+
+// uploadedAttachments returns those files as attachments of a draft.
+func uploadedAttachments(r *http.Request, field string) (files []draftFile) {
+	for _, h := range uploadedFiles(r, field) {
+		name := cmp.Or(cleanName(h.Filename), "file")
+		files = append(files, draftFile{Name: fileName(name), Size: h.Size,
+			part: compose.Attachment(name, h.Header.Get("Content-Type"),
+				func() (io.ReadCloser, error) { return h.Open() })})
+	}
+	return files
+}

@@ -1,0 +1,52 @@
+package mail
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"trivet/web"
+)
+
+// Names of reasons in the spam filter's verdicts, or their prefixes.
+const (
+	reasonFirst      = "sender.first"
+	reasonPhishing   = "phishing."
+	reasonAttachment = "attachment."
+)
+
+// spamVerdict explains the spam filter's verdict on a message.
+type spamVerdict struct {
+	Text     string
+	Reasons  []spamReason
+	First    bool         // it is the first message from its address
+	Warnings []spamReason // the reasons that mean danger to the reader
+}
+
+type spamReason struct {
+	Points, Text string
+	More         string // further details, in English
+}
+
+// spamVerdict explains the verdict on a content for the visitor's account.
+func (m *reader) spamVerdict(ctx context.Context, v *web.Visit, id int64) (*spamVerdict, error) {
+	stored, err := m.user(v).SpamVerdict(ctx, id)
+	if isNotFound(err) {
+		return &spamVerdict{Text: v.T("mail.no-reasons")}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	percent := v.Decimal(fmt.Sprintf("%.1f %%", 100*stored.Probability))
+	verdict := &spamVerdict{Text: v.T("mail.probability", percent)}
+	for _, r := range stored.Reasons {
+		reason := spamReason{Points: v.Decimal(fmt.Sprintf("%+.1f", r.Points))}
+		reason.Text, reason.More = v.Reason(r.Name, r.Text)
+		verdict.Reasons = append(verdict.Reasons, reason)
+		verdict.First = verdict.First || r.Name == reasonFirst
+		if r.Points > 0 && (strings.HasPrefix(r.Name, reasonPhishing) ||
+			strings.HasPrefix(r.Name, reasonAttachment)) {
+			verdict.Warnings = append(verdict.Warnings, reason)
+		}
+	}
+	return verdict, nil
+}
