@@ -77,7 +77,7 @@ var statementRoutes = map[string]func(
 // Handlers are the paths that the server answers.
 func (s *Server) Handlers() map[string]http.Handler {
 	handlers := map[string]http.Handler{
-		"GET /db/backup": s.authenticated(s.running, s.rqliteBackup),
+		"GET /db/backup": s.authenticated(s.running, untimed(s.rqliteBackup)),
 		"GET /status":    s.authenticated(s.running, rqliteStatus),
 		"GET /nodes":     s.authenticated(s.running, rqliteNodes),
 
@@ -85,9 +85,9 @@ func (s *Server) Handlers() map[string]http.Handler {
 	}
 	for pattern, run := range statementRoutes {
 		handlers[pattern] = s.authenticated(s.running,
-			func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+			untimed(func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
 				return run(s, w, r, user)
-			})
+			}))
 	}
 	return handlers
 }
