@@ -221,6 +221,7 @@ var arrows = map[string][]string{
 	"internal/pipenet":    {},
 	"internal/postgres":   {"internal/await", "internal/need"},
 	"internal/pemtext":    {},
+	"internal/printable":  {},
 	"internal/owner":      {},
 	"internal/reserve":    {},
 	"internal/testreport": {},
@@ -255,6 +256,9 @@ func mayImport(name string) (allowed []string, known bool) {
 		}
 	}
 	allowed, known = arrows[name]
+	if name == "storage" || behindStorage(name) { // they check the names that users give
+		allowed = append(slices.Clip(allowed), "internal/printable")
+	}
 	return allowed, known
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/internal/printable"
 	"trivet/node/transfer"
 	"trivet/storage/sqlfile"
 	"trivet/web/sql"
@@ -285,7 +286,8 @@ func (c databaseCommands) confirmLayout(l *sheet.Layout) error {
 	}
 	table := tabwriter.NewWriter(c.Err, 0, 0, 2, ' ', 0)
 	printLayout(table, l)
-	if err := table.Flush(); err != nil || !isTerminal(c.In) || !isTerminal(c.Err) {
+	if err := table.Flush(); err != nil || !isTerminal(c.In) ||
+		!isTerminal(printable.Unwrap(c.Err)) {
 		return err
 	}
 	fmt.Fprint(c.Err, "Import as shown? [Y/n] ")

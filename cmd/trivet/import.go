@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
 	"trivet/imap/migrate"
+	"trivet/internal/printable"
 	"trivet/node/config"
 	"trivet/node/transfer"
 )
@@ -90,7 +90,7 @@ func printImported(w io.Writer, r migrate.Imported) {
 	}
 	fmt.Fprintf(w, "FROM\tTO\t%s\tHERE ALREADY\n", strings.ToUpper(verb))
 	for _, m := range r.Mailboxes {
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\n", printable(m.Source), printable(m.Mailbox),
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\n", printable.Escape(m.Source), printable.Escape(m.Mailbox),
 			m.Messages, m.Already)
 	}
 	fmt.Fprintf(w, "%s\t%d messages, %s\n", verb, r.Messages, config.Size(r.Octets).Rounded())
@@ -115,7 +115,7 @@ func printImported(w io.Writer, r migrate.Imported) {
 	fmt.Fprintf(w, "Found %d: %d %s, %d already here, %d skipped.\n",
 		r.Found, r.Messages, verb, r.Already, len(r.Skipped)+r.SkippedMore)
 	for _, s := range r.Skipped {
-		fmt.Fprintf(w, "skipped\t%s\n", printable(s))
+		fmt.Fprintf(w, "skipped\t%s\n", printable.Escape(s))
 	}
 	if r.SkippedMore > 0 {
 		fmt.Fprintf(w, "skipped\t%d more\n", r.SkippedMore)
@@ -124,18 +124,8 @@ func printImported(w io.Writer, r migrate.Imported) {
 
 func printNotes(w io.Writer, notes []string) {
 	for _, note := range notes {
-		fmt.Fprintf(w, "note\t%s\n", printable(note))
+		fmt.Fprintf(w, "note\t%s\n", printable.Escape(note))
 	}
-}
-
-// printable replaces the control characters in a name or message from a source.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
 }
 
 // runImport does an import to its end.

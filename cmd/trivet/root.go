@@ -19,6 +19,7 @@ import (
 	"trivet/cmd/trivet/sitecmd"
 	"trivet/cmd/trivet/spamcmd"
 	"trivet/cmd/trivet/ssocmd"
+	"trivet/internal/printable"
 	"trivet/node/datadir"
 )
 
@@ -31,6 +32,11 @@ func standardStreams() cli.Streams {
 
 // run executes one command line and returns the exit status.
 func run(ctx context.Context, release func(), args []string, s cli.Streams) int {
+	// Names, subjects and replies of other systems must not command the terminal. Data that goes to
+	// a file or a pipe stays as it is.
+	if s.Err = printable.NewWriter(s.Err); isTerminal(s.Out) {
+		s.Out = printable.NewWriter(s.Out)
+	}
 	c := &cli.Invocation{Streams: s, Release: release}
 	root := rootCommand(c)
 	root.SetArgs(joinSwitches(root, args))

@@ -23,6 +23,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/internal/printable"
 	"trivet/node/transfer"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -209,7 +210,8 @@ const tableRows = 1000
 func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescription) error {
 	names, rules := make([]string, len(columns)), make([]string, len(columns))
 	for i, c := range columns {
-		names[i], rules[i] = c.Name, strings.Repeat("-", max(len(c.Name), 1))
+		names[i] = printable.Escape(c.Name)
+		rules[i] = strings.Repeat("-", max(len(names[i]), 1))
 	}
 	w := tabwriter.NewWriter(s.cli.Out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, strings.Join(names, "\t"))
@@ -218,8 +220,7 @@ func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescr
 	for r.NextRow() {
 		row := make([]string, len(columns))
 		for i, v := range r.Values() {
-			if row[i] = strings.NewReplacer("\t", `\t`, "\n", `\n`, "\r", `\r`).Replace(
-				string(v)); v == nil {
+			if row[i] = printable.Escape(string(v)); v == nil {
 				row[i] = "∅"
 			}
 		}

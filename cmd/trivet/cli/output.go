@@ -6,12 +6,13 @@ import (
 	"io"
 	"text/tabwriter"
 
+	"trivet/internal/printable"
 	"trivet/node/control"
 	"trivet/storage"
 )
 
 // Print writes v as one JSON object or array with --json, else what text writes. Columns that text
-// separates by tabs are aligned.
+// separates by tabs are aligned, and control characters are escaped.
 func (c *Invocation) Print(v any, text func(w io.Writer)) error {
 	if c.JSON {
 		encoder := json.NewEncoder(c.Out)
@@ -19,7 +20,7 @@ func (c *Invocation) Print(v any, text func(w io.Writer)) error {
 		return encoder.Encode(control.WithLists(v))
 	}
 	table := tabwriter.NewWriter(c.Out, 0, 8, 2, ' ', 0)
-	text(table)
+	text(printable.NewWriter(table))
 	return table.Flush()
 }
 

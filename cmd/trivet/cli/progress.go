@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"trivet/internal/printable"
 )
 
 // ProgressBar shows on a terminal how far something is. Anywhere else it is silent.
@@ -20,6 +22,7 @@ type ProgressBar struct {
 }
 
 func NewProgressBar(out io.Writer, quiet bool) *ProgressBar {
+	out = printable.Unwrap(out) // the bar needs carriage returns
 	f, ok := out.(*os.File)
 	if quiet || !ok || !term.IsTerminal(int(f.Fd())) {
 		return &ProgressBar{}
@@ -30,7 +33,7 @@ func NewProgressBar(out io.Writer, quiet bool) *ProgressBar {
 // Begin starts with something of a total number of steps.
 func (p *ProgressBar) Begin(label string, total int) {
 	p.End()
-	p.label, p.done, p.total, p.started = label, 0, total, time.Now()
+	p.label, p.done, p.total, p.started = printable.Escape(label), 0, total, time.Now()
 	p.show(true)
 }
 
