@@ -171,7 +171,7 @@ func (t *transaction) mayBook(room storage.Account, request *calendar.Calendar) 
 		return false, err
 	}
 	at, err := t.copyOf(room, request)
-	if err != nil || at.ID != 0 && t.Organizer(Parsed(at.Object)) != organizer {
+	if err != nil || at.ID != 0 && t.organizerOf(at.Object, Parsed(at.Object)) != organizer {
 		return false, err
 	}
 	return t.fits(at, request.Bytes())

@@ -143,7 +143,7 @@ func (t *transaction) takeFromOrganizer(
 		if known, err := t.knows(a, t.Organizer(content)); !known {
 			return collection.UnknownSender, err
 		}
-	case t.Organizer(object) != t.Organizer(content):
+	case t.organizerOf(at.Object, object) != t.Organizer(content):
 		return collection.WrongSender, nil
 	case t.Outdated(object, content):
 		return collection.Outdated, nil

@@ -46,7 +46,7 @@ func (u *User) AnswerUndoably(
 		t.postReply = post
 		at, err := t.copyOf(u.Account, request)
 		before := Parsed(at.Object)
-		if err := cmp.Or(err, t.checkRequest(before, request, me)); err != nil {
+		if err := cmp.Or(err, t.checkRequest(at, before, request, me)); err != nil {
 			return err
 		}
 		asked := before
@@ -69,10 +69,10 @@ func (u *User) AnswerUndoably(
 }
 
 // checkRequest refuses an answer to a request that does not fit the user's copy, which may be nil.
-func (t *transaction) checkRequest(before, request *calendar.Calendar, me string) error {
+func (t *transaction) checkRequest(at placed, before, request *calendar.Calendar, me string) error {
 	switch organizer := t.Organizer(request); {
 	case organizer == me, !t.OneOrganizer(request),
-		before != nil && t.Organizer(before) != organizer:
+		before != nil && t.organizerOf(at.Object, before) != organizer:
 		return denied("the invitation is not from the organizer of that event")
 	case before != nil && t.Outdated(before, request):
 		return refuse(storage.KindExists, ErrChanged, "answer it in the calendar")

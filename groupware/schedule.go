@@ -56,7 +56,7 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 	if was, is := ownersOnly(before), ownersOnly(after); was != nil || is != nil {
 		return t.organize(owner, was, is)
 	}
-	if cond.NoReply {
+	if cond.NoReply || at.ID != 0 && t.organizerOf(at.Object, before) != t.Organizer(before) {
 		return nil
 	}
 	return t.reply(owner, before, after)
@@ -191,7 +191,7 @@ func (m meeting) updateCopy(to storage.Account, message *itip.Message) (seen boo
 	at, err := m.copyOf(to, message.Calendar)
 	object := Parsed(at.Object)
 	switch {
-	case err != nil, object != nil && m.Organizer(object) != m.organizer.Address:
+	case err != nil, object != nil && m.organizerOf(at.Object, object) != m.organizer.Address:
 		return false, err // nobody takes over another's event by its UID
 	case object == nil && (!message.News || message.Method() == itip.Cancel):
 		return false, nil

@@ -40,6 +40,23 @@ func (p *people) party(address string) party {
 	return found
 }
 
+// organizerOf returns the organizer of a stored event, whose parsed form is object. It returns ""
+// if the address has passed to another account since the event was stored.
+func (p *people) organizerOf(stored Object, object *calendar.Calendar) string {
+	organizer := p.Organizer(object)
+	account := p.party(organizer).account
+	if account.ID == 0 || p.err != nil {
+		return organizer
+	}
+	var since int64
+	since, p.err = p.cfg.Store.People.HeldSince(p.ctx, account.ID,
+		cmp.Or(object.Main().Organizer().Address(), organizer))
+	if stored.ID < since {
+		return ""
+	}
+	return organizer
+}
+
 func (p *people) status(e calendar.Event, who string) (status string, invited bool) {
 	attendee, invited := p.Attendee(e, who)
 	return attendee.Status(), invited

@@ -3,10 +3,8 @@ package storage
 import (
 	"context"
 	"fmt"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -15,8 +13,7 @@ const MaxDisplayName = 200
 
 // ValidDisplayName reports whether a text can be a display name.
 func ValidDisplayName(name string) bool {
-	return len(name) <= MaxDisplayName && utf8.ValidString(name) &&
-		!strings.ContainsFunc(name, unicode.IsControl)
+	return len(name) <= MaxDisplayName && printable.IsLine(name)
 }
 
 // SetAccountName changes the display name of the account with a canonical address.

@@ -29,6 +29,7 @@ import (
 type Config struct {
 	Dir    string       // the node's data directory; DATA/state and DATA/local are used
 	Logger *slog.Logger // nil: nothing is logged
+	Node   string       // the name of this node, for the audit log
 
 	// Readers bounds the read-only connections to each file; 0: 16.
 	Readers int
@@ -129,7 +130,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.sqlStore = sql.New(e, sql.Config{
 		Limits: cfg.SQL, Observer: cfg.SQLObserver,
 		Directory: s.directoryStore, Mailboxes: s.mailboxStore, Spam: s.spamStore,
-		Collections: s.Collections,
+		Collections: s.Collections, Journal: s.journalStore, Node: cfg.Node,
 	})
 	s.Sites = site.New(e)
 	s.Apps = app.New(e)

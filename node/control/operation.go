@@ -81,6 +81,14 @@ func Listing[T any](
 // Removed is what a command that removes something prints with --json.
 type Removed struct {
 	Removed string `json:"removed"`
+	// Mentions is nil unless an address or a domain was removed that other places named.
+	Mentions *Mentions `json:"mentions,omitempty"`
+}
+
+// Mentions describes the places that named a removed address or domain.
+type Mentions struct {
+	Cleared   []string `json:"cleared" help:"places from which the name was removed"`
+	Remaining []string `json:"remaining" help:"places that pass to the next holder of the name"`
 }
 
 // Assign sets a field to an optional input, if that was given.

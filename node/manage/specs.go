@@ -50,13 +50,13 @@ func (d *Directory) provisioningOperations() map[string]control.Operation {
 		SetAccount.Bind(d.setAccount),
 		ImportAccounts.Bind(d.importAccounts),
 		RenameAccount.Bind(d.renameAccount),
-		RemoveAccount.Bind(control.Removing(d.Store.RemoveAccount)),
+		RemoveAccount.Bind(d.removing(d.removeAccount)),
 		AddAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
 			return d.Store.CreateAlias(ctx, in.Address, in.Targets)
 		}),
-		RemoveAlias.Bind(control.Removing(d.Store.RemoveAlias)),
+		RemoveAlias.Bind(d.removing(d.Store.RemoveAlias)),
 		AddDomain.Bind(d.addDomain),
 		RenameDomain.Bind(d.renameDomain),
-		RemoveDomain.Bind(control.Removing(d.Store.RemoveDomain)),
+		RemoveDomain.Bind(d.removing(d.Store.RemoveDomain)),
 	)
 }

@@ -1,7 +1,6 @@
 package provision
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -96,6 +95,9 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	if err = a.authorize(ctx, token, e, body); err == nil {
 		result, err = do(journal.WithActor(ctx, actor), body)
 	}
+	if removed, ok := result.(control.Removed); ok && token.Domain != "" {
+		result = control.Removed{Removed: removed.Removed} // the places may be in other domains
+	}
 	a.journal.NoteChange(actor, e.name, control.SubjectOf(body), err)
 	return result, err
 }
@@ -119,25 +121,9 @@ func (a *API) authorize(ctx context.Context, t storage.APIToken, e endpoint, bod
 		if t.Domain != "" && domainOf(name) != t.Domain {
 			return denied("this token is for " + t.Domain + " only")
 		}
-		if e.role == roleAccounts || e.role == roleRemove {
-			// Operations read a name either as it is or as a person's writing.
-			written, _ := storage.WrittenAddress(name)
-			err = cmp.Or(err, a.ordinary(ctx, name), a.ordinary(ctx, written))
-		}
 	}
-	return err
-}
-
-// ordinary refuses an account with a role: who sets its password would have that role.
-func (a *API) ordinary(ctx context.Context, address string) error {
-	account, err := a.Store.AccountByAddress(ctx, address)
-	if kind := storage.KindOf(err); kind == storage.KindNotFound || kind == storage.KindInvalid {
-		return nil
+	if err != nil || e.role == roleRead {
+		return err
 	}
-	domains, domainsErr := a.Store.AdministeredDomains(ctx, account.ID)
-	auditor, auditorErr := a.Store.IsAuditor(ctx, account.ID)
-	if account.Admin || auditor || len(domains) > 0 {
-		return denied("no token changes an administrator or auditor such as " + account.Address)
-	}
-	return cmp.Or(err, domainsErr, auditorErr)
+	return a.Store.GuardPrivileged(ctx, 0, names...)
 }

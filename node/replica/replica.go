@@ -57,6 +57,7 @@ func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	}
 	r.Store, err = storage.Open(storage.Config{
 		Dir:         string(c.Dir),
+		Node:        r.ID(),
 		Rebuilds:    c.Listeners[config.ListenCluster] != nil && len(peers) > 0,
 		Logger:      c.Log,
 		Failpoint:   r.failpoint,

@@ -50,6 +50,9 @@ func (s *Service) link(
 	}
 	account, err := s.Store.AccountByAddress(ctx, address)
 	if storage.KindOf(err) == storage.KindNotFound && p.Create {
+		if err := s.Store.GuardPrivileged(ctx, 0, address); err != nil {
+			return "", err
+		}
 		if !storage.ValidDisplayName(who.Name) {
 			who.Name = ""
 		}

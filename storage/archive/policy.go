@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -64,6 +65,10 @@ func applySetRetention(t *engine.Tx, b setRetention) (any, error) {
 
 // SetHold puts an account under a legal hold or, without a reason, releases it.
 func (s *Store) SetHold(ctx context.Context, address, reason string) error {
+	if !printable.IsLine(reason) {
+		return engine.Fail("set a legal hold", engine.KindInvalid,
+			"a reason is one line without control characters")
+	}
 	err := directory.DecideFor(ctx, s.engine, kindSetHold, address, func(a string) any {
 		return setHold{a, engine.Clip(reason, maxDetail)}
 	})

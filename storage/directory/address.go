@@ -8,6 +8,7 @@ import (
 	"golang.org/x/net/idna"
 	"golang.org/x/text/unicode/norm"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -88,6 +89,14 @@ func Canonical(address string) (string, error) {
 	return local + "@" + domain, err
 }
 
+// canonicalName returns the canonical form of an address or a domain.
+func canonicalName(name string) (string, error) {
+	if strings.Contains(name, "@") {
+		return Canonical(name)
+	}
+	return CanonicalDomain(name)
+}
+
 // WrittenAddress is an address that a person has just written, as it can be kept: without the white
 // space and the mailto: that are copied along. What mail could not be sent to as it stands is
 // refused, so that "ann,bob@example.org" never becomes an account; a local part in quotes may be
@@ -102,6 +111,10 @@ func cleanAddress(written string, split func(string) (string, string, error)) (s
 		address = strings.TrimSpace(address[len(mailto):])
 	}
 	local, domain, err := split(address)
+	if err == nil && !printable.IsLine(local) {
+		return "", engine.Fail("address "+engine.Quote(written), engine.KindInvalid,
+			"write it without control characters")
+	}
 	if err != nil || isDotAtom(local) {
 		return local + "@" + domain, err
 	}

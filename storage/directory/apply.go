@@ -93,8 +93,10 @@ func applyRemoveDomain(t *engine.Tx, b Named) (any, error) {
 			return nil, err
 		}
 	}
-	_, err = t.DB.Exec("DELETE FROM domain WHERE id = ?", id)
-	return nil, err
+	if _, err := t.DB.Exec("DELETE FROM domain WHERE id = ?", id); err != nil {
+		return nil, err
+	}
+	return nil, noteVacated(t, b.Name, 0)
 }
 
 // DomainID returns the id of a hosted domain, or refuses.
@@ -173,28 +175,34 @@ func setVerifier(t *engine.Tx, account int64, v Verifier) error {
 }
 
 func applyRemoveAccount(t *engine.Tx, b Named) (any, error) {
-	op := "remove account " + b.Name
-	id, err := AccountID(t, op, b.Name)
+	return nil, clearMentions(t, b.Name, func() error { return dropAccount(t, b.Name) })
+}
+
+func dropAccount(t *engine.Tx, address string) error {
+	op := "remove account " + address
+	id, err := AccountID(t, op, address)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := dropFormerAddresses(t, id); err != nil {
-		return nil, err
+		return err
 	}
-	if err := notTargeted(t, op, b.Name); err != nil {
-		return nil, err
+	if err := notTargeted(t, op, address); err != nil {
+		return err
 	}
-	if err := engine.Emit(t, AccountRemoved{id, b.Name}); err != nil {
-		return nil, err
+	if err := engine.Emit(t, AccountRemoved{id, address}); err != nil {
+		return err
 	}
 	if err := t.DeleteRowsOf(id); err != nil {
-		return nil, err
+		return err
 	}
 	if err := dropLogins(t, id); err != nil {
-		return nil, err
+		return err
 	}
-	_, err = t.DB.Exec("DELETE FROM account WHERE id = ?", id)
-	return nil, err
+	if _, err := t.DB.Exec("DELETE FROM account WHERE id = ?", id); err != nil {
+		return err
+	}
+	return noteVacated(t, address, id)
 }
 
 // Layout implements [engine.Layered]: the second one can switch CRAM-MD5 on.
@@ -307,6 +315,13 @@ func applyRemoveAlias(t *engine.Tx, b Named) (any, error) {
 		return nil,
 			engine.Fail(op, engine.KindInvalid,
 				"another alias points to it; see 'trivet alias list'")
+	}
+	_, owner, err := holderOf(t.DB, b.Name)
+	if err == nil && owner != 0 {
+		err = noteVacated(t, b.Name, owner)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return nil, dropAliases(t, "id = ?1", id)
 }

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -148,6 +149,9 @@ func (s *Store) CreateAccount(ctx context.Context, a NewAccount) (Account, error
 	if err != nil {
 		return Account{}, err
 	}
+	if err := checkDisplayName(address, a.Name); err != nil {
+		return Account{}, err
+	}
 	if a.QuotaBytes < 0 || a.QuotaMessages < 0 {
 		return Account{}, engine.Fail("create account "+address, engine.KindInvalid,
 			"a quota is 0 (none) or more")
@@ -166,7 +170,16 @@ func (s *Store) CreateAccount(ctx context.Context, a NewAccount) (Account, error
 	return s.AccountByAddress(ctx, address)
 }
 
-// RemoveAccount deletes an account with all its mail.
+func checkDisplayName(address, name string) error {
+	if printable.IsLine(name) {
+		return nil
+	}
+	return engine.Fail("name the account "+address, engine.KindInvalid,
+		"a name is one line without control characters")
+}
+
+// RemoveAccount deletes an account with all its mail, and clears the places that name it: see
+// [People.Mentions].
 func (s *Store) RemoveAccount(ctx context.Context, address string) error {
 	return DecideFor(ctx, s.engine, kindRemoveAccount, address, func(a string) any {
 		return Named{a}

@@ -31,15 +31,15 @@ func Erase(t *engine.Tx, address string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if _, err := applyRemoveAccount(t, Named{address}); err != nil {
-		return 0, err
-	}
-	for _, address := range addresses {
-		if err := forgetAddress(t, Erased{id, address}); err != nil {
-			return 0, err
+	return id, clearMentions(t, address, func() error {
+		err := dropAccount(t, address)
+		for _, address := range addresses {
+			if err == nil {
+				err = forgetAddress(t, Erased{id, address})
+			}
 		}
-	}
-	return id, nil
+		return err
+	})
 }
 
 // EraseRemoved is [Erase] for an account that was removed before.
@@ -74,18 +74,13 @@ func allAddresses(t *engine.Tx, account int64, address string) ([]string, error)
 }
 
 func forgetAddress(t *engine.Tx, e Erased) error {
-	err := t.ExecAll([]string{
-		"DELETE FROM mail_group_member WHERE address = ?1",
-		"DELETE FROM mail_group_sender WHERE address = ?1",
-		"DELETE FROM vacation_answer WHERE sender = ?1",
-		"UPDATE domain_policy SET catch_all = '' WHERE catch_all = ?1",
-		`UPDATE mail_group SET owner = 'postmaster@' || (SELECT name FROM domain d
-		WHERE d.id = domain_id) WHERE owner = ?1`,
-	}, e.Address)
-	if err != nil {
-		return err
+	for _, mentions := range []engine.Mentions{memberMentions, senderMentions, catchAllMentions,
+		ownerMentions, forwardMentions} {
+		if err := mentions.Clear(t, e.Address); err != nil {
+			return err
+		}
 	}
-	if err := (Renamed{From: e.Address}).rewriteForwards(t); err != nil {
+	if _, err := t.DB.Exec("DELETE FROM vacation_answer WHERE sender = ?", e.Address); err != nil {
 		return err
 	}
 	return engine.Emit(t, e)

@@ -9,6 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -160,7 +161,7 @@ func (s *Store) setGroup(ctx context.Context, g Group, isNew bool) error {
 		return err
 	}
 	op := "set group " + address
-	if len(g.Name) > MaxGroupName || engine.HasControl(g.Name) {
+	if len(g.Name) > MaxGroupName || !printable.IsLine(g.Name) {
 		return engine.Fail(op, engine.KindInvalid,
 			fmt.Sprintf("a name has at most %d printable characters", MaxGroupName))
 	}
@@ -257,13 +258,11 @@ func applyRemoveGroup(t *engine.Tx, b Named) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, table := range [...]string{"mail_group_member", "mail_group_sender"} {
-		if err := setAddresses(t, table, id, nil); err != nil {
-			return nil, err
-		}
-	}
-	_, err = t.DB.Exec("DELETE FROM mail_group WHERE id = ?", id)
-	return nil, err
+	return nil, clearMentions(t, b.Name, func() error {
+		return t.ExecAll([]string{"DELETE FROM mail_group_member WHERE group_id = ?",
+			"DELETE FROM mail_group_sender WHERE group_id = ?",
+			"DELETE FROM mail_group WHERE id = ?"}, id)
+	})
 }
 
 // GroupLinkLevel is the feature level from which on members can leave by a link.

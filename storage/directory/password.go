@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -68,7 +69,7 @@ func (cr *Credentials) readOthers(c *engine.Conn) error {
 // AddAppPassword gives an account an app password, for all services or the one of scope.
 // KindExists: it has one of that name.
 func (s *Store) AddAppPassword(ctx context.Context, address, name, scope string, v Verifier) error {
-	if name == "" || len(name) > MaxAppPasswordName || engine.HasControl(name) ||
+	if name == "" || len(name) > MaxAppPasswordName || !printable.IsLine(name) ||
 		strings.ContainsAny(scope, " ,") {
 		return engine.Fail("add app password", engine.KindInvalid,
 			"a name has 1 to 64 printable characters")

@@ -38,6 +38,13 @@ func (s *People) Provision(ctx context.Context, changes ...AccountChange) error 
 		return engine.Fail("change accounts", engine.KindTooLarge,
 			fmt.Sprintf("change at most %d at a time", MaxAccountChanges))
 	}
+	for _, c := range changes {
+		if c.Name != nil {
+			if err := checkDisplayName(c.Address, *c.Name); err != nil {
+				return err
+			}
+		}
+	}
 	return s.engine.Decide(ctx, kindProvision, provision{changes})
 }
 

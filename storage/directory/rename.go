@@ -53,11 +53,7 @@ func (s *People) RenameDomain(ctx context.Context, from, to string) (r Renamed, 
 
 // CurrentName returns what an address or a domain is called now, if it is a former name.
 func (s *People) CurrentName(ctx context.Context, name string) (string, error) {
-	canonical := CanonicalDomain
-	if strings.Contains(name, "@") {
-		canonical = Canonical
-	}
-	name, err := canonical(name)
+	name, err := canonicalName(name)
 	if err != nil {
 		return "", err
 	}

@@ -88,6 +88,19 @@ func Owner(c *engine.Conn, address string) (int64, error) {
 	return r.out.Owners[0], nil
 }
 
+// holderOf returns the account, alias or group that an address stands for through alias domains and
+// subaddresses, and the one account that it leads to, or 0. Catch-alls do not count.
+func holderOf(c *engine.Conn, address string) (entry string, owner int64, err error) {
+	if !strings.Contains(address, "@") {
+		return "", 0, nil
+	}
+	r := resolver{c: c, seen: map[string]bool{}, ownersOnly: true, noCatchAll: true}
+	if _, err = r.follow(address, 0, true); len(r.out.Owners) == 1 {
+		owner = r.out.Owners[0]
+	}
+	return r.entry, owner, err
+}
+
 // resolver follows an address to where its mail goes. No address is followed twice, so circles end.
 type resolver struct {
 	c    *engine.Conn
@@ -95,6 +108,8 @@ type resolver struct {
 	out  Recipient
 
 	ownersOnly bool // forwards and the members of groups are not followed
+	noCatchAll bool
+	entry      string // the first account, alias or group on the way
 	// members are the direct members of the groups met so far; nil: it expands no group.
 	members map[string]bool
 }
@@ -111,13 +126,13 @@ func (r *resolver) follow(address string, depth int, owns bool) (found bool, err
 		return true, nil
 	}
 	r.seen[address] = true
-	for _, kind := range [...]func(string, int, bool) (bool, error){r.account, r.alias,
-		r.group, r.domain} {
+	for _, kind := range [...]func(string, int, bool) (bool, error){r.account, r.alias, r.group} {
 		if found, err = kind(address, depth, owns); found || err != nil {
+			r.entry = address // the first is the last to return
 			return found, err
 		}
 	}
-	return false, nil
+	return r.domain(address, depth, owns)
 }
 
 func (r *resolver) account(address string, depth int, owns bool) (bool, error) {
@@ -255,7 +270,7 @@ func (r *resolver) domain(address string, depth int, owns bool) (bool, error) {
 			return found, err
 		}
 	}
-	if p.CatchAll != "" {
+	if p.CatchAll != "" && !r.noCatchAll {
 		return r.follow(p.CatchAll, depth+1, owns)
 	}
 	return false, nil

@@ -110,6 +110,12 @@ var schema = []engine.Step{
 		`CREATE TABLE former_domain (domain_id INTEGER PRIMARY KEY, successor_id INTEGER NOT NULL)
 			STRICT`,
 	}},
+	// The addresses that accounts have given up, and the domains that were removed (account_id 0),
+	// by their SHA-256. Rows with an id below until were written before that.
+	{Version: 37, Piece: 20, SQL: []string{
+		`CREATE TABLE vacated_name (hash BLOB NOT NULL, account_id INTEGER NOT NULL,
+			until INTEGER NOT NULL, PRIMARY KEY (hash, account_id)) STRICT, WITHOUT ROWID`,
+	}},
 }
 
 var tables = []engine.Table{
@@ -118,7 +124,8 @@ var tables = []engine.Table{
 	{Rank: 3, Name: "alias", Key: "id", Names: []string{"address"},
 		Export: `SELECT l.address FROM alias l JOIN alias_target t ON t.alias_id = l.id
 			JOIN account a ON a.address = t.target WHERE a.id = ?`},
-	{Rank: 4, Name: "alias_target", Key: "alias_id, target", Names: []string{"target"}},
+	{Rank: 4, Name: "alias_target", Key: "alias_id, target", Names: []string{"target"},
+		Mentions: targetMentions},
 	{Rank: 5, Name: "web_session", Key: "hash"},
 	{Rank: 6, Name: "second_factor", Key: "id"},
 	{Rank: 7, Name: "recovery_code", Key: "account_id, hash"},
@@ -130,17 +137,22 @@ var tables = []engine.Table{
 	{Rank: 22, Name: "app_password", Key: "id", OfAccount: true},
 	{Rank: 23, Name: "cram_secret", Key: "account_id", OfAccount: true},
 	{Rank: 24, Name: "dkim_key", Key: "id"},
-	{Rank: 25, Name: "domain_policy", Key: "domain_id", Names: []string{"alias_of", "catch_all"}},
-	{Rank: 26, Name: "forward", Key: "account_id", OfAccount: true},
+	{Rank: 25, Name: "domain_policy", Key: "domain_id", Names: []string{"alias_of", "catch_all"},
+		Mentions: catchAllMentions},
+	{Rank: 26, Name: "forward", Key: "account_id", OfAccount: true, Mentions: forwardMentions},
 	{Rank: 27, Name: "mail_group", Key: "id", Names: []string{"address", "owner"},
+		Mentions: ownerMentions,
 		Export: `SELECT g.address FROM mail_group g JOIN mail_group_member m ON m.group_id = g.id
 			JOIN account a ON a.address = m.address WHERE a.id = ?`},
-	{Rank: 28, Name: "mail_group_member", Key: "group_id, address", Names: []string{"address"}},
-	{Rank: 29, Name: "mail_group_sender", Key: "group_id, address", Names: []string{"address"}},
+	{Rank: 28, Name: "mail_group_member", Key: "group_id, address", Names: []string{"address"},
+		Mentions: memberMentions},
+	{Rank: 29, Name: "mail_group_sender", Key: "group_id, address", Names: []string{"address"},
+		Mentions: senderMentions},
 	{Rank: 30, Name: "vacation", Key: "account_id", OfAccount: true},
 	{Rank: 31, Name: "vacation_answer", Key: "account_id, sender", OfAccount: true},
 	{Rank: 82, Name: "device", Key: "network", OfAccount: true},
 	{Rank: 83, Name: "secondary", Key: "domain"},
 	{Rank: 165, Name: "former_address", Key: "alias_id"},
 	{Rank: 166, Name: "former_domain", Key: "domain_id"},
+	{Rank: 200, Name: "vacated_name", Key: "hash, account_id"},
 }

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -153,7 +154,7 @@ func (s *Logins) SecondFactor(ctx context.Context, account int64) (f SecondFacto
 // unless there are none given. KindExists: it has one of that name. KindTooLarge: it has
 // [MaxFactors].
 func (s *Logins) AddFactor(ctx context.Context, f Factor, codes [][sha256.Size]byte) error {
-	if f.Name == "" || len(f.Name) > MaxFactorName || engine.HasControl(f.Name) ||
+	if f.Name == "" || len(f.Name) > MaxFactorName || !printable.IsLine(f.Name) ||
 		len(f.Secret) > MaxFactorSecret || f.Kind != FactorTOTP && f.Kind != FactorPasskey {
 		return engine.Fail(opFactor, engine.KindInvalid, "a name has 1 to 64 printable characters")
 	}

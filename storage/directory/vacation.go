@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -42,7 +43,7 @@ type setVacation struct {
 // may be answered again.
 func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
 	op := "set the vacation notice of " + engine.Quote(v.Address)
-	if len(v.Subject) > MaxVacationSubject || engine.HasControl(v.Subject) ||
+	if len(v.Subject) > MaxVacationSubject || !printable.IsLine(v.Subject) ||
 		len(v.Text) > MaxVacationText || strings.ContainsRune(v.Text, 0) {
 		return engine.Fail(op, engine.KindInvalid,
 			fmt.Sprintf("a subject has at most %d bytes, a text %d", MaxVacationSubject,

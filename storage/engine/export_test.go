@@ -50,7 +50,6 @@ var (
 
 func (e *Engine) Commands() map[uint16]*Command  { return e.machine.kinds }
 func (e *Engine) Steps() []Step                  { return e.machine.steps }
-func (e *Engine) Tables() []Table                { return e.machine.tables }
 func (c *Command) Levels() []int                 { return c.levels }
 func (c *Command) Body() reflect.Type            { return c.body }
 func (c *Conn) Close() error                     { return c.close() }

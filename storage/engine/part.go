@@ -54,6 +54,8 @@ type Table struct {
 
 	// Names are the columns that hold addresses or domains, which are updated on a rename.
 	Names []string
+	// Mentions finds the addresses that give mail or rights, which a removal clears or lists.
+	Mentions Mentions
 	// Export is the query for an account's rows, given its ID. If it is empty, rows are selected by
 	// account_id, if the table has that column.
 	Export string

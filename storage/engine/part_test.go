@@ -82,7 +82,7 @@ var notOfAccount = []string{
 	// The account cannot be removed while it has one.
 	"legal_hold",
 	// The rows outlive the account.
-	"journal", "queue_message", "spam_verdict", "spam_reason", "archived",
+	"journal", "queue_message", "spam_verdict", "spam_reason", "archived", "vacated_name",
 }
 
 func TestEveryTableIsDeclared(t *testing.T) {

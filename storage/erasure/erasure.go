@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/journal"
@@ -44,6 +45,10 @@ func (s *Store) Erase(
 ) (id int64, err error) {
 	if address, err = directory.Canonical(address); err != nil {
 		return 0, err
+	}
+	if !printable.IsLine(reference) {
+		return 0, engine.Fail("erase "+address, engine.KindInvalid,
+			"a reference is one line without control characters")
 	}
 	b := erase{address, engine.Clip(reference, maxReference), removed}
 	_, err = s.engine.Propose(ctx, kindErase, nil, b, &id)

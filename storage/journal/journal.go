@@ -81,8 +81,8 @@ type journal struct {
 	order   []JournalEntry
 }
 
-// Note has something remembered, within seconds. It does not wait, and what cannot be written is
-// left out: nothing depends on the journal.
+// Note has something remembered, within seconds. It does not wait. Logins and refusals that cannot
+// be written are left out; entries of the audit log wait for the next attempt.
 func (s *Store) Note(e JournalEntry) {
 	for _, text := range []*string{&e.Node, &e.Address, &e.Sender, &e.Remote, &e.Service,
 		&e.Outcome, &e.Text} {
@@ -90,18 +90,27 @@ func (s *Store) Note(e JournalEntry) {
 			*text = (*text)[:MaxJournalText]
 		}
 	}
-	s.journal.mu.Lock()
-	defer s.journal.mu.Unlock()
-	if s.journal.waiting == nil {
-		s.journal.waiting = map[JournalEntry]int64{}
+	s.journal.add(e, 1)
+}
+
+// add counts an entry. The audit log has room of its own, which no flood of logins can take.
+func (j *journal) add(e JournalEntry, count int64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.waiting == nil {
+		j.waiting = map[JournalEntry]int64{}
 	}
-	if n := s.journal.waiting[e]; n == 0 {
-		if len(s.journal.order) >= MaxJournalWaiting {
+	room := MaxJournalWaiting
+	if e.Kind == JournalChange {
+		room *= 2
+	}
+	if j.waiting[e] == 0 {
+		if len(j.order) >= room {
 			return
 		}
-		s.journal.order = append(s.journal.order, e)
+		j.order = append(j.order, e)
 	}
-	s.journal.waiting[e]++
+	j.waiting[e] += count
 }
 
 // take returns what waits, and forgets it.
@@ -121,12 +130,18 @@ func (s *Store) WriteJournal(ctx context.Context) error {
 	if !s.engine.Allows(kindWriteJournal, 1) {
 		return nil
 	}
+	var err error
 	for some := range slices.Chunk(entries, maxJournalBatch) {
-		if err := s.engine.Decide(ctx, kindWriteJournal, writeJournal{some}); err != nil {
-			return err
+		if err == nil {
+			err = s.engine.Decide(ctx, kindWriteJournal, writeJournal{some})
+		}
+		for _, c := range some {
+			if err != nil && c.Entry.Kind == JournalChange {
+				s.journal.add(c.Entry, c.Count)
+			}
 		}
 	}
-	return nil
+	return err
 }
 
 func applyWriteJournal(t *engine.Tx, b writeJournal) (any, error) {

@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -59,9 +60,9 @@ func (s *Store) SetContacts(ctx context.Context, account int64, contacts []Addre
 			c.Address != strings.ToLower(c.Address) || !utf8.ValidString(c.Address):
 			return engine.Fail("set contacts", engine.KindInvalid,
 				"an address looks like ann@example.org")
-		case len(c.Name) > MaxContactName || !utf8.ValidString(c.Name):
+		case len(c.Name) > MaxContactName || !printable.IsLine(c.Name):
 			return engine.Fail("set contacts", engine.KindInvalid,
-				fmt.Sprintf("a name has at most %d bytes", MaxContactName))
+				fmt.Sprintf("a name has at most %d bytes, on one line", MaxContactName))
 		}
 	}
 	return s.engine.Decide(ctx, kindSetContacts, setContacts{account, contacts})

@@ -115,12 +115,12 @@ var tables = []engine.Table{
 	{Rank: 40, Name: "subscription", Key: "account_id, name", OfAccount: true},
 	{Rank: 74, Name: "contact", Key: "account_id, address", OfAccount: true},
 	{Rank: 76, Name: "mail_filter", Key: "account_id, n", OfAccount: true,
-		Names: []string{"forward"}},
+		Names: []string{"forward"}, Mentions: filterMentions},
 	{Rank: 77, Name: "preference", Key: "account_id, name", OfAccount: true,
 		Names: []string{"name"}},
 	{Rank: 80, Name: "url_key", Key: "account_id, mailbox_id", OfAccount: true},
 	{Rank: 81, Name: "url_submitter", Key: "account_id", OfAccount: true},
-	{Rank: 95, Name: "mail_rules", Key: "account_id", OfAccount: true},
+	{Rank: 95, Name: "mail_rules", Key: "account_id", OfAccount: true, Mentions: ruleMentions},
 }
 
 // recounts find rows whose counters are wrong.

@@ -14,7 +14,7 @@ type Sent struct {
 	Submitter  int64  // 0: nobody
 	For        string // empty: it is not sent on
 	Recipients []string
-	To         []string // the local recipients that are no account, as they were written
+	To         []string // as in [Trail]
 }
 
 func emitSent(t *engine.Tx, b dispatch, message int64, delivered []string) error {

@@ -104,16 +104,20 @@ var tables = []engine.Table{
 	{Rank: 46, Name: "queue_destination", Key: "domain"},
 	{Rank: 47, Name: "queue_lease", Key: "token"},
 	{Rank: 48, Name: "queue_message", Key: "id", HoldsMessages: true},
-	{Rank: 49, Name: "queue_recipient", Key: "id", Names: []string{"owner"}},
-	{Rank: 50, Name: "route", Key: "domain"},
+	{Rank: 49, Name: "queue_recipient", Key: "id", Names: []string{"owner"},
+		Mentions: engine.SQLMentions(`SELECT lower(address), 'queued message ' || queue_id
+			FROM queue_recipient WHERE state < 3 AND instr(lower(address), ?)`, "")},
+	{Rank: 50, Name: "route", Key: "domain", Mentions: engine.SQLMentions(
+		"SELECT domain, 'route to ' || host FROM route WHERE domain = ?", "")},
 	{Rank: 51, Name: "sts_policy", Key: "domain"},
 	{Rank: 53, Name: "trail", Key: "id",
 		Export: `SELECT t.name, t.at, t.sender, t.size FROM account a
 			JOIN trail_address x ON x.address = a.address JOIN trail t ON t.id = x.trail
-			WHERE a.id = ?`},
+			WHERE a.id = ? AND t.id > a.id`},
 	{Rank: 54, Name: "trail_address", Key: "address, trail"},
 	{Rank: 75, Name: "outbox", Key: "id", OfAccount: true},
-	{Rank: 84, Name: "sender_route", Key: "domain"},
+	{Rank: 84, Name: "sender_route", Key: "domain", Mentions: engine.SQLMentions(
+		"SELECT domain, 'relay through ' || host FROM sender_route WHERE domain = ?", "")},
 }
 
 // recounts find rows whose counters are wrong.

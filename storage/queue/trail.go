@@ -98,13 +98,13 @@ type TrailRow struct {
 	Via, Verdict      string
 	Delivered, Queued string
 	origin, onFor     string
-	forwards          string
+	forwards, sentTo  string
 	only              map[string]bool // the recipients whose steps are told; nil: all
 }
 
 // TrailColumns are what [ScanTrail] reads, of the table trail as t.
 const TrailColumns = "t.id, t.name, t.at, t.node, t.sender, t.remote, t.via, t.verdict, t.size, " +
-	"t.delivered, t.queued, t.origin, t.on_for, t.forwards"
+	"t.delivered, t.queued, t.origin, t.on_for, t.forwards, t.sent_to"
 
 // ScanTrail reads a row of [TrailColumns].
 func ScanTrail(st *sqlite.Stmt) TrailRow {
@@ -113,7 +113,8 @@ func ScanTrail(st *sqlite.Stmt) TrailRow {
 		Node: st.ColumnText(3), Sender: st.ColumnText(4),
 		Remote: st.ColumnText(5), Via: st.ColumnText(6), Verdict: st.ColumnText(7),
 		Size: st.ColumnInt64(8), Delivered: st.ColumnText(9), Queued: st.ColumnText(10),
-		origin: st.ColumnText(11), onFor: st.ColumnText(12), forwards: st.ColumnText(13)}
+		origin: st.ColumnText(11), onFor: st.ColumnText(12), forwards: st.ColumnText(13),
+		sentTo: st.ColumnText(14)}
 }
 
 // startTrail writes the beginning of a message's way.

@@ -98,7 +98,7 @@ type Trail struct {
 	// What it takes to find the message by what its sender knows of it.
 	Origin string   // who sent it, where Sender is another's
 	For    string   // the address here for which it is sent on; empty: it is the message itself
-	To     []string // addresses here to which it was sent, and that lead to others
+	To     []string // the recipients as they were written, if any of them leads to others
 }
 
 // QueueState is what is to be done about a recipient.

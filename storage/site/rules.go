@@ -32,6 +32,26 @@ func eraseFromRules(t *engine.Tx, e directory.Erased) error {
 	return renameInRules(t, directory.Renamed{From: e.Address, To: "erased@erased.invalid"})
 }
 
+// ruleMentions finds the names in a column of rules; place is an SQL expression that describes a
+// row. Like an erasure, a removal leaves a name that nobody has.
+func ruleMentions(table, column, place string) engine.Mentions {
+	find := func(c *engine.Conn, _ string) (found []engine.Mention, err error) {
+		err = c.Rows("SELECT "+column+", "+place+" FROM "+table, func(st *sqlite.Stmt) bool {
+			for _, quoted := range quotedName.FindAllString(st.ColumnText(0), -1) {
+				if name, _, _ := nameIn(quoted); name != "" {
+					found = append(found, engine.Mention{Name: name, Place: st.ColumnText(1)})
+				}
+			}
+			return true
+		})
+		return found, err
+	}
+	return engine.Mentions{Find: find, Clear: func(t *engine.Tx, address string) error {
+		return renameInColumn(t, directory.Renamed{From: address, To: "removed@removed.invalid"},
+			table, column)
+	}}
+}
+
 func renameInColumn(t *engine.Tx, r directory.Renamed, table, column string) error {
 	var changes [][]any
 	err := t.DB.Rows("SELECT "+column+", name FROM "+table, func(st *sqlite.Stmt) bool {
@@ -53,13 +73,22 @@ func renameIn(rules string, r directory.Renamed) string {
 		return rules
 	}
 	return quotedName.ReplaceAllStringFunc(rules, func(quoted string) string {
-		entry := strings.TrimSuffix(quoted[1:len(quoted)-1], `\`)
-		written := strings.TrimPrefix(strings.TrimPrefix(entry, "group:"), "domain:")
-		name := strings.ToLower(written)
-		if r.Of(name) == name || strings.ContainsAny(name, ":/") {
+		name, start, end := nameIn(quoted)
+		if name == "" || r.Of(name) == name {
 			return quoted
 		}
-		end := 1 + len(entry)
-		return quoted[:end-len(written)] + r.Of(name) + quoted[end:]
+		return quoted[:start] + r.Of(name) + quoted[end:]
 	})
+}
+
+// nameIn returns the address or domain in a match of quotedName, in lower case, and its position.
+// The name is empty if the string is something else, such as a URL.
+func nameIn(quoted string) (name string, start, end int) {
+	entry := strings.TrimSuffix(quoted[1:len(quoted)-1], `\`)
+	written := strings.TrimPrefix(strings.TrimPrefix(entry, "group:"), "domain:")
+	if strings.ContainsAny(written, ":/") {
+		return "", 0, 0
+	}
+	end = 1 + len(entry)
+	return strings.ToLower(written), end - len(written), end
 }

@@ -34,7 +34,8 @@ var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
 }}}
 
 var tables = []engine.Table{
-	{Rank: 140, Name: "site", Key: "id"},
+	{Rank: 140, Name: "site", Key: "id",
+		Mentions: ruleMentions("site", "rules", "'rules of the site ' || name")},
 	{Rank: 141, Name: "site_environment", Key: "site_id, name"},
 	{Rank: 142, Name: "site_host", Key: "name"},
 	{Rank: 143, Name: "site_deployment", Key: "id", Names: []string{"author"}},
@@ -43,7 +44,8 @@ var tables = []engine.Table{
 	{Rank: 145, Name: "site_release", Key: "id", Names: []string{"author"}},
 	{Rank: 146, Name: "site_role", Key: "site_id, account_id", OfAccount: true},
 	{Rank: 147, Name: "site_token", Key: "site_id, name", OfAccount: true},
-	{Rank: 148, Name: "site_setting", Key: "name"},
+	{Rank: 148, Name: "site_setting", Key: "name",
+		Mentions: ruleMentions("site_setting", "value", "'rules of the forward proxy'")},
 }
 
 var recounts = []string{

@@ -10,6 +10,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -81,7 +82,7 @@ type (
 // that is there already is replaced.
 func (s *Store) AddBan(ctx context.Context, b Ban, force bool) error {
 	if !b.Network.IsValid() || b.Network.Bits() == 0 || len(b.Reason) > MaxBanReason ||
-		engine.HasControl(b.Reason) {
+		!printable.IsLine(b.Reason) {
 		return engine.Fail("ban "+b.Network.String(), engine.KindInvalid,
 			"name an address or a network such as 192.0.2.0/24, and a short reason")
 	}

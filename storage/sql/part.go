@@ -9,6 +9,7 @@ import (
 	"trivet/storage/database"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
+	"trivet/storage/journal"
 	"trivet/storage/mailbox"
 	"trivet/storage/spam"
 )
@@ -25,6 +26,9 @@ type Config struct {
 	Spam      *spam.Store
 
 	Collections *collection.Store
+
+	Journal *journal.Store // records the reads of administrators
+	Node    string         // the name of this node in those records
 }
 
 // Store reads and changes the users' databases.
@@ -34,6 +38,8 @@ type Store struct {
 	mailboxes *mailbox.Store
 	spam      *spam.Store
 	groupware *collection.Store
+	journal   *journal.Store
+	node      string
 	observer  SQLObserver
 
 	executor *database.Engine
@@ -58,6 +64,8 @@ func New(e *engine.Engine, cfg Config) *Store {
 		mailboxes: cfg.Mailboxes,
 		spam:      cfg.Spam,
 		groupware: cfg.Collections,
+		journal:   cfg.Journal,
+		node:      cfg.Node,
 		observer:  cfg.Observer,
 		executor:  database.NewEngine(cfg.Limits, nil),
 		open:      map[int64]*host{},

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -112,8 +113,9 @@ func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery)
 	case len(q.View) > MaxSavedQuerySQL || !utf8.ValidString(q.View):
 		return engine.Fail("save a query", engine.KindInvalid,
 			"parameters and filters have at most 65,536 bytes of text")
-	case name == "" || len(name) > MaxSavedName || !utf8.ValidString(name):
-		return engine.Fail("save a query", engine.KindInvalid, "a name has 1 to 100 bytes of text")
+	case name == "" || len(name) > MaxSavedName || !printable.IsLine(name):
+		return engine.Fail("save a query", engine.KindInvalid,
+			"a name has 1 to 100 bytes of text, on one line")
 	case strings.TrimSpace(sql) == "" || len(sql) > MaxSavedQuerySQL || !utf8.ValidString(sql):
 		return engine.Fail("save a query", engine.KindInvalid,
 			"a query has 1 to 65,536 bytes of text")

@@ -11,6 +11,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -49,8 +50,9 @@ func (s *Store) AddToken(
 	if err != nil {
 		return "", err
 	}
-	if name == "" || len(name) > 64 {
-		return "", engine.Fail("make a token", engine.KindInvalid, "a name has 1 to 64 bytes")
+	if name == "" || len(name) > 64 || !printable.IsLine(name) {
+		return "", engine.Fail("make a token", engine.KindInvalid,
+			"a name has 1 to 64 bytes, without control characters")
 	}
 	raw := make([]byte, 24)
 	rand.Read(raw)

@@ -8,6 +8,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/database"
+	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
 
@@ -29,6 +30,9 @@ type viewer struct {
 	// address of the account, and those that stand for it and nobody else.
 	address string
 	others  []string
+	// since is the id below which rows that name the address are about an earlier holder.
+	since   int64
+	audited auditedReads
 }
 
 // viewTable is one of the views.
@@ -295,7 +299,11 @@ func (v *viewer) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	v.address, v.others = a.Address, nil
+	since, err := directory.NewPeople(v.store.directory).HeldSince(ctx, v.id, a.Address)
+	if err != nil {
+		return err
+	}
+	v.address, v.others, v.since = a.Address, nil, max(since, v.id)
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(`SELECT a.address FROM alias a JOIN alias_target t ON t.alias_id = a.id
 			WHERE t.target = ?

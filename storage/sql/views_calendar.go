@@ -47,9 +47,16 @@ func (v *viewer) objects(
 	rest, err := v.collections(ctx, q, kind)
 	which.UID, _ = q.text("uid")
 	which.Data = true
+	operation := readCalendar
+	if kind == collection.Cards {
+		operation = readContacts
+	}
 	return func(ctx context.Context) (page []viewRow, _ error) {
 		for ; len(rest) > 0; rest, which.After = rest[1:], "" {
 			c := rest[0]
+			if c.Objects > 0 {
+				v.audit(ctx, operation, c.Owner, c.OwnerAddress)
+			}
 			for o, err := range v.store.groupware.Objects(ctx, c.ID, which) {
 				if err := cmp.Or(err, ctx.Err()); err != nil {
 					return nil, err

@@ -17,6 +17,7 @@ import (
 // viewedMailbox is a mailbox that a viewer may look into.
 type viewedMailbox struct {
 	id, owner     int64
+	messages      int64
 	name, account string
 }
 
@@ -31,12 +32,13 @@ func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMail
 	}
 	from, args := v.readable()
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT m.id, a.id, m.name, a.address FROM "+
+		return c.Rows("SELECT m.id, a.id, m.messages, m.name, a.address FROM "+
 			from+" JOIN account a ON a.id = m.account_id WHERE "+which+" ORDER BY m.id LIMIT ?2",
 			func(st *sqlite.Stmt) bool {
-				m := viewedMailbox{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
-					st.ColumnText(3)}
-				if (!oneName || m.name == name) && (!oneAddress || m.account == address) {
+				m := viewedMailbox{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2),
+					st.ColumnText(3), st.ColumnText(4)}
+				if m.messages > 0 && (!oneName || m.name == name) &&
+					(!oneAddress || m.account == address) {
 					found = append(found, m)
 				}
 				return true
@@ -77,6 +79,7 @@ func (v *viewer) items(
 			if err := ctx.Err(); err != nil {
 				return nil, err
 			}
+			v.audit(ctx, readMail, boxes[0].owner, boxes[0].account)
 			var items []mailbox.Item
 			if next <= last {
 				items, err = v.store.mailboxes.Items(ctx, boxes[0].id,

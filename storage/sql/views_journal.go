@@ -115,8 +115,8 @@ var viewRefusal = viewTable{name: "refusal", text: "Mail that was refused in the
 			}), nil
 	}}
 
-var viewAudit = viewTable{name: "audit", text: "What operators and administrators changed in the " +
-	"last 90 days. An account sees what was done to it.",
+var viewAudit = viewTable{name: "audit", text: "What operators and administrators changed, " +
+	"and whose data they read in SQL, in the last 90 days. An account sees what concerns it.",
 	columns: []viewColumn{
 		{"at", kindTime, 0.01, ""},
 		{"who", kindText, 0, "address of the administrator; operator: over the control socket"},

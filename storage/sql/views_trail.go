@@ -18,13 +18,14 @@ func (v *viewer) trails(
 	q viewQuery, rows func(ctx context.Context, t *queue.TrailRow) ([]viewRow, error),
 ) pages {
 	addresses := append([]string{v.address}, v.others...)
+	start := v.since
 	if v.all {
-		addresses = []string{""}
+		addresses, start = []string{""}, 0
 	}
 	name, oneName := q.text("id")
 	low, high := q.times("at")
 	seen := map[int64]bool{} // trails found by another address of the viewer
-	after := int64(0)
+	after := start
 	return func(ctx context.Context) (page []viewRow, err error) {
 		for len(addresses) > 0 && len(page) == 0 {
 			var found []queue.TrailRow
@@ -33,7 +34,7 @@ func (v *viewer) trails(
 				return nil, err
 			}
 			if len(found) == 0 {
-				addresses, after = addresses[1:], 0
+				addresses, after = addresses[1:], start
 				continue
 			}
 			after = found[len(found)-1].Trail
@@ -92,17 +93,28 @@ func (v *viewer) submitted(t *queue.TrailRow) bool {
 	return v.all || v.address != "" && strings.HasSuffix(t.Via, " "+v.address)
 }
 
-// recipients calls f for the recipients of a message that the viewer may know of: those of its own
-// messages, and itself. Others' are nobody's business (Bcc).
-func (v *viewer) recipients(t *queue.TrailRow, f func(address string, here bool)) {
-	mine := v.submitted(t)
-	for i, list := range []string{t.Delivered, t.Queued} {
-		for address := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == '\n' }) {
-			if mine || i == 0 && address == v.address {
-				f(address, i == 0)
-			}
-		}
+// recipients returns the recipients of a message that the viewer may know of: itself, and those
+// that it wrote to. Other recipients (Bcc) and the addresses behind an address are private.
+func (v *viewer) recipients(ctx context.Context, t *queue.TrailRow) (n queue.Named, err error) {
+	delivered := lines(t.Delivered)
+	if v.all {
+		return queue.Named{Delivered: delivered, Queued: lines(t.Queued)}, nil
 	}
+	if v.submitted(t) {
+		err = v.store.engine.Read(ctx, func(c *engine.Conn) (err error) {
+			n, err = t.Named(c)
+			return err
+		})
+	}
+	isViewer := func(address string) bool { return strings.EqualFold(address, v.address) }
+	if slices.Contains(delivered, v.address) && !slices.ContainsFunc(n.Delivered, isViewer) {
+		n.Delivered = append(n.Delivered, v.address)
+	}
+	return n, engine.ReadError("read the ways of messages", err)
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
 var viewDelivery = viewTable{name: "delivery", text: "The ways of messages through this system " +
@@ -112,7 +124,7 @@ var viewDelivery = viewTable{name: "delivery", text: "The ways of messages throu
 		{"at", kindTime, 0.01, "when it came"},
 		{"sender", kindText, 0, "reverse path; NULL: a report"},
 		{"recipient", kindText, 0, ""},
-		{"direction", kindText, 0, "in: to a mailbox here; out: to another system"},
+		{"direction", kindText, 0, "in: to an address here; out: to another system"},
 		{"state", kindText, 0,
 			"delivered, queued, sent, deferred, failed, held, dropped: the last that happened"},
 		{"reply", kindText, 0, "what the other system said last"},
@@ -127,11 +139,13 @@ var viewDelivery = viewTable{name: "delivery", text: "The ways of messages throu
 		events := q.needs("state", "reply", "finished")
 		return v.trails(q,
 			func(ctx context.Context, t *queue.TrailRow) (rows []viewRow, err error) {
-				v.recipients(t, func(address string, here bool) {
+				known, err := v.recipients(ctx, t)
+				for i, address := range slices.Concat(known.Delivered, known.Queued) {
 					row := viewRow{t.ID, shown(t.At), orNull(t.Sender), address, "in",
 						"delivered", nil,
 						shown(t.At), t.Size, orNull(t.Remote), orNull(t.Via), orNull(t.Verdict),
 						orNull(t.Node)}
+					here := i < len(known.Delivered)
 					if !here {
 						row[4], row[5], row[7] = "out", "queued", nil
 					}
@@ -139,7 +153,7 @@ var viewDelivery = viewTable{name: "delivery", text: "The ways of messages throu
 						err = v.lastEvent(ctx, t.Trail, address, row)
 					}
 					rows = append(rows, row)
-				})
+				}
 				return rows, err
 			}), nil
 	}}
@@ -176,6 +190,10 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 				if !v.submitted(t) {
 					return nil, nil
 				}
+				known, err := v.recipients(ctx, t)
+				if err != nil {
+					return nil, err
+				}
 				var steps []queue.Event
 				err = v.store.engine.Read(ctx, func(c *engine.Conn) (err error) {
 					steps, err = t.Steps(c)
@@ -185,6 +203,9 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 					return nil, engine.ReadError("read the ways of messages", err)
 				}
 				for _, e := range steps {
+					if !v.all && !slices.Contains(known.Queued, e.Address) {
+						continue
+					}
 					rows = append(rows,
 						viewRow{t.ID, shown(e.At), e.Kind.String(), orNull(e.Address),
 							orNull(e.Remote), orNull(e.Text), orNull(e.Node)})
@@ -209,18 +230,75 @@ var viewQueue = viewTable{name: "queue",
 		{"created", kindTime, 0, "when it came"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		return v.byID(`SELECT r.id, r.queue_id, ifnull(a.address, ''), q.sender, r.address, r.state,
-			r.attempts, r.next, r.remote, r.reply, q.size, q.created FROM queue_recipient r
-			JOIN queue_message q ON q.id = r.queue_id LEFT JOIN account a ON a.id = q.account_id
-			WHERE r.id > ?1 AND (?3 = 0 OR q.account_id = ?3) ORDER BY r.id LIMIT ?2`,
+		next := v.byID(`SELECT r.id, r.queue_id, ifnull(a.address, ''), q.sender, r.address,
+			r.state, r.attempts, r.next, r.remote, r.reply, q.size, q.created, q.trail
+			FROM queue_recipient r JOIN queue_message q ON q.id = r.queue_id
+			LEFT JOIN account a ON a.id = q.account_id
+			WHERE r.id > ?1 AND (?3 = 0 OR q.account_id = ?3 AND r.owner = '')
+			ORDER BY r.id LIMIT ?2`,
 			[]any{v.owner()}, func(st *sqlite.Stmt) viewRow {
 				return viewRow{st.ColumnInt64(1), orNull(st.ColumnText(2)),
 					orNull(st.ColumnText(3)), st.ColumnText(4),
 					queue.QueueState(st.ColumnInt64(5)).String(), st.ColumnInt64(6),
 					shownMillis(st.ColumnInt64(7)), orNull(st.ColumnText(8)),
-					orNull(st.ColumnText(9)), st.ColumnInt64(10), shownMillis(st.ColumnInt64(11))}
-			}), nil
+					orNull(st.ColumnText(9)), st.ColumnInt64(10), shownMillis(st.ColumnInt64(11)),
+					st.ColumnInt64(12)}
+			})
+		if v.all {
+			return next, nil
+		}
+		return v.onlyNamed(next), nil
 	}}
+
+// onlyNamed keeps the rows of the view queue whose recipient the sender wrote. Each row has the id
+// of its trail behind its columns.
+func (v *viewer) onlyNamed(next pages) pages {
+	const recipient, trailID = 3, 11
+	var trail int64
+	var named []string
+	return func(ctx context.Context) (kept []viewRow, _ error) {
+		for len(kept) == 0 {
+			page, err := next(ctx)
+			if err != nil || len(page) == 0 {
+				return nil, err
+			}
+			for _, row := range page {
+				if id := row[trailID].(int64); id != trail {
+					trail = id
+					if named, err = v.namedInTrail(ctx, id); err != nil {
+						return nil, err
+					}
+				}
+				if slices.Contains(named, row[recipient].(string)) {
+					kept = append(kept, row)
+				}
+			}
+		}
+		return kept, nil
+	}
+}
+
+// namedInTrail returns the queued recipients that the sender of a message wrote.
+func (v *viewer) namedInTrail(ctx context.Context, id int64) (named []string, err error) {
+	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
+		var t queue.TrailRow
+		found, err := c.Row("SELECT "+queue.TrailColumns+" FROM trail t WHERE t.id = ?",
+			func(st *sqlite.Stmt) { t = queue.ScanTrail(st) }, id)
+		if err != nil {
+			return err
+		}
+		if !found { // it has expired: only addresses elsewhere are surely no targets of aliases
+			named, err = c.Texts(`SELECT r.address FROM queue_message q JOIN queue_recipient r
+				ON r.queue_id = q.id WHERE q.trail = ? AND r.domain NOT IN (SELECT name FROM domain)`,
+				id)
+			return err
+		}
+		n, err := t.Named(c)
+		named = n.Queued
+		return err
+	})
+	return named, engine.ReadError("read the queue", err)
+}
 
 // outside reports whether a moment, in milliseconds, lies outside of bounds in seconds.
 func outside(ms int64, low, high time.Time) bool {

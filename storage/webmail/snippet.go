@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/printable"
 	"trivet/storage/engine"
 )
 
@@ -32,6 +33,10 @@ func (s *Store) SetSnippet(ctx context.Context, p Snippet) error {
 	if len(p.Name)+len(p.Subject)+len(p.HTML) > MaxSnippet {
 		return engine.Fail(opSnippet, engine.KindTooLarge,
 			fmt.Sprintf("it may have %d bytes", MaxSnippet))
+	}
+	if p.HTML != "" && !printable.IsLine(p.Name) {
+		return engine.Fail(opSnippet, engine.KindInvalid,
+			"a name is one line without control characters")
 	}
 	return s.engine.Decide(ctx, kindSetSnippet, p)
 }

@@ -183,6 +183,8 @@ func (v view) With(name, value string) string {
 	q := v.req.URL.Query()
 	q.Del("done")
 	q.Del("about")
+	q.Del("cleared")
+	q.Del("remaining")
 	q.Del("after") // another choice begins with its first page
 	if q.Set(name, value); value == "" {
 		q.Del(name)
@@ -277,6 +279,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, room *room) error {
 	}
 	query.Set("done", name)
 	query.Set("about", c.About)
+	c.passMentions(query)
 	http.Redirect(w, r, back+"?"+query.Encode(), http.StatusSeeOther)
 	return nil
 }

@@ -14,8 +14,11 @@ import (
 var domainActions = map[string]action{
 	"domain-add":    {op: "domain.add", subject: by("domain"), input: named("domain")},
 	"domain-remove": {op: "domain.remove", subject: by("domain"), input: named("domain"), sure: "admin.sure-domain", gone: "/admin/domains"},
-	"domain-set": {op: "domain.set", subject: by("domain"), scoped: true, within: []string{"alias_of"}, input: func(_ *call, f form) (any, error) {
-		return object{"name": f.text("domain"), "alias_of": f.text("alias_of"), "delimiter": f.text("delimiter"), "catch_all": f.text("catch_all")}, nil
+	"domain-set": {op: "domain.set", subject: by("domain"), scoped: true, within: []string{"alias_of"}, input: func(c *call, f form) (any, error) {
+		d := storage.Domain{Name: f.text("domain"), AliasOf: f.text("alias_of"),
+			Delimiter: f.text("delimiter"), CatchAll: f.text("catch_all")}
+		return object{"name": d.Name, "alias_of": d.AliasOf, "delimiter": d.Delimiter,
+			"catch_all": d.CatchAll}, c.mayChangePolicy(d)
 	}},
 	"dkim-rotate": {op: "dkim.rotate", subject: by("domain"), scoped: true, input: func(_ *call, f form) (any, error) {
 		return object{"domain": f.text("domain"), "ed25519": f.on("ed25519")}, nil

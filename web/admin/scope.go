@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/paging"
 	"trivet/storage"
 )
 
@@ -34,12 +35,12 @@ func (s scope) has(subject string) bool {
 // within is the scope as operations take it; empty: everything.
 func (s scope) within() string { return strings.Join(s.domains, " ") }
 
-// auditorStore is a [Store] with archives.
-type auditorStore interface {
-	IsAuditor(ctx context.Context, account int64) (bool, error)
+// guardStore is a [Store] that knows which addresses lead to privileged accounts.
+type guardStore interface {
+	GuardPrivileged(ctx context.Context, actor int64, names ...string) error
 }
 
-var _ auditorStore = (*storage.Store)(nil)
+var _ guardStore = (*storage.Store)(nil)
 
 // denied is what who administers domains is told about what belongs to others.
 func denied() error {
@@ -56,45 +57,53 @@ func (c *call) permits(act action, f form) error {
 		return denied()
 	}
 	for _, name := range act.within {
-		if other := f.text(name); other != "" && !c.scope.has(other) {
+		other := f.text(name)
+		if other != "" && !c.scope.has(other) {
 			return denied()
+		}
+		if err := c.mayTouch(other); err != nil {
+			return err
 		}
 	}
 	return c.mayTouch(act.subject(f))
 }
 
-// mayTouch refuses the accounts of administrators who administer more than the visitor.
+// mayTouch refuses the addresses that lead to accounts with more rights than the visitor's.
 func (c *call) mayTouch(subject string) error {
-	if c.scope.all || !strings.Contains(subject, "@") {
+	if !strings.Contains(subject, "@") {
 		return nil
 	}
-	account, err := c.store.AccountByAddress(c.req.Context(), subject)
-	if storage.KindOf(err) == storage.KindNotFound {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return c.outranked(c.req.Context(), account)
+	return c.guard(subject)
 }
 
-func (c *call) outranked(ctx context.Context, account storage.Account) error {
-	if account.Admin {
-		return denied()
-	}
-	if store, ok := c.store.(auditorStore); ok && account.ID != c.Account.ID {
-		if auditor, err := store.IsAuditor(ctx, account.ID); auditor || err != nil {
-			return cmp.Or(err, denied())
-		}
-	}
-	domains, err := c.store.AdministeredDomains(ctx, account.ID)
-	if err != nil {
+// mayChangePolicy refuses a change of a domain's policy that could divert such an account's mail.
+func (c *call) mayChangePolicy(wanted storage.Domain) error {
+	name, err := storage.CanonicalDomain(wanted.Name)
+	if err != nil || c.scope.all {
 		return err
 	}
-	for _, domain := range domains {
-		if !c.scope.has(domain) {
-			return denied()
-		}
+	domains, err := c.domains(paging.Request{})
+	i := slices.IndexFunc(domains, func(d storage.Domain) bool { return d.Name == name })
+	if err != nil || i < 0 {
+		return cmp.Or(err, denied())
 	}
-	return nil
+	var touched []string
+	if now := domains[i]; now.AliasOf != wanted.AliasOf || now.Delimiter != wanted.Delimiter {
+		touched = append(touched, name)
+	}
+	if now := domains[i].CatchAll; now != wanted.CatchAll {
+		touched = append(touched, now)
+	}
+	return c.guard(touched...)
+}
+
+func (c *call) guard(names ...string) error {
+	if c.scope.all {
+		return nil
+	}
+	store, ok := c.store.(guardStore)
+	if !ok {
+		return denied()
+	}
+	return store.GuardPrivileged(c.req.Context(), c.Account.ID, names...)
 }

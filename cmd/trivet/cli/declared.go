@@ -59,7 +59,21 @@ func DeclaredWithCheck[In, Out any](
 }
 
 // PrintRemoved is the text of a command that removes something.
-func PrintRemoved(w io.Writer, r control.Removed) { fmt.Fprintf(w, "%s is removed\n", r.Removed) }
+func PrintRemoved(w io.Writer, r control.Removed) {
+	fmt.Fprintf(w, "%s is removed\n", r.Removed)
+	if r.Mentions == nil {
+		return
+	}
+	for _, place := range r.Mentions.Cleared {
+		fmt.Fprintf(w, "  no longer: %s\n", place)
+	}
+	for _, place := range r.Mentions.Remaining {
+		fmt.Fprintf(w, "  still: %s\n", place)
+	}
+	if len(r.Mentions.Remaining) > 0 {
+		fmt.Fprintln(w, "Change what still has the name before somebody else gets it.")
+	}
+}
 
 // parameter is a field of a request as an argument or a flag.
 type parameter struct {

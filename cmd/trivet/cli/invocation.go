@@ -37,5 +37,5 @@ func (c *Invocation) Remove(cmd *cobra.Command, operation string, in control.Nam
 	if err := c.Ask(cmd.Context(), operation, in, &out); err != nil {
 		return err
 	}
-	return c.Print(out, Line("%s is removed", out.Removed))
+	return c.Print(out, func(w io.Writer) { PrintRemoved(w, out) })
 }

@@ -62,7 +62,7 @@ func (t *Transaction) deliveries(ctx context.Context, m *Message) (all []storage
 	if len(all) == 0 {
 		return nil, nil
 	}
-	all[0].Trail.To = t.indirectRecipients()
+	all[0].Trail.To = t.writtenRecipients()
 	if t.fromUser() {
 		all[0].Submission = &storage.Submission{Account: t.source.User.ID,
 			Recipients: int64(len(t.recipients)), Limit: t.service.cfg.Limits.Hourly}

@@ -75,15 +75,18 @@ func (t *Transaction) trail(m *Message, c *messageCopy) *storage.Trail {
 	return trail
 }
 
-// indirectRecipients returns the local recipients that are not an account's own address, such as
-// aliases and groups. People search traces for the address as the sender wrote it.
-func (t *Transaction) indirectRecipients() (list []string) {
+// writtenRecipients returns all recipients as the sender wrote them, if any of them leads to other
+// addresses. People search traces for these, and the sender is shown no others.
+func (t *Transaction) writtenRecipients() (list []string) {
+	expanded := false
 	for _, r := range t.recipients {
-		address, accounts := r.Path.String(), r.Target.Accounts
-		direct := len(accounts) == 1 && strings.EqualFold(accounts[0].Address, address)
-		if r.Target.Local && !direct {
-			list = append(list, address)
-		}
+		address, to := r.Path.String(), r.Target
+		direct := len(to.Accounts) == 1 && strings.EqualFold(to.Accounts[0].Address, address) &&
+			len(to.Remote)+len(to.Missing) == 0
+		list, expanded = append(list, address), expanded || to.Local && !direct
+	}
+	if !expanded {
+		return nil
 	}
 	return list
 }

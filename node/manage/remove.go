@@ -1,0 +1,123 @@
+package manage
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/node/control"
+	"trivet/storage"
+)
+
+// removing adapts the removal of an address or a domain, and reports the places that named it.
+func (d *Directory) removing(
+	remove func(context.Context, string) error,
+) func(context.Context, control.Named) (control.Removed, error) {
+	return func(ctx context.Context, in control.Named) (control.Removed, error) {
+		mentions, err := d.mentions(ctx, in.Name)
+		if err == nil {
+			err = remove(ctx, in.Name)
+		}
+		return control.Removed{Removed: in.Name, Mentions: mentions}, err
+	}
+}
+
+// removeAccount also takes the address out of the settings that name accounts.
+func (d *Directory) removeAccount(ctx context.Context, address string) error {
+	local, domain, err := storage.CanonicalAddress(address)
+	if err != nil {
+		return err
+	}
+	if err := d.Store.RemoveAccount(ctx, address); err != nil {
+		return err
+	}
+	if err := d.FollowRename(ctx, storage.Renamed{From: local + "@" + domain}); err != nil {
+		return &storage.Error{Op: "the account is removed, but a setting still names it", Err: err,
+			Kind: storage.KindOf(err), Hint: "see 'trivet imap withheld' and 'trivet alert set'"}
+	}
+	return nil
+}
+
+// mentions returns the places that name an address or a domain; nil: there are none.
+func (d *Directory) mentions(ctx context.Context, name string) (*control.Mentions, error) {
+	found, err := d.Store.People.Mentions(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	out := control.Mentions{Cleared: []string{}}
+	if out.Remaining, err = d.deployedMentions(ctx, name); err != nil {
+		return nil, err
+	}
+	for _, m := range found {
+		list, place := &out.Remaining, m.Place
+		if m.Cleared {
+			list = &out.Cleared
+		}
+		if !strings.EqualFold(m.Name, name) {
+			place += ", as " + m.Name
+		}
+		*list = append(*list, place)
+	}
+	if len(out.Cleared)+len(out.Remaining) == 0 {
+		return nil, nil
+	}
+	slices.Sort(out.Cleared)
+	slices.Sort(out.Remaining)
+	out.Cleared, out.Remaining = slices.Compact(out.Cleared), slices.Compact(out.Remaining)
+	return &out, nil
+}
+
+// deployedMentions lists the live deployments whose site.toml has a name. Deployments never change,
+// so their authors have to deploy again.
+func (d *Directory) deployedMentions(ctx context.Context, name string) ([]string, error) {
+	catalogue, err := d.Store.Sites.Catalogue(ctx)
+	if err != nil {
+		return nil, err
+	}
+	places := []string{}
+	for _, site := range catalogue.Sites {
+		for _, env := range site.Environments {
+			config, err := d.liveConfig(ctx, site, env)
+			if err != nil {
+				return nil, err
+			}
+			if quotesName(bytes.ToLower(config), strings.ToLower(name)) {
+				places = append(places,
+					fmt.Sprintf("site.toml of the site %s (%s)", site.Name, env.Name))
+			}
+		}
+	}
+	return places, nil
+}
+
+// liveConfig returns the site.toml that an environment serves, if there is one.
+func (d *Directory) liveConfig(
+	ctx context.Context, site *storage.Site, env *storage.SiteEnvironment,
+) ([]byte, error) {
+	for _, deployment := range site.Deployments {
+		if len(env.Releases) == 0 || deployment.Number != env.Releases[0].Deployment {
+			continue
+		}
+		files, err := d.Store.Sites.Files(ctx, deployment.ID)
+		if file, found := files["site.toml"]; found && err == nil {
+			return d.Store.Sites.Read(ctx, file, 0, file.Size)
+		}
+		return nil, err
+	}
+	return nil, nil
+}
+
+// quotesName reports whether a string in a TOML document is a name, a group or domain of that name,
+// or an address in that domain.
+func quotesName(toml []byte, name string) bool {
+	isQuote := func(r rune) bool { return r == '"' || r == '\'' }
+	for field := range strings.FieldsFuncSeq(string(toml), isQuote) {
+		if strings.HasSuffix(field, "@"+name) || field == "domain:"+name ||
+			strings.Contains(name, "@") && strings.TrimPrefix(field, "group:") == name {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,70 @@
+package queue
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/storage/directory"
+	"trivet/storage/engine"
+)
+
+// Named is a part of a message as its sender may know it: without the targets of aliases and
+// forwards and the members of groups.
+type Named struct {
+	// Delivered are the addresses here that took the message, for themselves or for others.
+	Delivered []string
+	Queued    []string
+}
+
+// Named returns the recipients of the part that the sender wrote.
+func (r *TrailRow) Named(c *engine.Conn) (n Named, err error) {
+	written := lines(r.sentTo)
+	if r.onFor != "" { // a copy for a group, a forward or a rule
+		return Named{Delivered: written}, nil
+	}
+	if n.Queued, err = r.namedQueued(c, written); err != nil || len(written) == 0 {
+		n.Delivered = lines(r.Delivered)
+		return n, err
+	}
+	queued := lowerSet(n.Queued)
+	n.Delivered = slices.DeleteFunc(written, func(a string) bool { return queued[ASCIILower(a)] })
+	return n, nil
+}
+
+// namedQueued returns the queued recipients that the sender wrote. Older releases left those
+// elsewhere out of written.
+func (r *TrailRow) namedQueued(c *engine.Conn, written []string) (named []string, err error) {
+	isWritten, forwarded, seen := lowerSet(written), map[string]bool{}, map[string]bool{}
+	for _, line := range lines(r.forwards) {
+		address, _, _ := strings.Cut(line, "\t")
+		forwarded[address] = true
+	}
+	for _, address := range lines(r.Queued) {
+		lower := ASCIILower(address)
+		hidden := forwarded[address]
+		if !hidden && !isWritten[lower] && len(written) > 0 {
+			// A target that does not exist, or whose mailbox is full.
+			hidden, err = c.Row("SELECT 1 FROM domain WHERE name = ?", nil,
+				directory.DomainOf(lower))
+			if err != nil {
+				return nil, err
+			}
+		}
+		if (!hidden || isWritten[lower]) && !seen[address] {
+			named, seen[address] = append(named, address), true
+		}
+	}
+	return named, nil
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+}
+
+func lowerSet(addresses []string) map[string]bool {
+	set := make(map[string]bool, len(addresses))
+	for _, a := range addresses {
+		set[ASCIILower(a)] = true
+	}
+	return set
+}
