@@ -97,56 +97,15 @@ func (s *Service) listByDate(ctx context.Context, scope mailindex.Scope, q Query
 	return Page{Rows: rows, Total: page.Total}, err
 }
 
-// listByFiling finds the threads of a page at the end of one mailbox, and takes their other
-// messages and the total from the index.
+// listByFiling reads a page of one mailbox's conversations from the index.
 func (s *Service) listByFiling(ctx context.Context, scope mailindex.Scope, q Query) (Page, error) {
-	ids, err := s.lastFiledThreads(ctx, scope.Mailboxes[0], q.Offset+q.Limit)
-	if err != nil {
-		return Page{}, err
+	threads, total, err := s.index.LastFiled(ctx, scope.Account, scope.Mailboxes[0], q.Offset, q.Limit)
+	rows := make([][]Ref, len(threads))
+	for i, t := range threads {
+		rows[i] = refsOf(t.Entries...)
+		slices.SortFunc(rows[i], func(a, b Ref) int { return cmp.Compare(b.UID, a.UID) })
 	}
-	threads, err := s.index.Threads(ctx, scope, window(ids, q)...)
-	if err != nil {
-		return Page{}, err
-	}
-	var rows [][]Ref
-	for _, t := range threads {
-		if row := refsOf(t.Entries...); len(row) > 0 { // it may have been moved meanwhile
-			slices.SortFunc(row, func(a, b Ref) int { return cmp.Compare(b.UID, a.UID) })
-			rows = append(rows, row)
-		}
-	}
-	all, err := s.index.Conversations(ctx, scope, mailindex.Window{})
-	return Page{Rows: rows, Total: all.Total}, err
-}
-
-// lastFiledThreads returns the ids of at least n threads of a mailbox, or of all, by their highest
-// UID descending.
-func (s *Service) lastFiledThreads(
-	ctx context.Context, mailbox int64, n int,
-) (ids []string, err error) {
-	all, err := s.selectAll(ctx, mailbox)
-	seen := map[string]bool{}
-	for rest := all.UIDs; len(rest) > 0 && len(ids) < n && err == nil; {
-		start := max(0, len(rest)-max(n-len(ids), len(all.UIDs)-len(rest)))
-		var batch []string
-		err = s.scan(ctx, Selection{mailbox, rest[start:]}, threadField, func(m Message) error {
-			batch = append(batch, m.Thread.ID)
-			return nil
-		})
-		for _, id := range slices.Backward(batch) {
-			if !seen[id] {
-				seen[id], ids = true, append(ids, id)
-			}
-		}
-		rest = rest[:start]
-	}
-	return ids, err
-}
-
-// window returns the part of all that a query asks for.
-func window[T any](all []T, q Query) []T {
-	all = all[min(len(all), q.Offset):]
-	return all[:min(len(all), q.Limit)]
+	return Page{Rows: rows, Total: total}, err
 }
 
 func refsOf(entries ...mailindex.Entry) []Ref {

@@ -104,3 +104,22 @@ func TestThreadsSpanMailboxes(t *testing.T) {
 		f.want("for bob", f.subjects(must(f.bob.Threads(f.ctx, inbox))[inbox]), "a1 a3")
 	})
 }
+
+// At feature level 7 nothing is indexed, and there are no states. After the raise, indexed and
+// older mail stand side by side.
+func TestBeforeAndAfterTheIndexExists(t *testing.T) {
+	f := newFixture(t)
+	f.SetLevel(7)
+	f.put(f.ann, "Archive", "a1", "")
+	reply := f.put(f.ann, "INBOX", "a2", "a1")
+	f.put(f.ann, "INBOX", "b1", "")
+	q := Query{Mailboxes: []int64{reply.Mailbox}, Conversations: true, Order: LastFiledFirst, Limit: 9}
+	f.want("list", f.rows(f.ann, q), "b1, a2 of 2")
+	f.want("thread", f.subjects(must(f.ann.Threads(f.ctx, reply))[reply]), "a1 a2")
+	f.want("state", must(f.ann.State(f.ctx, f.ann.Account.ID)), "")
+	f.wantError("changes", errorOf(f.ann.Changes(f.ctx, f.ann.Account.ID, "", 9)), ErrCannotCalculate)
+
+	f.Must(f.RaiseLevel(f.ctx, storage.Level))
+	f.put(f.ann, "INBOX", "a3", "a1")
+	f.want("mixed list", f.rows(f.ann, q), "a3 a2, b1 of 2")
+}

@@ -41,7 +41,8 @@ func (s *Service) search(ctx context.Context, q Query, owners map[int64]int64) (
 	if timedOut := limited.Err() != nil && ctx.Err() == nil; err != nil && !timedOut {
 		return Page{}, err
 	}
-	return Page{Rows: window(rows.rows, q), Total: min(len(rows.rows), wanted),
+	page := rows.rows[min(len(rows.rows), q.Offset):min(len(rows.rows), q.Offset+q.Limit)]
+	return Page{Rows: page, Total: min(len(rows.rows), wanted),
 		Partial: err != nil || len(rows.rows) > wanted}, nil
 }
 

@@ -12,8 +12,6 @@ import (
 	"trivet/storage/mailbox"
 )
 
-const threadField = mailbox.FieldThreadID
-
 // Threads returns the whole thread of each given message, oldest message first. A message that is
 // gone has no entry.
 //
@@ -87,7 +85,7 @@ func withoutCopies(entries []mailindex.Entry, home int64) (refs []Ref) {
 func (s *Service) threadIDs(ctx context.Context, refs []Ref) (map[Ref]string, error) {
 	ids := make(map[Ref]string, len(refs))
 	for _, selection := range Group(refs) {
-		if err := s.scan(ctx, selection, threadField, func(m Message) error {
+		if err := s.scan(ctx, selection, mailbox.FieldThreadID, func(m Message) error {
 			ids[m.Ref()] = threadID(m)
 			return nil
 		}); err != nil {
@@ -124,15 +122,15 @@ func (s *Service) scanForThreads(
 	ctx context.Context, scope mailindex.Scope, ids []string,
 ) (map[string][]mailindex.Entry, error) {
 	entries := map[string][]mailindex.Entry{}
-	for _, mailbox := range scope.Mailboxes {
-		all, err := s.selectAll(ctx, mailbox)
+	for _, id := range scope.Mailboxes {
+		all, err := s.selectAll(ctx, id)
 		if err != nil {
 			return nil, err
 		}
-		if err := s.scan(ctx, all, threadField, func(m Message) error {
+		if err := s.scan(ctx, all, mailbox.FieldThreadID, func(m Message) error {
 			if i, wanted := slices.BinarySearch(ids, threadID(m)); wanted {
 				entries[ids[i]] = append(entries[ids[i]], mailindex.Entry{
-					Mailbox: mailbox, UID: m.UID, Message: m.MessageID, Date: m.InternalDate})
+					Mailbox: id, UID: m.UID, Message: m.MessageID, Date: m.InternalDate})
 			}
 			return nil
 		}); err != nil {

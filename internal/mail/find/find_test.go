@@ -50,21 +50,26 @@ func (shortStore) OpenBody(context.Context, int64) (*engine.Body, error) {
 	return nil, engine.Fail("open", engine.KindNotFound, "the message is gone")
 }
 
-func TestNewest(t *testing.T) {
-	s := New(shortStore{}, filter.Text{In: filter.Subject, Value: "odd"})
-	hits, more, err := s.Newest(t.Context(), []int64{2, 1}, 3)
-	want := []Hit{{1, 195, 0, 195}, {2, 195, 0, 195}, {1, 189, 0, 189}}
-	if !slices.Equal(hits, want) || !more || err != nil {
-		t.Errorf("the first three: %v, %v, %v", hits, more, err)
+// matches returns the matches in mailbox 1, by ascending UID.
+func matches(ctx context.Context, s *Search) ([]Hit, error) {
+	hits, err := s.Candidates(ctx, 1)
+	if err != nil {
+		return nil, err
 	}
-	if hits, more, err = s.Newest(t.Context(), []int64{2, 1}, 66); len(hits) != 66 || more || err != nil {
-		t.Errorf("all: %d, %v, %v", len(hits), more, err)
+	return s.Matching(ctx, hits)
+}
+
+func TestSearchReadsPastShortBatches(t *testing.T) {
+	hits, err := matches(t.Context(), New(shortStore{}, filter.Text{In: filter.Subject, Value: "odd"}))
+	want := []Hit{{1, 189, 0, 189}, {1, 195, 0, 195}}
+	if err != nil || len(hits) != 33 || !slices.Equal(hits[31:], want) {
+		t.Errorf("got %v, %v", hits, err)
 	}
 }
 
 func TestDeletedMessageDoesNotMatch(t *testing.T) {
 	s := New(shortStore{}, filter.Not{Filter: filter.Text{In: filter.Body, Value: "word"}})
-	if hits, _, err := s.Newest(t.Context(), []int64{1}, 10); len(hits) != 0 || err != nil {
+	if hits, err := matches(t.Context(), s); len(hits) != 0 || err != nil {
 		t.Errorf("got %v, %v", hits, err)
 	}
 }

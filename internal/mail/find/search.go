@@ -1,7 +1,6 @@
 package find
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -46,46 +45,15 @@ func New(store Store, f filter.Filter) *Search {
 	return s
 }
 
-// How many items are read at a time.
-const (
-	metadataBatch = 1000
-	contentBatch  = 70
-)
-
-// Newest returns the n most recently received matches in some mailboxes, the newest first, and
-// whether there are more. With an error, such as the end of ctx, it returns those found so far.
-func (s *Search) Newest(
-	ctx context.Context, mailboxes []int64, n int,
-) (hits []Hit, more bool, err error) {
-	var left []Hit
-	for _, id := range mailboxes {
-		if left, err = s.appendCandidates(ctx, left, id); err != nil {
-			return nil, true, err
-		}
-	}
-	slices.SortFunc(left, func(a, b Hit) int {
-		return cmp.Or(cmp.Compare(b.Received, a.Received), cmp.Compare(a.Mailbox, b.Mailbox),
-			cmp.Compare(b.UID, a.UID))
-	})
-	for batch := range slices.Chunk(left, contentBatch) {
-		batch, err = s.Matching(ctx, batch)
-		if hits = append(hits, batch...); err != nil || len(hits) > n {
-			return hits[:min(len(hits), n)], true, err
-		}
-	}
-	return hits, false, nil
-}
+// metadataBatch is how many items are read at a time.
+const metadataBatch = 1000
 
 // Candidates returns the messages of a mailbox that cannot be ruled out without reading them, by
 // ascending UID.
-func (s *Search) Candidates(ctx context.Context, mailbox int64) ([]Hit, error) {
-	return s.appendCandidates(ctx, nil, mailbox)
-}
-
-func (s *Search) appendCandidates(ctx context.Context, hits []Hit, id int64) ([]Hit, error) {
+func (s *Search) Candidates(ctx context.Context, id int64) ([]Hit, error) {
 	view, err := s.store.Select(ctx, id) // from now on its flags are cached
 	if err != nil || len(view.UIDs) == 0 {
-		return hits, err
+		return nil, err
 	}
 	narrowed := filter.Narrowed{}
 	for i, q := range s.queries {
@@ -98,7 +66,7 @@ func (s *Search) appendCandidates(ctx context.Context, hits []Hit, id int64) ([]
 		}
 	}
 	uids := s.matcher.Candidates(view.UIDs, narrowed)
-	hits = slices.Grow(hits, len(uids))
+	hits := make([]Hit, 0, len(uids))
 	var m filter.Message
 	err = s.each(ctx, id, uids, 0, func(it *mailbox.Item) error {
 		Describe(&m, it)
