@@ -153,7 +153,8 @@ func (d *dispatch) file(ctx context.Context) error {
 }
 
 func (d *dispatch) markSource(ctx context.Context) error {
-	source, mark := Ref{d.entry.SourceMailbox, d.entry.SourceUID}.Selection(), Mark(d.entry.SourceFlag)
+	source := Ref{d.entry.SourceMailbox, d.entry.SourceUID}.Selection()
+	mark := Mark(d.entry.SourceFlag)
 	change := AddFlags(0, string(mark))
 	switch {
 	case mark == MarkAnswered:

@@ -27,7 +27,8 @@ func cleanName(name string) string {
 		switch {
 		case unicode.IsSpace(r) || strings.ContainsRune(blankLetters, r):
 			return ' '
-		case strings.ContainsRune(`"<>|:*?`, r) || !unicode.IsGraphic(r) && !strings.ContainsRune(joiners, r):
+		case strings.ContainsRune(`"<>|:*?`, r) ||
+			!unicode.IsGraphic(r) && !strings.ContainsRune(joiners, r):
 			return -1
 		}
 		return r

@@ -50,12 +50,13 @@ type Key struct {
 func (*pageData) Keys() []Key {
 	key := func(text string, keys ...string) Key { return Key{keys, text} }
 	return []Key{
-		key("mail.key-next", "j", "k"), key("mail.key-open", "Enter", "o"), key("mail.key-choose", "x"),
-		key("mail.compose", "c"), key("mail.reply", "r"), key("mail.reply-all", "a"), key("mail.forward", "f"),
-		key("mail.do-archive", "e"), key("mail.do-trash", "#"), key("mail.do-junk", "!"), key("mail.do-flag", "s"),
-		key("mail.do-unread", "u"), key("mail.do-move", "v"), key("mail.do-label", "l"), key("mail.do-snooze", "b"),
-		key("mail.undo", "z"), key("mail.search", "/"), key("mail.inbox", "g", "i"), key("mail.key-back", "Esc"),
-		key("mail.tab-keys", "?"),
+		key("mail.key-next", "j", "k"), key("mail.key-open", "Enter", "o"),
+		key("mail.key-choose", "x"), key("mail.compose", "c"), key("mail.reply", "r"),
+		key("mail.reply-all", "a"), key("mail.forward", "f"), key("mail.do-archive", "e"),
+		key("mail.do-trash", "#"), key("mail.do-junk", "!"), key("mail.do-flag", "s"),
+		key("mail.do-unread", "u"), key("mail.do-move", "v"), key("mail.do-label", "l"),
+		key("mail.do-snooze", "b"), key("mail.undo", "z"), key("mail.search", "/"),
+		key("mail.inbox", "g", "i"), key("mail.key-back", "Esc"), key("mail.tab-keys", "?"),
 	}
 }
 

@@ -176,7 +176,7 @@ func (m *settingsPages) stopImport(w http.ResponseWriter, r *http.Request, v *we
 	return m.showTransfer(w, r, v, nil)
 }
 
-// export sends a mailbox as an mbox. After an error it aborts, so that the file does not look complete.
+// export sends a mailbox as an mbox. It aborts on an error, so that the file does not look complete.
 func (m *settingsPages) export(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	mailbox, err := m.user(v).OwnMailbox(r.Context(), parseID(r.PathValue("mailbox")))
 	if err != nil {
