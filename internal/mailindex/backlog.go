@@ -112,13 +112,13 @@ func applyIndexMessages(t *engine.Tx, b indexMessages) (any, error) {
 	if err != nil || !found {
 		return nil, err
 	}
-	counter := thread.NewCounter(t, account, mailbox)
+	keeper := thread.NewKeeper(t, account, mailbox)
 	for _, m := range b.Messages {
-		if err := indexMessage(t, counter, account, mailbox, m); err != nil {
+		if err := indexMessage(t, keeper, mailbox, m); err != nil {
 			return nil, err
 		}
 	}
-	threads, err := counter.Flush()
+	threads, err := keeper.Flush()
 	if err != nil {
 		return nil, err
 	}
@@ -139,18 +139,15 @@ func applyIndexMessages(t *engine.Tx, b indexMessages) (any, error) {
 }
 
 // indexMessage gives a message its thread, unless it is gone or has one.
-func indexMessage(t *engine.Tx, c *thread.Counter, account, mailbox int64, m oldMessage) error {
+func indexMessage(t *engine.Tx, k *thread.Keeper, mailbox int64, m oldMessage) error {
 	waiting, err := t.DB.Row(`SELECT 1 FROM mailbox_message WHERE mailbox_id = ? AND uid = ?
 		AND message_id = ? AND thread IS NULL`, nil, mailbox, m.UID, m.Content)
 	if err != nil || !waiting {
 		return err
 	}
-	key, err := thread.Keep(t, account,
-		thread.Message{Content: m.Content, IDs: string(m.IDs), References: string(m.References)})
+	key, err := k.Keep(thread.Message{Content: m.Content, IDs: string(m.IDs),
+		References: string(m.References)})
 	if err != nil {
-		return err
-	}
-	if err := c.Entering(key); err != nil {
 		return err
 	}
 	_, err = t.DB.Exec("UPDATE mailbox_message SET thread = ? WHERE mailbox_id = ? AND uid = ?",

@@ -90,7 +90,7 @@ type adder struct {
 	messages, unseen, deleted, size int64 // of those added
 	unindexed                       bool  // one of them has no thread
 
-	threads *thread.Counter
+	threads *thread.Keeper
 	log     changelog.Writer
 }
 
@@ -114,7 +114,7 @@ func startAdding(t *engine.Tx, to Target, n int) (*adder, error) {
 		return nil, engine.Fail("add message", engine.KindNotFound,
 			"the mailbox was deleted, or has no UIDs left")
 	}
-	a.threads = thread.NewCounter(t, a.account, a.mailbox)
+	a.threads = thread.NewKeeper(t, a.account, a.mailbox)
 	a.log, err = changelog.Open(t, a.account)
 	return a, err
 }
@@ -134,8 +134,8 @@ func (a *adder) add(it NewItem, key thread.Key) (uid int64, err error) {
 	if it.Flags&FlagDeleted != 0 {
 		a.deleted++
 	}
-	_, err = t.DB.Exec(`INSERT INTO mailbox_message (mailbox_id, uid, message_id, flags, keywords,
-		modseq, size, internal_date, zone, save_date, thread)
+	_, err = t.DB.Exec(`INSERT OR FAIL INTO mailbox_message (mailbox_id, uid, message_id, flags,
+		keywords, modseq, size, internal_date, zone, save_date, thread)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, a.mailbox, uid, it.Message, it.Flags,
 		it.Keywords, a.modseq, it.Size, it.Date, it.Zone, t.At, key.Value())
 	if err != nil {
@@ -157,13 +157,12 @@ func (a *adder) enterThread(message int64, key thread.Key) (_ thread.Key, err er
 	if a.tx.Level < thread.Level {
 		return "", nil
 	}
-	if key == "" {
-		if key, err = thread.Assign(a.tx, a.account, message); err != nil || key == "" {
-			a.unindexed = true
-			return "", err
-		}
+	if key != "" {
+		return key, a.threads.Enter(key)
 	}
-	return key, a.threads.Entering(key)
+	key, err = a.threads.Assign(message)
+	a.unindexed = a.unindexed || key == ""
+	return key, err
 }
 
 func (a *adder) finish() error {

@@ -37,7 +37,8 @@ func measure(b *testing.B, work func(i int), undo func()) {
 	b.ReportMetric(float64(used.Microseconds())/float64(b.N), "cpu-µs/op")
 }
 
-// BenchmarkArrive stores messages of 5 KB, one to a transaction. Four of five replies have ancestors.
+// BenchmarkArrive stores messages of 5 KB, one to a transaction. In deliver-replies four of five
+// answer the one before.
 func BenchmarkArrive(b *testing.B) {
 	for _, how := range []string{"deliver", "deliver-replies", "append"} {
 		b.Run(how, func(b *testing.B) {

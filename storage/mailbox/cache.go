@@ -219,12 +219,12 @@ func (r *cache) store(c *cacheChange) bool {
 	if since == 0 {
 		since = c.modseq
 	}
-	changed := 0
+	changed, rewritten := 0, map[uint32]uint32{}
 	for _, uids := range c.store.UIDs {
 		ok := r.within(uids, func(b *cacheBlock, rows []cacheRow) bool {
 			for i := range rows {
 				row := &rows[i]
-				flags, words, ok := r.altered(row, c.store)
+				flags, words, ok := r.altered(row, c.store, rewritten)
 				if !ok {
 					return false
 				}
@@ -244,8 +244,11 @@ func (r *cache) store(c *cacheChange) bool {
 	return changed == c.stored
 }
 
-// altered is what a row has after a STORE.
-func (r *cache) altered(row *cacheRow, b *storeFlags) (flags Flags, words uint32, ok bool) {
+// altered is what a row has after a STORE. rewritten remembers what that makes of each combination
+// of keywords.
+func (r *cache) altered(
+	row *cacheRow, b *storeFlags, rewritten map[uint32]uint32,
+) (flags Flags, words uint32, ok bool) {
 	switch b.Op {
 	case FlagsReplace:
 		flags = b.Flags
@@ -257,7 +260,10 @@ func (r *cache) altered(row *cacheRow, b *storeFlags) (flags Flags, words uint32
 	if b.Keywords == "" && b.Op != FlagsReplace {
 		return flags, row.words, true
 	}
-	words, ok = r.word(changeKeywords(r.words[row.words], b.Op, b.Keywords))
+	if words, ok = rewritten[row.words]; !ok {
+		words, ok = r.word(changeKeywords(r.words[row.words], b.Op, b.Keywords))
+		rewritten[row.words] = words
+	}
 	return flags, words, ok
 }
 

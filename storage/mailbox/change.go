@@ -120,7 +120,6 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 	}
 	var out Stored
 	modseq := int64(m.HighestModSeq) + 1
-	update, args := storeQuery(b)
 	changed, unseen, deleted := 0, int64(0), int64(0)
 	for _, r := range b.UIDs {
 		if b.Known > 0 && b.Known < m.HighestModSeq {
@@ -134,21 +133,12 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 				return nil, err
 			}
 		}
-		before, err := countFlags(t, b, r)
-		if err != nil {
-			return nil, err
-		}
-		n, err := t.DB.Exec(update,
-			append([]any{b.Mailbox, r.First, r.Last, since, modseq, b.Flags}, args...)...)
+		n, delta, err := storeRange(t, &b, r, since, modseq)
 		if err != nil {
 			return nil, err
 		}
 		if n == 0 {
 			continue
-		}
-		after, err := countFlags(t, b, r)
-		if err != nil {
-			return nil, err
 		}
 		err = log.Add(changelog.Entry{Kind: changelog.FlagsChanged, Mailbox: m.ID,
 			UID: int64(r.First), LastUID: int64(min(r.Last, m.UIDNext-1)), ModSeq: modseq})
@@ -156,7 +146,7 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 			return nil, err
 		}
 		changed += n
-		unseen, deleted = unseen+after.unseen-before.unseen, deleted+after.deleted-before.deleted
+		unseen, deleted = unseen+delta.unseen, deleted+delta.deleted
 	}
 	if changed == 0 {
 		return out, nil
@@ -213,43 +203,6 @@ func changedAfter(
 	return uids, err
 }
 
-// storeQuery is the UPDATE of a STORE: it touches only messages that differ afterwards. Parameters
-// 1 to 6 are common, 7 and 8 the keywords', when there can be a change of these.
-func storeQuery(b storeFlags) (sql string, args []any) {
-	flags := map[FlagOp]string{FlagsReplace: "?6", FlagsAdd: "flags | ?6",
-		FlagsRemove: "flags & ~?6"}[b.Op]
-	set, differ := "flags = "+flags, "flags <> "+flags
-	if b.Keywords != "" || b.Op == FlagsReplace {
-		set += ", keywords = trivet_keywords(keywords, ?7, ?8)"
-		differ = "(" + differ + " OR keywords <> trivet_keywords(keywords, ?7, ?8))"
-		args = []any{int64(b.Op), b.Keywords}
-	}
-	// OR FAIL spares a copy of each page: what fails is undone with its command.
-	return "UPDATE OR FAIL mailbox_message SET modseq = ?5, " + set +
-		" WHERE mailbox_id = ?1 AND uid BETWEEN ?2 AND ?3 AND modseq <= ?4 AND " + differ, args
-}
-
-type flagCount struct{ unseen, deleted int64 }
-
-// countFlags counts what mailboxes keep count of, as far as the change can alter it.
-func countFlags(t *engine.Tx, b storeFlags, r Range) (n flagCount, err error) {
-	if b.Op == FlagsReplace || b.Flags&FlagSeen != 0 {
-		n.unseen, err = countOf(t, "flags & 1 = 0", b.Mailbox, r)
-	}
-	if err == nil && (b.Op == FlagsReplace || b.Flags&FlagDeleted != 0) {
-		n.deleted, err = countOf(t, "flags & 8 <> 0", b.Mailbox, r)
-	}
-	return n, err
-}
-
-func countOf(t *engine.Tx, condition string, mailbox int64, r Range) (n int64, err error) {
-	_, err = t.DB.Row(
-		"SELECT count(*) FROM mailbox_message WHERE mailbox_id = ? AND uid BETWEEN ? AND ? AND "+
-			condition,
-		func(st *sqlite.Stmt) { n = st.ColumnInt64(0) }, mailbox, r.First, r.Last)
-	return n, err
-}
-
 func applyCopy(t *engine.Tx, b transferBody) (any, error) { return transfer(t, b, false) }
 
 func applyMove(t *engine.Tx, b transferBody) (any, error) { return transfer(t, b, true) }
@@ -292,9 +245,9 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 		return nil, err
 	}
 	if !move || len(moved) == 0 {
-		return out, nil
+		return out, retain(t, moved)
 	}
-	if err := removeItems(t, source.ID, source.AccountID, moved); err != nil {
+	if err := removeOriginals(t, source, moved); err != nil {
 		return nil, err
 	}
 	if dest.AccountID != source.AccountID {
@@ -303,7 +256,21 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 	return out, err
 }
 
-// addCopies adds messages of source to dest. Within an account they keep their threads.
+// removeOriginals ends a move. The copies take over the references, which spares rewriting the rows
+// of the contents.
+func removeOriginals(t *engine.Tx, source Mailbox, moved []transferred) error {
+	if t.Level >= 8 {
+		return takeOut(t, source.ID, source.AccountID, moved)
+	}
+	// Older releases set message.unreferenced here, which the checksum includes.
+	if err := retain(t, moved); err != nil {
+		return err
+	}
+	return removeItems(t, source.ID, source.AccountID, moved)
+}
+
+// addCopies adds messages of source to dest. Within an account they keep their threads. The caller
+// counts the references to their contents.
 func addCopies(t *engine.Tx, source, dest Mailbox, items []transferred) (Copied, error) {
 	out := Copied{UIDValidity: dest.UIDValidity}
 	if len(items) == 0 {
@@ -319,10 +286,6 @@ func addCopies(t *engine.Tx, source, dest Mailbox, items []transferred) (Copied,
 		}
 		uid, err := a.add(m.NewItem, m.thread)
 		if err != nil {
-			return out, err
-		}
-		if _, err := t.DB.Exec("UPDATE message SET refs = refs + 1 WHERE id = ?",
-			m.Message); err != nil {
 			return out, err
 		}
 		out.Source, out.Dest = append(out.Source, uint32(m.uid)), append(out.Dest, uint32(uid))
@@ -360,9 +323,40 @@ func itemsOf(
 	return items, size, nil
 }
 
-// removeItems takes messages out of a mailbox and remembers their UIDs as expunged, all with one
-// modification sequence.
+// removeItems takes messages out of a mailbox and drops their references to their contents.
 func removeItems(t *engine.Tx, mailbox, account int64, items []transferred) error {
+	if err := takeOut(t, mailbox, account, items); err != nil {
+		return err
+	}
+	return release(t, items)
+}
+
+// retain adds a reference to the content of each item.
+func retain(t *engine.Tx, items []transferred) error {
+	for _, m := range items {
+		_, err := t.DB.Exec("UPDATE OR FAIL message SET refs = refs + 1 WHERE id = ?", m.Message)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// release drops a reference to the content of each item.
+func release(t *engine.Tx, items []transferred) error {
+	for _, m := range items {
+		_, err := t.DB.Exec(`UPDATE OR FAIL message SET refs = refs - 1, unreferenced = ?
+			WHERE id = ?`, t.At, m.Message)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeOut deletes the rows of messages and remembers their UIDs as expunged, all with one
+// modification sequence.
+func takeOut(t *engine.Tx, mailbox, account int64, items []transferred) error {
 	var unseen, deleted, size, modseq int64
 	for _, m := range items {
 		size += m.Size
@@ -389,10 +383,6 @@ func removeItems(t *engine.Tx, mailbox, account int64, items []transferred) erro
 		}
 		if _, err := t.DB.Exec("INSERT INTO expunged (mailbox_id, modseq, uid) VALUES (?, ?, ?)",
 			mailbox, modseq, m.uid); err != nil {
-			return err
-		}
-		if _, err := t.DB.Exec("UPDATE message SET refs = refs - 1, unreferenced = ? WHERE id = ?",
-			t.At, m.Message); err != nil {
 			return err
 		}
 	}
@@ -423,11 +413,11 @@ func unindex(t *engine.Tx, mailbox, account int64, items []transferred) error {
 			return err
 		}
 	}
-	counter := thread.NewCounter(t, account, mailbox)
-	if err := counter.Left(keys); err != nil {
+	keeper := thread.NewKeeper(t, account, mailbox)
+	if err := keeper.Left(keys); err != nil {
 		return err
 	}
-	threads, err := counter.Flush()
+	threads, err := keeper.Flush()
 	if err == nil && threads != 0 {
 		_, err = t.DB.Exec("UPDATE mailbox SET threads = threads + ? WHERE id = ?", threads, mailbox)
 	}

@@ -6,39 +6,47 @@ import (
 	"trivet/storage/engine"
 )
 
-// Assign returns the thread of a content that enters an account, and links its message ids to that
-// thread. It returns the empty key for a content that was stored below [Level]: its ids have to be
-// extracted first, see [Keep].
+// Assign returns the thread of a content that enters the mailbox, links its message ids to that
+// thread, and counts it. It returns the empty key for a content that was stored below [Level]: its
+// ids have to be extracted first, see [Keeper.Keep].
 //
 // The message's own id decides first, and is linked if it was unknown. So all copies get the same
 // thread for as long as the account has one of them.
-func Assign(t *engine.Tx, account, content int64) (Key, error) {
+func (k *Keeper) Assign(content int64) (Key, error) {
 	m := Message{Content: content}
-	_, err := t.DB.Row("SELECT ids, thread FROM message WHERE id = ?", func(st *sqlite.Stmt) {
+	_, err := k.db.Row("SELECT ids, thread FROM message WHERE id = ?", func(st *sqlite.Stmt) {
 		m.IDs, m.References = st.ColumnText(0), st.ColumnText(1)
 	}, content)
 	if err != nil || m.IDs == "" {
 		return "", err
 	}
-	l, err := lookUp(t.DB, account, m)
+	l, err := lookUp(k.db, k.account, m)
+	switch {
+	case err != nil:
+	case l.thread != "":
+		err = k.Enter(l.thread)
+	default:
+		l.thread, l.root = m.RootName().In(k.account), m.Root()
+		k.count(nil, 1)
+	}
 	if err != nil {
 		return "", err
 	}
-	if l.thread == "" {
-		l.thread, l.root = m.RootName().In(account), m.Root()
-	}
-	return l.thread, l.store(t.DB)
+	return l.thread, l.store(k.db)
 }
 
-// Keep returns the thread that clients have seen for a content stored below [Level], and links its
-// message ids to that thread so that later replies join it.
-func Keep(t *engine.Tx, account int64, m Message) (Key, error) {
-	l, err := lookUp(t.DB, account, m)
+// Keep is Assign for a content stored below [Level]. Its thread is the one that clients have seen;
+// the links let later replies join it.
+func (k *Keeper) Keep(m Message) (Key, error) {
+	l, err := lookUp(k.db, k.account, m)
 	if err != nil {
 		return "", err
 	}
-	l.thread, l.root = m.RootName().In(account), m.Root()
-	return l.thread, l.store(t.DB)
+	l.thread, l.root = m.RootName().In(k.account), m.Root()
+	if err := k.Enter(l.thread); err != nil {
+		return "", err
+	}
+	return l.thread, l.store(k.db)
 }
 
 // links is what an account knows of the ids of one message.

@@ -11,82 +11,82 @@ import (
 	"trivet/storage/engine"
 )
 
-// Counter keeps the numbers of threads right while messages enter or leave one mailbox.
+// Keeper maintains threads and their numbers while messages enter or leave one mailbox.
 //
 // mailbox.threads counts the threads with a message in that mailbox. thread_spread counts, for each
 // set of two or more mailboxes, the threads that have messages in exactly those. Together they give
 // the number of threads in any set of mailboxes, see [Overlap].
-type Counter struct {
+type Keeper struct {
 	db               *engine.Conn
 	account, mailbox int64
 	threads          int
 	spreads          map[string]int
 }
 
-// NewCounter starts counting for a mailbox. [Counter.Flush] must follow in the same command.
-func NewCounter(t *engine.Tx, account, mailbox int64) *Counter {
-	return &Counter{db: t.DB, account: account, mailbox: mailbox, spreads: map[string]int{}}
+// NewKeeper returns a keeper for a mailbox. [Keeper.Flush] must follow in the same command.
+func NewKeeper(t *engine.Tx, account, mailbox int64) *Keeper {
+	return &Keeper{db: t.DB, account: account, mailbox: mailbox, spreads: map[string]int{}}
 }
 
-// Entering counts a message of a thread, before its row has the key.
-func (c *Counter) Entering(thread Key) error {
-	others, err := Mailboxes(c.db, thread)
-	if err == nil && !slices.Contains(others, c.mailbox) {
-		c.count(others, 1)
+// Enter counts a message whose thread is known, before its row has the key.
+func (k *Keeper) Enter(thread Key) error {
+	others, err := Mailboxes(k.db, thread)
+	if err == nil && !slices.Contains(others, k.mailbox) {
+		k.count(others, 1)
 	}
 	return err
 }
 
 // Left counts the threads of messages whose rows were deleted, and forgets those that have no
 // message left. It reorders threads.
-func (c *Counter) Left(threads []Key) error {
+func (k *Keeper) Left(threads []Key) error {
 	slices.Sort(threads)
 	for _, thread := range slices.Compact(threads) {
 		if thread == "" {
 			continue
 		}
-		others, err := Mailboxes(c.db, thread)
+		others, err := Mailboxes(k.db, thread)
 		if err == nil && len(others) == 0 {
-			err = forget(c.db, thread)
+			err = forget(k.db, thread)
 		}
 		if err != nil {
 			return err
 		}
-		if !slices.Contains(others, c.mailbox) {
-			c.count(others, -1)
+		if !slices.Contains(others, k.mailbox) {
+			k.count(others, -1)
 		}
 	}
 	return nil
 }
 
 // count notes that a thread which has messages in others entered (1) or left (-1) the mailbox.
-func (c *Counter) count(others []int64, n int) {
-	c.threads += n
+func (k *Keeper) count(others []int64, n int) {
+	k.threads += n
 	if len(others) > 1 {
-		c.spreads[formatSet(others)] -= n
+		k.spreads[formatSet(others)] -= n
 	}
 	if len(others) > 0 {
-		at, _ := slices.BinarySearch(others, c.mailbox)
-		c.spreads[formatSet(slices.Insert(others, at, c.mailbox))] += n
+		at, _ := slices.BinarySearch(others, k.mailbox)
+		k.spreads[formatSet(slices.Insert(others, at, k.mailbox))] += n
 	}
 }
 
 // Flush writes the spreads. It returns what the caller has to add to mailbox.threads, which it can
 // do in a statement that it runs anyway.
-func (c *Counter) Flush() (threads int, err error) {
-	for _, set := range slices.Sorted(maps.Keys(c.spreads)) {
-		_, err := c.db.Exec(`INSERT INTO thread_spread VALUES (?, ?, ?)
+func (k *Keeper) Flush() (threads int, err error) {
+	for _, set := range slices.Sorted(maps.Keys(k.spreads)) {
+		_, err := k.db.Exec(`INSERT INTO thread_spread VALUES (?, ?, ?)
 			ON CONFLICT DO UPDATE SET threads = threads + excluded.threads`,
-			c.account, set, c.spreads[set])
-		if err == nil && c.spreads[set] <= 0 {
-			_, err = c.db.Exec(`DELETE FROM thread_spread WHERE account_id = ? AND mailboxes = ?
-				AND threads = 0`, c.account, set)
+			k.account, set, k.spreads[set])
+		if err == nil && k.spreads[set] <= 0 {
+			_, err = k.db.Exec(`DELETE FROM thread_spread WHERE account_id = ? AND mailboxes = ?
+				AND threads = 0`, k.account, set)
 		}
 		if err != nil {
 			return 0, err
 		}
 	}
-	return c.threads, nil
+	return k.threads, nil
 }
 
 func formatSet(mailboxes []int64) string {
