@@ -1,8 +1,11 @@
 package imap
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"trivet/internal/await"
@@ -85,4 +88,50 @@ func TestRecentElsewhere(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// slowLog is a store whose claims time out.
+type slowLog struct{ Store }
+
+func (slowLog) ClaimRecent(context.Context, int64, uint32) (uint32, error) {
+	return 0, context.DeadlineExceeded
+}
+
+// TestRecentWhenClaimsFail: the sessions of a node share messages out even if the log is too slow.
+func TestRecentWhenClaimsFail(t *testing.T) {
+	f := newFixture(t, func(c *Config) { c.Store = slowLog{c.Store} })
+	waiting := f.login()
+	waiting.ok("SELECT INBOX")
+	f.fill(2)
+	first, second := f.login(), f.login()
+	first.ok("SELECT INBOX")
+	second.ok("SELECT INBOX")
+	waiting.ok("NOOP")
+	if a, b, c := first.recent(), second.recent(), waiting.recent(); a != "1 2" || b+c != "" {
+		t.Errorf("recent are %q, %q and %q", a, b, c)
+	}
+}
+
+// TestRecentUnderLoad: while sessions append, poll and select at once, no message is \Recent in two.
+func TestRecentUnderLoad(t *testing.T) {
+	const sessions, rounds = 6, 25
+	f := newFixture(t, nil)
+	var got [sessions][]string
+	var all sync.WaitGroup
+	for i := range sessions {
+		c := f.login()
+		all.Go(func() {
+			for range rounds {
+				c.ok("SELECT INBOX")
+				c.append("INBOX", "", "Subject: x\r\n\r\n")
+				got[i] = append(got[i], strings.Fields(c.recent())...)
+			}
+		})
+	}
+	all.Wait()
+	uids := slices.Concat(got[:]...)
+	slices.Sort(uids)
+	if n, distinct := len(uids), len(slices.Compact(uids)); n != distinct || n == 0 {
+		t.Errorf("%d messages were recent %d times", distinct, n)
+	}
 }

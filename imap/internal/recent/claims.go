@@ -15,8 +15,8 @@ type Store interface {
 }
 
 const (
-	// recentTime bounds how long SELECT waits to be the first that has seen new messages: what
-	// cannot be found out counts as recent.
+	// recentTime bounds how long SELECT waits to be the first that has seen new messages: after
+	// that, only the sessions of this node are asked.
 	recentTime = 500 * time.Millisecond
 	// claimDelay is how long what arrived stays unclaimed from other nodes.
 	claimDelay = time.Second
@@ -30,8 +30,16 @@ type Claims struct {
 	closing <-chan struct{} // closed when the server begins to shut down
 	running *sync.WaitGroup // counts the delayed claims
 
-	mu   sync.Mutex
-	next map[int64]uint32 // by mailbox: those below this UID
+	mu    sync.Mutex
+	next  map[int64]uint32 // by mailbox: those below this UID
+	turns map[int64]*turn
+}
+
+// turn is held by the one session that is deciding which messages of a mailbox are recent for it.
+// Reading the state and changing Claims.next must be one step, or two would get the same messages.
+type turn struct {
+	sync.Mutex
+	users int // that hold it or wait for it; guarded by Claims.mu
 }
 
 // New returns the claims of a server. Delayed claims run in running, and stop waiting when
@@ -42,7 +50,7 @@ func New(
 ) *Claims {
 	return &Claims{
 		store: store, log: log, ctx: ctx, closing: closing, running: running,
-		next: map[int64]uint32{},
+		next: map[int64]uint32{}, turns: map[int64]*turn{},
 	}
 }
 
@@ -54,21 +62,66 @@ func (a *Claims) First(mailbox int64, uid uint32) uint32 {
 	return max(uid, a.next[mailbox])
 }
 
-// Take is like First, and gives the session all messages below next. fresh reports that no claim
-// is scheduled for the mailbox yet.
-func (a *Claims) Take(mailbox int64, uid, next uint32) (first uint32, fresh bool) {
+// lock waits for the turn at a mailbox.
+func (a *Claims) lock(mailbox int64) (unlock func()) {
+	a.mu.Lock()
+	t := a.turns[mailbox]
+	if t == nil {
+		t = &turn{}
+		a.turns[mailbox] = t
+	}
+	t.users++
+	a.mu.Unlock()
+	t.Lock()
+	return func() {
+		t.Unlock()
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if t.users--; t.users == 0 {
+			delete(a.turns, mailbox)
+		}
+	}
+}
+
+// Select gives a session that selects a mailbox the messages below next that no session in the
+// cluster was told of, and returns the first. If the log does not answer in time, it acts as
+// [Claims.Take].
+func (a *Claims) Select(mailbox int64, next uint32, unclaimed func() uint32) (first uint32) {
+	defer a.lock(mailbox)()
+	if first = a.First(mailbox, unclaimed()); first >= next {
+		return first
+	}
+	claimed, err := a.claim(mailbox, next)
+	if err != nil {
+		a.take(mailbox, next)
+	}
+	return max(first, claimed)
+}
+
+// Take gives a session the messages below next that no session of this node was told of, and
+// returns the first. unclaimed reads the first UID that is not claimed in the state. Only running
+// sessions may call Take and Select.
+func (a *Claims) Take(mailbox int64, next uint32, unclaimed func() uint32) (first uint32) {
+	defer a.lock(mailbox)()
+	if first = a.First(mailbox, unclaimed()); first < next {
+		a.take(mailbox, next)
+	}
+	return first
+}
+
+// take notes that the messages below next are given away, and schedules their claim.
+func (a *Claims) take(mailbox int64, next uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	first = max(uid, a.next[mailbox])
-	if first < next {
-		fresh = a.next[mailbox] == 0
-		a.next[mailbox] = next
+	if a.next[mailbox] == 0 {
+		a.claimSoon(mailbox)
 	}
-	return first, fresh
+	a.next[mailbox] = next
 }
 
 // claimed forgets what the state knows by now, and reports whether more has arrived.
 func (a *Claims) claimed(mailbox int64, next uint32) (more bool) {
+	defer a.lock(mailbox)()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if more = a.next[mailbox] > next; !more {
@@ -77,17 +130,16 @@ func (a *Claims) claimed(mailbox int64, next uint32) (more bool) {
 	return more
 }
 
-// Claim makes the messages of a mailbox below next recent nowhere else, and returns the first that
+// claim makes the messages of a mailbox below next recent nowhere else, and returns the first that
 // were so nowhere before.
-func (a *Claims) Claim(mailbox int64, next uint32) (uint32, error) {
+func (a *Claims) claim(mailbox int64, next uint32) (uint32, error) {
 	ctx, cancel := context.WithTimeout(a.ctx, recentTime)
 	defer cancel()
 	return a.store.ClaimRecent(ctx, mailbox, next)
 }
 
-// ClaimSoon claims what arrived in a mailbox a moment later, or when the server ends. Only running
-// sessions may call it.
-func (a *Claims) ClaimSoon(mailbox int64) {
+// claimSoon claims what arrived in a mailbox a moment later, or when the server ends.
+func (a *Claims) claimSoon(mailbox int64) {
 	a.running.Go(func() {
 		for done := false; !done; {
 			select {
@@ -108,7 +160,7 @@ func (a *Claims) ClaimArrivals(mailbox int64) (done bool) {
 		if next == 0 {
 			return true
 		}
-		_, err := a.Claim(mailbox, next)
+		_, err := a.claim(mailbox, next)
 		if err != nil && storage.KindOf(err) != storage.KindNotFound {
 			a.log.Debug("imap claim recent", "error", err)
 			return false

@@ -11,39 +11,39 @@ func (s *Selection) claimRecent(v *View) {
 	if s.Rev2() {
 		return
 	}
-	first, next := s.claims.First(v.Mailbox.ID, v.Mailbox.RecentUID), v.Mailbox.UIDNext
-	if first >= next {
-		return
-	}
-	if !v.ReadOnly {
-		if claimed, err := s.claims.Claim(v.Mailbox.ID, next); err == nil {
-			first = max(first, claimed)
-		}
+	id, next := v.Mailbox.ID, v.Mailbox.UIDNext
+	first := s.claims.First(id, v.Mailbox.RecentUID)
+	if first < next && !v.ReadOnly {
+		first = s.claims.Select(id, next, s.unclaimed(id, first))
 	}
 	v.addRecent(first, next)
 }
 
 // arrivedRecent is claimRecent for what arrived behind the UID that was the last one.
 func (s *Selection) arrivedRecent(last uint32) {
-	v := s.View
 	if s.Rev2() {
 		return
 	}
-	ctx, cancel := s.Storage()
-	defer cancel()
-	first, next := last+1, v.LastUID()+1
-	// Sessions on other nodes may have been told.
-	if now, err := s.store.Select(ctx, v.Mailbox.ID); err == nil {
-		first = max(first, now.Mailbox.RecentUID)
-	}
+	v := s.View
+	id, next := v.Mailbox.ID, v.LastUID()+1
+	unclaimed := s.unclaimed(id, last+1)
 	if v.ReadOnly {
-		v.addRecent(s.claims.First(v.Mailbox.ID, first), next)
+		v.addRecent(s.claims.First(id, unclaimed()), next)
 		return
 	}
-	first, fresh := s.claims.Take(v.Mailbox.ID, first, next)
-	v.addRecent(first, next)
-	if fresh {
-		s.claims.ClaimSoon(v.Mailbox.ID)
+	v.addRecent(s.claims.Take(id, next, unclaimed), next)
+}
+
+// unclaimed returns a function that reads the first UID, from first on, that no session has claimed
+// in the state.
+func (s *Selection) unclaimed(mailbox int64, first uint32) func() uint32 {
+	return func() uint32 {
+		ctx, cancel := s.Storage()
+		defer cancel()
+		if now, err := s.store.Select(ctx, mailbox); err == nil {
+			return max(first, now.Mailbox.RecentUID)
+		}
+		return first
 	}
 }
 
