@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/mailindex"
 	"trivet/internal/need"
 	"trivet/storage"
 	"trivet/storage/engine"
@@ -98,6 +99,9 @@ func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round i
 	sender := fmt.Sprintf("new%d@example.net", round)
 	repute := []storage.ReputationCount{{Kind: storage.ReputationAddress, Name: sender, Wanted: 1}}
 
+	since, err := f.MailIndex.State(ctx, ann.ID)
+	f.Must(err)
+
 	// A message comes.
 	do(f.Resolve(ctx, ann.Address))
 	do(f.Resolve(ctx, "nobody@example.org"))
@@ -137,6 +141,12 @@ func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round i
 	do(f.Expunge(ctx, inbox.ID, one))
 	do(f.Expunge(ctx, inbox.ID, []storage.Range{{First: 1, Last: 1<<32 - 1}}))
 	do(f.DeletedSize(ctx, inbox.ID))
+
+	// A reply is listed with its conversation.
+	f.MustAppend(junk, fmt.Appendf(nil, "In-Reply-To: <%d@example.org>\r\n\r\n", round), 0)
+	scope := mailindex.Scope{Account: ann.ID, Mailboxes: []int64{inbox.ID, junk.ID}}
+	do(f.MailIndex.Conversations(ctx, scope, mailindex.Window{Limit: 2}))
+	do(f.MailIndex.Changes(ctx, ann.ID, since, 0))
 
 	// An answer leaves.
 	do(f.Submitted(ctx, ann.ID, storage.SubmissionLimit{}))

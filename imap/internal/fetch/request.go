@@ -6,6 +6,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/wire"
 	"trivet/storage"
+	"trivet/storage/mailbox"
 )
 
 // itemKind is what one FETCH item wants.
@@ -235,7 +236,7 @@ func (f *Request) add(c *command.Call, it fetchItem) {
 	case itemPreview:
 		f.fields |= storage.FieldPreview
 	case itemThreadID:
-		f.fields |= storage.FieldEnvelope | storage.FieldThread | storage.FieldStructure
+		f.fields |= mailbox.FieldThreadID
 	case itemEnvelope:
 		f.fields |= storage.FieldEnvelope
 	case itemBodyStructure:

@@ -147,7 +147,7 @@ func (s *Fetcher) fetchItem(f *Request, it *fetchItem, src *source) {
 	case itemEmailID:
 		s.W.Raw(" (" + command.EmailID(src.item.MessageID) + ")")
 	case itemThreadID:
-		s.W.Raw(" (" + s.ThreadID(src.item) + ")")
+		s.W.Raw(" (" + src.item.Thread.ID + ")")
 	case itemPreview:
 		s.W.SP()
 		s.W.String(src.item.Preview)

@@ -14,6 +14,7 @@ import (
 	"trivet/imap/wire"
 	"trivet/internal/mail/filter"
 	"trivet/storage"
+	"trivet/storage/mailbox"
 )
 
 // searchTarget is what a search is looking at. Keys that only IMAP has read it.
@@ -205,9 +206,9 @@ func (p *searchParser) emailID() filter.Filter {
 func (p *searchParser) threadID() filter.Filter {
 	p.SP()
 	id := p.AString()
-	p.fields |= storage.FieldThread
+	p.fields |= mailbox.FieldThreadID
 	return filter.Func{Needs: filter.NeedEnvelope, Test: func(*filter.Message) bool {
-		return p.selection.ThreadID(p.target.item) == id
+		return p.target.item.Thread.ID == id
 	}}
 }
 

@@ -5,6 +5,7 @@ import (
 	"trivet/imap/thread"
 	"trivet/imap/wire"
 	"trivet/storage"
+	"trivet/storage/mailbox"
 	"trivet/storage/message"
 )
 
@@ -48,14 +49,14 @@ func (s *Searcher) Thread(c *command.Call) error {
 
 // threadable reads what threads are made of.
 func (s *Searcher) threadable(numbers []uint32) ([]*thread.Message, error) {
-	const fields = storage.FieldEnvelope | storage.FieldThread | storage.FieldStructure | storage.FieldSentDate
+	const fields = storage.FieldEnvelope | mailbox.FieldThreadID | storage.FieldSentDate
 	out := make([]*thread.Message, 0, len(numbers))
 	err := s.Each(wire.Compact(numbers), fields, func(n uint32, it *storage.Item) error {
 		item := sortItem{Item: it}
 		base, reply := thread.SplitSubject(item.header().Subject)
 		c := &thread.Message{Number: n, Sent: item.sent(), Subject: message.Fold(base),
 			Reply:      reply,
-			References: s.References(it)}
+			References: storage.MessageIDs(it.Thread.References)}
 		if ids := storage.MessageIDs(item.header().MessageID); len(ids) > 0 {
 			c.ID = ids[0]
 		}
