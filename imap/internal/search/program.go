@@ -29,8 +29,9 @@ func (s *Searcher) compile(keys filter.Filter, p *searchParser) *searchProgram {
 }
 
 // candidates returns the sequence numbers of the messages that their UID does not rule out.
-func (p *searchProgram) candidates(v *selection.View) (numbers []uint32) {
+func (p *searchProgram) candidates(v *selection.View) []uint32 {
 	*p.target = searchTarget{view: v}
+	numbers := make([]uint32, 0, len(v.UIDs))
 	var m filter.Message
 	for i, uid := range v.UIDs {
 		if m.UID = uid; p.matcher.Decide(&m, filter.NeedUID, nil) != filter.No {

@@ -131,10 +131,10 @@ func (m *Matcher) Decide(msg *Message, known Need, n Narrowed) Verdict {
 func (m *Matcher) Match(msg *Message) (bool, error) {
 	e := evaluation{message: msg, known: NeedHeader}
 	v := e.decide(&m.root)
-	if v == Maybe && msg.err == nil {
+	if v == Maybe && msg.err() == nil {
 		v = m.decideByBody(msg)
 	}
-	return v == Yes && msg.err == nil, msg.err
+	return v == Yes && msg.err() == nil, msg.err()
 }
 
 func (m *Matcher) decideByBody(msg *Message) Verdict {

@@ -34,11 +34,32 @@ type Message struct {
 	Preview         string // optional: a match in it saves reading the body
 	Content         Content
 
-	parsed *message.Envelope
-	root   *message.Part
-	fields map[string][]message.Field // by name in lower case
-	texts  map[textKey][]string
-	err    error // the first error of Content
+	cache *cache // nil until Content is read
+}
+
+// cache holds what has been read from a message's [Content].
+type cache struct {
+	envelope  *message.Envelope
+	root      *message.Part
+	fields    []message.Field
+	hasFields bool
+	texts     map[textKey][]string
+	err       error // the first error of Content
+}
+
+// Forget drops what was read from Content, so that m and its memory can serve another message.
+func (m *Message) Forget() {
+	if c := m.cache; c != nil {
+		clear(c.texts)
+		*c = cache{fields: c.fields[:0], texts: c.texts}
+	}
+}
+
+func (m *Message) cached() *cache {
+	if m.cache == nil {
+		m.cache = &cache{texts: map[textKey][]string{}}
+	}
+	return m.cache
 }
 
 // Content reads a message. A method is called only when a condition needs its result.
@@ -54,47 +75,52 @@ type Content interface {
 }
 
 func (m *Message) fail(err error) {
-	if m.err == nil {
-		m.err = err
+	if c := m.cached(); c.err == nil {
+		c.err = err
 	}
+}
+
+func (m *Message) err() error {
+	if m.cache == nil {
+		return nil
+	}
+	return m.cache.err
 }
 
 // envelope returns an empty envelope after an error.
 func (m *Message) envelope() *message.Envelope {
-	if m.parsed == nil {
+	c := m.cached()
+	if c.envelope == nil {
 		var err error
-		if m.parsed, err = m.Content.Envelope(); err != nil {
+		if c.envelope, err = m.Content.Envelope(); err != nil {
 			m.fail(err)
-			m.parsed = &message.Envelope{}
+			c.envelope = &message.Envelope{}
 		}
 	}
-	return m.parsed
+	return c.envelope
 }
 
 // structure returns an empty part after an error.
 func (m *Message) structure() *message.Part {
-	if m.root == nil {
+	c := m.cached()
+	if c.root == nil {
 		var err error
-		if m.root, err = m.Content.Structure(); err != nil {
+		if c.root, err = m.Content.Structure(); err != nil {
 			m.fail(err)
-			m.root = &message.Part{}
+			c.root = &message.Part{}
 		}
 	}
-	return m.root
+	return c.root
 }
 
-// header returns the header fields by name.
-func (m *Message) header() map[string][]message.Field {
-	if m.fields == nil {
+func (m *Message) header() []message.Field {
+	c := m.cached()
+	if !c.hasFields {
 		header, err := m.Content.Header(m.structure())
 		m.fail(err)
-		m.fields = map[string][]message.Field{}
-		for f := range message.Fields(header) {
-			name := strings.ToLower(string(f.Name))
-			m.fields[name] = append(m.fields[name], f)
-		}
+		c.fields, c.hasFields = slices.AppendSeq(c.fields, message.Fields(header)), true
 	}
-	return m.fields
+	return c.fields
 }
 
 // textKey identifies the normalized texts of one place.
@@ -117,7 +143,7 @@ func (m *Message) has(in Place, field string, p pattern) bool {
 }
 
 func (m *Message) normalized(key textKey) []string {
-	texts, known := m.texts[key]
+	texts, known := m.cached().texts[key]
 	if known {
 		return texts
 	}
@@ -125,10 +151,7 @@ func (m *Message) normalized(key textKey) []string {
 	for i := range texts {
 		texts[i] = key.compare.normalize(texts[i])
 	}
-	if m.texts == nil {
-		m.texts = map[textKey][]string{}
-	}
-	m.texts[key] = texts
+	m.cache.texts[key] = texts
 	return texts
 }
 
@@ -151,7 +174,7 @@ func (m *Message) decoded(key textKey) (texts []string) {
 		})
 		return texts
 	case Header:
-		return m.fieldTexts(strings.ToLower(key.field), key.whole)
+		return m.fieldTexts(key.field, key.whole)
 	}
 	return unlessEmpty(m.Preview)
 }
@@ -189,20 +212,17 @@ func AddressText(list []message.Address) string {
 // fieldTexts returns the values of the fields with a name, or all fields with their names.
 func (m *Message) fieldTexts(name string, whole bool) (texts []string) {
 	charset := m.structure().BodyCharset()
-	if name == "" {
-		for _, fields := range m.header() {
-			for _, f := range fields {
-				texts = append(texts, fieldLine(f, charset))
+	for _, f := range m.header() {
+		switch {
+		case name == "":
+			texts = append(texts, fieldLine(f, charset))
+		case f.Is(name):
+			value := message.DecodeHeader(message.DecodeRaw(charset, f.Value()))
+			texts = append(texts, value)
+			if whole && f.Is("List-Id") { // RFC 2919: a phrase, then the id in angle brackets
+				texts = append(texts,
+					strings.TrimRight(value[strings.LastIndexByte(value, '<')+1:], "> "))
 			}
-		}
-		return texts
-	}
-	for _, f := range m.header()[name] {
-		value := message.DecodeHeader(message.DecodeRaw(charset, f.Value()))
-		texts = append(texts, value)
-		if whole && name == "list-id" { // RFC 2919: a phrase, then the id in angle brackets
-			texts = append(texts,
-				strings.TrimRight(value[strings.LastIndexByte(value, '<')+1:], "> "))
 		}
 	}
 	return texts

@@ -23,11 +23,10 @@ func Fields(needs filter.Need) mailbox.Fields {
 
 // Describe sets m to the metadata of an item, for [filter.Matcher.Decide].
 func Describe(m *filter.Message, it *mailbox.Item) {
-	*m = filter.Message{
-		UID: it.UID, ID: it.MessageID, Flags: filter.Flag(it.Flags), Keywords: it.Keywords,
-		ModSeq: it.ModSeq, Size: it.Size, Received: it.InternalDate, Saved: it.SaveDate,
-		Preview: it.Preview,
-	}
+	m.Forget()
+	m.UID, m.ID, m.ModSeq, m.Size = it.UID, it.MessageID, it.ModSeq, it.Size
+	m.Flags, m.Keywords, m.Preview = filter.Flag(it.Flags), it.Keywords, it.Preview
+	m.Received, m.Saved = it.InternalDate, it.SaveDate
 }
 
 // Match reports whether an item, read with [Fields], matches. A message that has been deleted in

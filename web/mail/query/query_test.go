@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/mail/filter"
 	"trivet/storage"
+	"trivet/storage/message"
 )
 
 func (q Query) shape() (s string) {
@@ -39,11 +41,30 @@ func FuzzParse(f *testing.F) {
 	f.Add(`in:"a b" from:x OR -to:"y z" larger:5M (odd "open`)
 	f.Fuzz(func(t *testing.T, text string) {
 		q := Parse(text, time.UTC)
-		q.Index()
-		q.Glance(&storage.Item{}, nil)
+		filter.Compile(q.Filter()).Decide(&filter.Message{}, filter.NeedMetadata, nil)
 		again := Parse(q.Without(len(q.Clauses)), time.UTC)
 		if !strings.Contains(q.In, `"`) && again.shape() != q.shape() {
 			t.Errorf("%q: %s, then %s", text, q.shape(), again.shape())
 		}
 	})
+}
+
+// The released methods still take a message from the index's answer to a match.
+func TestReleasedMethods(t *testing.T) {
+	q := Parse("subject:muller is:unread", time.UTC)
+	envelope := message.Envelope{Subject: "Müller", Has: message.HasSubject}
+	it := &storage.Item{UID: 2, Envelope: envelope.AppendIMAP(nil)}
+	narrowed := Narrowed{}
+	for key := range q.Index() {
+		narrowed[key] = []uint32{2}
+	}
+	if got := q.Candidates([]uint32{1, 2, 3}, narrowed); len(got) != 1 {
+		t.Errorf("candidates %v", got)
+	}
+	if !q.Glance(it, narrowed) || q.Glance(&storage.Item{UID: 2, Flags: storage.FlagSeen}, narrowed) {
+		t.Error("Glance does not go by the flags")
+	}
+	if matches, err := q.Match(t.Context(), Message{Item: it}); !matches || err != nil {
+		t.Errorf("Match: %v, %v", matches, err)
+	}
 }

@@ -8,12 +8,13 @@ import (
 	"trivet/storage"
 )
 
-// This file keeps released names working. Each method compiles the query anew, so the webmail
-// uses [Query.Filter] instead.
+// This file keeps released names working. Each method compiles the query anew.
 
 func (q Query) matcher() *filter.Matcher { return filter.Compile(q.Filter()) }
 
 // Index returns queries for the search index, which can only rule messages out.
+//
+// Deprecated: Use [Query.Filter].
 func (q Query) Index() map[int]storage.SearchQuery {
 	queries := map[int]storage.SearchQuery{}
 	for i, query := range q.matcher().Queries() {
@@ -37,11 +38,15 @@ const (
 )
 
 // Candidates returns the UIDs that the index leaves of all those in a mailbox.
+//
+// Deprecated: Use [Query.Filter].
 func (q Query) Candidates(all []uint32, n Narrowed) []uint32 {
 	return q.matcher().Candidates(all, filter.Narrowed(n))
 }
 
 // Glance reports whether an item may match, by the index and by its flags, labels, date and size.
+//
+// Deprecated: Use [Query.Filter].
 func (q Query) Glance(it *storage.Item, n Narrowed) bool {
 	var m filter.Message
 	find.Describe(&m, it)
@@ -55,6 +60,8 @@ type Message struct {
 }
 
 // Match reports whether a message matches. Its text is read only if nothing cheaper decides.
+//
+// Deprecated: Use [Query.Filter].
 func (q Query) Match(ctx context.Context, m Message) (bool, error) {
 	return find.Match(ctx, q.matcher(), m.Item, m.Open)
 }
