@@ -58,7 +58,7 @@ var arrows = map[string][]string{
 	"storage/erasure": {"storage/engine", "storage/directory", "storage/mailbox",
 		"storage/journal"},
 	"storage/archive": {"storage/engine", "storage/directory", "storage/mailbox", "storage/queue",
-		"storage/message", "storage/search"},
+		"storage/message", "storage/search", "internal/mail/filter", "internal/mail/find"},
 	"auth/ldap":   {"auth"},
 	"auth/openid": {"auth"},
 	"auth/issuer": {"auth", "storage"},

@@ -3,8 +3,6 @@ package archive
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"math"
 	"net/url"
 	"slices"
@@ -13,6 +11,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/filter"
+	"trivet/internal/mail/find"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
@@ -70,7 +70,7 @@ func (s *Store) Search(ctx context.Context, auditor int64, q Query) (Found, erro
 	if err != nil {
 		return found, err
 	}
-	words := strings.Fields(message.Fold(q.Text))
+	words := filter.Compile(allWords(q.Text))
 	ids, err := s.candidates(ctx, domain, q, words)
 	if err != nil {
 		return found, engine.ReadError("search the archive", err)
@@ -91,7 +91,7 @@ func (s *Store) Search(ctx context.Context, auditor int64, q Query) (Found, erro
 
 // candidates are the next messages that neither their row nor the search index rules out.
 func (s *Store) candidates(
-	ctx context.Context, domain int64, q Query, words []string,
+	ctx context.Context, domain int64, q Query, words *filter.Matcher,
 ) (ids []int64, err error) {
 	since, sinceErr := time.Parse(time.DateOnly, cmp.Or(q.Since, "0001-01-01"))
 	until, untilErr := time.Parse(time.DateOnly, cmp.Or(q.Until, "9999-12-31"))
@@ -104,7 +104,7 @@ func (s *Store) candidates(
 			return nil, err
 		}
 	}
-	indexed, mark, err := s.narrow(words)
+	indexed, mark, err := s.narrow(words.Index())
 	if err != nil {
 		return nil, err
 	}
@@ -126,11 +126,16 @@ func (s *Store) candidates(
 	return ids, err
 }
 
-func (s *Store) narrow(words []string) (ids []int64, mark int64, err error) {
-	var q search.Query
-	for _, word := range words {
-		q.All = append(q.All, search.Query{Needle: word})
+// allWords returns the filter for messages that have each word of a text somewhere.
+func allWords(text string) (all filter.And) {
+	const places = filter.Anywhere | filter.From | filter.Recipients
+	for word := range strings.FieldsSeq(text) {
+		all = append(all, filter.Text{In: places, Value: word})
 	}
+	return all
+}
+
+func (s *Store) narrow(q search.Query) (ids []int64, mark int64, err error) {
 	if !q.Narrows() {
 		return nil, 0, nil
 	}
@@ -138,10 +143,11 @@ func (s *Store) narrow(words []string) (ids []int64, mark int64, err error) {
 }
 
 // match returns a message if it has all the words.
-func (s *Store) match(ctx context.Context, domain, id int64, words []string) ([]Message, error) {
-	if len(words) > 0 {
-		m := &matcher{slices.Clone(words)}
-		if err := mailbox.ReadText(ctx, s.mailboxes, id, m); err != nil || len(m.missing) > 0 {
+func (s *Store) match(
+	ctx context.Context, domain, id int64, words *filter.Matcher,
+) ([]Message, error) {
+	if words.Needs() > filter.NeedMetadata {
+		if has, err := s.has(ctx, id, words); err != nil || !has {
 			return nil, err
 		}
 	}
@@ -169,30 +175,20 @@ func scanMessage(st *sqlite.Stmt) Message {
 	return m
 }
 
-// matcher is a [mailbox.TextSink] that strikes off the folded words that it meets.
-type matcher struct{ missing []string }
-
-// Any lists a message that cannot be read, rather than hide it.
-func (m *matcher) Any() { m.missing = nil }
-
-func (m *matcher) String(_ search.Field, text string) { m.strike(message.Fold(text)) }
-
-func (m *matcher) Reader(ctx context.Context, _ search.Field, r io.Reader) error {
-	folder, text := message.NewFolder(r, 32<<10), ""
-	for len(m.missing) > 0 && ctx.Err() == nil {
-		piece, err := folder.Next()
-		text = text[max(len(text)-maxDetail, 0):] + string(piece) // a word may span two pieces
-		if m.strike(text); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
+// has reports whether a message has all the words. A damaged message is listed rather than hidden.
+func (s *Store) has(ctx context.Context, id int64, words *filter.Matcher) (bool, error) {
+	items, err := engine.List(ctx, s.engine, "SELECT envelope, structure FROM message WHERE id = ?",
+		func(st *sqlite.Stmt) *mailbox.Item {
+			return &mailbox.Item{MessageID: id,
+				Envelope: engine.ColumnBytes(st, 0), Structure: engine.ColumnBytes(st, 1)}
+		}, id)
+	if err != nil || len(items) == 0 {
+		return false, err
 	}
-	return ctx.Err()
-}
-
-func (m *matcher) strike(folded string) {
-	m.missing = slices.DeleteFunc(m.missing, func(w string) bool {
-		return strings.Contains(folded, w)
-	})
+	has, err := find.Match(ctx, words, items[0], s.engine.OpenBody)
+	if err != nil && ctx.Err() == nil && engine.KindOf(err) != engine.KindUnavailable {
+		s.engine.Logger().Warn("an archived message cannot be searched", "message", id, "error", err)
+		return true, nil
+	}
+	return has, err
 }
