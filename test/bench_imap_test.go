@@ -133,6 +133,7 @@ func imapBenches(count int) []imapBench {
 		{name: "FETCH HEADER.FIELDS", prepare: []string{"SELECT INBOX"}, run: command(listFields)},
 		{name: "FETCH BODYSTRUCTURE", prepare: []string{"SELECT INBOX"}, run: command("FETCH 1:* (BODYSTRUCTURE)")},
 		{name: "FETCH BODY.PEEK[] of 2000", prepare: []string{"SELECT INBOX"}, run: command(fmt.Sprintf("FETCH 1:%d (BODY.PEEK[])", min(count, 2000)))},
+		{name: "FETCH BODY.PEEK[] of 500", prepare: []string{"SELECT INBOX"}, run: command(fmt.Sprintf("FETCH 1:%d (BODY.PEEK[])", min(count, 500)))},
 		{name: "SEARCH UNSEEN", prepare: []string{"SELECT INBOX"}, run: command("SEARCH UNSEEN")},
 		{name: "SEARCH SUBJECT", prepare: []string{"SELECT INBOX"}, run: command("SEARCH SUBJECT zebrafish")},
 		{name: "SEARCH BODY", prepare: []string{"SELECT INBOX"}, run: command("SEARCH BODY xylophonist")},
