@@ -124,13 +124,15 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 		CacheBytes: cfg.RosterBytes, ContentBytes: cfg.ContentBytes,
 		ExpungedKept: cfg.ExpungedKept, SearchSettle: cfg.SearchSettle,
 	})
+	s.MailIndex = mailindex.New(e)
 	s.spamStore = spam.New(e)
 	s.queueStore = queue.New(e, s.mailboxStore)
 	s.Collections = collection.New(e, s.queueStore)
 	s.sqlStore = sql.New(e, sql.Config{
 		Limits: cfg.SQL, Observer: cfg.SQLObserver,
 		Directory: s.directoryStore, Mailboxes: s.mailboxStore, Spam: s.spamStore,
-		Collections: s.Collections, Journal: s.journalStore, Node: cfg.Node,
+		Collections: s.Collections, MailIndex: s.MailIndex,
+		Journal: s.journalStore, Node: cfg.Node,
 	})
 	s.Sites = site.New(e)
 	s.Apps = app.New(e)
@@ -141,7 +143,6 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Archive = archive.New(e, s.mailboxStore)
 	s.Erasures = erasure.New(e, s.mailboxStore)
 	s.webmailStore = webmail.New(e)
-	s.MailIndex = mailindex.New(e)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

@@ -42,6 +42,7 @@ var arrows = map[string][]string{
 		"storage/queue"},
 	"storage/sql": {"storage/engine", "storage/directory", "storage/mailbox", "storage/spam",
 		"storage/collection", "format/calendar", "format/contacts", "paging",
+		"internal/mailindex", "internal/mail/filter", "internal/mail/find",
 		"storage/queue", "storage/journal", "storage/message", "storage/database"},
 	"storage/app":  {"storage/engine", "storage/directory", "storage/site"},
 	"storage/site": {"storage/engine", "storage/directory", "storage/sql", "storage/database"},

@@ -110,7 +110,8 @@ func disconnectTable(tls *libc.TLS, pointer uintptr) int32 {
 
 // tableOps are the comparisons that are passed to a table.
 var tableOps = map[uint8]Op{lib.SQLITE_INDEX_CONSTRAINT_EQ: OpEqual, lib.SQLITE_INDEX_CONSTRAINT_LT: OpLess, lib.SQLITE_INDEX_CONSTRAINT_LE: OpAtMost,
-	lib.SQLITE_INDEX_CONSTRAINT_GT: OpGreater, lib.SQLITE_INDEX_CONSTRAINT_GE: OpAtLeast}
+	lib.SQLITE_INDEX_CONSTRAINT_GT: OpGreater, lib.SQLITE_INDEX_CONSTRAINT_GE: OpAtLeast,
+	lib.SQLITE_INDEX_CONSTRAINT_LIKE: OpLike, lib.SQLITE_INDEX_CONSTRAINT_GLOB: OpGlob}
 
 // tableSize is the assumed number of rows of a table.
 const tableSize = 1e6
@@ -118,12 +119,20 @@ const tableSize = 1e6
 // rangeKeeps is the assumed selectivity of an inequality.
 const rangeKeeps = 0.25
 
+// The assumed effect of constraints on columns without a key: each keeps few rows, and together
+// they save part of the cost. That part is below half, so that an OR of them stays one scan.
+const (
+	unkeyedKeeps     = 0.01
+	unkeyedCost      = 0.55
+	unkeyedCostLarge = 0.8
+)
+
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	t := connecteds.of(at[tableHead](pointer).id)
 	info := at[lib.Tsqlite3_index_info](infoPointer)
 	q := TableQuery{used: info.FcolUsed}
-	rows := tableSize
+	rows, unkeyed := tableSize, 1.0
 	missing := 0
 	for _, c := range t.table.Columns {
 		if c.Argument {
@@ -140,14 +149,19 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		if column.Argument && c.Fusable == 0 && op == OpEqual {
 			return lib.SQLITE_CONSTRAINT // another join order supplies the argument
 		}
-		if c.Fusable == 0 || column.Key == 0 && !column.Argument || !binaryCollation(tls, infoPointer, int32(i)) {
+		if c.Fusable == 0 {
 			continue
 		}
-		if op == OpEqual && column.Argument {
+		switch op, fits = passedAs(tls, infoPointer, int32(i), column, op); {
+		case !fits:
+			continue
+		case column.Argument && op == OpEqual:
 			missing--
-		} else if op == OpEqual {
+		case column.Key == 0 && !column.Argument:
+			unkeyed *= unkeyedKeeps
+		case op == OpEqual:
 			rows *= column.Key
-		} else {
+		default:
 			rows *= rangeKeeps
 		}
 		q.Constraints = append(q.Constraints, Constraint{Column: int(c.FiColumn), Op: op})
@@ -163,15 +177,48 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	}
 	copy(libc.GoBytes(copied, len(text)+1), text+"\x00")
 	info.FidxStr, info.FneedToFreeIdxStr = copied, 1
-	info.FestimatedRows = lib.Tsqlite3_int64(max(rows, 1))
+	info.FestimatedRows = lib.Tsqlite3_int64(max(rows*unkeyed, 1))
+	if unkeyed < 1 && t.table.Large {
+		rows *= unkeyedCostLarge
+	} else if unkeyed < 1 {
+		rows *= unkeyedCost
+	}
 	info.FestimatedCost = max(rows, 1)
 	return lib.SQLITE_OK
 }
 
-// binaryCollation reports whether a constraint compares bytewise, as Go does.
-func binaryCollation(tls *libc.TLS, info uintptr, i int32) bool {
-	name := lib.Xsqlite3_vtab_collation(tls, info, i)
-	return name == 0 || libc.GoString(name) == "BINARY"
+// passedAs returns the operator with which a column is told of the usable constraint i, if it is.
+func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (Op, bool) {
+	collation := "BINARY" // which compares as Go does
+	if name := lib.Xsqlite3_vtab_collation(tls, info, i); name != 0 {
+		collation = strings.ToUpper(libc.GoString(name))
+	}
+	switch {
+	case op == OpLike || op == OpGlob:
+		return op, column.Searchable
+	case column.Key > 0 || column.Argument:
+		return op, collation == "BINARY"
+	case op != OpEqual:
+		return op, false
+	case lib.Xsqlite3_vtab_in(tls, info, i, -1) != 0: // not a scan for each value
+		whole := column.Searchable && collation == "BINARY"
+		return OpIn, whole && lib.Xsqlite3_vtab_in(tls, info, i, 1) != 0
+	case collation == "NOCASE":
+		return OpLike, column.Searchable
+	}
+	return op, collation == "BINARY"
+}
+
+// listValues copies the right side of an IN.
+func listValues(tls *libc.TLS, list uintptr) (values []Value, rc int32) {
+	const size = int(unsafe.Sizeof(list))
+	out := tls.Alloc(size)
+	defer tls.Free(size)
+	for rc = lib.Xsqlite3_vtab_in_first(tls, list, out); rc == lib.SQLITE_OK; {
+		values = append(values, libraryValue(tls, *at[uintptr](out)))
+		rc = lib.Xsqlite3_vtab_in_next(tls, list, out)
+	}
+	return values, rc
 }
 
 func openScan(tls *libc.TLS, table, into uintptr) int32 {
@@ -195,9 +242,15 @@ func scanOf(cursor uintptr) *scan { return scans.of(at[cursorHead](cursor).id) }
 func filterScan(tls *libc.TLS, cursor uintptr, _ int32, text uintptr, argc int32, argv uintptr) int32 {
 	s := scanOf(cursor)
 	q := queryOf(libc.GoString(text))
-	for i := range q.Constraints {
-		if i < int(argc) {
-			q.Constraints[i].Value = libraryValue(tls, *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)))
+	for i := range min(len(q.Constraints), int(argc)) {
+		c, value := &q.Constraints[i], *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
+		if c.Op != OpIn {
+			c.Value = libraryValue(tls, value)
+			continue
+		}
+		var rc int32
+		if c.Value, rc = listValues(tls, value); rc != lib.SQLITE_DONE {
+			return rc
 		}
 	}
 	s.rows, s.end, s.row = nil, true, 0
@@ -234,7 +287,11 @@ func endOfScan(_ *libc.TLS, cursor uintptr) int32 {
 }
 
 func rowidOfScan(_ *libc.TLS, cursor, into uintptr) int32 {
-	*at[int64](into) = scanOf(cursor).row
+	s := scanOf(cursor)
+	*at[int64](into) = s.row
+	if identified, ok := s.rows.(interface{ RowID() int64 }); ok {
+		*at[int64](into) = identified.RowID()
+	}
 	return lib.SQLITE_OK
 }
 

@@ -180,7 +180,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	out := Outcome{Kind: s.info}
 	before := lib.Xsqlite3_total_changes64(s.c.tls, s.c.db)
 	s.c.running, s.c.heap.refused = ctx, nil
-	defer func() { s.c.running = nil }()
+	defer s.c.endStatement()
 	defer s.c.slicer.stop()
 	if s.info.checks && s.c.module == 0 { // Trivet's virtual tables cache nothing
 		s.c.renewVirtual()

@@ -18,6 +18,10 @@ type Table struct {
 	// Rows returns at least the rows that satisfy the query's constraints. It may return more,
 	// because SQLite checks each again.
 	Rows func(ctx context.Context, q TableQuery) (TableRows, error)
+	// Large makes the table the outer loop of a join in which no key decides.
+	Large bool
+	// Done, if not nil, is called at the end of each statement.
+	Done func()
 }
 
 // TableColumn is a column of a [Table].
@@ -25,8 +29,10 @@ type TableColumn struct {
 	Name string
 	Type string // as declared
 	// Key estimates the fraction of rows that have any one value in this column. 0 means that
-	// constraints on it do not narrow the scan.
+	// it has no index: the table is told only of equalities.
 	Key float64
+	// Searchable has the table also told of [OpLike], [OpGlob] and [OpIn] on a column without Key.
+	Searchable bool
 	// Argument marks a hidden column that is a required argument of a table-valued function.
 	Argument bool
 }
@@ -41,6 +47,9 @@ const (
 	OpAtMost
 	OpGreater
 	OpAtLeast
+	OpLike // also an equality that ignores case
+	OpGlob
+	OpIn // the value is a []Value
 )
 
 // Constraint is a condition on rows: Column Op Value.
@@ -70,6 +79,9 @@ func (q TableQuery) Equal(column int) (Value, bool) {
 }
 
 // TableRows iterates over rows. It is used by one goroutine.
+//
+// It should also have a method RowID() int64, which identifies the current row among all scans of
+// a statement. SQLite relies on that to merge the scans of an OR, and for a RIGHT or FULL JOIN.
 type TableRows interface {
 	// Next advances to the next row, initially the first. It returns false at the end.
 	Next() (bool, error)
@@ -224,4 +236,16 @@ func (s *tableSet) context() context.Context {
 		return context.Background()
 	}
 	return s.c.running
+}
+
+// endStatement tells the connection's virtual tables, if any, that a statement has ended.
+func (c *conn) endStatement() {
+	if c.running = nil; c.module == 0 {
+		return
+	}
+	for _, t := range tableSets.of(c.tableSet).tables {
+		if t.Done != nil {
+			t.Done()
+		}
+	}
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"sync"
+	"sync/atomic"
 
+	"trivet/internal/mailindex"
 	"trivet/storage/collection"
 	"trivet/storage/database"
 	"trivet/storage/directory"
@@ -26,6 +28,7 @@ type Config struct {
 	Spam      *spam.Store
 
 	Collections *collection.Store
+	MailIndex   *mailindex.Index
 
 	Journal *journal.Store // records the reads of administrators
 	Node    string         // the name of this node in those records
@@ -38,9 +41,12 @@ type Store struct {
 	mailboxes *mailbox.Store
 	spam      *spam.Store
 	groupware *collection.Store
+	mailIndex *mailindex.Index
 	journal   *journal.Store
 	node      string
 	observer  SQLObserver
+
+	joinBytes atomic.Int64 // the memory of the join indexes of the views
 
 	executor *database.Engine
 	mu       sync.Mutex // of open
@@ -64,6 +70,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 		mailboxes: cfg.Mailboxes,
 		spam:      cfg.Spam,
 		groupware: cfg.Collections,
+		mailIndex: cfg.MailIndex,
 		journal:   cfg.Journal,
 		node:      cfg.Node,
 		observer:  cfg.Observer,

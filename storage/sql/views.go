@@ -2,11 +2,13 @@ package sql
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/storage/collection"
 	"trivet/storage/database"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -31,8 +33,26 @@ type viewer struct {
 	address string
 	others  []string
 	// since is the id below which rows that name the address are about an earlier holder.
-	since   int64
-	audited auditedReads
+	since int64
+
+	statement statement
+	work      work
+}
+
+// statement is what a viewer keeps until the running statement ends.
+type statement struct {
+	audited map[string][]int64       // the accounts whose data it has read, by operation
+	scans   map[string]*repeatedScan // by view and plan
+	bytes   int                      // of scans
+
+	collections map[string][]collection.Collection // see listCollections; nil: not read yet
+}
+
+func (v *viewer) endStatement() {
+	v.release(v.statement.bytes)
+	clear(v.statement.audited)
+	clear(v.statement.scans)
+	v.statement.collections = nil
 }
 
 // viewTable is one of the views.
@@ -61,12 +81,47 @@ const (
 	kindBoolean = "BOOLEAN"
 )
 
-// viewRow is a row: a value for each column, or a func() (SQLValue, error) that works one out when
-// it is asked for.
+// row is a row of a view. It may compute a value only when that is asked for.
+type row interface {
+	value(column int) (SQLValue, error)
+}
+
+// viewRow is a row with all its values.
 type viewRow []any
 
-// pages returns the next rows of a view; none: that was all.
-type pages func(ctx context.Context) ([]viewRow, error)
+func (r viewRow) value(column int) (SQLValue, error) { return r[column], nil }
+
+// record is a row with an id that is the same in every scan.
+type record struct {
+	id int64
+	row
+}
+
+// appendRecords appends the rows that were made of one stored thing, which two numbers identify.
+// It skips those that are nil.
+func appendRecords[R row](page []record, rows []R, a, b int64) []record {
+	for i, r := range rows {
+		if row(r) != nil {
+			page = append(page, record{rowID(a, b, int64(i)), r})
+		}
+	}
+	return page
+}
+
+// rowID hashes three numbers into one, with the finalizer of SplitMix64.
+func rowID(a, b, c int64) int64 {
+	var h uint64
+	for _, n := range [...]int64{a, b, c} {
+		h += uint64(n) + 0x9e3779b97f4a7c15
+		h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
+		h = (h ^ h>>27) * 0x94d049bb133111eb
+		h ^= h >> 31
+	}
+	return int64(h)
+}
+
+// pages returns the next rows of a view, or none at the end. They are valid until the next call.
+type pages func(ctx context.Context) ([]record, error)
 
 // viewQuery is what is asked of a view, by the names of its columns.
 type viewQuery struct {
@@ -91,6 +146,16 @@ func (q viewQuery) needs(names ...string) bool {
 		}
 	}
 	return false
+}
+
+// needsOnly reports whether no other columns are needed.
+func (q viewQuery) needsOnly(names []string) bool {
+	for i, c := range q.columns {
+		if q.Needs(i) && !slices.Contains(names, c.name) {
+			return false
+		}
+	}
+	return true
 }
 
 // text returns what a column must be, if it must be one text.
@@ -130,12 +195,14 @@ const viewTime = "2006-01-02 15:04:05"
 
 var viewTimes = [...]string{viewTime, "2006-01-02 15:04", "2006-01-02", "2006-01"}
 
+// earliest and latest are the bounds of a column of times without constraints.
+var earliest, latest = time.Unix(-1<<40, 0), time.Unix(1<<40, 0)
+
 // times returns the bounds of a column of times. What is no time bounds nothing. Times are compared
 // as text: a shorter one is the beginning of what it names.
 func (q viewQuery) times(name string) (low, high time.Time) {
 	at := q.column(name)
-	high = time.Unix(1<<40, 0)
-	low = time.Unix(-1<<40, 0)
+	low, high = earliest, latest
 	for _, c := range q.Constraints {
 		text, ok := c.Value.(string)
 		if c.Column != at || !ok {
@@ -192,7 +259,7 @@ func orNull(s string) any {
 type viewRows struct {
 	ctx  context.Context
 	next pages
-	page []viewRow
+	page []record
 	at   int
 }
 
@@ -207,31 +274,34 @@ func (r *viewRows) Next() (bool, error) {
 }
 
 func (r *viewRows) Value(column int) (SQLValue, error) {
-	v := r.page[r.at][column]
-	if f, ok := v.(func() (SQLValue, error)); ok {
-		value, err := f()
-		return value, SQLErrorOf(err)
+	value, err := r.page[r.at].value(column)
+	if err != nil {
+		return nil, SQLErrorOf(err)
 	}
-	return v, nil
+	return value, nil
 }
+
+func (r *viewRows) RowID() int64 { return r.page[r.at].id }
 
 // table is the view as package database takes it.
 func (t *viewTable) table(v *viewer) database.Table {
-	out := database.Table{Name: t.name}
+	out := database.Table{Name: t.name, Done: v.endStatement}
 	for _, c := range t.columns {
+		out.Large = out.Large || c.name == "mailbox_id" // it has rows for each message
 		out.Columns = append(out.Columns, database.TableColumn{Name: c.name, Type: c.kind,
-			Key: max(c.key, 0), Argument: c.key == argument})
+			Key: max(c.key, 0), Argument: c.key == argument,
+			Searchable: t == &viewMessage && searchedColumns[c.name] != 0})
 	}
 	out.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
-		next, err := t.rows(v, ctx, viewQuery{q, t.columns})
+		next, err := v.scan(ctx, t, viewQuery{q, t.columns})
 		return &viewRows{ctx: ctx, next: next, at: -1}, SQLErrorOf(err)
 	}
 	return out
 }
 
 // once gives rows that are read in one go.
-func once(rows []viewRow) pages {
-	return func(context.Context) ([]viewRow, error) {
+func once(rows []record) pages {
+	return func(context.Context) ([]record, error) {
 		out := rows
 		rows = nil
 		return out, nil
@@ -242,13 +312,15 @@ func once(rows []viewRow) pages {
 // behind, and gives the id of each row first.
 func (v *viewer) byID(sql string, args []any, row func(st *sqlite.Stmt) viewRow) pages {
 	after := int64(0)
-	return func(ctx context.Context) (page []viewRow, err error) {
+	return func(ctx context.Context) (page []record, err error) {
 		for last := after; len(page) == 0; last = after {
+			v.work.overhead += readCost
 			err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
 				return c.Rows(sql, func(st *sqlite.Stmt) bool {
 					after = st.ColumnInt64(0)
+					v.work.rows++
 					if r := row(st); r != nil {
-						page = append(page, r)
+						page = append(page, record{after, r})
 					}
 					return true
 				}, append([]any{after, int64(viewPage)}, args...)...)
@@ -264,7 +336,8 @@ func (v *viewer) byID(sql string, args []any, row func(st *sqlite.Stmt) viewRow)
 // viewSession is a session on the views.
 type viewSession struct {
 	SQLSession
-	views *database.Database
+	views  *database.Database
+	viewer *viewer
 }
 
 // Close implements [SQLSession].
@@ -277,7 +350,8 @@ func (s viewSession) Close() {
 func (s *Store) openViews(
 	ctx context.Context, user SQLUser, before func(context.Context) error,
 ) (SQLSession, error) {
-	v := &viewer{store: s, all: user.Operator || user.Admin, id: user.AccountID}
+	v := &viewer{store: s, all: user.Operator || user.Admin, id: user.AccountID,
+		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{}}}
 	if !user.Operator {
 		if err := v.look(ctx); err != nil {
 			return nil, err
@@ -290,7 +364,7 @@ func (s *Store) openViews(
 	views := s.executor.Views(tables, mailViewStatements)
 	session := views.NewSession(v.access(user))
 	session.Before = before
-	return viewSession{session, views}, nil
+	return viewSession{session, views, v}, nil
 }
 
 // look reads who the account is.

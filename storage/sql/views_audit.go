@@ -1,8 +1,8 @@
 package sql
 
 import (
-	"context"
 	"fmt"
+	"slices"
 
 	"trivet/storage/journal"
 )
@@ -18,27 +18,16 @@ const (
 // a few queries over all accounts cannot push older entries out.
 const maxAuditedOwners = 20
 
-// auditedReads are the accounts whose data the current statement has read, by operation.
-type auditedReads struct {
-	statement context.Context
-	owners    map[string]map[int64]bool
-}
-
-// audit records that an administrator's statement reads the data of another account. The context
-// identifies the statement.
-func (v *viewer) audit(ctx context.Context, operation string, owner int64, address string) {
+// audit records that an administrator's statement reads the data of another account.
+func (v *viewer) audit(operation string, owner int64, address string) {
 	if !v.all || owner == v.id {
 		return
 	}
-	if v.audited.statement != ctx {
-		v.audited = auditedReads{ctx, map[string]map[int64]bool{
-			readMail: {}, readCalendar: {}, readContacts: {}}}
-	}
-	owners := v.audited.owners[operation]
-	if owners[owner] || len(owners) > maxAuditedOwners {
+	owners := v.statement.audited[operation]
+	if slices.Contains(owners, owner) || len(owners) > maxAuditedOwners {
 		return
 	}
-	if owners[owner] = true; len(owners) > maxAuditedOwners {
+	if v.statement.audited[operation] = append(owners, owner); len(owners) == maxAuditedOwners {
 		owner, address = 0, fmt.Sprintf("more than %d accounts", maxAuditedOwners)
 	}
 	who := v.address

@@ -16,17 +16,37 @@ import (
 // collections returns those of some kinds that the viewer may read, and that a query may be about.
 func (v *viewer) collections(
 	ctx context.Context, q viewQuery, kinds ...collection.Kind,
-) (all []collection.Collection, err error) {
+) (found []collection.Collection, err error) {
+	if v.statement.collections == nil {
+		if v.statement.collections, err = v.listCollections(ctx); err != nil {
+			return nil, err
+		}
+	}
+	owner, _ := q.text("account")
+	for _, c := range v.statement.collections[owner] {
+		if v.work.overhead++; slices.Contains(kinds, c.Kind) {
+			found = append(found, c)
+		}
+	}
+	return found, nil
+}
+
+// listCollections returns those that the viewer may read by their owner's address, and all under "".
+func (v *viewer) listCollections(ctx context.Context) (_ map[string][]collection.Collection, err error) {
+	var all []collection.Collection
 	if v.all {
 		all, err = v.store.groupware.All(ctx)
 	} else {
 		all, err = v.store.groupware.List(ctx, v.id)
 	}
-	owner, narrowed := q.text("account")
-	return slices.DeleteFunc(all, func(c collection.Collection) bool {
-		return !slices.Contains(kinds, c.Kind) ||
-			narrowed && !strings.EqualFold(owner, c.OwnerAddress)
-	}), err
+	if v.work.read(len(all)); err != nil {
+		return nil, err
+	}
+	byOwner := map[string][]collection.Collection{"": all}
+	for _, c := range all {
+		byOwner[c.OwnerAddress] = append(byOwner[c.OwnerAddress], c)
+	}
+	return byOwner, nil
 }
 
 // objectColumns come first in the views of objects.
@@ -51,20 +71,23 @@ func (v *viewer) objects(
 	if kind == collection.Cards {
 		operation = readContacts
 	}
-	return func(ctx context.Context) (page []viewRow, _ error) {
+	return func(ctx context.Context) (page []record, _ error) {
 		for ; len(rest) > 0; rest, which.After = rest[1:], "" {
 			c := rest[0]
 			if c.Objects > 0 {
-				v.audit(ctx, operation, c.Owner, c.OwnerAddress)
+				v.audit(operation, c.Owner, c.OwnerAddress)
 			}
+			v.work.overhead += readCost
 			for o, err := range v.store.groupware.Objects(ctx, c.ID, which) {
 				if err := cmp.Or(err, ctx.Err()); err != nil {
 					return nil, err
 				}
-				for _, row := range rows(c, o) {
-					page = append(page,
-						append(viewRow{c.OwnerAddress, c.ID, c.Name(), o.UID}, row...))
+				v.work.rows++
+				made := rows(c, o)
+				for i, row := range made {
+					made[i] = append(viewRow{c.OwnerAddress, c.ID, c.Name(), o.UID}, row...)
 				}
+				page = appendRecords(page, made, o.ID, 0)
 				if which.After = o.Name; len(page) >= viewPage {
 					return page, nil
 				}
@@ -148,11 +171,11 @@ var viewCalendar = viewTable{name: "calendar",
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		all, err := v.collections(ctx, q, collection.Events, collection.Tasks)
-		var rows []viewRow
+		var rows []record
 		for _, c := range all {
-			rows = append(rows, viewRow{c.ID, c.OwnerAddress, c.Name(), c.Kind.String(),
-				orNull(c.Properties[collection.PropertyColor]), c.Objects, c.Size, c.Subscribed,
-				c.Access != collection.Own})
+			rows = append(rows, record{c.ID, viewRow{c.ID, c.OwnerAddress, c.Name(),
+				c.Kind.String(), orNull(c.Properties[collection.PropertyColor]), c.Objects, c.Size,
+				c.Subscribed, c.Access != collection.Own}})
 		}
 		return once(rows), err
 	}}

@@ -2,13 +2,14 @@ package sql
 
 import (
 	"context"
-	"errors"
 	"io"
-	"math"
 	"strings"
+	"unicode/utf8"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/filter"
+	"trivet/storage/database"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
 	"trivet/storage/message"
@@ -16,111 +17,129 @@ import (
 
 // viewedMailbox is a mailbox that a viewer may look into.
 type viewedMailbox struct {
-	id, owner     int64
-	messages      int64
-	name, account string
+	id, owner        int64
+	messages, unseen int64
+	name, account    string
 }
 
-// mailboxes lists those whose messages a query is about.
+// mailboxes lists the mailboxes that a query is about, without the empty ones.
 func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMailbox, err error) {
 	id, oneID := q.number("mailbox_id")
 	name, oneName := q.text("mailbox")
 	address, oneAddress := q.text("account")
-	which := "m.id = ?1"
-	if !oneID {
-		id, which = 0, "m.id > ?1"
+	which, key := "m.id > ?1", any(0)
+	switch {
+	case oneID:
+		which, key = "m.id = ?1", id
+	case oneAddress && v.all:
+		which, key = "a.address = ?1", address
 	}
 	from, args := v.readable()
+	v.work.overhead += readCost
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT m.id, a.id, m.messages, m.name, a.address FROM "+
+		return c.Rows("SELECT m.id, a.id, m.messages, m.unseen, m.name, a.address FROM "+
 			from+" JOIN account a ON a.id = m.account_id WHERE "+which+" ORDER BY m.id LIMIT ?2",
 			func(st *sqlite.Stmt) bool {
 				m := viewedMailbox{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2),
-					st.ColumnText(3), st.ColumnText(4)}
+					st.ColumnInt64(3), st.ColumnText(4), st.ColumnText(5)}
+				v.work.overhead++
 				if m.messages > 0 && (!oneName || m.name == name) &&
 					(!oneAddress || m.account == address) {
 					found = append(found, m)
 				}
 				return true
-			}, append([]any{id, -1}, args...)...)
+			}, append([]any{key, -1}, args...)...)
 	})
 	return found, engine.ReadError("list mailboxes", err)
 }
 
-// judged reports whether what the checks said of a mailbox's messages is the viewer's to see: it
-// tells of its owner's habits, which a right to read does not cover.
-func (v *viewer) judged(m viewedMailbox) bool { return v.all || m.owner == v.id }
-
-// viewedItem is a message in a mailbox, with what a view needs of it.
+// viewedItem is a message in a mailbox. What was read of it is parsed on first use.
 type viewedItem struct {
-	mailbox.Item
-	in       viewedMailbox
-	envelope *message.Envelope
-	root     *message.Part
+	*mailbox.Item
+	v      *viewer
+	in     *viewedMailbox
+	parsed *message.Envelope
+	root   *message.Part
 }
 
-// items goes through the messages that a query is about; each becomes rows.
-func (v *viewer) items(
-	ctx context.Context, q viewQuery, fields mailbox.Fields, rows func(*viewedItem) []viewRow,
-) (pages, error) {
-	boxes, err := v.mailboxes(ctx, q)
+// judged reports whether the viewer may see the spam verdict: it tells of the habits of the
+// mailbox's owner, which a right to read does not cover.
+func (it *viewedItem) judged() bool { return it.v.all || it.in.owner == it.v.id }
+
+// envelope needs mailbox.FieldEnvelope.
+func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
+	if it.parsed != nil {
+		return it.parsed, nil
+	}
+	structure := it.Structure
+	if len(structure) == 0 && !utf8.Valid(it.Envelope) { // it has the charset of raw headers
+		items, err := it.v.store.mailboxes.Items(context.Background(), it.in.id,
+			[]mailbox.Range{{First: it.UID, Last: it.UID}}, mailbox.FieldStructure, 1)
+		if err != nil {
+			return nil, err
+		}
+		if len(items) > 0 {
+			structure = items[0].Structure
+		}
+	}
+	it.parsed, err = message.ReadEnvelope(it.Envelope, structure)
+	return it.parsed, err
+}
+
+// structure needs mailbox.FieldStructure.
+func (it *viewedItem) structure() (_ *message.Part, err error) {
+	if it.root == nil {
+		it.root, err = message.ReadStructure(it.Structure)
+	}
+	return it.root, err
+}
+
+// attachments needs mailbox.FieldStructure.
+func (it *viewedItem) attachments() (files []*message.Part, _ error) {
+	root, err := it.structure()
 	if err != nil {
 		return nil, err
 	}
-	first, last := q.between("uid", 1, math.MaxUint32)
-	id, oneID := q.number("id")
-	low, high := q.times("received")
-	next, read := first, fields
-	if fields&mailbox.FieldEnvelope != 0 {
-		read |= mailbox.FieldStructure // for the charset of raw headers
-	}
-	return func(ctx context.Context) (page []viewRow, err error) {
-		for len(boxes) > 0 && len(page) == 0 {
-			if err := ctx.Err(); err != nil {
-				return nil, err
-			}
-			v.audit(ctx, readMail, boxes[0].owner, boxes[0].account)
-			var items []mailbox.Item
-			if next <= last {
-				items, err = v.store.mailboxes.Items(ctx, boxes[0].id,
-					[]mailbox.Range{{First: uint32(next), Last: uint32(last)}}, read, viewPage)
-			}
-			if err != nil {
-				return nil, err
-			}
-			if len(items) == 0 {
-				boxes, next = boxes[1:], first
-				continue
-			}
-			next = int64(items[len(items)-1].UID) + 1
-			for i := range items {
-				it := &viewedItem{Item: items[i], in: boxes[0]}
-				if oneID && it.MessageID != id || it.InternalDate.Before(low) ||
-					it.InternalDate.After(high) {
-					continue
-				}
-				if err := it.parse(fields); err != nil {
-					return nil, err
-				}
-				page = append(page, rows(it)...)
-			}
+	root.Walk(func(p *message.Part) bool {
+		if p.Attachment() {
+			files = append(files, p)
 		}
-		return page, nil
-	}, nil
+		return true
+	})
+	return files, nil
 }
 
-// parse reads the envelope and the structure, if they were asked for.
-func (it *viewedItem) parse(fields mailbox.Fields) (err error) {
-	if fields&mailbox.FieldEnvelope != 0 {
-		it.envelope, err = message.ReadEnvelope(it.Envelope, it.Structure)
+// withBody calls read with the content and the structure, unless the message has been deleted.
+func (it *viewedItem) withBody(read func(*engine.Body, *message.Part) error) error {
+	root, err := it.structure()
+	if err != nil {
+		return err
 	}
-	if err == nil && fields&mailbox.FieldStructure != 0 {
-		it.root, err = message.ReadStructure(it.Structure)
+	it.v.work.overhead += bodyCost
+	body, err := it.v.store.engine.OpenBody(context.Background(), it.MessageID)
+	if err != nil {
+		return exceptNotFound(err)
+	}
+	defer body.Close()
+	return read(body, root)
+}
+
+func (it *viewedItem) header() (header []byte, _ error) {
+	err := it.withBody(func(body *engine.Body, root *message.Part) (err error) {
+		header, err = filter.ReadHeader(body, root)
+		return err
+	})
+	return header, err
+}
+
+func exceptNotFound(err error) error {
+	if err != nil && engine.KindOf(err) == engine.KindNotFound {
+		return nil
 	}
 	return err
 }
 
-// itemColumns are those that every view of messages begins with.
+// viewItemColumns are those that every view of messages begins with.
 var viewItemColumns = []viewColumn{
 	{"account", kindText, 0.1, "address of the account that has it"},
 	{"mailbox_id", kindInteger, 0.01, "mailbox.id"},
@@ -130,121 +149,41 @@ var viewItemColumns = []viewColumn{
 	{"received", kindTime, 0.001, "when it came"},
 }
 
-// head are the values of those columns.
-func (it *viewedItem) head(more ...any) viewRow {
-	row := viewRow{it.in.account, it.in.id, it.in.name, int64(it.UID), it.MessageID,
-		shown(it.InternalDate)}
-	return append(row, more...)
+// head returns the value of one of the viewItemColumns.
+func (it *viewedItem) head(column int) SQLValue {
+	switch column {
+	case 0:
+		return it.in.account
+	case 1:
+		return it.in.id
+	case 2:
+		return it.in.name
+	case 3:
+		return int64(it.UID)
+	case 4:
+		return it.MessageID
+	}
+	return shown(it.InternalDate)
 }
 
-var viewMessage = viewTable{name: "message",
-	text: "Messages, a row for each mailbox that shows one.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
-		viewColumn{"subject", kindText, 0, "decoded"},
-		viewColumn{"from_name", kindText, 0, "of the first author, decoded"},
-		viewColumn{"from_address", kindText, 0, "of the first author"},
-		viewColumn{"recipients", kindText, 0, "addresses in To and Cc, separated by commas"},
-		viewColumn{"sent", kindTime, 0, "what the message says in Date"},
-		viewColumn{"saved", kindTime, 0, "when it came into this mailbox"},
-		viewColumn{"size", kindInteger, 0, "bytes"},
-		viewColumn{"seen", kindBoolean, 0, "has been read"},
-		viewColumn{"answered", kindBoolean, 0, "has been answered"},
-		viewColumn{"flagged", kindBoolean, 0, "is marked as important"},
-		viewColumn{"draft", kindBoolean, 0, "is a draft"},
-		viewColumn{"deleted", kindBoolean, 0, "is marked as deleted"},
-		viewColumn{"keywords", kindText, 0, "other flags, separated by spaces"},
-		viewColumn{"message_id", kindText, 0, "the Message-ID field, with its angle brackets"},
-		viewColumn{"in_reply_to", kindText, 0, "the In-Reply-To field"},
-		viewColumn{"thread", kindText, 0, "message id of the first message of the conversation"},
-		viewColumn{"attachments", kindInteger, 0, "how many there are"},
-		viewColumn{"preview", kindText, 0, "the beginning of the text"},
-		viewColumn{"verdict", kindText, 0,
-			"what the checks found out, of the first Authentication-Results field"},
-		viewColumn{"spam", kindReal, 0, "probability that it is unwanted, when it came; NULL: " +
-			"nobody looked, or the mailbox is shared"}),
-	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		fields := mailbox.Fields(0)
-		for field, columns := range map[mailbox.Fields][]string{
-			mailbox.FieldEnvelope: {"subject", "from_name", "from_address", "recipients",
-				"message_id", "in_reply_to", "thread"},
-			mailbox.FieldStructure: {"attachments", "verdict"}, mailbox.FieldThread: {"thread"},
-			mailbox.FieldPreview: {"preview"}, mailbox.FieldSentDate: {"sent"}} {
-			if q.needs(columns...) {
-				fields |= field
-			}
-		}
-		return v.items(ctx, q, fields, func(it *viewedItem) []viewRow {
-			return []viewRow{v.messageRow(it)}
-		})
-	}}
-
-func (v *viewer) messageRow(it *viewedItem) viewRow {
-	row := it.head(nil, nil, nil, nil, shown(it.SentDate), shown(it.SaveDate), it.Size,
-		it.Flags&mailbox.FlagSeen != 0, it.Flags&mailbox.FlagAnswered != 0,
-		it.Flags&mailbox.FlagFlagged != 0, it.Flags&mailbox.FlagDraft != 0,
-		it.Flags&mailbox.FlagDeleted != 0,
-		it.Keywords, nil, nil, nil, nil, it.Preview, nil, func() (SQLValue, error) {
-			return v.spam(it)
-		})
-	const subject, messageID, attachments, verdict = 6, 19, 22, 24
-	if e := it.envelope; e != nil {
-		if e.Has&message.HasSubject != 0 {
-			row[subject] = strings.ToValidUTF8(message.DecodeHeader(e.Subject), "\ufffd")
-		}
-		if len(e.From) > 0 {
-			row[subject+1], row[subject+2] = orNull(message.DecodeHeader(e.From[0].Name)),
-				orNull(e.From[0].Addr())
-		}
-		row[subject+3] = orNull(addressTexts(e.To, e.Cc))
-		row[messageID], row[messageID+1] = orNull(e.MessageID), orNull(e.InReplyTo)
-		row[messageID+2] = orNull(it.thread())
-	}
-	if it.root != nil {
-		count := int64(0)
-		it.root.Walk(func(p *message.Part) bool {
-			if p.Attachment() {
-				count++
-			}
-			return true
-		})
-		row[attachments] = count
-		row[verdict] = func() (SQLValue, error) { return v.verdict(it) }
-	}
-	return row
+// itemRow is the viewItemColumns and further values. One of type func() (SQLValue, error) is called
+// when the value is asked for.
+type itemRow struct {
+	*viewedItem
+	more []any
 }
 
-// thread is the message id of the first message of the conversation, as this one tells it.
-func (it *viewedItem) thread() string {
-	for _, ids := range []string{it.Thread.References, it.envelope.InReplyTo,
-		it.envelope.MessageID} {
-		if found := engine.MessageIDs(ids); len(found) > 0 {
-			return found[0]
-		}
-	}
-	return ""
-}
+func (it *viewedItem) with(more ...any) row { return itemRow{it, more} }
 
-func addressTexts(lists ...[]message.Address) string {
-	var all []string
-	for _, list := range lists {
-		for _, a := range list {
-			if text := a.Addr(); text != "" {
-				all = append(all, text)
-			}
-		}
+func (r itemRow) value(column int) (SQLValue, error) {
+	if column < len(viewItemColumns) {
+		return r.head(column), nil
 	}
-	return strings.Join(all, ", ")
-}
-
-func (v *viewer) spam(it *viewedItem) (SQLValue, error) {
-	if !v.judged(it.in) {
-		return nil, nil
+	value := r.more[column-len(viewItemColumns)]
+	if compute, lazy := value.(func() (SQLValue, error)); lazy {
+		return compute()
 	}
-	verdict, err := v.store.spam.SpamVerdict(context.Background(), it.MessageID, it.in.owner)
-	if engine.KindOf(err) == engine.KindNotFound && err != nil {
-		return nil, nil
-	}
-	return verdict.Probability, err
+	return value, nil
 }
 
 var viewSpamReason = viewTable{name: "spam_reason",
@@ -255,52 +194,18 @@ var viewSpamReason = viewTable{name: "spam_reason",
 		viewColumn{"points", kindReal, 0, "log-odds; above 0 speaks for unwanted"},
 		viewColumn{"text", kindText, 0, "the detail"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		var failed error
-		next, err := v.items(ctx, q, 0, func(it *viewedItem) (rows []viewRow) {
-			if !v.judged(it.in) {
-				return nil
+		return v.items(ctx, q, nil, 0, func(it *viewedItem) (rows []row, _ error) {
+			if !it.judged() {
+				return nil, nil
 			}
+			v.work.overhead += readCost
 			verdict, err := v.store.spam.SpamVerdict(ctx, it.MessageID, it.in.owner)
-			if err != nil && engine.KindOf(err) != engine.KindNotFound {
-				failed = err
-			}
 			for i, r := range verdict.Reasons {
-				rows = append(rows, it.head(int64(i+1), r.Name, r.Points, orNull(r.Text)))
+				rows = append(rows, it.with(int64(i+1), r.Name, r.Points, orNull(r.Text)))
 			}
-			return rows
+			return rows, exceptNotFound(err)
 		})
-		return untilFailed(next, &failed), err
 	}}
-
-func (v *viewer) verdict(it *viewedItem) (SQLValue, error) {
-	header, err := v.header(it)
-	if err != nil {
-		return nil, err
-	}
-	value, _ := message.FindHeader(header, "Authentication-Results")
-	return orNull(value), nil
-}
-
-// header reads the header of a message; one that is gone has none.
-func (v *viewer) header(it *viewedItem) ([]byte, error) {
-	body, err := v.store.engine.OpenBody(context.Background(), it.MessageID)
-	if engine.KindOf(err) == engine.KindNotFound && err != nil {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	return headerOf(body, it.root)
-}
-
-func headerOf(body *engine.Body, p *message.Part) ([]byte, error) {
-	header := make([]byte, min(p.BodyOffset-p.HeaderOffset, mailbox.MaxSearchHeader))
-	if _, err := body.ReadAt(header, p.HeaderOffset); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	return header, nil
-}
 
 var viewHeader = viewTable{name: "header", text: "Fields of the headers of messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
@@ -308,32 +213,19 @@ var viewHeader = viewTable{name: "header", text: "Fields of the headers of messa
 		viewColumn{"name", kindText, 0, "as it is written"},
 		viewColumn{"value", kindText, 0, "unfolded and decoded"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		var failed error
-		next, err := v.items(ctx, q, mailbox.FieldStructure, func(it *viewedItem) (rows []viewRow) {
-			header, err := v.header(it)
+		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) (rows []row, _ error) {
+			header, err := it.header()
 			if err != nil {
-				failed = err
+				return nil, err
 			}
 			charset := it.root.BodyCharset()
 			for f := range message.Fields(header) {
-				rows = append(rows, it.head(int64(len(rows)+1), string(f.Name),
+				rows = append(rows, it.with(int64(len(rows)+1), string(f.Name),
 					orNull(message.DecodeHeader(message.DecodeRaw(charset, f.Value())))))
 			}
-			return rows
+			return rows, nil
 		})
-		return untilFailed(next, &failed), err
 	}}
-
-// untilFailed ends rows with an error that came while they were made.
-func untilFailed(next pages, failed *error) pages {
-	return func(ctx context.Context) ([]viewRow, error) {
-		page, err := next(ctx)
-		if *failed != nil {
-			return nil, *failed
-		}
-		return page, err
-	}
-}
 
 var viewRecipient = viewTable{name: "recipient", text: "Who is named in the headers of messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
@@ -343,8 +235,16 @@ var viewRecipient = viewTable{name: "recipient", text: "Who is named in the head
 		viewColumn{"address", kindText, 0, "as it is written"},
 		viewColumn{"domain", kindText, 0, "of the address, in lower case"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		return v.items(ctx, q, mailbox.FieldEnvelope, func(it *viewedItem) (rows []viewRow) {
-			e := it.envelope
+		var authors filter.Filter
+		kind, oneKind := q.text("kind")
+		if address, ok := q.text("address"); ok && kind == "from" {
+			authors = literalParts(filter.From, database.OpEqual, address)
+		}
+		return v.items(ctx, q, authors, mailbox.FieldEnvelope, func(it *viewedItem) (rows []row, _ error) {
+			e, err := it.envelope()
+			if err != nil {
+				return nil, err
+			}
 			for _, field := range []struct {
 				kind string
 				list []message.Address
@@ -355,13 +255,15 @@ var viewRecipient = viewTable{name: "recipient", text: "Who is named in the head
 					if a.Kind != message.Mailbox {
 						continue
 					}
-					position++
-					rows = append(rows,
-						it.head(field.kind, position, orNull(message.DecodeHeader(a.Name)),
-							orNull(a.Addr()), orNull(strings.ToLower(a.Host))))
+					var r row // nil for another kind, so that each row keeps its place
+					if position++; !oneKind || kind == field.kind {
+						r = it.with(field.kind, position, orNull(message.DecodeHeader(a.Name)),
+							orNull(a.Addr()), orNull(strings.ToLower(a.Host)))
+					}
+					rows = append(rows, r)
 				}
 			}
-			return rows
+			return rows, nil
 		})
 	}}
 
@@ -375,16 +277,13 @@ var viewAttachment = viewTable{name: "attachment", text: "Files in messages.",
 		viewColumn{"disposition", kindText, 0, "attachment or inline"},
 		viewColumn{"content_id", kindText, 0, "by which the text refers to it"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		return v.items(ctx, q, mailbox.FieldStructure, func(it *viewedItem) (rows []viewRow) {
-			it.root.Walk(func(p *message.Part) bool {
-				if p.Attachment() {
-					rows = append(rows,
-						it.head(int64(len(rows)+1), orNull(message.DecodeHeader(p.Filename())),
-							p.Type+"/"+p.Subtype, p.BodySize, orNull(p.Disposition), orNull(p.ID)))
-				}
-				return true
-			})
-			return rows
+		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) (rows []row, _ error) {
+			files, err := it.attachments()
+			for i, p := range files {
+				rows = append(rows, it.with(int64(i+1), orNull(message.DecodeHeader(p.Filename())),
+					p.Type+"/"+p.Subtype, p.BodySize, orNull(p.Disposition), orNull(p.ID)))
+			}
+			return rows, err
 		})
 	}}
 
@@ -396,24 +295,25 @@ var viewBody = viewTable{name: "body", text: "The text of messages.",
 		viewColumn{"text", kindText, 0,
 			"what somebody reads; of HTML without the tags; at most 1 MiB"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
-		return v.items(ctx, q, mailbox.FieldStructure, func(it *viewedItem) []viewRow {
-			return []viewRow{it.head(func() (SQLValue, error) { return v.bodyText(it) })}
+		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) ([]row, error) {
+			return []row{it.with(it.text)}, nil
 		})
 	}}
 
-// bodyText is the text of a message: its plain parts, or its HTML when there are none.
-func (v *viewer) bodyText(it *viewedItem) (SQLValue, error) {
-	body, err := v.store.engine.OpenBody(context.Background(), it.MessageID)
-	if engine.KindOf(err) == engine.KindNotFound && err != nil {
-		return nil, nil // it went meanwhile
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
+// text returns the text of a message, or NULL if it has been deleted.
+func (it *viewedItem) text() (text SQLValue, _ error) {
+	err := it.withBody(func(body *engine.Body, root *message.Part) (err error) {
+		text, err = bodyText(body, root)
+		return err
+	})
+	return text, err
+}
+
+// bodyText returns the plain parts of a message, or its HTML when there are none.
+func bodyText(body *engine.Body, root *message.Part) (_ string, err error) {
 	for _, subtype := range []string{"plain", "html"} {
 		var b strings.Builder
-		it.root.Walk(func(p *message.Part) bool {
+		root.Walk(func(p *message.Part) bool {
 			if err == nil && p.Type == "text" && p.Subtype == subtype && !p.Attachment() {
 				var text string
 				if text, err = partText(body, p, MaxViewBody-b.Len()); err == nil {

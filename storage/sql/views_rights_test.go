@@ -72,7 +72,7 @@ func TestReadsOfAdministratorsAreAudited(t *testing.T) {
 		t.Errorf("nobody has read the mail of others:\n%s", got)
 	}
 	const read = "admin@example.org mail.read bob@example.org"
-	for _, from := range []string{"message", "body", "header", "attachment", "recipient",
+	for _, from := range []string{"message", "body", "header", "attachment", "recipient", "thread",
 		"spam_reason", "search('absent')"} {
 		f.Exec("DELETE FROM journal")
 		f.MustSQL(admin, sql.MailDatabase, "SELECT * FROM "+from+" WHERE account = ?", bob.Address)

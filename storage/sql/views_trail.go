@@ -26,14 +26,14 @@ func (v *viewer) trails(
 	low, high := q.times("at")
 	seen := map[int64]bool{} // trails found by another address of the viewer
 	after := start
-	return func(ctx context.Context) (page []viewRow, err error) {
+	return func(ctx context.Context) (page []record, err error) {
 		for len(addresses) > 0 && len(page) == 0 {
 			var found []queue.TrailRow
 			found, err = v.trailPage(ctx, addresses[0], name, after)
 			if err != nil {
 				return nil, err
 			}
-			if len(found) == 0 {
+			if v.work.read(len(found)); len(found) == 0 {
 				addresses, after = addresses[1:], start
 				continue
 			}
@@ -51,7 +51,7 @@ func (v *viewer) trails(
 				if err != nil {
 					return nil, err
 				}
-				page = append(page, more...)
+				page = appendRecords(page, more, t.Trail, 0)
 			}
 		}
 		return page, nil
@@ -256,13 +256,14 @@ func (v *viewer) onlyNamed(next pages) pages {
 	const recipient, trailID = 3, 11
 	var trail int64
 	var named []string
-	return func(ctx context.Context) (kept []viewRow, _ error) {
+	return func(ctx context.Context) (kept []record, _ error) {
 		for len(kept) == 0 {
 			page, err := next(ctx)
 			if err != nil || len(page) == 0 {
 				return nil, err
 			}
-			for _, row := range page {
+			for _, rec := range page {
+				row := rec.row.(viewRow)
 				if id := row[trailID].(int64); id != trail {
 					trail = id
 					if named, err = v.namedInTrail(ctx, id); err != nil {
@@ -270,7 +271,7 @@ func (v *viewer) onlyNamed(next pages) pages {
 					}
 				}
 				if slices.Contains(named, row[recipient].(string)) {
-					kept = append(kept, row)
+					kept = append(kept, rec)
 				}
 			}
 		}
