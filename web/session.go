@@ -72,7 +72,8 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	}
 	channel := auth.Channel{Remote: remoteAddr(r), Service: auth.ServiceWeb}
 	if v.who, err = s.connections.Session(account, channel, session); err != nil {
-		return v, &storage.Error{Op: "check the session", Kind: storage.KindNoQuorum, Err: err}
+		v.untrusted = &storage.Error{Op: "check the session", Kind: storage.KindNoQuorum, Err: err}
+		return v, nil
 	}
 	v.Session, v.Account, v.secret = session, account, hash
 	if s.now().Sub(session.Used) > sessionTouch {

@@ -84,6 +84,8 @@ type Visit struct {
 
 	secret [sha256.Size]byte // hash of the session's secret
 	who    auth.Identity
+	// untrusted says why the browser's session does not count on this node now; nil: it does.
+	untrusted error
 }
 
 // LoggedIn reports whether somebody is.
@@ -280,6 +282,8 @@ func (s *Shell) admit(w http.ResponseWriter, r *http.Request, v *Visit, a Access
 	switch {
 	case v.May(a.Role):
 		return whileLoggedIn(w, r, v, a, h)
+	case v.untrusted != nil:
+		return v.untrusted
 	case v.LoggedIn():
 		return errNotForYou
 	case r.Method == http.MethodGet:

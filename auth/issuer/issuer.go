@@ -13,7 +13,7 @@ import (
 
 const (
 	settingURL = "openid.issuer"
-	settingKey = "openid.key"
+	settingKey = "openid.key" // storage/identity watches it
 )
 
 // Issuer is safe for concurrent use. Until [Issuer.SetURL] it fails with KindNotFound.

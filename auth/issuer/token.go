@@ -136,11 +136,11 @@ func (i *Issuer) Verify(
 	return g, a, err
 }
 
-// Credential describes the token of a grant that [Issuer.Verify] has returned.
-func (i *Issuer) Credential(g Grant) *auth.Credential {
+// Credential describes an access token, given the grant that [Issuer.Verify] has returned for it.
+func (i *Issuer) Credential(token string, g Grant) *auth.Credential {
 	return &auth.Credential{Kind: auth.KindToken, Name: g.Client, Expires: g.expires,
 		Valid: func(ctx context.Context) (bool, error) {
-			_, _, err := i.standing(ctx, g)
+			_, _, err := i.Verify(ctx, Access, token)
 			if errors.Is(err, auth.ErrCredentials) {
 				return false, nil
 			}

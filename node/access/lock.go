@@ -57,7 +57,7 @@ func (s *Service) lock(ctx context.Context, in control.Named) (Locked, error) {
 	l := &lockout{Service: s, account: account, result: Locked{Address: account.Address}}
 	for _, step := range []func(context.Context) error{
 		l.stopScheduled, l.holdOnce, l.disconnect, l.endSessions, l.revokePasswords, l.revokeTokens,
-		l.revokeSiteTokens, l.revokeLinks, l.stopNotifications, l.holdQueued, l.review,
+		l.revokeSiteTokens, l.revokeLinks, l.holdQueued, l.review,
 	} {
 		err = errors.Join(err, step(ctx))
 	}
@@ -87,7 +87,7 @@ func (l *lockout) disconnect(ctx context.Context) error {
 	return nil
 }
 
-// endSessions also revokes the OAuth tokens and site logins that depend on them.
+// endSessions also revokes the OAuth tokens, site logins and push subscriptions that depend on them.
 func (l *lockout) endSessions(ctx context.Context) error {
 	sessions, err := l.Store.WebSessions(ctx, l.account.ID)
 	l.result.Sessions = len(sessions)
@@ -145,15 +145,6 @@ func (l *lockout) revokeLinks(ctx context.Context) error {
 		return l.Store.Collections.Update(ctx,
 			collection.Update{ID: id, Account: l.account.ID, Link: new("")})
 	}))
-}
-
-// stopNotifications removes the push subscriptions, which show senders and subjects of new mail.
-func (l *lockout) stopNotifications(ctx context.Context) error {
-	subscriptions, err := l.Store.PushSubscriptions(ctx, l.account.ID)
-	for _, s := range subscriptions {
-		err = errors.Join(err, l.Store.UnsubscribePush(ctx, l.account.ID, s.Endpoint))
-	}
-	return err
 }
 
 func (l *lockout) stopScheduled(ctx context.Context) error {

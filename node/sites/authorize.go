@@ -15,7 +15,10 @@ import (
 type tokenKey struct{}
 
 // bearer has shown a token of a site; the zero value has shown none.
-type bearer struct{ site, maker int64 }
+type bearer struct {
+	site, maker int64
+	secret      string
+}
 
 func bearerOf(ctx context.Context) bearer {
 	b, _ := ctx.Value(tokenKey{}).(bearer)
@@ -65,6 +68,16 @@ func (s *Service) Authorize(
 	return nil, refusal
 }
 
+// mayStillDeploy checks the token and the role again after an upload, which may outlast both.
+func (s *Service) mayStillDeploy(ctx context.Context, name string) error {
+	if token := bearerOf(ctx); token.site != 0 {
+		_, err := s.WithToken(ctx, name, token.secret)
+		return err
+	}
+	_, err := s.Authorize(ctx, name, storage.SiteDeployer)
+	return err
+}
+
 func (s *Service) requireAdministrator(ctx context.Context, op string) error {
 	actor, err := s.Actor(ctx)
 	if err == nil && !actor.Admin {
@@ -92,7 +105,7 @@ func (s *Service) WithToken(ctx context.Context, name, secret string) (context.C
 	if !valid {
 		return nil, denied
 	}
-	ctx = context.WithValue(ctx, tokenKey{}, bearer{site.ID, token.Account})
+	ctx = context.WithValue(ctx, tokenKey{}, bearer{site.ID, token.Account, secret})
 	return journal.WithActor(ctx, "token "+token.Name), nil
 }
 

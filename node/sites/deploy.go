@@ -60,6 +60,9 @@ func (s *Service) Deploy(
 	}
 	defer spool.Close()
 	source, err := s.receive(spool, zip)
+	if err == nil {
+		err = s.mayStillDeploy(ctx, name)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -123,7 +123,7 @@ func (s *Service) Token(ctx context.Context, user, token string) (v auth.Voucher
 	}
 	if !errors.Is(err, auth.ErrCredentials) {
 		return auth.Voucher{Address: account.Address, SecondFactor: true,
-			Credential: s.Issuer.Credential(grant)}, err
+			Credential: s.Issuer.Credential(token, grant)}, err
 	}
 	p, err := s.providerOf(ctx, user)
 	if err != nil {

@@ -57,7 +57,13 @@ func (e *Engine) InitSetting(ctx context.Context, name string, value []byte) err
 	return err
 }
 
+// SettingSet is emitted before a setting is written.
+type SettingSet struct{ Name string }
+
 func applySetSetting(t *Tx, b setSetting) (any, error) {
+	if err := Emit(t, SettingSet{b.Name}); err != nil {
+		return nil, err
+	}
 	_, err := t.DB.Exec(`INSERT INTO setting (name, value) VALUES (?, ?)
 		ON CONFLICT (name) DO UPDATE SET value = excluded.value`, b.Name, b.Value)
 	return nil, err

@@ -21,7 +21,8 @@ func New(e *engine.Engine) *Store {
 		Schema:   schema,
 		Tables:   tables,
 		Commands: commands,
-		Triggers: []engine.Trigger{engine.On(removeDomain), engine.On(refuseTakenName)},
+		Triggers: []engine.Trigger{engine.On(removeDomain), engine.On(refuseTakenName),
+			engine.On(revokeSigned)},
 	})
 	return &Store{engine: e, generation: e.Follow(changed, directory.Changed)}
 }
@@ -33,6 +34,15 @@ func refuseTakenName(t *engine.Tx, r directory.Renamed) error {
 	return t.RefuseIf(engine.Fail("rename "+r.From, engine.KindExists,
 		r.To+" has single sign-on or API tokens of its own, which a rename cannot merge"),
 		"SELECT 1 FROM identity_source"+ofDomain+" UNION SELECT 1 FROM api_token"+ofDomain, r.From)
+}
+
+// revokeSigned has all connections checked when package auth/issuer replaces its keys, which may
+// revoke the tokens that they have signed.
+func revokeSigned(t *engine.Tx, s engine.SettingSet) error {
+	if s.Name == "openid.key" {
+		directory.Revoke(t, directory.AllAccounts)
+	}
+	return nil
 }
 
 func removeDomain(t *engine.Tx, d directory.DomainRemoved) error {
