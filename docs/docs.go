@@ -1,10 +1,9 @@
-// Package docs is the user's manual, as the program carries it: the web shows it
-// at /docs. It has files, and nothing else.
+// Package docs embeds the user's manual, which the web server shows at /docs.
 package docs
 
 import "embed"
 
-// Manual has the pages for users, by their paths in this folder.
+// Manual holds the pages for users, by their paths in this directory.
 //
-//go:embed quickstart.md reference.md components.html howto/*.md
+//go:embed quickstart.md reference.md troubleshooting.md glossary.md components.html howto/*.md
 var Manual embed.FS

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The expected answers in this file follow "Whose meaning" in DESIGN.md. PostgreSQL cannot provide
+// The expected answers in this file follow "Which dialect applies" in DESIGN.md. PostgreSQL cannot provide
 // them, because they concern tables and words of SQLite.
 
 // play runs statements on an empty database. Each is followed by its rows or its SQLSTATE, with

@@ -25,7 +25,7 @@ func appInstallHono(t *testing.T, dir string) {
 
 // appFollowManual writes the files of the manual's examples, and runs its commands.
 func appFollowManual(t *testing.T, n *node) {
-	text, err := os.ReadFile("../docs/howto/app-examples.md")
+	text, err := os.ReadFile("../docs/howto/application-examples.md")
 	if err != nil {
 		t.Fatal(err)
 	}

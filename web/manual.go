@@ -15,13 +15,26 @@ const manualPath = "/docs"
 // manualParts are the pages by what somebody wants, in the order of the contents. What is on no list is for operators.
 var manualParts = [...]manualGroup{
 	{"manual.begin", []string{"quickstart.md", "howto/clients.md", "howto/webmail.md",
-		"howto/app.md", "howto/calendar.md", "howto/login.md"}},
-	{"manual.mail", []string{"howto/addresses.md", "howto/domain.md", "howto/sending.md", "howto/spam.md", "howto/senders.md", "howto/challenge.md", "howto/policy.md", "howto/import.md"}},
-	{"manual.data", []string{"howto/sql.md", "howto/console.md", "howto/mail-sql.md"}},
-	{"sites.title", []string{"howto/sites.md", "howto/proxy.md", "howto/apps.md",
-		"howto/app-examples.md"}},
+		"howto/offline.md", "howto/calendar.md", "howto/credentials.md", "troubleshooting.md"}},
+	{"manual.mail", []string{"howto/addresses.md", "howto/dns.md", "howto/sending.md", "howto/spam.md", "howto/sender-authentication.md", "howto/challenge.md", "howto/spam-checks.md", "howto/import.md"}},
+	{"manual.data", []string{"howto/sql.md", "howto/sql-console.md", "howto/mail-sql.md"}},
+	{"sites.title", []string{"howto/sites.md", "howto/proxy.md", "howto/applications.md",
+		"howto/application-examples.md"}},
 	{"manual.run", nil},
-	{"manual.reference", []string{"reference.md"}},
+	{"manual.reference", []string{"reference.md", "glossary.md"}},
+}
+
+// movedPages maps the former names of pages in howto/ to the current ones.
+var movedPages = map[string]string{
+	"app":          "offline",
+	"apps":         "applications",
+	"app-examples": "application-examples",
+	"console":      "sql-console",
+	"domain":       "dns",
+	"login":        "credentials",
+	"policy":       "spam-checks",
+	"senders":      "sender-authentication",
+	"service":      "installation",
 }
 
 type manualGroup struct {
@@ -103,6 +116,11 @@ func pageOf(file string) string {
 func (s *Shell) mountManual(files fs.FS) {
 	m := newManual(files)
 	show := func(w http.ResponseWriter, r *http.Request, v *Visit) error {
+		const howto = manualPath + "/howto/"
+		if name, moved := movedPages[strings.TrimPrefix(r.URL.Path, howto)]; moved {
+			http.Redirect(w, r, howto+name, http.StatusMovedPermanently)
+			return nil
+		}
 		entry := m.entry(func(e manualEntry) bool { return e.Path == r.URL.Path })
 		if entry == nil {
 			return errNoPage

@@ -1,6 +1,8 @@
 package web
 
 import (
+	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -36,5 +38,18 @@ func TestManualSearch(t *testing.T) {
 	}
 	if len(m.parts) != len(manualParts) || m.parts[4].Entries[0].Title != "Back it up" {
 		t.Errorf("%+v", m.parts)
+	}
+}
+
+func TestMovedPagesOfTheManualRedirect(t *testing.T) {
+	ts := newTestShell(t)
+	for old, name := range movedPages {
+		r, _ := ts.do("GET", "/docs/howto/"+old, nil)
+		if r.StatusCode != http.StatusMovedPermanently || r.Header.Get("Location") != "/docs/howto/"+name {
+			t.Errorf("%s: %d to %q", old, r.StatusCode, r.Header.Get("Location"))
+		}
+		if _, err := os.Stat("../docs/howto/" + name + ".md"); err != nil {
+			t.Error(err)
+		}
 	}
 }
