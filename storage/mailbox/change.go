@@ -376,13 +376,13 @@ func takeOut(t *engine.Tx, mailbox, account int64, items []transferred) error {
 	if err != nil {
 		return err
 	}
-	for _, m := range items {
-		if _, err := t.DB.Exec("DELETE FROM mailbox_message WHERE mailbox_id = ? AND uid = ?",
-			mailbox, m.uid); err != nil {
-			return err
-		}
-		if _, err := t.DB.Exec("INSERT INTO expunged (mailbox_id, modseq, uid) VALUES (?, ?, ?)",
-			mailbox, modseq, m.uid); err != nil {
+	const rows = " FROM mailbox_message WHERE mailbox_id = ?1 AND uid BETWEEN ?2 AND ?3"
+	for _, r := range uidRuns(items) {
+		err := t.ExecAll([]string{
+			"INSERT OR FAIL INTO expunged (mailbox_id, modseq, uid) SELECT ?1, ?4, uid" + rows,
+			"DELETE" + rows,
+		}, mailbox, r.First, r.Last, modseq)
+		if err != nil {
 			return err
 		}
 	}
@@ -396,6 +396,18 @@ func takeOut(t *engine.Tx, mailbox, account int64, items []transferred) error {
 	}
 	t.Note(&cacheChange{mailbox: mailbox, modseq: uint64(modseq), gone: gone})
 	return nil
+}
+
+// uidRuns returns the UIDs of items, with consecutive ones in one range.
+func uidRuns(items []transferred) (runs []Range) {
+	for _, m := range items {
+		if uid, n := uint32(m.uid), len(runs); n > 0 && runs[n-1].Last+1 == uid {
+			runs[n-1].Last = uid
+		} else {
+			runs = append(runs, Range{uid, uid})
+		}
+	}
+	return runs
 }
 
 // unindex takes messages whose rows were deleted out of their threads, and logs their removal.

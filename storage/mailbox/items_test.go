@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/storage"
 	"trivet/storage/mailbox"
 	"trivet/storage/storagetest"
 )
@@ -41,5 +42,31 @@ func TestItemsAreReadInBoundedPieces(t *testing.T) {
 	}
 	if read != messages || pieces < 2 {
 		t.Fatalf("%d messages in %d pieces", read, pieces)
+	}
+}
+
+// TestStoreKeepsCounters runs each operation with each combination of the counted flags, with and
+// without keywords, on messages that have all combinations. Verify recounts them.
+func TestStoreKeepsCounters(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	box := f.Inbox(f.AddAccount("ann@example.org"))
+	combinations := []storage.Flags{0, storage.FlagSeen, storage.FlagDeleted,
+		storage.FlagSeen | storage.FlagDeleted, storage.FlagSeen | storage.FlagFlagged}
+	first := uint32(1)
+	for op := range storage.FlagsRemove + 1 {
+		for _, flags := range combinations {
+			for _, keywords := range [][]string{nil, {"a"}} {
+				for i, had := range combinations {
+					f.MustAppend(box, storagetest.RawMessage(0, 0), had, []string{"a", "b"}[:i%3]...)
+				}
+				last := first + uint32(len(combinations)) - 1
+				f.Must(storagetest.ErrorOf(f.Select(t.Context(), box.ID))) // so that a cache follows
+				f.Must(storagetest.ErrorOf(f.StoreFlags(t.Context(), box.ID, storage.FlagChange{
+					UIDs: []storage.Range{{First: first, Last: last}},
+					Op:   op, Flags: flags, Keywords: keywords})))
+				first = last + 1
+				f.Sound()
+			}
+		}
 	}
 }
