@@ -9,31 +9,31 @@ import (
 	"sync"
 )
 
-// How many blobs and pieces an Archive keeps in memory.
+// The number of blobs and pieces that an Archive caches in memory.
 const (
 	cachedBlobs  = 4
 	cachedPieces = 16
 )
 
-// Archive reads single parts of a backup at any offset. It fetches only the objects that these need, and writes nothing to disk.
-// It is safe for concurrent use.
+// Archive gives random access to the parts of a backup. It fetches only the objects that a read
+// needs, and writes nothing to disk. It is safe for concurrent use.
 type Archive struct {
 	r     *Repository
 	ctx   context.Context
 	index *index
 
 	mu     sync.Mutex
-	blobs  recent
-	pieces recent
+	blobs  lruCache
+	pieces lruCache
 }
 
-// Browse opens a backup to read some of it.
+// Browse opens a backup for random access.
 func (r *Repository) Browse(ctx context.Context, b Backup) (*Archive, error) {
 	x, err := r.open(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	return &Archive{r: r, ctx: ctx, index: x, blobs: recent{most: cachedBlobs}, pieces: recent{most: cachedPieces}}, nil
+	return &Archive{r: r, ctx: ctx, index: x, blobs: lruCache{limit: cachedBlobs}, pieces: lruCache{limit: cachedPieces}}, nil
 }
 
 // ArchivePart is one part of an [Archive].
@@ -57,7 +57,7 @@ func (a *Archive) Parts() map[string]*ArchivePart {
 	return parts
 }
 
-// Size returns the number of bytes.
+// Size returns the length of the part in bytes.
 func (p *ArchivePart) Size() int64 { return p.starts[len(p.pieces)] }
 
 // ReadAt implements [io.ReaderAt].
@@ -109,10 +109,10 @@ func (p *ArchivePart) piece(i int) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		return a.r.decodePiece(a.index, piece, slices.Clone(blob)) // or it would keep the blob in memory
+		return a.r.decodePiece(a.index, piece, slices.Clone(blob)) // cloned, so that the cache does not pin the whole blob
 	})
 	if err == nil && len(data) != int(piece.Size) {
-		err = errMisfit
+		err = errIndexMismatch
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s of the backup: %w", p.name, err)
@@ -120,9 +120,9 @@ func (p *ArchivePart) piece(i int) ([]byte, error) {
 	return data, nil
 }
 
-// recent is a small cache that forgets what was used longest ago.
-type recent struct {
-	most    int
+// lruCache is a small cache that evicts the least recently used entry.
+type lruCache struct {
+	limit   int
 	entries []cached // the most recently used one last
 }
 
@@ -131,14 +131,14 @@ type cached struct {
 	data []byte
 }
 
-func (r *recent) get(key sum, load func() ([]byte, error)) (data []byte, err error) {
+func (r *lruCache) get(key sum, load func() ([]byte, error)) (data []byte, err error) {
 	if i := slices.IndexFunc(r.entries, func(c cached) bool { return c.key == key }); i >= 0 {
 		data = r.entries[i].data
 		r.entries = slices.Delete(r.entries, i, i+1)
 	} else if data, err = load(); err != nil {
 		return nil, err
 	}
-	if len(r.entries) == r.most {
+	if len(r.entries) == r.limit {
 		r.entries = slices.Delete(r.entries, 0, 1)
 	}
 	r.entries = append(r.entries, cached{key, data})

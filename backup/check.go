@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Checked is what [Repository.Check] found.
+// Checked is the result of [Repository.Check].
 type Checked struct {
 	Backups  int      `json:"backups"`
 	Objects  int      `json:"objects"`
@@ -17,8 +17,8 @@ type Checked struct {
 	Damaged  []string `json:"damaged"` // backups that cannot be restored
 }
 
-// Check reads every object that backups need, each once, and holds it against its SHA-256. It needs no key.
-// done is told how many octets have been read, and of how many.
+// Check reads each object that the backups need, once, and verifies its SHA-256. It needs no key.
+// It calls done with the bytes read so far and the total.
 func (r *Repository) Check(ctx context.Context, backups []Backup, done func(octets, of int64)) (Checked, error) {
 	found := Checked{Backups: len(backups), Problems: []string{}, Damaged: []string{}}
 	needs, total, err := r.needs(ctx, backups, &found)
@@ -43,13 +43,14 @@ func (r *Repository) Check(ctx context.Context, backups []Backup, done func(octe
 	return found, nil
 }
 
-// needed is an object of data.
+// needed records the size of a data object and the backups that refer to it.
 type needed struct {
 	size    int64
 	backups []string
 }
 
-// needs reads the indexes.
+// needs returns the data objects that the backups refer to, and their total size. Unreadable
+// indexes are recorded in found.
 func (r *Repository) needs(ctx context.Context, backups []Backup, found *Checked) (map[sum]*needed, int64, error) {
 	needs, total := map[sum]*needed{}, int64(0)
 	for _, b := range backups {
@@ -73,7 +74,8 @@ func (r *Repository) needs(ctx context.Context, backups []Backup, found *Checked
 	return needs, total, nil
 }
 
-// checkObject returns what is wrong with an object, or why that cannot be told.
+// checkObject describes the damage to an object, or returns "" if it is intact. An error means that
+// the object could not be checked.
 func (r *Repository) checkObject(ctx context.Context, name sum, size int64) (string, error) {
 	data, err := r.store.Get(ctx, name.object(), maxBlobObject)
 	switch {

@@ -9,28 +9,29 @@ import (
 	"os"
 )
 
-// Contents are the parts of a backup, one behind the other. Each object is read once, and its octets are checked; those that will be
-// needed again are kept in files without a name.
+// Contents reads the parts of a backup in sequence. Each object is fetched once and verified.
+// Objects that will be needed again are kept in unlinked temporary files.
 type Contents struct {
 	r      *Repository
 	ctx    context.Context
 	index  *index
-	folder string // for the files
+	folder string // for temporary files
 	size   int64
 
-	blobs    []opened // as index.Blobs
-	part, at int      // the next piece
-	rest     []byte   // of the last one
+	blobs    []opened // parallel to index.Blobs
+	part, at int      // position of the next piece
+	rest     []byte   // unread bytes of the current piece
 }
 
-// opened is what is left of a blob to be read.
+// opened holds a blob until its last piece has been read.
 type opened struct {
-	left int      // pieces
-	data []byte   // while it is used for the first time
-	file *os.File // afterwards
+	left int      // pieces not yet read
+	data []byte   // the blob, if only one piece of it is needed
+	file *os.File // the blob, if several pieces are needed
 }
 
-// Read opens a backup. folder has room for some hundred megabytes.
+// Read opens a backup for sequential reading. The directory folder needs a few hundred megabytes
+// free for temporary files.
 func (r *Repository) Read(ctx context.Context, b Backup, folder string) (*Contents, error) {
 	x, err := r.open(ctx, b)
 	if err != nil {
@@ -45,10 +46,10 @@ func (r *Repository) Read(ctx context.Context, b Backup, folder string) (*Conten
 	return c, nil
 }
 
-// Notes are what Finish was given.
+// Notes returns the notes that were passed to [Writer.Finish].
 func (c *Contents) Notes() []byte { return c.index.Notes }
 
-// Size is how many octets Read gives.
+// Size returns the total length of the contents in bytes.
 func (c *Contents) Size() int64 { return c.size }
 
 // Read implements [io.Reader].
@@ -73,7 +74,7 @@ func (c *Contents) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close gives the files back.
+// Close releases the temporary files.
 func (c *Contents) Close() error {
 	var errs []error
 	for i := range c.blobs {
@@ -91,7 +92,7 @@ func (o *opened) close() error {
 	return file.Close()
 }
 
-// piece reads one piece, and holds it against its hash.
+// piece reads one piece and verifies its hash.
 func (c *Contents) piece(p piece) ([]byte, error) {
 	o := &c.blobs[p.Blob]
 	stored, err := c.stored(o, p)
@@ -108,14 +109,14 @@ func (c *Contents) piece(p piece) ([]byte, error) {
 	return data, nil
 }
 
-// stored reads the octets of a piece as they are kept.
+// stored returns a piece in its stored, possibly compressed, form.
 func (c *Contents) stored(o *opened, p piece) ([]byte, error) {
 	if o.file == nil {
 		if err := c.load(o, c.index.Blobs[p.Blob].Sum); err != nil {
 			return nil, err
 		}
 	}
-	if o.file == nil { // it is used once
+	if o.file == nil { // the blob is in memory
 		return p.within(o.data)
 	}
 	data := make([]byte, p.Stored)
@@ -123,7 +124,7 @@ func (c *Contents) stored(o *opened, p piece) ([]byte, error) {
 	return data, err
 }
 
-// load gets a blob from the store.
+// load fetches a blob, and spools it to a file if several of its pieces are needed.
 func (c *Contents) load(o *opened, name sum) error {
 	data, err := c.r.readBlob(c.ctx, c.index, name)
 	if err != nil {
@@ -152,13 +153,13 @@ func (r *Repository) readBlob(ctx context.Context, x *index, name sum) ([]byte, 
 	return data, err
 }
 
-var errMisfit = errors.New("the index does not fit")
+var errIndexMismatch = errors.New("the index does not match the stored data")
 
 // within returns the stored bytes of the piece in its blob.
 func (p piece) within(blob []byte) ([]byte, error) {
 	end := int64(p.Offset) + int64(p.Stored)
 	if end > int64(len(blob)) {
-		return nil, errMisfit
+		return nil, errIndexMismatch
 	}
 	return blob[p.Offset:end], nil
 }

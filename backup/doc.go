@@ -1,16 +1,14 @@
-// Package backup keeps copies of a state outside of the cluster: bytes in, bytes
-// out. It does not know what the bytes mean.
+// Package backup stores copies of the cluster's state outside the cluster. It treats the state as
+// opaque bytes.
 //
-// Four types carry the model:
+// The main types are:
 //
-//   - [Store] is where copies are: a folder or a bucket of S3. It has whole
-//     objects, which are never changed.
-//   - [Repository] is a Store with backups in it. It lists, checks and prunes them.
-//   - [Writer] makes one: it cuts each part of the state into pieces, stores those
-//     that no earlier backup has, and at last writes the object that makes a backup
-//     of it. Whatever ends it before leaves the earlier ones as they were, and the
-//     next Writer finds what it had stored.
-//   - [Contents] gives the parts back, octet for octet.
+//   - [Store] holds immutable objects in a directory or an S3 bucket.
+//   - [Repository] lists, checks and prunes the backups in a Store.
+//   - [Writer] makes a backup. It cuts each part of the state into pieces, stores the pieces that
+//     no earlier backup has, and writes the backup's manifest last. An interrupted Writer leaves
+//     earlier backups intact, and the next Writer reuses what was uploaded.
+//   - [Contents] reads the parts back, byte for byte.
 //
-// DESIGN.md has the format, and why nothing can be lost by pruning.
+// DESIGN.md describes the format and explains why pruning is safe.
 package backup

@@ -11,27 +11,27 @@ import (
 	"strings"
 )
 
-// folder is a Store in the file system. Everything in it is for its owner only.
+// folder is a Store in a local directory. Its files are accessible only to their owner.
 type folder string
 
-// beginnings has files that are being written; one that was left there is nobody's.
-const beginnings = "tmp/"
+// tmpPrefix holds files while they are written. No backup refers to a file left there.
+const tmpPrefix = "tmp/"
 
 func (f folder) String() string { return string(f) }
 
 func (f folder) path(name string) string { return filepath.Join(string(f), filepath.FromSlash(name)) }
 
-// Put implements [Store]. The file has its name only once it is on disk.
+// Put implements [Store]. The file is synced before it is renamed into place.
 func (f folder) Put(ctx context.Context, name string, data []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	for _, dir := range []string{f.path(beginnings), filepath.Dir(f.path(name))} {
+	for _, dir := range []string{f.path(tmpPrefix), filepath.Dir(f.path(name))} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 	}
-	file, err := os.CreateTemp(f.path(beginnings), "")
+	file, err := os.CreateTemp(f.path(tmpPrefix), "")
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func syncFolder(path string) error {
 }
 
 // Get implements [Store].
-func (f folder) Get(ctx context.Context, name string, most int64) ([]byte, error) {
+func (f folder) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -63,14 +63,14 @@ func (f folder) Get(ctx context.Context, name string, most int64) ([]byte, error
 		return nil, err
 	}
 	defer file.Close()
-	return readMost(file, most)
+	return readLimited(file, limit)
 }
 
-// readMost reads all of r, which must not be longer than most.
-func readMost(r io.Reader, most int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, most+1))
-	if err == nil && int64(len(data)) > most {
-		err = fmt.Errorf("it is longer than %d octets", most)
+// readLimited reads all of r, and fails if r has more than limit bytes.
+func readLimited(r io.Reader, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, limit+1))
+	if err == nil && int64(len(data)) > limit {
+		err = fmt.Errorf("the object is larger than %d bytes", limit)
 	}
 	return data, err
 }
@@ -103,7 +103,7 @@ func (f folder) List(ctx context.Context, prefix string, each func(Object) error
 	return err
 }
 
-// Delete implements [Store]. Folders stay: somebody may be about to write into them.
+// Delete implements [Store]. It leaves empty directories, because a concurrent Put may need them.
 func (f folder) Delete(ctx context.Context, name string) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -14,41 +14,42 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Where objects are. Those in data are named by the SHA-256 of their octets.
+// Prefixes of object names. An object under data/ is named by the SHA-256 of its bytes.
 const (
 	dataPrefix       = "data/"
 	backupPrefix     = "backups/"
 	unfinishedPrefix = "unfinished/"
 )
 
-// Limits of what is read, so that a damaged or made-up object costs little.
+// Size limits on reads, which bound the cost of a damaged or forged object.
 const (
 	maxBackupObject = 1 << 20
 	maxIndexObject  = 1 << 30
 	maxBlobObject   = 64 << 20
 )
 
-// Backup is one state that was kept: the object that makes it one, which is written last.
+// Backup is the manifest of a backup. It is written last, so its presence means that the backup is
+// complete.
 type Backup struct {
 	ID         string    `json:"id"`
-	Time       time.Time `json:"time"` // of the state
+	Time       time.Time `json:"time"` // when the backup began
 	Node       string    `json:"node"`
 	Release    string    `json:"release"`
-	Applied    uint64    `json:"applied_index"` // the last change that it has
-	Lineage    string    `json:"lineage"`       // of the state: parts that never change are known by their names within one
-	Size       int64     `json:"size"`          // octets of the state
-	New        int64     `json:"new"`           // octets that this backup added to the store
+	Applied    uint64    `json:"applied_index"` // index of the last log entry included
+	Lineage    string    `json:"lineage"`       // identifies the state's history; within a lineage, immutable parts are matched by name
+	Size       int64     `json:"size"`          // size of the state in bytes
+	New        int64     `json:"new"`           // bytes that this backup added to the store
 	Recipients []string  `json:"recipients,omitempty"`
 	Index      sum       `json:"index"`
-	Lacks      []string  `json:"lacks,omitempty"` // databases that are not in it
+	Lacks      []string  `json:"lacks,omitempty"` // databases missing from the backup
 }
 
-// Incomplete says what the backup lacks; nil: nothing.
+// Incomplete returns an error that names the databases missing from the backup, or nil.
 func (b Backup) Incomplete() error {
 	if len(b.Lacks) == 0 {
 		return nil
 	}
-	return fmt.Errorf("backup %s lacks these databases, of which node %s had no whole copy: %s",
+	return fmt.Errorf("backup %s lacks these databases, because node %s had no intact copy: %s",
 		b.ID, b.Node, strings.Join(b.Lacks, ", "))
 }
 
@@ -63,31 +64,31 @@ func (s sum) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (s *sum) UnmarshalText(text []byte) error {
 	if n, err := hex.Decode(s[:], text[:min(len(text), 2*len(s))]); err != nil || n != len(s) || len(text) != 2*len(s) {
-		return errors.New("a SHA-256 has 64 hexadecimal digits")
+		return errors.New("a SHA-256 must have 64 hexadecimal digits")
 	}
 	return nil
 }
 
-// object is the name of what has this hash.
+// object returns the name of the data object with this hash.
 func (s sum) object() string { return dataPrefix + s.String()[:2] + "/" + s.String() }
 
-// index is what a backup consists of. Which blobs can be read by everybody, so that backups can be checked and pruned
-// without a key.
+// index lists the blobs and parts of a backup. The list of blobs is not encrypted, so that backups
+// can be checked and pruned without a key.
 type index struct {
-	Base   string   `cbor:"1,keyasint,omitempty"` // of an unfinished backup: the one it builds on, which must stay
+	Base   string   `cbor:"1,keyasint,omitempty"` // in a checkpoint: ID of the base backup, which must not be pruned
 	Blobs  []blob   `cbor:"2,keyasint"`
-	Keys   [][]byte `cbor:"3,keyasint,omitempty"` // see [Keys.envelope]; none: Parts is not encrypted
-	Sealed []byte   `cbor:"4,keyasint"`           // contents, compressed
+	Keys   [][]byte `cbor:"3,keyasint,omitempty"` // see [Keys.envelope]; empty if the backup is not encrypted
+	Sealed []byte   `cbor:"4,keyasint"`           // the contents, compressed and possibly encrypted
 
 	contents `cbor:"-"`
 }
 
 type contents struct {
 	Parts []part `cbor:"1,keyasint"`
-	Notes []byte `cbor:"2,keyasint,omitempty"` // of whoever made the backup
+	Notes []byte `cbor:"2,keyasint,omitempty"` // opaque data from the backup's creator
 }
 
-// blob is an object with the octets of pieces.
+// blob identifies a data object that holds pieces.
 type blob struct {
 	_    struct{} `cbor:",toarray"`
 	Sum  sum
@@ -102,17 +103,17 @@ type part struct {
 	Final  bool    `cbor:"4,keyasint,omitempty"` // see [Part]
 }
 
-// piece is a run of octets of a part, and where they are.
+// piece is a range of bytes of a part, with its location in a blob.
 type piece struct {
 	_      struct{} `cbor:",toarray"`
-	Sum    sum      // of the octets themselves
+	Sum    sum      // of the uncompressed bytes
 	Size   uint32
 	Blob   uint32 // in index.Blobs
 	Offset uint32
-	Stored uint32 // octets there; Size: they are not compressed
+	Stored uint32 // length in the blob; equal to Size if not compressed
 }
 
-// codec compresses. Its methods are safe for concurrent use.
+// codec compresses and decompresses with Zstandard. It is safe for concurrent use.
 type codec struct {
 	encoder *zstd.Encoder
 	decoder *zstd.Decoder
@@ -126,7 +127,8 @@ func newCodec() (c codec, err error) {
 	return c, err
 }
 
-// encode seals the contents for the recipients and the cluster.
+// encode serialises the index. If keys has recipients, the contents are encrypted for them and for
+// the cluster.
 func (x *index) encode(c codec, keys, cluster Keys) ([]byte, error) {
 	plain, err := cbor.Marshal(x.contents)
 	if err != nil {
@@ -145,16 +147,16 @@ func (x *index) encode(c codec, keys, cluster Keys) ([]byte, error) {
 	return cbor.Marshal(x)
 }
 
-// decodeIndex reads what anybody can.
+// decodeIndex parses the unencrypted fields of an index.
 func decodeIndex(data []byte) (*index, error) {
 	x := &index{}
 	if err := indexDecoding.Unmarshal(data, x); err != nil {
-		return nil, fmt.Errorf("it is no index: %w", err)
+		return nil, fmt.Errorf("invalid backup index: %w", err)
 	}
 	return x, nil
 }
 
-// indexDecoding bounds what a length in an index can allocate.
+// indexDecoding limits the memory that a length field in an index can allocate.
 var indexDecoding = mustDecoding()
 
 func mustDecoding() cbor.DecMode {
@@ -165,7 +167,7 @@ func mustDecoding() cbor.DecMode {
 	return mode
 }
 
-// open reads the contents.
+// open decrypts, decompresses and validates the contents of the index.
 func (x *index) open(c codec, keys Keys) (err error) {
 	sealed := x.Sealed
 	if len(x.Keys) > 0 {
@@ -178,7 +180,7 @@ func (x *index) open(c codec, keys Keys) (err error) {
 		return fmt.Errorf("decompress the index: %w", err)
 	}
 	if err := indexDecoding.Unmarshal(plain, &x.contents); err != nil {
-		return fmt.Errorf("it is no index: %w", err)
+		return fmt.Errorf("invalid backup index: %w", err)
 	}
 	for _, p := range x.Parts {
 		for _, piece := range p.Pieces {
@@ -190,9 +192,9 @@ func (x *index) open(c codec, keys Keys) (err error) {
 	return nil
 }
 
-// getChecked reads an object of data, and holds it against its name.
-func getChecked(ctx context.Context, store Store, s sum, most int64) ([]byte, error) {
-	data, err := store.Get(ctx, s.object(), most)
+// getChecked reads a data object and verifies that its hash matches its name.
+func getChecked(ctx context.Context, store Store, s sum, limit int64) ([]byte, error) {
+	data, err := store.Get(ctx, s.object(), limit)
 	if missing(err) {
 		return nil, fmt.Errorf("%s is missing", s.object())
 	}
@@ -205,7 +207,7 @@ func getChecked(ctx context.Context, store Store, s sum, most int64) ([]byte, er
 	return data, nil
 }
 
-// readIndex reads the index of a backup, as far as anybody can.
+// readIndex fetches the index of a backup and parses its unencrypted fields.
 func readIndex(ctx context.Context, store Store, b Backup) (*index, error) {
 	data, err := getChecked(ctx, store, b.Index, maxIndexObject)
 	if err != nil {
@@ -220,7 +222,7 @@ func readIndex(ctx context.Context, store Store, b Backup) (*index, error) {
 
 func decodeBackup(data []byte) (b Backup, err error) {
 	if err = json.Unmarshal(data, &b); err == nil && (b.ID == "" || b.Index == sum{}) {
-		err = errors.New("it says too little")
+		err = errors.New("the ID or the index is missing")
 	}
 	return b, err
 }

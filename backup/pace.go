@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// pace keeps to a rate.
+// pace limits the upload rate.
 type pace struct {
-	rate int64     // octets a second; 0: any
-	free time.Time // when the next octets may go
+	rate int64     // bytes per second; 0 means unlimited
+	free time.Time // when the next bytes may be sent
 }
 
-// wait returns when n octets may go.
+// wait blocks until n bytes may be sent.
 func (p *pace) wait(ctx context.Context, n int64) error {
 	if p.rate == 0 {
 		return ctx.Err()

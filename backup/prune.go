@@ -7,8 +7,10 @@ import (
 	"time"
 )
 
-// Keep says which backups stay of each lineage: the last of each of so many days, weeks (from Monday) and months that have any, and the
-// newest in any case. So neither a second cluster in the same store nor a restored one costs the first its past. The zero value keeps all.
+// Keep is a retention policy. It keeps the newest backup, and the last backup of each of the most
+// recent Days days, Weeks weeks (from Monday) and Months months that have one. It applies to each
+// lineage separately, so a second or restored cluster that uses the same store does not displace
+// the first one's backups. The zero value keeps everything.
 type Keep struct {
 	Days   int `json:"days"`
 	Weeks  int `json:"weeks"`
@@ -16,13 +18,14 @@ type Keep struct {
 }
 
 const (
-	// unfinishedAge is how long what an unfinished backup has stored waits for somebody who goes on.
+	// unfinishedAge is how long the uploads of an interrupted backup are kept for reuse.
 	unfinishedAge = 7 * 24 * time.Hour
-	// strayAge is how old an object is that nobody speaks of before it goes: a backup under way may have just stored it.
+	// strayAge is the age at which an unreferenced object is deleted. A younger object may belong
+	// to a running backup.
 	strayAge = 24 * time.Hour
 )
 
-// keeps returns which of the backups stay, given the oldest first.
+// keeps returns the IDs of the backups to retain. backups must be sorted oldest first.
 func (k Keep) keeps(backups []Backup) map[string]bool {
 	stay, lineages := map[string]bool{}, map[string][]Backup{}
 	for _, b := range backups {
@@ -30,7 +33,7 @@ func (k Keep) keeps(backups []Backup) map[string]bool {
 	}
 	for _, some := range lineages {
 		k.mark(some, stay)
-		// One that lacks a database displaces none that has it.
+		// A backup that lacks a database must not displace a complete backup.
 		whole := slices.DeleteFunc(some, func(b Backup) bool { return len(b.Lacks) > 0 })
 		if len(whole) > 0 {
 			k.mark(whole, stay)
@@ -39,7 +42,7 @@ func (k Keep) keeps(backups []Backup) map[string]bool {
 	return stay
 }
 
-// mark marks those of one lineage that stay.
+// mark adds to stay the backups of one lineage that the policy retains.
 func (k Keep) mark(backups []Backup, stay map[string]bool) {
 	stay[backups[len(backups)-1].ID] = true
 	for _, rule := range []struct {
@@ -64,15 +67,16 @@ func (k Keep) mark(backups []Backup, stay map[string]bool) {
 	}
 }
 
-// Pruned is what [Repository.Prune] removed.
+// Pruned reports what [Repository.Prune] removed.
 type Pruned struct {
 	Backups []string `json:"backups"`
 	Objects int      `json:"objects"`
 	Octets  int64    `json:"octets"`
 }
 
-// Prune removes the backups that keep does not name, and then the objects that none of those that are left needs. When one of
-// these cannot be read, so that it is not known what it needs, no object is removed.
+// Prune removes the backups that keep does not retain, and then the objects that no remaining
+// backup needs. If a remaining backup cannot be read, Prune removes no object, because any of them
+// might be needed.
 func (r *Repository) Prune(ctx context.Context, keep Keep) (Pruned, error) {
 	pruned := Pruned{Backups: []string{}}
 	backups, problems, err := r.List(ctx)
@@ -80,7 +84,7 @@ func (r *Repository) Prune(ctx context.Context, keep Keep) (Pruned, error) {
 		return pruned, err
 	}
 	if len(problems) > 0 {
-		return pruned, fmt.Errorf("nothing is pruned, because it is not known what a backup needs: %w", problems[0])
+		return pruned, fmt.Errorf("nothing is pruned, because a backup cannot be read: %w", problems[0])
 	}
 	uses, bases, err := r.unfinished(ctx)
 	if err != nil {
@@ -97,7 +101,7 @@ func (r *Repository) Prune(ctx context.Context, keep Keep) (Pruned, error) {
 				uses.add(b, x, useNone)
 			}
 		case err != nil:
-			return pruned, fmt.Errorf("nothing is pruned, because it is not known what a backup needs: %w", err)
+			return pruned, fmt.Errorf("nothing is pruned, because a backup cannot be read: %w", err)
 		default:
 			uses.add(b, x, useNeeded)
 		}
@@ -111,12 +115,12 @@ func (r *Repository) Prune(ctx context.Context, keep Keep) (Pruned, error) {
 	return pruned, r.sweep(ctx, uses, &pruned)
 }
 
-// use says whether an object may go.
+// use classifies an object by the backups that refer to it.
 type use uint8
 
 const (
-	useUnknown use = iota // nobody speaks of it
-	useNone               // only backups that leave did
+	useUnknown use = iota // no backup refers to the object
+	useNone               // only backups being pruned refer to the object
 	useNeeded
 )
 
@@ -133,7 +137,8 @@ func (u uses) blobs(x *index, as use) {
 	}
 }
 
-// unfinished returns what the backups that are under way, or were cut off lately, have stored, and which they build on.
+// unfinished returns the objects uploaded by running or recently interrupted backups, and the IDs
+// of their base backups. It deletes expired checkpoints.
 func (r *Repository) unfinished(ctx context.Context) (uses, map[string]bool, error) {
 	u, bases := uses{}, map[string]bool{}
 	err := r.store.List(ctx, unfinishedPrefix, func(o Object) error {
@@ -142,7 +147,7 @@ func (r *Repository) unfinished(ctx context.Context) (uses, map[string]bool, err
 		}
 		data, err := r.store.Get(ctx, o.Name, maxIndexObject)
 		if missing(err) {
-			return nil // it has just been finished
+			return nil // the backup has just finished
 		}
 		if err != nil {
 			return err
@@ -158,9 +163,9 @@ func (r *Repository) unfinished(ctx context.Context) (uses, map[string]bool, err
 	return u, bases, err
 }
 
-// sweep removes the objects that nobody needs.
+// sweep deletes the objects that no backup needs.
 func (r *Repository) sweep(ctx context.Context, u uses, pruned *Pruned) error {
-	for _, prefix := range []string{dataPrefix, beginnings} {
+	for _, prefix := range []string{dataPrefix, tmpPrefix} {
 		err := r.store.List(ctx, prefix, func(o Object) error {
 			as := u[o.Name]
 			if as == useNeeded || as == useUnknown && r.now().Sub(o.Modified) < strayAge {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Repository is a Store with backups in it.
+// Repository manages the backups in a Store.
 type Repository struct {
 	store Store
 	codec codec
@@ -18,13 +18,14 @@ type Repository struct {
 	now   func() time.Time
 }
 
-// NewRepository returns the backups in store. With keys it writes for their recipients and reads what their identities can.
+// NewRepository returns a Repository on store. It encrypts for the recipients of keys, and decrypts
+// with the identities of keys.
 func NewRepository(store Store, keys Keys, now func() time.Time) (*Repository, error) {
 	c, err := newCodec()
 	return &Repository{store: store, codec: c, keys: keys, now: now}, err
 }
 
-// List returns the backups, the oldest first, and what is wrong with those that cannot be read.
+// List returns the backups, oldest first, and a problem for each manifest that cannot be parsed.
 func (r *Repository) List(ctx context.Context) (backups []Backup, problems []error, err error) {
 	err = r.store.List(ctx, backupPrefix, func(o Object) error {
 		data, err := r.store.Get(ctx, o.Name, maxBackupObject)
@@ -46,7 +47,7 @@ func (r *Repository) List(ctx context.Context) (backups []Backup, problems []err
 	return backups, problems, err
 }
 
-// damagedBackup is a backup whose own object cannot be read.
+// damagedBackup is the error for a manifest that cannot be parsed.
 type damagedBackup struct {
 	name string
 	err  error
@@ -55,26 +56,28 @@ type damagedBackup struct {
 func (d *damagedBackup) Error() string { return fmt.Sprintf("%s is damaged: %v", d.name, d.err) }
 func (d *damagedBackup) Unwrap() error { return d.err }
 
-// idTime is how an ID begins, in UTC.
+// idTime is the layout of the UTC time at the start of a backup ID.
 const idTime = "20060102-150405-"
 
-// unlessPassingOver returns b, unless a damaged backup is newer and not after until (zero: any time): that one was asked for.
-func unlessPassingOver(b Backup, problems []error, until time.Time) (Backup, error) {
+// unlessNewerDamaged returns b, or an error if a damaged backup is newer than b and not after until
+// (zero means no limit). The damaged backup is then the one that the caller asked for.
+func unlessNewerDamaged(b Backup, problems []error, until time.Time) (Backup, error) {
 	for _, problem := range problems {
 		id := strings.TrimPrefix(problem.(*damagedBackup).name, backupPrefix)
 		made, err := time.Parse(idTime, id[:min(len(id), len(idTime))])
 		if err == nil && id > b.ID && (until.IsZero() || !made.After(until)) {
-			return Backup{}, fmt.Errorf("%w; the last backup before it is %s: ask for that by its ID", problem, b.ID)
+			return Backup{}, fmt.Errorf("%w; the last backup before it is %s: select it by its ID", problem, b.ID)
 		}
 	}
 	return b, nil
 }
 
-// ErrNone is a store without the backup that was asked for.
+// ErrNone means that the store has no matching backup.
 var ErrNone = errors.New("there is no such backup")
 
-// Find returns a backup: by its ID, or the last one that is not after a time (2006-01-02, with 15:04 or 15:04:05 behind it, or as RFC 3339
-// has it; without a zone it is local), or with "" the newest.
+// Find returns the backup selected by which: an ID, a time, or "" for the newest. A time selects
+// the last backup that is not after it. Its format is RFC 3339, or 2006-01-02 optionally followed
+// by 15:04 or 15:04:05 in local time.
 func (r *Repository) Find(ctx context.Context, which string) (Backup, error) {
 	backups, problems, err := r.List(ctx)
 	if err != nil {
@@ -84,24 +87,24 @@ func (r *Repository) Find(ctx context.Context, which string) (Backup, error) {
 		return Backup{}, errors.Join(append(problems, fmt.Errorf("%w in %s", ErrNone, r.store))...)
 	}
 	if which == "" {
-		return unlessPassingOver(backups[len(backups)-1], problems, time.Time{})
+		return unlessNewerDamaged(backups[len(backups)-1], problems, time.Time{})
 	}
 	if i := slices.IndexFunc(backups, func(b Backup) bool { return b.ID == which }); i >= 0 {
 		return backups[i], nil
 	}
 	until, ok := parseTime(which)
 	if !ok {
-		return Backup{}, fmt.Errorf("%w: %q is neither one in %s nor a time like 2006-01-02 15:04", ErrNone, which, r.store)
+		return Backup{}, fmt.Errorf("%w: %q is neither a backup ID in %s nor a time like 2006-01-02 15:04", ErrNone, which, r.store)
 	}
 	for _, b := range slices.Backward(backups) {
 		if !b.Time.After(until) {
-			return unlessPassingOver(b, problems, until)
+			return unlessNewerDamaged(b, problems, until)
 		}
 	}
-	return Backup{}, fmt.Errorf("%w: the oldest in %s is of %s", ErrNone, r.store, backups[0].Time.Format(time.RFC3339))
+	return Backup{}, fmt.Errorf("%w: the oldest in %s is from %s", ErrNone, r.store, backups[0].Time.Format(time.RFC3339))
 }
 
-// parseTime reads a time; a day or a minute is meant to its end.
+// parseTime returns the last instant of the day, minute or second that text names.
 func parseTime(text string) (time.Time, bool) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
 		return t.Add(time.Second - 1), true
@@ -121,7 +124,7 @@ func parseTime(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// Open reads what a backup consists of. ErrKey: it is for somebody else.
+// open fetches and decrypts the index of a backup. It fails with ErrKey if no identity matches.
 func (r *Repository) open(ctx context.Context, b Backup) (*index, error) {
 	x, err := readIndex(ctx, r.store, b)
 	if err == nil {

@@ -15,19 +15,20 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// Access is how a bucket is reached. It has a secret.
+// Access holds the endpoint and credentials of an S3 bucket. It contains secrets.
 type Access struct {
-	Endpoint string `json:"endpoint,omitempty"` // a URL; empty: Amazon's
+	Endpoint string `json:"endpoint,omitempty"` // a URL; empty means Amazon S3
 	Region   string `json:"region,omitempty"`
 	Key      string `json:"key,omitempty"`
 	Secret   string `json:"secret,omitempty"`
-	Token    string `json:"token,omitempty"` // of a session
+	Token    string `json:"token,omitempty"` // session token of temporary credentials
 }
 
 const amazon = "https://s3.amazonaws.com"
 
-// AccessFromEnvironment reads what Amazon's own tools read: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN,
-// AWS_REGION, AWS_ENDPOINT_URL_S3 and AWS_ENDPOINT_URL, or the file ~/.aws/credentials.
+// AccessFromEnvironment reads the S3 settings as Amazon's tools do: from AWS_ACCESS_KEY_ID,
+// AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL_S3 and AWS_ENDPOINT_URL,
+// or from ~/.aws/credentials.
 func AccessFromEnvironment() (*Access, error) {
 	first := func(names ...string) string {
 		for _, name := range names {
@@ -40,10 +41,10 @@ func AccessFromEnvironment() (*Access, error) {
 	a := &Access{Endpoint: first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"), Region: first("AWS_REGION", "AWS_DEFAULT_REGION")}
 	known, err := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}).GetWithContext(nil)
 	if err != nil {
-		return nil, fmt.Errorf("read the keys of S3: %w", err)
+		return nil, fmt.Errorf("read the S3 credentials: %w", err)
 	}
 	if known.AccessKeyID == "" || known.SecretAccessKey == "" {
-		return nil, errors.New("the keys of S3 are missing; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write ~/.aws/credentials")
+		return nil, errors.New("the S3 credentials are missing; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write ~/.aws/credentials")
 	}
 	a.Key, a.Secret, a.Token = known.AccessKeyID, known.SecretAccessKey, known.SessionToken
 	return a, nil
@@ -57,7 +58,7 @@ type bucket struct {
 
 func openS3(name, prefix string, access *Access) (Store, error) {
 	if access == nil {
-		return nil, errors.New("the keys of S3 are missing")
+		return nil, errors.New("the S3 credentials are missing")
 	}
 	endpoint := access.Endpoint
 	if endpoint == "" {
@@ -65,7 +66,7 @@ func openS3(name, prefix string, access *Access) (Store, error) {
 	}
 	at, err := url.Parse(endpoint)
 	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
-		return nil, fmt.Errorf("the endpoint of S3 is a URL like https://s3.example.org, not %q", endpoint)
+		return nil, fmt.Errorf("the S3 endpoint must be a URL like https://s3.example.org, not %q", endpoint)
 	}
 	client, err := minio.New(at.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(access.Key, access.Secret, access.Token), Secure: at.Scheme == "https", Region: access.Region})
@@ -92,13 +93,13 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 }
 
 // Get implements [Store].
-func (b *bucket) Get(ctx context.Context, name string, most int64) ([]byte, error) {
+func (b *bucket) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	object, err := b.client.GetObject(ctx, b.name, b.key(name), minio.GetObjectOptions{})
 	if err != nil {
 		return nil, b.explain(err)
 	}
 	defer object.Close()
-	data, err := readMost(object, most)
+	data, err := readLimited(object, limit)
 	return data, b.explain(err)
 }
 
@@ -123,7 +124,7 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 	return b.explain(b.client.RemoveObject(ctx, b.name, b.key(name), minio.RemoveObjectOptions{}))
 }
 
-// explain says which bucket an error is about; what is not there is fs.ErrNotExist.
+// explain adds the bucket's location to err, and maps a missing object to fs.ErrNotExist.
 func (b *bucket) explain(err error) error {
 	if err == nil {
 		return nil
@@ -133,10 +134,10 @@ func (b *bucket) explain(err error) error {
 	case answer.Code == minio.NoSuchKey:
 		return fmt.Errorf("%s: %w", b, fs.ErrNotExist)
 	case answer.StatusCode == http.StatusForbidden:
-		return fmt.Errorf("%s: the keys are not good for it: %w", b, err)
+		return fmt.Errorf("%s: access denied; check the S3 credentials: %w", b, err)
 	}
 	return fmt.Errorf("%s: %w", b, err)
 }
 
-// Passing reports whether the keys are those of a session, which are good for hours.
+// Passing reports whether the credentials are temporary ones, which expire within hours.
 func (a Access) Passing() bool { return a.Token != "" || strings.HasPrefix(a.Key, "ASIA") }

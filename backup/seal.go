@@ -11,14 +11,16 @@ import (
 	"filippo.io/age"
 )
 
-// Keys say who can read a backup. The zero value: whoever gets hold of it.
+// Keys holds the age recipients that backups are encrypted for, and the identities that decrypt
+// them. The zero value means no encryption.
 type Keys struct {
 	recipients []age.Recipient
 	names      []string // of the recipients, sorted
 	identities []age.Identity
 }
 
-// ParseRecipients returns keys that write for recipients (age1…), of whom each can read alone.
+// ParseRecipients returns Keys that encrypt for the given age recipients (age1…). Each recipient
+// can decrypt on its own.
 func ParseRecipients(names []string) (Keys, error) {
 	k := Keys{names: slices.Clone(names)}
 	slices.Sort(k.names)
@@ -28,21 +30,23 @@ func ParseRecipients(names []string) (Keys, error) {
 	}
 	var err error
 	if k.recipients, err = age.ParseRecipients(strings.NewReader(strings.Join(k.names, "\n"))); err != nil {
-		return k, fmt.Errorf("a recipient is a public key of age, which begins with age1: %w", err)
+		return k, fmt.Errorf("a recipient must be an age public key, which begins with age1: %w", err)
 	}
 	return k, nil
 }
 
-// ParseIdentities returns keys that read what was written for the secret keys in text, a file as age-keygen makes it.
+// ParseIdentities returns Keys that decrypt with the secret keys in text, which has the format of
+// age-keygen.
 func ParseIdentities(text []byte) (Keys, error) {
 	identities, err := age.ParseIdentities(bytes.NewReader(text))
 	if err != nil {
-		return Keys{}, errors.New("it has no secret key of age, which begins with AGE-SECRET-KEY-1")
+		return Keys{}, errors.New("no age secret key found; a key begins with AGE-SECRET-KEY-1")
 	}
 	return Keys{identities: identities}, nil
 }
 
-// ParsePair returns keys that write for whoever has the secret keys in text, and read what was written so; no text, no keys.
+// ParsePair returns Keys that both encrypt for and decrypt with the secret keys in text. Empty text
+// yields the zero Keys.
 func ParsePair(text []byte) (Keys, error) {
 	if len(text) == 0 {
 		return Keys{}, nil
@@ -56,7 +60,8 @@ func ParsePair(text []byte) (Keys, error) {
 	return k, err
 }
 
-// NewIdentity makes a pair of keys: the secret one, as the text of a file, and the recipient.
+// NewIdentity generates a key pair. It returns the text of a secret key file and the public
+// recipient.
 func NewIdentity() (text []byte, recipient string, err error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -66,13 +71,13 @@ func NewIdentity() (text []byte, recipient string, err error) {
 	return fmt.Appendf(nil, "# public key: %s\n%s\n", recipient, identity), recipient, nil
 }
 
-// And returns keys that also read what other reads.
+// And returns a copy of k that also has the identities of other.
 func (k Keys) And(other Keys) Keys {
 	k.identities = slices.Concat(k.identities, other.identities)
 	return k
 }
 
-// Recipients are the names of who can read what is written, sorted; none: everybody.
+// Recipients returns the sorted public keys that k encrypts for, or none if k does not encrypt.
 func (k Keys) Recipients() []string { return k.names }
 
 func (k Keys) seal(data []byte) ([]byte, error) {
@@ -95,10 +100,10 @@ func encrypt(data []byte, recipients ...age.Recipient) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// ErrKey is a backup that was written for somebody else.
-var ErrKey = errors.New("it is encrypted, and the secret key for it is not here")
+// ErrKey means that none of the available secret keys decrypts the backup.
+var ErrKey = errors.New("the backup is encrypted, and no matching secret key was given")
 
-// open is the opposite of seal for what has recipients.
+// open decrypts data that seal encrypted.
 func (k Keys) open(data []byte) ([]byte, error) {
 	if len(k.identities) == 0 {
 		return nil, ErrKey
@@ -114,8 +119,9 @@ func (k Keys) open(data []byte) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// Envelope of an index: a key of its own, which is there for the recipients and for the cluster. So the cluster can tell
-// what a backup has, and cannot read it. Two copies, because age does not mix keys of different strength.
+// envelope generates the key of one index, and returns it encrypted for the recipients and for the
+// cluster. The cluster can thus read the index but not the data. There are two copies because age
+// does not mix recipients of different strength in one file.
 func (k Keys) envelope(cluster Keys) (keys [][]byte, own Keys, err error) {
 	identity, err := age.GenerateHybridIdentity()
 	if err != nil {

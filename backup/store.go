@@ -10,21 +10,22 @@ import (
 	"time"
 )
 
-// Store keeps objects. Its methods are safe for concurrent use.
+// Store holds named objects. Its methods are safe for concurrent use.
 type Store interface {
-	// Put stores an object: durably when it returns nil, and never a part of it under its name.
+	// Put stores an object atomically. The object is durable when Put returns nil.
 	Put(ctx context.Context, name string, data []byte) error
-	// Get reads an object of at most most octets. One that is not there is fs.ErrNotExist.
-	Get(ctx context.Context, name string, most int64) ([]byte, error)
+	// Get reads an object of at most limit bytes. It fails with fs.ErrNotExist if there is no such
+	// object.
+	Get(ctx context.Context, name string, limit int64) ([]byte, error)
 	// List calls each for the objects whose names begin with prefix, which ends in a slash, in any order.
 	List(ctx context.Context, prefix string, each func(Object) error) error
-	// Delete removes an object; one that is not there is no error.
+	// Delete removes an object. A missing object is not an error.
 	Delete(ctx context.Context, name string) error
-	// String is the location, without anything secret.
+	// String returns the location, without credentials.
 	String() string
 }
 
-// Object is what [Store.List] tells.
+// Object describes an object found by [Store.List].
 type Object struct {
 	Name     string
 	Size     int64
@@ -33,11 +34,11 @@ type Object struct {
 
 const schemeS3 = "s3://"
 
-// ErrLocation is a location that makes no sense.
-var ErrLocation = errors.New("a backup is kept in a folder, or in s3://BUCKET/PREFIX")
+// ErrLocation means that a location is neither a directory nor an S3 URL.
+var ErrLocation = errors.New("a backup must be stored in a directory or in s3://BUCKET/PREFIX")
 
-// Open opens a location: a folder, which need not be there yet, or s3://BUCKET/PREFIX.
-// access may be nil for a folder.
+// Open opens a location: a directory, which need not exist yet, or s3://BUCKET/PREFIX. access may
+// be nil for a directory.
 func Open(location string, access *Access) (Store, error) {
 	if rest, ok := strings.CutPrefix(location, schemeS3); ok {
 		bucket, prefix, _ := strings.Cut(rest, "/")
@@ -56,7 +57,7 @@ func Open(location string, access *Access) (Store, error) {
 	return folder(path), nil
 }
 
-// Remote reports whether a location is not a folder of this machine.
+// Remote reports whether a location is in S3 rather than in a local directory.
 func Remote(location string) bool { return strings.HasPrefix(location, schemeS3) }
 
 func missing(err error) bool { return errors.Is(err, fs.ErrNotExist) }

@@ -18,17 +18,20 @@ import (
 )
 
 const (
-	// blobBytes is about how much an object of data has: few requests, and little memory.
+	// blobBytes is the approximate size of a data object. It trades the number of requests against
+	// memory.
 	blobBytes = 4 << 20
-	// uploads is how many objects are on their way at once.
+	// uploads is the number of concurrent uploads.
 	uploads = 3
-	// noteEvery is how often it is written down which objects an unfinished backup has stored.
-	noteEvery = 30 * time.Second
-	// leastLive: of an object of which less than 1/leastLive is still in the last backup, nothing is used again, so that it can go.
+	// checkpointEvery is how often a running backup records which objects it has uploaded.
+	checkpointEvery = 30 * time.Second
+	// A blob is not reused if less than 1/leastLive of it is in the last backup, so that it can
+	// eventually be pruned.
 	leastLive = 2
 )
 
-// Writer makes one backup. Add and Reuse are called in the order of the parts, then Finish, and Close in any case, by one goroutine.
+// Writer makes one backup. Call Add and Reuse in the order of the parts, then Finish, and always
+// Close. It is not safe for concurrent use.
 type Writer struct {
 	r       *Repository
 	cluster Keys
@@ -36,75 +39,76 @@ type Writer struct {
 	began   time.Time
 	paced   pace
 
-	index   *index
-	lineage string
-	there   map[string]int64 // the objects of data, with their sizes, when it began
-	base    map[string]part  // the final ones of the last backup of this lineage
-	known   map[sum]piece
-	size    int64
-	open    blobBuffer // what will be the next blob
+	index    *index
+	lineage  string
+	existing map[string]int64 // sizes of the data objects in the store at the start
+	base     map[string]part  // final parts of the last backup of this lineage
+	known    map[sum]piece
+	size     int64
+	open     blobBuffer // the blob being filled
 
-	caller   context.Context
-	group    *errgroup.Group
-	ctx      context.Context // ends when an upload fails, or all have ended
-	progress func(Progress)
-	finished bool
-	notes    []string // objects below unfinished/ that this backup makes needless
+	caller      context.Context
+	group       *errgroup.Group
+	ctx         context.Context // cancelled when an upload fails or all have finished
+	progress    func(Progress)
+	finished    bool
+	checkpoints []string // checkpoint objects to delete when this backup finishes
 
-	mu     sync.Mutex
-	stored int64
-	done   []stored // since the last note
-	noted  time.Time
+	mu           sync.Mutex
+	stored       int64
+	done         []stored // blobs uploaded since the last checkpoint
+	checkpointed time.Time
 }
 
-// Progress is how far a backup is.
+// Progress reports how far a backup has got.
 type Progress struct {
-	Read   int64 `json:"read"`   // octets of the state
-	Stored int64 `json:"stored"` // octets that were new, as they are kept
+	Read   int64 `json:"read"`   // bytes of the state read
+	Stored int64 `json:"stored"` // new bytes uploaded, after compression
 }
 
-// Plan is what a backup is to be.
+// Plan holds the parameters of a backup.
 type Plan struct {
 	Lineage string // see [Backup]
-	// Since is an index of the log: backups of earlier states have what was erased, and the first
-	// one after them shares no object with them.
+	// Since is the log index of the last erasure. Backups of earlier states contain erased data, so
+	// the new backup shares no object with them.
 	Since uint64
-	// Cluster is a key that the index is readable with as well, so that the next backup finds what this one has. It may be zero
-	// where there are no recipients.
+	// Cluster is a further key that can read the index, so that the next backup can be incremental.
+	// It may be zero if the backup is not encrypted.
 	Cluster Keys
-	// Rate bounds the octets that are stored in a second; 0: no bound.
+	// Rate limits uploads, in bytes per second. 0 means unlimited.
 	Rate int64
-	// Progress is called by one goroutine at a time, often; or nil.
+	// Progress, if not nil, is called often, by one goroutine at a time.
 	Progress func(Progress)
 }
 
-// Begin begins a backup. Nothing that is in the store is changed by it.
+// Begin starts a backup. It modifies no existing object.
 func (r *Repository) Begin(ctx context.Context, p Plan) (*Writer, error) {
 	var random [3]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
 	began := r.now().UTC()
 	w := &Writer{r: r, cluster: p.Cluster, caller: ctx, began: began, id: began.Format(idTime) + hex.EncodeToString(random[:]), paced: pace{rate: p.Rate},
-		index: &index{}, lineage: p.Lineage, there: map[string]int64{}, base: map[string]part{}, known: map[sum]piece{}, progress: p.Progress, noted: time.Now()}
+		index: &index{}, lineage: p.Lineage, existing: map[string]int64{}, base: map[string]part{}, known: map[sum]piece{}, progress: p.Progress, checkpointed: time.Now()}
 	if w.progress == nil {
 		w.progress = func(Progress) {}
 	}
 	w.group, w.ctx = errgroup.WithContext(ctx)
 	w.group.SetLimit(uploads)
-	if err := w.learn(ctx, p.Since); err != nil {
+	if err := w.findReusable(ctx, p.Since); err != nil {
 		return nil, err
 	}
-	// From now on pruning leaves the base alone.
-	return w, w.note(ctx)
+	// The first checkpoint protects the base backup from pruning.
+	return w, w.checkpoint(ctx)
 }
 
-// learn finds out what is in the store already: of the last backup for the same readers, and of those that were cut off since.
-func (w *Writer) learn(ctx context.Context, since uint64) error {
+// findReusable loads the pieces already in the store: those of the last backup for the same
+// recipients, and those of interrupted backups.
+func (w *Writer) findReusable(ctx context.Context, since uint64) error {
 	backups, _, err := w.r.List(ctx)
 	if err != nil {
 		return err
 	}
 	err = w.r.store.List(ctx, dataPrefix, func(o Object) error {
-		w.there[o.Name] = o.Size
+		w.existing[o.Name] = o.Size
 		return nil
 	})
 	if err != nil {
@@ -118,7 +122,7 @@ func (w *Writer) learn(ctx context.Context, since uint64) error {
 		}
 		x, err := reader.open(ctx, b)
 		if err != nil {
-			continue // damaged, or of another cluster: then everything is new
+			continue // damaged, or made by another cluster
 		}
 		w.index.Base = b.ID
 		w.adopt(x, true)
@@ -130,7 +134,7 @@ func (w *Writer) learn(ctx context.Context, since uint64) error {
 		break
 	}
 	if since > 0 && w.index.Base == "" {
-		return nil // those that were cut off may be of earlier states too
+		return nil // interrupted backups may contain erased data too
 	}
 	return w.r.store.List(ctx, unfinishedPrefix, func(o Object) error {
 		data, err := w.r.store.Get(ctx, o.Name, maxIndexObject)
@@ -145,34 +149,37 @@ func (w *Writer) learn(ctx context.Context, since uint64) error {
 			err = x.open(reader.codec, reader.keys)
 		}
 		if err == nil && x.readable(w.r.keys) {
-			w.done = append(w.done, x.stored()...) // into a note of this backup: whoever wrote the other one may remove it
+			w.done = append(w.done, x.stored()...) // list them in our own checkpoint, since their writer may delete its own
 			w.adopt(x, false)
-			w.notes = append(w.notes, o.Name)
+			w.checkpoints = append(w.checkpoints, o.Name)
 		}
 		return nil
 	})
 }
 
-// has reports whether an object is in the store. One that somebody removed is stored again when its pieces are met.
+// has reports whether a blob is in the store with the right size. The pieces of a missing blob are
+// uploaded again.
 func (w *Writer) has(b blob) bool {
-	size, ok := w.there[b.Sum.object()]
+	size, ok := w.existing[b.Sum.object()]
 	return ok && size == b.Size
 }
 
-// readable reports whether the blobs of an unfinished backup are for the same readers: Notes names them.
+// readable reports whether a checkpoint's blobs are encrypted for the recipients of keys. A
+// checkpoint lists its recipients in Notes.
 func (x *index) readable(keys Keys) bool {
 	return string(x.Notes) == strings.Join(keys.Recipients(), " ")
 }
 
-// adopt makes the pieces of x known, and its blobs those of this backup. thrifty leaves out those of which little is of use.
-func (w *Writer) adopt(x *index, thrifty bool) {
+// adopt makes the blobs and pieces of x available for reuse. With skipSparse, it skips the pieces
+// of mostly unused blobs.
+func (w *Writer) adopt(x *index, skipSparse bool) {
 	first := uint32(len(w.index.Blobs))
 	w.index.Blobs = append(w.index.Blobs, x.Blobs...)
 	live := x.live()
 	for _, p := range x.Parts {
 		for i, piece := range p.Pieces {
 			b := x.Blobs[piece.Blob]
-			worth := w.has(b) && (!thrifty || live[piece.Blob]*leastLive >= b.Size)
+			worth := w.has(b) && (!skipSparse || live[piece.Blob]*leastLive >= b.Size)
 			piece.Blob += first
 			p.Pieces[i] = piece
 			if _, ok := w.known[piece.Sum]; !ok && worth {
@@ -182,7 +189,7 @@ func (w *Writer) adopt(x *index, thrifty bool) {
 	}
 }
 
-// live returns how many octets of each blob the parts use.
+// live returns the number of bytes of each blob that the parts use.
 func (x *index) live() []int64 {
 	live := make([]int64, len(x.Blobs))
 	type place struct{ blob, offset uint32 }
@@ -198,13 +205,14 @@ func (x *index) live() []int64 {
 	return live
 }
 
-// Part is a part of the state on its way into a backup.
+// Part is a named part of the state, to be passed to [Writer.Add].
 type Part struct {
 	Name string
-	// Final says that later states of this lineage need nothing under this name that is not in it.
+	// Final means that later states of this lineage add nothing to the part, so later backups can
+	// reuse it without reading it.
 	Final bool
-	// Pieces have PieceSize octets, beginning Lead octets behind the start, so that they are the same again when only some of
-	// the part has changed.
+	// The part is cut every PieceSize bytes, counted from offset Lead, so that pieces stay the same
+	// when other ranges of the part change.
 	Lead, PieceSize int
 	io.Reader
 }
@@ -215,7 +223,7 @@ func (w *Writer) Base(name string) (size int64, ok bool) {
 	return p.Size, ok
 }
 
-// Reuse makes a part of the last backup one of this, without reading it.
+// Reuse adds a final part of the last backup to this backup without reading it.
 func (w *Writer) Reuse(name string) error {
 	p, ok := w.base[name]
 	if !ok {
@@ -226,7 +234,7 @@ func (w *Writer) Reuse(name string) error {
 	return nil
 }
 
-// Add reads a part to its end.
+// Add reads a part to its end and adds it to the backup.
 func (w *Writer) Add(from Part) error {
 	p := part{Name: from.Name, Final: from.Final}
 	buffer := make([]byte, from.Lead+from.PieceSize)
@@ -256,7 +264,7 @@ func (w *Writer) report() {
 	w.progress(Progress{Read: w.size, Stored: w.stored})
 }
 
-// piece stores a piece unless it is there.
+// piece stores data as a piece, unless an identical piece is already stored.
 func (w *Writer) piece(data []byte) (piece, error) {
 	hash := sum(sha256.Sum256(data))
 	if p, ok := w.known[hash]; ok {
@@ -270,7 +278,7 @@ func (w *Writer) piece(data []byte) (piece, error) {
 	return p, w.flush()
 }
 
-// blobBuffer gathers pieces.
+// blobBuffer collects the pieces of the next blob.
 type blobBuffer struct {
 	data   []byte
 	pieces []piece
@@ -280,14 +288,14 @@ func (b *blobBuffer) add(c codec, hash sum, data []byte, blob uint32) piece {
 	p := piece{Sum: hash, Size: uint32(len(data)), Blob: blob, Offset: uint32(len(b.data))}
 	b.data = c.encoder.EncodeAll(data, b.data)
 	if n := len(b.data) - int(p.Offset); n >= len(data) {
-		b.data = append(b.data[:p.Offset], data...) // so the length says that it is not compressed
+		b.data = append(b.data[:p.Offset], data...) // Stored == Size marks an uncompressed piece
 	}
 	p.Stored = uint32(len(b.data)) - p.Offset
 	b.pieces = append(b.pieces, p)
 	return p
 }
 
-// stored is a blob that is in the store.
+// stored is an uploaded blob with its pieces.
 type stored struct {
 	blob
 	pieces []piece
@@ -307,7 +315,7 @@ func (x *index) stored() []stored {
 	return all
 }
 
-// flush sends the pieces that have gathered on their way.
+// flush encrypts the buffered pieces and starts uploading them as a blob.
 func (w *Writer) flush() error {
 	if len(w.open.data) == 0 {
 		return nil
@@ -344,19 +352,20 @@ func (w *Writer) put(s stored, sealed []byte) error {
 	w.mu.Lock()
 	w.stored += s.Size
 	w.done = append(w.done, s)
-	due := time.Since(w.noted) > noteEvery
+	due := time.Since(w.checkpointed) > checkpointEvery
 	w.mu.Unlock()
 	if due {
-		return w.note(w.ctx)
+		return w.checkpoint(w.ctx)
 	}
 	return nil
 }
 
-// note writes down what was stored since the last note, for whoever goes on if this backup is cut off.
-func (w *Writer) note(ctx context.Context) error {
+// checkpoint records the blobs uploaded since the last checkpoint, so that the next backup can
+// reuse them if this one is interrupted.
+func (w *Writer) checkpoint(ctx context.Context) error {
 	w.mu.Lock()
 	done := w.done
-	w.done, w.noted = nil, time.Now()
+	w.done, w.checkpointed = nil, time.Now()
 	w.mu.Unlock()
 	x := &index{Base: w.index.Base}
 	x.Notes = []byte(strings.Join(w.r.keys.Recipients(), " "))
@@ -374,27 +383,29 @@ func (w *Writer) note(ctx context.Context) error {
 		return err
 	}
 	w.mu.Lock()
-	name := fmt.Sprintf("%s%s/%d", unfinishedPrefix, w.id, len(w.notes))
-	w.notes = append(w.notes, name)
+	name := fmt.Sprintf("%s%s/%d", unfinishedPrefix, w.id, len(w.checkpoints))
+	w.checkpoints = append(w.checkpoints, name)
 	w.mu.Unlock()
 	return w.r.store.Put(ctx, name, data)
 }
 
-// closePatience is how long a backup that was given up may take to say what it had stored.
-const closePatience = 10 * time.Second
+// closeTimeout limits the time for the last checkpoint of an aborted backup.
+const closeTimeout = 10 * time.Second
 
-// Close gives up a backup that is not finished. What it has stored is noted, so that the next one does not store it again.
+// Close aborts an unfinished backup. It writes a checkpoint, so that the next backup does not
+// upload the same data again.
 func (w *Writer) Close() error {
 	if w.finished {
 		return nil
 	}
-	_ = w.group.Wait() // its error is why this one is given up
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.caller), closePatience)
+	_ = w.group.Wait() // an upload error has already caused the abort
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.caller), closeTimeout)
 	defer cancel()
-	return w.note(ctx)
+	return w.checkpoint(ctx)
 }
 
-// Finish makes a backup of what was added. about says whose state it is; notes come back from [Repository.Read].
+// Finish writes the index and the manifest, which completes the backup. about describes the node
+// and its state. notes are returned by [Contents.Notes].
 func (w *Writer) Finish(about Backup, notes []byte) (Backup, error) {
 	if err := w.flush(); err != nil {
 		return Backup{}, err
@@ -420,18 +431,18 @@ func (w *Writer) Finish(about Backup, notes []byte) (Backup, error) {
 		return Backup{}, err
 	}
 	if err := w.r.store.Put(ctx, backupPrefix+b.ID, text); err != nil {
-		return Backup{}, fmt.Errorf("store the backup's name: %w", err)
+		return Backup{}, fmt.Errorf("store the backup's manifest: %w", err)
 	}
 	w.finished = true
-	for _, name := range w.notes {
+	for _, name := range w.checkpoints {
 		if err := w.r.store.Delete(ctx, name); err != nil {
-			return b, fmt.Errorf("the backup is whole, but %s stays behind: %w", name, err)
+			return b, fmt.Errorf("the backup is complete, but %s could not be deleted: %w", name, err)
 		}
 	}
 	return b, nil
 }
 
-// compact leaves out blobs that nothing is used of.
+// compact removes unused blobs from the index.
 func (x *index) compact() {
 	live := x.live()
 	place := make([]uint32, len(x.Blobs))

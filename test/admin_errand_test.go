@@ -81,7 +81,7 @@ func TestPagesBringBackWhatWasLost(t *testing.T) {
 			t.Fatalf("no %q, or the key, in\n%s", says, text)
 		}
 	}
-	bring("give the secret key for it", "name", "ann@"+domain)
+	bring("give its secret key", "name", "ann@"+domain)
 	bring("AGE-SECRET-KEY-1", "name", "ann@"+domain, "identity", strings.Replace(secret, "1", "1Q", 1))
 	bring("not found", "name", "nobody@"+domain, "identity", secret)
 	bring("The restore has started", "name", "ann@"+domain, "identity", secret, "into", "Back")

@@ -20,7 +20,7 @@ func TestBackupSaysWhichDatabaseItLacks(t *testing.T) {
 		t.Fatalf("cannot remove %v", files)
 	}
 	n.start()
-	const says = "had no whole copy: shop"
+	const says = "had no intact copy: shop"
 	if _, err := n.try("", "backup", place); !strings.Contains(fmt.Sprint(err), says) {
 		t.Errorf("backup: %v", err)
 	}

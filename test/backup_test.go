@@ -214,7 +214,7 @@ func TestScheduledBackups(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, clusterOptions{}, "ann")
 	c.restart(c.nodes, func(n *node) { n.dir = t.TempDir() }) // so that one path is three folders
-	if out, err := c.nodes[1].try("", "backup", "schedule", "/proc/self/cwd/kept"); err == nil || !strings.Contains(err.Error(), "must be the same one on all nodes") {
+	if out, err := c.nodes[1].try("", "backup", "schedule", "/proc/self/cwd/kept"); err == nil || !strings.Contains(err.Error(), "all nodes must share the directory") {
 		t.Errorf("each node has a folder of its own: %s, %v", out, err)
 	}
 	to := filepath.Join(t.TempDir(), "kept")
@@ -311,8 +311,8 @@ func TestBackupsThatCannotWork(t *testing.T) {
 	t.Setenv("AWS_REGION", "us-east-1")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	for _, c := range []struct{ where, key, want string }{
-		{"s3://shelf/mail", "AKIAEXAMPLE", "nothing can be written there"},
-		{"s3://shelf/mail", "ASIAEXAMPLE", "end within hours"},
+		{"s3://shelf/mail", "AKIAEXAMPLE", "cannot write a test file"},
+		{"s3://shelf/mail", "ASIAEXAMPLE", "temporary S3 credentials"},
 		{"/proc/backups", "", "sudo install -d -m 700"},
 		{readOnly(t), "", "ReadWritePaths="},
 	} {

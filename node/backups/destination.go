@@ -25,36 +25,35 @@ import (
 	"trivet/storage"
 )
 
-// pathPlace is where a node is asked whether it can use a place for backups, of the schedule that
-// is about to be set.
-const pathPlace = "/backup-place"
+// pathDestination is the peer endpoint that asks a node to test the destination of a new schedule.
+const pathDestination = "/backup-place"
 
-// placeTimeout is how long one node may take for that.
-const placeTimeout = 20 * time.Second
+// destinationTimeout limits one node's test of a destination.
+const destinationTimeout = 20 * time.Second
 
 type (
-	placeQuestion struct {
+	destinationRequest struct {
 		Where  string        `json:"where"`
 		Access backup.Access `json:"access"`
-		Mark   string        `json:"mark"` // that the asking node has left there
+		Mark   string        `json:"mark"` // name of the test object written by the requesting node
 	}
-	// Trial is the answer to who sets a schedule.
+	// Trial is the result of testing the destination of a new schedule.
 	Trial struct {
-		// nodes that may come to make backups, and could not be asked
+		// Untried lists the nodes that could become leader but could not be reached.
 		Untried []string `json:"untried,omitempty"`
 	}
 )
 
-// tryPlace has every node that may come to lead try the place of a schedule: each makes its backups
-// itself.
-func (s *Scheduler) tryPlace(
+// testDestination has every voting node test the destination of a schedule, because whichever node
+// leads writes the backups itself.
+func (s *Scheduler) testDestination(
 	ctx context.Context, schedule Schedule, repository *backup.Repository,
 ) (tried Trial, err error) {
 	members, err := s.Raft.Members(ctx)
 	if err != nil {
 		return tried, replica.StorageError(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, placeTimeout*3/2)
+	ctx, cancel := context.WithTimeout(ctx, destinationTimeout*3/2)
 	defer cancel()
 	err = repository.Try(ctx, func(mark string) error {
 		answers := make(chan error, len(members))
@@ -64,13 +63,13 @@ func (s *Scheduler) tryPlace(
 					answers <- nil
 					return
 				}
-				answers <- s.askPlace(ctx, m.ID,
-					placeQuestion{schedule.Where, schedule.Access, mark})
+				answers <- s.askDestination(ctx, m.ID,
+					destinationRequest{schedule.Where, schedule.Access, mark})
 			}()
 		}
 		var problems []error
 		for range members {
-			var unasked *unaskedNode
+			var unasked *unreachableNode
 			switch err := <-answers; {
 			case errors.As(err, &unasked):
 				tried.Untried = append(tried.Untried, unasked.id)
@@ -80,34 +79,35 @@ func (s *Scheduler) tryPlace(
 		}
 		return errors.Join(problems...)
 	})
-	return tried, s.placeProblem(schedule.Where, err)
+	return tried, s.destinationError(schedule.Where, err)
 }
 
-// unaskedNode is one that does not answer, or has a release that cannot.
-type unaskedNode struct {
+// unreachableNode is the error for a node that does not answer, or whose release cannot test
+// destinations.
+type unreachableNode struct {
 	id  string
 	err error
 }
 
-func (e *unaskedNode) Error() string {
+func (e *unreachableNode) Error() string {
 	return fmt.Sprintf("node %s cannot be asked: %v", e.id, e.err)
 }
 
-func (s *Scheduler) askPlace(ctx context.Context, id string, in placeQuestion) error {
+func (s *Scheduler) askDestination(ctx context.Context, id string, in destinationRequest) error {
 	client := s.Raft.Client()
 	if client == nil {
-		return &unaskedNode{id, errors.New("this node has no listener for other nodes")}
+		return &unreachableNode{id, errors.New("this node has no listener for other nodes")}
 	}
-	err := control.AskPeer(ctx, client, s.Raft.PeerURL(id, pathPlace), in, &control.Nothing{})
+	err := control.AskPeer(ctx, client, s.Raft.PeerURL(id, pathDestination), in, &control.Nothing{})
 	if kind := storage.KindOf(err); err != nil && kind == storage.KindUnavailable {
-		return &unaskedNode{id, err}
+		return &unreachableNode{id, err}
 	}
 	return err
 }
 
-// servePlace answers another node.
-func (s *Scheduler) servePlace(r *http.Request, in placeQuestion) (control.Nothing, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), placeTimeout)
+// serveDestination tests a destination at another node's request.
+func (s *Scheduler) serveDestination(r *http.Request, in destinationRequest) (control.Nothing, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), destinationTimeout)
 	defer cancel()
 	repository, err := Open(in.Where, &in.Access, backup.Keys{})
 	if err == nil {
@@ -116,17 +116,18 @@ func (s *Scheduler) servePlace(r *http.Request, in placeQuestion) (control.Nothi
 	if err == nil {
 		err = repository.Try(ctx, func(string) error { return nil })
 	}
-	return control.Nothing{}, s.placeProblem(in.Where, err)
+	return control.Nothing{}, s.destinationError(in.Where, err)
 }
 
-// placeProblem says which node cannot use a place, and what to do about it; nil stays nil.
-func (s *Scheduler) placeProblem(where string, err error) error {
+// destinationError wraps err with this node's name and a hint. If err is nil, it fails only for a
+// directory that systemd deletes with the service.
+func (s *Scheduler) destinationError(where string, err error) error {
 	var typed *storage.Error
-	if err == nil && !backup.Remote(where) && passingFolder(where) {
-		err = errors.New("the service has a folder for temporary files of its own, " +
+	if err == nil && !backup.Remote(where) && isPrivateTmp(where) {
+		err = errors.New("the path is in the service's private temporary directory, " +
 			"which is removed when it stops")
 	}
-	if err == nil || errors.As(err, &typed) { // that of another node
+	if err == nil || errors.As(err, &typed) { // already wrapped by another node
 		return err
 	}
 	return &storage.Error{
@@ -137,9 +138,10 @@ func (s *Scheduler) placeProblem(where string, err error) error {
 	}
 }
 
-// passingFolder reports whether a folder is one that systemd removes with the service (PrivateTmp).
-func passingFolder(path string) bool {
-	mounts, _ := procfs.GetMounts() // where there is no such list, there is no systemd
+// isPrivateTmp reports whether path is in a directory that systemd deletes when the service stops
+// (PrivateTmp).
+func isPrivateTmp(path string) bool {
+	mounts, _ := procfs.GetMounts() // a system without /proc has no systemd either
 	for _, m := range mounts {
 		if datadir.Within(path, m.MountPoint) && strings.Contains(m.Root, "/systemd-private-") {
 			return true
@@ -148,13 +150,13 @@ func passingFolder(path string) bool {
 	return false
 }
 
-// Remedy is what to do about a place that a node cannot use.
+// Remedy tells the operator how to fix a destination that a node cannot use.
 type Remedy struct {
 	Advice health.Phrase `json:"advice"`
-	Paste  string        `json:"paste,omitempty"` // commands for it, each a line
+	Paste  string        `json:"paste,omitempty"` // shell commands, one per line
 }
 
-// String is the hint of an error.
+// String formats the remedy as the hint of an error.
 func (r Remedy) String() string {
 	if r.Paste == "" {
 		return r.Advice.String()
@@ -162,8 +164,8 @@ func (r Remedy) String() string {
 	return r.Advice.String() + ":\n" + r.Paste
 }
 
-// remedyFor tells from the error why a node cannot write into a folder. systemd keeps a service
-// from all that its unit does not name.
+// remedyFor suggests a fix for a failure to write to a directory. systemd makes paths read-only
+// unless the service's unit names them.
 func remedyFor(where string, err error) Remedy {
 	if backup.Remote(where) {
 		return Remedy{}
@@ -180,8 +182,8 @@ func remedyFor(where string, err error) Remedy {
 	case service && errors.Is(err, syscall.EROFS):
 		return Remedy{health.Say("place-service"), strings.Join([]string{owned,
 			"sudo mkdir -p /etc/systemd/system/trivet.service.d",
-			// A minus sign: the mail does not wait for a disk with backups. A percent sign is a
-			// specifier there.
+			// The minus sign lets the service start without the backup disk. Percent signs are
+			// doubled because systemd treats them as specifiers.
 			`printf '[Service]\nReadWritePaths="-%s"\n' ` + shellQuoted(strings.ReplaceAll(where,
 				"%", "%%")) + " | sudo tee /etc/systemd/system/trivet.service.d/backups.conf",
 			"sudo systemctl daemon-reload && sudo systemctl restart trivet"}, "\n")}
@@ -202,10 +204,10 @@ func exists(path string) bool {
 
 func shellQuoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// PeerHandlers answer other nodes that ask to try a destination.
+// PeerHandlers returns the handlers with which other nodes ask this node to test a destination.
 func (s *Scheduler) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{
-		pathPlace: control.PeerHandler(s.servePlace),
+		pathDestination: control.PeerHandler(s.serveDestination),
 	}
 }
 
@@ -221,7 +223,8 @@ func Open(location string, access *backup.Access, keys backup.Keys) (*backup.Rep
 	return backup.NewRepository(store, keys, time.Now)
 }
 
-// RefusePlain keeps a forgotten --recipient from writing for everybody what was secret before.
+// RefusePlain fails if the last backup in repository is encrypted. It prevents a forgotten
+// --recipient from producing an unencrypted backup.
 func RefusePlain(ctx context.Context, repository *backup.Repository) error {
 	all, _, err := repository.List(ctx) // a damaged backup must not prevent the next one
 	if err != nil || len(all) == 0 {

@@ -1,7 +1,7 @@
-// Package backups connects the state to package backup: one backup ([Job]), the schedule that the
-// leader follows ([Scheduler]), and the restore of one account or database into a running node
-// ([Part]).
+// Package backups connects the replicated state to package backup. It makes single backups ([Job]),
+// runs the leader's schedule ([Scheduler]), and restores one account or database into a running
+// node ([Part]).
 //
-// The schedule and its results are replicated settings, so the next leader goes on with them. A
-// restore writes through the control socket, as any import does.
+// The schedule and its results are replicated settings, so a new leader continues the schedule. A
+// restore writes through the control socket, like any import.
 package backups

@@ -22,9 +22,9 @@ import (
 	"trivet/storage"
 )
 
-// excerpt is the state of a backup, of which only what is needed takes space on the disk: mail.db,
-// which may have to be migrated, and the databases that are asked for. SQLite reads message bodies
-// where they are in the backup.
+// excerpt opens the state in a backup while unpacking as little as possible: mail.db, which may
+// need migration, and the requested databases. SQLite reads message bodies directly from the
+// backup.
 type excerpt struct {
 	backup   backup.Backup
 	parts    map[string]*backup.ArchivePart
@@ -33,10 +33,10 @@ type excerpt struct {
 	progress RestoreProgress
 
 	store   *storage.Store
-	failure atomic.Pointer[error] // of a read, which SQLite reports only as an I/O error
+	failure atomic.Pointer[error] // cause of a failed read, which SQLite reports only as an I/O error
 }
 
-// use opens the state in the folder, and calls f while it is open.
+// use opens the state in e.folder, calls f, and closes the state.
 func (e *excerpt) use(f func() error) (err error) {
 	for _, dir := range []string{"state/packs", "state/databases"} {
 		if err := os.MkdirAll(e.folder.Path(dir), 0o700); err != nil {
@@ -47,7 +47,7 @@ func (e *excerpt) use(f func() error) (err error) {
 		return err
 	}
 	for name := range e.parts {
-		if isPack(name) { // a state does not open without a file for each
+		if isPack(name) { // the store needs a file for each pack in order to open
 			if err := os.WriteFile(e.folder.Path("state/"+name), nil, 0o600); err != nil {
 				return err
 			}
@@ -90,8 +90,7 @@ func (e *excerpt) packBytes() (size int64) {
 	return size
 }
 
-// file returns a file of the state, which in its part has a header before it and a checksum
-// behind it.
+// file returns a file of the state, without the header and trailing checksum that its part has.
 func (e *excerpt) file(name string) (*io.SectionReader, error) {
 	begin, part := e.parts[storage.StreamBegin], e.parts[name]
 	if begin == nil || part == nil {
@@ -107,7 +106,7 @@ func (e *excerpt) file(name string) (*io.SectionReader, error) {
 	return io.NewSectionReader(part, lead, part.Size()-lead-sha256.Size), err
 }
 
-// unpack copies a file of the state to path, if there is room for it.
+// unpack copies a file of the state to path, after checking for disk space.
 func (e *excerpt) unpack(name, path string) (err error) {
 	from, err := e.file(name)
 	if err != nil {

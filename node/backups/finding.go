@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// backupWarning is how old the last backup may become where no schedule says how often there is
-	// one, and how long a new cluster may be without any. Twice that is a failure.
+	// backupWarning is the backup age that causes a warning when there is no schedule. Twice this
+	// age is a failure. A cluster without any backup is measured by its own age.
 	backupWarning = 7 * 24 * time.Hour
-	// countedInDays is from when on the age of a backup is said in days.
+	// countedInDays is the backup age from which it is shown in days.
 	countedInDays = 48 * time.Hour
 )
 
-// describeBackups is how backups stand, with what is to be said about that.
+// describeBackups returns the backup status together with its health finding.
 func (s *Scheduler) describeBackups(ctx context.Context) (Status, error) {
 	status, err := s.Status(ctx)
 	if err == nil {
@@ -27,7 +27,7 @@ func (s *Scheduler) describeBackups(ctx context.Context) (Status, error) {
 	return status, err
 }
 
-// Judge says whether the backups are recent enough.
+// Judge returns the health finding for the backups: whether they succeed and are recent enough.
 func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
 	f := health.Finding{
 		Check:  health.Say("backups"),
@@ -47,7 +47,7 @@ func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
 	} else if age > most || status.Last.Backup.Time.IsZero() {
 		f.Status = health.Warn
 	}
-	_, ahead, _ := s.lineage(ctx) // others complain of a state that cannot be read
+	_, ahead, _ := s.lineage(ctx) // other checks report an unreadable state
 	switch {
 	case ahead != "":
 		f.Status, f.Found = health.Fail, health.Say("backup-ahead", ahead)

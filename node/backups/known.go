@@ -10,8 +10,8 @@ import (
 	"trivet/backup"
 )
 
-// Known lists the backups at the scheduled destination, and where the last one went if that is
-// another. The error says which could not be looked at.
+// Known lists the backups at the scheduled destination, and at the last backup's destination if
+// that differs. The error names the destinations that could not be read.
 func (s *Scheduler) Known(ctx context.Context) ([]backup.Backup, error) {
 	status, err := s.Status(ctx)
 	problems := []error{err}
@@ -26,11 +26,11 @@ func (s *Scheduler) Known(ctx context.Context) ([]backup.Backup, error) {
 		}
 	}
 	if where := status.Schedule.Where; where != "" {
-		_, r, _, err := s.scheduledPlace(ctx)
+		_, r, _, err := s.scheduledDestination(ctx)
 		list(where, r, err)
 	}
 	if where := status.Last.Where; where != "" && where != status.Schedule.Where {
-		// One made by hand may be on another machine, or need keys that the node lacks.
+		// A manual backup may be on another machine, or need credentials that the node lacks.
 		var r *backup.Repository
 		if _, err = os.Stat(where); err == nil && filepath.IsAbs(where) {
 			r, err = Open(where, nil, backup.Keys{})

@@ -13,16 +13,16 @@ import (
 	"trivet/storage/search"
 )
 
-// Run makes the scheduled backups while this node leads, and does what is ordered. What it does not
-// finish the next leader goes on with.
+// Run performs scheduled and requested backups and checks while this node is the leader, until ctx
+// ends. The next leader resumes unfinished work.
 func (s *Scheduler) Run(ctx context.Context) {
-	compared := false // the state with its backups
+	compared := false // whether the state has been compared with its backups
 	clock.Every(ctx, backupPoll, s.AsLeader(0, func(ctx context.Context) {
 		compared = compared || s.noticeRollback(ctx) == nil
 		status, err := s.Status(ctx)
 		switch {
 		case err != nil || status.Next.IsZero():
-			// an error is one of reading the state, which others complain of
+			// Other checks report an unreadable state.
 			return
 		case !s.Now().Before(status.Next):
 			err = s.backUpWhileLeading(ctx, status)
@@ -30,16 +30,16 @@ func (s *Scheduler) Run(ctx context.Context) {
 			err = s.checkWhileLeading(ctx, status)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.Log.Warn("how a backup or its check went cannot be written down", "error", err)
+			s.Log.Warn("cannot record the result of a backup or check", "error", err)
 		}
 	}))
 }
 
-// errLeads: another node leads now, and goes on with what this one had begun.
-var errLeads = errors.New("another node leads")
+// errLostLeadership cancels a backup or check, which the new leader then resumes.
+var errLostLeadership = errors.New("another node leads")
 
-// whileLeading does something long beside the mail, which goes ahead, and stops it when another
-// node leads.
+// whileLeading runs do at low priority, so that mail comes first, and cancels it if this node loses
+// leadership.
 func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -56,7 +56,7 @@ func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) e
 			return cmp.Or(context.Cause(ctx), err)
 		case <-tick.C:
 			if !s.Leads() {
-				cancel(errLeads)
+				cancel(errLostLeadership)
 			}
 		}
 	}
@@ -64,11 +64,11 @@ func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) e
 
 func (s *Scheduler) backUpWhileLeading(ctx context.Context, status Status) error {
 	err := s.whileLeading(ctx, s.backUp)
-	if errors.Is(err, errLeads) || ctx.Err() != nil {
+	if errors.Is(err, errLostLeadership) || ctx.Err() != nil {
 		return nil
 	}
 	if err != nil {
-		s.Log.Error("the backup failed; it is tried again", "error", err, "after", backupBackOff)
+		s.Log.Error("the backup failed and will be retried", "error", err, "after", backupBackOff)
 		err = s.SaveSetting(ctx, settingBackupFailure,
 			Failure{err.Error(), s.Now(), remedyFor(status.Schedule.Where, err)})
 	}
@@ -76,11 +76,11 @@ func (s *Scheduler) backUpWhileLeading(ctx context.Context, status Status) error
 		s.SaveSetting(ctx, settingBackupServed, requests{status.asked.Backup, status.served.Check}))
 }
 
-// checkWhileLeading reads all that the backups in the place of the schedule need.
+// checkWhileLeading verifies all backups at the scheduled destination and records the result.
 func (s *Scheduler) checkWhileLeading(ctx context.Context, status Status) error {
 	var checked Checked
 	err := s.whileLeading(ctx, func(ctx context.Context) error {
-		_, repository, _, err := s.scheduledPlace(ctx)
+		_, repository, _, err := s.scheduledDestination(ctx)
 		if err != nil {
 			return err
 		}
@@ -94,7 +94,7 @@ func (s *Scheduler) checkWhileLeading(ctx context.Context, status Status) error 
 		}
 		return err
 	})
-	if errors.Is(err, errLeads) || ctx.Err() != nil {
+	if errors.Is(err, errLostLeadership) || ctx.Err() != nil {
 		return nil
 	}
 	if checked.At = s.Now(); err != nil {
@@ -106,7 +106,7 @@ func (s *Scheduler) checkWhileLeading(ctx context.Context, status Status) error 
 
 // backUp makes a scheduled backup and removes old ones.
 func (s *Scheduler) backUp(ctx context.Context) error {
-	schedule, repository, keys, err := s.scheduledPlace(ctx)
+	schedule, repository, keys, err := s.scheduledDestination(ctx)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (s *Scheduler) backUp(ctx context.Context) error {
 	s.Log.Info("backed up", "to", schedule.Where, "backup", b.ID, "octets", b.Size, "new", b.New)
 	pruned, err := repository.Prune(ctx, schedule.Keep)
 	if err != nil {
-		return fmt.Errorf("the backup is good, but old ones cannot be removed: %w", err)
+		return fmt.Errorf("the backup succeeded, but old ones cannot be removed: %w", err)
 	}
 	if len(pruned.Backups) > 0 {
 		s.Log.Info("removed old backups", "backups", len(pruned.Backups), "octets", pruned.Octets)

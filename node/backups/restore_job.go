@@ -10,22 +10,22 @@ import (
 	"trivet/storage"
 )
 
-// jobRestore is the kind of job that brings a mailbox or a database back.
+// jobRestore is the kind of job that restores an account or a database.
 const jobRestore = "restore"
 
-// restoreRequest asks the node for a part of a backup in the place of the schedule.
+// restoreRequest asks the node to restore an account or a database from the scheduled destination.
 type restoreRequest struct {
-	Backup string `json:"backup"` // its ID; empty: the newest
-	// Identity is the secret key of an encrypted backup. It is in memory until the job ends, and
-	// nowhere else.
+	Backup string `json:"backup"` // backup ID; empty means the newest
+	// Identity is the secret key of an encrypted backup. It is held only in memory, until the job
+	// ends.
 	Identity string `json:"identity"`
-	Address  string `json:"address"` // of the account whose mail it is about, or:
-	Name     string `json:"name"`    // of the database
-	// mailbox, or name of the new database; empty: as the command chooses it
+	Address  string `json:"address"` // the account to restore, or else
+	Name     string `json:"name"`    // the database to restore
+	// Into names the target mailbox or the new database. If empty, the command's default applies.
 	Into string `json:"into"`
 }
 
-// beginRestore does what `trivet restore --account` and `--database` do, for who does not wait.
+// beginRestore starts the work of `trivet restore --account` or `--database` as a background job.
 func (s *Scheduler) beginRestore(ctx context.Context, in restoreRequest) (control.Nothing, error) {
 	part, err := s.restorePart(ctx, in)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Scheduler) beginRestore(ctx context.Context, in restoreRequest) (contro
 		})
 }
 
-// jobProgress tells a job how much of a backup was read. What follows is not counted.
+// jobProgress reports to a job how much of a backup was read. It ignores the import that follows.
 type jobProgress struct {
 	transfer.Silent
 	reach func(done, of int64)
@@ -56,14 +56,14 @@ type jobProgress struct {
 func (p jobProgress) Restoring(done, of int64) { p.reach(done, of) }
 func (p jobProgress) End()                     { p.reach(0, 0) }
 
-// restorePart checks what is asked for while somebody is there to read what is wrong with it.
+// restorePart validates a request before the job starts, so that the caller sees the error.
 func (s *Scheduler) restorePart(ctx context.Context, in restoreRequest) (part Part, err error) {
 	switch {
 	case (in.Address == "") == (in.Name == ""):
 		return part, &storage.Error{
 			Op:   "restore",
 			Kind: storage.KindInvalid,
-			Hint: "say which account or which database",
+			Hint: "specify either an account or a database",
 		}
 	case in.Address != "":
 		part.Account, part.Into = in.Address, in.Into
@@ -87,11 +87,12 @@ func (s *Scheduler) restorePart(ctx context.Context, in restoreRequest) (part Pa
 	return part, err
 }
 
-// backupsWithKey opens the place of the schedule, and the backup with the key that came along.
+// backupsWithKey opens the scheduled destination, with the request's secret key if the selected
+// backup is encrypted.
 func (s *Scheduler) backupsWithKey(
 	ctx context.Context, in restoreRequest,
 ) (*backup.Repository, error) {
-	schedule, repository, _, err := s.scheduledPlace(ctx)
+	schedule, repository, _, err := s.scheduledDestination(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -107,13 +108,14 @@ func (s *Scheduler) backupsWithKey(
 		return nil, &storage.Error{
 			Op:   "open the backup",
 			Kind: storage.KindInvalid,
-			Hint: "it is encrypted: give the secret key for it, which begins with AGE-SECRET-KEY-1",
+			Hint: "the backup is encrypted: give its secret key, which begins with AGE-SECRET-KEY-1",
 		}
 	}
 	return Open(schedule.Where, &schedule.Access, keys)
 }
 
-// restore returns what the command prints as JSON, or nil if nothing came back.
+// restore restores the account or database, and returns the command's JSON result, or nil if
+// nothing was restored.
 func (p *Part) restore(ctx context.Context) (any, error) {
 	if p.Database != "" {
 		result, err := p.RestoreDatabase(ctx)

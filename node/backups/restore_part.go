@@ -26,26 +26,27 @@ import (
 	"trivet/storage/sqlfile"
 )
 
-// Part says what is to come back into the running node; without an account and a database: nothing,
-// but a folder is prepared.
+// Part selects an account or a database to restore into the running node. If both are empty, the
+// caller restores a whole data directory instead.
 type Part struct {
 	Account, Into string
 	Database, As  string
 
 	Dir        datadir.Dir // of the running node
 	Repository *backup.Repository
-	At         string // ID or time of the backup; empty: the newest
+	At         string // ID or time of the backup; empty means the newest
 	Progress   RestoreProgress
 }
 
-// RestoreProgress hears how much of a backup was read, in bytes, and then how the import goes.
+// RestoreProgress receives the number of bytes read from a backup, and then the progress of the
+// import.
 type RestoreProgress interface {
 	Restoring(done, of int64)
 	migrate.Progress
 }
 
-// withState opens the state that was backed up in a folder of its own, hands it to take, and
-// removes it. It stops before the running node lacks the space for mail.
+// withState opens the backed-up state in a temporary directory, calls take, and removes the
+// directory. It aborts before the running node would run out of space for mail.
 func (p *Part) withState(ctx context.Context, take func(context.Context, *excerpt) error) (err error) {
 	b, err := p.Repository.Find(ctx, p.At)
 	if err != nil {
@@ -56,7 +57,7 @@ func (p *Part) withState(ctx context.Context, take func(context.Context, *excerp
 	}
 	if err := control.NewClient(p.Dir).Ask(ctx, "status", control.Nothing{},
 		&control.Nothing{}); err != nil {
-		// before all the work
+		// Fail early if the node is not running.
 		return err
 	}
 	folder := datadir.Dir(filepath.Join(string(p.Dir), "local", "restore"))
@@ -69,7 +70,7 @@ func (p *Part) withState(ctx context.Context, take func(context.Context, *excerp
 	}
 	defer unlock()
 	defer func() { err = errors.Join(err, os.RemoveAll(string(folder))) }()
-	if err := os.RemoveAll(folder.Path("state")); err != nil { // of one that was interrupted
+	if err := os.RemoveAll(folder.Path("state")); err != nil { // left by an interrupted restore
 		return err
 	}
 	disk := transfer.Reserve(ctx, p.Dir)
@@ -84,14 +85,14 @@ func (p *Part) withState(ctx context.Context, take func(context.Context, *excerp
 	})
 }
 
-// RestoredAccount is what came back of an account.
+// RestoredAccount reports what was restored for an account.
 type RestoredAccount struct {
 	migrate.Imported
 	Objects int `json:"objects,omitempty"` // events, tasks and cards
 }
 
-// RestoreAccount imports the mailboxes of the account below a mailbox of its own, and adds the
-// events, tasks and cards that it lacks.
+// RestoreAccount imports the account's backed-up mailboxes under a separate parent mailbox, and
+// adds the events, tasks and cards that the account lacks.
 func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err error) {
 	err = p.withState(ctx, func(ctx context.Context, e *excerpt) error {
 		b, store := e.backup, e.store
@@ -99,7 +100,7 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 		if err != nil {
 			return fmt.Errorf("in the backup of %s: %w", b.ID, err)
 		}
-		// Bodies are stored compressed, so they take no more than all of them did.
+		// Bodies are stored compressed, so the total size of the packs is also an upper bound.
 		if err := e.disk.Check(e.disk.Dir, min(account.UsedBytes, e.packBytes())); err != nil {
 			return err
 		}
@@ -114,7 +115,7 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 	return result, err
 }
 
-// RestoreDatabase imports the database as a new one.
+// RestoreDatabase imports the backed-up database as a new database.
 func (p *Part) RestoreDatabase(ctx context.Context) (result transfer.Copied, err error) {
 	err = p.withState(ctx, func(ctx context.Context, e *excerpt) error {
 		old, err := e.store.DatabaseByName(ctx, p.Database)
@@ -151,19 +152,19 @@ func (p *Part) copyDatabase(
 	}
 	to := transfer.SQLTarget{Database: name, Dir: p.Dir, Notices: io.Discard}
 	result, err := to.ImportFile(ctx, sqlfile.File{Path: path, Format: "sqlite"}, true, p.Progress)
-	if err != nil { // so that its name is free when this is tried again
+	if err != nil { // free the name for a retry
 		err = errors.Join(err, client.Ask(context.WithoutCancel(ctx), "database.drop",
 			control.Named{Name: name}, &control.Removed{}))
 	}
 	return result, err
 }
 
-// stateMail is the mail of an account in a state that nobody uses, as a source of an import.
+// stateMail is an import source that reads an account's mail from a backed-up state.
 type stateMail struct {
 	store   *storage.Store
 	account int64
 	name    string
-	ids     map[string]int64 // of the mailboxes
+	ids     map[string]int64 // mailbox IDs by name
 }
 
 var _ migrate.Source = (*stateMail)(nil)
@@ -219,24 +220,24 @@ func (s *stateMail) String() string {
 	return s.name
 }
 
-// HasRoomFor says why a backup does not fit into a folder.
+// HasRoomFor returns an error if the disk of d has too little free space to restore b.
 func HasRoomFor(d datadir.Dir, b backup.Backup) error {
 	disk := datadir.DiskSpace{Path: string(d)}
 	if free, ok := disk.Free(time.Now()); ok && free < uint64(b.Size) {
-		return fmt.Errorf("the state has %s, and there is room for %s in %s",
+		return fmt.Errorf("the restore needs %s, but only %s is free in %s",
 			config.Size(b.Size).Rounded(), config.Size(free).Rounded(), d)
 	}
 	return nil
 }
 
-// meteredReader tells how many bytes were read.
+// meteredReader reports the number of bytes read.
 type meteredReader struct {
 	*backup.Contents
 	total int64
 	reach func(done, of int64)
 }
 
-// Metered tells reach how much of a backup has been read.
+// Metered returns a reader of contents that reports its progress to reach.
 func Metered(contents *backup.Contents, reach func(done, of int64)) io.Reader {
 	return &meteredReader{contents, 0, reach}
 }

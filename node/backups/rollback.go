@@ -10,13 +10,13 @@ import (
 	"trivet/node/cluster"
 )
 
-// settingBackupAhead is a backup that has changes which this state lacks, though it is of the same
-// lineage: the state was put back to an earlier one. It counts until the lineage changes.
+// settingBackupAhead records a backup of this lineage that has changes which the state lacks,
+// meaning that the state was rolled back. It applies until the lineage changes.
 const settingBackupAhead = "backup.ahead"
 
-// lineage names the history of the state. Another authority begins wherever a state goes on without
-// its past: after a restore, after 'cluster recover'. ahead is the ID of a backup that shows that
-// it has gone on so without either; empty: none is known.
+// lineage returns the identifier of the state's history. It derives from the cluster's certificate
+// authority, which a restore and 'cluster recover' replace. ahead is the ID of a backup that proves
+// a rollback by other means, or empty.
 func (s *Scheduler) lineage(ctx context.Context) (lineage, ahead string, err error) {
 	authority, err := s.Store.Setting(ctx, cluster.SettingAuthority)
 	if err != nil {
@@ -26,20 +26,20 @@ func (s *Scheduler) lineage(ctx context.Context) (lineage, ahead string, err err
 	lineage = hex.EncodeToString(hash[:8])
 	var b backup.Backup
 	if err = s.LoadSetting(ctx, settingBackupAhead, &b); b.Lineage == lineage {
-		// Files of the lost history may have the names of new ones, so none is taken over.
+		// New files may have the names of files of the lost history, so none may be reused.
 		return lineage + "-" + b.ID, b.ID, err
 	}
 	return lineage, "", err
 }
 
-// noticeRollback looks for a backup that is ahead of the state. A snapshot of the disk that was put
-// back leaves no other trace.
+// noticeRollback looks for a backup that is ahead of the state, which is the only trace that
+// restoring a disk snapshot leaves.
 func (s *Scheduler) noticeRollback(ctx context.Context) error {
-	known, _ := s.Known(ctx) // those that cannot be read prove nothing
+	known, _ := s.Known(ctx) // unreadable backups prove nothing
 	if len(known) == 0 {
 		return nil
 	}
-	if err := s.ReadBarrier(ctx); err != nil { // now the state has all that these could have
+	if err := s.ReadBarrier(ctx); err != nil { // ensure that the state is at least as new as any valid backup
 		return err
 	}
 	lineage, _, err := s.lineage(ctx)
@@ -50,7 +50,7 @@ func (s *Scheduler) noticeRollback(ctx context.Context) error {
 	if err != nil || i < 0 {
 		return err
 	}
-	s.Log.Error("the state is older than its backup: a snapshot was put back, and UIDs are reused",
+	s.Log.Error("the state is older than its backup: a disk snapshot was restored, and UIDs are reused",
 		"backup", known[i].ID, "hint", "see 'trivet doctor'")
 	return s.SaveSetting(ctx, settingBackupAhead, known[i])
 }

@@ -14,40 +14,40 @@ import (
 	"trivet/storage"
 )
 
-// Pieces of files of which little changes are small, so that little is stored again; those of
-// bodies are large, because there are many and they only grow.
+// Piece sizes. Databases use small pieces, so that a small change uploads little. Packs of message
+// bodies use large pieces, because they are big and only grow.
 const (
 	smallPiece = 64 << 10
 	largePiece = 1 << 20
 )
 
-// shrunk: a sealed pack that has become this many times smaller since it was backed up is read
-// again, so that what was deleted can go.
+// shrunk is the factor by which a sealed pack must shrink before it is backed up again, so that
+// deleted mail eventually leaves the backups.
 const shrunk = 2
 
-// Metadata go with a state: what is beside it on a node.
+// Metadata holds the node's files that are backed up along with the state.
 type Metadata struct {
 	Settings string `json:"settings"` // node.toml
 }
 
-// Job is one backup of a state.
+// Job makes one backup of a state.
 type Job struct {
 	State      StateSource
 	Repository *backup.Repository
 	Keys       backup.Keys
-	Rate       int64                                // bytes a second; 0: any
+	Rate       int64                                // bytes per second; 0 means unlimited
 	Progress   func(done backup.Progress, of int64) // called often
-	// what is not as it should be, and no reason to give up
+	// Warn reports a problem that does not abort the backup.
 	Warn     func(format string, args ...any)
-	Finished func(context.Context, backup.Backup) error // tells the cluster
-	// Disk is that of the node. A backup into a folder there leaves it the space for mail, and for
-	// Copies more copies of the state.
+	Finished func(context.Context, backup.Backup) error // records the backup in the cluster
+	// Disk is the node's disk. A backup to a directory on it must leave free the reserve for mail,
+	// plus space for Copies more copies of the state.
 	Disk   reserve.Disk
 	Copies int64
 }
 
-// Run makes the backup. One that lacks a database is kept for the sake of all else, but is a
-// failure.
+// Run makes the backup. A backup that lacks a database is kept, since the rest is usable, but Run
+// returns an error.
 func (j *Job) Run(ctx context.Context) (b backup.Backup, err error) {
 	job := *j
 	if backup.Remote(j.Repository.String()) {
@@ -60,9 +60,9 @@ func (j *Job) Run(ctx context.Context) (b backup.Backup, err error) {
 	return b, err
 }
 
-// checkRoom refuses the first backup in a folder if the state does not fit there. How much a later
-// one adds is not known in advance.
-func (j *Job) checkRoom(ctx context.Context, size int64) error {
+// checkSpace refuses the first backup to a directory if the state does not fit. The size of a
+// later, incremental backup is not known in advance.
+func (j *Job) checkSpace(ctx context.Context, size int64) error {
 	refusal := j.Disk.Check(j.Repository.String(), (1+j.Copies)*size)
 	if refusal == nil {
 		return nil
@@ -80,7 +80,7 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 		return backup.Backup{}, err
 	}
 	if about.Behind != "" {
-		j.Warn("the backup is of what this node has, and others may have more: %s", about.Behind)
+		j.Warn("backing up this node's state, which may be behind other nodes: %s", about.Behind)
 	}
 	cluster, err := backup.ParsePair([]byte(about.Key))
 	if err != nil {
@@ -97,7 +97,7 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	if err != nil {
 		return backup.Backup{}, err
 	}
-	defer writer.Close() // its error would hide why the backup was given up
+	defer writer.Close() // an error here would hide the reason for the abort
 	var known []string
 	var ids []int64
 	for _, p := range about.Sealed {
@@ -111,7 +111,7 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	}
 	defer state.Close()
 	total += state.size
-	if err := j.checkRoom(ctx, total); err != nil {
+	if err := j.checkSpace(ctx, total); err != nil {
 		return backup.Backup{}, err
 	}
 	if err := addState(writer, state, about.Sealed, known); err != nil {
@@ -131,13 +131,14 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 		return b, err
 	}
 	if err := b.Incomplete(); err != nil {
-		return b, fmt.Errorf("%w; all else is in it. Back up on another node, or again when "+
-			"'trivet doctor' finds them well, or drop them", err)
+		return b, fmt.Errorf("%w; everything else was backed up. Back up on another node, retry when "+
+			"'trivet doctor' reports them healthy, or drop them", err)
 	}
 	return b, j.Finished(ctx, b)
 }
 
-// addState adds the parts of a stream, with the packs that are known before its end.
+// addState adds the parts of a state stream to writer. It inserts the known packs, reused from the
+// last backup, before the stream's end marker.
 func addState(
 	writer *backup.Writer, state io.Reader, sealed []storage.SealedPack, known []string,
 ) error {
@@ -153,8 +154,8 @@ func addState(
 		part := backup.Part{Name: from.Name, Lead: from.Lead, PieceSize: smallPiece, Reader: from}
 		if strings.HasPrefix(part.Name, "packs/") {
 			part.PieceSize = largePiece
-			// Sealed before the stream began. The open one grows, and is sealed under the same
-			// name.
+			// Only a pack sealed before the stream began is final. The open pack still grows, and
+			// keeps its name when sealed.
 			part.Final = slices.ContainsFunc(sealed, func(p storage.SealedPack) bool {
 				return p.Name == part.Name
 			})

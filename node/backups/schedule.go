@@ -31,107 +31,107 @@ func New(r *replica.Replica, members *cluster.Membership, runner *jobs.Runner) *
 }
 
 const (
-	// backupPoll is how often the leader looks whether a backup is due, and whether it still leads.
+	// backupPoll is how often the leader checks whether a backup is due and whether it still leads.
 	backupPoll = 2 * time.Second
-	// LeastBackupInterval keeps a backup from following the one before without a pause.
+	// LeastBackupInterval is the shortest interval that a schedule may have.
 	LeastBackupInterval = 10 * time.Minute
-	// backupBackOff is when a backup that failed is tried again.
+	// backupBackOff is the delay before a failed backup is retried.
 	backupBackOff = 5 * time.Minute
 )
 
-// The settings that all nodes share of backups.
+// Names of the replicated backup settings.
 const (
 	settingBackupSchedule = "backup.schedule"
 	settingBackupLast     = "backup.last"    // a Note
-	settingBackupPlaced   = "backup.placed"  // a Note, of the last in the place of the schedule
-	settingBackupFailure  = "backup.failure" // a Failure, of the schedule
+	settingBackupPlaced   = "backup.placed"  // a Note for the last backup at the scheduled destination
+	settingBackupFailure  = "backup.failure" // a Failure of the last scheduled backup
 	settingBackupChecked  = "backup.checked" // a Checked
-	// When somebody asked for a backup and for a check, and which of these askings the leader has
-	// done. Each has one writer, so that none is lost.
+	// The times at which a backup and a check were last requested, and the requests that the leader
+	// has served. They are separate settings with one writer each, so that no update is lost.
 	settingBackupAsked  = "backup.asked"       // a time
 	settingCheckAsked   = "backup.check-asked" // a time
 	settingBackupServed = "backup.served"      // a requests
 )
 
 type (
-	// Schedule is what the leader does by itself.
+	// Schedule configures the leader's automatic backups.
 	Schedule struct {
-		Where      string          `json:"where"` // empty: nothing
+		Where      string          `json:"where"` // destination; empty means no schedule
 		Every      config.Duration `json:"every"`
 		Keep       backup.Keep     `json:"keep"`
 		Recipients []string        `json:"recipients"`
-		Rate       int64           `json:"rate"`             // bytes a second; 0: any
-		Access     backup.Access   `json:"access,omitempty"` // is never shown
+		Rate       int64           `json:"rate"`             // bytes per second; 0 means unlimited
+		Access     backup.Access   `json:"access,omitempty"` // never displayed
 	}
-	// Note is the last backup that succeeded, by whomever.
+	// Note records a successful backup, scheduled or manual.
 	Note struct {
 		Where  string        `json:"where"`
 		Backup backup.Backup `json:"backup"`
 	}
 	Failure struct {
 		Error string    `json:"error"`
-		At    time.Time `json:"at"` // zero: the last one succeeded
-		// Remedy is what to do about it, if that is known.
+		At    time.Time `json:"at"` // zero if the last backup succeeded
+		// Remedy suggests a fix, if one is known.
 		Remedy Remedy `json:"remedy,omitzero"`
 	}
-	// Order is what the leader is to do once, beside the schedule.
+	// Order asks the leader for a one-off backup or check.
 	Order struct {
 		Backup bool `json:"backup"`
-		Check  bool `json:"check"` // of all that is in the place of the schedule
+		Check  bool `json:"check"` // verify all backups at the scheduled destination
 	}
 	requests struct {
 		Backup time.Time `json:"backup"`
 		Check  time.Time `json:"check"`
 	}
-	// Checked is what the last such check found.
+	// Checked is the result of the last requested check.
 	Checked struct {
-		At    time.Time      `json:"at"` // zero: there was none
+		At    time.Time      `json:"at"` // zero if there has been no check
 		Found backup.Checked `json:"found"`
-		Error string         `json:"error,omitempty"` // it did not come to an end
+		Error string         `json:"error,omitempty"` // why the check did not finish
 	}
-	// Status is how backups stand.
+	// Status describes the schedule and the latest backups.
 	Status struct {
 		Schedule Schedule       `json:"schedule"`
 		Last     Note           `json:"last"`
-		Placed   Note           `json:"placed"` // the last in the place of the schedule
+		Placed   Note           `json:"placed"` // the last backup at the scheduled destination
 		Failure  Failure        `json:"failure"`
-		Next     time.Time      `json:"next,omitzero"` // zero: none is scheduled
+		Next     time.Time      `json:"next,omitzero"` // zero if no backup is scheduled
 		Order    Order          `json:"order"`
 		Checked  Checked        `json:"checked"`
-		Finding  *health.Result `json:"finding,omitempty"` // what 'trivet doctor' says of it
+		Finding  *health.Result `json:"finding,omitempty"` // as reported by 'trivet doctor'
 
 		asked, served requests
 	}
-	// backupKeyPair is made for whoever asks, and kept nowhere.
+	// backupKeyPair is a newly generated key pair. The server does not store it.
 	backupKeyPair struct {
-		Identity  string `json:"identity"` // the secret, as a file of age has it
+		Identity  string `json:"identity"` // the secret key, as an age key file
 		Recipient string `json:"recipient"`
 	}
-	// Plan is a schedule that somebody asks for.
+	// Plan is a request to set the schedule.
 	Plan struct {
 		Schedule
-		Plain bool `json:"plain,omitempty"` // not encrypted, although earlier backups there are
+		Plain bool `json:"plain,omitempty"` // allow unencrypted backups after encrypted ones
 	}
-	// listedBackups are those in the place of the schedule, the latest first.
+	// listedBackups lists the backups at the scheduled destination, newest first.
 	listedBackups struct {
 		Backups  []backup.Backup `json:"backups"`
 		Problems []string        `json:"problems"`
 	}
 )
 
-// check opens the place: now somebody is there to read what is wrong.
+// check validates the plan and opens its destination, so that the operator sees errors at once.
 func (p *Plan) check(ctx context.Context) (*backup.Repository, error) {
 	switch {
 	case min(p.Keep.Days, p.Keep.Weeks, p.Keep.Months) < 0 || p.Keep == (backup.Keep{}):
-		return nil, errors.New("say how many backups are kept")
+		return nil, errors.New("specify how many daily, weekly or monthly backups to keep")
 	case time.Duration(p.Every) < LeastBackupInterval:
-		return nil, fmt.Errorf("there are at least %v between two backups", LeastBackupInterval)
+		return nil, fmt.Errorf("the interval between backups must be at least %v", LeastBackupInterval)
 	case !backup.Remote(p.Where) && !filepath.IsAbs(p.Where):
 		return nil, fmt.Errorf(
 			"%q is not an absolute path, such as /srv/backups, and not s3://BUCKET/PREFIX", p.Where)
 	case backup.Remote(p.Where) && p.Access.Passing():
-		return nil, errors.New("the keys of S3 are of a session and end within hours: " +
-			"a schedule needs the access key of a user, which stays")
+		return nil, errors.New("temporary S3 credentials cannot be used for a schedule: " +
+			"use a permanent access key")
 	}
 	keys, err := backup.ParseRecipients(p.Recipients)
 	if err != nil {
@@ -177,7 +177,7 @@ func (s *Scheduler) Operations() map[string]control.Operation {
 	}
 }
 
-// scheduleBackups replaces the schedule; one without a place ends it.
+// scheduleBackups replaces the schedule. A plan without a destination disables scheduled backups.
 func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, err error) {
 	if in.Where != "" {
 		var before Schedule
@@ -185,7 +185,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 			return tried, err
 		}
 		if in.Access == (backup.Access{}) && in.Where == before.Where {
-			in.Access = before.Access // nobody can see it, to give it again
+			in.Access = before.Access // credentials are never displayed, so the caller cannot resend them
 		}
 		repository, err := in.check(ctx)
 		if err != nil {
@@ -195,7 +195,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 				Err:  err,
 			}
 		}
-		if tried, err = s.tryPlace(ctx, in.Schedule, repository); err != nil {
+		if tried, err = s.testDestination(ctx, in.Schedule, repository); err != nil {
 			return tried, err
 		}
 	}
@@ -203,8 +203,8 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 		s.SaveSetting(ctx, settingBackupFailure, Failure{}))
 }
 
-// scheduledPlace opens the place of the schedule.
-func (s *Scheduler) scheduledPlace(
+// scheduledDestination returns the schedule and opens its destination.
+func (s *Scheduler) scheduledDestination(
 	ctx context.Context,
 ) (schedule Schedule, r *backup.Repository, keys backup.Keys, err error) {
 	if err = s.LoadSetting(ctx, settingBackupSchedule, &schedule); err != nil {
@@ -214,7 +214,7 @@ func (s *Scheduler) scheduledPlace(
 		return schedule, nil, keys, &storage.Error{
 			Op:   "open the backups",
 			Kind: storage.KindNotFound,
-			Hint: "there is no schedule: say first where backups go",
+			Hint: "there is no schedule: set a backup destination first",
 		}
 	}
 	if keys, err = backup.ParseRecipients(schedule.Recipients); err == nil {
@@ -223,10 +223,10 @@ func (s *Scheduler) scheduledPlace(
 	return schedule, r, keys, err
 }
 
-// listBackups lists those in the place of the schedule, as this node finds it: a folder may be
-// another one on each node.
+// listBackups lists the backups at the scheduled destination as this node sees it. A directory may
+// differ between nodes.
 func (s *Scheduler) listBackups(ctx context.Context, _ control.Nothing) (listedBackups, error) {
-	_, repository, _, err := s.scheduledPlace(ctx)
+	_, repository, _, err := s.scheduledDestination(ctx)
 	if err != nil {
 		return listedBackups{}, err
 	}
@@ -239,9 +239,9 @@ func (s *Scheduler) listBackups(ctx context.Context, _ control.Nothing) (listedB
 	return list, err
 }
 
-// orderBackup has the leader do something once.
+// orderBackup asks the leader for a one-off backup or check.
 func (s *Scheduler) orderBackup(ctx context.Context, in Order) error {
-	_, _, _, err := s.scheduledPlace(ctx)
+	_, _, _, err := s.scheduledDestination(ctx)
 	if err == nil && in.Backup {
 		err = s.SaveSetting(ctx, settingBackupAsked, s.Now())
 	}
@@ -251,9 +251,9 @@ func (s *Scheduler) orderBackup(ctx context.Context, in Order) error {
 	return err
 }
 
-// noteBackup remembers the last good backup. One that somebody made elsewhere is none of the
-// schedule, and repairs nothing there. Without a majority it cannot, which makes the backup no
-// worse.
+// noteBackup records the last successful backup. Only a backup to the scheduled destination clears
+// the schedule's failure. Without a quorum it logs a warning and returns nil, since the backup
+// itself is valid.
 func (s *Scheduler) noteBackup(ctx context.Context, note Note) error {
 	var schedule Schedule
 	err := errors.Join(s.LoadSetting(ctx, settingBackupSchedule, &schedule),
@@ -263,14 +263,14 @@ func (s *Scheduler) noteBackup(ctx context.Context, note Note) error {
 			s.SaveSetting(ctx, settingBackupFailure, Failure{}))
 	}
 	if storage.KindOf(err) == storage.KindNoQuorum {
-		s.Log.Warn("a backup was made, and the cluster cannot remember it", "backup",
+		s.Log.Warn("a backup was made, but the cluster cannot record it", "backup",
 			note.Backup.ID, "error", err)
 		return nil
 	}
 	return err
 }
 
-// Status tells how backups stand, without the keys of the schedule.
+// Status returns the schedule, without its credentials, and the latest results.
 func (s *Scheduler) Status(ctx context.Context) (status Status, err error) {
 	err = errors.Join(
 		s.LoadSetting(ctx, settingBackupSchedule, &status.Schedule),
@@ -293,7 +293,7 @@ func (s *Scheduler) Status(ctx context.Context) (status Status, err error) {
 	}
 	if status.Last.Where == status.Schedule.Where &&
 		status.Last.Backup.Time.After(status.Placed.Backup.Time) {
-		status.Placed = status.Last // by a release that noted no more
+		status.Placed = status.Last // older releases record only Last
 	}
 	if status.Next = s.Now(); status.Placed.Where != "" {
 		status.Next = status.Placed.Backup.Time.Add(time.Duration(status.Schedule.Every))
@@ -308,7 +308,7 @@ func (s *Scheduler) Status(ctx context.Context) (status Status, err error) {
 	return status, err
 }
 
-// Unschedule ends the scheduled backups.
+// Unschedule disables scheduled backups.
 func (s *Scheduler) Unschedule(ctx context.Context) error {
 	return s.SaveSetting(ctx, settingBackupSchedule, Schedule{})
 }

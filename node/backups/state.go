@@ -16,23 +16,23 @@ import (
 	"trivet/storage"
 )
 
-// PathStream is where the control socket answers with the state itself. Its body is a
+// PathStream is the control socket endpoint that streams the state. The request body is a
 // [streamRequest].
 const PathStream = "/backup.stream"
 
-// barrierTimeout is how long a backup waits for what other nodes have acknowledged.
+// barrierTimeout limits how long a backup waits for this node to catch up with the cluster.
 const barrierTimeout = 5 * time.Second
 
-// settingBackupKey is a secret key that all nodes have: it reads which pieces are in an encrypted
-// backup, not what they say.
+// settingBackupKey holds a secret key shared by all nodes. It decrypts the index of a backup, but
+// not the data.
 const settingBackupKey = "backup.key"
 
 type (
-	// stateRequest asks what there is to back up.
+	// stateRequest asks for a description of the state to back up.
 	stateRequest struct {
-		Encrypted bool `json:"encrypted"` // the key is needed
+		Encrypted bool `json:"encrypted"` // also return the cluster's index key
 	}
-	// stateAbout is the answer.
+	// stateAbout is the response to a stateRequest.
 	stateAbout struct {
 		Node     string               `json:"node"`
 		Release  string               `json:"release"`
@@ -44,18 +44,18 @@ type (
 		Since    uint64               `json:"since,omitempty"` // see [backup.Plan]
 	}
 	streamRequest struct {
-		Without []int64 `json:"without"` // sealed packs that a backup has already
+		Without []int64 `json:"without"` // sealed packs to omit, because the last backup has them
 	}
-	// stateStream is a state on its way.
+	// stateStream is a stream of the state.
 	stateStream struct {
 		io.ReadCloser
 		applied uint64
 		size    int64
-		lacks   []string // names of databases
+		lacks   []string // names of the databases that are missing
 	}
 )
 
-// StateSource is a node as a backup sees it.
+// StateSource supplies a node's state to a backup.
 type StateSource interface {
 	about(ctx context.Context, in stateRequest) (stateAbout, error)
 	stream(ctx context.Context, in streamRequest) (stateStream, error)
@@ -64,12 +64,12 @@ type StateSource interface {
 // nodeState is the state of the node of this process.
 type nodeState struct{ *Scheduler }
 
-// about waits for what was acknowledged before, by whatever node. Without a majority that cannot be
-// known: then the backup is of what this node has, and says so.
+// about describes the state, after waiting until this node has all acknowledged changes. If that
+// fails, for example without a quorum, it describes the local state and sets Behind.
 func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, err error) {
-	patience, cancel := context.WithTimeout(ctx, barrierTimeout)
+	barrierCtx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	if err := s.ReadBarrier(patience); err != nil {
+	if err := s.ReadBarrier(barrierCtx); err != nil {
 		a.Behind = err.Error()
 	}
 	a.Node, a.Release = s.ID(), s.Version
@@ -131,7 +131,8 @@ func streamOf(ctx context.Context, store *storage.Store, in streamRequest) (stat
 	return stateStream{r, state.Index(), state.Size(), lacks}, nil
 }
 
-// Headers of the answer of PathStream. It has a length, so that it is noticed when it ends early.
+// Response headers of PathStream. The response also has a Content-Length, so that truncation is
+// detected.
 const (
 	headerApplied = "Trivet-Applied-Index"
 	headerLacks   = "Trivet-Lacks"
@@ -160,7 +161,7 @@ func (s *Scheduler) ServeState(w http.ResponseWriter, r *http.Request) {
 	w.Header()[headerLacks] = state.lacks
 	w.Header().Set("Content-Length", strconv.FormatInt(state.size, 10))
 	if _, err := io.Copy(w, state); err != nil && r.Context().Err() == nil {
-		s.Log.Warn("a backup was cut off", "error", err)
+		s.Log.Warn("a backup was interrupted", "error", err)
 	}
 }
 
@@ -177,7 +178,7 @@ func (c ControlState) stream(ctx context.Context, in streamRequest) (stateStream
 		return stateStream{}, err
 	}
 	applied, err := strconv.ParseUint(response.Header.Get(headerApplied), 10, 64)
-	if err != nil { // it is an answer like others
+	if err != nil { // not a stream, but an error response
 		return stateStream{}, control.ReadRefusal(response)
 	}
 	return stateStream{response.Body, applied, response.ContentLength,
