@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// bogofilter is Debian's filter of that name, for comparison.
+// bogofilter runs the bogofilter program, as a baseline for evaluation.
 type bogofilter struct{ home string }
 
-// newBogofilter has a memory of its own, which close forgets.
+// newBogofilter returns a bogofilter with a temporary database, which close deletes.
 func newBogofilter() (*bogofilter, error) {
 	if _, err := exec.LookPath("bogofilter"); err != nil {
 		return nil, fmt.Errorf("bogofilter is not installed: %w", err)
@@ -41,7 +41,7 @@ func (b *bogofilter) run(ctx context.Context, input string, args ...string) (str
 	return string(out), nil
 }
 
-// learn teaches messages by their paths.
+// learn trains bogofilter on the message files at paths.
 func (b *bogofilter) learn(ctx context.Context, unwanted bool, paths ...string) error {
 	if len(paths) == 0 {
 		return nil
@@ -68,7 +68,7 @@ func (b *bogofilter) judge(ctx context.Context, paths ...string) ([]float64, err
 		}
 		score, err := strconv.ParseFloat(fields[len(fields)-1], 64)
 		if err != nil {
-			return nil, fmt.Errorf("bogofilter says %q", line)
+			return nil, fmt.Errorf("unexpected output from bogofilter: %q", line)
 		}
 		scores = append(scores, score)
 	}
@@ -78,7 +78,7 @@ func (b *bogofilter) judge(ctx context.Context, paths ...string) ([]float64, err
 	return scores, nil
 }
 
-// bogofilterFeedback has it judge each message and then learn it.
+// bogofilterFeedback has bogofilter score each message and then learn it.
 func bogofilterFeedback(ctx context.Context, order []labelled, taught []bool) ([]outcome, error) {
 	b, err := newBogofilter()
 	if err != nil {
@@ -101,7 +101,7 @@ func bogofilterFeedback(ctx context.Context, order []labelled, taught []bool) ([
 	return out, nil
 }
 
-// bogofilterSplit has it learn the first 30 % and judge the rest.
+// bogofilterSplit trains bogofilter on the first 30 % of the messages and scores the rest.
 func bogofilterSplit(ctx context.Context, order []labelled, taught []bool) ([]outcome, error) {
 	b, err := newBogofilter()
 	if err != nil {

@@ -13,58 +13,62 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of what the classifier says and holds.
+// Limits of the classifier.
 const (
-	// MaxLoaded is how many models are held in memory, of 1 MiB each; those not asked for the longest go.
+	// MaxLoaded is the number of models, of 1 MiB each, cached in memory. The least recently used
+	// are evicted.
 	MaxLoaded = 64
-	// MaxShared and MaxPersonal bound the points of what everybody, and of what the account taught.
-	MaxShared   = 1.5 // which alone puts nothing aside: what one finds unwanted another may want
+	// MaxShared and MaxPersonal limit the points from the server-wide model and from the account's
+	// model.
+	MaxShared   = 1.5 // too little to reach Junk alone, since users disagree about spam
 	MaxPersonal = 8
-	// MatureLessons is how many wanted and how many unwanted messages an account has taught before mail is refused
-	// for its content.
+	// MatureLessons is the number of both ham and spam messages that an account must have trained
+	// before mail is rejected for its content.
 	MatureLessons = 200
 )
 
-// Host is the account of the model that is for all who taught little themselves.
+// Host is the account ID of the server-wide model, which helps accounts with little training.
 const Host int64 = 0
 
-// Stored is a model as it is kept.
+// Stored is the serialised form of a model.
 type Stored struct {
 	Account   int64
-	Version   int64 // 0: nothing was learned
+	Version   int64 // 0 if untrained
 	Ham, Spam int64
 	Head      []byte
 	Slots     []byte
 }
 
-// Ledger keeps models and lessons; it is the replicated state.
+// Ledger stores the models and the queue of lessons. The replicated state implements it.
 type Ledger interface {
-	// Key is the host's key of features. An error, or nil: there is none yet, so nothing was learned.
+	// Key returns the key for hashing features, or nil if nothing has been trained yet.
 	Key(ctx context.Context) (*Key, error)
-	// Generation grows whenever a model may have changed. It is asked for each message.
+	// Generation returns a number that grows whenever a model may have changed. It is called for
+	// every message.
 	Generation() uint64
-	// Version is that of an account's model, 0: there is none.
+	// Version returns the version of an account's model, or 0 if there is none.
 	Version(ctx context.Context, account int64) (int64, error)
 	Model(ctx context.Context, account int64) (Stored, error)
 
-	// Lessons returns what is to be learned, the oldest first.
+	// Lessons returns the queued lessons, oldest first.
 	Lessons(ctx context.Context, limit int) ([]Lesson, error)
-	// Message opens one that is kept; an error that wraps [io.EOF]: it is gone.
+	// Message opens a stored message. An error that wraps [io.EOF] means that it has been deleted.
 	Message(ctx context.Context, id int64) (Body, error)
-	// Share is how many lessons an account may still teach the host's model.
+	// Share returns how many more lessons an account may contribute to the server-wide model.
 	Share(ctx context.Context, account int64) (int64, error)
-	// Train makes what was learned part of the state, all of it or nothing.
+	// Train commits the result of training atomically.
 	Train(ctx context.Context, t Training) error
 }
 
-// Body is a message that is kept.
+// Body is a stored message.
 type Body interface {
 	io.ReaderAt
 	io.Closer
 	Size() int64
 }
 
-// Classifier judges messages by the models of their recipients and the host. It implements [Content].
+// Classifier scores messages with their recipients' models and the server-wide model. It implements
+// [Content].
 type Classifier struct {
 	ledger Ledger
 	key    atomic.Pointer[Key]
@@ -76,7 +80,7 @@ type Classifier struct {
 
 // loaded is a model in memory.
 type loaded struct {
-	mu    sync.Mutex // held while it is read
+	mu    sync.Mutex // held while the model is loaded
 	model atomic.Pointer[snapshot]
 	used  int64
 }
@@ -88,7 +92,7 @@ type snapshot struct {
 	generation uint64
 }
 
-// NewClassifier judges by what ledger keeps.
+// NewClassifier returns a Classifier that reads its models from ledger.
 func NewClassifier(ledger Ledger) *Classifier {
 	return &Classifier{ledger: ledger, loaded: map[int64]*loaded{}}
 }
@@ -99,7 +103,7 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 	if err != nil {
 		return nil, err
 	}
-	var features Features // worked out when the first model that knows something asks
+	var features Features // extracted when a trained model first needs them
 	look := func() error {
 		if features != nil {
 			return nil
@@ -128,13 +132,14 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 	}, nil
 }
 
-// opinion is what both models come to: the less the account has taught, the more the host's counts.
+// opinion combines the scores of both models. The more the account has trained, the less the
+// server-wide model counts.
 func opinion(host, own *Model, features Features) Opinion {
 	o := neutral()
 	taught := float64(min(own.Ham, own.Spam))
-	o.Shared = clip(host.judge(features), MaxShared) * shyness / (taught + shyness)
+	o.Shared = clip(host.judge(features), MaxShared) * dampingMessages / (taught + dampingMessages)
 	o.Personal = clip(own.judge(features), MaxPersonal)
-	if o.Shared > 0 && o.Personal > 0 { // they share lessons: the stronger counts
+	if o.Shared > 0 && o.Personal > 0 { // the models share lessons, so only the stronger counts
 		o.Personal = max(0, o.Personal-o.Shared)
 	}
 	o.Mature = min(own.Ham, own.Spam) >= MatureLessons
@@ -155,15 +160,16 @@ func opinion(host, own *Model, features Features) Opinion {
 	return o
 }
 
-// judge is a model's points for a message. To one that has seen little spam, every new kind of it
-// looks like ham: it may take back only little of what the other checks found.
+// judge returns the model's points for a message. To a model that has seen little spam, every new
+// kind of spam looks like ham, so its negative points are limited.
 func (m *Model) judge(features Features) float64 {
 	return max(m.points(m.score(features).total), -MaxPersonal*float64(m.Spam)/MatureLessons)
 }
 
 func clip(x, most float64) float64 { return max(-most, min(most, x)) }
 
-// keyOf is the host's key, which never changes. There is one when a model knows something.
+// keyOf returns the key for hashing features. It exists once any model is trained, and never
+// changes.
 func (c *Classifier) keyOf(ctx context.Context) (*Key, error) {
 	if key := c.key.Load(); key != nil {
 		return key, nil
@@ -179,10 +185,10 @@ func (c *Classifier) keyOf(ctx context.Context) (*Key, error) {
 	return key, nil
 }
 
-// model returns the model of an account as it is now.
+// model returns the current model of an account.
 func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 	generation := c.ledger.Generation()
-	l := c.place(account)
+	l := c.cacheEntry(account)
 	if s := l.model.Load(); s != nil && s.generation == generation {
 		return s.Model, nil
 	}
@@ -216,15 +222,15 @@ func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 	return next.Model, nil
 }
 
-// place is where an account's model is, or goes.
-func (c *Classifier) place(account int64) *loaded {
+// cacheEntry returns the cache entry for an account's model, creating it if necessary.
+func (c *Classifier) cacheEntry(account int64) *loaded {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.clock++
 	l := c.loaded[account]
 	if l == nil {
 		if len(c.loaded) >= MaxLoaded {
-			c.makeRoom()
+			c.evict()
 		}
 		l = &loaded{}
 		c.loaded[account] = l
@@ -233,8 +239,8 @@ func (c *Classifier) place(account int64) *loaded {
 	return l
 }
 
-// makeRoom forgets a quarter of the models, but for the host's.
-func (c *Classifier) makeRoom() {
+// evict drops the least recently used quarter of the models, except the server-wide one.
+func (c *Classifier) evict() {
 	accounts := slices.SortedFunc(maps.Keys(c.loaded), func(a, b int64) int { return cmp.Compare(c.loaded[a].used, c.loaded[b].used) })
 	for _, account := range accounts[:MaxLoaded/4] {
 		if account != Host {
@@ -243,14 +249,15 @@ func (c *Classifier) makeRoom() {
 	}
 }
 
-// Summary is what a model knows, in numbers.
+// Summary holds the statistics of a model.
 type Summary struct {
 	Ham   uint32  `json:"ham"`
 	Spam  uint32  `json:"spam"`
-	Floor float64 `json:"floor"` // no wanted mail, but for one in a thousand, had this probability
+	Floor float64 `json:"floor"` // spam probability that at most one in a thousand ham messages exceeded
 }
 
-// Summarize reads a head as it is kept; none is one of a model that knows nothing.
+// Summarize returns the statistics in a serialised model head. An empty head yields the zero
+// Summary.
 func Summarize(head []byte) (Summary, error) {
 	m := Model{}
 	if len(head) == 0 {
@@ -263,8 +270,8 @@ func Summarize(head []byte) (Summary, error) {
 	return Summary{m.Ham, m.Spam, Probability(m.floor())}, nil
 }
 
-// look reads the features of a message that is kept.
-func look(key Key, body Body) (Features, error) {
+// storedFeatures extracts the features of a stored message.
+func storedFeatures(key Key, body Body) (Features, error) {
 	m, err := message.ScanParts(io.NewSectionReader(body, 0, body.Size()))
 	if err != nil {
 		return nil, err

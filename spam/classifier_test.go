@@ -476,7 +476,7 @@ func TestModelIsKept(t *testing.T) {
 	}
 	m.settle()
 	got, err := readModel(m.marshal(), m.marshalSlots())
-	if err != nil || got.Head != m.Head || !slices.Equal(got.slots, m.slots) || got.meant != m.meant {
+	if err != nil || got.Head != m.Head || !slices.Equal(got.slots, m.slots) || got.binPoints != m.binPoints {
 		t.Errorf("comes back different: %v", err)
 	}
 	head := m.marshal()
@@ -491,21 +491,21 @@ func TestModelIsKept(t *testing.T) {
 
 // TestCountersCount has counters go up and down, beyond what they count one by one.
 func TestCountersCount(t *testing.T) {
-	chance := newChance(1)
+	rng := newRNG(1)
 	var c uint8
 	for range 20_000 {
-		c = counted(c, 1, chance)
+		c = counted(c, 1, rng)
 	}
-	if n := sights[c]; n < 12_000 || n > 32_000 {
+	if n := occurrences[c]; n < 12_000 || n > 32_000 {
 		t.Errorf("20,000 are counted as %v", n)
 	}
 	for range 19_990 {
-		c = counted(c, -1, chance)
+		c = counted(c, -1, rng)
 	}
-	if n := sights[c]; n > 12_000 {
+	if n := occurrences[c]; n > 12_000 {
 		t.Errorf("10 are counted as %v", n)
 	}
-	if counted(255, 1, chance) != 255 || counted(0, -1, chance) != 0 {
+	if counted(255, 1, rng) != 255 || counted(0, -1, rng) != 0 {
 		t.Error("counters wrap")
 	}
 }

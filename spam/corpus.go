@@ -9,7 +9,8 @@ import (
 	"trivet/storage/message"
 )
 
-// arrival is when a message came: by the newest Received field, since Date is the sender's word.
+// arrival returns when a message arrived. It prefers the newest Received field, since the sender
+// controls Date.
 func arrival(header []byte) time.Time {
 	trace, _ := message.FindHeader(header, "Received")
 	if at, ok := message.ParseDate(trace[strings.LastIndexByte(trace, ';')+1:]); ok {
@@ -30,7 +31,7 @@ func byDate(all []labelled) {
 	})
 }
 
-// sketch is the MinHash of the word triples of a message's text; zero: it has no words.
+// sketch is the MinHash of the word triples in a message's text. It is zero if there are no words.
 type sketch [bands * bandSize]uint32
 
 // Texts that agree in a whole band are near-duplicates: 9 in 10 of those that share 90 % of their
@@ -51,7 +52,7 @@ func sketchOf(raw []byte, root *message.Part) (s sketch) {
 		h := withLower(withLower(withLower(fnvOffset, first), second), third)
 		for i := range s {
 			h = (h ^ h>>29) * golden
-			s[i] = max(s[i], uint32(h>>32)) // as good as the least, and begins at zero
+			s[i] = max(s[i], uint32(h>>32)) // the maximum works as well as the minimum, and starts at zero
 		}
 		first, second = second, third
 		return true

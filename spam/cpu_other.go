@@ -4,5 +4,5 @@ package spam
 
 import "time"
 
-// cpuTime is the time: this system is not asked how long a process computed.
+// cpuTime falls back to wall-clock time on this platform.
 func cpuTime() time.Duration { return time.Duration(time.Now().UnixNano()) }

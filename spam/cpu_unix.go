@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// cpuTime is how long this process has computed, on all cores: what else the machine does is not in it.
+// cpuTime returns the CPU time that this process has used on all cores.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {

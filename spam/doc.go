@@ -1,22 +1,23 @@
-// Package spam says of a message from outside whether its recipients want it, and why.
+// Package spam decides whether an incoming message is spam for each of its recipients, and explains
+// why.
 //
-// Five types carry it.
+// The main types are:
 //
-//   - A [Message] is what is known of one message at the end of DATA: who brought it, what
-//     was proven of the sender, its header, its structure and its octets.
-//   - A [Check] looks at it and gives [Reason] values: a name, points, and a sentence. Points are
-//     log-odds: 0 says nothing, 2.2 by itself is a probability of 0.9 that the message is
-//     unwanted, negative points speak for it. A [Personal] check speaks for each account by itself.
-//   - A [Filter] runs all checks side by side and adds the points up. Their sum is a
-//     probability, which a [Policy] of the account, its domain or the host maps to an [Action].
+//   - A [Message] holds what is known at the end of DATA: the client, the sender authentication
+//     results, and the message's header, structure and bytes.
+//   - A [Check] examines it and returns [Reason] values, each with a name, points and a sentence.
+//     Points are log-odds: 0 is neutral, 2.2 alone means a spam probability of 0.9, and negative
+//     points indicate ham. A [Personal] check runs separately for each recipient.
+//   - A [Filter] runs the checks concurrently and adds up the points. The [Policy] of the account,
+//     its domain or the server maps the resulting probability to an [Action].
 //   - A [Verdict] is the outcome for one recipient, with all reasons.
-//   - A [Reviewer] sees the verdicts before they are final: it may put off what it wants to see
-//     again (greylisting), or ask the sender something (a challenge).
+//   - A [Reviewer] may change the verdicts before they are final, for example to greylist or
+//     challenge the sender.
 //
-// Who calls whom: smtp calls [Filter.Judge] once for a message, on the session's goroutine,
-// after the authentication of the sender and before anything is stored. It refuses the
-// message only where the verdicts of all recipients say so; else it goes to the mailbox for junk of those
-// who do not want it. What was found is stored with the message, a row for each reason and account.
+// Package smtp calls [Filter.Judge] once per message, on the session's goroutine, after sender
+// authentication and before anything is stored. It rejects the message only if all recipients'
+// verdicts say so. Otherwise the message goes to Junk for the recipients who do not want it. The
+// reasons are stored with the message, one row per reason and account.
 //
-// The content itself is judged by a classifier that learns: see DESIGN.md.
+// A trained classifier scores the content; see DESIGN.md.
 package spam

@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// layout is the first octet of a head. It grows when features or numbers come to mean something else: what was
-// learned before is then of no use.
+// layout is the format version, stored as the first byte of a head. Increase it when the meaning of
+// features or counters changes, which invalidates existing models.
 const layout = 2
 
 const headSize = 1 + 4 + 4 + 2*2*scoreBins
 
-var errStored = errors.New("what was learned is of another release, or damaged")
+var errStored = errors.New("the spam training data is damaged or from another release")
 
-// marshal writes a head.
+// marshal serialises the head.
 func (h *Head) marshal() []byte {
 	b := append(make([]byte, 0, headSize), layout)
 	b = binary.LittleEndian.AppendUint32(b, h.Ham)
@@ -28,7 +28,7 @@ func (h *Head) marshal() []byte {
 	return b
 }
 
-// unmarshal reads what marshal wrote.
+// unmarshal parses the output of marshal.
 func (h *Head) unmarshal(b []byte) error {
 	if len(b) != headSize || b[0] != layout {
 		return errStored
@@ -44,7 +44,7 @@ func (h *Head) unmarshal(b []byte) error {
 	return nil
 }
 
-// marshalSlots writes the slots: a weight (int16, little endian) and two counters each.
+// marshalSlots serialises the slots, each as a weight (int16, little endian) and two counters.
 func (m *Model) marshalSlots() []byte {
 	b := make([]byte, slotSize*len(m.slots))
 	for i, s := range m.slots {
@@ -55,7 +55,7 @@ func (m *Model) marshalSlots() []byte {
 	return b
 }
 
-// readModel makes a model of what is kept of one. Nothing kept is a model that knows nothing.
+// readModel parses a serialised model. An empty head yields an untrained model.
 func readModel(head, kept []byte) (*Model, error) {
 	m := &Model{}
 	if len(head) == 0 {
@@ -76,7 +76,7 @@ func readModel(head, kept []byte) (*Model, error) {
 	return m, nil
 }
 
-// Marshal writes features: the layout, then the distance of each from the one before, ascending.
+// Marshal serialises the features: the layout byte, then the sorted values as varint deltas.
 func (f Features) Marshal() []byte {
 	sorted := slices.Clone(f)
 	slices.Sort(sorted)
@@ -89,7 +89,7 @@ func (f Features) Marshal() []byte {
 	return b
 }
 
-// readFeatures reads what Marshal wrote.
+// readFeatures parses the output of [Features.Marshal].
 func readFeatures(b []byte) (Features, error) {
 	if len(b) == 0 || b[0] != layout {
 		return nil, errStored

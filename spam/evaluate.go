@@ -16,28 +16,28 @@ import (
 	"trivet/storage/message"
 )
 
-// Trial says how to measure the classifier on labelled mail.
+// Trial configures an evaluation of the classifier on labelled mail.
 type Trial struct {
-	Dir   string  // has folders ham and spam, and perhaps a file order: a path below Dir on each line
-	Seeds int     // shuffles whose mean is taken; 0: 1
-	Noise float64 // share of labels that are taught wrong, 0 to 0.5
-	// Bogofilter measures that one, too, which has to be installed.
+	Dir   string  // contains ham/ and spam/, and optionally a file "order" with one relative path per line
+	Seeds int     // number of shuffles to average; 0 means 1
+	Noise float64 // fraction of training labels to flip, 0 to 0.5
+	// Bogofilter also evaluates bogofilter, which must be installed.
 	Bogofilter bool
-	// Shuffle measures in random orders instead of by date, unless there is a file order.
+	// Shuffle uses random orders instead of date order, unless Dir has an "order" file.
 	Shuffle bool
 	// Duplicates keeps the near-duplicates of earlier messages.
 	Duplicates bool
 }
 
-// Measured is how well a filter did.
+// Measured holds the accuracy of a filter.
 type Measured struct {
 	Messages  int     `json:"messages"`
 	Area      float64 `json:"one_minus_roca_percent"`
-	RecallPer float64 `json:"recall_at_0.1_percent"` // share of unwanted mail caught, in percent, at 0.1 % of wanted mail lost
+	RecallPer float64 `json:"recall_at_0.1_percent"` // percentage of spam caught at 0.1 % false positives
 	RecallHun float64 `json:"recall_at_1_percent"`
 }
 
-// TrialResult is what came out.
+// TrialResult is the result of [Evaluate].
 type TrialResult struct {
 	Ham                int               `json:"ham"`
 	Spam               int               `json:"spam"`
@@ -48,28 +48,29 @@ type TrialResult struct {
 	BogofilterFeedback *Measured         `json:"bogofilter_immediate_feedback,omitempty"`
 	BogofilterSplit    *Measured         `json:"bogofilter_split_30_70,omitempty"`
 	Calibrated         []CalibrationStep `json:"calibration"`
-	PerSecond          float64           `json:"messages_per_second"` // features, verdict and learning, a second of processor time
-	Judging            float64           `json:"verdicts_per_second"` // features and verdict
+	PerSecond          float64           `json:"messages_per_second"` // messages scored and learned per CPU second
+	Judging            float64           `json:"verdicts_per_second"` // messages scored per CPU second
 	Features           float64           `json:"features_per_message"`
 	ModelSize          int               `json:"model_octets"`
 
 	Order      string `json:"order"`      // date, file or shuffled
 	Duplicates int    `json:"duplicates"` // messages left out
-	// Undamped is Feedback without the caution of a model that has learned little. It compares with
-	// filters that have none; verdicts do not use it.
+	// Undamped is Feedback without the damping of barely trained models, for comparison with
+	// filters that have none. Verdicts do not use it.
 	Undamped Measured `json:"undamped"`
 	// For comparison, immediate feedback on all messages, near-duplicates included.
 	AllInOrder  Measured `json:"all_in_order"`
 	AllShuffled Measured `json:"all_shuffled"`
 }
 
-// CalibrationStep compares what was said with what was so, of the messages whose probability was in a range.
+// CalibrationStep compares the predicted and the actual share of spam, for the messages in one
+// range of probability.
 type CalibrationStep struct {
 	From     float64 `json:"from"`
 	To       float64 `json:"to"`
 	Messages int     `json:"messages"`
-	Said     float64 `json:"said"` // mean probability
-	Were     float64 `json:"were"` // share that was unwanted
+	Said     float64 `json:"said"` // mean predicted probability
+	Were     float64 `json:"were"` // actual share of spam
 }
 
 // Sample is one labelled message.
@@ -78,8 +79,8 @@ type Sample struct {
 	Unwanted bool
 }
 
-// Samples lists the labelled messages below dir in their order: that of the file order, else by name. ordered
-// tells which.
+// Samples lists the labelled messages in dir. ordered reports whether an "order" file determined
+// their order; otherwise they are sorted by path.
 func Samples(dir string) (found []Sample, ordered bool, err error) {
 	for _, label := range []string{"ham", "spam"} {
 		entries, err := os.ReadDir(filepath.Join(dir, label))
@@ -115,7 +116,7 @@ func Samples(dir string) (found []Sample, ordered bool, err error) {
 	return found, true, lines.Err()
 }
 
-// labelled is a sample that was looked at.
+// labelled is a sample with its extracted features.
 type labelled struct {
 	features Features
 	unwanted bool
@@ -124,7 +125,7 @@ type labelled struct {
 	sketch   sketch
 }
 
-// outcome is a score beside what is so.
+// outcome is a score with the true label.
 type outcome struct {
 	score    float64
 	unwanted bool
@@ -175,7 +176,7 @@ func (t Trial) feedback(ctx context.Context, all []labelled, shuffle bool) (m Me
 	return m
 }
 
-// arrange returns the messages of one run, and their labels as they are taught.
+// arrange returns the messages of one run in order, with their training labels.
 func (t Trial) arrange(all []labelled, seed uint64) (order []labelled, taught []bool) {
 	order = slices.Clone(all)
 	random := rand.New(rand.NewPCG(seed, 1))
@@ -185,7 +186,7 @@ func (t Trial) arrange(all []labelled, seed uint64) (order []labelled, taught []
 	return order, t.taught(order, random)
 }
 
-// measure fills in the main figures. looking is what the features of one message took.
+// measure fills in the main figures of out. looking is the time to extract one message's features.
 func (t Trial) measure(
 	ctx context.Context, all []labelled, looking time.Duration, out TrialResult,
 ) (TrialResult, error) {
@@ -224,10 +225,10 @@ func (t Trial) measure(
 	return out, nil
 }
 
-// lookBatch is how many samples are read before the time is taken that finding their features needs.
+// lookBatch is the number of samples read before each timed round of feature extraction.
 const lookBatch = 64
 
-// look reads the samples and finds their features, and returns how long that took.
+// look reads the samples and extracts their features. took is the CPU time of the extraction.
 func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err error) {
 	found := make(Features, 0, lookBatch*MaxFeatures)
 	for batch := range slices.Chunk(samples, lookBatch) {
@@ -260,7 +261,7 @@ func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err e
 	return all, took, nil
 }
 
-// compare has bogofilter do the same.
+// compare runs the same evaluations with bogofilter.
 func (t Trial) compare(ctx context.Context, order []labelled, taught []bool, out *TrialResult) error {
 	feedback, err := bogofilterFeedback(ctx, order, taught)
 	if err != nil {
@@ -289,7 +290,7 @@ func appendFeatures(dst Features, key Key, raw []byte) (Features, error) {
 	return Extract(dst, key, raw[:m.HeaderSize], bytes.NewReader(raw), m)
 }
 
-// taught are the labels as they are taught: some of them wrong, if the trial wants that.
+// taught returns the training labels, with the fraction t.Noise flipped.
 func (t Trial) taught(order []labelled, random *rand.Rand) []bool {
 	out := make([]bool, len(order))
 	for i, l := range order {
@@ -304,7 +305,7 @@ func immediate(
 ) (out, undamped []outcome, took time.Duration) {
 	var m Model
 	out, undamped = make([]outcome, len(order)), make([]outcome, len(order))
-	heads := make([]Head, 0, len(order)) // what scores mean is worked out when a model is read, not for each message
+	heads := make([]Head, 0, len(order)) // calibrated outside the timed loop, since a node calibrates only when it loads a model
 	began := cpuTime()
 	for i, l := range order {
 		s := m.score(l.features)
@@ -338,7 +339,7 @@ func splitTrial(order []labelled, taught []bool) ([]outcome, time.Duration) {
 	return out, cpuTime() - began
 }
 
-// add adds the measures of outcomes, as one of so many.
+// add adds the accuracy of one run to the mean over "of" runs.
 func (m *Measured) add(outcomes []outcome, of int) {
 	area, recall := curve(outcomes, 0.001, 0.01)
 	m.Messages = len(outcomes)
@@ -347,8 +348,8 @@ func (m *Measured) add(outcomes []outcome, of int) {
 	m.RecallHun += recall[1] / float64(of)
 }
 
-// curve returns what lies above the ROC curve, in percent of all, and the recall in percent at the given shares of
-// false positives. It sorts outcomes.
+// curve returns the area above the ROC curve and the recall at each given false-positive rate, all
+// in percent. It sorts outcomes.
 func curve(outcomes []outcome, shares ...float64) (above float64, recall []float64) {
 	slices.SortFunc(outcomes, func(a, b outcome) int { return cmp.Compare(b.score, a.score) })
 	spam := 0
@@ -380,7 +381,7 @@ func curve(outcomes []outcome, shares ...float64) (above float64, recall []float
 	return (1 - sum/float64(max(1, spam))/float64(max(1, ham))) * 100, recall
 }
 
-// calibration counts messages by the probability that was said.
+// calibration counts messages by predicted probability.
 type calibration struct {
 	edges []float64
 	found []CalibrationStep

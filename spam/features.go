@@ -12,27 +12,28 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of what the classifier looks at. What lies behind them has no influence, so the cost
-// of a verdict does not grow with the message.
+// Limits on how much of a message the classifier reads, so that the cost of a verdict does not grow
+// with the message.
 const (
-	maxHeader  = 16 << 10 // octets of the header
-	maxRaw     = 2 << 10  // octets of the header, and of the body, as they were sent, for 4-grams
-	maxReadOut = 4 << 10  // octets of readable text, of all parts together
-	maxEncoded = 64 << 10 // octets read of one part to get at its text
-	maxParts   = 24       // parts that are looked at
+	maxHeader  = 16 << 10 // bytes of the header
+	maxRaw     = 2 << 10  // raw bytes each of header and body, for 4-grams
+	maxReadOut = 4 << 10  // bytes of decoded text, from all parts together
+	maxEncoded = 64 << 10 // encoded bytes read from one part
+	maxParts   = 24       // MIME parts examined
 	maxTokens  = 40       // tokens of one header field
 	maxURLs    = 40       // links in one part
-	minToken   = 2        // octets of a token
+	minToken   = 2        // bytes of a token
 	maxToken   = 32
 )
 
-// A model has 2^18 places. The first quarter are weights of 4-grams; the others hold tokens, in buckets of 4 places in
-// which a token is found again by its tag: one is taken for another by one chance in 16,384.
+// A model has 2^18 slots. The first quarter holds the weights of 4-grams. The rest holds tokens, in
+// buckets of 4 slots, where a 16-bit tag identifies the token. Two tokens in a bucket are confused
+// with probability 1 in 16,384.
 const (
 	slots     = 1 << 18
 	gramBits  = 16
 	grams     = 1 << gramBits
-	ways      = 4 // places of a bucket
+	ways      = 4 // slots per bucket
 	tagBits   = 16
 	firstWays = grams / ways // the first bucket of tokens
 	buckets   = slots/ways - firstWays
@@ -41,31 +42,33 @@ const (
 // MaxFeatures bounds the features of a message: no more are encoded or learned.
 const MaxFeatures = 16 << 10
 
-// Features are the distinct features of a message, in the order they were met. One below 2^16 is the place of a
-// 4-gram; any other is a token, with its bucket in the upper half and its tag in the lower.
+// Features are the distinct features of a message, in order of occurrence. A value below 2^16 is
+// the slot of a 4-gram. Any other is a token, with its bucket in the upper half and its tag in the
+// lower.
 type Features []uint32
 
-// Key makes the slots of one host differ from those of all others: who sees a model cannot tell
-// which words it has seen, and who writes a message cannot know which slots it falls on.
+// Key is the cluster's secret for hashing features. It keeps a model from revealing which words it
+// has seen, and a sender from targeting particular slots.
 type Key [16]byte
 
 // extractor collects the distinct features of one message.
 type extractor struct {
 	found    [MaxFeatures]uint32
-	n        int                // of them
-	seen     [grams / 64]uint64 // 4-grams
+	n        int                // number of features in found
+	seen     [grams / 64]uint64 // bit set of 4-grams
 	tokens   [2 * MaxFeatures]uint32
-	mask     uint32 // of the part of tokens that is in use: a hash table with open addresses; 0: free
-	entered  uint32 // tokens in it
+	mask     uint32 // size of the used part of tokens, minus 1; tokens is an open-addressing table with 0 for free
+	entered  uint32 // number of entries in tokens
 	text     []byte
 	raw      []byte
 	name     []byte
 	value    []byte
-	seed     uint64 // of tokens
-	multiply uint64 // of 4-grams, odd
+	seed     uint64 // for hashing tokens
+	multiply uint64 // odd multiplier for hashing 4-grams
 }
 
-// fewTokens is the size of a table for an ordinary message: it stays in the processor's nearest cache.
+// fewTokens is the initial size of the token table, which suits ordinary messages and fits the L1
+// cache.
 const fewTokens = 4096
 
 var extractors = sync.Pool{New: func() any { return &extractor{mask: fewTokens - 1} }}
@@ -97,7 +100,7 @@ const (
 	golden    = 0x9e3779b97f4a7c15
 )
 
-// hash is the beginning of a token's hash.
+// hash returns the initial hash value for tokens of a kind.
 func (x *extractor) hash(kind uint64) uint64 { return (fnvOffset ^ x.seed ^ kind) * fnvPrime }
 
 // with adds a text to a hash.
@@ -108,7 +111,7 @@ func with[T string | []byte](h uint64, text T) uint64 {
 	return (h ^ 0xff) * fnvPrime
 }
 
-// withLower is with for a text in lower case.
+// withLower adds the lower-case form of text to a hash.
 func withLower(h uint64, text []byte) uint64 {
 	for _, c := range text {
 		if 'A' <= c && c <= 'Z' {
@@ -145,7 +148,7 @@ func (x *extractor) add(hash uint64) {
 	}
 }
 
-// enter puts a token into the table, and reports whether it was not there.
+// enter inserts a token into the table, and reports whether it was new.
 func (x *extractor) enter(f uint32) bool {
 	for at := f * (golden >> 32) & x.mask; x.tokens[at] != f; at = (at + 1) & x.mask {
 		if x.tokens[at] == 0 {
@@ -156,7 +159,7 @@ func (x *extractor) enter(f uint32) bool {
 	return false
 }
 
-// widen has the table use all of its room.
+// widen grows the token table to its full size.
 func (x *extractor) widen() {
 	clear(x.tokens[:x.mask+1])
 	x.mask = 2*MaxFeatures - 1
@@ -167,7 +170,7 @@ func (x *extractor) widen() {
 	}
 }
 
-// grams adds every run of four octets. Whether one is new is a matter of chance, so there is no branch for it.
+// grams adds every 4-gram of b. The test for a new 4-gram is unpredictable, so it is branch-free.
 func (x *extractor) grams(kind uint64, b []byte) {
 	if len(b) < 4 {
 		return
@@ -188,7 +191,7 @@ func (x *extractor) grams(kind uint64, b []byte) {
 	x.n = n
 }
 
-// keyed makes the hashes those of a key: all of it has a part in both.
+// keyed derives both hash functions from the whole key.
 func (x *extractor) keyed(key Key) {
 	h := with(uint64(fnvOffset), key[:])
 	x.seed = (h ^ h>>29) * golden
@@ -230,7 +233,7 @@ func (x *extractor) header(header []byte) {
 		}
 		x.name = appendLower(x.name[:0], f.Name)
 		order = with(order, x.name)
-		x.add(with(with(x.hash(kindNames), before), f.Name)) // as they are spelled: programs differ in it
+		x.add(with(with(x.hash(kindNames), before), f.Name)) // in the original case, which differs between mail programs
 		before = f.Name
 		field := with(x.hash(kindField), x.name)
 		x.add(field)
@@ -241,7 +244,7 @@ func (x *extractor) header(header []byte) {
 			if n++; n > maxTokens {
 				return false
 			}
-			if !mostly || !passing(x.name, token) {
+			if !mostly || !isUniqueToken(x.name, token) {
 				x.add(with(field, token))
 			}
 			return true
@@ -258,7 +261,7 @@ func (x *extractor) header(header []byte) {
 	x.add(order)
 }
 
-// numbered reports whether a field mostly has numbers and identifiers that nobody sees twice.
+// numbered reports whether a header field consists mostly of numbers and unique identifiers.
 func numbered(field []byte) bool {
 	switch string(field) {
 	case "date", "message-id", "in-reply-to", "references", "received", "delivery-date", "x-original-date":
@@ -267,15 +270,16 @@ func numbered(field []byte) bool {
 	return false
 }
 
-// passing reports whether a token of such a field is one of those: it has a digit and is no name of a host.
-func passing(field, token []byte) bool {
+// isUniqueToken reports whether a token of a numbered field is unlikely to recur: it has a digit
+// and is not a host name.
+func isUniqueToken(field, token []byte) bool {
 	if dot := bytes.IndexByte(token, '.'); dot > 0 && dot < len(token)-1 {
 		return string(field) == "date"
 	}
 	return bytes.ContainsAny(token, "0123456789")
 }
 
-// eachToken calls use for each word of 2 to 32 octets, until it returns false.
+// eachToken calls use for each word of 2 to 32 bytes, until use returns false.
 func eachToken(s []byte, use func([]byte) bool) {
 	start := -1
 	for i, c := range s {
@@ -297,7 +301,8 @@ func eachToken(s []byte, use func([]byte) bool) {
 	}
 }
 
-// inToken tells the octets of words: letters, digits, all above 127, and what stands within names and prices.
+// inToken marks the bytes that form words: letters, digits, non-ASCII bytes, and punctuation found
+// within names and prices.
 var inToken = func() (set [256]bool) {
 	for c := range set {
 		set[c] = c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c >= 0x80 || c > 0 && strings.IndexByte("$'-.!", byte(c)) >= 0
@@ -305,7 +310,7 @@ var inToken = func() (set [256]bool) {
 	return set
 }()
 
-// part adds what a part looks like, and gathers its text.
+// part adds the structural features of a MIME part and its children, and collects their text.
 func (x *extractor) part(r io.ReaderAt, p *message.Part, count *int) {
 	if *count++; *count > maxParts {
 		return
@@ -349,7 +354,7 @@ func (x *extractor) words(text []byte) {
 	})
 }
 
-// links adds the hosts of links, each with the domains above it.
+// links adds the host of each link, and its parent domains.
 func (x *extractor) links(b []byte) {
 	host := x.hash(kindHost)
 	for range maxURLs {
@@ -380,7 +385,7 @@ func (x *extractor) links(b []byte) {
 	}
 }
 
-// endsHost tells the octets that stand behind the host of a link.
+// endsHost marks the bytes that end the host of a link.
 var endsHost = func() (set [256]bool) {
 	for _, c := range []byte("\"'<> \r\n\t)/?#") {
 		set[c] = true
@@ -388,13 +393,13 @@ var endsHost = func() (set [256]bool) {
 	return set
 }()
 
-// withoutOurs leaves out the fields that were not there when the message came in: our own verdict, and
-// what programs note in stored messages.
+// withoutOurs returns header without the fields added after arrival: the spam verdict and the
+// status fields of mail programs.
 func withoutOurs(header []byte) []byte {
 	kept, at := 0, 0
 	var out []byte
 	for f := range message.Fields(header) {
-		if later(f) {
+		if addedAfterArrival(f) {
 			out = append(out, header[kept:at]...)
 			kept = at + len(f.Raw)
 		}
@@ -406,7 +411,7 @@ func withoutOurs(header []byte) []byte {
 	return append(out, header[kept:]...)
 }
 
-func later(f message.Field) bool {
+func addedAfterArrival(f message.Field) bool {
 	if len(f.Name) == 0 || f.Name[0]|0x20 != 'x' && f.Name[0]|0x20 != 's' {
 		return false
 	}
@@ -418,5 +423,5 @@ func later(f message.Field) bool {
 	return false
 }
 
-// fieldFlag is what others write beside [FieldStatus].
+// fieldFlag is the field that other filters write along with [FieldStatus].
 const fieldFlag = "X-Spam-Flag"

@@ -11,52 +11,52 @@ import (
 	"time"
 )
 
-// Check looks at a message for all recipients. It is called on a goroutine of its own, beside the
-// others, and returns when ctx ends. What it returns beside an error counts; an error
-// that wraps [ErrTemporary] puts the message off, any other is logged and the message judged without.
+// Check examines a message once for all recipients. Checks run concurrently and must return when
+// ctx ends. Reasons count even if returned with an error. An error that wraps [ErrTemporary] defers
+// the message; any other error is only logged.
 type Check interface {
 	Check(ctx context.Context, m *Message) ([]Reason, error)
 }
 
-// Personal looks at a message for one recipient after the other; else it is as [Check]. What it
-// returns is for that recipient's eyes: of a message with several it is in no header.
+// Personal is like [Check], but runs for each recipient in turn. Its reasons are private to that
+// recipient, and are left out of the header of a message with several recipients.
 type Personal interface {
 	CheckFor(ctx context.Context, m *Message, to Recipient) ([]Reason, error)
 }
 
-// Content judges the content of a message from what was learned, by one recipient after the other. It is called on
-// the session's goroutine. [Classifier] is one.
+// Content scores a message with trained models. Classify returns a function that gives the opinion
+// for each recipient. It is called on the session's goroutine. [Classifier] implements it.
 type Content interface {
 	Classify(ctx context.Context, m *Message) (func(Recipient) (Opinion, error), error)
 }
 
-// Opinion is what the classifier says to one recipient.
+// Opinion is the classifier's result for one recipient.
 type Opinion struct {
-	Shared   float64 // points of what everybody taught
-	Personal float64 // points of what this account taught
-	// Mature: enough was learned for mail to be refused for its content.
+	Shared   float64 // points from the server-wide model
+	Personal float64 // points from the account's model
+	// Mature means that the model is trained enough to reject mail for its content.
 	Mature bool
-	// Floor is the points from which on hardly any of the account's own wanted mail was found; below them
-	// nothing goes to Junk. -Inf: not known.
+	// Floor is the score that almost none of the account's ham exceeded. Nothing below it goes to
+	// Junk. It is -Inf if unknown.
 	Floor float64
 	Text  string
 }
 
-// Reviewer looks at the verdicts when all points are known, one for each recipient, and may change actions and
-// replies. It is called on the session's goroutine, also for a host that only watches:
-// what it decides is then not done.
+// Reviewer sees the verdicts of all recipients after scoring, and may change their actions and
+// replies. It is called on the session's goroutine. It also runs in monitor mode, where its
+// decisions are not enforced.
 type Reviewer interface {
 	Review(ctx context.Context, m *Message, verdicts []Verdict) error
 }
 
-// ErrTemporary is wrapped by the error of a check without whose answer nothing is accepted: a scanner
-// for viruses that does not answer, say.
+// ErrTemporary is wrapped by the error of a mandatory check, such as a virus scanner that does not
+// answer. The message is then deferred.
 var ErrTemporary = errors.New("temporary failure")
 
 // DefaultTime is how long the checks of a message may take.
 const DefaultTime = 20 * time.Second
 
-// Filter judges messages. All fields but Policies may be left empty.
+// Filter computes the verdicts on messages. All fields are optional.
 type Filter struct {
 	Checks    []Check
 	Personal  []Personal
@@ -64,15 +64,15 @@ type Filter struct {
 	Reviewers []Reviewer
 	// Policies returns the policy for a recipient. It is called for each recipient of each message.
 	Policies func(ctx context.Context, to Recipient) (Policy, error)
-	Monitor  bool // verdicts are given, and nothing is done
-	// Time is how long Checks may take; there is as much again for all else, so that whoever does not answer them takes
-	// no time from what is known here. 0: DefaultTime.
+	Monitor  bool // compute verdicts, but accept every message
+	// Time limits Checks. The other stages get the same time again, so that a slow external service
+	// does not starve the local checks. 0 means DefaultTime.
 	Time   time.Duration
 	Logger *slog.Logger
 }
 
-// Judge gives a verdict for each of m.Recipients, in their order. What cannot be found out is logged
-// and left out: a filter that fails lets mail through.
+// Judge returns a verdict for each of m.Recipients, in order. It fails open: a check that fails is
+// logged and skipped, unless its error wraps [ErrTemporary].
 func (f *Filter) Judge(ctx context.Context, m *Message) []Verdict {
 	ctx, cancel := context.WithTimeout(ctx, 2*cmp.Or(f.Time, DefaultTime))
 	defer cancel()
@@ -102,8 +102,8 @@ func (f *Filter) Judge(ctx context.Context, m *Message) []Verdict {
 		unanswered = unanswered || later != nil
 	}
 	for i := range verdicts {
-		if unanswered && verdicts[i].Action < Defer { // one that is not asked cannot have it while another waits
-			verdicts[i].Action, verdicts[i].Reply = Defer, "A check of the message did not answer: try again"
+		if unanswered && verdicts[i].Action < Defer { // also defer recipients with the filter off: DATA has a single reply
+			verdicts[i].Action, verdicts[i].Reply = Defer, "A required check of the message did not answer: try again later"
 		}
 	}
 	for _, r := range f.Reviewers {
@@ -133,12 +133,11 @@ func (f *Filter) policy(ctx context.Context, m *Message, to Recipient) Policy {
 
 func (f *Filter) warn(m *Message, err error) {
 	if f.Logger != nil {
-		f.Logger.Warn("a check of a message failed", "id", m.ID, "error", err)
+		f.Logger.Warn("a spam check failed", "id", m.ID, "error", err)
 	}
 }
 
-// shared runs the checks side by side. Their reasons come in the order of the checks. The
-// error is temporary.
+// shared runs f.Checks concurrently, and returns their reasons in order and their temporary errors.
 func (f *Filter) shared(ctx context.Context, m *Message) (all []Reason, temporary error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(f.Time, DefaultTime))
 	defer cancel()
@@ -146,7 +145,7 @@ func (f *Filter) shared(ctx context.Context, m *Message) (all []Reason, temporar
 	problems := make([]error, len(f.Checks))
 	var wait sync.WaitGroup
 	for i, c := range f.Checks {
-		if i == len(f.Checks)-1 { // one needs no goroutine of its own
+		if i == len(f.Checks)-1 { // the last check needs no goroutine of its own
 			found[i], problems[i] = c.Check(ctx, m)
 			break
 		}
@@ -160,7 +159,7 @@ func (f *Filter) shared(ctx context.Context, m *Message) (all []Reason, temporar
 	return all, temporary
 }
 
-// judged logs what a check failed with, and returns it if it is temporary.
+// judged logs a check's error, and returns it only if it is temporary.
 func (f *Filter) judged(m *Message, err error) error {
 	if err == nil {
 		return nil
@@ -181,7 +180,8 @@ func (f *Filter) personal(ctx context.Context, m *Message, to Recipient) (all []
 	return all, temporary
 }
 
-// opinions has the content looked at.
+// opinions returns a function that gives the classifier's opinion for each recipient, or a neutral
+// one on error.
 func (f *Filter) opinions(ctx context.Context, m *Message) func(Recipient) Opinion {
 	none := func(Recipient) Opinion { return neutral() }
 	if f.Content == nil {
@@ -202,10 +202,10 @@ func (f *Filter) opinions(ctx context.Context, m *Message) func(Recipient) Opini
 	}
 }
 
-// neutral is the opinion of who has learned nothing.
+// neutral returns the opinion of an untrained model.
 func neutral() Opinion { return Opinion{Floor: math.Inf(-1)} }
 
-// settle adds up what was found, and decides.
+// settle adds up the reasons and the classifier's opinion, and sets the action.
 func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 	for _, r := range shared {
 		v.add(r)
@@ -229,7 +229,7 @@ func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 	v.Reasons = foremost(v.Reasons)
 }
 
-// nameClassifier is the reason that comes from the content.
+// nameClassifier is the name of the classifier's reason.
 const nameClassifier = "classifier"
 
 // add counts a reason.
@@ -240,7 +240,7 @@ func (v *Verdict) add(r Reason) {
 	}
 }
 
-// foremost sorts reasons by their points, either way, and keeps the first.
+// foremost sorts reasons by descending absolute points, and keeps at most MaxReasons.
 func foremost(reasons []Reason) []Reason {
 	slices.SortStableFunc(reasons, func(a, b Reason) int { return cmp.Compare(math.Abs(b.Points), math.Abs(a.Points)) })
 	return reasons[:min(len(reasons), MaxReasons)]

@@ -91,8 +91,8 @@ func TestFeaturesAreBounded(t *testing.T) {
 // What an account taught has so many points at most, and refuses nothing before enough of both kinds was learned.
 func TestLimitsOfOpinions(t *testing.T) {
 	m := &Model{Head: Head{Ham: MatureLessons, Spam: MatureLessons}, slots: make([]slot, slots)}
-	for i := range m.meant {
-		m.meant[i] = 15
+	for i := range m.binPoints {
+		m.binPoints[i] = 15
 	}
 	m.slots[0].weight = weightUnit
 	if o := opinion(&Model{}, m, make(Features, 100)); o.Personal != MaxPersonal || !o.Mature {

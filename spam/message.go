@@ -9,65 +9,66 @@ import (
 	"trivet/storage/message"
 )
 
-// Message is what checks see. It is shared by all of them: nothing in it may be changed.
+// Message is the input to the checks. They share it and must not modify it.
 type Message struct {
-	// Who brought it. Texts are as they came, empty where there is nothing.
-	IP            netip.Addr // zero: not known
+	// The SMTP client and envelope. Strings are as received, and empty if absent.
+	IP            netip.Addr // zero if unknown
 	Helo          string
-	Reverse       string // the client's name that leads back to its address (iprev)
-	ReverseResult string // pass, fail, permerror (there is none), temperror; empty: not looked for
+	Reverse       string // the client's forward-confirmed reverse name (iprev)
+	ReverseResult string // pass, fail, permerror (no PTR record) or temperror; empty if not checked
 	TLS           bool
 	MailFrom      string // without <>; empty: the null sender
 
-	Authentication // what was proven
+	Authentication // results of SPF, DKIM, DMARC and ARC
 
-	// Quarantined: the policy of the author's domain (DMARC) asks for the message to be put aside.
+	// Quarantined means that the From domain's DMARC policy asks for quarantine.
 	Quarantined bool
 
-	// The message as it is going to be stored, but for the field that says what was found: with our own
-	// Return-Path, Received and Authentication-Results in front.
+	// The message as it will be stored, with our Return-Path, Received and Authentication-Results
+	// fields, but without X-Spam-Status.
 	Header    []byte            // with its empty line; at least the first 1 MiB
 	Structure *message.Message  // offsets are those of Raw
-	Raw       io.ReaderAt       // all octets; safe for concurrent use
+	Raw       io.ReaderAt       // all bytes; safe for concurrent use
 	Author    []message.Address // the mailboxes of From
 
-	ID         string // of the transaction, as the reply and the Received field name it
+	ID         string // transaction ID, as in the SMTP reply and the Received field
 	Received   time.Time
 	Recipients []Recipient
-	// Trial: somebody only asks what would become of it. Checks remember nothing of it, and ask nobody who would.
+	// Trial marks a dry run. Checks record nothing, and contact no service that would.
 	Trial bool
 }
 
-// Authentication is what was proven of the sender, in the words of RFC 8601.
+// Authentication holds the sender authentication results, with the values of RFC 8601.
 type Authentication struct {
 	SPF     string // of MailFrom: pass, fail, softfail, neutral, none, temperror, permerror; empty: not checked
 	HeloSPF string
 	DKIM    []Signature
 	DMARC   string // pass, fail, none, temperror, permerror; empty: not checked
-	Policy  string // what the author's domain wants: none, quarantine, reject
+	Policy  string // DMARC policy of the From domain: none, quarantine, reject
 	ARC     string // none, pass, fail
-	// Sealer is the trusted forwarder whose ARC seal says that DMARC passed there; empty: none.
+	// Sealer is the trusted forwarder whose ARC seal attests that DMARC passed, if any.
 	Sealer string
-	// Domain is the author's domain when DMARC passes, or it has no DMARC record and signed the
-	// message, else empty: the one name in the message that is nobody else's. SPFAligned tells that
-	// SPF passed for it, so the client is one of its servers.
+	// Domain is the authenticated From domain. It is set if DMARC passes, or if the domain has no
+	// DMARC record and signed the message. It is the only name in the message that cannot be
+	// forged. SPFAligned means that SPF passed for it, so the client is one of its servers.
 	Domain       string
 	Organization string // the organisational domain of Domain
 	SPFAligned   bool
 	DKIMAligned  bool
 }
 
-// Signature is a DKIM signature and what became of it.
+// Signature is the signing domain and the verification result of a DKIM signature.
 type Signature struct{ Domain, Result string }
 
-// Recipient is an account that gets the message; Account 0 stands for those elsewhere to whom
-// it is forwarded.
+// Recipient is an account that receives the message. Account 0 stands for external addresses to
+// which it is forwarded.
 type Recipient struct {
 	Account int64
 	Address string // canonical; empty for Account 0
 }
 
-// Sender is the address of the first author in lower case, else the reverse path; empty: neither.
+// Sender returns the first From address, or else the reverse path, in lower case. It is empty if
+// there is neither.
 func (m *Message) Sender() string {
 	if len(m.Author) > 0 && m.Author[0].Host != "" {
 		return strings.ToLower(m.Author[0].Addr())
@@ -75,13 +76,13 @@ func (m *Message) Sender() string {
 	return strings.ToLower(m.MailFrom)
 }
 
-// Field returns the unfolded value of the first field with a name; empty: there is none.
+// Field returns the unfolded value of the first header field with a name, or "".
 func (m *Message) Field(name string) string {
 	value, _ := message.FindHeader(m.Header, name)
 	return value
 }
 
-// Authors reads the mailboxes of From.
+// Authors returns the first mailboxes in the From fields of header.
 func Authors(header []byte) []message.Address {
 	var found []message.Address
 	for _, value := range message.AllHeaders(header, "From") {
@@ -94,5 +95,5 @@ func Authors(header []byte) []message.Address {
 	return found
 }
 
-// maxAuthors bounds the mailboxes of From that are looked at.
+// maxAuthors limits the number of From mailboxes examined.
 const maxAuthors = 8

@@ -5,62 +5,63 @@ import (
 	"math/rand/v2"
 )
 
-// Constants of learning. They were chosen by measurement: see DESIGN.md.
+// Training parameters, chosen by measurement; see DESIGN.md.
 const (
-	learnRate   = 0.02  // of the first message that has a feature; falls with count^-1/4
-	learnStep   = 6     // points that one message moves its own score at most: its label may be wrong
-	learnMargin = 0.02  // messages whose label is more certain than this are not learned from
-	bayesWeight = 0.4   // of the naive Bayes part, in points for each standard deviation
-	bayesClear  = 0.47  // tokens whose probability is nearer to 1/2 than this say nothing
-	bayesStrong = 4     // Robinson's s, the weight of the prior against a sight, in times of the doubt
-	bayesEnough = 30    // tokens beyond which a longer message is not more surely spam
-	bayesPrior  = 0.52  // Robinson's x: the probability of a token never seen
-	doubtPoints = 4     // scores further from 0 than this are certain: labels that say otherwise are doubtful
-	doubtFirst  = 200   // certain messages among which one wrong label is taken for granted
-	doubtTrust  = 0.005 // the share of wrong labels that weights reckon with
-	maxDoubt    = 0.25
-	shyness     = 15  // messages of the other label until a model speaks with half its voice
-	gramShyness = 600 // spam messages until half of what 4-grams say against a message counts
-	benefit     = 0.5 // of the doubt: points that every message has in its favour
-	weightUnit  = 1 << 14
-	slotSize    = 4 // octets of a slot where it is kept
+	learnRate           = 0.02  // for the first message with a feature; falls with count^-1/4
+	learnStep           = 6     // most points by which a message moves its own score, since its label may be wrong
+	learnMargin         = 0.02  // weights are not updated if the prediction error is smaller
+	bayesWeight         = 0.4   // of the naive Bayes part, in points for each standard deviation
+	bayesClear          = 0.47  // tokens whose probability is closer to 1/2 than this are ignored
+	bayesStrong         = 4     // Robinson's s, the strength of the prior, as a multiple of the label error rate
+	bayesEnough         = 30    // more tokens than this do not increase the spam score
+	bayesPrior          = 0.52  // Robinson's x: the probability of a token never seen
+	doubtPoints         = 4     // a label that contradicts a score beyond this counts as wrong
+	doubtFirst          = 200   // prior of the label error rate: one wrong label in this many
+	doubtTrust          = 0.005 // label error rate assumed by weight updates
+	maxDoubt            = 0.25
+	dampingMessages     = 15  // messages of the other label at which a score counts half
+	gramDampingMessages = 600 // spam messages at which a positive 4-gram score counts half
+	hamBias             = 0.5 // points in favour of every message
+	weightUnit          = 1 << 14
+	slotSize            = 4 // bytes of a serialised slot
 )
 
-// slot is what a model knows of one feature.
+// slot holds the statistics of one feature.
 type slot struct {
-	weight    int16 // of a 4-gram: of logistic regression, in 1/weightUnit points; of a token: its tag
-	ham, spam uint8 // messages that had it, see sights; a place without any is free
+	weight    int16 // for a 4-gram, its regression weight in 1/weightUnit points; for a token, its tag
+	ham, spam uint8 // message counters, see occurrences; both are 0 in a free slot
 }
 
-// Model is what was learned of wanted and unwanted mail. It is a value that does not change once others
-// can see it: scoring takes no lock.
+// Model is a trained classifier. It is immutable once shared, so scoring needs no lock.
 type Model struct {
 	Head
-	slots []slot // nil: nothing was learned
-	// Worked out from Head:
-	doubt float64            // share of the labels that are wrong
-	meant [scoreBins]float64 // points of a score in the middle of each bin; by settle, not by learning
+	slots []slot // nil if untrained
+	// Derived from Head:
+	doubt     float64            // estimated label error rate
+	binPoints [scoreBins]float64 // calibrated points at the middle of each bin; set by settle
 }
 
-// Head is what a model knows besides its slots.
+// Head holds a model's message counts and score histograms.
 type Head struct {
 	Ham, Spam uint32 // messages learned
-	// How messages scored before they were learned, by label, in bins of half a point from -16.
+	// Histograms of the scores that messages had before they were learned, in bins of half a point
+	// from -16.
 	HamScores, SpamScores [scoreBins]uint16
 }
 
 const (
 	scoreBins = 64
 	binWidth  = 0.5
-	// binsFull is how many scores are counted before all are halved: what counts is how the model is now.
+	// binsFull is the count at which a histogram is halved, so that it reflects the current model.
 	binsFull = 4000
 )
 
-// exact is how far sights are counted one by one; from there on 16 steps double the number.
+// exact is the value up to which counters are exact. Above it they are logarithmic, with 16 steps
+// per doubling.
 const exact = 64
 
-// sights is how many messages a counter stands for.
-var sights = func() (t [256]float64) {
+// occurrences maps a counter value to the number of messages that it represents.
+var occurrences = func() (t [256]float64) {
 	for c := range t {
 		t[c] = float64(c)
 		if c > exact {
@@ -70,7 +71,7 @@ var sights = func() (t [256]float64) {
 	return t
 }()
 
-// slowdown is count^-1/4 for 1+count.
+// slowdown tabulates (1+count)^-1/4, the factor of the learning rate.
 var slowdown = func() (t [4096]float32) {
 	for n := range t {
 		t[n] = float32(math.Pow(1+float64(n), -0.25))
@@ -85,14 +86,14 @@ func slowed(count float64) float64 {
 	return math.Pow(1+count, -0.25)
 }
 
-// score is what the parts of a model say of a message.
+// score holds the partial and total scores of a message.
 type score struct {
-	regression float64 // points of logistic regression alone, which it learns by
-	undamped   float64 // of both parts
+	regression float64 // points of the logistic regression alone, used for training it
+	undamped   float64 // points of regression and naive Bayes together
 	total      float64 // before calibration
 }
 
-// score judges a message by its features.
+// score computes the scores of a message from its features.
 func (m *Model) score(features Features) score {
 	if m.slots == nil {
 		return score{}
@@ -103,40 +104,41 @@ func (m *Model) score(features Features) score {
 		if f < grams {
 			sum += int64(m.slots[f].weight)
 		} else if s := m.token(f); s != nil {
-			b.add(sights[s.ham], sights[s.spam])
+			b.add(occurrences[s.ham], occurrences[s.spam])
 		}
 	}
 	out := score{regression: float64(sum) / weightUnit}
 	ofGrams, ofTokens := out.regression+m.balance(), bayesWeight*b.deviation()
 	out.undamped = ofGrams + ofTokens
-	out.total = m.damped(m.credited(ofGrams) + ofTokens - benefit)
+	out.total = m.damped(m.credited(ofGrams) + ofTokens - hamBias)
 	return out
 }
 
-// credited is what counts of the regression's points. All messages share 4-grams, so a run of spam
-// lessons raises those of any ham too; tokens have no such drift, and carry a young model.
+// credited scales down positive regression points while little spam has been learned. All messages
+// share 4-grams, so a run of spam lessons also raises the score of ham. Tokens have no such drift,
+// so a new model relies on them.
 func (h *Head) credited(points float64) float64 {
-	return min(points, points*float64(h.Spam)/(float64(h.Spam)+gramShyness))
+	return min(points, points*float64(h.Spam)/(float64(h.Spam)+gramDampingMessages))
 }
 
-// balance takes back the regression's leaning to ham while few spam messages stand against many
-// that were merely kept.
+// balance returns the points that offset the regression's bias towards ham while it has learned
+// much ham and little spam.
 func (h *Head) balance() float64 {
 	ham, spam := float64(h.Ham)+1, float64(h.Spam)+1
-	return max(0, math.Log(ham/spam)) * shyness / (spam + shyness)
+	return max(0, math.Log(ham/spam)) * dampingMessages / (spam + dampingMessages)
 }
 
-// damped is what counts of a score. To call a message spam takes few examples of spam, but many
-// of ham, which it might resemble too; and the other way round.
+// damped scales down the score of a barely trained model. Calling a message spam takes few examples
+// of spam but many of ham, which it might also resemble, and vice versa.
 func (h *Head) damped(points float64) float64 {
 	like, other := float64(h.Ham), float64(h.Spam)
 	if points > 0 {
 		like, other = other, like
 	}
-	return points * min(like/(like+1), other/(other+shyness))
+	return points * min(like/(like+1), other/(other+dampingMessages))
 }
 
-// token is the place of a token; nil: it has none.
+// token returns the slot of a token, or nil.
 func (m *Model) token(f uint32) *slot {
 	bucket := m.bucket(f)
 	for i := range bucket {
@@ -149,13 +151,13 @@ func (m *Model) token(f uint32) *slot {
 
 func (m *Model) bucket(f uint32) []slot { return m.slots[f>>tagBits*ways:][:ways] }
 
-// room is the place of a token, or one that it may take: a free one, else, by chance, of one that was seen
-// only once. nil: all others in its bucket are better known.
-func (m *Model) room(f uint32, chance *chance) *slot {
+// tokenSlot returns the slot of a token, allocating a free slot or else a random one whose token
+// was seen only once. It returns nil if all tokens in the bucket are more frequent.
+func (m *Model) tokenSlot(f uint32, rng *rng) *slot {
 	if s := m.token(f); s != nil {
 		return s
 	}
-	bucket, first := m.bucket(f), chance.way()
+	bucket, first := m.bucket(f), rng.way()
 	var once *slot
 	for i := range bucket {
 		switch s := &bucket[(first+i)%ways]; int(s.ham) + int(s.spam) {
@@ -172,11 +174,11 @@ func (m *Model) room(f uint32, chance *chance) *slot {
 	return once
 }
 
-// bayes adds up tokens as Robinson and Fisher do: two products of probabilities, each with the power of
-// two taken out so that it does not vanish.
+// bayes combines token probabilities by the Robinson-Fisher method. It keeps two products, each
+// with a separate binary exponent to avoid underflow.
 type bayes struct {
-	perHam, perSpam     float64 // what one sight weighs
-	hamTrust, spamTrust float64 // what one sight proves
+	perHam, perSpam     float64 // frequency that one occurrence represents
+	hamTrust, spamTrust float64 // evidence that one occurrence provides
 	doubt               float64
 	spam, ham           float64 // products
 	spamPower, hamPow   int
@@ -191,8 +193,8 @@ func (m *Model) bayes() bayes {
 		hamTrust: min(1, 1/ratio), spamTrust: min(1, ratio*ratio), doubt: m.doubt, spam: 1, ham: 1}
 }
 
-// add adds a token. So many sights as wrong labels explain are left out: else one of them makes a word that is always
-// in unwanted mail say nothing.
+// add adds a token by its counts. It subtracts the occurrences that wrong labels would explain, so
+// that one wrong label does not neutralise a strong spam token.
 func (b *bayes) add(ham, spam float64) {
 	n := ham*b.hamTrust + spam*b.spamTrust
 	wrong := b.doubt * (ham + spam)
@@ -217,8 +219,9 @@ func (b *bayes) add(ham, spam float64) {
 	}
 }
 
-// deviation is how far the message is on the side of the unwanted, in standard deviations: the difference of both
-// chi-squares, each made normal by the cube root of Wilson and Hilferty.
+// deviation returns how far the message leans towards spam, in standard deviations. It is the
+// difference of the two chi-square statistics, each normalised by the Wilson-Hilferty
+// transformation.
 func (b *bayes) deviation() float64 {
 	if b.n == 0 {
 		return 0
@@ -235,34 +238,35 @@ func (b *bayes) deviation() float64 {
 	return d
 }
 
-// learn changes the model by one more message. Nobody else may see m yet.
-func (m *Model) learn(features Features, unwanted bool, chance *chance) {
+// learn trains the model on one message. The model must not be shared yet.
+func (m *Model) learn(features Features, unwanted bool, rng *rng) {
 	if m.slots == nil {
 		m.slots = make([]slot, slots)
 		m.doubt = m.Head.doubt()
 	}
-	said := m.score(features)
-	if min(m.Ham, m.Spam) >= shyness { // scores of before are all near 0, and would say so of later ones
-		m.note(said.total, unwanted)
+	predicted := m.score(features)
+	if min(m.Ham, m.Spam) >= dampingMessages { // earlier scores are all near 0 and would distort the calibration
+		m.note(predicted.total, unwanted)
 	}
-	miss, right := -Probability(said.regression), Probability(-m.damped(said.undamped))
+	miss, right := -Probability(predicted.regression), Probability(-m.damped(predicted.undamped))
 	if unwanted {
 		miss, right = 1+miss, 1-right
 	}
 	if math.Abs(miss) > learnMargin {
 		// The more certain the whole model was of the other label, the more likely this one is wrong.
-		m.turn(features, learnRate*miss, (1-doubtTrust)*right/((1-doubtTrust)*right+doubtTrust*(1-right)), chance)
+		m.updateWeights(features, learnRate*miss, (1-doubtTrust)*right/((1-doubtTrust)*right+doubtTrust*(1-right)), rng)
 	}
-	m.count(features, unwanted, 1, chance)
+	m.count(features, unwanted, 1, rng)
 }
 
-// turn has the weights of a message's 4-grams take a step, which is bounded and then weighed with trust.
-func (m *Model) turn(features Features, step, trust float64, chance *chance) {
+// updateWeights takes a gradient step on the weights of a message's 4-grams. The step is capped and
+// then scaled by trust.
+func (m *Model) updateWeights(features Features, step, trust float64, rng *rng) {
 	whole := 0.0
 	for _, f := range features {
 		if f < grams {
 			s := m.slots[f]
-			whole += slowed(sights[s.ham] + sights[s.spam])
+			whole += slowed(occurrences[s.ham] + occurrences[s.spam])
 		}
 	}
 	if math.Abs(step)*whole > learnStep {
@@ -274,24 +278,25 @@ func (m *Model) turn(features Features, step, trust float64, chance *chance) {
 			continue
 		}
 		s := &m.slots[f]
-		change := step * slowed(sights[s.ham]+sights[s.spam])
+		change := step * slowed(occurrences[s.ham]+occurrences[s.spam])
 		whole := math.Floor(change)
-		if chance.Float64() < change-whole { // so that small steps are not lost
+		if rng.Float64() < change-whole { // stochastic rounding, so that small steps are not lost
 			whole++
 		}
 		s.weight = int16(max(math.MinInt16, min(math.MaxInt16, float64(s.weight)+whole)))
 	}
 }
 
-// unlearn takes a message out of the counts. Its weights stay: learning it under its other label turns those.
-func (m *Model) unlearn(features Features, unwanted bool, chance *chance) {
+// unlearn removes a message from the counters. It leaves the weights, which learning the message
+// with the other label corrects.
+func (m *Model) unlearn(features Features, unwanted bool, rng *rng) {
 	if m.slots != nil {
-		m.count(features, unwanted, -1, chance)
+		m.count(features, unwanted, -1, rng)
 	}
 }
 
-// count adds a message to the counts, or takes it out.
-func (m *Model) count(features Features, unwanted bool, by int, chance *chance) {
+// count adds a message to the counters (by = 1) or removes it (by = -1).
+func (m *Model) count(features Features, unwanted bool, by int, rng *rng) {
 	all := &m.Ham
 	if unwanted {
 		all = &m.Spam
@@ -306,7 +311,7 @@ func (m *Model) count(features Features, unwanted bool, by int, chance *chance) 
 		case f < grams:
 			s = &m.slots[f]
 		case by > 0:
-			s = m.room(f, chance)
+			s = m.tokenSlot(f, rng)
 		default:
 			s = m.token(f)
 		}
@@ -320,29 +325,29 @@ func (m *Model) count(features Features, unwanted bool, by int, chance *chance) 
 		if by > 0 && *counter < exact {
 			*counter++
 		} else {
-			*counter = counted(*counter, by, chance)
+			*counter = counted(*counter, by, rng)
 		}
 	}
 	m.doubt = m.Head.doubt()
 }
 
-// settle works out what follows from the head. Points are good after it.
-func (m *Model) settle() { m.meant, m.doubt = m.meanings(), m.Head.doubt() }
+// settle recomputes the fields derived from the head. It must be called before points.
+func (m *Model) settle() { m.binPoints, m.doubt = m.calibrate(), m.Head.doubt() }
 
-// counted is a counter after one more message, or one less: beyond what is counted one by one, by chance.
-func counted(c uint8, by int, chance *chance) uint8 {
+// counted returns c incremented or decremented. Above exact, the counter changes probabilistically.
+func counted(c uint8, by int, rng *rng) uint8 {
 	switch {
 	case by > 0 && c == math.MaxUint8, by < 0 && c == 0:
 		return c
-	case by > 0 && chance.Float64()*(sights[c+1]-sights[c]) < 1:
+	case by > 0 && rng.Float64()*(occurrences[c+1]-occurrences[c]) < 1:
 		return c + 1
-	case by < 0 && (c <= exact || chance.Float64()*(sights[c]-sights[c-1]) < 1):
+	case by < 0 && (c <= exact || rng.Float64()*(occurrences[c]-occurrences[c-1]) < 1):
 		return c - 1
 	}
 	return c
 }
 
-// note counts how a message scored before it was learned.
+// note records in the histograms the score that a message had before it was learned.
 func (h *Head) note(total float64, unwanted bool) {
 	bins := &h.HamScores
 	if unwanted {
@@ -360,7 +365,7 @@ func (h *Head) note(total float64, unwanted bool) {
 	}
 }
 
-// doubt is the share of labels that say the opposite of what was certain.
+// doubt estimates the label error rate: the share of labels that contradicted a confident score.
 func (h *Head) doubt() float64 {
 	wrong, certain := 1, doubtFirst
 	for i := range scoreBins {
@@ -379,29 +384,30 @@ func bin(total float64) int {
 	return int(max(0, min(scoreBins-1, math.Floor(total/binWidth)+scoreBins/2)))
 }
 
-// middle is the score in the middle of a bin.
+// middle returns the score at the middle of bin i.
 func middle(i int) float64 { return (float64(i-scoreBins/2) + 0.5) * binWidth }
 
-// scale turns scores into points that are true log-odds.
+// scale is a linear map from scores to log-odds.
 type scale struct{ slope, shift float64 }
 
-// Of the fit: it begins with a scale of 1, which weighs as much as so many messages at one point.
+// Parameters of the calibration fit. Its prior is a slope of 1, with the weight fitWeight.
 const (
 	fitWeight = 3
-	fitShift  = 1 // points of a message that looks like nothing known: who writes often is known
+	fitShift  = 1 // prior points of a message unlike any learned, since regular senders are known
 	fitRounds = 12
-	fitEnough = 1e-6 // a change that ends it
+	fitEnough = 1e-6 // convergence threshold
 	fitPrior  = 3
 )
 
-// noted are the scores by bin, weighed as if they were noted of all that was learned: who teaches all wanted mail first,
-// then all unwanted, has hardly any scores of the wanted. None, while there are few of either.
+// noted returns the histograms, reweighted to the ratio of ham to spam in all training. An account
+// that trains all ham first has few ham scores otherwise. Both are empty while either has few
+// scores.
 func (h *Head) noted() (ham, spam [scoreBins]float64) {
 	hams, spams := 0.0, 0.0
 	for i := range scoreBins {
 		hams, spams = hams+float64(h.HamScores[i]), spams+float64(h.SpamScores[i])
 	}
-	if min(hams, spams) < shyness {
+	if min(hams, spams) < dampingMessages {
 		return ham, spam
 	}
 	each := (hams + spams) / (float64(h.Ham) + float64(h.Spam))
@@ -412,10 +418,10 @@ func (h *Head) noted() (ham, spam [scoreBins]float64) {
 	return ham, spam
 }
 
-// fit works out by logistic regression (Platt) what scores have meant so far.
+// fit fits a scale to the histograms by logistic regression (Platt scaling).
 func (h *Head) fit(ham, spam *[scoreBins]float64) scale {
 	rarer := float64(min(h.Ham, h.Spam))
-	unknown := fitShift * rarer / (rarer + shyness)
+	unknown := fitShift * rarer / (rarer + dampingMessages)
 	s := scale{1, unknown}
 	for range fitRounds {
 		// Newton's method on the log-likelihood, with a normal prior around slope 1 and that shift.
@@ -443,9 +449,10 @@ func (h *Head) fit(ham, spam *[scoreBins]float64) scale {
 	return s
 }
 
-// meanings works out the points of scores: what each bin has seen, beside fitPrior messages of which the line through
-// all says what they were. They never fall with the score: bins that would are pooled.
-func (h *Head) meanings() (points [scoreBins]float64) {
+// calibrate returns the calibrated points of each bin: its observed share of spam, smoothed by
+// fitPrior messages from the fitted line. Adjacent bins are pooled where needed to make the result
+// monotonic.
+func (h *Head) calibrate() (points [scoreBins]float64) {
 	type pool struct {
 		spam, all float64
 		end       int
@@ -470,8 +477,8 @@ func (h *Head) meanings() (points [scoreBins]float64) {
 	return points
 }
 
-// points are what a score counts for. Calibration only lowers it: it knows the mail that was
-// taught, and nothing of the next kind of ham.
+// points converts a score to the points used in verdicts. Calibration may only lower the score,
+// because it knows nothing about future kinds of ham.
 func (m *Model) points(total float64) float64 {
 	if m.Ham == 0 || m.Spam == 0 {
 		return 0
@@ -479,17 +486,17 @@ func (m *Model) points(total float64) float64 {
 	return min(total, m.calibrated(total))
 }
 
-// calibrated is what a score has meant, between the middles of two bins in proportion.
+// calibrated returns the calibrated points of a score, interpolating between bins.
 func (m *Model) calibrated(total float64) float64 {
 	if m.Ham == 0 || m.Spam == 0 {
 		return 0
 	}
 	at := max(0, min(scoreBins-1, total/binWidth+scoreBins/2-0.5))
 	low := min(scoreBins-2, int(at))
-	return m.meant[low] + (at-float64(low))*(m.meant[low+1]-m.meant[low])
+	return m.binPoints[low] + (at-float64(low))*(m.binPoints[low+1]-m.binPoints[low])
 }
 
-// floor is the points above which at most one in a thousand wanted messages were, but for one.
+// floor returns the points that at most 0.1 % of the learned ham, plus one message, exceeded.
 func (m *Model) floor() float64 {
 	all := 0
 	for _, n := range m.HamScores {
@@ -504,22 +511,24 @@ func (m *Model) floor() float64 {
 	return math.Inf(-1)
 }
 
-// seeded is the chance by which a message is learned: its own, so that the same lessons give the same model.
-func seeded(features Features) *chance {
+// seeded returns a generator seeded from a message's features, so that the same lessons give the
+// same model.
+func seeded(features Features) *rng {
 	h := uint64(fnvOffset)
 	for _, f := range features {
 		h = (h ^ uint64(f)) * fnvPrime
 	}
-	return newChance(h)
+	return newRNG(h)
 }
 
-// chance is a generator. [rand.Rand] gives the same numbers, but finds its source anew for each.
-type chance struct{ rand.PCG }
+// rng is a random number generator. It yields the same numbers as [rand.Rand], without an interface
+// call for each.
+type rng struct{ rand.PCG }
 
-func newChance(seed uint64) *chance { return &chance{*rand.NewPCG(seed, golden)} }
+func newRNG(seed uint64) *rng { return &rng{*rand.NewPCG(seed, golden)} }
 
-// Float64 is at least 0 and less than 1.
-func (c *chance) Float64() float64 { return float64(c.Uint64()<<11>>11) / (1 << 53) }
+// Float64 returns a number in [0, 1).
+func (c *rng) Float64() float64 { return float64(c.Uint64()<<11>>11) / (1 << 53) }
 
-// way is a place in a bucket.
-func (c *chance) way() int { return int(uint32(c.Uint64()) % ways) }
+// way returns a random index within a bucket.
+func (c *rng) way() int { return int(uint32(c.Uint64()) % ways) }

@@ -7,14 +7,14 @@ import (
 // TestTokensHavePlacesOfTheirOwn fills a bucket: tokens never share counters, and one that is known yields to none that is new.
 func TestTokensHavePlacesOfTheirOwn(t *testing.T) {
 	m := Model{slots: make([]slot, slots)}
-	chance := newChance(1)
+	rng := newRNG(1)
 	token := func(tag uint32) uint32 { return (firstWays+7)<<tagBits | tag }
 	for tag := range uint32(ways) {
 		for range 2 {
-			m.count(Features{token(tag)}, tag%2 == 0, 1, chance)
+			m.count(Features{token(tag)}, tag%2 == 0, 1, rng)
 		}
 	}
-	m.count(Features{token(99)}, true, 1, chance)
+	m.count(Features{token(99)}, true, 1, rng)
 	if m.token(token(99)) != nil {
 		t.Error("a new token took the place of a known one")
 	}
@@ -23,8 +23,8 @@ func TestTokensHavePlacesOfTheirOwn(t *testing.T) {
 			t.Errorf("token %d has %+v", tag, s)
 		}
 	}
-	m.count(Features{token(1)}, false, -1, chance) // now seen once
-	m.count(Features{token(99)}, true, 1, chance)
+	m.count(Features{token(1)}, false, -1, rng) // now seen once
+	m.count(Features{token(99)}, true, 1, rng)
 	if s := m.token(token(99)); s == nil || s.spam != 1 || s.ham != 0 || m.token(token(1)) != nil {
 		t.Errorf("a new token has %+v", s)
 	}
@@ -85,8 +85,8 @@ func TestDoubt(t *testing.T) {
 func TestCaution(t *testing.T) {
 	m := &Model{Head: Head{Ham: 60, Spam: 10}, slots: make([]slot, slots)}
 	m.slots[0].weight = weightUnit
-	for i := range m.meant {
-		m.meant[i] = MaxPersonal
+	for i := range m.binPoints {
+		m.binPoints[i] = MaxPersonal
 	}
 	sixPoints := make(Features, 6)
 	if points := m.judge(sixPoints); points > 0 {

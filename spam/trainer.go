@@ -12,55 +12,57 @@ import (
 // Lesson is a message to be learned.
 type Lesson struct {
 	ID       int64
-	Account  int64 // [Host]: by the host's model alone
-	Message  int64 // one that is kept; 0: Features are given
+	Account  int64 // [Host] trains only the server-wide model
+	Message  int64 // ID of a stored message; 0 if Features is given
 	Hash     []byte
 	Unwanted bool
 	Features []byte
-	// Learned: it was learned before, WasUnwanted says as what, and Shared whether the host's model learned it, too.
+	// Learned means that the message was learned before. WasUnwanted is its label then, and Shared
+	// means that the server-wide model learned it too.
 	Learned, WasUnwanted, Shared bool
-	// Private: the label is a guess, which the host's model does not learn.
+	// Private means that the label is inferred, so the server-wide model does not learn it.
 	Private bool
 }
 
-// Training is what was learned from lessons.
+// Training is the result of learning a batch of lessons.
 type Training struct {
 	Done    []int64
 	Labels  []Label
 	Changes []Change
 }
 
-// Label is a message that was learned.
+// Label records how a message was learned.
 type Label struct {
 	Account          int64
 	Hash             []byte
 	Unwanted, Shared bool
-	Charged          bool // it counts against the account's share of the host's model
+	Charged          bool // counts against the account's quota for the server-wide model
 }
 
-// Change is a model before and after.
+// Change holds a model before and after training.
 type Change struct{ Before, After Stored }
 
 // Times and sizes of training.
 const (
-	trainBatch = 16 // lessons of one command
+	trainBatch = 16 // lessons per log entry
 	trainPause = 2 * time.Second
-	// trainRest is how long the trainer rests after a full batch, in times of what that took: it uses a third of a core.
+	// trainRest is the pause after a batch, as a multiple of the batch's duration. It limits the
+	// trainer to a third of a core.
 	trainRest = 2
 )
 
-// Trainer has the models learn what waits in the ledger. One of all nodes does so: the one that leads.
+// Trainer trains the models on the lessons queued in the ledger. It works only on the leader.
 type Trainer struct {
 	Ledger Ledger
 	Leads  func() bool
-	// Ready is called before lessons are learned: it sees to it that there is a key. nil: there is one.
+	// Ready, if not nil, is called before training, to ensure that the key exists.
 	Ready func(ctx context.Context) error
-	// Idle is called when there is nothing to learn. nil: nothing is.
+	// Idle, if not nil, is called when the queue is empty.
 	Idle   func(ctx context.Context)
 	Logger *slog.Logger
 }
 
-// Run learns until ctx ends.
+// Run trains until ctx ends.
 func (t *Trainer) Run(ctx context.Context) {
 	for pause := trainPause; ; {
 		select {
@@ -75,9 +77,9 @@ func (t *Trainer) Run(ctx context.Context) {
 		began := time.Now()
 		n, err := t.Step(ctx, trainBatch)
 		if err != nil && ctx.Err() == nil {
-			// One lesson by itself always fits into a command.
+			// The batch may be too large for a log entry, but a single lesson always fits.
 			if n, err = t.Step(ctx, 1); err != nil && ctx.Err() == nil {
-				t.Logger.Warn("lessons on unwanted mail were not learned; it is tried again", "error", err)
+				t.Logger.Warn("spam training failed; will retry", "error", err)
 				continue
 			}
 		}
@@ -90,7 +92,7 @@ func (t *Trainer) Run(ctx context.Context) {
 	}
 }
 
-// Step learns at most so many lessons, in one command, and returns how many.
+// Step learns up to most lessons, commits them in one log entry, and returns their number.
 func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 	lessons, err := t.Ledger.Lessons(ctx, most)
 	if err != nil || len(lessons) == 0 {
@@ -105,7 +107,7 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	c := &course{ledger: t.Ledger, pupils: map[int64]*pupil{}, shares: map[int64]int64{}}
+	c := &batch{ledger: t.Ledger, trainees: map[int64]*trainee{}, shares: map[int64]int64{}}
 	for _, l := range lessons {
 		c.training.Done = append(c.training.Done, l.ID)
 		features, err := t.features(ctx, key, l)
@@ -113,7 +115,7 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 			return 0, ctx.Err()
 		}
 		if err != nil {
-			t.Logger.Info("a message to be learned cannot be read", "message", l.Message, "error", err)
+			t.Logger.Info("cannot read a message for spam training", "message", l.Message, "error", err)
 			continue
 		}
 		if err := c.learn(ctx, l, features); err != nil {
@@ -121,7 +123,7 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 		}
 	}
 	for _, account := range c.order {
-		p := c.pupils[account]
+		p := c.trainees[account]
 		p.after.Account, p.after.Ham, p.after.Spam = account, int64(p.model.Ham), int64(p.model.Spam)
 		p.after.Head, p.after.Slots = p.model.Head.marshal(), p.model.marshalSlots()
 		c.training.Changes = append(c.training.Changes, Change{p.before, p.after})
@@ -129,9 +131,9 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 	return len(lessons), t.Ledger.Train(ctx, c.training)
 }
 
-var errNoKey = errors.New("there is no key")
+var errNoKey = errors.New("the key for hashing spam features does not exist yet")
 
-// features are those of a lesson.
+// features returns the features of a lesson's message.
 func (t *Trainer) features(ctx context.Context, key *Key, l Lesson) (Features, error) {
 	if l.Message == 0 {
 		return readFeatures(l.Features)
@@ -144,30 +146,30 @@ func (t *Trainer) features(ctx context.Context, key *Key, l Lesson) (Features, e
 		return nil, err
 	}
 	defer body.Close()
-	features, err := look(*key, body)
+	features, err := storedFeatures(*key, body)
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
 	return features, err
 }
 
-// course is some lessons and who learns them.
-type course struct {
+// batch holds the models and results of one training step.
+type batch struct {
 	ledger   Ledger
-	pupils   map[int64]*pupil
-	order    []int64 // of accounts, as they came first
+	trainees map[int64]*trainee
+	order    []int64 // accounts in order of first use
 	shares   map[int64]int64
 	training Training
 }
 
-// pupil is a model that nobody else can see yet.
-type pupil struct {
+// trainee is a private copy of a model that is being trained.
+type trainee struct {
 	before, after Stored
 	model         *Model
 }
 
-func (c *course) pupil(ctx context.Context, account int64) (*Model, error) {
-	if p := c.pupils[account]; p != nil {
+func (c *batch) trainee(ctx context.Context, account int64) (*Model, error) {
+	if p := c.trainees[account]; p != nil {
 		return p.model, nil
 	}
 	stored, err := c.ledger.Model(ctx, account)
@@ -175,50 +177,50 @@ func (c *course) pupil(ctx context.Context, account int64) (*Model, error) {
 		return nil, err
 	}
 	m, err := readModel(stored.Head, stored.Slots)
-	if err != nil { // of another release: it begins anew
+	if err != nil { // from another release: start again
 		m = &Model{}
 	}
-	c.pupils[account] = &pupil{before: stored, model: m}
+	c.trainees[account] = &trainee{before: stored, model: m}
 	c.order = append(c.order, account)
 	return m, nil
 }
 
-// learn has the account's model learn a message and, as far as the account may, the host's. One that was learned as the
-// other is turned; one that was learned as this is not learned again.
-func (c *course) learn(ctx context.Context, l Lesson, features Features) error {
+// learn trains the account's model on a message and, within the account's quota, the server-wide
+// model. A message learned before is relabelled if its label differs, and skipped otherwise.
+func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 	if l = c.asOfNow(l); l.Learned && l.WasUnwanted == l.Unwanted {
 		return nil
 	}
 	label := Label{Account: l.Account, Hash: l.Hash, Unwanted: l.Unwanted, Shared: l.Shared}
 	models := []int64{l.Account}
 	if l.Account != Host && !l.Private {
-		room, err := c.share(ctx, l.Account)
+		remaining, err := c.share(ctx, l.Account)
 		if err != nil {
 			return err
 		}
-		if room > 0 {
+		if remaining > 0 {
 			c.shares[l.Account]--
 			label.Shared, label.Charged = true, true
 			models = append(models, Host)
 		}
 	}
 	for _, account := range models {
-		m, err := c.pupil(ctx, account)
+		m, err := c.trainee(ctx, account)
 		if err != nil {
 			return err
 		}
-		chance := seeded(features)
+		rng := seeded(features)
 		if l.Learned && (account == l.Account || l.Shared) {
-			m.unlearn(features, l.WasUnwanted, chance)
+			m.unlearn(features, l.WasUnwanted, rng)
 		}
-		m.learn(features, l.Unwanted, chance)
+		m.learn(features, l.Unwanted, rng)
 	}
 	c.training.Labels = append(c.training.Labels, label)
 	return nil
 }
 
-// asOfNow is a lesson as it is after those before it in the course.
-func (c *course) asOfNow(l Lesson) Lesson {
+// asOfNow updates a lesson's history with the earlier lessons of this batch.
+func (c *batch) asOfNow(l Lesson) Lesson {
 	for _, before := range c.training.Labels {
 		if before.Account == l.Account && bytes.Equal(before.Hash, l.Hash) {
 			l.Learned, l.WasUnwanted, l.Shared = true, before.Unwanted, before.Shared
@@ -227,13 +229,13 @@ func (c *course) asOfNow(l Lesson) Lesson {
 	return l
 }
 
-func (c *course) share(ctx context.Context, account int64) (int64, error) {
-	if room, ok := c.shares[account]; ok {
-		return room, nil
+func (c *batch) share(ctx context.Context, account int64) (int64, error) {
+	if remaining, ok := c.shares[account]; ok {
+		return remaining, nil
 	}
-	room, err := c.ledger.Share(ctx, account)
+	remaining, err := c.ledger.Share(ctx, account)
 	if err == nil {
-		c.shares[account] = room
+		c.shares[account] = remaining
 	}
-	return room, err
+	return remaining, err
 }

@@ -7,31 +7,31 @@ import (
 	"strings"
 )
 
-// Reason is one thing that speaks for or against a message.
+// Reason is one piece of evidence that a message is spam or ham.
 type Reason struct {
-	// Name is stable, lower-case words joined by dots: "dnsbl.ip", "classifier". It is part of the
-	// header, of SQL and of what people build on it.
+	// Name is a stable identifier of lower-case words joined by dots, such as "dnsbl.ip" or
+	// "classifier". Users rely on it in headers and SQL.
 	Name   string  `json:"name"`
-	Points float64 `json:"points"` // log-odds; above 0: unwanted
-	Text   string  `json:"text"`   // a sentence for a person, with the detail; at most [MaxText] octets are kept
+	Points float64 `json:"points"` // log-odds; positive means spam
+	Text   string  `json:"text"`   // explanation for users; truncated to [MaxText] bytes
 }
 
-// Limits of what is kept of a verdict.
+// Limits of a stored verdict.
 const (
-	MaxReasons   = 32  // for one message and account; those with the fewest points go
-	MaxText      = 300 // octets
-	MaxPoints    = 20  // of one reason: nothing is certain
+	MaxReasons   = 32  // per message and account; the weakest are dropped
+	MaxText      = 300 // bytes
+	MaxPoints    = 20  // per reason, since no evidence is certain
 	maxNameBytes = 60
 )
 
-// Action is what becomes of a message for one recipient.
+// Action is what to do with a message for one recipient.
 type Action uint8
 
 // The actions, the mildest first.
 const (
 	Accept Action = iota // to INBOX
-	Junk                 // to the mailbox for junk
-	Defer                // 4xx: come again
+	Junk                 // to Junk
+	Defer                // 4xx at the end of DATA
 	Reject               // 5xx at the end of DATA
 )
 
@@ -55,31 +55,31 @@ func (a *Action) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q is no action", text)
+	return fmt.Errorf("unknown spam action %q", text)
 }
 
-// Verdict is what is to become of a message for one recipient, and why.
+// Verdict is the action on a message for one recipient, with its reasons.
 type Verdict struct {
 	Recipient   Recipient `json:"-"`
-	Points      float64   `json:"points"`      // of all reasons, and the prior
+	Points      float64   `json:"points"`      // sum of all reasons
 	Probability float64   `json:"probability"` // that the message is unwanted
 	Threshold   float64   `json:"threshold"`   // the probability from which it goes to Junk
 	Action      Action    `json:"action"`
-	Reasons     []Reason  `json:"reasons"` // those with the most points, either way, first
-	// Reply is what a sender is told who is refused or put off; empty: something fitting.
+	Reasons     []Reason  `json:"reasons"` // strongest first, whether positive or negative
+	// Reply is the SMTP reply text for a rejected or deferred message. If empty, a default is used.
 	Reply string `json:"reply,omitempty"`
-	// Had: the recipient has this very message since it was offered before. Where all have it, it is accepted and not
-	// delivered again.
+	// Had means that the recipient already received this message from an earlier attempt. If all
+	// recipients did, it is accepted but not delivered again.
 	Had bool `json:"-"`
-	// Monitored: this server only watches, and would have done this.
+	// Monitored is the action that would have been taken, in monitor mode.
 	Monitored Action `json:"monitored,omitempty"`
 
-	shared []Reason // those that are the same for all recipients
-	common float64  // their points
+	shared []Reason // the reasons common to all recipients
+	common float64  // the points of shared
 }
 
-// Blame is the name of the reason that weighs most against the message, for its sender to read; empty: there is none.
-// What a [Personal] check tells the recipient it leaves out.
+// Blame returns the name of the strongest reason against the message, or "". The sender sees it, so
+// reasons from [Personal] checks are excluded.
 func (v Verdict) Blame() string {
 	for _, r := range v.Reasons {
 		if r.Points > 0 && slices.ContainsFunc(v.shared, func(s Reason) bool { return s.Name == r.Name }) {
@@ -89,7 +89,7 @@ func (v Verdict) Blame() string {
 	return ""
 }
 
-// Probability is what points mean.
+// Probability converts points (log-odds) to a spam probability.
 func Probability(points float64) float64 { return 1 / (1 + math.Exp(-points)) }
 
 // Points is the inverse of [Probability], within ±[MaxPoints].
@@ -98,20 +98,20 @@ func Points(probability float64) float64 {
 	return max(-MaxPoints, min(MaxPoints, p))
 }
 
-// Policy is what becomes of mail by the probability that it is unwanted. Each is the lowest
-// probability for that action; 1 and above: never.
+// Policy maps spam probabilities to actions. Each threshold is the lowest probability for its
+// action. A threshold of 1 or more disables the action.
 type Policy struct {
-	Off    bool    // mail is not looked at
-	Junk   float64 // the account's own wanted mail may raise it, see [Verdict.Threshold]
+	Off    bool    // do not filter mail
+	Junk   float64 // the account's training may raise it, see [Verdict.Threshold]
 	Defer  float64
 	Reject float64
 }
 
-// DefaultPolicy is that of a host that says nothing else.
+// DefaultPolicy returns the policy that applies unless another is configured.
 func DefaultPolicy() Policy { return Policy{Junk: 0.9, Defer: 1, Reject: 0.999} }
 
-// action maps a probability; judged without content is whether it comes from content that too little
-// is known of to refuse mail for it.
+// action returns the action for a probability. Rejecting and deferring use withoutContent, which
+// excludes the spam points of a model that is not mature.
 func (p Policy) action(probability, withoutContent, threshold float64) Action {
 	switch {
 	case withoutContent >= p.Reject && p.Reject < 1:
@@ -128,8 +128,9 @@ func (p Policy) action(probability, withoutContent, threshold float64) Action {
 // clients and Sieve scripts know.
 const FieldStatus = "X-Spam-Status"
 
-// Status writes the field for a message that is stored once for all who have these verdicts. What
-// one account taught, or is told by a [Personal] check, the others do not see.
+// Status returns the X-Spam-Status field for a message with these verdicts. The message is stored
+// once, so with several recipients the field omits the points of accounts' own models and of
+// [Personal] checks.
 func Status(verdicts []Verdict) string {
 	if len(verdicts) == 0 {
 		return ""
@@ -162,7 +163,7 @@ func Status(verdicts []Verdict) string {
 	return b.String()
 }
 
-// clean makes a reason fit to be kept.
+// clean sanitises and truncates a reason for storage.
 func (r Reason) clean() Reason {
 	r.Name = strings.Map(func(c rune) rune {
 		if c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-' {

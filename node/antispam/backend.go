@@ -10,7 +10,7 @@ import (
 	pages "trivet/web/release"
 )
 
-// Backend is what the pages of signed links do; it implements pages.Desk.
+// Backend implements pages.Desk: the actions behind the signed links in challenges and digests.
 type Backend struct{ service *Service }
 
 func (b Backend) Links(ctx context.Context) (pages.Links, error) { return b.service.Links(ctx) }
@@ -27,7 +27,7 @@ func (b Backend) Proven(token, proof string) bool { return senders.Proven(token,
 
 func (b Backend) Now() time.Time { return b.service.Now() }
 
-// junked finds a message that a link is for, if it still is in the mailbox for junk of its account.
+// junked returns the message that a link refers to, if it is still in the account's Junk mailbox.
 func (b Backend) junked(
 	ctx context.Context, j pages.Junk,
 ) (storage.Item, *message.Envelope, error) {
@@ -68,7 +68,7 @@ func (b Backend) Junked(ctx context.Context, j pages.Junk) (pages.Letter, error)
 	}, nil
 }
 
-// authorText is who a message says it is from, for people, and the address alone.
+// authorText returns the first From address of a message, formatted for display and bare.
 func authorText(e *message.Envelope) (text, address string) {
 	for _, a := range e.From {
 		if a.Kind != message.Mailbox {
@@ -83,7 +83,8 @@ func authorText(e *message.Envelope) (text, address string) {
 	return "", ""
 }
 
-// Unjunk moves a message to INBOX. That teaches the filter; who sent it is known from then on.
+// Unjunk moves a message to INBOX, which trains the filter, and records its author as a known
+// sender.
 func (b Backend) Unjunk(ctx context.Context, j pages.Junk) error {
 	_, envelope, err := b.junked(ctx, j)
 	if err != nil {
@@ -109,5 +110,5 @@ func (b Backend) Unjunk(ctx context.Context, j pages.Junk) error {
 	return nil
 }
 
-// Backend returns what the pages behind the links of challenges and digests act on.
+// Backend returns the backend for the pages that challenges and digests link to.
 func (s *Service) Backend() Backend { return Backend{s} }

@@ -14,13 +14,12 @@ import (
 	"trivet/storage/message"
 )
 
-// MaxChecked is how much of a message is judged, in bytes: what lies behind it has no part in a
-// verdict.
+// MaxChecked is the number of leading bytes of a message that a spam check examines.
 const MaxChecked = 512 << 10
 
-// CheckRequest is what the command sends.
+// CheckRequest is a request to check a message or an SPF record.
 type CheckRequest struct {
-	// whose verdict; empty: that of somebody who taught nothing
+	// Address selects the account whose model is used. If empty, no account's model is used.
 	Address string `json:"address,omitempty"`
 	Octets  []byte `json:"octets"` // the beginning of the message
 	IP      string `json:"ip,omitempty"`
@@ -28,14 +27,15 @@ type CheckRequest struct {
 	Helo    string `json:"helo,omitempty"`
 }
 
-// checkSpam judges a message, and remembers nothing of it.
+// checkSpam returns the verdict on a message without recording anything.
 func (s *Service) checkSpam(ctx context.Context, in CheckRequest) (spam.Verdict, error) {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
 	return s.judge(ctx, in, s.authenticity(ctx, in))
 }
 
-// checkMessage says who really sent a message, too. That takes all of it.
+// checkMessage returns the sender authentication results and the spam verdict of a message. It
+// needs the whole message, to verify signatures.
 func (s *Service) checkMessage(ctx context.Context, in CheckRequest) (MessageResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
@@ -47,14 +47,14 @@ func (s *Service) checkMessage(ctx context.Context, in CheckRequest) (MessageRes
 	return result, err
 }
 
-// checkSPF says whether a host may send for a domain.
+// checkSPF evaluates whether a host may send for a domain.
 func (s *Service) checkSPF(ctx context.Context, in CheckRequest) (SPFResult, error) {
 	ip, err := netip.ParseAddr(in.IP)
 	if err != nil || in.From == "" && in.Helo == "" {
 		return SPFResult{}, &storage.Error{
 			Op:   "check SPF",
 			Kind: storage.KindInvalid,
-			Hint: "give the address of the server, and the sender or the name that it gave",
+			Hint: "give the server's IP address, and the sender address or the HELO name",
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
@@ -112,7 +112,7 @@ func (s *Service) judge(
 	return s.Filter.Judge(ctx, m)[0], nil
 }
 
-// trustSealers lets the seals count that count at delivery.
+// trustSealers marks as trusted the same ARC sealers that delivery trusts.
 func (s *Service) trustSealers(ctx context.Context, found *smtp.Authenticity) error {
 	policies, err := s.Store.SenderPolicies(ctx)
 	var sealers []string

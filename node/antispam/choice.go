@@ -9,20 +9,20 @@ import (
 	"trivet/storage"
 )
 
-// ListRequest asks for some of what there is.
+// ListRequest selects entries of a listing by name and limits their number.
 type ListRequest struct {
 	Name  string `json:"name,omitempty"`
 	Limit int    `json:"limit"`
 }
 
-// ChoiceChange is what the commands send: what is nil stays as it is.
+// ChoiceChange changes an account's challenge and digest options. Nil fields are left unchanged.
 type ChoiceChange struct {
 	Address   string                 `json:"address"`
 	Challenge *storage.ChallengeMode `json:"challenge,omitempty"`
 	Digest    *bool                  `json:"digest,omitempty"`
 }
 
-// setSpamChoice changes what an account chose, if there is a change, and returns what holds.
+// setSpamChoice applies the change, if any, and returns the account's resulting options.
 func (s *Service) setSpamChoice(ctx context.Context, in ChoiceChange) (storage.SpamChoice, error) {
 	account, err := s.Store.AccountByAddress(ctx, in.Address)
 	if err != nil {
@@ -41,7 +41,7 @@ func (s *Service) setSpamChoice(ctx context.Context, in ChoiceChange) (storage.S
 	if choice.Challenge != storage.ChallengeOff || choice.Digest {
 		if _, err := s.PageURL(""); err != nil {
 			return choice, &storage.Error{
-				Op:   "switch on links for " + account.Address,
+				Op:   "enable challenges or digests for " + account.Address,
 				Kind: storage.KindInvalid,
 				Err:  err,
 				Hint: "give --listen an https= address",
@@ -51,13 +51,13 @@ func (s *Service) setSpamChoice(ctx context.Context, in ChoiceChange) (storage.S
 	return choice, s.Store.SetSpamChoice(ctx, choice)
 }
 
-// Digested is what came of a digest that was asked for.
+// Digested is the result of sending a digest on request.
 type Digested struct {
 	Address string `json:"address"`
-	Listed  int    `json:"listed"` // messages; 0: there was no digest
+	Listed  int    `json:"listed"` // messages listed; 0 if no digest was sent
 }
 
-// digestNow sends a digest beside those of the days.
+// digestNow sends a digest immediately, in addition to the daily digests.
 func (s *Service) digestNow(ctx context.Context, in control.Named) (Digested, error) {
 	account, err := s.Store.AccountByAddress(ctx, in.Name)
 	if err != nil {
@@ -73,18 +73,18 @@ func (s *Service) digestNow(ctx context.Context, in control.Named) (Digested, er
 	return Digested{account.Address, listed}, err
 }
 
-// KeptID names a kept copy.
+// KeptID identifies the stored copy of a challenged message.
 type KeptID struct {
 	ID int64 `json:"id"`
 }
 
-// KeptShown is a copy with where its page is.
+// KeptShown is the stored copy of a challenged message, with the URL of its challenge page.
 type KeptShown struct {
 	storage.KeptCopy
 	Link string `json:"link,omitempty"`
 }
 
-// listKept lists kept copies with the links that their senders have.
+// listKept returns the stored copies of challenged messages, with the links given to their senders.
 func (s *Service) listKept(ctx context.Context, in ListRequest) ([]KeptShown, error) {
 	found, err := s.Store.KeptCopies(ctx, paging.From(ctx).Depth(in.Limit))
 	if err != nil {

@@ -18,23 +18,22 @@ import (
 
 // Limits of digests.
 const (
-	// digestHour is the hour of the day, by UTC, from which on the digests of a day are sent.
+	// digestHour is the UTC hour from which each day's digests are sent.
 	digestHour = 5
-	// maxDigest is how many messages a digest lists, the newest; digestScan how many of Junk are
-	// looked at for them.
+	// A digest lists at most maxDigest messages, found among the newest digestScan in Junk.
 	maxDigest  = 100
 	digestScan = 2000
-	// digestReach is how far back the first digest looks, and one after a longer pause.
+	// digestReach is the furthest that a digest looks back.
 	digestReach = 7 * 24 * time.Hour
-	// digestLinks is how long the links of a digest are good for.
+	// digestLinks is how long the links in a digest are valid.
 	digestLinks   = 14 * 24 * time.Hour
 	maxDigestText = 120 // characters of a sender or a subject
 )
 
 func canonicalSender(address string) string { return strings.ToLower(address) }
 
-// sendDigests sends those that are due. Whoever leads does; when two do, or one again after it
-// failed half-way, the digest of a day is one and the same transaction.
+// sendDigests sends the digests that are due. It runs on the leader. An account's digest for a day
+// has a fixed transaction ID, so a retry or a second leader does not deliver it twice.
 func (s *Service) sendDigests(ctx context.Context, now time.Time) {
 	if now.UTC().Hour() < digestHour {
 		return
@@ -52,17 +51,17 @@ func (s *Service) sendDigests(ctx context.Context, now time.Time) {
 		_, err := s.sendDigest(ctx, c, now, fmt.Sprint(day))
 		s.metrics.Spam.Digested(err)
 		if err != nil && ctx.Err() == nil {
-			s.Log.Warn("digest is not sent", "account", c.Address, "error", err)
+			s.Log.Warn("cannot send the spam digest", "account", c.Address, "error", err)
 			continue
 		}
 		if err := s.noteDigest(ctx, c.Account, day); err != nil && ctx.Err() == nil {
-			s.Log.Warn("digest is not noted", "account", c.Address, "error", err)
+			s.Log.Warn("cannot record that the spam digest was sent", "account", c.Address, "error", err)
 		}
 	}
 }
 
-// noteDigest notes that there was a digest for a day. What the account chose while others got
-// theirs stays.
+// noteDigest records the day of an account's last digest. It rereads the account's options, which
+// may have changed while other digests were sent.
 func (s *Service) noteDigest(ctx context.Context, account, day int64) error {
 	choice, err := s.Store.SpamChoiceOf(ctx, account)
 	if err != nil {
@@ -72,9 +71,9 @@ func (s *Service) noteDigest(ctx context.Context, account, day int64) error {
 	return s.Store.SetSpamChoice(ctx, choice)
 }
 
-// sendDigest puts a digest of what came to Junk since the last one into an account's INBOX; of
-// nothing there is none. It returns how many messages it lists. key tells digests apart: of one key
-// there is one.
+// sendDigest delivers to an account's INBOX a list of the messages that arrived in Junk since the
+// last digest, and returns their number. It sends nothing if there are none. At most one digest is
+// delivered for each key.
 func (s *Service) sendDigest(
 	ctx context.Context, c storage.SpamChoice, now time.Time, key string,
 ) (int, error) {
@@ -103,7 +102,7 @@ func (s *Service) sendDigest(
 	return listed, nil
 }
 
-// digestText lists what came to a mailbox since a time.
+// digestText formats the messages that arrived in box after since, and returns their number.
 func (s *Service) digestText(
 	ctx context.Context, c storage.SpamChoice, box storage.Mailbox, since, now time.Time,
 ) (string, int, error) {
@@ -151,7 +150,7 @@ func (s *Service) digestText(
 	return b.String(), count, nil
 }
 
-// digestLine is text from outside on one line, without what could be taken for a link.
+// digestLine shortens untrusted text to one line, and defuses anything that looks like a link.
 func digestLine(text string) string {
 	text = strings.NewReplacer("://", ": //", "www.", "www ").Replace(
 		strings.Join(strings.Fields(text), " "))
@@ -170,9 +169,9 @@ func (s *Service) deliverDigest(
 ) error {
 	id := sha256.Sum256(fmt.Appendf(nil, "spam digest %d %s", c.Account, key))
 	domain := c.Address[strings.LastIndexByte(c.Address, '@')+1:]
-	text := fmt.Sprintf("This came to Junk since the last digest. Open the link below a message "+
+	text := fmt.Sprintf("These messages arrived in Junk since the last digest. Open the link below a message "+
 		"that is not spam, and press the button:\n"+
-		"it goes to your inbox, and the filter learns from it. The links are good for %d "+
+		"it goes to your inbox, and the filter learns from it. The links are valid for %d "+
 		"days.\n\n%s", int(digestLinks.Hours()/24), list)
 	m, err := (&compose.Message{
 		From:          mail.Address{Name: "Mail server", Address: "postmaster@" + domain},

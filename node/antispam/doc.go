@@ -1,6 +1,6 @@
 // Package antispam connects the spam filter to the replicated state: policies, training,
 // greylisting, reputation, challenges and digests.
 //
-// The verdicts are those of package spam. Every node judges and records what it saw; the leader
-// trains, prunes and sends digests.
+// Package spam computes the verdicts. Every node checks incoming mail and records what it saw. The
+// leader trains the models, prunes old records and sends digests.
 package antispam

@@ -13,18 +13,18 @@ import (
 	"trivet/storage"
 )
 
-// Limits of what is taught from files.
+// Limits of training from files.
 const (
 	MaxTrainingFile = 64 << 20  // bytes of one message
 	MaxLessonBytes  = 600 << 10 // of features in one request
-	// TaughtRoom is how many lessons may wait before the command waits for them.
+	// TaughtRoom is the number of queued lessons at which the learn command pauses.
 	TaughtRoom  = storage.MaxWaitingLessons - 2*storage.MaxLessonBatch
 	TaughtPause = 500 * time.Millisecond
 )
 
-// Lessons is what the command sends: features, so that messages stay where they are.
+// Lessons is a training request. It carries features only, so the messages never leave the client.
 type Lessons struct {
-	Address  string   `json:"address,omitempty"` // empty: the host's model learns
+	Address  string   `json:"address,omitempty"` // empty means the server-wide model
 	Messages []Lesson `json:"messages"`
 }
 
@@ -35,13 +35,13 @@ type Lesson struct {
 	Features []byte `json:"features"`
 }
 
-// LearnResult is what came of it.
+// LearnResult is the response to a training request.
 type LearnResult struct {
 	Queued  int   `json:"queued"`
-	Waiting int64 `json:"waiting"` // lessons that are not learned yet
+	Waiting int64 `json:"waiting"` // lessons still in the queue
 }
 
-// learnFeatures queues what the command found.
+// learnFeatures queues the lessons of a request for training.
 func (s *Service) learnFeatures(ctx context.Context, in Lessons) (LearnResult, error) {
 	account, err := s.accountOf(ctx, in.Address)
 	if err != nil {
@@ -64,7 +64,8 @@ func (s *Service) learnFeatures(ctx context.Context, in Lessons) (LearnResult, e
 	return LearnResult{Queued: len(lessons), Waiting: waiting}, err
 }
 
-// accountOf finds an account; an empty address is the host, with id 0.
+// accountOf returns the account with an address. An empty address yields ID 0, which stands for the
+// server-wide model.
 func (s *Service) accountOf(ctx context.Context, address string) (storage.Account, error) {
 	if address == "" {
 		return storage.Account{}, nil
@@ -72,15 +73,16 @@ func (s *Service) accountOf(ctx context.Context, address string) (storage.Accoun
 	return s.Store.AccountByAddress(ctx, address)
 }
 
-// trainingFiles are messages and mbox files that the node itself looks at, for who has no command
-// there.
+// trainingFiles is a training request with raw messages or mbox files, for clients that cannot
+// extract features themselves.
 type trainingFiles struct {
-	Address  string   `json:"address,omitempty"` // empty: the host's model learns
+	Address  string   `json:"address,omitempty"` // empty means the server-wide model
 	Unwanted bool     `json:"unwanted"`
 	Files    [][]byte `json:"files"`
 }
 
-// teachFiles queues what is found in messages. They are not kept.
+// teachFiles extracts the features of uploaded messages and queues them. The messages are not
+// stored.
 func (s *Service) teachFiles(ctx context.Context, in trainingFiles) (LearnResult, error) {
 	key, err := ledger{s.Store}.makeKey(ctx)
 	if err != nil {
@@ -121,7 +123,7 @@ func (s *Service) teachFiles(ctx context.Context, in trainingFiles) (LearnResult
 	return out, send()
 }
 
-// ScoresQuery asks about the accounts of some domains; none: of all.
+// ScoresQuery selects the accounts of the given domains, or all accounts if there are none.
 type ScoresQuery struct {
 	Domains []string `json:"domains,omitempty"`
 }

@@ -10,13 +10,13 @@ import (
 	"trivet/storage"
 )
 
-// settingSpamKey is the name under which the nodes share the key that features are hashed with.
+// settingSpamKey names the replicated setting that holds the key for hashing features.
 const settingSpamKey = "spam.key"
 
-// ledger is the replicated state as package spam sees it.
+// ledger implements [spam.Ledger] on the replicated state.
 type ledger struct{ store *storage.Store }
 
-// Key implements [spam.Ledger]. There is none before something was to be learned.
+// Key implements [spam.Ledger]. It returns nil until the first training creates the key.
 func (l ledger) Key(ctx context.Context) (*spam.Key, error) {
 	value, err := l.store.Setting(ctx, settingSpamKey)
 	if err != nil && storage.KindOf(err) == storage.KindNotFound {
@@ -30,7 +30,7 @@ func (l ledger) Key(ctx context.Context) (*spam.Key, error) {
 	return key, nil
 }
 
-// makeKey returns the key, and makes it if there is none.
+// makeKey returns the key for hashing features, creating it if necessary.
 func (l ledger) makeKey(ctx context.Context) (key spam.Key, err error) {
 	secret, err := replica.SharedSecret(ctx, l.store, settingSpamKey)
 	copy(key[:], secret)
@@ -88,7 +88,7 @@ func (l ledger) Share(ctx context.Context, account int64) (int64, error) {
 
 // Train implements [spam.Ledger].
 func (l ledger) Train(ctx context.Context, t spam.Training) error {
-	// First, while the lessons still wait; doing it twice does no harm.
+	// This must happen while the lessons are still queued. Repeating it is harmless.
 	if err := l.store.ReleaseAuthors(ctx, t.Done); err != nil {
 		return err
 	}
@@ -101,18 +101,19 @@ func (l ledger) Train(ctx context.Context, t spam.Training) error {
 	}
 	err := l.store.Train(ctx, out)
 	if err != nil && storage.KindOf(err) == storage.KindExists {
-		return nil // a leader of before was faster
+		return nil // a previous leader has already applied these lessons
 	}
 	return err
 }
 
 var _ spam.Ledger = ledger{}
 
-// keptEvery is how often mail is looked for that was kept, or deleted unread.
+// keptEvery is how often mailboxes are scanned for implicit lessons: mail that was kept, or deleted
+// unread.
 const keptEvery = 10 * time.Minute
 
-// Train has the models learn while this node leads, and no node is of a release whose models mean
-// something else.
+// Train trains the models until ctx ends. It works only while this node is the leader and the
+// cluster is at feature level 4 or above, since older releases use another model format.
 func (s *Service) Train(ctx context.Context) {
 	leads := func() bool { return s.Leads() && s.Store.Level() >= 4 }
 	trainer := spam.Trainer{Ledger: ledger{s.Store}, Leads: leads, Logger: s.Log}
@@ -130,7 +131,7 @@ func (s *Service) Train(ctx context.Context) {
 		_, keptErr := s.Store.LearnKept(ctx)
 		err := errors.Join(deletedErr, keptErr)
 		if err != nil && !errors.Is(err, context.Canceled) {
-			s.Log.Warn("mailboxes were not looked through for lessons", "error", err)
+			s.Log.Warn("cannot scan mailboxes for spam training", "error", err)
 		}
 	}
 	trainer.Run(ctx)

@@ -7,7 +7,7 @@ import (
 	"trivet/storage"
 )
 
-// spamPolicy is what a recipient wants done with mail by its probability.
+// spamPolicy returns the spam thresholds that apply to a recipient.
 func (s *Service) spamPolicy(ctx context.Context, to spam.Recipient) (spam.Policy, error) {
 	p, err := s.Store.SpamPolicyFor(ctx, to.Address)
 	if err != nil {
@@ -16,7 +16,7 @@ func (s *Service) spamPolicy(ctx context.Context, to spam.Recipient) (spam.Polic
 	return policyOf(p), nil
 }
 
-// policyOf fills in what nobody says.
+// policyOf converts a stored policy, using defaults for unset thresholds.
 func policyOf(p storage.SpamPolicy) spam.Policy {
 	out := spam.DefaultPolicy()
 	out.Off = p.Mode == "off"
@@ -31,7 +31,7 @@ func policyOf(p storage.SpamPolicy) spam.Policy {
 	return out
 }
 
-// PolicyChange is what the command sends: what is nil stays as it is.
+// PolicyChange changes the spam policy of a scope. Nil fields are left unchanged.
 type PolicyChange struct {
 	Scope  string   `json:"scope"`
 	Mode   *string  `json:"mode,omitempty"`
@@ -41,8 +41,7 @@ type PolicyChange struct {
 	Reset  bool     `json:"reset,omitempty"`
 }
 
-// setSpamPolicy changes what becomes of mail for a scope, if there is a change, and returns what
-// holds.
+// setSpamPolicy applies the change, if any, and returns the scope's resulting policy.
 func (s *Service) setSpamPolicy(ctx context.Context, in PolicyChange) (storage.SpamPolicy, error) {
 	p := storage.SpamPolicy{Scope: in.Scope}
 	policies, err := s.Store.SpamPolicies(ctx)

@@ -10,18 +10,18 @@ import (
 	"trivet/spf/dmarc"
 )
 
-// MessageResult is what `trivet check message --json` prints. Without --ip there is no iprev and
-// SPF.
+// MessageResult is the output of `trivet check message --json`. The iprev and SPF results need
+// --ip.
 type MessageResult struct {
 	IPRev   *ReverseResult `json:"iprev,omitempty"`
-	SPF     *SPFResult     `json:"spf,omitempty"`      // of --mail-from, or of --helo without it
+	SPF     *SPFResult     `json:"spf,omitempty"`      // for --mail-from, or else for --helo
 	SPFHelo *SPFResult     `json:"spf_helo,omitempty"` // of --helo
 	DKIM    []DKIMResult   `json:"dkim"`
 	ARC     ARCResult      `json:"arc"`
 	DMARC   DMARCResult    `json:"dmarc"`
-	// what the node of the data directory says, if one runs
+	// Spam is the verdict of the running node, if there is one.
 	Spam    *spam.Verdict `json:"spam,omitempty"`
-	Problem string        `json:"problem,omitempty"` // why signatures could not be looked at
+	Problem string        `json:"problem,omitempty"` // why signatures could not be verified
 }
 
 // ReverseResult is the result of the reverse DNS check.
@@ -42,11 +42,11 @@ type DKIMResult struct {
 	Testing   bool           `json:"testing,omitempty"`
 }
 
-// ARCResult is the result of a chain of seals.
+// ARCResult is the result of verifying an ARC chain.
 type ARCResult struct {
 	Result  string   `json:"result"`
 	Reason  string   `json:"reason,omitempty"`
-	Domains []string `json:"domains"` // that sealed the message, the oldest first
+	Domains []string `json:"domains"` // the sealing domains, oldest first
 }
 
 // DMARCResult is the result of DMARC, with the policy that applies.
@@ -89,15 +89,15 @@ func NewMessageResult(a *smtp.Authenticity) MessageResult {
 // CheckTimeout is how long a check may take.
 const CheckTimeout = 30 * time.Second
 
-// SPFResult is what `trivet check spf --json` prints.
+// SPFResult is the output of `trivet check spf --json`.
 type SPFResult struct {
 	Result spf.Result `json:"result"`
 	Reason string     `json:"reason"`
-	// that the domain gives the sender, with fail
+	// Explanation is the domain's exp= text, for the result fail.
 	Explanation string `json:"explanation,omitempty"`
-	Mechanism   string `json:"mechanism,omitempty"` // that matched
+	Mechanism   string `json:"mechanism,omitempty"` // the mechanism that matched
 	Domain      string `json:"domain"`
-	Lookups     int    `json:"lookups"` // terms that asked the DNS, of 10
+	Lookups     int    `json:"lookups"` // terms that caused DNS lookups; the limit is 10
 }
 
 // NewSPFResult returns the JSON form of a verdict.

@@ -19,19 +19,18 @@ import (
 )
 
 const (
-	// settingSpamSenders is the name under which the nodes share the settings of package sender.
+	// settingSpamSenders names the replicated setting that holds the settings of package sender.
 	settingSpamSenders = "spam.senders"
 
-	// rememberSendersEvery is how often a node writes what it has to remember of senders.
+	// rememberSendersEvery is how often a node writes its buffered sender records.
 	rememberSendersEvery = time.Second
-	// pruneSendersEvery is how often the leader looks for what may be forgotten, and for digests
-	// that are due.
+	// pruneSendersEvery is how often the leader prunes expired records and sends due digests.
 	pruneSendersEvery = time.Minute
 )
 
-// Senders is what judges mail by who brings it.
+// Senders connects the checks of package sender to the replicated state.
 type Senders struct {
-	*storage.Store // for package sender, with choices from memory
+	*storage.Store // for package sender; SpamChoiceOf is overridden by a cached version
 	service        *Service
 	ledger         *senders.Ledger
 	guard          *senders.Guard
@@ -39,13 +38,13 @@ type Senders struct {
 	known          atomic.Pointer[spamKnown]
 }
 
-// spamKnown is what every message asks for, in memory while it stays as it is.
+// spamKnown caches the settings that every message needs, until they change.
 type spamKnown struct {
 	generation uint64
 	settings   senders.Settings
 	lists      *sign.Lists
 	domains    []string                     // hosted here
-	choices    map[int64]storage.SpamChoice // of those accounts that chose something
+	choices    map[int64]storage.SpamChoice // only accounts with non-default options
 }
 
 func newSpamSenders(n *Service) *Senders {
@@ -63,8 +62,7 @@ func newSpamSenders(n *Service) *Senders {
 	return s
 }
 
-// equip gives a filter what it asks of senders. The reviewers come in the order in which they have
-// a say.
+// equip adds the sender checks and reviewers to f. Reviewers run in the order given.
 func (s *Senders) equip(f *spam.Filter) {
 	f.Checks = append(f.Checks, s, s.guard)
 	f.Personal = append(f.Personal, s.acquaintance)
@@ -86,7 +84,7 @@ func (s *Senders) equip(f *spam.Filter) {
 		s.acquaintance, s.guard, s.service.metrics.Spam)
 }
 
-// current returns what is known, read again when something may have changed.
+// current returns the cached settings, reloading them if they may have changed.
 func (s *Senders) current(ctx context.Context) (*spamKnown, error) {
 	generation := s.ChoiceGeneration()
 	if known := s.known.Load(); known != nil && known.generation == generation {
@@ -126,13 +124,13 @@ func (s *Senders) current(ctx context.Context) (*spamKnown, error) {
 	return known, nil
 }
 
-// Settings returns the settings.
+// Settings returns the current settings of the sender checks.
 func (s *Senders) Settings(ctx context.Context) (senders.Settings, error) {
 	known, err := s.current(ctx)
 	return known.settings, err
 }
 
-// SpamChoiceOf is that of the store, from memory.
+// SpamChoiceOf returns an account's challenge and digest options from the cache.
 func (s *Senders) SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error) {
 	known, err := s.current(ctx)
 	choice := known.choices[account]
@@ -140,7 +138,7 @@ func (s *Senders) SpamChoiceOf(ctx context.Context, account int64) (storage.Spam
 	return choice, err
 }
 
-// Check implements [spam.Check]: it asks the scanners that are configured.
+// Check implements [spam.Check] by running the configured clamd and rspamd scanners.
 func (s *Senders) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, error) {
 	settings, err := s.Settings(ctx)
 	if err != nil || settings.Clamd == "" && settings.Rspamd == "" {
@@ -163,13 +161,13 @@ func (s *Senders) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, er
 	return all, errors.Join(errs...)
 }
 
-// domains are those hosted here.
+// domains returns the hosted domains.
 func (s *Senders) domains(ctx context.Context) ([]string, error) {
 	known, err := s.current(ctx)
 	return slices.Clone(known.domains), err
 }
 
-// names are those of the nodes, and the domains hosted here.
+// names returns the hosted domains and the host names of the nodes.
 func (s *Senders) names(ctx context.Context) ([]string, error) {
 	names, err := s.domains(ctx)
 	names = append(names, strings.ToLower(s.service.Hostname()))
@@ -179,7 +177,7 @@ func (s *Senders) names(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// challengeLink is the URL of the page for a copy.
+// challengeLink returns the URL of the challenge page for a stored copy.
 func (s *Senders) challengeLink(ctx context.Context, id int64) (string, error) {
 	links, err := s.service.Links(ctx)
 	if err != nil {
@@ -188,7 +186,7 @@ func (s *Senders) challengeLink(ctx context.Context, id int64) (string, error) {
 	return s.service.PageURL("/challenge/" + links.Copy(id))
 }
 
-// Wrote notes whom an account wrote to.
+// Wrote records the recipients of an account's outgoing message as known senders.
 func (s *Senders) Wrote(account int64, to []smtp.Correspondent) {
 	names := make(map[string]string, len(to))
 	for _, c := range to {
@@ -197,8 +195,8 @@ func (s *Senders) Wrote(account int64, to []smtp.Correspondent) {
 	s.acquaintance.Written(account, names)
 }
 
-// Run writes what this node has to remember of senders; the leader forgets what is old, and sends
-// digests.
+// Run periodically writes this node's buffered sender records until ctx ends. On the leader it also
+// prunes old records and sends digests.
 func (s *Senders) Run(ctx context.Context) {
 	lead := s.service.AsLeader(pruneSendersEvery, func(ctx context.Context) {
 		now := s.service.Now()
@@ -211,7 +209,7 @@ func (s *Senders) Run(ctx context.Context) {
 	s.flush(final)
 }
 
-// senderLevel is the feature level from which on senders are remembered.
+// senderLevel is the first feature level that stores sender records.
 const senderLevel = 3
 
 func (s *Senders) flush(ctx context.Context) {
@@ -219,7 +217,7 @@ func (s *Senders) flush(ctx context.Context) {
 		return
 	}
 	if err := s.ledger.Flush(ctx, s.service.Store); err != nil && ctx.Err() == nil {
-		s.service.Log.Warn("what is known of senders cannot be written", "error", err)
+		s.service.Log.Warn("cannot write sender records", "error", err)
 	}
 }
 
@@ -231,11 +229,11 @@ func (s *Senders) prune(ctx context.Context, now time.Time) {
 			now.Add(-time.Duration(g.Keep)))
 	}
 	if err != nil && ctx.Err() == nil {
-		s.service.Log.Warn("what is known of senders cannot be pruned", "error", err)
+		s.service.Log.Warn("cannot prune sender records", "error", err)
 	}
 }
 
-// setSpamSenders changes the settings that all nodes share, by a function.
+// setSpamSenders applies change to the replicated sender settings, validates them and saves them.
 func (s *Service) setSpamSenders(
 	ctx context.Context, change func(*senders.Settings) error,
 ) (senders.Settings, error) {
@@ -250,7 +248,7 @@ func (s *Service) setSpamSenders(
 	raw, err := settings.Encode()
 	if err != nil {
 		return settings, &storage.Error{
-			Op:   "set the spam filter",
+			Op:   "change the spam settings",
 			Kind: storage.KindInvalid,
 			Err:  err,
 		}

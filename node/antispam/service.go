@@ -33,7 +33,7 @@ func New(r *replica.Replica, members *cluster.Membership, counters *metrics.Metr
 	return s
 }
 
-// newFilter is what says who wants mail from outside.
+// newFilter builds the filter for incoming mail.
 func (s *Service) newFilter() *spam.Filter {
 	f := &spam.Filter{
 		Content:  spam.NewClassifier(ledger{s.Store}),
@@ -67,7 +67,7 @@ func (s *Service) spamOperations() map[string]control.Operation {
 	}
 }
 
-// Operations are the operations of the spam filter.
+// Operations returns the control operations of the spam filter.
 func (s *Service) Operations() map[string]control.Operation {
 	return control.Merge(
 		s.spamOperations(),

@@ -11,7 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// SettingsChange is what the command sends: what is nil stays as it is.
+// SettingsChange changes the settings of the sender checks. Nil fields are left unchanged.
 type SettingsChange struct {
 	Greylist      *bool             `json:"greylist,omitempty"`
 	Delay         *senders.Duration `json:"delay,omitempty"`
@@ -61,14 +61,14 @@ func (in SettingsChange) apply(s *senders.Settings) error {
 	return nil
 }
 
-// ListChecked is whether a list answers as it should.
+// ListChecked is the result of testing a DNS blocklist.
 type ListChecked struct {
 	Zone    string `json:"zone"`
 	OK      bool   `json:"ok"`
 	Problem string `json:"problem,omitempty"`
 }
 
-// checkList asks a list what every list has.
+// checkList queries the standard test entries of a DNS blocklist.
 func (s *Service) checkList(ctx context.Context, in control.Named) (ListChecked, error) {
 	settings, err := s.Senders.Settings(ctx)
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *Service) checkList(ctx context.Context, in control.Named) (ListChecked,
 	return ListChecked{in.Name, problem == "", problem}, nil
 }
 
-// spamSenderOperations are what the control socket offers for these commands.
+// spamSenderOperations returns the control operations for the sender checks.
 func (s *Service) spamSenderOperations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"spam.settings": control.Op(func(

@@ -10,20 +10,21 @@ import (
 )
 
 const (
-	// signaturesEvery is how often clamd is asked for the age of its signatures, for the figures.
+	// signaturesEvery is how often clamd is asked for the date of its signatures, for metrics.
 	signaturesEvery = time.Minute
-	// scannerTimeout is how long it may take to say that.
+	// scannerTimeout limits the wait for clamd's answer.
 	scannerTimeout = time.Second
 )
 
-// signatures knows when clamd's newest were made.
+// signatures caches the date of clamd's newest virus signatures.
 type signatures struct {
 	mu    sync.Mutex
 	asked time.Time
-	made  time.Time // zero: not known
+	made  time.Time // zero if unknown
 }
 
-// timestamp is that time as Unix time; 0: there is no clamd, or it does not say.
+// timestamp returns the date of the signatures as Unix time, or 0 if clamd is not configured or
+// does not answer.
 func (s *signatures) timestamp(settings func(context.Context) (senders.Settings, error)) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,7 +34,7 @@ func (s *signatures) timestamp(settings func(context.Context) (senders.Settings,
 		s.asked, s.made = time.Now(), time.Time{}
 		if in, err := settings(ctx); err == nil && in.Clamd != "" {
 			if clamd, err := threat.ParseClamd(in.Clamd); err == nil {
-				s.made, _ = clamd.Signatures(ctx) // what fails is told by trivet doctor
+				s.made, _ = clamd.Signatures(ctx) // trivet doctor reports failures
 			}
 		}
 	}
@@ -43,5 +44,5 @@ func (s *signatures) timestamp(settings func(context.Context) (senders.Settings,
 	return float64(s.made.Unix())
 }
 
-// SignatureTime is when the newest signatures of clamd were made, as Unix time; 0: unknown.
+// SignatureTime returns the date of clamd's newest signatures as Unix time, or 0 if it is unknown.
 func (s *Service) SignatureTime() float64 { return s.signatures.timestamp(s.Senders.Settings) }

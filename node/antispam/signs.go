@@ -11,8 +11,8 @@ import (
 	"trivet/storage"
 )
 
-// settingSpamSigns holds what the operator added to the lists of package sign. It is a setting of
-// its own, so that a node of an earlier release does not drop it when it writes the others.
+// settingSpamSigns holds the operator's additions to the lists of package sign. It is a separate
+// setting, so that a node of an earlier release does not drop it when writing the other settings.
 const settingSpamSigns = "spam.signs"
 
 // SignChange adds an entry to a list, or removes one that was added.
@@ -22,7 +22,7 @@ type SignChange struct {
 	Remove bool   `json:"remove,omitempty"`
 }
 
-// signEntries returns what was added, with every list present.
+// signEntries returns the operator's additions, with a key for every list.
 func (s *Service) signEntries(ctx context.Context, _ control.Nothing) (sign.Entries, error) {
 	added := sign.Entries{}
 	for _, name := range sign.ListNames() {
@@ -76,7 +76,8 @@ func (in SignChange) apply(added sign.Entries) error {
 	return nil
 }
 
-// readLists builds the lists; if that fails, mail is judged by those of the release.
+// readLists returns the built-in lists with the operator's additions. On error it returns the
+// built-in lists alone.
 func (s *Service) readLists(ctx context.Context) (*sign.Lists, error) {
 	added, err := s.signEntries(ctx, control.Nothing{})
 	if err != nil {
@@ -89,8 +90,8 @@ func (s *Service) readLists(ctx context.Context) (*sign.Lists, error) {
 	return lists, nil
 }
 
-// lists are those of the signs, from memory.
+// lists returns the cached lists of package sign.
 func (s *Senders) lists(ctx context.Context) *sign.Lists {
-	known, _ := s.current(ctx) // the same check reports the error, with the settings
+	known, _ := s.current(ctx) // the caller gets the same error from Settings
 	return known.lists
 }

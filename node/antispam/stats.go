@@ -8,14 +8,14 @@ import (
 	"trivet/storage"
 )
 
-// Stats is what was learned of one account, or by the server's model.
+// Stats holds the training statistics of an account's model or the server-wide model.
 type Stats struct {
 	storage.SpamStats
-	Mature bool    `json:"mature"` // mail may be refused for its content
-	Floor  float64 `json:"floor"`  // probability that hardly any ham had; 0: not known
+	Mature bool    `json:"mature"` // trained enough to reject mail for its content
+	Floor  float64 `json:"floor"`  // spam probability that almost no ham exceeded; 0 if unknown
 }
 
-// spamStats says what was learned. Nobody's words are in it.
+// spamStats returns training statistics. They contain no message text.
 func (s *Service) spamStats(ctx context.Context, in control.Named) ([]Stats, error) {
 	if in.Name != "" {
 		account, err := s.Store.AccountByAddress(ctx, in.Name)
@@ -27,7 +27,7 @@ func (s *Service) spamStats(ctx context.Context, in control.Named) ([]Stats, err
 	stats, err := s.Store.SpamStats(ctx, in.Name)
 	out := make([]Stats, 0, len(stats))
 	for _, model := range stats {
-		summary, _ := spam.Summarize(model.Head) // of another release: it counts as nothing
+		summary, _ := spam.Summarize(model.Head) // a model in another release's format counts as empty
 		out = append(out, Stats{
 			SpamStats: model,
 			Mature:    model.Address != "" && min(model.Ham, model.Spam) >= spam.MatureLessons,

@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// Acquaintance looks at whether a recipient knows the sender. It is a [spam.Personal] check.
+// Acquaintance is a [spam.Personal] check of whether the recipient knows the sender.
 type Acquaintance struct {
 	Host   Host
 	Store  Store
@@ -19,7 +19,8 @@ type Acquaintance struct {
 	cache [cachedAccounts]atomic.Pointer[cachedContacts] // direct-mapped
 }
 
-// cachedAccounts bounds the accounts whose contacts are in memory, some 80 KiB for a full list.
+// cachedAccounts is the number of accounts whose contacts are cached. A full list takes about 80
+// KiB.
 const cachedAccounts = 256
 
 type cachedContacts struct {
@@ -28,7 +29,7 @@ type cachedContacts struct {
 	known      threat.Known
 }
 
-// maxContacts is how many of those an account wrote to are compared with the sender.
+// maxContacts is the number of an account's contacts that are compared with the sender.
 const maxContacts = 500
 
 // CheckFor implements [spam.Personal].
@@ -49,18 +50,19 @@ func (a *Acquaintance) CheckFor(
 			Text: "you have written to " + address}}, nil
 	case how == storage.SenderReleased && m.Domain != "":
 		return []spam.Reason{{Name: "sender.known", Points: -2,
-			Text: address + " answered a question, or was let out of Junk"}}, nil
+			Text: address + " answered a challenge, or was moved out of Junk"}}, nil
 	case how != 0:
 		return nil, nil
 	}
 	reasons := []spam.Reason{{Name: "sender.first", Points: 0.2,
 		Text: "the first message from " + address + " to you"}}
-	borrowed, err := a.borrowed(ctx, m, to)
-	return append(reasons, borrowed...), err
+	impersonation, err := a.impersonation(ctx, m, to)
+	return append(reasons, impersonation...), err
 }
 
-// borrowed looks for names of those the account writes to.
-func (a *Acquaintance) borrowed(
+// impersonation checks whether the sender imitates the name or domain of one of the account's
+// contacts.
+func (a *Acquaintance) impersonation(
 	ctx context.Context, m *spam.Message, to spam.Recipient,
 ) ([]spam.Reason, error) {
 	known, err := a.contactsOf(ctx, to.Account)
@@ -70,7 +72,7 @@ func (a *Acquaintance) borrowed(
 	return threat.Personal(threat.AuthorOf(m.Structure.Envelope, m.Domain != ""), known), err
 }
 
-// contactsOf returns whom an account writes to; from memory, if the store tells when that changes.
+// contactsOf returns an account's contacts. It caches them if the store can report changes.
 func (a *Acquaintance) contactsOf(ctx context.Context, account int64) (threat.Known, error) {
 	store, tells := a.Store.(interface{ KnownGeneration() uint64 })
 	if !tells {
@@ -94,7 +96,7 @@ func (a *Acquaintance) readContacts(ctx context.Context, account int64) (threat.
 	}
 	hosted, err := a.Host.Domains(ctx)
 	seen := map[string]bool{}
-	for _, domain := range hosted { // the guard compares with these
+	for _, domain := range hosted { // Guard already compares with the hosted domains
 		seen[threat.Organization(domain)] = true
 	}
 	known := threat.Known{Names: map[string][]string{}}
@@ -109,7 +111,7 @@ func (a *Acquaintance) readContacts(ctx context.Context, account int64) (threat.
 	return known, err
 }
 
-// Review implements [spam.Reviewer]: whoever sent what is not unwanted is known from then on.
+// Review implements [spam.Reviewer]. It records the sender of an accepted first message as known.
 func (a *Acquaintance) Review(_ context.Context, m *spam.Message, verdicts []spam.Verdict) error {
 	address := m.Sender()
 	if address == "" || len(address) > storage.MaxReputationName || m.Trial {
@@ -125,8 +127,8 @@ func (a *Acquaintance) Review(_ context.Context, m *spam.Message, verdicts []spa
 	return nil
 }
 
-// Written notes the names by which an account wrote to addresses. The addresses themselves are
-// noted by the command that queues the message.
+// Written records the display names of an account's recipients. The command that queues the message
+// records the addresses themselves.
 func (a *Acquaintance) Written(account int64, names map[string]string) {
 	for address, name := range names {
 		if threat.PlainName(name) == "" {

@@ -16,46 +16,46 @@ import (
 	"trivet/spam/threat"
 )
 
-// Resolver is the DNS that block lists are asked by.
+// Resolver performs the DNS lookups for blocklists.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// ListKind is what a list is asked for.
+// ListKind says whether a blocklist lists IP addresses or domains.
 type ListKind string
 
 // The kinds of lists.
 const (
 	ListAddresses ListKind = "ip"     // the client's address (RFC 5782 section 2.1)
-	ListDomains   ListKind = "domain" // domains of the sender, the greeting and links (section 3)
+	ListDomains   ListKind = "domain" // domains of the sender, the client and links (section 3)
 )
 
-// List is a block list in DNS.
+// List is a DNS blocklist.
 type List struct {
 	Zone   string   `json:"zone"`
 	Kind   ListKind `json:"kind"`
-	Points float64  `json:"points"` // for an answer that Codes does not have
-	// Codes are points by answers: an address of 127.0.0.0/8, or a prefix of such.
+	Points float64  `json:"points"` // for an answer that is not in Codes
+	// Codes maps answers, as addresses or prefixes within 127.0.0.0/8, to points.
 	Codes map[string]float64 `json:"codes,omitempty"`
 }
 
-// Limits of asking lists.
+// Defaults and limits of blocklist lookups.
 const (
-	// DefaultListPoints are those of a list that says nothing else.
+	// DefaultListPoints is the score of a listing unless another is configured.
 	DefaultListPoints = 2.5
 	// maxListed bounds the domains of a message that are looked up in each list.
 	maxListed = 10
-	// maxListQuestions bounds the questions of one message that are open at a time.
+	// maxListQuestions limits the concurrent queries for one message.
 	maxListQuestions = 20
 )
 
-// check says what is wrong with a list.
+// check validates the list's settings.
 func (l List) check() error {
 	if l.Kind != ListAddresses && l.Kind != ListDomains {
-		return fmt.Errorf("a list is of the kind %s or %s", ListAddresses, ListDomains)
+		return fmt.Errorf("the kind of a blocklist must be %s or %s", ListAddresses, ListDomains)
 	}
 	if l.Zone == "" || len(l.Zone) > 200 || !strings.Contains(l.Zone, ".") || strings.ContainsAny(l.Zone, " /@:*") {
-		return fmt.Errorf("%q is no name of a zone", l.Zone)
+		return fmt.Errorf("%q is not a valid DNS zone", l.Zone)
 	}
 	if len(l.Codes) > MaxCodes || !(l.Points >= -spam.MaxPoints && l.Points <= spam.MaxPoints) {
 		return fmt.Errorf("the list %s has points beyond %d, or more than %d codes", l.Zone, spam.MaxPoints, MaxCodes)
@@ -63,7 +63,7 @@ func (l List) check() error {
 	for code, points := range l.Codes {
 		p, err := codePrefix(code)
 		if err != nil || !listing.Contains(p.Addr()) || !(points >= -spam.MaxPoints && points <= spam.MaxPoints) {
-			return fmt.Errorf("the list %s: %q is no answer in 127.0.0.0/8, or has points beyond %d", l.Zone, code, spam.MaxPoints)
+			return fmt.Errorf("the list %s: %q is not an answer in 127.0.0.0/8, or has points beyond %d", l.Zone, code, spam.MaxPoints)
 		}
 	}
 	return nil
@@ -77,10 +77,10 @@ func codePrefix(code string) (netip.Prefix, error) {
 }
 
 var (
-	// listing is where answers of lists lie (RFC 5782 section 2.3): others come from whoever owns a domain that has
-	// expired, or from resolvers that answer everything.
+	// listing is the range of valid answers (RFC 5782 section 2.3). Other answers come from
+	// expired, parked domains or from resolvers that hijack failed lookups.
 	listing = netip.MustParsePrefix("127.0.0.0/8")
-	// refusals are how lists say that they do not answer this resolver, or this question.
+	// refusals are the answers with which lists refuse a resolver or a query.
 	refusals = []netip.Prefix{
 		netip.MustParsePrefix("127.255.255.0/24"),
 		netip.MustParsePrefix("127.0.0.1/32"), // RFC 5782 section 5
@@ -89,7 +89,7 @@ var (
 	}
 )
 
-// points of an answer: the code that fits most narrowly counts.
+// points returns the points of an answer, from the most specific matching code.
 func (l List) points(a netip.Addr) float64 {
 	best, points := -1, l.Points
 	for code, p := range l.Codes {
@@ -100,7 +100,7 @@ func (l List) points(a netip.Addr) float64 {
 	return points
 }
 
-// judge is what answers of a list come to: the greatest of their points. ok is false when they say nothing.
+// judge returns the highest points among a list's answers. ok is false if no answer is a listing.
 func (l List) judge(answers []netip.Addr) (points float64, code netip.Addr, ok bool) {
 	for _, a := range answers {
 		a = a.Unmap()
@@ -114,7 +114,7 @@ func (l List) judge(answers []netip.Addr) (points float64, code netip.Addr, ok b
 	return points, code, ok
 }
 
-// reversed is an address as the name that a list is asked for.
+// reversed returns the DNS labels under which blocklists list an address.
 func reversed(a netip.Addr) string {
 	a = a.Unmap()
 	if a.Is4() {
@@ -127,15 +127,15 @@ func reversed(a netip.Addr) string {
 	return strings.Join(strings.Split(string(digits), ""), ".")
 }
 
-// question is one name in one list.
+// question is the lookup of one name in one list.
 type question struct {
 	list List
-	what string // as people know it
-	name string // as the list has it
+	what string // the address or domain, for display
+	name string // the labels to query
 }
 
-// asked are the questions of a message, each once.
-func asked(m *spam.Message, lists []List, links []threat.Link) []question {
+// listQueries returns the distinct blocklist lookups for a message.
+func listQueries(m *spam.Message, lists []List, links []threat.Link) []question {
 	var out []question
 	var domains []string
 	for _, l := range lists {
@@ -146,7 +146,7 @@ func asked(m *spam.Message, lists []List, links []threat.Link) []question {
 			continue
 		}
 		if domains == nil {
-			domains = namedIn(m, links)
+			domains = messageDomains(m, links)
 		}
 		for _, d := range domains {
 			out = append(out, question{l, d, d})
@@ -155,8 +155,9 @@ func asked(m *spam.Message, lists []List, links []threat.Link) []question {
 	return out
 }
 
-// namedIn are the domains that a message names, the sender's first.
-func namedIn(m *spam.Message, links []threat.Link) []string {
+// messageDomains returns the organisational domains of a message's sender, client and links, in
+// that order.
+func messageDomains(m *spam.Message, links []threat.Link) []string {
 	out := []string{}
 	add := func(name string) {
 		name = strings.ToLower(strings.TrimSuffix(name, "."))
@@ -179,7 +180,8 @@ func namedIn(m *spam.Message, links []threat.Link) []string {
 	return out
 }
 
-// listed asks the lists, side by side. What has no answer is no verdict.
+// listed queries the lists concurrently, and returns a reason for each list that matches. Failed
+// lookups are ignored.
 func listed(ctx context.Context, r Resolver, questions []question, o Observer) []spam.Reason {
 	reasons := make([]spam.Reason, len(questions))
 	slots := make(chan struct{}, maxListQuestions)
@@ -200,7 +202,7 @@ func listed(ctx context.Context, r Resolver, questions []question, o Observer) [
 	return worst(reasons)
 }
 
-// outcomeOf is what an answer comes to.
+// outcomeOf classifies the result of a lookup.
 func outcomeOf(err error, listed bool) ListOutcome {
 	switch {
 	case listed:
@@ -219,8 +221,8 @@ func isAbsent(err error) bool {
 	return errors.As(err, &e) && e.IsNotFound
 }
 
-// worst keeps of the reasons of each list the one with the most points: a message with ten bad links is not ten times
-// as bad.
+// worst keeps only the highest-scoring reason of each name, so that ten bad links do not count ten
+// times.
 func worst(reasons []spam.Reason) []spam.Reason {
 	byName := map[string]spam.Reason{}
 	for _, r := range reasons {
@@ -233,8 +235,8 @@ func worst(reasons []spam.Reason) []spam.Reason {
 	return out
 }
 
-// ListTest says whether a list answers as RFC 5782 section 5 has it: 127.0.0.2 is listed, 127.0.0.1 is not; of
-// domains TEST is, INVALID is not. An empty text: it does.
+// ListTest queries the test entries of RFC 5782 section 5: 127.0.0.2 or TEST must be listed, and
+// 127.0.0.1 or INVALID must not. It returns a description of the problem, or "".
 func ListTest(ctx context.Context, r Resolver, l List) string {
 	there, absent := "2.0.0.127", "1.0.0.127"
 	if l.Kind == ListDomains {
@@ -243,12 +245,12 @@ func ListTest(ctx context.Context, r Resolver, l List) string {
 	answers, err := r.LookupNetIP(ctx, "ip4", there+"."+l.Zone)
 	switch {
 	case isAbsent(err):
-		return "it does not list what every list has: the resolver hides it, or it refuses this resolver"
+		return "its standard test entry is missing: the resolver hides it, or the list refuses this resolver"
 	case err != nil:
 		return "it does not answer: " + err.Error()
 	}
 	if _, _, ok := l.judge(answers); !ok {
-		return fmt.Sprintf("it answers %v, which is no listing: it may refuse this resolver", answers)
+		return fmt.Sprintf("it answers %v, which is not a listing: it may refuse this resolver", answers)
 	}
 	answers, err = r.LookupNetIP(ctx, "ip4", absent+"."+l.Zone)
 	if err == nil {

@@ -16,23 +16,24 @@ import (
 	"trivet/storage"
 )
 
-// Keeper keeps copies of messages; [storage.Store] is one.
+// Keeper stores copies of challenged messages. [storage.Store] implements it.
 type Keeper interface {
 	Prepare(ctx context.Context, r io.Reader) (*storage.Content, error)
 	KeepCopy(ctx context.Context, k storage.Keeping) (id int64, released bool, err error)
 	CopyReleased(ctx context.Context, transaction [32]byte) (bool, error)
 }
 
-// Challenge asks a sender whom nobody knows, in the reply to DATA and never by a message, to open a page and press a
-// button. It is a [spam.Reviewer], after all others that decide.
+// Challenge asks an unknown sender to open a page and press a button. It asks in the reply to DATA,
+// and never sends a message. It is a [spam.Reviewer] that must run after the other reviewers that
+// change verdicts.
 type Challenge struct {
 	Settings func(ctx context.Context) (Settings, error)
 	Store    Store
 	Keeper   Keeper
-	// Link is the signed URL of the page for a copy.
+	// Link returns the signed URL of the challenge page for a stored copy.
 	Link     func(ctx context.Context, copy int64) (string, error)
-	Monitor  bool     // nobody is asked
-	Observer Observer // nil: nobody
+	Monitor  bool     // challenge nobody
+	Observer Observer // may be nil
 }
 
 // Review implements [spam.Reviewer].
@@ -48,7 +49,7 @@ func (c *Challenge) Review(ctx context.Context, m *spam.Message, verdicts []spam
 	if err != nil {
 		return err
 	}
-	if slices.Contains(modes, storage.ChallengeDefer) { // the sender's system comes again by itself, after the answer too
+	if slices.Contains(modes, storage.ChallengeDefer) { // the sending server retries, even after the challenge was answered
 		if released, err := c.Keeper.CopyReleased(ctx, transaction); err != nil || released {
 			for i := range verdicts {
 				verdicts[i].Had = released
@@ -76,13 +77,13 @@ func (c *Challenge) Review(ctx context.Context, m *spam.Message, verdicts []spam
 	if len(asking) == 0 {
 		return nil
 	}
-	if len(asking) < len(verdicts) { // who would be asked in the name of some, others have read
+	if len(asking) < len(verdicts) { // other recipients accept the message, so it cannot be refused
 		return setAside(verdicts, asking)
 	}
 	return c.ask(ctx, m, verdicts, modes, transaction, settings)
 }
 
-// setAside puts the message into Junk of those recipients who would have its sender asked.
+// setAside sends the message to Junk for the recipients at the indexes in asking.
 func setAside(verdicts []spam.Verdict, asking []int) error {
 	for _, i := range asking {
 		verdicts[i].Action = max(verdicts[i].Action, spam.Junk)
@@ -90,7 +91,7 @@ func setAside(verdicts []spam.Verdict, asking []int) error {
 	return nil
 }
 
-// modes are what the recipients chose, in their order.
+// modes returns the challenge mode of each recipient.
 func (c *Challenge) modes(ctx context.Context, verdicts []spam.Verdict) ([]storage.ChallengeMode, error) {
 	modes := make([]storage.ChallengeMode, len(verdicts))
 	for i, v := range verdicts {
@@ -106,7 +107,8 @@ func (c *Challenge) modes(ctx context.Context, verdicts []spam.Verdict) ([]stora
 	return modes, nil
 }
 
-// ask keeps a copy and has the sender told where to answer. Where no copy can be kept, it is put aside.
+// ask stores a copy of the message and puts the challenge link in the replies. If that fails, the
+// message goes to Junk.
 func (c *Challenge) ask(ctx context.Context, m *spam.Message, verdicts []spam.Verdict, modes []storage.ChallengeMode, transaction [32]byte, s Settings) error {
 	var accounts, all = []int64{}, []int{}
 	for i, v := range verdicts {
@@ -147,8 +149,8 @@ func (c *Challenge) ask(ctx context.Context, m *spam.Message, verdicts []spam.Ve
 	return nil
 }
 
-// Askable reports whether there is a person who could be asked, and who can be told in the session: the author's domain
-// stands behind the message, by the client too, and it is no list, no program and no report that writes.
+// Askable reports whether a challenge would reach a person: the From domain is authenticated, the
+// client is one of its servers, and the message is not list mail, automatic mail or a report.
 func Askable(m *spam.Message) bool {
 	if m.Domain == "" || !m.SPFAligned || m.SPF != "pass" || m.MailFrom == "" || len(m.Author) != 1 {
 		return false
@@ -177,7 +179,7 @@ func Askable(m *spam.Message) bool {
 	return true
 }
 
-// automatic reports whether a local part is that of a program.
+// automatic reports whether a local part suggests an automated sender.
 func automatic(local string) bool {
 	plain := strings.NewReplacer("-", "", "_", "", ".", "").Replace(local)
 	for _, word := range []string{"noreply", "donotreply", "mailerdaemon", "postmaster", "bounce", "bounces", "notification", "notifications"} {
@@ -189,8 +191,8 @@ func automatic(local string) bool {
 		strings.HasPrefix(local, "bounces+") || strings.HasPrefix(local, "bounce-")
 }
 
-// digest is the same for the same message to the same recipients, whenever and wherever it is offered again: what
-// servers put in front of it differs each time.
+// digest identifies a message and its recipients across delivery attempts. It ignores trace fields,
+// which differ each time.
 func digest(m *spam.Message, verdicts []spam.Verdict) (sum [32]byte, err error) {
 	h := sha256.New()
 	var accounts []int64
@@ -207,12 +209,12 @@ func digest(m *spam.Message, verdicts []spam.Verdict) (sum [32]byte, err error) 
 	return sum, err
 }
 
-// ProofBits is how much work the page of a challenge asks of a browser: so many leading zero bits of a digest, which
-// takes it about a second.
+// ProofBits is the difficulty of the challenge page's proof of work, in leading zero bits. It takes
+// a browser about a second.
 const ProofBits = 16
 
-// Proven reports whether proof is work done for a token: the SHA-256 of both, with a colon between, begins with
-// [ProofBits] zero bits.
+// Proven reports whether proof is a valid proof of work for token: the SHA-256 of token + ":" +
+// proof begins with [ProofBits] zero bits.
 func Proven(token, proof string) bool {
 	if len(proof) == 0 || len(proof) > 20 || bytes.ContainsAny([]byte(proof), ":\r\n") {
 		return false

@@ -1,17 +1,18 @@
-// Package sender judges mail by who brings it and what is remembered of them.
+// Package sender scores mail by its client, its sender and their history.
 //
-// Its mental model is five things:
+// The main types are:
 //
-//   - [Guard] is the [spam.Check] that looks at a message from outside once: the client's name and greeting, what
-//     was proven of the sender, block lists, reputation, links and attachments (package threat). It is
-//     the [spam.Reviewer] too that counts what the verdicts came to.
-//   - [Acquaintance] is the [spam.Personal] check: whether the recipient knows the sender, or a name that
-//     the sender borrows.
-//   - [Ledger] gathers what is to be remembered and writes it in batches: no message costs a command of its own.
-//   - [Greylist] is a [spam.Reviewer] that puts off first contacts that look wrong.
-//   - [Challenge] is a [spam.Reviewer] that asks a sender nobody knows to press a button, and keeps a copy
-//     meanwhile.
+//   - [Guard] is the [spam.Check] that runs once per message. It examines reverse DNS, HELO, sender
+//     authentication, blocklists, reputation, links and attachments (package threat). As a
+//     [spam.Reviewer] it updates reputations from the verdicts.
+//   - [Acquaintance] is the [spam.Personal] check of whether the recipient knows the sender, or the
+//     sender imitates a contact.
+//   - [Ledger] buffers records and writes them in batches, so that a message costs no log entry of
+//     its own.
+//   - [Greylist] is a [spam.Reviewer] that defers suspicious first contacts.
+//   - [Challenge] is a [spam.Reviewer] that asks an unknown sender to press a button, and holds a
+//     copy of the message until then.
 //
-// What is remembered is replicated, so every node says the same. All a node has by itself is what it
-// has not written yet, and how much came from a network in the last minutes.
+// The records are replicated, so all nodes decide alike. Only unwritten records and the recent
+// message rate of each network are local to a node.
 package sender

@@ -11,21 +11,22 @@ import (
 	"trivet/storage"
 )
 
-// Greylist puts off first contacts that look wrong: programs that send unwanted mail seldom come again, mail servers
-// do. It is a [spam.Reviewer]. What it knows is replicated, so a sender may come again at any node.
+// Greylist is a [spam.Reviewer] that defers suspicious first contacts. Mail servers retry, but spam
+// software seldom does. Its records are replicated, so the retry may reach any node.
 type Greylist struct {
 	Settings func(ctx context.Context) (Settings, error)
 	Store    Store
 	Ledger   *Ledger
-	Observer Observer // nil: nobody
+	Observer Observer // may be nil
 }
 
-// wrongWith are the names of reasons that make a contact look wrong, by their first words.
+// wrongWith holds the name prefixes of the reasons that make a contact suspicious.
 var wrongWith = []string{"rdns.", "helo.", "spf.", "list.", "rate"}
 
-// looksWrong says what is wrong with a contact; empty: nothing. A proven author is somebody.
+// looksWrong returns the names of the reasons that make a contact suspicious. It returns none for
+// an authenticated From domain.
 func looksWrong(m *spam.Message, verdicts []spam.Verdict) []string {
-	judged := slices.IndexFunc(verdicts, func(v spam.Verdict) bool { return len(v.Reasons) > 0 }) // others have no filter
+	judged := slices.IndexFunc(verdicts, func(v spam.Verdict) bool { return len(v.Reasons) > 0 }) // recipients without reasons have the filter off
 	if m.DMARC == "pass" || m.DKIMAligned || judged < 0 {
 		return nil
 	}
@@ -39,8 +40,8 @@ func looksWrong(m *spam.Message, verdicts []spam.Verdict) []string {
 	return found
 }
 
-// goodSender is how many wanted messages make a network or a domain known, when hardly any unwanted
-// ones came.
+// A network or domain skips greylisting once it has sent goodSender ham messages, and goodRatio
+// times as much ham as spam.
 const (
 	goodSender = 5
 	goodRatio  = 10
@@ -85,8 +86,9 @@ func (g *Greylist) Review(ctx context.Context, m *spam.Message, verdicts []spam.
 	return nil
 }
 
-// contactOf is what a contact is known by: the domain that the client may send for, as SPF says,
-// from wherever it does; else the client's network and the sender's address.
+// contactOf returns the greylist key of a message. If SPF passes, it uses the sender's domain, so
+// that a retry may come from another address. Otherwise it uses the client's network and the
+// sender's address.
 func contactOf(m *spam.Message, recipient string) storage.Contact {
 	if domain := vouched(m); domain != "" {
 		return storage.Contact{Network: domain, Sender: "@" + domain, Recipient: recipient}
@@ -95,8 +97,7 @@ func contactOf(m *spam.Message, recipient string) storage.Contact {
 	return storage.Contact{Network: Network(m.IP), Sender: sender, Recipient: recipient}
 }
 
-// good reports whether the client's network, or the domain that it may send for, is known for mail
-// that is wanted.
+// good reports whether the client's network or its SPF-authorised domain has a good reputation.
 func (g *Greylist) good(ctx context.Context, m *spam.Message) (bool, error) {
 	by := []storage.ReputationCount{{Kind: storage.ReputationNetwork, Name: Network(m.IP)}}
 	if domain := vouched(m); domain != "" {
@@ -108,10 +109,10 @@ func (g *Greylist) good(ctx context.Context, m *spam.Message) (bool, error) {
 	}), err
 }
 
-// refreshAfter is how often it is written down that a contact that passed still sends.
+// refreshAfter is how often the last-seen time of a passed contact is updated.
 const refreshAfter = 24 * time.Hour
 
-// contact returns how long a contact has to wait; 0: not at all.
+// contact records an attempt, and returns how long the contact must still wait, or 0.
 func (g *Greylist) contact(ctx context.Context, s GreylistSettings, who storage.Contact, now time.Time) (time.Duration, error) {
 	known, there, err := g.Store.Greylisted(ctx, who)
 	if err != nil {

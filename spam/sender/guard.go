@@ -16,7 +16,7 @@ import (
 	"trivet/storage"
 )
 
-// Store is what of [storage.Store] this package reads.
+// Store is the subset of [storage.Store] that this package uses.
 type Store interface {
 	Writer
 	Greylisted(ctx context.Context, who storage.Contact) (storage.GreylistEntry, bool, error)
@@ -26,14 +26,15 @@ type Store interface {
 	SpamChoiceOf(ctx context.Context, account int64) (storage.SpamChoice, error)
 }
 
-// Host is what checks need to know of this system.
+// Host supplies the server's settings to the checks.
 type Host struct {
 	Settings func(ctx context.Context) (Settings, error)
-	// Names are the names of the nodes and the domains hosted here, in lower case.
+	// Names returns the names of the nodes and the hosted domains, in lower case.
 	Names func(ctx context.Context) ([]string, error)
-	// Domains are the domains hosted here.
+	// Domains returns the hosted domains.
 	Domains func(ctx context.Context) ([]string, error)
-	// Lists are those of the signs, with what the operator added; nil: those of this release.
+	// Lists returns the lists of package sign with the operator's additions. If nil, the built-in
+	// lists are used.
 	Lists func(ctx context.Context) *sign.Lists
 }
 
@@ -44,30 +45,31 @@ func (h Host) lists(ctx context.Context) *sign.Lists {
 	return h.Lists(ctx)
 }
 
-// Guard looks at each message from outside once. It is a [spam.Check] and, last of all, a [spam.Reviewer].
+// Guard runs the checks that are common to all recipients of an incoming message. It is a
+// [spam.Check], and must also be the last [spam.Reviewer].
 type Guard struct {
 	Host     Host
 	Store    Store
 	Resolver Resolver
 	Ledger   *Ledger
 	Rates    *Rates
-	Observer Observer // nil: nobody
+	Observer Observer // may be nil
 
 	mu       sync.Mutex
 	facts    map[*spam.Message]facts // between Check and Review
-	archives chan struct{}           // one for each message whose archives are looked into
+	archives chan struct{}           // semaphore for scanning archives
 }
 
-// facts are what a review needs of a check.
+// facts holds the data that Check passes to Review.
 type facts struct {
 	named []storage.ReputationCount
 	known float64 // points of reputation
 }
 
 const (
-	// maxFacts bounds the messages that are being looked at.
+	// maxFacts limits the messages tracked between Check and Review.
 	maxFacts = 2000
-	// maxOpened bounds those whose archives are looked into: these are held in memory, and want a processor.
+	// maxOpened limits the messages whose archives are scanned at once, which takes memory and CPU.
 	maxOpened = 4
 )
 
@@ -93,7 +95,7 @@ func (g *Guard) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	}
 	who := named(m, lists, linkHosts(links, lists), local)
 	known, repErr := g.reputation(ctx, who)
-	if questions := asked(m, settings.Lists, links); len(questions) > 0 {
+	if questions := listQueries(m, settings.Lists, links); len(questions) > 0 {
 		observer := orSilent(g.Observer)
 		if m.Trial {
 			observer = silent{}
@@ -110,17 +112,17 @@ func (g *Guard) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	return append(reasons, known...), errors.Join(err, nameErr, domainErr, fileErr, repErr)
 }
 
-// files looks at the files of a message. One with archives waits while those of too many others are looked into, and is put
-// off when that takes all of the time.
+// files checks a message's attachments. A message with archives waits for a free scanning slot, and
+// is deferred if ctx ends first.
 func (g *Guard) files(ctx context.Context, m *spam.Message) ([]spam.Reason, error) {
-	opened, archives := false, g.room()
+	opened, archives := false, g.archiveSlots()
 	reasons, err := threat.Attachments(m.Structure.Root, m.Raw, func() error {
 		select {
 		case archives <- struct{}{}:
 			opened = true
 			return nil
 		case <-ctx.Done():
-			return fmt.Errorf("%w: the archives of too many messages are looked into", spam.ErrTemporary)
+			return fmt.Errorf("%w: too many archives are being scanned", spam.ErrTemporary)
 		}
 	})
 	if opened {
@@ -129,8 +131,8 @@ func (g *Guard) files(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	return reasons, err
 }
 
-// room has a place for each message whose archives may be looked into at a time.
-func (g *Guard) room() chan struct{} {
+// archiveSlots returns the semaphore that limits concurrent archive scans.
+func (g *Guard) archiveSlots() chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.archives == nil {
@@ -148,7 +150,8 @@ func organizations(domains []string) []string {
 	return slices.Compact(out)
 }
 
-// linkHosts are whom links lead to, each once, but for shared hosts.
+// linkHosts returns the distinct organisational domains and IP addresses of links, except shared
+// hosts.
 func linkHosts(links []threat.Link, lists *sign.Lists) []string {
 	var out []string
 	seen := map[string]bool{}
@@ -189,8 +192,7 @@ func (g *Guard) taken(m *spam.Message) (facts, bool) {
 	return f, ok
 }
 
-// vouched is the domain of the reverse path, as it was registered, when SPF says that the client
-// sends for it; else empty.
+// vouched returns the organisational domain of the reverse path if SPF passes, or else "".
 func vouched(m *spam.Message) string {
 	if m.SPF != "pass" {
 		return ""
@@ -198,9 +200,9 @@ func vouched(m *spam.Message) string {
 	return threat.Organization(strings.ToLower(domainOf(m.MailFrom)))
 }
 
-// named is whom a message counts for. An author counts only when proven: else it is anybody's
-// word, and the domain that brings it counts, unless the author's has said that it is not to.
-// Shared domains and the networks of large providers stand for nobody.
+// named returns the identities whose reputation applies to a message. The From address counts only
+// if it is authenticated. Otherwise the SPF-authorised domain counts, unless DMARC failed. Shared
+// domains and the networks of large providers have no reputation.
 func named(
 	m *spam.Message, lists *sign.Lists, hosts []string, local bool,
 ) []storage.ReputationCount {
@@ -231,20 +233,20 @@ func named(
 	return out
 }
 
-// weights bound what a reputation says, for and against.
+// weights limits the points of each kind of reputation, against and in favour of a message.
 var weights = map[storage.ReputationKind]struct{ against, favour float64 }{
 	storage.ReputationAddress: {2.5, 2}, storage.ReputationDomain: {1.5, 1},
 	storage.ReputationNetwork: {1.5, 0}, storage.ReputationURLHost: {2, 0},
 }
 
-// leastKnown is how many messages, decayed, a reputation needs to say anything.
+// leastKnown is the decayed message count below which a reputation is ignored.
 const leastKnown = 3
 
-// leastEarned is what is left of one message after two half-lives.
+// leastEarned is the weight of one message after two half-lives.
 const leastEarned = 0.25
 
-// reputation looks up what is known of whom a message names; each kind speaks once, the worst of it.
-// Mail that merely passed outweighs spam, but speaks for an author only when that is earned.
+// reputation returns the worst reason for each kind of reputation among wanted. Accepted mail
+// offsets spam, but yields negative points only if the sender also has an earned reputation.
 func (g *Guard) reputation(
 	ctx context.Context, wanted []storage.ReputationCount,
 ) ([]spam.Reason, error) {
@@ -266,19 +268,20 @@ func (g *Guard) reputation(
 			continue
 		}
 		reasons = append(reasons, spam.Reason{Name: "reputation." + string(r.Kind), Points: points,
-			Text: fmt.Sprintf("of late %.0f wanted and %.0f unwanted messages: %s", r.Wanted, r.Unwanted, r.Name)})
+			Text: fmt.Sprintf("recently %.0f wanted and %.0f unwanted messages: %s", r.Wanted, r.Unwanted, r.Name)})
 	}
 	return worst(reasons), err
 }
 
-// Probabilities from which on a message counts as unwanted, and up to which as wanted. What lies between says nothing.
+// A message counts as spam from the probability countUnwanted, and as ham up to countWanted.
+// Messages in between do not affect reputations.
 const (
 	countUnwanted = 0.9
 	countWanted   = 0.5
 )
 
-// Review implements [spam.Reviewer]: it counts what the verdicts came to, without what reputation itself said: that
-// would feed on itself. What is put off is counted when it comes again.
+// Review implements [spam.Reviewer]. It updates reputations from the verdicts, excluding the points
+// of reputation itself to avoid feedback. A deferred message is counted when it is retried.
 func (g *Guard) Review(_ context.Context, m *spam.Message, verdicts []spam.Verdict) error {
 	f, ok := g.taken(m)
 	if !ok || len(verdicts) == 0 {

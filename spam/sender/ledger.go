@@ -9,15 +9,15 @@ import (
 	"trivet/storage"
 )
 
-// Bounds of what waits to be written. What comes beyond them until the next batch is left out: a sender is then put
-// off once more, or not counted.
+// Limits of the write buffer. Further records are dropped until the next flush, so a sender may be
+// greylisted once more or not be counted.
 const (
 	maxPendingContacts = 5000
 	maxPendingCounts   = 4000
 	maxPendingSenders  = 4000
 )
 
-// Ledger gathers what is to be remembered until somebody writes it. Its methods may be called concurrently.
+// Ledger buffers sender records until [Ledger.Flush] writes them. It is safe for concurrent use.
 type Ledger struct {
 	mu       sync.Mutex
 	contacts map[storage.Contact]storage.GreylistContact
@@ -36,14 +36,15 @@ type (
 	}
 )
 
-// Writer is what of [storage.Store] a ledger writes to.
+// Writer is the subset of [storage.Store] that a Ledger writes to.
 type Writer interface {
 	NoteContacts(ctx context.Context, contacts []storage.GreylistContact) error
 	CountReputation(ctx context.Context, counts []storage.ReputationCount) error
 	RememberSenders(ctx context.Context, senders []storage.KnownSender) error
 }
 
-// contact notes a contact: the first of several that wait, unless one of them passed.
+// contact buffers a greylist attempt. Of several for one contact it keeps the first, unless a later
+// one passed.
 func (l *Ledger) contact(c storage.GreylistContact) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,7 +109,8 @@ func (l *Ledger) take() (contacts []storage.GreylistContact, counts []storage.Re
 	return contacts, counts, senders
 }
 
-// Flush writes what waits. What cannot be written is lost: nothing depends on it but that a sender is put off once more.
+// Flush writes the buffered records. Records that cannot be written are dropped, which at worst
+// greylists a sender once more.
 func (l *Ledger) Flush(ctx context.Context, w Writer) error {
 	contacts, counts, senders := l.take()
 	var errs []error

@@ -1,42 +1,42 @@
 package sender
 
-// Observer is told what block lists answer and what becomes of senders, for the figures of a node. Its methods are called on
-// the goroutines of checks and return at once. Questions of somebody who only tries a message are not told.
+// Observer receives blocklist results and decisions about senders, for metrics. Its methods run on
+// the checks' goroutines and must not block. Dry runs are not reported.
 type Observer interface {
 	// ListAnswered is called for each answer of a list.
 	ListAnswered(zone string, outcome ListOutcome)
-	// SenderMet is called for each message that something was decided of for its sender's sake.
+	// SenderMet is called for each greylisting or challenge decision.
 	SenderMet(outcome SenderOutcome)
 }
 
-// ListOutcome is what a list said.
+// ListOutcome is the result of a blocklist lookup.
 type ListOutcome string
 
-// The outcomes of asking a list.
+// Results of a blocklist lookup.
 const (
 	Listed      ListOutcome = "listed"
 	NotListed   ListOutcome = "absent"
-	ListRefuses ListOutcome = "refused" // an answer that is no listing: it does not serve this resolver, or is no list any more
+	ListRefuses ListOutcome = "refused" // not a valid listing: the list refuses this resolver or is defunct
 	ListFails   ListOutcome = "failed"  // no answer, or none in time
 )
 
-// SenderOutcome is what was decided for the sake of who sent a message.
+// SenderOutcome is a greylisting or challenge decision.
 type SenderOutcome string
 
-// What is decided.
+// Decisions about senders.
 const (
-	Greylisted SenderOutcome = "greylisted" // put off at the first contact
-	Returned   SenderOutcome = "returned"   // came again after that, and was let in
-	Asked      SenderOutcome = "asked"      // told to answer a question first
+	Greylisted SenderOutcome = "greylisted" // deferred at the first contact
+	Returned   SenderOutcome = "returned"   // retried after greylisting, and passed
+	Asked      SenderOutcome = "asked"      // challenged
 )
 
-// silent is an Observer that tells nobody.
+// silent is an Observer that does nothing.
 type silent struct{}
 
 func (silent) ListAnswered(string, ListOutcome) {}
 func (silent) SenderMet(SenderOutcome)          {}
 
-// orSilent is o, if there is one.
+// orSilent returns o, or a silent Observer if o is nil.
 func orSilent(o Observer) Observer {
 	if o == nil {
 		return silent{}

@@ -1,16 +1,18 @@
 package sender
 
-// Offer is a block list that a new server is offered. None is asked until somebody accepts it.
+// Offer is a blocklist suggested during setup. It is not queried until the operator accepts it.
 type Offer struct {
 	List
 	Name  string
 	Terms string // URL
-	// Restricted: it is free only for small, non-commercial use, through a resolver of one's own.
+	// Restricted means that the list is free only for small, non-commercial use through the
+	// operator's own resolver.
 	Restricted bool
 }
 
-// Offers are the lists of the wizard. Answers that honest senders get too (end-user networks,
-// abused sites, one hit of a spam trap) do not reach Junk by themselves.
+// Offers returns the blocklists that the setup wizard suggests. Listings that also hit honest
+// senders (end-user networks, abused sites, a single spam trap hit) score too low to reach Junk
+// alone.
 func Offers() []Offer {
 	const spamhaus = "https://www.spamhaus.org/faq/section/DNSBL%20Usage"
 	return []Offer{

@@ -12,8 +12,9 @@ import (
 	"trivet/storage"
 )
 
-// origin looks at who brought a message: reverse name, greeting, and what was proven of the sender. ours are the
-// names of this host and the domains hosted here. local: the client's network has no public names.
+// origin scores the client's reverse name, its HELO name and the sender authentication results.
+// ours holds this server's names and hosted domains. local means that the client's network has no
+// public names.
 func origin(m *spam.Message, ours []string, local bool) []spam.Reason {
 	var out []spam.Reason
 	if !local {
@@ -23,13 +24,13 @@ func origin(m *spam.Message, ours []string, local bool) []spam.Reason {
 	return append(out, proven(m)...)
 }
 
-// reverse looks at the client's name (iprev, RFC 8601 section 2.7.3).
+// reverse scores the client's reverse DNS name (iprev, RFC 8601 section 2.7.3).
 func reverse(m *spam.Message) []spam.Reason {
 	switch m.ReverseResult {
 	case "permerror":
-		return []spam.Reason{{Name: "rdns.none", Points: 1, Text: fmt.Sprintf("the client %s has no name", m.IP)}}
+		return []spam.Reason{{Name: "rdns.none", Points: 1, Text: fmt.Sprintf("the client %s has no reverse DNS name", m.IP)}}
 	case "fail":
-		return []spam.Reason{{Name: "rdns.fail", Points: 1, Text: fmt.Sprintf("no name of the client %s leads back to it", m.IP)}}
+		return []spam.Reason{{Name: "rdns.fail", Points: 1, Text: fmt.Sprintf("no reverse DNS name of the client %s resolves back to it", m.IP)}}
 	case "pass":
 		if Generic(m.Reverse, m.IP) {
 			return []spam.Reason{{Name: "rdns.generic", Points: 1, Text: fmt.Sprintf("the client's name %s is one that providers give to customers", m.Reverse)}}
@@ -38,13 +39,12 @@ func reverse(m *spam.Message) []spam.Reason {
 	return nil
 }
 
-// genericWords are parts of names that providers give to lines, not to servers.
+// genericWords occur in the names that providers give to customer lines rather than servers.
 var genericWords = []string{"dyn", "dynamic", "dsl", "adsl", "vdsl", "xdsl", "pool", "dhcp", "cable", "ppp", "pppoe", "dialup", "dial", "broadband",
 	"customer", "cust", "client", "clients", "home", "res", "residential", "user", "unassigned", "unused", "mobile", "wireless", "fiber", "ftth", "catv", "hsd1", "nat"}
 
-// Generic reports whether a host's name was made of its address, or says that it is a customer's
-// line. What somebody registered is a name of theirs, whatever words it has: only the labels below
-// it count.
+// Generic reports whether a host name is derived from its IP address or suggests a customer line.
+// Only the labels below the registered domain are examined.
 func Generic(name string, a netip.Addr) bool {
 	below := belowRegistered(strings.ToLower(name))
 	host, _, _ := strings.Cut(below, ".")
@@ -58,8 +58,8 @@ func Generic(name string, a netip.Addr) bool {
 	})
 }
 
-// madeOf reports whether a host's name has its address in hexadecimal digits, or three numbers of
-// it.
+// madeOf reports whether a host name contains its IPv4 address in hexadecimal, or three of its four
+// numbers.
 func madeOf(address [4]byte, host string, words []string) bool {
 	if strings.Contains(host, fmt.Sprintf("%x", address)) {
 		return true
@@ -75,9 +75,8 @@ func madeOf(address [4]byte, host string, words []string) bool {
 	return found >= 3
 }
 
-// belowRegistered are the labels of a name below the domain that was registered for it. That is the
-// provider's also where the public suffix list has the provider's own domain, because its customers
-// have names there.
+// belowRegistered returns the labels of name below its registered domain. It ignores private
+// entries of the public suffix list, so that a provider's own domain counts as the registered one.
 func belowRegistered(name string) string {
 	suffix, atRegistry := publicsuffix.PublicSuffix(name)
 	for !atRegistry && strings.Contains(suffix, ".") {
@@ -88,7 +87,7 @@ func belowRegistered(name string) string {
 	return below[:max(0, strings.LastIndexByte(below, '.'))]
 }
 
-// greeting looks at what the client says it is (HELO).
+// greeting scores the client's HELO name.
 func greeting(m *spam.Message, ours []string, local bool) []spam.Reason {
 	name := strings.ToLower(strings.TrimSuffix(m.Helo, "."))
 	reason := func(word string, points float64, text string) []spam.Reason {
@@ -100,7 +99,7 @@ func greeting(m *spam.Message, ours []string, local bool) []spam.Reason {
 			return reason("address", 1.5, "which is not its address")
 		}
 		if local {
-			return nil // a program beside the server
+			return nil // a local program
 		}
 		return reason("literal", 1, "by its address instead of its name")
 	}
@@ -114,7 +113,7 @@ func greeting(m *spam.Message, ours []string, local bool) []spam.Reason {
 		return reason("ours", 2.5, "a name of this system")
 	}
 	if !strings.Contains(name, ".") {
-		return reason("name", 1, "which is no name of a host")
+		return reason("name", 1, "which is not a fully qualified host name")
 	}
 	return nil
 }
@@ -123,7 +122,8 @@ func isOurs(name string, ours []string) bool {
 	return slices.ContainsFunc(ours, func(o string) bool { return name == o || strings.HasSuffix(name, "."+o) })
 }
 
-// proven are the points of SPF, DKIM and DMARC. They say who it is; whether that one is wanted, others tell.
+// proven scores the SPF, DKIM and DMARC results. They establish only who the sender is, not whether
+// the mail is wanted.
 func proven(m *spam.Message) []spam.Reason {
 	var out []spam.Reason
 	add := func(name string, points float64, text string) {
@@ -138,7 +138,7 @@ func proven(m *spam.Message) []spam.Reason {
 		add("spf.none", 0.3, domainOf(m.MailFrom)+" does not say who sends for it")
 	}
 	if len(m.DKIM) > 0 && !slices.ContainsFunc(m.DKIM, func(s spam.Signature) bool { return s.Result == "pass" }) {
-		add("dkim.fail", 0.3, "no signature holds")
+		add("dkim.fail", 0.3, "no DKIM signature is valid")
 	}
 	switch {
 	case m.DMARC == "pass":
@@ -146,7 +146,7 @@ func proven(m *spam.Message) []spam.Reason {
 	case m.Domain != "":
 		add(storage.ReasonSigned, -0.3, "the author's domain signed it: "+m.Organization)
 	case m.DMARC == "fail" && m.Sealer == "":
-		add("dmarc.fail", 1.5, "the author's domain does not stand behind it")
+		add("dmarc.fail", 1.5, "DMARC fails for the author's domain")
 	}
 	return out
 }

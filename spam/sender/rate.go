@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Limits of counting what networks send.
+// Limits of the rate counter.
 const (
-	// RateWindow is the time over which messages from a network are counted, by each node by itself.
+	// RateWindow is the period over which each node counts the messages from a network.
 	RateWindow = 10 * time.Minute
 	// maxRates bounds the networks that are counted.
 	maxRates = 20_000
@@ -22,8 +22,8 @@ type Rates struct {
 	before map[string]int
 }
 
-// count returns how many messages came from a's network within about the last [RateWindow], with this one if it is to be
-// counted.
+// count estimates the number of messages from a's network in the last [RateWindow]. If counted is
+// set, it first adds one.
 func (r *Rates) count(a netip.Addr, at time.Time, counted bool) int {
 	network := Network(a)
 	if network == "" {

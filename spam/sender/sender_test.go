@@ -233,7 +233,7 @@ func TestBlockLists(t *testing.T) {
 	}
 	l := s.Lists[0]
 	for want, answers := range map[string]zone{"": {"2.0.0.127.ip.list": {"127.0.0.2"}}, "it lists everything": {"2.0.0.127.ip.list": {"127.0.0.2"}, "1.0.0.127.ip.list": {"127.0.0.2"}},
-		"it answers [127.255.255.254], which is no listing: it may refuse this resolver": {"2.0.0.127.ip.list": {"127.255.255.254"}}} {
+		"it answers [127.255.255.254], which is not a listing: it may refuse this resolver": {"2.0.0.127.ip.list": {"127.255.255.254"}}} {
 		if got := ListTest(t.Context(), answers, l); got != want {
 			t.Errorf("%v: %s", answers, got)
 		}

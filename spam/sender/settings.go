@@ -11,29 +11,29 @@ import (
 	"trivet/spam/threat"
 )
 
-// Settings are those that all nodes share.
+// Settings configures the sender checks. All nodes share it.
 type Settings struct {
 	Greylist  GreylistSettings  `json:"greylist"`
 	Lists     []List            `json:"lists"`
-	Local     []netip.Prefix    `json:"local"` // whose hosts have no public names
-	Rate      int               `json:"rate"`  // messages from a network in [RateWindow] from which it counts; 0: never
+	Local     []netip.Prefix    `json:"local"` // networks whose hosts have no public names
+	Rate      int               `json:"rate"`  // messages per network and [RateWindow] above which mail scores points; 0 disables
 	Clamd     string            `json:"clamd,omitempty"`
 	Rspamd    string            `json:"rspamd,omitempty"`
 	Challenge ChallengeSettings `json:"challenge"`
 }
 
-// GreylistSettings are those of the greylist.
+// GreylistSettings configures greylisting.
 type GreylistSettings struct {
 	Off    bool           `json:"off"`
-	Delay  Duration       `json:"delay"`  // from the first contact until it may come again
-	Window Duration       `json:"window"` // until it must have
+	Delay  Duration       `json:"delay"`  // earliest accepted retry after the first attempt
+	Window Duration       `json:"window"` // latest accepted retry
 	Keep   Duration       `json:"keep"`   // how long a contact that passed is remembered after the last message
-	Good   []netip.Prefix `json:"good"`   // networks that are never put off
+	Good   []netip.Prefix `json:"good"`   // networks that are never greylisted
 }
 
-// ChallengeSettings are those of asking senders.
+// ChallengeSettings configures challenges to unknown senders.
 type ChallengeSettings struct {
-	From float64  `json:"from"` // the probability from which a sender is asked
+	From float64  `json:"from"` // spam probability from which a sender is challenged
 	Keep Duration `json:"keep"` // how long a copy waits for the answer
 }
 
@@ -45,7 +45,8 @@ const (
 	MaxKeep     = 400 * 24 * time.Hour
 )
 
-// DefaultSettings are those of a host that says nothing else. No list is asked: their operators want to be asked first.
+// DefaultSettings returns the default settings. They enable no blocklist, because lists have terms
+// of use.
 func DefaultSettings() Settings {
 	return Settings{
 		Greylist: GreylistSettings{Delay: Duration(time.Minute), Window: Duration(48 * time.Hour), Keep: Duration(36 * 24 * time.Hour), Good: []netip.Prefix{}},
@@ -57,7 +58,8 @@ func DefaultSettings() Settings {
 	}
 }
 
-// localNetworks are loopback, private and link-local addresses: their reverse names say nothing.
+// localNetworks returns the loopback, private and link-local networks, whose reverse names are
+// meaningless.
 func localNetworks() []netip.Prefix {
 	var out []netip.Prefix
 	for _, s := range []string{"127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "169.254.0.0/16", "100.64.0.0/10", "::1/128", "fc00::/7", "fe80::/10"} {
@@ -66,7 +68,8 @@ func localNetworks() []netip.Prefix {
 	return out
 }
 
-// ReadSettings reads what [Settings.Encode] wrote; what is missing is as in [DefaultSettings].
+// ReadSettings parses the output of [Settings.Encode]. Missing fields get their [DefaultSettings]
+// values.
 func ReadSettings(b []byte) (Settings, error) {
 	s := DefaultSettings()
 	if len(b) == 0 {
@@ -78,7 +81,7 @@ func ReadSettings(b []byte) (Settings, error) {
 	return s, nil
 }
 
-// Encode writes settings that are sound.
+// Encode validates the settings and returns them as JSON.
 func (s Settings) Encode() ([]byte, error) {
 	if err := s.check(); err != nil {
 		return nil, err
@@ -86,20 +89,20 @@ func (s Settings) Encode() ([]byte, error) {
 	return json.Marshal(s)
 }
 
-// check says what is wrong with settings.
+// check validates the settings.
 func (s Settings) check() error {
 	g := s.Greylist
 	switch {
 	case len(s.Lists) > MaxLists:
-		return fmt.Errorf("there are at most %d lists", MaxLists)
+		return fmt.Errorf("at most %d lists are allowed", MaxLists)
 	case len(s.Local) > MaxPrefixes || len(g.Good) > MaxPrefixes:
-		return fmt.Errorf("there are at most %d networks", MaxPrefixes)
+		return fmt.Errorf("at most %d networks are allowed", MaxPrefixes)
 	case g.Delay < 0 || g.Window <= g.Delay || g.Keep <= 0 || time.Duration(g.Keep) > MaxKeep || time.Duration(g.Window) > MaxKeep:
-		return fmt.Errorf("the delay of the greylist is shorter than its window, and nothing is kept longer than %v", Duration(MaxKeep))
+		return fmt.Errorf("the greylist delay must be shorter than its window, and the window and keep time must be positive and at most %v", Duration(MaxKeep))
 	case s.Rate < 0:
-		return fmt.Errorf("the rate is 0 or more")
+		return fmt.Errorf("the rate must not be negative")
 	case !(s.Challenge.From >= 0 && s.Challenge.From <= 1) || s.Challenge.Keep <= 0 || time.Duration(s.Challenge.Keep) > MaxKeep:
-		return fmt.Errorf("senders are asked from a probability of 0 to 1, and copies are kept up to %v", Duration(MaxKeep))
+		return fmt.Errorf("the challenge threshold must be between 0 and 1, and the keep time positive and at most %v", Duration(MaxKeep))
 	}
 	seen := map[string]bool{}
 	for _, l := range s.Lists {
@@ -107,7 +110,7 @@ func (s Settings) check() error {
 			return err
 		}
 		if seen[l.Zone] {
-			return fmt.Errorf("the list %s is there twice", l.Zone)
+			return fmt.Errorf("the list %s is configured twice", l.Zone)
 		}
 		seen[l.Zone] = true
 	}
@@ -129,7 +132,8 @@ func within(a netip.Addr, networks []netip.Prefix) bool {
 	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// ParseNetworks reads networks, or addresses that stand for themselves, with commas between; "none" and nothing are none.
+// ParseNetworks parses a comma-separated list of networks and single addresses. "none" and "" yield
+// an empty list.
 func ParseNetworks(text string) ([]netip.Prefix, error) {
 	out := []netip.Prefix{}
 	if text == "" || text == "none" {
@@ -143,14 +147,14 @@ func ParseNetworks(text string) ([]netip.Prefix, error) {
 		}
 		p, err := netip.ParsePrefix(word)
 		if err != nil {
-			return nil, fmt.Errorf("%q is no network of the form 192.0.2.0/24", word)
+			return nil, fmt.Errorf("%q is not a network of the form 192.0.2.0/24", word)
 		}
 		out = append(out, p.Masked())
 	}
 	return out, nil
 }
 
-// Network is what senders are told apart by: an IPv4 /24, an IPv6 /64; empty: no address.
+// Network returns the IPv4 /24 or IPv6 /64 that identifies a sender, or "" for an invalid address.
 func Network(a netip.Addr) string {
 	a = a.Unmap().WithZone("")
 	bits := 64
@@ -164,7 +168,7 @@ func Network(a netip.Addr) string {
 	return p.String()
 }
 
-// Duration is written as text: "48h0m0s".
+// Duration is a [time.Duration] that is marshalled as text, such as "48h0m0s".
 type Duration time.Duration
 
 func (d Duration) String() string { return time.Duration(d).String() }

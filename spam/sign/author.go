@@ -10,8 +10,9 @@ import (
 	"trivet/spam/threat"
 )
 
-// posesAs returns the brand of a sender name that is a foreign brand and nothing else: "PayPal
-// Support". plausible: brands have more domains than any list knows, and this might be one.
+// posesAs returns the brand that the display name claims to be, as in "PayPal Support", if the
+// sender is not at one of the brand's known domains. plausible means that the domain might still
+// belong to the brand, since no list is complete.
 func (m *mail) posesAs() (b *brand, plausible bool) {
 	b, named := m.lists.brands.find(m.nameWords)
 	if b == nil || m.isAt(&b.domains) {
@@ -63,8 +64,8 @@ func disguisedLetters(m *mail) string {
 	return ""
 }
 
-// isDisguised finds Latin words that are broken up by Cyrillic or invisible characters. Once may be
-// a slip of the keyboard.
+// isDisguised reports whether Latin words in text are broken up by Cyrillic or invisible characters
+// more than once. A single break may be a typo.
 func isDisguised(text string) bool {
 	breaks, inWord, odd := 0, false, false
 	for _, r := range text {
@@ -87,7 +88,7 @@ func isDisguised(text string) bool {
 
 const graphemeJoiner = 0x34f
 
-// styledLetters finds Unicode's mathematical alphabets, which word filters do not read.
+// styledLetters detects Unicode's mathematical alphabets, which evade word filters.
 func styledLetters(m *mail) string {
 	if strings.ContainsFunc(m.name+m.subject, isStyled) {
 		return "the sender's name or the subject is written in mathematical symbols"
@@ -104,7 +105,7 @@ func freeTenant(m *mail) string {
 	return ""
 }
 
-// brokenFrom finds what makes DMARC give up while mail clients still show a name.
+// brokenFrom detects a From field that DMARC cannot evaluate but mail clients still display.
 func brokenFrom(m *mail) string {
 	if len(m.Author) == 1 && isDomain(m.domain) {
 		return ""

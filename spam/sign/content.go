@@ -16,7 +16,8 @@ const (
 	shortText     = 500
 )
 
-// findLures spares who is proven and links to a site of their own: shops use these words too.
+// findLures returns the lure phrases in the message. It exempts authenticated senders that link to
+// their own site, because shops use these words too.
 func (m *mail) findLures() []string {
 	if m.fromBrand() || m.author.Proven && m.linksHome {
 		return nil
@@ -55,7 +56,7 @@ func qrCode(m *mail) string {
 	return ""
 }
 
-// has reports whether a part has a subtype, or a file name with one of some extensions.
+// has reports whether any part has the given subtype or file name extension.
 func (m *mail) has(subtype string, extensions ...string) (found bool) {
 	m.Structure.Root.Walk(func(p *message.Part) bool {
 		found = found || p.Subtype == subtype ||
@@ -88,7 +89,7 @@ func calendarEntry(m *mail) string {
 
 var telephone = regexp.MustCompile(`(\+\d{1,3}|\b\d{3})[ .()-]{1,3}\d{2,4}[ .()-]{1,3}\d{3,4}`)
 
-// phoneOnly finds the false invoice that wants a call. A number in a signature is not enough.
+// phoneOnly detects fake invoices that ask for a phone call. A number in a signature is not enough.
 func phoneOnly(m *mail) string {
 	billing := func(word string) bool {
 		switch word {

@@ -1,9 +1,10 @@
-// Package sign finds signs of phishing that need no training: a borrowed brand, a link behind a
-// shortener, a picture instead of text.
+// Package sign detects signs of phishing that need no training, such as an impersonated brand, a
+// link behind a shortener, or a picture instead of text.
 //
-// A sign is a small test with a name and a sentence for the reader. Its weight is computed from how
-// often it was found in real phishing and in real good mail (counts.txt). What the tests know of
-// the world is in [Lists]: the files of the folder lists, and what the operator adds.
+// A sign is a small heuristic with a name and an explanation for the user. Its weight is computed
+// from how often it occurred in real phishing and in real ham (counts.txt). The brands, domains and
+// phrases that the heuristics use are in [Lists]: the files in the lists directory, plus the
+// operator's additions.
 //
-// The package reads the message and nothing else: no state, no network. It never follows a link.
+// The package reads only the message. It has no state, uses no network and never follows a link.
 package sign

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	maxLinks      = 30 // that signs look at
-	maxHosts      = 6  // with more, a message is a digest: phishing wants one click
-	maxRecipients = 4  // whose addresses are looked for
+	maxLinks      = 30 // links examined
+	maxHosts      = 6  // a message with more is a digest; phishing wants one click
+	maxRecipients = 4  // recipient addresses searched for in links
 )
 
-// foreignLinks are the links that signs judge. There are none in a digest, nor if the author links
-// to a site of its own (home): newsletters use shorteners and buckets beside it.
+// foreignLinks returns the links to examine. It returns none for a digest, or if the author links
+// to its own site (home), because newsletters also use shorteners and storage buckets.
 func (m *mail) foreignLinks() (links []threat.Link, home bool) {
 	links = m.body.Links[:min(len(m.body.Links), maxLinks)]
 	if len(links) == 0 || m.fromBrand() {
@@ -44,15 +44,15 @@ func (m *mail) foreignLinks() (links []threat.Link, home bool) {
 	return links, false
 }
 
-// isNewsletter reports whether a proven domain of its own sends through a mailing service that has
-// rewritten every link, those that lead home too.
+// isNewsletter reports whether the message is bulk mail from an authenticated, unshared domain,
+// with every link rewritten by a mailing service.
 func (m *mail) isNewsletter(hosts []string) bool {
 	direct := func(host string) bool { return !m.lists.trackers.has(host) }
 	return m.author.Proven && !slices.ContainsFunc(hosts, direct) && !m.lists.Shared(m.domain) &&
 		isBulk(m.Message)
 }
 
-// linkTo says which link leads to a host of a list; format has a place for the host.
+// linkTo formats the host of the first link that is in list, or returns "" if there is none.
 func (m *mail) linkTo(list *domains, format string) string {
 	for i, l := range m.foreign {
 		if (i == 0 || l.Host != m.foreign[i-1].Host) && list.has(l.Host) {
@@ -75,7 +75,7 @@ func linkSuffix(m *mail) string {
 		"a link leads to %s, under a suffix that is common for throwaway domains")
 }
 
-// encodedHost finds a label of another script below a plain domain, which trips link scanners.
+// encodedHost detects an IDN label under an ASCII domain, a trick to confuse link scanners.
 func encodedHost(m *mail) string {
 	for _, l := range m.foreign {
 		if strings.Contains(l.Host, "xn--") &&
@@ -96,8 +96,8 @@ func openRedirect(m *mail) string {
 	return ""
 }
 
-// recipientInLink finds what fills in a false login form. The sentence is for all recipients, so it
-// names none.
+// recipientInLink detects a link that carries a recipient's address, as used to prefill a fake
+// login form. All recipients see the explanation, so it names none.
 func recipientInLink(m *mail) string {
 	for _, to := range m.Recipients[:min(len(m.Recipients), maxRecipients)] {
 		if to.Address == "" || len(m.foreign) == 0 {
@@ -126,8 +126,8 @@ func linkShowsBrand(m *mail) string {
 	return ""
 }
 
-// WithoutCountedClicks clears, in place, the text of links that may differ from their target for a
-// harmless reason: they lead to a mailing service, or to the sender of a newsletter.
+// WithoutCountedClicks clears, in place, the text of click-tracking links, whose text harmlessly
+// differs from their target. These lead to a mailing service or to the sender of a newsletter.
 func (l *Lists) WithoutCountedClicks(m *spam.Message, links []threat.Link) []threat.Link {
 	own := sync.OnceValue(func() (domains []string) {
 		if m.DMARC == "fail" || !isBulk(m) {

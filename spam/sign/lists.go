@@ -12,16 +12,16 @@ import (
 //go:embed lists
 var files embed.FS
 
-// Entries are lines by the name of their list, as in the files of the folder lists.
+// Entries maps the name of a list to its lines, in the format of the files in the lists directory.
 type Entries map[string][]string
 
-// Limits of what an operator adds.
+// Limits on the operator's additions.
 const (
 	MaxEntries = 200 // of one list
 	MaxEntry   = 300 // bytes
 )
 
-// Lists are the names that signs know. They do not change.
+// Lists holds the brands, domains and phrases that signs match. It is immutable.
 type Lists struct {
 	tenants, shorteners, hosters, freemail     domains
 	providers, trackers, redirectors, suffixes domains
@@ -40,10 +40,10 @@ func (l *Lists) byName() map[string]list {
 	}
 }
 
-// ListNames are the names of all lists, sorted.
+// ListNames returns the sorted names of all lists.
 func ListNames() []string { return slices.Sorted(maps.Keys(new(Lists).byName())) }
 
-// Shipped returns the lists of this release.
+// Shipped returns the built-in lists.
 var Shipped = sync.OnceValue(func() *Lists {
 	l, err := NewLists(nil)
 	if err != nil {
@@ -52,8 +52,8 @@ var Shipped = sync.OnceValue(func() *Lists {
 	return l
 })
 
-// NewLists returns the lists of this release with further entries. Those of a list that it does not
-// know, which a later release may have stored, are left out.
+// NewLists returns the built-in lists with added entries. It ignores entries for unknown lists,
+// which a later release may have stored.
 func NewLists(added Entries) (*Lists, error) {
 	l := &Lists{}
 	for name, list := range l.byName() {
@@ -66,7 +66,7 @@ func NewLists(added Entries) (*Lists, error) {
 		}
 		for _, entry := range append(lines(string(text)), added[name]...) {
 			if len(entry) > MaxEntry {
-				return nil, fmt.Errorf("an entry has at most %d bytes", MaxEntry)
+				return nil, fmt.Errorf("an entry may have at most %d bytes", MaxEntry)
 			}
 			if err := list.add(entry); err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
@@ -76,15 +76,15 @@ func NewLists(added Entries) (*Lists, error) {
 	return l, nil
 }
 
-// lines are those of a data file that are neither empty nor comments.
+// lines returns the lines of a data file that are neither empty nor comments.
 func lines(text string) []string {
 	return slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
 		return line == "" || line[0] == '#'
 	})
 }
 
-// Shared reports whether many unrelated people send from a host or link to it, so that its history
-// says nothing of the next one.
+// Shared reports whether many unrelated people send from or link to host, so that its reputation
+// says nothing about any one of them.
 func (l *Lists) Shared(host string) bool {
 	return l.providers.has(host) || l.freemail.has(host) || l.trackers.has(host) ||
 		l.tenants.has(host) || l.shorteners.has(host) || l.hosters.has(host)

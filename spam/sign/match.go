@@ -11,10 +11,10 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// domains is a set of domains, each with all names below it.
+// domains is a set of domains that also matches their subdomains.
 type domains struct {
 	exact    map[string]bool
-	national map[string]bool // "amazon" of amazon.*
+	national map[string]bool // "amazon" for the entry amazon.*
 }
 
 func (d *domains) add(entry string) error {
@@ -44,14 +44,14 @@ func (d *domains) has(host string) bool {
 	return false
 }
 
-// isNational reports whether a suffix is com, or a country's such as de and co.uk.
+// isNational reports whether suffix is com or a country's public suffix, such as de or co.uk.
 func isNational(suffix string) bool {
 	public, icann := publicsuffix.PublicSuffix(suffix)
 	top := suffix[strings.LastIndexByte(suffix, '.')+1:]
 	return icann && public == suffix && (top == "com" || len(top) == 2)
 }
 
-// isDomain reports whether a name in lower case consists of labels as DNS has them.
+// isDomain reports whether a lower-case name consists of valid DNS labels.
 func isDomain(name string) bool {
 	for label := range strings.SplitSeq(name, ".") {
 		if label == "" || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
@@ -61,7 +61,7 @@ func isDomain(name string) bool {
 	return true
 }
 
-// phrases are sequences of words, by their first word.
+// phrases holds sequences of words, indexed by their first word.
 type phrases map[string][][]string
 
 func (p *phrases) add(entry string) error {
@@ -93,13 +93,13 @@ func (p *phrases) find(texts ...[]string) (found []string) {
 	return found
 }
 
-// words splits a text as it is read: without case, accents, styles and invisible characters.
+// words splits text into words, ignoring case, accents, styles and invisible characters.
 func words(text string) []string {
 	folded := make([]byte, 0, len(text))
-	for ; text != "" && text[0] < utf8.RuneSelf; text = text[1:] { // often all of it
+	for ; text != "" && text[0] < utf8.RuneSelf; text = text[1:] { // fast path for ASCII
 		folded = append(folded, foldedASCII[text[0]])
 	}
-	for _, r := range norm.NFKD.String(strings.ReplaceAll(text, "™", " ")) { // else it becomes TM
+	for _, r := range norm.NFKD.String(strings.ReplaceAll(text, "™", " ")) { // NFKD would turn ™ into TM
 		switch {
 		case r < utf8.RuneSelf:
 			folded = append(folded, foldedASCII[r])
@@ -121,20 +121,20 @@ var foldedASCII = func() (table [utf8.RuneSelf]byte) {
 	return table
 }()
 
-// brand is a well-known name, and who may use it.
+// brand is a well-known name with the domains that may use it.
 type brand struct {
 	name     string
-	ordinary bool // it is an ordinary word, too
+	ordinary bool // the name is also an ordinary word
 	domains  domains
 }
 
 type brands struct {
 	names   phrases
-	byWords map[string]*brand // joined without spaces
-	domains domains           // of all
+	byWords map[string]*brand // keyed by the name's words joined without spaces
+	domains domains           // of all brands
 }
 
-// add takes "Name: domain ...". A brand that is known already gains the domains.
+// add parses an entry "Name: domain ...". If the brand exists, the domains are added to it.
 func (b *brands) add(entry string) error {
 	name, owned, _ := strings.Cut(entry, ":")
 	if strings.TrimSpace(owned) == "" {
@@ -158,7 +158,7 @@ func (b *brands) add(entry string) error {
 	return b.names.add(name)
 }
 
-// find returns the first brand in a text, and the words that name it; nil: it has none.
+// find returns the first brand in text and the words that name it, or nil.
 func (b *brands) find(text []string) (*brand, []string) {
 	if whole := b.byWords[strings.Join(text, "")]; whole != nil { // also "P a y P a l"
 		return whole, text

@@ -9,15 +9,15 @@ import (
 	"trivet/storage/message"
 )
 
-// sign is one test. It returns the sentence for the reader; empty: the message does not have it.
-// Names that begin with "phishing." are of deceit, and the webmail warns of them. The others
-// are of circumstances that honest mail has too.
+// sign is one heuristic. Its test returns the explanation for the user, or "" if it does not match.
+// Names that begin with "phishing." indicate deceit, and the webmail shows a warning for them. The
+// other signs also occur in honest mail.
 type sign struct {
 	name string
 	test func(*mail) string
 }
 
-// groups hold the signs that tend to come together: of each, only the strongest counts in full.
+// groups holds the signs, grouped by correlation. Only the strongest of a group counts in full.
 var groups = [][]sign{{
 	{"phishing.brand", borrowedBrand},
 	{"phishing.disguised-letters", disguisedLetters},
@@ -51,15 +51,15 @@ var groups = [][]sign{{
 }}
 
 const (
-	// lesser is what counts of a sign beside a stronger one of its group.
+	// lesser is the factor applied to all but the strongest sign of a group.
 	lesser = 0.25
-	// MaxPoints bounds all signs together: enough for Junk, far from a rejection.
+	// MaxPoints limits the sum of all signs. It is enough for Junk, but far from a rejection.
 	MaxPoints = 4
 	// maxField is how much of a name or subject is read, in bytes.
 	maxField = 300
 )
 
-// Names are those of all signs.
+// Names returns the names of all signs.
 func Names() (names []string) {
 	for _, s := range slices.Concat(groups...) {
 		names = append(names, s.name)
@@ -67,7 +67,7 @@ func Names() (names []string) {
 	return names
 }
 
-// mail is a message as signs see it.
+// mail is a message with the derived data that signs use.
 type mail struct {
 	*spam.Message
 	lists  *Lists
@@ -83,7 +83,7 @@ type mail struct {
 	linksHome               bool
 }
 
-// Find returns the signs that a message has.
+// Find returns a reason for each sign that the message matches.
 func (l *Lists) Find(m *spam.Message, author threat.Author, body threat.Body) []spam.Reason {
 	seen := l.read(m, author, body)
 	var reasons []spam.Reason
@@ -118,7 +118,7 @@ func (l *Lists) read(m *spam.Message, author threat.Author, body threat.Body) *m
 	return seen
 }
 
-// textWords are split when the first sign asks for them.
+// textWords returns the words of the body, splitting them on first use.
 func (m *mail) textWords() []string {
 	if m.text == nil {
 		m.text = words(m.body.Text)
@@ -131,19 +131,20 @@ func decoded(field string) string {
 	return strings.TrimSpace(text[:min(len(text), maxField)])
 }
 
-// isBulk reports whether a message says that it is a newsletter or of a mailing list.
+// isBulk reports whether a message declares itself as a newsletter or list mail.
 func isBulk(m *spam.Message) bool {
 	return m.Field("List-Unsubscribe") != "" || m.Field("List-Id") != ""
 }
 
-// fromBrand reports whether the author is at a known brand, as far as DMARC has checked it.
+// fromBrand reports whether the author is at a known brand's domain, and is authenticated unless
+// DMARC was not checked.
 func (m *mail) fromBrand() bool {
 	return (m.author.Proven || m.DMARC == "") && m.isAt(&m.lists.brands.domains) &&
 		!m.lists.freemail.has(m.domain)
 }
 
-// isAt reports whether the author is at one of a brand's domains. "name.*" does not reach to the
-// countries whose domains are given away.
+// isAt reports whether the author's domain is in d. An entry "name.*" does not match the country
+// suffixes that give domains away.
 func (m *mail) isAt(d *domains) bool {
 	return d.has(m.domain) &&
 		(!m.lists.suffixes.has(m.domain) || (&domains{exact: d.exact}).has(m.domain))

@@ -16,26 +16,27 @@ import (
 var counts string
 
 const (
-	// shrinkage allows for signs not being independent, and for the good mail being mostly old.
+	// shrinkage compensates for signs being correlated, and for the ham corpus being mostly old.
 	shrinkage = 0.6
-	// A sign of deceit may send a message to Junk by itself; a circumstance needs company.
+	// A sign of deceit can send a message to Junk alone. Other signs need further evidence.
 	maxDeceit       = 3
 	maxCircumstance = 1.6
-	// leastWeight is that of a sign that the corpora have too seldom to tell.
+	// leastWeight is the weight of a sign that is too rare in the corpora to measure.
 	leastWeight = 0.5
 )
 
-// count is in how many messages of each corpus something was found.
+// count is the number of messages in each corpus that match a sign.
 type count struct{ phishing, oldHam, recentHam float64 }
 
-// weight is the shrunk log-likelihood ratio, against the good mail that has the sign more often.
-// One message is added to phishing and old ham, so that what was never seen is not certain.
+// weight returns the shrunk log-likelihood ratio of a sign, against the ham corpus in which it is
+// more frequent. One is added to the phishing and old ham counts, so that an unseen sign is not
+// taken as certain.
 func (c count) weight(of count) float64 {
 	good := max((c.oldHam+1)/of.oldHam, c.recentHam/of.recentHam)
 	return max(leastWeight, shrinkage*math.Log((c.phishing+1)/of.phishing/good))
 }
 
-// weights are the points of the signs, by name.
+// weights returns the points of each sign, by name.
 var weights = sync.OnceValue(func() map[string]float64 {
 	points := map[string]float64{}
 	var all count
@@ -67,7 +68,7 @@ func discount(group []spam.Reason) {
 	}
 }
 
-// bound scales reasons down to [MaxPoints] together.
+// bound scales reasons down so that their sum is at most [MaxPoints].
 func bound(reasons []spam.Reason) {
 	sum := 0.0
 	for _, r := range reasons {

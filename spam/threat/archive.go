@@ -10,30 +10,30 @@ import (
 	"unicode/utf16"
 )
 
-// Limits of looking into archives. They hold for one message, whatever it has.
+// Limits of scanning archives. They apply to a message as a whole.
 const (
-	// MaxContainer is how large an archive or compound file may be to be looked into, in octets; of a larger one the
-	// beginning is.
+	// MaxContainer is the number of bytes examined of an archive or compound file.
 	MaxContainer = 16 << 20
-	// MaxEntries is how many files of archives are looked at.
+	// MaxEntries is the number of archive entries examined.
 	MaxEntries = 1000
-	// MaxNesting is how deep archives lie in others that are looked into.
+	// MaxNesting is the depth to which nested archives are opened.
 	MaxNesting = 3
-	// MaxInflated is how much may come out of archives, in octets.
+	// MaxInflated is the number of bytes decompressed.
 	MaxInflated = 32 << 20
-	// MaxTime is how long the archives of a message are looked into.
+	// MaxTime is the time spent on a message's archives.
 	MaxTime = 2 * time.Second
-	// maxListed is how many files an archive may list for the list to be read: it takes memory.
+	// maxListed is the number of entries above which an archive's directory is not parsed, to limit
+	// memory.
 	maxListed = 10 * MaxEntries
-	// bombRatio is how many times its size an archive may say that it becomes.
+	// bombRatio is the declared compression ratio above which an archive counts as a bomb.
 	bombRatio = 1000
-	bombSize  = 100 << 20 // below this nobody minds
-	// maxSectors bounds the sectors of a compound file's directory that are read.
+	bombSize  = 100 << 20 // an archive that unpacks to less is never a bomb
+	// maxSectors limits the sectors read of a compound file's directory.
 	maxSectors = 1024
 )
 
-// listed looks at a file that an archive lists: at its octets if these are given, else at its name. It reports whether
-// more may be looked at.
+// listed examines an archive entry: its content if given, or else only its name. It returns false
+// once the entry limit is reached.
 func (x *examination) listed(path string, content []byte, depth int) bool {
 	if x.entries--; x.entries < 0 {
 		return false
@@ -46,14 +46,14 @@ func (x *examination) listed(path string, content []byte, depth int) bool {
 	return true
 }
 
-// zip looks into a ZIP archive, which what Office writes is too.
+// zip examines a ZIP archive, which includes Office documents.
 func (x *examination) zip(name string, data []byte, depth int) {
 	var r *zip.Reader
 	err := zip.ErrFormat
 	if bytes.Count(data, []byte("PK\x01\x02")) <= maxListed {
 		r, err = zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	}
-	if err != nil { // damaged, cut or with too long a list: local headers still tell names
+	if err != nil { // damaged, truncated or too many entries: fall back to the local headers
 		x.localNames(data)
 		return
 	}
@@ -79,14 +79,14 @@ func (x *examination) zip(name string, data []byte, depth int) {
 	}
 }
 
-// entry looks at one file of an archive.
+// entry examines one file of a ZIP archive.
 func (x *examination) entry(f *zip.File, depth int) {
 	if strings.HasSuffix(f.Name, "/") || x.inflate <= 0 {
 		x.name(f.Name)
 		return
 	}
 	r, err := f.Open()
-	if err != nil { // a method of compression that is not known here
+	if err != nil { // unsupported compression method
 		x.name(f.Name)
 		return
 	}
@@ -94,8 +94,8 @@ func (x *examination) entry(f *zip.File, depth int) {
 	x.file(baseName(f.Name), &inflated{x, r, 1}, depth+1)
 }
 
-// inflated is what comes out of an archive, within the budget of the message and its time. An octet counts as many times as
-// it costs.
+// inflated reads decompressed data within the message's size and time budgets. Each byte is charged
+// weight times.
 type inflated struct {
 	x      *examination
 	r      io.Reader
@@ -116,13 +116,13 @@ func baseName(path string) string {
 	return path[strings.LastIndexAny(path, `/\`)+1:]
 }
 
-// isMacro reports whether a file within a document of Office has macros.
+// isMacro reports whether a file name inside an office document indicates macros.
 func isMacro(name string) bool {
 	name = strings.ToLower(name)
 	return baseName(name) == "vbaproject.bin" || strings.HasPrefix(name, "xl/macrosheets/") || strings.HasPrefix(name, "basic/script") // LibreOffice: Basic/
 }
 
-// localNames looks at the names in local file headers (APPNOTE.TXT section 4.3.7).
+// localNames examines the names in a ZIP archive's local file headers (APPNOTE.TXT section 4.3.7).
 func (x *examination) localNames(data []byte) {
 	for {
 		at := bytes.Index(data, []byte("PK\x03\x04"))
@@ -149,7 +149,7 @@ func (x *examination) localNames(data []byte) {
 	}
 }
 
-// compound looks into a compound file of OLE ([MS-CFB]): macros, and installers.
+// compound examines an OLE compound file ([MS-CFB]) for macros, encryption and installers.
 func (x *examination) compound(name string, data []byte) {
 	for entry := range directory(data) {
 		switch strings.ToUpper(entry.name) {
@@ -171,13 +171,13 @@ func (x *examination) compound(name string, data []byte) {
 // installerClass is the CLSID of Windows Installer, {000C1084-0000-0000-C000-000000000046}, as it is stored.
 var installerClass = [16]byte{0x84, 0x10, 0x0c, 0, 0, 0, 0, 0, 0xc0, 0, 0, 0, 0, 0, 0, 0x46}
 
-// compoundEntry is one of a compound file's directory.
+// compoundEntry is an entry of a compound file's directory.
 type compoundEntry struct {
 	name  string
 	class [16]byte
 }
 
-// directory iterates over the directory of a compound file, as far as it is whole.
+// directory iterates over the directory of a compound file, stopping at any damage.
 func directory(data []byte) func(yield func(compoundEntry) bool) {
 	return func(yield func(compoundEntry) bool) {
 		if len(data) < 512 {
@@ -211,11 +211,11 @@ func directory(data []byte) func(yield func(compoundEntry) bool) {
 	}
 }
 
-// endOfChain is what follows the last sector of a chain; greater ones mean other things that end it too.
+// endOfChain is a special sector number that ends a chain, as do all greater values.
 const endOfChain = 0xfffffffa
 
-// following is the sector after one, by the allocation table. Of that, the part is used that the header lists,
-// which is enough for 6.8 MiB of sectors of 512 octets.
+// following returns the sector after n in its chain. It uses only the allocation table sectors
+// listed in the header, which cover 6.8 MiB with 512-byte sectors.
 func following(data []byte, sector func(uint32) []byte, n uint32, size int) uint32 {
 	perSector := uint32(size / 4)
 	index := n / perSector
@@ -229,7 +229,7 @@ func following(data []byte, sector func(uint32) []byte, n uint32, size int) uint
 	return binary.LittleEndian.Uint32(table[4*(n%perSector):])
 }
 
-// readEntry reads an entry ([MS-CFB] section 2.6.1).
+// readEntry parses a directory entry ([MS-CFB] section 2.6.1).
 func readEntry(b []byte) (e compoundEntry, ok bool) {
 	length := int(binary.LittleEndian.Uint16(b[64:]))
 	if b[66] == 0 || length < 2 || length > 64 {

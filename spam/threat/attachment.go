@@ -11,19 +11,21 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of looking at attachments.
+// Limits of scanning attachments.
 const (
-	// MaxAttachments is how many files of a message are looked at; of others, their names are.
+	// MaxAttachments is the number of attachments whose content is examined. Further ones are
+	// judged by name only.
 	MaxAttachments = 100
-	// MaxDecoded is how much of all parts together is decoded, in octets.
+	// MaxDecoded is the number of bytes decoded from all parts together.
 	MaxDecoded = 32 << 20
-	// headBytes is how much of a file tells its type: the mark of a disk image is the farthest, at 32 KiB.
+	// headBytes is the length of the prefix that identifies a file's type. The furthest signature
+	// is that of disk images, at 32 KiB.
 	headBytes = 36 << 10
-	// maxName is how much of a file's name is shown in a reason, in octets.
+	// maxName is the number of bytes of a file name shown in a reason.
 	maxName = 80
 )
 
-// Names of reasons, and what they add in log-odds. Wanted mail has such files seldom, unwanted mail often.
+// The findings, with their reason names and points. Such files are rare in ham and common in spam.
 var (
 	executable = finding{"attachment.executable", 5, "is a program"}
 	script     = finding{"attachment.script", 4, "is a script"}
@@ -31,8 +33,8 @@ var (
 	diskImage  = finding{"attachment.disk-image", 4, "is a disk image"}
 	macro      = finding{"attachment.macro", 2, "has macros"}
 	encrypted  = finding{"attachment.encrypted", 1.5, "is an archive with a password"}
-	nested     = finding{"attachment.nested", 2, "is an archive within archives, deeper than anybody looks"}
-	bomb       = finding{"attachment.bomb", 3, "is an archive that would grow beyond all bounds"}
+	nested     = finding{"attachment.nested", 2, "is an archive nested too deeply to be scanned"}
+	bomb       = finding{"attachment.bomb", 3, "is an archive that would unpack to an excessive size"}
 	disguised  = finding{"attachment.disguised", 3, "is not what its name says"}
 	doubleName = finding{"attachment.double-extension", 3, "has a name that hides what it is"}
 	smuggling  = finding{"attachment.html-script", 1.5, "is a web page with script"}
@@ -47,9 +49,10 @@ type finding struct {
 	text   string
 }
 
-// Attachments looks at the files of a message: root is its structure, raw its octets. Each kind of finding
-// is there once, with the first file it was found in. enter is called once, before the first archive is looked into; when it
-// fails, none is, and its error is returned beside what was found all the same.
+// Attachments examines the files of a message with the structure root and the bytes raw. It reports
+// each kind of finding once, for the first file that has it. It calls enter once, before opening
+// the first archive. If enter fails, no archive is opened, and the error is returned along with the
+// other findings.
 func Attachments(root *message.Part, raw io.ReaderAt, enter func() error) ([]spam.Reason, error) {
 	x := newExamination()
 	x.enter = enter
@@ -57,23 +60,24 @@ func Attachments(root *message.Part, raw io.ReaderAt, enter func() error) ([]spa
 	return x.reasons, x.closed
 }
 
-// examination is one message being looked at.
+// examination holds the findings and remaining budgets for one message.
 type examination struct {
 	reasons []spam.Reason
-	files   int       // that may still be looked at
-	budget  int64     // octets that may still be decoded
-	entries int       // of archives that may still be looked at
-	inflate int64     // octets that may still come out of archives
-	until   time.Time // archives are looked into
+	files   int       // attachments left
+	budget  int64     // bytes left to decode
+	entries int       // archive entries left
+	inflate int64     // bytes left to decompress
+	until   time.Time // deadline for scanning archives
 	enter   func() error
-	closed  error // why no archive is looked into
+	closed  error // the error from enter
 }
 
 func newExamination() *examination {
 	return &examination{files: MaxAttachments, budget: MaxDecoded, entries: MaxEntries, inflate: MaxInflated, until: time.Now().Add(MaxTime)}
 }
 
-// entered reports whether archives may be looked into. The time for them begins when they may.
+// entered reports whether archives may be opened. The first call waits for enter, and then starts
+// the time budget.
 func (x *examination) entered() bool {
 	if x.enter != nil {
 		x.closed = x.enter()
@@ -82,7 +86,7 @@ func (x *examination) entered() bool {
 	return x.closed == nil
 }
 
-// add notes a finding, once of each kind.
+// add records a finding, unless one of its kind exists.
 func (x *examination) add(f finding, name string) {
 	for _, r := range x.reasons {
 		if r.Name == f.name {
@@ -95,8 +99,8 @@ func (x *examination) add(f finding, name string) {
 	x.reasons = append(x.reasons, spam.Reason{Name: f.name, Points: f.points, Text: fmt.Sprintf("%s %s", shown(name), f.text)})
 }
 
-// shown is a name from outside, fit to be put before people: without control characters and marks that
-// turn the direction of writing.
+// shown quotes and truncates an untrusted name for display, replacing control and bidirectional
+// characters.
 func shown(name string) string {
 	name = strings.ToValidUTF8(strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f || r == '"' || isDirection(r) {
@@ -110,28 +114,28 @@ func shown(name string) string {
 	return `"` + name + `"`
 }
 
-// isDirection reports whether r turns the direction of writing (Unicode's bidirectional controls).
+// isDirection reports whether r is one of Unicode's bidirectional controls.
 func isDirection(r rune) bool {
 	return r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
 }
 
-// message looks at the parts of one.
+// message examines the parts of a message.
 func (x *examination) message(root *message.Part, raw io.ReaderAt, depth int) {
 	root.Walk(func(p *message.Part) bool {
-		if !p.Multipart() && (!p.Enclosed() || p.Encoding == "base64" || p.Encoding == "quoted-printable") { // RFC 2046 section 5.2.1 has no such, readers do
+		if !p.Multipart() && (!p.Enclosed() || p.Encoding == "base64" || p.Encoding == "quoted-printable") { // RFC 2046 section 5.2.1 forbids these encodings, but clients accept them
 			x.part(p, raw, depth)
 		}
 		return true
 	})
 }
 
-// part looks at one part of a message.
+// part examines one MIME part.
 func (x *examination) part(p *message.Part, raw io.ReaderAt, depth int) {
 	name := p.Filename()
 	if p.Type == "text" && name == "" && p.Disposition != "attachment" {
-		return // what is read, not opened
+		return // body text, not an attachment
 	}
-	if other := p.Params.Get("name"); other != name { // some readers save it by this one
+	if other := p.Params.Get("name"); other != name { // some clients save the file under this name
 		x.name(other)
 	}
 	if x.files--; x.files < 0 || x.budget <= 0 {
@@ -140,7 +144,7 @@ func (x *examination) part(p *message.Part, raw io.ReaderAt, depth int) {
 	}
 	body, err := message.DecodeBody(p, io.NewSectionReader(raw, p.BodyOffset, p.BodySize))
 	if err != nil {
-		return // a transfer encoding that no reader decodes either
+		return // clients cannot decode this transfer encoding either
 	}
 	limited := &io.LimitedReader{R: body, N: x.budget}
 	before := limited.N
@@ -152,11 +156,11 @@ func (x *examination) part(p *message.Part, raw io.ReaderAt, depth int) {
 	x.budget -= before - limited.N
 }
 
-// file looks at a file by its name and what it begins with.
+// file examines a file's name and first bytes, and opens it if it is a container.
 func (x *examination) file(name string, r io.Reader, depth int) {
 	x.name(name)
 	head := make([]byte, headBytes)
-	n, _ := io.ReadFull(r, head) // a file that ends before is looked at as far as it goes
+	n, _ := io.ReadFull(r, head) // examine a short file as far as it goes
 	head = head[:n]
 	kind := sniff(head)
 	if kind == kindOther {
@@ -185,10 +189,10 @@ func (x *examination) file(name string, r io.Reader, depth int) {
 	}
 }
 
-// container looks into what holds other files.
+// container examines the files inside an archive or other container.
 func (x *examination) container(kind fileKind, name string, r io.Reader, depth int) {
 	if depth >= MaxNesting {
-		if kind != kindMessage { // these are forwarded again and again
+		if kind != kindMessage { // deeply nested forwards are normal
 			x.add(nested, name)
 		}
 		return
@@ -230,9 +234,9 @@ func (x *examination) container(kind fileKind, name string, r io.Reader, depth i
 	}
 }
 
-// name looks at a file's name alone.
+// name examines a file name.
 func (x *examination) name(name string) {
-	if strings.ContainsAny(name, "\u202d\u202e") { // these turn letters; others stand in names of Arabic, and of WhatsApp
+	if strings.ContainsAny(name, "\u202d\u202e") { // only the overrides: other bidi marks occur in Arabic and WhatsApp names
 		x.add(doubleName, name)
 	}
 	ext := extension(name)
@@ -255,7 +259,8 @@ func (x *examination) name(name string) {
 	}
 }
 
-// extension is what follows the last dot of a name, in lower case. Windows does not see dots and spaces at the end.
+// extension returns a name's extension in lower case. Like Windows, it ignores trailing dots and
+// spaces.
 func extension(name string) string {
 	name = strings.TrimRight(name, ". \t")
 	i := strings.LastIndexByte(name, '.')
@@ -274,12 +279,12 @@ func setOf(words string) map[string]bool {
 }
 
 var (
-	// runningExtensions are of files that do something when they are opened.
+	// runningExtensions belong to files that execute when opened.
 	runningExtensions = setOf("exe scr com pif cpl msi msp dll jar appx msix msixbundle appxbundle appinstaller apk xll lnk iso img vhd vhdx wim dmg " +
 		"js jse vbs vbe wsf wsh wsc sct hta ps1 psm1 bat cmd reg scf chm url settingcontent-ms application appref-ms jnlp msc mst " +
 		"library-ms search-ms iqy slk gadget inf rdp")
-	// pageExtensions are of what a browser opens.
+	// pageExtensions belong to files that open in a browser.
 	pageExtensions = setOf("html htm xhtml shtml svg")
-	// harmlessExtensions are of what people expect to read or see.
+	// harmlessExtensions belong to files that users expect to be passive documents or media.
 	harmlessExtensions = setOf("pdf doc docx xls xlsx ppt pptx odt ods odp rtf txt csv jpg jpeg png gif webp tif tiff mp3 mp4 wav zip htm html eml")
 )

@@ -9,15 +9,15 @@ import (
 // MaxBodyText is how much of the visible text is kept, in bytes.
 const MaxBodyText = 600
 
-// Body is what a reader sees of a message.
+// Body is the visible content of a message.
 type Body struct {
 	Links       []Link
-	Text        string // its beginning, with white space collapsed; of the HTML, if there is any
-	LinkedImage bool   // a picture is a link
+	Text        string // the start of the text, with white space collapsed; HTML is preferred
+	LinkedImage bool   // an image is a link
 }
 
-// ReadBody reads the text parts once, and the QR codes of a message that has no other link: a code
-// is there to keep the link from filters. raw has the bytes of the message.
+// ReadBody extracts the links and visible text of a message whose bytes are in raw. If the text has
+// no links, it also decodes QR codes, which phishers use to hide a link from filters.
 func ReadBody(root *message.Part, raw io.ReaderAt) Body {
 	c := collect(root, raw)
 	if len(c.links) == 0 {

@@ -2,9 +2,10 @@ package threat
 
 import "bytes"
 
-// cabinet looks into a cabinet of Windows ([MS-CAB] section 2): its names stand in clear.
+// cabinet examines the file names in a Windows cabinet ([MS-CAB] section 2), which are not
+// compressed.
 func (x *examination) cabinet(data []byte) {
-	in := octets{rest: data}
+	in := byteReader{rest: data}
 	in.take(16)
 	files := in.uint32()
 	in.take(8)
@@ -12,7 +13,7 @@ func (x *examination) cabinet(data []byte) {
 	if uint64(files) > uint64(len(data)) {
 		return
 	}
-	in = octets{rest: data[files:]}
+	in = byteReader{rest: data[files:]}
 	for range count {
 		in.take(16) // size, offset, folder, time, attributes
 		name, rest, whole := bytes.Cut(in.rest, []byte{0})

@@ -16,27 +16,27 @@ import (
 	"trivet/spam"
 )
 
-// Limits of asking a scanner for viruses.
+// Limits of virus scanning.
 const (
 	// DefaultScanTime is how long a scanner may take for a message.
 	DefaultScanTime = 15 * time.Second
-	// maxScanReply is how long its answer may be, in octets.
+	// maxScanReply is the longest reply read from clamd, in bytes.
 	maxScanReply = 1024
-	// scanChunk is how much goes to it at a time, in octets.
+	// scanChunk is the number of bytes sent to clamd at a time.
 	scanChunk = 64 << 10
-	// virusPoints make a message refused whatever else is said of it.
+	// virusPoints is the score of an infected message, high enough to reject it.
 	virusPoints = spam.MaxPoints
 )
 
-// Clamd asks clamd of ClamAV for viruses, by its INSTREAM command. A scanner that does not answer, or not in time, is
-// a temporary failure: the message is put off, never accepted unseen. A message that is larger than
-// clamd wants to see (StreamMaxLength) is let through with a reason that says so.
+// Clamd scans messages with ClamAV's clamd, using the INSTREAM command. If clamd does not answer in
+// time, the message is deferred rather than accepted unscanned. A message above clamd's
+// StreamMaxLength passes, with a reason that says so.
 type Clamd struct {
 	Network, Address string        // "unix" and a path, or "tcp" and host:port
-	Time             time.Duration // 0: DefaultScanTime
+	Time             time.Duration // 0 means DefaultScanTime
 }
 
-// ParseClamd reads where a clamd listens: the path of a socket, or HOST:PORT.
+// ParseClamd parses the address of clamd: a socket path or HOST:PORT.
 func ParseClamd(where string) (Clamd, error) {
 	if strings.HasPrefix(where, "/") {
 		return Clamd{Network: "unix", Address: where}, nil
@@ -57,9 +57,10 @@ func (c Clamd) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, error
 	return reply, nil
 }
 
-var errScan = errors.New("the scanner could not look at the message")
+var errScan = errors.New("the scanner could not scan the message")
 
-// Scan has clamd look at what r gives.
+// Scan sends the content of r to clamd, and returns a reason if it is infected or too large to
+// scan.
 func (c Clamd) Scan(ctx context.Context, r io.Reader) ([]spam.Reason, error) {
 	limit := c.Time
 	if limit == 0 {
@@ -85,7 +86,7 @@ func (c Clamd) ask(ctx context.Context, send func(io.Writer) error) (string, err
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	sending := send(conn)
-	// clamd answers before the end when it has seen enough: then sending fails, and the answer counts.
+	// clamd may reply and close early. Sending then fails, but the reply is valid.
 	reply, err := bufio.NewReader(io.LimitReader(conn, maxScanReply)).ReadString(0)
 	if reply == "" {
 		return "", cmp.Or(ctx.Err(), sending, err)
@@ -93,7 +94,7 @@ func (c Clamd) ask(ctx context.Context, send func(io.Writer) error) (string, err
 	return strings.TrimRight(reply, "\x00\r\n"), nil
 }
 
-// Signatures asks clamd how old its signatures are: when the newest were made, by its VERSION command.
+// Signatures returns the date of clamd's newest virus signatures, from its VERSION command.
 func (c Clamd) Signatures(ctx context.Context) (time.Time, error) {
 	reply, err := c.ask(ctx, func(w io.Writer) error {
 		_, err := w.Write([]byte("zVERSION\x00"))
@@ -111,10 +112,11 @@ func (c Clamd) Signatures(ctx context.Context) (time.Time, error) {
 
 var errUnsigned = errors.New("clamd does not say how old its signatures are")
 
-// IsUnsigned reports whether clamd answered [Clamd.Signatures], but has none of ClamAV.
+// IsUnsigned reports whether err from [Clamd.Signatures] means that clamd answered without a date,
+// as it does when ClamAV's signatures are not installed.
 func IsUnsigned(err error) bool { return errors.Is(err, errUnsigned) }
 
-// stream sends what r gives as clamd wants it: pieces with their length in front, the last one empty.
+// stream sends r with the INSTREAM command: as length-prefixed chunks, followed by an empty one.
 func stream(w io.Writer, r io.Reader) error {
 	if _, err := w.Write([]byte("zINSTREAM\x00")); err != nil {
 		return err
@@ -138,7 +140,7 @@ func stream(w io.Writer, r io.Reader) error {
 	}
 }
 
-// scanned reads an answer of clamd.
+// scanned converts clamd's reply to reasons.
 func scanned(reply string) ([]spam.Reason, error) {
 	reply = strings.TrimPrefix(reply, "stream: ")
 	switch {
@@ -147,7 +149,7 @@ func scanned(reply string) ([]spam.Reason, error) {
 	case strings.HasSuffix(reply, " FOUND"):
 		return []spam.Reason{{Name: "virus", Points: virusPoints, Text: "ClamAV found " + shown(strings.TrimSuffix(reply, " FOUND"))}}, nil
 	case strings.HasPrefix(reply, "INSTREAM size limit exceeded"):
-		return []spam.Reason{{Name: "virus.unscanned", Text: "the message is larger than ClamAV looks at"}}, nil
+		return []spam.Reason{{Name: "virus.unscanned", Text: "the message is too large for ClamAV to scan"}}, nil
 	}
 	return nil, fmt.Errorf("%w: %s", errScan, shown(reply))
 }

@@ -19,28 +19,29 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of looking for links.
+// Limits of extracting links.
 const (
-	MaxLinks     = 1000    // of a message
-	MaxLinkText  = 300     // octets of what a link shows that are compared
-	maxTextBytes = 1 << 20 // octets of text parts together that are looked at
+	MaxLinks     = 1000    // per message
+	MaxLinkText  = 300     // bytes of a link's text that are compared
+	maxTextBytes = 1 << 20 // bytes examined of all text parts together
 	maxTextParts = 1000
 	maxURL       = 2000 // bytes that are kept
 )
 
-// Link is one of a message.
+// Link is a link in a message.
 type Link struct {
 	Host string // in lower case and A-labels, without port; or an IP address
-	Text string // what HTML shows for it; empty: itself
-	User bool   // it has a user name before the host, which misleads
-	URL  string // its beginning, as it is written
+	Text string // the anchor text in HTML; empty for a bare URL
+	User bool   // the URL has a user name before the host, which can mislead
+	URL  string // as written, possibly truncated
 	QR   bool   // it was read from a QR code
 }
 
-// Claimed is the host that the link's text says it leads to; empty: it says none.
+// Claimed returns the host that the link's text displays, or "".
 func (l Link) Claimed() string { return claimed(l.Text) }
 
-// Links finds the links in the text and HTML of a message, in their order. raw has its octets.
+// Links returns the links in a message's text and HTML parts, in order. raw holds the message's
+// bytes.
 func Links(root *message.Part, raw io.ReaderAt) []Link { return collect(root, raw).links }
 
 func collect(root *message.Part, raw io.ReaderAt) *collector {
@@ -65,7 +66,7 @@ func collect(root *message.Part, raw io.ReaderAt) *collector {
 	return c
 }
 
-// collector gathers links, and what a reader sees around them.
+// collector gathers the links and the visible text of a message.
 type collector struct {
 	links  []Link
 	budget int64
@@ -74,7 +75,7 @@ type collector struct {
 	linkedImage         bool
 }
 
-// add notes a link; one that leads to no host is none.
+// add records a link, unless its target has no host.
 func (c *collector) add(target, text string) {
 	if len(c.links) >= MaxLinks {
 		return
@@ -86,8 +87,8 @@ func (c *collector) add(target, text string) {
 	}
 }
 
-// hostOf is the host that a browser goes to for a target of http or https. Browsers forgive more than RFC 3986 permits: any
-// number of slashes, and whatever follows the host.
+// hostOf returns the host that a browser would contact for an http, https or ftp URL. Like
+// browsers, it accepts more than RFC 3986 does: any number of slashes, and anything after the host.
 func hostOf(target string) (host string, user, ok bool) {
 	target = strings.TrimFunc(target, func(r rune) bool { return r <= ' ' })
 	for _, ignored := range [...]string{"\t", "\n", "\r"} {
@@ -122,10 +123,11 @@ func hostOf(target string) (host string, user, ok bool) {
 	return host, user, host != ""
 }
 
-// maxHost bounds a name that is written for DNS, in octets: that takes time that grows with its square.
+// maxHost limits the bytes of a name passed to IDNA conversion, which takes quadratic time.
 const maxHost = 1024
 
-// canonicalHost is a name as DNS has it, or an IP address; empty: neither.
+// canonicalHost returns host as a lower-case ASCII domain or a canonical IP address, or "" if it is
+// neither.
 func canonicalHost(host string) string {
 	if len(host) > maxHost {
 		return ""
@@ -151,7 +153,7 @@ func canonicalHost(host string) string {
 	return host
 }
 
-// addressOf reads an IP address, without the cost of an error for each name.
+// addressOf parses an IP address. It avoids allocating an error for ordinary host names.
 func addressOf(host string) (a netip.Addr, ok bool) {
 	if host == "" || host[0] > '9' && !strings.Contains(host, ":") {
 		return a, false
@@ -160,7 +162,8 @@ func addressOf(host string) (a netip.Addr, ok bool) {
 	return a, err == nil
 }
 
-// numbered reads the other forms of an IPv4 address that browsers know: of fewer numbers, octal and hexadecimal ones.
+// numbered parses the unusual IPv4 forms that browsers accept: fewer than four numbers, octal and
+// hexadecimal.
 func numbered(host string) (a netip.Addr, ok bool) {
 	if host == "" || host[0] < '0' || host[0] > '9' {
 		return a, false
@@ -172,7 +175,7 @@ func numbered(host string) (a netip.Addr, ok bool) {
 	sum := uint32(0)
 	for i, text := range numbers {
 		bits := 8
-		if i == len(numbers)-1 { // the last one has the rest
+		if i == len(numbers)-1 { // the last number fills the remaining bits
 			bits = 32 - 8*i
 		}
 		n, err := strconv.ParseUint(text, 0, bits)
@@ -184,13 +187,13 @@ func numbered(host string) (a netip.Addr, ok bool) {
 	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, sum))), true
 }
 
-// forLookup and forReading are how names of other scripts are written for DNS, and for people. They are never changed.
+// forLookup and forReading convert internationalised names for DNS and for display.
 var (
 	forLookup  = idna.New(idna.MapForLookup(), idna.StrictDomainName(false))
 	forReading = idna.New(idna.StrictDomainName(false))
 )
 
-// isPlain reports whether a name has letters of ASCII alone, encoded ones neither: what most names are.
+// isPlain reports whether name is ASCII and has no A-labels.
 func isPlain(name string) bool {
 	for i := range len(name) {
 		if name[i] >= 0x80 {
@@ -200,7 +203,7 @@ func isPlain(name string) bool {
 	return !strings.Contains(name, "xn--")
 }
 
-// texts are buffers for the text of parts, used again by the next message.
+// texts pools the buffers for the text of parts.
 var texts = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // plain finds links in text.
@@ -215,7 +218,7 @@ func (c *collector) plain(r io.Reader) {
 	c.text(buffer.Bytes())
 }
 
-// text finds what readers make links of: URLs, and names that begin with www.
+// text finds the strings that mail clients turn into links: URLs, and names that begin with "www.".
 func (c *collector) text(b []byte) {
 	for rest := b; len(c.links) < MaxLinks; {
 		at := indexURL(rest)
@@ -237,7 +240,7 @@ func (c *collector) text(b []byte) {
 	}
 }
 
-// take notes the link that a text begins with, and returns what follows it.
+// take records the link at the start of text, and returns the rest.
 func (c *collector) take(scheme string, text []byte) []byte {
 	end := bytes.IndexFunc(text, func(r rune) bool {
 		switch r {
@@ -253,7 +256,7 @@ func (c *collector) take(scheme string, text []byte) []byte {
 	return text[end:]
 }
 
-// indexURL is where a URL begins.
+// indexURL returns the index of the first URL in text, or -1.
 func indexURL(text []byte) int {
 	from := 0
 	for {
@@ -271,12 +274,12 @@ func indexURL(text []byte) int {
 	}
 }
 
-// html finds links in HTML: those to be followed with what they show, those of forms, and those in its text.
+// html finds the links in HTML: anchors with their text, form actions, and URLs in the text.
 func (c *collector) html(r io.Reader) {
 	z := html.NewTokenizer(r)
 	z.SetMaxBuf(message.MaxHTMLToken)
 	target, open := "", false
-	base, code := "", false // where relative links lead; what follows is script or style
+	base, code := "", false // the base URL; whether inside a script or style element
 	var shown strings.Builder
 	end := func() {
 		if open {
@@ -341,7 +344,7 @@ func isRelative(target string) bool {
 	return !strings.HasPrefix(target, "//") && (mark < 0 || target[mark] != ':')
 }
 
-// attribute is the value of one of a tag's.
+// attribute returns the value of an attribute of the current tag.
 func attribute(z *html.Tokenizer, more bool, wanted string) (value string, ok bool) {
 	for more {
 		var key, v []byte
@@ -353,8 +356,8 @@ func attribute(z *html.Tokenizer, more bool, wanted string) (value string, ok bo
 	return value, ok
 }
 
-// Organization is the domain that somebody registered, above or equal to name: example.co.uk for
-// www.example.co.uk. Of what has none it is the name itself.
+// Organization returns the registered domain of name, such as example.co.uk for www.example.co.uk.
+// If there is none, it returns name.
 func Organization(name string) string {
 	if registered, err := publicsuffix.EffectiveTLDPlusOne(name); err == nil {
 		return registered
@@ -362,7 +365,7 @@ func Organization(name string) string {
 	return name
 }
 
-// claimed is the host that the text of a link says it leads to; empty: it says none.
+// claimed returns the host that a link's text displays, or "" if the text is not a URL or domain.
 func claimed(text string) string {
 	if !strings.ContainsAny(text, "./:") {
 		return ""

@@ -8,13 +8,14 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// How much a domain looks like another.
+// Degrees of similarity between domains.
 const (
-	same   = 1.0 // people cannot tell them apart
-	nearly = 0.5 // by one letter, as those of honest people do too: maier.example and meier.example
+	same   = 1.0 // visually indistinguishable
+	nearly = 0.5 // one letter apart, which also happens innocently: maier.example and meier.example
 )
 
-// LookAlike says how much a domain looks like one of known without being it or below it, and which; 0: like none. Both are
+// LookAlike returns the domain in known that domain resembles, and the degree of similarity up to
+// 1. It returns 0 if there is none, or if domain is a known domain or its subdomain. All are
 // organisational domains in A-labels.
 func LookAlike(domain string, known []string) (like string, how float64) {
 	if domain == "" {
@@ -42,7 +43,7 @@ func LookAlike(domain string, known []string) (like string, how float64) {
 		own := firstLabel(other)
 		switch {
 		case len(own) < minLabel:
-		case label == own && domain != k && isForeign(domain): // the name itself, in letters of another script
+		case label == own && domain != k && isForeign(domain): // the same name in another script
 			return k, same
 		case label != own && suffixOf(shape) == suffixOf(other) && near(label, own):
 			return k, nearly
@@ -53,24 +54,26 @@ func LookAlike(domain string, known []string) (like string, how float64) {
 	return "", 0
 }
 
-// initial is equal for domains whose skeletons begin alike, as those of all look-alikes do. It
-// spares working out most skeletons. 0: the first byte does not tell.
+// initial returns a byte that is equal for all look-alikes of a domain, or 0 if the first byte does
+// not decide. It avoids computing most skeletons.
 func initial(domain string) byte {
 	if domain == "" || domain[0] < 'a' || domain[0] > 'z' || strings.HasPrefix(domain, "xn--") {
 		return 0
 	}
-	return "abddefghljklmmopqmstuwwxyz"[domain[0]-'a'] // c as in cl, which reads d; see pairs
+	return "abddefghljklmmopqmstuwwxyz"[domain[0]-'a'] // c maps to d because "cl" reads as "d"; see pairs
 }
 
-// ofRegistry reports whether a domain was registered below a public suffix such as co.uk, where those of example.com are
-// likely to have theirs. Below one such as github.io everybody may be example.
+// ofRegistry reports whether domain is directly under an ICANN suffix such as co.uk, where the
+// owner of example.com probably also owns example.co.uk. Under a private suffix such as github.io,
+// anybody may take the name.
 func ofRegistry(domain string) bool {
 	_, suffix, _ := strings.Cut(domain, ".")
 	public, official := publicsuffix.PublicSuffix(domain)
 	return official && public == suffix
 }
 
-// minLabel is the shortest name that others may be near to: of shorter ones too many honest ones are.
+// minLabel is the length of the shortest label checked for near misses. Shorter labels have too
+// many innocent ones.
 const minLabel = 5
 
 func firstLabel(name string) string {
@@ -85,8 +88,8 @@ func suffixOf(name string) string {
 
 func isForeign(domain string) bool { return strings.Contains(domain, "xn--") }
 
-// confusables are letters that are taken for others (a part of Unicode's UTS 39 that covers Cyrillic, Greek and
-// what ASCII itself confuses). Marks above and below letters are left out before.
+// confusables maps characters to those they resemble. It is a subset of Unicode's UTS 39 for
+// Cyrillic, Greek and ASCII. Combining marks are removed separately.
 var confusables = map[rune]string{
 	'0': "o", '1': "l", '|': "l", 'i': "l", '3': "e", '5': "s", '$': "s", '@': "a", '4': "a", '8': "b", '6': "b", '9': "g", '2': "z",
 	'а': "a", 'в': "b", 'с': "c", 'ԁ': "d", 'е': "e", 'һ': "h", 'н': "h", 'і': "l", 'ј': "j", 'к': "k", 'ӏ': "l", 'м': "m", 'п': "n", 'о': "o", 'р': "p",
@@ -95,7 +98,7 @@ var confusables = map[rune]string{
 	'ı': "l", 'ł': "l", 'ɩ': "l", 'ɡ': "g", 'ƅ': "b", 'ɑ': "a", 'ʋ': "v", 'ø': "o", 'đ': "d", 'ħ': "h", 'ß': "b", 'æ': "ae", 'œ': "oe", 'ſ': "s",
 }
 
-// skeleton is a domain in the form in which those that look alike are equal.
+// skeleton returns a form of domain in which look-alikes are equal.
 func skeleton(domain string) string {
 	text := strings.ToLower(domain)
 	if !isPlain(text) {
@@ -107,7 +110,7 @@ func skeleton(domain string) string {
 	var b strings.Builder
 	b.Grow(len(text))
 	for _, r := range text {
-		if r >= 'a' && r <= 'z' && r != 'i' || r == '.' { // most of any name: spare the look-ups
+		if r >= 'a' && r <= 'z' && r != 'i' || r == '.' { // fast path for the common characters
 			b.WriteByte(byte(r))
 			continue
 		}
@@ -126,11 +129,11 @@ func skeleton(domain string) string {
 	return shape
 }
 
-// pairs are letters that are taken for one.
+// pairs lists the letter pairs that resemble a single letter.
 var pairs = [...][2]string{{"rn", "m"}, {"vv", "w"}, {"cl", "d"}, {"nn", "m"}}
 
-// near reports whether one change behind the first letter makes b of a: a letter more, less, another, or two swapped. A first
-// letter that differs is seen: mail.com is no gmail.com.
+// near reports whether a and b differ by one insertion, deletion, substitution or transposition
+// after the first letter. Readers notice a different first letter, as in mail.com and gmail.com.
 func near(a, b string) bool {
 	x, y := []rune(a), []rune(b)
 	if a == "" || b == "" || x[0] != y[0] {

@@ -2,10 +2,12 @@ package threat
 
 import "bytes"
 
-// markEmbedded begins a file within a section of OneNote ([MS-ONESTORE] section 2.6.13, guidHeader).
+// markEmbedded starts an embedded file in a OneNote section ([MS-ONESTORE] section 2.6.13,
+// guidHeader).
 var markEmbedded = []byte("\xe7\x16\xe3\xbd\x65\x26\x11\x45\xa4\xc4\x8d\x4d\x0b\x7a\x9e\xac")
 
-// notebook looks at the files within a section of OneNote. One that is no picture waits for a reader's double click.
+// notebook examines the files embedded in a OneNote section. Any that is not a picture opens on a
+// double click.
 func (x *examination) notebook(name string, data []byte, depth int) {
 	for {
 		_, after, found := bytes.Cut(data, markEmbedded)
@@ -15,7 +17,7 @@ func (x *examination) notebook(name string, data []byte, depth int) {
 		if x.entries--; x.entries < 0 {
 			return
 		}
-		in := octets{rest: after}
+		in := byteReader{rest: after}
 		size := in.uint64()
 		in.take(4 + 8)
 		file := in.take(min(size, uint64(len(in.rest))))
@@ -28,7 +30,7 @@ func (x *examination) notebook(name string, data []byte, depth int) {
 }
 
 func isPicture(data []byte) bool {
-	for _, mark := range []string{"\x89PNG", "\xff\xd8\xff", "GIF8", "BM", "\x01\x00\x00\x00", "II*\x00", "MM\x00*"} { // the fifth: EMF
+	for _, mark := range []string{"\x89PNG", "\xff\xd8\xff", "GIF8", "BM", "\x01\x00\x00\x00", "II*\x00", "MM\x00*"} { // the fifth is EMF
 		if bytes.HasPrefix(data, []byte(mark)) {
 			return true
 		}

@@ -12,21 +12,22 @@ import (
 	"trivet/storage/message"
 )
 
-// Known is whom one reader writes to, so that a borrowed name is noticed. Domains are organisational ones.
+// Known holds a recipient's contacts, for detecting impersonation. Domains are organisational
+// domains.
 type Known struct {
 	Domains []string
-	Names   map[string][]string // display names in the form of [PlainName]: the addresses that have them
+	Names   map[string][]string // addresses by display name, in the form of [PlainName]
 }
 
-// Author is who a message says it is from.
+// Author is the claimed author of a message.
 type Author struct {
 	Name    string // display name, decoded
 	Address string
-	Reply   string // address of Reply-To; empty: none
+	Reply   string // the Reply-To address, if any
 	Proven  bool   // DMARC passes for the domain, or it signed the message
 }
 
-// Domain is that of the address, as DNS has it; empty: it has no valid one.
+// Domain returns the address's domain in A-labels, or "" if it has no valid domain.
 func (a Author) Domain() string {
 	if !strings.Contains(a.Address, "@") {
 		return ""
@@ -46,10 +47,10 @@ func AuthorOf(e *message.Envelope, proven bool) Author {
 	return a
 }
 
-// maxAuthor is how much of an author's name is looked at, in octets: more than anybody reads.
+// maxAuthor is the number of bytes of a display name that are examined.
 const maxAuthor = 1024
 
-// asSeen is the beginning of a text in ordinary letters, without those that are not seen.
+// asSeen truncates text, normalises it to NFKC and removes invisible characters.
 func asSeen(text string) string {
 	text = text[:min(len(text), maxAuthor)]
 	return strings.Map(func(r rune) rune {
@@ -60,8 +61,8 @@ func asSeen(text string) string {
 	}, norm.NFKC.String(text))
 }
 
-// PlainName is a display name in the form in which two that look alike are equal; empty: it says too little to
-// tell people apart.
+// PlainName returns a form of a display name in which look-alikes are equal. It returns "" for a
+// name of fewer than two words, which does not identify a person.
 func PlainName(name string) string {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`"'.,;()<>`, r) })
 	if len(words) < 2 {
@@ -74,7 +75,8 @@ func PlainName(name string) string {
 	return strings.Join(words, " ")
 }
 
-// Phishing looks for borrowed names: of the author, and of links. own are the organisational domains hosted here.
+// Phishing detects misleading author names and links, including imitations of own, the
+// organisational domains hosted here.
 func Phishing(a Author, links []Link, own []string) []spam.Reason {
 	return append(author(a, own), linkReasons(a, links, own)...)
 }
@@ -83,7 +85,7 @@ func domainOf(address string) string {
 	return canonicalHost(address[strings.LastIndexByte(address, '@')+1:])
 }
 
-// author looks at who the message says it is from.
+// author detects misleading From and Reply-To fields.
 func author(a Author, hosted []string) []spam.Reason {
 	var reasons []spam.Reason
 	domain := Organization(domainOf(a.Address))
@@ -101,7 +103,7 @@ func author(a Author, hosted []string) []spam.Reason {
 	}
 	if name := strings.ToLower(a.Name); !own && slices.ContainsFunc(hosted, func(d string) bool { return containsWord(name, d) }) {
 		points := 2.5
-		if a.Proven { // registrars, and programs that are rented, write about the domain; who they are is known
+		if a.Proven { // registrars and hosted services legitimately mention the domain
 			points = 1.5
 		}
 		reasons = append(reasons, spam.Reason{Name: "phishing.own-name", Points: points,
@@ -113,12 +115,13 @@ func author(a Author, hosted []string) []spam.Reason {
 	}
 	if reply := Organization(domainOf(a.Reply)); a.Reply != "" && reply != domain && own && !slices.Contains(hosted, reply) {
 		reasons = append(reasons, spam.Reason{Name: "phishing.reply-to", Points: 1.5,
-			Text: fmt.Sprintf("answers go to %s, not to the sender's domain", shown(reply))})
+			Text: fmt.Sprintf("replies go to %s, not to the sender's domain", shown(reply))})
 	}
 	return reasons
 }
 
-// containsWord reports whether a domain stands in a text, not as a part of another or of an address.
+// containsWord reports whether the first occurrence of domain in text stands alone, rather than in
+// a longer name or an address.
 func containsWord(text, domain string) bool {
 	at := strings.Index(text, domain)
 	if at < 0 {
@@ -129,8 +132,8 @@ func containsWord(text, domain string) bool {
 	return (at == 0 || !part(text[at-1])) && (end == len(text) || !part(text[end]))
 }
 
-// Personal looks for a name that an author borrowed from those one reader writes to. It is for that reader's eyes: it
-// tells whom they know.
+// Personal detects an author who imitates one of a recipient's contacts. Its reasons reveal those
+// contacts, so only that recipient may see them.
 func Personal(a Author, k Known) []spam.Reason {
 	var reasons []spam.Reason
 	domain := Organization(domainOf(a.Address))
@@ -141,7 +144,7 @@ func Personal(a Author, k Known) []spam.Reason {
 	if addresses := k.Names[name]; name != "" && len(addresses) > 0 &&
 		!slices.ContainsFunc(addresses, func(s string) bool { return strings.EqualFold(s, a.Address) || Organization(domainOf(s)) == domain }) {
 		reasons = append(reasons, spam.Reason{Name: "phishing.known-name", Points: 2.5,
-			Text: fmt.Sprintf("it has the name of %s, whose address is another", shown(addresses[0]))})
+			Text: fmt.Sprintf("it uses the name of your contact %s with a different address", shown(addresses[0]))})
 	}
 	if like, how := LookAlike(domain, k.Domains); how > 0 {
 		reasons = append(reasons, spam.Reason{Name: "phishing.look-alike-known", Points: 3 * how,
@@ -150,7 +153,7 @@ func Personal(a Author, k Known) []spam.Reason {
 	return reasons
 }
 
-// addressIn is the domain of an address in a display name; empty: there is none.
+// addressIn returns the domain of the first email address in a display name, or "".
 func addressIn(name string) string {
 	for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"'<>()[],;:`, r) }) {
 		local, domain, found := strings.Cut(word, "@")
@@ -163,7 +166,7 @@ func addressIn(name string) string {
 	return ""
 }
 
-// linkReasons looks at where links lead; each kind of reason is there once.
+// linkReasons detects misleading links. It reports each kind of reason once.
 func linkReasons(a Author, links []Link, hosted []string) []spam.Reason {
 	var reasons []spam.Reason
 	add := func(name string, points float64, format string, args ...any) {
@@ -175,7 +178,7 @@ func linkReasons(a Author, links []Link, hosted []string) []spam.Reason {
 	for _, l := range links {
 		if says := claimed(l.Text); says != "" && Organization(says) != Organization(l.Host) {
 			points := 1.0
-			if a.Proven { // newsletters count clicks; who they are is known
+			if a.Proven { // authenticated newsletters use click tracking
 				points = 0.5
 			}
 			add("phishing.link-text", points, "a link shows %s and leads to %s", shown(says), shown(l.Host))

@@ -15,15 +15,15 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of reading QR codes. Photographs lie beyond them.
+// Limits of decoding QR codes. They exclude typical photographs.
 const (
-	maxCodeImages = 3         // of a message
-	maxCodeBytes  = 100 << 10 // of an image, as it is sent
+	maxCodeImages = 3         // per message
+	maxCodeBytes  = 100 << 10 // per image, as encoded
 	maxCodePixels = 1 << 20
-	// maxCodeSide bounds what the reader is shown: on stripes its time grows with the width and the
-	// square of the height.
+	// maxCodeSide limits the image passed to the decoder, whose time on striped images grows with
+	// the width and the square of the height.
 	maxCodeSide = 640
-	// maxCodeMarks bounds the corner marks in an image: the reader tries every three of them.
+	// maxCodeMarks limits the finder patterns in an image, because the decoder tries every triple.
 	maxCodeMarks = 40
 	// maxCodeScans bounds the scans of a progressive JPEG, each of which visits all pixels.
 	maxCodeScans = 32
@@ -51,9 +51,9 @@ func (c *collector) codes(root *message.Part, raw io.ReaderAt) {
 	}
 }
 
-// readCode returns the text of the QR code in an image file; empty: there is none.
+// readCode returns the text of the QR code in an image file, or "".
 func readCode(file []byte) string {
-	// The reader was not written for hostile input, and a panic is the only way to stop it.
+	// The decoder was not written for hostile input, and a panic is the only way to abort it.
 	defer func() { _ = recover() }()
 	size, _, err := image.DecodeConfig(bytes.NewReader(file))
 	if err != nil || int64(size.Width)*int64(size.Height) > maxCodePixels ||
@@ -83,7 +83,7 @@ func readCode(file []byte) string {
 	return code.GetText()
 }
 
-// reduced is an image of which only every step-th row and column is seen.
+// reduced downsamples an image by taking every step-th row and column.
 type reduced struct {
 	image.Image
 	step int

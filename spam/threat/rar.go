@@ -2,10 +2,11 @@ package threat
 
 import "bytes"
 
-// The names in RAR archives stand in clear between the data, unless they are encrypted. They are read here, and data that
-// is stored as it is. None is decompressed: that format has programs for a machine of its own.
+// RAR archives store file names in plain text between the data, unless they are encrypted. This
+// file reads the names and the uncompressed entries. It never decompresses, because RAR's
+// compression can run programs in a virtual machine.
 
-// rar4 looks into an archive of the format that RAR 1.5 to 4 write (technote.txt of unrar).
+// rar4 examines an archive of RAR 1.5 to 4 (technote.txt of unrar).
 func (x *examination) rar4(name string, data []byte, depth int) {
 	const (
 		mainBlock, fileBlock, endBlock = 0x73, 0x74, 0x7b
@@ -15,11 +16,11 @@ func (x *examination) rar4(name string, data []byte, depth int) {
 		large            = 0x0100 // of fileBlock: sizes have 64 bits
 		hasData          = 0x8000 // of all others
 	)
-	in := octets{rest: data[len(markRAR4):]}
+	in := byteReader{rest: data[len(markRAR4):]}
 	for {
 		in.uint16() // CRC
 		kind, flags, size := in.uint8(), in.uint16(), in.uint16()
-		head := octets{rest: in.take(uint64(max(size, 7)) - 7)}
+		head := byteReader{rest: in.take(uint64(max(size, 7)) - 7)}
 		if in.short || kind == endBlock {
 			return
 		}
@@ -38,7 +39,7 @@ func (x *examination) rar4(name string, data []byte, depth int) {
 				following |= uint64(head.uint32()) << 32
 				head.take(4)
 			}
-			plain, _, _ := bytes.Cut(head.take(uint64(length)), []byte{0}) // behind it the same in Unicode
+			plain, _, _ := bytes.Cut(head.take(uint64(length)), []byte{0}) // the Unicode name follows the NUL
 			if flags&encryptedFile != 0 {
 				x.add(encrypted, name)
 				stored = false
@@ -53,7 +54,7 @@ func (x *examination) rar4(name string, data []byte, depth int) {
 	}
 }
 
-// rar5 looks into an archive of RAR 5 and later (https://www.rarlab.com/technote.htm).
+// rar5 examines an archive of RAR 5 or later (https://www.rarlab.com/technote.htm).
 func (x *examination) rar5(name string, data []byte, depth int) {
 	const (
 		fileHeader, encryptionHeader, endHeader = 2, 4, 5
@@ -61,10 +62,10 @@ func (x *examination) rar5(name string, data []byte, depth int) {
 		hasExtra, hasData = 1, 2 // of all headers
 		hasTime, hasCRC   = 2, 4 // of files
 	)
-	in := octets{rest: data[len(markRAR5):]}
+	in := byteReader{rest: data[len(markRAR5):]}
 	for {
 		in.uint32() // CRC
-		head := octets{rest: in.take(in.varint())}
+		head := byteReader{rest: in.take(in.varint())}
 		kind, flags := head.varint(), head.varint()
 		extra, following := uint64(0), uint64(0)
 		if flags&hasExtra != 0 {
@@ -104,15 +105,16 @@ func (x *examination) rar5(name string, data []byte, depth int) {
 	}
 }
 
-// hasEncryption looks for the record that says so at the end of a file's header.
+// hasEncryption reports whether the extra area at the end of a file header has an encryption
+// record.
 func hasEncryption(header []byte, extra uint64) bool {
 	const encryptionRecord = 1
 	if extra > uint64(len(header)) {
 		return false
 	}
-	in := octets{rest: header[uint64(len(header))-extra:]}
+	in := byteReader{rest: header[uint64(len(header))-extra:]}
 	for len(in.rest) > 0 {
-		record := octets{rest: in.take(in.varint())}
+		record := byteReader{rest: in.take(in.varint())}
 		if record.varint() == encryptionRecord && !record.short {
 			return true
 		}

@@ -16,35 +16,35 @@ import (
 	"trivet/spam"
 )
 
-// Limits of asking rspamd.
+// Limits of rspamd queries.
 const (
 	// DefaultRspamdTime is how long rspamd may take for a message.
 	DefaultRspamdTime = 10 * time.Second
-	maxRspamdReply    = 1 << 20 // octets
-	maxRspamdPoints   = 6       // it is one voice among others
+	maxRspamdReply    = 1 << 20 // bytes
+	maxRspamdPoints   = 6       // rspamd is only one of several checks
 	shownSymbols      = 6
 )
 
-// Rspamd asks an rspamd over HTTP (POST /checkv2) and takes its score for points. It is a second opinion: a message
-// that it has no answer for is judged without it.
+// Rspamd queries rspamd over HTTP (POST /checkv2) and converts its score to points. It is optional:
+// if rspamd does not answer, the message is judged without it.
 type Rspamd struct {
 	URL      string // http://HOST:PORT
-	Password string // of its controller, where it asks for one
-	Hostname string // ours
+	Password string // the controller's password, if required
+	Hostname string // this server's name
 	Client   *http.Client
-	Time     time.Duration // 0: DefaultRspamdTime
+	Time     time.Duration // 0 means DefaultRspamdTime
 }
 
-// ParseRspamd checks the URL of an rspamd.
+// ParseRspamd validates the URL of rspamd, and returns it without a trailing slash.
 func ParseRspamd(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.User != nil {
-		return "", fmt.Errorf("%q is no URL of the form http://HOST:PORT", text)
+		return "", fmt.Errorf("%q is not a URL of the form http://HOST:PORT", text)
 	}
 	return strings.TrimSuffix(text, "/"), nil
 }
 
-// rspamdReply is what is used of an answer.
+// rspamdReply holds the fields used from rspamd's reply.
 type rspamdReply struct {
 	Action   string  `json:"action"`
 	Score    float64 `json:"score"`
@@ -55,7 +55,7 @@ type rspamdReply struct {
 	} `json:"symbols"`
 }
 
-// Ping asks whether rspamd is there (GET /ping).
+// Ping checks that rspamd is reachable (GET /ping).
 func (r Rspamd) Ping(ctx context.Context) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL+"/ping", nil)
 	if err != nil {
@@ -101,7 +101,7 @@ func (r Rspamd) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	return reply.reasons(), nil
 }
 
-// request is the message with what rspamd cannot see in it.
+// request builds the HTTP request, with the SMTP envelope and client in its headers.
 func (r Rspamd) request(ctx context.Context, m *spam.Message) (*http.Request, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL+"/checkv2", io.NewSectionReader(m.Raw, 0, m.Structure.Size))
 	if err != nil {
@@ -130,7 +130,7 @@ func (r Rspamd) request(ctx context.Context, m *spam.Message) (*http.Request, er
 	return req, nil
 }
 
-// plainValue makes text from outside fit for a field of HTTP.
+// plainValue replaces control characters, so that untrusted text is safe in an HTTP header.
 func plainValue(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
@@ -140,15 +140,14 @@ func plainValue(text string) string {
 	}, text)
 }
 
-// reasons is rspamd's score in log-odds: at the score from which it would mark a message that is 2.2, a probability
-// of 0.9; nothing at 0.
+// reasons converts rspamd's score to points, linearly: its rejection score yields maxRspamdPoints.
 func (r rspamdReply) reasons() []spam.Reason {
 	if math.IsNaN(r.Score) || math.IsInf(r.Score, 0) || r.Action == "" {
 		return nil
 	}
 	required := r.Required
 	if required <= 0 || math.IsNaN(required) {
-		required = 15 // of rspamd's own configuration, for refusing
+		required = 15 // rspamd's default rejection score
 	}
 	points := max(-maxRspamdPoints/2, min(maxRspamdPoints, maxRspamdPoints*r.Score/required))
 	names := make([]string, 0, len(r.Symbols))

@@ -10,15 +10,15 @@ import (
 	"github.com/ulikunitz/xz/lzma"
 )
 
-// The names in 7z archives are in a header at the end, which is mostly compressed itself (7zFormat.txt of the LZMA SDK). It is
-// read here; the data is not decompressed.
+// A 7z archive stores its file names in a header at the end, which is usually compressed
+// (7zFormat.txt of the LZMA SDK). This file reads that header, and does not decompress the data.
 
 const (
-	// maxSevenZipHeader bounds that header when it is decompressed, in octets.
+	// maxSevenZipHeader limits the decompressed header, in bytes.
 	maxSevenZipHeader = 4 << 20
-	// maxHeaderLayers is how often it may be packed.
+	// maxHeaderLayers limits how many times the header may be encoded.
 	maxHeaderLayers = 4
-	// maxCoders is how many coders may work on a stream, and how many inputs and outputs each may have.
+	// maxCoders limits the coders of a stream, and the inputs and outputs of each.
 	maxCoders = 32
 )
 
@@ -46,7 +46,7 @@ const (
 	szEncodedHeader = 0x17
 )
 
-// Methods of compression, and that of encryption.
+// IDs of the compression and encryption methods.
 const (
 	methodCopy  = "\x00"
 	methodLZMA  = "\x03\x01\x01"
@@ -54,15 +54,15 @@ const (
 	firstStream = 32 // where the data begins
 )
 
-// sevenZip looks into a 7z archive.
+// sevenZip examines a 7z archive.
 func (x *examination) sevenZip(name string, data []byte) {
-	in := octets{rest: data[min(12, len(data)):]}
+	in := byteReader{rest: data[min(12, len(data)):]}
 	offset, size := in.uint64(), in.uint64()
 	in.uint32()
 	if offset > uint64(len(in.rest)) || size > uint64(len(in.rest))-offset {
-		return // the header is beyond what is looked at
+		return // the header lies beyond the data that was read
 	}
-	header := szReader{octets{rest: in.rest[offset:][:size]}}
+	header := szReader{byteReader{rest: in.rest[offset:][:size]}}
 	for range maxHeaderLayers + 1 {
 		switch header.uint8() {
 		case szHeader:
@@ -75,14 +75,14 @@ func (x *examination) sevenZip(name string, data []byte) {
 				x.add(encrypted, name)
 				return
 			}
-			header = szReader{octets{rest: s.first(data)}}
+			header = szReader{byteReader{rest: s.first(data)}}
 		default:
 			return
 		}
 	}
 }
 
-// sevenZipFiles looks at the names in a header.
+// sevenZipFiles examines the file names in a decoded header.
 func (x *examination) sevenZipFiles(name string, in szReader) {
 	kind := in.uint8()
 	for ; kind == szArchiveProperties && !in.short; kind = in.uint8() {
@@ -104,10 +104,10 @@ func (x *examination) sevenZipFiles(name string, in szReader) {
 	if kind != szFiles {
 		return
 	}
-	in.number() // how many
+	in.number() // number of files
 	for !in.short {
 		kind := in.uint8()
-		property := octets{rest: in.take(in.number())}
+		property := byteReader{rest: in.take(in.number())}
 		switch {
 		case kind == szEnd:
 			return
@@ -117,7 +117,7 @@ func (x *examination) sevenZipFiles(name string, in szReader) {
 	}
 }
 
-// wideNames looks at names in UTF-16, each with a zero behind it.
+// wideNames examines a list of NUL-terminated UTF-16 names.
 func (x *examination) wideNames(data []byte) {
 	var units []uint16
 	for ; len(data) >= 2; data = data[2:] {
@@ -133,10 +133,11 @@ func (x *examination) wideNames(data []byte) {
 	}
 }
 
-// szReader reads numbers as 7z writes them.
-type szReader struct{ octets }
+// szReader parses a 7z header.
+type szReader struct{ byteReader }
 
-// number has as many octets behind the first as that has ones in front.
+// number reads a variable-length integer. The leading one bits of its first byte give the number of
+// further bytes.
 func (r *szReader) number() uint64 {
 	first := r.uint8()
 	more := bits.LeadingZeros8(^first)
@@ -150,20 +151,21 @@ func (r *szReader) number() uint64 {
 	return v
 }
 
-// szStreams is what of the description of streams counts here.
+// szStreams holds the fields used from a StreamsInfo structure.
 type szStreams struct {
 	offset, packed uint64 // of the first stream
 	methods        []string
 	properties     []byte // of the first coder
 	size           uint64 // of the first folder's first output
 	encrypted      bool
-	folders        []int // outputs of each
+	folders        []int // number of outputs of each folder
 }
 
-// fail makes everything that is read from here on nothing.
+// fail marks the input as invalid, so that all further reads return zero.
 func (r *szReader) fail() { r.rest, r.short = nil, true }
 
-// sections calls read with what follows each of some kinds, which come in this order and may be left out, until the end.
+// sections calls read for each section present, up to the end marker. The sections are optional,
+// and must be in the order of kinds.
 func (r *szReader) sections(kinds []uint8, read func(kind uint8)) {
 	kind := r.uint8()
 	for _, k := range kinds {
@@ -207,7 +209,7 @@ func (r *szReader) packInfo(s *szStreams) {
 	})
 }
 
-// digests reads the checksums of so many streams; some may have none.
+// digests skips the optional checksums of count streams.
 func (r *szReader) digests(count uint64) {
 	defined := count
 	if r.uint8() == 0 {
@@ -224,7 +226,7 @@ func (r *szReader) unpackInfo(s *szStreams) {
 		switch kind {
 		case szFolder:
 			count := r.number()
-			if r.uint8() != 0 || count > maxListed { // folders in a stream of their own: nobody writes that
+			if r.uint8() != 0 || count > maxListed { // external folders are not used in practice
 				r.fail()
 			}
 			for i := uint64(0); i < count && !r.short; i++ {
@@ -244,7 +246,7 @@ func (r *szReader) unpackInfo(s *szStreams) {
 	})
 }
 
-// folder reads how some streams are packed: by coders that feed each other.
+// folder reads a Folder structure, the chain of coders that packs some streams.
 func (r *szReader) folder(s *szStreams) {
 	const complexCoder, withProperties = 0x10, 0x20
 	coders, inputs, outputs := r.number(), uint64(0), uint64(0)
@@ -309,9 +311,10 @@ func (r *szReader) subStreams(s *szStreams) {
 	})
 }
 
-// first decompresses the first stream; nil: it cannot be, or not within the bounds.
+// first decompresses the first stream. It returns nil if the method is unsupported or the stream is
+// too large.
 func (s *szStreams) first(archive []byte) []byte {
-	in := octets{rest: archive[min(firstStream, len(archive)):]}
+	in := byteReader{rest: archive[min(firstStream, len(archive)):]}
 	in.take(s.offset)
 	packed := in.take(s.packed)
 	if len(s.methods) != 1 || s.size > maxSevenZipHeader {
@@ -324,14 +327,14 @@ func (s *szStreams) first(archive []byte) []byte {
 		if len(s.properties) != 5 {
 			return nil
 		}
-		// The header of a file of LZMA alone: the properties, and the size.
+		// Build the header of a standalone LZMA file: the properties and the size.
 		head := binary.LittleEndian.AppendUint64(bytes.Clone(s.properties), s.size)
 		binary.LittleEndian.PutUint32(head[1:], min(binary.LittleEndian.Uint32(head[1:]), maxSevenZipHeader))
 		plain, err := lzma.ReaderConfig{DictCap: maxSevenZipHeader}.NewReader(io.MultiReader(bytes.NewReader(head), bytes.NewReader(packed)))
 		if err != nil {
 			return nil
 		}
-		header, _ := io.ReadAll(io.LimitReader(plain, maxSevenZipHeader)) // what came before damage counts
+		header, _ := io.ReadAll(io.LimitReader(plain, maxSevenZipHeader)) // use whatever precedes any damage
 		return header
 	}
 	return nil

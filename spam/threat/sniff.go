@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// fileKind is what a file is by its octets.
+// fileKind is a file type, as detected from content.
 type fileKind uint8
 
 const (
@@ -25,21 +25,22 @@ const (
 	kindSevenZip
 	kindCabinet
 	kindOldArchive
-	kindNotebook // of OneNote
-	kindCompound // of OLE: documents of Office before 2007, installers
+	kindNotebook // OneNote
+	kindCompound // OLE: Office documents before 2007, and installers
 	kindHTML
 	kindMessage
 )
 
-// kindsByName are of what need not begin with a mark: readers find the directory of a ZIP archive at its end.
+// kindsByName maps extensions to the types that need not start with a signature. A ZIP archive's
+// directory is at its end.
 var kindsByName = map[string]fileKind{"eml": kindMessage, "zip": kindZIP}
 
-// runs reports whether opening such a file does something.
+// runs reports whether opening a file of this kind can execute code.
 func (k fileKind) runs() bool {
 	return k == kindExecutable || k == kindScript || k == kindShortcut || k == kindDiskImage
 }
 
-// magics are what files begin with.
+// magics lists the signatures at the start of files.
 var magics = []struct {
 	mark string
 	kind fileKind
@@ -68,19 +69,19 @@ var magics = []struct {
 	{"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", kindCompound},
 }
 
-// What RAR archives begin with.
+// Signatures of RAR archives.
 const (
 	markRAR4 = "Rar!\x1a\x07\x00"
 	markRAR5 = "Rar!\x1a\x07\x01\x00"
 )
 
-// inside are marks that stand further on.
+// inside lists the signatures at other offsets.
 var inside = []struct {
 	at   int
 	mark string
 	kind fileKind
 }{
-	{4, "1AY&SY", kindBZIP2}, // behind BZh and a digit
+	{4, "1AY&SY", kindBZIP2}, // after "BZh" and a digit
 	{7, "**ACE**", kindOldArchive},
 	{2, "-lh", kindOldArchive},  // LHA
 	{54, "FAT1", kindDiskImage}, // FAT12 and FAT16
@@ -92,7 +93,7 @@ var inside = []struct {
 // volumeOffset is where the first volume descriptor of a disk image lies (ECMA-119 section 6.2.1).
 const volumeOffset = 32 << 10
 
-// sniff tells what a file is by its first octets.
+// sniff detects a file's type from its first bytes.
 func sniff(head []byte) fileKind {
 	for _, m := range magics {
 		if bytes.HasPrefix(head, []byte(m.mark)) {
@@ -107,7 +108,7 @@ func sniff(head []byte) fileKind {
 	if bytes.HasPrefix(head, []byte("MZ")) && isWindowsProgram(head) {
 		return kindExecutable
 	}
-	if len(head) > 10 && bytes.HasPrefix(head, []byte("\x60\xea")) && head[3] < 11 && head[10] == 2 { // the first header of ARJ, of at most 2,600 octets
+	if len(head) > 10 && bytes.HasPrefix(head, []byte("\x60\xea")) && head[3] < 11 && head[10] == 2 { // ARJ's first header, of at most 2,600 bytes
 		return kindOldArchive
 	}
 	if isTar(head) {
@@ -130,8 +131,8 @@ func sniff(head []byte) fileKind {
 	return kindOther
 }
 
-// isWindowsProgram looks for the header that follows that of DOS. A program of DOS itself has none, but a
-// relocation table where it says; text that begins with MZ has neither.
+// isWindowsProgram reports whether a file that starts with "MZ" has a Windows header or, like a DOS
+// program, a plausible relocation table. Text that starts with "MZ" has neither.
 func isWindowsProgram(head []byte) bool {
 	if len(head) < 0x40 {
 		return false

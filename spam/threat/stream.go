@@ -14,19 +14,21 @@ import (
 )
 
 const (
-	// maxWindow is how much memory a stream may want to be decompressed, in octets; one that wants more is not.
+	// maxWindow is the largest decompression window allowed, in bytes.
 	maxWindow = 8 << 20
-	// slow is how many times as much what comes out of bzip2 and xz counts against [MaxInflated].
+	// slow is the factor by which bzip2 and xz output is charged against [MaxInflated].
 	slow = 4
-	// blockBZIP2 and chunkXZ are what these unpack before the first octet comes out, in octets.
+	// blockBZIP2 and chunkXZ are the bytes that these formats decompress before yielding any
+	// output.
 	blockBZIP2 = 900_000
 	chunkXZ    = 2 << 20
 )
 
-// late reports whether the time for looking into archives is over.
+// late reports whether the deadline for scanning archives has passed.
 func (x *examination) late() bool { return time.Now().After(x.until) }
 
-// packed is what goes into a decompressor, until the time is over: some octets keep one busy that gives nothing.
+// packed feeds a decompressor until the deadline. Some inputs keep a decompressor busy without
+// producing output.
 type packed struct {
 	x *examination
 	r io.Reader
@@ -40,7 +42,7 @@ func (p packed) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
-// stream looks at the one file that is compressed by itself.
+// stream examines a single compressed file: gzip, bzip2, xz or Zstandard.
 func (x *examination) stream(kind fileKind, name string, r io.Reader, depth int) {
 	if x.entries--; x.entries < 0 {
 		return
@@ -72,14 +74,15 @@ func (x *examination) stream(kind fileKind, name string, r io.Reader, depth int)
 			plain = z
 		}
 	}
-	if err != nil { // damaged, or too greedy: its name still tells
+	if err != nil { // damaged or needs too much memory: judge the name alone
 		x.name(inner)
 		return
 	}
 	x.file(baseName(inner), &inflated{x, plain, weight}, depth+1)
 }
 
-// withoutEnding is the name of what is in a compressed file: invoice.tar of invoice.tar.gz and invoice.tgz.
+// withoutEnding returns the name of the file inside a compressed file, such as invoice.tar for
+// invoice.tar.gz or invoice.tgz.
 func withoutEnding(name string) string {
 	ext := extension(name)
 	switch ext {
@@ -91,7 +94,7 @@ func withoutEnding(name string) string {
 	return name
 }
 
-// tar looks into a tar archive.
+// tar examines a tar archive.
 func (x *examination) tar(r io.Reader, depth int) {
 	for t := tar.NewReader(r); ; {
 		h, err := t.Next()
@@ -107,7 +110,7 @@ func (x *examination) tar(r io.Reader, depth int) {
 	}
 }
 
-// isTar reports whether a file begins as a tar archive does: with a header whose sum is right.
+// isTar reports whether head starts with a tar header that has a valid checksum.
 func isTar(head []byte) bool {
 	if len(head) < 512 || head[0] == 0 {
 		return false
@@ -118,12 +121,12 @@ func isTar(head []byte) bool {
 			sum += int64(c)
 		}
 	}
-	said := int64(0)
+	stored := int64(0)
 	for _, c := range bytes.Trim(head[148:156], " \x00") {
 		if c < '0' || c > '7' {
 			return false
 		}
-		said = said*8 + int64(c-'0')
+		stored = stored*8 + int64(c-'0')
 	}
-	return said == sum
+	return stored == sum
 }

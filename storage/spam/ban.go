@@ -15,21 +15,21 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits of bans and of the logins that are remembered.
+// Limits of bans and recorded logins.
 const (
 	MaxBans       = 10_000
 	MaxBanReason  = 200 // bytes
 	MaxGoodLogins = 100_000
-	// GoodLoginKeep is how long a login keeps a network from being banned.
+	// GoodLoginKeep is how long a successful login protects its network from bans.
 	GoodLoginKeep = 90 * 24 * time.Hour
-	// maxLoginBatch bounds the logins that one command remembers.
+	// maxLoginBatch limits the logins in one command.
 	maxLoginBatch = 1000
 )
 
-// banNetwork is how much of an IPv6 address tells networks apart.
+// banNetwork is the prefix length by which IPv6 clients are identified.
 const banNetwork = 64
 
-// Network is what bans and logins are remembered by: an IPv4 address, an IPv6 /64.
+// Network returns the key for bans and logins: an IPv4 address or an IPv6 /64.
 func Network(a netip.Addr) netip.Prefix {
 	a = a.Unmap().WithZone("")
 	bits := a.BitLen()
@@ -43,18 +43,18 @@ func Network(a netip.Addr) netip.Prefix {
 	return p
 }
 
-// Ban keeps a network out.
+// Ban blocks connections from a network.
 type Ban struct {
 	Network netip.Prefix `json:"network"`
 	Reason  string       `json:"reason"`
-	Node    string       `json:"node,omitempty"` // which decided it; empty: an operator did
+	Node    string       `json:"node,omitempty"` // the node that imposed the ban; empty if an operator did
 	Created time.Time    `json:"created"`
-	Expires time.Time    `json:"expires,omitzero"` // zero: never
+	Expires time.Time    `json:"expires,omitzero"` // zero means never
 }
 
 func (b Ban) inForce(now time.Time) bool { return b.Expires.IsZero() || now.Before(b.Expires) }
 
-// GoodLogin is somebody who logged in from a network.
+// GoodLogin records a successful login to an account from a network.
 type GoodLogin struct {
 	Network netip.Prefix
 	Account int64
@@ -70,7 +70,7 @@ type (
 	}
 	pruneBans struct {
 		Now    int64 `cbor:"1,keyasint"`
-		Logins int64 `cbor:"2,keyasint"` // older ones are forgotten
+		Logins int64 `cbor:"2,keyasint"` // logins before this time are deleted
 	}
 	goodLogin struct {
 		Network string `cbor:"1,keyasint"`
@@ -78,8 +78,8 @@ type (
 	}
 )
 
-// AddBan keeps a network out. Unless it is forced: KindDenied when somebody logs in from there. One
-// that is there already is replaced.
+// AddBan bans a network, replacing any existing ban of it. Unless force is set, it fails with
+// KindDenied if a user has logged in from that network.
 func (s *Store) AddBan(ctx context.Context, b Ban, force bool) error {
 	if !b.Network.IsValid() || b.Network.Bits() == 0 || len(b.Reason) > MaxBanReason ||
 		!printable.IsLine(b.Reason) {
@@ -122,7 +122,7 @@ func (s *Store) readBans(ctx context.Context) ([]Ban, error) {
 	return list, engine.ReadError("list bans", err)
 }
 
-// bans are those of the state, in memory while they stay as they are: every connection asks.
+// bans caches the bans until they change, because every connection checks them.
 type bans struct {
 	mu      sync.Mutex
 	read    bool
@@ -131,7 +131,7 @@ type bans struct {
 	wide    []Ban
 }
 
-// Banned returns the ban that keeps an address out, if there is one.
+// Banned returns the ban in force for an address, if any.
 func (s *Store) Banned(ctx context.Context, address netip.Addr) (Ban, bool, error) {
 	version := s.bans.Load()
 	b := &s.banned
@@ -164,7 +164,8 @@ func (s *Store) Banned(ctx context.Context, address netip.Addr) (Ban, bool, erro
 	return Ban{}, false, nil
 }
 
-// HasLoggedIn reports whether somebody has logged in from a network, of those of [Network].
+// HasLoggedIn reports whether any user has logged in from network, which must be a result of
+// [Network].
 func (s *Store) HasLoggedIn(ctx context.Context, network netip.Prefix) (bool, error) {
 	found := false
 	err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {
@@ -174,7 +175,7 @@ func (s *Store) HasLoggedIn(ctx context.Context, network netip.Prefix) (bool, er
 	return found, engine.ReadError("look for logins", err)
 }
 
-// RememberLogins notes from where people have logged in.
+// RememberLogins records successful logins.
 func (s *Store) RememberLogins(ctx context.Context, logins []GoodLogin) error {
 	for batch := range slices.Chunk(logins, maxLoginBatch) {
 		body := make([]goodLogin, len(batch))
@@ -188,7 +189,7 @@ func (s *Store) RememberLogins(ctx context.Context, logins []GoodLogin) error {
 	return nil
 }
 
-// pruneBans forgets bans that have expired and logins of long ago.
+// pruneBans deletes expired bans, old logins and expired records of automatic replies.
 func (s *Store) pruneBans(ctx context.Context) error {
 	now := s.engine.Now()
 	b := pruneBans{Now: now.UnixMilli(), Logins: now.Add(-GoodLoginKeep).UnixMilli()}
@@ -219,7 +220,7 @@ func applyAddBan(t *engine.Tx, b addBan) (any, error) {
 	}
 	if n >= MaxBans {
 		return nil, engine.Fail(op, engine.KindTooLarge,
-			"there are 10,000 bans; lift some, or ban wider networks")
+			"the limit of 10,000 bans is reached; lift some, or ban wider networks")
 	}
 	if !b.Force {
 		used, err := loginFrom(t, network)

@@ -9,14 +9,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// ChallengeMode is what an account has senders it does not know asked.
+// ChallengeMode says whether and how an account challenges unknown senders.
 type ChallengeMode uint8
 
-// The modes of asking.
+// The challenge modes.
 const (
 	ChallengeOff    ChallengeMode = iota
-	ChallengeRefuse               // refused (5xx): the sender's system tells them at once
-	ChallengeDefer                // deferred (4xx): it tries again, and tells them late or never
+	ChallengeRefuse               // reject (5xx): the sender gets a bounce with the link at once
+	ChallengeDefer                // defer (4xx): the sending server retries, and informs the sender late or never
 )
 
 var challengeModes = [...]string{"off", "refuse", "defer"}
@@ -34,24 +34,24 @@ func (m *ChallengeMode) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q is none of off, refuse, defer", text)
+	return fmt.Errorf("unknown challenge mode %q: use off, refuse or defer", text)
 }
 
-// SpamChoice is what an account chose beside the policy for spam.
+// SpamChoice holds an account's challenge and digest options.
 type SpamChoice struct {
 	Account   int64         `json:"account_id" cbor:"1,keyasint"`
 	Address   string        `json:"address" cbor:"-"`
 	Challenge ChallengeMode `json:"challenge" cbor:"2,keyasint,omitempty"`
 	Digest    bool          `json:"digest" cbor:"3,keyasint,omitempty"`
-	// Digested is the last day (since 1970) for which there was a digest.
+	// Digested is the day (since 1970) of the last digest.
 	Digested int64 `json:"-" cbor:"4,keyasint,omitempty"`
 }
 
-// SetSpamChoice sets what an account chose. Digested only grows, so that a day has one digest
-// whoever writes it.
+// SetSpamChoice sets an account's options. Digested never decreases, so that a stale write cannot
+// cause a second digest.
 func (s *Store) SetSpamChoice(ctx context.Context, c SpamChoice) error {
 	if int(c.Challenge) >= len(challengeModes) {
-		return engine.Fail("set the choice of an account", engine.KindInvalid, "")
+		return engine.Fail("set an account's spam options", engine.KindInvalid, "")
 	}
 	return s.engine.Decide(ctx, kindSetSpamChoice, c)
 }
@@ -63,13 +63,13 @@ func applySetSpamChoice(t *engine.Tx, c SpamChoice) (any, error) {
 		digest = excluded.digest, digested = max(digested, excluded.digested)`,
 		c.Account, int64(c.Challenge), c.Digest, c.Digested)
 	if err == nil && n == 0 {
-		err = engine.Fail("set the choice of an account", engine.KindNotFound,
-			"the account is gone")
+		err = engine.Fail("set an account's spam options", engine.KindNotFound,
+			"the account no longer exists")
 	}
 	return nil, err
 }
 
-// SpamChoiceOf returns what an account chose; one that chose nothing has everything off.
+// SpamChoiceOf returns an account's options. By default everything is off.
 func (s *Store) SpamChoiceOf(ctx context.Context, account int64) (SpamChoice, error) {
 	choice := SpamChoice{Account: account}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -78,7 +78,7 @@ func (s *Store) SpamChoiceOf(ctx context.Context, account int64) (SpamChoice, er
 		}, account)
 		return err
 	})
-	return choice, engine.ReadError("read the choice of an account", err)
+	return choice, engine.ReadError("read an account's spam options", err)
 }
 
 const choiceColumns = `SELECT c.account_id, a.address, c.challenge, c.digest, c.digested
@@ -89,11 +89,11 @@ func readChoice(st *sqlite.Stmt) SpamChoice {
 		st.ColumnBool(3), st.ColumnInt64(4)}
 }
 
-// ChoiceGeneration grows whenever a setting, a domain or the choice of an account may have changed:
-// what was read of them before may be kept in memory while it stays.
+// ChoiceGeneration returns a number that grows whenever a setting, a domain or an account's options
+// may have changed. Callers may cache those while it is unchanged.
 func (s *Store) ChoiceGeneration() uint64 { return s.choices.Load() }
 
-// SpamChoices lists the accounts that chose something, by address.
+// SpamChoices lists the accounts that have enabled challenges or digests, ordered by address.
 func (s *Store) SpamChoices(ctx context.Context) ([]SpamChoice, error) {
 	found := []SpamChoice{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -103,5 +103,5 @@ func (s *Store) SpamChoices(ctx context.Context) ([]SpamChoice, error) {
 				return true
 			})
 	})
-	return found, engine.ReadError("list the choices of accounts", err)
+	return found, engine.ReadError("list the accounts' spam options", err)
 }

@@ -1,8 +1,8 @@
-// Package spam stores what the spam filter knows: verdicts, policies, lessons and models,
-// reputation, the greylist, bans, and mail that is kept while its sender is challenged. It judges
-// nothing.
+// Package spam stores the spam filter's data: verdicts, policies, queued training messages
+// ("lessons"), models, reputations, the greylist, bans, and copies of messages held while their
+// sender is challenged. It does not score mail.
 //
-// It learns from the events of package mailbox, and delivers released mail through that. Besides
-// its own tables it writes the reference counts of messages, and the command that prunes bans also
-// forgets who had an automatic reply.
+// It derives lessons from the events of package mailbox, and delivers released copies through that
+// package. Besides its own tables it updates the reference counts of messages. The command that
+// prunes bans also prunes the records of automatic replies.
 package spam

@@ -12,49 +12,48 @@ import (
 
 // Bounds of the greylist.
 const (
-	MaxGreylist      = 100_000 // rows; those not heard of the longest go
+	MaxGreylist      = 100_000 // rows; the least recently seen are deleted
 	maxGreylistBatch = 1000    // of one command
 	maxGreylistName  = 320     // bytes of an address
-	edgeForgetBatch  = 5000    // rows that one command forgets
+	edgeForgetBatch  = 5000    // rows that one command deletes
 )
 
-// Contact is who sends from where to whom.
+// Contact is a greylist key: the client network, the sender and the recipient.
 type Contact struct {
-	// Network is an IPv4 /24 or an IPv6 /64; when SPF passes, the sender's domain.
+	// Network is an IPv4 /24 or an IPv6 /64, or the sender's domain if SPF passes.
 	Network string `json:"network" cbor:"1,keyasint"`
-	// Sender is empty for the null sender, and @DOMAIN for anybody there.
+	// Sender is empty for the null sender, and @DOMAIN for any sender in a domain.
 	Sender    string `json:"sender" cbor:"2,keyasint"`
 	Recipient string `json:"recipient" cbor:"3,keyasint"`
 }
 
-// GreylistEntry is what is known of a contact.
+// GreylistEntry is the greylist's record of a contact.
 type GreylistEntry struct {
 	Contact
 	First  time.Time `json:"first"`
 	Last   time.Time `json:"last"`
-	Passed time.Time `json:"passed,omitzero"` // zero: not yet
+	Passed time.Time `json:"passed,omitzero"` // zero if not passed yet
 }
 
-// greylisted is a contact that was made; At is when, by the clock of the node it was made with, in
-// Unix milliseconds.
+// greylisted is the log form of a GreylistContact. At is in Unix milliseconds, by the receiving
+// node's clock.
 type greylisted struct {
 	Contact
 	At     int64 `cbor:"4,keyasint"`
 	Passed bool  `cbor:"5,keyasint,omitempty"`
-	// an earlier contact was too long ago: it counts as the first
+	// Again means that the earlier attempt has expired, so this one counts as the first.
 	Again bool `cbor:"6,keyasint,omitempty"`
 }
 
-// GreylistContact is one that was made.
+// GreylistContact is one delivery attempt by a contact.
 type GreylistContact struct {
 	Contact
 	At     time.Time
-	Passed bool // it came back in time, and was let in
-	Again  bool // the one that is known was too long ago
+	Passed bool // the sender retried in time and was accepted
+	Again  bool // the earlier attempt has expired
 }
 
-// NoteContacts writes contacts down, in as many commands as it takes. Noted twice they are the
-// same.
+// NoteContacts records delivery attempts, in as many commands as needed. It is idempotent.
 func (s *Store) NoteContacts(ctx context.Context, contacts []GreylistContact) error {
 	for batch := range slices.Chunk(contacts, maxGreylistBatch) {
 		body := make([]greylisted, len(batch))
@@ -94,7 +93,7 @@ func applyGreylist(t *engine.Tx, contacts []greylisted) (any, error) {
 	return nil, nil
 }
 
-// Greylisted returns what is known of a contact, and whether anything is.
+// Greylisted returns the greylist entry of a contact, and whether there is one.
 func (s *Store) Greylisted(
 	ctx context.Context, who Contact,
 ) (e GreylistEntry, known bool, err error) {
@@ -104,7 +103,7 @@ func (s *Store) Greylisted(
 			func(st *sqlite.Stmt) { e = readGreylist(st) }, who.Network, who.Sender, who.Recipient)
 		return err
 	})
-	return e, known, engine.ReadError("look into the greylist", err)
+	return e, known, engine.ReadError("read the greylist", err)
 }
 
 func readGreylist(st *sqlite.Stmt) GreylistEntry {
@@ -113,7 +112,7 @@ func readGreylist(st *sqlite.Stmt) GreylistEntry {
 		engine.TimeOrZero(st.ColumnInt64(5))}
 }
 
-// Greylist lists contacts, those heard of last first.
+// Greylist lists the greylist entries, most recently seen first.
 func (s *Store) Greylist(ctx context.Context, limit int) ([]GreylistEntry, error) {
 	found := []GreylistEntry{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -126,16 +125,16 @@ func (s *Store) Greylist(ctx context.Context, limit int) ([]GreylistEntry, error
 	return found, engine.ReadError("list the greylist", err)
 }
 
-// forgetEdge is what may go of what is remembered of senders. Times are Unix milliseconds.
+// forgetEdge is the command that deletes sender records, either by Name or by age. Times are Unix
+// milliseconds.
 type forgetEdge struct {
-	Waiting    int64  `cbor:"1,keyasint"` // contacts that did not pass, not heard of since then
-	Passed     int64  `cbor:"2,keyasint"` // contacts that did, not heard of since then
-	Reputation int64  `cbor:"3,keyasint"` // reputations not heard of since then
+	Waiting    int64  `cbor:"1,keyasint"` // cutoff for contacts that have not passed
+	Passed     int64  `cbor:"2,keyasint"` // cutoff for contacts that have passed
+	Reputation int64  `cbor:"3,keyasint"` // cutoff for reputations
 	Name       string `cbor:"4,keyasint,omitempty"`
 }
 
-// ForgetSender drops what is remembered of a network, an address, a domain or a host: its
-// reputation and its contacts.
+// ForgetSender deletes the reputation and greylist entries of a network, address, domain or host.
 func (s *Store) ForgetSender(ctx context.Context, name string) error {
 	if name == "" || len(name) > MaxReputationName {
 		return engine.Fail("forget a sender", engine.KindInvalid,
@@ -144,12 +143,12 @@ func (s *Store) ForgetSender(ctx context.Context, name string) error {
 	return s.engine.Decide(ctx, kindForgetEdge, forgetEdge{Name: name})
 }
 
-// reputationKeep is how long a reputation is kept of whom nobody hears: little of it is left then.
+// reputationKeep is how long an idle reputation is kept. By then it has decayed to almost nothing.
 const reputationKeep = 6 * ReputationHalfLife
 
-// PruneEdge forgets contacts that were never repeated since waiting, those that passed and were not
-// heard of since passed, and what else is remembered of senders beyond its time and number. The
-// leader calls it now and then.
+// PruneEdge deletes greylist entries that never passed and were last seen before waiting, and any
+// last seen before passed. It also deletes idle reputations and rows beyond the tables' limits. The
+// leader calls it periodically.
 func (s *Store) PruneEdge(ctx context.Context, waiting, passed time.Time) error {
 	if !s.engine.Allows(kindForgetEdge, 1) {
 		return nil

@@ -10,23 +10,24 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// What people imply by handling mail is found by the leader and proposed in commands that every
-// release applies alike.
+// The leader infers lessons and known senders from how users handle their mail. It proposes them
+// with existing commands, which every release applies alike.
 
 const (
-	// DeletedAfter is how long an unread message lies in the trash before it is learned as spam.
+	// DeletedAfter is how long an unread message must stay in Trash before it is learned as spam.
 	DeletedAfter = time.Hour
-	// deletedUntil is when it is too late, so that a model that was reset stays so.
+	// deletedUntil is the time in Trash after which a message is no longer learned, so that a reset
+	// model stays empty.
 	deletedUntil = 24 * time.Hour
-	// suspectPoints is what must have spoken against it, apart from what was learned: people also
-	// delete their newsletters unread.
+	// suspectPoints is the score that a deleted message needs, without the classifier's positive
+	// points, because users also delete newsletters unread.
 	suspectPoints = 1.0
 )
 
-// LearnDeleted queues as spam what was suspect, reached the inbox all the same, and was deleted
-// unread. The leader calls it now and then. It returns how many lessons there are.
+// LearnDeleted queues as spam the suspicious messages that reached the inbox and were deleted
+// unread, and returns their number. The leader calls it periodically.
 func (s *Store) LearnDeleted(ctx context.Context) (int, error) {
-	if s.engine.Level() < 6 { // an earlier leader would teach these to the host's model
+	if s.engine.Level() < 6 { // an older release would train the server-wide model on these
 		return 0, nil
 	}
 	var lessons []SpamLesson
@@ -57,8 +58,8 @@ func (s *Store) LearnDeleted(ctx context.Context) (int, error) {
 	return len(lessons), s.AddLessons(ctx, lessons)
 }
 
-// ReleaseAuthors makes known to their accounts the proven authors of those waiting lessons in which
-// a person said "not spam". Keywords do not count: clients set them by themselves.
+// ReleaseAuthors records as known senders the authenticated authors of those queued lessons that a
+// user marked as not spam. Keywords do not count, because clients set them automatically.
 func (s *Store) ReleaseAuthors(ctx context.Context, lessons []int64) error {
 	var authors []KnownSender
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

@@ -11,7 +11,7 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// Bounds of mail that is kept while its sender is asked something.
+// Limits on the messages held while their senders are challenged.
 const (
 	MaxKeptCopies        = 10_000
 	MaxKeptCopiesAccount = 100      // of one account
@@ -21,8 +21,8 @@ const (
 	keptDropBatch        = 500      // copies that one command drops
 )
 
-// KeptCopy is mail that was refused with a question to its sender, and is kept until the sender
-// answers or it expires. It is in no mailbox.
+// KeptCopy is a copy of a message that was refused with a challenge. It is held outside any mailbox
+// until the sender answers or it expires.
 type KeptCopy struct {
 	ID       int64     `json:"id"`
 	Sender   string    `json:"sender"` // the author's address, in lower case
@@ -30,15 +30,15 @@ type KeptCopy struct {
 	Accounts []string  `json:"accounts"`
 	Created  time.Time `json:"created"`
 	Expires  time.Time `json:"expires"`
-	Released time.Time `json:"released,omitzero"` // zero: not yet
+	Released time.Time `json:"released,omitzero"` // zero if not released yet
 }
 
-// Keeping is a copy that is to be kept.
+// Keeping is a request to hold a copy of a challenged message.
 type Keeping struct {
 	Content     *engine.Content
-	Transaction [32]byte // of the message: offered again it is the same copy
+	Transaction [32]byte // identifies the message, so that a retry finds the same copy
 	Sender      string   // the author's address
-	Name        string   // its display name in plain form
+	Name        string   // the author's normalised display name
 	Accounts    []int64
 	Expires     time.Time
 }
@@ -57,8 +57,8 @@ type (
 		Date int64 `cbor:"2,keyasint"` // INTERNALDATE, Unix seconds
 	}
 	dropCopies struct {
-		Now int64   `cbor:"1,keyasint,omitempty"` // those that expired by then
-		IDs []int64 `cbor:"2,keyasint,omitempty"` // these, in any case
+		Now int64   `cbor:"1,keyasint,omitempty"` // drop the copies that expired by this time
+		IDs []int64 `cbor:"2,keyasint,omitempty"` // drop these copies regardless of expiry
 	}
 	keptAnswer struct {
 		ID       int64 `cbor:"1,keyasint"`
@@ -68,9 +68,9 @@ type (
 
 const opKeep = "keep a copy"
 
-// KeepCopy keeps mail for accounts until its sender answers. It returns the copy's id, and whether
-// that was released before: then the recipients have the message. KindOverQuota: as many are kept
-// as may be, for one of the accounts or in all.
+// KeepCopy holds a message until its sender answers the challenge. It returns the copy's ID, and
+// whether that copy has already been released to the recipients. It fails with KindOverQuota if an
+// account's limit or the total limit is reached.
 func (s *Store) KeepCopy(ctx context.Context, k Keeping) (id int64, released bool, err error) {
 	var out keptAnswer
 	body := keepCopy{s.engine.Record(k.Content), k.Transaction[:],
@@ -115,7 +115,7 @@ func applyKeepCopy(t *engine.Tx, b keepCopy) (any, error) {
 	return keptAnswer{ID: id}, nil
 }
 
-// mayKeep refuses what is beyond the bounds.
+// mayKeep returns an error if another copy would exceed the limits.
 func mayKeep(t *engine.Tx, b keepCopy) error {
 	total := int64(0)
 	if _, err := t.DB.Row("SELECT count(*) FROM kept_copy",
@@ -140,7 +140,7 @@ func mayKeep(t *engine.Tx, b keepCopy) error {
 	return nil
 }
 
-// CopyReleased reports whether a message was kept and released: then its recipients have it.
+// CopyReleased reports whether a held message has been released to its recipients.
 func (s *Store) CopyReleased(ctx context.Context, transaction [32]byte) (released bool, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
 		released, err = c.Row(`SELECT 1 FROM kept_copy WHERE "transaction" = ? AND released <> 0`,
@@ -150,9 +150,9 @@ func (s *Store) CopyReleased(ctx context.Context, transaction [32]byte) (release
 	return released, engine.ReadError("find a kept copy", err)
 }
 
-// ReleaseCopy delivers a copy to INBOX of its accounts, and has them remember the sender. A second
-// time it does nothing. KindNotFound: there is no such copy, or it expired; KindOverQuota: an
-// account has no room.
+// ReleaseCopy delivers a copy to its accounts' INBOX, and records the sender as known to them. It
+// is idempotent. It fails with KindNotFound if the copy is missing or expired, and with
+// KindOverQuota if an account is full.
 func (s *Store) ReleaseCopy(ctx context.Context, id int64) error {
 	return s.engine.Decide(ctx, kindReleaseCopy, releaseCopy{id, s.engine.Now().Unix()})
 }
@@ -215,7 +215,7 @@ func keptFor(t *engine.Tx, id int64) (accounts []int64, err error) {
 	return accounts, err
 }
 
-// DropCopy throws a copy away before it expires.
+// DropCopy deletes a copy before it expires.
 func (s *Store) DropCopy(ctx context.Context, id int64) error {
 	if _, err := s.KeptCopy(ctx, id); err != nil {
 		return err
@@ -223,7 +223,7 @@ func (s *Store) DropCopy(ctx context.Context, id int64) error {
 	return s.engine.Decide(ctx, kindDropCopies, dropCopies{IDs: []int64{id}})
 }
 
-// dropExpiredCopies throws away what nobody answered for in time.
+// dropExpiredCopies deletes the copies that have expired.
 func (s *Store) dropExpiredCopies(ctx context.Context) error {
 	now := s.engine.Now().UnixMilli()
 	for {
@@ -277,8 +277,8 @@ func dropCopy(t *engine.Tx, id int64) error {
 	return err
 }
 
-// dropCopiesOf forgets what is kept for an account that goes; what is kept for nobody else goes
-// with it.
+// dropCopiesOf removes a deleted account from all copies, and deletes those left without an
+// account.
 func dropCopiesOf(t *engine.Tx, account int64) error {
 	if t.Level < 3 {
 		return nil
@@ -308,7 +308,7 @@ const keptColumns = `SELECT id, sender, size, created, expires, released,
 	(SELECT group_concat(b.address, ' ') FROM kept_copy_account a
 	JOIN account b ON b.id = a.account_id WHERE a.copy_id = k.id) FROM kept_copy k`
 
-// KeptCopy returns a copy. KindNotFound: there is none.
+// KeptCopy returns the copy with an ID, or a KindNotFound error.
 func (s *Store) KeptCopy(ctx context.Context, id int64) (k KeptCopy, err error) {
 	found := false
 	err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
@@ -318,7 +318,7 @@ func (s *Store) KeptCopy(ctx context.Context, id int64) (k KeptCopy, err error) 
 		return err
 	})
 	if err == nil && !found {
-		err = engine.Fail("find a kept copy", engine.KindNotFound, "it expired, or was never there")
+		err = engine.Fail("find a kept copy", engine.KindNotFound, "the copy has expired or never existed")
 	}
 	return k, engine.ReadError("find a kept copy", err)
 }

@@ -10,26 +10,26 @@ import (
 	"trivet/storage/engine"
 )
 
-// SenderKnown is how an account knows a sender; a greater one says more.
+// SenderKnown says how an account knows a sender. Greater values mean more trust.
 type SenderKnown uint8
 
-// How an account knows a sender.
+// The ways in which an account can know a sender.
 const (
-	SenderSeen     SenderKnown = 1 // mail came that was not taken for unwanted
-	SenderReleased SenderKnown = 2 // answered a question, or was let out of Junk
+	SenderSeen     SenderKnown = 1 // sent mail that was accepted
+	SenderReleased SenderKnown = 2 // answered a challenge, or was moved out of Junk
 	SenderWritten  SenderKnown = 3 // the account wrote to them
 )
 
-// KnownSender is somebody an account knows.
+// KnownSender is a sender that an account knows.
 type KnownSender struct {
 	Account int64  `json:"-" cbor:"1,keyasint"`
 	Address string `json:"address" cbor:"2,keyasint"` // in lower case
-	// a display name in its plain form; empty: as it was
+	// Name is the normalised display name. If empty, the stored name is kept.
 	Name string      `json:"name" cbor:"3,keyasint,omitempty"`
 	How  SenderKnown `json:"how" cbor:"4,keyasint"`
 }
 
-// RememberSenders notes whom accounts know. What was known better stays.
+// RememberSenders records known senders. It never lowers a sender's How.
 func (s *Store) RememberSenders(ctx context.Context, senders []KnownSender) error {
 	for batch := range slices.Chunk(senders, maxReputationBatch) {
 		if err := s.engine.Decide(ctx, kindRememberSenders, batch); err != nil {
@@ -66,7 +66,7 @@ func applyRememberSenders(t *engine.Tx, senders []KnownSender) (any, error) {
 	return nil, nil
 }
 
-// rememberSender notes one, if the account is still there.
+// rememberSender records one known sender, if the account still exists.
 func rememberSender(t *engine.Tx, k KnownSender) error {
 	t.Changes(sendersChanged)
 	if k.How >= SenderReleased {
@@ -83,7 +83,7 @@ func rememberSender(t *engine.Tx, k KnownSender) error {
 	return err
 }
 
-// SenderKnownTo returns how an account knows an address; 0: not at all.
+// SenderKnownTo returns how an account knows an address, or 0 if it does not.
 func (s *Store) SenderKnownTo(
 	ctx context.Context, account int64, address string,
 ) (SenderKnown, error) {
@@ -98,18 +98,18 @@ func (s *Store) SenderKnownTo(
 	})
 }
 
-// KnownGeneration grows whenever a domain, or whom an account has released or written to, may have
-// changed. Those who merely wrote, which is far more frequent, leave it as it is.
+// KnownGeneration returns a number that grows whenever a domain, or an account's released senders
+// or correspondents, may have changed. The far more frequent SenderSeen records do not affect it.
 func (s *Store) KnownGeneration() uint64 { return s.close.Load() }
 
-// KnownSenders lists whom an account knows at least so well, those heard of last first.
+// KnownSenders lists the senders that an account knows at least as well as how, most recent first.
 func (s *Store) KnownSenders(
 	ctx context.Context, account int64, how SenderKnown, limit int,
 ) ([]KnownSender, error) {
 	found := []KnownSender{}
 	query := "SELECT address, name, how FROM known_sender WHERE account_id = ? AND +how >= ?"
 	if how >= SenderReleased {
-		query += " AND how >= 2" // lets the partial index pass over those who only wrote
+		query += " AND how >= 2" // allows the partial index, which omits SenderSeen
 	}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(query+" ORDER BY at DESC, address LIMIT ?", func(st *sqlite.Stmt) bool {

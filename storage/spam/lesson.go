@@ -15,81 +15,82 @@ import (
 
 // Limits of lessons.
 const (
-	MaxWaitingLessons = 5000 // of one account; what comes above that is not learned
-	maxChangeLessons  = 500  // that one move, copy or change of flags gives
+	MaxWaitingLessons = 5000 // per account; further lessons are dropped
+	maxChangeLessons  = 500  // per move, copy or change of flags
 	MaxLessonBatch    = 64   // of one command
 	MaxLessonFeatures = 64 << 10
-	// MaxLearned is how many learned messages are remembered of each account; the oldest are
-	// forgotten, and would be learned again.
+	// MaxLearned is the number of learned messages remembered per account. Older ones could be
+	// learned again.
 	MaxLearned   = 20_000
-	SpamHashSize = 16 // bytes of a message's SHA-256 that it is remembered by
+	SpamHashSize = 16 // bytes of the SHA-256 prefix that identifies a learned message
 	opTrain      = "learn"
 )
 
-// What an account may teach the host's model.
+// The quota on an account's contributions to the server-wide model.
 const (
-	// SpamShare is how many lessons an account has at first and at most.
+	// SpamShare is an account's initial and maximum quota, in lessons.
 	SpamShare = 200
-	// SpamShareDay is how many more it has after a day.
+	// SpamShareDay is the number of lessons by which the quota refills each day.
 	SpamShareDay  = 5
 	spamShareUnit = 1000
 )
 
-// LessonSource says how a lesson came about.
+// LessonSource names the action that caused a lesson.
 type LessonSource string
 
 // The sources of lessons.
 const (
-	LessonMoved    LessonSource = "moved"    // into the mailbox for junk, or out of it
+	LessonMoved    LessonSource = "moved"    // into or out of Junk
 	LessonKeyword  LessonSource = "keyword"  // $Junk, $NotJunk
 	LessonAnswered LessonSource = "answered" // \Answered was set
-	LessonButton   LessonSource = "button"   // in the web
+	LessonButton   LessonSource = "button"   // in the webmail
 	LessonCommand  LessonSource = "command"  // trivet spam learn
 	LessonKept     LessonSource = "kept"     // read, and left in INBOX
-	LessonDeleted  LessonSource = "deleted"  // suspect, and deleted unread
-	LessonAgain    LessonSource = "again"    // it was learned, and the model begins anew
+	LessonDeleted  LessonSource = "deleted"  // suspicious, and deleted unread
+	LessonAgain    LessonSource = "again"    // relearned after the models were reset
 )
 
 // SpamLesson is a message to be learned.
 type SpamLesson struct {
 	ID       int64        `cbor:"-"`
-	Account  int64        `cbor:"1,keyasint"` // 0: the host alone
+	Account  int64        `cbor:"1,keyasint"` // 0 trains only the server-wide model
 	Message  int64        `cbor:"2,keyasint,omitempty"`
 	Hash     []byte       `cbor:"3,keyasint,omitempty"` // of the message, when Message is 0
 	Unwanted bool         `cbor:"4,keyasint,omitempty"`
 	Source   LessonSource `cbor:"5,keyasint"`
 	Features []byte       `cbor:"6,keyasint,omitempty"` // when Message is 0
-	// Before tells under which label it was learned already.
+	// Before is the label with which the message was learned earlier, if any.
 	Before LearnedAs `cbor:"-"`
-	// Shared: the host's model learned it then.
+	// Shared means that the server-wide model also learned the message then.
 	Shared bool `cbor:"-"`
 }
 
-// LearnedAs is a label, or none.
+// LearnedAs is the label with which a message was learned.
 type LearnedAs uint8
 
-// What a message was learned as.
+// The labels of learned messages.
 const (
 	LearnedNot LearnedAs = iota
 	LearnedHam
 	LearnedSpam
 )
 
-// lessonRoom is how many lessons accounts may still queue, counted once for each command.
-type lessonRoom map[int64]int
+// lessonQuota caches, for one command, how many more lessons each account may queue.
+type lessonQuota map[int64]int
 
-// add queues a message, unless too many wait. An empty hash is that of the message.
-func (left lessonRoom) add(t *engine.Tx, l SpamLesson) error {
+// add queues a lesson, unless the account's queue is full. For a stored message it uses that
+// message's hash.
+func (left lessonQuota) add(t *engine.Tx, l SpamLesson) error {
 	id := t.NewID()
 	if _, counted := left[l.Account]; !counted {
-		room := 0
+		remaining := 0
 		if _, err := t.DB.Row("SELECT ?2 - count(*) FROM spam_lesson WHERE account_id = ?1",
 			func(st *sqlite.Stmt) {
-				room = st.ColumnInt(0)
+				remaining = st.ColumnInt(0)
 			}, l.Account, MaxWaitingLessons); err != nil {
 			return err
 		}
-		left[l.Account] = room
+		left[l.Account] = remaining
 	}
 	if left[l.Account] <= 0 {
 		return nil
@@ -105,16 +106,16 @@ func (left lessonRoom) add(t *engine.Tx, l SpamLesson) error {
 	return err
 }
 
-// addLessons queues messages of one account.
+// addLessons queues lessons for stored messages of one account.
 func addLessons(
 	t *engine.Tx, account int64, messages []int64, unwanted bool, source LessonSource,
 ) error {
 	if t.Level < 3 {
 		return nil
 	}
-	room := lessonRoom{}
+	remaining := lessonQuota{}
 	for _, id := range messages[:min(len(messages), maxChangeLessons)] {
-		if err := room.add(t, SpamLesson{Account: account, Message: id, Unwanted: unwanted,
+		if err := remaining.add(t, SpamLesson{Account: account, Message: id, Unwanted: unwanted,
 			Source: source, Hash: []byte{}, Features: []byte{}}); err != nil {
 			return err
 		}
@@ -122,8 +123,8 @@ func addLessons(
 	return nil
 }
 
-// learnMove makes lessons of messages that go into the mailbox for junk, or leave it for elsewhere
-// than the trash.
+// learnMove queues lessons for messages that move into Junk, or from Junk to any mailbox except
+// Trash.
 func learnMove(t *engine.Tx, e mailbox.Transferred) error {
 	source, dest := e.Source, e.Dest
 	into, out := dest.SpecialUse == mailbox.UseJunk, source.SpecialUse == mailbox.UseJunk
@@ -134,14 +135,15 @@ func learnMove(t *engine.Tx, e mailbox.Transferred) error {
 	return addLessons(t, dest.AccountID, e.Messages, into, LessonMoved)
 }
 
-// junkKeywords and wantedKeywords are what clients mark messages by (RFC 9051 section 2.3.2 and
-// older ways).
+// junkKeywords and wantedKeywords are the keywords with which clients mark spam and ham (RFC 9051
+// section 2.3.2, and older conventions).
 var (
 	junkKeywords   = [...]string{"$Junk", "Junk"}
 	wantedKeywords = [...]string{"$NotJunk", "NotJunk", "$NonJunk", "NonJunk"}
 )
 
-// taughtBy says what a change of flags teaches of messages that had not been marked so.
+// taughtBy reports whether a change of flags implies a lesson, and its label. Messages that already
+// have marks or flags teach nothing new.
 func taughtBy(
 	b mailbox.StoringFlags,
 ) (marks []string, flags mailbox.Flags, unwanted, teaches bool) {
@@ -168,7 +170,7 @@ func taughtBy(
 	return nil, 0, false, false
 }
 
-// learnFlags makes lessons of messages that are about to be marked as junk, not junk or answered.
+// learnFlags queues lessons for messages that are about to be marked as junk, not junk or answered.
 func learnFlags(t *engine.Tx, b mailbox.StoringFlags) error {
 	m := b.Mailbox
 	marks, flags, unwanted, teaches := taughtBy(b)
@@ -205,8 +207,8 @@ func learnFlags(t *engine.Tx, b mailbox.StoringFlags) error {
 	return addLessons(t, m.AccountID, messages, unwanted, source)
 }
 
-// AddLessons queues messages to be learned, in as many commands as it takes. Those of accounts that
-// are gone, or that have [MaxWaitingLessons] waiting, are left out.
+// AddLessons queues lessons, in as many commands as needed. It drops those of deleted accounts, and
+// of accounts that already have [MaxWaitingLessons] queued.
 func (s *Store) AddLessons(ctx context.Context, lessons []SpamLesson) error {
 	for batch := range slices.Chunk(lessons, MaxLessonBatch) {
 		for _, l := range batch {
@@ -227,7 +229,7 @@ func applyAddLessons(t *engine.Tx, lessons []SpamLesson) (any, error) {
 		return nil, engine.Fail("queue lessons", engine.KindTooLarge,
 			fmt.Sprintf("at most %d at a time", MaxLessonBatch))
 	}
-	room := lessonRoom{}
+	remaining := lessonQuota{}
 	for _, l := range lessons {
 		known, err := hasAccount(t, l.Account)
 		if err != nil {
@@ -237,14 +239,14 @@ func applyAddLessons(t *engine.Tx, lessons []SpamLesson) (any, error) {
 			continue
 		}
 		l.Hash, l.Features = append([]byte{}, l.Hash...), append([]byte{}, l.Features...)
-		if err := room.add(t, l); err != nil {
+		if err := remaining.add(t, l); err != nil {
 			return nil, err
 		}
 	}
 	return nil, nil
 }
 
-// hasAccount reports whether there is an account, or it is the host.
+// hasAccount reports whether an account exists. ID 0, the server-wide model, always does.
 func hasAccount(t *engine.Tx, id int64) (bool, error) {
 	if id == 0 {
 		return true, nil
@@ -252,7 +254,7 @@ func hasAccount(t *engine.Tx, id int64) (bool, error) {
 	return t.DB.Row("SELECT 1 FROM account WHERE id = ?", nil, id)
 }
 
-// Lessons returns what is to be learned, the oldest first.
+// Lessons returns up to limit queued lessons, oldest first.
 func (s *Store) Lessons(ctx context.Context, limit int) ([]SpamLesson, error) {
 	var found []SpamLesson
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -277,52 +279,53 @@ func (s *Store) Lessons(ctx context.Context, limit int) ([]SpamLesson, error) {
 	return found, engine.ReadError("read lessons", err)
 }
 
-// SpamShareOf returns how many lessons an account may still teach the host's model.
+// SpamShareOf returns how many more lessons an account may contribute to the server-wide model.
 func (s *Store) SpamShareOf(ctx context.Context, account int64) (lessons int64, err error) {
 	now := s.engine.Now().UnixMilli()
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		room, err := shareOf(c, account, now)
-		lessons = room / spamShareUnit
+		remaining, err := shareOf(c, account, now)
+		lessons = remaining / spamShareUnit
 		return err
 	})
 	return lessons, engine.ReadError("read share", err)
 }
 
-// shareOf is what an account has left, in thousandths of lessons.
+// shareOf returns an account's remaining quota, in thousandths of a lesson.
 func shareOf(c *engine.Conn, account, now int64) (int64, error) {
-	room := int64(SpamShare * spamShareUnit)
+	remaining := int64(SpamShare * spamShareUnit)
 	_, err := c.Row("SELECT room, at FROM spam_share WHERE account_id = ?", func(st *sqlite.Stmt) {
 		passed := max(0, now-st.ColumnInt64(1)) / 1000
-		room = min(room,
+		remaining = min(remaining,
 			st.ColumnInt64(0)+passed*SpamShareDay*spamShareUnit/int64(24*time.Hour/time.Second))
 	}, account)
-	return room, err
+	return remaining, err
 }
 
-// Training is what was learned from lessons.
+// Training is the result of learning a batch of lessons.
 type Training struct {
-	Done   []int64       `cbor:"1,keyasint"` // lessons that are over
+	Done   []int64       `cbor:"1,keyasint"` // IDs of the lessons to remove from the queue
 	Labels []LearnedItem `cbor:"2,keyasint,omitempty"`
 	Models []modelChange `cbor:"3,keyasint,omitempty"`
 }
 
-// LearnedItem is a message that was learned.
+// LearnedItem records how a message was learned.
 type LearnedItem struct {
 	Account  int64  `cbor:"1,keyasint"`
 	Hash     []byte `cbor:"2,keyasint"`
 	Unwanted bool   `cbor:"3,keyasint,omitempty"`
-	Shared   bool   `cbor:"4,keyasint,omitempty"` // the host's model learned it, too
-	Charged  bool   `cbor:"5,keyasint,omitempty"` // it counts against the account's share
+	Shared   bool   `cbor:"4,keyasint,omitempty"` // the server-wide model learned it too
+	Charged  bool   `cbor:"5,keyasint,omitempty"` // counts against the account's quota
 }
 
-// Change adds to a training that a model became another.
+// Change adds the difference between two versions of a model to t.
 func (t *Training) Change(before, after SpamModel) {
 	t.Models = append(t.Models, modelChange{after.Account, after.Ham, after.Spam, after.Head,
 		SpamDelta(before.Slots, after.Slots)})
 }
 
-// Train makes what was learned part of the state. KindExists: somebody else learned one of the
-// lessons meanwhile; KindTooLarge: an account taught the host's model more than its share.
+// Train commits a training result. It fails with KindExists if another leader has already learned
+// one of the lessons, and with KindTooLarge if an account would exceed its quota for the
+// server-wide model.
 func (s *Store) Train(ctx context.Context, t Training) error {
 	return s.engine.Decide(ctx, kindTrain, t)
 }
@@ -358,21 +361,21 @@ func applyTrain(t *engine.Tx, b Training) (any, error) {
 	return nil, nil
 }
 
-// noteLearned remembers a message that was learned, and counts it against its account's share.
+// noteLearned records a learned message, and charges the account's quota if l.Charged is set.
 func noteLearned(t *engine.Tx, l LearnedItem) error {
 	known, err := hasAccount(t, l.Account)
 	if err != nil || !known {
 		return err
 	}
 	if l.Charged {
-		room, err := shareOf(t.DB, l.Account, t.At)
-		if err == nil && room < spamShareUnit {
-			err = engine.Fail(opTrain, engine.KindTooLarge, "the account has taught its share")
+		remaining, err := shareOf(t.DB, l.Account, t.At)
+		if err == nil && remaining < spamShareUnit {
+			err = engine.Fail(opTrain, engine.KindTooLarge, "the account has used up its quota for training the server's model")
 		}
 		if err == nil {
 			_, err = t.DB.Exec(
 				"INSERT OR REPLACE INTO spam_share (account_id, room, at) VALUES (?, ?, ?)",
-				l.Account, room-spamShareUnit, t.At)
+				l.Account, remaining-spamShareUnit, t.At)
 		}
 		if err != nil {
 			return err
@@ -393,8 +396,8 @@ func noteLearned(t *engine.Tx, l LearnedItem) error {
 	return err
 }
 
-// Teach has messages of a mailbox learned for its account: what a button in the web does that moves
-// nothing.
+// Teach queues messages of a mailbox as lessons for its account, without moving them. The webmail's
+// buttons use it.
 func (s *Store) Teach(ctx context.Context, box int64, uids []mailbox.Range, unwanted bool) error {
 	if err := mailbox.CheckRanges("teach", uids); err != nil {
 		return err
@@ -422,20 +425,19 @@ func (s *Store) Teach(ctx context.Context, box int64, uids []mailbox.Range, unwa
 	return s.AddLessons(ctx, lessons)
 }
 
-// Of mail that is learned as wanted because it was kept.
+// Parameters for learning kept mail as ham.
 const (
-	// KeptAfter is how long a message that was read stays in INBOX before that says that it was
-	// wanted.
+	// KeptAfter is how long a read message must stay in INBOX to count as ham.
 	KeptAfter  = 24 * time.Hour
-	keptNewest = 200 // messages of an INBOX that are looked at
-	keptLimit  = 50  // lessons of one account at a time
-	// keptLeast is how much ham a model needs to act on a few spam messages without many mistakes.
+	keptNewest = 200 // newest messages examined per mailbox
+	keptLimit  = 50  // lessons per account and call
+	// keptLeast is the amount of ham that a model needs to act reliably on a few spam lessons.
 	keptLeast = 60
 )
 
-// LearnKept queues read mail in INBOX of accounts that taught spam and too little ham, as
-// wanted: nobody marks that, and without it nothing is learned. The leader calls it now and then.
-// It returns how many lessons there are.
+// LearnKept queues read INBOX mail as ham for accounts that have trained spam but too little ham,
+// and returns the number of lessons. Users never mark ordinary ham, but the model needs it. The
+// leader calls it periodically.
 func (s *Store) LearnKept(ctx context.Context) (int, error) {
 	if s.engine.Level() < 3 {
 		return 0, nil
@@ -476,7 +478,7 @@ func (s *Store) LearnKept(ctx context.Context) (int, error) {
 	return len(lessons), s.AddLessons(ctx, lessons)
 }
 
-// WaitingLessons returns how many lessons of an account are not learned yet.
+// WaitingLessons returns the number of an account's queued lessons.
 func (s *Store) WaitingLessons(ctx context.Context, account int64) (n int64, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row("SELECT count(*) FROM spam_lesson WHERE account_id = ?",

@@ -12,32 +12,32 @@ import (
 	"trivet/storage/engine"
 )
 
-// The layout of a model as it is kept: slots of 4 bytes - a weight (int16, little endian) and two
-// counters - in pages. What the numbers mean is package spam's business.
+// A model is stored as pages of 4-byte slots, each a weight (int16, little endian) and two
+// counters. Package trivet/spam interprets the numbers.
 const (
 	SpamSlots     = 1 << 18
 	SpamSlotSize  = 4
 	spamPageSlots = 1024
 	spamPageSize  = spamPageSlots * SpamSlotSize
-	// MaxSpamDelta is how many bytes one command changes of one model at most.
+	// MaxSpamDelta is the size in bytes of the largest delta that one command applies to a model.
 	MaxSpamDelta = 1 << 20
-	// spamFold is how many bytes of changes wait beside the pages of a model: a message falls on
-	// all pages, so each change by itself would write the whole model.
+	// spamFold is the number of bytes of deltas that accumulate before they are merged into the
+	// pages. A message touches every page, so merging each delta would rewrite the whole model.
 	spamFold    = 256 << 10
 	MaxSpamHead = 4096 // bytes
 )
 
-// SpamModel is a model as it is kept.
+// SpamModel is the stored form of a model.
 type SpamModel struct {
 	Account int64
-	Version int64 // grows with every change; 0: nothing was learned
+	Version int64 // grows with every change; 0 if untrained
 	Ham     int64 // messages learned
 	Spam    int64
 	Head    []byte
-	Slots   []byte // SpamSlots of SpamSlotSize bytes; nil: nothing was learned
+	Slots   []byte // SpamSlots slots of SpamSlotSize bytes; nil if untrained
 }
 
-// SpamModelVersion returns the version of an account's model, 0: there is none.
+// SpamModelVersion returns the version of an account's model, or 0 if there is none.
 func (s *Store) SpamModelVersion(ctx context.Context, account int64) (version int64, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row("SELECT version FROM spam_model WHERE account_id = ?",
@@ -47,10 +47,10 @@ func (s *Store) SpamModelVersion(ctx context.Context, account int64) (version in
 	return version, engine.ReadError("read spam model", err)
 }
 
-// SpamGeneration grows whenever a model may have changed.
+// SpamGeneration returns a number that grows whenever a model may have changed.
 func (s *Store) SpamGeneration() uint64 { return s.filter.Load() }
 
-// SpamModel reads the model of an account; 0: the host's.
+// SpamModel returns an account's model. Account 0 selects the server-wide model.
 func (s *Store) SpamModel(ctx context.Context, account int64) (SpamModel, error) {
 	m := SpamModel{Account: account}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error { return m.read(c) })
@@ -86,7 +86,7 @@ func readSpamPages(c *engine.Conn, account int64, slots []byte) error {
 		}, account)
 }
 
-// eachSpamDelta reads the changes that are not in the pages yet.
+// eachSpamDelta calls use, in order, for each delta not yet merged into the pages.
 func eachSpamDelta(c *engine.Conn, account int64, use func([]byte) error) error {
 	var failed error
 	err := c.Rows("SELECT data FROM spam_delta WHERE account_id = ? ORDER BY n",
@@ -97,9 +97,9 @@ func eachSpamDelta(c *engine.Conn, account int64, use func([]byte) error) error 
 	return errors.Join(err, failed)
 }
 
-// SpamDelta writes what has to be added to one model's slots to get another's, both as [SpamModel]
-// has them: of each slot that differs the distance from the one before, and three differences. No
-// slots are slots of zeros.
+// SpamDelta encodes the difference between two versions of [SpamModel.Slots]. Each changed slot is
+// written as its distance from the previous changed slot, followed by the differences of its three
+// numbers. Missing slots count as zero.
 func SpamDelta(before, after []byte) []byte {
 	var delta []byte
 	last := -1
@@ -125,8 +125,8 @@ func SpamDelta(before, after []byte) []byte {
 
 var errSpamDelta = errors.New("malformed change of a spam model")
 
-// addSpamDelta adds a change to slots; numbers stay within their bounds. It marks the pages that
-// changed, if there is somewhere to.
+// addSpamDelta applies a delta to slots, saturating at the limits of each number. If changed is not
+// nil, it marks the modified pages there.
 func addSpamDelta(slots, delta []byte, changed []bool) error {
 	at := -1
 	for len(delta) > 0 {
@@ -155,16 +155,17 @@ func addSpamDelta(slots, delta []byte, changed []bool) error {
 	return nil
 }
 
-// modelChange is what a command does to one model.
+// modelChange is the update of one model in a training command.
 type modelChange struct {
 	Account int64  `cbor:"1,keyasint"`
-	Ham     int64  `cbor:"2,keyasint"` // messages learned, after it
+	Ham     int64  `cbor:"2,keyasint"` // total after the change
 	Spam    int64  `cbor:"3,keyasint"`
 	Head    []byte `cbor:"4,keyasint"`
 	Delta   []byte `cbor:"5,keyasint"`
 }
 
-// changeModel adds a change to a model: beside its pages, until enough has come together.
+// changeModel stores a model's delta, and merges the deltas into the pages once they exceed
+// spamFold.
 func changeModel(t *engine.Tx, c modelChange) error {
 	if len(c.Delta) > MaxSpamDelta || len(c.Head) > MaxSpamHead {
 		return engine.Fail(opTrain, engine.KindTooLarge, "")
@@ -197,7 +198,7 @@ func changeModel(t *engine.Tx, c modelChange) error {
 	return nil
 }
 
-// foldModel writes what waits beside the pages of a model into them.
+// foldModel merges a model's pending deltas into its pages.
 func foldModel(t *engine.Tx, account int64) error {
 	slots := make([]byte, SpamSlots*SpamSlotSize)
 	changed := make([]bool, len(slots)/spamPageSize)
@@ -226,7 +227,8 @@ func foldModel(t *engine.Tx, account int64) error {
 	return err
 }
 
-// dropModel forgets what an account taught, and what it would have; 0: the host's model.
+// dropModel deletes an account's model, training history and queued lessons. Account 0 selects the
+// server-wide model.
 func dropModel(t *engine.Tx, account int64) error {
 	if t.Level < 3 {
 		return nil
@@ -240,7 +242,8 @@ func dropModel(t *engine.Tx, account int64) error {
 	return nil
 }
 
-// ForgetSpamModel forgets what an account taught; empty address: the host's model.
+// ForgetSpamModel deletes an account's model and training. An empty address selects the server-wide
+// model.
 func (s *Store) ForgetSpamModel(ctx context.Context, address string) error {
 	if address != "" {
 		var err error
@@ -255,32 +258,33 @@ func applyForgetSpamModel(t *engine.Tx, b directory.Named) (any, error) {
 	id := int64(0)
 	if b.Name != "" {
 		var err error
-		if id, err = directory.AccountID(t, "forget what was learned", b.Name); err != nil {
+		if id, err = directory.AccountID(t, "reset the spam training", b.Name); err != nil {
 			return nil, err
 		}
 	}
 	return nil, dropModel(t, id)
 }
 
-// SpamStats is what was learned of one account, or, without an address, by the host's model.
+// SpamStats holds the training statistics of an account or, if Address is empty, of the server-wide
+// model.
 type SpamStats struct {
 	Address string `json:"address,omitempty"`
-	Ham     int64  `json:"ham"`  // wanted messages learned
-	Spam    int64  `json:"spam"` // unwanted ones
+	Ham     int64  `json:"ham"`  // ham messages learned
+	Spam    int64  `json:"spam"` // spam messages learned
 	Waiting int64  `json:"waiting"`
-	Octets  int64  `json:"octets"` // that the model takes on disk
+	Octets  int64  `json:"octets"` // size of the model on disk, in bytes
 	Head    []byte `json:"-"`
 }
 
-// SpamStats says what was learned: of the host, then of the accounts that taught anything; with an
-// address: of the host and that account.
+// SpamStats returns the statistics of the server-wide model, followed by those of all trained
+// accounts, or only of address if it is not empty.
 func (s *Store) SpamStats(ctx context.Context, address string) ([]SpamStats, error) {
 	var out []SpamStats
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		if address != "" {
 			known, err := c.Row("SELECT 1 FROM account WHERE address = ?", nil, address)
 			if err == nil && !known {
-				err = engine.Fail("read what was learned", engine.KindNotFound,
+				err = engine.Fail("read spam training statistics", engine.KindNotFound,
 					fmt.Sprintf("there is no account %s", engine.Quote(address)))
 			}
 			if err != nil {
@@ -301,5 +305,5 @@ func (s *Store) SpamStats(ctx context.Context, address string) ([]SpamStats, err
 				return true
 			}, address)
 	})
-	return out, engine.ReadError("read what was learned", err)
+	return out, engine.ReadError("read spam training statistics", err)
 }

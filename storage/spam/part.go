@@ -16,7 +16,7 @@ const (
 	reputeChanged  engine.Topic = "reputations"
 )
 
-// Store reads and changes what is known of spam and of senders.
+// Store gives access to the spam filter's data and the sender records.
 type Store struct {
 	engine *engine.Engine
 
@@ -29,7 +29,7 @@ type Store struct {
 	banned   bans
 }
 
-// New registers this part of the state.
+// New registers the package's schema, tables, commands and triggers with e, and returns its Store.
 func New(e *engine.Engine) *Store {
 	s := &Store{
 		engine:  e,
@@ -78,7 +78,8 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 	return dropCopiesOf(t, a.ID)
 }
 
-// dropOrphanedShares deletes what earlier releases left of removed accounts.
+// dropOrphanedShares deletes the training quotas that earlier releases left behind for deleted
+// accounts.
 func dropOrphanedShares(t *engine.Tx, raised engine.LevelRaised) error {
 	if raised.Level != 6 {
 		return nil
@@ -102,7 +103,7 @@ func removeDomain(t *engine.Tx, d directory.DomainRemoved) error {
 	return dropSpamPolicy(t, d.Name)
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands lists the package's log commands with their numbers.
 var commands engine.Commands
 
 var kindAddBan = engine.Declare(&commands, 107, applyAddBan).Since(2).Changing(bansChanged)

@@ -13,12 +13,11 @@ import (
 	"trivet/storage/engine"
 )
 
-// SpamPolicy is what becomes of mail by the probability that it is unwanted, for an address, a
-// domain or the host. Each is the lowest probability for that action, 1: never, 0: as the next
-// wider scope says.
+// SpamPolicy holds the spam thresholds of an address, a domain or the server. Each is the lowest
+// spam probability for its action. 1 disables the action, and 0 inherits from the next wider scope.
 type SpamPolicy struct {
 	Scope string `json:"scope" cbor:"1,keyasint"` // an address, a domain, or [HostScope]
-	// on, off; empty: as the next wider scope
+	// Mode is "on", "off", or empty to inherit from the next wider scope.
 	Mode   string  `json:"mode" cbor:"2,keyasint,omitempty"`
 	Junk   float64 `json:"junk" cbor:"3,keyasint,omitempty"`
 	Defer  float64 `json:"defer" cbor:"4,keyasint,omitempty"`
@@ -28,7 +27,7 @@ type SpamPolicy struct {
 // HostScope is the scope of a policy for all mail.
 const HostScope = "*"
 
-// under fills in what p leaves open from a wider policy.
+// under returns p with its unset fields taken from wider.
 func (p SpamPolicy) under(wider SpamPolicy) SpamPolicy {
 	if p.Mode == "" {
 		p.Mode = wider.Mode
@@ -44,7 +43,7 @@ func (p SpamPolicy) under(wider SpamPolicy) SpamPolicy {
 	return p
 }
 
-// SetSpamPolicy sets what becomes of mail for a scope; a policy that says nothing is removed.
+// SetSpamPolicy sets the policy of a scope. A policy with no field set is removed.
 func (s *Store) SetSpamPolicy(ctx context.Context, p SpamPolicy) error {
 	scope, err := canonicalScope(p.Scope)
 	if err != nil {
@@ -53,12 +52,12 @@ func (s *Store) SetSpamPolicy(ctx context.Context, p SpamPolicy) error {
 	p.Scope = scope
 	if p.Mode != "" && p.Mode != "on" && p.Mode != "off" {
 		return engine.Fail("set the spam policy of "+scope, engine.KindInvalid,
-			"the filter is on or off")
+			"the mode must be on or off")
 	}
 	for _, x := range []float64{p.Junk, p.Defer, p.Reject} {
 		if math.IsNaN(x) || x != 0 && (x < 0.5 || x > 1) {
 			return engine.Fail("set the spam policy of "+scope, engine.KindInvalid,
-				"a probability is 0.5 to 1; 1 is never, 0 leaves it to the domain or the host")
+				"a threshold must be between 0.5 and 1; 1 is never, 0 leaves it to the domain or the host")
 		}
 	}
 	return s.engine.Decide(ctx, kindSetSpamPolicy, p)
@@ -97,14 +96,14 @@ func applySetSpamPolicy(t *engine.Tx, p SpamPolicy) (any, error) {
 	}
 	if n >= MaxSpamPolicies {
 		return nil, engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("there are at most %d", MaxSpamPolicies))
+			fmt.Sprintf("at most %d policies are allowed", MaxSpamPolicies))
 	}
 	_, err = t.DB.Exec(`INSERT OR REPLACE INTO spam_policy (scope, mode, junk, defer, reject)
 		VALUES (?, ?, ?, ?, ?)`, p.Scope, p.Mode, p.Junk, p.Defer, p.Reject)
 	return nil, err
 }
 
-// dropSpamPolicy forgets the policy of an account or a domain that goes.
+// dropSpamPolicy deletes the policy of a removed account or domain.
 func dropSpamPolicy(t *engine.Tx, scope string) error {
 	if t.Level < 3 {
 		return nil
@@ -128,15 +127,16 @@ func (s *Store) SpamPolicies(ctx context.Context) ([]SpamPolicy, error) {
 	return found, engine.ReadError("list spam policies", err)
 }
 
-// spamPolicies are those of the state, in memory while they stay as they are: every message asks.
+// spamPolicies caches the policies until they change, because every message needs them.
 type spamPolicies struct {
 	mu      sync.Mutex
 	version uint64
-	byScope map[string]SpamPolicy // nil: not read yet
+	byScope map[string]SpamPolicy // nil until loaded
 }
 
-// SpamPolicyFor returns what holds for an address: its own policy, under that of its domain, under
-// that of the host. What is 0 or empty nobody says. Empty address: that of the host.
+// SpamPolicyFor returns the effective policy for an address: its own, with unset fields inherited
+// from its domain and then from the server. Fields that no scope sets stay zero. An empty address
+// selects the server's policy.
 func (s *Store) SpamPolicyFor(ctx context.Context, address string) (SpamPolicy, error) {
 	s.policies.mu.Lock()
 	defer s.policies.mu.Unlock()

@@ -8,13 +8,13 @@ import (
 	"trivet/storage/engine"
 )
 
-// maxRelearned is how many messages of an account are learned anew when models come to mean
-// something else: the newest that are still here.
+// maxRelearned is the number of each account's newest learned messages that are requeued when the
+// model format changes.
 const maxRelearned = 1000
 
-// relearnSpam forgets all models and queues what they were made of: from level 4 on their numbers
-// mean something else. The accounts' shares of the host's model begin anew, too; the reputation of
-// senders counts these lessons once more.
+// relearnSpam deletes all models when the cluster reaches level 4, which changed their format, and
+// requeues their messages that still exist. It also resets the accounts' training quotas. Sender
+// reputations count these lessons a second time.
 func relearnSpam(t *engine.Tx, raised engine.LevelRaised) error {
 	if raised.Level != 4 {
 		return nil
@@ -35,13 +35,13 @@ func relearnSpam(t *engine.Tx, raised engine.LevelRaised) error {
 	if err != nil {
 		return err
 	}
-	room := lessonRoom{}
+	quota := lessonQuota{}
 	for _, l := range learned {
 		last := append(slices.Clone(l.Hash), slices.Repeat([]byte{0xff}, SpamHashSize)...)
 		found, err := t.DB.Row("SELECT id FROM message WHERE hash BETWEEN ? AND ?",
 			func(st *sqlite.Stmt) { l.Message = st.ColumnInt64(0) }, l.Hash, last)
 		if err == nil && found {
-			err = room.add(t, l)
+			err = quota.add(t, l)
 		}
 		if err != nil {
 			return err

@@ -11,39 +11,39 @@ import (
 	"trivet/storage/engine"
 )
 
-// Bounds of what is remembered of senders.
+// Limits of the sender records.
 const (
-	MaxReputations = 200_000 // rows; those not heard of the longest go
-	// of one account; those not heard of the longest go, whom it wrote to last
+	MaxReputations = 200_000 // rows; the least recently seen are deleted
+	// MaxKnownSenders is per account. The least recently seen are deleted, and the account's
+	// correspondents last.
 	MaxKnownSenders    = 5000
 	MaxReputationName  = 320  // bytes
 	maxReputationBatch = 2000 // rows of one command
-	// ReputationHalfLife is the time in which what was counted loses half its weight.
+	// ReputationHalfLife is the time in which a reputation's counts decay by half.
 	ReputationHalfLife = 30 * 24 * time.Hour
-	// ReputationUnit is a message as reputation counts.
+	// ReputationUnit is the count of one message in a reputation.
 	ReputationUnit = 1000
-	maxReputation  = 1 << 40 // nobody's word weighs more
+	maxReputation  = 1 << 40 // upper limit of a count
 )
 
-// ReputationKind says what a reputation is of.
+// ReputationKind is the kind of identity that a reputation belongs to.
 type ReputationKind string
 
 // The kinds of reputation.
 const (
 	ReputationAddress ReputationKind = "address" // of the author, when DMARC passes
-	// ReputationDomain is of the author's organisational domain when DMARC passes, else of that of
-	// the reverse path when SPF does.
+	// ReputationDomain is for the author's organisational domain if DMARC passes, or else for the
+	// reverse path's if SPF passes.
 	ReputationDomain  ReputationKind = "domain"
 	ReputationNetwork ReputationKind = "network" // of the client: IPv4 /24, IPv6 /64
-	// of links: the organisational domain, or the address
+	// ReputationURLHost is for the organisational domain or IP address of a link.
 	ReputationURLHost ReputationKind = "host"
-	// ReputationEarned counts a proven author's mail to accounts that know the author: by domain,
-	// or by address where the domain is shared.
+	// ReputationEarned counts an authenticated author's mail to accounts that know the author. It
+	// is keyed by domain, or by address if the domain is shared.
 	ReputationEarned ReputationKind = "earned"
 )
 
-// ReputationCount is what is added to a reputation, in thousandths of messages; negative takes
-// back.
+// ReputationCount is an increment to a reputation, in thousandths of a message. It may be negative.
 type ReputationCount struct {
 	Kind     ReputationKind `cbor:"1,keyasint"`
 	Name     string         `cbor:"2,keyasint"`
@@ -51,7 +51,7 @@ type ReputationCount struct {
 	Unwanted int64          `cbor:"4,keyasint,omitempty"`
 }
 
-// Reputation is what came from somebody, as of now.
+// Reputation holds an identity's ham and spam counts, decayed to the present.
 type Reputation struct {
 	Kind     ReputationKind `json:"kind"`
 	Name     string         `json:"name"`
@@ -61,8 +61,8 @@ type Reputation struct {
 	Last     time.Time      `json:"last"`
 }
 
-// decayed is what is left of a count after some milliseconds: halves for whole half-lives and a
-// straight line between. It is done in whole numbers, so that all machines get the same.
+// decayed returns count after elapsed milliseconds. It halves for each whole half-life and
+// interpolates linearly in between. It uses integers, so that all nodes get the same result.
 func decayed(count, elapsed int64) int64 {
 	half := ReputationHalfLife.Milliseconds()
 	if elapsed <= 0 || count == 0 {
@@ -76,7 +76,7 @@ func decayed(count, elapsed int64) int64 {
 	return count - count/2*rest/(half/1000)
 }
 
-// CountReputation adds to reputations, in as many commands as it takes.
+// CountReputation adds to reputations, in as many commands as needed.
 func (s *Store) CountReputation(ctx context.Context, counts []ReputationCount) error {
 	for batch := range slices.Chunk(counts, maxReputationBatch) {
 		if err := s.engine.Decide(ctx, kindCountReputation, batch); err != nil {
@@ -104,7 +104,7 @@ func applyCountReputation(t *engine.Tx, counts []ReputationCount) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		now := max(t.At, at) // nodes' clocks differ: what was counted never grows back
+		now := max(t.At, at) // nodes' clocks differ; never let time run backwards
 		wanted = bounded(decayed(wanted, now-at) + c.Wanted)
 		unwanted = bounded(decayed(unwanted, now-at) + c.Unwanted)
 		sql, args := `INSERT INTO reputation (kind, name, wanted, unwanted, first, at)
@@ -122,8 +122,7 @@ func applyCountReputation(t *engine.Tx, counts []ReputationCount) (any, error) {
 
 func bounded(n int64) int64 { return max(0, min(n, maxReputation)) }
 
-// Reputations returns what is known of those that are asked for, as of now; what nothing is known
-// of is left out.
+// Reputations returns the current reputations of the identities in wanted, omitting unknown ones.
 func (s *Store) Reputations(ctx context.Context, wanted []ReputationCount) ([]Reputation, error) {
 	var found []Reputation
 	now := s.engine.Now().UnixMilli()
@@ -145,7 +144,7 @@ type counted struct {
 	first, at int64
 }
 
-// counted returns the row of somebody, or nil.
+// counted returns the reputation row of an identity, or nil.
 func (s *Store) counted(ctx context.Context, who ReputationCount) (*counted, error) {
 	return s.reputations.Get(s.repute.Load(), who, func() (row *counted, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -169,7 +168,7 @@ func (c *counted) asOf(now int64) Reputation {
 		engine.Millis(c.first), engine.Millis(c.at)}
 }
 
-// ListReputations lists what is known, of names that contain a text, those heard of last first.
+// ListReputations lists the reputations whose name contains text, most recently updated first.
 func (s *Store) ListReputations(ctx context.Context, text string, limit int) ([]Reputation, error) {
 	found := []Reputation{}
 	now := s.engine.Now().UnixMilli()

@@ -10,17 +10,17 @@ import (
 	"trivet/storage/message"
 )
 
-// ReasonProven is the name of the reason in verdicts that says that the author's domain stands
-// behind a message. The last word of its text is the organisational domain.
+// ReasonProven is the name of the verdict reason for a message that passed DMARC. The last word of
+// its text is the organisational domain.
 const ReasonProven = "dmarc.pass"
 
-// ReasonSigned is [ReasonProven] for a domain that signed the message and has no DMARC record.
+// ReasonSigned replaces [ReasonProven] for a domain that signed the message but has no DMARC
+// record.
 const ReasonSigned = "dkim.aligned"
 
-// learnReputation corrects what a message counted for its author, when somebody said what it is: as
-// a message that was counted the other way. It is a part of what an account may teach all (see
-// [SpamShare]), and only messages count whose author is proven: nobody can give others a bad name
-// by a forgery.
+// learnReputation corrects an author's reputation after a user labels a message, by moving one
+// count from the opposite label. It applies only to lessons within the account's quota (see
+// [SpamShare]), and only to authenticated authors, so that a forgery cannot damage a reputation.
 func learnReputation(t *engine.Tx, l LearnedItem) error {
 	if !l.Charged || len(l.Hash) != SpamHashSize {
 		return nil
@@ -59,8 +59,7 @@ func learnReputation(t *engine.Tx, l LearnedItem) error {
 	return err
 }
 
-// authorOf is the address of the first author of a stored envelope, in lower case; empty: there is
-// none.
+// authorOf returns the first From address of a stored envelope in lower case, or "".
 func authorOf(envelope []byte) string {
 	e, err := message.ParseEnvelope(envelope)
 	if err != nil {

@@ -10,29 +10,29 @@ import (
 )
 
 const (
-	// ScoredMessages is how many messages [Store.SpamScores] looks at, the latest.
+	// ScoredMessages is the number of recent verdicts that [Store.SpamScores] examines.
 	ScoredMessages = 10_000
-	// SpamBins is into how many steps it parts the probabilities.
+	// SpamBins is the number of bins in the histogram of probabilities.
 	SpamBins = 20
-	// maxScoredReasons is how many reasons it tells, those of the most messages.
+	// maxScoredReasons is the number of most frequent reasons reported.
 	maxScoredReasons = 20
 )
 
-// SpamBin counts the verdicts with a probability in one step.
+// SpamBin counts the verdicts in one range of probability.
 type SpamBin struct {
 	Accepted int64 `json:"accepted"`
 	Junk     int64 `json:"junk"`
 }
 
-// SpamReasonCount is how often a reason was given, and what it was worth on average.
+// SpamReasonCount holds how often a reason was given, and its average points.
 type SpamReasonCount struct {
 	Name     string  `json:"name"`
 	Messages int64   `json:"messages"`
 	Points   float64 `json:"points"`
 }
 
-// SpamScores is how the latest messages that are still here were judged. What was refused is not
-// among them.
+// SpamScores summarises the verdicts on recent messages that are still stored. It excludes rejected
+// messages.
 type SpamScores struct {
 	Messages int64             `json:"messages"`
 	Junk     int64             `json:"junk"`
@@ -40,15 +40,15 @@ type SpamScores struct {
 	Reasons  []SpamReasonCount `json:"reasons"`
 }
 
-// SpamScores tells how the latest messages were judged for the accounts of some domains, named as
-// [directory.CanonicalDomain] gives them; nil: for all.
+// SpamScores summarises the recent verdicts for the accounts of domains, or of all domains if it is
+// nil. Names must be in the form of [directory.CanonicalDomain].
 func (s *Store) SpamScores(ctx context.Context, domains []string) (SpamScores, error) {
 	out := SpamScores{Bins: make([]SpamBin, SpamBins), Reasons: []SpamReasonCount{}}
 	of, err := json.Marshal(domains)
 	if err != nil {
 		return out, err
 	}
-	// The tables are in the order of messages, so the latest are the end of them.
+	// The tables are ordered by message ID, so the latest verdicts are at the end.
 	const latest = `message_id > ifnull((SELECT message_id FROM spam_verdict
 		ORDER BY message_id DESC LIMIT 1 OFFSET ?1), -1) AND (?2 = 'null' OR account_id IN
 		(SELECT a.id FROM account a JOIN domain d ON d.id = a.domain_id WHERE d.name IN
@@ -74,5 +74,5 @@ func (s *Store) SpamScores(ctx context.Context, domains []string) (SpamScores, e
 			return true
 		}, ScoredMessages, string(of), maxScoredReasons)
 	})
-	return out, engine.ReadError("tell how messages were judged", err)
+	return out, engine.ReadError("summarise spam verdicts", err)
 }

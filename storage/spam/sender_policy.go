@@ -15,16 +15,16 @@ const (
 	MaxSenderPolicies = 10_000
 )
 
-// SenderPolicy is what this site decides for itself of a domain.
+// SenderPolicy is a local exception to sender authentication for a domain.
 type SenderPolicy struct {
 	Domain string `json:"domain" cbor:"1,keyasint"`
-	// none, quarantine, reject; empty: what the domain publishes
+	// Policy overrides the domain's DMARC policy with none, quarantine or reject, unless it is
+	// empty.
 	Policy string `json:"policy" cbor:"2,keyasint,omitempty"`
-	Sealer bool   `json:"trusted" cbor:"3,keyasint,omitempty"` // what it sealed (ARC) is believed
+	Sealer bool   `json:"trusted" cbor:"3,keyasint,omitempty"` // trust the domain's ARC seals
 }
 
-// SetSenderPolicy sets what this site decides of a domain; that without a policy and trust is
-// nothing.
+// SetSenderPolicy sets the exception for a domain. One with neither Policy nor Sealer is removed.
 func (s *Store) SetSenderPolicy(ctx context.Context, p SenderPolicy) error {
 	domain, err := directory.CanonicalDomain(p.Domain)
 	if err != nil {
@@ -52,7 +52,7 @@ func applySetSenderPolicy(t *engine.Tx, p SenderPolicy) (any, error) {
 	}
 	if n >= MaxSenderPolicies {
 		return nil, engine.Fail("set policy for "+p.Domain, engine.KindTooLarge,
-			fmt.Sprintf("there are at most %d", MaxSenderPolicies))
+			fmt.Sprintf("at most %d policies are allowed", MaxSenderPolicies))
 	}
 	_, err := t.DB.Exec(
 		"INSERT OR REPLACE INTO sender_policy (domain, policy, sealer) VALUES (?, ?, ?)",
@@ -60,7 +60,7 @@ func applySetSenderPolicy(t *engine.Tx, p SenderPolicy) (any, error) {
 	return nil, err
 }
 
-// SenderPolicies lists what this site decides for itself, by domain.
+// SenderPolicies lists the exceptions, ordered by domain.
 func (s *Store) SenderPolicies(ctx context.Context) ([]SenderPolicy, error) {
 	found := []SenderPolicy{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

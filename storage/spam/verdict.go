@@ -10,7 +10,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits of what is kept of verdicts.
+// Limits of stored verdicts and policies.
 const (
 	MaxSpamReasons    = 32  // of one message for one account
 	MaxSpamReasonText = 300 // bytes
@@ -18,7 +18,7 @@ const (
 	MaxSpamPolicies   = 100_000
 )
 
-// SpamVerdict is what a message came to for one account.
+// SpamVerdict is the spam filter's verdict on a message for one account.
 type SpamVerdict struct {
 	Account     int64        `json:"account_id" cbor:"1,keyasint"`
 	Points      float64      `json:"points" cbor:"2,keyasint"`
@@ -35,7 +35,8 @@ type SpamReason struct {
 	Text   string  `json:"text" cbor:"3,keyasint,omitempty"`
 }
 
-// BoundVerdicts returns verdicts as they may go into the log.
+// BoundVerdicts returns a copy of verdicts with finite numbers and truncated reasons, fit for the
+// log.
 func BoundVerdicts(verdicts []SpamVerdict) []SpamVerdict {
 	out := slices.Clone(verdicts)
 	for i := range out {
@@ -50,7 +51,7 @@ func BoundVerdicts(verdicts []SpamVerdict) []SpamVerdict {
 	return out
 }
 
-// finite keeps out what SQLite has no number for.
+// finite maps NaN and infinities to 0, for storage in SQLite.
 func finite(x float64) float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0
@@ -58,7 +59,7 @@ func finite(x float64) float64 {
 	return x
 }
 
-// KeepVerdicts writes what a message came to for those accounts that have it.
+// KeepVerdicts stores the verdicts on a message for the accounts that received it.
 func KeepVerdicts(t *engine.Tx, message int64, accounts []int64, verdicts []SpamVerdict) error {
 	for _, v := range verdicts {
 		if !slices.Contains(accounts, v.Account) || len(v.Reasons) == 0 && v.Points == 0 {
@@ -82,7 +83,7 @@ func KeepVerdicts(t *engine.Tx, message int64, accounts []int64, verdicts []Spam
 	return nil
 }
 
-// dropVerdicts forgets what a message came to.
+// dropVerdicts deletes the verdicts on a garbage-collected message.
 func dropVerdicts(t *engine.Tx, gone engine.Collected) error {
 	if t.Level < 3 {
 		return nil
@@ -103,7 +104,7 @@ func JunkFor(verdicts []SpamVerdict, account int64) bool {
 	})
 }
 
-// SpamVerdict returns what a message came to for an account. KindNotFound: nothing was found of it.
+// SpamVerdict returns the verdict on a message for an account, or a KindNotFound error.
 func (s *Store) SpamVerdict(ctx context.Context, message, account int64) (SpamVerdict, error) {
 	v := SpamVerdict{Account: account, Reasons: []SpamReason{}}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
