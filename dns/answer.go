@@ -8,11 +8,11 @@ import (
 	"github.com/miekg/dns"
 )
 
-// read makes an answer of what a server sent.
+// read converts a server's reply to an answer.
 func read(q question, reply *dns.Msg, s *server) *answer {
 	switch reply.Rcode {
 	case dns.RcodeSuccess, dns.RcodeNameError:
-	default: // SERVFAIL, REFUSED and whatever else: no answer
+	default: // SERVFAIL, REFUSED and all other codes are failures
 		err := fmt.Errorf("%w: %s", errRefused, dns.RcodeToString[reply.Rcode])
 		return &answer{failure: failure(q.name, s.address, err)}
 	}
@@ -33,8 +33,8 @@ func read(q question, reply *dns.Msg, s *server) *answer {
 	return a
 }
 
-// follow sets the name of a to the end of its aliases in records; it reports
-// false when they have none.
+// follow sets a.name to the end of its CNAME chain in records. It returns false if the chain is too
+// long or loops.
 func (a *answer) follow(q question, records []dns.RR) bool {
 	if q.qtype == dns.TypeCNAME {
 		return true
@@ -66,8 +66,7 @@ func (a *answer) add(record dns.RR) {
 	a.bytes += dns.Len(record)
 }
 
-// absent notes that there is nothing, and for how long that holds (RFC 2308
-// section 5).
+// absent marks a as a negative answer and sets its TTL (RFC 2308 section 5).
 func (a *answer) absent(reply *dns.Msg) {
 	a.absence = noData
 	if reply.Rcode == dns.RcodeNameError {
@@ -81,7 +80,8 @@ func (a *answer) absent(reply *dns.Msg) {
 	}
 }
 
-// seconds is a TTL; one with the highest bit set is none (RFC 2181 section 8).
+// seconds converts a TTL to a duration. A TTL with the highest bit set counts as zero (RFC 2181
+// section 8).
 func seconds(ttl uint32) time.Duration {
 	if ttl > 1<<31-1 {
 		return 0

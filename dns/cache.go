@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// How long and how much is kept.
+// Limits of the cache.
 const (
-	minTTL = time.Second // whatever the zone says: one message asks the same more than once
-	maxTTL = time.Hour   // whatever the zone says: so long does a wrong record outlive its repair here
+	minTTL = time.Second // applies even to TTL 0, because one message causes repeated lookups
+	maxTTL = time.Hour   // bounds how long a wrong record is served after it was corrected
 
-	defaultNegativeTTL = 5 * time.Minute // of an absence, at most
+	defaultNegativeTTL = 5 * time.Minute // longest TTL of a negative answer
 	failureTTL         = 5 * time.Second // of a failure (RFC 9520 section 3.2: 1 s to 5 min)
 
-	// maxCachedBytes is the largest answer kept. With DefaultCacheEntries it bounds
-	// the cache to some 80 MB if all of it is made by an adversary; ordinary answers are below 300 octets.
+	// maxCachedBytes is the size of the largest answer cached. With DefaultCacheEntries it bounds
+	// the cache to about 80 MB under attack. Ordinary answers are below 300 bytes.
 	maxCachedBytes = 4096
 )
 
-// question is what is asked: a type and a canonical name.
+// question is a query type and a canonical name.
 type question struct {
 	qtype uint16
 	name  string
@@ -28,14 +28,14 @@ type question struct {
 
 func (q question) key() string { return strconv.Itoa(int(q.qtype)) + " " + q.name }
 
-// cache keeps answers until they expire, and of them those asked for last.
+// cache holds answers until they expire. When full, it evicts the least recently used.
 type cache struct {
 	limit int
 	clock func() time.Time
 
 	mu      sync.Mutex
 	entries map[question]*list.Element
-	recent  list.List // of *entry, the one asked for last in front
+	recent  list.List // of *entry, most recently used first
 }
 
 type entry struct {
@@ -48,7 +48,7 @@ func newCache(limit int, clock func() time.Time) *cache {
 	return &cache{limit: limit, clock: clock, entries: map[question]*list.Element{}}
 }
 
-// get returns the answer to q, or nil.
+// get returns the cached answer to q, or nil.
 func (c *cache) get(q question) *answer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,7 +65,7 @@ func (c *cache) get(q question) *answer {
 	return e.answer
 }
 
-// put keeps the answer to q.
+// put caches the answer to q, unless it is too large.
 func (c *cache) put(q question, a *answer) {
 	if a.bytes > maxCachedBytes {
 		return
@@ -85,7 +85,7 @@ func (c *cache) put(q question, a *answer) {
 	}
 }
 
-// remove forgets an entry. c.mu is held.
+// remove deletes an entry. The caller must hold c.mu.
 func (c *cache) remove(element *list.Element) {
 	c.recent.Remove(element)
 	delete(c.entries, element.Value.(*entry).question)

@@ -1,20 +1,15 @@
-// Package dns asks the domain name system, for every room that has to: who sends
-// for a domain, where its mail goes, which keys sign for it.
+// Package dns is a caching stub resolver, used for MX, SPF, DKIM and all other lookups.
 //
-// Its mental model is four things:
+//   - A [Resolver] queries recursive servers and does not validate DNSSEC itself. Its methods have
+//     the signatures of [net.Resolver], so callers declare the interface they need and substitute a
+//     map in tests.
+//   - Concurrent lookups of the same type and name share one query. The cache holds answers,
+//     negative answers (RFC 2308) and, for a few seconds, failures (RFC 9520).
+//   - An unresponsive server is retried with back-off (server.go), so that it does not cost every
+//     lookup a timeout.
+//   - Replies are untrusted: a reply to another question is ignored, and CNAME chains and the cache
+//     are bounded.
 //
-//   - A [Resolver] is a stub: it asks recursive servers and believes what they say. Its
-//     methods have the signatures of [net.Resolver], so that a room declares the
-//     interface it needs, and its tests put a map in this place.
-//   - A question (type and name) is asked once: whoever asks the same meanwhile waits
-//     for that answer (singleflight), and whoever asks later gets it from the
-//     cache, which keeps answers, the absence of an answer (RFC 2308) and, for some
-//     seconds, failures (RFC 9520).
-//   - A server that does not answer is asked again seldom (server.go), so that a
-//     resolver that is gone costs a lookup nothing rather than its time-out.
-//   - Answers are hostile: an answer to another question is not read, a chain of
-//     aliases has an end, and what is kept is bounded.
-//
-// Errors are *[net.DNSError]: IsNotFound says that the name or the type does not exist, which
-// is an answer; IsTemporary says that there is no answer, and asking later may help.
+// Errors are of type *[net.DNSError]. IsNotFound means that the name or record type does not exist.
+// IsTemporary means that there was no answer, and a later retry may succeed.
 package dns

@@ -53,8 +53,8 @@ func (r *Resolver) LookupMX(ctx context.Context, name string) ([]*net.MX, error)
 	return exchanges, nil
 }
 
-// LookupNetIP returns the addresses of host: those of IPv4 with network "ip4",
-// of IPv6 with "ip6", both with "ip". A host that is an address is its own.
+// LookupNetIP returns the addresses of host: IPv4 for network "ip4", IPv6 for "ip6", and both for
+// "ip". An IP literal resolves to itself.
 func (r *Resolver) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return wanted(network, host, []netip.Addr{addr.Unmap()})
@@ -80,7 +80,7 @@ func (r *Resolver) LookupNetIP(ctx context.Context, network, host string) ([]net
 	if len(four)+len(six) > 0 {
 		return append(four, six...), nil
 	}
-	if !isNotFound(sixErr) { // rather "ask later" than "there is none"
+	if !isNotFound(sixErr) { // prefer a temporary error to "not found"
 		return nil, sixErr
 	}
 	return nil, err
@@ -96,7 +96,7 @@ func isLocalhost(host string) bool {
 	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }
 
-// wanted returns those of addresses that network asks for.
+// wanted returns the addresses of the family that network selects.
 func wanted(network, host string, addresses []netip.Addr) ([]netip.Addr, error) {
 	addresses = slices.DeleteFunc(addresses, func(a netip.Addr) bool {
 		return network == "ip4" && !a.Is4() || network == "ip6" && a.Is4()
@@ -129,16 +129,16 @@ func (r *Resolver) addresses(ctx context.Context, qtype uint16, host string) ([]
 	return addresses, nil
 }
 
-// LookupAddr returns the names of an IP address, with their final dots. They are
-// what the owner of the address says, so ask for the address of each.
+// LookupAddr returns the PTR names of an IP address, with their final dots. The owner of the
+// address controls them, so callers should confirm each with a forward lookup.
 func (r *Resolver) LookupAddr(ctx context.Context, addr string) ([]string, error) {
 	parsed, err := netip.ParseAddr(addr)
 	if err != nil {
-		return nil, notFound(addr, "no IP address")
+		return nil, notFound(addr, "not an IP address")
 	}
 	name, err := dns.ReverseAddr(parsed.Unmap().WithZone("").String())
 	if err != nil {
-		return nil, notFound(addr, "no IP address")
+		return nil, notFound(addr, "not an IP address")
 	}
 	a, err := r.records(ctx, dns.TypePTR, name)
 	if err != nil {
@@ -156,8 +156,8 @@ func (r *Resolver) LookupAddr(ctx context.Context, addr string) ([]string, error
 	return names, nil
 }
 
-// LookupCNAME returns the name at the end of the aliases of host, with its final
-// dot: host itself if it has none. It fails if there is nothing at that name.
+// LookupCNAME returns the canonical name of host with a final dot, which is host itself if it has
+// no CNAME. It fails if the canonical name does not exist.
 func (r *Resolver) LookupCNAME(ctx context.Context, host string) (string, error) {
 	four, err := r.find(ctx, dns.TypeA, host)
 	if err != nil {
@@ -169,8 +169,8 @@ func (r *Resolver) LookupCNAME(ctx context.Context, host string) (string, error)
 	return four.name, nil
 }
 
-// LookupTLSA returns the TLSA records of name, say "_25._tcp.mx.example.org".
-// Without Secure they mean nothing (RFC 7672 section 2.2).
+// LookupTLSA returns the TLSA records of a name such as "_25._tcp.mx.example.org". They must be
+// used only if [Resolver.Secure] is true (RFC 7672 section 2.2).
 func (r *Resolver) LookupTLSA(ctx context.Context, name string) ([]TLSA, error) {
 	a, err := r.records(ctx, dns.TypeTLSA, name)
 	if err != nil {
@@ -189,13 +189,13 @@ func (r *Resolver) LookupTLSA(ctx context.Context, name string) ([]TLSA, error) 
 	return out, nil
 }
 
-// Secure reports whether the answer to a question, also that there is nothing,
-// was validated by DNSSEC: a server said so (AD) that is on loopback or was named as
-// trusted. qtype is the name of a type, say "TLSA".
+// Secure reports whether the answer, positive or negative, was validated by DNSSEC. It relies on
+// the AD bit of a server that is on loopback or configured as trusted. qtype is a type name such as
+// "TLSA".
 func (r *Resolver) Secure(ctx context.Context, qtype, name string) (bool, error) {
 	number, known := dns.StringToType[qtype]
 	if !known {
-		return false, notFound(name, "no type "+qtype)
+		return false, notFound(name, "unknown record type "+qtype)
 	}
 	a, err := r.find(ctx, number, name)
 	if err != nil {
@@ -204,7 +204,7 @@ func (r *Resolver) Secure(ctx context.Context, qtype, name string) (bool, error)
 	return a.secure, nil
 }
 
-// records is find, with an error for an answer that is none.
+// records calls find and converts a negative answer to an error.
 func (r *Resolver) records(ctx context.Context, qtype uint16, name string) (*answer, error) {
 	a, err := r.find(ctx, qtype, name)
 	if err != nil {
@@ -219,14 +219,14 @@ func (r *Resolver) records(ctx context.Context, qtype uint16, name string) (*ans
 	return a, nil
 }
 
-// plainName reports whether a name from the wire has only what is printed as
-// itself: others name no host.
+// plainName reports whether a name from a reply can be a host name: it is short enough and has no
+// escaped or special characters.
 func plainName(name string) bool {
 	return !strings.ContainsAny(name, "\\ \"();@$") && len(name) <= maxNameBytes+1
 }
 
-// unescape returns a character-string as it is on the wire, of the zone file
-// format that the library gives it in: \DDD and \X (RFC 1035 section 5.1).
+// unescape decodes the zone-file escapes \DDD and \X (RFC 1035 section 5.1), with which the DNS
+// library returns character-strings.
 func unescape(s string) string {
 	if !strings.Contains(s, `\`) {
 		return s

@@ -17,42 +17,42 @@ import (
 
 // Defaults and fixed limits.
 const (
-	DefaultTimeout      = 2 * time.Second // for one question to one server
-	DefaultAttempts     = 3               // questions to servers before a lookup fails
-	DefaultConcurrency  = 256             // questions at once
-	DefaultCacheEntries = 20_000          // answers kept
+	DefaultTimeout      = 2 * time.Second // for one query to one server
+	DefaultAttempts     = 3               // queries before a lookup fails
+	DefaultConcurrency  = 256             // concurrent queries
+	DefaultCacheEntries = 20_000          // cached answers
 
 	maxNameBytes  = 253 // RFC 1035 section 2.3.4, as text
 	maxLabelBytes = 63
-	maxAliases    = 10  // of a CNAME chain
-	maxRecords    = 200 // of one answer that are looked at
+	maxAliases    = 10  // length of a CNAME chain
+	maxRecords    = 200 // records read from one reply
 )
 
-// Config is what a [Resolver] is made of. The zero value asks nobody: every
-// lookup fails as temporary.
+// Config configures a [Resolver]. With the zero value there are no servers, and every lookup fails
+// with a temporary error.
 type Config struct {
-	Servers  []string // IP addresses with ports, asked in this order
-	Trusted  bool     // the AD bit of servers that are not on loopback is believed
+	Servers  []string // IP addresses with ports, tried in this order
+	Trusted  bool     // trust the AD bit of servers that are not on loopback
 	Timeout  time.Duration
 	Attempts int
 
 	Concurrency  int
 	CacheEntries int
-	Clock        func() time.Time // of the cache; nil: time.Now
+	Clock        func() time.Time // for the cache; nil means time.Now
 }
 
-// Resolver looks names up. Its methods may be called concurrently; a lookup
-// lasts Timeout times Attempts at most, whatever its context says, and one Timeout
-// more when a server seems to be gone. Make it with [New].
+// Resolver looks up DNS names. It is safe for concurrent use. Even without a context deadline, a
+// lookup takes at most Timeout times Attempts, plus one Timeout to probe a server that seems to be
+// down. Create it with [New].
 type Resolver struct {
 	cfg     Config
 	servers []*server
 	cache   *cache
 	flight  singleflight.Group
-	slots   chan struct{} // one for each question under way
+	slots   chan struct{} // semaphore for queries in flight
 }
 
-// New makes a resolver. Numbers of cfg that are 0 are the defaults.
+// New returns a Resolver. Zero numbers in cfg select the defaults.
 func New(cfg Config) *Resolver {
 	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultTimeout)
 	cfg.Attempts = cmp.Or(cfg.Attempts, DefaultAttempts)
@@ -73,18 +73,18 @@ func onLoopback(address string) bool {
 	return err == nil && addrPort.Addr().Unmap().IsLoopback()
 }
 
-// answer is what is known of a question. It is shared and never changed.
+// answer is the result of a query. It is shared and must not be modified.
 type answer struct {
-	records []dns.RR // of the type asked for, in the order of the server
-	name    string   // the owner of records: the end of the chain of aliases
-	secure  bool     // a server that is trusted has validated it
+	records []dns.RR // of the queried type, in the server's order
+	name    string   // the end of the CNAME chain, which owns the records
+	secure  bool     // validated by a trusted server
 	absence absence
-	failure *net.DNSError // there is no answer
+	failure *net.DNSError // set if no server answered
 	ttl     time.Duration
 	bytes   int
 }
 
-// absence is in what way an answer is none.
+// absence is the kind of a negative answer.
 type absence uint8
 
 const (
@@ -93,7 +93,7 @@ const (
 	noName          // NXDOMAIN
 )
 
-// find answers a question: from the cache, or by asking.
+// find returns the answer to a query, from the cache if possible.
 func (r *Resolver) find(ctx context.Context, qtype uint16, name string) (*answer, error) {
 	name, ok := queryName(name)
 	if !ok {
@@ -113,11 +113,11 @@ func (r *Resolver) find(ctx context.Context, qtype uint16, name string) (*answer
 	return a, nil
 }
 
-// askOnce asks the servers unless somebody does already, and caches what they
-// say. The question goes on when ctx ends: others may wait for the answer.
+// askOnce queries the servers, or joins an identical query in flight, and caches the answer. The
+// query continues after ctx ends, because other callers may be waiting for it.
 func (r *Resolver) askOnce(ctx context.Context, q question) (*answer, error) {
 	flight := r.flight.DoChan(q.key(), func() (any, error) {
-		if a := r.cache.get(q); a != nil { // it came after the caller had looked
+		if a := r.cache.get(q); a != nil { // cached since the caller looked
 			return a, nil
 		}
 		own, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.Timeout*time.Duration(r.cfg.Attempts))
@@ -136,8 +136,7 @@ func (r *Resolver) askOnce(ctx context.Context, q question) (*answer, error) {
 	}
 }
 
-// resolve asks for q, and on for the ends of aliases that a server does not
-// follow itself.
+// resolve queries for q, and follows CNAME chains that the server left incomplete.
 func (r *Resolver) resolve(ctx context.Context, q question) *answer {
 	select {
 	case r.slots <- struct{}{}:
@@ -163,11 +162,11 @@ func (r *Resolver) resolve(ctx context.Context, q question) *answer {
 	return &answer{failure: failure(q.name, "", errAliases)}
 }
 
-// queryName returns name as it is asked for: in lower case, in A-labels, with
-// its final dot.
+// queryName returns name in lower case, with A-labels and a final dot, and reports whether it is
+// valid.
 func queryName(name string) (string, bool) {
 	plain := strings.TrimSuffix(name, ".")
-	if len(plain) > 4*maxNameBytes { // too long in UTF-8 too; what follows takes time that grows with the square
+	if len(plain) > 4*maxNameBytes { // too long even as UTF-8; IDNA conversion takes quadratic time
 		return name, false
 	}
 	if !isASCII(plain) {
@@ -192,9 +191,8 @@ func queryName(name string) (string, bool) {
 	return escape(strings.ToLower(plain)) + ".", true
 }
 
-// escape writes a name as the library writes one that it reads from the wire, so
-// that the two can be compared. Names in mail are text from outside: a
-// backslash in one is an octet like any other.
+// escape escapes a name as the DNS library escapes names in replies, so that the two can be
+// compared. Names in mail are untrusted text, in which a backslash is an ordinary byte.
 func escape(name string) string {
 	if strings.IndexFunc(name, func(r rune) bool { return r <= ' ' || r >= 0x7f || isSpecial(byte(r)) }) < 0 {
 		return name
@@ -213,7 +211,7 @@ func escape(name string) string {
 	return out.String()
 }
 
-// isSpecial reports whether c stands behind a backslash in a name.
+// isSpecial reports whether c must be escaped with a backslash in a name.
 func isSpecial(c byte) bool { return strings.IndexByte(` '@;()"\`, c) >= 0 }
 
 func isASCII(s string) bool {

@@ -467,7 +467,7 @@ func TestServerThatIsGone(t *testing.T) {
 		_, err := r.LookupTXT(t.Context(), fmt.Sprint("gone", i, ".example.org"))
 		return err
 	}
-	for i := range unwellAfter {
+	for i := range downAfter {
 		if err := lookup(i); kind(t, err) != "temporary" {
 			t.Fatal(err)
 		}
@@ -475,11 +475,11 @@ func TestServerThatIsGone(t *testing.T) {
 	r.cfg.Timeout = patience
 	gone.Store(false) // so it would answer, if it were asked while it rests
 	for i := range 100 {
-		if err := lookup(100 + i); !errors.Is(err, errUnwell) {
+		if err := lookup(100 + i); !errors.Is(err, errServersDown) {
 			t.Fatal(err)
 		}
 	}
-	pass(maxRest)
+	pass(maxBackoff)
 	if err := lookup(1000); kind(t, err) != "not found" {
 		t.Error(err)
 	}
@@ -498,7 +498,7 @@ func TestDomainThatIsGone(t *testing.T) {
 		}
 	})
 	r := z.resolver(func(c *Config) { c.Timeout, c.Attempts = time.Second, 1 })
-	for i := range unwellAfter {
+	for i := range downAfter {
 		if _, err := r.LookupTXT(t.Context(), fmt.Sprint(i, ".gone.example")); kind(t, err) != "temporary" {
 			t.Fatal(err)
 		}

@@ -11,90 +11,89 @@ import (
 	"github.com/miekg/dns"
 )
 
-// How a server that does not answer is treated: after unwellAfter questions in a
-// row, the last for the root, it is asked once a rest only, which grows to maxRest.
+// A server counts as down after downAfter consecutive timeouts and a failed query for the root. It
+// then gets one query per back-off interval, which grows to maxBackoff.
 const (
-	unwellAfter = 3
-	minRest     = time.Second
-	maxRest     = 30 * time.Second
-	// maxStray is how many datagrams that answer something else are passed over.
+	downAfter  = 3
+	minBackoff = time.Second
+	maxBackoff = 30 * time.Second
+	// maxStray is the number of unrelated datagrams ignored while waiting for a reply.
 	maxStray = 16
-	// udpBytes is what an answer over UDP may have without being cut into
-	// fragments on the way (DNS flag day 2020).
+	// udpBytes is the largest UDP reply that avoids IP fragmentation (DNS flag day 2020).
 	udpBytes = 1232
 )
 
-// server is a recursive server and how it does.
+// server is a recursive server and its health.
 type server struct {
 	address string
 	trusted bool
 	clock   func() time.Time
 
 	mu       sync.Mutex
-	failures int // in a row
-	rest     time.Duration
-	next     time.Time // when it may be asked again
+	failures int // consecutive
+	backoff  time.Duration
+	next     time.Time // when a server that is down may be queried again
 }
 
-// ready reports whether s may be asked now.
+// ready reports whether s may be queried now.
 func (s *server) ready() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failures < unwellAfter {
+	if s.failures < downAfter {
 		return true
 	}
 	now := s.clock()
 	if now.Before(s.next) {
 		return false
 	}
-	s.next = now.Add(s.rest) // this one tries; the others wait for what it finds
+	s.next = now.Add(s.backoff) // let only this query through until the next interval
 	return true
 }
 
-// answered records that s answers.
+// answered resets the failure count and the back-off.
 func (s *server) answered() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failures, s.rest = 0, 0
+	s.failures, s.backoff = 0, 0
 }
 
-// missed records that s did not answer, and reports whether it seems to be gone.
+// missed counts an unanswered query, and reports whether s seems to be down.
 func (s *server) missed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failures++
-	return s.failures >= unwellAfter
+	return s.failures >= downAfter
 }
 
-// sendToRest has s asked seldom.
-func (s *server) sendToRest() {
+// backOff doubles the interval between queries to s.
+func (s *server) backOff() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.rest = min(max(2*s.rest, minRest), maxRest)
-	s.next = s.clock().Add(s.rest)
+	s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
+	s.next = s.clock().Add(s.backoff)
 }
 
-// doubt decides whether s is gone after a question without an answer. A recursive server is silent about a name whose
-// own servers are: whoever has such a name could else keep all others from being looked up. So s is asked for
-// what every recursive server has.
-func (s *server) doubt(ctx context.Context, timeout time.Duration) {
+// probe decides, after an unanswered query, whether s is down. A healthy recursive server also
+// stays silent when a name's authoritative servers do, so the owner of such a name could otherwise
+// block all lookups. probe therefore queries the root NS records, which every recursive server has.
+func (s *server) probe(ctx context.Context, timeout time.Duration) {
 	if !s.missed() {
 		return
 	}
 	root := question{dns.TypeNS, "."}
 	if _, err := s.exchange(context.WithoutCancel(ctx), "udp", timeout, root.message()); err != nil {
-		s.sendToRest()
+		s.backOff()
 		return
 	}
 	s.answered()
 }
 
-// ask puts one question to the servers in turn until one answers.
+// ask sends a query to the servers in turn until one answers.
 func (r *Resolver) ask(ctx context.Context, q question) *answer {
 	if len(r.servers) == 0 {
 		return &answer{failure: failure(q.name, "", errNoServer)}
 	}
-	last := &answer{failure: failure(q.name, "", errUnwell)}
+	last := &answer{failure: failure(q.name, "", errServersDown)}
 	for i := range r.cfg.Attempts {
 		s := r.servers[i%len(r.servers)]
 		if !s.ready() {
@@ -112,8 +111,8 @@ func (r *Resolver) ask(ctx context.Context, q question) *answer {
 	return last
 }
 
-// ask puts one question to s: over UDP, and over TCP when the answer does not
-// fit (RFC 1035 section 4.2, RFC 7766).
+// ask sends a query to s over UDP, and repeats it over TCP if the reply is truncated (RFC 1035
+// section 4.2, RFC 7766).
 func (s *server) ask(ctx context.Context, timeout time.Duration, q question) *answer {
 	message := q.message()
 	reply, err := s.exchange(ctx, "udp", timeout, message)
@@ -122,7 +121,7 @@ func (s *server) ask(ctx context.Context, timeout time.Duration, q question) *an
 	}
 	if err != nil {
 		if !errors.Is(ctx.Err(), context.Canceled) {
-			s.doubt(ctx, timeout)
+			s.probe(ctx, timeout)
 		}
 		return &answer{failure: failure(q.name, s.address, err)}
 	}
@@ -130,9 +129,8 @@ func (s *server) ask(ctx context.Context, timeout time.Duration, q question) *an
 	return read(q, reply, s)
 }
 
-// message is the question on the wire. The AD bit asks for whether the answer was
-// validated (RFC 6840 section 5.7), which costs the answer nothing; the records
-// that prove it (DO) are nothing to us.
+// message builds the query. It sets AD to learn whether the answer was validated (RFC 6840 section
+// 5.7). It does not set DO, because the signatures are not needed.
 func (q question) message() *dns.Msg {
 	m := new(dns.Msg).SetQuestion(q.name, q.qtype)
 	m.SetEdns0(udpBytes, false) // RFC 6891
@@ -145,7 +143,7 @@ func (s *server) exchange(ctx context.Context, network string, timeout time.Dura
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var dialer net.Dialer
-	// A socket for each question: its port is as random as the id (RFC 5452).
+	// Use a new socket for each query, so that the source port is as random as the ID (RFC 5452).
 	conn, err := dialer.DialContext(ctx, network, s.address)
 	if err != nil {
 		return nil, err
@@ -169,14 +167,14 @@ func (s *server) exchange(ctx context.Context, network string, timeout time.Dura
 			return reply, nil
 		}
 		if network == "tcp" {
-			break // nobody else can have sent that
+			break // TCP has no stray replies to skip
 		}
 	}
 	return nil, errMalformed
 }
 
-// answers reports whether reply is one to this question, and not to another, as
-// whoever forges answers would send (RFC 5452 section 9.1).
+// answers reports whether reply matches the ID and question of message. A forged reply may not (RFC
+// 5452 section 9.1).
 func answers(reply, message *dns.Msg) bool {
 	if !reply.Response || reply.Id != message.Id || reply.Opcode != dns.OpcodeQuery || len(reply.Question) != 1 {
 		return false

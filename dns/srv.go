@@ -9,8 +9,9 @@ import (
 	"github.com/miekg/dns"
 )
 
-// LookupSRV returns the SRV records of a name, say "_imaps._tcp.example.org", by
-// priority and then by weight, greatest first. A service that is not there (RFC 2782) has the target ".".
+// LookupSRV returns the SRV records of a name such as "_imaps._tcp.example.org", ordered by
+// priority and then by descending weight. The target "." means that the service is not offered (RFC
+// 2782).
 func (r *Resolver) LookupSRV(ctx context.Context, name string) ([]*net.SRV, error) {
 	a, err := r.records(ctx, dns.TypeSRV, name)
 	if err != nil {

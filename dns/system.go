@@ -10,17 +10,17 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Off is the address that ParseServers takes for no server at all.
+// Off is the value for [ParseServers] that disables DNS lookups.
 const Off = "off"
 
-// systemFile is where the operating system says whom to ask.
+// systemFile lists the operating system's DNS servers.
 const systemFile = "/etc/resolv.conf"
 
-// maxServers is how many servers of a system are asked, as resolv.conf(5) has it.
+// maxServers is the number of system servers used, as in resolv.conf(5).
 const maxServers = 3
 
-// ParseServers reads a setting: the IP address of a server, with or without
-// a port, [Off], or nothing, which are the servers of the system.
+// ParseServers parses the resolver setting: an IP address with an optional port, [Off], or "" for
+// the system's servers.
 func ParseServers(setting string) ([]string, error) {
 	switch setting {
 	case "":
@@ -33,13 +33,13 @@ func ParseServers(setting string) ([]string, error) {
 	}
 	addrPort, err := netip.ParseAddrPort(setting)
 	if err != nil || addrPort.Port() == 0 {
-		return nil, fmt.Errorf("%q is no address of a DNS server: write IP, IP:PORT or %s", setting, Off)
+		return nil, fmt.Errorf("%q is not a valid DNS server address: write IP, IP:PORT or %s", setting, Off)
 	}
 	return []string{addrPort.String()}, nil
 }
 
-// systemServers reads a resolv.conf. One that is not there names this machine
-// (resolv.conf(5)).
+// systemServers returns the servers in a resolv.conf file. A missing file means localhost, as in
+// resolv.conf(5).
 func systemServers(path string) ([]string, error) {
 	config, err := dns.ClientConfigFromFile(path)
 	if os.IsNotExist(err) {

@@ -15,28 +15,27 @@ import (
 type Result string
 
 const (
-	None      Result = "none"      // there is no policy, or no domain
-	Neutral   Result = "neutral"   // the policy does not say
+	None      Result = "none"      // no SPF record, or no valid domain
+	Neutral   Result = "neutral"   // the record makes no assertion
 	Pass      Result = "pass"      // the host may send for the domain
-	Fail      Result = "fail"      // it may not
-	SoftFail  Result = "softfail"  // it probably may not
-	TempError Result = "temperror" // DNS did not say; asking later may help
-	PermError Result = "permerror" // the policy cannot be read
+	Fail      Result = "fail"      // the host may not send for the domain
+	SoftFail  Result = "softfail"  // the host probably may not send for the domain
+	TempError Result = "temperror" // a DNS lookup failed; retrying may help
+	PermError Result = "permerror" // the record is invalid
 )
 
 // Limits of section 4.6.4.
 const (
-	MaxLookups     = 10 // terms of an evaluation that ask the DNS
-	MaxVoidLookups = 2  // of these, that get no answer
-	maxHosts       = 10 // names that one mx or ptr leads to
+	MaxLookups     = 10 // terms that cause DNS lookups, per evaluation
+	MaxVoidLookups = 2  // lookups that find no records
+	maxHosts       = 10 // names per mx or ptr mechanism
 
 	maxName   = 253
 	maxLabel  = 63
-	maxRecord = 4096 // octets of a record; those of ordinary domains are below 450
+	maxRecord = 4096 // bytes of a record; ordinary ones are below 450
 )
 
-// Resolver is the DNS, with the methods of [net.Resolver]. Its errors are
-// *[net.DNSError].
+// Resolver performs DNS lookups, like [net.Resolver]. Its errors must be *[net.DNSError].
 type Resolver interface {
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 	LookupMX(ctx context.Context, name string) ([]*net.MX, error)
@@ -44,31 +43,31 @@ type Resolver interface {
 	LookupAddr(ctx context.Context, addr string) ([]string, error)
 }
 
-// Query is what is to be checked.
+// Query holds the inputs of an SPF check.
 type Query struct {
 	IP       netip.Addr // of the client
-	Helo     string     // as it named itself
+	Helo     string     // the client's HELO name
 	MailFrom string     // the reverse-path without <>; empty: the identity is Helo (section 2.4)
-	Receiver string     // our name, for %{r} of explanations; empty: unknown
+	Receiver string     // this server's name, for %{r} in explanations; may be empty
 	Now      time.Time  // for %{t}
 }
 
-// Verdict is what came out.
+// Verdict is the result of an SPF check.
 type Verdict struct {
 	Result Result
-	// Reason says in words why, for logs and header fields. It may have parts of the
-	// record; it is printable ASCII.
+	// Reason explains the result, for logs and header fields. It is printable ASCII, and may quote
+	// the record.
 	Reason string
-	// Explanation is the text that the domain wants the sender to read, with Fail;
-	// empty without exp=. It is printable ASCII, written by the domain.
+	// Explanation is the domain's exp= text for the sender, if the result is Fail. It is printable
+	// ASCII, but otherwise controlled by the domain.
 	Explanation string
 	Mechanism   string // the term of the record that matched, as written
-	Domain      string // that was checked, in A-labels
-	Lookups     int    // terms that asked the DNS
+	Domain      string // the domain checked, in A-labels
+	Lookups     int    // terms that caused DNS lookups
 }
 
-// Check evaluates the policy of the domain of q (section 4, check_host). It
-// returns TempError when ctx ends before that.
+// Check evaluates the SPF record of the sender's domain (check_host, section 4). It returns
+// TempError if ctx ends first.
 func Check(ctx context.Context, r Resolver, q Query) Verdict {
 	e := &evaluation{ctx: ctx, resolver: r, ip: q.IP.Unmap().WithZone(""), helo: q.Helo, query: q}
 	sender := q.MailFrom
@@ -130,7 +129,7 @@ func isASCII(s string) bool {
 	return true
 }
 
-// printable replaces what does not belong into a header field.
+// printable replaces all characters except printable ASCII with '?'.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
@@ -140,14 +139,13 @@ func printable(s string) string {
 	}, s)
 }
 
-// isNotFound reports whether err is the answer that there is nothing.
+// isNotFound reports whether err is a negative DNS answer.
 func isNotFound(err error) bool {
 	var dnsErr *net.DNSError
 	return errors.As(err, &dnsErr) && dnsErr.IsNotFound
 }
 
-// explain returns what the domain wants to be said (section 6.2). Nothing that
-// goes wrong with it changes the result.
+// explain returns the domain's explanation (section 6.2), or "" on any error.
 func (e *evaluation) explain(exp macroString, domain string) string {
 	name, ok := e.expandName(exp, domain)
 	if !ok {
@@ -163,10 +161,10 @@ func (e *evaluation) explain(exp macroString, domain string) string {
 	}
 	expanded := e.expand(text, domain)
 	if strings.ContainsFunc(expanded, func(r rune) bool { return r < ' ' || r > '~' }) {
-		return "" // the sender's local part has what a reply cannot
+		return "" // the sender's local part has characters that an SMTP reply cannot carry
 	}
 	return expanded[:min(len(expanded), maxExplanation)]
 }
 
-// maxExplanation is how much of an explanation is kept.
+// maxExplanation is the length in bytes at which an explanation is truncated.
 const maxExplanation = 500

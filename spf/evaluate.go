@@ -7,28 +7,28 @@ import (
 	"strings"
 )
 
-// evaluation is one check, over all records that it is led to.
+// evaluation is the state of one check, across all included records.
 type evaluation struct {
 	ctx      context.Context
 	resolver Resolver
 	query    Query
 	ip       netip.Addr
 	helo     string
-	local    string // of the sender
+	local    string // local part of the sender
 	sender   string // domain of the sender
 
 	lookups, voids int
-	names          []string // of ip, validated; see hostNames
+	names          []string // validated reverse names of ip; see hostNames
 	namesKnown     bool
 }
 
-// outcome is what the evaluation of a record came to.
+// outcome is the result of evaluating one record.
 type outcome struct {
 	result    Result
 	reason    string
 	mechanism string
-	record    *record // that decided
-	domain    string  // of record
+	record    *record // the record that matched
+	domain    string  // the domain of record
 }
 
 func permError(format string, args ...any) *outcome {
@@ -60,7 +60,7 @@ func (e *evaluation) checkHost(domain string) *outcome {
 	return e.redirect(policy.redirect, domain)
 }
 
-// redirect goes on with the policy of another domain (section 6.1).
+// redirect continues with the record of another domain (section 6.1).
 func (e *evaluation) redirect(target macroString, domain string) *outcome {
 	if failed := e.count(); failed != nil {
 		return failed
@@ -79,8 +79,8 @@ func (e *evaluation) redirect(target macroString, domain string) *outcome {
 	return out
 }
 
-// find returns the policy of a domain (sections 4.4 and 4.5), or why there is
-// none.
+// find fetches and parses a domain's SPF record (sections 4.4 and 4.5). If there is no usable
+// record, it returns the outcome instead.
 func (e *evaluation) find(domain string) (*record, *outcome) {
 	texts, err := e.resolver.LookupTXT(e.ctx, domain)
 	if err != nil && !isNotFound(err) {
@@ -107,18 +107,18 @@ func (e *evaluation) find(domain string) (*record, *outcome) {
 	return parsed, nil
 }
 
-// count notes a term that asks the DNS.
+// count counts a term that causes a DNS lookup, and fails if the limit is exceeded.
 func (e *evaluation) count() *outcome {
 	if e.lookups++; e.lookups > MaxLookups {
-		return permError("more than %d terms ask the DNS", MaxLookups)
+		return permError("more than %d terms need DNS lookups", MaxLookups)
 	}
 	return nil
 }
 
-// void notes that a term got no answer.
+// void counts a lookup that found no records, and fails if the limit is exceeded.
 func (e *evaluation) void() *outcome {
 	if e.voids++; e.voids > MaxVoidLookups {
-		return permError("more than %d terms ask the DNS for what is not there", MaxVoidLookups)
+		return permError("more than %d DNS lookups found no records", MaxVoidLookups)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (e *evaluation) matches(d directive, domain string) (bool, *outcome) {
 		return e.mx(d, name)
 	case "ptr":
 		return e.ptr(name)
-	default: // exists: IPv4 whatever the client has (section 5.7)
+	default: // exists always queries A records (section 5.7)
 		return e.exists(name)
 	}
 }
@@ -164,7 +164,7 @@ func (e *evaluation) exists(name string) (bool, *outcome) {
 	return false, tempError(name)
 }
 
-// include asks what another domain says (section 5.2).
+// include evaluates the include mechanism (section 5.2).
 func (e *evaluation) include(name, domain string) (bool, *outcome) {
 	target, ok := checkable(name)
 	if !ok {
@@ -182,7 +182,7 @@ func (e *evaluation) include(name, domain string) (bool, *outcome) {
 	return false, nil
 }
 
-// family is the network of the client's address.
+// family returns "ip4" or "ip6", according to the client's address.
 func (e *evaluation) family() string {
 	if e.ip.Is4() {
 		return "ip4"
@@ -190,7 +190,7 @@ func (e *evaluation) family() string {
 	return "ip6"
 }
 
-// addresses looks up those of name in the client's family; none is void.
+// addresses looks up name in the client's address family. An empty answer counts as a void lookup.
 func (e *evaluation) addresses(name string) ([]netip.Addr, *outcome) {
 	addresses, err := e.resolver.LookupNetIP(e.ctx, e.family(), name)
 	switch {
@@ -216,7 +216,7 @@ func (e *evaluation) anyIn(addresses []netip.Addr, d directive) bool {
 	return false
 }
 
-// mx asks for the addresses of the mail exchangers (section 5.4).
+// mx evaluates the mx mechanism (section 5.4).
 func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 	exchangers, err := e.resolver.LookupMX(e.ctx, name)
 	switch {
@@ -239,7 +239,7 @@ func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 	return false, nil
 }
 
-// ptr asks for the names of the client (section 5.5).
+// ptr evaluates the ptr mechanism (section 5.5).
 func (e *evaluation) ptr(target string) (bool, *outcome) {
 	names, void := e.hostNames()
 	if void {
@@ -259,8 +259,8 @@ func isWithin(name, domain string) bool {
 	return name == domain || strings.HasSuffix(name, "."+domain)
 }
 
-// hostNames returns the names of the client that lead back to it, of the first
-// ten, and whether there were none at all. Errors of DNS are passed over.
+// hostNames returns the forward-confirmed names among the client's first ten PTR records, and
+// whether it has no PTR record. It ignores DNS errors.
 func (e *evaluation) hostNames() (names []string, void bool) {
 	if e.namesKnown {
 		return e.names, false
@@ -282,8 +282,8 @@ func (e *evaluation) hostNames() (names []string, void bool) {
 	return e.names, false
 }
 
-// hostName is the value of %{p}: the name of the client that is most like the
-// domain, or "unknown" (section 7.3).
+// hostName returns the value of %{p}: the client's validated name that best matches domain, or
+// "unknown" (section 7.3).
 func (e *evaluation) hostName(domain string) string {
 	names, _ := e.hostNames()
 	best := "unknown"

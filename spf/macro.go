@@ -9,23 +9,23 @@ import (
 	"strings"
 )
 
-// macroString is text with macros in it (RFC 7208 section 7.1). It is not nil if
-// it was there, however empty.
+// macroString is a parsed macro-string (RFC 7208 section 7.1). It is nil if absent, and non-nil if
+// present but empty.
 type macroString []macro
 
-// macro is a piece of text, or a macro if it has a letter.
+// macro is a macro if letter is set, and otherwise literal text.
 type macro struct {
 	literal string
 	escaped bool // the literal was written as %%, %_ or %-
 
 	letter     byte // in lower case
-	urlEscape  bool // it was in upper case
-	keep       int  // how many labels from the right; 0: all
+	urlEscape  bool // the letter was upper case
+	keep       int  // labels to keep, from the right; 0 means all
 	reverse    bool
 	delimiters string
 }
 
-// place is where macros stand.
+// place is the context of a macro-string, which decides the syntax allowed.
 type place uint8
 
 const (
@@ -39,10 +39,10 @@ const (
 	delimiterLetters   = ".-+,/_="
 )
 
-// parseMacros reads a macro-string, or an explain-string, which has spaces too.
+// parseMacros parses a macro-string or an explain-string, which may also contain spaces.
 func parseMacros(text string, where place) (macroString, error) {
 	out := macroString{}
-	literal := 0 // where the text that is not in out yet begins
+	literal := 0 // start of the literal text not yet in out
 	for at := 0; at < len(text); {
 		switch c := text[at]; {
 		case c == '%':
@@ -68,7 +68,7 @@ func parseMacros(text string, where place) (macroString, error) {
 	return out, nil
 }
 
-// parseMacro reads what begins with a percent sign, and returns its length.
+// parseMacro parses the macro or escape at the start of text, and returns its length.
 func parseMacro(text string, where place) (m macro, n int, err error) {
 	if len(text) < 2 {
 		return m, 0, fmt.Errorf("a percent sign stands alone")
@@ -82,17 +82,17 @@ func parseMacro(text string, where place) (m macro, n int, err error) {
 		return macro{literal: "%20", escaped: true}, 2, nil
 	case '{':
 	default:
-		return m, 0, fmt.Errorf("%.2q is no macro", text)
+		return m, 0, fmt.Errorf("%.2q is not a valid macro", text)
 	}
 	end := strings.IndexByte(text, '}')
 	if end < 3 {
-		return m, 0, fmt.Errorf("%.20q is no macro", text)
+		return m, 0, fmt.Errorf("%.20q is not a valid macro", text)
 	}
 	m, err = parseTransformers(text[2:end], where)
 	return m, end + 1, err
 }
 
-// parseTransformers reads what is between the braces.
+// parseTransformers parses the text between a macro's braces.
 func parseTransformers(inner string, where place) (macro, error) {
 	m := macro{letter: inner[0] | 0x20, urlEscape: 'A' <= inner[0] && inner[0] <= 'Z'}
 	letters := recordLetters
@@ -100,7 +100,7 @@ func parseTransformers(inner string, where place) (macro, error) {
 		letters = explanationLetters
 	}
 	if inner[0] < 'A' || strings.IndexByte(letters, m.letter) < 0 {
-		return m, fmt.Errorf("there is no macro letter %q here", inner[0])
+		return m, fmt.Errorf("macro letter %q is not allowed here", inner[0])
 	}
 	rest := strings.TrimLeft(inner[1:], "0123456789")
 	if digits := inner[1 : len(inner)-len(rest)]; digits != "" {
@@ -109,20 +109,20 @@ func parseTransformers(inner string, where place) (macro, error) {
 			n = maxName // more than any name has labels
 		}
 		if m.keep = int(n); n == 0 {
-			return m, fmt.Errorf("a macro keeps no label")
+			return m, fmt.Errorf("a macro's label count must not be 0")
 		}
 	}
 	if rest != "" && rest[0]|0x20 == 'r' {
 		m.reverse, rest = true, rest[1:]
 	}
 	if strings.Trim(rest, delimiterLetters) != "" {
-		return m, fmt.Errorf("%.20q is no delimiter", rest)
+		return m, fmt.Errorf("%.20q is not a valid delimiter", rest)
 	}
 	m.delimiters = rest
 	return m, nil
 }
 
-// hasLocalPart reports whether the text depends on who the sender is.
+// hasLocalPart reports whether s depends on the sender's local part.
 func (s macroString) hasLocalPart() bool {
 	return slices.ContainsFunc(s, func(m macro) bool { return m.letter == 's' || m.letter == 'l' })
 }
@@ -140,9 +140,8 @@ func (e *evaluation) expand(s macroString, domain string) string {
 	return out.String()
 }
 
-// expandName is expand for a name to look up, which loses labels from the left
-// until it fits (section 7.3). It is not one when it depends on a local part that
-// is not ASCII (RFC 8616 section 4).
+// expandName expands s to a name for lookup, dropping labels from the left until it fits (section
+// 7.3). It fails if the name depends on a non-ASCII local part (RFC 8616 section 4).
 func (e *evaluation) expandName(s macroString, domain string) (string, bool) {
 	if s == nil {
 		return domain, true
@@ -161,7 +160,7 @@ func (e *evaluation) expandName(s macroString, domain string) (string, bool) {
 	return name, true
 }
 
-// value is what a letter stands for (section 7.2).
+// value returns the value of a macro letter (section 7.2).
 func (e *evaluation) value(letter byte, domain string) string {
 	switch letter {
 	case 's':
@@ -195,8 +194,8 @@ func (e *evaluation) value(letter byte, domain string) string {
 	}
 }
 
-// dotted is an address in labels: of an IPv6 address each digit is one, in
-// upper case as in the examples of section 7.4.
+// dotted formats ip for %{i}. An IPv6 address becomes dot-separated nibbles, in upper case as in
+// section 7.4.
 func dotted(ip netip.Addr) string {
 	if ip.Is4() {
 		return ip.String()
@@ -206,8 +205,8 @@ func dotted(ip netip.Addr) string {
 	return strings.Join(strings.Split(digits, ""), ".")
 }
 
-// transform cuts a value into labels, turns them round, keeps those on the right,
-// and escapes what a URL cannot have (section 7.3).
+// transform applies a macro's splitting, reversal, truncation and URL escaping to value (section
+// 7.3).
 func (m macro) transform(value string) string {
 	if m.keep > 0 || m.reverse || m.delimiters != "" {
 		delimiters := m.delimiters
@@ -229,7 +228,7 @@ func (m macro) transform(value string) string {
 	return value
 }
 
-// splitAny cuts s at each octet of cut.
+// splitAny splits s at every byte that occurs in cut.
 func splitAny(s, cut string) []string {
 	var parts []string
 	for {

@@ -10,10 +10,10 @@ import (
 
 const version = "v=spf1"
 
-// record is a policy that could be read (RFC 7208 section 12).
+// record is a parsed SPF record (RFC 7208 section 12).
 type record struct {
 	directives    []directive
-	redirect, exp macroString // nil: not there
+	redirect, exp macroString // nil if absent
 }
 
 // directive is a qualifier and a mechanism.
@@ -21,13 +21,13 @@ type directive struct {
 	text      string // as written
 	result    Result // of its qualifier
 	mechanism string
-	domain    macroString  // nil: the domain that is checked
+	domain    macroString  // nil means the current domain
 	prefix    netip.Prefix // of ip4 and ip6
 	bits4     int          // of a and mx
 	bits6     int
 }
 
-// isRecord reports whether a TXT record is a policy (section 4.5).
+// isRecord reports whether a TXT record is an SPF record (section 4.5).
 func isRecord(text string) bool {
 	if len(text) < len(version) || !strings.EqualFold(text[:len(version)], version) {
 		return false
@@ -35,10 +35,10 @@ func isRecord(text string) bool {
 	return len(text) == len(version) || text[len(version)] == ' '
 }
 
-// parseRecord reads a policy. Any error in it is one of all of it (section 4.6).
+// parseRecord parses an SPF record. Any syntax error invalidates the whole record (section 4.6).
 func parseRecord(text string) (*record, error) {
 	if len(text) > maxRecord {
-		return nil, fmt.Errorf("the record has more than %d octets", maxRecord)
+		return nil, fmt.Errorf("the record has more than %d bytes", maxRecord)
 	}
 	r := &record{}
 	for term := range strings.SplitSeq(text[len(version):], " ") {
@@ -52,7 +52,7 @@ func parseRecord(text string) (*record, error) {
 	return r, nil
 }
 
-// modifierName is the name of a modifier with its equals sign.
+// modifierName matches the name of a modifier and its equals sign.
 var modifierName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*=`)
 
 func (r *record) addTerm(term string) error {
@@ -69,14 +69,14 @@ func (r *record) addTerm(term string) error {
 	case "exp=":
 		return setModifier(&r.exp, value)
 	}
-	_, err := parseMacros(value, inRecord) // section 6: unknown ones are ignored if they are well formed
+	_, err := parseMacros(value, inRecord) // section 6: ignore unknown modifiers if they are well formed
 	return err
 }
 
-// setModifier sets one of the two that may be there once (section 6).
+// setModifier sets redirect or exp, each of which may occur only once (section 6).
 func setModifier(modifier *macroString, value string) (err error) {
 	if *modifier != nil {
-		return fmt.Errorf("it is there twice")
+		return fmt.Errorf("duplicate modifier")
 	}
 	*modifier, err = parseDomain(value)
 	return err
@@ -84,7 +84,7 @@ func setModifier(modifier *macroString, value string) (err error) {
 
 var qualifiers = map[byte]Result{'+': Pass, '-': Fail, '~': SoftFail, '?': Neutral}
 
-// parseDirective reads a qualifier, a mechanism and what it is about.
+// parseDirective parses a qualifier, a mechanism and its argument.
 func parseDirective(term string) (directive, error) {
 	d := directive{text: term, result: Pass, bits4: 32, bits6: 128}
 	if result, ok := qualifiers[term[0]]; ok {
@@ -98,13 +98,13 @@ func parseDirective(term string) (directive, error) {
 	return d, d.setArgument(term[end:])
 }
 
-// setArgument reads what follows the name of the mechanism.
+// setArgument parses the text after the mechanism's name.
 func (d *directive) setArgument(argument string) error {
 	value, given := strings.CutPrefix(argument, ":")
 	switch d.mechanism {
 	case "all":
 		if argument != "" {
-			return fmt.Errorf("all stands alone")
+			return fmt.Errorf("the all mechanism takes no argument")
 		}
 		return nil
 	case "ip4", "ip6":
@@ -118,12 +118,12 @@ func (d *directive) setArgument(argument string) error {
 		}
 		value, given = strings.CutPrefix(rest, ":")
 		if !given && rest != "" {
-			return fmt.Errorf("%.20q is no prefix length", rest)
+			return fmt.Errorf("%.20q is not a prefix length", rest)
 		}
 		return d.setDomain(value, given)
 	case "ptr":
 		if !given && argument != "" {
-			return fmt.Errorf("ptr has no prefix length")
+			return fmt.Errorf("ptr takes no prefix length")
 		}
 		return d.setDomain(value, given)
 	}
@@ -137,7 +137,7 @@ func (d *directive) setDomain(value string, given bool) (err error) {
 	return err
 }
 
-// dualCIDR is the end of an argument of a and mx (section 5.3, dual-cidr-length).
+// dualCIDR matches the dual-cidr-length at the end of an a or mx argument (section 5.3).
 var dualCIDR = regexp.MustCompile(`(?:/([0-9]+))?(?://([0-9]+))?$`)
 
 // cutBits takes the prefix lengths from the end of an argument.
@@ -159,18 +159,18 @@ func (d *directive) cutBits(argument string) (rest string, err error) {
 func parseBits(digits string, most int) (int, error) {
 	n, err := strconv.ParseUint(digits, 10, 16)
 	if err != nil || int(n) > most || len(digits) > 1 && digits[0] == '0' {
-		return 0, fmt.Errorf("%.20q is no prefix length of up to %d", digits, most)
+		return 0, fmt.Errorf("%.20q is not a prefix length of up to %d", digits, most)
 	}
 	return int(n), nil
 }
 
-// setPrefix reads the network of ip4 and ip6 (section 5.6).
+// setPrefix parses the network of an ip4 or ip6 mechanism (section 5.6).
 func (d *directive) setPrefix(value string) error {
 	text, length, hasLength := strings.Cut(value, "/")
 	addr, err := netip.ParseAddr(text)
 	is4 := d.mechanism == "ip4"
 	if err != nil || addr.Is4() != is4 || addr.Zone() != "" {
-		return fmt.Errorf("%.50q is no address for %s", text, d.mechanism)
+		return fmt.Errorf("%.50q is not a valid address for %s", text, d.mechanism)
 	}
 	bits := addr.BitLen()
 	if hasLength {
@@ -182,8 +182,7 @@ func (d *directive) setPrefix(value string) error {
 	return nil
 }
 
-// topLabel is the last label of a domain-spec that does not end with a macro
-// (section 7.1).
+// topLabel matches the last label of a domain-spec that does not end with a macro (section 7.1).
 var topLabel = regexp.MustCompile(`\.(?:[A-Za-z0-9]*[A-Za-z][A-Za-z0-9]*|[A-Za-z0-9]+-[A-Za-z0-9-]*[A-Za-z0-9])\.?$`)
 
 // parseDomain reads a domain-spec.
@@ -197,7 +196,7 @@ func parseDomain(text string) (macroString, error) {
 	}
 	last := macros[len(macros)-1]
 	if last.letter == 0 && (last.escaped || !topLabel.MatchString(last.literal)) {
-		return nil, fmt.Errorf("the domain does not end like one")
+		return nil, fmt.Errorf("invalid top-level label")
 	}
 	return macros, nil
 }

@@ -1,4 +1,4 @@
-// Package reports has this site's exceptions to sender authentication, and the reports about it:
-// every node counts DMARC results, the leader mails the aggregate reports, and DMARC and TLS
-// reports from others are stored.
+// Package reports handles DMARC and TLS reports, and the local exceptions to sender authentication.
+// Every node counts DMARC results, the leader mails the aggregate reports, and reports received
+// from other servers are stored.
 package reports

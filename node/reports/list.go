@@ -7,14 +7,14 @@ import (
 	"trivet/storage"
 )
 
-// Query is what the commands send.
+// Query selects received reports.
 type Query struct {
 	Domain string `json:"domain,omitempty"`
 	Limit  int    `json:"limit,omitempty"`
 	ID     int64  `json:"id,omitempty"`
 }
 
-// maxListedReports is the most that one command lists.
+// maxListedReports limits the reports that one command lists.
 const maxListedReports = 1000
 
 func (q Query) depth(ctx context.Context) int {

@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// Verification is how mail from outside is checked for who sent it.
+// Verification returns the sender authentication settings for incoming mail.
 func (r *Reporter) Verification() *smtp.Verification {
 	return &smtp.Verification{
 		Resolver:  r.Resolver,
@@ -19,7 +19,7 @@ func (r *Reporter) Verification() *smtp.Verification {
 	}
 }
 
-// senderOverrides are the decisions of this site that go before those of domains.
+// senderOverrides returns the local exceptions, which take precedence over domains' DMARC policies.
 func (r *Reporter) senderOverrides(ctx context.Context) (smtp.Overrides, error) {
 	policies, err := r.Store.SenderPolicies(ctx)
 	out := smtp.Overrides{Policies: map[string]dmarc.Policy{}}
@@ -34,14 +34,14 @@ func (r *Reporter) senderOverrides(ctx context.Context) (smtp.Overrides, error) 
 	return out, err
 }
 
-// SenderChange is what the commands send: what is nil stays as it is.
+// SenderChange changes the exception for a sender domain. Nil fields are left unchanged.
 type SenderChange struct {
 	Domain string  `json:"domain"`
 	Policy *string `json:"policy,omitempty"`
 	Sealer *bool   `json:"trusted,omitempty"`
 }
 
-// setSender changes what is decided of a domain.
+// setSender changes the exception for a sender domain and returns the result.
 func (r *Reporter) setSender(ctx context.Context, in SenderChange) (storage.SenderPolicy, error) {
 	domain, err := storage.CanonicalDomain(in.Domain)
 	if err != nil {
@@ -66,7 +66,7 @@ func (r *Reporter) setSender(ctx context.Context, in SenderChange) (storage.Send
 	return p, r.Store.SetSenderPolicy(ctx, p)
 }
 
-// Operations are the operations on sender exceptions and received reports.
+// Operations returns the control operations on sender exceptions and received reports.
 func (r *Reporter) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"sender.list": control.Op(func(

@@ -16,14 +16,15 @@ import (
 	"trivet/storage/message"
 )
 
-// maxReportMail is the largest mail that is looked at for a report, in bytes: one of base64.
+// maxReportMail is the size in bytes of the largest message searched for a report. It allows for
+// base64.
 const maxReportMail = max(dmarc.MaxReportBytes, queue.MaxTLSReportBytes) * 3 / 2
 
-var errNoReport = errors.New("it has no report")
+var errNoReport = errors.New("the message contains no report")
 
-// Receive keeps the report that a message carries, of DMARC or on TLS.
+// Receive stores the DMARC or TLS report in a message. Failures are only logged.
 func (r *Reporter) Receive(ctx context.Context, text io.Reader) {
-	r.counter.reading.Lock() // XML costs much more time than its bytes do
+	r.counter.reading.Lock() // parsing XML is expensive
 	defer r.counter.reading.Unlock()
 	found, err := reportOf(text)
 	switch {
@@ -40,17 +41,17 @@ func (r *Reporter) Receive(ctx context.Context, text io.Reader) {
 		}
 	}
 	if err != nil {
-		r.Log.Info("a message that looked like a report is none, or not for us", "error", err)
+		r.Log.Info("ignoring a report that is invalid or not for a hosted domain", "error", err)
 	}
 }
 
-// receivedReport is one of the two.
+// receivedReport holds either a DMARC report or a TLS report.
 type receivedReport struct {
 	dmarc *storage.DMARCReport
 	tls   *storage.TLSReport
 }
 
-// reportOf finds the report in a message: in its attachments, or as its body.
+// reportOf returns the first report in a message's body or attachments.
 func reportOf(r io.Reader) (receivedReport, error) {
 	raw, err := io.ReadAll(io.LimitReader(r, maxReportMail+1))
 	if err != nil || len(raw) > maxReportMail {
@@ -98,8 +99,8 @@ func (f *receivedReport) read(body io.Reader, onTLS bool) error {
 	return err
 }
 
-// mayBeReport goes by the type and the name of a part (RFC 7489 section 7.2.1.1), as others write
-// them.
+// mayBeReport reports whether a part's media type or file name suggests a DMARC report (RFC 7489
+// section 7.2.1.1), including common nonstandard types.
 func mayBeReport(p *message.Part) bool {
 	switch p.Type + "/" + p.Subtype {
 	case "application/gzip", "application/x-gzip", "application/zip",
@@ -111,14 +112,16 @@ func mayBeReport(p *message.Part) bool {
 		strings.HasSuffix(name, ".zip")
 }
 
-// mayBeTLSReport is the same of reports on TLS (RFC 8460 section 5.3).
+// mayBeTLSReport reports whether a part's media type or file name suggests a TLS report (RFC 8460
+// section 5.3).
 func mayBeTLSReport(p *message.Part) bool {
 	name := strings.ToLower(p.Filename())
 	return p.Type == "application" && (p.Subtype == "tlsrpt+gzip" || p.Subtype == "tlsrpt+json") ||
 		strings.HasSuffix(name, ".json") || strings.HasSuffix(name, ".json.gz")
 }
 
-// toStore keeps the rows with the most messages.
+// toStore converts a report for storage. If it has too many rows, those with the most messages are
+// kept.
 func toStore(r *dmarc.Report) storage.DMARCReport {
 	out := storage.DMARCReport{
 		Organization: r.Metadata.Organization,

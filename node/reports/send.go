@@ -21,7 +21,7 @@ import (
 	"trivet/storage"
 )
 
-// Reporter counts the results of sender authentication, sends reports and keeps those of others.
+// Reporter counts sender authentication results, sends DMARC reports and stores received reports.
 type Reporter struct {
 	*replica.Replica
 	outbound *outbound.Sender
@@ -34,26 +34,26 @@ func New(r *replica.Replica, sender *outbound.Sender) *Reporter {
 	return &Reporter{Replica: r, outbound: sender, counter: &senderCounter{now: r.Now}}
 }
 
-// Times and bounds of reporting to others what was seen of mail in their names.
+// Intervals and limits of outgoing DMARC reports.
 const (
 	countSendersEvery = time.Minute
 	sendReportsEvery  = 10 * time.Minute
-	keepSenderDays    = 3      // how long counts wait for somebody to report them to
-	maxSenderRows     = 10_000 // of one report, and of one minute on one node
-	maxReportDomains  = 100    // reported to at a time
+	keepSenderDays    = 3      // how long unreported counts are kept
+	maxSenderRows     = 10_000 // per report, and per node between two writes
+	maxReportDomains  = 100    // per round of sending
 )
 
-// senderCounter gathers what was seen since it was last written to the replicated state: a report
-// is no reason for a command per message.
+// senderCounter buffers DMARC results between writes to the replicated state, so that a message
+// does not cost a log entry.
 type senderCounter struct {
 	now    func() time.Time
 	mu     sync.Mutex
 	counts map[storage.SenderCount]int64
 
-	reading sync.Mutex // held while a report from outside is read: one at a time
+	reading sync.Mutex // ensures that only one received report is parsed at a time
 }
 
-// observe counts a message for the domain in whose name it came, if that wants reports.
+// observe counts a message if its From domain requests aggregate reports.
 func (c *senderCounter) observe(a *smtp.Authenticity, d smtp.Decision) {
 	v := a.DMARC
 	if d.Deferred || v.Record == nil || len(v.Record.Reports) == 0 {
@@ -93,7 +93,8 @@ func (c *senderCounter) take() []storage.SenderCount {
 	return out
 }
 
-// Run writes the counts of this node, and sends the reports of past days while it leads.
+// Run periodically writes this node's counts until ctx ends. On the leader it also sends the
+// reports of past days.
 func (r *Reporter) Run(ctx context.Context) {
 	send := func(ctx context.Context) { r.sendReports(ctx, r.Now().Unix()/clock.SecondsOfDay) }
 	flush := min(countSendersEvery, time.Duration(r.Settings.Housekeeping))
@@ -103,32 +104,32 @@ func (r *Reporter) Run(ctx context.Context) {
 func (r *Reporter) writeCounts(ctx context.Context) {
 	if counts := r.counter.take(); len(counts) > 0 {
 		if err := r.Store.CountSenders(ctx, counts); err != nil && ctx.Err() == nil {
-			r.Log.Warn("senders cannot be counted", "error", err)
+			r.Log.Warn("cannot write DMARC counts", "error", err)
 		}
 	}
 }
 
-// sendReports reports the days before today to the domains that want it.
+// sendReports sends the reports for the days before today.
 func (r *Reporter) sendReports(ctx context.Context, today int64) {
 	domains, err := r.Store.SenderDomains(ctx, today, maxReportDomains)
 	if err != nil {
-		r.Log.Warn("counts of senders cannot be read", "error", err)
+		r.Log.Warn("cannot read DMARC counts", "error", err)
 		return
 	}
 	for _, domain := range domains {
 		if err := r.reportOn(ctx, today, domain); err != nil && ctx.Err() == nil {
-			r.Log.Info("DMARC report is not sent yet", "domain", domain, "error", err)
+			r.Log.Info("cannot send a DMARC report; will retry", "domain", domain, "error", err)
 		}
 	}
 	if len(domains) == 0 {
 		return
 	}
 	if err := r.Store.ForgetSenders(ctx, today-keepSenderDays, ""); err != nil && ctx.Err() == nil {
-		r.Log.Warn("old counts of senders cannot be forgotten", "error", err)
+		r.Log.Warn("cannot delete old DMARC counts", "error", err)
 	}
 }
 
-// reportOn sends a domain its reports, day by day, and forgets what was in them.
+// reportOn sends a domain one report for each past day, and deletes the reported counts.
 func (r *Reporter) reportOn(ctx context.Context, today int64, domain string) error {
 	record, targets, err := dmarc.ReportTargets(ctx, r.Resolver, domain)
 	if err != nil {
@@ -168,8 +169,8 @@ func newReport(
 		begin.Add((clock.SecondsOfDay-1)*time.Second), rows)
 }
 
-// sendReport mails a report to all who take it. One repeated is recognised by the queue for an
-// hour, and by its id by who gets it.
+// sendReport mails a report to each target whose size limit allows it. The queue drops a duplicate
+// within an hour, and recipients recognise later duplicates by the report ID.
 func (r *Reporter) sendReport(
 	ctx context.Context, report *dmarc.Report, targets []dmarc.URI,
 ) error {
@@ -183,7 +184,7 @@ func (r *Reporter) sendReport(
 	}
 	for _, target := range targets {
 		if target.MaxSize > 0 && int64(packed.Len()) > target.MaxSize {
-			r.Log.LogAttrs(ctx, slog.LevelInfo, "DMARC report is larger than its receiver takes",
+			r.Log.LogAttrs(ctx, slog.LevelInfo, "DMARC report exceeds its recipient's size limit",
 				slog.String("domain", report.Published.Domain), slog.String("to", target.Address))
 			continue
 		}
@@ -197,8 +198,8 @@ func (r *Reporter) sendReport(
 	return nil
 }
 
-// mailReport queues one mail (RFC 7489 section 7.2.1.1), without a return path: nobody wants to
-// know that a report was not delivered.
+// mailReport queues a report message (RFC 7489 section 7.2.1.1). It uses the null return path,
+// because a bounce would be useless.
 func (r *Reporter) mailReport(
 	ctx context.Context, report *dmarc.Report, domain, to string, packed []byte,
 ) error {

@@ -18,7 +18,7 @@ import (
 	"trivet/web"
 )
 
-// Lookups is the DNS, as a check asks it.
+// Lookups is the resolver interface that the DNS checks use.
 type Lookups interface {
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 	LookupMX(ctx context.Context, name string) ([]*net.MX, error)
@@ -29,21 +29,22 @@ type Lookups interface {
 	Secure(ctx context.Context, qtype, name string) (bool, error)
 }
 
-// checkKind is how a record is compared with what the DNS says.
+// checkKind compares a group of expected records with the live DNS.
 type checkKind func(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase)
 
 // zoneCheck is one check of a domain.
 type zoneCheck struct {
 	dns  Lookups
 	p    publication
-	ours []netip.Addr     // where the nodes are, by what they and the DNS say
+	ours []netip.Addr     // the nodes' addresses, as configured and as resolved
 	ipv6 config.Automatic // whether mail leaves over IPv6
 }
 
-// maxParallelChecks bounds what is asked of the DNS at once.
+// maxParallelChecks limits the number of concurrent record checks.
 const maxParallelChecks = 8
 
-// checkRecords compares all records with the DNS. Records of one name and type are one finding.
+// checkRecords compares all records with the live DNS, and returns one finding for each group of
+// records.
 func (c *zoneCheck) checkRecords(ctx context.Context, records []Record) []health.Finding {
 	groups := grouped(records)
 	findings := make([]health.Finding, len(groups))
@@ -76,13 +77,13 @@ func (c *zoneCheck) checkGroup(ctx context.Context, group []Record) health.Findi
 	return f
 }
 
-// line is the record in a zone file.
+// line formats the record as a line of a zone file.
 func (r Record) line() string {
 	return fmt.Sprintf("%s %d IN %s %s", r.Name, r.TTL, r.Type, r.Value)
 }
 
-// grouped puts records of one name and type together; SPF and other texts of a name are different
-// things.
+// grouped groups records by name and type. TXT records stay separate, since those of one name serve
+// different purposes.
 func grouped(records []Record) [][]Record {
 	var groups [][]Record
 	for _, r := range records {
@@ -98,7 +99,8 @@ func grouped(records []Record) [][]Record {
 	return groups
 }
 
-// missing says what an error of a look-up means for something that should be there.
+// missing converts a lookup error to a finding: absent and why if the record does not exist, or
+// else a warning that DNS did not answer.
 func missing(err error, absent health.Status, why web.Phrase) (health.Status, web.Phrase) {
 	if IsNotFound(err) {
 		return absent, why
@@ -140,7 +142,7 @@ func checkMX(ctx context.Context, c *zoneCheck, group []Record) (health.Status, 
 	return health.OK, web.Verbatim(health.Listed(ours))
 }
 
-// without is a less what is in b.
+// without returns the elements of a that are not in b.
 func without(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
 }
@@ -174,21 +176,21 @@ func checkAddress(ctx context.Context, c *zoneCheck, group []Record) (health.Sta
 	return health.OK, web.Verbatim(health.Listed(text))
 }
 
-// checkPTR is forward-confirmed: the name has to lead back.
+// checkPTR checks that an address has forward-confirmed reverse DNS.
 func checkPTR(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase) {
 	ip, ok := addressOfReverse(group[0].Name)
 	if !ok {
 		return health.Warn, health.Say("reverse-invalid")
 	}
 	status, found := CheckReverse(ctx, c.dns, ip, strings.TrimSuffix(group[0].Value, "."))
-	// nobody sees the address
+	// Only warn if receiving servers do not normally see this address.
 	if status == health.Fail && (c.p.Smarthost != nil || ip.Is6() && c.ipv6.PrefersIPv4()) {
 		status = health.Warn
 	}
 	return status, found
 }
 
-// CheckReverse checks the names of an address: host should be among them.
+// CheckReverse checks that ip has a PTR record that names host and resolves back to ip.
 func CheckReverse(
 	ctx context.Context, d Lookups, ip netip.Addr, host string,
 ) (health.Status, web.Phrase) {
@@ -209,7 +211,7 @@ func CheckReverse(
 	return health.Fail, health.Say("reverse-astray", health.Listed(names), ip)
 }
 
-// addressOfReverse is the address whose reverse name it is.
+// addressOfReverse parses an in-addr.arpa or ip6.arpa name.
 func addressOfReverse(name string) (netip.Addr, bool) {
 	if digits, ok := strings.CutSuffix(name, ".in-addr.arpa."); ok {
 		parts := strings.Split(digits, ".")
@@ -234,7 +236,7 @@ func addressOfReverse(name string) (netip.Addr, bool) {
 	return ip, err == nil
 }
 
-// checkHere is for names that only have to lead to the cluster, however.
+// checkHere checks that a name resolves to this cluster, by any kind of record.
 func checkHere(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase) {
 	name := strings.TrimSuffix(group[0].Name, ".")
 	found, err := c.dns.LookupNetIP(ctx, "ip", name)
@@ -299,7 +301,8 @@ func checkTLSA(ctx context.Context, c *zoneCheck, group []Record) (health.Status
 	return health.Warn, health.Say("tlsa-other-idle")
 }
 
-// checkKeyOf checks the record of a DKIM key, whose absence is worst for one that is signed with.
+// checkKeyOf returns the check for a DKIM key record. A bad record is a failure for the active key,
+// and a warning for other keys.
 func checkKeyOf(state storage.DKIMState) checkKind {
 	return func(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase) {
 		bad := health.Warn
@@ -322,8 +325,7 @@ func checkKeyOf(state storage.DKIMState) checkKind {
 	}
 }
 
-// keyOf is the p= of a key record without white space, which may be anywhere in it (RFC 6376
-// section 3.2).
+// keyOf returns the p= tag of a key record with all white space removed (RFC 6376 section 3.2).
 func keyOf(text string) string {
 	for tag := range strings.SplitSeq(text, ";") {
 		if name, value, ok := strings.Cut(tag, "="); ok && strings.TrimSpace(name) == "p" {
@@ -333,7 +335,7 @@ func keyOf(text string) string {
 	return ""
 }
 
-// unquoted is the text of a TXT value that QuotedText wrote.
+// unquoted reverses QuotedText.
 func unquoted(value string) string {
 	return strings.Trim(strings.ReplaceAll(value, `" "`, ""), `"`)
 }

@@ -15,11 +15,11 @@ import (
 	"trivet/storage"
 )
 
-// rsaBits is the size of a new key: verifiers must take it, and its record fits one UDP answer (RFC
-// 8301 section 3.2).
+// rsaBits is the size of a new RSA key. Verifiers must support it (RFC 8301 section 3.2), and its
+// record fits in one UDP answer.
 const rsaBits = 2048
 
-// DKIMKey is a key as it is shown: never the private part.
+// DKIMKey describes a DKIM key for display. It never includes the private key.
 type DKIMKey struct {
 	storage.DKIMKey
 	Algorithm string `json:"algorithm"`
@@ -31,7 +31,7 @@ func shownKey(k storage.DKIMKey) DKIMKey {
 	return DKIMKey{k, k.Algorithm(), k.Name(), k.Record()}
 }
 
-// DKIMChange is what the commands send.
+// DKIMChange is the request of the DKIM key commands.
 type DKIMChange struct {
 	Domain   string `json:"domain"`
 	Selector string `json:"selector,omitempty"`
@@ -39,7 +39,7 @@ type DKIMChange struct {
 	Force    bool   `json:"force,omitempty"`
 }
 
-// QuotedText writes a TXT record as in a zone file, in pieces of at most 255 octets (RFC 1035
+// QuotedText formats a TXT value for a zone file, as quoted strings of at most 255 bytes (RFC 1035
 // section 3.3).
 func QuotedText(text string) string {
 	var pieces []string
@@ -49,12 +49,12 @@ func QuotedText(text string) string {
 	return strings.Join(pieces, " ")
 }
 
-// retiredFor is how long what a key has signed may be on its way: as long as queues try, and some
-// days.
+// retiredFor is how long mail signed with a retired key may still be in transit: the usual queue
+// lifetime plus a margin.
 const retiredFor = 7 * 24 * time.Hour
 
-// activateDKIMKey begins to sign with a key, if others can find it: else all mail would fail until
-// they do.
+// activateDKIMKey starts signing with a key. Unless forced, it requires the key to be published,
+// because signatures would otherwise fail.
 func (z *Zones) activateDKIMKey(ctx context.Context, in DKIMChange) (DKIMKey, error) {
 	key, err := z.dkimKey(ctx, in.Domain, in.Selector)
 	if err != nil {
@@ -71,15 +71,15 @@ func (z *Zones) activateDKIMKey(ctx context.Context, in DKIMChange) (DKIMKey, er
 	return z.dkimKey(ctx, in.Domain, in.Selector)
 }
 
-// keyIsPublished asks the DNS, without what the node remembers of it.
+// keyIsPublished returns an error unless the key's record is in DNS. It bypasses the node's cache.
 func (z *Zones) keyIsPublished(ctx context.Context, key DKIMKey) error {
 	refuse := func(why string) error {
 		return &storage.Error{
 			Op:   "sign with " + key.Selector,
 			Kind: storage.KindInvalid,
 			Err:  errors.New(why),
-			Hint: "publish what 'trivet domain dns " + key.Domain +
-				"' says of it, and wait until it is seen; or use --force",
+			Hint: "publish the record that 'trivet domain dns " + key.Domain +
+				"' shows, and wait until it is visible; or use --force",
 		}
 	}
 	resolver, err := z.Settings.NewResolver()
@@ -98,23 +98,24 @@ func (z *Zones) keyIsPublished(ctx context.Context, key DKIMKey) error {
 	return nil
 }
 
-// onItsWay reports whether mail that a retired key has signed may still be on its way.
-func (k DKIMKey) onItsWay(now time.Time) bool {
+// inTransit reports whether mail signed with a retired key may still be in transit.
+func (k DKIMKey) inTransit(now time.Time) bool {
 	return k.State == storage.DKIMRetired && now.Before(k.Changed.Add(retiredFor))
 }
 
-// removeDKIMKey forgets a key, if nothing that it signed can be on its way any more.
+// removeDKIMKey deletes a key. Unless forced, it refuses while mail signed with the key may be in
+// transit.
 func (z *Zones) removeDKIMKey(ctx context.Context, in DKIMChange) (control.Removed, error) {
 	key, err := z.dkimKey(ctx, in.Domain, in.Selector)
 	if err != nil {
 		return control.Removed{}, err
 	}
-	if !in.Force && key.onItsWay(z.Now()) {
+	if !in.Force && key.inTransit(z.Now()) {
 		return control.Removed{}, &storage.Error{
 			Op:   "remove key " + in.Selector,
 			Kind: storage.KindInvalid,
-			Err:  errors.New("mail that it signed may still be on its way"),
-			Hint: "leave it, and its record, until " +
+			Err:  errors.New("mail signed with this key may still be in transit"),
+			Hint: "keep the key and its record until " +
 				key.Changed.Add(retiredFor).Format(time.DateOnly) + "; or use --force",
 		}
 	}
@@ -155,8 +156,8 @@ func (z *Zones) dkimKey(ctx context.Context, domain, selector string) (DKIMKey, 
 	return shownKey(keys[i]), nil
 }
 
-// addDKIMKey makes a key. Its selector is the date, and a message if the date is taken, so that the
-// order of keys can be seen in the DNS.
+// addDKIMKey generates a key. Its selector contains the date, followed by a letter if that selector
+// is taken, so that the order of keys is visible in DNS.
 func (z *Zones) addDKIMKey(
 	ctx context.Context, domain string, ed bool, state storage.DKIMState,
 ) (DKIMKey, error) {
@@ -190,8 +191,8 @@ func newDKIMKey(ed bool) (key crypto.Signer, prefix string, err error) {
 	return key, "r", err
 }
 
-// EnsureDKIMKey gives a domain that has no key one to sign with at once: a new domain has no mail
-// out yet whose record is missing.
+// EnsureDKIMKey creates an active key for a domain that has none. The key need not be published
+// first, because a new domain has not sent mail yet.
 func (z *Zones) EnsureDKIMKey(ctx context.Context, domain string) error {
 	keys, err := z.Store.DKIMKeys(ctx, domain)
 	if err != nil || len(keys) > 0 {

@@ -79,8 +79,8 @@ func TestDKIMKeysChangeWithoutAGap(t *testing.T) {
 		t.Errorf("%d keys are to be published", published)
 	}
 	old, err := n.dkimKey(ctx, first.Domain, first.Selector)
-	if err != nil || !old.onItsWay(old.Changed.Add(retiredFor-time.Second)) ||
-		old.onItsWay(old.Changed.Add(retiredFor)) {
+	if err != nil || !old.inTransit(old.Changed.Add(retiredFor-time.Second)) ||
+		old.inTransit(old.Changed.Add(retiredFor)) {
 		t.Errorf("%+v, %v: it may go after a week", old, err)
 	}
 	first.Force = true

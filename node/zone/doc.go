@@ -1,3 +1,3 @@
-// Package zone is the DNS of the hosted domains: the records to publish, their check against the
-// live DNS, and the rotation of DKIM keys. It only ever reads the DNS.
+// Package zone generates the DNS records that hosted domains must publish, checks them against the
+// live DNS, and rotates DKIM keys. It never modifies DNS.
 package zone

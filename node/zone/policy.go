@@ -15,7 +15,7 @@ import (
 	"trivet/web"
 )
 
-// texts returns the TXT records of a name that begin with a version.
+// texts returns the TXT records of name that begin with version, ignoring case.
 func (c *zoneCheck) texts(ctx context.Context, name, version string) ([]string, error) {
 	all, err := c.dns.LookupTXT(ctx, strings.TrimSuffix(name, "."))
 	if err != nil && !IsNotFound(err) {
@@ -30,7 +30,8 @@ func (c *zoneCheck) texts(ctx context.Context, name, version string) ([]string, 
 	return found, nil
 }
 
-// only is the one text there has to be; status and why say how it stands otherwise.
+// only returns the single TXT record of name that begins with version. If there is none or several,
+// status and why describe the problem.
 func (c *zoneCheck) only(
 	ctx context.Context, name, version string, absent health.Status,
 ) (text string, status health.Status, why web.Phrase) {
@@ -46,7 +47,7 @@ func (c *zoneCheck) only(
 	return found[0], health.OK, web.Verbatim(found[0])
 }
 
-// checkSPF evaluates the policy as receivers do, for every address that mail goes out from.
+// checkSPF evaluates the SPF record as a receiver would, for every address that sends mail.
 func checkSPF(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase) {
 	domain := strings.TrimSuffix(group[0].Name, ".")
 	absent := health.Fail
@@ -66,7 +67,7 @@ func checkSPF(ctx context.Context, c *zoneCheck, group []Record) (health.Status,
 		}
 		addresses := h.Addresses
 		if len(addresses) == 0 {
-			// none: there is a finding of its own
+			// A host without addresses gets its own finding.
 			addresses, _ = c.dns.LookupNetIP(ctx, "ip", h.Name)
 		}
 		for _, ip := range addresses {
@@ -133,8 +134,8 @@ func checkTLSRPT(ctx context.Context, c *zoneCheck, group []Record) (health.Stat
 	return status, why
 }
 
-// Check asks the DNS about a hosted domain, with a resolver that remembers nothing: what was pasted
-// a moment ago is to be seen.
+// Check compares a hosted domain's records with the live DNS. It uses a fresh resolver, so that
+// recent changes are visible.
 func (z *Zones) Check(ctx context.Context, in control.Named) ([]health.Finding, error) {
 	p, err := z.publication(ctx, in.Name)
 	if err != nil {

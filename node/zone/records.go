@@ -21,18 +21,18 @@ type Record struct {
 	Name   string        `json:"name"` // absolute, with its final dot
 	TTL    int           `json:"ttl"`  // seconds
 	Type   string        `json:"type"`
-	Value  string        `json:"value"`  // as in a zone file; with Todo: what to put there
+	Value  string        `json:"value"`  // as in a zone file; a placeholder if Todo is set
 	Reason string        `json:"reason"` // Why, in English
 	Why    health.Phrase `json:"why"`
-	Zone   string        `json:"zone"`           // whose it is: the domain, or another
-	Todo   bool          `json:"todo,omitempty"` // the value is not known here
+	Zone   string        `json:"zone"`           // the zone that the record belongs in
+	Todo   bool          `json:"todo,omitempty"` // the operator must fill in the value
 
-	check checkKind // how it is looked up
+	check checkKind // compares the record with the live DNS
 }
 
 const RecordTTL = 3600 // seconds
 
-// publication is what the records of a domain are made of.
+// publication holds the data from which a domain's records are generated.
 type publication struct {
 	Domain string
 	Hosts  []cluster.Host // all nodes, this one first
@@ -40,11 +40,11 @@ type publication struct {
 	STS    web.STSPolicy
 	Ports  web.Services // of this node
 
-	// by way of which the domain's mail leaves; nil: the hosts send it themselves
+	// Smarthost relays the domain's outgoing mail. It is nil if the hosts deliver directly.
 	Smarthost *storage.QueueRoute
 }
 
-// publication gathers what is known of a hosted domain.
+// publication collects the data for a hosted domain's records.
 func (z *Zones) publication(ctx context.Context, name string) (publication, error) {
 	domain, err := z.hostedDomain(ctx, name)
 	if err != nil {
@@ -71,7 +71,7 @@ func (z *Zones) publication(ctx context.Context, name string) (publication, erro
 	return p, nil
 }
 
-// Records returns what to publish for a hosted domain.
+// Records returns the DNS records to publish for a hosted domain.
 func (z *Zones) Records(ctx context.Context, in control.Named) ([]Record, error) {
 	p, err := z.publication(ctx, in.Name)
 	if err != nil {
@@ -80,7 +80,7 @@ func (z *Zones) Records(ctx context.Context, in control.Named) ([]Record, error)
 	return p.records(), nil
 }
 
-// records are all of them: those of the domain, then those of other zones.
+// records returns all records: first those in the domain's zone, then those in other zones.
 func (p publication) records() []Record {
 	out := slices.Concat(p.mail(), p.hostRecords(), p.senders(), p.security(), p.services())
 	for i := range out {
@@ -90,12 +90,13 @@ func (p publication) records() []Record {
 	slices.SortStableFunc(out, func(a, b Record) int {
 		return cmp.Or(cmp.Compare(p.rank(a.Zone), p.rank(b.Zone)), cmp.Compare(a.Zone, b.Zone))
 	})
-	return slices.CompactFunc(out, func(a, b Record) bool { // nodes on one machine have one address
+	return slices.CompactFunc(out, func(a, b Record) bool { // nodes on one machine share an address
 		return a.Name == b.Name && a.Type == b.Type && a.Value == b.Value
 	})
 }
 
-// rank puts the domain's own zone first, and what the reader may not own last.
+// rank orders zones: the domain's own first, and last the reverse zone, which the operator may not
+// control.
 func (p publication) rank(zone string) int {
 	switch zone {
 	case p.Domain:
@@ -106,11 +107,11 @@ func (p publication) rank(zone string) int {
 	return 1
 }
 
-// reverseZone stands for those of the addresses.
+// reverseZone stands for all reverse DNS zones.
 const reverseZone = "reverse"
 
-// zoneOf is the domain for names in it. Where the zone of another name begins is not known: it is
-// guessed, for the reader's sake.
+// zoneOf returns the zone of a name, for display. Outside the domain it guesses the last two
+// labels.
 func (p publication) zoneOf(name string) string {
 	name = strings.TrimSuffix(name, ".")
 	if name == p.Domain || strings.HasSuffix(name, "."+p.Domain) {
@@ -125,7 +126,7 @@ func (p publication) zoneOf(name string) string {
 	return name
 }
 
-// mail says where mail for the domain comes to: any node takes all of it.
+// mail returns the MX records. All nodes have the same preference.
 func (p publication) mail() []Record {
 	var out []Record
 	why := health.Say("why-mx", p.Domain)
@@ -142,7 +143,7 @@ func (p publication) mail() []Record {
 	return out
 }
 
-// hostsByName has each name once.
+// hostsByName returns the hosts, without duplicate names.
 func (p publication) hostsByName() []cluster.Host {
 	var out []cluster.Host
 	for _, h := range p.Hosts {
@@ -153,7 +154,7 @@ func (p publication) hostsByName() []cluster.Host {
 	return out
 }
 
-// hostRecords say where the nodes are, and who is at their addresses.
+// hostRecords returns the nodes' address and PTR records.
 func (p publication) hostRecords() []Record {
 	var out []Record
 	for _, h := range p.Hosts {
@@ -198,7 +199,7 @@ func addressType(ip netip.Addr) string {
 	return "A"
 }
 
-// ReverseName is the name of the PTR record of an address (RFC 1035 section 3.5, RFC 3596 section
+// ReverseName returns the name of the PTR record for ip (RFC 1035 section 3.5, RFC 3596 section
 // 2.5).
 func ReverseName(ip netip.Addr) string {
 	var b strings.Builder
@@ -216,10 +217,10 @@ func ReverseName(ip netip.Addr) string {
 	return b.String() + "ip6.arpa."
 }
 
-// ReportsTo is who gets the reports of others: an address that every domain has.
+// ReportsTo is the local part that receives DMARC and TLS reports. Every domain has this address.
 const ReportsTo = "postmaster"
 
-// senders say who sends in the name of the domain, and how that can be told.
+// senders returns the SPF, DKIM and DMARC records.
 func (p publication) senders() []Record {
 	policy, why := p.spfRecord()
 	out := []Record{{Name: p.Domain + ".", Type: "TXT", Value: QuotedText(policy), check: checkSPF,
@@ -259,7 +260,7 @@ func reasonOfKey(s storage.DKIMState) health.Phrase {
 	return health.Say("why-key-retired")
 }
 
-// security says that mail is to come over TLS, and whom to tell when it cannot.
+// security returns the MTA-STS, TLS reporting and TLSA records.
 func (p publication) security() []Record {
 	out := []Record{
 		{
@@ -288,7 +289,8 @@ func (p publication) security() []Record {
 	return out
 }
 
-// services say to clients where to connect (RFC 6186, RFC 6764, RFC 8314).
+// services returns the records with which clients discover the servers (RFC 6186, RFC 6764, RFC
+// 8314).
 func (p publication) services() []Record {
 	var out []Record
 	for _, s := range []struct {
@@ -320,7 +322,7 @@ func (p publication) services() []Record {
 				Value: QuotedText(davPath), Why: s.why, check: checkDAVPath})
 		}
 	}
-	for _, h := range p.hostsByName() { // SRV leads to no alias (RFC 2782)
+	for _, h := range p.hostsByName() { // an SRV target must not be an alias (RFC 2782)
 		out = append(out, Record{Name: "_autodiscover._tcp." + p.Domain + ".", Type: "SRV",
 			Value: "0 1 443 " + h.Name + ".", Why: health.Say("why-outlook"), check: checkSRV})
 	}
@@ -328,8 +330,9 @@ func (p publication) services() []Record {
 	return append(out, p.alias("autodiscover.", health.Say("why-autodiscover"), checkHere)...)
 }
 
-// alias leads a name to this host; with several nodes to the addresses of all, if they are known,
-// so that it works when one is gone.
+// alias returns the records that point a name at the cluster. That is a CNAME to this host or, with
+// several nodes whose addresses are known, address records for all of them, so that the name
+// survives a node failure.
 func (p publication) alias(prefix string, why health.Phrase, check checkKind) []Record {
 	name := prefix + p.Domain + "."
 	known := !slices.ContainsFunc(p.Hosts, func(h cluster.Host) bool {
@@ -359,8 +362,8 @@ func (p publication) alias(prefix string, why health.Phrase, check checkKind) []
 	return out
 }
 
-// File writes records as a zone file with the reason on each. What is for another zone, or not
-// known here, is a comment.
+// File returns a function that writes records as a zone file, with their reasons as comments.
+// Records of other zones and placeholders are commented out.
 func File(domain string, records []Record) func(io.Writer) {
 	width := 0
 	for _, r := range records {

@@ -9,8 +9,9 @@ import (
 	"trivet/web"
 )
 
-// Services is what a hosted domain offers; it implements web.Directory. Anybody may ask, so it asks
-// no other node once there was a first look: it says what was known at the last one.
+// Services returns the services of a hosted domain; it implements web.Directory. Unauthenticated
+// requests reach it, so it uses the cached host list and contacts other nodes only if there is none
+// yet.
 func (z *Zones) Services(ctx context.Context, name string) (web.Services, bool, error) {
 	domain, err := z.hostedDomain(ctx, name)
 	switch storage.KindOf(err) {
@@ -35,8 +36,8 @@ func (z *Zones) Services(ctx context.Context, name string) (web.Services, bool, 
 	return s, true, nil
 }
 
-// stsPolicy is enforced once every host shows a certificate that others accept: before, that would
-// keep mail out.
+// stsPolicy returns the MTA-STS policy. It is in testing mode until every host has a trusted
+// certificate, because enforcing it earlier would block mail.
 func stsPolicy(hosts []cluster.Host) web.STSPolicy {
 	p := web.STSPolicy{Mode: web.STSEnforce, MX: cluster.HostNames(hosts)}
 	for _, h := range hosts {

@@ -13,8 +13,8 @@ import (
 	"trivet/web"
 )
 
-// SmarthostOf is the host by way of which all leaves that a domain sends, but for destinations with
-// a route of their own; of no domain: what the nodes send themselves. nil: there is none.
+// SmarthostOf returns the route that relays a domain's outgoing mail, or nil. Destinations with
+// their own route bypass it. An empty domain selects the route for mail that the nodes generate.
 func SmarthostOf(routes []storage.QueueRoute, domain string) *storage.QueueRoute {
 	for _, name := range []string{domain, "*"} {
 		i := slices.IndexFunc(routes, func(r storage.QueueRoute) bool {
@@ -27,8 +27,8 @@ func SmarthostOf(routes []storage.QueueRoute, domain string) *storage.QueueRoute
 	return nil
 }
 
-// spfRecord says who sends for the domain. From where a smarthost sends on, only its operator knows
-// for certain: others are doubted then, not refused.
+// spfRecord returns the domain's SPF record and its explanation. With a smarthost it ends in ~all,
+// because the smarthost's outgoing addresses are not known for certain.
 func (p publication) spfRecord() (string, web.Phrase) {
 	if p.Smarthost == nil {
 		return "v=spf1 mx -all", health.Say("why-spf", p.Domain)
@@ -37,7 +37,7 @@ func (p publication) spfRecord() (string, web.Phrase) {
 	switch ip, err := netip.ParseAddr(p.Smarthost.Host); {
 	case err != nil:
 		sends = " a:" + strings.TrimSuffix(p.Smarthost.Host, ".")
-	case !queue.IsPublic(ip): // it sends on from another
+	case !queue.IsPublic(ip): // its public address is unknown
 	case ip.Unmap().Is4():
 		sends = " ip4:" + ip.Unmap().String()
 	default:
@@ -47,8 +47,8 @@ func (p publication) spfRecord() (string, web.Phrase) {
 		p.Smarthost.Host)
 }
 
-// smarthostMaySend looks whether a policy lets the smarthost send. An include: is taken for what
-// its operator has named.
+// smarthostMaySend checks that the SPF record authorises the smarthost. Any include: is assumed to
+// be the one that the smarthost's operator prescribes.
 func (c *zoneCheck) smarthostMaySend(
 	ctx context.Context, domain, text string) (health.Status, web.Phrase) {
 	host := c.p.Smarthost.Host
@@ -59,7 +59,7 @@ func (c *zoneCheck) smarthostMaySend(
 	if err != nil && !IsNotFound(err) {
 		return health.Warn, health.Say("dns-silent", err)
 	}
-	// it sends on from another
+	// A smarthost with a private address sends from a different, public one.
 	addresses = slices.DeleteFunc(addresses, func(ip netip.Addr) bool { return ip.IsPrivate() })
 	may := func(ip netip.Addr) bool { return c.spf(ctx, ip, host, domain).Result == spf.Pass }
 	if len(addresses) == 0 || strings.Contains(strings.ToLower(text), "include:") ||

@@ -11,7 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// Zones knows what the hosted domains have to publish in the DNS.
+// Zones generates and checks the DNS records of the hosted domains.
 type Zones struct {
 	*replica.Replica
 	cluster *cluster.Membership
@@ -22,7 +22,7 @@ func New(r *replica.Replica, members *cluster.Membership) *Zones {
 	return &Zones{Replica: r, cluster: members}
 }
 
-// hostedDomain is KindNotFound for others.
+// hostedDomain returns the hosted domain with a name, or a KindNotFound error.
 func (z *Zones) hostedDomain(ctx context.Context, name string) (storage.Domain, error) {
 	name, err := storage.CanonicalDomain(name)
 	if err != nil {
@@ -43,7 +43,7 @@ func (z *Zones) hostedDomain(ctx context.Context, name string) (storage.Domain, 
 	return domains[i], nil
 }
 
-// Operations are the operations on DNS records and DKIM keys.
+// Operations returns the control operations on DNS records and DKIM keys.
 func (z *Zones) Operations() map[string]control.Operation {
 	return control.Merge(
 		map[string]control.Operation{

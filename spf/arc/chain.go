@@ -25,13 +25,13 @@ type set struct {
 	tags                     dkim.Tags // of seal
 }
 
-// chain are the sets of a message by instance; that of instance 1 is the first.
+// chain holds the ARC sets of a message in instance order, starting at 1.
 type chain []set
 
 var errIncomplete = errors.New("the sets are not complete")
 
-// gather collects the sets of a header and checks their form (section 5.2, steps
-// 1 to 3). A chain without sets is none.
+// gather collects the ARC sets of a header and checks their structure (section 5.2, steps 1 to 3).
+// A header without ARC fields yields an empty chain.
 func gather(h dkim.Header) (chain, error) {
 	seals, signatures, results := h.All(fieldSeal), h.All(fieldSignature), h.All(fieldResults)
 	n := max(len(seals), len(signatures), len(results))
@@ -50,7 +50,7 @@ func gather(h dkim.Header) (chain, error) {
 	return c, c.checkSeals()
 }
 
-// place puts three fields into the sets that they name; each place is for one.
+// place files each of three fields under the instance that it names, and rejects duplicates.
 func (c chain) place(seal, signature, results dkim.Field) error {
 	for _, f := range []struct {
 		field dkim.Field
@@ -69,14 +69,14 @@ func (c chain) place(seal, signature, results dkim.Field) error {
 		}
 		slot := f.slot(&c[i-1])
 		if *slot != "" {
-			return fmt.Errorf("two fields %s of instance %d", f.field.Name(), i)
+			return fmt.Errorf("two %s fields for instance %d", f.field.Name(), i)
 		}
 		*slot = f.field
 	}
 	return nil
 }
 
-// instance reads i= of any of the three fields.
+// instance parses the i= tag of any ARC field.
 func instance(f dkim.Field) (int, error) {
 	var text string
 	if strings.EqualFold(f.Name(), fieldResults) {
@@ -100,8 +100,8 @@ func instance(f dkim.Field) (int, error) {
 	return int(n), nil
 }
 
-// checkSeals looks at what the seals say of the chain: none in front of the first,
-// and each later one that it was good.
+// checkSeals checks that the first seal has cv=none, that all later seals have cv=pass, and that
+// none has h=.
 func (c chain) checkSeals() (err error) {
 	for i := range c {
 		s := &c[i]
@@ -122,8 +122,8 @@ func (c chain) checkSeals() (err error) {
 	return nil
 }
 
-// sealed is the text that the seal of the newest set of c signs: all sets from the first,
-// relaxed, the seal itself without its signature (section 5.1.1).
+// sealed returns the data that the newest seal of c signs: all sets in order with relaxed
+// canonicalisation, and that seal without its b= value (section 5.1.1).
 func (c chain) sealed() []byte {
 	data := make([]byte, 0, 4096)
 	for i, s := range c {

@@ -10,32 +10,32 @@ import (
 	"trivet/spf/dkim"
 )
 
-// ErrSealed says that a chain takes no more sets: it is broken and says so, or
-// is full (RFC 8617 sections 5.1 and 5.2).
+// ErrSealed means that no set may be added: the chain is marked cv=fail, is full (RFC 8617 sections
+// 5.1 and 5.2), or could not be verified because of a DNS failure.
 var ErrSealed = errors.New("the chain takes no more sets")
 
-// Sealer adds a set to the chain of a message that is passed on. The message is
-// what goes out, without the new set; its header and body come as to [Verifier].
+// Sealer adds an ARC set to a forwarded message. Feed it the outgoing message in the same way as a
+// [Verifier].
 type Sealer struct {
 	Key dkim.PrivateKey
-	// Results is what was found when the message came in: our authserv-id and the
-	// results as in Authentication-Results, without the name of the field.
+	// Results is the value of our Authentication-Results field from when the message arrived,
+	// including the authserv-id.
 	Results string
-	// Chain is what a Verifier said of the message when it came in.
+	// Chain is the status of the chain when the message arrived.
 	Chain Status
 
 	header dkim.Header
 	hash   *dkim.BodyHash
 }
 
-// Begin takes the header, and has the hash made that is signed.
+// Begin receives the header, and requests from bodies the hash to be signed.
 func (s *Sealer) Begin(h dkim.Header, bodies *dkim.Bodies) {
 	s.header = h
 	s.hash = bodies.Want(dkim.Relaxed, dkim.NoLimit)
 }
 
-// Fields returns the three fields to put in front of the message, which is
-// complete. The error is [ErrSealed] where there is to be none.
+// Fields returns the three ARC fields to prepend to the message. Call it after the whole body is
+// written. It fails with [ErrSealed] if no set may be added.
 func (s *Sealer) Fields(now time.Time) (string, error) {
 	n, err := s.next()
 	if err != nil {
@@ -63,8 +63,8 @@ func (s *Sealer) Fields(now time.Time) (string, error) {
 	return string(added.seal + added.signature + added.results), nil
 }
 
-// keys are the fields to sign: what DKIM would, and the signatures that are there (section
-// 4.1.2).
+// keys returns the names of the fields to sign: those that DKIM signs, and the existing DKIM
+// signatures (section 4.1.2).
 func (s *Sealer) keys() []string {
 	keys := dkim.SignedKeys(s.header)
 	for range min(len(s.header.All("DKIM-Signature")), dkim.MaxSignatures) {
@@ -73,7 +73,7 @@ func (s *Sealer) keys() []string {
 	return keys
 }
 
-// next is the instance to add.
+// next returns the instance number of the new set.
 func (s *Sealer) next() (int, error) {
 	n := 0
 	for _, f := range s.header.All(fieldSeal) {
@@ -93,12 +93,13 @@ func (s *Sealer) next() (int, error) {
 		}
 	}
 	if n >= MaxSets || s.Chain == TempError {
-		return 0, ErrSealed // nothing false is to be said of a chain that could not be checked
+		return 0, ErrSealed // an unverified chain must not be marked cv=fail
 	}
 	return n + 1, nil
 }
 
-// seal signs all sets; a broken chain leaves out the others (section 5.1.2).
+// seal signs the existing sets and the added one. For a broken chain, existing is empty (section
+// 5.1.2).
 func (s *Sealer) seal(existing chain, added *set, n int, cv string, now time.Time) error {
 	algorithm, err := s.Key.Algorithm()
 	if err != nil {

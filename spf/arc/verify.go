@@ -17,19 +17,18 @@ const (
 	None      Status = "none"
 	Pass      Status = "pass"
 	Fail      Status = "fail"
-	TempError Status = "temperror" // DNS did not say
+	TempError Status = "temperror" // a DNS lookup failed
 )
 
-// Verdict is what is known of a chain.
+// Verdict is the result of verifying a chain.
 type Verdict struct {
 	Status  Status
-	Reason  string   // why it is not Pass
-	Domains []string // that sealed it, the oldest first; believe them only with Pass
-	Results []string // what they say of the message, without i=; the oldest first
+	Reason  string   // explains a status other than Pass
+	Domains []string // the sealing domains, oldest first; trustworthy only with Pass
+	Results []string // each sealer's authentication results without i=, oldest first
 }
 
-// Verifier checks the chain of a message, with the header and the hashes of the
-// body as [dkim.Verifier] has them.
+// Verifier verifies a message's ARC chain. It is fed in the same way as [dkim.Verifier].
 type Verifier struct {
 	header    dkim.Header
 	chain     chain
@@ -37,7 +36,7 @@ type Verifier struct {
 	signature *dkim.Signature // of the newest set
 }
 
-// Begin takes the header, and has the hash made that the chain needs.
+// Begin receives the header, and requests from bodies the hash that the chain needs.
 func (v *Verifier) Begin(h dkim.Header, bodies *dkim.Bodies) {
 	v.header = h
 	if v.chain, v.problem = gather(h); v.problem != nil || len(v.chain) == 0 {
@@ -48,16 +47,16 @@ func (v *Verifier) Begin(h dkim.Header, bodies *dkim.Bodies) {
 		return
 	}
 	if slices.ContainsFunc(v.signature.HeaderKeys, func(k string) bool { return strings.EqualFold(k, fieldSeal) }) {
-		v.problem = errors.New("the signature of the message is about a seal") // section 4.1.2
+		v.problem = errors.New("ARC-Message-Signature must not cover ARC-Seal") // section 4.1.2
 		return
 	}
 	v.signature.Want(bodies)
 }
 
-// Sealed reports whether there is anything of a chain.
+// Sealed reports whether the message has any ARC fields.
 func (v *Verifier) Sealed() bool { return v.problem != nil || len(v.chain) > 0 }
 
-// Verify returns the state of the chain. The body is complete.
+// Verify verifies the chain. Call it after the whole body is written.
 func (v *Verifier) Verify(ctx context.Context, r dkim.Resolver) Verdict {
 	out := Verdict{Status: Fail}
 	if v.problem != nil {
@@ -85,8 +84,8 @@ func (v *Verifier) Verify(ctx context.Context, r dkim.Resolver) Verdict {
 	return out
 }
 
-// check does steps 4 and 6 of section 5.2: the newest signature, and all seals from
-// the newest on.
+// check performs steps 4 and 6 of section 5.2: it verifies the newest message signature, and then
+// all seals, newest first.
 func (v *Verifier) check(ctx context.Context, r dkim.Resolver) error {
 	if err := v.signature.CheckBody(); err != nil {
 		return fmt.Errorf("signature %d: %w", len(v.chain), err)
@@ -125,7 +124,7 @@ func (c chain) checkSeal(ctx context.Context, r dkim.Resolver) error {
 		return err
 	}
 	if key.Verify(c.sealed(), signature) != nil {
-		return errors.New("it does not fit the sets: one was changed")
+		return errors.New("verification failed: an ARC set was changed")
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Canonicalization is how white space counts in a signature (RFC 6376 section 3.4).
+// Canonicalization is a DKIM canonicalisation algorithm (RFC 6376 section 3.4).
 type Canonicalization uint8
 
 const (
@@ -31,8 +31,7 @@ func parseCanonicalization(name string) (c Canonicalization, ok bool) {
 	return 0, false
 }
 
-// AppendField appends a field as it goes into a signature (sections 3.4.1 and
-// 3.4.2).
+// AppendField appends the canonical form of f (sections 3.4.1 and 3.4.2).
 func (c Canonicalization) AppendField(dst []byte, f Field) []byte {
 	if c == Simple {
 		return append(dst, f...)
@@ -56,32 +55,32 @@ func (c Canonicalization) AppendField(dst []byte, f Field) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// NoLimit is the length of a body hash that takes all of the body.
+// NoLimit is the length limit that hashes the whole body.
 const NoLimit = -1
 
-// What a body hash puts in by itself.
+// Bytes that a BodyHash holds back and emits later.
 var endOfLine, oneSpace, carriageReturn = []byte("\r\n"), []byte(" "), []byte("\r")
 
 // BodyHash is the SHA-256 of a body under one canonicalisation.
 type BodyHash struct {
 	canonicalization Canonicalization
-	limit            int64 // canonical octets that count; NoLimit: all
+	limit            int64 // canonical bytes to hash, or NoLimit
 	hash             hash.Hash
-	size             int64  // canonical octets so far
+	size             int64  // canonical bytes so far
 	out              []byte // not yet hashed
-	blank            int64  // ends of lines held back: at the end of the body they do not count
-	cr, space        bool   // held back: CR, and white space that is relaxed
+	blank            int64  // pending line ends, which are dropped at the end of the body
+	cr, space        bool   // pending CR and pending relaxed white space
 	sum              []byte
 }
 
-// outBytes is how much is gathered before it is hashed.
+// outBytes is the size of the buffer in front of the hash.
 const outBytes = 4096
 
 func newBodyHash(c Canonicalization, limit int64) *BodyHash {
 	return &BodyHash{canonicalization: c, limit: limit, hash: sha256.New(), out: make([]byte, 0, outBytes)}
 }
 
-// Write takes more of the body. It never fails.
+// Write adds the next bytes of the body. It never fails.
 func (b *BodyHash) Write(p []byte) (int, error) {
 	for i := 0; i < len(p); {
 		switch c := p[i]; {
@@ -107,7 +106,7 @@ func (b *BodyHash) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// run is how many octets of p stand for themselves.
+// run returns the number of leading bytes of p that canonicalisation leaves unchanged.
 func (b *BodyHash) run(p []byte) int {
 	relaxed := b.canonicalization == Relaxed
 	for i, c := range p {
@@ -123,7 +122,7 @@ func (b *BodyHash) text(p []byte) {
 	b.emit(p)
 }
 
-// flush lets out what was held back, as text follows.
+// flush emits the pending line ends and white space, because text follows them.
 func (b *BodyHash) flush() {
 	for ; b.blank > 0; b.blank-- {
 		b.emit(endOfLine)
@@ -151,8 +150,8 @@ func (b *BodyHash) emit(p []byte) {
 	b.out = append(b.out, counted...)
 }
 
-// Sum returns the hash of the body, which has come to its end. It may be called
-// again; the first call is not to be made while another is.
+// Sum ends the body and returns its hash. It may be called again, but not concurrently with the
+// first call.
 func (b *BodyHash) Sum() []byte {
 	if b.sum != nil {
 		return b.sum
@@ -170,15 +169,15 @@ func (b *BodyHash) Sum() []byte {
 	return b.sum
 }
 
-// Size is how many canonical octets the body has, whatever the limit; it is
-// known after Sum.
+// Size returns the length of the canonical body in bytes, regardless of the limit. It is valid
+// after Sum.
 func (b *BodyHash) Size() int64 { return b.size }
 
-// Bodies are the hashes of one body that are asked for.
+// Bodies computes all requested hashes of a body in one pass.
 type Bodies struct{ hashes []*BodyHash }
 
-// Want returns the hash under c of the first limit canonical octets, or of all
-// with NoLimit. It is called before the first Write.
+// Want requests the hash of the first limit bytes (or NoLimit) of the body canonicalised with c. It
+// must be called before the first Write.
 func (b *Bodies) Want(c Canonicalization, limit int64) *BodyHash {
 	for _, h := range b.hashes {
 		if h.canonicalization == c && h.limit == limit {
@@ -190,14 +189,14 @@ func (b *Bodies) Want(c Canonicalization, limit int64) *BodyHash {
 	return h
 }
 
-// Finish says that the body is complete. After it all sums may be asked for side by side.
+// Finish ends the body. Afterwards Sum may be called concurrently on all hashes.
 func (b *Bodies) Finish() {
 	for _, h := range b.hashes {
 		h.Sum()
 	}
 }
 
-// Write takes more of the body. It never fails.
+// Write adds the next bytes of the body. It never fails.
 func (b *Bodies) Write(p []byte) (int, error) {
 	for _, h := range b.hashes {
 		h.Write(p)

@@ -1,20 +1,14 @@
-// Package dkim makes and checks signatures of domains on messages (RFC 6376, with the
-// algorithms of RFC 8301 and RFC 8463).
+// Package dkim creates and verifies DKIM signatures (RFC 6376, with the algorithms of RFC 8301 and
+// RFC 8463).
 //
-// Its mental model is four types:
+//   - A [Splitter] receives a message in pieces of any size, delivers the complete [Header], and
+//     passes the body on. A message is thus read once, and only its header is held in memory.
+//   - [Bodies] computes each requested canonical hash of the body once.
+//   - A [Verifier] uses the header and the hashes. After the message ends, Verify looks up the keys
+//     and returns a [Result] for each signature. DNS failures are temporary errors; invalid
+//     signatures and keys are permanent errors.
+//   - A [Signer] signs a message with any number of keys in one pass.
 //
-//   - A [Splitter] takes a message as it is written, in pieces of any size. It
-//     gives the [Header] away when it is complete and passes the body on, so a message
-//     is read once, and only its header is in memory.
-//   - [Bodies] are the hashes of that body under all canonicalisations that somebody
-//     asks for, each made once.
-//   - A [Verifier] is an [io.Writer] of these parts. When the message is complete its
-//     Verify looks up the keys and returns one [Result] for each signature, with
-//     the reason: what DNS could not say is temporary, what the signature or key
-//     says is not.
-//   - A [Signer] is the same for signing, with any number of keys in one pass.
-//
-// What ARC has in common with DKIM (canonicalisation, keys, signatures over chosen
-// fields) is exported for spf/arc. Every message, signature and key here was written by
-// whoever wants to be believed.
+// Canonicalisation, keys and field signatures are exported for spf/arc. All messages, signatures
+// and key records are untrusted.
 package dkim

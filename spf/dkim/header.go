@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Field is one header field as it came, with its folding and its final CRLF.
+// Field is a header field as received, with its folding and final CRLF.
 type Field string
 
-// Name returns the name of the field, without white space before the colon;
-// empty for a line that is no field.
+// Name returns the field's name without white space before the colon, or "" if the line has no
+// colon.
 func (f Field) Name() string {
 	name, _, ok := strings.Cut(string(f), ":")
 	if !ok {
@@ -18,17 +18,17 @@ func (f Field) Name() string {
 	return strings.TrimRight(name, " \t")
 }
 
-// Value returns what is behind the colon, folded as it came.
+// Value returns the text after the colon, still folded.
 func (f Field) Value() string {
 	_, value, _ := strings.Cut(string(f), ":")
 	return value
 }
 
-// Header is a header section in the order in which it came.
+// Header is a message's header fields in order.
 type Header []Field
 
-// ParseHeader splits a header section, with or without the empty line at its
-// end. Ends of lines become CRLF. It never fails: what is no field has no name.
+// ParseHeader splits a header section, with or without its final empty line, and converts line ends
+// to CRLF. It never fails: a malformed line becomes a Field without a name.
 func ParseHeader(section []byte) Header {
 	h := make(Header, 0, usualFields)
 	start := 0 // of the field in section
@@ -42,7 +42,7 @@ func ParseHeader(section []byte) Header {
 			section = section[:at]
 			break
 		}
-		if line[0] != ' ' && line[0] != '\t' && at > start { // not the rest of the field above
+		if line[0] != ' ' && line[0] != '\t' && at > start { // not a continuation line
 			h = append(h, Field(crlf(section[start:at])))
 			start = at
 		}
@@ -81,12 +81,12 @@ func (h Header) All(name string) []Field {
 	return found
 }
 
-// picker takes fields for a signature: of a name the last one first, then the
-// one above it, and so on (RFC 6376 section 5.4.2).
-type picker map[string][]Field // what is left, by name in lower case
+// picker selects the fields for a signature. It takes repeated fields from the bottom up (RFC 6376
+// section 5.4.2).
+type picker map[string][]Field // unused fields by lower-case name
 
-// newPicker gathers the fields that keys name, in one pass: both lists are as long
-// as an adversary likes.
+// newPicker indexes the fields that keys names. It takes linear time, since an attacker controls
+// the length of both lists.
 func newPicker(h Header, keys []string) picker {
 	p := picker{}
 	for _, name := range keys {

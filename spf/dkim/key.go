@@ -19,15 +19,15 @@ import (
 	"trivet/internal/pemtext"
 )
 
-// Sizes of RSA keys in bits. Verifiers do not believe less than 1024 (RFC 8301 section
-// 3.2); more than 8192 only costs.
+// Sizes of RSA keys in bits. Verifiers must reject keys below 1024 (RFC 8301 section 3.2), and keys
+// above 8192 only waste time.
 const (
 	MinRSABits     = 1024
 	MaxRSABits     = 8192
 	DefaultRSABits = 2048
 )
 
-// Algorithm is how a signature is made.
+// Algorithm is a DKIM signing algorithm.
 type Algorithm string
 
 const (
@@ -35,8 +35,7 @@ const (
 	Ed25519 Algorithm = "ed25519-sha256" // RFC 8463
 )
 
-// Resolver looks up key records; net.Resolver's method of that name is one.
-// Its errors are *[net.DNSError].
+// Resolver looks up key records, like [net.Resolver]. Its errors must be *[net.DNSError].
 type Resolver interface {
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 }
@@ -45,14 +44,14 @@ type Resolver interface {
 type PublicKey struct {
 	Algorithm Algorithm
 	Bits      int
-	Testing   bool // t=y: the domain tries DKIM out
-	Strict    bool // t=s: i= has the domain d= itself
+	Testing   bool // t=y: the domain is testing DKIM
+	Strict    bool // t=s: the domain of i= must equal d=
 	hashes    []string
 	services  []string
 	key       crypto.PublicKey
 }
 
-// LookupKey finds the key of a selector of a domain. The error is a *[KeyError].
+// LookupKey fetches and parses the key of a domain's selector. Its error is a *[KeyError].
 func LookupKey(ctx context.Context, r Resolver, domain, selector string) (*PublicKey, error) {
 	records, err := r.LookupTXT(ctx, selector+"._domainkey."+domain)
 	var dnsErr *net.DNSError
@@ -71,7 +70,7 @@ func LookupKey(ctx context.Context, r Resolver, domain, selector string) (*Publi
 	return key, nil
 }
 
-// KeyError says why there is no key.
+// KeyError reports a key that is missing, invalid or could not be looked up.
 type KeyError struct {
 	Temporary bool
 	Reason    string
@@ -79,14 +78,14 @@ type KeyError struct {
 
 func (e *KeyError) Error() string { return e.Reason }
 
-// ParseKey reads a key record.
+// ParseKey parses a DKIM key record.
 func ParseKey(record string) (*PublicKey, error) {
 	tags, err := ParseTags(record)
 	if err != nil {
 		return nil, fmt.Errorf("key record: %w", err)
 	}
 	if v, ok := tags.Get("v"); ok && (v != "DKIM1" || tags[0].Name != "v") {
-		return nil, errors.New("key record: v= is not DKIM1 in front")
+		return nil, errors.New("key record: v= must be the first tag and equal DKIM1")
 	}
 	p, ok := tags.Get("p")
 	if !ok {
@@ -122,7 +121,7 @@ func (k *PublicKey) setKey(algorithm string, data []byte) error {
 		}
 	case "ed25519":
 		if len(data) != ed25519.PublicKeySize {
-			return errors.New("key record: an Ed25519 key has 32 octets")
+			return errors.New("key record: an Ed25519 key must have 32 bytes")
 		}
 		k.Algorithm, k.Bits, k.key = Ed25519, 8*len(data), ed25519.PublicKey(data)
 	default:
@@ -131,8 +130,7 @@ func (k *PublicKey) setKey(algorithm string, data []byte) error {
 	return nil
 }
 
-// parseRSA reads a key in either of the two forms that are in use (RFC 6376
-// erratum 3017).
+// parseRSA parses an RSA key in either PKIX or PKCS #1 form (RFC 6376 erratum 3017).
 func parseRSA(data []byte) (*rsa.PublicKey, error) {
 	if key, err := x509.ParsePKIXPublicKey(data); err == nil {
 		if key, ok := key.(*rsa.PublicKey); ok {
@@ -142,12 +140,12 @@ func parseRSA(data []byte) (*rsa.PublicKey, error) {
 	}
 	key, err := x509.ParsePKCS1PublicKey(data)
 	if err != nil {
-		return nil, errors.New("key record: p= is no public key")
+		return nil, errors.New("key record: p= is not a public key")
 	}
 	return key, nil
 }
 
-// Usable says why the key may not be used for a signature, or nil.
+// Usable returns an error if the key may not verify mail signed with algorithm.
 func (k *PublicKey) Usable(algorithm Algorithm) error {
 	switch {
 	case k.Algorithm != algorithm:
@@ -160,7 +158,7 @@ func (k *PublicKey) Usable(algorithm Algorithm) error {
 	return nil
 }
 
-// Verify checks a signature over data, as an algorithm of this package signs.
+// Verify verifies a signature over the SHA-256 of data.
 func (k *PublicKey) Verify(data, signature []byte) error {
 	digest := sha256.Sum256(data)
 	switch key := k.key.(type) {
@@ -171,7 +169,7 @@ func (k *PublicKey) Verify(data, signature []byte) error {
 			return nil
 		}
 	}
-	return errors.New("the signature is not of this key")
+	return errors.New("the signature was not made with this key")
 }
 
 // PrivateKey signs for a selector of a domain.
@@ -181,7 +179,7 @@ type PrivateKey struct {
 	Key      crypto.Signer // *rsa.PrivateKey or ed25519.PrivateKey
 }
 
-// Algorithm is what the key signs by.
+// Algorithm returns the key's signing algorithm.
 func (k PrivateKey) Algorithm() (Algorithm, error) { return algorithmOf(k.Key) }
 
 // Sign returns the signature of the key over data.
@@ -193,7 +191,7 @@ func (k PrivateKey) Sign(data []byte) ([]byte, error) {
 	return signature, nil
 }
 
-// GenerateKey makes a key for algorithm; one of RSA has [DefaultRSABits].
+// GenerateKey generates a key for algorithm. An RSA key has [DefaultRSABits].
 func GenerateKey(algorithm Algorithm) (crypto.Signer, error) {
 	switch algorithm {
 	case RSA:
@@ -202,7 +200,7 @@ func GenerateKey(algorithm Algorithm) (crypto.Signer, error) {
 		_, key, err := ed25519.GenerateKey(rand.Reader)
 		return key, err
 	}
-	return nil, fmt.Errorf("no algorithm %q: there are %s and %s", algorithm, RSA, Ed25519)
+	return nil, fmt.Errorf("unknown algorithm %q: use %s or %s", algorithm, RSA, Ed25519)
 }
 
 // MarshalKey returns a key as PEM (PKCS #8).
@@ -214,8 +212,7 @@ func MarshalKey(key crypto.Signer) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
-// UnmarshalKey reads what MarshalKey returns, and RSA keys as OpenSSL writes
-// them (PKCS #1).
+// UnmarshalKey parses a PEM private key in PKCS #8 or, for RSA, PKCS #1 form.
 func UnmarshalKey(text []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(pemtext.Clean(text))
 	if block == nil {
@@ -248,8 +245,8 @@ func algorithmOf(key crypto.Signer) (Algorithm, error) {
 	return "", fmt.Errorf("DKIM does not sign with a %T", key)
 }
 
-// Record returns the text of the TXT record at SELECTOR._domainkey.DOMAIN. It
-// may be longer than the 255 octets of one character-string.
+// Record returns the text of the TXT record for SELECTOR._domainkey.DOMAIN. It may exceed the 255
+// bytes of one character-string.
 func Record(key crypto.Signer) (string, error) {
 	algorithm, err := algorithmOf(key)
 	if err != nil {
@@ -274,7 +271,7 @@ func sign(key crypto.Signer, data []byte) ([]byte, error) {
 	return key.Sign(rand.Reader, digest[:], crypto.Hash(0))
 }
 
-// domainText is a domain as it is compared: in lower case, without a final dot.
+// domainText returns domain in lower case without a final dot, for comparison.
 func domainText(domain string) string {
 	return strings.ToLower(strings.TrimSuffix(domain, "."))
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Fields that are signed where they are, with all their instances.
+// signedFields are signed if present, with all their instances.
 var signedFields = []string{
 	"From", "Sender", "Reply-To", "Subject", "Date", "Message-ID", "To", "Cc", "In-Reply-To", "References",
 	"MIME-Version", "Content-Type", "Content-Transfer-Encoding", "Content-Disposition", "Content-Language",
@@ -19,17 +19,17 @@ var signedFields = []string{
 	"List-Id", "List-Help", "List-Unsubscribe", "List-Unsubscribe-Post", "List-Subscribe", "List-Post", "List-Owner", "List-Archive",
 }
 
-// Fields that are signed once more than they are there, so that one more of
-// them breaks the signature (RFC 6376 section 8.15): a reader may show that one.
+// oversignedFields are listed once more than they occur, so that adding an instance, which a client
+// might display, breaks the signature (RFC 6376 section 8.15).
 var oversignedFields = []string{
 	"From", "Reply-To", "Subject", "Date", "Message-ID", "To", "Cc",
 	"MIME-Version", "Content-Type", "Content-Transfer-Encoding",
 }
 
-// maxSignedKeys is how many fields are signed; an ordinary message has 30.
+// maxSignedKeys limits the fields in a signature. An ordinary message has 30.
 const maxSignedKeys = 200
 
-// SignedKeys is the list for h= of what we sign in h.
+// SignedKeys returns the field names for the h= tag of a signature over h.
 func SignedKeys(h Header) []string {
 	var keys []string
 	for _, name := range signedFields {
@@ -53,14 +53,15 @@ type Signer struct {
 
 var _ io.Writer = (*Signer)(nil)
 
-// NewSigner signs with each of keys, relaxed. With a lifetime the signatures expire.
+// NewSigner returns a Signer that signs with each of keys, using relaxed canonicalisation. If
+// lifetime is positive, the signatures expire after it.
 func NewSigner(keys []PrivateKey, lifetime time.Duration) (*Signer, error) {
 	for _, k := range keys {
 		if _, err := algorithmOf(k.Key); err != nil {
 			return nil, err
 		}
 		if k.Domain == "" || k.Selector == "" {
-			return nil, errors.New("a DKIM key has a domain and a selector")
+			return nil, errors.New("a DKIM key needs a domain and a selector")
 		}
 	}
 	s := &Signer{keys: keys, lifetime: lifetime}
@@ -72,8 +73,8 @@ func NewSigner(keys []PrivateKey, lifetime time.Duration) (*Signer, error) {
 
 func (s *Signer) Write(p []byte) (int, error) { return s.splitter.Write(p) }
 
-// Fields returns the DKIM-Signature fields to put in front of the message,
-// which is complete. It fails on a message without From: that would never verify.
+// Fields ends the message and returns the DKIM-Signature fields to prepend. It fails if the message
+// has no From field, because the signature would never verify.
 func (s *Signer) Fields(now time.Time) (string, error) {
 	if err := s.splitter.Close(); err != nil {
 		return "", fmt.Errorf("sign: %w", err)
@@ -97,8 +98,8 @@ func (s *Signer) Fields(now time.Time) (string, error) {
 	return out.String(), nil
 }
 
-// SignField makes a signature field of that name, with tags of its own in front,
-// over the fields of h named by keys and a body with that relaxed hash.
+// SignField returns a signature field with the given name, starting with the tags in own. It signs
+// the fields of h that keys names, and the relaxed body hash bodyHash.
 func SignField(name string, own []string, key PrivateKey, h Header, keys []string, bodyHash []byte, now time.Time) (Field, error) {
 	if len(keys) > maxSignedKeys {
 		return "", fmt.Errorf("sign: the message has %d fields to sign, more than %d", len(keys), maxSignedKeys)
@@ -119,12 +120,11 @@ func SignField(name string, own []string, key PrivateKey, h Header, keys []strin
 	return Fold(name, append(tags, "b="+base64.StdEncoding.EncodeToString(signature))), nil
 }
 
-// foldAt is how long a line of a field gets (RFC 5322 section 2.1.1).
+// foldAt is the line length at which fields are folded (RFC 5322 section 2.1.1).
 const foldAt = 76
 
-// Fold writes a field of tags, each on lines of its own. The value of the last
-// tag, b=, is cut anywhere, others at their colons only: white space within
-// them would be signed.
+// Fold formats tags as a folded header field. The last tag, b=, may be broken anywhere. Other tags
+// are broken only after colons, since white space elsewhere would change their value.
 func Fold(name string, tags []string) Field {
 	var out strings.Builder
 	out.WriteString(name + ":")
@@ -152,8 +152,8 @@ func Fold(name string, tags []string) Field {
 	return Field(out.String())
 }
 
-// foldSignature writes the tag b= on lines of its own, so that what is in front of it
-// is the same without its value.
+// foldSignature writes the b= tag on lines of its own, so that the preceding text does not depend
+// on its value.
 func foldSignature(out *strings.Builder, tag string) {
 	const width = foldAt - 8
 	for tag != "" {

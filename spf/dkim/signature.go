@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Signature is what DKIM-Signature and ARC-Message-Signature have in common.
+// Signature is a parsed DKIM-Signature or ARC-Message-Signature field.
 type Signature struct {
-	Field            Field // that it was read from
+	Field            Field // the original field
 	Tags             Tags
 	Algorithm        Algorithm
 	Domain, Selector string
 	HeaderKeys       []string
-	Time, Expires    time.Time // zero: not said
+	Time, Expires    time.Time // zero if absent
 
 	header, body Canonicalization
 	length       int64 // l=, or NoLimit
@@ -27,8 +27,8 @@ type Signature struct {
 	hash         *BodyHash
 }
 
-// ParseSignature reads the tags that a field must have to be checked: a, b, bh,
-// d, h, s, and c, l, q, t, x (RFC 6376 section 3.5).
+// ParseSignature parses a signature field: the required tags a, b, bh, d, h and s, and the optional
+// c, l, q, t and x (RFC 6376 section 3.5).
 func ParseSignature(f Field) (*Signature, error) {
 	tags, err := ParseTags(f.Value())
 	if err != nil {
@@ -48,12 +48,12 @@ func (s *Signature) readAlgorithm() error {
 	switch s.Algorithm {
 	case RSA, Ed25519:
 	case "rsa-sha1": // RFC 8301 section 3.1
-		return errors.New("SHA-1 proves nothing any more")
+		return errors.New("SHA-1 signatures are no longer accepted")
 	default:
 		return fmt.Errorf("unknown algorithm a=%.20q", string(s.Algorithm))
 	}
 	if methods := s.Tags.List("q"); methods != nil && !slices.Contains(methods, "dns/txt") {
-		return errors.New("q= has no method to find the key that is known")
+		return errors.New("q= lists no supported query method")
 	}
 	if _, given := s.Tags.Get("c"); !given {
 		return nil // simple
@@ -81,7 +81,7 @@ func (s *Signature) readHashes() (err error) {
 	}
 	if text, ok := s.Tags.Get("l"); ok {
 		if s.length, err = strconv.ParseInt(text, 10, 64); err != nil || s.length < 0 {
-			return errors.New("l= is no length")
+			return errors.New("l= is not a valid length")
 		}
 	}
 	return nil
@@ -95,20 +95,20 @@ func (s *Signature) readTimes() (err error) {
 		return err
 	}
 	if !s.Expires.IsZero() && s.Expires.Before(s.Time) {
-		return errors.New("it expires before it was made")
+		return errors.New("the expiry (x=) is before the signing time (t=)")
 	}
 	return nil
 }
 
-// Want has the hash of the body made that the signature is about. It is called
-// before the body comes.
+// Want requests from b the body hash that the signature needs. It must be called before the body is
+// written.
 func (s *Signature) Want(b *Bodies) { s.hash = b.Want(s.body, s.length) }
 
-// errUnsignedText is a body that goes on behind what is signed: whoever has seen
-// the message could have written that.
+// errUnsignedText means that the body continues past the signed length. Anybody could have appended
+// that text.
 var errUnsignedText = errors.New("l= leaves the end of the body unsigned")
 
-// CheckBody compares the hash of the body, which has come to its end.
+// CheckBody compares the body hash with bh=. Call it after the whole body is written.
 func (s *Signature) CheckBody() error {
 	sum := s.hash.Sum()
 	switch {
@@ -122,15 +122,15 @@ func (s *Signature) CheckBody() error {
 	return nil
 }
 
-// CheckHeader checks the signature over the fields of h and its own with key.
+// CheckHeader verifies with key the signature over the fields of h and the signature field itself.
 func (s *Signature) CheckHeader(h Header, key *PublicKey) error {
 	if key.Verify(s.signed(h), s.signature) != nil {
-		return errors.New("the signature does not fit the header: it was changed, or the key was")
+		return errors.New("the signature does not match the header: the header or the key was changed")
 	}
 	return nil
 }
 
-// signed is the text that is signed (section 3.7).
+// signed returns the data that the signature covers (section 3.7).
 func (s *Signature) signed(h Header) []byte {
 	data := make([]byte, 0, 2048)
 	fields := newPicker(h, s.HeaderKeys)
@@ -143,8 +143,8 @@ func (s *Signature) signed(h Header) []byte {
 	return bytes.TrimSuffix(data, []byte("\r\n"))
 }
 
-// Key looks the key of the signature up and checks that it is for such a signature.
-// The error is a *[KeyError].
+// Key looks up the signature's key and checks that it suits the algorithm. Its error is a
+// *[KeyError].
 func (s *Signature) Key(ctx context.Context, r Resolver) (*PublicKey, error) {
 	key, err := LookupKey(ctx, r, s.Domain, s.Selector)
 	if err != nil {

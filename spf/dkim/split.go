@@ -5,27 +5,27 @@ import (
 	"errors"
 )
 
-// MaxHeaderBytes is the largest header section that is looked at.
+// MaxHeaderBytes is the size of the largest header section accepted.
 const MaxHeaderBytes = 1 << 20
 
 // ErrHeaderTooLarge says that a message has more than [MaxHeaderBytes] of header.
 var ErrHeaderTooLarge = errors.New("the header section has more than 1 MiB")
 
-// Splitter takes a message in pieces of any size. Its zero value with the two
-// functions is ready for use.
+// Splitter splits a message, written in pieces of any size, into header and body. Set Begin and
+// Body before the first Write.
 type Splitter struct {
-	// Begin is called once, with the header, before the first of the body.
+	// Begin is called once with the header, before any call of Body.
 	Begin func(Header)
-	// Body is called with the body, piece by piece; the pieces are not to be kept.
+	// Body is called with each piece of the body, and must not retain it.
 	Body func([]byte)
 
 	section []byte
-	line    int // where the line that is not complete begins in section
+	line    int // start of the incomplete line in section
 	inBody  bool
 	err     error
 }
 
-// Write takes more of the message. It never fails; see Close.
+// Write adds the next bytes of the message. It never fails; Close reports errors.
 func (s *Splitter) Write(p []byte) (int, error) {
 	n := len(p)
 	if s.section == nil && !s.inBody {
@@ -41,7 +41,7 @@ func (s *Splitter) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// headerLine takes the rest of one line, and returns what is behind it.
+// headerLine consumes p up to the end of the current line, and returns the rest.
 func (s *Splitter) headerLine(p []byte) []byte {
 	end := bytes.IndexByte(p, '\n') + 1
 	if end == 0 {
@@ -67,8 +67,7 @@ func (s *Splitter) begin() {
 	s.section = nil
 }
 
-// Close says that the message is complete. It fails when there was no telling
-// the header.
+// Close ends the message. It returns [ErrHeaderTooLarge] if the header exceeded the limit.
 func (s *Splitter) Close() error {
 	if s.err == nil && !s.inBody {
 		s.begin()

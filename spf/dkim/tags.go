@@ -11,25 +11,24 @@ import (
 
 // Tag is one name=value of a tag list.
 type Tag struct {
-	Name, Value string // without white space around
-	// start and end are where the value stands in the text, with the white
-	// space around it.
+	Name, Value string // trimmed of white space
+	// start and end are the offsets of the value in the text, including surrounding white space.
 	start, end int
 }
 
 // Tags is a tag list (RFC 6376 section 3.2).
 type Tags []Tag
 
-// maxTags is the most tags of a list that is read.
+// maxTags limits the number of tags in a list.
 const maxTags = 50
 
 var (
 	errTagSyntax = errors.New("a tag is not name=value")
-	errTagTwice  = errors.New("a tag is there twice")
+	errTagTwice  = errors.New("duplicate tag")
 	errManyTags  = fmt.Errorf("more than %d tags", maxTags)
 )
 
-// ParseTags reads a tag list. A semicolon at its end is optional.
+// ParseTags parses a tag list. A final semicolon is optional.
 func ParseTags(text string) (Tags, error) {
 	var tags Tags
 	for at := 0; at < len(text); {
@@ -90,7 +89,7 @@ func (t Tags) Word(name string) string {
 	return squeeze(value)
 }
 
-// List returns the items of a value that are separated by colons.
+// List returns the colon-separated items of a tag's value.
 func (t Tags) List(name string) []string {
 	value, ok := t.Get(name)
 	if !ok {
@@ -103,7 +102,7 @@ func (t Tags) List(name string) []string {
 	return items
 }
 
-// Bytes returns a value in base64.
+// Bytes returns a tag's value decoded from base64.
 func (t Tags) Bytes(name string) ([]byte, error) {
 	data, err := base64.StdEncoding.DecodeString(t.Word(name))
 	if err != nil || len(data) == 0 {
@@ -112,7 +111,7 @@ func (t Tags) Bytes(name string) ([]byte, error) {
 	return data, nil
 }
 
-// Time returns a value in seconds since 1970, or the zero time without it.
+// Time parses a tag's value as Unix time. It returns the zero time if the tag is absent.
 func (t Tags) Time(name string) (time.Time, error) {
 	text, ok := t.Get(name)
 	if !ok {
@@ -120,13 +119,13 @@ func (t Tags) Time(name string) (time.Time, error) {
 	}
 	seconds, err := strconv.ParseUint(text, 10, 62)
 	if err != nil || len(text) > 12 { // section 3.5: at most 12 digits
-		return time.Time{}, fmt.Errorf("%s= is no time", name)
+		return time.Time{}, fmt.Errorf("%s= is not a valid timestamp", name)
 	}
 	return time.Unix(int64(seconds), 0), nil
 }
 
-// WithoutValue returns the field of which t are the tags with the value of one of
-// them left out, as it is signed (section 3.7).
+// WithoutValue returns f with the value of one tag removed, as needed for signing (section 3.7). t
+// must have been parsed from f.
 func (t Tags) WithoutValue(f Field, name string) Field {
 	prefix := len(f) - len(f.Value())
 	for _, tag := range t {

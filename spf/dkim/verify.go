@@ -9,52 +9,51 @@ import (
 	"time"
 )
 
-// MaxSignatures is how many signatures of a message are looked at, from the
-// top: each costs a look-up.
+// MaxSignatures is the number of signatures verified per message, from the top. Each costs a DNS
+// lookup.
 const MaxSignatures = 8
 
-// Status is the outcome for a signature, in the words of RFC 8601 section 2.7.1.
+// Status is the result of verifying a signature, with the values of RFC 8601 section 2.7.1.
 type Status string
 
 const (
 	Pass      Status = "pass"
-	Fail      Status = "fail"      // it does not fit this message
-	Policy    Status = "policy"    // it fits, and is not accepted all the same
-	TempError Status = "temperror" // DNS did not say
-	PermError Status = "permerror" // the signature or its key is wrong, or none
+	Fail      Status = "fail"      // the signature does not match the message
+	Policy    Status = "policy"    // the signature is not accepted, whether or not it matches
+	TempError Status = "temperror" // a DNS lookup failed
+	PermError Status = "permerror" // the signature or its key is invalid or missing
 )
 
-// Result is what is known of a signature.
+// Result describes a signature and the outcome of its verification.
 type Result struct {
 	Status    Status
-	Reason    string // why it is not Pass
+	Reason    string // explains a status other than Pass
 	Domain    string // d=, in lower case
 	Selector  string
 	Identity  string // i=
 	Algorithm Algorithm
 	KeyBits   int
-	Testing   bool   // the domain says that it tries DKIM out (t=y)
-	Signature string // the first octets of b=, which tell signatures apart (RFC 6008)
+	Testing   bool   // the domain is testing DKIM (t=y)
+	Signature string // the start of b=, which identifies the signature (RFC 6008)
 }
 
-// Verifier checks the signatures of a message that is written to it through a
-// [Splitter]: Begin with the header, then each piece of the body.
+// Verifier verifies the DKIM signatures of a message. Pass the header to Begin, write the body to
+// the [Bodies], and then call Verify.
 type Verifier struct {
-	Clock func() time.Time // nil: time.Now
+	Clock func() time.Time // nil means time.Now
 
 	header     Header
 	signatures []candidate
 	ignored    int
 }
 
-// candidate is a signature and what was found wrong without its key.
+// candidate is a signature with any error found before looking up its key.
 type candidate struct {
 	*Signature
 	problem error
 }
 
-// Begin takes the header of the message, and has the hashes made that its
-// signatures need.
+// Begin receives the header, and requests from bodies the hashes that its signatures need.
 func (v *Verifier) Begin(h Header, bodies *Bodies) {
 	v.header = h
 	for _, f := range h.All("DKIM-Signature") {
@@ -74,7 +73,7 @@ func (v *Verifier) Begin(h Header, bodies *Bodies) {
 	}
 }
 
-// check looks at what DKIM asks for beyond the form.
+// check validates the DKIM-specific tags v= and i=, and the expiry.
 func (v *Verifier) check(s *Signature) error {
 	if version, _ := s.Tags.Get("v"); version != "1" {
 		return errors.New("v= is not 1")
@@ -87,7 +86,7 @@ func (v *Verifier) check(s *Signature) error {
 		now = v.Clock
 	}
 	if !s.Expires.IsZero() && now().After(s.Expires) {
-		return errors.New("it has expired")
+		return errors.New("the signature has expired")
 	}
 	return nil
 }
@@ -101,14 +100,14 @@ func identity(s *Signature) (whole, domain string) {
 	return whole, domainText(whole[strings.LastIndexByte(whole, '@')+1:])
 }
 
-// Verify returns a result for each signature, from the top. The body is
-// complete. The keys are looked up side by side.
+// Verify returns a result for each signature, from the top. Call it after the whole body is
+// written. It looks up the keys concurrently.
 func (v *Verifier) Verify(ctx context.Context, r Resolver) []Result {
 	results := make([]Result, len(v.signatures))
 	var all sync.WaitGroup
 	for i, c := range v.signatures {
 		results[i] = c.describe()
-		if err := c.bodyProblem(); err != nil { // no look-up for what cannot pass
+		if err := c.bodyProblem(); err != nil { // skip the lookup if the signature cannot pass
 			results[i].fail(err)
 			continue
 		}
@@ -117,12 +116,12 @@ func (v *Verifier) Verify(ctx context.Context, r Resolver) []Result {
 	all.Wait()
 	if v.ignored > 0 {
 		results = append(results, Result{Status: Policy,
-			Reason: fmt.Sprintf("%d more signatures were not looked at: there are more than %d", v.ignored, MaxSignatures)})
+			Reason: fmt.Sprintf("%d more signatures were not verified: there are more than %d", v.ignored, MaxSignatures)})
 	}
 	return results
 }
 
-// describe is what the result says whatever comes out.
+// describe returns a Result with the signature's identifying fields and any parse error.
 func (c candidate) describe() Result {
 	result := Result{Domain: c.Domain, Selector: c.Selector, Algorithm: c.Algorithm}
 	result.Identity, _ = identity(c.Signature)
@@ -134,7 +133,7 @@ func (c candidate) describe() Result {
 	return result
 }
 
-// bodyProblem is what is wrong with the body, if the signature is one at all.
+// bodyProblem returns the signature's parse error, or else the result of the body check.
 func (c candidate) bodyProblem() error {
 	if c.problem != nil {
 		return c.problem
@@ -142,7 +141,7 @@ func (c candidate) bodyProblem() error {
 	return c.CheckBody()
 }
 
-// fail notes a body that does not fit, unless something worse is known.
+// fail records a body hash error, unless r already has a status.
 func (r *Result) fail(err error) {
 	if r.Status != "" {
 		return

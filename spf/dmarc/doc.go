@@ -1,15 +1,13 @@
-// Package dmarc says whether the domain that readers see, that of From, stands behind a
-// message, and what it wants done if it does not: RFC 7489, and the tree walk, np= and t= of
-// its successor (DMARCbis).
+// Package dmarc decides whether a message is authenticated for its From domain, and what that
+// domain wants done if not. It implements RFC 7489, with the tree walk and the np= and t= tags of
+// DMARCbis.
 //
-// Its mental model is four types:
-//
-//   - A [Record] is what a domain publishes at _dmarc.
-//   - [Evaluate] takes an [Input], the results of SPF and DKIM for a message, finds the
-//     record and compares domains (alignment). The [Verdict] says what came out, and
-//     what the domain asks for (Policy) and is to be done after pct= and t= (Disposition).
-//   - The organisational domain, under which domains count as one, is found by walking up the
-//     DNS tree; the public suffix list corrects what nobody would want (organization.go).
-//   - A [Report] is what receivers tell the domain once a day (report*.go): made, written as XML, and
-//     read, which is the dangerous part. All of this is pure: who sends and stores it is elsewhere.
+//   - A [Record] is the policy that a domain publishes at _dmarc.
+//   - [Evaluate] takes the SPF and DKIM results in an [Input], finds the record and checks
+//     alignment. The [Verdict] has the result, the requested Policy, and the Disposition after pct=
+//     and t=.
+//   - The organisational domain is found by walking up the DNS tree, with the public suffix list as
+//     the fallback (organization.go).
+//   - A [Report] is a daily aggregate report (report*.go). The package builds, writes and parses
+//     reports, treating received ones as untrusted. Other packages send and store them.
 package dmarc

@@ -11,46 +11,47 @@ import (
 	"trivet/spf/dkim"
 )
 
-// Result is the outcome, in the words of RFC 7489 section 11.2.
+// Result is a DMARC result, with the values of RFC 7489 section 11.2.
 type Result string
 
 const (
-	None      Result = "none" // the domain publishes nothing
+	None      Result = "none" // the domain has no DMARC record
 	Pass      Result = "pass"
 	Fail      Result = "fail"
-	TempError Result = "temperror" // DNS did not say what decides
-	PermError Result = "permerror" // there is no domain
+	TempError Result = "temperror" // a DNS lookup that affects the result failed
+	PermError Result = "permerror" // From has no valid domain
 )
 
-// Input is what is known of a message.
+// Input holds a message's From domain and its SPF and DKIM results.
 type Input struct {
-	From string // domain of the author, as in the field From
+	From string // the From domain
 	SPF  spf.Verdict
 	DKIM []dkim.Result
-	// Sample is a number from 0 to 99, by chance: pct= spares those messages at or above it.
+	// Sample is a random number from 0 to 99. The message is exempt from the policy if Sample is at
+	// least pct=.
 	Sample int
 }
 
-// Verdict is what came out.
+// Verdict is the result of a DMARC evaluation.
 type Verdict struct {
 	Result       Result
 	Reason       string // printable ASCII
-	Domain       string // of the author, in A-labels
+	Domain       string // the From domain, in A-labels
 	Organization string // its organisational domain
-	RecordDomain string // whose record applies; empty: there is none
+	RecordDomain string // the domain whose record applies, if any
 	Record       *Record
-	Policy       Policy // that the record asks for when this message fails
-	Disposition  Policy // what is to be done with this message
+	Policy       Policy // the policy that the record requests on failure
+	Disposition  Policy // the action for this message
 	Sampled      bool   // pct= or t=y made Disposition gentler than Policy
-	SPFAligned   bool   // SPF passed for a domain that counts as the author's
-	DKIMAligned  bool   // a signature did
+	SPFAligned   bool   // SPF passed for an aligned domain
+	DKIMAligned  bool   // DKIM passed for an aligned domain
 }
 
-// maxFrom is how long a domain may be in UTF-8, in octets. Writing one as A-labels takes time that grows with its square.
+// maxFrom limits the From domain in bytes of UTF-8, because IDNA conversion takes quadratic time.
 const maxFrom = 1024
 
-// Evaluate finds the record of the author's domain and compares that with the domains
-// that SPF and DKIM vouch for (section 6.6.2).
+// Evaluate finds the DMARC record of the From domain, and checks whether SPF or DKIM passed for an
+// aligned domain (section 6.6.2).
 func Evaluate(ctx context.Context, r Resolver, in Input) Verdict {
 	v := Verdict{Disposition: PolicyNone, Policy: PolicyNone}
 	domain, err := "", error(nil)
@@ -78,8 +79,9 @@ func Evaluate(ctx context.Context, r Resolver, in Input) Verdict {
 	return v
 }
 
-// choose takes the record that applies: that of the domain, else of its organisation,
-// else the topmost below that or of a public suffix.
+// choose selects the applicable record and reports whether there is one. It prefers the domain's
+// own, then the organisational domain's, then the topmost one that is within the organisation or
+// belongs to a public suffix.
 func (v *Verdict) choose(records []found) bool {
 	for _, f := range records {
 		switch {
@@ -96,7 +98,7 @@ func (v *Verdict) choose(records []found) bool {
 	return v.Record != nil
 }
 
-// applicable is the policy for the domain: p= in its own record, else sp= or np=.
+// applicable returns the policy for the From domain: p= of its own record, or else sp= or np=.
 func (v *Verdict) applicable(ctx context.Context, r Resolver) Policy {
 	switch {
 	case v.RecordDomain == v.Domain:
@@ -107,7 +109,7 @@ func (v *Verdict) applicable(ctx context.Context, r Resolver) Policy {
 	return v.Record.Subdomains
 }
 
-// align looks for a domain that is vouched for and counts as the author's (section 3.1).
+// align looks for an authenticated identifier that is aligned with the From domain (section 3.1).
 func (v *Verdict) align(ctx context.Context, r Resolver, in Input) {
 	undecided := ""
 	if in.SPF.Result == spf.Pass || in.SPF.Result == spf.TempError {
@@ -149,8 +151,8 @@ func (v *Verdict) conclude(in Input, undecided string) {
 	v.Reason = printable(v.Reason)
 }
 
-// aligned reports whether identifier counts as the author's domain: it is the same, or if
-// strict is not asked for, of the same organisation (sections 3.1.1 and 3.1.2).
+// aligned reports whether identifier equals the From domain or, unless strict is set, has the same
+// organisational domain (sections 3.1.1 and 3.1.2).
 func (v *Verdict) aligned(ctx context.Context, r Resolver, identifier string, strict bool) (bool, error) {
 	identifier, err := idna.Lookup.ToASCII(strings.ToLower(strings.TrimSuffix(identifier, ".")))
 	switch {
@@ -158,7 +160,7 @@ func (v *Verdict) aligned(ctx context.Context, r Resolver, identifier string, st
 		return false, nil
 	case identifier == v.Domain:
 		return true, nil
-	case strict || !isWithin(identifier, v.Organization): // an organisation is above its domains
+	case strict || !isWithin(identifier, v.Organization): // an organisational domain is a suffix of all its domains
 		return false, nil
 	case identifier == v.Organization:
 		return true, nil
@@ -170,8 +172,7 @@ func (v *Verdict) aligned(ctx context.Context, r Resolver, identifier string, st
 	return organization(identifier, records) == v.Organization, nil
 }
 
-// dispose decides what is to be done with a message that fails (sections 6.3
-// and 6.6.4).
+// dispose sets the disposition of a failing message (sections 6.3 and 6.6.4).
 func (v *Verdict) dispose(sample int) {
 	if v.Result != Fail {
 		return
@@ -182,8 +183,8 @@ func (v *Verdict) dispose(sample int) {
 	}
 }
 
-// Stricter returns the verdict that asks for more: a message with several
-// authors is treated as the strictest of their domains wants.
+// Stricter returns the stricter of two verdicts. A message with several From domains gets the
+// strictest verdict.
 func Stricter(a, b Verdict) Verdict {
 	if b.Disposition.strength() > a.Disposition.strength() || a.Result == Pass && b.Result != Pass && b.Result != None {
 		return b

@@ -10,8 +10,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 )
 
-// Resolver is the DNS, with the methods of [net.Resolver]. Its errors are
-// *[net.DNSError].
+// Resolver performs DNS lookups, like [net.Resolver]. Its errors must be *[net.DNSError].
 type Resolver interface {
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 	LookupMX(ctx context.Context, name string) ([]*net.MX, error)
@@ -23,18 +22,17 @@ type aliasResolver interface {
 	LookupCNAME(ctx context.Context, host string) (string, error)
 }
 
-// maxWalk is how many names are asked for a record on the way up, however many
-// labels the domain has (DMARCbis, tree walk).
+// maxWalk limits the names queried in a tree walk, however many labels the domain has (DMARCbis).
 const maxWalk = 8
 
-// found is a record and where it is.
+// found is a record with the domain that publishes it.
 type found struct {
 	domain string
 	record *Record
 }
 
-// lookup returns the record of a domain itself, or nil. The error is one of DNS
-// that may go away.
+// lookup returns the record published for exactly domain, or nil. An error is a temporary DNS
+// failure.
 func lookup(ctx context.Context, r Resolver, domain string) (*Record, error) {
 	texts, err := r.LookupTXT(ctx, "_dmarc."+domain)
 	if err != nil {
@@ -49,12 +47,12 @@ func lookup(ctx context.Context, r Resolver, domain string) (*Record, error) {
 			records = append(records, text)
 		}
 	}
-	if len(records) != 1 { // section 6.6.3: several are none
+	if len(records) != 1 { // section 6.6.3: multiple records count as none
 		return nil, nil
 	}
 	record, err := ParseRecord(records[0])
 	if err != nil {
-		return nil, nil // one that cannot be read is none
+		return nil, nil // an invalid record counts as none
 	}
 	return record, nil
 }
@@ -64,8 +62,8 @@ func isNotFound(err error) bool {
 	return errors.As(err, &dnsErr) && dnsErr.IsNotFound
 }
 
-// walk returns the records from domain up to the one that ends the walk: one that
-// says whether it is a public suffix.
+// walk returns the records of domain and its ancestors, stopping at one that marks an
+// organisational boundary with psd=.
 func walk(ctx context.Context, r Resolver, domain string) ([]found, error) {
 	var records []found
 	name := domain
@@ -87,7 +85,8 @@ func walk(ctx context.Context, r Resolver, domain string) ([]found, error) {
 	return records, nil
 }
 
-// parent is the next name of the walk: one label less, or the last seven of many.
+// parent returns the next name of the tree walk: name without its first label, cut to at most seven
+// labels.
 func parent(name string) string {
 	labels := strings.Split(name, ".")
 	keep := len(labels) - 1
@@ -97,11 +96,10 @@ func parent(name string) string {
 	return strings.Join(labels[len(labels)-keep:], ".")
 }
 
-// organization returns the organisational domain of domain, of which records are
-// those of its walk: as they say themselves with psd=, else as the public suffix
-// list has it. The walk alone would take the topmost record for the organisation's,
-// which is another thing where a suffix publishes one without psd=y, or
-// a subdomain has the only one.
+// organization returns the organisational domain of domain, given the records of its tree walk. It
+// follows psd= if present, and otherwise the public suffix list. The walk alone would choose the
+// topmost record, which is wrong if a suffix publishes one without psd=y, or only a subdomain has
+// one.
 func organization(domain string, records []found) string {
 	if len(records) > 0 {
 		top := records[len(records)-1]
@@ -115,8 +113,8 @@ func organization(domain string, records []found) string {
 	return registered(domain)
 }
 
-// registered is what the public suffix list takes for the organisation: one
-// label more than a suffix; the domain itself if that is one.
+// registered returns the public suffix of domain plus one label, or domain itself if it is a public
+// suffix.
 func registered(domain string) string {
 	name, err := publicsuffix.EffectiveTLDPlusOne(domain)
 	if err != nil {
@@ -125,7 +123,7 @@ func registered(domain string) string {
 	return name
 }
 
-// below is the ancestor of domain, or itself, that is one label longer than suffix.
+// below returns suffix with the preceding label of domain.
 func below(suffix, domain string) string {
 	rest := strings.TrimSuffix(domain, "."+suffix)
 	return rest[strings.LastIndexByte(rest, '.')+1:] + "." + suffix
@@ -136,9 +134,9 @@ func isWithin(name, domain string) bool {
 	return name == domain || strings.HasSuffix(name, "."+domain)
 }
 
-// exists reports whether there is a domain, whatever records it has: only NXDOMAIN says that there
-// is none (RFC 9989, "Non-existent Domains"). That is what a look-up of aliases fails with, while
-// it answers for a name without addresses.
+// exists reports whether a domain exists, which is false only for NXDOMAIN (RFC 9989, "Non-existent
+// Domains"). It prefers LookupCNAME, which fails for NXDOMAIN but succeeds for a name without
+// addresses.
 func exists(ctx context.Context, r Resolver, domain string) bool {
 	if r, ok := r.(aliasResolver); ok {
 		_, err := r.LookupCNAME(ctx, domain)

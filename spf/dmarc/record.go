@@ -21,7 +21,8 @@ const (
 	PolicyReject     Policy = "reject"
 )
 
-// lower is what happens to messages that pct= or t=y exempt (section 6.6.4).
+// lower returns the next milder policy, which applies to messages that pct= or t=y exempt (section
+// 6.6.4).
 func (p Policy) lower() Policy {
 	switch p {
 	case PolicyReject:
@@ -45,22 +46,22 @@ func (p Policy) strength() int {
 // Limits of a record.
 const (
 	maxRecord   = 4096
-	maxURIs     = 10 // of rua= and ruf= each
+	maxURIs     = 10 // each for rua= and ruf=
 	minInterval = time.Hour
 	maxInterval = 30 * 24 * time.Hour
 	defaultDay  = 24 * time.Hour
 )
 
-// Record is what a domain publishes at _dmarc.DOMAIN (section 6.3).
+// Record is a parsed DMARC record, as published at _dmarc.DOMAIN (section 6.3).
 type Record struct {
 	Policy         Policy // p=
-	Subdomains     Policy // sp=; p= if it is not there
-	Nonexistent    Policy // np=, of subdomains that do not exist; sp= if it is not there
+	Subdomains     Policy // sp=; defaults to p=
+	Nonexistent    Policy // np=, for subdomains that do not exist; defaults to sp=
 	StrictDKIM     bool   // adkim=s
 	StrictSPF      bool   // aspf=s
 	Percent        int    // pct=
 	Testing        bool   // t=y: treat failures more gently than asked for
-	PublicSuffix   bool   // psd=y: the domain is one under which others are registered
+	PublicSuffix   bool   // psd=y: the domain is a public suffix
 	Organization   bool   // psd=n: the domain is an organisational domain
 	Reports        []URI  // rua=
 	Failures       []URI  // ruf=
@@ -68,22 +69,21 @@ type Record struct {
 	hasNonexistent bool
 }
 
-// URI is where reports go.
+// URI is a destination for reports.
 type URI struct {
-	Address string // of mailto:
-	MaxSize int64  // octets; 0: any
+	Address string // from the mailto: URI
+	MaxSize int64  // bytes; 0 means unlimited
 }
 
-// isRecord reports whether a TXT record is one of DMARC.
+// isRecord reports whether a TXT record is a DMARC record.
 func isRecord(text string) bool {
 	rest, ok := strings.CutPrefix(text, "v=DMARC1")
 	rest = strings.TrimLeft(rest, " \t")
 	return ok && (rest == "" || rest[0] == ';')
 }
 
-// ParseRecord reads a record. Tags that cannot be read are the default, except
-// p=: without it the record is one only if it asks for reports, and then of policy none
-// (section 6.6.3).
+// ParseRecord parses a DMARC record. Invalid tags get their default values. A record without a
+// valid p= is accepted only if it has rua=, and then has the policy none (section 6.6.3).
 func ParseRecord(text string) (*Record, error) {
 	if !isRecord(text) || len(text) > maxRecord {
 		return nil, errors.New("no DMARC record")
@@ -128,8 +128,8 @@ func policy(tags dkim.Tags, name string) (Policy, bool) {
 	return "", false
 }
 
-// uris reads a list of addresses with the largest size of a report that they
-// take (section 6.2). What is not mailto: is left out.
+// uris parses a list of report URIs with their size limits (section 6.2). It skips schemes other
+// than mailto.
 func uris(list string) []URI {
 	var out []URI
 	for item := range strings.SplitSeq(list, ",") {
@@ -147,15 +147,16 @@ func uris(list string) []URI {
 	return out
 }
 
-// plainAddress reports whether an address can be written to a command and to a
-// header field as it is.
+// plainAddress reports whether address is safe to use unquoted in an SMTP command and a header
+// field.
 func plainAddress(address string) bool {
 	at := strings.LastIndexByte(address, '@')
 	return at > 0 && at < len(address)-1 && len(address) <= 254 &&
 		!strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r >= 0x7f || strings.ContainsRune(`<>()[]\,;:"`, r) })
 }
 
-// parseSize reads a number of octets with a unit of powers of 1024.
+// parseSize parses a number of bytes with an optional binary unit (k, m, g or t). It returns 0 for
+// invalid text.
 func parseSize(text string) int64 {
 	if text == "" {
 		return 0

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Report is an aggregate report: what a receiver saw of the mail in a domain's name in
-// some time (RFC 7489 section 7.2 and appendix C).
+// Report is an aggregate report on the mail that a receiver saw from a domain in some period (RFC
+// 7489 section 7.2 and appendix C).
 type Report struct {
 	XMLName   xml.Name  `xml:"feedback" json:"-"`
 	Version   string    `xml:"version,omitempty" json:"-"`
@@ -19,7 +19,7 @@ type Report struct {
 	Records   []Row     `xml:"record" json:"records"`
 }
 
-// Metadata says who reports, and on what time.
+// Metadata identifies a report, its sender and its period.
 type Metadata struct {
 	Organization string `xml:"org_name" json:"organization"`
 	Email        string `xml:"email" json:"email"`
@@ -38,7 +38,7 @@ type Published struct {
 	Percent    int    `xml:"pct" json:"pct"`
 }
 
-// Row is the messages that had all of this in common.
+// Row counts the messages that share a source and authentication results.
 type Row struct {
 	Source      string     `xml:"row>source_ip" json:"source"`
 	Count       int64      `xml:"row>count" json:"count"`
@@ -52,7 +52,7 @@ type Row struct {
 	Hosts       []Checked  `xml:"auth_results>spf" json:"hosts,omitempty"`
 }
 
-// Override says why a disposition is not what the domain asks for.
+// Override explains why a disposition differs from the domain's policy.
 type Override struct {
 	Type    string `xml:"type" json:"type"`
 	Comment string `xml:"comment,omitempty" json:"comment,omitempty"`
@@ -66,11 +66,11 @@ type Checked struct {
 	Result   string `xml:"result" json:"result"`
 }
 
-// maxReported bounds the signatures that one row tells of.
+// maxReported limits the signatures listed in one row.
 const maxReported = 4
 
-// NewRow describes one message for the domain whose record applied. disposition
-// is what was done with it, and override why, if that is not what the domain asks for.
+// NewRow returns the report row for one message. disposition is the action taken. If it differs
+// from the domain's policy, override and comment give the reason.
 func NewRow(source netip.Addr, in Input, v Verdict, disposition Policy, override, comment string) Row {
 	r := Row{Source: source.String(), Count: 1, Disposition: disposition, DKIM: passOrFail(v.DKIMAligned), SPF: passOrFail(v.SPFAligned), HeaderFrom: v.Domain,
 		Sender: in.SPF.Domain}
@@ -95,7 +95,8 @@ func passOrFail(pass bool) string {
 	return "fail"
 }
 
-// NewReport is on a day in the name of a receiver, for a domain with that record.
+// NewReport returns a report from receiver to a domain with the given record, for the period from
+// begin to end.
 func NewReport(receiver, domain string, record *Record, begin, end time.Time, rows []Row) *Report {
 	return &Report{Version: "1.0", Records: rows,
 		Metadata: Metadata{Organization: receiver, Email: "postmaster@" + receiver, Begin: begin.Unix(), End: end.Unix(),
@@ -111,12 +112,12 @@ func mode(strict bool) string {
 	return "r"
 }
 
-// FileName is that of the compressed report (section 7.2.1.1).
+// FileName returns the name of the compressed report file (section 7.2.1.1).
 func (r *Report) FileName() string {
 	return fmt.Sprintf("%s!%s!%d!%d.xml.gz", r.Metadata.Organization, r.Published.Domain, r.Metadata.Begin, r.Metadata.End)
 }
 
-// Subject is that of the mail which carries it.
+// Subject returns the subject of the message that carries the report.
 func (r *Report) Subject() string {
 	return fmt.Sprintf("Report Domain: %s Submitter: %s Report-ID: <%s>", r.Published.Domain, r.Metadata.Organization, r.Metadata.ID)
 }

@@ -14,13 +14,13 @@ import (
 	"golang.org/x/net/html/charset"
 )
 
-// Limits of a report from outside.
+// Limits of a received report.
 const (
-	MaxReportBytes = 10 << 20 // as it comes, compressed or not
+	MaxReportBytes = 10 << 20 // as received, compressed or not
 	maxReportXML   = 16 << 20 // unpacked
-	MaxReportRows  = 10_000   // more are not read
-	maxReportText  = 253      // octets of a text that is kept
-	maxReportLists = 10       // results and reasons of a row that are kept
+	MaxReportRows  = 10_000   // further rows are skipped
+	maxReportText  = 253      // bytes kept of each text
+	maxReportLists = 10       // results and reasons kept per row
 )
 
 var (
@@ -28,8 +28,8 @@ var (
 	errReportNone  = errors.New("DMARC report: neither XML, gzip nor zip")
 )
 
-// ReadReport reads a report: XML, alone or packed by gzip or zip. Whoever sent it, what
-// comes out is bounded and printable ASCII.
+// ReadReport parses an XML report, plain or compressed with gzip or zip. The result is bounded in
+// size, and its texts are printable ASCII.
 func ReadReport(r io.Reader) (*Report, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxReportBytes+1))
 	if err != nil {
@@ -53,7 +53,7 @@ func ReadReport(r io.Reader) (*Report, error) {
 	return nil, errReportNone
 }
 
-// readZip reads the one file of an archive.
+// readZip parses the first XML file in a zip archive.
 func readZip(data []byte) (*Report, error) {
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
@@ -73,7 +73,7 @@ func readZip(data []byte) (*Report, error) {
 	return nil, errReportNone
 }
 
-// limited fails, instead of ending, when there is more than allowed.
+// limited is like [io.LimitedReader], but returns an error instead of EOF at the limit.
 type limited struct {
 	r    io.Reader
 	left int64
@@ -105,7 +105,7 @@ func decode(r io.Reader) (*Report, error) {
 		case xml.StartElement:
 			if depth++; depth == 1 {
 				if token.Name.Local != "feedback" {
-					return nil, errors.New("DMARC report: the XML is something else")
+					return nil, errors.New("DMARC report: the root element is not feedback")
 				}
 				continue
 			}
@@ -120,7 +120,7 @@ func decode(r io.Reader) (*Report, error) {
 	return report, report.check()
 }
 
-// element reads one part of the report, to its end.
+// element decodes one child element of the report's root.
 func (r *Report) element(decoder *xml.Decoder, start xml.StartElement) error {
 	switch start.Name.Local {
 	case "report_metadata":
@@ -140,7 +140,7 @@ func (r *Report) element(decoder *xml.Decoder, start xml.StartElement) error {
 	return decoder.Skip()
 }
 
-// check bounds what is kept, and says what a report must have.
+// check sanitises the report's metadata, and checks that the required fields are present.
 func (r *Report) check() error {
 	for _, text := range []*string{&r.Metadata.Organization, &r.Metadata.Email, &r.Metadata.ID, &r.Published.Domain, &r.Published.DKIM, &r.Published.SPF,
 		(*string)(&r.Published.Policy), (*string)(&r.Published.Subdomains)} {
@@ -149,17 +149,17 @@ func (r *Report) check() error {
 	r.Published.Domain = strings.ToLower(strings.TrimSuffix(r.Published.Domain, "."))
 	switch {
 	case r.Published.Domain == "" || r.Metadata.Organization == "" || r.Metadata.ID == "":
-		return errors.New("DMARC report: it does not say who reports on what")
+		return errors.New("DMARC report: domain, org_name or report_id is missing")
 	case r.Metadata.Begin <= 0 || r.Metadata.End < r.Metadata.Begin || r.Metadata.End > maxReportTime:
-		return errors.New("DMARC report: it does not say on what time")
+		return errors.New("DMARC report: date_range is missing or invalid")
 	}
 	return nil
 }
 
-// maxReportTime is the year 2200: later ones are not times of a report.
+// maxReportTime is the start of the year 2200. Later times are rejected.
 const maxReportTime = 7258118400
 
-// clean bounds a row. One whose source is no address gets none, and a count below 1 is 0.
+// clean sanitises and truncates a row. It clears an invalid source address and a negative count.
 func (r *Row) clean() {
 	if ip, err := netip.ParseAddr(strings.TrimSpace(r.Source)); err == nil {
 		r.Source = ip.WithZone("").String()

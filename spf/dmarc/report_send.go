@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// ReportTargets returns who gets the reports of a domain: the addresses of its record, and of
-// those in other organisations the ones that agree to it (RFC 7489 section 7.1). The error is one of DNS
-// that may go away; record is nil where there is none.
+// ReportTargets returns a domain's DMARC record, or nil, and the addresses that receive its
+// aggregate reports. An address in another organisation is included only if its domain has
+// authorised that (RFC 7489 section 7.1). An error is a temporary DNS failure.
 func ReportTargets(ctx context.Context, r Resolver, domain string) (record *Record, targets []URI, err error) {
 	record, err = lookup(ctx, r, domain)
 	if record == nil || err != nil {
@@ -41,8 +41,8 @@ func organizationOf(ctx context.Context, r Resolver, domain string) (string, err
 	return organization(domain, records), err
 }
 
-// takesReports asks whether target wants reports on domain: otherwise anybody could
-// have reports sent to anybody.
+// takesReports reports whether target has authorised reports about domain. Without this check,
+// anybody could direct reports at a victim.
 func takesReports(ctx context.Context, r Resolver, domain, target string) (bool, error) {
 	texts, err := r.LookupTXT(ctx, domain+"._report._dmarc."+target)
 	if isNotFound(err) {

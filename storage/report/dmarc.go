@@ -13,14 +13,14 @@ import (
 
 // Bounds of the tables.
 const (
-	MaxDMARCReports    = 10_000 // the oldest go first
+	MaxDMARCReports    = 10_000 // the oldest are deleted first
 	MaxDMARCReportRows = 1000   // of one report
 	maxSenderCounts    = 100_000
 	maxSenderBatch     = 1000 // of one command
 	maxSenderRow       = 4096 // bytes
 )
 
-// SenderCount is messages of a day that had all of Row in common.
+// SenderCount is the number of messages from a domain on one day that share a DMARC report row.
 type SenderCount struct {
 	Day    int64  `cbor:"1,keyasint"`
 	Domain string `cbor:"2,keyasint"`
@@ -28,8 +28,8 @@ type SenderCount struct {
 	Count  int64  `cbor:"4,keyasint"`
 }
 
-// CountSenders adds to the counts of messages by who sent them. When there are too many rows, new
-// ones are left out.
+// CountSenders adds to the counts for outgoing DMARC reports. If the table is full, new rows are
+// dropped.
 func (s *Store) CountSenders(ctx context.Context, counts []SenderCount) error {
 	for len(counts) > 0 {
 		some := counts[:min(len(counts), maxSenderBatch)]
@@ -70,7 +70,7 @@ func applyCountSenders(t *engine.Tx, counts []SenderCount) (any, error) {
 	return nil, nil
 }
 
-// SenderDomains returns domains with counts of days before one, at most limit.
+// SenderDomains returns up to limit domains that have counts for days earlier than before.
 func (s *Store) SenderDomains(ctx context.Context, before int64, limit int) ([]string, error) {
 	var found []string
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -84,8 +84,7 @@ func (s *Store) SenderDomains(ctx context.Context, before int64, limit int) ([]s
 	return found, engine.ReadError("find counts of senders", err)
 }
 
-// SenderCounts returns the counts of a domain of the first day before one that has some, at most
-// limit.
+// SenderCounts returns up to limit counts of a domain, for its oldest day earlier than before.
 func (s *Store) SenderCounts(
 	ctx context.Context, before int64, domain string, limit int,
 ) ([]SenderCount, error) {
@@ -104,10 +103,11 @@ func (s *Store) SenderCounts(
 
 type forgetSenders struct {
 	Before int64  `cbor:"1,keyasint"`           // days before this one
-	Domain string `cbor:"2,keyasint,omitempty"` // empty: of all domains
+	Domain string `cbor:"2,keyasint,omitempty"` // empty means all domains
 }
 
-// ForgetSenders drops the counts of a domain of days before one; empty: of all domains.
+// ForgetSenders deletes a domain's counts for days earlier than before. An empty domain means all
+// domains.
 func (s *Store) ForgetSenders(ctx context.Context, before int64, domain string) error {
 	return s.engine.Decide(ctx, kindForgetSenders, forgetSenders{before, domain})
 }
@@ -118,31 +118,32 @@ func applyForgetSenders(t *engine.Tx, b forgetSenders) (any, error) {
 	return nil, err
 }
 
-// DMARCReport is what another receiver saw of mail in the name of a hosted domain.
+// DMARCReport is an aggregate report received for a hosted domain.
 type DMARCReport struct {
 	ID           int64            `json:"id" cbor:"-"`
-	Organization string           `json:"organization" cbor:"1,keyasint"` // who reports
+	Organization string           `json:"organization" cbor:"1,keyasint"` // the reporting organisation
 	ReportID     string           `json:"report_id" cbor:"2,keyasint"`
 	Domain       string           `json:"domain" cbor:"3,keyasint"`
 	Begin        int64            `json:"begin" cbor:"4,keyasint"` // Unix seconds
 	End          int64            `json:"end" cbor:"5,keyasint"`
 	Received     time.Time        `json:"received" cbor:"-"`
 	Messages     int64            `json:"messages" cbor:"-"` // sum of the rows
-	Failed       int64            `json:"failed" cbor:"-"`   // of these, with neither SPF nor DKIM
+	Failed       int64            `json:"failed" cbor:"-"`   // messages that passed neither SPF nor DKIM
 	Rows         []DMARCReportRow `json:"rows,omitempty" cbor:"6,keyasint"`
 }
 
-// DMARCReportRow is messages that had all of this in common.
+// DMARCReportRow counts the messages that share a source and authentication results.
 type DMARCReportRow struct {
 	Source      string `json:"source" cbor:"1,keyasint"` // IP address
 	Count       int64  `json:"count" cbor:"2,keyasint"`
 	Disposition string `json:"disposition" cbor:"3,keyasint"`
-	DKIM        string `json:"dkim" cbor:"4,keyasint"` // pass or fail, for the domain
+	DKIM        string `json:"dkim" cbor:"4,keyasint"` // pass or fail, after alignment
 	SPF         string `json:"spf" cbor:"5,keyasint"`
 	HeaderFrom  string `json:"header_from" cbor:"6,keyasint"`
 }
 
-// AddDMARCReport keeps a report, once. KindNotFound: the domain is not hosted here.
+// AddDMARCReport stores a report, ignoring duplicates. It fails with KindNotFound if the domain is
+// not hosted here.
 func (s *Store) AddDMARCReport(ctx context.Context, r DMARCReport) error {
 	domain, err := directory.CanonicalDomain(r.Domain)
 	if err != nil {
@@ -165,7 +166,7 @@ func applyAddDMARCReport(t *engine.Tx, r DMARCReport) (any, error) {
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO dmarc_report (id, organization, report_id, domain,
 		begins, ends, at) VALUES (?, ?, ?, ?, ?, ?, ?)`,
 		id, r.Organization, r.ReportID, r.Domain, r.Begin, r.End, t.At)
-	if err != nil || n == 0 { // a copy of one that is there
+	if err != nil || n == 0 { // a duplicate
 		return nil, err
 	}
 	for i, row := range r.Rows[:min(len(r.Rows), MaxDMARCReportRows)] {
@@ -179,7 +180,7 @@ func applyAddDMARCReport(t *engine.Tx, r DMARCReport) (any, error) {
 	return nil, dropOldReports(t)
 }
 
-// dropOldReports keeps the newest [MaxDMARCReports].
+// dropOldReports deletes all but the newest [MaxDMARCReports] reports.
 func dropOldReports(t *engine.Tx) error {
 	for {
 		old := int64(0)
@@ -198,8 +199,8 @@ func dropOldReports(t *engine.Tx) error {
 	}
 }
 
-// DMARCReports lists the reports on a domain, or on all if it is empty, that of the latest time
-// first, without their rows.
+// DMARCReports lists the reports for a domain, or for all domains if it is empty, latest period
+// first. It omits their rows.
 func (s *Store) DMARCReports(ctx context.Context, domain string, limit int) ([]DMARCReport, error) {
 	found := []DMARCReport{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -222,7 +223,7 @@ func (s *Store) DMARCReports(ctx context.Context, domain string, limit int) ([]D
 	return found, engine.ReadError("list reports", err)
 }
 
-// DMARCReportRows returns the rows of a report. KindNotFound: there is no such report.
+// DMARCReportRows returns the rows of a report, or a KindNotFound error.
 func (s *Store) DMARCReportRows(ctx context.Context, id int64) ([]DMARCReportRow, error) {
 	rows := []DMARCReportRow{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

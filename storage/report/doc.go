@@ -1,5 +1,5 @@
-// Package report keeps the DMARC and TLS reports of others, and the counts from which ours are
-// made.
+// Package report stores received DMARC and TLS reports, and the counts from which outgoing reports
+// are built.
 //
-// It writes its own tables, and reads which domains are hosted.
+// It writes only its own tables, and reads the list of hosted domains.
 package report

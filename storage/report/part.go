@@ -2,12 +2,12 @@ package report
 
 import "trivet/storage/engine"
 
-// Store reads and changes the reports of DMARC and TLS, and what is counted for them.
+// Store gives access to DMARC and TLS reports and their counts.
 type Store struct {
 	engine *engine.Engine
 }
 
-// New registers this part of the state.
+// New registers the package's schema, tables and commands with e, and returns its Store.
 func New(e *engine.Engine) *Store {
 	s := &Store{engine: e}
 	e.Register(engine.Part{
@@ -18,7 +18,7 @@ func New(e *engine.Engine) *Store {
 	return s
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands lists the package's log commands with their numbers.
 var commands engine.Commands
 
 var kindCountTLS = engine.Declare(&commands, 89, applyCountTLS).Since(2)

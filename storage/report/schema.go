@@ -2,7 +2,7 @@ package report
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds unless said otherwise.
+// schema lists the package's schema migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
 	{Version: 9, Piece: 2, SQL: []string{
 		// TLS sessions of a day (days since 1970, UTC), counted for reports (RFC 8460).
@@ -11,19 +11,19 @@ var schema = []engine.Step{
 		PRIMARY KEY (day, domain, policy_type, policy, result, host, address)) STRICT, WITHOUT ROWID`,
 	}},
 	{Version: 12, Piece: 1, SQL: []string{
-		// Messages of a day (days since 1970, UTC) in the name of a domain that wants reports
-		// (DMARC), counted by what they had in common: row is text of spf/dmarc.
+		// Message counts for outgoing DMARC reports, by day (since 1970, UTC) and domain. row is a
+		// dmarc.Row as JSON.
 		`CREATE TABLE sender_count (day INTEGER NOT NULL, domain TEXT NOT NULL, row TEXT NOT NULL, count INTEGER NOT NULL,
 		PRIMARY KEY (day, domain, row)) STRICT, WITHOUT ROWID`,
-		// Reports of others on the hosted domains (RFC 7489 section 7.2). Times are Unix seconds;
-		// at is when it came, in milliseconds.
+		// DMARC reports received for the hosted domains (RFC 7489 section 7.2). begins and ends are
+		// Unix seconds; at is the arrival time in milliseconds.
 		`CREATE TABLE dmarc_report (id INTEGER PRIMARY KEY, organization TEXT NOT NULL, report_id TEXT NOT NULL, domain TEXT NOT NULL,
 		begins INTEGER NOT NULL, ends INTEGER NOT NULL, at INTEGER NOT NULL, UNIQUE (domain, organization, report_id)) STRICT`,
 		`CREATE TABLE dmarc_report_row (report_id INTEGER NOT NULL, n INTEGER NOT NULL, source TEXT NOT NULL, count INTEGER NOT NULL,
 		disposition TEXT NOT NULL, dkim TEXT NOT NULL, spf TEXT NOT NULL, header_from TEXT NOT NULL, PRIMARY KEY (report_id, n)) STRICT, WITHOUT ROWID`,
 	}},
-	// What others saw of TLS with our hosts (RFC 8460). Times are Unix seconds; at is when a report
-	// came, in milliseconds.
+	// TLS reports received for the hosted domains (RFC 8460). begins and ends are Unix seconds; at
+	// is the arrival time in milliseconds.
 	{Version: 20, SQL: []string{
 		`CREATE TABLE tls_report (id INTEGER PRIMARY KEY, organization TEXT NOT NULL, report_id TEXT NOT NULL, domain TEXT NOT NULL, contact TEXT NOT NULL,
 		begins INTEGER NOT NULL, ends INTEGER NOT NULL, at INTEGER NOT NULL, UNIQUE (domain, organization, report_id)) STRICT`,

@@ -13,27 +13,27 @@ import (
 
 // Bounds of the tables.
 const (
-	MaxTLSReports        = 10_000 // the oldest go first
+	MaxTLSReports        = 10_000 // the oldest are deleted first
 	MaxTLSReportPolicies = 20     // of one report
 	MaxTLSReportFailures = 500    // of one report
 )
 
-// TLSReport is what another sender saw of TLS with the hosts of a hosted domain.
+// TLSReport is a sender's report on its TLS sessions with a hosted domain's servers (RFC 8460).
 type TLSReport struct {
 	ID           int64             `json:"id" cbor:"-"`
-	Organization string            `json:"organization" cbor:"1,keyasint"` // who reports
+	Organization string            `json:"organization" cbor:"1,keyasint"` // the reporting organisation
 	ReportID     string            `json:"report_id" cbor:"2,keyasint"`
 	Domain       string            `json:"domain" cbor:"3,keyasint"`
 	Contact      string            `json:"contact,omitempty" cbor:"4,keyasint"`
 	Begin        int64             `json:"begin" cbor:"5,keyasint"` // Unix seconds
 	End          int64             `json:"end" cbor:"6,keyasint"`
 	Received     time.Time         `json:"received" cbor:"-"`
-	Good         int64             `json:"good" cbor:"-"` // sessions as wanted, of all policies
-	Bad          int64             `json:"bad" cbor:"-"`  // and those that failed
+	Good         int64             `json:"good" cbor:"-"` // successful sessions, over all policies
+	Bad          int64             `json:"bad" cbor:"-"`  // failed sessions
 	Policies     []TLSReportPolicy `json:"policies,omitempty" cbor:"7,keyasint"`
 }
 
-// TLSReportPolicy is the sessions under one policy.
+// TLSReportPolicy counts the sessions under one policy.
 type TLSReportPolicy struct {
 	Type     string             `json:"type" cbor:"1,keyasint"` // tlsa, sts or no-policy-found
 	Domain   string             `json:"domain" cbor:"2,keyasint"`
@@ -42,7 +42,7 @@ type TLSReportPolicy struct {
 	Failures []TLSReportFailure `json:"failures,omitempty" cbor:"5,keyasint"`
 }
 
-// TLSReportFailure is sessions that failed in one way.
+// TLSReportFailure counts the sessions that failed in the same way.
 type TLSReportFailure struct {
 	Result  string `json:"result" cbor:"1,keyasint"` // RFC 8460 section 4.3: "certificate-expired"
 	Sender  string `json:"sender,omitempty" cbor:"2,keyasint,omitempty"`
@@ -52,8 +52,8 @@ type TLSReportFailure struct {
 	Count   int64  `json:"count" cbor:"6,keyasint"`
 }
 
-// AddTLSReport keeps a report, once. KindNotFound: the domain is not hosted here; KindTooLarge: it
-// has more rows than are kept.
+// AddTLSReport stores a report, ignoring duplicates. It fails with KindNotFound if the domain is
+// not hosted here, and with KindTooLarge if the report has too many policies or failures.
 func (s *Store) AddTLSReport(ctx context.Context, r TLSReport) error {
 	domain, err := directory.CanonicalDomain(r.Domain)
 	if err != nil {
@@ -78,7 +78,7 @@ func applyAddTLSReport(t *engine.Tx, r TLSReport) (any, error) {
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO tls_report (id, organization, report_id, domain,
 		contact, begins, ends, at) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 		id, r.Organization, r.ReportID, r.Domain, r.Contact, r.Begin, r.End, t.At)
-	if err != nil || n == 0 { // a copy of one that is there
+	if err != nil || n == 0 { // a duplicate
 		return nil, err
 	}
 	row := 0
@@ -100,7 +100,7 @@ func applyAddTLSReport(t *engine.Tx, r TLSReport) (any, error) {
 	return nil, dropOldTLSReports(t)
 }
 
-// hostsReported refuses a report on a domain that is not hosted, and on none above it either.
+// hostsReported returns an error unless domain or one of its parents is hosted here.
 func hostsReported(t *engine.Tx, op, domain string) error {
 	hosted, err := t.DB.Row(
 		"SELECT 1 FROM domain WHERE name = ?1 OR substr(?1, -length(name) - 1) = '.' || name",
@@ -111,7 +111,7 @@ func hostsReported(t *engine.Tx, op, domain string) error {
 	return err
 }
 
-// dropOldTLSReports keeps the newest [MaxTLSReports].
+// dropOldTLSReports deletes all but the newest [MaxTLSReports] reports.
 func dropOldTLSReports(t *engine.Tx) error {
 	for {
 		old := int64(0)
@@ -130,8 +130,8 @@ func dropOldTLSReports(t *engine.Tx) error {
 	}
 }
 
-// TLSReports lists the reports on a domain, or on all if it is empty, that of the latest time
-// first, without their policies.
+// TLSReports lists the reports for a domain, or for all domains if it is empty, latest period
+// first. It omits their policies.
 func (s *Store) TLSReports(ctx context.Context, domain string, limit int) ([]TLSReport, error) {
 	found := []TLSReport{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -153,7 +153,7 @@ func (s *Store) TLSReports(ctx context.Context, domain string, limit int) ([]TLS
 	return found, engine.ReadError("list reports", err)
 }
 
-// TLSReportPolicies returns what a report says. KindNotFound: there is no such report.
+// TLSReportPolicies returns the policies and failures of a report, or a KindNotFound error.
 func (s *Store) TLSReportPolicies(ctx context.Context, id int64) ([]TLSReportPolicy, error) {
 	found := []TLSReportPolicy{}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {

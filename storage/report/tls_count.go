@@ -14,13 +14,13 @@ const (
 	maxTLSCounts  = 1000    // of one command
 )
 
-// TLSCount is how often a TLS session with a host went one way on one day.
+// TLSCount is the number of TLS sessions with a host that had the same result on one day.
 type TLSCount struct {
 	Day        int64  `cbor:"1,keyasint"` // since 1970, UTC
-	Domain     string `cbor:"2,keyasint"` // whose policy it is
+	Domain     string `cbor:"2,keyasint"` // the policy domain
 	PolicyType string `cbor:"3,keyasint"` // "tlsa", "sts" or "no-policy-found"
 	Policy     string `cbor:"4,keyasint,omitempty"`
-	Result     string `cbor:"5,keyasint,omitempty"` // empty: as wanted
+	Result     string `cbor:"5,keyasint,omitempty"` // empty for success
 	Host       string `cbor:"6,keyasint,omitempty"`
 	Address    string `cbor:"7,keyasint,omitempty"`
 	Count      int64  `cbor:"8,keyasint"`
@@ -28,7 +28,7 @@ type TLSCount struct {
 
 type forgetTLS struct {
 	Before int64  `cbor:"1,keyasint"`           // days before this one
-	Domain string `cbor:"2,keyasint,omitempty"` // empty: of all domains
+	Domain string `cbor:"2,keyasint,omitempty"` // empty means all domains
 }
 
 // CountTLS adds to the counts of TLS sessions.
@@ -64,7 +64,7 @@ func applyCountTLS(t *engine.Tx, counts []TLSCount) (any, error) {
 	return nil, nil
 }
 
-// TLSDomains returns domains with counts of days before one, at most limit.
+// TLSDomains returns up to limit domains that have counts for days earlier than before.
 func (s *Store) TLSDomains(ctx context.Context, before int64, limit int) ([]string, error) {
 	var found []string
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -78,7 +78,7 @@ func (s *Store) TLSDomains(ctx context.Context, before int64, limit int) ([]stri
 	return found, engine.ReadError("find TLS results", err)
 }
 
-// TLSCounts returns the counts of a domain of days before one, in order.
+// TLSCounts returns a domain's counts for days earlier than before, oldest first.
 func (s *Store) TLSCounts(ctx context.Context, before int64, domain string) ([]TLSCount, error) {
 	var found []TLSCount
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -96,7 +96,8 @@ func (s *Store) TLSCounts(ctx context.Context, before int64, domain string) ([]T
 	return found, engine.ReadError("read TLS results", err)
 }
 
-// ForgetTLS drops the counts of a domain of days before one; empty: of all domains.
+// ForgetTLS deletes a domain's counts for days earlier than before. An empty domain means all
+// domains.
 func (s *Store) ForgetTLS(ctx context.Context, before int64, domain string) error {
 	return s.engine.Decide(ctx, kindForgetTLS, forgetTLS{before, domain})
 }
