@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// Networks is a list of networks, and the value of a flag: "10.0.0.0/8,192.168.1.5".
+// Networks is a list of IP networks. As a flag value it is written "10.0.0.0/8,192.168.1.5".
 type Networks []netip.Prefix
 
-// Contains reports whether one of the networks has the address.
+// Contains reports whether a is in any of the networks.
 func (n Networks) Contains(a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
 	return slices.ContainsFunc(n, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// Set replaces the list by the networks and addresses in text, which commas separate.
+// Set replaces the list with the comma-separated networks and addresses in text.
 func (n *Networks) Set(text string) error {
 	var parsed Networks
 	for field := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
@@ -41,14 +41,14 @@ func (n Networks) String() string {
 	return strings.Join(fields, ",")
 }
 
-// Type names the value in the help of a flag.
+// Type returns the placeholder for the value in a flag's help.
 func (Networks) Type() string { return "NETWORKS" }
 
 // reserved are the networks that are not public although netip calls them global.
 var reserved = Networks{
 	netip.MustParsePrefix("0.0.0.0/8"),        // this network
 	netip.MustParsePrefix("100.64.0.0/10"),    // carrier-grade NAT
-	netip.MustParsePrefix("168.63.129.16/32"), // the host of a machine at Azure
+	netip.MustParsePrefix("168.63.129.16/32"), // Azure's host endpoint
 	netip.MustParsePrefix("192.0.0.0/24"),     // protocol assignments
 	netip.MustParsePrefix("198.18.0.0/15"),    // benchmarks
 	netip.MustParsePrefix("240.0.0.0/4"),      // future use
@@ -60,11 +60,12 @@ var reserved = Networks{
 	netip.MustParsePrefix("fec0::/10"),        // site-local
 }
 
-// IsPublic reports whether an address is one of the internet at large.
+// IsPublic reports whether a is a public internet address.
 func IsPublic(a netip.Addr) bool {
 	a = a.Unmap()
 	return a.IsGlobalUnicast() && !a.IsPrivate() && !reserved.Contains(a)
 }
 
-// isWebPort is false for the well-known ports of other protocols, SMTP's among them.
+// isWebPort reports whether port is 80, 443 or unprivileged. This excludes the well-known ports of
+// other protocols, such as SMTP.
 func isWebPort(port uint16) bool { return port == 80 || port == 443 || port >= 1024 }

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// ErrRefused is in the error for a destination that users may not reach. Retrying does not help.
+// ErrRefused is wrapped by the error for a destination that users may not reach. Retrying does not
+// help.
 var ErrRefused = errors.New("destination not allowed")
 
 const (
@@ -29,7 +30,7 @@ type Resolver interface {
 // Dialer connects to public addresses. The zero value uses the system's resolver.
 type Dialer struct {
 	Resolver Resolver
-	Allow    Networks                           // reachable although not public, or our own
+	Allow    Networks                           // allowed even if private or the cluster's own
 	Own      func(context.Context) []netip.Addr // the cluster's addresses; may be nil
 }
 
@@ -45,7 +46,8 @@ func (d *Dialer) DialContext(ctx context.Context, _, address string) (conn net.C
 	return conn, err
 }
 
-// Resolve returns the permitted addresses of HOST:PORT, at least one, and connects to none.
+// Resolve returns the permitted addresses of HOST:PORT without connecting. It fails if there are
+// none.
 func (d *Dialer) Resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	host, service, err := net.SplitHostPort(address)
 	if err != nil {
@@ -107,6 +109,6 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
 		return fmt.Errorf("more than %d redirects", maxRedirects)
 	}
-	next.Header.Del("Referer") // the URL of a web hook or a calendar is often its secret
+	next.Header.Del("Referer") // the URL of a webhook or calendar is often a secret
 	return nil
 }

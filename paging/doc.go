@@ -1,5 +1,4 @@
-// Package paging searches a list and cuts a page out of it, alike for commands, the API and web
-// pages. Long lists have SQLite do that, with [Request.Where] and [Request.Bounds]. Any other is a
-// slice, from which whoever made it has left out what the reader may not see. The package touches
-// nothing else.
+// Package paging searches and paginates lists in the same way for commands, the API and web pages.
+// Long lists do so in SQLite, with [Request.Where] and [Request.Bounds]. Other lists are slices,
+// from which the caller must already have removed the rows that the user may not see.
 package paging

@@ -7,20 +7,21 @@ import (
 	"strconv"
 )
 
-// Request chooses rows of a list; the zero value all of them.
+// Request selects rows of a list. The zero value selects all rows.
 type Request struct {
-	Search string // words that a row's texts must all contain, in any case
+	Search string // words that must all occur in a row, ignoring case
 	Offset int    // matching rows to skip
 	Limit  int    // 0: no limit
 }
 
-// Query is the request as the query of a URL.
+// Query encodes the request as a URL query.
 func (r Request) Query() string {
 	return url.Values{"search": {r.Search}, "offset": {strconv.Itoa(r.Offset)},
 		"limit": {strconv.Itoa(r.Limit)}}.Encode()
 }
 
-// Parse reads what Query writes, with a prefix before each name. What is no count is 0.
+// Parse decodes the output of [Request.Query], with prefix before each parameter name. An invalid
+// number counts as 0.
 func Parse(query url.Values, prefix string) Request {
 	count := func(name string) int {
 		n, _ := strconv.ParseUint(query.Get(prefix+name), 10, 30)
@@ -29,7 +30,7 @@ func Parse(query url.Values, prefix string) Request {
 	return Request{query.Get(prefix + "search"), count("offset"), count("limit")}
 }
 
-// Rows returns a new slice with the chosen rows of a slice, and whether more follow.
+// Rows returns the selected rows of slice as a new slice, and reports whether more follow.
 func (r Request) Rows(slice any) (page any, more bool) {
 	all, wanted, skip := reflect.ValueOf(slice), newMatcher(r.Search), r.Offset
 	rows := reflect.MakeSlice(all.Type(), 0, 0)
@@ -47,7 +48,8 @@ func (r Request) Rows(slice any) (page any, more bool) {
 	return rows.Interface(), false
 }
 
-// Apply pages a result that is a slice, or a struct with slices.
+// Apply returns result with r applied to it if it is a slice, or to its slice fields if it is a
+// struct.
 func Apply[T any](r Request, result T) T {
 	v := reflect.ValueOf(&result).Elem()
 	lists := []reflect.Value{v}
@@ -64,10 +66,11 @@ func Apply[T any](r Request, result T) T {
 	return result
 }
 
-// maxDepth bounds how far back a log, such as the greylist, is paged and searched.
+// maxDepth limits how many rows of a log, such as the greylist, are paged and searched.
 const maxDepth = 100_000
 
-// Depth is how many rows of a log are needed for the request; usual for the zero one.
+// Depth returns how many rows of a log must be read to serve the request. For the zero Request it
+// returns usual.
 func (r Request) Depth(usual int) int {
 	switch {
 	case r == Request{}:
@@ -80,12 +83,12 @@ func (r Request) Depth(usual int) int {
 
 type contextKey struct{}
 
-// With asks that the lists which are made under a context be paged.
+// With returns a context that carries r to the operations that produce lists.
 func With(ctx context.Context, r Request) context.Context {
 	return context.WithValue(ctx, contextKey{}, r)
 }
 
-// From returns the request of a context, or the zero one.
+// From returns the Request in ctx, or the zero Request.
 func From(ctx context.Context) Request {
 	r, _ := ctx.Value(contextKey{}).(Request)
 	return r

@@ -18,8 +18,8 @@ func (m matcher) matches(row reflect.Value) bool {
 	return !slices.ContainsFunc(m, func(word string) bool { return !contains(row, word) })
 }
 
-// contains looks at strings and networks. It passes over what JSON does not show, so that a search
-// cannot spell out a secret.
+// contains reports whether word occurs in a string or network within v. It skips fields that JSON
+// omits, so that searches cannot reveal a secret.
 func contains(v reflect.Value, word string) bool {
 	switch v.Kind() {
 	case reflect.String:

@@ -7,13 +7,14 @@ import (
 	"unicode"
 )
 
-// Bounds of a search in SQL: each number of words is a statement to prepare and keep.
+// Limits of an SQL search. Each distinct number of words needs its own cached statement.
 const (
 	maxWords       = 16
 	maxSearchBytes = 2000
 )
 
-// Where is the search as a condition for SQLite. text is an expression for all that a row shows.
+// Where returns the search as an SQLite condition. text is an SQL expression for a row's searchable
+// text.
 func (r Request) Where(text string) (condition string, args []any, err error) {
 	words := newMatcher(r.Search)
 	if len(words) > maxWords || len(r.Search) > maxSearchBytes {
@@ -26,11 +27,11 @@ func (r Request) Where(text string) (condition string, args []any, err error) {
 	return "true" + strings.Repeat(" AND lower("+text+") GLOB ?", len(words)), args, nil
 }
 
-// Bounds are the arguments of "LIMIT ? OFFSET ?".
+// Bounds returns the arguments for "LIMIT ? OFFSET ?".
 func (r Request) Bounds() []any { return []any{cmp.Or(r.Limit, -1), r.Offset} }
 
-// glob matches what contains a word. SQLite's lower knows ASCII only, so other letters are listed
-// in all their cases, and so is i for the sake of İ.
+// glob returns a GLOB pattern for text that contains word. SQLite's lower handles only ASCII, so
+// other letters are listed in all their cases, and so is i because of İ.
 func glob(word string) string {
 	pattern := []rune{'*'}
 	for _, c := range word {

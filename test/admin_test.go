@@ -234,7 +234,7 @@ func TestBrowserBackupsAndCertificate(t *testing.T) {
 		b.do("upload", chromedp.SetUploadFiles(at+" [name=certificate]", []string{first}), chromedp.SetUploadFiles(at+" [name=key]", []string{second}), chromedp.Click(at+" button"))
 		b.text(says)
 	}
-	upload(key, cert, "it takes PEM")
+	upload(key, cert, "use PEM files")
 	upload(cert, key, "The certificate is in use")
 	if out, _ := tool(t, "", "openssl", "s_client", "-connect", n.at("https"), "-servername", "own.test.example"); !strings.Contains(out, "CN = own.test.example") {
 		t.Errorf("shown:\n%s", out)

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// MaxPayload is the most bytes that every push service takes (RFC 8291 section 4).
+	// MaxPayload is the largest payload in bytes that every push service accepts (RFC 8291 section
+	// 4).
 	MaxPayload = 3993
 
 	recordSize = 4096
@@ -21,7 +22,7 @@ const (
 	secretSize = 16
 )
 
-// encrypt returns the payload as one aes128gcm record. ephemeral and salt are used only once.
+// encrypt returns the payload as one aes128gcm record. ephemeral and salt must not be reused.
 func encrypt(to Subscription, payload []byte, ephemeral *ecdh.PrivateKey, salt []byte) (
 	[]byte, error,
 ) {

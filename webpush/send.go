@@ -13,22 +13,22 @@ import (
 	"time"
 )
 
-// What a push may fail with.
+// Errors of [Sender.Send].
 var (
 	ErrGone        = errors.New("the subscription has ended")
-	ErrUnavailable = errors.New("the push service is unavailable") // worth another attempt
+	ErrUnavailable = errors.New("the push service is unavailable") // retrying may help
 )
 
 const maxEndpoint = 2048
 
-// Subscription is what a browser's PushManager returns.
+// Subscription is a push subscription from a browser's PushManager.
 type Subscription struct {
 	Endpoint  string
 	PublicKey []byte // p256dh
 	Secret    []byte // auth
 }
 
-// Check says why nothing could be sent to s.
+// Check validates the subscription's endpoint and keys.
 func (s Subscription) Check() error {
 	u, err := url.Parse(s.Endpoint)
 	if err != nil || u.Scheme != "https" || u.Host == "" || len(s.Endpoint) > maxEndpoint {
@@ -40,7 +40,7 @@ func (s Subscription) Check() error {
 	return nil
 }
 
-// Sender pushes in the name of one server.
+// Sender sends push messages on behalf of one server.
 type Sender struct {
 	Transport http.RoundTripper
 	Key       Key
@@ -48,8 +48,8 @@ type Sender struct {
 	Now       func() time.Time
 }
 
-// Send hands a payload to the push service, which keeps it for ttl while the browser is away.
-// Errors do not contain the endpoint's path, which is a secret.
+// Send passes a payload to the push service, which keeps it for ttl while the browser is offline.
+// Errors omit the endpoint's path, which is a secret.
 func (s Sender) Send(
 	ctx context.Context, to Subscription, payload []byte, ttl time.Duration,
 ) error {
@@ -78,7 +78,7 @@ func (s Sender) request(
 	ctx context.Context, to Subscription, payload []byte,
 ) (*http.Request, error) {
 	if len(payload) > MaxPayload {
-		return nil, fmt.Errorf("a push message has at most %d bytes", MaxPayload)
+		return nil, fmt.Errorf("a push message may have at most %d bytes", MaxPayload)
 	}
 	ephemeral, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
@@ -98,6 +98,6 @@ func (s Sender) request(
 	r.Header.Set("Authorization", authorization)
 	r.Header.Set("Content-Encoding", "aes128gcm")
 	r.Header.Set("Content-Type", "application/octet-stream")
-	r.Header.Set("Urgency", "high") // else a sleeping phone holds it back
+	r.Header.Set("Urgency", "high") // otherwise a sleeping phone delays the message
 	return r, err
 }

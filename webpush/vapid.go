@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// tokenLife is half of what RFC 8292 allows, for clocks that differ.
+// tokenLife is half the lifetime that RFC 8292 allows, to tolerate clock skew.
 const tokenLife = 12 * time.Hour
 
 var encode = base64.RawURLEncoding.EncodeToString
 
 // Key identifies a server to push services. A subscription is bound to it.
 type Key struct {
-	Public  string // what browsers subscribe with, in base64url
+	Public  string // the key that browsers subscribe with, in base64url
 	private *ecdsa.PrivateKey
 }
 
-// NewKey makes a key of 32 random bytes.
+// NewKey derives a Key from a secret of 32 random bytes.
 func NewKey(secret []byte) (Key, error) {
 	private, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), secret)
 	if err != nil {
@@ -32,7 +32,8 @@ func NewKey(secret []byte) (Key, error) {
 	return Key{Public: encode(public), private: private}, err
 }
 
-// authorization is the value of the header field: a JWT for the service, and the key of it.
+// authorization returns the Authorization header for a push service: a signed JWT and the public
+// key.
 func (k Key) authorization(service *url.URL, contact string, now time.Time) (string, error) {
 	claims, err := json.Marshal(map[string]any{
 		"aud": service.Scheme + "://" + service.Host,

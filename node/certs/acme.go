@@ -23,15 +23,15 @@ import (
 	"trivet/storage"
 )
 
-// settingACME is the ACME settings.
+// settingACME names the replicated setting that holds the [ACMESettings].
 const settingACME = "acme"
 
-// The ways of proving that a name is ours (RFC 8555 section 8, RFC 8737).
+// ACME challenge types (RFC 8555 section 8, RFC 8737).
 const (
-	ChallengeAuto = "auto" // the next two
+	ChallengeAuto = "auto" // http-01 or tls-alpn-01
 	challengeHTTP = "http-01"
 	challengeALPN = "tls-alpn-01"
-	challengeDNS  = "dns-01" // by hand
+	challengeDNS  = "dns-01" // the operator publishes the record
 )
 
 // Challenges are the values of [ACMESettings.Challenge].
@@ -39,26 +39,28 @@ var Challenges = [...]string{ChallengeAuto, challengeHTTP, challengeALPN, challe
 
 const (
 	LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
-	// acmeOrderTimeout bounds one order, but one whose records somebody has to publish.
+	// acmeOrderTimeout limits one order. It does not apply to manual dns-01 orders.
 	acmeOrderTimeout = 5 * time.Minute
-	// maxChallengeReads bounds the look-ups of answers that are not here yet.
+	// maxChallengeReads limits the concurrent waits for challenge responses that have not been
+	// replicated to this node yet.
 	maxChallengeReads = 8
 )
 
-// ACMESettings are replicated state: one authority for the cluster.
+// ACMESettings configures the cluster's ACME certificate authority (CA). It is replicated.
 type ACMESettings struct {
-	Agreed    bool     `json:"agreed"` // to the authority's terms; nothing is asked of it before
+	Agreed    bool     `json:"agreed"` // to the CA's terms; the CA is not contacted before
 	Directory string   `json:"directory"`
 	Email     string   `json:"email"`
 	Challenge string   `json:"challenge"`
-	Names     []string `json:"names"` // besides those of hosts and domains
-	// of certificates; empty: the authority's usual one
+	Names     []string `json:"names"` // in addition to the names of hosts and domains
+	// Profile is the certificate profile. If empty, the CA's default is used.
 	Profile string `json:"profile,omitempty"`
-	// PEM: whom to trust for the directory; empty: the system's
+	// Roots holds the PEM certificates trusted for the directory URL. If empty, the system's roots
+	// are used.
 	Roots string `json:"roots,omitempty"`
 }
 
-// acmeSettings returns them with their defaults.
+// acmeSettings returns the ACME settings with defaults filled in.
 func (m *Manager) acmeSettings(ctx context.Context) (ACMESettings, error) {
 	s := ACMESettings{Directory: LetsEncrypt, Challenge: ChallengeAuto, Names: []string{}}
 	value, err := m.Store.Setting(ctx, settingACME)
@@ -73,26 +75,26 @@ func (m *Manager) acmeSettings(ctx context.Context) (ACMESettings, error) {
 	}
 	domains, err := m.Store.Domains(ctx)
 	if len(domains) > 0 {
-		s.Email = "postmaster@" + domains[0].Name // every domain has one
+		s.Email = "postmaster@" + domains[0].Name // every domain has a postmaster
 	}
 	return s, err
 }
 
-// ACME is the client of a certificate authority. Its answers to challenges are in the state, so any
-// node gives them.
+// ACME is the client of an ACME certificate authority. Challenge responses are replicated, so any
+// node can serve them.
 type ACME struct {
 	manager *Manager
 	storage *acmeStorage
-	reads   chan struct{} // a place for each look-up that waits for the log
+	reads   chan struct{} // semaphore for catchUp
 
 	mu      sync.Mutex
-	made    []byte // the settings that client was made of, as JSON
+	made    []byte // the settings that client was built from, as JSON
 	client  *acmeClient
-	pending map[string]ChallengeRecord // by name: what somebody has to publish
-	asked   map[string]time.Time       // by name: when to ask again when to renew it
+	pending map[string]ChallengeRecord // dns-01 records to be published, by name
+	asked   map[string]time.Time       // earliest time of the next renewal query, by name
 }
 
-// acmeClient is certmagic as set up for one authority.
+// acmeClient is certmagic, configured for one CA.
 type acmeClient struct {
 	settings ACMESettings
 	cache    *certmagic.Cache
@@ -107,7 +109,7 @@ func newACME(n *Manager) *ACME {
 	return a
 }
 
-// catchUp waits until this node has what was written before the call.
+// catchUp waits until this node has applied all writes committed before the call.
 func (a *ACME) catchUp(ctx context.Context) error {
 	select {
 	case a.reads <- struct{}{}:
@@ -120,7 +122,7 @@ func (a *ACME) catchUp(ctx context.Context) error {
 	return a.manager.ReadBarrier(ctx)
 }
 
-// current returns the client for the settings as they are.
+// current returns the client for the current settings, rebuilding it if they have changed.
 func (a *ACME) current(ctx context.Context) (*acmeClient, error) {
 	s, err := a.manager.acmeSettings(ctx)
 	if err != nil {
@@ -148,8 +150,8 @@ func (a *ACME) current(ctx context.Context) (*acmeClient, error) {
 
 func (a *ACME) newClient(s ACMESettings) (*acmeClient, error) {
 	c := &acmeClient{settings: s}
-	// The cache is certmagic's way of renewing and showing what it got, which is done here by the
-	// leader and by certificates: it stays empty.
+	// certmagic renews and serves certificates through its cache. Here the leader and the Keyring
+	// do that, so the cache stays empty.
 	c.cache = certmagic.NewCache(certmagic.CacheOptions{Logger: zap.NewNop(),
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) {
 			return c.config, nil
@@ -172,10 +174,10 @@ func (a *ACME) newClient(s ACMESettings) (*acmeClient, error) {
 	if s.Roots != "" {
 		template.TrustedRoots = x509.NewCertPool()
 		if !template.TrustedRoots.AppendCertsFromPEM([]byte(s.Roots)) {
-			return nil, fmt.Errorf("the roots of the ACME directory are no PEM certificates")
+			return nil, fmt.Errorf("the roots of the ACME directory are not PEM certificates")
 		}
 	}
-	// The listeners are open: telling certmagic where keeps it from opening its own.
+	// Giving certmagic the addresses of the open listeners keeps it from opening its own.
 	http, https := a.manager.Listeners[config.ListenHTTP], a.manager.Listeners[config.ListenHTTPS]
 	template.DisableHTTPChallenge = http == nil || s.Challenge == challengeALPN
 	template.DisableTLSALPNChallenge = https == nil || s.Challenge == challengeHTTP
@@ -204,8 +206,8 @@ func listenedAt(l net.Listener) (host string, port int) {
 	return host, int(at.Port())
 }
 
-// order gets a certificate for a name, or renews the one there is; force: even if that has long to
-// live. Whoever asks for the same name elsewhere waits, and gets what this order gave.
+// order obtains a certificate for name, or renews the existing one if it is due or force is set. A
+// concurrent order for the same name on another node waits and shares the result.
 func (a *ACME) order(ctx context.Context, name string, force bool) error {
 	client, err := a.current(ctx)
 	if err != nil {
@@ -220,7 +222,7 @@ func (a *ACME) order(ctx context.Context, name string, force bool) error {
 		defer cancel()
 		ctx = bounded
 	}
-	before, err := a.got(ctx, client, name)
+	before, err := a.storedLeaf(ctx, client, name)
 	switch {
 	case err != nil:
 		return err
@@ -229,15 +231,15 @@ func (a *ACME) order(ctx context.Context, name string, force bool) error {
 	case force:
 		return client.config.RenewCertSync(ctx, name, true)
 	case a.manager.Now().After(renewAt(before, a.renewal(ctx, client, name, before))):
-		// which looks again once it has the lock
+		// certmagic checks again once it holds the lock.
 		return client.config.RenewCertSync(ctx, name, false)
 	}
 	return nil
 }
 
-// got is the certificate that the authority of now gave for a name; nil: none, or one that is
-// damaged.
-func (a *ACME) got(ctx context.Context, c *acmeClient, name string) (*x509.Certificate, error) {
+// storedLeaf returns the certificate that the current CA issued for name, or nil if it is missing
+// or damaged.
+func (a *ACME) storedLeaf(ctx context.Context, c *acmeClient, name string) (*x509.Certificate, error) {
 	pair, err := a.manager.Keyring.pair(ctx,
 		strings.TrimSuffix(certmagic.StorageKeys.SiteCert(c.issuer.IssuerKey(), name), ".crt"))
 	if err != nil && storage.KindOf(err) == storage.KindNotFound || pair == nil {
@@ -250,7 +252,8 @@ func (a *ACME) got(ctx context.Context, c *acmeClient, name string) (*x509.Certi
 	return pair.Leaf, nil
 }
 
-// AnswerHTTP answers the challenge of RFC 8555 section 8.3, and reports whether it did.
+// AnswerHTTP serves an http-01 challenge (RFC 8555 section 8.3), and reports whether it handled the
+// request.
 func (a *ACME) AnswerHTTP(w http.ResponseWriter, r *http.Request) bool {
 	if !certmagic.LooksLikeHTTPChallenge(r) {
 		return false
@@ -259,10 +262,11 @@ func (a *ACME) AnswerHTTP(w http.ResponseWriter, r *http.Request) bool {
 	return err == nil && client.settings.Agreed && client.issuer.HandleHTTPChallenge(w, r)
 }
 
-// ProtocolALPN is the only protocol of a connection that asks for the challenge of RFC 8737.
+// ProtocolALPN is the ALPN protocol of the tls-alpn-01 challenge (RFC 8737).
 const ProtocolALPN = "acme-tls/1"
 
-// answerALPN returns the certificate that is the answer, or nil when it is not asked for.
+// answerALPN returns the tls-alpn-01 challenge certificate, or nil if the handshake is not a
+// challenge.
 func (a *ACME) answerALPN(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if !slices.Equal(hello.SupportedProtos, []string{ProtocolALPN}) {
 		return nil, nil

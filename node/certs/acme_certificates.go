@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// certificateFolder is where certmagic keeps what it got: certificates/AUTHORITY/NAME/NAME.crt and
-// .key.
+// certificateFolder is the prefix under which certmagic stores certificates:
+// certificates/AUTHORITY/NAME/NAME.crt and .key.
 const certificateFolder = "certificates"
 
-// namedCertificates are by the name they are for.
+// namedCertificates maps DNS names to their certificates.
 type namedCertificates map[string]*tls.Certificate
 
-// stored reads all certificates that an authority gave. Of two for a name the later one counts.
-// unfit says which were left out.
-func (k *Keyring) stored(ctx context.Context) (pairs namedCertificates, unfit, err error) {
+// stored loads all certificates obtained by ACME. If two cover a name, the one that expires later
+// wins. invalid describes the certificates that could not be loaded.
+func (k *Keyring) stored(ctx context.Context) (pairs namedCertificates, invalid, err error) {
 	files, err := k.store.CertificateFiles(ctx, certificateFolder)
 	if err != nil {
 		return nil, nil, err
@@ -31,7 +31,7 @@ func (k *Keyring) stored(ctx context.Context) (pairs namedCertificates, unfit, e
 		}
 		pair, err := k.pair(ctx, base)
 		if err != nil {
-			// Certificate and key are two writes: in between they do not fit.
+			// The certificate and the key are written separately, so they may briefly mismatch.
 			errs = append(errs, fmt.Errorf("certificate %s: %w", base, err))
 			continue
 		}
@@ -58,7 +58,7 @@ func (k *Keyring) pair(ctx context.Context, base string) (*tls.Certificate, erro
 	return &pair, err
 }
 
-// refreshACME takes over what the authority gave since the last look. The caller holds mu.
+// refreshACME reloads the ACME certificates if they have changed. The caller must hold k.mu.
 func (k *Keyring) refreshACME(ctx context.Context) error {
 	files, err := k.store.CertificateFiles(ctx, certificateFolder)
 	if err != nil {
@@ -71,9 +71,9 @@ func (k *Keyring) refreshACME(ctx context.Context) error {
 	if sum.String() == k.acmeSum {
 		return nil
 	}
-	pairs, unfit, err := k.stored(ctx)
-	if err != nil || unfit != nil {
-		return errors.Join(err, unfit)
+	pairs, invalid, err := k.stored(ctx)
+	if err != nil || invalid != nil {
+		return errors.Join(err, invalid)
 	}
 	k.acmeSum = sum.String()
 	k.acme.Store(&pairs)

@@ -12,17 +12,17 @@ import (
 	"trivet/node/clock"
 )
 
-// manualPoll is how often the DNS is asked whether a record is there.
+// manualPoll is how often DNS is polled for a challenge record.
 const manualPoll = 2 * time.Second
 
-// ChallengeRecord is what somebody has to publish so that an order goes on.
+// ChallengeRecord is a TXT record that the operator must publish for a dns-01 order to proceed.
 type ChallengeRecord struct {
 	Name  string `json:"name"` // absolute
 	Value string `json:"value"`
 }
 
-// manualSolver is the dns-01 challenge (RFC 8555 section 8.4) by hand: it shows the record and
-// waits until the DNS has it.
+// manualSolver solves the dns-01 challenge (RFC 8555 section 8.4) by showing the record to the
+// operator and waiting until it appears in DNS.
 type manualSolver struct{ acme *ACME }
 
 var (
@@ -33,7 +33,7 @@ var (
 // Present implements acmez.Solver.
 func (m manualSolver) Present(_ context.Context, c acmeprotocol.Challenge) error {
 	record := ChallengeRecord{Name: c.DNS01TXTRecordName() + ".", Value: c.DNS01KeyAuthorization()}
-	m.acme.manager.Log.Info("an order of a certificate waits for a DNS record", "name", record.Name,
+	m.acme.manager.Log.Info("a certificate order is waiting for a DNS record", "name", record.Name,
 		"type", "TXT", "value", record.Value)
 	m.acme.mu.Lock()
 	defer m.acme.mu.Unlock()
@@ -41,7 +41,7 @@ func (m manualSolver) Present(_ context.Context, c acmeprotocol.Challenge) error
 	return nil
 }
 
-// Wait implements acmez.Waiter: it ends when the record is seen, or with the order.
+// Wait implements acmez.Waiter. It returns when the record is visible or ctx ends.
 func (m manualSolver) Wait(ctx context.Context, c acmeprotocol.Challenge) error {
 	for {
 		values, err := m.acme.manager.Resolver.LookupTXT(ctx, c.DNS01TXTRecordName())
@@ -62,7 +62,7 @@ func (m manualSolver) CleanUp(_ context.Context, c acmeprotocol.Challenge) error
 	return nil
 }
 
-// waiting are the records that orders of this node wait for.
+// waiting returns the records that this node's orders are waiting for.
 func (a *ACME) waiting() []ChallengeRecord {
 	a.mu.Lock()
 	defer a.mu.Unlock()

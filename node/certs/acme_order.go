@@ -16,31 +16,31 @@ import (
 	"trivet/storage"
 )
 
-// How the leader gets and renews certificates.
+// Timing of the leader's certificate orders.
 const (
 	acmePoll = 2 * time.Second
-	// An order that failed is tried again after acmeBackOff, then after twice as long each time, at
-	// most acmeMostBackOff: authorities allow few failures an hour.
-	acmeBackOff     = 5 * time.Minute
-	acmeMostBackOff = 12 * time.Hour
+	// A failed order is retried after acmeBackOff, doubling up to acmeMaxBackOff, because CAs allow
+	// only a few failures per hour.
+	acmeBackOff    = 5 * time.Minute
+	acmeMaxBackOff = 12 * time.Hour
 )
 
-// problemFolder, with a name behind it, says why there is no certificate for that name. It is in
-// the state, so that every node can say so, and the next leader knows.
+// problemFolder is the prefix of the files that record each name's last failed order. They are
+// replicated, so that every node can report them and the next leader keeps the back-off.
 const problemFolder = "problems/"
 
-// acmeProblem is an order that failed.
+// acmeProblem records a failed order.
 type acmeProblem struct {
 	Error    string    `json:"error"`
 	At       time.Time `json:"at"`
-	Failures int       `json:"failures"` // in a row
+	Failures int       `json:"failures"` // consecutive
 }
 
-// next is when it is tried again.
+// next returns the time of the next retry.
 func (p acmeProblem) next() time.Time {
-	pause := acmeMostBackOff
+	pause := acmeMaxBackOff
 	if shift := max(p.Failures-1, 0); shift < 10 {
-		pause = min(acmeBackOff<<shift, acmeMostBackOff)
+		pause = min(acmeBackOff<<shift, acmeMaxBackOff)
 	}
 	return p.At.Add(pause)
 }
@@ -49,12 +49,12 @@ func (p acmeProblem) next() time.Time {
 func (m *Manager) Run(ctx context.Context) {
 	clock.Every(ctx, acmePoll, m.AsLeader(0, func(ctx context.Context) {
 		if err := m.orderDue(ctx); err != nil && ctx.Err() == nil {
-			m.Log.Warn("certificates are not looked after; it is tried again", "error", err)
+			m.Log.Warn("cannot order or renew certificates; will retry", "error", err)
 		}
 	}))
 }
 
-// orderDue orders what is missing or is to be renewed.
+// orderDue orders the certificates that are missing or due for renewal.
 func (m *Manager) orderDue(ctx context.Context) error {
 	s, err := m.acmeSettings(ctx)
 	if err != nil || !s.Agreed {
@@ -69,12 +69,12 @@ func (m *Manager) orderDue(ctx context.Context) error {
 		return err
 	}
 	for _, name := range names {
-		got, err := m.ACME.got(ctx, client, name)
+		got, err := m.ACME.storedLeaf(ctx, client, name)
 		if err != nil {
 			return err
 		}
 		if m.Keyring.given(name) || got != nil && !m.toRenew(ctx, client, name, got) ||
-			s.Challenge == challengeDNS || // somebody has to be there
+			s.Challenge == challengeDNS || // needs the operator
 			time.Now().Before(m.acmeProblem(ctx, name).next()) ||
 			m.elsewhere(ctx, name, cluster.AddressesOf(ctx, m.Resolver, hosts)) != "" {
 			continue
@@ -83,67 +83,67 @@ func (m *Manager) orderDue(ctx context.Context) error {
 			return nil
 		}
 		if err := m.orderOne(ctx, name, false); err != nil {
-			m.Log.Warn("no certificate", "name", name, "error", err)
+			m.Log.Warn("cannot obtain a certificate", "name", name, "error", err)
 		}
 	}
 	return nil
 }
 
-// toRenew reports whether a certificate is to be renewed, by what the authority says now or said
-// last.
+// toRenew reports whether a certificate is due for renewal, using the CA's latest renewal
+// information.
 func (m *Manager) toRenew(
 	ctx context.Context, c *acmeClient, name string, leaf *x509.Certificate,
 ) bool {
 	if err := m.ACME.askRenewal(ctx, c, name, leaf); err != nil && ctx.Err() == nil {
-		m.Log.Info("the authority does not say when to renew a certificate", "error", err)
+		m.Log.Info("cannot get renewal information from the certificate authority", "error", err)
 	}
 	return m.Now().After(renewAt(leaf, m.ACME.renewal(ctx, c, name, leaf)))
 }
 
-// orderOne orders one certificate and writes down how it went.
+// orderOne orders one certificate and records the outcome.
 func (m *Manager) orderOne(ctx context.Context, name string, force bool) error {
 	err := m.ACME.order(ctx, name, force)
 	path := problemFolder + name
 	if err == nil {
 		m.Keyring.refresh(ctx)
-		m.Log.Info("there is a certificate", "name", name)
+		m.Log.Info("certificate is ready", "name", name)
 		return m.Store.DeleteCertificateFiles(ctx, path, nil)
 	}
 	if ctx.Err() != nil {
-		return err // stopped, not refused
+		return err // cancelled, not refused
 	}
 	problem := m.acmeProblem(ctx, name)
 	problem.Error, problem.At, problem.Failures = err.Error(), time.Now(), problem.Failures+1
 	if value, encodeErr := json.Marshal(problem); encodeErr == nil {
 		if writeErr := m.Store.PutCertificateFile(ctx, path, value, nil); writeErr != nil {
-			m.Log.Warn("the failure of an order is not written down", "name", name,
+			m.Log.Warn("cannot record a failed certificate order", "name", name,
 				"error", writeErr)
 		}
 	}
 	return err
 }
 
-// acmeProblem is the zero value when there is none.
+// acmeProblem returns the last failed order for name, or the zero value.
 func (m *Manager) acmeProblem(ctx context.Context, name string) (p acmeProblem) {
 	if value, err := m.Store.CertificateFile(ctx, problemFolder+name); err == nil {
-		_ = json.Unmarshal(value, &p) // of a later release, perhaps: then none
+		_ = json.Unmarshal(value, &p) // ignore a format of a later release
 	}
 	return p
 }
 
-// servicePrefixes are the names below a domain that mail clients and servers look for: MTA-STS (RFC
-// 8461), Thunderbird, Outlook, and people.
+// servicePrefixes are the host names under a domain that are tried by MTA-STS (RFC 8461),
+// Thunderbird, Outlook and users.
 var servicePrefixes = [...]string{"mta-sts.", "autoconfig.", "autodiscover.", "mail."}
 
 // certificateName is a name that should have a certificate.
 type certificateName struct {
 	Name string
-	Here bool   // its DNS leads to this cluster
-	Why  string // when not
+	Here bool   // the name resolves to this cluster
+	Why  string // the reason if it does not
 }
 
-// wantedNames are the names of the hosts, those that clients look for below each domain, and those
-// of the settings and the sites; each once.
+// wantedNames returns the hosts and the distinct names that need a certificate: those of the hosts,
+// the settings and the sites, and the service names under each domain.
 func (m *Manager) wantedNames(
 	ctx context.Context, s ACMESettings,
 ) (hosts []cluster.Host, names []string, err error) {
@@ -178,7 +178,8 @@ func (m *Manager) wantedNames(
 	return hosts, names, nil
 }
 
-// certificateNames are the wanted names, and whether they lead here.
+// certificateNames returns the names that need a certificate, and whether each resolves to this
+// cluster.
 func (m *Manager) certificateNames(ctx context.Context, s ACMESettings) ([]certificateName, error) {
 	hosts, names, err := m.wantedNames(ctx, s)
 	if err != nil {
@@ -193,10 +194,10 @@ func (m *Manager) certificateNames(ctx context.Context, s ACMESettings) ([]certi
 	return out, nil
 }
 
-// elsewhere says why an authority would not find this cluster behind a name; empty: it would.
+// elsewhere returns the reason why a CA would not reach this cluster at name, or "" if it would.
 func (m *Manager) elsewhere(ctx context.Context, name string, ours []netip.Addr) string {
 	if !strings.Contains(name, ".") {
-		return "it has no domain, so no authority knows it"
+		return "the name is not fully qualified, so no certificate authority can validate it"
 	}
 	found, err := m.Resolver.LookupNetIP(ctx, "ip", name)
 	if err != nil {
@@ -204,13 +205,13 @@ func (m *Manager) elsewhere(ctx context.Context, name string, ours []netip.Addr)
 	}
 	for _, ip := range found {
 		if !slices.Contains(ours, ip.Unmap()) {
-			return fmt.Sprintf("its address %s is none of this cluster's", ip)
+			return fmt.Sprintf("its address %s does not belong to this cluster", ip)
 		}
 	}
 	return ""
 }
 
-// problems are those of all names.
+// problems returns the last failed order of each name.
 func (m *Manager) problems(ctx context.Context) (map[string]acmeProblem, error) {
 	files, err := m.Store.CertificateFiles(ctx, strings.TrimSuffix(problemFolder, "/"))
 	if err != nil {
@@ -224,7 +225,7 @@ func (m *Manager) problems(ctx context.Context) (map[string]acmeProblem, error) 
 	return all, nil
 }
 
-// forgetCertificate removes the certificate of a name, its key and its problems.
+// forgetCertificate removes a name's certificate, key and failure record.
 func (m *Manager) forgetCertificate(
 	ctx context.Context, in control.Named,
 ) (control.Removed, error) {

@@ -13,39 +13,36 @@ import (
 	acmeprotocol "github.com/mholt/acmez/v3/acme"
 )
 
-// How often an authority is asked when to renew a certificate (RFC 9773 section 4.3): as often as
-// it says, within bounds.
+// Bounds on the CA's Retry-After for renewal information (ARI, RFC 9773 section 4.3).
 const (
 	leastRenewalPoll = time.Minute
-	usualRenewalPoll = 6 * time.Hour // of an authority that does not say
+	usualRenewalPoll = 6 * time.Hour // if the CA gives no Retry-After
 	mostRenewalPoll  = 24 * time.Hour
-	// renewalRetry is when it is asked again after no answer, and renewalTimeout how long one may
-	// take.
+	// renewalRetry is the delay after a failed query, and renewalTimeout limits one query.
 	renewalRetry   = time.Hour
 	renewalTimeout = 30 * time.Second
 )
 
-// renewAt is when a certificate is renewed: when the authority wants it, else when a third of its
-// life is left. Whatever the authority says, it is not left until the last twentieth.
-func renewAt(leaf *x509.Certificate, said acmeprotocol.RenewalInfo) time.Time {
+// renewAt returns when to renew a certificate: at the time that the CA suggests, or else when a
+// third of its lifetime remains. It is never later than when a twentieth remains.
+func renewAt(leaf *x509.Certificate, info acmeprotocol.RenewalInfo) time.Time {
 	life := leaf.NotAfter.Sub(leaf.NotBefore)
-	if said.SelectedTime.IsZero() {
+	if info.SelectedTime.IsZero() {
 		return leaf.NotAfter.Add(-life / 3)
 	}
-	if latest := leaf.NotAfter.Add(-life / 20); said.SelectedTime.After(latest) {
+	if latest := leaf.NotAfter.Add(-life / 20); info.SelectedTime.After(latest) {
 		return latest
 	}
-	return said.SelectedTime
+	return info.SelectedTime
 }
 
-// renewalRecord is what certmagic keeps beside a certificate, with what the authority said of its
-// renewal.
+// renewalRecord is certmagic's metadata for a certificate, including the CA's renewal information.
 type renewalRecord struct {
 	resource certmagic.CertificateResource
 	order    acmeprotocol.Certificate
 }
 
-// renewalRecord reads that of a name.
+// renewalRecord loads the metadata of the certificate for name.
 func (a *ACME) renewalRecord(
 	ctx context.Context, c *acmeClient, name string,
 ) (r renewalRecord, err error) {
@@ -59,28 +56,28 @@ func (a *ACME) renewalRecord(
 	return r, err
 }
 
-// renewal is what the authority last said of a certificate; the zero value: nothing.
-func (r renewalRecord) renewal(leaf *x509.Certificate) (said acmeprotocol.RenewalInfo) {
+// renewal returns the stored renewal information for leaf, or the zero value.
+func (r renewalRecord) renewal(leaf *x509.Certificate) (info acmeprotocol.RenewalInfo) {
 	id, err := acmeprotocol.ARIUniqueIdentifier(leaf)
 	if known := r.order.RenewalInfo; err == nil && known != nil && known.UniqueIdentifier == id {
 		return *known
 	}
-	return said
+	return info
 }
 
-// renewal is what the authority last said of the certificate of a name.
+// renewal returns the stored renewal information for a name's certificate, or the zero value.
 func (a *ACME) renewal(
 	ctx context.Context, c *acmeClient, name string, leaf *x509.Certificate,
 ) acmeprotocol.RenewalInfo {
 	r, err := a.renewalRecord(ctx, c, name)
 	if err != nil {
-		return acmeprotocol.RenewalInfo{} // then its life decides
+		return acmeprotocol.RenewalInfo{} // renewAt then uses the lifetime
 	}
 	return r.renewal(leaf)
 }
 
-// askRenewal asks the authority when to renew a certificate, if it is time to ask: it moves the
-// time forward before it revokes. The answer is kept where certmagic looks for it.
+// askRenewal refreshes a certificate's renewal information if that is due. CAs move the renewal
+// time forward before they revoke a certificate. The answer is stored in certmagic's metadata.
 func (a *ACME) askRenewal(
 	ctx context.Context, c *acmeClient, name string, leaf *x509.Certificate,
 ) error {
@@ -95,25 +92,25 @@ func (a *ACME) askRenewal(
 	ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
 	defer cancel()
 	about := certmagic.Certificate{Certificate: tls.Certificate{Leaf: leaf}}
-	said, err := c.issuer.GetRenewalInfo(ctx, about)
+	info, err := c.issuer.GetRenewalInfo(ctx, about)
 	if errors.Is(err, acmeprotocol.ErrUnsupported) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("ask when to renew the certificate of %s: %w", name, err)
 	}
-	next := now.Add(renewalPoll(said.RetryAfter))
-	said.RetryAfter = &next
-	if said.SameWindow(known) { // the time in it was chosen by chance, once
-		said.SelectedTime = known.SelectedTime
+	next := now.Add(renewalPoll(info.RetryAfter))
+	info.RetryAfter = &next
+	if info.SameWindow(known) { // keep the time already chosen at random within the window
+		info.SelectedTime = known.SelectedTime
 	} else {
-		a.manager.Log.Info("the authority says when to renew a certificate",
-			"name", name, "at", said.SelectedTime, "why", said.ExplanationURL)
+		a.manager.Log.Info("the certificate authority suggested a renewal time",
+			"name", name, "at", info.SelectedTime, "why", info.ExplanationURL)
 	}
-	return a.keepRenewal(ctx, c, name, r, said)
+	return a.keepRenewal(ctx, c, name, r, info)
 }
 
-// mayAsk reports whether an authority may be asked again of a name, and notes that it is.
+// mayAsk reports whether the CA may be queried about name now, and if so records the attempt.
 func (a *ACME) mayAsk(name string, now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -124,7 +121,7 @@ func (a *ACME) mayAsk(name string, now time.Time) bool {
 	return true
 }
 
-// renewalPoll is how long to wait until the next question.
+// renewalPoll returns the delay until the next query for renewal information.
 func renewalPoll(after *time.Time) time.Duration {
 	if after == nil {
 		return usualRenewalPoll
@@ -133,9 +130,9 @@ func renewalPoll(after *time.Time) time.Duration {
 }
 
 func (a *ACME) keepRenewal(
-	ctx context.Context, c *acmeClient, name string, r renewalRecord, said acmeprotocol.RenewalInfo,
+	ctx context.Context, c *acmeClient, name string, r renewalRecord, info acmeprotocol.RenewalInfo,
 ) error {
-	r.order.RenewalInfo = &said
+	r.order.RenewalInfo = &info
 	order, err := json.Marshal(r.order)
 	if err != nil {
 		return err

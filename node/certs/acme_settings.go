@@ -14,7 +14,7 @@ import (
 	"trivet/storage"
 )
 
-// ACMEChange is what to change of [ACMESettings]; nil: as it is.
+// ACMEChange is a change to the [ACMESettings]. Nil fields are left unchanged.
 type ACMEChange struct {
 	Agreed    *bool     `json:"agreed"`
 	Directory *string   `json:"directory"`
@@ -25,7 +25,7 @@ type ACMEChange struct {
 	Roots     *string   `json:"roots"`
 }
 
-// Check returns what is wrong with the change, or nil.
+// Check validates the change.
 func (change ACMEChange) Check() error {
 	if change.Challenge != nil && !slices.Contains(Challenges[:], *change.Challenge) {
 		return fmt.Errorf("--challenge is one of %s", strings.Join(Challenges[:], ", "))
@@ -56,7 +56,7 @@ func (change ACMEChange) Check() error {
 	return nil
 }
 
-// changeACME changes what is given, and says how it stands.
+// changeACME applies the change and returns the resulting settings.
 func (m *Manager) changeACME(ctx context.Context, change ACMEChange) (ACMESettings, error) {
 	if err := change.Check(); err != nil {
 		return ACMESettings{}, &storage.Error{

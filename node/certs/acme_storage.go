@@ -18,17 +18,17 @@ import (
 	"trivet/storage"
 )
 
-// The locks of the ACME client.
+// Timing of the ACME client's cluster-wide locks.
 const (
 	// acmeLockLife is how long a lock outlives its holder.
 	acmeLockLife = 15 * time.Second
-	// acmeLockExtend is how often a holder that lives extends it.
+	// acmeLockExtend is how often the holder extends a lock.
 	acmeLockExtend = acmeLockLife / 3
-	// acmeLockPoll is how often who waits for a lock asks for it.
+	// acmeLockPoll is how often a waiter retries a lock.
 	acmeLockPoll = time.Second
 )
 
-// acmeFiles is what acmeStorage needs of [storage.Store].
+// acmeFiles is the subset of [storage.Store] that acmeStorage uses.
 type acmeFiles interface {
 	PutCertificateFile(
 		ctx context.Context, name string, value []byte, locks []storage.CertificateLock,
@@ -45,14 +45,14 @@ type acmeFiles interface {
 	UnlockCertificates(ctx context.Context, lock storage.CertificateLock) error
 }
 
-// acmeStorage keeps what certmagic wants kept in the replicated state. What it writes while it
-// holds locks is refused when one of them was lost, so a node that was cut off or asleep cannot
-// write over what the next one did.
+// acmeStorage implements certmagic.Storage on the replicated state. Writes are fenced: they fail if
+// a lock that this node holds has been lost, so a partitioned or suspended node cannot overwrite
+// its successor's work.
 type acmeStorage struct {
 	files  acmeFiles
 	holder string // this node
 	log    *slog.Logger
-	// waits until reads here see what was written elsewhere; nil: they do
+	// catchUp, if not nil, waits until local reads see the writes of other nodes.
 	catchUp func(context.Context) error
 
 	mu   sync.Mutex
@@ -85,7 +85,7 @@ func (a *acmeStorage) Lock(ctx context.Context, name string) error {
 	}
 }
 
-// keep extends a lock until it is given back or lost.
+// keep extends a lock in the background until it is released or lost.
 func (a *acmeStorage) keep(lock storage.CertificateLock) {
 	ctx, stop := context.WithCancel(context.Background())
 	held := &heldLock{lock: lock, stop: stop, done: make(chan struct{})}
@@ -102,7 +102,7 @@ func (a *acmeStorage) keep(lock storage.CertificateLock) {
 			err := a.files.ExtendCertificateLock(attempt, lock, acmeLockLife)
 			cancel()
 			if storage.KindOf(err) == storage.KindDenied {
-				a.log.Warn("another node took over what this one was doing with certificates",
+				a.log.Warn("lost a certificate lock to another node",
 					"lock", lock.Name)
 				return
 			}
@@ -124,7 +124,7 @@ func (a *acmeStorage) Unlock(ctx context.Context, name string) error {
 	return a.files.UnlockCertificates(ctx, held.lock)
 }
 
-// locks are those that a change is made under.
+// locks returns the locks that this node holds, which fence its writes.
 func (a *acmeStorage) locks() []storage.CertificateLock {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -140,8 +140,8 @@ func (a *acmeStorage) Store(ctx context.Context, key string, value []byte) error
 	return a.files.PutCertificateFile(ctx, key, value, a.locks())
 }
 
-// Load implements certmagic.Storage. An answer to a challenge may have been written by another node
-// a moment ago, so its absence is looked at twice.
+// Load implements certmagic.Storage. Another node may have just written a challenge response, so a
+// missing response is looked up again after catching up.
 func (a *acmeStorage) Load(ctx context.Context, key string) ([]byte, error) {
 	value, err := a.files.CertificateFile(ctx, key)
 	if err != nil && storage.KindOf(err) == storage.KindNotFound && a.catchUp != nil &&
@@ -154,10 +154,10 @@ func (a *acmeStorage) Load(ctx context.Context, key string) ([]byte, error) {
 	return value, absent(err)
 }
 
-// challengeFolder is in the path of every answer to a challenge.
+// challengeFolder occurs in the key of every challenge response.
 const challengeFolder = "/challenge_tokens/"
 
-// absent says in certmagic's terms that something does not exist.
+// absent maps a not-found error to fs.ErrNotExist, as certmagic expects.
 func absent(err error) error {
 	if err != nil && storage.KindOf(err) == storage.KindNotFound {
 		return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
@@ -176,7 +176,8 @@ func (a *acmeStorage) Exists(ctx context.Context, key string) bool {
 	return err == nil && len(files) > 0
 }
 
-// List implements certmagic.Storage: the folders and files directly in prefix, or all below it.
+// List implements certmagic.Storage. It returns the direct children of prefix, or all descendants
+// if recursive is set.
 func (a *acmeStorage) List(ctx context.Context, prefix string, recursive bool) ([]string, error) {
 	prefix = strings.TrimSuffix(prefix, "/")
 	files, err := a.files.CertificateFiles(ctx, prefix)
@@ -215,7 +216,7 @@ func (a *acmeStorage) Stat(ctx context.Context, key string) (certmagic.KeyInfo, 
 	case len(files) == 0:
 		return certmagic.KeyInfo{}, fmt.Errorf("stat %s: %w", key, fs.ErrNotExist)
 	case files[0].Name != key:
-		return certmagic.KeyInfo{Key: key}, nil // a folder
+		return certmagic.KeyInfo{Key: key}, nil // a directory
 	}
 	return certmagic.KeyInfo{
 		Key:        key,

@@ -1,6 +1,7 @@
-// Package certs has the certificates that clients and other mail servers see.
+// Package certs manages the TLS certificates presented to clients and other mail servers.
 //
-// The [Keyring] chooses one in each handshake: from files, imported, from ACME, or self-signed. The
-// [Manager] orders and renews on the leader. All but the files is replicated state, so any node
-// answers a challenge. Certificates between nodes are in package cluster.
+// The [Keyring] selects a certificate in each handshake: from files, imported, from ACME, or
+// self-signed. The [Manager] orders and renews certificates on the leader. Everything except the
+// files is replicated, so any node can answer an ACME challenge. Package cluster manages the
+// certificates used between nodes.
 package certs

@@ -9,22 +9,21 @@ import (
 	"trivet/storage"
 )
 
-// settingImported is a certificate of somebody's own with its chain and its key, as PEM, which all
-// nodes show. Empty: there is none.
+// settingImported holds the imported certificate with its chain and key as PEM, or is empty. All
+// nodes serve it.
 const settingImported = "tls.imported"
 
-// Import is what the command sends.
+// Import is a request to import a certificate.
 type Import struct {
 	Certificate string `json:"certificate"` // PEM, with its chain
 	Key         string `json:"key"`         // PEM
 }
 
-// importCertificate takes a certificate over for all nodes, in place of the one that was imported
-// before.
+// importCertificate installs a certificate on all nodes, replacing any previously imported one.
 func (m *Manager) importCertificate(ctx context.Context, in Import) (Details, error) {
 	pair, err := pemtext.KeyPair([]byte(in.Certificate), []byte(in.Key))
 	if err != nil {
-		err = fmt.Errorf("%w; it takes PEM, the certificate with its chain in one file and its "+
+		err = fmt.Errorf("%w; use PEM files, the certificate with its chain in one file and its "+
 			"key, without a password, in the other", err)
 	} else {
 		err = checkUsable(pair.Leaf, m.Now())
@@ -40,7 +39,7 @@ func (m *Manager) importCertificate(ctx context.Context, in Import) (Details, er
 	return describe(&pair, SourceImported), m.keepImported(ctx, both)
 }
 
-// keepImported replaces the imported certificate; nil: there is none from now on.
+// keepImported replaces the imported certificate, or removes it if both is nil.
 func (m *Manager) keepImported(ctx context.Context, both []byte) error {
 	if err := m.Store.SetSetting(ctx, settingImported, both); err != nil {
 		return err
@@ -55,7 +54,7 @@ func (k *Keyring) importedFor(name string) bool {
 	return pair != nil && pair.Leaf.VerifyHostname(name) == nil
 }
 
-// refreshImported reads the imported certificate. The caller holds mu.
+// refreshImported reloads the imported certificate. The caller must hold k.mu.
 func (k *Keyring) refreshImported(ctx context.Context) error {
 	value, err := k.store.Setting(ctx, settingImported)
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {

@@ -20,58 +20,60 @@ import (
 	"trivet/storage"
 )
 
-// How the certificates are kept up to date.
+// Timing of certificate reloads and warnings.
 const (
-	// certificatesPoll is how often the files and the state are looked at for newer ones.
+	// certificatesPoll is how often the files and the state are checked for new certificates.
 	certificatesPoll = 5 * time.Second
-	// expiryWarning is how long before its end a certificate that nobody renews is warned of, but
-	// not before a sixth of its life is left.
+	// expiryWarning is how long before expiry a warning is given. For short-lived certificates it
+	// is capped at a sixth of the lifetime.
 	expiryWarning = 14 * 24 * time.Hour
-	// certificateTimeout bounds a look into the state.
+	// certificateTimeout limits a read of the replicated state.
 	certificateTimeout = 5 * time.Second
 )
 
-// Keyring are what this node shows in TLS to mail clients, other mail servers and browsers: the
-// certificate of the files or else an imported one, if it is for the name that is asked
-// for, else the one that an authority gave the cluster for it, else its self-signed one.
-// Connections between nodes have nothing to do with it, see identity.
+// Keyring holds the certificates that this node presents to mail clients, mail servers and
+// browsers. For a requested name it prefers the certificate from the files, then the imported one,
+// then one from ACME, and falls back to the self-signed one. Connections between nodes do not use
+// it.
 //
-// Handshakes read what is there; keep looks for newer ones.
+// Handshakes use the certificates in memory, which [Keyring.Run] reloads.
 type Keyring struct {
 	store     certificateStore
 	log       *slog.Logger
-	cert, key string // files; empty: none
-	host      string // the name of this node, for clients that do not say whom they want
-	// challenge answers an authority that proves a name; nil, nil: it is none. May be nil.
+	cert, key string // paths; empty if not configured
+	host      string // this node's name, for clients that send no SNI
+	// challenge, if not nil, answers a tls-alpn-01 challenge. It returns nil, nil for other
+	// handshakes.
 	challenge func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
-	own      atomic.Pointer[tls.Certificate] // of the files
-	imported atomic.Pointer[tls.Certificate] // of the state
-	self     atomic.Pointer[tls.Certificate] // self-signed, of the state
+	own      atomic.Pointer[tls.Certificate] // from the files
+	imported atomic.Pointer[tls.Certificate] // from the replicated state
+	self     atomic.Pointer[tls.Certificate] // self-signed, from the replicated state
 	acme     atomic.Pointer[namedCertificates]
 
-	mu          sync.Mutex // guards what follows, and refresh
+	mu          sync.Mutex // guards the fields below, and serialises refresh
 	seen        [2]fileStamp
-	selfPEM     string // what self was made of
-	importedPEM string // and imported
-	acmeSum     string // and acme
-	problem     string // what was last logged, so that it is logged once
+	selfPEM     string // source of self, to detect changes
+	importedPEM string // source of imported
+	acmeSum     string // listing of the files behind acme
+	problem     string // last error logged, to avoid repeating it
 }
 
-// certificateStore is what certificates need of [storage.Store].
+// certificateStore is the subset of [storage.Store] that a Keyring uses.
 type certificateStore interface {
 	Setting(ctx context.Context, name string) ([]byte, error)
 	CertificateFiles(ctx context.Context, name string) ([]storage.CertificateFile, error)
 	CertificateFile(ctx context.Context, name string) ([]byte, error)
 }
 
-// fileStamp tells two versions of a file apart.
+// fileStamp identifies a version of a file.
 type fileStamp struct {
 	modified time.Time
 	size     int64
 }
 
-// newKeyring reads the files of the settings: a mistake there is said at the start.
+// newKeyring returns a Keyring. It loads the configured certificate files at once, so that mistakes
+// are reported at startup.
 func newKeyring(store certificateStore, s config.Settings, log *slog.Logger) (*Keyring, error) {
 	c := &Keyring{store: store, log: log, cert: string(s.TLSCert), key: string(s.TLSKey)}
 	if c.cert == "" {
@@ -80,8 +82,8 @@ func newKeyring(store certificateStore, s config.Settings, log *slog.Logger) (*K
 	return c, c.readFiles()
 }
 
-// Server is the configuration of a listener. Protocols are those of ALPN; none for mail, whose
-// clients do not ask for any.
+// Server returns the TLS configuration of a listener with the given ALPN protocols. Mail listeners
+// pass none.
 func (k *Keyring) Server(protocols ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,
@@ -91,8 +93,8 @@ func (k *Keyring) Server(protocols ...string) *tls.Config {
 	}
 }
 
-// Exchange is the configuration for port 25. A server that knows only an older suite of TLS 1.2
-// would send in clear instead, so Go's own list stays.
+// Exchange returns the TLS configuration for port 25. It keeps Go's default cipher suites, because
+// a sender that supports only older ones would fall back to plain text.
 func (k *Keyring) Exchange() *tls.Config {
 	config := k.Server()
 	config.CipherSuites = nil
@@ -100,8 +102,8 @@ func (k *Keyring) Exchange() *tls.Config {
 	return config
 }
 
-// cipherSuites are those of TLS 1.2 that have forward secrecy and authenticated encryption (RFC
-// 9325 section 4.2). Those of TLS 1.3 all have.
+// cipherSuites are the TLS 1.2 suites with forward secrecy and authenticated encryption (RFC 9325
+// section 4.2). All TLS 1.3 suites have both.
 var cipherSuites = [...]uint16{
 	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
 	tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
@@ -111,7 +113,7 @@ var cipherSuites = [...]uint16{
 	tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
 }
 
-// choose is asked in every handshake.
+// choose implements tls.Config.GetCertificate.
 func (k *Keyring) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if k.challenge != nil {
 		if answer, err := k.challenge(hello); answer != nil || err != nil {
@@ -121,15 +123,14 @@ func (k *Keyring) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return k.Named(hello.Context(), hello.ServerName)
 }
 
-// Named is the certificate for a server name, which may be empty. It is what tls-server-end-point
-// is computed of (RFC 5929 section 4).
+// Named returns the certificate presented for a server name, which may be empty. The
+// tls-server-end-point channel binding is computed from it (RFC 5929 section 4).
 func (k *Keyring) Named(ctx context.Context, name string) (*tls.Certificate, error) {
 	var acme namedCertificates
 	if known := k.acme.Load(); known != nil {
 		acme = *known
 	}
-	// A mail server often does not say whom it wants: it gets the certificate for the name of this
-	// node.
+	// Mail servers often send no SNI, so fall back to this node's name.
 	for _, wanted := range [...]string{strings.ToLower(strings.TrimSuffix(name, ".")), k.host} {
 		if k.ownFor(wanted) {
 			return k.own.Load(), nil
@@ -151,8 +152,8 @@ func (k *Keyring) Named(ctx context.Context, name string) (*tls.Certificate, err
 	return nil, errors.New("this node has no certificate yet")
 }
 
-// ownFor reports whether the certificate of the files is shown for a name: those that it covers,
-// and this node's, which stands for all that have no other.
+// ownFor reports whether the certificate from the files is presented for name. It is used for the
+// names that it covers, and always for this node's name, which is the fallback.
 func (k *Keyring) ownFor(name string) bool {
 	own := k.own.Load()
 	return own != nil && (name == k.host || own.Leaf.VerifyHostname(name) == nil)
@@ -161,8 +162,8 @@ func (k *Keyring) ownFor(name string) bool {
 // given reports whether the operator has provided the certificate for a name.
 func (k *Keyring) given(name string) bool { return k.ownFor(name) || k.importedFor(name) }
 
-// standing is the hash of the key that a name is shown with, and whether others accept its
-// certificate: whether a path leads from it to a root of the system.
+// standing returns the hash of the key presented for name, and whether its certificate chains to a
+// system root.
 func (k *Keyring) standing(name string) (key string, trusted bool) {
 	pair, err := k.Named(context.Background(), name)
 	if err != nil {
@@ -178,14 +179,14 @@ func (k *Keyring) standing(name string) (key string, trusted bool) {
 	return keyHash(pair.Leaf), err == nil
 }
 
-// Run looks for newer certificates until ctx ends.
+// Run reloads changed certificates until ctx ends.
 func (k *Keyring) Run(ctx context.Context) {
 	k.refresh(ctx)
 	clock.Every(ctx, certificatesPoll, k.refresh)
 }
 
-// refresh takes over what has changed. What is wrong is logged, and what was there before goes on
-// being shown.
+// refresh reloads the certificates that have changed. On error it logs the problem and keeps the
+// previous certificate.
 func (k *Keyring) refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, certificateTimeout)
 	defer cancel()
@@ -198,23 +199,23 @@ func (k *Keyring) refresh(ctx context.Context) {
 	k.report(err)
 }
 
-// report logs a problem when it is a new one. The caller holds mu.
+// report logs err unless it repeats the last error. The caller must hold k.mu.
 func (k *Keyring) report(err error) {
 	problem := ""
 	if err != nil {
 		problem = err.Error()
 	}
 	if problem != "" && problem != k.problem {
-		k.log.Warn("the certificate stays as it is", "error", problem)
+		k.log.Warn("cannot reload a certificate; keeping the previous one", "error", problem)
 	}
 	k.problem = problem
 }
 
-// refreshSelf reads the self-signed certificate of the cluster. The caller holds mu.
+// refreshSelf reloads the cluster's self-signed certificate. The caller must hold k.mu.
 func (k *Keyring) refreshSelf(ctx context.Context) error {
 	value, err := k.store.Setting(ctx, SettingSelfSigned)
 	if storage.KindOf(err) == storage.KindNotFound {
-		return nil // of an earlier release, or this node has not caught up
+		return nil // the state is from an earlier release, or this node has not caught up
 	}
 	if err != nil || string(value) == k.selfPEM {
 		return err
@@ -228,7 +229,7 @@ func (k *Keyring) refreshSelf(ctx context.Context) error {
 	return nil
 }
 
-// refreshFiles reads the files again when they have changed. The caller holds mu.
+// refreshFiles reloads the certificate files if they have changed. The caller must hold k.mu.
 func (k *Keyring) refreshFiles() error {
 	if stamp(k.cert) == k.seen[0] && stamp(k.key) == k.seen[1] {
 		return nil
@@ -236,7 +237,7 @@ func (k *Keyring) refreshFiles() error {
 	if err := k.readFiles(); err != nil {
 		return err
 	}
-	k.log.Info("the certificate was read again", "file", k.cert, "until",
+	k.log.Info("the certificate was reloaded", "file", k.cert, "until",
 		k.own.Load().Leaf.NotAfter)
 	return nil
 }
@@ -251,18 +252,18 @@ func loadKeyPair(chainFile, keyFile string) (tls.Certificate, error) {
 }
 
 func (k *Keyring) readFiles() error {
-	// before reading: what changes meanwhile is read again
+	// Stamp before reading, so that a concurrent change causes another reload.
 	seen := [2]fileStamp{stamp(k.cert), stamp(k.key)}
 	pair, err := loadKeyPair(k.cert, k.key)
 	if err != nil {
-		return fmt.Errorf("read the certificate of tls-cert and tls-key: %w; it takes PEM files, "+
+		return fmt.Errorf("read the certificate of tls-cert and tls-key: %w; use PEM files, "+
 			"the certificate with its chain in one and its key in the other", err)
 	}
 	if err := checkUsable(pair.Leaf, time.Now()); err != nil {
 		return fmt.Errorf("%s: %w", k.cert, err)
 	}
 	if time.Now().After(warnAt(pair.Leaf)) {
-		k.log.Warn("the certificate ends soon: renew it", "file", k.cert, "until",
+		k.log.Warn("the certificate expires soon: renew it", "file", k.cert, "until",
 			pair.Leaf.NotAfter)
 	}
 	k.seen = seen
@@ -270,12 +271,12 @@ func (k *Keyring) readFiles() error {
 	return nil
 }
 
-// warnAt is from when on a certificate should have been renewed.
+// warnAt returns the time after which a certificate's renewal is overdue.
 func warnAt(leaf *x509.Certificate) time.Time {
 	return leaf.NotAfter.Add(-min(expiryWarning, leaf.NotAfter.Sub(leaf.NotBefore)/6))
 }
 
-// LifeLeft is the share of its life that is left of the certificate for this host's name.
+// LifeLeft returns the remaining fraction of the lifetime of the certificate for this node's name.
 func (k *Keyring) LifeLeft(now time.Time) float64 {
 	pair, err := k.Named(context.Background(), k.host)
 	if err != nil {
@@ -285,20 +286,21 @@ func (k *Keyring) LifeLeft(now time.Time) float64 {
 	return max(0, float64(left)/float64(life))
 }
 
-// checkUsable says why nobody would accept a certificate.
+// checkUsable returns an error if a certificate is expired, is not yet valid, or names no server.
 func checkUsable(leaf *x509.Certificate, now time.Time) error {
 	switch {
 	case now.After(leaf.NotAfter):
-		return fmt.Errorf("the certificate ended on %s", leaf.NotAfter.Format(time.DateOnly))
+		return fmt.Errorf("the certificate expired on %s", leaf.NotAfter.Format(time.DateOnly))
 	case now.Before(leaf.NotBefore):
-		return fmt.Errorf("the certificate begins on %s only", leaf.NotBefore.Format(time.DateOnly))
+		return fmt.Errorf("the certificate is not valid until %s", leaf.NotBefore.Format(time.DateOnly))
 	case len(leaf.DNSNames) == 0 && len(leaf.IPAddresses) == 0:
-		return errors.New("the certificate has no name of a server (subjectAltName)")
+		return errors.New("the certificate has no server name (subjectAltName)")
 	}
 	return nil
 }
 
-// stamp is the zero value for a file that cannot be looked at: reading it says why.
+// stamp returns a file's stamp, or the zero value on error. Reading the file then reports the
+// error.
 func stamp(path string) fileStamp {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -218,7 +218,7 @@ func TestMistakesInTheFiles(t *testing.T) {
 		{cert + ".no", key, "no such file"},
 		{cert, cert, "found a certificate rather than a key"},
 		{cert, other, "does not match"},
-		{ended, endedKey, "the certificate ended on"},
+		{ended, endedKey, "the certificate expired on"},
 	}
 	for _, test := range tests {
 		_, err := newKeyring(fixedSettings{}, config.Settings{

@@ -12,32 +12,31 @@ import (
 	"trivet/paging"
 )
 
-// Entry is a certificate there is, or a name that has none.
+// Entry describes a certificate, or a name that needs one and has none.
 type Entry struct {
 	Names    []string  `json:"names"`
 	Source   string    `json:"source"` // file, imported, acme, self-signed; none
 	Issuer   string    `json:"issuer,omitempty"`
 	NotAfter time.Time `json:"not_after,omitzero"`
 	RenewAt  time.Time `json:"renew_at,omitzero"` // when the leader renews it
-	WarnAt   time.Time `json:"warn_at,omitzero"`  // from when on it should have been renewed
-	Problem  string    `json:"problem,omitempty"` // why there is none, or no newer one
+	WarnAt   time.Time `json:"warn_at,omitzero"`  // when renewal is overdue
+	Problem  string    `json:"problem,omitempty"` // why the certificate was not obtained or renewed
 	NextTry  time.Time `json:"next_try,omitzero"`
 }
 
 // SourceNone marks a name that has no certificate.
 const SourceNone = "none"
 
-// List lists what could be shown, in the order in which it is looked for, and then the names
-// without.
+// List returns the certificates in order of preference, followed by the names that have none.
 func (m *Manager) List(ctx context.Context, _ control.Nothing) ([]Entry, error) {
 	return m.page(ctx, listRequest{}, paging.Request{})
 }
 
 type listRequest struct {
-	Issued bool `json:"issued"` // without the names that have no certificate
+	Issued bool `json:"issued"` // omit the names that have no certificate
 }
 
-// page asks the DNS only about the names that it returns.
+// page returns one page of the list. It resolves only the names on that page.
 func (m *Manager) page(ctx context.Context, in listRequest, r paging.Request) ([]Entry, error) {
 	stored, _, err := m.Keyring.stored(ctx)
 	if err != nil {
@@ -73,7 +72,7 @@ func (m *Manager) page(ctx context.Context, in listRequest, r paging.Request) ([
 	return list, nil
 }
 
-// issued are the certificates that there are.
+// issued returns an entry for each existing certificate.
 func (m *Manager) issued(
 	ctx context.Context, stored namedCertificates, problems map[string]acmeProblem,
 ) ([]Entry, error) {
@@ -99,10 +98,10 @@ func (m *Manager) issued(
 		pair := stored[name]
 		add(pair, SourceACME)
 		last := &list[len(list)-1]
-		said := m.ACME.renewal(ctx, client, name, pair.Leaf)
-		last.Names, last.RenewAt = []string{name}, renewAt(pair.Leaf, said)
+		info := m.ACME.renewal(ctx, client, name, pair.Leaf)
+		last.Names, last.RenewAt = []string{name}, renewAt(pair.Leaf, info)
 		if client.settings.Challenge == challengeDNS {
-			last.WarnAt = last.RenewAt // nobody does it by night
+			last.WarnAt = last.RenewAt // manual dns-01 is not renewed automatically
 		}
 		if p, ok := problems[name]; ok {
 			last.Problem, last.NextTry = p.Error, p.next()
@@ -112,7 +111,8 @@ func (m *Manager) issued(
 	return list, nil
 }
 
-// explainMissing says why a name has no certificate. elsewhere is why it does not resolve here.
+// explainMissing sets e.Problem to the reason why the name has no certificate. elsewhere is the
+// reason why the name does not resolve to this cluster, if any.
 func (e *Entry) explainMissing(elsewhere string, s ACMESettings, problems map[string]acmeProblem) {
 	switch p, failed := problems[e.Names[0]]; {
 	case elsewhere != "":
@@ -123,7 +123,7 @@ func (e *Entry) explainMissing(elsewhere string, s ACMESettings, problems map[st
 		e.Problem = "not ordered: agree to the authority's terms with 'trivet certificate " +
 			"acme --agree'"
 	case s.Challenge == challengeDNS:
-		e.Problem = "not ordered: dns-01 by hand needs somebody, run 'trivet certificate " +
+		e.Problem = "not ordered: dns-01 needs a record published by hand; run 'trivet certificate " +
 			"obtain " + e.Names[0] + "'"
 	default:
 		e.Problem = "about to be ordered"

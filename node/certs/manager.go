@@ -24,7 +24,7 @@ func New(r *replica.Replica, members *cluster.Membership) *Manager {
 	return &Manager{Replica: r, cluster: members}
 }
 
-// Operations are the operations on certificates.
+// Operations returns the control operations on certificates.
 func (m *Manager) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"certificate.acme": control.Op(m.changeACME),
@@ -46,7 +46,7 @@ func (m *Manager) Operations() map[string]control.Operation {
 	}
 }
 
-// Load reads the certificate files of the settings. It comes before any handshake or order.
+// Load reads the configured certificate files. It must be called before any handshake or order.
 func (m *Manager) Load() (err error) {
 	if m.Keyring, err = newKeyring(m.Store, m.Settings, m.Log); err != nil {
 		return err
@@ -56,8 +56,8 @@ func (m *Manager) Load() (err error) {
 	return nil
 }
 
-// Standing returns the hash of the key that is shown for a name, and whether others trust its
-// certificate. Before Load there is none.
+// Standing returns the hash of the key presented for name, and whether its certificate is publicly
+// trusted. Before Load it returns zero values.
 func (m *Manager) Standing(name string) (key string, trusted bool) {
 	if m.Keyring == nil {
 		return "", false

@@ -8,23 +8,23 @@ import (
 	"trivet/storage"
 )
 
-// ObtainRequest is what `trivet certificate obtain` asks for.
+// ObtainRequest is the request of `trivet certificate obtain`.
 type ObtainRequest struct {
-	Names []string `json:"names"` // none: all that lead here
+	Names []string `json:"names"` // empty means all names that resolve to this cluster
 	Force bool     `json:"force"`
 }
 
-// Obtained is how it went with one name.
+// Obtained is the result of the order for one name.
 type Obtained struct {
 	Name     string    `json:"name"`
 	NotAfter time.Time `json:"not_after,omitzero"`
 	Problem  string    `json:"problem,omitempty"`
 }
 
-// obtainCertificates orders what is asked for, one after the other.
+// obtainCertificates orders the requested certificates one at a time.
 func (m *Manager) obtainCertificates(ctx context.Context, in ObtainRequest) ([]Obtained, error) {
 	if err := m.ACME.catchUp(ctx); err != nil {
-		// somebody may have agreed on another node a moment ago
+		// Catching up matters: the terms may just have been accepted on another node.
 		return nil, replica.StorageError(err)
 	}
 	s, err := m.acmeSettings(ctx)
@@ -53,7 +53,7 @@ func (m *Manager) obtainCertificates(ctx context.Context, in ObtainRequest) ([]O
 		if err := m.orderOne(ctx, name, in.Force); err != nil {
 			result.Problem = err.Error()
 		} else if client, err := m.ACME.current(ctx); err == nil {
-			if leaf, err := m.ACME.got(ctx, client, name); err == nil && leaf != nil {
+			if leaf, err := m.ACME.storedLeaf(ctx, client, name); err == nil && leaf != nil {
 				result.NotAfter = leaf.NotAfter
 			}
 		}

@@ -21,25 +21,25 @@ import (
 	"trivet/storage"
 )
 
-// SettingSelfSigned is the self-signed certificate of the cluster with its key, as PEM. All nodes
-// show the same one, so that a client is told once.
+// SettingSelfSigned holds the cluster's self-signed certificate and key as PEM. All nodes present
+// the same certificate, so a user has to accept it only once.
 const SettingSelfSigned = "tls.self-signed"
 
 const (
-	// selfSignedLife is the most that Apple's clients accept of a certificate that its user trusts:
-	// 825 days.
+	// selfSignedLife keeps the validity within 825 days, the most that Apple's clients accept for a
+	// user-trusted certificate.
 	selfSignedLife = 825*24*time.Hour - pki.ClockAllowance
-	// selfSignedRenew is how long before its end it is made anew, with the same key.
+	// selfSignedRenew is how long before expiry the certificate is reissued with the same key.
 	selfSignedRenew = 60 * 24 * time.Hour
 )
 
-// loopbackName and loopbackAddresses are in every self-signed certificate: it is what clients on
-// this machine call it.
+// loopbackName and loopbackAddresses are in every self-signed certificate, for local clients.
 const loopbackName = "localhost"
 
 var loopbackAddresses = []net.IP{net.IPv4(127, 0, 0, 1).To4(), net.IPv6loopback}
 
-// NewSelfSigned makes a certificate for names with a key, nil: a new one, and returns both as PEM.
+// NewSelfSigned returns a self-signed certificate for names, and its key, as PEM. If key is nil, it
+// generates one.
 func NewSelfSigned(names []string, key *ecdsa.PrivateKey, now time.Time) ([]byte, error) {
 	if len(names) == 0 {
 		return nil, errors.New("make a self-signed certificate: it needs a name")
@@ -74,8 +74,8 @@ func NewSelfSigned(names []string, key *ecdsa.PrivateKey, now time.Time) ([]byte
 		pki.EncodePEM(pki.PEMKey, private)...), nil
 }
 
-// EnsureSelfSigned makes the cluster's self-signed certificate, and makes it anew, with the same
-// key, when a name is missing or its end is near. The leader calls it.
+// EnsureSelfSigned creates the cluster's self-signed certificate, or reissues it with the same key
+// if it lacks a name or expires soon. The leader calls it.
 func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	hosts, err := m.cluster.Hosts(ctx)
 	if err != nil {
@@ -101,14 +101,14 @@ func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	return m.Store.SetSetting(ctx, SettingSelfSigned, made)
 }
 
-// covers reports whether a certificate is for all of names.
+// covers reports whether leaf lists all of names.
 func covers(leaf *x509.Certificate, names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool {
 		return !slices.Contains(leaf.DNSNames, name)
 	})
 }
 
-// PublicPEM is data without its private keys.
+// PublicPEM returns only the certificate blocks of PEM data, dropping any private key.
 func PublicPEM(data []byte) []byte {
 	var public bytes.Buffer
 	for block, rest := pem.Decode(pemtext.Clean(data)); block != nil; block, rest = pem.Decode(rest) {

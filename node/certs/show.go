@@ -13,7 +13,7 @@ import (
 	"trivet/node/pki"
 )
 
-// Details is one that this node shows.
+// Details describes a certificate that this node presents.
 type Details struct {
 	Source    string    `json:"source"` // file, imported, acme or self-signed
 	Names     []string  `json:"names"`
@@ -21,11 +21,12 @@ type Details struct {
 	NotBefore time.Time `json:"not_before"`
 	NotAfter  time.Time `json:"not_after"`
 	SHA256    string    `json:"sha256"`     // of the certificate, hexadecimal
-	KeySHA256 string    `json:"key_sha256"` // of its public key: what a TLSA record 3 1 1 has
+	KeySHA256 string    `json:"key_sha256"` // of the public key, as in a "3 1 1" TLSA record
 	PEM       string    `json:"pem"`        // with its chain, without its key
 }
 
-// shownCertificate is what a client gets that names a host; empty: none.
+// shownCertificate returns the certificate presented for a server name. An empty name stands for a
+// client without SNI.
 func (m *Manager) shownCertificate(ctx context.Context, in control.Named) (Details, error) {
 	pair, err := m.Keyring.Named(ctx, in.Name)
 	if err != nil {
@@ -43,7 +44,7 @@ func (m *Manager) shownCertificate(ctx context.Context, in control.Named) (Detai
 	return describe(pair, source), nil
 }
 
-// Where a certificate is from.
+// Sources of certificates.
 const (
 	SourceFile       = "file"
 	SourceImported   = "imported"
@@ -79,7 +80,7 @@ func NamesOf(leaf *x509.Certificate) []string {
 	return names
 }
 
-// keyHash is the SHA-256 of the SubjectPublicKeyInfo, in hexadecimal: selector 1 and matching type
+// keyHash returns the hexadecimal SHA-256 of the SubjectPublicKeyInfo: selector 1 and matching type
 // 1 of RFC 6698 sections 2.1.2 and 2.1.3.
 func keyHash(leaf *x509.Certificate) string {
 	sum := sha256.Sum256(leaf.RawSubjectPublicKeyInfo)

@@ -9,9 +9,10 @@ import (
 	"trivet/node/control"
 )
 
-// NameStatus says how far a name is on its way to a certificate that is not self-signed.
+// NameStatus reports whether a name has a certificate other than the self-signed one, and if not,
+// why.
 type NameStatus struct {
-	Authority      string // its host
+	Authority      string // host name of the CA
 	Agreed, Issued bool
 	Problem        string
 }

@@ -1,3 +1,3 @@
-// Package pki has the keys, serial numbers and PEM encoding that the cluster's authority and
-// self-signed certificates share. It imports nothing of Trivet.
+// Package pki provides the key generation, serial numbers and PEM encoding shared by the cluster's
+// certificate authority and by self-signed certificates.
 package pki

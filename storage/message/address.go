@@ -2,7 +2,7 @@ package message
 
 import "strings"
 
-// AddressKind tells an address from the marks that enclose the members of a group (RFC 9051, 7.5.2).
+// AddressKind distinguishes an address from the markers that enclose a group (RFC 9051, 7.5.2).
 type AddressKind uint8
 
 // The kinds of Address.
@@ -21,7 +21,7 @@ type Address struct {
 	Kind    AddressKind
 }
 
-// Addr is the address as local-part@domain, without quoting; "" for a group mark.
+// Addr returns the address as local-part@domain without quoting, or "" for a group marker.
 func (a Address) Addr() string {
 	switch {
 	case a.Kind != Mailbox:
@@ -32,12 +32,14 @@ func (a Address) Addr() string {
 	return a.Mailbox + "@" + a.Host
 }
 
-// ParseAddressList reads an unfolded address field (RFC 5322, 3.4 with the obsolete syntax of 4.4) tolerantly: what is
-// no address is skipped or becomes a name, a semicolon separates like a comma, and a missing comma between two
-// addresses in angle brackets is supplied. At most MaxAddresses elements are returned.
+// ParseAddressList parses an unfolded address field (RFC 5322, 3.4 with the obsolete syntax of
+// 4.4). It is lenient: text that is not an address is skipped or becomes a name, a semicolon
+// separates like a comma, and the comma between two addresses in angle brackets may be missing. It
+// returns at most MaxAddresses elements.
 func ParseAddressList(s string) []Address { return appendAddresses(nil, s) }
 
-// appendAddresses appends to list up to MaxAddresses in all. An open group is always closed.
+// appendAddresses appends the addresses in s to list, up to a total of MaxAddresses. It always
+// closes an open group.
 func appendAddresses(list []Address, s string) []Address {
 	p := addressParser{s: s, list: list}
 	for p.i < len(s) && len(p.list) < MaxAddresses-1 {
@@ -56,12 +58,12 @@ type addressParser struct {
 	list []Address
 
 	phrase     int // start of the words before '<', ':' or '@'; -1 if there are none
-	local      int // start of the last word of them
+	local      int // start of the phrase's last word
 	end        int // end of the last word
 	started    bool
 	comment    string
 	addr       Address
-	have, done bool // addr is set; it came in angle brackets
+	have, done bool // whether addr is set, and whether it was in angle brackets
 	group      bool
 }
 
@@ -104,7 +106,8 @@ func (p *addressParser) setComment(c string) {
 	}
 }
 
-// word notes an atom or a quoted string. Words joined by dots are one local part (RFC 5322, 4.4).
+// word consumes an atom or a quoted string. Words joined by dots form one local part (RFC 5322,
+// 4.4).
 func (p *addressParser) word() {
 	start := p.i
 	p.i = wordEnd(p.s, start)
@@ -117,7 +120,8 @@ func (p *addressParser) word() {
 	p.end = p.i
 }
 
-// wordEnd is the index after the quoted string, encoded word or atom at i. It is above i.
+// wordEnd returns the index after the quoted string, encoded word or atom at i. The result is
+// greater than i.
 func wordEnd(s string, i int) int {
 	if s[i] == '"' {
 		_, end := readQuoted(s, i)
@@ -135,7 +139,8 @@ func wordEnd(s string, i int) int {
 	return i
 }
 
-// encodedWordEnd is the index after the encoded word at i, or 0. Some senders leave commas and the like in it.
+// encodedWordEnd returns the index after the encoded word at i, or 0. Some senders leave special
+// characters such as commas unencoded in it.
 func encodedWordEnd(s string, i int) int {
 	const longest = 200 // RFC 2047 permits 75
 	if !strings.HasPrefix(s[i:], "=?") {
@@ -213,7 +218,7 @@ func (p *addressParser) atSign() {
 	}
 	at := p.i
 	p.i = p.domainEnd(at + 1)
-	if p.have { // a second @: all of it may be the name before an angle bracket
+	if p.have { // a second @: the text may be a display name before an angle bracket
 		p.started, p.end = true, p.i
 		return
 	}
@@ -228,7 +233,8 @@ func (p *addressParser) atSign() {
 	p.end = p.i
 }
 
-// domainEnd is the index after the domain or domain literal at i; white space and comments are permitted around dots.
+// domainEnd returns the index after the domain or domain literal at i. White space and comments may
+// surround dots.
 func (p *addressParser) domainEnd(i int) int {
 	i = skipCFWS(p.s, i)
 	if i < len(p.s) && p.s[i] == '[' {
@@ -249,7 +255,7 @@ func (p *addressParser) domainEnd(i int) int {
 	return i
 }
 
-// colon ends a group's name, or is noise.
+// colon starts a group if a name precedes the colon, and otherwise skips it.
 func (p *addressParser) colon() {
 	p.i++
 	if p.group && !p.have {
@@ -270,7 +276,8 @@ func (p *addressParser) endGroup() {
 	}
 }
 
-// flush ends the element. Words without an address are a mailbox without domain, or a name alone if there are several.
+// flush ends the current element. Without an address, a single word becomes a mailbox without a
+// domain, and several words become a name.
 func (p *addressParser) flush() {
 	if !p.have && p.started {
 		if p.local == p.phrase {
@@ -289,7 +296,8 @@ func (p *addressParser) flush() {
 	p.reset()
 }
 
-// flushKeepingWords ends an element in angle brackets at the sign of a second one; the words since then are its name.
+// flushKeepingWords ends an address in angle brackets when another address starts without a comma.
+// The words in between belong to the new address.
 func (p *addressParser) flushKeepingWords() {
 	phrase, local, end, started := p.phrase, p.local, p.end, p.started
 	p.flush()

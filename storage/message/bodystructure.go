@@ -32,7 +32,7 @@ func (p *Part) appendMultipart(dst []byte, extended bool) []byte {
 	return p.appendExtension(dst)
 }
 
-// appendLeaf appends a part that is no multipart: body-type-basic, -msg or -text.
+// appendLeaf appends a part that is not a multipart: body-type-basic, -msg or -text.
 func (p *Part) appendLeaf(dst []byte, extended bool) []byte {
 	dst = appendString(dst, p.Type)
 	dst = append(dst, ' ')
@@ -101,7 +101,7 @@ func (p *Part) appendExtension(dst []byte) []byte {
 	return appendNString(dst, p.Location)
 }
 
-// appendLanguages appends body-fld-lang: always a list if there is any.
+// appendLanguages appends body-fld-lang, as a list or NIL.
 func appendLanguages(dst []byte, tags []string) []byte {
 	if len(tags) == 0 {
 		return append(dst, "NIL"...)

@@ -1,8 +1,9 @@
 package message
 
-// boundaries is the set of open multipart boundaries, a stack that answers "which is the longest that this line starts
-// with" in one pass over the line, however many are open: a rolling hash of the line is looked up at those lengths that
-// some boundary has. Without it, a message of nested boundaries and lines that almost match costs depth times size.
+// boundaries is the stack of open multipart boundaries. It finds the longest boundary that a line
+// starts with in one pass, by looking up a rolling hash of the line at each length that some
+// boundary has. Otherwise nested boundaries and lines that almost match would cost depth times
+// size.
 type boundaries struct {
 	open  []boundary
 	count [MaxBoundary + 1]uint8 // open boundaries of each length
@@ -17,9 +18,9 @@ type boundary struct {
 	text    string
 	hash    uint64
 	frame   int   // index of the multipart in the scanner's stack
-	guessed bool  // the multipart does not name it
-	slot    int   // where in slots it stands
-	shadow  uint8 // what stood there: an equal boundary of an outer multipart, or 0
+	guessed bool  // not declared in the multipart's Content-Type
+	slot    int   // index in slots
+	shadow  uint8 // the slot's previous value: an equal boundary of an outer multipart, or 0
 }
 
 // FNV-1a, computed a byte at a time.
@@ -59,8 +60,7 @@ func (b *boundaries) popFrom(at int) {
 	}
 }
 
-// popGuess removes the boundary that was guessed for the newest multipart that has one, if that has
-// this index.
+// popGuess removes the newest boundary if it was guessed for the given frame.
 func (b *boundaries) popGuess(frame int) {
 	if n := len(b.open); n > 0 && b.open[n-1].frame == frame && b.open[n-1].guessed {
 		b.pop()
@@ -76,8 +76,8 @@ func (b *boundaries) find(h uint64) int {
 	return slot
 }
 
-// match finds the longest open boundary that line, from which "--" was taken, starts with. Closing tells whether "--"
-// follows it.
+// match returns the longest open boundary that line starts with. The caller has removed the leading
+// "--". closing reports whether "--" follows the boundary.
 func (b *boundaries) match(line []byte) (found boundary, closing, ok bool) {
 	h, best := uint64(hashStart), uint8(0)
 	for i := range min(len(line), MaxBoundary) {

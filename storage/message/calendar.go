@@ -2,7 +2,7 @@ package message
 
 import "strings"
 
-// Calendar returns the first part that has iCalendar, or nil.
+// Calendar returns the first iCalendar part, or nil.
 func (p *Part) Calendar() (found *Part) {
 	p.Walk(func(p *Part) bool {
 		if p.Subtype == "calendar" || p.Subtype == "ics" ||

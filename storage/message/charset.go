@@ -14,13 +14,14 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// charsetDecoder returns what turns text of this charset into UTF-8. Text of UTF-8, US-ASCII, no charset or an unknown
-// one is taken as UTF-8 with Windows-1252 where it is not, which is right or readable nearly always.
+// charsetDecoder returns a transformer from a charset to UTF-8. For UTF-8, US-ASCII, and missing or
+// unknown charsets it assumes UTF-8 and decodes invalid bytes as Windows-1252, which is nearly
+// always readable.
 func charsetDecoder(label string) transform.Transformer {
 	switch strings.ToLower(strings.Trim(label, " \t\"'")) {
 	case "", "utf-8", "utf8", "us-ascii", "ascii", "unknown-8bit", "x-unknown", "default":
 		return lenientUTF8{}
-	case "utf-16": // big endian without a mark (RFC 2781, 4.3); browsers differ
+	case "utf-16": // big endian unless there is a BOM (RFC 2781, 4.3); browsers differ
 		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder()
 	}
 	if e := findEncoding(label); e != nil {
@@ -45,8 +46,8 @@ func findEncoding(label string) encoding.Encoding {
 // KnownCharset reports whether text of this charset can be decoded.
 func KnownCharset(label string) bool { return findEncoding(label) != nil }
 
-// DecodeCharset decodes text of this charset. Without one, or with one that is not known, the text
-// is UTF-8, and Windows-1252 where it is not.
+// DecodeCharset converts text from a charset to UTF-8. If the charset is empty or unknown, it
+// assumes UTF-8 and decodes invalid bytes as Windows-1252.
 func DecodeCharset(label string, text []byte) string {
 	d := charsetDecoder(label)
 	if _, lenient := d.(lenientUTF8); lenient && utf8.Valid(text) {
@@ -59,7 +60,7 @@ func DecodeCharset(label string, text []byte) string {
 	return string(out)
 }
 
-// CharsetReader is [DecodeCharset] for a stream.
+// CharsetReader returns a reader that converts r to UTF-8, as [DecodeCharset] does.
 func CharsetReader(label string, r io.Reader) io.Reader {
 	d := charsetDecoder(label)
 	if _, lenient := d.(lenientUTF8); lenient {
@@ -68,8 +69,8 @@ func CharsetReader(label string, r io.Reader) io.Reader {
 	return transform.NewReader(r, d)
 }
 
-// lenientReader is [lenientUTF8] over a stream: it passes ASCII, which most text is, as it comes, and transforms from
-// the first piece on that has something else.
+// lenientReader applies [lenientUTF8] to a stream. For speed it passes ASCII through, and starts
+// transforming at the first read with other bytes.
 type lenientReader struct {
 	r           io.Reader
 	transformed bool
@@ -89,12 +90,12 @@ func (l *lenientReader) Read(p []byte) (int, error) {
 	return l.r.Read(p)
 }
 
-// endedReader has nothing more but the error that its predecessor ended with.
+// endedReader returns the error with which the underlying reader ended.
 type endedReader struct{ err error }
 
 func (e endedReader) Read([]byte) (int, error) { return 0, e.err }
 
-// lenientUTF8 copies UTF-8 and takes every byte that is not part of it for Windows-1252.
+// lenientUTF8 copies valid UTF-8, and decodes all other bytes as Windows-1252.
 type lenientUTF8 struct{ transform.NopResetter }
 
 // Transform implements transform.Transformer.

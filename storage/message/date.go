@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// ParseDate reads a Date field (RFC 5322, 3.3 and 4.3) tolerantly: the parts may come in any order with any
-// punctuation, so that ctime and ISO 8601 dates are read too; a missing time is midnight, a missing or unknown zone is
-// UTC. ok is false without a possible day, month and year.
+// ParseDate parses a Date field (RFC 5322, 3.3 and 4.3) leniently. The parts may come in any order
+// with any punctuation, so ctime and ISO 8601 dates work too. A missing time is midnight, and a
+// missing or unknown zone is UTC. ok is false unless there is a plausible day, month and year.
 func ParseDate(s string) (t time.Time, ok bool) {
 	d := dateParts{day: -1, year: -1, zone: time.UTC}
 	s = s[:min(len(s), 256)]
@@ -48,7 +48,7 @@ func isDateLetter(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }
 
-// dateParts collects what the tokens of a date say.
+// dateParts collects the components of a date.
 type dateParts struct {
 	year, day       int // -1 if not seen
 	month           time.Month
@@ -142,7 +142,7 @@ func (d *dateParts) word(tok string) {
 	}
 }
 
-// zoneHours knows the zones of RFC 5322, 4.3; others mean UTC.
+// zoneHours returns the offset of a zone name of RFC 5322, 4.3.
 func zoneHours(name string) (hours int, ok bool) {
 	switch strings.ToUpper(name) {
 	case "UT", "GMT", "UTC", "Z":

@@ -11,23 +11,24 @@ import (
 	"golang.org/x/net/html"
 )
 
-// Documents takes the text out of the office documents of one message, for searches: Office Open XML (docx, xlsx, pptx)
-// and OpenDocument (odt, ods, odp). The zero value is ready. What a message may make it inflate is bounded over all its
-// documents ([MaxDocumentXML]), so whoever asks for its parts in the order of [Part.Walk] gets the same text each time.
+// Documents extracts searchable text from the office documents of one message: Office Open XML
+// (docx, xlsx, pptx) and OpenDocument (odt, ods, odp). The zero value is ready for use. All
+// documents share the limit [MaxDocumentXML], so callers must visit parts in the order of
+// [Part.Walk] to get the same text each time.
 type Documents struct {
-	inflated int64 // octets
+	inflated int64 // bytes
 }
 
-// Text returns the readable text of p, whose body is read undecoded from r: white space is collapsed, paragraphs and
-// cells start new lines. It is empty for what is no such document, is encrypted or damaged, or exceeds a limit of a
-// document; of one that is damaged in the middle it is what stands before. The only errors are those of r.
+// Text returns the text of the document p, whose still encoded body is read from r. White space is
+// collapsed, and paragraphs and cells start new lines. The text is empty if p is not a supported
+// document, is encrypted or exceeds a limit, and it stops at any damage. Errors come only from r.
 func (d *Documents) Text(p *Part, r io.Reader) (string, error) {
 	if !p.IsDocument() || d.inflated >= MaxDocumentXML {
 		return "", nil
 	}
 	decoded, err := DecodeBody(p, r)
 	if err != nil {
-		return "", nil // an encoding that nobody knows
+		return "", nil // unknown transfer encoding
 	}
 	var raw bytes.Buffer
 	raw.Grow(int(min(p.BodySize, MaxDocument)) + bytes.MinRead)
@@ -37,7 +38,8 @@ func (d *Documents) Text(p *Part, r io.Reader) (string, error) {
 	return d.unzip(raw.Bytes()), nil
 }
 
-// IsDocument reports whether [Documents] looks into a part: by its type, or by its name where the type says little.
+// IsDocument reports whether [Documents] supports p, judging by its media type or, for other
+// application types, its file name.
 func (p *Part) IsDocument() bool {
 	switch {
 	case p.Type != "application":
@@ -52,8 +54,8 @@ func (p *Part) IsDocument() bool {
 	return false
 }
 
-// documentTexts are the files inside a document that hold its text, under the names that office programs give them; the
-// main ones first, in case there is too much.
+// documentTexts lists the files inside a document that hold its text. The main ones come first, in
+// case a limit is reached.
 var documentTexts = [...]string{
 	"word/document.xml", "word/footnotes.xml", "word/endnotes.xml", "word/comments.xml", "word/header*.xml", "word/footer*.xml",
 	"xl/sharedStrings.xml", "xl/worksheets/*.xml", "xl/comments*.xml",
@@ -64,8 +66,8 @@ var documentTexts = [...]string{
 // zipEntrySignature begins each entry of a zip's directory.
 var zipEntrySignature = []byte("PK\x01\x02")
 
-// unzip takes the text out of a document. The directory is read into memory, so its entries are counted first; the number
-// that the file itself gives for them is only looked at modulo 2^16.
+// unzip extracts the text of a document. Package zip reads the whole directory into memory and
+// checks the declared entry count only modulo 2^16, so the entries are counted first.
 func (d *Documents) unzip(raw []byte) string {
 	if bytes.Count(raw, zipEntrySignature) > MaxDocumentEntries {
 		return ""
@@ -75,7 +77,7 @@ func (d *Documents) unzip(raw []byte) string {
 		return ""
 	}
 	w := documentWriter{textWriter: textWriter{limit: MaxDocumentText}}
-	packed := uint64(len(raw)) // octets that entries may have together: more if they overlap, to be inflated again and again
+	packed := uint64(len(raw)) // budget for all entries, which defeats overlapping entries
 	for _, pattern := range documentTexts {
 		for _, f := range z.File {
 			if ok, _ := path.Match(pattern, f.Name); !ok {
@@ -99,7 +101,7 @@ func (d *Documents) entry(f *zip.File, w *documentWriter) {
 	}
 	r, err := f.Open()
 	if err != nil {
-		return // a compression that we do not know
+		return // unsupported compression method
 	}
 	defer r.Close()
 	bounded := &io.LimitedReader{R: r, N: MaxDocumentXML - d.inflated}
@@ -107,12 +109,13 @@ func (d *Documents) entry(f *zip.File, w *documentWriter) {
 	d.inflated = MaxDocumentXML - bounded.N
 }
 
-// documentWriter collects the text of XML. The tokenizer is that of HTML: for well-formed XML it gives the same tokens, its
-// memory is bounded, also for a million attributes, and it allocates nothing for each.
+// documentWriter collects the text of XML. It uses the HTML tokenizer, which yields the same tokens
+// for well-formed XML, has bounded memory even for a million attributes, and does not allocate per
+// token.
 type documentWriter struct {
 	textWriter
-	open      bool // OpenDocument: all in paragraphs is text; otherwise what t and v hold
-	within    int  // such elements that are open
+	open      bool // OpenDocument, with text in paragraphs; otherwise text is in t and v elements
+	within    int  // number of open text elements
 	reference bool // the cell's value is the number of a shared string
 }
 
@@ -141,7 +144,8 @@ func (w *documentWriter) xml(r io.Reader, open bool) {
 	}
 }
 
-// localName is the name without its prefix, which may be any. The tokenizer made it lower case.
+// localName returns an element name without its namespace prefix. The tokenizer has made it lower
+// case.
 func localName(name []byte) string {
 	return string(name[bytes.LastIndexByte(name, ':')+1:])
 }
@@ -183,10 +187,11 @@ func (w *documentWriter) holds(name string) bool {
 	return false
 }
 
-// documentBreaks are the elements at whose start and end a line ends; the runs inside a paragraph may cut words.
+// documentBreaks lists the elements that break lines. Runs inside a paragraph are not among them,
+// since they may split words.
 var documentBreaks = []string{"p", "h", "br", "cr", "line-break", "si", "c", "rph", "comment", "annotation", "note"}
 
-// empty notes the break that an element brings, with or without content.
+// empty records the line break or space that an element implies.
 func (w *documentWriter) empty(name string) {
 	switch {
 	case slices.Contains(documentBreaks, name):

@@ -90,7 +90,8 @@ func (w encodedWord) appendDecoded(dst []byte) []byte {
 	return dst
 }
 
-// headerDecoder collects the bytes of adjacent words of one charset before it decodes them.
+// headerDecoder joins the bytes of adjacent encoded words with the same charset before decoding
+// them.
 type headerDecoder struct {
 	out     strings.Builder
 	charset string

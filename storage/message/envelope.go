@@ -4,14 +4,14 @@ package message
 // NUL, CR and LF.
 type Envelope struct {
 	Date, Subject         string
-	From, Sender, ReplyTo []Address // Sender and ReplyTo are From where the message has none (RFC 9051, 7.5.2)
+	From, Sender, ReplyTo []Address // Sender and ReplyTo default to From (RFC 9051, 7.5.2)
 	To, Cc, Bcc           []Address
 	InReplyTo, MessageID  string
 	Has                   EnvelopeFields
 }
 
-// EnvelopeFields tells which text fields a message has: one that is there but empty is "" in IMAP, one that is not is
-// NIL.
+// EnvelopeFields records which text fields a message has. IMAP shows an empty field as "" and a
+// missing field as NIL.
 type EnvelopeFields uint8
 
 // The text fields of an Envelope.
@@ -22,7 +22,7 @@ const (
 	HasMessageID
 )
 
-// set stores a field and returns how many addresses it brought.
+// set stores a field and returns the number of addresses that it added.
 func (e *Envelope) set(id fieldID, value string) int {
 	switch id {
 	case fieldDate:
@@ -45,7 +45,7 @@ func (e *Envelope) set(id fieldID, value string) int {
 	return len(*list) - before
 }
 
-// list is the address list a field belongs to, or nil.
+// list returns the address list for a field, or nil.
 func (e *Envelope) list(id fieldID) *[]Address {
 	switch id {
 	case fieldFrom:
@@ -64,7 +64,7 @@ func (e *Envelope) list(id fieldID) *[]Address {
 	return nil
 }
 
-// setDefaults makes Sender and ReplyTo what IMAP shows when they are missing or empty.
+// setDefaults sets a missing or empty Sender or ReplyTo to From, as IMAP requires.
 func (e *Envelope) setDefaults() {
 	if len(e.Sender) == 0 {
 		e.Sender = e.From

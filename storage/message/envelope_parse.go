@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// ErrEnvelope reports bytes that are no stored ENVELOPE. The message is still readable: scan it again.
+// ErrEnvelope means that a stored ENVELOPE is malformed. Scanning the message again recovers it.
 var ErrEnvelope = errors.New("message: parse envelope: malformed; scan the message again")
 
-// ParseEnvelope reads what [Envelope.AppendIMAP] wrote. The texts share one copy of b.
+// ParseEnvelope parses the output of [Envelope.AppendIMAP]. The strings share one copy of b.
 func ParseEnvelope(b []byte) (*Envelope, error) {
 	p := &envelopeParser{s: string(b)}
 	e := p.envelope()
@@ -19,7 +19,8 @@ func ParseEnvelope(b []byte) (*Envelope, error) {
 	return e, nil
 }
 
-// envelopeParser reads forward only; the first error makes it bad and everything after it empty.
+// envelopeParser parses in one pass. The first error sets bad, and all later reads return empty
+// values.
 type envelopeParser struct {
 	s     string
 	i     int

@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// Field is one header field as it stands in a message.
+// Field is a raw header field.
 type Field struct {
-	// Name is the text before the colon without the white space before it; nil for a line that is no field.
+	// Name is the text before the colon, without trailing white space. It is nil for a malformed
+	// line.
 	Name []byte
 	// Body is what follows the colon, folded as sent, with the line end.
 	Body []byte
@@ -20,11 +21,11 @@ type Field struct {
 // Is reports whether the field has this name, without regard to ASCII case.
 func (f Field) Is(name string) bool { return len(f.Name) == len(name) && equalFold(f.Name, name) }
 
-// Value is the unfolded body without the white space around it: each fold, with the white space beside it, is one
-// space; NUL is dropped.
+// Value returns the unfolded, trimmed body. Each fold with its adjacent white space becomes one
+// space, and NUL is dropped.
 func (f Field) Value() string { return string(appendUnfolded(nil, f.Body)) }
 
-// AppendText appends the value as [DecodeHeader] makes it.
+// AppendText appends the value, decoded as by [DecodeHeader].
 func (f Field) AppendText(dst []byte) []byte {
 	start := len(dst)
 	dst = appendUnfolded(dst, f.Body)
@@ -44,7 +45,7 @@ func isPlain(b []byte) bool {
 	return true
 }
 
-// equalFold compares without regard to ASCII case. Both have the same length.
+// equalFold reports whether b and s are equal ignoring ASCII case. They must have the same length.
 func equalFold(b []byte, s string) bool {
 	for i, c := range b {
 		if c != s[i] && lower(c) != lower(s[i]) {
@@ -61,8 +62,8 @@ func lower(c byte) byte {
 	return c
 }
 
-// Fields iterates over the fields of a header, up to its empty line or the end. Lines that are no field come with an
-// empty name, so that all Raw together are the header without its empty line.
+// Fields iterates over the fields of a header, up to its empty line. It yields malformed lines with
+// an empty name, so the Raw values add up to the whole header.
 func Fields(header []byte) iter.Seq[Field] {
 	return func(yield func(Field) bool) {
 		for len(header) > 0 && !startsEmpty(header) {
@@ -80,7 +81,7 @@ func startsEmpty(header []byte) bool {
 	return header[0] == '\n' || len(header) >= 2 && header[0] == '\r' && header[1] == '\n'
 }
 
-// fieldEnd is the length of the first field with its continuation lines (RFC 5322, 2.2.3).
+// fieldEnd returns the length of the first field with its continuation lines (RFC 5322, 2.2.3).
 func fieldEnd(header []byte) int {
 	n := lineEnd(header)
 	for n < len(header) && (header[n] == ' ' || header[n] == '\t') {
@@ -89,8 +90,8 @@ func fieldEnd(header []byte) int {
 	return n
 }
 
-// splitField separates name and body. White space before the colon is tolerated (RFC 5322, 4.5); inside the name it
-// makes the line no field.
+// splitField separates name and body. White space is tolerated before the colon (RFC 5322, 4.5),
+// but inside the name it makes the line malformed.
 func splitField(raw []byte) Field {
 	colon := bytes.IndexByte(raw[:lineEnd(raw)], ':')
 	if colon <= 0 {
@@ -129,7 +130,7 @@ func appendUnfolded(dst, body []byte) []byte {
 	return dst
 }
 
-// trimSpace is line without the white space at its ends.
+// trimSpace returns line without leading and trailing white space.
 func trimSpace(line []byte) []byte {
 	for len(line) > 0 && isSpace(line[0]) {
 		line = line[1:]
@@ -178,9 +179,9 @@ func AllHeaders(header []byte, name string) []string {
 	return values
 }
 
-// HeaderFields returns the fields with (not: without) these names, byte for byte, and the empty line that ends the
-// header, if it has one: what BODY[HEADER.FIELDS] and BODY[HEADER.FIELDS.NOT] return (RFC 9051, 6.4.5.1). Names compare
-// without regard to ASCII case. Lines that are no field belong to the NOT form.
+// HeaderFields returns the raw fields with the given names, or all other lines if not is set,
+// followed by the header's empty line if it has one. This is the result of BODY[HEADER.FIELDS] and
+// BODY[HEADER.FIELDS.NOT] (RFC 9051, 6.4.5.1). Names are compared ignoring ASCII case.
 func HeaderFields(header []byte, names []string, not bool) []byte {
 	wanted := nameMatcher(names)
 	out := make([]byte, 0, min(len(header), 1024))
@@ -198,8 +199,8 @@ func HeaderFields(header []byte, names []string, not bool) []byte {
 	return out
 }
 
-// nameMatcher tells whether a field has one of the names. For the few that clients ask for, comparing is cheapest; the
-// many that a hostile one can send must not be multiplied with the fields.
+// nameMatcher returns a function that reports whether a field has one of names. It compares
+// directly for a few names, and uses a set for many, to avoid quadratic time.
 func nameMatcher(names []string) func(Field) bool {
 	const few = 32
 	if len(names) <= few {

@@ -2,7 +2,8 @@ package message
 
 import "slices"
 
-// SVG is no picture: it is a document.
+// pictures lists the image subtypes that are safe to display. SVG is excluded because it is a
+// document.
 var pictures = []string{"png", "jpeg", "jpg", "gif", "webp"}
 
 // IsPicture reports whether p is a picture that browsers may show.
@@ -10,7 +11,7 @@ func (p *Part) IsPicture() bool {
 	return p.Type == "image" && slices.Contains(pictures, p.Subtype)
 }
 
-// HasFile reports whether a message has a part to be kept: pictures within the text are none.
+// HasFile reports whether a message has an attachment. Inline pictures do not count.
 func (p *Part) HasFile() bool {
 	related := !p.Walk(func(p *Part) bool { return p.Subtype != "related" })
 	return !p.Walk(func(p *Part) bool { return !p.isFile() && (related || !p.IsPicture()) })

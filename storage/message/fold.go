@@ -12,11 +12,11 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Text is compared much as i;unicode-casemap does (RFC 5051, asked for by RFC 9051, 6.4.4): decomposed and in one case.
-// Lower case behind titlecase changes nothing in what is equal, and lets ASCII be folded the cheap way; for what comes first
-// there is Collate.
+// Text is compared much as by i;unicode-casemap (RFC 5051, required by RFC 9051, 6.4.4): decomposed
+// and in one case. Fold lowers the case after titlecasing, which does not affect equality and makes
+// ASCII cheap. Use Collate for ordering.
 
-// Fold returns s in the form in which texts are compared.
+// Fold returns s decomposed and case-folded, for comparison.
 func Fold(s string) string {
 	for i := range len(s) {
 		if s[i] >= utf8.RuneSelf {
@@ -26,8 +26,8 @@ func Fold(s string) string {
 	return strings.ToLower(s)
 }
 
-// Collate returns s in the form in which texts are put into order (RFC 5051, asked for by RFC 5256): in
-// titlecase, so that "_" and "[" come behind the letters, and decomposed.
+// Collate returns the sort key of s (RFC 5051, required by RFC 5256). It is decomposed and in title
+// case, so that "_" and "[" sort after the letters.
 func Collate(s string) string {
 	for i := range len(s) {
 		if s[i] >= utf8.RuneSelf {
@@ -39,7 +39,7 @@ func Collate(s string) string {
 
 func foldRune(r rune) rune { return unicode.ToLower(unicode.ToTitle(r)) }
 
-// AppendFolded appends src in the form in which texts are compared.
+// AppendFolded appends the [Fold] form of src.
 func AppendFolded(dst, src []byte) []byte {
 	if HasEightBit(src) {
 		return append(dst, Fold(string(src))...)
@@ -48,7 +48,7 @@ func AppendFolded(dst, src []byte) []byte {
 	for ; len(src) >= 8; src = src[8:] {
 		const each = 0x0101010101010101
 		word := binary.LittleEndian.Uint64(src)
-		// The top bit of a byte is set by the first sum from A on, by the second behind Z.
+		// The first sum sets a byte's top bit if it is at least 'A', the second if it is above 'Z'.
 		upper := (word + each*(0x80-'A')) &^ (word + each*(0x7f-'Z')) & (each * 0x80)
 		dst = binary.LittleEndian.AppendUint64(dst, word|upper>>2)
 	}
@@ -61,11 +61,12 @@ func AppendFolded(dst, src []byte) []byte {
 	return dst
 }
 
-// plainLetters are what people type for letters that do not decompose. None is longer than its key.
+// plainLetters maps letters that do not decompose to their usual ASCII spelling. No value is longer
+// than its key in UTF-8.
 var plainLetters = map[rune]string{'ß': "ss", 'æ': "ae", 'ø': "o", 'đ': "d", 'ł': "l", 'œ': "oe"}
 
-// Unaccent removes the diacritics of folded text, in place: "müller" becomes "muller". It works
-// character by character, so what a text contained before, it contains afterwards.
+// Unaccent removes the diacritics from folded text in place: "müller" becomes "muller". It works
+// character by character, so substring matches are preserved.
 func Unaccent(folded []byte) []byte {
 	const firstMark, lastMark = 0x300, 0x36f
 	if !HasEightBit(folded) {
@@ -89,23 +90,23 @@ func Unaccent(folded []byte) []byte {
 type Folder struct {
 	r      io.Reader
 	window []byte
-	most   int64  // what window grows to once it was filled: most texts are short
+	most   int64  // size of window after its first fill; it starts small because most texts are short
 	raw    []byte // not yet folded
 	folded []byte
 }
 
 const firstWindow = 2 << 10
 
-// NewFolder folds what r gives, at most window octets at a time.
+// NewFolder returns a Folder that reads at most window bytes of r at a time.
 func NewFolder(r io.Reader, window int64) *Folder {
 	return &Folder{r: r, window: make([]byte, min(max(window, 1), firstWindow)), most: window}
 }
 
-// Reset begins with another text, in the memory of the last.
+// Reset switches to another reader, reusing the buffers.
 func (f *Folder) Reset(r io.Reader) { f.r, f.raw = r, f.raw[:0] }
 
-// Next returns the next piece of folded text, valid until the following call. With the last piece, which may be empty,
-// comes io.EOF. No character is torn between two pieces.
+// Next returns the next piece of folded text, which is valid until the following call. It returns
+// io.EOF with the last piece, which may be empty. Pieces end at character boundaries.
 func (f *Folder) Next() ([]byte, error) {
 	n, err := f.r.Read(f.window)
 	f.raw = append(f.raw, f.window[:n]...)
@@ -123,7 +124,7 @@ func (f *Folder) Next() ([]byte, error) {
 	return f.folded, err
 }
 
-// wholeRunes returns the length of b without a character at its end that is not whole.
+// wholeRunes returns the length of b without any incomplete character at its end.
 func wholeRunes(b []byte) int {
 	for i := len(b); i > 0 && i > len(b)-utf8.UTFMax; i-- {
 		if utf8.RuneStart(b[i-1]) {

@@ -2,15 +2,15 @@ package message
 
 import "bytes"
 
-// A multipart that names no boundary, or another than its parts have, is read by the one that it
-// uses: the first line of the form "--boundary" ahead of a Content-* field or, where the body
-// begins with it, of an empty line. The boundary that it names counts all the same, and if that
-// occurs after all, nothing ahead of it was a part.
+// If a multipart declares no boundary, or a different one from its parts, the scanner guesses it:
+// the first line of the form "--boundary" that precedes a Content-* field or, at the start of the
+// body, an empty line. The declared boundary still counts. If it occurs after all, the guessed
+// parts are discarded.
 
-// maxGuess is the length of a boundary (RFC 2046, 5.1.1), in bytes.
+// maxGuess is the longest valid boundary in bytes (RFC 2046, 5.1.1).
 const maxGuess = 70
 
-// boundaryChars are those a boundary has (RFC 2046, 5.1.1).
+// boundaryChars marks the bytes allowed in a boundary (RFC 2046, 5.1.1).
 var boundaryChars = func() (t [256]bool) {
 	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	for _, c := range []byte(letters + "0123456789'()+_,-./:=? ") {
@@ -19,22 +19,22 @@ var boundaryChars = func() (t [256]bool) {
 	return t
 }()
 
-// seek begins to look for parts in the multipart that was opened last. Until there is one, its body
-// may be all there is to read.
+// seek starts looking for the first part of the innermost multipart. It samples the body for the
+// preview, in case there are no parts.
 func (s *Scanner) seek(f *frame) {
 	s.seeking, f.before = true, counts{s.msg.Parts, s.sampled, s.retained}
 	s.beginSample(f.part)
 }
 
-// sought ends that: what was read is no text.
-func (s *Scanner) sought() {
+// stopGuessing ends the search that seek started, and discards the sampled preamble.
+func (s *Scanner) stopGuessing() {
 	if s.seeking {
 		s.seeking, s.sampled, s.sample = false, s.stack[len(s.stack)-1].before.sampled, nil
 	}
 }
 
-// lookAt keeps what may be a boundary, from a line that begins with "--", until the next line.
-func (s *Scanner) lookAt(line []byte) {
+// noteCandidate remembers a line that starts with "--" as a possible boundary, until the next line.
+func (s *Scanner) noteCandidate(line []byte) {
 	text := bytes.TrimRight(line[2:], " \t\r\n")
 	if len(text) == 0 || len(text) > maxGuess {
 		return
@@ -48,13 +48,12 @@ func (s *Scanner) lookAt(line []byte) {
 	s.guessFirst = s.off == s.stack[len(s.stack)-1].part.BodyOffset
 }
 
-// confirm begins a part at the start of a line that can be its header, if the line ahead of it may
-// have been a boundary.
+// confirm accepts the candidate boundary and starts a part, if line can begin a part's header.
 func (s *Scanner) confirm(line []byte) {
 	const field = "content-"
 	named := len(line) > len(field) && bytes.EqualFold(line[:len(field)], []byte(field))
 	if named || s.guessFirst && emptyLine(line) {
-		s.sought()
+		s.stopGuessing()
 		at := len(s.stack) - 1
 		s.stack[at].guessed = true
 		s.bounds.push(string(s.guess), at, true)
@@ -63,7 +62,7 @@ func (s *Scanner) confirm(line []byte) {
 	s.guess = s.guess[:0]
 }
 
-// forget drops the parts of a multipart whose own boundary occurred behind them.
+// forget discards the guessed parts of a multipart, because its declared boundary has occurred.
 func (s *Scanner) forget(at int) {
 	f := &s.stack[at]
 	f.part.Children, f.guessed = nil, false

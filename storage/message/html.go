@@ -55,7 +55,7 @@ func isHidden(a atom.Atom) bool {
 	return false
 }
 
-// firstText is how much room text has before it has to grow, in octets.
+// firstText is the initial capacity of the text buffer, in bytes.
 const firstText = 1024
 
 // textWriter collapses white space while it collects text.
@@ -81,7 +81,7 @@ func (w *textWriter) text(b []byte) {
 	}
 }
 
-// wordLength is the length of b up to white space: ASCII or the no-break space.
+// wordLength returns the length of b up to the first ASCII white space or no-break space.
 func wordLength(b []byte) int {
 	for i, c := range b {
 		if c <= ' ' || c == 0xc2 && i+1 < len(b) && b[i+1] == 0xa0 {
@@ -103,7 +103,7 @@ func (w *textWriter) word(b []byte) {
 	w.out.Write(b)
 }
 
-// tag notes the break that an element brings.
+// tag records the line break or space that an element implies.
 func (w *textWriter) tag(a atom.Atom) {
 	switch a {
 	case atom.Br, atom.P, atom.Div, atom.Tr, atom.Table, atom.Li, atom.Ul, atom.Ol, atom.Dl, atom.Dt, atom.Dd, atom.H1,
@@ -115,7 +115,7 @@ func (w *textWriter) tag(a atom.Atom) {
 	}
 }
 
-// String is the text, cut to the limit at a character.
+// String returns the text, truncated to the limit at a character boundary.
 func (w *textWriter) String() string {
 	s := w.out.String()
 	if len(s) <= w.limit {

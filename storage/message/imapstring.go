@@ -2,7 +2,7 @@ package message
 
 import "strconv"
 
-// stringClass tells how a byte can go out in an IMAP string.
+// stringClass says how a byte must be written in an IMAP string.
 type stringClass uint8
 
 const (

@@ -1,7 +1,7 @@
 package message
 
-// Limits of what a scan keeps. What lies beyond a limit is not an error: it is left out of the summaries, and the bytes
-// of the message are served all the same.
+// Limits of a scan. Exceeding one is not an error: the excess is left out of the summaries, and the
+// message's bytes are still served in full.
 const (
 	// MaxParts bounds the parts of a message, multiparts and enclosed messages included. The last one permitted is
 	// opaque and extends to the end of the message.
@@ -9,7 +9,8 @@ const (
 	// MaxDepth bounds the nesting of parts; the message itself has depth 1. A multipart or message at this depth is a
 	// leaf.
 	MaxDepth = 100
-	// MaxHeader bounds the bytes of one part's header that are looked at. Fields that start beyond it are not seen.
+	// MaxHeader bounds the bytes parsed of one part's header. Fields that start beyond it are
+	// ignored.
 	MaxHeader = 512 << 10
 	// MaxField bounds the bytes kept of one header field's value.
 	MaxField = 128 << 10
@@ -31,13 +32,13 @@ const (
 	PreviewSource = 16 << 10
 	// MaxHTMLToken bounds one tag or one run of text inside HTML, in bytes; text extraction ends at a larger one.
 	MaxHTMLToken = 1 << 20
-	// MaxDocument bounds a document whose text is taken, in octets as it is in the message without its transfer
-	// encoding. A larger one has no text: the directory of a zip is at its end.
+	// MaxDocument bounds the decoded size in bytes of a document whose text is extracted. A larger
+	// one yields no text, because a zip file's directory is at its end.
 	MaxDocument = 16 << 20
-	// MaxDocumentXML bounds the XML that the documents of one message are inflated to, in octets, all together. What
-	// comes behind is not looked at.
+	// MaxDocumentXML bounds the bytes of XML decompressed from all documents of one message. The
+	// rest is ignored.
 	MaxDocumentXML = 8 << 20
-	// MaxDocumentText bounds the text kept of one document, in octets.
+	// MaxDocumentText bounds the text kept of one document, in bytes.
 	MaxDocumentText = 1 << 20
 	// MaxDocumentEntries bounds the files inside a document. One with more has no text.
 	MaxDocumentEntries = 10_000

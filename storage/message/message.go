@@ -13,14 +13,14 @@ type Message struct {
 	Envelope   *Envelope // never nil
 	Root       *Part     // never nil; the message itself as a part
 	Preview    string    // up to PreviewRunes code points of UTF-8 on one line, for RFC 8970; may be empty
-	Date       time.Time // the Date field, in its own zone; zero if there is none that can be read
+	Date       time.Time // the Date field, in its own zone; zero if missing or invalid
 	References string    // the unfolded References field, for threading
 	Received   int       // number of Received fields, to detect loops
 	Parts      int       // number of parts in the tree
 	Defects    Defects
 }
 
-// Defects is a set of things that are wrong with, or special in, a message.
+// Defects is a set of syntax errors and unusual features found in a message.
 type Defects uint16
 
 // The defects a scan notices.
@@ -87,7 +87,7 @@ func (p *Part) Enclosed() bool {
 	return p.Type == "message" && (p.Subtype == "rfc822" || p.Subtype == "global")
 }
 
-// End is the offset of the first byte after p.
+// End returns the offset of the first byte after p.
 func (p *Part) End() int64 { return p.BodyOffset + p.BodySize }
 
 // Attachment reports whether p is a leaf that clients show as a file: by its disposition, or by having a name and not
@@ -99,7 +99,8 @@ func (p *Part) Attachment() bool {
 	return p.Disposition == "attachment" || p.Type != "text" && p.Filename() != ""
 }
 
-// Filename is the decoded name of the part (RFC 2183, 2.3; the name parameter of Content-Type otherwise), or "".
+// Filename returns the decoded filename parameter (RFC 2183, 2.3), or else the name parameter of
+// Content-Type, or "".
 func (p *Part) Filename() string {
 	if name := p.DispositionParams.Get("filename"); name != "" {
 		return name
@@ -107,7 +108,7 @@ func (p *Part) Filename() string {
 	return p.Params.Get("name")
 }
 
-// Charset is the charset parameter in lower case, or "".
+// Charset returns the charset parameter in lower case, or "".
 func (p *Part) Charset() string { return strings.ToLower(p.Params.Get("charset")) }
 
 // Walk calls visit for p and every part below it, in the order of the message, until visit returns false.
@@ -123,23 +124,25 @@ func (p *Part) Walk(visit func(*Part) bool) bool {
 	return true
 }
 
-// setOpaque makes p a leaf that nobody looks into.
+// setOpaque makes p an application/octet-stream leaf, whose content is not parsed.
 func (p *Part) setOpaque() { p.Type, p.Subtype = "application", "octet-stream" }
 
-// emptyText is the part that stands in where IMAP's grammar demands one and the message has none.
+// emptyText returns an empty text part, for where IMAP's grammar requires a part and the message
+// has none.
 func emptyText(offset int64) *Part {
 	return &Part{HeaderOffset: offset, BodyOffset: offset, Type: "text", Subtype: "plain", Encoding: "7bit"}
 }
 
-// asText is the body of a multipart in which no part was found, as the one part that it then has.
+// asText returns the body of a multipart without parts as a single text part.
 func (p *Part) asText() *Part {
 	text := emptyText(p.BodyOffset)
 	text.BodySize, text.Lines, text.Encoding = p.BodySize, p.Lines, p.Encoding
 	return text
 }
 
-// Below returns what a scan finds of m when fields stand in front of its header. None of them may be one that a
-// [Message] shows: they are those that servers put there on the way. Texts are shared with m.
+// Below returns the summary that m would have with fields prepended to its header. They must be
+// trace fields such as Received, not fields of the envelope or MIME structure. The result shares
+// strings with m.
 func (m *Message) Below(fields []byte) *Message {
 	n := int64(len(fields))
 	below := *m
@@ -158,7 +161,7 @@ func (m *Message) Below(fields []byte) *Message {
 	return &below
 }
 
-// moved is a copy of p and all below it, n octets further on.
+// moved returns a deep copy of p with all offsets increased by n.
 func (p *Part) moved(n int64) *Part {
 	moved := *p
 	moved.HeaderOffset += n
@@ -180,7 +183,7 @@ func Scan(r io.Reader) (*Message, error) {
 	return s.Finish(), err
 }
 
-// ScanParts is [Scan] for who shows the message to nobody: there is no Preview.
+// ScanParts is like [Scan], but does not compute the Preview.
 func ScanParts(r io.Reader) (*Message, error) {
 	s := NewScanner()
 	s.partsOnly = true

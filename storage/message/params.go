@@ -13,8 +13,9 @@ type Param struct{ Name, Value string }
 // Params is a list of parameters in the order sent.
 type Params []Param
 
-// Get returns the decoded value of the parameter with this name, given in lower case, or "". RFC 2231 wins over a plain
-// value, where RFC 2047 words are decoded although no RFC permits them: senders do it.
+// Get returns the decoded value of the parameter with a lower-case name, or "". An RFC 2231 value
+// takes precedence. In a plain value, RFC 2047 encoded words are decoded, because senders use them
+// although no RFC allows it.
 func (ps Params) Get(name string) string {
 	plain, found := "", false
 	for _, p := range ps {
@@ -73,7 +74,8 @@ func squeezeType(s string) string {
 	return strings.TrimSpace(typ) + "/" + subtype
 }
 
-// parseParams reads the parameters after the first semicolon. What is no name=value is skipped.
+// parseParams parses the parameters after the first semicolon, skipping anything that is not
+// name=value.
 func parseParams(s string) Params {
 	var params Params
 	for i := skipCFWS(s, 0); i < len(s) && len(params) < MaxParams; i = skipCFWS(s, i) {
@@ -116,8 +118,8 @@ func readValue(s string, i int) (string, int) {
 
 func isFileName(param string) bool { return param == "name" || param == "filename" }
 
-// readFileName is readValue for a name with spaces that its sender did not quote. It ends ahead of
-// a last comment, and of a word that begins another parameter.
+// readFileName is like readValue, but accepts an unquoted name with spaces. The name ends before a
+// trailing comment or a word that starts another parameter.
 func readFileName(s string, start int) (string, int) {
 	value, end := readValue(s, start)
 	if value == "" || s[start] == '"' {
@@ -148,7 +150,7 @@ func skipParam(s string, i int) int {
 // segment is one piece of a parameter in RFC 2231 form.
 type segment struct {
 	base     string
-	number   int // of the continuation; 0 if it is the only one
+	number   int // continuation number; 0 if there are no continuations
 	extended bool
 	value    string
 }
@@ -170,7 +172,8 @@ func parseSegment(p Param) (seg segment, ok bool) {
 	return seg, err == nil && n >= 0 && n < 1_000_000
 }
 
-// joinContinuations replaces the segments of each RFC 2231 parameter by one, where its first one stood.
+// joinContinuations merges the segments of each RFC 2231 parameter, at the position of its first
+// segment.
 func joinContinuations(params Params) Params {
 	if !slices.ContainsFunc(params, func(p Param) bool { return strings.IndexByte(p.Name, '*') > 0 }) {
 		return params
@@ -207,7 +210,8 @@ func joinContinuations(params Params) Params {
 	return out
 }
 
-// joinSegments makes one parameter of the sorted segments of one name. If any is percent-encoded, so is the result.
+// joinSegments merges the sorted segments of one parameter. The result is percent-encoded if any
+// segment is.
 func joinSegments(segments []segment) Param {
 	if !slices.ContainsFunc(segments, func(s segment) bool { return s.extended }) {
 		var b strings.Builder
@@ -217,7 +221,7 @@ func joinSegments(segments []segment) Param {
 		return Param{segments[0].base, b.String()}
 	}
 	var b strings.Builder
-	if !segments[0].extended { // the charset belongs to the first segment; this one has none
+	if !segments[0].extended { // only an extended first segment has a charset
 		b.WriteString("''")
 	}
 	for _, s := range segments {

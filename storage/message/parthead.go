@@ -18,7 +18,7 @@ const (
 	fieldContentLanguage
 	fieldContentLocation
 	fieldContentMD5
-	fieldDate // from here on: of a message, not of any part
+	fieldDate // this and later fields belong to messages, not to every part
 	fieldSubject
 	fieldFrom
 	fieldSender
@@ -32,7 +32,7 @@ const (
 	fieldReceived
 )
 
-// maxFieldName is the length of the longest name identify knows.
+// maxFieldName is the length of the longest name that identify recognises.
 const maxFieldName = len("content-transfer-encoding")
 
 // identify maps a field name to its ID.
@@ -95,13 +95,14 @@ func identifyEnvelope(name []byte) fieldID {
 	return fieldNone
 }
 
-// fieldValue is the place of a kept field's unfolded value in the text of its header.
+// fieldValue locates a field's unfolded value in the text that collect returns.
 type fieldValue struct {
 	id         fieldID
 	start, end int
 }
 
-// readHeader fills the part at this index of the stack, and the envelope of the message it heads, from s.header.
+// readHeader parses s.header into the part at index at of the stack and, if that part is a message,
+// into its envelope.
 func (s *Scanner) readHeader(at int) {
 	p := s.stack[at].part
 	var env *Envelope
@@ -136,8 +137,8 @@ func (s *Scanner) readHeader(at int) {
 	}
 }
 
-// collect gathers the unfolded values of the fields to keep into one string, which all texts of the part then share,
-// and leaves their places in s.values.
+// collect joins the unfolded values of the needed fields into one string, which all texts of the
+// part share, and records their offsets in s.values.
 func (s *Scanner) collect(envelope, outermost bool) string {
 	s.text, s.values = s.text[:0], s.values[:0]
 	var once [fieldDate]bool
@@ -174,7 +175,7 @@ func (s *Scanner) keep(id fieldID, body []byte) {
 	if len(body) > room {
 		s.msg.Defects |= DefectTruncated
 		body = body[:max(room, 0)]
-		if id >= fieldFrom && id <= fieldBcc { // half an address is a wrong one
+		if id >= fieldFrom && id <= fieldBcc { // drop a truncated address
 			body = body[:max(bytes.LastIndexByte(body, ','), 0)]
 		}
 	}
@@ -182,7 +183,7 @@ func (s *Scanner) keep(id fieldID, body []byte) {
 	s.values = append(s.values, fieldValue{id, start, len(s.text)})
 }
 
-// set stores a Content-* field and returns how many parameters it brought.
+// set stores a Content-* field and returns its number of parameters.
 func (p *Part) set(id fieldID, value string) int {
 	switch id {
 	case fieldContentType:
@@ -210,7 +211,7 @@ func (p *Part) set(id fieldID, value string) int {
 	return 0
 }
 
-// setType reads a Content-Type. One that cannot be read is text/plain (RFC 2045, 5.2).
+// setType parses a Content-Type. An invalid value yields text/plain (RFC 2045, 5.2).
 func (p *Part) setType(value string) int {
 	full, params := parseParameterized(value)
 	typ, subtype, ok := strings.Cut(full, "/")
@@ -222,5 +223,5 @@ func (p *Part) setType(value string) int {
 	return len(params)
 }
 
-// boundary is the multipart boundary, "" if there is none that can delimit.
+// boundary returns the declared multipart boundary, or "" if it is missing or blank.
 func (p *Part) boundary() string { return strings.TrimRight(p.Params.Get("boundary"), " \t") }

@@ -18,7 +18,8 @@ func (s *Scanner) preview() string {
 	return ""
 }
 
-// shortSample is how much of a sample, in bytes, is tried first: it nearly always fills the preview.
+// shortSample is the number of bytes of a sample that are tried first. They nearly always fill the
+// preview.
 const shortSample = 512
 
 // render turns the sample into one line of text.
@@ -45,7 +46,7 @@ func (s *sample) renderSource(body []byte) string {
 	return oneLine(text)
 }
 
-// completeRunes drops a UTF-8 sequence that the end of the sample cuts.
+// completeRunes drops an incomplete UTF-8 sequence at the end of b.
 func completeRunes(b []byte) []byte {
 	for n := 1; n < utf8.UTFMax && n <= len(b); n++ {
 		if c := b[len(b)-n]; utf8.RuneStart(c) {
@@ -58,7 +59,7 @@ func completeRunes(b []byte) []byte {
 	return b
 }
 
-// withoutQuotes leaves out quoted lines with the line that introduces them, and what follows a signature mark.
+// withoutQuotes removes quoted lines, their attribution line and the signature.
 func withoutQuotes(text string) string {
 	if strings.IndexByte(text, '>') < 0 && !strings.Contains(text, "\n-- ") {
 		return text
@@ -92,7 +93,7 @@ func withoutQuotes(text string) string {
 	return b.String()
 }
 
-// oneLine collapses white space, drops what is not shown, and cuts to PreviewRunes.
+// oneLine collapses white space, drops invisible characters, and truncates to PreviewRunes.
 func oneLine(text string) string {
 	var b strings.Builder
 	b.Grow(min(len(text), PreviewRunes+16))
@@ -125,8 +126,8 @@ func isWhite(r rune) bool {
 	return unicode.IsSpace(r)
 }
 
-// isShown leaves out controls and the invisible characters some senders pad their previews with, but for the joiner
-// that keeps emoji together.
+// isShown reports whether r belongs in a preview. It excludes controls and the invisible characters
+// that some senders use as padding, except for the joiner used in emoji.
 func isShown(r rune) bool {
 	const combiningGraphemeJoiner, zeroWidthJoiner = 0x034f, 0x200d
 	if r < utf8.RuneSelf {

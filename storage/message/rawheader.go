@@ -7,10 +7,11 @@ import (
 )
 
 // Old programs write header fields in the charset of the body, without encoded words. IMAP serves
-// those bytes as they came; whoever shows or searches them reads the stored forms as follows.
+// those bytes unchanged. For display and search, the functions in this file convert them to UTF-8.
 
-// ReadEnvelope is [ParseEnvelope] with raw 8-bit text converted to UTF-8 from the charset of the
-// body. The structure is parsed only if there is such text; without one the text stays as it is.
+// ReadEnvelope parses a stored envelope like [ParseEnvelope], and converts raw 8-bit text from the
+// body's charset to UTF-8. It parses structure only if there is such text, and skips the conversion
+// if that fails.
 func ReadEnvelope(envelope, structure []byte) (*Envelope, error) {
 	e, err := ParseEnvelope(envelope)
 	if err != nil || utf8.Valid(envelope) {
@@ -22,7 +23,8 @@ func ReadEnvelope(envelope, structure []byte) (*Envelope, error) {
 	return e, nil
 }
 
-// ReadEnvelope is [ReadEnvelope] for a message that is not stored yet. It leaves m as it is.
+// ReadEnvelope returns a copy of m's envelope with raw 8-bit text converted to UTF-8, as the
+// function [ReadEnvelope] does for stored messages.
 func (m *Message) ReadEnvelope() *Envelope {
 	e := *m.Envelope
 	for _, list := range [...]*[]Address{&e.From, &e.Sender, &e.ReplyTo, &e.To, &e.Cc, &e.Bcc} {
@@ -32,8 +34,8 @@ func (m *Message) ReadEnvelope() *Envelope {
 	return &e
 }
 
-// ReadStructure is [ParseStructure] with the same conversion for file names and the envelopes of
-// enclosed messages.
+// ReadStructure parses a stored structure like [ParseStructure], and converts raw 8-bit text in
+// file names and enclosed envelopes to UTF-8.
 func ReadStructure(structure []byte) (*Part, error) {
 	root, err := ParseStructure(structure)
 	if err == nil {
@@ -42,8 +44,8 @@ func ReadStructure(structure []byte) (*Part, error) {
 	return root, err
 }
 
-// BodyCharset is the charset of the first text in p that names one a header can be in, or "".
-// Enclosed messages are not looked into: another program wrote them.
+// BodyCharset returns the first charset other than ASCII or UTF that a text part of p declares, or
+// "". It skips enclosed messages, which another program wrote.
 func (p *Part) BodyCharset() string {
 	if p.Multipart() {
 		for _, child := range p.Children {

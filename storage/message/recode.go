@@ -10,18 +10,18 @@ import (
 	"unicode/utf8"
 )
 
-// Why a message cannot be encoded anew without changing what somebody vouched for, or what it says.
+// Reasons why a message cannot be re-encoded without breaking a signature or changing its content.
 var (
 	ErrRecodeHeader = errors.New("its header has 8-bit text")
 	ErrRecodeSigned = errors.New("the part is signed by its author")
 	ErrRecodeCoded  = errors.New("the part says that it is encoded already")
 )
 
-// recoder writes a message with some of its parts in another encoding.
+// recoder rewrites a message with some of its parts in another transfer encoding.
 type recoder struct {
 	raw []byte
 	out bytes.Buffer
-	// part writes one with its header; whole: it is a message, not a part of one.
+	// part writes p with its header. whole is set if p is a message rather than a body part.
 	part func(r *recoder, p *Part, whole bool) error
 }
 
@@ -38,8 +38,8 @@ func (r *recoder) run() ([]byte, error) {
 	return r.out.Bytes(), nil
 }
 
-// ToSevenBit encodes the parts of a message that have 8-bit data (RFC 2045 section 6). Other parts,
-// preambles and epilogues stay as they are, byte for byte.
+// ToSevenBit applies a transfer encoding to the parts of a message that have 8-bit data (RFC 2045
+// section 6). Other parts, preambles and epilogues are copied unchanged.
 func ToSevenBit(raw []byte) ([]byte, error) {
 	return (&recoder{raw: raw, part: (*recoder).sevenBit}).run()
 }
@@ -107,8 +107,8 @@ func (r *recoder) children(p *Part) error {
 	return nil
 }
 
-// header writes a header with another encoding, and with what makes a message without MIME one that
-// has it.
+// header writes a header with a new Content-Transfer-Encoding. It adds MIME-Version and
+// Content-Type where they are needed and missing.
 func (r *recoder) header(header []byte, encoding string, whole bool, text []byte) {
 	versioned, typed := false, false
 	for f := range Fields(header) {
@@ -133,7 +133,7 @@ func (r *recoder) header(header []byte, encoding string, whole bool, text []byte
 
 const base64Line = 57 // bytes that make a line of 76 characters (RFC 2045 section 6.8)
 
-// WriteBase64 writes data in lines.
+// WriteBase64 writes data as base64, in CRLF-terminated lines of 76 characters.
 func WriteBase64(to *bytes.Buffer, data []byte) {
 	for len(data) > 0 {
 		n := min(len(data), base64Line)

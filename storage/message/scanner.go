@@ -7,24 +7,24 @@ import (
 	"sync"
 )
 
-// lineStart is how much of a line is enough to know what it is: "--", a boundary, "--".
+// lineStart is the number of bytes needed to classify a line: "--", a boundary and "--".
 const lineStart = MaxBoundary + 4
 
-// frame is an open part on the way from the message to the line being read.
+// frame is an open part that encloses the current line.
 type frame struct {
 	part  *Part
 	lines int64 // LFs before its body
 
-	// Of a multipart.
-	delimited bool   // a boundary that it names occurred
-	guessed   bool   // its parts were found by another one, see guess.go
-	before    counts // when its body began
+	// For a multipart:
+	delimited bool   // its declared boundary has occurred
+	guessed   bool   // its parts were found by a guessed boundary, see guess.go
+	before    counts // the counters at the start of its body
 }
 
-// counts are those of a scan that go back when parts turn out to be none.
+// counts holds the counters that are restored when guessed parts are discarded.
 type counts struct{ parts, sampled, retained int }
 
-// lineKind is what the line being read belongs to.
+// lineKind classifies the current line.
 type lineKind uint8
 
 const (
@@ -34,8 +34,9 @@ const (
 	inClosing                   // a closing delimiter
 )
 
-// Scanner scans a message that is written to it in pieces of any size; the same bytes give the same [Message] however
-// they are cut. It keeps no reference to what is written. Not for use by several goroutines at once.
+// Scanner scans a message that is written to it in pieces of any size. The resulting [Message] does
+// not depend on how the bytes are split. A Scanner does not retain the written slices, and is not
+// safe for concurrent use.
 type Scanner struct {
 	off     int64 // bytes consumed, not counting start
 	lines   int64 // LFs consumed
@@ -46,15 +47,15 @@ type Scanner struct {
 
 	stack   []frame
 	bounds  boundaries
-	seeking bool   // the innermost part is a multipart in which none has begun
-	guess   []byte // what may be its boundary, from the last line
+	seeking bool   // the innermost part is a multipart with no parts yet
+	guess   []byte // candidate boundary from the previous line
 
-	guessFirst bool // that was the first of its body
+	guessFirst bool // the candidate was the body's first line
 
 	header   []byte // of the innermost part, while in it
 	text     []byte // scratch of readHeader
 	values   []fieldValue
-	retained int // towards MaxRetained
+	retained int // bytes counted against MaxRetained
 	crs      int64
 	crlfs    int64
 
@@ -62,13 +63,13 @@ type Scanner struct {
 	sampled int
 	sample  *sample // where the current body goes, or nil
 
-	partsOnly bool // there is to be no preview
+	partsOnly bool // skip the preview
 
 	msg     *Message
-	scratch *scratch // where the buffers above come from
+	scratch *scratch // pooled source of the buffers above
 }
 
-// scratch is what a Scanner needs for the time of one message, used again by the next.
+// scratch holds a Scanner's buffers, for reuse by the next message.
 type scratch struct {
 	stack        []frame
 	header, text []byte
@@ -76,12 +77,12 @@ type scratch struct {
 	samples      [2][]byte
 }
 
-// Sizes of new buffers fit an ordinary message, so that scanning it seldom grows them.
+// scratches pools the buffers. Their initial sizes fit an ordinary message.
 var scratches = sync.Pool{New: func() any {
 	return &scratch{stack: make([]frame, 0, 4), header: make([]byte, 0, 4<<10), text: make([]byte, 0, 1<<10), values: make([]fieldValue, 0, 16)}
 }}
 
-// maxScratch is how large the buffer for a header may have become to be used again, in bytes.
+// maxScratch is the size in bytes of the largest header buffer returned to the pool.
 const maxScratch = 64 << 10
 
 // sample is the start of a text part's body.
@@ -105,15 +106,16 @@ func NewScanner() *Scanner {
 // Write scans the next piece of the message. It never fails.
 func (s *Scanner) Write(p []byte) (int, error) {
 	n := len(p)
-	s.survey(p)
+	s.countBytes(p)
 	for len(p) > 0 {
 		p = s.consume(p)
 	}
 	return n, nil
 }
 
-// survey notes what is asked of the bytes as a whole, many at a time.
-func (s *Scanner) survey(p []byte) {
+// countBytes updates the size, the CR count, and the NUL and 8-bit flags, which do not depend on
+// lines.
+func (s *Scanner) countBytes(p []byte) {
 	s.msg.Size += int64(len(p))
 	s.crs += int64(bytes.Count(p, []byte{'\r'}))
 	if !s.msg.Defects.Has(DefectNUL) && bytes.IndexByte(p, 0) >= 0 {
@@ -138,7 +140,7 @@ func HasEightBit(p []byte) bool {
 	return slices.ContainsFunc(p, func(c byte) bool { return c >= 0x80 })
 }
 
-// consume takes a line, or what there is of it, from p and returns the rest.
+// consume processes the first line of p, which may be incomplete, and returns the rest.
 func (s *Scanner) consume(p []byte) []byte {
 	if s.midLine {
 		end := lineEnd(p)
@@ -160,7 +162,7 @@ func (s *Scanner) consume(p []byte) []byte {
 // delimitable reports whether a line can be a delimiter.
 func (s *Scanner) delimitable() bool { return len(s.bounds.open) > 0 || s.seeking }
 
-// lineEnd is the length of the line p starts with, or all of p if it does not end there.
+// lineEnd returns the length of the first line of p with its LF, or len(p) if there is no LF.
 func lineEnd(p []byte) int {
 	if i := bytes.IndexByte(p, '\n'); i >= 0 {
 		return i + 1
@@ -168,7 +170,7 @@ func lineEnd(p []byte) int {
 	return len(p)
 }
 
-// gather joins the start of a line that was cut, until enough is there to know what it is.
+// gather buffers the start of a line split across writes, until there is enough to classify it.
 func (s *Scanner) gather(p []byte) []byte {
 	n := lineEnd(p[:min(len(p), lineStart-len(s.start))])
 	s.start = append(s.start, p[:n]...)
@@ -180,7 +182,7 @@ func (s *Scanner) gather(p []byte) []byte {
 	return p[n:]
 }
 
-// consumeBody takes whole lines of body up to one that may be a delimiter. p starts with one that is not.
+// consumeBody consumes body lines up to a possible delimiter. The first line of p must not be one.
 func (s *Scanner) consumeBody(p []byte) []byte {
 	delimited := s.delimitable()
 	end, lines, crlfs, before := 0, 0, 0, s.tail[1]
@@ -207,7 +209,8 @@ func (s *Scanner) consumeBody(p []byte) []byte {
 	return p[end:]
 }
 
-// beginLine looks at the start of a line, at least lineStart bytes of it or all, says what it is and takes it.
+// beginLine classifies and consumes the start of a line. line holds the whole line or at least
+// lineStart bytes.
 func (s *Scanner) beginLine(line []byte) {
 	if len(s.guess) > 0 {
 		s.confirm(line)
@@ -216,7 +219,7 @@ func (s *Scanner) beginLine(line []byte) {
 		if found, closing, ok := s.bounds.match(line[2:]); ok {
 			s.delimit(found, closing)
 		} else if s.seeking {
-			s.lookAt(line)
+			s.noteCandidate(line)
 		}
 	}
 	ends := s.kind == inHeader && emptyLine(line)
@@ -230,7 +233,7 @@ func emptyLine(line []byte) bool {
 	return line[0] == '\n' || len(line) == 2 && line[0] == '\r' && line[1] == '\n'
 }
 
-// take consumes a line, or a piece of one, and does what its end brings.
+// take consumes a line or a piece of one, and changes state at the line's end.
 func (s *Scanner) take(p []byte) {
 	switch s.kind {
 	case inHeader:
@@ -265,7 +268,7 @@ func (s *Scanner) takeLine(p []byte) {
 	}
 }
 
-// advance moves the counters over p, which has so many line ends, crlfs of them with CR.
+// advance updates the counters for p, which has the given numbers of LFs and CRLFs.
 func (s *Scanner) advance(p []byte, lines, crlfs int) {
 	n := len(p)
 	s.lines += int64(lines)
@@ -326,7 +329,7 @@ func (s *Scanner) beginChild() {
 	s.begin("text", "plain")
 }
 
-// endHeader reads the header that just ended and goes on with what the part is.
+// endHeader parses the header that just ended, and prepares for the body according to its type.
 func (s *Scanner) endHeader() {
 	s.kind = inBody
 	at := len(s.stack) - 1
@@ -357,11 +360,11 @@ func (s *Scanner) beginSample(p *Part) {
 	s.sampled++
 }
 
-// delimit ends what is open above the multipart that a boundary is of, at the start of the current
-// line.
+// delimit handles a delimiter line: it closes the parts that are open inside the boundary's
+// multipart.
 func (s *Scanner) delimit(b boundary, closing bool) {
 	if len(s.stack) == b.frame+1 {
-		s.sought()
+		s.stopGuessing()
 	}
 	s.closeAbove(b.frame, true)
 	f := &s.stack[b.frame]
@@ -403,7 +406,7 @@ func (s *Scanner) closeAbove(k int, delimited bool) {
 	s.stack = s.stack[:k+1]
 }
 
-// started is where p's header, if it is still being read, or else its body starts.
+// started returns the offset of p's header if header is set, or else of its body.
 func (p *Part) started(header bool) int64 {
 	if header {
 		return p.HeaderOffset
@@ -411,7 +414,7 @@ func (p *Part) started(header bool) int64 {
 	return p.BodyOffset
 }
 
-// lineEndBefore is the length of the line end just consumed.
+// lineEndBefore returns the length of the line end just consumed.
 func (s *Scanner) lineEndBefore() int64 {
 	if s.tail[0] == '\r' {
 		return 2
@@ -419,8 +422,9 @@ func (s *Scanner) lineEndBefore() int64 {
 	return 1
 }
 
-// closePart gives the part its size, and the child that IMAP demands of it. Offsets never exceed end: a part that began
-// right before an outer delimiter would otherwise stick out of its parent by that line end.
+// closePart sets a part's size, and adds an empty child where IMAP requires one. It clamps offsets
+// to end, because a part that began right before an outer delimiter would otherwise extend past its
+// parent.
 func (s *Scanner) closePart(f *frame, end, lines int64) {
 	p := f.part
 	p.HeaderOffset, p.BodyOffset = min(p.HeaderOffset, end), min(p.BodyOffset, end)
@@ -446,7 +450,7 @@ func (s *Scanner) closePart(f *frame, end, lines int64) {
 	}
 }
 
-// Finish ends the message and returns what was seen. The Scanner is of no further use.
+// Finish ends the message and returns its summary. The Scanner must not be used afterwards.
 func (s *Scanner) Finish() *Message {
 	if len(s.start) > 0 {
 		line := s.start
@@ -469,12 +473,12 @@ func (s *Scanner) Finish() *Message {
 	return s.msg
 }
 
-// release gives the buffers back; nothing of them is in the Message.
+// release returns the buffers to the pool. The Message does not refer to them.
 func (s *Scanner) release() {
 	if max(cap(s.header), cap(s.text)) > maxScratch || cap(s.stack) > MaxDepth {
 		return
 	}
-	clear(s.stack[:cap(s.stack)]) // parts of this message
+	clear(s.stack[:cap(s.stack)]) // drop the pointers to this message's parts
 	*s.scratch = scratch{s.stack, s.header, s.text, s.values, [2][]byte{s.samples[0].data, s.samples[1].data}}
 	scratches.Put(s.scratch)
 }

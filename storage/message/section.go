@@ -14,9 +14,9 @@ const (
 	MIME                    // MIME: the header of the part itself
 )
 
-// Find returns the part with this number, below p as the root of a message. Numbers count from 1. A message that is no
-// multipart has one part, 1, itself; the numbers after that of an enclosed message are those of its parts. The empty
-// path is the message.
+// Find returns the part with an IMAP part number, in the message whose root is p. Numbers count
+// from 1. A message that is not multipart is its own part 1. Numbers after an enclosed message
+// select its parts. The empty path selects the message.
 func (p *Part) Find(path []int) (*Part, bool) {
 	for i, n := range path {
 		if i > 0 {

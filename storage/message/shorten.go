@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// MaxLine is the longest line that every system takes, in bytes without its end (RFC 5322 section
-// 2.1.1).
+// MaxLine is the longest line allowed in mail, in bytes without CRLF (RFC 5322 section 2.1.1).
 const MaxLine = 998
 
 // ShortLines reports whether no line is longer than [MaxLine].
@@ -26,9 +25,9 @@ func ShortLines(text []byte) bool {
 	return true
 }
 
-// ShortenLines folds, wraps or encodes whatever has lines longer than [MaxLine], in a message whose
-// lines end in CRLF. What is signed, by DKIM or as multipart/signed, stays as it is, and so does a
-// header line with nowhere to fold; the rest of the message is shortened all the same.
+// ShortenLines folds, wraps or encodes the lines longer than [MaxLine] in a message with CRLF line
+// ends. It does not change content signed with DKIM or multipart/signed, or a header line that
+// cannot be folded, but still shortens the rest.
 func ShortenLines(raw []byte) ([]byte, error) {
 	return (&recoder{raw: raw, part: (*recoder).shorten}).run()
 }
@@ -56,7 +55,7 @@ func (r *recoder) shorten(p *Part, whole bool) error {
 	return nil
 }
 
-// wrap breaks the lines of an encoded body with what its decoder ignores, never within "=XX".
+// wrap breaks the long lines of an encoded body with softBreak, never within "=XX".
 func wrap(body []byte, softBreak string) (out []byte) {
 	const width, longest = 72, 76 // whole groups of base64; RFC 2045 sections 6.7 and 6.8
 	for line := range bytes.Lines(body) {
@@ -91,7 +90,7 @@ func foldHeader(header []byte) (out []byte) {
 // listedAddress matches up to the next comma that is not in a quoted string.
 var listedAddress = regexp.MustCompile(`(?:"(?:[^"\\]|\\.)*"|[^",])*, ?|.+`)
 
-// spaceItems puts a space between the items of a field that is a list, where it means nothing.
+// spaceItems inserts spaces between the items of a list field, so that it can be folded there.
 func spaceItems(name string, line []byte) []byte {
 	switch strings.ToLower(name) {
 	case "references", "in-reply-to":
@@ -107,7 +106,8 @@ func spaceItems(name string, line []byte) []byte {
 	return line
 }
 
-// foldLine breaks a line before white space, as far as it can without making a blank line.
+// foldLine folds a long line before white space, as late as possible and without creating a blank
+// line.
 func foldLine(line []byte) (out []byte) {
 	for left := len(bytes.TrimRight(line, " \t\r\n")); !ShortLines(line); {
 		indent := len(line) - len(bytes.TrimLeft(line, " \t"))

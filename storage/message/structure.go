@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// ErrStructure reports bytes that are no stored structure, or one of a later version. The message is still readable:
-// scan it again.
+// ErrStructure means that a stored structure is malformed or of a later version. Scanning the
+// message again recovers it.
 var ErrStructure = errors.New("message: parse structure: malformed or of a later version; scan the message again")
 
 // structureVersion is the first byte of a stored structure. It changes with the format and with structureWords.
@@ -16,7 +16,8 @@ const structureVersion = 1
 // maxOffset bounds offsets in a stored structure, so that no sum of them overflows.
 const maxOffset = 1 << 48
 
-// structureWords are stored as a number. Only ever appended to, or the version changes.
+// structureWords lists the common words that are stored by index. Any change other than appending
+// needs a new structureVersion.
 var structureWords = [...]string{
 	"text", "plain", "html", "multipart", "mixed", "alternative", "related", "signed", "report", "message", "rfc822",
 	"delivery-status", "application", "octet-stream", "pdf", "zip", "image", "jpeg", "png", "gif", "calendar", "7bit",
@@ -25,7 +26,7 @@ var structureWords = [...]string{
 	"pkcs7-signature", "protocol", "micalg", "digest", "global", "csv", "method",
 }
 
-// Flags of a stored part: one for each of its optional texts, then these.
+// Flags of a stored part. The lowest bits mark its optional texts.
 const (
 	hasParams = 1 << (optionalTexts + iota)
 	hasDispositionParams
@@ -45,7 +46,7 @@ func (p *Part) AppendStructure(dst []byte) []byte {
 	return p.appendPart(append(dst, structureVersion), 0)
 }
 
-// appendPart appends p and what is below it, in the order of the message; p does not start before base.
+// appendPart appends p and its descendants in message order. Offsets are stored relative to base.
 func (p *Part) appendPart(dst []byte, base int64) []byte {
 	optional := p.optional()
 	var flags uint64
@@ -78,7 +79,7 @@ func (p *Part) appendPart(dst []byte, base int64) []byte {
 	return p.appendLists(dst)
 }
 
-// optional is the list of texts that are stored only if they are not empty, in the order of their flags.
+// optional returns the texts that are stored only if not empty, in the order of their flags.
 func (p *Part) optional() [optionalTexts]*string {
 	return [...]*string{&p.ID, &p.Description, &p.MD5, &p.Disposition, &p.Location}
 }
@@ -115,7 +116,8 @@ func (p *Part) appendLists(dst []byte) []byte {
 	return dst
 }
 
-// appendText appends a text: an odd number for one of structureWords, an even one for its length and then its bytes.
+// appendText appends a varint tag for s: odd for an index into structureWords, or even for a
+// length, followed by the bytes.
 func appendText(dst []byte, s string) []byte {
 	if i := slices.Index(structureWords[:], s); i >= 0 {
 		return binary.AppendUvarint(dst, uint64(i)<<1|1)

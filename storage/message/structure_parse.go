@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// ParseStructure reads what [Message.AppendStructure] wrote. Whatever b holds, it returns a tree whose parts lie inside
-// their parents and follow each other, within MaxParts and MaxDepth, or an error. The texts share one copy of b.
+// ParseStructure parses the output of [Message.AppendStructure]. For any input it returns either an
+// error or a valid tree, whose parts are ordered, lie inside their parents, and are bounded in
+// number and depth. The strings share one copy of b.
 func ParseStructure(b []byte) (*Part, error) {
 	if len(b) == 0 || b[0] != structureVersion {
 		return nil, ErrStructure
@@ -19,7 +20,7 @@ func ParseStructure(b []byte) (*Part, error) {
 	return root, nil
 }
 
-// structureParser reads forward only; the first error makes it bad and everything after it zero.
+// structureParser parses in one pass. The first error sets bad, and all later reads return zero.
 type structureParser struct {
 	b     []byte
 	s     string // the same as b
@@ -61,7 +62,7 @@ func (p *structureParser) text() string {
 	return s
 }
 
-// newPart takes a part from a block, as trees are read far more often than kept.
+// newPart allocates a part from a slab, since most parsed trees are short-lived.
 func (p *structureParser) newPart() *Part {
 	if len(p.slab) == 0 {
 		p.slab = make([]Part, min(max(3*p.parts, 1), 64)) // 1, 3, 12, ...: most messages have one part or a few
@@ -113,7 +114,7 @@ func (p *structureParser) part(base, end int64, depth int) *Part {
 	return part
 }
 
-// sound reports whether the children are those the type has.
+// sound reports whether p's type is valid and consistent with its children and envelope.
 func (p *Part) sound() bool {
 	switch {
 	case p.Type == "" || p.Subtype == "" || p.Type != strings.ToLower(p.Type) || p.Subtype != strings.ToLower(p.Subtype):

@@ -19,8 +19,8 @@ func skipCFWS(s string, i int) int {
 	return i
 }
 
-// skipComment returns the index after the comment that starts at i, with those nested in it; the end of s if it does
-// not end.
+// skipComment returns the index after the possibly nested comment that starts at i, or len(s) if it
+// is unterminated.
 func skipComment(s string, i int) int {
 	depth := 0
 	for ; i < len(s); i++ {
@@ -38,8 +38,8 @@ func skipComment(s string, i int) int {
 	return len(s)
 }
 
-// readQuoted reads the quoted string that starts at i and returns its content, without escapes, and the index after
-// it. One that does not end reaches to the end of s.
+// readQuoted returns the unescaped content of the quoted string at i, and the index after it. An
+// unterminated string extends to the end of s.
 func readQuoted(s string, i int) (string, int) {
 	start, escaped := i+1, false
 	for i = start; i < len(s) && s[i] != '"'; i++ {
@@ -79,8 +79,7 @@ func readToken(s string) (token, rest string) {
 	return s[start:i], s[i:]
 }
 
-// intern returns s in lower case, as a constant if it is one of the words nearly every message has: most parts then
-// hold no memory for them.
+// intern returns s in lower case. For common words it returns a constant, to save memory.
 func intern(s string) string {
 	for _, word := range structureWords {
 		if len(word) == len(s) && strings.EqualFold(word, s) {
@@ -90,7 +89,7 @@ func intern(s string) string {
 	return strings.ToLower(s)
 }
 
-// hexPair is the value of two hexadecimal digits, or -1.
+// hexPair returns the value of two hexadecimal digits, or -1.
 func hexPair(a, b byte) int {
 	x, y := hexDigit(a), hexDigit(b)
 	if x < 0 || y < 0 {

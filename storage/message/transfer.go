@@ -10,8 +10,8 @@ import (
 // ErrEncoding reports a Content-Transfer-Encoding this package cannot decode: IMAP's UNKNOWN-CTE (RFC 3516, 4.3).
 var ErrEncoding = errors.New("message: decode body: unknown content-transfer-encoding; serve it undecoded")
 
-// DecodeBody returns the body of p, read undecoded from r, without its transfer encoding. Damaged base64 and
-// quoted-printable decode as far as they make sense and never fail. The only error is ErrEncoding.
+// DecodeBody returns a reader that removes p's transfer encoding from r. Damaged base64 and
+// quoted-printable are decoded leniently and never fail. The only error is ErrEncoding.
 func DecodeBody(p *Part, r io.Reader) (io.Reader, error) {
 	switch p.Encoding {
 	case "", "7bit", "8bit", "binary":
@@ -23,8 +23,8 @@ func DecodeBody(p *Part, r io.Reader) (io.Reader, error) {
 	return nil, ErrEncoding
 }
 
-// DecodeText returns the body of a text part, read undecoded from r, as UTF-8. An unknown transfer encoding or charset
-// is passed as it is, with bytes that are not UTF-8 taken for Windows-1252.
+// DecodeText returns a reader that converts the raw body r of a text part to UTF-8. It ignores an
+// unknown transfer encoding, and treats an unknown charset as [DecodeCharset] does.
 func DecodeText(p *Part, r io.Reader) io.Reader {
 	if d := transferDecoder(p.Encoding); d != nil {
 		r = transform.NewReader(r, d)
@@ -32,7 +32,8 @@ func DecodeText(p *Part, r io.Reader) io.Reader {
 	return CharsetReader(p.Charset(), r)
 }
 
-// transferDecoder returns nil for encodings that are none, or unknown.
+// transferDecoder returns the decoder for base64 or quoted-printable, and nil for any other
+// encoding.
 func transferDecoder(encoding string) transform.Transformer {
 	switch encoding {
 	case "base64":
@@ -60,8 +61,8 @@ const (
 	base64Pad  = 0x40
 )
 
-// base64Decoder skips what is not of the alphabet, and lets padding end a group anywhere, so that concatenated pieces
-// decode (RFC 2045, 6.8).
+// base64Decoder skips characters outside the alphabet, and accepts padding anywhere, so that
+// concatenated pieces decode (RFC 2045, 6.8).
 type base64Decoder struct {
 	bits uint32
 	n    uint // characters in bits, 0 to 3
@@ -120,7 +121,8 @@ func (d *base64Decoder) flush(dst []byte) int {
 	return n
 }
 
-// decodeQuads decodes groups of four while all are of the alphabet.
+// decodeQuads decodes groups of four characters, up to the first with padding or an invalid
+// character.
 func decodeQuads(dst, src []byte) (nDst, nSrc int) {
 	for len(src)-nSrc >= 4 && len(dst)-nDst >= 3 {
 		q := src[nSrc : nSrc+4 : nSrc+4]
@@ -144,7 +146,8 @@ func appendBase64(dst []byte, s string) []byte {
 	return dst[:n+m]
 }
 
-// quotedPrintableDecoder leaves what is no valid escape as it is (RFC 2045, 6.7).
+// quotedPrintableDecoder decodes quoted-printable, copying invalid escapes unchanged (RFC 2045,
+// 6.7).
 type quotedPrintableDecoder struct{ transform.NopResetter }
 
 // maxTrailingSpace bounds the white space before a line end that is recognised as trailing and dropped, in bytes.
@@ -177,7 +180,7 @@ func (quotedPrintableDecoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc
 	return nDst, nSrc, nil
 }
 
-// plainRun is the length of what stands for itself: up to an escape, or white space that may end a line.
+// plainRun returns the number of literal bytes before an escape or possibly trailing white space.
 func plainRun(src []byte) int {
 	for i, c := range src {
 		if c == '=' || (c == ' ' || c == '\t') && (i+1 == len(src) || src[i+1] <= ' ') {
@@ -187,7 +190,8 @@ func plainRun(src []byte) int {
 	return len(src)
 }
 
-// decodeEscape decodes "=XX" or a soft line break, with trailing space. It uses 0 bytes if more are needed to know.
+// decodeEscape decodes "=XX" or a soft line break, which may have trailing space. used is 0 if it
+// needs more input.
 func decodeEscape(dst, src []byte, atEOF bool) (used, out int) {
 	if len(src) >= 3 {
 		if v := hexPair(src[1], src[2]); v >= 0 {
@@ -224,7 +228,7 @@ func decodeSpace(dst, src []byte, atEOF bool) (used, out int) {
 	return copy(dst[:min(len(dst), i)], src), min(len(dst), i)
 }
 
-// spaceRun is the length of the white space src starts with, at most maxTrailingSpace.
+// spaceRun returns the length of the white space at the start of src, at most maxTrailingSpace.
 func spaceRun(src []byte) int {
 	for i, c := range src[:min(len(src), maxTrailingSpace)] {
 		if c != ' ' && c != '\t' {

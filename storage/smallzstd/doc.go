@@ -1,7 +1,7 @@
-// Package smallzstd compresses texts of a few KiB into ordinary zstd frames (RFC 8878).
+// Package smallzstd compresses inputs of a few KiB into standard zstd frames (RFC 8878).
 //
-// The library's fastest encoder has a table of 256 KiB, which is never in the processor's cache
-// when the next message comes, and builds three entropy tables for each frame. Here the table has
-// 8 KiB, and sequences have the format's predefined codes. Huffman coding and all reading are the
-// library's. The package imports nothing of ours.
+// The zstd library's fastest encoder has a 256 KiB hash table, which has left the CPU cache by the
+// time the next message arrives, and it builds three entropy tables per frame. This encoder has an
+// 8 KiB table and uses the format's predefined codes for sequences. The library still does the
+// Huffman coding and all decompression.
 package smallzstd

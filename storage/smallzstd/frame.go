@@ -8,13 +8,13 @@ import (
 	"github.com/klauspost/compress/huff0"
 )
 
-// The sizes of the texts that are compressed, in bytes.
+// The range of input sizes that Compress accepts, in bytes.
 const (
 	minSize = 256
 	maxSize = 8 << 10
 )
 
-// encoder is the memory that one frame needs.
+// encoder holds the reusable buffers for one frame.
 type encoder struct {
 	literals  []byte
 	sequences []sequence
@@ -27,8 +27,8 @@ var (
 	le       = binary.LittleEndian
 )
 
-// Compress returns a frame of one block, with size and checksum (section 3.1.1); nil for a text of
-// another size than it is made for, or that does not get shorter.
+// Compress returns text as a single-block zstd frame with size and checksum (section 3.1.1). It
+// returns nil if text is shorter than 256 bytes, longer than 8 KiB, or incompressible.
 func Compress(text []byte) []byte {
 	const (
 		magic          = "\x28\xb5\x2f\xfd"
@@ -60,7 +60,7 @@ func (e *encoder) appendLiterals(block []byte) []byte {
 	)
 	e.huffman.Reuse = huff0.ReusePolicyNone
 	coded, _, err := huff0.Compress4X(e.literals, &e.huffman)
-	if err != nil { // too few, or too even
+	if err != nil { // too few literals, or incompressible
 		return append(appendUint24(block, len(e.literals)<<4|raw), e.literals...)
 	}
 	header := len(coded)<<18 | len(e.literals)<<4 | fourStreams

@@ -30,7 +30,7 @@ func appendSequences(block []byte, all []sequence) []byte {
 	return w.close()
 }
 
-// state is where a decoder will be for one field of a sequence, and the rest of that value.
+// state is the decoder's FSE state for one field of a sequence, with the value's extra bits.
 type state struct {
 	begun     bool
 	number    uint8
@@ -38,7 +38,7 @@ type state struct {
 	extra     uint16
 }
 
-// step goes back to a state that yields a value, and writes the bits that lead from there to here.
+// step moves to the preceding state, which decodes to value, and writes the bits of the transition.
 func (s *state) step(w *bitWriter, t *table, value uint16) {
 	code := &t.codes[t.codeOf[value]]
 	before := code.leadingTo[s.number]
@@ -48,7 +48,7 @@ func (s *state) step(w *bitWriter, t *table, value uint16) {
 	*s = state{true, before, code.extraBits, value - code.base}
 }
 
-// bitWriter takes 56 bits between two flushes.
+// bitWriter writes a bit stream. It holds at most 56 bits between flushes.
 type bitWriter struct {
 	out     []byte
 	pending uint64
@@ -66,7 +66,7 @@ func (w *bitWriter) flush() {
 	w.pending, w.count = w.pending>>(8*whole), w.count%8
 }
 
-// close marks where the bits end.
+// close writes the end marker and returns the stream.
 func (w *bitWriter) close() []byte {
 	w.add(1, 8)
 	w.flush()

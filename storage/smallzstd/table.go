@@ -31,14 +31,14 @@ type table struct {
 	accuracy uint8
 	codeOf   [maxSize]uint8 // by value
 	codes    []code
-	states   [maxStates]struct{ base, bits uint8 } // the next state is base plus so many bits
+	states   [maxStates]struct{ base, bits uint8 } // the next state is base plus the value of the next bits
 }
 
-// code stands for the values from base on that its extra bits reach.
+// code represents the values from base to base + 2^extraBits - 1.
 type code struct {
 	base      uint16
 	extraBits uint8
-	leadingTo [maxStates]uint8 // the state of this code from which another is reached
+	leadingTo [maxStates]uint8 // for each next state, the state of this code that leads to it
 }
 
 func newTable(accuracy uint8, value int, extraBits, probabilities []int) *table {
