@@ -67,9 +67,9 @@ func TestMessagesOpenedAreBounded(t *testing.T) {
 	cancel()
 	for range maxOpened {
 		if _, err := g.Check(t.Context(), archive); err != nil {
-			t.Errorf("beside %d others: %v", len(g.room()), err)
+			t.Errorf("beside %d others: %v", len(g.archiveSlots()), err)
 		}
-		g.room() <- struct{}{}
+		g.archiveSlots() <- struct{}{}
 	}
 	if _, err := g.Check(late, archive); !errors.Is(err, spam.ErrTemporary) {
 		t.Errorf("beside %d others: %v", maxOpened, err)
