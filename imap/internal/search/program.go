@@ -42,7 +42,7 @@ func (p *searchProgram) candidates(v *selection.View) []uint32 {
 }
 
 func (p *searchProgram) matches(ctx context.Context, v *selection.View, it *storage.Item) (bool, error) {
-	*p.target = searchTarget{v, it}
+	p.target.view, p.target.item = v, it
 	return p.reader.Match(ctx, p.matcher, it)
 }
 

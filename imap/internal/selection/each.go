@@ -63,7 +63,7 @@ func (s *Selection) EachIn(walk batches, v *View, numbers []wire.Range, fields s
 func (s *Selection) eachBatch(v *View, numbers []wire.Range, fields storage.Fields,
 	f func(items []storage.Item) error) error {
 	uids := v.UIDRanges(numbers)
-	var items []storage.Item
+	items := make([]storage.Item, 0, min(command.Count(numbers), batchOf(fields)))
 	for len(uids) > 0 {
 		var err error
 		items, err = s.items(items, v, uids, fields)

@@ -46,6 +46,9 @@ type Reader struct {
 // Match is like the function [Match].
 func (r *Reader) Match(ctx context.Context, m *filter.Matcher, it *mailbox.Item) (bool, error) {
 	Describe(&r.message, it)
+	if m.Needs() <= filter.NeedMetadata {
+		return m.Decide(&r.message, filter.NeedMetadata, nil) == filter.Yes, nil
+	}
 	r.content = content{ctx: ctx, item: it, open: r.Open}
 	r.message.Content = &r.content
 	matches, err := m.Match(&r.message)
