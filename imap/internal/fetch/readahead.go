@@ -40,7 +40,7 @@ type block struct {
 type readAhead struct {
 	fetcher *Fetcher
 	items   []storage.Item // not yet in a block
-	offset  int64          // how much of items[0] is
+	offset  int64          // how much of items[0] is in blocks already
 	blocks  []*block
 }
 
@@ -138,16 +138,23 @@ func (s *Fetcher) fill(b *block) {
 	}()
 	free := b.buffer[:]
 	for i := 0; i < len(b.items); {
-		bodies, err := s.openItems(b.items[i:])
-		if err != nil {
-			bodies = make([]*storage.Body, len(b.items)-i) // each then has an error of its own
-		}
-		for _, body := range bodies {
+		for _, body := range s.openTogether(b.items[i:]) {
 			size := min(b.items[i].Size-b.offset, blockSize)
 			b.pieces[i] = piece{free[:size], s.readPiece(&b.items[i], body, free[:size], b.offset)}
 			free, i = free[size:], i+1
 		}
 	}
+}
+
+// openTogether opens the first of some messages in one transaction. It returns nil bodies, which
+// are opened singly, for one message and after an error, so that each has an error of its own.
+func (s *Fetcher) openTogether(items []storage.Item) []*storage.Body {
+	if len(items) > 1 {
+		if bodies, err := s.openItems(items); err == nil {
+			return bodies
+		}
+	}
+	return make([]*storage.Body, len(items))
 }
 
 // readPiece reads from a body, which it opens if that is nil, and closes it.
