@@ -2,6 +2,7 @@ package test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -50,7 +51,7 @@ type (
 )
 
 func (n *node) post(body sqlRequest) (answer sqlAnswer, err error) {
-	body.Database = "shop"
+	body.Database = cmp.Or(body.Database, "shop")
 	raw, err := json.Marshal(body)
 	if err != nil {
 		return answer, err
