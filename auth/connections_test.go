@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"sync/atomic"
@@ -190,9 +191,10 @@ func TestChecksDoNotGrowWithWrites(t *testing.T) {
 			return [2]int32{credentials.Load(), rights.Load()}
 		}
 		if got := checksOf(func(i int) {
-			f.MustDeliver(storagetest.RawMessage(i, 100), f.account)
+			_, err := f.CreateMailbox(f.t.Context(), f.account.ID, fmt.Sprint(i), storage.UseNone)
+			f.Must(err)
 		}); got != [2]int32{} {
-			f.t.Errorf("checks of credentials and rights after deliveries: %v", got)
+			f.t.Errorf("checks of credentials and rights after changes of mail: %v", got)
 		}
 		if got := checksOf(func(int) {
 			f.Must(f.SetPassword(f.t.Context(), other.Address, NoPassword()))

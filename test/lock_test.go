@@ -64,6 +64,8 @@ func TestLock(t *testing.T) {
 	v.post(v.browser, "/mail/settings/sharing", "level", "send", "address", "admin@"+domain,
 		"mailbox", path.Base(inbox))
 	v.run("site grant $name $address owner")
+	v.post(v.browser, "/mail/settings/filters", "do", "add", "subject", "invoice",
+		"forward", "thief@other.example")
 	submission, err := n.login(v.address)
 	v.must(err)
 	defer submission.close()
@@ -78,7 +80,8 @@ func TestLock(t *testing.T) {
 		Review                                   []struct{ Kind, Name, Detail string }
 	}
 	v.must(json.Unmarshal(v.run("account lock $address"), &locked))
-	want := "{1 1 1 1 1 1 [{forward thief@other.example } {folder-share INBOX admin@test.example: eilrstw} " +
+	want := "{1 1 1 1 1 1 [{forward thief@other.example } {rule #1 forward thief@other.example, stop} " +
+		"{folder-share INBOX admin@test.example: eilrstw} " +
 		"{delegate admin@test.example } {collection-share Work admin@test.example: read} " +
 		"{device 127.0.1.1/32 } {database-grant own admin@test.example: read} " +
 		"{site-role ann ann@test.example: owner}]}"
