@@ -72,6 +72,7 @@ func TestLesserRolesAndAdministrators(t *testing.T) {
 	} {
 		n.has(n.visitor("").bearing(token, "/api/v1/admin/"+call[0], call[1]), "403 ")
 	}
+	n.has(n.visitor("").bearing(token, "/api/v1/admin/domain/add", `{"name": "a.example"}`), "409 ")
 	n.has(n.visitor("").bearing(token, "/api/v1/admin/domain/rename",
 		`{"name": "b.example", "to": "c.example"}`), "200 ")
 

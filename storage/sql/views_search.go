@@ -122,7 +122,7 @@ var mailViewStatements = []string{
 	`CREATE VIEW thread AS SELECT account, thread, subject, messages, unseen, people, first, last,
 		CAST((SELECT sum(value ->> 1) FROM json_each(sizes)) AS INTEGER) AS bytes
 	FROM (SELECT account, thread,
-		substr(min(received || format('%020d', id) || subject), 40) AS subject,
+		CAST(substr(min(received || format('%020d', id) || subject), 40) AS TEXT) AS subject,
 		count(DISTINCT id) AS messages,
 		count(DISTINCT id) - count(DISTINCT iif(seen, id, NULL)) AS unseen,
 		count(DISTINCT from_address) AS people, min(received) AS first, max(received) AS last,

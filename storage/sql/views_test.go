@@ -130,6 +130,8 @@ func TestViews(t *testing.T) {
 			"The quick brown trivet stands.", alice},
 		{"threads", "SELECT subject, messages, unseen, people FROM thread",
 			"The café plan 2 1 2", alice},
+		{"type of a subject", "SELECT type FROM pragma_table_info('thread') WHERE name = 'subject'",
+			"TEXT", alice},
 		{"search", "SELECT uid FROM search('QUICK brown')", "1", alice},
 		{"search a header", "SELECT uid FROM search('CAFÉ')", "1", alice},
 		{"search a phrase", "SELECT count(*) FROM search('\"brown quick\"')", "0", alice},
