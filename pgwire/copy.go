@@ -180,7 +180,7 @@ func (c *copying) options(tokens []syntax.Token) error {
 	return nil
 }
 
-func (n commands) copy(ctx context.Context, sql string) (rows int64, err error) {
+func (n *session) copy(ctx context.Context, sql string) (rows int64, err error) {
 	c, err := parseCopy(sql)
 	if err != nil {
 		return 0, err
@@ -290,8 +290,8 @@ func (c *copying) selection() *statement {
 	return newStatement(cmp.Or(c.query, "SELECT "+list+" FROM "+c.table))
 }
 
-func (n commands) copyOut(ctx context.Context, c *copying) (int64, error) {
-	out := &copySink{n: n.session, c: c}
+func (n *session) copyOut(ctx context.Context, c *copying) (int64, error) {
+	out := &copySink{n: n, c: c}
 	if _, err := n.in(ctx).run(c.selection(), nil, out); err != nil {
 		return 0, err
 	}
@@ -354,7 +354,7 @@ func (c *copying) insertion(e *executor) (*statement, []bind.Column, error) {
 }
 
 // copyIn inserts rows, in one transaction.
-func (n commands) copyIn(ctx context.Context, c *copying) (count int64, err error) {
+func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err error) {
 	e := n.in(ctx)
 	insert, columns, err := c.insertion(e)
 	if err == nil && n.sql.Status() == 'I' {
@@ -369,7 +369,7 @@ func (n commands) copyIn(ctx context.Context, c *copying) (count int64, err erro
 	if err := n.flush(); err != nil {
 		return 0, err
 	}
-	data := &copyData{n: n.session}
+	data := &copyData{n: n}
 	count, err = c.insertAll(e, insert, columns, data)
 	_, left := io.Copy(io.Discard, data) // the client goes on until it is asked to stop
 	return count, cmp.Or(err, left)

@@ -35,7 +35,7 @@ func (c *cursor) begin(columns []bind.Column) error {
 func (c *cursor) row(row []storage.SQLValue) error { return c.rows.put(row) }
 
 // declare takes DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
-func (n commands) declare(ctx context.Context, sql string) error {
+func (n *session) declare(ctx context.Context, sql string) error {
 	tokens := syntax.Tokens(sql)
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FOR") })
 	if at < 3 {
@@ -73,7 +73,7 @@ func (n commands) declare(ctx context.Context, sql string) error {
 }
 
 // fetch takes FETCH and MOVE [NEXT | FORWARD | count | ALL | FORWARD count | FORWARD ALL] [FROM | IN] name.
-func (n commands) fetch(ctx context.Context, sql string, out *stream) (int64, error) {
+func (n *session) fetch(ctx context.Context, sql string, out *stream) (int64, error) {
 	tokens := syntax.Tokens(sql)
 	verb := strings.ToUpper(tokens[0].Text)
 	if len(tokens) < 2 {
@@ -129,7 +129,7 @@ func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) 
 }
 
 // closeCursor takes CLOSE name and CLOSE ALL.
-func (n commands) closeCursor(sql string) error {
+func (n *session) closeCursor(sql string) error {
 	tokens := syntax.Tokens(sql)
 	if len(tokens) != 2 {
 		return &storage.SQLError{State: "42601", Message: "write CLOSE name"}
@@ -149,7 +149,7 @@ func (n commands) closeCursor(sql string) error {
 }
 
 // dropCursors closes those that end with the transaction, or all.
-func (n commands) dropCursors(all bool) {
+func (n *session) dropCursors(all bool) {
 	for name, c := range n.cursors {
 		if all || !c.hold {
 			c.rows.Close()
@@ -159,7 +159,7 @@ func (n commands) dropCursors(all bool) {
 }
 
 // prepareSQL takes PREPARE name [(types)] AS statement.
-func (n commands) prepareSQL(ctx context.Context, sql string) error {
+func (n *session) prepareSQL(ctx context.Context, sql string) error {
 	tokens := syntax.Tokens(sql)
 	if len(tokens) > 1 && tokens[1].Is("TRANSACTION") {
 		return &storage.SQLError{State: "0A000", Message: "prepared transactions are not supported", Hint: "COMMIT is durable on a majority of the nodes when it returns"}
@@ -173,7 +173,7 @@ func (n commands) prepareSQL(ctx context.Context, sql string) error {
 
 // expand returns what EXECUTE name [(values)] runs: the statement with the values in the place of
 // its parameters. Any other statement stays what it is.
-func (n commands) expand(s *statement) (*statement, error) {
+func (n *session) expand(s *statement) (*statement, error) {
 	if s.verb != "EXECUTE" {
 		return s, nil
 	}

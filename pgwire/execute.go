@@ -141,7 +141,7 @@ func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *resul
 		err = nil
 	}
 	if err == nil && done.Kind.Transaction == "BEGIN" {
-		err = commands{e.n}.setAccess(syntax.Tokens(s.text), true)
+		err = e.n.setAccess(syntax.Tokens(s.text), true)
 	}
 	tag := s.tag(done)
 	e.noteDrawn(s, tag, done)

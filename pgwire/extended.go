@@ -58,7 +58,7 @@ func (n *session) prepare(ctx context.Context, name string, s *statement) (err e
 	case syntax.Verb(rest) != "":
 		return errSeveral
 	}
-	if s, err = (commands{n}).expand(s); err == nil && !s.isCommand() {
+	if s, err = n.expand(s); err == nil && !s.isCommand() {
 		if err = n.in(ctx).prepare(s); err == nil {
 			s.narrow(name != "")
 		}
@@ -127,7 +127,7 @@ func (n *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	}
 	s, err := n.statement(m.Name)
 	if err == nil && s.isCommand() {
-		s.columns = commands{n}.columns(s)
+		s.columns = n.columns(s)
 	}
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (n *session) describePortal(ctx context.Context, name string) error {
 		p, err = &portal{columns: c.columns}, nil
 	case p == nil:
 	case p.s.isCommand():
-		p.columns = commands{n}.columns(p.s)
+		p.columns = n.columns(p.s)
 	case p.s.guessed:
 		p.columns = typed(p.s.shape, n.sql.Peek(ctx, p.s.SQL, p.args))
 		for i, told := range p.s.columns {

@@ -25,7 +25,7 @@ var (
 )
 
 // checkIgnored refuses or warns of a setting that has no effect although it matters.
-func (n commands) checkIgnored(name, value string) error {
+func (n *session) checkIgnored(name, value string) error {
 	why := ""
 	switch name {
 	case "session_replication_role":

@@ -81,11 +81,11 @@ func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue
 	ctx, cancel := n.limited(ctx)
 	defer cancel()
 	n.asks(s.text)
-	if s, err = (commands{n}).expand(s); err != nil {
+	if s, err = n.expand(s); err != nil {
 		return "", err
 	}
 	if s.isCommand() {
-		return commands{n}.run(ctx, s, out)
+		return n.runCommand(ctx, s, out)
 	}
 	return n.in(ctx).run(s, args, out)
 }

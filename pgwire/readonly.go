@@ -10,7 +10,7 @@ import (
 // READ ONLY guards a client against its own mistakes. What it may do at all is up to its grant.
 
 // setAccess takes READ ONLY or READ WRITE among the modes of this transaction, or else of all.
-func (n commands) setAccess(modes []syntax.Token, this bool) error {
+func (n *session) setAccess(modes []syntax.Token, this bool) error {
 	name := "default_transaction_read_only"
 	if this {
 		name = "transaction_read_only"

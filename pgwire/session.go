@@ -78,7 +78,7 @@ func (n *session) serve() {
 	n.conn.SetDeadline(time.Time{})
 	defer n.executor.unlock(true, true)
 	defer func() { n.sql.Close() }() // SET may have exchanged it
-	defer commands{n}.dropCursors(true)
+	defer n.dropCursors(true)
 	defer n.closePortals()
 	n.back.SetMaxBodyLen(MaxMessage)
 	for {
@@ -269,7 +269,7 @@ func (n *session) settle() {
 	if n.sql.Status() != 'I' {
 		return
 	}
-	commands{n}.dropCursors(false)
+	n.dropCursors(false)
 	n.executor.unlock(false, true)
 	if n.outside != nil {
 		n.settings, n.outside = n.outside, nil

@@ -83,13 +83,13 @@ func (e *executor) functions() map[string]builtin.Function {
 		return pgsql.Must(e.signal(a.Int(0), true))
 	})
 	define("current_setting", "text bool? -> text", func(a builtin.Args) any {
-		if value, ok := (commands{e.n}).setting(a.Text(0)); ok || a.Int(1) == 0 {
+		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 {
 			return value
 		}
 		return nil
 	})
 	define("set_config", "text text bool -> text", func(a builtin.Args) any {
-		pgsql.Abort(commands{e.n}.configure(a.Text(0), a.Text(1), a.Int(2) != 0))
+		pgsql.Abort(e.n.configure(a.Text(0), a.Text(1), a.Int(2) != 0))
 		return a.Text(1)
 	})
 	return all
@@ -135,7 +135,7 @@ func roleOID(address string) int64 {
 }
 
 func (e *executor) settings() (rows []catalog.Row, err error) {
-	for name, value := range (commands{e.n}).allSettings() {
+	for name, value := range e.n.allSettings() {
 		rows = append(rows, catalog.Row{"name": name, "setting": value})
 	}
 	return rows, nil

@@ -18,9 +18,6 @@ import (
 	"trivet/storage"
 )
 
-// commands is the side of a session that answers what SQLite has no statement for.
-type commands struct{ *session }
-
 func (s *statement) isCommand() bool {
 	switch s.verb {
 	case "SET", "SHOW", "RESET", "DISCARD", "DEALLOCATE", "LISTEN", "UNLISTEN", "NOTIFY", "LOCK",
@@ -30,8 +27,8 @@ func (s *statement) isCommand() bool {
 	return false
 }
 
-// run answers a command, and returns how it is said to be complete.
-func (n commands) run(ctx context.Context, s *statement, out *stream) (tag string, err error) {
+// runCommand answers a command, and returns how it is said to be complete.
+func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (tag string, err error) {
 	if len(s.text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
@@ -74,7 +71,7 @@ func (n commands) run(ctx context.Context, s *statement, out *stream) (tag strin
 var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
 
 // discard takes DISCARD. Only ALL gives up settings, locks and cursors.
-func (n commands) discard(tokens []syntax.Token) (tag string, err error) {
+func (n *session) discard(tokens []syntax.Token) (tag string, err error) {
 	switch {
 	case len(tokens) == 1 && discardable.Has(tokens[0].Text):
 		return "DISCARD " + strings.ToUpper(tokens[0].Text), nil
@@ -105,7 +102,7 @@ func (n *session) patience(nowait bool) time.Duration {
 }
 
 // columns are those of a command's answer; nil: it has none.
-func (n commands) columns(s *statement) []bind.Column {
+func (n *session) columns(s *statement) []bind.Column {
 	tokens := syntax.Tokens(s.text)
 	if s.verb == "SHOW" {
 		return shown(settingName(tokens[1:]))
@@ -116,7 +113,7 @@ func (n commands) columns(s *statement) []bind.Column {
 	return nil
 }
 
-func (n commands) deallocate(tokens []syntax.Token) {
+func (n *session) deallocate(tokens []syntax.Token) {
 	for _, t := range tokens {
 		if t.Is("ALL") {
 			clear(n.statements)
@@ -127,7 +124,7 @@ func (n commands) deallocate(tokens []syntax.Token) {
 }
 
 // reset takes RESET name; ALL or nothing: all that SET has changed.
-func (n commands) reset(tokens []syntax.Token) {
+func (n *session) reset(tokens []syntax.Token) {
 	for name := range n.settings {
 		if len(tokens) == 0 || tokens[0].Is("ALL") || settingName(tokens) == name {
 			if began, ok := n.began[name]; ok {
@@ -149,7 +146,7 @@ var defaults = map[string]string{
 	"trivet.consistency": "session", "trivet.dialect": string(pgsql.Mixed),
 }
 
-func (n commands) allSettings() map[string]string {
+func (n *session) allSettings() map[string]string {
 	all := maps.Clone(defaults)
 	maps.Copy(all, n.settings)
 	for name, value := range n.reported() {
@@ -160,7 +157,7 @@ func (n commands) allSettings() map[string]string {
 }
 
 // setting returns the value of a setting.
-func (n commands) setting(name string) (string, bool) {
+func (n *session) setting(name string) (string, bool) {
 	for known, value := range n.allSettings() {
 		if strings.EqualFold(known, name) {
 			return value, true
@@ -186,7 +183,7 @@ func shown(name string) []bind.Column {
 	return []bind.Column{{Name: name, Type: types.Of(types.Text)}}
 }
 
-func (n commands) show(tokens []syntax.Token, out *stream) error {
+func (n *session) show(tokens []syntax.Token, out *stream) error {
 	name := settingName(tokens)
 	value, ok := n.setting(name)
 	values := []string{value}
@@ -204,7 +201,7 @@ func (n commands) show(tokens []syntax.Token, out *stream) error {
 
 // set takes SET name = value. What means nothing here is taken as well:
 // programs set what PostgreSQL has.
-func (n commands) set(tokens []syntax.Token) error {
+func (n *session) set(tokens []syntax.Token) error {
 	local := len(tokens) > 0 && tokens[0].Is("LOCAL")
 	if local || len(tokens) > 0 && tokens[0].Is("SESSION") {
 		tokens = tokens[1:]
@@ -234,7 +231,7 @@ func (n commands) set(tokens []syntax.Token) error {
 }
 
 // configure changes a setting; a local one until the transaction ends.
-func (n commands) configure(name, value string, local bool) error {
+func (n *session) configure(name, value string, local bool) error {
 	key := strings.ToLower(name)
 	if key == "timezone" {
 		var err error

@@ -8,11 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// accountPages are where users manage their own credentials: the password, sessions, second
-// factors and app passwords.
-type accountPages struct{ *Shell }
-
-func (s accountPages) mount() {
+func (s *Shell) mountAccount() {
 	s.Mount("GET /account", Access{Role: User}, s.showAccount)
 	s.Mount("POST /account/password", Access{Role: User, Body: maxLoginBody}, s.changePassword)
 	s.Mount("POST /account/sessions/end", Access{Role: User}, s.endSession)
@@ -31,7 +27,7 @@ type accountPage struct {
 	Problem  string // why it was not
 }
 
-func (s accountPages) showAccount(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) showAccount(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := accountPage{}
 	switch r.URL.Query().Get("done") {
 	case "password":
@@ -44,7 +40,7 @@ func (s accountPages) showAccount(w http.ResponseWriter, r *http.Request, v *Vis
 	return s.renderAccount(w, r, v, page, http.StatusOK)
 }
 
-func (s accountPages) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
+func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 	page accountPage, status int) error {
 	var err error
 	if page.Sessions, err = s.store.WebSessions(r.Context(), v.Account.ID); err != nil {
@@ -63,7 +59,7 @@ func (s accountPages) renderAccount(w http.ResponseWriter, r *http.Request, v *V
 }
 
 // changePassword asks for the one there is, so that a browser left open is not enough. All other browsers are logged out.
-func (s accountPages) changePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	refuse := func(status int, problem string) error {
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
 	}
@@ -93,7 +89,7 @@ func (s accountPages) changePassword(w http.ResponseWriter, r *http.Request, v *
 }
 
 // endSession ends one session of the account, or all others.
-func (s accountPages) endSession(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) endSession(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var err error
 	if r.PostFormValue("id") == "others" {
 		err = s.store.EndWebSessions(r.Context(), v.Account.ID, v.Session.ID)

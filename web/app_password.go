@@ -11,7 +11,7 @@ import (
 )
 
 // mountAppPasswords adds what an account does about the passwords of its programs.
-func (s accountPages) mountAppPasswords() {
+func (s *Shell) mountAppPasswords() {
 	user := Access{Role: User, Body: maxLoginBody}
 	s.Mount("POST /account/app-passwords", user, s.addAppPassword)
 	s.Mount("POST /account/app-passwords/remove", user, s.removeAppPassword)
@@ -22,7 +22,7 @@ func (s accountPages) mountAppPasswords() {
 var appleScopes = []auth.Service{"", auth.ServiceIMAP, auth.ServiceSubmission, auth.ServiceDAV}
 
 // addAppPassword makes a password up, which is shown once.
-func (s accountPages) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	refuse := func(status int, problem string) error {
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
 	}
@@ -54,7 +54,7 @@ func (s accountPages) addAppPassword(w http.ResponseWriter, r *http.Request, v *
 	return s.showOnce(w, r, v, shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)})
 }
 
-func (s accountPages) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	name := r.PostFormValue("name")
 	if err := s.store.RemoveAppPassword(r.Context(), v.Account.Address, name); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (s accountPages) removeAppPassword(w http.ResponseWriter, r *http.Request, 
 }
 
 // applePicture leads the camera of an iPhone to the profile of the account. There is no password in it.
-func (s accountPages) applePicture(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) applePicture(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return QR(w, s.AppleURL(r, v.Account.Address))
 }
 

@@ -34,12 +34,12 @@ func (s sight) SingleSignOn() bool {
 
 // Federated reports whether the visitor may have no password to confirm changes with.
 func (s sight) Federated() bool {
-	return accountPages{s.shell}.federated(context.Background(), s.Visit)
+	return s.shell.federated(context.Background(), s.Visit)
 }
 
 // freshLogin is how long a login stands in for that password.
 const freshLogin = 10 * time.Minute
 
-func (s accountPages) federated(ctx context.Context, v *Visit) bool {
+func (s *Shell) federated(ctx context.Context, v *Visit) bool {
 	return s.federation != nil && s.federation.Linked(ctx, v.Account.Address)
 }

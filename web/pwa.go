@@ -10,10 +10,7 @@ import (
 // keep one account's data from the next that uses the browser.
 const accountHeader = "Trivet-Account"
 
-// pwa serves what makes the pages a progressive web app.
-type pwa struct{ *Shell }
-
-func (s pwa) mount() {
+func (s *Shell) mountWebApp() {
 	s.Mount("GET /manifest.webmanifest", Access{}, s.manifest)
 	s.Mount("GET /worker.js", Access{}, s.worker)
 	s.Mount("GET /offline", Access{}, s.offline)
@@ -23,7 +20,7 @@ func (s pwa) mount() {
 	})
 }
 
-func (s pwa) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error {
+func (s *Shell) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error {
 	type object = map[string]any
 	small, smallErr := s.assets.url("icon-192.png")
 	large, err := s.assets.url("icon-512.png")
@@ -50,7 +47,7 @@ func (s pwa) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error {
 
 // worker is the service worker, whose address must not change. It names the asset with its code,
 // so that browsers notice a new release.
-func (s pwa) worker(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
+func (s *Shell) worker(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
 	code, err := s.assets.url("worker.js")
 	if err == nil {
 		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
@@ -60,7 +57,7 @@ func (s pwa) worker(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
 }
 
 // offline is what the service worker shows in place of a page that it does not have.
-func (s pwa) offline(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) offline(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return s.Render(w, r, v, View{Title: "offline.title", Page: s.pages.problem,
 		Data: problem{Text: v.T("offline.title"), Detail: v.T("offline.page")}, Narrow: true})
 }

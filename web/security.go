@@ -26,7 +26,7 @@ const (
 )
 
 // mountSecurity adds the pages of the second factor. Each change asks for the password, so that a browser left open is not enough.
-func (s accountPages) mountSecurity() {
+func (s *Shell) mountSecurity() {
 	user := Access{Role: User, Body: maxLoginBody}
 	s.Mount("GET /account/security", user, s.showSecurity)
 	s.Mount("POST /account/security/totp/new", user, s.newTOTP)
@@ -56,7 +56,7 @@ func (securityPage) OptOuts() []auth.Service { return auth.OptOuts() }
 // Passkey reports whether a factor is one.
 func (securityPage) Passkey(f storage.Factor) bool { return f.Kind == storage.FactorPasskey }
 
-func (s accountPages) showSecurity(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) showSecurity(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := securityPage{}
 	switch done := r.URL.Query().Get("done"); done {
 	case "removed", "choice":
@@ -65,7 +65,7 @@ func (s accountPages) showSecurity(w http.ResponseWriter, r *http.Request, v *Vi
 	return s.renderSecurity(w, r, v, page, http.StatusOK)
 }
 
-func (s accountPages) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
+func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	page securityPage, status int) (err error) {
 	if page.SecondFactor, err = s.store.SecondFactor(r.Context(), v.Account.ID); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (s accountPages) renderSecurity(w http.ResponseWriter, r *http.Request, v *
 }
 
 // confirm checks the password that comes with a change. status 0: it is right.
-func (s accountPages) confirm(r *http.Request, v *Visit) (status int, problem string) {
+func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) {
 	if r.PostFormValue("current") == "" && s.federated(r.Context(), v) {
 		if s.now().Sub(v.Session.Created) > freshLogin {
 			return http.StatusForbidden, "sso.log-in-again"
@@ -101,7 +101,7 @@ func (s accountPages) confirm(r *http.Request, v *Visit) (status int, problem st
 }
 
 // confirmed shows the page of the second factor with what is wrong, unless the password is right.
-func (s accountPages) confirmed(w http.ResponseWriter, r *http.Request, v *Visit) (bool, error) {
+func (s *Shell) confirmed(w http.ResponseWriter, r *http.Request, v *Visit) (bool, error) {
 	status, problem := s.confirm(r, v)
 	if status == 0 {
 		return true, nil
@@ -110,7 +110,7 @@ func (s accountPages) confirmed(w http.ResponseWriter, r *http.Request, v *Visit
 }
 
 // refuseSecurity shows what storage says against a change where the visitor can do something about it.
-func (s accountPages) refuseSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
+func (s *Shell) refuseSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	err error) error {
 	problem := map[storage.Kind]string{storage.KindExists: "security.exists", storage.KindInvalid: "security.name-wrong", storage.KindTooLarge: "security.too-many"}[storage.KindOf(err)]
 	if problem == "" {
@@ -129,7 +129,7 @@ type enrolPage struct {
 }
 
 // totpKey makes the key of TOTP, or one of before.
-func (s accountPages) totpKey(r *http.Request, v *Visit, secret []byte) (*otp.Key, error) {
+func (s *Shell) totpKey(r *http.Request, v *Visit, secret []byte) (*otp.Key, error) {
 	issuer := hostname(r.Host)
 	if s.host != nil {
 		issuer = hostname(s.host())
@@ -145,7 +145,7 @@ type enrolling struct {
 
 const totpKeyLength = 20 // octets; RFC 4226 section 4, R6
 
-func (s accountPages) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
@@ -170,7 +170,7 @@ func factorName(r *http.Request, otherwise string) string {
 }
 
 // enrolment is what the session is in the middle of adding.
-func (s accountPages) enrolment(r *http.Request, v *Visit, purpose storage.PendingPurpose,
+func (s *Shell) enrolment(r *http.Request, v *Visit, purpose storage.PendingPurpose,
 	into any) error {
 	pending, err := s.store.Pending(r.Context(), v.secret, purpose)
 	if err == nil && pending.Account != v.Account.ID {
@@ -182,11 +182,11 @@ func (s accountPages) enrolment(r *http.Request, v *Visit, purpose storage.Pendi
 	return json.Unmarshal(pending.Data, into)
 }
 
-func (s accountPages) showTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) showTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return s.renderTOTP(w, r, v, "", http.StatusOK)
 }
 
-func (s accountPages) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, problem string,
+func (s *Shell) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, problem string,
 	status int) error {
 	var e enrolling
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
@@ -201,7 +201,7 @@ func (s accountPages) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visi
 }
 
 // expired sends somebody back who took too long.
-func (s accountPages) expired(w http.ResponseWriter, r *http.Request, err error) error {
+func (s *Shell) expired(w http.ResponseWriter, r *http.Request, err error) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
@@ -229,7 +229,7 @@ func inGroups(s string) string {
 	return b.String()
 }
 
-func (s accountPages) totpPicture(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) totpPicture(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var e enrolling
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
 		return err
@@ -252,7 +252,7 @@ func QR(w http.ResponseWriter, text string) error {
 	return nil
 }
 
-func (s accountPages) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var e enrolling
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
 		return s.expired(w, r, err)
@@ -270,7 +270,7 @@ func (s accountPages) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) 
 
 // addFactor keeps what has shown that it works. With the first one come recovery codes, and all other browsers are logged out:
 // they never showed it.
-func (s accountPages) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f storage.Factor,
+func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f storage.Factor,
 	purpose storage.PendingPurpose) error {
 	have, err := s.store.SecondFactor(r.Context(), v.Account.ID)
 	if err != nil {
@@ -297,7 +297,7 @@ func (s accountPages) addFactor(w http.ResponseWriter, r *http.Request, v *Visit
 }
 
 // note remembers in the journal what somebody changed about how they log in.
-func (s accountPages) note(r *http.Request, v *Visit, what, subject string) {
+func (s *Shell) note(r *http.Request, v *Visit, what, subject string) {
 	s.store.Note(storage.JournalEntry{Kind: storage.JournalChange, Account: v.Account.ID, Address: v.Account.Address, Remote: remoteIP(r).String(),
 		Service: what, Outcome: "done", Text: subject})
 }
@@ -311,11 +311,11 @@ type shown struct {
 	Apple        bool // with the way to set up Apple's clients
 }
 
-func (s accountPages) showOnce(w http.ResponseWriter, r *http.Request, v *Visit, page shown) error {
+func (s *Shell) showOnce(w http.ResponseWriter, r *http.Request, v *Visit, page shown) error {
 	return s.Render(w, r, v, View{Title: page.Title, Page: s.pages.shown, Data: page, Narrow: true})
 }
 
-func (s accountPages) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
@@ -350,11 +350,11 @@ func (s accountPages) newPasskey(w http.ResponseWriter, r *http.Request, v *Visi
 	return nil
 }
 
-func (s accountPages) showPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) showPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return s.renderPasskey(w, r, v, "", http.StatusOK)
 }
 
-func (s accountPages) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
+func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 	problem string, status int) error {
 	var question asked
 	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
@@ -364,7 +364,7 @@ func (s accountPages) renderPasskey(w http.ResponseWriter, r *http.Request, v *V
 	return s.Render(w, r, v, View{Title: "security.add-passkey", Page: s.pages.enrol, Data: page, Narrow: true, Modules: []string{"passkey.js"}, Status: status})
 }
 
-func (s accountPages) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var question asked
 	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
 		return s.expired(w, r, err)
@@ -390,7 +390,7 @@ func (s accountPages) addPasskey(w http.ResponseWriter, r *http.Request, v *Visi
 		Counter: int64(key.Authenticator.SignCount)}, storage.PendingPasskey)
 }
 
-func (s accountPages) renewCodes(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) renewCodes(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
@@ -402,7 +402,7 @@ func (s accountPages) renewCodes(w http.ResponseWriter, r *http.Request, v *Visi
 	return s.showOnce(w, r, v, shown{Title: "security.codes", About: "security.codes-new", Codes: codes, Back: "/account/security"})
 }
 
-func (s accountPages) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
@@ -419,7 +419,7 @@ func (s accountPages) removeFactor(w http.ResponseWriter, r *http.Request, v *Vi
 }
 
 // choosePassword says whether the account's own password opens mail programs and SQL, which show no second factor.
-func (s accountPages) choosePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
+func (s *Shell) choosePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}

@@ -174,9 +174,9 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	s.Mount("POST /logout", Access{}, s.logout)
 	s.Mount("POST /theme", Access{}, s.setTheme)
 	s.Mount("POST /language", Access{}, s.setLanguage)
-	pwa{s}.mount()
+	s.mountWebApp()
 	s.mountSecond()
-	accountPages{s}.mount()
+	s.mountAccount()
 	s.Mount("GET /{$}", Access{}, s.home)
 	s.Mount("/", Access{}, func(http.ResponseWriter, *http.Request, *Visit) error { return errNoPage })
 	if cfg.Manual != nil {
