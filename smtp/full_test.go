@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"trivet/storage"
+	"trivet/storage/queue"
 )
 
 // withFullMember creates an alias and a group for alice and bob, and leaves bob's mailbox few free
@@ -143,7 +144,7 @@ func toldOf(e storage.QueueEntry) string {
 	switch {
 	case e.Notify.Wants(storage.NotifyFailure):
 		return e.Message.Sender
-	case e.Notify&storage.NotifyPostmaster == 0:
+	case e.Notify&queue.NotifyPostmaster == 0:
 		return "nobody"
 	}
 	return ""

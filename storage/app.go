@@ -2,7 +2,7 @@ package storage
 
 import "trivet/storage/app"
 
-// Types of package [app], which documents them.
+// Types re-exported from package [app], where they are documented.
 type (
 	AppEnvironment = app.Environment
 	AppSettings    = app.Settings

@@ -2,14 +2,8 @@ package storage
 
 import "trivet/storage/cluster"
 
-// Types of package [cluster], which documents them.
+// Types re-exported from package [cluster], where they are documented.
 type (
 	CertificateFile = cluster.CertificateFile
 	CertificateLock = cluster.CertificateLock
-)
-
-// Constants of package [cluster], which documents them.
-const (
-	MaxCertificateName  = cluster.MaxCertificateName
-	MaxCertificateValue = cluster.MaxCertificateValue
 )

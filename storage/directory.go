@@ -2,7 +2,7 @@ package storage
 
 import "trivet/storage/directory"
 
-// Types of package [directory], which documents them.
+// Types re-exported from package [directory], where they are documented.
 type (
 	Domain         = directory.Domain
 	Account        = directory.Account
@@ -22,7 +22,6 @@ type (
 	Vacation       = directory.Vacation
 	VacationAnswer = directory.VacationAnswer
 	Recipient      = directory.Recipient
-	FactorKind     = directory.FactorKind
 	Factor         = directory.Factor
 	SecondFactor   = directory.SecondFactor
 	PendingPurpose = directory.PendingPurpose
@@ -32,27 +31,13 @@ type (
 	WebSession     = directory.WebSession
 )
 
-// Constants of package [directory], which documents them.
+// Constants re-exported from package [directory], where they are documented.
 const (
-	MaxLocalPart = directory.MaxLocalPart
-	MaxDomain    = directory.MaxDomain
-	MaxAddress   = directory.MaxAddress
-
-	MaxDevices = directory.MaxDevices
-
-	MaxAliasTargets  = directory.MaxAliasTargets
-	MaxAliasDepth    = directory.MaxAliasDepth
-	MaxAliasAccounts = directory.MaxAliasAccounts
-
 	MaxDKIMKeys = directory.MaxDKIMKeys
 
 	DKIMNext    = directory.DKIMNext
 	DKIMActive  = directory.DKIMActive
 	DKIMRetired = directory.DKIMRetired
-
-	MaxGroupMembers = directory.MaxGroupMembers
-	MaxGroupSenders = directory.MaxGroupSenders
-	MaxGroupName    = directory.MaxGroupName
 
 	SendersAnyone  = directory.SendersAnyone
 	SendersDomain  = directory.SendersDomain
@@ -61,23 +46,12 @@ const (
 
 	GroupLinkLevel = directory.GroupLinkLevel
 
-	MaxAppPasswords    = directory.MaxAppPasswords
-	MaxAppPasswordName = directory.MaxAppPasswordName
-
-	MaxForwards          = directory.MaxForwards
-	MaxVacationSubject   = directory.MaxVacationSubject
 	MaxVacationText      = directory.MaxVacationText
-	MinVacationEvery     = directory.MinVacationEvery
 	DefaultVacationEvery = directory.DefaultVacationEvery
 
 	DefaultDelimiter = directory.DefaultDelimiter
 
-	MaxFactors        = directory.MaxFactors
-	MaxFactorName     = directory.MaxFactorName
-	MaxFactorSecret   = directory.MaxFactorSecret
-	MaxRecoveryCodes  = directory.MaxRecoveryCodes
-	MaxWebPending     = directory.MaxWebPending
-	MaxWebPendingData = directory.MaxWebPendingData
+	MaxRecoveryCodes = directory.MaxRecoveryCodes
 
 	FactorTOTP    = directory.FactorTOTP
 	FactorPasskey = directory.FactorPasskey
@@ -86,28 +60,15 @@ const (
 	PendingTOTP    = directory.PendingTOTP
 	PendingPasskey = directory.PendingPasskey
 	PendingSetup   = directory.PendingSetup
-
-	MaxSecondaries = directory.MaxSecondaries
-
-	MaxWebSessions = directory.MaxWebSessions
-	MaxWebClient   = directory.MaxWebClient
 )
 
-// CanonicalDomain is [directory.CanonicalDomain].
+// CanonicalDomain calls [directory.CanonicalDomain].
 func CanonicalDomain(name string) (string, error) { return directory.CanonicalDomain(name) }
 
-// CanonicalAddress is [directory.CanonicalAddress].
+// CanonicalAddress calls [directory.CanonicalAddress].
 func CanonicalAddress(address string) (local, domain string, err error) {
 	return directory.CanonicalAddress(address)
 }
 
-// WrittenAddress is [directory.WrittenAddress].
+// WrittenAddress calls [directory.WrittenAddress].
 func WrittenAddress(written string) (string, error) { return directory.WrittenAddress(written) }
-
-// CanonicalRecipient is [directory.CanonicalRecipient].
-func CanonicalRecipient(address string) (string, error) {
-	return directory.CanonicalRecipient(address)
-}
-
-// WrittenRecipient is [directory.WrittenRecipient].
-func WrittenRecipient(written string) (string, error) { return directory.WrittenRecipient(written) }

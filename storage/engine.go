@@ -42,7 +42,7 @@ type Core interface {
 	Recover(ctx context.Context, applied uint64) (held int, err error)
 }
 
-// Types of package [engine], which documents them.
+// Types re-exported from package [engine], where they are documented.
 type (
 	Blocked      = engine.Blocked
 	Body         = engine.Body
@@ -51,27 +51,17 @@ type (
 	Content      = engine.Content
 	Kind         = engine.Kind
 	Error        = engine.Error
-	Get          = engine.Get
 	Peer         = engine.Peer
 	SealedPack   = engine.SealedPack
-	StreamParts  = engine.StreamParts
-	StreamPart   = engine.StreamPart
 	Watch        = engine.Watch
-	State        = engine.State
 	Machine      = engine.Machine
 	Log          = engine.Log
 	Entry        = engine.Entry
 )
 
-// Constants of package [engine], which documents them.
+// Constants re-exported from package [engine], where they are documented.
 const (
-	ReadAhead = engine.ReadAhead
-
-	MaxSettingName  = engine.MaxSettingName
-	MaxSettingValue = engine.MaxSettingValue
-
-	ChunkSize   = engine.ChunkSize
-	SpoolMemory = engine.SpoolMemory
+	ChunkSize = engine.ChunkSize
 
 	KindInternal    = engine.KindInternal
 	KindNotFound    = engine.KindNotFound
@@ -91,7 +81,6 @@ const (
 
 	Level = engine.Level
 
-	ProblemRestored  = engine.ProblemRestored
 	ProblemRecovered = engine.ProblemRecovered
 
 	StreamBegin = engine.StreamBegin
@@ -102,20 +91,17 @@ const (
 	TransactionWindow = engine.TransactionWindow
 )
 
-// IsDamaged is [engine.IsDamaged].
-func IsDamaged(err error) bool { return engine.IsDamaged(err) }
-
-// KindOf is [engine.KindOf].
+// KindOf calls [engine.KindOf].
 func KindOf(err error) Kind { return engine.KindOf(err) }
 
-// NewStreamParts is [engine.NewStreamParts].
+// NewStreamParts calls [engine.NewStreamParts].
 func NewStreamParts(r io.Reader) *StreamParts { return engine.NewStreamParts(r) }
 
-// IsDiskFull is [engine.IsDiskFull].
+// IsDiskFull calls [engine.IsDiskFull].
 func IsDiskFull(err error) bool { return engine.IsDiskFull(err) }
 
-// NewInstantLog is [engine.NewInstantLog].
+// NewInstantLog calls [engine.NewInstantLog].
 func NewInstantLog(m *Machine) Log { return engine.NewInstantLog(m) }
 
-// MessageIDs is [engine.MessageIDs].
+// MessageIDs calls [engine.MessageIDs].
 func MessageIDs(value string) []string { return engine.MessageIDs(value) }

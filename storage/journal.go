@@ -2,20 +2,19 @@ package storage
 
 import "trivet/storage/journal"
 
-// Types of package [journal], which documents them.
+// Types re-exported from package [journal], where they are documented.
 type (
 	JournalKind  = journal.JournalKind
 	JournalEntry = journal.JournalEntry
 )
 
-// Constants of package [journal], which documents them.
+// Constants re-exported from package [journal], where they are documented.
 const (
 	JournalLogin   = journal.JournalLogin
 	JournalRefusal = journal.JournalRefusal
 	JournalChange  = journal.JournalChange
 
 	JournalAge     = journal.JournalAge
-	MaxJournal     = journal.MaxJournal
 	JournalPause   = journal.JournalPause
 	MaxJournalText = journal.MaxJournalText
 )

@@ -2,7 +2,7 @@ package storage
 
 import "trivet/storage/push"
 
-// Types of package [push], which documents them.
+// Types re-exported from package [push], where they are documented.
 type (
 	PushSubscription = push.Subscription
 	PushInbox        = push.Inbox

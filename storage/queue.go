@@ -2,10 +2,9 @@ package storage
 
 import "trivet/storage/queue"
 
-// Types of package [queue], which documents them.
+// Types re-exported from package [queue], where they are documented.
 type (
 	Delivery          = queue.Delivery
-	Overflow          = queue.Overflow
 	QueueReport       = queue.QueueReport
 	Delivered         = queue.Delivered
 	Outgoing          = queue.Outgoing
@@ -36,7 +35,7 @@ type (
 	SubmissionState   = queue.SubmissionState
 )
 
-// Constants of package [queue], which documents them.
+// Constants re-exported from package [queue], where they are documented.
 const (
 	MaxOutbox        = queue.MaxOutbox
 	MaxOutboxProblem = queue.MaxOutboxProblem
@@ -49,43 +48,21 @@ const (
 
 	DroppedReply = queue.DroppedReply
 
-	MaxDeliveries = queue.MaxDeliveries
-
-	TrailAge  = queue.TrailAge
-	MaxTrails = queue.MaxTrails
-
-	EventReceived  = queue.EventReceived
 	EventDelivered = queue.EventDelivered
-	EventQueued    = queue.EventQueued
 	EventSent      = queue.EventSent
-	EventDeferred  = queue.EventDeferred
 	EventFailed    = queue.EventFailed
-	EventLost      = queue.EventLost
 	EventReported  = queue.EventReported
-	EventHeld      = queue.EventHeld
-	EventRetried   = queue.EventRetried
 	EventDropped   = queue.EventDropped
-	EventForwarded = queue.EventForwarded
-	EventNotice    = queue.EventNotice
-
-	ViaReport           = queue.ViaReport
-	ViaPostmasterReport = queue.ViaPostmasterReport
-	MailboxFull         = queue.MailboxFull
-
-	DoubtfulAge = queue.DoubtfulAge
 
 	MaxLeased  = queue.MaxLeased
 	MaxResults = queue.MaxResults
 
 	MaxQueuePage = queue.MaxQueuePage
 
-	MaxRoutes    = queue.MaxRoutes
 	MaxSTSPolicy = queue.MaxSTSPolicy
 
-	MaxOutbound   = queue.MaxOutbound
 	MaxEnvelopeID = queue.MaxEnvelopeID
 	MaxOriginal   = queue.MaxOriginal
-	MaxQueueReply = queue.MaxQueueReply
 
 	ReturnUnsaid  = queue.ReturnUnsaid
 	ReturnFull    = queue.ReturnFull
@@ -96,13 +73,10 @@ const (
 	NotifyFailure = queue.NotifyFailure
 	NotifyDelay   = queue.NotifyDelay
 
-	NotifyPostmaster = queue.NotifyPostmaster
-
 	StateDue    = queue.StateDue
 	StateLeased = queue.StateLeased
 	StateHeld   = queue.StateHeld
 	StateSent   = queue.StateSent
-	StateFailed = queue.StateFailed
 
 	NoticeFailed    = queue.NoticeFailed
 	NoticeDelayed   = queue.NoticeDelayed

@@ -2,7 +2,7 @@ package storage
 
 import "trivet/storage/report"
 
-// Types of package [report], which documents them.
+// Types re-exported from package [report], where they are documented.
 type (
 	TLSCount         = report.TLSCount
 	SenderCount      = report.SenderCount
@@ -13,12 +13,10 @@ type (
 	TLSReportFailure = report.TLSReportFailure
 )
 
-// Constants of package [report], which documents them.
+// Constants re-exported from package [report], where they are documented.
 const (
-	MaxDMARCReports    = report.MaxDMARCReports
 	MaxDMARCReportRows = report.MaxDMARCReportRows
 
-	MaxTLSReports        = report.MaxTLSReports
 	MaxTLSReportPolicies = report.MaxTLSReportPolicies
 	MaxTLSReportFailures = report.MaxTLSReportFailures
 )

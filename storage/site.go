@@ -2,7 +2,7 @@ package storage
 
 import "trivet/storage/site"
 
-// Types of package [site], which documents them.
+// Types re-exported from package [site], where they are documented.
 type (
 	SiteStore       = site.Store
 	SiteCatalogue   = site.Catalogue
@@ -12,12 +12,11 @@ type (
 	SiteDeployment  = site.Deployment
 	SiteDraft       = site.Draft
 	SiteFile        = site.File
-	SiteRelease     = site.Release
 	SiteRole        = site.Role
 	SiteToken       = site.Token
 )
 
-// Constants of package [site], which documents them.
+// Constants re-exported from package [site], where they are documented.
 const (
 	Production   = site.Production
 	Staging      = site.Staging

@@ -13,7 +13,7 @@ import (
 
 	"trivet/node/control"
 	"trivet/node/health"
-	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 const (
@@ -65,7 +65,7 @@ func (s *settings) apply(in Change) (err error) {
 	}
 	s.Webhook, s.Online = strings.TrimSpace(s.Webhook), true
 	for i, address := range s.Mail {
-		if s.Mail[i], err = storage.WrittenRecipient(address); err != nil {
+		if s.Mail[i], err = directory.WrittenRecipient(address); err != nil {
 			return err
 		}
 	}

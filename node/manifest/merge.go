@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 // given says which keys a text has: by section, then by the name of a table.
@@ -88,7 +89,7 @@ func merge[T any](wanted, now map[string]T, keys map[[2]string]bool, fresh T) ma
 
 // storedName is an address or a domain as the state spells it.
 func storedName(written string) string {
-	if address, err := storage.CanonicalRecipient(written); err == nil {
+	if address, err := directory.CanonicalRecipient(written); err == nil {
 		return address
 	}
 	if domain, err := storage.CanonicalDomain(written); err == nil {

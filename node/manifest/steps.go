@@ -11,6 +11,7 @@ import (
 	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 // stepsBetween are the changes from one to the other, in an order in which they work.
@@ -82,7 +83,7 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 			return nil, err
 		}
 		for _, written := range targets {
-			if _, err := storage.WrittenRecipient(written); err != nil {
+			if _, err := directory.WrittenRecipient(written); err != nil {
 				return nil, err
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
+	"trivet/storage/queue"
 )
 
 // ReportingDomain is in whose name reports go: this host's own domain, else the first hosted one
@@ -95,7 +96,7 @@ func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text st
 			Hint: "it is no account, alias or group with members"}
 	}
 	d := storage.Delivery{Transaction: id, Received: s.Now(),
-		Overflow: &storage.Overflow{Always: true}}
+		Overflow: &queue.Overflow{Always: true}}
 	for _, a := range accounts {
 		d.Recipients = append(d.Recipients, a.ID)
 	}

@@ -20,6 +20,7 @@ import (
 	"trivet/spam"
 	"trivet/storage"
 	"trivet/storage/message"
+	"trivet/storage/queue"
 )
 
 // formMail is the mail of a submission, and what the spam filter says of it.
@@ -117,7 +118,7 @@ func (s forms) verdicts(
 // deliver files junk as such, and keeps it from other systems. A key is delivered once.
 func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error) {
 	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(),
-		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &storage.Overflow{}}
+		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &queue.Overflow{}}
 	signature := ""
 	for _, v := range m.verdicts {
 		if v.Recipient.Account != 0 {
@@ -145,7 +146,7 @@ func reportedToPostmaster(addresses []string) *storage.Outbound {
 	for _, address := range addresses {
 		out.Recipients = append(out.Recipients,
 			storage.OutboundRecipient{Address: address,
-				Notify: storage.NotifyNever | storage.NotifyPostmaster})
+				Notify: storage.NotifyNever | queue.NotifyPostmaster})
 	}
 	return out
 }

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 // SendNow makes one attempt to hand a message in ASCII to the recipient's server, by the usual
 // routes and policies. It is not queued, so it leaves also when the state takes no change.
 func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
-	canonical, err := storage.CanonicalRecipient(to)
+	canonical, err := directory.CanonicalRecipient(to)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"trivet/storage"
+	storedqueue "trivet/storage/queue"
 )
 
 // fullFixture has a postmaster, alice, and an account whose mailbox is full.
@@ -32,7 +33,7 @@ func (f fullFixture) overflow(junk bool) {
 	f.must(err)
 	defer content.Close()
 	d := storage.Delivery{Content: content, Received: f.clock.Now(), Junk: junk,
-		Recipients: []int64{f.full.ID}, Overflow: &storage.Overflow{Always: true},
+		Recipients: []int64{f.full.ID}, Overflow: &storedqueue.Overflow{Always: true},
 		Trail: &storage.Trail{Sender: "stranger@example.net"}}
 	rand.Read(d.Transaction[:])
 	_, err = f.Deliver(f.t.Context(), d)
@@ -44,7 +45,7 @@ func (f fullFixture) deferred(n int) {
 	f.wait("the copies are deferred", func() bool {
 		list := f.list()
 		return len(list) == n && !slices.ContainsFunc(list, func(e storage.QueueEntry) bool {
-			return e.State != storage.StateDue || !strings.HasPrefix(e.Reply, storage.MailboxFull)
+			return e.State != storage.StateDue || !strings.HasPrefix(e.Reply, storedqueue.MailboxFull)
 		})
 	})
 }
@@ -68,7 +69,7 @@ func (f *fixture) reportEvent(address string) (found storage.Event) {
 	traces, err := f.Trace(f.t.Context(), address)
 	f.must(err)
 	for _, e := range traces[len(traces)-1].Events {
-		if e.Kind == storage.EventReported || e.Kind == storage.EventNotice {
+		if e.Kind == storage.EventReported || e.Kind == storedqueue.EventNotice {
 			found = e
 		}
 	}
@@ -123,7 +124,7 @@ func TestPostmasterHearsOfCopyThatExpired(t *testing.T) {
 		!strings.Contains(r, "The mailbox is full") || strings.Contains(r, "private") {
 		t.Error(r)
 	}
-	if e := f.reportEvent("stranger@example.net"); e.Kind != storage.EventNotice ||
+	if e := f.reportEvent("stranger@example.net"); e.Kind != storedqueue.EventNotice ||
 		!strings.Contains(e.Text, "postmaster") {
 		t.Errorf("the trace has %+v", e)
 	}
@@ -143,7 +144,7 @@ func TestOwnBounceWaitsForRoom(t *testing.T) {
 	f.start()
 	f.send(sample, func(o *storage.Outbound) { o.Sender = f.full.Address }, "bob@example.net")
 	f.deferred(1)
-	if e := f.reportEvent("bob@example.net"); e.Kind != storage.EventNotice ||
+	if e := f.reportEvent("bob@example.net"); e.Kind != storedqueue.EventNotice ||
 		!strings.Contains(e.Text, "waits") {
 		t.Errorf("while the bounce waits, the trace has %+v", e)
 	}
@@ -160,7 +161,7 @@ func TestRefusedReportIsNotTracedAsReported(t *testing.T) {
 	f.start()
 	f.send(sample, func(o *storage.Outbound) { o.Sender = "ann@example.net" }, "bob@example.net")
 	f.drained()
-	if e := f.reportEvent("bob@example.net"); e.Kind != storage.EventNotice ||
+	if e := f.reportEvent("bob@example.net"); e.Kind != storedqueue.EventNotice ||
 		!strings.Contains(e.Text, "could not be delivered") {
 		t.Errorf("the trace has %+v", e)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/storage"
+	storedqueue "trivet/storage/queue"
 )
 
 // deliverOne delivers to a recipient here: an account whose mailbox was full, or an address of a
@@ -42,7 +43,7 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 	return said(451, "4.3.0", "%v", err)
 }
 
-// mailboxFull begins as [storage.MailboxFull] says.
+// mailboxFull begins as [storedqueue.MailboxFull] says.
 var mailboxFull = said(452, "4.2.2", "the mailbox is full")
 
 // put stores the message under a transaction of the queued recipient: done twice, it is delivered
@@ -64,7 +65,7 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	defer content.Close()
 	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Junk: r.Junk(),
 		Transaction: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID)),
-		Overflow:    &storage.Overflow{}}
+		Overflow:    &storedqueue.Overflow{}}
 	for _, a := range to.Accounts {
 		d.Recipients = append(d.Recipients, a.ID)
 	}

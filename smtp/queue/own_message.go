@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/mail/compose"
 	"trivet/storage"
+	storedqueue "trivet/storage/queue"
 )
 
 // ownMessage is a report that this server sends.
@@ -55,10 +56,10 @@ func (q *reporter) deliver(ctx context.Context, m *ownMessage, to, about string,
 	}
 	defer content.Close()
 	d := storage.Delivery{Transaction: id, Content: content, Received: m.Date, Reports: reports,
-		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: q.cfg.Node, Via: storage.ViaReport, Verdict: about},
-		Overflow: &storage.Overflow{Always: true, Silent: m.toPostmaster}}
+		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: q.cfg.Node, Via: storedqueue.ViaReport, Verdict: about},
+		Overflow: &storedqueue.Overflow{Always: true, Silent: m.toPostmaster}}
 	if m.toPostmaster {
-		d.Trail.Via = storage.ViaPostmasterReport
+		d.Trail.Via = storedqueue.ViaPostmasterReport
 	}
 	for _, a := range accounts {
 		d.Recipients = append(d.Recipients, a.ID)

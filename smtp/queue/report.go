@@ -11,6 +11,7 @@ import (
 
 	"trivet/storage"
 	"trivet/storage/message"
+	storedqueue "trivet/storage/queue"
 )
 
 // reporter writes and sends the queue's own mail: delivery status notifications and TLS reports.
@@ -79,7 +80,7 @@ func (q *reporter) sendSomeReports(ctx context.Context) bool {
 }
 
 // forPostmaster reports whether the sender must not hear about a recipient, and the postmaster does.
-func forPostmaster(r storage.QueueRecipient) bool { return r.Notify&storage.NotifyPostmaster != 0 }
+func forPostmaster(r storage.QueueRecipient) bool { return r.Notify&storedqueue.NotifyPostmaster != 0 }
 
 // byReader splits the recipients of a message into those of one report each. A postmaster hears
 // only about one domain.

@@ -13,6 +13,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 func (c addressCommands) groupCommand() *cobra.Command {
@@ -80,7 +81,7 @@ func addressArguments(args []string) ([]string, error) {
 
 // memberArgument returns an address in the form that a group keeps.
 func memberArgument(address string) (string, error) {
-	member, err := storage.CanonicalRecipient(address)
+	member, err := directory.CanonicalRecipient(address)
 	if err != nil {
 		return "", config.Usagef("%w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 // AddressArgument checks an address before anybody is asked.
@@ -26,7 +27,7 @@ func NewAddressArgument(address string) (string, error) {
 
 // RecipientArgument checks an address that mail is to go to, here or elsewhere.
 func RecipientArgument(address string) (string, error) {
-	written, err := storage.WrittenRecipient(address)
+	written, err := directory.WrittenRecipient(address)
 	if err != nil {
 		return "", config.Usagef("%w", err)
 	}

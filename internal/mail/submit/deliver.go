@@ -13,6 +13,7 @@ import (
 	"trivet/spf"
 	"trivet/storage"
 	"trivet/storage/message"
+	"trivet/storage/queue"
 )
 
 // Deliver stores the copies of a routed message, and those that rules add, in one command: either
@@ -82,7 +83,7 @@ func (t *Transaction) delivery(
 	if c.notice != nil {
 		var err error
 		d.Trail = &storage.Trail{ID: t.id + "-notice", Node: t.service.cfg.Node}
-		d.Overflow = &storage.Overflow{Always: true, Silent: true} // a full mailbox only delays it
+		d.Overflow = &queue.Overflow{Always: true, Silent: true} // a full mailbox only delays it
 		d.Content, err = store.PrepareScanned(ctx, bytes.NewReader(c.notice), nil)
 		return d, err
 	}
@@ -131,8 +132,8 @@ func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
 // owner of a group gets it for the members. An authenticated sender gets it for mailboxes that it
 // addressed directly, and a user also for all mailboxes in the user's domain. The postmaster gets
 // the rest, so that no bounce goes to a forged address or shows an outsider who is behind an alias.
-func (t *Transaction) overflow(m *Message, c *messageCopy) *storage.Overflow {
-	o := &storage.Overflow{Notify: map[int64]storage.Notify{}}
+func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
+	o := &queue.Overflow{Notify: map[int64]storage.Notify{}}
 	switch {
 	case c.forGroup:
 		for _, id := range c.accounts {

@@ -9,6 +9,7 @@ import (
 	"trivet/internal/mail/envelope"
 	"trivet/spf/dmarc"
 	"trivet/storage"
+	"trivet/storage/directory"
 	"trivet/storage/message"
 )
 
@@ -127,7 +128,7 @@ func (r *router) userMaySendTo(ctx context.Context, g storage.Group) (bool, erro
 func (r *router) addressMaySendTo(
 	ctx context.Context, g storage.Group, address string,
 ) (bool, error) {
-	address, err := storage.CanonicalRecipient(address)
+	address, err := directory.CanonicalRecipient(address)
 	if err != nil {
 		return false, nil
 	}

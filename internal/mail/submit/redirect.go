@@ -13,6 +13,7 @@ import (
 	"trivet/internal/mail/envelope"
 	"trivet/rule"
 	"trivet/storage"
+	"trivet/storage/directory"
 	"trivet/storage/message"
 )
 
@@ -102,7 +103,7 @@ func (r *router) redirect(
 	if err != nil {
 		return nil, err
 	}
-	if written, err := storage.WrittenRecipient(target); err == nil {
+	if written, err := directory.WrittenRecipient(target); err == nil {
 		target = written // a rule stores the address as it was typed
 	}
 	to, err := r.store.Resolve(ctx, target)

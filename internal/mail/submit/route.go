@@ -8,6 +8,7 @@ import (
 	"trivet/internal/mail/envelope"
 	"trivet/storage"
 	"trivet/storage/message"
+	"trivet/storage/queue"
 )
 
 // messageCopy is one form in which a message is stored and sent: the message itself, or the copy
@@ -44,7 +45,7 @@ func (c *messageCopy) missingRecipients() []storage.OutboundRecipient {
 	if c.forGroup && !c.sender.IsNull() {
 		return queueEntries(c.missing, storage.NotifyFailure)
 	}
-	return queueEntries(c.missing, storage.NotifyNever|storage.NotifyPostmaster)
+	return queueEntries(c.missing, storage.NotifyNever|queue.NotifyPostmaster)
 }
 
 // content returns the copy as it is stored below c.fields.

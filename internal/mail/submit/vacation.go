@@ -15,7 +15,9 @@ import (
 	"trivet/spf"
 	"trivet/spf/dmarc"
 	"trivet/storage"
+	"trivet/storage/directory"
 	"trivet/storage/message"
+	"trivet/storage/queue"
 )
 
 // sendAutoReplies sends the automatic replies (RFC 3834) of recipients who have one enabled. The
@@ -88,7 +90,7 @@ func (r *autoReply) sendIfDue(ctx context.Context) error {
 		Recipients:  accounts,
 		Answer:      &storage.VacationAnswer{Account: r.account, Sender: sender},
 		Trail:       &storage.Trail{ID: r.id, Node: r.service.cfg.Node},
-		Overflow:    &storage.Overflow{Always: true, Silent: true},
+		Overflow:    &queue.Overflow{Always: true, Silent: true},
 		Outbound: &storage.Outbound{
 			UTF8:       !isASCII(sender + strings.Join(external, "")),
 			Recipients: queueEntries(external, storage.NotifyNever),
@@ -192,7 +194,7 @@ func isAutomatedSender(local string) bool {
 
 // canonicalAddress returns an address in the form that the store compares.
 func canonicalAddress(p envelope.Path) string {
-	address, err := storage.CanonicalRecipient(p.String())
+	address, err := directory.CanonicalRecipient(p.String())
 	if err != nil {
 		return strings.ToLower(p.String())
 	}
