@@ -10,18 +10,18 @@ import (
 	"trivet/format/contentline"
 )
 
-// maxAlarms is how many alarms of an event are looked at.
+// maxAlarms is the number of alarms read per event.
 const maxAlarms = 10
 
 // Alarm is a VALARM.
 type Alarm struct {
-	Mail    bool          // else it is shown
-	Before  time.Duration // the start; negative: after it
+	Mail    bool          // send mail; otherwise display
+	Before  time.Duration // time before the start; negative means after
 	FromEnd bool          // Before counts from the end
-	At      time.Time     // in the place of Before, if it is not zero
+	At      time.Time     // absolute trigger; overrides Before unless zero
 }
 
-// Alarms returns those of the event that do something.
+// Alarms returns the event's alarms that have an action and a valid trigger.
 func (e Event) Alarms() (all []Alarm) {
 	for _, c := range e.Components("VALARM") {
 		trigger, action := c.Get("TRIGGER"), strings.ToUpper(c.Text("ACTION"))
@@ -35,7 +35,7 @@ func (e Event) Alarms() (all []Alarm) {
 	return all
 }
 
-// SetAlarms replaces the alarms, unless they are the same. Those by mail go to an address.
+// SetAlarms replaces the event's alarms if they differ. Mail alarms are addressed to address.
 func (e Event) SetAlarms(alarms []Alarm, address string) {
 	if slices.Equal(alarms, e.Alarms()) {
 		return
@@ -81,8 +81,8 @@ type Reminder struct {
 	At   time.Time
 }
 
-// Reminders returns, in order, those from one time until before another. What is cancelled or done
-// has none.
+// Reminders returns the reminders due in [from, to), in time order. Cancelled and completed events
+// have none.
 func (c *Calendar) Reminders(from, to time.Time) (due []Reminder) {
 	alarms := map[string][]Alarm{}
 	var lead, lag time.Duration
@@ -103,7 +103,7 @@ func (c *Calendar) Reminders(from, to time.Time) (due []Reminder) {
 	}
 	if len(alarms) > 0 {
 		const most = 10_000
-		// A series that cannot be followed reminds of the instances that were found.
+		// If expansion fails, the instances found so far still get their reminders.
 		_ = c.Each(from.Add(lag-time.Second), to.Add(lead), func(i Instance) bool {
 			for _, a := range alarms[i.Event.ID] {
 				if at := a.timeFor(i); !at.Before(from) && at.Before(to) {

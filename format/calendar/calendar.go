@@ -25,23 +25,23 @@ const (
 
 var eventKinds = []string{KindEvent, KindTask, KindJournal}
 
-// maxDepth bounds components within components.
+// maxDepth limits the nesting of components.
 const maxDepth = 8
 
-// ErrFormat is the error of a text that has no calendar.
+// ErrFormat is returned for input that contains no calendar.
 var ErrFormat = errors.New("this is not iCalendar: BEGIN:VCALENDAR is missing")
 
 // Calendar is a VCALENDAR.
 type Calendar struct {
 	*contentline.Component
-	// Damaged are the components that lack their END. They are not among the children.
+	// Damaged holds the components that have no END line. They are not in Children.
 	Damaged []*contentline.Component
-	// Unread are the lines that were left out, by the component around them; nil: there is none.
-	// Outside a calendar, only the BEGIN of an event counts.
+	// Unread holds the skipped lines by enclosing component. Under the nil key, for lines outside a
+	// calendar, only an event's BEGIN is recorded.
 	Unread map[*contentline.Component][]string
 
-	sections   []section       // of a file with several calendars, or of its only one
-	pinned     map[string]bool // the zones that [Calendar.PinZones] gave to times
+	sections   []section       // one for each VCALENDAR in the file
+	pinned     map[string]bool // zones assigned by [Calendar.PinZones]
 	zones      map[string]zone
 	zoneBudget recur.Budget
 }
@@ -63,8 +63,8 @@ func (c *Calendar) Clone() *Calendar { return wrap(c.Component.Clone()) }
 
 var unfold = strings.NewReplacer("\r\n ", "", "\r\n\t", "", "\n ", "", "\n\t", "")
 
-// Parse reads a file; several calendars in it become one. Lines that are no properties are left
-// out, and a component that is cut off costs no other.
+// Parse parses an iCalendar file, merging multiple calendars into one. It skips lines that are not
+// properties, and a truncated component does not affect the others.
 func Parse(data []byte) (*Calendar, error) {
 	if tooDense(data) {
 		return nil, errDense
@@ -95,7 +95,8 @@ func Parse(data []byte) (*Calendar, error) {
 
 var errDense = errors.New("the calendar has too many lines and parameters for its size")
 
-// tooDense keeps memory near the size of a file: a line of three bytes takes a hundred when read.
+// tooDense reports whether parsing would use far more memory than the file's size: a line of three
+// bytes takes about a hundred once parsed.
 func tooDense(data []byte) bool {
 	const free, bytesPerPiece = 100_000, 8
 	pieces := 0
@@ -105,7 +106,7 @@ func tooDense(data []byte) bool {
 	return pieces > free+len(data)/bytesPerPiece
 }
 
-// ReadFile is Parse for a file in any charset and with any line ends.
+// ReadFile is like [Parse] but accepts any charset and line endings.
 func ReadFile(file io.Reader) (*Calendar, error) {
 	text, err := textfile.NewReader(file, "")
 	if err != nil {
@@ -115,13 +116,13 @@ func ReadFile(file io.Reader) (*Calendar, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A fold may lie within a character, which is no sign of another charset.
+	// Unfold first: a fold inside a multi-byte character must not suggest another charset.
 	return Parse([]byte(message.DecodeCharset("", []byte(unfold.Replace(string(data))))))
 }
 
 var unquotedZone = regexp.MustCompile(`;TZID=([^";]*):(\d{8}T\d{6}[\dT,]*) *$`)
 
-// parseLine also reads zones like "(UTC+01:00) Bern, Rome" that lack their quotation marks.
+// parseLine parses a content line, accepting unquoted zone names like "(UTC+01:00) Bern, Rome".
 func parseLine(line string) *contentline.Property {
 	p := contentline.Parse(line)
 	if p.Param("TZID") != "" && strings.Contains(p.Value, ":") {
@@ -176,7 +177,7 @@ func (r *reader) end(kind string) {
 	}
 }
 
-// abandon gives up the open components from a depth on.
+// abandon marks the open components at or below depth as damaged.
 func (r *reader) abandon(depth int) {
 	if len(r.open) > depth {
 		r.calendar.Damaged = append(r.calendar.Damaged, r.open[depth:]...)
@@ -184,11 +185,11 @@ func (r *reader) abandon(depth int) {
 	}
 }
 
-// Method is that of a scheduling message (RFC 5546), in upper case; empty: it is none.
+// Method returns the iTIP method (RFC 5546) in upper case, or "" if c is not a scheduling message.
 func (c *Calendar) Method() string { return strings.ToUpper(c.Text("METHOD")) }
 
-// AssignUIDs gives each event without a UID one from its content, so that it has the same in the
-// next export.
+// AssignUIDs derives a UID from the content of each event that lacks one, so that the same event
+// gets the same UID in a later import.
 func (c *Calendar) AssignUIDs() {
 	for _, e := range c.Components(eventKinds...) {
 		if e.Text("UID") == "" {
@@ -222,16 +223,16 @@ func (c *Calendar) Split() (objects []*Calendar) {
 	return objects
 }
 
-// dropSuperseded keeps the latest revision of each instance.
+// dropSuperseded removes all but the latest revision of each instance.
 func (c *Calendar) dropSuperseded() {
 	latest := c.Index()
 	c.Drop(func(e Event) bool { return latest[e.ID].Component != e.Component })
 }
 
-// Private reports whether others are to see no more of an object than when it is.
+// Private reports whether other users may see only the object's times.
 func (c *Calendar) Private() bool { return slices.ContainsFunc(c.Events(), Event.Private) }
 
-// Concealed returns an object with nothing but its times.
+// Concealed returns a copy of the object that reveals only its times.
 func (c *Calendar) Concealed() *Calendar {
 	out := New()
 	for _, e := range c.Events() {

@@ -1,11 +1,10 @@
-// Package calendar reads, edits and writes iCalendar (RFC 5545) without losing what it does not
-// know.
+// Package calendar reads, edits and writes iCalendar (RFC 5545), preserving unknown content.
 //
-// A [Calendar] is a file. [Calendar.Split] cuts it into objects, each with the components of one
-// UID: a master [Event] and the overrides of some of its instances. An instance is named by its id,
-// the [Time.Key] of when it was first to start; the master has the empty id. [Calendar.Each] says
-// when the instances are, in the zones that programs name and describe in their own ways, and
-// within a budget of steps.
+// A [Calendar] represents a file. [Calendar.Split] divides it into objects, each holding the
+// components of one UID: a master [Event] and the overrides of some of its instances. An instance's
+// id is the [Time.Key] of its original start; the master has the empty id. [Calendar.Each] expands
+// the instances within a budget of steps, and understands the various ways in which clients name
+// and define time zones.
 //
-// It touches no state and reads no clock. A Calendar is for one goroutine at a time.
+// The package uses neither stored state nor the clock. A Calendar is not safe for concurrent use.
 package calendar

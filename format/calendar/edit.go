@@ -27,11 +27,11 @@ func (c *Calendar) Drop(gone func(Event) bool) {
 		func(child *contentline.Component) bool { return dropped[child] })
 }
 
-// Stamp says when the event was written.
+// Stamp sets the event's DTSTAMP to now.
 func (e Event) Stamp(now time.Time) { e.Set("DTSTAMP", now.UTC().Format(recur.LayoutUTC)) }
 
-// SetTimes moves an event, and describes the zones that the calendar lacks. The exceptions of a
-// series move with its master; days that its rule names do not.
+// SetTimes moves an event and adds any missing VTIMEZONE. A series' exceptions move with its
+// master, but days named in its rule do not.
 func (e Event) SetTimes(start, end Time) {
 	if old := e.Start(); e.Repeats() && !old.IsZero() {
 		e.moveExceptions(old, start)
@@ -75,7 +75,7 @@ func (e Event) moveExceptions(old, start Time) {
 	}
 }
 
-// mapDates replaces each EXDATE and RDATE; the zero time removes it.
+// mapDates applies replace to each EXDATE and RDATE. A zero result removes the date.
 func (e Event) mapDates(replace func(Time) Time) {
 	lists := e.All("EXDATE", "RDATE")
 	e.Remove("EXDATE", "RDATE")
@@ -90,7 +90,7 @@ func (e Event) mapDates(replace func(Time) Time) {
 	}
 }
 
-// SetRule makes a master repeat. A rule without a frequency makes it a single event.
+// SetRule sets a master's recurrence rule. A rule without a frequency makes it a single event.
 func (e Event) SetRule(r recur.Rule) {
 	if r.Frequency != 0 {
 		e.Set("RRULE", r.String())
@@ -100,15 +100,15 @@ func (e Event) SetRule(r recur.Rule) {
 	e.calendar.Drop(func(other Event) bool { return other.ID != "" })
 }
 
-// Detach returns the event to edit for one instance: its override, which is added if there is none.
-// The empty id gives the master; that of no instance gives no event.
+// Detach returns the override of an instance, adding one if necessary. It returns the master for
+// the empty id, and the zero Event if id names no instance.
 func (c *Calendar) Detach(id string) (e Event) {
 	if e = c.Index()[id]; e.Exists() || id == "" {
 		return e
 	}
-	const reach = 8 * day // by which an override of all later instances may have moved it
+	const reach = 8 * day // how far a THISANDFUTURE override may have moved the instance
 	at := parseTime(id).Wall
-	_ = c.Each(at.Add(-reach), at.Add(reach), func(i Instance) bool { // too far: not found
+	_ = c.Each(at.Add(-reach), at.Add(reach), func(i Instance) bool { // on error: not found
 		if i.ID == id {
 			e = i.detached()
 		}
@@ -133,8 +133,8 @@ func (c *Calendar) Exclude(ids ...string) {
 	}
 }
 
-// CutAt ends a series before an instance, and returns the rest as an object with another UID. It
-// returns nil, and changes nothing, if no instance comes before that one.
+// CutAt ends a series before the instance id and returns the remainder as an object with the given
+// UID. If no instance precedes id, it changes nothing and returns nil.
 func (c *Calendar) CutAt(id, uid string) *Calendar {
 	head := c.Master()
 	if !head.Exists() || !head.Repeats() || parseTime(id).IsZero() || id <= head.Start().Key() {

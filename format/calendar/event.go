@@ -9,18 +9,18 @@ import (
 	"trivet/format/recur"
 )
 
-// Event is a VEVENT or a VTODO of a calendar. The zero value is none: see [Event.Exists].
+// Event is a VEVENT or VTODO of a calendar. The zero value means no event; see [Event.Exists].
 type Event struct {
 	*contentline.Component
-	ID       string // of the instance that it overrides; empty: it is the master
+	ID       string // id of the overridden instance; empty for the master
 	calendar *Calendar
 }
 
 // Exists reports whether there is an event.
 func (e Event) Exists() bool { return e.Component != nil }
 
-// Master returns the event of an object that overrides no instance. Who is invited to single
-// instances has none.
+// Master returns the object's event that has no RECURRENCE-ID. The copy of an attendee who is
+// invited only to single instances has no master.
 func (c *Calendar) Master() Event {
 	for _, e := range c.Children {
 		if slices.Contains(eventKinds, e.Kind) && e.Get("RECURRENCE-ID") == nil {
@@ -41,7 +41,7 @@ func (c *Calendar) Main() Event {
 // Events returns the master and the overrides of an object.
 func (c *Calendar) Events() []Event { return c.EventsFor(c) }
 
-// EventsFor returns the events of a message with the ids that they have in an object.
+// EventsFor returns the events of c, with ids in the form that object's master uses.
 func (c *Calendar) EventsFor(object *Calendar) (all []Event) {
 	var start Time
 	if master := object.Master(); master.Exists() {
@@ -53,10 +53,10 @@ func (c *Calendar) EventsFor(object *Calendar) (all []Event) {
 	return all
 }
 
-// Index is the events of an object by their ids.
+// Index maps instance ids to the events of an object.
 type Index map[string]Event
 
-// Index returns the latest revision of each event; none for a nil calendar.
+// Index returns the latest revision of each event, or nil for a nil calendar.
 func (c *Calendar) Index() Index {
 	if c == nil {
 		return nil
@@ -78,10 +78,10 @@ func (x Index) For(id string) Event {
 	return x[""]
 }
 
-// Time reads a property that has one.
+// Time parses the named date or date-time property.
 func (e Event) Time(name string) Time { return e.calendar.TimeOf(e.Get(name)) }
 
-// Start is when an event begins; a task that does not say begins when it is due.
+// Start returns the event's start. A task without DTSTART starts when it is due.
 func (e Event) Start() Time {
 	if e.Get("DTSTART") == nil {
 		return e.Time("DUE")
@@ -89,7 +89,7 @@ func (e Event) Start() Time {
 	return e.Time("DTSTART")
 }
 
-// End is the first moment, or the first day, after the event.
+// End returns the event's exclusive end.
 func (e Event) End() Time { return e.Start().add(e.length()) }
 
 // TimesOf returns the start and the end of an instance that the event describes.
@@ -120,7 +120,7 @@ func (e Event) length() (d duration) {
 	return d
 }
 
-// Rule returns how the event repeats, if it does by a valid rule.
+// Rule returns the event's recurrence rule and whether it has a valid one.
 func (e Event) Rule() (recur.Rule, bool) {
 	r, err := recur.Parse(e.Text("RRULE"))
 	return r, err == nil
@@ -142,13 +142,13 @@ func (e Event) Excluded() map[string]bool {
 	return ids
 }
 
-// Sequence is the number of the revision.
+// Sequence returns the event's revision number.
 func (e Event) Sequence() int {
 	n, _ := strconv.ParseUint(e.Text("SEQUENCE"), 10, 30) // 0 if there is none
 	return int(n)
 }
 
-// Status is in upper case; empty: the event does not say.
+// Status returns the event's STATUS in upper case, or "".
 func (e Event) Status() string { return strings.ToUpper(e.Text("STATUS")) }
 
 // Cancelled reports whether the event was called off.

@@ -13,25 +13,25 @@ import (
 // MaxSteps is the budget of one expansion: enough to count a daily series through 100 years.
 const MaxSteps = 120_000
 
-// ErrTooFar says that an expansion ran out of steps, so there may be more instances.
-var ErrTooFar = errors.New("the series has too many steps to be followed that far")
+// ErrTooFar means that an expansion exhausted its budget, so instances may be missing.
+var ErrTooFar = errors.New("the series is too long or complex to expand that far")
 
 // Instance is one occurrence of an event.
 type Instance struct {
-	Event      Event  // that describes it
+	Event      Event  // the master or override that describes the instance
 	ID         string // empty: the event does not repeat
 	Start, End time.Time
 	AllDay     bool
 }
 
-// Overlaps is the test of RFC 4791, 9.9.
+// Overlaps reports whether the instance overlaps a time range, as RFC 4791, 9.9 defines it.
 func (i Instance) Overlaps(from, to time.Time) bool {
 	return i.Start.Before(to) && (i.End.After(from) || !i.Start.Before(from))
 }
 
-// Each calls yield, overrides first and until it returns false, for the instances of an object that
-// overlap a range. Dates and floating times are those of from's location. After an error some may
-// be missing: a rule is invalid, or it is [ErrTooFar].
+// Each calls yield for each instance that overlaps a range, overrides first, until yield returns
+// false. Dates and floating times are interpreted in from's location. If a rule is invalid or the
+// error is [ErrTooFar], instances may be missing.
 func (c *Calendar) Each(from, to time.Time, yield func(Instance) bool) error {
 	w := walk{from: from, to: to, yield: yield, budget: MaxSteps, seen: map[string]bool{}}
 	master, excluded := c.Master(), map[string]bool{}
@@ -63,7 +63,8 @@ func (c *Calendar) Each(from, to time.Time, yield func(Instance) bool) error {
 	return w.err
 }
 
-// Instances returns what Each finds, by start; more than limit are [ErrTooFar].
+// Instances returns the results of [Calendar.Each] sorted by start. If there are more than limit,
+// it returns limit instances and [ErrTooFar].
 func (c *Calendar) Instances(from, to time.Time, limit int) (all []Instance, err error) {
 	err = c.Each(from, to, func(i Instance) bool {
 		all = append(all, i)
@@ -76,7 +77,7 @@ func (c *Calendar) Instances(from, to time.Time, limit int) (all []Instance, err
 	return all, err
 }
 
-// walk is one expansion.
+// walk holds the state of one expansion.
 type walk struct {
 	from, to time.Time
 	yield    func(Instance) bool
@@ -96,8 +97,7 @@ func (w *walk) offer(e Event, id string, start Time, length duration) {
 	w.stopped = i.Overlaps(w.from, w.to) && !w.yield(i)
 }
 
-// series goes through the stretches of a series: the master's, and one from each override that
-// holds for all later instances.
+// series expands each segment of a series: the master's, and one for each THISANDFUTURE override.
 func (w *walk) series(master Event, onward []Event, excluded map[string]bool) {
 	const clockChange = 2 * 3600
 	slices.SortFunc(onward, func(a, b Event) int { return cmp.Compare(a.ID, b.ID) })
@@ -127,8 +127,8 @@ func (w *walk) series(master Event, onward []Event, excluded map[string]bool) {
 	}
 }
 
-// starts finds DTSTART, each RDATE with its length if it is a period, and what the rules give
-// between two wall times.
+// starts calls found for DTSTART, for each RDATE (with its length if it is a period), and for the
+// rules' occurrences between two wall times.
 func (w *walk) starts(master Event, from, to time.Time, found func(Time, duration)) {
 	first := master.Start()
 	found(first, duration{})
@@ -159,7 +159,7 @@ func (w *walk) starts(master Event, from, to time.Time, found func(Time, duratio
 	}
 }
 
-// rules returns the valid ones of a name, in wall time.
+// rules returns the valid rules in the named property, converted to wall time.
 func (w *walk) rules(master Event, name string) (all []recur.Rule) {
 	start := master.Start()
 	for _, p := range master.All(name) {
@@ -175,13 +175,13 @@ func (w *walk) rules(master Event, name string) (all []recur.Rule) {
 	return all
 }
 
-// inWallTime fits a rule to the start of its series.
+// inWallTime adapts a rule to its series' start: no times for a date, and UNTIL in wall time.
 func (w *walk) inWallTime(r recur.Rule, start Time) recur.Rule {
 	if start.Date {
 		r.Hours, r.Minutes, r.Seconds = nil, nil, nil
 	}
 	if until := parseTime(r.Until); !until.Floating() && !start.Floating() {
-		// In the second pass of the hour that comes twice, all of the first pass is over.
+		// If UNTIL is in the second pass of a repeated hour, the whole first pass is included.
 		wall := wallIn(start.zone, until.Wall)
 		for momentIn(start.zone, wall.Add(time.Minute)).Before(until.Wall) && w.budget.Spend(1) {
 			wall = wall.Add(time.Minute)
@@ -193,8 +193,8 @@ func (w *walk) inWallTime(r recur.Rule, start Time) recur.Rule {
 	return r
 }
 
-// Span returns times between which all instances of an object lie, for readers in any zone and
-// whatever becomes of the law on daylight saving.
+// Span returns bounds on all instances of an object that hold in any time zone and under any future
+// change to daylight saving rules.
 func (c *Calendar) Span() (first, last time.Time) {
 	first, last = Latest, Earliest
 	endless := false
@@ -227,7 +227,7 @@ func (c *Calendar) Span() (first, last time.Time) {
 	return first.Add(-day), last.Add(day)
 }
 
-// isLong reports whether a rule has no end, or one that is not worth finding.
+// isLong reports whether a rule is endless, or too long for its end to be worth computing.
 func isLong(r recur.Rule, start time.Time) bool {
 	if end, ends := r.End(); ends {
 		return end.After(start.AddDate(20, 0, 0))
@@ -244,7 +244,7 @@ func (i Instance) Expanded() Event {
 	return e
 }
 
-// detached is an override that changes nothing.
+// detached returns an override that describes the instance unchanged.
 func (i Instance) detached() Event {
 	e, start := Event{i.Event.Clone(), i.ID, i.Event.calendar}, i.Event.Start()
 	if e.Remove("RRULE", "RDATE", "EXDATE", "EXRULE"); i.ID != i.Event.ID {

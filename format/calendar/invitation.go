@@ -10,40 +10,41 @@ import (
 	"trivet/format/recur"
 )
 
-// maxCalendar is how many bytes are read.
+// maxCalendar is the number of bytes that [Read] reads.
 const maxCalendar = 256 << 10
 
-// Invitation is what a message shows of the event that it carries.
+// Invitation summarises the event attached to a message, for display.
 type Invitation struct {
 	Method                string // of RFC 5546, in lower case: request, cancel, reply, publish
 	Summary, Place, Notes string
 	Organizer             mail.Address
 	Attendees             []Attendee
-	Start, End            time.Time // zero: the file does not say
+	Start, End            time.Time // zero if not given
 	AllDay                bool
-	Floating              bool   // the times are those of a clock on a wall, not moments
-	UnknownZone           string // in which that clock is, if the file names one
+	Floating              bool   // Start and End are wall times without a zone
+	UnknownZone           string // the unrecognised zone name of floating times, if any
 	Rule                  Rule
 
-	Calendar *Calendar // all of it
+	Calendar *Calendar // the complete calendar
 }
 
-// Attendee is somebody who is invited.
+// Attendee is an invited person and their response.
 type Attendee struct {
 	mail.Address
 	Status string // in lower case: accepted, declined, tentative, needs-action
 }
 
-// Rule is how an event repeats.
+// Rule is a simplified recurrence rule, for display.
 type Rule struct {
-	Frequency string // daily, weekly, monthly or yearly; empty: it does not
+	Frequency string // daily, weekly, monthly or yearly; empty for a single event
 	Interval  int
 	Count     int       // 0: for ever, or Until
 	Until     time.Time // zero: for ever, or Count times
 	Days      []recur.Day
 }
 
-// Read returns the event of a calendar: of a series with exceptions, the series. nil: it has none.
+// Read returns the invitation in an iCalendar file, or nil if it has no event. For a series with
+// exceptions it describes the master.
 func Read(file io.Reader) *Invitation {
 	c, err := ReadFile(io.LimitReader(file, maxCalendar))
 	if err != nil || len(c.Components(KindEvent)) == 0 {
@@ -70,7 +71,8 @@ func Read(file io.Reader) *Invitation {
 	return i
 }
 
-// daysOf returns none for what is no list of days, like "the last working day".
+// daysOf returns a rule's weekdays, or nil if they are not a simple list, as in "the last working
+// day".
 func daysOf(r recur.Rule) (days []recur.Day) {
 	for _, day := range r.Days {
 		if len(r.Position) > 0 { // Outlook's way to say "the second Tuesday"
@@ -84,7 +86,7 @@ func daysOf(r recur.Rule) (days []recur.Day) {
 	return days
 }
 
-// Reply is the answer of an attendee as calendars read it (RFC 5546, 3.2.3).
+// Reply returns an attendee's response as an iTIP REPLY (RFC 5546, 3.2.3).
 func (i *Invitation) Reply(who Attendee, now time.Time) string {
 	reply := New()
 	reply.AddReply(i.Calendar.Main(), who.Address, strings.ToUpper(who.Status)).Stamp(now)
@@ -92,7 +94,7 @@ func (i *Invitation) Reply(who Attendee, now time.Time) string {
 	return string(reply.Bytes())
 }
 
-// AddReply makes the calendar a reply, and adds the answer to an event.
+// AddReply sets the method to REPLY and adds an attendee's response to an event.
 func (c *Calendar) AddReply(to Event, who mail.Address, status string) Event {
 	c.Set("METHOD", "REPLY")
 	e := c.AddEvent(to.Kind, to.Text("UID"))

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// Joiner writes the components of many objects for one file, with each zone once. The zero value is
-// ready.
+// Joiner serialises many objects into one file, writing each time zone once. The zero value is
+// ready to use.
 type Joiner struct {
 	zones map[string][sha256.Size]byte // by their names in lower case
 }
 
-// Add returns what the file gains by an object, which it changes. Outlook calls any zone
-// "Customized Time Zone", so a second description of a name that is no place gets another name.
+// Add returns the bytes to append to the file for an object, and may modify the object. Outlook
+// names any zone "Customized Time Zone", so a conflicting definition of a non-IANA name is renamed.
 func (j *Joiner) Add(object *Calendar) (text []byte) {
 	if j.zones == nil {
 		j.zones = map[string][sha256.Size]byte{}

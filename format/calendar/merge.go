@@ -1,8 +1,8 @@
 package calendar
 
-// Merge combines an imported object with the stored one of its UID, which it may change. Single
-// instances are added to the stored series. A series replaces the stored one, but for the
-// instances that were changed after it; lost is how many other changed instances it drops.
+// Merge combines an imported object with the stored object of the same UID, which it may modify.
+// Single instances are added to the stored series. An imported series replaces the stored one,
+// except for overrides newer than it; lost is the number of other overrides dropped.
 func Merge(stored, imported *Calendar) (merged *Calendar, lost int) {
 	master := imported.Master()
 	if !master.Exists() {
@@ -24,7 +24,7 @@ func Merge(stored, imported *Calendar) (merged *Calendar, lost int) {
 	return merged, lost
 }
 
-// addInstances puts overrides in the place of those that c has, and undoes their deletion.
+// addInstances adds or replaces overrides in c, and removes their EXDATEs.
 func (c *Calendar) addInstances(from *Calendar) {
 	master, has, excluded := c.Master(), c.Index(), map[string]bool{}
 	if master.Exists() {

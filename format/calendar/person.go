@@ -9,7 +9,7 @@ import (
 	"trivet/format/contentline"
 )
 
-// What attendees answer (PARTSTAT).
+// Participation statuses (PARTSTAT).
 const (
 	NeedsAction = "NEEDS-ACTION"
 	Accepted    = "ACCEPTED"
@@ -17,11 +17,11 @@ const (
 	Declined    = "DECLINED"
 )
 
-// Person is an ORGANIZER or an ATTENDEE. One that is absent has no address.
+// Person is an ORGANIZER or ATTENDEE property. An absent property has an empty address.
 type Person struct{ *contentline.Property }
 
-// Address is the email address, in lower case. Apple's programs write the URL of a principal in its
-// place, which ends with it or has it as a parameter.
+// Address returns the email address in lower case. Apple clients write a principal URL instead,
+// with the address as its last segment or in the EMAIL parameter.
 func (p Person) Address() string {
 	address, isMail := strings.CutPrefix(strings.ToLower(p.Text()), "mailto:")
 	if unescaped, err := url.PathUnescape(address); err == nil {
@@ -38,10 +38,10 @@ func (p Person) Address() string {
 	return strings.TrimSpace(address)
 }
 
-// Mailto is the value from which [Person.Address] reads this address, and not another.
+// Mailto returns a mailto URI that [Person.Address] decodes to exactly this address.
 func Mailto(address string) string { return "mailto:" + strings.ReplaceAll(address, "%", "%25") }
 
-// Mailbox is the name and the address.
+// Mailbox returns the person's name and address.
 func (p Person) Mailbox() mail.Address {
 	a := mail.Address{Name: p.Param("CN"), Address: p.Address()}
 	if strings.EqualFold(a.Name, a.Address) {
@@ -50,8 +50,8 @@ func (p Person) Mailbox() mail.Address {
 	return a
 }
 
-// Status is what an attendee has answered, in upper case. An unknown answer is none (RFC 5545,
-// 3.2.12).
+// Status returns an attendee's PARTSTAT in upper case. An unknown value counts as NEEDS-ACTION (RFC
+// 5545, 3.2.12).
 func (p Person) Status() string {
 	switch status := strings.ToUpper(p.Param("PARTSTAT")); status {
 	case Accepted, Tentative, Declined, "DELEGATED", "COMPLETED", "IN-PROCESS":
@@ -60,7 +60,7 @@ func (p Person) Status() string {
 	return NeedsAction
 }
 
-// SetStatus notes an answer, or asks for one.
+// SetStatus sets PARTSTAT. NeedsAction also requests a response with RSVP.
 func (p Person) SetStatus(status string) {
 	if p.Status() == status {
 		return
@@ -70,10 +70,10 @@ func (p Person) SetStatus(status string) {
 	}
 }
 
-// Organizer is who invites.
+// Organizer returns the event's organizer.
 func (e Event) Organizer() Person { return Person{e.Get("ORGANIZER")} }
 
-// Attendees are those who are invited.
+// Attendees returns the event's attendees.
 func (e Event) Attendees() (all []Person) {
 	for _, p := range e.All("ATTENDEE") {
 		all = append(all, Person{p})
@@ -81,7 +81,7 @@ func (e Event) Attendees() (all []Person) {
 	return all
 }
 
-// SetOrganizer says who invites.
+// SetOrganizer sets the event's organizer.
 func (e Event) SetOrganizer(a mail.Address) Person {
 	return Person{e.Set("ORGANIZER", Mailto(a.Address)).SetParam("CN", a.Name)}
 }
@@ -92,7 +92,7 @@ func (e Event) Invite(a mail.Address) Person {
 		SetParam("PARTSTAT", NeedsAction).SetParam("RSVP", "TRUE")}
 }
 
-// SetAttendees replaces the list of attendees. Those who stay keep their answers.
+// SetAttendees replaces the attendee list. Remaining attendees keep their responses.
 func (e Event) SetAttendees(list []mail.Address) {
 	had, seen := map[string]Person{}, map[string]bool{}
 	for _, p := range e.Attendees() {

@@ -9,11 +9,11 @@ import (
 	"trivet/format/contentline"
 )
 
-// section is where the properties and children of one VCALENDAR of a file begin.
+// section holds the indexes of the first property and child of one VCALENDAR in a file.
 type section struct{ property, child int }
 
-// PinZones puts the floating times of a file that was just read into the zone that the
-// X-WR-TIMEZONE of their calendar names. It returns the names that are no known place.
+// PinZones assigns the floating times of a newly parsed file to the zone named by their calendar's
+// X-WR-TIMEZONE. It returns the zone names that it does not recognise.
 func (c *Calendar) PinZones() (unknown []string) {
 	c.pinned = map[string]bool{}
 	end := section{len(c.Properties), len(c.Children)}
@@ -41,7 +41,7 @@ var floatingUntil = regexp.MustCompile(`UNTIL=\d{8}T\d{6}\b`)
 
 func pin(e *contentline.Component, l *time.Location) {
 	if start := e.Get("DTSTART"); start != nil && isFloatingTime(start) {
-		for _, rule := range e.All("RRULE", "EXRULE") { // beside a zone, the end has to be in UTC
+		for _, rule := range e.All("RRULE", "EXRULE") { // with a zoned start, UNTIL must be in UTC
 			rule.Value = floatingUntil.ReplaceAllStringFunc(rule.Value, func(until string) string {
 				t := parseTime(strings.TrimPrefix(until, "UNTIL="))
 				t.zone = place{l}

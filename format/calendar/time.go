@@ -12,15 +12,15 @@ import (
 
 const day = 24 * time.Hour
 
-// All times of calendars lie between these.
+// Earliest and Latest bound all calendar times.
 var (
 	Earliest = time.Date(1, 1, 2, 0, 0, 0, 0, time.UTC)
 	Latest   = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
 )
 
-// Time is a DATE or a DATE-TIME. One with nothing but Wall is floating.
+// Time is a DATE or DATE-TIME value. A Time with only Wall set is floating.
 type Time struct {
-	Wall time.Time // what the clock shows, as if it were UTC
+	Wall time.Time // local wall time, represented as UTC
 	Date bool
 	TZID string
 	zone zone // nil: none is known
@@ -28,7 +28,7 @@ type Time struct {
 
 var utc = place{time.UTC}
 
-// At is a moment in its location, if that is a place of the IANA database, else in UTC.
+// At returns t in its location if that is an IANA zone, and otherwise in UTC.
 func At(t time.Time) Time {
 	name := t.Location().String()
 	if z := findPlace(name); z != nil && name != "UTC" {
@@ -37,7 +37,7 @@ func At(t time.Time) Time {
 	return Time{Wall: wallIn(utc, t), zone: utc}
 }
 
-// On is the whole day of t.
+// On returns the date of t.
 func On(t time.Time) Time {
 	return Time{Wall: time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC), Date: true}
 }
@@ -45,7 +45,7 @@ func On(t time.Time) Time {
 // IsZero reports whether the time is absent or invalid.
 func (t Time) IsZero() bool { return t.Wall.IsZero() }
 
-// Floating reports whether the time is that of the reader's clock. Dates are.
+// Floating reports whether t has no zone and so follows the reader's clock. Dates are floating.
 func (t Time) Floating() bool { return t.zone == nil }
 
 func (t Time) zoneFor(reader *time.Location) zone {
@@ -55,12 +55,12 @@ func (t Time) zoneFor(reader *time.Location) zone {
 	return t.zone
 }
 
-// In is the moment for a reader in some location.
+// In returns t as an instant in the reader's location.
 func (t Time) In(reader *time.Location) time.Time {
 	return momentIn(t.zoneFor(reader), t.Wall).In(reader)
 }
 
-// MovedTo is a moment in the form and the zone of t.
+// MovedTo returns moment in the form and zone of t.
 func (t Time) MovedTo(moment time.Time) Time {
 	if t.Date {
 		return On(moment)
@@ -73,7 +73,8 @@ func (t Time) withWall(wall time.Time) Time {
 	return t
 }
 
-// Key is equal for equal times, in whatever zone they are written. Keys of one form sort by time.
+// Key returns a string that is the same for equal times in any zone. Keys of the same form sort
+// chronologically.
 func (t Time) Key() string {
 	if t.IsZero() {
 		return ""
@@ -98,7 +99,7 @@ func (t Time) text() string {
 	return t.Wall.Format(recur.LayoutLocal)
 }
 
-// Write makes t the value of a property.
+// Write stores t as the value of a property.
 func (t Time) Write(p *contentline.Property) {
 	p.SetParam("TZID", t.TZID).SetParam("VALUE").Value = t.text()
 	if t.Date {
@@ -106,8 +107,8 @@ func (t Time) Write(p *contentline.Property) {
 	}
 }
 
-// like gives t the form and the zone of the start of its series. Programs name an instance of whole
-// days by its midnight, and one with a time by its day.
+// like converts t to the form and zone of its series' start. Clients may identify an all-day
+// instance by its midnight, and a timed instance by its date.
 func (t Time) like(start Time) Time {
 	switch {
 	case t.IsZero() || start.IsZero():
@@ -139,7 +140,7 @@ func parseTime(text string) (t Time) {
 	return t
 }
 
-// TimeOf reads a property of the calendar, which may be nil.
+// TimeOf parses a date or date-time property of the calendar. p may be nil.
 func (c *Calendar) TimeOf(p *contentline.Property) Time {
 	return c.timeIn(p.Text(), p.Param("TZID"))
 }
@@ -152,7 +153,7 @@ func (c *Calendar) timeIn(text, tzid string) Time {
 	return t
 }
 
-// duration has days by the clock, and seconds that are exact (RFC 5545, 3.3.6).
+// duration consists of nominal days and exact seconds (RFC 5545, 3.3.6).
 type duration struct{ days, seconds int64 }
 
 var durationSyntax = regexp.MustCompile(
@@ -165,15 +166,15 @@ func parseDuration(text string) (duration, bool) {
 	}
 	var n [5]int64
 	for i := range n {
-		n[i], _ = strconv.ParseInt(match[1]+match[i+2], 10, 64) // what is not there is 0
+		n[i], _ = strconv.ParseInt(match[1]+match[i+2], 10, 64) // a missing part is 0
 	}
 	return duration{7*n[0] + n[1], 3600*n[2] + 60*n[3] + n[4]}, true
 }
 
-// roughly is the length in seconds, if no clock is changed meanwhile.
+// roughly returns the length in seconds, ignoring daylight saving changes.
 func (d duration) roughly() int64 { return d.days*86400 + d.seconds }
 
-// between is how long it is from start to end.
+// between returns the duration from start to end, or zero if end is earlier.
 func between(start, end Time) duration {
 	if start.Floating() || end.Floating() {
 		seconds := max(0, end.Wall.Unix()-start.Wall.Unix())
@@ -182,7 +183,7 @@ func between(start, end Time) duration {
 	return duration{seconds: max(0, end.In(time.UTC).Unix()-start.In(time.UTC).Unix())}
 }
 
-// plus adds seconds, of which there may be more than a time.Duration holds.
+// plus adds seconds to t. The count may exceed the range of time.Duration.
 func plus(t time.Time, seconds int64) time.Time {
 	return time.Unix(t.Unix()+seconds, 0).In(t.Location())
 }
@@ -193,7 +194,7 @@ func (t Time) add(d duration) Time {
 	}
 	moment := plus(momentIn(t.zone, t.Wall.AddDate(0, 0, int(d.days))), d.seconds)
 	if t = t.MovedTo(moment); !t.In(time.UTC).Equal(moment) {
-		return At(moment) // only UTC can name the second pass of the hour that comes twice
+		return At(moment) // only UTC can express the second pass of a repeated hour
 	}
 	return t
 }

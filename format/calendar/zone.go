@@ -12,13 +12,13 @@ import (
 	"trivet/format/recur"
 )
 
-// zone knows how many seconds east of UTC its clocks are at a moment.
+// zone gives a time zone's offset, in seconds east of UTC, at any instant.
 type zone interface{ offset(moment time.Time) int64 }
 
 func wallIn(z zone, moment time.Time) time.Time { return plus(moment, z.offset(moment)).UTC() }
 
-// momentIn reads a wall time that comes twice as the first, and one that is skipped with the offset
-// before the gap (RFC 5545, 3.3.5).
+// momentIn converts a wall time to an instant. A repeated time means its first occurrence, and a
+// skipped time uses the offset before the gap (RFC 5545, 3.3.5).
 func momentIn(z zone, wall time.Time) time.Time {
 	before, after := z.offset(wall.Add(-day)), z.offset(wall.Add(day))
 	early, late := plus(wall, -before), plus(wall, -after)
@@ -36,7 +36,7 @@ func (p place) offset(moment time.Time) int64 {
 	return int64(seconds)
 }
 
-// places are those that were loaded, by name.
+// places caches loaded IANA zones by name.
 var places sync.Map
 
 func findPlace(name string) zone {
@@ -58,8 +58,8 @@ func findPlace(name string) zone {
 //go:embed windows_zones.txt
 var windowsZones string
 
-// Location finds the place of a TZID: by its name, also at the end of a path, or by Microsoft's.
-// nil: it has none.
+// Location returns the IANA zone for a TZID, or nil. The TZID may be an IANA name, a path that ends
+// in one, or a Windows zone name.
 func Location(tzid string) *time.Location {
 	if _, rest, found := strings.Cut(windowsZones, "\n"+tzid+"="); found {
 		tzid, _, _ = strings.Cut(rest, "\n")
@@ -73,11 +73,11 @@ func Location(tzid string) *time.Location {
 	return nil
 }
 
-// maxZones bounds the names that are looked up for one calendar.
+// maxZones limits the zone names looked up for one calendar.
 const maxZones = 100
 
-// zone prefers a place of the IANA database, which knows the law of today. Then comes what the file
-// describes, then other names.
+// zone resolves a TZID. It prefers an IANA name, whose rules are current, then the file's
+// VTIMEZONE, then other known names.
 func (c *Calendar) zone(tzid string) zone {
 	z, known := c.zones[tzid]
 	if known || len(c.zones) == maxZones {
@@ -98,7 +98,7 @@ func (c *Calendar) zone(tzid string) zone {
 	return z
 }
 
-// descriptions are the VTIMEZONEs, by their names in lower case.
+// descriptions returns the VTIMEZONE components by lower-case name.
 func (c *Calendar) descriptions() map[string]*contentline.Component {
 	all := map[string]*contentline.Component{}
 	for _, tz := range c.Components("VTIMEZONE") {
@@ -107,7 +107,7 @@ func (c *Calendar) descriptions() map[string]*contentline.Component {
 	return all
 }
 
-// AddZonesOf takes from another calendar the descriptions of zones that c uses and lacks.
+// AddZonesOf copies from other the VTIMEZONEs that c uses but lacks.
 func (c *Calendar) AddZonesOf(other *Calendar) { c.addZones(other.descriptions()) }
 
 func (c *Calendar) addZones(offered map[string]*contentline.Component) {
@@ -154,7 +154,7 @@ func observancesOf(tz *contentline.Component) (all []observance) {
 				o.onsets = append(o.onsets, parseTime(text).Wall)
 			}
 		}
-		o.rule, _ = recur.Parse(c.Text("RRULE")) // an invalid one has no frequency
+		o.rule, _ = recur.Parse(c.Text("RRULE")) // an invalid rule has no frequency
 		if end, ok := o.rule.End(); ok {         // UNTIL is in UTC, and the onsets are not
 			o.rule.Until = end.Add(day).Format(recur.LayoutLocal)
 		}
@@ -180,10 +180,10 @@ type transition struct {
 	from, to int64
 }
 
-// described is a zone that a file describes.
+// described is a zone defined by a VTIMEZONE component.
 type described struct {
 	observances []observance
-	years       map[int][]transition // those that matter in a year, in order
+	years       map[int][]transition // sorted transitions relevant to each year
 	budget      *recur.Budget
 }
 

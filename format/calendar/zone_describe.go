@@ -8,13 +8,14 @@ import (
 	"trivet/format/recur"
 )
 
-// describedYears is how far a place is followed. Rules that hold until then hold for ever.
+// describedYears is the number of years that [Describe] examines. Rules still in effect then are
+// assumed to continue for ever.
 const describedYears = 30
 
-// run is transitions of consecutive years that one rule describes.
+// run is a sequence of transitions in consecutive years that fit one rule.
 type run struct {
 	first, last transition
-	nth         []int // what they all are among their weekdays of the month
+	nth         []int // weekday ordinals in the month that fit every transition
 }
 
 func (t transition) wall() time.Time { return plus(t.at, t.from).UTC() }
@@ -39,12 +40,12 @@ func (r *run) extend(t transition) bool {
 	return true
 }
 
-// Describe returns the VTIMEZONE of a place, from a year on.
+// Describe returns a VTIMEZONE for l that is valid from the given year.
 func Describe(l *time.Location, year int) *contentline.Component {
 	var runs []*run
 	p, begin := place{l}, time.Date(year-1, 1, 1, 0, 0, 0, 0, l)
 	for at := begin; at.Year() <= year+describedYears; {
-		// The bounds that a rule gives can end at a new year, and at the very moment asked for.
+		// For rule-based zones, ZoneBounds can end at a new year or at the queried instant itself.
 		if _, at = at.Add(day).ZoneBounds(); at.IsZero() {
 			break
 		}

@@ -18,46 +18,47 @@ import (
 type Card struct {
 	contentline.Component // in UTF-8, and without the encodings of version 2.1
 
-	// What the reader found; editing does not change it.
-	Line      int // at which it begins
+	// The following fields are set when reading. Editing does not update them.
+	Line      int // first line in the file
 	Name      string
 	Addresses []string
 	Shortened bool    // a property was too long, and is left out
 	Problem   Problem // empty: none
-	// Omissions say, in English, what of the file is not in the card, or not in a field of its own.
+	// Omissions describes, in English, data in the file that was dropped or has no field of its
+	// own.
 	Omissions []string
 
-	identity *Card // of a row of CSV
+	identity *Card // for a CSV row, the properties used by Fingerprint
 }
 
-// maxOmissions bounds those of one card.
+// maxOmissions limits the omissions recorded per card.
 const maxOmissions = 50
 
 func (c *Card) omit(what string) {
 	if len(c.Omissions) < maxOmissions {
 		c.Omissions = append(c.Omissions, what)
 	} else {
-		c.Omissions[maxOmissions-1] = "more was left out"
+		c.Omissions[maxOmissions-1] = "further omissions are not listed"
 	}
 }
 
-// Fingerprint identifies a complete card that has no UID: it is the same in the next export, and
-// differs for a namesake.
+// Fingerprint identifies a complete card that has no UID. It is stable across exports and differs
+// between people with the same name.
 func (c *Card) Fingerprint() []byte {
 	return fmt.Append(nil, cmp.Or(c.identity, c).All("FN", "N", "ORG", "EMAIL", "TEL", "ADR"))
 }
 
-// Problem is what is wrong with a card.
+// Problem identifies a defect in a card.
 type Problem string
 
 // The problems.
 const (
 	NoAddress  Problem = "no-address"
-	BadAddress Problem = "bad-address" // the card has those that are good
+	BadAddress Problem = "bad-address" // the card keeps its valid addresses
 	Damaged    Problem = "damaged"     // cut off, or too large; it has no Addresses
 )
 
-// ErrFormat is the error of a file that is no address book.
+// ErrFormat is returned for a file that is not an address book.
 var ErrFormat = errors.New("this is neither vCard nor CSV with a column of email addresses or " +
 	"phone numbers")
 
@@ -78,8 +79,8 @@ func Read(file io.Reader, f func(Card) error) error {
 	return readCSV(text, complete)
 }
 
-// ErrNotOneCard is the error of [Parse].
-var ErrNotOneCard = errors.New("this is not one whole vCard")
+// ErrNotOneCard is returned by [Parse] unless the input is exactly one complete vCard.
+var ErrNotOneCard = errors.New("expected exactly one complete vCard")
 
 // Parse reads a single vCard.
 func Parse(data []byte) (card *Card, err error) {

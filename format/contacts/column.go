@@ -41,12 +41,12 @@ const (
 	postalCode
 	country
 	formattedAddress
-	label     // the kind of the other columns of its set
+	label     // the type of the other columns in its set
 	redundant // it repeats other columns
 	other
 )
 
-// headings are the names that programs give columns, in lower case.
+// headings lists the column headings that programs use for each role, in lower case.
 var headings = [...][]string{
 	familyName: {"last name", "family name", "surname", "nachname", "nom", "nom de famille",
 		"apellidos", "cognome", "achternaam"},
@@ -77,9 +77,9 @@ var (
 		`mail\b|e.?mail|mailadres|messagerie|courriel|correo|elettronica`)
 	phoneHeading = regexp.MustCompile(`phone\b|telefon|mobile number`)
 	aboutValue   = regexp.MustCompile(`typ|tipo|label|name|naam|nom|format`)
-	// setHeading is how Google names the columns that belong together: "Address 1 - City".
+	// setHeading matches Google's headings for related columns, such as "Address 1 - City".
 	setHeading = regexp.MustCompile(`^(.+ \d+) - (.+)$`)
-	// kindWords are those of a heading that say whose number or address it is.
+	// kindWords matches the words in a heading that give the type of a number or address.
 	kindWords = regexp.MustCompile(
 		`\b(home|work|business|other|personal|privat|geschäftlich|dienstlich|` +
 			`weiter[a-z/]+|\d)\b|[:()]`)
@@ -103,7 +103,7 @@ var patterns = map[role]*regexp.Regexp{
 	formattedAddress: regexp.MustCompile(`^formatted$`),
 }
 
-// kinds find the TYPE of a value in its heading or label.
+// kinds maps words in a heading or label to a vCard TYPE.
 var kinds = []struct {
 	name string
 	sign *regexp.Regexp
@@ -125,7 +125,7 @@ func typesIn(text string) (types []string) {
 	return types
 }
 
-// column describes one of a file.
+// column describes a column of a CSV file.
 type column struct {
 	heading string
 	role    role

@@ -13,8 +13,8 @@ const (
 	omitYear = "X-APPLE-OMIT-YEAR"
 )
 
-// Convert rewrites what the versions say differently: pictures, groups, preferences, telephone
-// numbers and birthdays without a year. All else stays.
+// Convert converts the card to a vCard version. It rewrites images, groups, preferences, telephone
+// numbers and birthdays without a year, and leaves other properties unchanged.
 func (c *Card) Convert(version string) {
 	c.setVersion(version)
 	for _, p := range c.All("PHOTO", "LOGO") {

@@ -11,7 +11,7 @@ import (
 	"trivet/format/sheet"
 )
 
-// maxCell is the most bytes of a cell; a longer one has swallowed others.
+// maxCell is the size limit of a cell in bytes. A longer cell has probably absorbed others.
 const maxCell = 32 << 10
 
 // table turns the rows of a CSV file into cards.
@@ -38,7 +38,7 @@ func openTable(file io.Reader) (*table, error) {
 	return t, nil
 }
 
-// learnDates looks at the dates of a row for the order of day and month.
+// learnDates infers the order of day and month from a row's dates.
 func (t *table) learnDates(row []string) {
 	for i, c := range t.columns[:min(len(row), len(t.columns))] {
 		if c.role == birthday || c.role == anniversary {
@@ -47,7 +47,7 @@ func (t *table) learnDates(row []string) {
 	}
 }
 
-// orderOf returns what the beginning of a file shows about its dates.
+// orderOf infers the order of day and month from the beginning of a file.
 func orderOf(head []byte) dateOrder {
 	t, err := openTable(bytes.NewReader(head))
 	if err != nil {
@@ -59,7 +59,7 @@ func orderOf(head []byte) dateOrder {
 	return t.order
 }
 
-// lookAhead is how many bytes are searched for the order of dates before the first card is made.
+// lookAhead is the number of bytes scanned for the date order before the first card is built.
 const lookAhead = 4 << 20
 
 func readCSV(file io.Reader, emit func(Card) error) error {
@@ -76,7 +76,7 @@ func readCSV(file io.Reader, emit func(Card) error) error {
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
 			return nil
-		case isWrong: // an open quotation mark takes lines along, and each is told
+		case isWrong: // an unclosed quote consumes several lines; report each
 			err = nil
 			for line := wrong.StartLine; line <= wrong.Line && err == nil; line++ {
 				err = emit(Card{Line: line, Problem: Damaged})

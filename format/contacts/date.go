@@ -25,7 +25,7 @@ func (o *dateOrder) learn(cell string) {
 	}
 }
 
-// parse reads a date. One without a year has the year 0.
+// parse parses a date. A date without a year gets the year 0.
 func (o dateOrder) parse(cell string) (time.Time, error) {
 	for _, layout := range []string{"2006-1-2", "--1-2", "--0102", "20060102", "2006/1/2",
 		"2.1.2006", "2.1.", "2 January 2006", "2 Jan 2006", "January 2, 2006", "Jan 2, 2006"} {

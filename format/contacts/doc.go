@@ -1,5 +1,6 @@
-// Package contacts reads address books: vCard 2.1, 3.0 and 4.0, and the CSV of Google, Outlook and
-// Thunderbird. [Read] hands out one [Card] at a time, so a file may have any size; what is wrong
-// with a card is said in that card, and costs no other. A card keeps all its properties, and can be
-// edited, converted between versions 3.0 and 4.0, and written. It touches neither files nor state.
+// Package contacts reads address books: vCard 2.1, 3.0 and 4.0, and the CSV exports of Google,
+// Outlook and Thunderbird. [Read] streams one [Card] at a time, so a file may be of any size; a
+// defect is reported in its card and does not affect the others. A card keeps all its properties
+// and can be edited, converted between versions 3.0 and 4.0, and written. The package accesses
+// neither files nor stored state.
 package contacts

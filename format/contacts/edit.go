@@ -9,7 +9,7 @@ import (
 	"trivet/format/contentline"
 )
 
-// The versions that are written. All programs read 3.0.
+// The vCard versions that can be written. Every client reads 3.0.
 const (
 	Version3 = "3.0"
 	Version4 = "4.0"
@@ -17,7 +17,7 @@ const (
 
 const (
 	nameFields = 5 // of N: family, given, middle, prefix, suffix
-	// applePrefix is how version 3.0 has KIND and MEMBER.
+	// applePrefix is the prefix of the KIND and MEMBER properties in version 3.0.
 	applePrefix = "X-ADDRESSBOOKSERVER-"
 	uuidPrefix  = "urn:uuid:"
 )
@@ -31,7 +31,7 @@ func New(uid, name string) *Card {
 	return c
 }
 
-// SetName sets the name that is shown, and takes its last word for the family name.
+// SetName sets the display name and uses its last word as the family name.
 func (c *Card) SetName(name string) {
 	n := make([]string, nameFields)
 	if n[givenName] = name; strings.Contains(name, " ") {
@@ -42,7 +42,7 @@ func (c *Card) SetName(name string) {
 	c.Set("N", contentline.Escape(n...))
 }
 
-// Complete adds what a card of version 2.1, or a row of CSV, lacks to be one of 3.0.
+// Complete adds the properties that a version 2.1 card or a CSV row needs to be valid vCard 3.0.
 func (c *Card) Complete() {
 	if c.Text("VERSION") != Version4 {
 		c.setVersion(Version3)
@@ -61,10 +61,10 @@ func (c *Card) setVersion(version string) {
 	}
 }
 
-// UID is what groups name the card by.
+// UID returns the identifier by which groups refer to the card.
 func (c *Card) UID() string { return strings.TrimPrefix(c.Text("UID"), uuidPrefix) }
 
-// IsGroup reports whether the card is a list of others.
+// IsGroup reports whether the card is a group of other cards.
 func (c *Card) IsGroup() bool {
 	return is(c.Text("KIND"), "group") || is(c.Text(applePrefix+"KIND"), "group")
 }
@@ -77,7 +77,7 @@ func (c *Card) Members() (uids []string) {
 	return uids
 }
 
-// SetMembers makes the card a group.
+// SetMembers makes the card a group with the given members.
 func (c *Card) SetMembers(uids []string) {
 	prefix := applePrefix
 	if c.Text("VERSION") == Version4 {
@@ -93,7 +93,7 @@ func (c *Card) SetMembers(uids []string) {
 	}
 }
 
-// Photo returns the picture that is in the card, if any. Its type is what the card claims.
+// Photo returns the card's inline photo, if any. The media type is the card's unverified claim.
 func (c *Card) Photo() (mediaType string, data []byte) {
 	mediaType, encoded := inlineImage(c.Get("PHOTO"))
 	data, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))

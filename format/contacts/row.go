@@ -10,7 +10,7 @@ import (
 	"trivet/format/contentline"
 )
 
-// separator stands between several values in one cell of Google's.
+// separator separates multiple values in one cell of a Google export.
 const separator = ":::"
 
 var columnProperties = [...]string{
@@ -27,12 +27,12 @@ type row struct {
 	*table
 	card      Card
 	labels    map[string]string // by set
-	cells     map[role]string   // of the roles that are a part of one property
+	cells     map[role]string   // for roles that form part of a property
 	addresses []*address
 	notes     []string
 }
 
-// address is a postal address. A set has several if its cells have separators.
+// address is a postal address. A column set yields several if its cells contain separators.
 type address struct {
 	column
 	position int
@@ -64,8 +64,8 @@ func (t *table) cardOf(cells []string, line int) Card {
 	return r.card
 }
 
-// identityOf returns the card that stands for a row in [Card.Fingerprint]. It must not change with
-// the columns that are understood, or importing a file again would duplicate its contacts.
+// identityOf returns the card that [Card.Fingerprint] uses for a row. It must not change when more
+// columns become supported, or a repeated import would duplicate contacts.
 func (t *table) identityOf(cells []string) *Card {
 	c, n := Card{}, make([]string, nameFields)
 	for i, cell := range cells {
@@ -124,7 +124,8 @@ func (r *row) add(c column, cell string) {
 	}
 }
 
-// classify gives a number or an address its kind. A label that vCard lacks is kept as Apple does.
+// classify sets the TYPE of a number or address. A label with no vCard type is stored in X-ABLABEL,
+// as Apple does.
 func (r *row) classify(p *contentline.Property, c column) {
 	if !slices.Contains([]string{"EMAIL", "TEL", "URL", "ADR"}, p.Name) {
 		return
@@ -150,7 +151,7 @@ func (r *row) addressAt(c column, position int) *address {
 	return r.addresses[len(r.addresses)-1]
 }
 
-// maxAddresses bounds those of one set. Further ones are written into the last.
+// maxAddresses limits the addresses of one column set. Further values are appended to the last.
 const maxAddresses = 10
 
 func (r *row) addCategories(cell string) {
@@ -180,7 +181,7 @@ func (r *row) addDate(which role, heading, cell string) {
 	}
 }
 
-// addOther keeps a cell for which a card has no field in the note.
+// addOther stores a cell that has no vCard property in the card's note.
 func (r *row) addOther(c column, cell string) {
 	name := cmp.Or(r.labels[c.set], c.heading)
 	switch {

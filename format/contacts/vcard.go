@@ -15,7 +15,7 @@ import (
 	"trivet/storage/message"
 )
 
-// What is kept, in bytes. A longer property is left out; a larger card is damaged.
+// Size limits in bytes. A longer property is dropped; a larger card counts as damaged.
 const (
 	maxProperty = 2 << 20
 	maxCard     = 4 << 20
@@ -23,13 +23,13 @@ const (
 
 var binaryProperties = []string{"PHOTO", "LOGO", "SOUND", "KEY", "X-MS-CARDPICTURE"}
 
-// vcardReader is our own because the libraries know neither version 2.1 nor a way past an error.
+// vcardReader parses vCards. Existing libraries neither read version 2.1 nor recover from errors.
 type vcardReader struct {
 	in        *bufio.Reader
-	converted bool // the whole file was, so CHARSET holds for encoded values only
+	converted bool // the file is already UTF-8, so CHARSET applies only to encoded values
 	emit      func(Card) error
 	line      int   // lines that were read
-	card      *Card // nil: between two
+	card      *Card // nil between cards
 	size      int   // of card
 }
 
@@ -43,14 +43,14 @@ func readVCards(in *bufio.Reader, converted bool, emit func(Card) error) error {
 		case errors.Is(err, io.EOF):
 			return r.end(Damaged)
 		case err != nil:
-		case inAgent || begin && is(last, "AGENT:"): // somebody else's card within this one
+		case inAgent || begin && is(last, "AGENT:"): // another person's card nested in this one
 			if inAgent = !end; begin && r.card != nil {
-				r.card.omit("the card of its agent was left out")
+				r.card.omit("its nested AGENT card was left out")
 			}
 		case begin:
 			err = r.end(Damaged)
 			r.card = &Card{Line: begins}
-		case is(text, "END:VCARDBEGIN:VCARD"): // files that were joined
+		case is(text, "END:VCARDBEGIN:VCARD"): // concatenated files
 			err = r.end("")
 			r.card = &Card{Line: begins}
 		case end:
@@ -87,7 +87,7 @@ func (r *vcardReader) add(text string, line int) {
 	if !ok || r.card == nil && !slices.Contains([]string{"VERSION", "N", "FN", "EMAIL"}, p.Name) {
 		return
 	}
-	if r.card == nil { // its first line is missing
+	if r.card == nil { // BEGIN:VCARD is missing
 		r.card = &Card{Line: line}
 	}
 	if r.size += len(text); r.size <= maxCard {
@@ -95,7 +95,7 @@ func (r *vcardReader) add(text string, line int) {
 	}
 }
 
-// unfold reads a line with those that continue it, of which it keeps maxProperty bytes.
+// unfold reads a line and its continuations, keeping at most maxProperty bytes.
 func (r *vcardReader) unfold() (line []byte, err error) {
 	for first, quoted := true, false; ; first = false {
 		piece, err := r.in.ReadSlice('\n')
@@ -115,7 +115,7 @@ func (r *vcardReader) unfold() (line []byte, err error) {
 			continue
 		}
 		r.line++
-		switch next, _ := r.in.Peek(len("END:VCARD")); { // an error comes again with the next line
+		switch next, _ := r.in.Peek(len("END:VCARD")); { // an error recurs on the next read
 		case len(next) == 0, is(string(next), "END:VCARD"):
 			return line, nil
 		case soft:
@@ -160,7 +160,7 @@ func isBase64(p *contentline.Property) bool {
 	return is(p.Param("ENCODING"), "B") || is(p.Param("ENCODING"), "BASE64")
 }
 
-// nameParams gives the parameters of version 2.1 the names that they may lack.
+// nameParams names the parameters that version 2.1 allows to be written without a name.
 func nameParams(p *contentline.Property) {
 	for i, param := range p.Params {
 		switch {

@@ -2,14 +2,14 @@ package contentline
 
 import "slices"
 
-// Component is what stands between BEGIN and END.
+// Component is a block between BEGIN and END lines.
 type Component struct {
 	Kind       string // in upper case: VEVENT
 	Properties []*Property
 	Children   []*Component
 }
 
-// Get returns the first property of a name, or nil.
+// Get returns the first property with the given name, or nil.
 func (c *Component) Get(name string) *Property {
 	for _, p := range c.Properties {
 		if p.Name == name {
@@ -19,7 +19,7 @@ func (c *Component) Get(name string) *Property {
 	return nil
 }
 
-// All returns the properties that have one of some names.
+// All returns the properties with any of the given names.
 func (c *Component) All(names ...string) (found []*Property) {
 	for _, p := range c.Properties {
 		if slices.Contains(names, p.Name) {
@@ -29,17 +29,17 @@ func (c *Component) All(names ...string) (found []*Property) {
 	return found
 }
 
-// Text is that of the first property of a name; empty: there is none.
+// Text returns the unescaped value of the first property with the given name, or "".
 func (c *Component) Text(name string) string { return c.Get(name).Text() }
 
-// Add appends a property, whose value is written as it is: see [Escape].
+// Add appends a property. The value must already be escaped; see [Escape].
 func (c *Component) Add(name, value string) *Property {
 	p := &Property{Name: name, Value: value}
 	c.Properties = append(c.Properties, p)
 	return p
 }
 
-// Set is Add in the place of all properties of that name.
+// Set replaces all properties of the given name with one, or adds it. The value must be escaped.
 func (c *Component) Set(name, value string) *Property {
 	at := slices.IndexFunc(c.Properties, func(p *Property) bool { return p.Name == name })
 	if at < 0 {
@@ -50,8 +50,8 @@ func (c *Component) Set(name, value string) *Property {
 	return c.Properties[at]
 }
 
-// SetText sets a property to a text, or removes it for an empty one. If the text is the same, the
-// parameters stay.
+// SetText sets a property to an unescaped text, or removes it if text is empty. If the text is
+// unchanged, the parameters are kept.
 func (c *Component) SetText(name, text string) {
 	if text == "" {
 		c.Remove(name)
@@ -60,7 +60,7 @@ func (c *Component) SetText(name, text string) {
 	}
 }
 
-// Remove deletes the properties and the children that have one of some names.
+// Remove deletes the properties and children with any of the given names.
 func (c *Component) Remove(names ...string) {
 	c.Properties = slices.DeleteFunc(c.Properties,
 		func(p *Property) bool { return slices.Contains(names, p.Name) })
@@ -68,7 +68,7 @@ func (c *Component) Remove(names ...string) {
 		func(child *Component) bool { return slices.Contains(names, child.Kind) })
 }
 
-// CopyFrom replaces the properties and the children of some names with those of another component.
+// CopyFrom replaces the named properties and children with copies of those in other.
 func (c *Component) CopyFrom(other *Component, names ...string) {
 	c.Remove(names...)
 	for _, p := range other.All(names...) {
@@ -79,7 +79,7 @@ func (c *Component) CopyFrom(other *Component, names ...string) {
 	}
 }
 
-// Components returns the children of some kinds.
+// Components returns the children of any of the given kinds.
 func (c *Component) Components(kinds ...string) (found []*Component) {
 	for _, child := range c.Children {
 		if slices.Contains(kinds, child.Kind) {
@@ -101,7 +101,7 @@ func (c *Component) Clone() *Component {
 	return clone
 }
 
-// Bytes writes the component.
+// Bytes returns the serialised component.
 func (c *Component) Bytes() []byte { return c.append(nil) }
 
 func (c *Component) append(to []byte) []byte {

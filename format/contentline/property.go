@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Property is one unfolded line. The methods that read take nil for a property that is absent.
+// Property is one unfolded content line. Text, Split and Param accept a nil receiver.
 type Property struct {
 	Group  string // "item1" of item1.EMAIL
 	Name   string // in upper case
@@ -14,7 +14,7 @@ type Property struct {
 	Value  string // as it is written, with its escapes
 }
 
-// Param is a parameter. Those of vCard 2.1 may have no values.
+// Param is a property parameter. In vCard 2.1 it may have no values.
 type Param struct {
 	Name   string // in upper case
 	Values []string
@@ -29,7 +29,7 @@ var (
 	unescapeParam = strings.NewReplacer("^^", "^", "^n", "\n", "^'", `"`)
 )
 
-// Escape writes text as a value; several are its fields.
+// Escape escapes text for use as a value. Multiple fields are joined with semicolons.
 func Escape(fields ...string) string {
 	escaped := make([]string, len(fields))
 	for i, f := range fields {
@@ -38,7 +38,7 @@ func Escape(fields ...string) string {
 	return strings.Join(escaped, ";")
 }
 
-// Parse reads an unfolded line; nil: it is no property.
+// Parse parses an unfolded line. It returns nil if the line is not a property.
 func Parse(line string) *Property {
 	end := strings.IndexAny(line, ";:")
 	name := strings.TrimRight(line[:max(end, 0)], " ")
@@ -90,7 +90,7 @@ func cutParam(text string) (p Param, rest string) {
 	return p, rest
 }
 
-// Text is the value without its escapes, in valid UTF-8.
+// Text returns the unescaped value as valid UTF-8.
 func (p *Property) Text() string {
 	if p == nil {
 		return ""
@@ -136,7 +136,7 @@ func (p *Property) Param(name string) string {
 	return strings.ToValidUTF8(strings.Join(values, ","), "\ufffd")
 }
 
-// SetParam replaces a parameter, or removes it if there is no value or an empty one. It returns p.
+// SetParam replaces a parameter, or removes it if values is empty or starts with "". It returns p.
 func (p *Property) SetParam(name string, values ...string) *Property {
 	named := func(param Param) bool { return param.Name == name }
 	at := slices.IndexFunc(p.Params, named)
@@ -154,7 +154,8 @@ func (p *Property) Clone() *Property {
 	return &Property{p.Group, p.Name, slices.Clone(p.Params), p.Value}
 }
 
-// String is the unfolded line. It has no control characters, so no value can begin another line.
+// String returns the unfolded line. Control characters are removed, so a value cannot inject a
+// line.
 func (p *Property) String() string {
 	var b strings.Builder
 	if p.Group != "" {
@@ -181,14 +182,14 @@ func (p *Property) String() string {
 	}, b.String())
 }
 
-// Append writes the line, folded between characters at 75 bytes.
+// Append appends the line to a buffer, folded at 75 bytes on character boundaries.
 func (p *Property) Append(to []byte) []byte {
 	line := p.String()
-	for room := 75; len(line) > room; room = 74 {
-		for !utf8.RuneStart(line[room]) {
-			room--
+	for width := 75; len(line) > width; width = 74 {
+		for !utf8.RuneStart(line[width]) {
+			width--
 		}
-		to, line = append(append(to, line[:room]...), "\r\n "...), line[room:]
+		to, line = append(append(to, line[:width]...), "\r\n "...), line[width:]
 	}
 	return append(append(to, line...), "\r\n"...)
 }

@@ -9,14 +9,15 @@ import (
 	"trivet/format/calendar"
 )
 
-// personal is what attendees keep of their copy when the organizer sends another.
+// personal lists the parts of an attendee's copy that survive an update from the organizer.
 var personal = []string{"VALARM", "TRANSP", "CATEGORIES", "COLOR", "X-MOZ-LASTACK"}
 
-// maxInherited is how many bytes of that each new override gets from the master.
+// maxInherited is the size limit in bytes of the personal data that a new override inherits from
+// the master.
 const maxInherited = 4 << 10
 
-// Answer returns the reply that follows from an attendee's change; nil: none does. To delete an
-// event or an instance is to decline it.
+// Answer returns the iTIP reply implied by an attendee's change, or nil if none is needed. Deleting
+// an event or instance declines it.
 func (s Scheduler) Answer(
 	before, after *calendar.Calendar, who string,
 ) (*calendar.Calendar, error) {
@@ -66,8 +67,9 @@ func newlyExcluded(old, master calendar.Event) []string {
 		func(id string) bool { return had[id] })
 }
 
-// Copy returns an attendee's object after a request that has all that they are invited to. Their
-// alarms stay, and their answers unless the event was moved: nobody accepts for them.
+// Copy returns an attendee's object after a request that contains everything they are invited to.
+// It keeps their alarms, and their responses unless the event moved. The request cannot accept on
+// their behalf.
 func (s Scheduler) Copy(object, request *calendar.Calendar, who string) *calendar.Calendar {
 	next, index := request.Clone(), object.Index()
 	next.Remove("METHOD")
@@ -82,13 +84,13 @@ func (s Scheduler) Copy(object, request *calendar.Calendar, who string) *calenda
 	for _, e := range next.Events() {
 		depersonalize(e)
 		old, status := index.For(e.ID), calendar.NeedsAction
-		told, _ := s.Attendee(e, who)
+		incoming, _ := s.Attendee(e, who)
 		if p, invited := s.Attendee(old, who); invited && !moved(old, e) {
 			status = p.Status()
-		} else if told.Status() == calendar.Declined {
+		} else if incoming.Status() == calendar.Declined {
 			status = calendar.Declined
 		}
-		if deleted[e.ID] && told.Status() == calendar.Declined {
+		if deleted[e.ID] && incoming.Status() == calendar.Declined {
 			stillDeleted = append(stillDeleted, e.ID)
 		}
 		if s.SetStatus(e, who, status); old.Exists() && (inherits || old.ID == e.ID) {
@@ -102,8 +104,8 @@ func (s Scheduler) Copy(object, request *calendar.Calendar, who string) *calenda
 	return next
 }
 
-// Update is Copy for a request by mail, which may be about some instances only: the others stay,
-// and so do later revisions that came first, unless the whole series was moved.
+// Update is like [Scheduler.Copy] for a request by mail, which may cover only some instances. Other
+// instances, and later revisions that arrived earlier, are kept unless the whole series moved.
 func (s Scheduler) Update(object, request *calendar.Calendar, who string) *calendar.Calendar {
 	next := s.Copy(object, request, who)
 	for _, e := range next.Events() {
@@ -138,36 +140,36 @@ func (s Scheduler) Update(object, request *calendar.Calendar, who string) *calen
 	return next
 }
 
-// TakeCancel marks in an attendee's object what was called off, so that they see it.
+// TakeCancel marks the cancelled events in an attendee's object, so that they remain visible.
 func (s Scheduler) TakeCancel(object, cancel *calendar.Calendar) error {
 	if whole := cancel.Master(); whole.Exists() {
-		s.callOff(object.Events(), whole)
+		s.markCancelled(object.Events(), whole)
 		return nil
 	}
 	index := object.Index()
 	instances := slices.DeleteFunc(cancel.EventsFor(object),
-		func(told calendar.Event) bool { return s.compare(told, index[told.ID]) < 0 })
+		func(incoming calendar.Event) bool { return s.compare(incoming, index[incoming.ID]) < 0 })
 	if len(instances) > maxInstances(object) {
 		return ErrInstances
 	}
-	for _, told := range instances {
-		e := object.Detach(told.ID)
+	for _, incoming := range instances {
+		e := object.Detach(incoming.ID)
 		if !e.Exists() || e.ID == "" {
 			continue
 		}
-		gone, reach := []calendar.Event{e}, told.Get("RECURRENCE-ID").Param("RANGE")
+		gone, reach := []calendar.Event{e}, incoming.Get("RECURRENCE-ID").Param("RANGE")
 		e.Get("RECURRENCE-ID").SetParam("RANGE", reach)
 		if strings.EqualFold(reach, "THISANDFUTURE") {
 			gone = slices.DeleteFunc(object.Events(),
 				func(other calendar.Event) bool { return other.ID < e.ID })
 		}
-		s.callOff(gone, told)
+		s.markCancelled(gone, incoming)
 	}
 	return nil
 }
 
-func (s Scheduler) callOff(events []calendar.Event, told calendar.Event) {
-	sequence, stamp := told.Sequence(), s.stamp(told)
+func (s Scheduler) markCancelled(events []calendar.Event, incoming calendar.Event) {
+	sequence, stamp := incoming.Sequence(), s.stamp(incoming)
 	for _, e := range events {
 		noteStamp(e, stamp)
 		if e.Set("STATUS", "CANCELLED"); sequence > e.Sequence() {

@@ -1,6 +1,6 @@
-// Package itip is scheduling (RFC 5546, RFC 6638) as functions of calendar objects: which messages
-// follow from a change by the organizer or by an attendee, and what a message makes of the copy of
-// its recipient. A nil object is one that does not exist, before it is made or after it is deleted.
+// Package itip implements scheduling (RFC 5546, RFC 6638) as functions on calendar objects. It
+// computes the messages implied by an organizer's or attendee's change, and applies a message to
+// its recipient's copy. A nil object is one that is not yet created or already deleted.
 //
-// It touches no state and trusts its caller to know who sent a message.
+// The package is stateless and relies on the caller to authenticate a message's sender.
 package itip

@@ -9,16 +9,16 @@ import (
 	"trivet/format/calendar"
 )
 
-// Message is a request or a cancellation for the attendees of the same instances.
+// Message is a request or cancellation for attendees who are invited to the same instances.
 type Message struct {
 	*calendar.Calendar
 	To []string // an address for each person
-	// News is false if no more has changed than who comes: copies follow, and nobody gets mail.
+	// News is false if only attendance changed. Local copies are then updated, but no mail is sent.
 	News bool
 }
 
-// Revise does to an organizer's new version what not all programs do: what was moved has a higher
-// sequence, and everybody is asked again (RFC 6638, 3.2.8).
+// Revise fixes up an organizer's new version, as not all clients do: moved events get a higher
+// SEQUENCE and their attendees are asked again (RFC 6638, 3.2.8).
 func (s Scheduler) Revise(before, after *calendar.Calendar) {
 	index, organizer := before.Index(), s.Organizer(after)
 	for _, e := range after.Events() {
@@ -41,13 +41,13 @@ func (s Scheduler) Revise(before, after *calendar.Calendar) {
 	}
 }
 
-// dates says which instances a master has.
+// dates returns a comparable description of the instances that a master generates.
 func dates(e calendar.Event) string {
 	r, _ := e.Rule()
 	return fmt.Sprint(r, e.Excluded(), e.All("RDATE", "EXRULE"))
 }
 
-// guest is an attendee of one version.
+// guest is an attendee in one version of an object.
 type guest struct {
 	address          string
 	events           map[string]bool // by id
@@ -73,7 +73,7 @@ func (s Scheduler) guests(c *calendar.Calendar) map[string]guest {
 	return all
 }
 
-// Messages returns what an organizer's change means for the attendees. Each is in one message.
+// Messages returns the messages implied by an organizer's change, at most one per attendee.
 func (s Scheduler) Messages(before, after *calendar.Calendar) (messages []*Message) {
 	had, has := s.guests(before), s.guests(after)
 	everybody := maps.Clone(had)
@@ -119,7 +119,7 @@ func cancelled(c *calendar.Calendar) bool {
 	return !slices.ContainsFunc(c.Events(), func(e calendar.Event) bool { return !e.Cancelled() })
 }
 
-// essence is what is worth a mail when it changes, by id.
+// essence returns, by instance id, the event data whose change warrants a mail.
 func essence(c *calendar.Calendar) map[string]string {
 	all, index := map[string]string{}, c.Index()
 	for id, e := range index {
@@ -130,7 +130,7 @@ func essence(c *calendar.Calendar) map[string]string {
 	return all
 }
 
-// view is an object as those see it who are invited to some of its events; nil: to none.
+// view returns an object as seen by attendees of the invited events, or nil if there are none.
 func (s Scheduler) view(c *calendar.Calendar, invited map[string]bool) *calendar.Calendar {
 	if len(invited) == 0 {
 		return nil
@@ -153,7 +153,7 @@ func (s Scheduler) view(c *calendar.Calendar, invited map[string]bool) *calendar
 	return view
 }
 
-// depersonalize removes what is between one user and their server.
+// depersonalize removes data that is private to one user and their server.
 func depersonalize(e calendar.Event) {
 	e.Remove("VALARM", "X-MOZ-LASTACK", "X-MOZ-SNOOZE-TIME", "X-APPLE-TRAVEL-START", Received)
 	for _, p := range e.All("ORGANIZER", "ATTENDEE") {
@@ -165,11 +165,11 @@ func depersonalize(e calendar.Event) {
 	}
 }
 
-// TakeReply notes in the organizer's object what an attendee answers for themselves, and reports
-// whether any of it counts: not if they are not invited, answer an earlier revision, or have
-// answered since.
+// TakeReply records an attendee's own responses in the organizer's object and reports whether any
+// counted. A response is ignored if the attendee is not invited, answers an earlier revision or has
+// since answered again.
 func (s Scheduler) TakeReply(object, reply *calendar.Calendar, who string) (taken bool, _ error) {
-	index, room := object.Index(), maxInstances(object)
+	index, remaining := object.Index(), maxInstances(object)
 	general := s.answerTo(index[""], reply.Master(), who)
 	for _, answer := range reply.EventsFor(object) {
 		e := index.For(answer.ID)
@@ -178,7 +178,7 @@ func (s Scheduler) TakeReply(object, reply *calendar.Calendar, who string) (take
 			continue
 		}
 		if e.ID != answer.ID {
-			if room--; room < 0 {
+			if remaining--; remaining < 0 {
 				return false, ErrInstances
 			}
 			e = object.Detach(answer.ID)
@@ -191,7 +191,7 @@ func (s Scheduler) TakeReply(object, reply *calendar.Calendar, who string) (take
 	return taken, nil
 }
 
-// answerTo returns what somebody answers to an event; empty: nothing that counts.
+// answerTo returns the status in who's reply to an event, or "" if the reply does not count.
 func (s Scheduler) answerTo(e, answer calendar.Event, who string) string {
 	p, answered := s.Attendee(answer, who)
 	last, invited := s.Attendee(e, who)

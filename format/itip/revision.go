@@ -8,17 +8,18 @@ import (
 	"trivet/format/calendar"
 )
 
-// Received keeps the DTSTAMP of the last message that counted: as a property of an attendee's copy,
-// and as a parameter of the organizer's ATTENDEE. DTSTAMP itself changes whenever a program saves.
+// Received names the field that stores the DTSTAMP of the last accepted message: a property in an
+// attendee's copy, and a parameter of ATTENDEE in the organizer's. DTSTAMP itself cannot be used
+// because it changes whenever a client saves.
 const Received = "X-TRIVET-DTSTAMP"
 
-// maxSkew is how far a sender's clock may be ahead. A later stamp would shut out what follows.
+// maxSkew is how far a sender's clock may be ahead. A later stamp would block subsequent messages.
 const maxSkew = time.Hour
 
-// stamp returns when a message was written, as text that sorts; empty: that is not known.
-func (s Scheduler) stamp(told calendar.Event) string {
+// stamp returns a message's DTSTAMP as sortable text, or "" if it is missing or implausible.
+func (s Scheduler) stamp(incoming calendar.Event) string {
 	const layout = "20060102T150405Z"
-	at, err := time.Parse(layout, told.Text("DTSTAMP"))
+	at, err := time.Parse(layout, incoming.Text("DTSTAMP"))
 	if err != nil || at.After(s.Now.Add(maxSkew)) {
 		return ""
 	}
@@ -31,7 +32,7 @@ func noteStamp(e calendar.Event, stamp string) {
 	}
 }
 
-// compareStamps is 0 unless both are known.
+// compareStamps compares two stamps. It returns 0 if either is unknown.
 func compareStamps(a, b string) int {
 	if a == "" || b == "" {
 		return 0
@@ -39,26 +40,27 @@ func compareStamps(a, b string) int {
 	return cmp.Compare(a, b)
 }
 
-// compare orders an event of a message against that of a copy (RFC 5546, 2.1.5). The stamp of a
-// series says nothing of its instances, which come in messages of their own.
-func (s Scheduler) compare(told, old calendar.Event) int {
+// compare compares the revision of a message's event with a copy's (RFC 5546, 2.1.5). A series'
+// stamp does not apply to its instances, which arrive in separate messages.
+func (s Scheduler) compare(incoming, old calendar.Event) int {
 	if !old.Exists() {
 		return 1
 	}
-	if order := cmp.Compare(told.Sequence(), old.Sequence()); order != 0 || told.ID != old.ID {
+	order := cmp.Compare(incoming.Sequence(), old.Sequence())
+	if order != 0 || incoming.ID != old.ID {
 		return order
 	}
-	return compareStamps(s.stamp(told), old.Text(Received))
+	return compareStamps(s.stamp(incoming), old.Text(Received))
 }
 
-// Outdated reports whether a copy is of a later revision than a message.
+// Outdated reports whether a message is older than the stored copy.
 func (s Scheduler) Outdated(object, message *calendar.Calendar) bool {
 	index := object.Index()
 	return !slices.ContainsFunc(message.EventsFor(object),
 		func(e calendar.Event) bool { return s.compare(e, index.For(e.ID)) >= 0 })
 }
 
-// Newer reports whether a request has news for a copy: another event, or a later revision of one.
+// Newer reports whether a request adds an event to a copy or has a later revision of one.
 func (s Scheduler) Newer(object, request *calendar.Calendar) bool {
 	index := object.Index()
 	var deleted map[string]bool

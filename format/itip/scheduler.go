@@ -8,19 +8,19 @@ import (
 	"trivet/format/calendar"
 )
 
-// The methods of messages.
+// The iTIP methods.
 const (
 	Request = "REQUEST"
 	Reply   = "REPLY"
 	Cancel  = "CANCEL"
 )
 
-// ErrInstances refuses a change to more single instances than are taken at once. The object may be
-// half changed then, and is to be dropped.
+// ErrInstances is returned when a change affects too many single instances at once. The object may
+// then be partly modified and must be discarded.
 var ErrInstances = errors.New("too many changed instances")
 
-// maxInstances bounds the single instances that one reply or cancellation is taken for: each
-// becomes a copy of an event of the object.
+// maxInstances returns how many single instances one reply or cancellation may affect. Each one
+// adds a copy of an event to the object.
 func maxInstances(object *calendar.Calendar) int {
 	const most, mostBytes = 50, 4 << 20
 	largest := 1
@@ -30,14 +30,14 @@ func maxInstances(object *calendar.Calendar) int {
 	return min(most, mostBytes/largest)
 }
 
-// Scheduler is what the functions need to know of the world.
+// Scheduler supplies identities and the current time to the scheduling functions.
 type Scheduler struct {
-	// Identify returns the same text for all addresses of one person. People are named by it.
+	// Identify maps all addresses of one person to the same string, which identifies that person.
 	Identify func(address string) string
 	Now      time.Time
 }
 
-// Organizer returns who organizes an object; empty: nobody does.
+// Organizer returns the identity of an object's organizer, or "" if it has none.
 func (s Scheduler) Organizer(c *calendar.Calendar) string {
 	if c == nil {
 		return ""
@@ -50,8 +50,8 @@ func (s Scheduler) Organizer(c *calendar.Calendar) string {
 	return ""
 }
 
-// OneOrganizer reports whether no event names another than [Scheduler.Organizer], so that whoever
-// is shown as the organizer is the one who was checked.
+// OneOrganizer reports whether every ORGANIZER matches [Scheduler.Organizer], so that the organizer
+// shown is the one that was checked.
 func (s Scheduler) OneOrganizer(c *calendar.Calendar) bool {
 	organizer := s.Organizer(c)
 	for _, e := range c.Children {
@@ -64,7 +64,7 @@ func (s Scheduler) OneOrganizer(c *calendar.Calendar) bool {
 	return true
 }
 
-// Attendee finds somebody among the attendees of an event, which need not exist.
+// Attendee looks up who among an event's attendees. e may be the zero Event.
 func (s Scheduler) Attendee(e calendar.Event, who string) (calendar.Person, bool) {
 	if e.Exists() {
 		for _, p := range e.Attendees() {
@@ -76,8 +76,7 @@ func (s Scheduler) Attendee(e calendar.Event, who string) (calendar.Person, bool
 	return calendar.Person{}, false
 }
 
-// SetStatus notes somebody's answer under each of their addresses, and reports whether they have
-// one.
+// SetStatus sets the PARTSTAT of each of who's addresses and reports whether who is an attendee.
 func (s Scheduler) SetStatus(e calendar.Event, who, status string) (invited bool) {
 	for _, p := range e.Attendees() {
 		if s.Identify(p.Address()) == who {
@@ -88,14 +87,14 @@ func (s Scheduler) SetStatus(e calendar.Event, who, status string) (invited bool
 	return invited
 }
 
-// KeepAnswers carries into a new version what all but its writer have answered since the writer
-// read it (RFC 6638, 3.2.10).
+// KeepAnswers copies into a new version the responses that other attendees gave after the writer
+// read the object (RFC 6638, 3.2.10).
 func (s Scheduler) KeepAnswers(stored, written *calendar.Calendar, writer string) error {
-	before, after, room := stored.Index(), written.Index(), maxInstances(written)
+	before, after, remaining := stored.Index(), written.Index(), maxInstances(written)
 	for _, old := range stored.Events() {
 		e := after[old.ID]
 		if !e.Exists() && onlyAnswers(before[""], old) {
-			if room--; room < 0 {
+			if remaining--; remaining < 0 {
 				return ErrInstances
 			}
 			e = written.Detach(old.ID)
@@ -118,32 +117,32 @@ func (s Scheduler) KeepAnswers(stored, written *calendar.Calendar, writer string
 	return nil
 }
 
-// onlyAnswers reports whether an override says nothing of its own but who comes.
+// onlyAnswers reports whether an override differs from its master only in attendance.
 func onlyAnswers(master, e calendar.Event) bool {
 	return master.Exists() && !moved(master, e) && content(master) == content(e)
 }
 
-// byServer reports whether messages to a person are the server's business.
+// byServer reports whether the server is responsible for sending messages to p (SCHEDULE-AGENT).
 func byServer(p calendar.Person) bool {
 	agent := p.Param("SCHEDULE-AGENT")
 	return p.Address() != "" && (agent == "" || strings.EqualFold(agent, "SERVER"))
 }
 
-// moved reports whether e is at other times than old had for it, so that answers no longer hold.
+// moved reports whether e's times differ from those in old, which invalidates responses.
 func moved(old, e calendar.Event) bool {
 	start, end := old.TimesOf(e.ID)
 	return start.Key() != e.Start().Key() || end.Key() != e.End().Key() ||
 		e.ID == "" && pattern(old) != pattern(e)
 }
 
-// pattern is a rule without its end.
+// pattern returns the event's recurrence rule without COUNT and UNTIL.
 func pattern(e calendar.Event) string {
 	r, _ := e.Rule()
 	r.Count, r.Until = 0, ""
 	return r.String()
 }
 
-// content is what attendees are to be told of, besides times.
+// content returns the fields other than times whose change attendees must be told about.
 func content(e calendar.Event) string {
 	var texts []string
 	for _, name := range []string{"SUMMARY", "LOCATION", "DESCRIPTION", "URL", "ATTACH"} {

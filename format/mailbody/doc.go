@@ -1,4 +1,4 @@
-// Package mailbody reads what is in a body below MIME: paragraphs of format=flowed, uuencoded
-// files, and Outlook's winmail.dat. Its functions are pure, and none returns more than a few times
-// what it was given.
+// Package mailbody decodes formats inside a MIME body: format=flowed paragraphs, uuencoded files
+// and Outlook's winmail.dat. Its functions are pure, and their output is at most a small multiple
+// of their input.
 package mailbody

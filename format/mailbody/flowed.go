@@ -2,11 +2,11 @@ package mailbody
 
 import "strings"
 
-// Unflow joins the lines of each paragraph of format=flowed (RFC 3676). delSp: the space at the end
-// of a line was added for the break.
+// Unflow joins the lines of each format=flowed paragraph (RFC 3676). If delSp is set, the trailing
+// space of a soft line break is removed.
 func Unflow(text string, delSp bool) string {
 	var b strings.Builder
-	open := -1 // the depth of quotation of a paragraph that goes on
+	open := -1 // quote depth of the unfinished paragraph
 	for line := range strings.Lines(text) {
 		unquoted := strings.TrimLeft(line, ">")
 		depth := len(line) - len(unquoted)

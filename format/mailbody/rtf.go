@@ -10,7 +10,7 @@ import (
 	"trivet/storage/message"
 )
 
-// rtfHidden are the control words whose groups are no text.
+// rtfHidden lists the control words whose groups contain no document text.
 var rtfHidden = []string{"*", "fonttbl", "colortbl", "stylesheet", "info", "pict", "object"}
 
 var rtfCharacters = map[string]uint16{
@@ -27,7 +27,7 @@ type rtfReader struct {
 	depth    int
 	hidden   int // the depth of the group that is left out; 0: none
 	fallback int // bytes that follow each \u for old readers
-	skip     int // those still to come
+	skip     int // fallback bytes still to skip
 }
 
 // rtfText returns the text of RTF, read in the code page of the document; fonts are ignored.

@@ -12,7 +12,7 @@ import (
 	"trivet/storage/message"
 )
 
-// ErrTNEF is the error of a winmail.dat that cannot be read to its end.
+// ErrTNEF is returned for a damaged winmail.dat.
 var ErrTNEF = errors.New("damaged TNEF")
 
 // Attributes of TNEF, and the MAPI properties and types within them (MS-OXTNEF).
@@ -42,13 +42,13 @@ const (
 	guidSize = 16
 )
 
-// fixedSizes are those of the other types, with their padding.
+// fixedSizes holds the padded sizes of the fixed-length MAPI types.
 var fixedSizes = map[uint32]uint32{
 	0x01: 4, 0x02: 4, 0x03: 4, 0x04: 4, 0x0a: 4, 0x0b: 4,
 	0x05: 8, 0x06: 8, 0x07: 8, 0x14: 8, 0x40: 8, 0x48: guidSize,
 }
 
-// cursor reads little-endian fields. Past the end it gives nothing, and remembers that.
+// cursor reads little-endian fields. A read past the end returns nothing and sets failed.
 type cursor struct {
 	rest   []byte
 	failed bool
@@ -67,7 +67,7 @@ func (c *cursor) number(size uint32) uint32 {
 	return binary.LittleEndian.Uint32(b[:])
 }
 
-// padded reads a length, so many bytes, and those up to a multiple of four.
+// padded reads a length-prefixed value and skips its padding to a multiple of four bytes.
 func (c *cursor) padded() []byte {
 	n := c.number(4)
 	b := c.take(n)
@@ -81,8 +81,8 @@ type tnef struct {
 	files           []File
 }
 
-// TNEF returns the plain text and the attachments of a winmail.dat; the text as it was written is a
-// last file. With an error comes what is ahead of the damage.
+// TNEF returns the plain text and attachments of a winmail.dat. The last file is the body in its
+// original format. On error it returns the content that precedes the damage.
 func TNEF(data []byte) (text string, files []File, err error) {
 	const keySize, frameSize = 2, 11
 	c, t := &cursor{rest: data}, &tnef{}
@@ -119,7 +119,7 @@ func decodeString(charset string, b []byte) string {
 	return strings.TrimRight(message.DecodeCharset(charset, b), "\x00")
 }
 
-// file is the attachment that is being read.
+// file returns the attachment being read.
 func (t *tnef) file() *File {
 	if len(t.files) == 0 {
 		t.files = append(t.files, File{})
@@ -152,7 +152,7 @@ func (t *tnef) attribute(id uint32, value []byte) (ok bool) {
 	return !c.failed
 }
 
-// property reads a MAPI property; of several values, the last.
+// property reads a MAPI property. For a multi-valued property it returns the last value.
 func (c *cursor) property() (id, kind uint32, value []byte) {
 	if kind, id = c.number(2), c.number(2); id >= pidFirstNamed {
 		if c.take(guidSize); c.number(4) == 0 {
@@ -195,12 +195,12 @@ func (t *tnef) property(id, kind uint32, value []byte) {
 	}
 }
 
-// rtfDictionary is what the window of compressed RTF begins with (MS-OXRTFCP).
+// rtfDictionary is the initial window of compressed RTF (MS-OXRTFCP).
 const rtfDictionary = `{\rtf1\ansi\mac\deff0\deftab720{\fonttbl;}{\f0\fnil \froman \fswiss ` +
 	`\fmodern \fscript \fdecor MS Sans SerifSymbolArialTimes New RomanCourier` +
 	`{\colortbl\red0\green0\blue0` + "\r\n" + `\par \pard\plain\f0\fs20\b\i\u\tab\tx`
 
-// expandRTF returns nothing for what is damaged or too large.
+// expandRTF decompresses RTF. It returns nil if the data is damaged or too large.
 func expandRTF(data []byte) (out []byte) {
 	const headSize, windowSize, maxRTF = 16, 4096, 16 << 20
 	c := &cursor{rest: data}

@@ -11,15 +11,15 @@ type File struct {
 	Data []byte
 }
 
-// maxFiles is how many are taken out of one body.
+// maxFiles limits the files extracted from one body.
 const maxFiles = 1000
 
 var uuBegin = regexp.MustCompile(`begin [0-7]{3,4} ([^\r\n]+)\r?\n`)
 
-// HasUUEncoded reports whether a file may begin in a text.
+// HasUUEncoded reports whether text contains a uuencode "begin" line.
 func HasUUEncoded(text string) bool { return uuBegin.MatchString(text) }
 
-// UUDecode takes the uuencoded files out of a text. One that is not whole stays in it.
+// UUDecode extracts the uuencoded files from text. An incomplete file stays in the text.
 func UUDecode(text string) (rest string, files []File) {
 	var b strings.Builder
 	for len(files) < maxFiles {
@@ -39,7 +39,8 @@ func UUDecode(text string) (rest string, files []File) {
 	return b.String() + text, files
 }
 
-// uuLines decodes up to the line "end", and returns how long that was; 0: it did not come.
+// uuLines decodes up to the "end" line and returns the bytes consumed, or 0 if there is no such
+// line.
 func uuLines(text string) (data []byte, n int) {
 	const slack = 63 // for lines that have lost the spaces at their ends
 	for line := range strings.Lines(text) {

@@ -18,7 +18,7 @@ import (
 func Decompress(file io.Reader, limit int64) (text []byte, err error) {
 	in := bufio.NewReader(file)
 	begins := func(magic string) bool {
-		head, _ := in.Peek(len(magic)) // an error comes again below
+		head, _ := in.Peek(len(magic)) // an error recurs below
 		return string(head) == magic
 	}
 	var r io.Reader = in
@@ -44,12 +44,12 @@ func Decompress(file io.Reader, limit int64) (text []byte, err error) {
 	case begins(lz4Magic):
 		return readLZ4(in, limit)
 	case begins("CRYPTED\x03\x07"):
-		return nil, errors.New("it is encrypted: import it from Dovecot by IMAP")
+		return nil, errors.New("the file is encrypted: import it from Dovecot by IMAP")
 	}
 	return io.ReadAll(io.LimitReader(r, limit))
 }
 
-var errCompression = errors.New("it is damaged, or not compressed as Dovecot does it")
+var errCompression = errors.New("the file is damaged, or not in Dovecot's compressed format")
 
 func openXZ(in io.Reader, limit int64) (io.Reader, error) {
 	file, err := io.ReadAll(io.LimitReader(in, limit+readSize))

@@ -11,8 +11,8 @@ import (
 // detachedField marks a part of a .partial.emlx whose body Apple Mail keeps in a file of its own.
 const detachedField = "X-Apple-Content-Length"
 
-// Join puts the detached attachments back into a message. read returns the file of a part by its
-// number in IMAP, or nil; such a part stays empty and counts as missing.
+// Join restores a message's detached attachments. read returns the file for an IMAP part number, or
+// nil, in which case the part stays empty and counts as missing.
 func Join(text []byte, read func(part string) ([]byte, error)) (_ []byte, missing int, _ error) {
 	m, err := message.Scan(bytes.NewReader(text))
 	if err != nil {
@@ -62,7 +62,8 @@ type leaf struct {
 	number string
 }
 
-// appendLeaves numbers the parts that have no others in them; whole: p is a message.
+// appendLeaves appends the leaf parts of p with their IMAP numbers. whole means that p is a
+// message.
 func appendLeaves(all []leaf, p *message.Part, number string, whole bool) []leaf {
 	if p.Multipart() {
 		for i, child := range p.Children {

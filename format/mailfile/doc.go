@@ -1,4 +1,4 @@
-// Package mailfile reads the files in which other programs keep mail: where a message begins in an
-// mbox ([Split]), what is around one in a file of its own ([ReadSingle], [Decompress]), and what
-// the program knew about it ([Meta]). It reads streams and touches neither files nor state.
+// Package mailfile reads other programs' mail files: mboxes ([Split]), single-message files
+// ([ReadSingle], [Decompress]), and the flags and labels stored in them ([Meta]). It reads streams
+// and accesses neither the file system nor stored state.
 package mailfile

@@ -20,7 +20,7 @@ var meanings = []string{
 	"INBOX", "Sent", "Drafts", "Junk", "Trash", flagged, "unread", "$Important", "ignored",
 }
 
-// systemLabels has the meanings of Gmail's own labels, by folded name and then by language.
+// systemLabels returns the meanings of Gmail's system labels, by folded name and then by language.
 var systemLabels = sync.OnceValue(func() map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for line := range strings.Lines(gmailLabels) {
@@ -41,7 +41,7 @@ var systemLabels = sync.OnceValue(func() map[string]map[string]string {
 	return all
 })
 
-// meaningsOf is what a label stands for, by language; nil: the user made it.
+// meaningsOf returns a label's meaning in each language, or nil for a user-defined label.
 func meaningsOf(label string) map[string]string {
 	label = message.Fold(strings.TrimSpace(label))
 	if end := strings.IndexAny(label, " :_"); end > 0 && systemLabels()[label[:end]+" *"] != nil {
@@ -50,8 +50,8 @@ func meaningsOf(label string) map[string]string {
 	return systemLabels()[label]
 }
 
-// languageOf is the language that explains most labels, if any does. A user's own label may be
-// the word for trash in another.
+// languageOf returns the language that matches the most labels, or "". It is needed because a
+// user's label may be another language's word for trash.
 func languageOf(labels []string) (best string) {
 	votes := map[string]int{}
 	for _, label := range labels {
@@ -67,11 +67,11 @@ func languageOf(labels []string) (best string) {
 	return best
 }
 
-// maxLabels bounds the labels of a message that are read: each may make a copy of it.
+// maxLabels limits the labels read per message, since each may create a copy.
 const maxLabels = 100
 
-// gmailMeta reads X-Gmail-Labels of Google Takeout. As in Gmail's IMAP, a message is in the folder
-// of each label, but spam and trash are nowhere else.
+// gmailMeta parses Google Takeout's X-Gmail-Labels. As in Gmail's IMAP, a message goes into each
+// label's folder, except that spam and trash go only into their own.
 func gmailMeta(field string) (m Meta, truncated bool) {
 	r := csv.NewReader(strings.NewReader(message.DecodeHeader(field)))
 	r.LazyQuotes, r.TrimLeadingSpace = true, true

@@ -12,27 +12,27 @@ import (
 	"trivet/storage/message"
 )
 
-// Message is a message of a file.
+// Message is a message read from a mail file.
 type Message struct {
-	Octets []byte    // with CRLF; nil: it is too large
+	Octets []byte    // with CRLF line endings; nil if the message is too large
 	Date   time.Time // when it was received, or else sent; zero: the file says neither
 	Meta
 	Span Span // in an mbox
-	// Truncated: it has more labels or keywords than are read into Meta.
+	// Truncated reports that the message has more labels or keywords than were read into Meta.
 	Truncated bool
-	// Joined: another message seems to begin in it, at a line with a no-break space after "From".
-	// No writer quotes such a line, so it may as well be part of the text.
+	// Joined reports that another message seems to begin inside this one, at a line with a no-break
+	// space after "From". No writer quotes such a line, so it may also be ordinary text.
 	Joined bool
 }
 
-// Span is where a message is in an mbox, without its "From " line.
+// Span locates a message in an mbox, excluding its "From " line.
 type Span struct {
 	Offset, Length int64
-	counted        bool // its Content-Length fits
+	counted        bool // the message has a valid Content-Length
 	cr             bool // lines end with CR alone
 }
 
-// Read returns the Octets of the message again.
+// Read rereads the message's [Message.Octets] from the file.
 func (s Span) Read(file io.ReaderAt) ([]byte, error) {
 	raw := make([]byte, s.Length)
 	if _, err := io.ReadFull(io.NewSectionReader(file, s.Offset, s.Length), raw); err != nil {
@@ -44,14 +44,14 @@ func (s Span) Read(file io.ReaderAt) ([]byte, error) {
 	return unquote(raw, s.counted), nil
 }
 
-// HeadSize is how many bytes of a file tell what it is.
+// HeadSize is the number of leading bytes needed to detect a file's format.
 const HeadSize = 4096
 
 const fromPrefix = "From "
 
 func hasFrom(line []byte) bool { return bytes.HasPrefix(line, []byte(fromPrefix)) }
 
-// plainSpaces replaces the no-break spaces, in UTF-8 or Latin-1, that a copy from a web page has.
+// plainSpaces replaces UTF-8 or Latin-1 no-break spaces, which come from copying a web page.
 func plainSpaces(line []byte) []byte {
 	if utf8.Valid(line) {
 		return bytes.ReplaceAll(line, []byte("\u00a0"), []byte(" "))
@@ -80,15 +80,15 @@ var (
 		`^From ` + sender + `((?:` + ctime + `|` + rfcTime + `)` + zone +
 			`)(?: remote from \S+)?\s*$`)
 	bareLine = regexp.MustCompile(`^From -?\s*$`) // as Thunderbird writes it
-	// senderLine has a sender alone, or an address and a date in a form that datedLine lacks.
+	// senderLine matches a sender alone, or an address and a date that datedLine does not match.
 	senderLine = regexp.MustCompile(`^From (?:\S+|(?:\S+@\S+|MAILER-DAEMON|-)[ \t].*\d.*)\s*$`)
 	fieldLine  = regexp.MustCompile(`^[A-Za-z][\w.-]*:`)
 )
 
-// Split calls f for each message of an mbox: mboxo, mboxrd, mboxcl or mboxcl2. A message begins at
-// a "From " line with a sender and a date, unless that is within a body whose Content-Length fits.
-// Without a date, the line must stand between an empty line and a header.
-// One of more than largest bytes comes without its Octets.
+// Split calls f for each message of an mbox (mboxo, mboxrd, mboxcl or mboxcl2). A message begins at
+// a "From " line with a sender and a date, unless the line is inside a body with a valid
+// Content-Length. An undated line counts only between an empty line and a header. A message of more
+// than largest bytes has nil Octets.
 func Split(r io.Reader, largest int64, f func(Message) error) error {
 	s := &splitter{window: newWindow(r), largest: largest}
 	head := s.peek(HeadSize)
@@ -144,7 +144,7 @@ func (s *splitter) next() Message {
 	return m
 }
 
-// endsAt reports whether the file ends, or another message begins, so many bytes ahead.
+// endsAt reports whether the file ends or another message begins at the given lookahead offset.
 func (s *splitter) endsAt(at int, afterEmpty bool) bool {
 	switch line := s.lineAt(at); {
 	case !hasFrom(line):
@@ -169,8 +169,8 @@ func (s *splitter) atMangledFrom() bool {
 	return (datedLine.Match(plain) || senderLine.Match(plain)) && fieldLine.Match(s.lineAt(len(line)))
 }
 
-// headerAt reports whether the header of a message begins so many bytes ahead: only fields, and
-// among them one that mail has.
+// headerAt reports whether a message header begins at the given lookahead offset: only fields, at
+// least one of them typical of mail.
 func (s *splitter) headerAt(at int) bool {
 	const maxHeader = 64 << 10 // bytes that are looked at
 	mail := false
@@ -186,7 +186,7 @@ func (s *splitter) headerAt(at int) bool {
 	return mail
 }
 
-// contentLength is what the header that was just read says, if the message can end there; else 0.
+// contentLength returns the current header's Content-Length if a message can end there, else 0.
 func (s *splitter) contentLength() int {
 	value, _ := message.FindHeader(s.raw, "Content-Length")
 	n, err := strconv.Atoi(value)
@@ -205,7 +205,7 @@ func isEmpty(line []byte) bool { return len(bytes.TrimRight(line, "\r\n")) == 0 
 // gitDate stands in the "From " line of every patch that git writes.
 const gitDate = "Mon Sep 17 00:00:00 2001"
 
-// describe fills in what the header and the "From " line, if there is one, say.
+// describe sets the date and metadata from the header and the optional "From " line.
 func (m *Message) describe(from string) {
 	header, _, _ := bytes.Cut(m.Octets, []byte("\r\n\r\n"))
 	if match := datedLine.FindStringSubmatch(from); match != nil {
@@ -221,9 +221,9 @@ func (m *Message) describe(from string) {
 	m.Meta, m.Truncated = metaOf(from, header)
 }
 
-// unquote returns a message with CRLF, without the empty line that ends it in an mbox, and without
-// the ">" ahead of lines that look like the start of one. A writer that left one such line alone
-// quoted none (mboxcl2); one that counts bytes does not quote what is quoted already (mboxcl).
+// unquote converts a message to CRLF, and removes the mbox's trailing empty line and the ">" before
+// quoted "From " lines. If one such line is unquoted, the writer quoted none (mboxcl2). A writer
+// that uses Content-Length does not quote already quoted lines (mboxcl).
 func unquote(raw []byte, counted bool) []byte {
 	raw = bytes.TrimSuffix(bytes.TrimSuffix(raw, []byte("\n")), []byte("\r"))
 	quotes := !bytes.Contains(raw, []byte("\n"+fromPrefix))

@@ -7,12 +7,12 @@ import (
 	"trivet/storage/message"
 )
 
-// Meta is what a program knew about a message.
+// Meta holds the flags and labels that another program stored for a message.
 type Meta struct {
 	Flags    []string // and keywords, as IMAP names them
-	Folders  []string // that its labels name; none: it belongs where its file does
-	Expunged bool     // it was deleted, and the file was not compacted since
-	// Unrecognized: it has labels, and none is known as one of Gmail's own.
+	Folders  []string // from its labels; if empty, the file determines the folder
+	Expunged bool     // deleted, but still in the uncompacted file
+	// Unrecognized reports that the message has labels but no known Gmail system label.
 	Unrecognized bool
 }
 
@@ -25,11 +25,11 @@ const (
 	forwarded = "$Forwarded"
 )
 
-// maxField is how many bytes of a field with flags or labels are read.
+// maxField is the number of bytes read from a header field with flags or labels.
 const maxField = 16 << 10
 
-// metaOf reads the fields in which programs keep state. A message that went through several has
-// those of all: the ones count of the program that wrote the "From " line.
+// metaOf parses the header fields in which mail programs store state. If several programs left
+// fields, it uses those of the program that wrote the "From " line.
 func metaOf(from string, header []byte) (m Meta, truncated bool) {
 	field := func(name string) string {
 		value, _ := message.FindHeader(header, name)
@@ -59,7 +59,7 @@ var statusLetters = map[rune]string{
 	'R': seen, 'A': answered, 'F': flagged, 'D': deleted, 'T': draft,
 }
 
-// The flags by the number of their bit.
+// Flags indexed by bit number.
 var (
 	mozillaBits = []string{0: seen, 1: answered, 2: flagged, 12: forwarded, 21: deleted}
 	appleBits   = []string{0: seen, 1: deleted, 2: answered, 4: flagged, 6: draft, 8: forwarded}

@@ -21,8 +21,8 @@ func IsSingle(head []byte) bool {
 	return fieldLine.Match(head) && mailField.Match(head)
 }
 
-// ReadSingle reads a file that has one message. Apple Mail's .emlx has the length ahead of it, and
-// a property list behind.
+// ReadSingle parses a file that holds one message. In Apple Mail's .emlx, a length precedes the
+// message and a property list follows it.
 func ReadSingle(file []byte) (m Message, err error) {
 	var plist, from []byte
 	if match := emlxLength.FindSubmatch(file); match != nil {
@@ -51,7 +51,7 @@ func ReadSingle(file []byte) (m Message, err error) {
 	return m, nil
 }
 
-// CRLF turns bare line feeds into CRLF, which IMAP's sizes and signatures count on.
+// CRLF converts bare line feeds to CRLF, which IMAP sizes and signatures require.
 func CRLF(text []byte) []byte {
 	out := make([]byte, 0, len(text)+len(text)/30)
 	for line := range bytes.Lines(text) {

@@ -12,8 +12,8 @@ const (
 	maxPiece = 1024 // bytes of a line that are looked at together
 )
 
-// window reads a stream and can look any distance ahead, which a bufio.Reader cannot. What it
-// returns stays valid.
+// window reads a stream with unlimited lookahead, which bufio.Reader lacks. Returned slices stay
+// valid.
 type window struct {
 	r      io.Reader
 	ahead  []byte
@@ -52,7 +52,7 @@ func (w *window) peek(n int) []byte {
 	return w.ahead[:min(n, len(w.ahead))]
 }
 
-// lineAt returns the line, or the first piece of it, that follows bytes that were peeked at.
+// lineAt returns up to maxPiece bytes of the line at an offset that has already been peeked.
 func (w *window) lineAt(at int) []byte {
 	line := w.peek(at + maxPiece)[at:]
 	if end := bytes.IndexByte(line, '\n'); end >= 0 {

@@ -1,3 +1,3 @@
-// Package recipient reads lists of addresses as people type them and as other programs copy them.
-// What may be a mistyped address is an error: nobody is left out without a word.
+// Package recipient parses address lists as people type them and as other programs copy them.
+// Anything that may be a mistyped address is an error, so that no recipient is silently dropped.
 package recipient

@@ -10,7 +10,7 @@ import (
 	"unicode"
 )
 
-// Error is a piece of a list that is no address.
+// Error reports a list entry that is not a valid address.
 type Error struct{ Text string }
 
 func (e *Error) Error() string { return "invalid address: " + e.Text }
@@ -19,7 +19,8 @@ func (e *Error) Error() string { return "invalid address: " + e.Text }
 var token = regexp.MustCompile(
 	`"(?:[^"\\]|\\.)*"(?:@[^\s,;]+)?|<[^<>]*>|\[[^\[\]]*\]|\([^()]*\)|[^\s,;<>"()\[\]]+|[^ ]`)
 
-// Parse reads a list of RFC 5322, or else entries between semicolons, commas, spaces or line ends.
+// Parse parses an RFC 5322 address list or, failing that, entries separated by semicolons, commas,
+// spaces or line breaks.
 func Parse(text string) ([]*mail.Address, error) {
 	text = strings.Map(plain, text)
 	list, err := mail.ParseAddressList(text)
@@ -40,12 +41,14 @@ func Parse(text string) ([]*mail.Address, error) {
 	return p.list, nil
 }
 
-// labels reports whether an address only stands for the next one, as in "a@b <a@b>".
+// labels reports whether the address t is only a display name for the next token, as in "a@b
+// <a@b>".
 func labels(t, next string) bool {
 	return strings.EqualFold(bare(t), bare(next)) || t[0] != '<' && next[0] == '<'
 }
 
-// plain replaces what word processors and other keyboards put into a list.
+// plain normalises separators and invisible characters from word processors and non-Latin
+// keyboards.
 func plain(r rune) rune {
 	switch {
 	case r == '\r', r == '\n', r == '；':
@@ -92,7 +95,7 @@ func (p *parser) address(t string) error {
 	if err != nil {
 		return &Error{t}
 	}
-	// "ann smith@example.org" is a slip: a name needs brackets, quotes or a cell of its own.
+	// "ann smith@example.org" is a typo: a name needs brackets, quotes or a cell of its own.
 	if name != "" {
 		last := p.words[len(p.words)-1]
 		apart := strings.ContainsAny(t[:1], "<[(") || last == "\t" || last[0] == '"'
@@ -104,7 +107,8 @@ func (p *parser) address(t string) error {
 	return nil
 }
 
-// isName tells "Last, First" from something that was meant to be a recipient ahead of a name.
+// isName reports whether words are a name like "Last, First" rather than a mistyped recipient
+// followed by a name.
 func isName(words []string) bool {
 	for i, word := range words[1:] {
 		before := words[i]
@@ -117,7 +121,7 @@ func isName(words []string) bool {
 	return true
 }
 
-// endEntry takes what is left for the cell beside an address, or for a quoted address.
+// endEntry treats the remaining words as the name cell beside an address, or as a quoted address.
 func (p *parser) endEntry() error {
 	switch name := p.name(); {
 	case name == "":
@@ -143,7 +147,7 @@ func (p *parser) name() string {
 
 var scheme = regexp.MustCompile(`(?i)\b(?:mailto|smtp):`)
 
-// bare is an address without brackets, quotation marks and what a link has around it.
+// bare strips brackets, quotation marks and URI syntax from an address.
 func bare(t string) string {
 	t = strings.Trim(t, " <>[]()'‘’“”„")
 	if at := scheme.FindStringIndex(t); at != nil && at[0] == 0 {

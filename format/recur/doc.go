@@ -1,5 +1,4 @@
-// Package recur reads, writes and expands recurrence rules (RFC 5545, 3.3.10). It counts in wall
-// time, given as if it were UTC: zones are the caller's business. Every expansion draws on a
-// [Budget], so a rule without an end, or without any instance, costs a bounded time. It touches no
-// state.
+// Package recur parses, formats and expands recurrence rules (RFC 5545, 3.3.10). It works in wall
+// time represented as UTC; the caller handles time zones. Every expansion draws on a [Budget], so
+// even a rule with no end or no instances takes bounded time. The package is stateless.
 package recur

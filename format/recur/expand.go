@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Budget is how many more steps may be taken. A step looks at one day or one instance.
+// Budget is the number of steps that expansion may still take. A step examines one day or instance.
 type Budget int
 
-// Spend takes steps, and reports whether there were so many.
+// Spend deducts steps and reports whether the budget covered them.
 func (b *Budget) Spend(steps int) bool {
 	*b -= Budget(steps)
 	return !b.Exhausted()
@@ -57,7 +57,7 @@ func (r Rule) instances(
 		if x.offsets = x.times(); !budget.Spend(len(x.offsets)) {
 			return
 		}
-		if r.Count == 0 { // nothing has to be counted, so what comes before from is passed over
+		if r.Count == 0 { // no COUNT, so periods before from can be skipped
 			period = max(0, x.periodOf(from))
 		}
 		for t := range x.candidates(period, to.Unix()) {
@@ -72,8 +72,8 @@ func (r Rule) instances(
 	}
 }
 
-// Includes reports whether the pattern gives t. Here start is an instance only if it fits the
-// pattern, as for an EXRULE (RFC 2445, 4.8.5.2).
+// Includes reports whether the rule generates t. Here start is an instance only if it matches the
+// rule, as for an EXRULE (RFC 2445, 4.8.5.2).
 func (r Rule) Includes(start, t time.Time, budget *Budget) bool {
 	for range r.instances(start, false, t, t, budget) {
 		return true
@@ -81,7 +81,7 @@ func (r Rule) Includes(start, t time.Time, budget *Budget) bool {
 	return false
 }
 
-// filled takes from the start what the rule does not say.
+// filled returns the rule with its unspecified parts taken from start.
 func (r Rule) filled(start time.Time) Rule {
 	r.Interval = max(r.Interval, 1)
 	switch {
@@ -97,7 +97,7 @@ func (r Rule) filled(start time.Time) Rule {
 	return r
 }
 
-// expansion goes through the periods of a rule, which are numbered from that of the start.
+// expansion iterates over a rule's periods. Period 0 contains the start.
 type expansion struct {
 	Rule
 	start   time.Time
@@ -142,7 +142,7 @@ func (x *expansion) bounds(period int64) (begin, end int64) {
 	return begin + n*lengths[x.Frequency], begin + (n+1)*lengths[x.Frequency]
 }
 
-// periodOf is the last period that begins no later than t.
+// periodOf returns the last period that begins no later than t.
 func (x *expansion) periodOf(t time.Time) int64 {
 	switch years := t.Year() - x.start.Year(); x.Frequency {
 	case Yearly:
@@ -154,7 +154,7 @@ func (x *expansion) periodOf(t time.Time) int64 {
 	return (t.Unix() - begin) / (end - begin) / int64(x.Interval)
 }
 
-// weekOf is when the week of t begins.
+// weekOf returns the start of t's week, in Unix seconds.
 func (x *expansion) weekOf(t time.Time) int64 {
 	return floor(t.Unix(), day) - int64((int(t.Weekday())+13-x.WeekStart)%7)*day
 }
@@ -182,7 +182,8 @@ func (x *expansion) candidates(period, last int64) iter.Seq[int64] {
 	}
 }
 
-// excluded is, for periods shorter than a day, the longest unit around t that has no instance.
+// excluded returns, for frequencies below daily, the length in seconds of the largest unit around t
+// that has no instance, or 0.
 func (x *expansion) excluded(t time.Time) int64 {
 	switch {
 	case x.Frequency >= Daily:
@@ -209,7 +210,7 @@ func (x *expansion) appendDays(days []int64, begin, end int64) []int64 {
 	return days
 }
 
-// positions yields which of the n instances of a period BYSETPOS chooses.
+// positions yields the indexes that BYSETPOS selects among a period's n instances.
 func (x *expansion) positions(n int) iter.Seq[int] {
 	if len(x.Position) == 0 {
 		return func(yield func(int) bool) {
@@ -230,7 +231,8 @@ func (x *expansion) positions(n int) iter.Seq[int] {
 	return slices.Values(slices.Compact(chosen))
 }
 
-// allows reports whether a list is empty or has the nth of so many, counted from either end.
+// allows reports whether list is empty or contains position nth, counted from either end of a range
+// of the given length.
 func allows(list []int, nth, of int) bool {
 	return len(list) == 0 || slices.Contains(list, nth) || slices.Contains(list, nth-of-1)
 }
@@ -243,7 +245,7 @@ func daysInYear(t time.Time) int {
 	return time.Date(t.Year(), 12, 31, 0, 0, 0, 0, time.UTC).YearDay()
 }
 
-// inWeeks turns the nth of so many days into the nth of so many of that weekday.
+// inWeeks converts "day nth of a period" to that weekday's ordinal and its count in the period.
 func inWeeks(nth, of int) (int, int) { return (nth + 6) / 7, (nth+6)/7 + (of-nth)/7 }
 
 func (x *expansion) hasDay(t time.Time) bool {
@@ -252,7 +254,7 @@ func (x *expansion) hasDay(t time.Time) bool {
 		allows(x.YearDays, t.YearDay(), daysInYear(t))
 }
 
-// hasWeek numbers a week by its fourth day, as ISO 8601 does.
+// hasWeek reports whether t matches BYWEEKNO. A week is numbered by its fourth day, as in ISO 8601.
 func (x *expansion) hasWeek(t time.Time) bool {
 	if len(x.Weeks) == 0 {
 		return true

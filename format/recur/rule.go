@@ -41,7 +41,7 @@ const (
 // Rule is an RRULE.
 type Rule struct {
 	Frequency Frequency
-	Interval  int    // 0 is 1
+	Interval  int    // 0 means 1
 	Count     int    // 0: for ever, or Until
 	Until     string // in one of the layouts; empty: for ever, or Count times
 	WeekStart int    // days after Monday
@@ -57,7 +57,7 @@ type Day struct {
 	Nth     int // of the month or the year, from its end if negative; 0: each
 }
 
-// list is a part of a rule that has numbers.
+// list describes a rule part that holds numbers, and their valid range.
 type list struct {
 	name      string
 	numbers   *[]int
@@ -103,7 +103,7 @@ func (r *Rule) set(name, value string) (ok bool) {
 		r.WeekStart, ok = (day+6)%7, day >= 0
 	case "BYDAY":
 		return r.setDays(value)
-	case "RSCALE", "SKIP": // RFC 7529, as far as it changes nothing
+	case "RSCALE", "SKIP": // RFC 7529: only the default values
 		return value == "GREGORIAN" || value == "OMIT"
 	default:
 		for _, l := range r.lists() {
@@ -149,7 +149,7 @@ func (r *Rule) setDays(value string) bool {
 	return true
 }
 
-// End is the last second that Until allows, if there is one.
+// End returns the last second that Until allows, and whether Until is set.
 func (r Rule) End() (time.Time, bool) {
 	text := strings.TrimSuffix(r.Until, "Z")
 	if len(text) == len(LayoutDate) {

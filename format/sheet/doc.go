@@ -1,10 +1,10 @@
-// Package sheet reads and writes CSV as spreadsheets do.
+// Package sheet reads and writes CSV as spreadsheets use it.
 //
-// A file is read twice. [Inspect] works out its [Layout]: the charset, the separator, the line of
-// the header, and for each column a [Reading] with the line that decided it. That value is shown to
-// whoever imports, who can overrule it with [Options]. Then [Layout.Each] gives the rows, with
-// numbers and dates as SQL writes them. What can be read in two ways stays text, and says so.
-// Totals, rows of units and further headers are left out, and each is named.
+// A file is read twice. [Inspect] detects its [Layout]: the charset, the separator, the header
+// line, and each column's [Reading] with the line that determined it. The user sees the layout and
+// can override it with [Options]. [Layout.Each] then yields the rows, with numbers and dates in SQL
+// form. Ambiguous values are reported and generally stay text. Totals, unit rows and additional
+// headers are skipped, and each is reported.
 //
-// The package reads streams and touches neither files nor state.
+// The package reads streams and accesses neither the file system nor stored state.
 package sheet

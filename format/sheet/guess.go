@@ -8,31 +8,31 @@ import (
 	"strings"
 )
 
-// Cell is a place in a column that is given as a reason.
+// Cell identifies a cell that is cited as evidence for a decision.
 type Cell struct {
 	Line int    `json:"line,omitempty"`
-	Text string `json:"value,omitempty"` // its beginning, on one line
+	Text string `json:"value,omitempty"` // the start of its text, on one line
 }
 
 func cellAt(line int, text string) Cell {
 	return Cell{line, strings.Join(strings.Fields(fmt.Sprintf("%.40s", text)), " ")}
 }
 
-// hypothesis is a reading that has fitted all cells of a column so far, and what it met.
+// hypothesis is a reading that fits all cells of a column so far, with the evidence collected.
 type hypothesis struct {
 	Reading
 	unit        string
 	fine        bool
 	bare        bool // a cell has no unit
-	amount      bool // the column's name, or a cell, is not that of a version
-	version     bool // the column's name is that of one
-	tenth       bool // a cell ends like the tenth or twentieth minor version
-	changed     Cell // the first that SQL writes differently
+	amount      bool // the column name or a cell suggests amounts, not versions
+	version     bool // the column name suggests version numbers
+	tenth       bool // a cell ends in .10 or .20
+	changed     Cell // the first cell that conversion changes
 	unsure      Cell
 	short, zero Cell // with one decimal; with more, of which the last is a zero
 }
 
-// admits notes a cell, and reports whether the column can still be guessed to be read so.
+// admits records a cell and reports whether the reading remains plausible for the column.
 func (h *hypothesis) admits(v value, cell string, line int) bool {
 	note := func(first *Cell, is bool) {
 		if is && first.Line == 0 {
@@ -52,7 +52,7 @@ func (h *hypothesis) admits(v value, cell string, line int) bool {
 
 func (h *hypothesis) isDate() bool { return dateLayouts[h.Reading] != nil }
 
-// doubt is a cell for which the column had better stay text, if there is one.
+// doubt returns a cell that suggests keeping the column as text, or the zero Cell.
 func (h *hypothesis) doubt() Cell {
 	switch {
 	case h.isDate(), !h.fine && h.unit == "":
@@ -77,14 +77,14 @@ func (h *hypothesis) sqlType() string {
 	return "INTEGER"
 }
 
-// guess rules out readings of a column, cell by cell.
+// guess infers a column's reading by eliminating hypotheses cell by cell.
 type guess struct {
 	name     string
-	fixed    Reason // why there was one reading from the start; empty: there were all
+	fixed    Reason // why the reading was fixed in advance; empty if it is inferred
 	left     []*hypothesis
 	first    Cell
-	decisive Cell // the last that ruled one out
-	twofold  Cell // the first that two readings differ in
+	decisive Cell // the last cell that eliminated a reading
+	twofold  Cell // the first cell on which two readings differ
 
 	sampled, numbers int // the first cells, and how many of them are numbers
 }
@@ -111,7 +111,7 @@ func newGuess(name string, o Options) *guess {
 	return g
 }
 
-// check refuses a cell that does not fit the reading that was chosen for its column.
+// check returns an error if a cell does not fit the reading chosen for its column.
 func (g *guess) check(cell string, line int) error {
 	if g.fixed != Chosen || strings.TrimSpace(cell) == "" {
 		return nil
@@ -122,7 +122,7 @@ func (g *guess) check(cell string, line int) error {
 	return nil
 }
 
-// add takes a cell that has passed check.
+// add updates the hypotheses with a cell that has passed check.
 func (g *guess) add(cell string, line int) {
 	if strings.TrimSpace(cell) == "" {
 		return
@@ -162,7 +162,8 @@ func misfit(column string, r Reading, cell string, line int) error {
 // proven reports whether the cells of the column fit one reading besides text.
 func (g *guess) proven() bool { return len(g.left) == 2 && g.left[0].doubt().Line == 0 }
 
-// column decides. Of two readings that differ, one is taken that the rest of the file has.
+// column returns the final decision. Of two conflicting readings it prefers the one that other
+// columns use.
 func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 	h, text := g.left[0], g.left[len(g.left)-1]
 	reason, cell := ByCell, g.decisive
@@ -176,7 +177,7 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 			h = g.left[1]
 		}
 	case twofold:
-		// 1.234 is what it is in SQL, but where semicolons tell of decimal commas.
+		// Read 1.234 as SQL does, unless semicolon separators suggest decimal commas.
 		if reason, cell = Ambiguous, g.twofold; h.changed.Line != 0 || separator == ";" {
 			h = text
 		}

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// Options say what is not to be guessed.
+// Options overrides the automatic detection.
 type Options struct {
 	Dialect
 	Columns map[string]Reading // by name
-	// Types are those of the table that takes the rows, by the names of its columns in lower case.
-	// What goes into a column of text is not converted.
+	// Types holds the target table's column types by lower-case column name. Values for a text
+	// column are not converted.
 	Types map[string]string
-	// KeepAllRows takes totals, units and further headers for data.
+	// KeepAllRows treats totals, unit rows and additional headers as data.
 	KeepAllRows bool
 	// SkipInvalid leaves out the rows that cannot be read. Otherwise they fail the whole file.
 	SkipInvalid bool
@@ -24,57 +24,57 @@ type Options struct {
 
 var textType = regexp.MustCompile(`(?i)text|char|clob`)
 
-// Layout is what was decided about a file.
+// Layout describes how a file is read.
 type Layout struct {
 	Dialect
-	CharsetLine int      `json:"charset_line,omitempty"` // that is not UTF-8, if that decided
+	CharsetLine int      `json:"charset_line,omitempty"` // the first non-UTF-8 line, if any
 	Rows        int      `json:"rows"`
 	EmptyRows   int      `json:"empty_rows"` // left out
 	Columns     []Column `json:"columns"`    // without those that have neither name nor cells
-	// Skipped are the rows below the header that are not among Rows, by line.
+	// Skipped lists the rows below the header that are not counted in Rows, in line order.
 	Skipped []SkippedRow `json:"skipped_rows"`
 	// Suspect is a last row that is kept, though it may be a total.
 	Suspect Cell `json:"suspect_row,omitzero"`
 	// SuspectHeader is a first row that is kept, though it may be another header.
 	SuspectHeader Cell `json:"suspect_header,omitzero"`
-	// SkipInvalid is that of the [Options].
+	// SkipInvalid is copied from the [Options].
 	SkipInvalid bool `json:"-"`
 
 	given   Dialect
-	renamed bool // a column had no name of its own, or a number for one
+	renamed bool // a column name was missing, duplicated or numeric
 }
 
-// Column is how a column is read, and why.
+// Column describes how a column is read, and why.
 type Column struct {
 	Name      string  `json:"name"`
 	Reading   Reading `json:"read_as"`
 	Type      string  `json:"type"`           // in a new table
-	Unit      string  `json:"unit,omitempty"` // that is taken off: 12 % is 12
-	Converted bool    `json:"converted"`      // cells are written differently than in the file
+	Unit      string  `json:"unit,omitempty"` // stripped from values: 12 % becomes 12
+	Converted bool    `json:"converted"`      // conversion changes some cells
 	Reason    Reason  `json:"reason"`
 	Cell
 
 	field int
 }
 
-// Reason is why a column is read as it is.
+// Reason explains the choice of a column's reading.
 type Reason string
 
 // The reasons. The first four come with a [Cell].
 const (
-	ByCell    Reason = "cell"      // it ruled out the other readings
-	Mixed     Reason = "mixed"     // it does not fit the numbers or dates around it
-	ByOthers  Reason = "others"    // it has two readings, and other columns have one of them
-	Ambiguous Reason = "ambiguous" // it has two readings, and nothing decides
+	ByCell    Reason = "cell"      // the cell ruled out the other readings
+	Mixed     Reason = "mixed"     // the cell does not fit the column's numbers or dates
+	ByOthers  Reason = "others"    // the cell has two readings, and other columns use one of them
+	Ambiguous Reason = "ambiguous" // the cell has two readings, and nothing decides
 	Chosen    Reason = "chosen"    // by [Options].Columns
 	ByTable   Reason = "table"     // by [Options].Types
 	Empty     Reason = "empty"     // there are no cells
 )
 
-// Doubtful reports whether the column may well be meant otherwise.
+// Doubtful reports whether the column's reading may be wrong.
 func (c Column) Doubtful() bool { return c.Reason == Mixed || c.Reason == Ambiguous }
 
-// Guessed reports whether anything was decided that somebody should look at.
+// Guessed reports whether the layout involved a guess that the user should review.
 func (l *Layout) Guessed() bool {
 	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
 		len(l.Skipped) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
@@ -119,7 +119,7 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 	return l, nil
 }
 
-// addRow has the guesses learn from a row, unless it has a cell that does not fit a chosen reading.
+// addRow feeds a row to the guesses, or marks it invalid if a cell does not fit a chosen reading.
 func (l *Layout) addRow(guesses []*guess, row []string, line int) error {
 	for i, g := range guesses {
 		if err := g.check(row[i], line); err != nil {
@@ -144,7 +144,7 @@ func open(file io.Reader, d Dialect) (r *Reader, header []string, err error) {
 	record, _, err := r.Next()
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, nil, errors.New("the file has no names of columns")
+		return nil, nil, errors.New("the file has no header row")
 	case len(record) > MaxColumns:
 		return nil, nil, fmt.Errorf("the file has more than %d columns", MaxColumns)
 	}
@@ -154,7 +154,8 @@ func open(file io.Reader, d Dialect) (r *Reader, header []string, err error) {
 	return r, header, err
 }
 
-// namesOf gives a column without a name of its own its number: column_1, price_4.
+// namesOf returns unique column names. An empty or duplicate name gets its number: column_1,
+// price_4.
 func namesOf(header []string) (names []string) {
 	taken := map[string]bool{}
 	for i, name := range header {
@@ -175,7 +176,7 @@ func (o Options) check(names []string) error {
 			return fmt.Errorf("there is no column %q: the file has %.40q", name, names)
 		}
 		if !slices.Contains(Readings(), reading) {
-			return fmt.Errorf("column %s: %q is none of %s", name, reading, Readings())
+			return fmt.Errorf("column %s: %q is not one of %s", name, reading, Readings())
 		}
 	}
 	return nil
@@ -198,13 +199,13 @@ func (l *Layout) decide(header []string, guesses []*guess) {
 	}
 }
 
-// Each reads the file that was inspected, and calls f for each row with a cell for each of Columns.
-// The row is good until f returns.
+// Each reads the inspected file and calls f for each row, with one cell per entry of Columns. The
+// row is valid until f returns.
 func (l *Layout) Each(file io.Reader, f func(row []string) error) error {
 	return l.EachLine(file, func(row []string, _ int) error { return f(row) })
 }
 
-// EachLine is [Layout.Each] with the line of each row.
+// EachLine is like [Layout.Each] but also passes each row's line number.
 func (l *Layout) EachLine(file io.Reader, f func(row []string, line int) error) error {
 	r, header, err := open(file, l.given)
 	if err != nil {

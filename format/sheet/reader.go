@@ -21,18 +21,18 @@ const (
 	MaxColumns = 2000     // as in SQLite
 )
 
-// Dialect is how a file is written. What is not set is found out.
+// Dialect describes a CSV file's format. Unset fields are detected.
 type Dialect struct {
 	Charset    string `json:"charset"`
 	Separator  string `json:"separator"`   // one character, or "tab"
-	HeaderLine int    `json:"header_line"` // from 1; what is above it is left out
+	HeaderLine int    `json:"header_line"` // from 1; earlier lines are skipped
 }
 
 // Reader reads the records of a file, from its header on.
 type Reader struct {
 	Dialect
-	CharsetLine int   // the first that is not UTF-8, and so is read as Windows-1252; 0: none so far
-	EmptyRows   int   // that were left out so far
+	CharsetLine int   // the first line read as Windows-1252 because it is not UTF-8, or 0
+	EmptyRows   int   // empty rows skipped so far
 	MaxRecord   int64 // bytes; it may be lowered
 
 	csv   *csv.Reader
@@ -40,7 +40,7 @@ type Reader struct {
 	width int              // of the header
 }
 
-// NewReader looks at the beginning of a file.
+// NewReader detects the dialect from the beginning of a file and returns a reader.
 func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 	text, err := textfile.NewReader(file, d.Charset)
 	if errors.Is(err, textfile.ErrBinary) {
@@ -60,7 +60,7 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Empty lines in place of a title keep the numbers of the others right.
+	// Replace the title with empty lines to keep line numbers correct.
 	title, _ := cutLines(head, found.line-1)
 	blank := strings.NewReader(strings.Repeat("\n", bytes.Count(title, []byte("\n"))))
 	r := &Reader{MaxRecord: maxRecord, limit: io.LimitedReader{R: io.MultiReader(blank, text)}}
@@ -73,8 +73,9 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 	return r, err
 }
 
-// Next returns a record in UTF-8, which is good until the next one, and its line. An empty row is
-// none, but for a table of one column, which has no other way to write NULL.
+// Next returns the next record in UTF-8 and its line number. The record is valid until the next
+// call. Empty rows are skipped, except in a single-column table, which has no other way to write
+// NULL.
 func (r *Reader) Next() (record []string, line int, err error) {
 	for {
 		r.limit.N = r.MaxRecord
@@ -101,7 +102,7 @@ func (r *Reader) Next() (record []string, line int, err error) {
 	return record, line, nil
 }
 
-// fieldLimiter fails at a record of too many fields, each of which costs a csv.Reader 40 bytes.
+// fieldLimiter fails on a record with too many fields, each of which costs csv.Reader 40 bytes.
 type fieldLimiter struct {
 	r         io.Reader
 	separator byte
@@ -136,8 +137,8 @@ func filled(record []string) (n int) {
 	return n
 }
 
-// rows calls f for each record below the header, and invalid for each line of those that cannot be
-// read or do not fit the header.
+// rows calls f for each record below the header, and invalid for each line of a record that is
+// malformed or does not fit the header.
 func (r *Reader) rows(
 	f func(row []string, line int) error, invalid func(line int, problem error) error,
 ) error {
@@ -146,10 +147,10 @@ func (r *Reader) rows(
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
 			return nil
-		case isWrong: // an open quotation mark takes lines along
+		case isWrong: // an unclosed quote consumes several lines
 			err = invalid(wrong.StartLine, wrong)
 			for line := wrong.StartLine + 1; line <= wrong.Line && err == nil; line++ {
-				err = invalid(line, fmt.Errorf("line %d is within the quotation of line %d", line,
+				err = invalid(line, fmt.Errorf("line %d continues a quotation from line %d", line,
 					wrong.StartLine))
 			}
 		case err != nil:

@@ -93,15 +93,15 @@ func TestDecisions(t *testing.T) {
 func TestOptions(t *testing.T) {
 	const file = "a;b;A\n1,234;1.2.2026;\xb3\n"
 	for want, o := range map[string]Options{
-		"1,234|2026-02-01|³": {},
-		"1234|1.2.2026":      {Columns: map[string]Reading{"a": DecimalPoint, "b": Text}},
-		"1,234|1.2.2026":     {Types: map[string]string{"b": "VARCHAR(10)"}},
-		"|ł":                 {Dialect: Dialect{Charset: "windows-1250"}},
-		"line 2, column A_3": {Columns: map[string]Reading{"A_3": DayFirst}},
-		`no column "c"`:      {Columns: map[string]Reading{"c": Text}},
-		`"money" is none of`: {Columns: map[string]Reading{"a": "money"}},
-		"unknown charset":    {Dialect: Dialect{Charset: "mine"}},
-		"header in line 9":   {Dialect: Dialect{HeaderLine: 9}},
+		"1,234|2026-02-01|³":    {},
+		"1234|1.2.2026":         {Columns: map[string]Reading{"a": DecimalPoint, "b": Text}},
+		"1,234|1.2.2026":        {Types: map[string]string{"b": "VARCHAR(10)"}},
+		"|ł":                    {Dialect: Dialect{Charset: "windows-1250"}},
+		"line 2, column A_3":    {Columns: map[string]Reading{"A_3": DayFirst}},
+		`no column "c"`:         {Columns: map[string]Reading{"c": Text}},
+		`"money" is not one of`: {Columns: map[string]Reading{"a": "money"}},
+		"unknown charset":       {Dialect: Dialect{Charset: "mine"}},
+		"header in line 9":      {Dialect: Dialect{HeaderLine: 9}},
 	} {
 		if _, rows, err := read(t, file, o); !strings.Contains(fmt.Sprint(rows, err), want) {
 			t.Errorf("%s, %v; want %s", rows, err, want)

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// Bounds of what the sieve looks at to judge the rows below the header.
+// Limits on the lookahead used to classify the rows below the header.
 const (
 	lookAheadRows  = 20
 	lookAheadBytes = 1 << 20
 	maxHeaderRows  = 2 // besides the first
 )
 
-// sieve tells the rows of data from those that spreadsheets put around them. It holds rows back
-// until it has seen enough of what follows.
+// sieve separates data rows from the extra headers and totals that spreadsheets add. It buffers
+// rows until it has enough lookahead.
 type sieve struct {
 	layout *Layout
 	header []string
@@ -22,7 +22,7 @@ type sieve struct {
 
 	held    []record
 	bytes   int
-	started bool // the rows below the header are judged
+	started bool // the first rows below the header have been classified
 	totals  totals
 }
 
@@ -37,7 +37,7 @@ func (s *sieve) add(row []string, line int) error {
 	return s.release(1)
 }
 
-// release judges all but the last few rows that are held; with 0, the file has ended.
+// release classifies all buffered rows but the last few. few is 0 at the end of the file.
 func (s *sieve) release(few int) error {
 	for n := 0; !s.started && n < maxHeaderRows && len(s.held) > 1; n++ {
 		reason := s.headerReason(s.held[0].fields, s.held[1:])
@@ -121,11 +121,11 @@ func isValue(cell string) bool {
 type shape struct {
 	values int // numbers and dates
 	units  int // above numbers
-	// isLetter is whether the only unit is a letter, which may be a size or a grade as well.
+	// isLetter reports that the only unit is a single letter, which may also be a size or a grade.
 	isLetter bool
 	words    map[string]bool // other text above numbers
 	texts    int             // above text, and no units
-	gaps     int             // empty cells above a column of text that has no other
+	gaps     int             // empty cells above a text column with no other empty cell
 }
 
 func shapeOf(row []string, below []record) shape {
@@ -160,8 +160,8 @@ func shapeOf(row []string, below []record) shape {
 	return s
 }
 
-// headerReason says why a row directly below the header is no data; empty: it is data. One word
-// among the numbers of a column is not enough, since that is how people write a missing value.
+// headerReason returns why a row directly below the header is not data, or "" if it is data. One
+// word in a numeric column is not enough, since people write missing values that way.
 func (s *sieve) headerReason(row []string, below []record) SkipReason {
 	shape, names := shapeOf(row, below), map[string]bool{}
 	for _, name := range s.header {
@@ -181,11 +181,11 @@ func (s *sieve) headerReason(row []string, below []record) SkipReason {
 	return ""
 }
 
-// numbersName is a common name for a column of numbers.
+// numbersName matches common names of numeric columns.
 var numbersName = regexp.MustCompile(`(?i)^(quantity|qty|amount|price|value|number|weight|cost|` +
 	`menge|anzahl|betrag|preis|wert|gewicht|quantité|montant|prix|valeur|cantidad|importe|precio)\.?$`)
 
-// hasName reports whether a row repeats a name of the header, or has a common one above numbers.
+// hasName reports whether a row repeats a header name or has a typical column name above numbers.
 func (s *sieve) hasName(row []string, shape shape) bool {
 	for i, cell := range row {
 		cell = strings.TrimSpace(cell)

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// MaxSkipped is the most rows that are left out of one file, so that each can be named.
+// MaxSkipped limits the rows skipped in one file, so that each can be reported.
 const MaxSkipped = 10_000
 
-// SkipReason is why a row is left out.
+// SkipReason explains why a row is skipped.
 type SkipReason string
 
-// The reasons. The first three are those of rows that are no data.
+// The reasons for skipping a row. The first three are for rows that are not data.
 const (
 	TotalRow   SkipReason = "total"
 	UnitsRow   SkipReason = "units"
@@ -37,7 +37,7 @@ func (l *Layout) Invalid() (n int) {
 	return n
 }
 
-// Refuse moves a row from Rows to Skipped, because the table does not take it.
+// Refuse moves a row from Rows to Skipped because the table rejected it.
 func (l *Layout) Refuse(line int, problem string) {
 	l.Rows--
 	l.Skipped = slices.Insert(l.Skipped, l.skippedBefore(line),
@@ -69,7 +69,7 @@ func (l *Layout) skip(row SkippedRow) error {
 		MaxSkipped, first.Problem)
 }
 
-// errInvalid names all invalid rows; nil: there are none.
+// errInvalid returns an error that lists all invalid rows, or nil if there are none.
 func (l *Layout) errInvalid() error {
 	var problems []string
 	for _, row := range l.Skipped {

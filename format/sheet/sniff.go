@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// sampleSize is how many records tell the separator and the header.
+// sampleSize is the number of records used to detect the separator and header.
 const sampleSize = 50
 
-// candidate is what a file looks like with one separator.
+// candidate describes how a file parses with one separator.
 type candidate struct {
 	separator rune
-	spaced    bool // a space follows each
+	spaced    bool // a space follows each separator
 	line      int  // of the header
 	width     int  // of the header
 	fitting   int  // records that are as wide, if that is more than one column
@@ -56,7 +56,7 @@ func cutLines(text []byte, n int) (first, rest []byte) {
 	return text[:len(text)-len(rest)], rest
 }
 
-// onlyNumbers reports whether the lines below the first are a number each.
+// onlyNumbers reports whether every line after the first holds a single number.
 func onlyNumbers(head []byte) bool {
 	records := sample(head, '\t')
 	return len(records) > 1 &&
@@ -104,8 +104,8 @@ func try(head []byte, separator rune, findHeader bool) candidate {
 	return c
 }
 
-// titleLength is how many records stand above the header: lines with one cell, or narrow ones that
-// an empty line sets apart from the table.
+// titleLength returns the number of records above the header: single-cell lines, or narrow lines
+// that an empty line separates from the table.
 func titleLength(records []record) int {
 	widths, usual, most := map[int]int{}, 0, 0
 	for _, r := range records {

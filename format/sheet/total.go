@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// verdict is whether a row sums up others.
+// verdict classifies a row as data or as a total.
 type verdict int
 
 const (
@@ -29,7 +29,7 @@ var (
 type label struct {
 	at      int  // -1: there is none
 	isTotal bool // it begins or ends with one of the labels: "Total 2026", "North Total"
-	isExact bool // and says nothing else
+	isExact bool // the cell has no other words
 	isMean  bool
 }
 
@@ -81,7 +81,7 @@ func numberOf(cell, mark string) number {
 
 func (s *sum) add(n number) { s.value, s.n, s.step = s.value+n.value, s.n+1, max(s.step, n.step) }
 
-// gives reports whether a number is the sum or the mean, of at least so many cells.
+// gives reports whether n is the sum (or, with orMean, the mean) of at least least cells.
 func (s sum) gives(n number, least int, orMean bool) bool {
 	if s.n < least || n.value == 0 {
 		return false
@@ -107,7 +107,7 @@ func (c *columnSums) add(cell string) {
 	isNumber := false
 	for i, mark := range marks {
 		if c.misses[i] > sampleSize && c.misses[i] > c.all[i].n {
-			continue // the column is not read so, and trying takes time
+			continue // wrong mark for this column; skip the costly parse
 		}
 		if n := numberOf(cell, mark); n.ok {
 			c.all[i].add(n)
@@ -132,7 +132,7 @@ func (c *columnSums) gives(cell string, least int, orMean bool) bool {
 	return false
 }
 
-// totals recognises the rows that sum up those above them.
+// totals detects rows that total the rows above them.
 type totals struct {
 	columns []columnSums
 	rows    int // of data
@@ -165,8 +165,8 @@ func (t *totals) evidenceOf(row []string, l label, least int) (e evidence) {
 	return e
 }
 
-// judge takes the next row. A label alone is not enough, since a company may be called Total, and
-// neither is one small number that happens to be a sum.
+// judge classifies the next row. A label alone does not make a total, since a company may be called
+// Total, nor does one small number that happens to match a sum.
 func (t *totals) judge(row []string, isLast bool) verdict {
 	if t.columns == nil {
 		t.columns = make([]columnSums, len(row))

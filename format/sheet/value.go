@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// Reading is how the cells of a column are read.
+// Reading is the format in which a column's cells are parsed.
 type Reading string
 
 // The readings.
@@ -20,12 +20,12 @@ const (
 	YearFirst    Reading = "date-ymd"
 )
 
-// Readings lists them all.
+// Readings returns all readings.
 func Readings() []Reading {
 	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, Text}
 }
 
-// value is a cell that was read.
+// value is a parsed cell.
 type value struct {
 	text   string // as SQL writes it
 	unit   string // % or a currency, which is not in text
@@ -64,7 +64,7 @@ var (
 		`^(?:%|[A-Z]{0,2}\p{Sc}|EUR|USD|GBP|CHF|JPY|CAD|AUD|[SND][EOK]K|PLN|CZK|kr\.?|Fr\.|zł|Kč)$`)
 )
 
-// The digits that SQLite's numbers hold.
+// The number of digits that SQLite's integers and reals hold exactly.
 const integerDigits, realDigits = 18, 15
 
 func readNumber(cell, mark string) (v value, ok bool) {
@@ -103,7 +103,7 @@ func readNumber(cell, mark string) (v value, ok bool) {
 	return v, sign == "" || sign == "+"
 }
 
-// signAndUnit sorts what stands around the digits.
+// signAndUnit splits the text around a number's digits into sign and unit.
 func signAndUnit(around string) (sign, unit string) {
 	const longest = 20
 	for _, r := range around[:min(len(around), longest)] {
@@ -143,12 +143,12 @@ func readDate(cell string, layouts []string) (value, bool) {
 	v := value{text: t.Format(time.DateOnly) + clock, fine: clock != ""}
 	v.unsure = !strings.Contains(layout, "2006")
 	if strings.HasPrefix(cell, v.text[:len(time.DateOnly)]) {
-		v.text = cell // SQL reads it as it is
+		v.text = cell // already in a form that SQL reads
 	}
 	return v, layout != ""
 }
 
-// parseTime returns the first layout that fits, too; empty: none does.
+// parseTime parses text with the first matching layout and returns that layout, or "".
 func parseTime(text string, layouts []string) (time.Time, string) {
 	for _, layout := range layouts {
 		if t, err := time.Parse(layout, text); err == nil {

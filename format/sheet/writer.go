@@ -12,14 +12,14 @@ import (
 	"golang.org/x/text/message"
 )
 
-// Writer writes CSV for a double click: with a byte order mark, the separator and the decimal mark
-// of a language, and an apostrophe ahead of text that would run as a formula.
+// Writer writes CSV that a spreadsheet opens correctly: with a byte order mark, a language's
+// separator and decimal mark, and an apostrophe before text that would run as a formula.
 type Writer struct {
 	w               *bufio.Writer
 	separator, mark string
 }
 
-// NewWriter writes for the spreadsheets of a language, like "de" or "en-GB".
+// NewWriter returns a writer for spreadsheets in a language such as "de" or "en-GB".
 func NewWriter(to io.Writer, lang string) (*Writer, error) {
 	tag, err := language.Parse(lang)
 	if err != nil {

@@ -1,3 +1,4 @@
-// Package textfile takes off what editors and spreadsheets put around text: a byte order mark,
-// UTF-16, the line ends of old Macs. It reads streams and touches neither files nor state.
+// Package textfile normalises text saved by editors and spreadsheets: it handles byte order marks,
+// UTF-16 and CR line endings. It reads streams and accesses neither the file system nor stored
+// state.
 package textfile

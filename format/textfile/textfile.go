@@ -14,17 +14,18 @@ import (
 // HeadSize is how many bytes of a [Reader] can be peeked at.
 const HeadSize = 64 << 10
 
-// ErrBinary is the error of a file that is no text.
-var ErrBinary = errors.New("this is no text")
+// ErrBinary is returned for a file that is not text.
+var ErrBinary = errors.New("this is not a text file")
 
 // Reader reads text whose lines end with LF or CRLF.
 type Reader struct {
 	*bufio.Reader
-	// Charset is what was converted to UTF-8. If it is empty, the bytes are those of the file.
+	// Charset is the charset that was converted to UTF-8, or "" if the bytes are unchanged.
 	Charset string
 }
 
-// NewReader reads a file in the charset that it shows, or else in the given one, if any.
+// NewReader returns a reader that decodes UTF-16 if it is detected, and otherwise charset, if
+// given.
 func NewReader(file io.Reader, charset string) (*Reader, error) {
 	if charset != "" && !message.KnownCharset(charset) {
 		return nil, fmt.Errorf("unknown charset %q: give a name like windows-1250", charset)
@@ -51,7 +52,7 @@ func NewReader(file io.Reader, charset string) (*Reader, error) {
 	return r, err
 }
 
-// Head returns the next HeadSize bytes, or all that are left, without reading them.
+// Head returns up to HeadSize bytes without consuming them.
 func (r *Reader) Head() ([]byte, error) {
 	head, err := r.Peek(HeadSize)
 	if errors.Is(err, io.EOF) {
@@ -60,7 +61,7 @@ func (r *Reader) Head() ([]byte, error) {
 	return head, err
 }
 
-// utf16Of knows UTF-16 by its mark, or by two Latin letters.
+// utf16Of returns the UTF-16 variant indicated by a byte order mark or two Latin letters, or "".
 func utf16Of(head []byte) string {
 	latin := func(at int) bool {
 		return len(head) > 3 && head[at] != 0 && head[at+2] != 0 && head[1-at]|head[3-at] == 0

@@ -103,8 +103,8 @@ func TestTypesOfCSV(t *testing.T) {
 func TestCSVRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "the file is empty",
-		"PK\x03\x04\x00":                "no text",
-		",\n,\n":                        "no names",
+		"PK\x03\x04\x00":                "not a text file",
+		",\n,\n":                        "no header row",
 		"a,b\n1,2\n\n1,2,3\n":           "line 4 has 3, the header in line 1 has 2",
 		"a,b\n1,\"2\n":                  "quote",
 		"sep=\"\na\"b\n":                "delimiter",
