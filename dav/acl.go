@@ -13,8 +13,9 @@ import (
 	"trivet/storage/collection"
 )
 
-// gained are the privileges that each level of access has beyond the one before. Readers may set
-// properties for themselves too, but some programs take that privilege for leave to change events.
+// gained lists the privileges that each access level adds to the level below. Readers may also set
+// private properties, but that privilege is not advertised because some clients take it as
+// permission to change events.
 var gained = [...][]string{
 	collection.Read:   {"D:read", "D:read-current-user-privilege-set", "C:read-free-busy"},
 	collection.Write:  {"D:write", "D:write-content", "D:write-properties", "D:bind", "D:unbind"},
@@ -41,7 +42,8 @@ func privileges(res resource) wire.XML {
 	return privilegesOf(collection.Read)
 }
 
-// acl lists the shares, for those who manage them. D:authenticated stands for the owner's domain.
+// acl returns a collection's ACL. Only managers see other users' shares. D:authenticated stands for
+// the owner's domain.
 func (r *request) acl(c groupware.Collection) wire.XML {
 	ace := func(who wire.XML, access collection.Access, mark wire.XML) wire.XML {
 		return wire.Tag("D:ace", wire.Tag("D:principal", who),
@@ -86,7 +88,7 @@ func (r *request) setACL(target resource) error {
 		}
 		wanted[grantee] = max(wanted[grantee], access)
 	}
-	// Those who manage keep their own access, or they could not finish.
+	// The owner's and the caller's access stay unchanged, or the caller could not finish.
 	delete(wanted, target.in.OwnerAddress)
 	delete(wanted, r.user.Account.Address)
 	for _, grantee := range slices.Sorted(maps.Keys(wanted)) {
@@ -97,12 +99,13 @@ func (r *request) setACL(target resource) error {
 	return r.done(http.StatusOK)
 }
 
-// accessOf never grants more than is named: a part of a level is refused.
+// accessOf returns the access level that an ACE grants. It refuses a partial level instead of
+// rounding up.
 func accessOf(ace *wire.Element) (collection.Access, error) {
 	grants := func(name string) bool { return ace.Find("D:grant", "D:privilege", name) != nil }
 	switch {
 	case ace.Find("D:deny") != nil:
-		return 0, violates("D:grant-only", "leave out whoever is to have no access")
+		return 0, violates("D:grant-only", "deny is not supported; omit the principal instead")
 	case grants("D:all") || grants("D:write-acl"):
 		return collection.Manage, nil
 	case grants("D:write"):
@@ -110,7 +113,7 @@ func accessOf(ace *wire.Element) (collection.Access, error) {
 	case grants("D:read") && !slices.ContainsFunc(gained[collection.Write], grants):
 		return collection.Read, nil
 	}
-	return 0, violates("D:not-supported-privilege", "grant read, write or all")
+	return 0, violates("D:not-supported-privilege", "only read, write or all can be granted")
 }
 
 func (r *request) granteeOf(
@@ -128,7 +131,7 @@ func (r *request) granteeOf(
 	}
 	who, err := r.user.Principal(r.ctx, address)
 	if storage.KindOf(err) == storage.KindNotFound {
-		err = violates("D:recognized-principal", "name a principal of your domain")
+		err = violates("D:recognized-principal", "unknown principal; use one in your domain")
 	}
 	return who.Address, err
 }

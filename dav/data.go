@@ -12,18 +12,18 @@ import (
 	"trivet/groupware"
 )
 
-// maxExpanded bounds the bytes that one series is expanded to.
+// maxExpanded is the size limit in bytes of one expanded series.
 const maxExpanded = 8 << 20
 
-// checkData refuses a property that asks for data in a form that there is not.
+// checkData rejects a request for data in an unsupported format or with an invalid time range.
 func checkData(e *wire.Element) error {
 	mediaType, version := e.Attr("content-type"), cmp.Or(e.Attr("version"), contacts.Version3)
 	_, _, valid := timeRange(e.Find("C:expand"))
 	switch {
 	case e.Name == "C:calendar-data" && mediaType != "" && mediaType != "text/calendar":
-		return violates("C:supported-calendar-data", "ask for text/calendar")
+		return violates("C:supported-calendar-data", "only text/calendar is supported")
 	case e.Name == "CR:address-data" && (!isVersion(version) || strings.Contains(mediaType, "+")):
-		return violates("CR:supported-address-data", "ask for text/vcard 3.0 or 4.0")
+		return violates("CR:supported-address-data", "only text/vcard 3.0 and 4.0 are supported")
 	case e.Find("C:expand") != nil && !valid:
 		return badRequest("expand needs a start and an end in UTC")
 	}
@@ -32,7 +32,7 @@ func checkData(e *wire.Element) error {
 
 func isVersion(v string) bool { return v == contacts.Version3 || v == contacts.Version4 }
 
-// calendarData is the bytes that were stored, unless instances or parts are asked for.
+// calendarData returns the stored bytes, unless the client asks for expansion or selected parts.
 func calendarData(res *resource, asked *wire.Element) []byte {
 	if len(asked.Children) == 0 {
 		return res.object.Data
@@ -47,8 +47,8 @@ func calendarData(res *resource, asked *wire.Element) []byte {
 	return object.Bytes()
 }
 
-// expand replaces a series by its instances. One that has too many, or cannot be followed, stays as
-// it is: that is neither wrong nor the end of the report.
+// expand replaces a series with its instances. A series that is too large or cannot be expanded is
+// left unchanged, which keeps the data correct and lets the report continue.
 func expand(object *calendar.Calendar, res *resource, within *wire.Element) {
 	from, to, _ := timeRange(within)
 	most := min(groupware.MaxSeriesOccurrences, maxExpanded/len(object.Main().Bytes()))
@@ -67,7 +67,7 @@ func expand(object *calendar.Calendar, res *resource, within *wire.Element) {
 	object.Children = events
 }
 
-// prune keeps the properties and components that are named; all, if none is.
+// prune keeps only the requested properties and components. If none is named, it keeps all.
 func prune(c *contentline.Component, asked *wire.Element, prefix string) {
 	if len(asked.All("*")) == 0 {
 		return
@@ -95,7 +95,8 @@ func prune(c *contentline.Component, asked *wire.Element, prefix string) {
 	})
 }
 
-// addressData is the bytes that were stored, unless another version or parts are asked for.
+// addressData returns the stored bytes, unless the client asks for another version or selected
+// parts.
 func addressData(data []byte, version string, asked *wire.Element) []byte {
 	whole := asked.Find("CR:prop") == nil
 	if whole && !isVersion(version) {

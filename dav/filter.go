@@ -16,7 +16,7 @@ import (
 	"trivet/storage/message"
 )
 
-// collations fold a text for comparing.
+// collations maps each collation to the function that folds text for comparison.
 var collations = map[string]func(string) string{
 	"i;octet":           func(s string) string { return s },
 	"i;ascii-casemap":   strings.ToLower,
@@ -35,7 +35,7 @@ func collationSet(prefix string) (set wire.XML) {
 	return set
 }
 
-// timeRange reads the attributes start and end, of which one may be missing.
+// timeRange parses the start and end attributes. A missing attribute leaves that side open.
 func timeRange(e *wire.Element) (from, to time.Time, valid bool) {
 	bound := func(name string, open time.Time) (time.Time, error) {
 		return time.Parse(recur.LayoutUTC, cmp.Or(e.Attr(name), open.Format(recur.LayoutUTC)))
@@ -45,7 +45,7 @@ func timeRange(e *wire.Element) (from, to time.Time, valid bool) {
 	return from, to, e != nil && badStart == nil && badEnd == nil && from.Before(to)
 }
 
-// filter is that of a query (RFC 4791, 9.7; RFC 6352, 10.5).
+// filter is the filter of a query report (RFC 4791, 9.7; RFC 6352, 10.5).
 type filter struct {
 	root   *wire.Element
 	cards  bool
@@ -69,7 +69,7 @@ func (f filter) check(e *wire.Element) error {
 		case match == nil:
 			return violates(f.prefix+"supported-filter", "unknown match-type")
 		case !valid:
-			return violates("C:valid-filter", "a time range is in UTC, and ends after its start")
+			return violates("C:valid-filter", "time-range must be in UTC and end after its start")
 		}
 		if err := f.check(child); err != nil {
 			return err
@@ -78,7 +78,7 @@ func (f filter) check(e *wire.Element) error {
 	return nil
 }
 
-// candidates is the query for the objects that may match.
+// candidates returns a query that selects a superset of the objects matching the filter.
 func (f filter) candidates() groupware.Query {
 	q := groupware.Query{Data: true}
 	if e := f.root.Find("C:comp-filter", "C:comp-filter"); e.Attr("name") == calendar.KindEvent {
@@ -101,14 +101,14 @@ func (f filter) matches(o groupware.Object) bool {
 
 type components map[*contentline.Component]bool
 
-// candidate is a filter at work on one object.
+// candidate evaluates a filter against one object.
 type candidate struct {
 	filter
 	object  *calendar.Calendar
 	inRange map[*wire.Element]components // by time-range
 }
 
-// passes combines the tests within an element: CalDAV wants all, CardDAV by default any.
+// passes combines the tests in an element. CalDAV requires all to pass, CardDAV by default any.
 func (c candidate) passes(e *wire.Element, test func(name string, e *wire.Element) bool) bool {
 	tests, needsAll := e.All("*"), !c.cards || e.Attr("test") == "allof"
 	for _, t := range tests {
@@ -170,8 +170,8 @@ func textMatches(e *wire.Element, text string) bool {
 	return match(fold(text), fold(e.Text())) != (e.Attr("negate-condition") == "yes")
 }
 
-// within returns the events that have an instance, or an alarm, in a time range. A series that
-// cannot be followed is among them: the client may know better, and the others are not held up.
+// within returns the events that have an instance or alarm in a time range. A series that cannot be
+// expanded is included: the client may handle it, and it must not fail the whole query.
 func (c candidate) within(e *wire.Element, alarms bool) components {
 	if found, known := c.inRange[e]; known {
 		return found
@@ -187,7 +187,7 @@ func (c candidate) within(e *wire.Element, alarms bool) components {
 	}
 	err := c.object.Each(from, to, func(i calendar.Instance) bool {
 		found[i.Event.Component] = true
-		return i.Event.ID == i.ID // overrides come first, and one of the series is enough
+		return i.Event.ID == i.ID // overrides come first; one instance of the master is enough
 	})
 	for _, event := range c.object.Events() {
 		if err != nil || event.Start().IsZero() {

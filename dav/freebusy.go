@@ -32,7 +32,7 @@ func (r *request) freeBusy(busy []groupware.Period, from, to time.Time) *calenda
 func (r *request) freeBusyQuery(target resource, body *wire.Element) error {
 	from, to, valid := timeRange(body.Find("C:time-range"))
 	if !valid {
-		return badRequest("give a time range in UTC")
+		return badRequest("free-busy-query needs a time-range in UTC")
 	}
 	busy, err := r.user.Busy(r.ctx, target.in.ID, from, to)
 	if err != nil {
@@ -44,7 +44,7 @@ func (r *request) freeBusyQuery(target resource, body *wire.Element) error {
 	return err
 }
 
-// post answers a request for the busy time of others (RFC 6638, 5).
+// post answers a free-busy request to the outbox (RFC 6638, 5).
 func (r *request) post(target resource) error {
 	data, err := r.data()
 	if err != nil || target.class != classOutbox {
@@ -52,7 +52,7 @@ func (r *request) post(target resource) error {
 	}
 	c, err := calendar.Parse(data)
 	if err != nil || c.Method() != itip.Request || len(c.Components(kindFreeBusy)) != 1 {
-		return violates("C:valid-scheduling-message", "the outbox takes requests for busy time")
+		return violates("C:valid-scheduling-message", "the outbox accepts only free-busy requests")
 	}
 	question := c.Components(kindFreeBusy)[0]
 	if len(question.All("ATTENDEE")) > groupware.MaxAttendees {
@@ -60,7 +60,7 @@ func (r *request) post(target resource) error {
 	}
 	organizer := calendar.Person{Property: question.Get("ORGANIZER")}
 	if own, err := r.user.Is(r.ctx, organizer.Address()); !own {
-		return cmp.Or(err, violates("C:valid-organizer", "ask in your own name"))
+		return cmp.Or(err, violates("C:valid-organizer", "ORGANIZER must be your own address"))
 	}
 	var answers []wire.XML
 	seen := map[string]bool{}
@@ -83,7 +83,7 @@ func (r *request) busyTimeOf(who calendar.Person, c *calendar.Calendar) (wire.XM
 	from := c.TimeOf(question.Get("DTSTART")).In(time.UTC)
 	to := c.TimeOf(question.Get("DTEND")).In(time.UTC)
 	if !from.Before(to) || to.After(from.AddDate(groupware.BookingYears, 0, 0)) {
-		return "", violates("C:valid-scheduling-message", "the time is missing or too long")
+		return "", violates("C:valid-scheduling-message", "the time range is missing or too long")
 	}
 	busy, err := r.user.FreeBusy(r.ctx, who.Address(), from, to)
 	switch storage.KindOf(err) {

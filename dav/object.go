@@ -13,7 +13,8 @@ import (
 	"trivet/storage/collection"
 )
 
-// entityTags reads a header field; nil: it is absent. Proxies that compress make tags weak.
+// entityTags parses a header's entity tags; nil if it is absent. It ignores the weak prefix, which
+// compressing proxies add.
 func (r *request) entityTags(field string) (tags []string) {
 	for _, line := range r.Header.Values(field) {
 		for tag := range strings.SplitSeq(line, ",") {
@@ -43,7 +44,7 @@ func (r *request) get(target resource) error {
 		return r.send(target.in.Kind, exportTag(target.in),
 			func(w io.Writer) error { return r.user.Export(r.ctx, target.in.ID, w) })
 	}
-	http.Error(r.w, "Give this URL to a program for calendars or contacts.", http.StatusOK)
+	http.Error(r.w, "Enter this URL in a CalDAV or CardDAV client.", http.StatusOK)
 	return nil
 }
 
@@ -57,7 +58,7 @@ func (r *request) getObject(target resource) error {
 		h.Set("Schedule-Tag", quoted(o.ScheduleTag))
 	case collection.Cards:
 		first, _, _ := strings.Cut(r.Header.Get("Accept"), ",")
-		_, wanted, _ := mime.ParseMediaType(first) // what is invalid asks for no version
+		_, wanted, _ := mime.ParseMediaType(first) // an invalid type requests no version
 		o.Data = addressData(o.Data, wanted["version"], nil)
 		h.Set("Vary", "Accept")
 	}
@@ -85,7 +86,7 @@ func (r *request) send(kind collection.Kind, etag string, write func(io.Writer) 
 	return write(r.w)
 }
 
-// published serves a calendar to whoever has its link.
+// published serves a published calendar to anyone who has its link.
 func (r *request) published() error {
 	if !r.secure() && r.cfg.Host != nil { // some programs read webcal: as http:
 		http.Redirect(r.w, r.Request, "https://"+r.cfg.Host()+r.URL.EscapedPath(),
@@ -115,11 +116,11 @@ func mustBeObject(res resource) error {
 	return errMethod
 }
 
-// data reads the body, and one byte more than can be kept, so that the service refuses it.
+// data reads the body up to one byte over the size limit, so that the service rejects it.
 func (r *request) data() ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r.Body, collection.MaxObjectSize+1))
 	if err != nil {
-		return nil, badRequest("the request is cut off")
+		return nil, badRequest("the request body is truncated")
 	}
 	return data, nil
 }
@@ -166,7 +167,7 @@ func (r *request) delete(target resource) error {
 // move answers MOVE and COPY.
 func (r *request) move(source resource) error {
 	if r.Header.Get("Destination") == "" {
-		return badRequest("Destination is missing")
+		return badRequest("the Destination header is missing")
 	}
 	target, err := r.locate(r.Header.Get("Destination"))
 	if err := cmp.Or(err, r.load(&source), mustBeObject(source), mustBeObject(target)); err != nil {

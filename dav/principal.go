@@ -9,7 +9,7 @@ import (
 	"trivet/dav/wire"
 )
 
-// maxPrincipals is how many a search finds for one word.
+// maxPrincipals is the maximum number of search results per word.
 const maxPrincipals = 200
 
 func (r *request) searchableProperties() error {
@@ -22,7 +22,8 @@ func (r *request) searchableProperties() error {
 		searchable("CS:email-address-set", "Email address"))
 }
 
-// searchPrincipals looks for each word in names and addresses, whichever property it is given for.
+// searchPrincipals matches each word against names and addresses, regardless of the property
+// searched.
 func (l *listing) searchPrincipals(_ resource, body *wire.Element) error {
 	var words []string
 	for _, e := range body.All("D:property-search", "D:match") {
@@ -52,7 +53,7 @@ func (l *listing) addPrincipals(words []string, anyOf bool) error {
 	return nil
 }
 
-// expandProperty answers with properties of the resources that properties name (RFC 3253, 3.8).
+// expandProperty answers the expand-property report (RFC 3253, 3.8).
 func (r *request) expandProperty(target resource, body *wire.Element) error {
 	answer := r.expanded(target, body)
 	if r.err != nil {
@@ -75,7 +76,8 @@ func (r *request) expanded(res resource, asked *wire.Element) wire.XML {
 	return response(res.href, found, missing)
 }
 
-// follow expands a value that is the URL of one resource here, if properties of that are asked for.
+// follow expands a value that is the URL of one local resource, if the client asked for properties
+// of that resource.
 func (r *request) follow(value wire.XML, asked *wire.Element) wire.XML {
 	parsed, _ := wire.Parse(strings.NewReader(wire.Document("D:prop", value)), len(value))
 	if hrefs := parsed.All("D:href"); len(hrefs) == 1 && len(asked.Children) > 0 {

@@ -12,10 +12,10 @@ import (
 	"trivet/storage/collection"
 )
 
-// problem is a refusal as the client gets it.
+// problem is an error response to the client.
 type problem struct {
 	status    int
-	condition wire.XML // the precondition that failed; empty: it has no name
+	condition wire.XML // the failed precondition, if it has a name
 	text      string
 }
 
@@ -24,10 +24,10 @@ func (p problem) Error() string { return p.text }
 var (
 	errLogin = problem{status: http.StatusUnauthorized,
 		text: "log in with your address and your password, or an app password"}
-	errNoTLS    = problem{status: http.StatusForbidden, text: "this needs https"}
+	errNoTLS    = problem{status: http.StatusForbidden, text: "HTTPS is required"}
 	errNotFound = problem{status: http.StatusNotFound, text: "not found"}
 	errNoParent = problem{status: http.StatusConflict, text: "there is no such collection"}
-	errMethod   = problem{status: http.StatusMethodNotAllowed, text: "not possible here"}
+	errMethod   = problem{status: http.StatusMethodNotAllowed, text: "method not allowed here"}
 	errNoQuorum = problem{status: http.StatusServiceUnavailable,
 		text: "this node is starting, or has no quorum; try again in a moment"}
 )
@@ -63,7 +63,7 @@ var conditionsByCause = map[error]string{
 	groupware.ErrInstances: "C:max-instances",
 }
 
-// writeProblem names the precondition for which an object was not written.
+// writeProblem maps the error of a failed write to the precondition that it violates.
 func writeProblem(target resource, err error) error {
 	conflict, hasConflict := errors.AsType[groupware.UIDConflict](err)
 	switch {
@@ -125,14 +125,14 @@ func (r *request) document(status int, root string, content ...wire.XML) error {
 	return err
 }
 
-// body reads the XML of the request; nil: it has none.
+// body parses the request's XML. It returns nil if the body is empty.
 func (r *request) body() (*wire.Element, error) {
 	const most = 500 // elements, besides the URLs of a multiget
 	e, err := wire.Parse(http.MaxBytesReader(r.w.ResponseWriter, r.Body, MaxRequest), maxElements)
 	if _, long := errors.AsType[*http.MaxBytesError](err); long ||
 		e.Size()-len(e.All("D:href")) > most {
 		return nil, problem{status: http.StatusRequestEntityTooLarge,
-			text: "ask for less at a time"}
+			text: "the request is too large; split it into smaller ones"}
 	}
 	if err != nil {
 		return nil, badRequest(err.Error())

@@ -12,14 +12,14 @@ import (
 	"trivet/storage/collection"
 )
 
-// properties are those of a resource by their names. Each is worked out when it is asked for.
+// properties maps a resource's property names to functions that compute the values on demand.
 type properties map[string]func() wire.XML
 
 func (p properties) set(name string, value ...wire.XML) {
 	p[name] = func() wire.XML { return wire.Join(value...) }
 }
 
-// tags writes empty elements, each within those that around names, the innermost first.
+// tags returns an empty element for each name, wrapped in the elements of around, innermost first.
 func tags(names []string, around ...string) (all wire.XML) {
 	for _, name := range names {
 		x := wire.Tag(name)
@@ -41,7 +41,7 @@ func (p properties) setType(names ...string) {
 
 func principalHref(address string) wire.XML { return wire.Href(below(principalsPath, address)) }
 
-// properties returns those of anything but an object.
+// properties returns the properties of a resource other than an object.
 func (r *request) properties(res resource) properties {
 	p, me := properties{}, r.user.Account.Address
 	p.setType()
@@ -78,7 +78,7 @@ func component(kind collection.Kind) wire.XML {
 	return wire.Empty("C:comp", "name", groupware.Component(kind))
 }
 
-// componentSets tells Apple's programs not to make calendars for both events and tasks.
+// componentSets tells Apple clients not to create calendars that mix events and tasks.
 func componentSets() wire.XML {
 	return wire.Tag("C:supported-calendar-component-set", component(collection.Events)) +
 		wire.Tag("C:supported-calendar-component-set", component(collection.Tasks))
@@ -98,7 +98,8 @@ func (r *request) addHomes(p properties) {
 		for _, a := range addresses {
 			set += wire.Href("mailto:" + a)
 		}
-		// Without the attribute, Apple's programs invite as the first address in the alphabet.
+		// Without the attribute, Apple clients send invitations from the alphabetically first
+		// address.
 		return wire.XML(strings.Replace(string(set), ">", ` preferred="1">`, 1)) + principalHref(me)
 	}
 }
@@ -129,7 +130,7 @@ func (r *request) addQuota(p properties) {
 
 func (r *request) addCollection(p properties, c groupware.Collection) {
 	for name, value := range c.Properties {
-		// Markup that one account has stored is never sent to another: it could stop their sync.
+		// XML stored by one account is never sent to another, whose sync it could break.
 		if dead, is := strings.CutPrefix(name, r.deadPrefix()); is {
 			p.set(dead, wire.XML(value))
 		}
@@ -155,14 +156,15 @@ func (r *request) addCollection(p properties, c groupware.Collection) {
 	}
 }
 
-// ownerSuffix tells another's "Calendar" from the user's own.
+// ownerSuffix returns the suffix that distinguishes a shared collection's name from the user's own.
 func ownerSuffix(c groupware.Collection) string { return " (" + c.OwnerAddress + ")" }
 
 func addAddressBook(p properties) {
 	p.setType("CR:addressbook")
 	p.setReports("D:sync-collection", "CR:addressbook-query", "CR:addressbook-multiget")
 	p.set("CR:max-resource-size", wire.Number(collection.MaxObjectSize))
-	// Version 4.0 is taken and given too. If it were listed, Android would write what iOS misreads.
+	// Version 4.0 is also supported, but advertising it makes Android write cards that iOS
+	// misreads.
 	p.set("CR:supported-address-data",
 		wire.Empty("CR:address-data-type", "content-type", "text/vcard", "version",
 			contacts.Version3))
@@ -201,12 +203,13 @@ func contentType(kind collection.Kind) string {
 	return "text/calendar; charset=utf-8"
 }
 
-// objectProperties are those that allprop has.
+// objectProperties lists the properties that allprop returns for an object.
 var objectProperties = []string{
 	"D:getetag", "D:resourcetype", "D:getcontenttype", "D:getcontentlength", "D:getlastmodified",
 }
 
-// objectProperty needs no table, because a listing asks it for thousands of objects.
+// objectProperty returns one property of an object. It builds no map, because a listing calls it
+// for thousands of objects.
 func (r *request) objectProperty(res *resource, asked *wire.Element) (value wire.XML, has bool) {
 	switch o := &res.object; asked.Name {
 	case "D:getetag":

@@ -11,16 +11,16 @@ import (
 	"trivet/groupware"
 )
 
-// listing answers with the properties of resources.
+// listing writes a multistatus response with the properties of resources.
 type listing struct {
 	*request
 	out       *wire.Multistatus
 	asked     []*wire.Element // nil: all
 	onlyNames bool
-	minimal   bool // those that a resource lacks are not named (RFC 8144)
+	minimal   bool // omit missing properties (RFC 8144)
 }
 
-// list runs fill, and sends what it adds.
+// list sends a multistatus response with the resources that fill adds.
 func (r *request) list(body *wire.Element, fill func(*listing) error) error {
 	l := &listing{r, wire.NewMultistatus(r.w, r.Request), nil, body.Find("D:propname") != nil,
 		r.Header.Get("Brief") == "t" || strings.Contains(r.Header.Get("Prefer"), "return=minimal")}
@@ -88,7 +88,7 @@ func (l *listing) addGone(href string) error {
 	return l.out.Add(wire.Tag("D:response", wire.Href(href), wire.Status(http.StatusNotFound)))
 }
 
-// addTruncated says within the answer that there is more (RFC 6578, 3.6).
+// addTruncated marks the response as truncated (RFC 6578, 3.6).
 func (l *listing) addTruncated(res resource) error {
 	return l.out.Add(wire.Tag("D:response", wire.Href(res.href),
 		wire.Status(http.StatusInsufficientStorage),
@@ -115,7 +115,7 @@ func (r *request) propfind(target resource) error {
 	}
 	depth := r.Header.Get("Depth")
 	if depth == "infinity" && target.class == classHome {
-		return violates("D:propfind-finite-depth", "ask with Depth 0 or 1")
+		return violates("D:propfind-finite-depth", "Depth must be 0 or 1")
 	}
 	return r.list(body, func(l *listing) error {
 		if err := l.add(target); err != nil || depth == "0" {

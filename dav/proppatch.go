@@ -13,7 +13,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// textProperties are those that the service has names of its own for.
+// textProperties maps DAV property names to the service's property names.
 var textProperties = map[string]string{
 	"D:displayname":              collection.PropertyName,
 	"C:calendar-description":     collection.PropertyDescription,
@@ -22,18 +22,19 @@ var textProperties = map[string]string{
 	"C:calendar-timezone-id":     collection.PropertyZone,
 }
 
-// deadPrefix begins the names under which the user's clients keep markup of their own.
+// deadPrefix returns the prefix under which this user's dead properties (RFC 4918, 4) are stored.
 func (r *request) deadPrefix() string {
 	return "dav " + strconv.FormatInt(r.user.Account.ID, 10) + " "
 }
 
-// patch is changes of properties, which are made all or none.
+// patch is a set of property changes that is applied atomically.
 type patch struct {
 	values         map[string]string
 	taken, refused []wire.XML
 }
 
-// readPatch takes the instructions of PROPPATCH, MKCOL or MKCALENDAR, but for some names.
+// readPatch parses the instructions of PROPPATCH, MKCOL or MKCALENDAR, skipping the names in
+// except.
 func (r *request) readPatch(target resource, body *wire.Element, except ...string) patch {
 	p, bare := patch{values: map[string]string{}}, target
 	bare.in.Properties = nil
@@ -60,7 +61,7 @@ func (r *request) readPatch(target resource, body *wire.Element, except ...strin
 	return p
 }
 
-// stored returns how a property is kept that the server understands; without a name, it is none.
+// stored returns the stored name and value of a known property, or an empty name for any other.
 func stored(e *wire.Element, c groupware.Collection) (name, value string) {
 	switch e.Name {
 	case "C:schedule-calendar-transp":
@@ -76,7 +77,7 @@ func stored(e *wire.Element, c groupware.Collection) (name, value string) {
 	return textProperties[e.Name], e.Text()
 }
 
-// placeOf is the IANA name of the VTIMEZONE in an element; empty: it has none.
+// placeOf returns the IANA name of the VTIMEZONE in an element, or "" if there is none.
 func placeOf(e *wire.Element) string {
 	if c, err := calendar.Parse([]byte(e.Text())); err == nil && len(c.Children) > 0 {
 		if l := calendar.Location(c.Children[0].Text("TZID")); l != nil {
@@ -101,7 +102,7 @@ func (r *request) proppatch(target resource) error {
 	}
 	p := r.readPatch(target, body)
 	if len(p.taken)+len(p.refused) == 0 {
-		return badRequest("name the properties to set or remove")
+		return badRequest("the request has no properties to set or remove")
 	}
 	if len(p.refused) == 0 {
 		if err := r.user.SetProperties(r.ctx, target.in.ID, p.values); err != nil {
@@ -123,11 +124,11 @@ func (r *request) mkcol(target resource) error {
 	case target.class == classOrphan:
 		return errNoParent
 	case target.class == classObject, wantsCalendar && target.cards:
-		return violates("C:calendar-collection-location-ok", "make it in its home")
+		return violates("C:calendar-collection-location-ok", "create collections in their home set")
 	case target.class != classVacant:
-		return problem{http.StatusMethodNotAllowed, "<D:resource-must-be-null/>", "it exists"}
+		return problem{http.StatusMethodNotAllowed, "<D:resource-must-be-null/>", "already exists"}
 	case types != nil && !wantsCalendar && (!target.cards || types.Find("CR:addressbook") == nil):
-		return violates("D:valid-resourcetype", "make a calendar or an address book, in its home")
+		return violates("D:valid-resourcetype", "not a collection type of this home set")
 	}
 	kind, err := kindFor(target, body.All("D:set", "D:prop", components, "C:comp"))
 	if err != nil {
@@ -146,8 +147,8 @@ func (r *request) mkcol(target resource) error {
 	return r.done(http.StatusCreated)
 }
 
-// kindFor never mixes events and tasks: iOS would show the calendar among its reminders, empty,
-// where people delete it.
+// kindFor chooses the kind of a new collection. It never mixes events and tasks, because iOS would
+// list the calendar as an empty reminder list, which people then delete.
 func kindFor(target resource, components []*wire.Element) (collection.Kind, error) {
 	has := func(kind string) bool {
 		return slices.ContainsFunc(components,

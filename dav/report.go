@@ -18,7 +18,7 @@ const inboxToken = "urn:trivet:sync:inbox"
 func (r *request) report(target resource) error {
 	body, err := r.body()
 	if err := cmp.Or(err, r.load(&target)); err != nil || body == nil {
-		return cmp.Or(err, badRequest("name a report"))
+		return cmp.Or(err, badRequest("REPORT needs a request body"))
 	}
 	with := func(fill func(*listing, resource, *wire.Element) error) error {
 		return r.list(body, func(l *listing) error { return fill(l, target, body) })
@@ -44,10 +44,10 @@ func (r *request) report(target resource) error {
 	case name == "C:free-busy-query" && target.class == classCollection && !target.cards:
 		return r.freeBusyQuery(target, body)
 	}
-	return violates("D:supported-report", "there is no such report here")
+	return violates("D:supported-report", "this resource does not support the report")
 }
 
-// limitOf is how many results a client wants at most.
+// limitOf returns the client's limit on the number of results.
 func limitOf(body *wire.Element, prefix string) (int, error) {
 	e := body.Find(prefix+"limit", prefix+"nresults")
 	if e == nil {
@@ -56,7 +56,7 @@ func limitOf(body *wire.Element, prefix string) (int, error) {
 	if n, err := strconv.Atoi(e.Text()); err == nil && n > 0 {
 		return n, nil
 	}
-	return 0, badRequest("nresults is a number from 1")
+	return 0, badRequest("nresults must be a positive integer")
 }
 
 func (l *listing) sync(target resource, body *wire.Element) error {
@@ -80,8 +80,8 @@ func (l *listing) sync(target resource, body *wire.Element) error {
 	return l.out.Add(wire.Tag("D:sync-token", wire.Text(changes.Token)))
 }
 
-// addChanges reads objects only if more than their ETags is asked for. One that is deleted
-// meanwhile is left out, and the next sync has its tombstone.
+// addChanges adds changed members, reading objects only if the client asks for more than ETags. An
+// object deleted meanwhile is omitted; the next sync returns its tombstone.
 func (l *listing) addChanges(target resource, members []collection.Member) (err error) {
 	needsMore := l.asked == nil || slices.ContainsFunc(l.asked, func(e *wire.Element) bool {
 		return e.Name != "D:getetag" && e.Name != "D:getcontenttype" && e.Name != "D:resourcetype"

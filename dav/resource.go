@@ -11,7 +11,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// class is what kind of thing a URL names.
+// class is the kind of resource that a URL names.
 type class int
 
 const (
@@ -19,11 +19,11 @@ const (
 	classPrincipals
 	classPrincipal
 	classHome
-	classInbox // always empty: invitations stand in the calendar at once
+	classInbox // always empty: invitations go straight into the calendar
 	classOutbox
 	classCollection
 	classObject
-	classVacant // the place for a new collection
+	classVacant // an unused URL at which a collection can be created
 	classOrphan // an object in a collection that does not exist
 )
 
@@ -33,18 +33,18 @@ const (
 	booksPath      = rootPath + "addressbooks/"
 )
 
-// resource is what a URL names.
+// resource is the target of a DAV URL.
 type resource struct {
 	class        class
 	href, parent string
 	name         string // the last segment, unescaped
-	cards        bool   // it is in the home of address books
+	cards        bool   // under the address book home
 	who          groupware.Principal
 	in           groupware.Collection
 	object       groupware.Object // zero until it is read
 }
 
-// prefix is that of the protocol's namespace.
+// prefix returns the XML namespace prefix of the resource's protocol.
 func (res resource) prefix() string {
 	if res.cards {
 		return "CR:"
@@ -72,7 +72,7 @@ func principal(who groupware.Principal) resource {
 	return resource{class: classPrincipal, href: below(principalsPath, who.Address), who: who}
 }
 
-// segments splits the path of a URL; nil: it is invalid.
+// segments returns the unescaped path segments of a URL, or nil if it is invalid.
 func segments(href string) []string {
 	u, err := url.Parse(href)
 	if err != nil {
@@ -85,7 +85,7 @@ func segments(href string) []string {
 	return parts
 }
 
-// locate finds what a URL names. An object need not exist.
+// locate resolves a URL to a resource. It does not check that an object exists.
 func (r *request) locate(href string) (resource, error) {
 	path := segments(href)
 	switch {
@@ -135,7 +135,7 @@ func (r *request) locateIn(home resource, path []string) (resource, error) {
 	return found.child(classOrphan, path[1]), err
 }
 
-// load makes sure that a resource exists, and reads an object.
+// load checks that a resource exists and, for an object, reads it.
 func (r *request) load(res *resource) (err error) {
 	switch res.class {
 	case classVacant, classOrphan:

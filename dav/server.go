@@ -27,7 +27,7 @@ const (
 
 const rootPath = "/dav/"
 
-// Config is what a [Server] needs.
+// Config holds the dependencies of a [Server].
 type Config struct {
 	Service *groupware.Service
 	Store   *storage.Store
@@ -35,17 +35,18 @@ type Config struct {
 	Now     func() time.Time
 	// Auth returns nil while the node is starting.
 	Auth func() *auth.Authenticator
-	// Barrier waits until this node has all that any node has acknowledged.
+	// Barrier waits until this node has applied every write that any node has acknowledged.
 	Barrier func(context.Context) error
 	// CutOff reports whether this node has had no quorum for longer than an election takes.
 	CutOff func() bool
-	// Host is this node's name, with the port of https unless that is 443; nil: it has no https.
+	// Host returns this node's host name, with the HTTPS port unless it is 443. It is nil if the
+	// node does not serve HTTPS.
 	Host func() string
-	// Observe is told of each answer.
+	// Observe is called for each response.
 	Observe func(method string, status int)
 }
 
-// Server answers requests.
+// Server handles CalDAV and CardDAV requests.
 type Server struct{ cfg Config }
 
 // New returns a server.
@@ -66,7 +67,7 @@ func (s *Server) Handlers() map[string]http.Handler {
 	all := map[string]http.Handler{"GET /dav/public/{file}": s.handler((*request).published)}
 	private := s.handler((*request).serve)
 	for _, method := range allowed {
-		if method != http.MethodHead { // GET has it
+		if method != http.MethodHead { // the GET pattern also matches HEAD
 			all[method+" "+rootPath], all[method+" /dav"] = private, private
 		}
 	}
@@ -82,14 +83,14 @@ func (s *Server) Handlers() map[string]http.Handler {
 	return all
 }
 
-// request is one that is being answered.
+// request holds the state of one DAV request.
 type request struct {
 	*http.Request
 	cfg   *Config
 	ctx   context.Context
 	w     *recorder
 	user  *groupware.User
-	err   error // of the first property that could not be read
+	err   error // the first error from reading a property
 	stale bool  // other nodes may have later changes
 }
 
@@ -116,7 +117,7 @@ func (s *Server) handler(serve func(*request) error) http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 		if err := serve(r); err != nil && r.w.status != 0 {
-			panic(http.ErrAbortHandler) // half a listing must not pass for a whole one
+			panic(http.ErrAbortHandler) // a partial listing must not look complete
 		} else if err != nil {
 			r.refuse(err)
 		}
@@ -125,17 +126,17 @@ func (s *Server) handler(serve func(*request) error) http.Handler {
 }
 
 func (r *request) remote() net.Addr {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http made the text of an address
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http sets a valid address
 	return net.TCPAddrFromAddrPort(from)
 }
 
 func (r *request) secure() bool { return r.TLS != nil || auth.Loopback(r.remote()) }
 
-// wellKnown leads to the root (RFC 6764): on the mail host, if a bare domain was asked, which may
-// be a web site.
+// wellKnown redirects to the DAV root (RFC 6764). A request to a bare hosted domain, which may be a
+// web site, is redirected to the mail host.
 func (r *request) wellKnown() error {
 	host, _, _ := strings.Cut(r.Host, ":")
-	hosted, _ := r.cfg.Store.Resolve(r.ctx, "postmaster@"+host) // what is no domain is not local
+	hosted, _ := r.cfg.Store.Resolve(r.ctx, "postmaster@"+host) // an invalid domain is not local
 	target := rootPath
 	if r.cfg.Host != nil && (hosted.Local || !r.secure()) {
 		target = "https://" + r.cfg.Host() + rootPath
@@ -153,8 +154,8 @@ func (r *request) serve() error {
 	if err != nil {
 		return err
 	}
-	// A first sync over a slow network takes longer than a page may. Without deadlines of its own,
-	// the connection keeps the server's.
+	// A first sync over a slow network takes longer than a page is allowed. If the connection does
+	// not support deadlines, the server's apply.
 	deadline, _ := r.ctx.Deadline()
 	connection := http.NewResponseController(r.w.ResponseWriter)
 	_, _ = connection.SetReadDeadline(deadline), connection.SetWriteDeadline(deadline)
@@ -174,11 +175,11 @@ func (r *request) done(status int) error {
 	return nil
 }
 
-// reading are the methods that change nothing. POST asks for busy time.
+// reading lists the read-only methods. POST is used only for free-busy requests.
 var reading = []string{"GET", "HEAD", "PROPFIND", "REPORT", "POST"}
 
-// catchUp waits for all that was acknowledged. A node that is cut off lets clients read what it
-// has, but see [request.unlessStale].
+// catchUp waits until all acknowledged writes are applied. A node without a quorum serves reads
+// from its local state, but see [request.unlessStale].
 func (r *request) catchUp() error {
 	r.stale = r.cfg.CutOff() && slices.Contains(reading, r.Method)
 	ctx, cancel := context.WithTimeout(r.ctx, barrierTimeout)
@@ -189,8 +190,8 @@ func (r *request) catchUp() error {
 	return nil
 }
 
-// unlessStale is for denying what a client names: a URL, a sync token or a password. It may be
-// newer than a stale state, and the client would throw it away.
+// unlessStale returns denial, or errNoQuorum if the state may be stale. The client's URL, sync
+// token or password may be newer than the state, and a denial would make the client discard it.
 func (r *request) unlessStale(denial error) error {
 	if r.stale {
 		return errNoQuorum
@@ -198,7 +199,8 @@ func (r *request) unlessStale(denial error) error {
 	return denial
 }
 
-// login counts no request without a password as a failure: that is how every client begins.
+// login authenticates the request. A missing password does not count as a failed login, because
+// every client tries that first.
 func (r *request) login() (who auth.Identity, err error) {
 	name, password, _ := r.BasicAuth()
 	switch {

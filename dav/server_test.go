@@ -15,7 +15,7 @@ func TestLogin(t *testing.T) {
 	}
 	f.ann.do(207, "PROPFIND", "/dav/", "")
 	wrong.do(401, "PROPFIND", "/dav/", "")
-	plain.do(403, "PROPFIND", "/dav/", "").has("https")
+	plain.do(403, "PROPFIND", "/dav/", "").has("HTTPS")
 	options := nobody.do(200, "OPTIONS", "/dav/", "").Header()
 	if !strings.Contains(options.Get("DAV"), "calendar-access") ||
 		!strings.Contains(options.Get("Allow"), "REPORT") {

@@ -10,9 +10,9 @@ import (
 	"trivet/storage/collection"
 )
 
-// AdoptContacts makes cards of the names that accounts gave to addresses by Store.SetContacts. The
-// command that writes a card deletes the row, and Store.Contacts reads both, so none is ever
-// missing or there twice. Those of an account that is over its quota wait.
+// AdoptContacts converts the contact names stored by Store.SetContacts to vCards. The command that
+// writes a card also deletes the row, and Store.Contacts reads both, so no contact is ever missing
+// or duplicated. An account that is over quota is skipped until a later call.
 func (s *Service) AdoptContacts(ctx context.Context) error {
 	for after := int64(0); ; {
 		var rows []collection.Contact
@@ -31,7 +31,8 @@ func (s *Service) AdoptContacts(ctx context.Context) error {
 	}
 }
 
-// adopt takes rows of one account. An address that is on a card gives that card its name.
+// adopt converts rows of one account. If a card already has a row's address, it takes the row's
+// name.
 func (t *transaction) adopt(rows []collection.Contact) error {
 	book, err := t.For(storage.Account{ID: rows[0].Account}).Default(t.ctx, collection.Cards)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// BookingYears is how far a room compares a series with what it has.
+	// BookingYears is the number of years over which a room checks a series for conflicts.
 	BookingYears = 2
 	maxPeriods   = 100_000
 )
@@ -25,8 +25,8 @@ type Period struct {
 	Tentative  bool
 }
 
-// FreeBusy returns when somebody is busy, in order. KindNotFound: they are neither of the user's
-// domain nor share a calendar with the user.
+// FreeBusy returns a person's busy periods in order. It fails with KindNotFound unless the person
+// is in the user's domain or shares a calendar with the user.
 func (u *User) FreeBusy(ctx context.Context, address string, from, to time.Time) ([]Period, error) {
 	a, err := u.acquaintance(ctx, address)
 	if err != nil {
@@ -70,19 +70,20 @@ func (p *people) busy(in []Collection, from, to time.Time, exceptUID string) ([]
 				continue
 			}
 			if all = append(all, p.periods(c, Parsed(o), from, to)...); len(all) > maxPeriods {
-				return nil, refuse(storage.KindTooLarge, nil, "ask for a shorter time")
+				return nil, refuse(storage.KindTooLarge, nil, "request a shorter time range")
 			}
 		}
 	}
 	return merged(all), p.err
 }
 
-// periods returns the busy time of one object; of a series that cannot be followed, what was found.
+// periods returns the busy periods of one object. If a series cannot be fully expanded, the result
+// is partial.
 func (p *people) periods(c Collection, object *calendar.Calendar, from, to time.Time) []Period {
 	tentative := map[string]bool{} // of the events that count
 	for id, e := range object.Index() {
 		status, invited := p.status(e, c.OwnerAddress)
-		// A room is taken even by a meeting that leaves its people free.
+		// A meeting occupies a room even if it is transparent for its attendees.
 		free := strings.EqualFold(e.Text("TRANSP"), "TRANSPARENT") &&
 			c.Properties[collection.PropertyResource] == ""
 		if !free && !e.Cancelled() && status != calendar.Declined {
@@ -101,7 +102,7 @@ func (p *people) periods(c Collection, object *calendar.Calendar, from, to time.
 	return all
 }
 
-// merged sorts periods, and joins those of one kind that touch.
+// merged sorts periods and joins overlapping or adjacent periods of the same kind.
 func merged(all []Period) (joined []Period) {
 	slices.SortFunc(all, func(a, b Period) int { return a.Start.Compare(b.Start) })
 	latest := map[bool]int{}
@@ -115,7 +116,7 @@ func merged(all []Period) (joined []Period) {
 	return joined
 }
 
-// bookResources notes in a meeting what the rooms and resources among its attendees answer.
+// bookResources records in a meeting the responses of the rooms and resources invited to it.
 func (m meeting) bookResources(messages []*itip.Message, object *calendar.Calendar) error {
 	for _, message := range messages {
 		if !message.News || message.Method() != itip.Request {
@@ -136,8 +137,8 @@ func (m meeting) bookResources(messages []*itip.Message, object *calendar.Calend
 	return nil
 }
 
-// book returns the answer of a room or a resource to a request; empty: the account is neither. It
-// accepts what is free as a whole, for those who may see its busy time.
+// book returns a room's or resource's response to a request, or "" for any other account. It
+// accepts only if every instance is free and the organizer may see its busy time.
 func (t *transaction) book(room storage.Account, request *calendar.Calendar) (string, error) {
 	if room.ID == 0 {
 		return "", nil
@@ -147,7 +148,7 @@ func (t *transaction) book(room storage.Account, request *calendar.Calendar) (st
 	if main.Properties[collection.PropertyResource] == "" {
 		return "", err
 	}
-	for _, c := range calendars { // of two who book at once, one is worked out again
+	for _, c := range calendars { // of two concurrent bookings, one is retried
 		t.change.Guards = append(t.change.Guards,
 			collection.Guard{Collection: c.ID, ModSeq: c.ModSeq})
 	}
@@ -164,7 +165,8 @@ func (t *transaction) book(room storage.Account, request *calendar.Calendar) (st
 	return calendar.Declined, nil
 }
 
-// mayBook also sees to it that the room can keep its copy: without one the time would stay free.
+// mayBook reports whether the organizer may book the room and the room can store its copy. Without
+// a copy, the time would still appear free.
 func (t *transaction) mayBook(room storage.Account, request *calendar.Calendar) (bool, error) {
 	organizer := t.Organizer(request)
 	if _, err := t.For(t.party(organizer).account).acquaintance(t.ctx, room.Address); err != nil {

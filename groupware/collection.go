@@ -17,20 +17,21 @@ import (
 	"trivet/storage/collection"
 )
 
-// MaxName is the most bytes of a UID, and of the name or the slug of a collection or an object.
+// MaxName is the length limit in bytes of a UID, and of a collection's or object's name or slug.
 const MaxName = 1000
 
-// SharedPrefix and its id are the name of another's collection in a URL, so no slug begins with it.
+// SharedPrefix followed by an ID names another user's collection in a URL. No slug may start with
+// it.
 const SharedPrefix = "shared~"
 
-// defaults are the collections that every account has. They are made when they are first needed.
+// defaults lists the collections that every account has. They are created on first use.
 var defaults = [...]struct{ slug, name string }{
 	collection.Events: {"calendar", "Calendar"},
 	collection.Tasks:  {"tasks", "Tasks"},
 	collection.Cards:  {"contacts", "Contacts"},
 }
 
-// DefaultSlug is the slug of an account's default collection of a kind.
+// DefaultSlug returns the slug of an account's default collection of the given kind.
 func DefaultSlug(kind collection.Kind) string { return defaults[kind].slug }
 
 // IsDefault reports whether a collection is one of the three that its user cannot remove.
@@ -47,7 +48,7 @@ func findDefault(all []Collection, kind collection.Kind) (Collection, bool) {
 	return Collection{}, false
 }
 
-// NewUID returns a random UID, which is fit for a name or a slug too.
+// NewUID returns a random UID that is also valid as a name or slug.
 func NewUID() string {
 	var b [16]byte
 	rand.Read(b[:])
@@ -55,12 +56,13 @@ func NewUID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// Zone is where the dates and floating times of a calendar are, for reminders and busy time.
+// Zone returns the zone in which a calendar's dates and floating times are interpreted for
+// reminders and busy time.
 func Zone(c Collection) *time.Location {
 	return cmp.Or(calendar.Location(c.Properties[collection.PropertyZone]), time.UTC)
 }
 
-// Collections returns all that the user may read, their own first.
+// Collections returns the collections that the user may read, their own first.
 func (u *User) Collections(ctx context.Context) ([]Collection, error) {
 	return u.withDefaults(ctx, collection.Events, collection.Tasks, collection.Cards)
 }
@@ -89,7 +91,7 @@ func (u *User) withDefaults(ctx context.Context, kinds ...collection.Kind) ([]Co
 	return all, err
 }
 
-// Collection returns one that the user may read.
+// Collection returns a collection by ID if the user may read it.
 func (u *User) Collection(ctx context.Context, id int64) (Collection, error) {
 	return u.store.Get(ctx, u.Account.ID, id)
 }
@@ -112,7 +114,7 @@ func (u *User) Usage(ctx context.Context) (collection.Usage, error) {
 	return u.store.Usage(ctx, u.Account.ID)
 }
 
-// Create makes a collection; without a slug it gets a random one.
+// Create creates a collection. An empty slug is replaced by a random one.
 func (u *User) Create(
 	ctx context.Context, kind collection.Kind, slug string, properties map[string]string,
 ) (Collection, error) {
@@ -124,7 +126,7 @@ func (u *User) create(ctx context.Context, c collection.Creation) (Collection, e
 	if c.Slug == "inbox" || c.Slug == "outbox" || strings.HasPrefix(c.Slug, SharedPrefix) {
 		return Collection{}, invalid("that name is reserved")
 	}
-	_, err := u.Collections(ctx) // so that the defaults have their slugs
+	_, err := u.Collections(ctx) // create the defaults first, to reserve their slugs
 	if err := cmp.Or(err, checkName(c.Slug), checkProperties(c.Properties)); err != nil {
 		return Collection{}, err
 	}
@@ -134,29 +136,29 @@ func (u *User) create(ctx context.Context, c collection.Creation) (Collection, e
 func checkName(name string) error {
 	if strings.Trim(name, ".") == "" || len(name) > MaxName || !utf8.ValidString(name) ||
 		strings.ContainsFunc(name, unicode.IsControl) {
-		return invalid(fmt.Sprintf("a name is one line of at most %d bytes", MaxName))
+		return invalid(fmt.Sprintf("a name must be one line of at most %d bytes", MaxName))
 	}
 	return nil
 }
 
 var colorSyntax = regexp.MustCompile(`^#([[:xdigit:]]{2}){3,4}$`)
 
-// CheckProperty says what is wrong with the value of a property of a collection, or nil.
+// CheckProperty returns an error if value is invalid for the named collection property.
 func CheckProperty(name, value string) error {
 	switch {
 	case !utf8.ValidString(name + value), len(name)+len(value) > collection.MaxPropertyBytes:
-		return invalid(fmt.Sprintf("a property is text of at most %d bytes",
+		return invalid(fmt.Sprintf("a property must be text of at most %d bytes",
 			collection.MaxPropertyBytes))
 	case value == "":
 	case name == collection.PropertyName:
 		return checkName(value)
 	case name == collection.PropertyColor && !colorSyntax.MatchString(value):
-		return invalid("a color looks like #3366cc")
+		return invalid("a color must have the form #3366cc")
 	case name == collection.PropertyZone && calendar.Location(value) == nil:
-		return invalid("a time zone looks like Europe/Berlin")
+		return invalid("unknown time zone; use a name like Europe/Berlin")
 	case name == collection.PropertyResource &&
 		!slices.Contains([]string{"room", "resource"}, value):
-		return invalid("what accepts by itself is a room or a resource")
+		return invalid("the resource type must be room or resource")
 	}
 	return nil
 }
@@ -168,22 +170,22 @@ func checkProperties(properties map[string]string) (err error) {
 	return err
 }
 
-// SetProperties changes some; an empty value removes one. Those that the user sets on another's
-// collection, such as its color, are seen by the user alone.
+// SetProperties sets the given properties; an empty value removes one. Properties set on another
+// user's collection, such as its color, are visible only to this user.
 func (u *User) SetProperties(ctx context.Context, id int64, properties map[string]string) error {
 	c, err := u.Collection(ctx, id)
 	if err := cmp.Or(err, checkProperties(properties)); err != nil {
 		return err
 	}
 	if properties[collection.PropertyResource] != "" && !(IsDefault(c) && Opaque(c)) {
-		return invalid("a room or a resource is an account of its own: set its default calendar")
+		return invalid("a room or resource needs its own account; set this on its default calendar")
 	}
 	return u.store.Update(ctx,
 		collection.Update{ID: id, Account: u.Account.ID, Properties: properties})
 }
 
-// Remove deletes a collection of the user's, without a word to the attendees of its events. Of
-// another's it gives up the share.
+// Remove deletes the user's own collection without notifying the attendees of its events. For
+// another user's collection, it gives up the share.
 func (u *User) Remove(ctx context.Context, id int64) error {
 	c, err := u.Collection(ctx, id)
 	switch {

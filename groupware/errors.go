@@ -13,7 +13,7 @@ import (
 var (
 	ErrChanged   = errors.New("it was changed or deleted since it was read")
 	ErrSyntax    = errors.New("invalid data")
-	ErrObject    = errors.New("this is not one event or task with its instances")
+	ErrObject    = errors.New("an object must hold exactly one event or task with its instances")
 	ErrComponent = errors.New("a calendar holds events only, and a task list tasks only")
 	ErrAttendees = errors.New("too many attendees")
 	ErrInstances = itip.ErrInstances
@@ -21,8 +21,8 @@ var (
 	ErrToken     = collection.ErrToken
 )
 
-// UIDConflict is the cause of a refusal when an object is in the way that has the same UID, or has
-// the same name and another UID.
+// UIDConflict is the cause of a refusal when another object has the same UID, or the object being
+// replaced has a different UID.
 type UIDConflict struct{ Name string }
 
 func (e UIDConflict) Error() string { return "the UID conflicts with that of " + e.Name }
@@ -37,7 +37,7 @@ func denied(hint string) error { return refuse(storage.KindDenied, nil, hint) }
 
 func notFound(what string) error { return &storage.Error{Op: what, Kind: storage.KindNotFound} }
 
-// permanent reports whether an error is about the request, so that trying again does not help.
+// permanent reports whether an error is caused by the request, so that a retry cannot succeed.
 func permanent(err error) bool {
 	switch storage.KindOf(err) {
 	case storage.KindInvalid, storage.KindTooLarge, storage.KindOverQuota, storage.KindDenied,
@@ -47,14 +47,14 @@ func permanent(err error) bool {
 	return false
 }
 
-// contained turns a panic over one message, feed or event into a permanent error. Otherwise each
-// new leader would take up the same one, and end too.
+// contained converts a panic while processing one message, feed or event to a permanent error.
+// Otherwise each new leader would retry the same item and crash too.
 func (s *Service) contained(work func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			s.cfg.Logger.Error("panic over a calendar or a card", "panic", cause,
+			s.cfg.Logger.Error("panic while processing a calendar or card", "panic", cause,
 				"stack", string(debug.Stack()))
-			err = invalid("the server cannot process it; see the log")
+			err = invalid("internal error; see the server's log")
 		}
 	}()
 	return work()

@@ -10,7 +10,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// Export writes a collection as one file of iCalendar or vCard.
+// Export writes a collection as one iCalendar or vCard file.
 func (u *User) Export(ctx context.Context, id int64, w io.Writer) error {
 	c, err := u.Collection(ctx, id)
 	if err != nil {

@@ -12,37 +12,37 @@ import (
 	"trivet/storage/collection"
 )
 
-// What one command of an import holds at most.
+// Limits on the objects in one Raft command of an import.
 const (
 	batchObjects = 250
 	batchBytes   = 512 << 10
 )
 
-// importer saves objects by their UIDs, many in a command, and never schedules.
+// importer saves objects by UID, in batches, without sending scheduling messages.
 type importer struct {
 	*Imported
 	service *Service
 	ctx     context.Context
 	into    Collection
-	keep    bool // what is there is not replaced
+	keep    bool // do not replace existing objects
 
 	batch []pendingObject
 	bytes int
-	uids  map[string]bool // of all that were given
+	uids  map[string]bool // all UIDs seen so far
 }
 
-// pendingObject is an object that waits for its command.
+// pendingObject is an object in the current batch.
 type pendingObject struct {
 	Object
-	what     string // its name in a problem
-	repeated bool   // the source had its UID before
+	what     string // its name in problem reports
+	repeated bool   // its UID occurred earlier in the source
 }
 
 func (s *Service) newImporter(ctx context.Context, into Collection, r *Imported) *importer {
 	return &importer{Imported: r, service: s, ctx: ctx, into: into, uids: r.seen(into.ID)}
 }
 
-// add takes one object, which is called what if there is a problem with it.
+// add queues one object. what names it in problem reports.
 func (in *importer) add(what string, data []byte) error {
 	if err := in.ctx.Err(); err != nil {
 		return err
@@ -59,7 +59,7 @@ func (in *importer) add(what string, data []byte) error {
 	}
 	in.batch = append(in.batch,
 		pendingObject{Object{Summary: sum, Data: data}, what, in.uids[sum.UID]})
-	in.uids[strings.Clone(sum.UID)] = true // or it would keep the whole object in memory
+	in.uids[strings.Clone(sum.UID)] = true // cloned so as not to retain the whole object
 	if in.bytes += len(data); len(in.batch) < batchObjects && in.bytes < batchBytes {
 		return nil
 	}
@@ -99,10 +99,10 @@ func (in *importer) same(a, b Object) bool {
 		in.into.Kind != collection.Cards && sameButForStamps(Parsed(a), Parsed(b))
 }
 
-// update has an object change the stored one of its UID, and counts the outcome.
+// update applies an imported object to the stored object with its UID, and counts the outcome.
 func (in *importer) update(t *transaction, counted *Imported, old Object, o pendingObject) {
 	var losses []string
-	isWhole := true // both are, so one takes the place of the other
+	isWhole := true // both have a master, so one replaces the other
 	if in.into.Kind != collection.Cards && !in.into.Subscribed {
 		stored, imported := Parsed(old), Parsed(o.Object)
 		isWhole = stored.Master().Exists() && imported.Master().Exists()
@@ -112,7 +112,7 @@ func (in *importer) update(t *transaction, counted *Imported, old Object, o pend
 	case in.same(old, o.Object):
 		counted.count(&counted.Unchanged)
 	case o.repeated && isWhole:
-		counted.Skip(o.what, "an earlier one has the same UID")
+		counted.Skip(o.what, "an earlier item has the same UID")
 	default:
 		if err := t.put(placed{old, in.into}, o.Data, in.into.Subscribed); err != nil {
 			counted.Skip(o.what, err.Error())
@@ -125,8 +125,8 @@ func (in *importer) update(t *transaction, counted *Imported, old Object, o pend
 	}
 }
 
-// merge returns the data that is to replace a stored event, and what of that event is lost. It
-// keeps the imported data byte for byte unless something is added to it.
+// merge returns the data that replaces a stored event, and descriptions of what is lost. The
+// imported bytes are unchanged unless something is added to them.
 func merge(stored, imported *calendar.Calendar, data []byte) (_ []byte, losses []string) {
 	has := stored.Index()
 	if slices.ContainsFunc(imported.EventsFor(stored), func(e calendar.Event) bool {
@@ -137,7 +137,7 @@ func merge(stored, imported *calendar.Calendar, data []byte) (_ []byte, losses [
 	merged, lost := calendar.Merge(stored, imported)
 	if lost > 0 {
 		losses = append(losses,
-			fmt.Sprintf("it lacks %d of the changed instances that were here", lost))
+			fmt.Sprintf("it lacks %d of the stored event's changed instances", lost))
 	}
 	if !imported.Master().Exists() || len(merged.Children) > len(imported.Children) {
 		data = merged.Bytes()
@@ -154,7 +154,8 @@ func (in *importer) addAll(objects []Object) error {
 	return in.flush()
 }
 
-// ImportObjects saves objects byte for byte. Of each it needs the data, and a name for problems.
+// ImportObjects saves objects byte for byte. Each needs Data, and a Title or Name for problem
+// reports.
 func (u *User) ImportObjects(ctx context.Context, id int64, objects []Object, r *Imported) error {
 	c, err := u.need(ctx, id, collection.Write)
 	if err != nil {
@@ -163,8 +164,9 @@ func (u *User) ImportObjects(ctx context.Context, id int64, objects []Object, r 
 	return u.service.newImporter(ctx, c, r).addAll(objects)
 }
 
-// Restore adds the objects of a backup that a collection lacks, and makes that again if it is gone.
-// Its shares and its link do not come back: they may have been ended for a reason.
+// Restore adds the objects from a backup that a collection lacks, recreating the collection if it
+// was deleted. Shares and the public link are not restored, since they may have been revoked
+// deliberately.
 func (u *User) Restore(
 	ctx context.Context, old Collection, objects []Object,
 ) (r Imported, _ error) {
@@ -181,8 +183,8 @@ func (u *User) Restore(
 	return r, err
 }
 
-// Named returns the user's own collection that has the name in some properties, and makes it with
-// them if there is none.
+// Named returns the user's own collection with the name given in properties, creating it with those
+// properties if necessary.
 func (u *User) Named(
 	ctx context.Context, kind collection.Kind, properties map[string]string,
 ) (Collection, error) {

@@ -14,7 +14,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// Names gives the collections of one source names that differ.
+// Names assigns distinct names to the collections of one import.
 type Names struct{ asked map[string]int }
 
 // Unique returns name the first time, and later one like "Work (2)".
@@ -28,7 +28,7 @@ func (n *Names) Unique(name string) string {
 	return n.Unique(fmt.Sprintf("%s (%d)", name, n.asked[name]))
 }
 
-// importArchive imports each file of a ZIP archive. One that cannot be read is skipped.
+// importArchive imports each file of a ZIP archive, skipping unreadable files.
 func (f *fileImport) importArchive(file io.Reader) error {
 	members, err := f.membersOf(file)
 	if err != nil {
@@ -59,8 +59,7 @@ func (f *fileImport) importMember(member *zip.File) error {
 	return f.importFile(bytes.NewReader(data))
 }
 
-// membersOf returns the files of an archive that are for this kind of collection, and names the
-// others.
+// membersOf returns the archive's files that match the collection's kind, and reports the others.
 func (f *fileImport) membersOf(file io.Reader) (members []*zip.File, _ error) {
 	data, err := readAtMost(file, MaxFile)
 	if err != nil {
@@ -75,7 +74,7 @@ func (f *fileImport) membersOf(file io.Reader) (members []*zip.File, _ error) {
 		switch {
 		case member.FileInfo().IsDir(), path.Base(member.Name)[0] == '.':
 		case !strings.EqualFold(path.Ext(member.Name), wanted):
-			f.Note(member.Name, "not read, because it is no "+wanted+" file")
+			f.Note(member.Name, "not read, because it is not a "+wanted+" file")
 		default:
 			members = append(members, member)
 			if unpacked += min(member.UncompressedSize64, MaxFile+1); unpacked > MaxFile {
@@ -89,8 +88,8 @@ func (f *fileImport) membersOf(file io.Reader) (members []*zip.File, _ error) {
 	return members, nil
 }
 
-// calendarFor returns where a file goes. Calendars of the same name are kept apart, but files of
-// one event each share theirs.
+// calendarFor returns the collection into which a file is imported. Calendars with the same name
+// stay separate, but single-event files with the same calendar name share one.
 func (f *fileImport) calendarFor(file *calendar.Calendar) (Collection, error) {
 	name := title(file.Text("X-WR-CALNAME"))
 	if f.member == "" || checkName(name) != nil {

@@ -12,7 +12,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// answerMethods are those of messages about an event that do not describe it (RFC 5546).
+// answerMethods lists the iTIP methods whose messages refer to an event without describing it.
 var answerMethods = []string{"REPLY", "REFRESH", "COUNTER", "DECLINECOUNTER"}
 
 // importCalendar saves the events and tasks of a file, each in a collection of its kind.
@@ -35,13 +35,13 @@ func (u *User) importCalendar(in *importer, file *calendar.Calendar) error {
 	}
 	other, err := u.Default(in.ctx, otherKind)
 	if err == nil {
-		in.Note(other.Name(), fmt.Sprintf("%d of the items belong here", len(rest)))
+		in.Note(other.Name(), fmt.Sprintf("%d of the items were imported here instead", len(rest)))
 		_, err = u.service.newImporter(in.ctx, other, in.Imported).addObjects(rest, "")
 	}
 	return err
 }
 
-// addObjects saves all but those of one kind of component, which it returns.
+// addObjects saves the objects, except for those of the component kind except, which it returns.
 func (in *importer) addObjects(
 	objects []*calendar.Calendar, except string,
 ) (rest []*calendar.Calendar, _ error) {
@@ -59,7 +59,7 @@ func nameOf(e *contentline.Component) string {
 	return cmp.Or(e.Text("SUMMARY"), e.Text("UID"), e.Kind)
 }
 
-// objectsOf splits a file into objects, and accounts for everything else that is in it.
+// objectsOf splits a file into objects and reports any content that is not imported.
 func (r *Imported) objectsOf(file *calendar.Calendar) []*calendar.Calendar {
 	for _, name := range file.PinZones() {
 		r.warn(name, "this X-WR-TIMEZONE is unknown, so times without a zone stay local times")
@@ -101,7 +101,7 @@ func eventsOf(c *calendar.Calendar) []*contentline.Component {
 	return c.Components(calendar.KindEvent, calendar.KindTask, calendar.KindJournal)
 }
 
-// reportDamage names what the parser left out of a file, and the components that are no events.
+// reportDamage reports what the parser skipped, and components that are neither events nor tasks.
 func (r *Imported) reportDamage(file *calendar.Calendar) {
 	for _, d := range file.Damaged {
 		switch d.Kind {
@@ -114,7 +114,7 @@ func (r *Imported) reportDamage(file *calendar.Calendar) {
 		}
 	}
 	for _, line := range file.Unread[nil] {
-		r.Skip(line, "it stands outside BEGIN:VCALENDAR and END:VCALENDAR")
+		r.Skip(line, "it is outside BEGIN:VCALENDAR and END:VCALENDAR")
 	}
 	for _, start := range file.All("DTSTART") {
 		r.Skip("the event at "+start.Text(), "its BEGIN:VEVENT is missing")
@@ -134,7 +134,7 @@ func (r *Imported) reportDamage(file *calendar.Calendar) {
 	}
 }
 
-// reportGuesses names what is stored as it is, but cannot be shown as it was meant.
+// reportGuesses warns about data that is stored unchanged but cannot be displayed as intended.
 func (r *Imported) reportGuesses(object *calendar.Calendar) {
 	e := object.Main()
 	if _, valid := e.Rule(); !valid && e.Get("RRULE") != nil {
@@ -146,9 +146,9 @@ func (r *Imported) reportGuesses(object *calendar.Calendar) {
 	}
 }
 
-// separate sorts out the components that share a UID. Of those that override no instance, copies
-// and earlier revisions are dropped. If several are left, they are different events, and get UIDs
-// that are the same in the next export; a series keeps its UID for the sake of its overrides.
+// separate resolves components that share a UID. Among the masters, it drops duplicates and earlier
+// revisions. If several remain, they are distinct events and get new UIDs that are stable across
+// imports; a series keeps its UID so that its overrides still match.
 func (r *Imported) separate(group []*contentline.Component, dropped map[*contentline.Component]bool) {
 	masters := slices.DeleteFunc(slices.Clone(group),
 		func(e *contentline.Component) bool { return e.Get("RECURRENCE-ID") != nil })
@@ -170,8 +170,8 @@ func (r *Imported) separate(group []*contentline.Component, dropped map[*content
 	}
 }
 
-// dropRepeats returns the components that are neither a copy of another nor an earlier revision:
-// one with a lower SEQUENCE and the same start or title.
+// dropRepeats returns masters without duplicates and earlier revisions. An earlier revision has a
+// lower SEQUENCE and the same start or title.
 func (r *Imported) dropRepeats(
 	masters []*contentline.Component, dropped map[*contentline.Component]bool,
 ) []*contentline.Component {

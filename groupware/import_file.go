@@ -15,22 +15,22 @@ import (
 	"trivet/storage/collection"
 )
 
-// MaxFile is the most bytes of a calendar file or of an archive, packed and unpacked. Files of
-// cards have no limit.
+// MaxFile is the size limit in bytes of a calendar file or an archive, both packed and unpacked.
+// Contact files have no limit.
 const MaxFile = 64 << 20
 
-// importTimeout bounds a file of nothing but costly rules.
+// importTimeout limits the time spent on a file full of expensive recurrence rules.
 const importTimeout = 15 * time.Minute
 
-// Import reads iCalendar, vCard, contacts in CSV, or a ZIP archive of such files. An object
-// updates the one with its UID; one that is broken is skipped. Tasks among events go to the
-// default task list, and events among tasks to the default calendar. Nobody is invited.
+// Import imports iCalendar, vCard, contacts in CSV, or a ZIP archive of such files. An object
+// updates the stored object with its UID; broken objects are skipped. Tasks among events go to the
+// default task list, and events among tasks to the default calendar. No invitations are sent.
 func (u *User) Import(ctx context.Context, id int64, file io.Reader) (Imported, error) {
 	return u.importInto(ctx, id, file, nil)
 }
 
-// ImportByName is [User.Import], except that each named calendar of an archive goes into the user's
-// calendar of that name, which is created if need be.
+// ImportByName is like [User.Import], but each named calendar of an archive goes into the user's
+// calendar of that name, which is created if necessary.
 func (u *User) ImportByName(ctx context.Context, id int64, file io.Reader) (Imported, error) {
 	return u.importInto(ctx, id, file, &Names{})
 }
@@ -47,7 +47,7 @@ type fileImport struct {
 	namesakes map[string]map[string]int
 }
 
-// unreadableError is the failure of a file, not of the store.
+// unreadableError marks an error caused by the input file rather than the store.
 type unreadableError struct{ error }
 
 func (e unreadableError) Unwrap() error { return e.error }
@@ -151,7 +151,7 @@ func (f *fileImport) addCard(in *importer, c contacts.Card) error {
 	return in.add(what, c.Bytes())
 }
 
-// uidFor makes a UID that is the same in the next export, and differs for each different card.
+// uidFor derives a UID that is stable across imports and differs between distinct cards.
 func (f *fileImport) uidFor(c *contacts.Card) string {
 	uid, content := collection.ETag(c.Fingerprint()), collection.ETag(c.Bytes())
 	if f.namesakes[uid] == nil {

@@ -80,7 +80,7 @@ func TestImportOfSingleInstances(t *testing.T) {
 		"it is deleted": {[]string{ics("", series, moved), ics("", deleted)}, "0 1 0 0 0",
 			"0107T10 C, 0121T10 C", ""},
 		"a later series": {[]string{ics("", series, moved), ics("", series+" SEQUENCE:2")},
-			"0 1 0 0 0", "0107T10 C, 0114T10 C, 0121T10 C", "lacks 1 of the changed instances"},
+			"0 1 0 0 0", "0107T10 C, 0114T10 C, 0121T10 C", "lacks 1 of the stored event's changed instances"},
 		"an answer": {[]string{ics("", series, moved), ics("METHOD:REPLY", "UID:c DTSTART:20300107")},
 			"0 0 0 1 1", both, "an answer to an invitation"},
 	} {

@@ -2,29 +2,29 @@ package groupware
 
 import "fmt"
 
-// maxProblems bounds the problems, and the notes, that an import lists.
+// maxProblems limits the problems, and separately the notes, that an import lists.
 const maxProblems = 10_000
 
-// Imported is the balance of an import: Found = Added + Updated + Unchanged + Skipped. An item is a
-// card, a task, or an event with its changed instances. After an error it says how far the import
-// came; the same import again goes on from there.
+// Imported summarises an import: Found = Added + Updated + Unchanged + Skipped. An item is a card,
+// a task, or an event with its overrides. After an error it shows the progress so far, and
+// repeating the import resumes from there.
 type Imported struct {
 	Found     int `json:"found"`
 	Added     int `json:"added"`
 	Updated   int `json:"updated"`
 	Unchanged int `json:"unchanged"`
 	Skipped   int `json:"skipped"`
-	Failed    int `json:"failed"` // of Skipped: all but earlier revisions of what was imported
+	Failed    int `json:"failed"` // Skipped, minus superseded revisions of imported items
 	// Problems name each skipped item and dropped field, in English.
 	Problems []string `json:"problems"`
-	// Notes say what was decided without any loss, in English.
+	// Notes describe, in English, decisions that lost no data.
 	Notes []string `json:"notes"`
 
 	firstFailure string
-	uids         map[int64]map[string]bool // of all objects that were given, by collection
+	uids         map[int64]map[string]bool // UIDs seen so far, by collection
 }
 
-// Saved is how many items were written.
+// Saved returns the number of items written.
 func (r Imported) Saved() int { return r.Added + r.Updated }
 
 // Skip counts an item that could not be imported.
@@ -38,16 +38,16 @@ func (r *Imported) Skip(what, problem string) {
 // Note records a decision that the user should know of.
 func (r *Imported) Note(what, decision string) { r.Notes = list(r.Notes, describe(what, decision)) }
 
-// omit counts an item that is left out on purpose.
+// omit counts an item that is skipped deliberately.
 func (r *Imported) omit(what, reason string) {
 	r.count(&r.Skipped)
 	r.warn(what, reason)
 }
 
-// warn names something that an item has lost.
+// warn records data that an imported item lost.
 func (r *Imported) warn(what, loss string) { r.Problems = list(r.Problems, describe(what, loss)) }
 
-// count adds an item to one of the outcomes of r.
+// count increments Found and the given outcome counter of r.
 func (r *Imported) count(outcome *int) {
 	r.Found++
 	*outcome++
@@ -70,7 +70,7 @@ func list(lines []string, line string) []string {
 	return lines
 }
 
-// seen returns the UIDs that were given for a collection so far.
+// seen returns the set of UIDs seen so far for a collection.
 func (r *Imported) seen(collection int64) map[string]bool {
 	if r.uids == nil {
 		r.uids = map[int64]map[string]bool{}

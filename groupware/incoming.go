@@ -16,15 +16,15 @@ import (
 	"trivet/storage/message"
 )
 
-// MailOutcome says what became of the calendar part of a message, by the id of its content; empty:
-// nothing, or nothing yet.
+// MailOutcome returns the result of processing a message's calendar part, by the message's content
+// ID. It is empty if there is no such part or it has not been processed yet.
 func (u *User) MailOutcome(ctx context.Context, message int64) (collection.Outcome, error) {
 	return u.store.Outcome(ctx, u.Account.ID, message)
 }
 
-// TakeMail puts the invitations, answers and cancellations that came by mail into calendars. Each
-// gets its outcome by the same command, so it counts once whoever leads.
-// Those that fail for now hold up no others.
+// TakeMail applies the invitations, replies and cancellations received by mail to calendars. Each
+// outcome is committed in the same command as its change, so a message is applied once even if the
+// leader changes. A temporary failure does not delay other messages.
 func (s *Service) TakeMail(ctx context.Context) (failed error) {
 	for m := (collection.Mail{}); ; {
 		waiting, err := s.store.WaitingMail(ctx, m)
@@ -37,8 +37,8 @@ func (s *Service) TakeMail(ctx context.Context) (failed error) {
 	}
 }
 
-// RetakeMail reads a request again that is proved to be its organizer's, and was left only because
-// the user did not know them. It counts if the user has put the event into a calendar since.
+// RetakeMail reprocesses an authenticated request that was ignored only because the user did not
+// know its organizer. It takes effect if the user has since added the event to a calendar.
 func (u *User) RetakeMail(ctx context.Context, message int64) error {
 	if outcome, err := u.MailOutcome(ctx, message); outcome != collection.UnknownSender {
 		return err
@@ -91,7 +91,7 @@ func (t *transaction) takeMail(m collection.Mail) (collection.Outcome, error) {
 		return collection.Unusable, nil
 	}
 	switch method, sender := content.Method(), t.Identify(author); {
-	case method == itip.Reply: // that of outlook.com names no organizer
+	case method == itip.Reply: // outlook.com's replies have no ORGANIZER
 		return t.takeReply(account, objects[0], sender)
 	case method != itip.Request && method != itip.Cancel:
 		return collection.Unusable, nil
@@ -102,7 +102,7 @@ func (t *transaction) takeMail(m collection.Mail) (collection.Outcome, error) {
 	}
 }
 
-// readMail returns the one author of a message, and its calendar.
+// readMail returns a message's single From address and its calendar.
 func (t *transaction) readMail(id int64) (author string, _ *calendar.Calendar, _ error) {
 	body, err := t.cfg.Store.OpenBody(t.ctx, id)
 	if err != nil {
@@ -115,11 +115,11 @@ func (t *transaction) readMail(id int64) (author string, _ *calendar.Calendar, _
 	}
 	part := m.Root.Calendar()
 	if part == nil || len(m.Envelope.From) != 1 || part.BodySize > collection.MaxObjectSize {
-		return "", nil, invalid("it needs one author and a calendar")
+		return "", nil, invalid("the message needs one From address and a calendar")
 	}
 	outside := func(p *message.Part) bool { return p.Type != "message" || p.Calendar() != part }
 	if !m.Root.Walk(outside) {
-		return "", nil, invalid("who forwards a message does not vouch for its calendar")
+		return "", nil, invalid("the calendar is part of a forwarded message")
 	}
 	content, err := calendar.ReadFile(
 		message.DecodeText(part, io.NewSectionReader(body, part.BodyOffset, part.BodySize)))
@@ -171,12 +171,13 @@ func (t *transaction) takeRequest(a storage.Account, at placed, request *calenda
 		err = t.put(at, answered.Bytes(), false)
 	} else if t.party(t.Organizer(request)).account.ID == 0 &&
 		!bytes.Equal(at.Data, answered.Bytes()) {
-		err = t.put(at, answered.Bytes(), true) // its stamp outdates what is still on its way
+		err = t.put(at, answered.Bytes(), true) // its stamp supersedes delayed messages
 	}
 	return cmp.Or(err, t.reply(a, asked, answered))
 }
 
-// knows reports whether a sender is a colleague, was written to or let in, or is on a card.
+// knows reports whether the account knows a sender: same domain, written to, released from
+// quarantine, or in an address book.
 func (t *transaction) knows(a storage.Account, sender string) (bool, error) {
 	how, err := t.cfg.Store.SenderKnownTo(t.ctx, a.ID, sender)
 	if err != nil || how >= storage.SenderReleased || t.For(a).colleague(sender) {

@@ -12,9 +12,10 @@ import (
 	"trivet/storage/collection"
 )
 
-// AnswerInvitation is Answer for the request in a message, which it puts into the calendar if it is
-// not there. It never replaces a copy: anybody can write a request, and one that is proved to be
-// the organizer's has been taken already. [ErrChanged]: the calendar has a later revision.
+// AnswerInvitation is like [User.Answer] for the request in a message, and adds the event to the
+// calendar if it is missing. It never replaces an existing copy: anyone can forge a request, and an
+// authenticated one has already been applied. It returns [ErrChanged] if the calendar has a later
+// revision.
 func (u *User) AnswerInvitation(
 	ctx context.Context, message *calendar.Calendar, status string,
 ) error {
@@ -22,14 +23,16 @@ func (u *User) AnswerInvitation(
 	return err
 }
 
-// Answered is an event with its ETags before and after an answer. Before is empty if it is new.
+// Answered identifies an answered event, with its ETags before and after. Before is empty if the
+// event was added.
 type Answered struct {
 	Collection          int64
 	Name, Before, After string
 }
 
-// AnswerUndoably is [User.AnswerInvitation] for a caller that holds mail back for a while. If the
-// organizer needs mail, post gets the reply before the calendar changes, perhaps more than once.
+// AnswerUndoably is like [User.AnswerInvitation] for a caller that delays sending mail. If the
+// organizer must be told by mail, post receives the reply before the calendar changes, possibly
+// more than once.
 func (u *User) AnswerUndoably(
 	ctx context.Context, message *calendar.Calendar, status string,
 	post func(reply *calendar.Calendar) error,
@@ -68,7 +71,7 @@ func (u *User) AnswerUndoably(
 	return done, err
 }
 
-// checkRequest refuses an answer to a request that does not fit the user's copy, which may be nil.
+// checkRequest returns an error if a request conflicts with the user's copy, which may be nil.
 func (t *transaction) checkRequest(at placed, before, request *calendar.Calendar, me string) error {
 	switch organizer := t.Organizer(request); {
 	case organizer == me, !t.OneOrganizer(request),
@@ -77,13 +80,13 @@ func (t *transaction) checkRequest(at placed, before, request *calendar.Calendar
 	case before != nil && t.Outdated(before, request):
 		return refuse(storage.KindExists, ErrChanged, "answer it in the calendar")
 	case before != nil && t.Newer(before, request) && t.party(organizer).account.ID == 0:
-		return denied("this update is not proved to be the organizer's; if you trust it, " +
+		return denied("this update's sender could not be verified; if you trust it, " +
 			"delete the event from your calendar and answer again")
 	}
 	return nil
 }
 
-// concerned returns the events of an object that a request is about.
+// concerned returns the events of an object that a request covers.
 func concerned(object, request *calendar.Calendar) []calendar.Event {
 	about := map[string]bool{}
 	for _, e := range request.EventsFor(object) {
@@ -93,9 +96,9 @@ func concerned(object, request *calendar.Calendar) []calendar.Event {
 		func(e calendar.Event) bool { return !about[""] && !about[e.ID] })
 }
 
-// UndoAnswer gives an event its bytes from before an answer, and an organizer here the answer
-// from before. It sends no mail: recall is to stop the reply, and is called once before anything
-// changes. [ErrChanged]: the event has changed since.
+// UndoAnswer restores an event to its state before an answer, including the response that a local
+// organizer sees. It sends no mail: recall must stop the pending reply, and is called once before
+// anything changes. It returns [ErrChanged] if the event has changed since.
 func (u *User) UndoAnswer(ctx context.Context, a Answered, recall func() error) error {
 	if _, err := u.need(ctx, a.Collection, collection.Own); err != nil {
 		return err
@@ -118,8 +121,8 @@ func (u *User) UndoAnswer(ctx context.Context, a Answered, recall func() error) 
 	})
 }
 
-// restore brings back the last former version of an event, which must have an ETag. For the empty
-// one it deletes the event, and returns it unanswered.
+// restore restores an event's previous version, which must have the given ETag. If etag is empty,
+// it deletes the event and returns it with the answer reset.
 func (t *transaction) restore(at placed, etag string) (*calendar.Calendar, error) {
 	if etag == "" {
 		unanswered := Parsed(at.Object)

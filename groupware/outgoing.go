@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// recipientsPerMessage is well below what servers take.
+// recipientsPerMessage is well below the recipient limits of mail servers.
 const recipientsPerMessage = 50
 
 // Message is mail that scheduling sends in a user's name.
@@ -46,7 +46,7 @@ func (t *transaction) mail(
 		m.To, m.ID = compose.Addresses(some...), compose.NewID(from)
 		text, err := m.Bytes()
 		if err != nil {
-			return &storage.Error{Op: "tell the attendees", Kind: storage.KindInvalid, Err: err}
+			return &storage.Error{Op: "notify the attendees", Kind: storage.KindInvalid, Err: err}
 		}
 		deliveries, err := t.cfg.Submit(t.ctx, Message{a, from, some, text})
 		if err != nil {
@@ -57,7 +57,7 @@ func (t *transaction) mail(
 	return nil
 }
 
-// verb is the key of the word that a subject begins with.
+// verb returns the translation key of the subject's prefix.
 func verb(c *calendar.Calendar) string {
 	switch e := c.Main(); {
 	case c.Method() == itip.Cancel:
@@ -73,7 +73,7 @@ func verb(c *calendar.Calendar) string {
 	return "meeting.invitation"
 }
 
-// when writes a time in its own zone, in a form that is read in any language.
+// when formats a time in its own zone, in a language-neutral form.
 func when(t calendar.Time) string {
 	if t.Date {
 		return t.Wall.Format(time.DateOnly)

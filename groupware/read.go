@@ -11,7 +11,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// Objects yields those of a collection that a query selects; an error is the last.
+// Objects yields the objects of a collection that match a query. An error ends the sequence.
 func (u *User) Objects(ctx context.Context, id int64, q Query) iter.Seq2[Object, error] {
 	c, err := u.Collection(ctx, id)
 	if err != nil {
@@ -20,7 +20,7 @@ func (u *User) Objects(ctx context.Context, id int64, q Query) iter.Seq2[Object,
 	return u.service.objects(ctx, c, q)
 }
 
-// objects conceals what is private from all but the owner.
+// objects yields the matching objects, concealing private events from everyone but the owner.
 func (s *Service) objects(ctx context.Context, c Collection, q Query) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		for o, err := range s.store.Objects(ctx, c.ID, q) {
@@ -46,7 +46,7 @@ func Parsed(o Object) *calendar.Calendar {
 
 func named(name string) Query { return Query{Names: []string{name}, Data: true} }
 
-// Object returns one with its data.
+// Object returns the named object with its data.
 func (u *User) Object(ctx context.Context, id int64, name string) (Object, error) {
 	for o, err := range u.Objects(ctx, id, named(name)) {
 		return o, err
@@ -71,14 +71,15 @@ const (
 	maxOccurrenceBytes   = 32 << 20 // of their objects
 )
 
-// Occurrence is an instance of a stored object.
+// Occurrence is one instance of a stored object.
 type Occurrence struct {
 	calendar.Instance
 	Object Object
 }
 
-// Occurrences returns the instances of a calendar that overlap a range, by start and in from's
-// location. whole is false if some are missing: there are too many, or a rule cannot be followed.
+// Occurrences returns a calendar's instances that overlap a range, sorted by start and in from's
+// location. whole is false if some are missing, because of a limit or a rule that cannot be
+// expanded.
 func (u *User) Occurrences(
 	ctx context.Context, id int64, from, to time.Time,
 ) (all []Occurrence, whole bool, _ error) {
@@ -87,7 +88,7 @@ func (u *User) Occurrences(
 	for o, err := range u.Objects(ctx, id, Query{Data: true, From: from, To: to}) {
 		c := Parsed(o)
 		if err != nil || c == nil {
-			return nil, false, cmp.Or(err, invalid("this is no calendar"))
+			return nil, false, cmp.Or(err, invalid("this is not a calendar"))
 		}
 		found, err := c.Instances(from, to, min(MaxSeriesOccurrences, MaxOccurrences-len(all)))
 		whole = whole && err == nil
@@ -109,8 +110,8 @@ type placed struct {
 	in Collection
 }
 
-// copies returns the events with a UID in an account's own calendars, the oldest first. That is the
-// one which scheduling keeps up to date.
+// copies returns the events with a UID in an account's own calendars, oldest first. Scheduling
+// updates only the oldest.
 func (s *Service) copies(ctx context.Context, account int64, uid string) (found []placed, _ error) {
 	all, err := s.store.List(ctx, account)
 	for _, c := range all {

@@ -14,26 +14,27 @@ import (
 )
 
 const (
-	// alarmHorizon is how far ahead reminders are looked for; then the object is looked at again.
+	// alarmHorizon is how far ahead reminders are computed. The object is checked again after that.
 	alarmHorizon = 7 * 24 * time.Hour
-	// alarmPause is the least time between two reminders of one object.
+	// alarmPause is the minimum time between two reminders of one object.
 	alarmPause = 45 * time.Second
-	// alarmGrace is for how long after its end an event is still worth a late reminder.
+	// alarmGrace is how long after an event's end a late reminder is still sent.
 	alarmGrace = time.Hour
-	// maxMailed is how many reminders an account gets by mail in an hour; the rest go to its
-	// devices. They pass no limit of submission, and the account may forward them to anybody.
+	// maxMailed limits an account's mailed reminders per hour; the rest go to its devices.
+	// Reminders bypass the submission limits, and the account could forward them to anyone.
 	maxMailed = 30
 )
 
-// Reminder is an alarm whose time has come.
+// Reminder is an alarm that is due.
 type Reminder struct {
 	ID                    string // the same if a new leader sends it again
 	Account               storage.Account
-	Mail                  bool // else it is for the account's devices
+	Mail                  bool // send by mail; otherwise to the account's devices
 	Title, When, Location string
 }
 
-// nextAlarm is when to look at an object for reminders, from some time on; 0: never.
+// nextAlarm returns the Unix time, not before from, at which to check an object for reminders, or 0
+// for never.
 func nextAlarm(object *calendar.Calendar, from time.Time, last int64) int64 {
 	hasAlarms := func(e calendar.Event) bool { return len(e.Alarms()) > 0 }
 	if !slices.ContainsFunc(object.Events(), hasAlarms) {
@@ -49,8 +50,8 @@ func nextAlarm(object *calendar.Calendar, from time.Time, last int64) int64 {
 	return horizon.Unix()
 }
 
-// Remind hands the reminders that are due to send, at least once. They are for the owner of the
-// calendar, whomever an alarm names: nobody sends mail to others by one.
+// Remind passes each due reminder to send, at least once. Reminders go to the calendar's owner
+// regardless of the alarm's recipients, so alarms cannot be used to mail others.
 func (s *Service) Remind(ctx context.Context, send func(context.Context, Reminder) error) error {
 	due, failed := s.store.DueAlarms(ctx, s.cfg.Now())
 	var done []collection.Alarm
@@ -78,7 +79,7 @@ func (s *Service) Remind(ctx context.Context, send func(context.Context, Reminde
 	return cmp.Or(s.store.SetAlarms(ctx, done), failed)
 }
 
-// reminders returns the latest of each kind that is due, and moves the alarm on.
+// reminders returns the latest due reminder of each kind, keyed by Mail, and advances the alarm.
 func (p *people) reminders(alarm *collection.Alarm) (map[bool]Reminder, error) {
 	c, err := p.store.Get(p.ctx, alarm.Owner, alarm.Collection)
 	if err != nil {
@@ -114,14 +115,14 @@ func (p *people) reminders(alarm *collection.Alarm) (map[bool]Reminder, error) {
 	return latest, p.err
 }
 
-// mailCount is the reminders that this node has mailed in one hour of the clock.
+// mailCount tracks the reminders that this node has mailed in the current clock hour.
 type mailCount struct {
 	mu   sync.Mutex
 	hour time.Time
 	ids  map[int64][]string // by account
 }
 
-// admits counts a reminder once, however often it is tried.
+// admits reports whether a reminder may be mailed. Retries of a reminder count once.
 func (m *mailCount) admits(r Reminder, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 	"trivet/storage/collection"
 )
 
-// reply tells the organizer what an attendee's change means.
+// reply sends the organizer the response implied by an attendee's change.
 func (t *transaction) reply(attendee storage.Account, before, after *calendar.Calendar) error {
 	answer, err := t.Answer(before, after, attendee.Address)
 	if err != nil {
-		return refuse(storage.KindInvalid, err, "delete fewer at a time, or the whole series")
+		return refuse(storage.KindInvalid, err, "delete fewer instances, or the whole series")
 	}
 	if answer == nil {
 		return nil
@@ -37,8 +37,7 @@ func (t *transaction) reply(attendee storage.Account, before, after *calendar.Ca
 	return t.mail(attendee, answer.Main().Attendees()[0].Address(), []string{address}, answer)
 }
 
-// takeReply notes an answer in the organizer's event, and in the copies of the other attendees
-// here.
+// takeReply records a response in the organizer's event and in the other local attendees' copies.
 func (t *transaction) takeReply(
 	organizer storage.Account, answer *calendar.Calendar, who string,
 ) (collection.Outcome, error) {
@@ -82,8 +81,8 @@ func (t *transaction) invites(c *calendar.Calendar, who string) bool {
 	})
 }
 
-// Status returns what somebody has answered to an event, under any of their addresses; empty: they
-// are not invited.
+// Status returns a person's response to an event under any of their addresses, or "" if they are
+// not invited.
 func (s *Service) Status(ctx context.Context, e calendar.Event, address string) (string, error) {
 	p := s.newPeople(ctx)
 	if status, invited := p.status(e, p.Identify(address)); invited {
@@ -95,13 +94,13 @@ func (s *Service) Status(ctx context.Context, e calendar.Event, address string) 
 func checkAnswer(status string) error {
 	answers := []string{calendar.Accepted, calendar.Tentative, calendar.Declined}
 	if !slices.Contains(answers, status) {
-		return invalid("an answer is ACCEPTED, TENTATIVE or DECLINED")
+		return invalid("the answer must be ACCEPTED, TENTATIVE or DECLINED")
 	}
 	return nil
 }
 
-// Answer accepts or declines an event for the owner of its calendar: one instance, or with the
-// empty id all.
+// Answer sets the calendar owner's response to one instance of an event, or to all if instance is
+// empty.
 func (u *User) Answer(ctx context.Context, id int64, name, instance, status string) error {
 	return u.service.transact(ctx, func(t *transaction) error {
 		at, err := u.open(t, id, name, Condition{})

@@ -6,10 +6,10 @@ import (
 	"trivet/format/calendar"
 )
 
-// Role is the part that the owner of a calendar has in an event. The zero value: it is their own.
+// Role describes the calendar owner's part in an event. The zero value means their own event.
 type Role struct {
 	Guest  bool   // somebody else organizes it
-	Status string // what a guest has answered; empty: they are not among the attendees
+	Status string // a guest's PARTSTAT; empty if not listed as an attendee
 }
 
 // Roles returns a function that finds roles during one request. It resolves each address once.

@@ -12,11 +12,11 @@ import (
 	"trivet/storage/collection"
 )
 
-// maxFanOut bounds the size of a meeting times its attendees, in bytes.
+// maxFanOut limits a meeting's size in bytes multiplied by its number of attendees.
 const maxFanOut = 64 << 20
 
-// schedule adds to a transaction what follows from a change of an event, and may revise the new
-// version. All of it happens in the name of the calendar's owner, whoever writes.
+// schedule adds the scheduling effects of an event change to a transaction, and may revise the new
+// version. It acts in the name of the calendar's owner, regardless of who writes.
 func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, cond Condition) error {
 	before := Parsed(at.Object)
 	if t.Organizer(before)+t.Organizer(after) == "" {
@@ -30,7 +30,7 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 	case err != nil:
 		return err
 	case len(others) > 0 && delegate && (at.ID == 0 || others[0].ID < at.ID):
-		return nil // the meeting goes on in another calendar
+		return nil // the active copy is in another calendar
 	case after == nil:
 		if heir := t.heir(at, others); heir != nil {
 			return t.handOver(owner, before, heir)
@@ -62,15 +62,16 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 	return t.reply(owner, before, after)
 }
 
-// heir returns the meeting as it goes on in another copy when one is deleted, which is how some
-// programs move it; nil: it ends. A stale copy, or another event with its UID, is no heir.
+// heir returns the copy that continues a meeting when one copy is deleted, which is how some
+// clients move events, or nil if the meeting ends. A stale copy or an unrelated event with the same
+// UID does not qualify.
 func (t *transaction) heir(deleted placed, others []placed) *calendar.Calendar {
 	before := Parsed(deleted.Object)
 	for _, o := range others {
 		switch other := Parsed(o.Object); {
 		case t.Organizer(other) != t.Organizer(before):
 		case o.ID < deleted.ID:
-			return before // the meeting did not follow the deleted copy
+			return before // the deleted copy was not the active one
 		case !t.Outdated(before, unstamped(other)):
 			return other
 		}
@@ -78,7 +79,7 @@ func (t *transaction) heir(deleted placed, others []placed) *calendar.Calendar {
 	return nil
 }
 
-// handOver cancels the owner's meeting for those whom its heir does not invite.
+// handOver cancels the owner's meeting for attendees whom the surviving copy does not invite.
 func (t *transaction) handOver(owner storage.Account, before, heir *calendar.Calendar) (err error) {
 	if t.Organizer(before) != owner.Address || max(fanOut(before), fanOut(heir)) > maxFanOut {
 		return nil
@@ -92,8 +93,8 @@ func (t *transaction) handOver(owner storage.Account, before, heir *calendar.Cal
 	return err
 }
 
-// organizeFor makes the owner of a shared calendar the organizer of a meeting that the user begins
-// in it, so that answers find it and all who may write can change it.
+// organizeFor makes a shared calendar's owner the organizer of a meeting that the user creates
+// there, so that replies reach it and everyone with write access can change it.
 func (u *User) organizeFor(t *transaction, owner storage.Account, meeting *calendar.Calendar) {
 	if t.Organizer(meeting) != u.Account.Address {
 		return
@@ -104,12 +105,12 @@ func (u *User) organizeFor(t *transaction, owner storage.Account, meeting *calen
 	}
 }
 
-// meeting is a change by an organizer on its way to the attendees.
+// meeting holds the state for delivering an organizer's change to the attendees.
 type meeting struct {
 	*transaction
 	organizer storage.Account
 	booked    map[string]string // the answers of rooms and resources
-	failed    map[string]bool   // who cannot be told
+	failed    map[string]bool   // attendees who cannot be reached
 }
 
 func (t *transaction) organize(organizer storage.Account, before, after *calendar.Calendar) error {
@@ -155,7 +156,7 @@ func fanOut(c *calendar.Calendar) int {
 	return len(addresses) * len(c.Bytes())
 }
 
-// send writes the copies of the attendees here, and mail for the others.
+// send updates the copies of local attendees and mails the others.
 func (m meeting) send(message *itip.Message) error {
 	var byMail []string
 	for _, address := range message.To {
@@ -180,29 +181,30 @@ func (m meeting) send(message *itip.Message) error {
 	return m.mail(m.organizer, message.Main().Organizer().Address(), byMail, message.Calendar)
 }
 
-// isOver keeps mail from going out when a program uploads the meetings of past years.
+// isOver reports whether an event is entirely past. Uploading old meetings must not send mail.
 func (t *transaction) isOver(c *calendar.Calendar) bool {
 	_, last := c.Span()
 	return last.Before(t.Now)
 }
 
-// updateCopy reports whether the attendee will see the message in a calendar.
+// updateCopy applies a message to a local attendee's copy and reports whether they will see it in a
+// calendar.
 func (m meeting) updateCopy(to storage.Account, message *itip.Message) (seen bool, _ error) {
 	at, err := m.copyOf(to, message.Calendar)
 	object := Parsed(at.Object)
 	switch {
 	case err != nil, object != nil && m.organizerOf(at.Object, object) != m.organizer.Address:
-		return false, err // nobody takes over another's event by its UID
+		return false, err // a matching UID must not take over another organizer's event
 	case object == nil && (!message.News || message.Method() == itip.Cancel):
 		return false, nil
 	case message.Method() == itip.Cancel:
 		if m.TakeCancel(object, unstamped(message.Calendar)) != nil {
-			return false, nil // mail tells them
+			return false, nil // fall back to mail
 		}
 	default:
 		if object == nil && m.booked[to.Address] != calendar.Accepted {
 			if known, err := m.knows(to, m.organizer.Address); !known {
-				return false, err // a stranger of this server sends mail, within its limits
+				return false, err // an unknown local sender must use mail, which has limits
 			}
 		}
 		object = m.Copy(object, message.Calendar, to.Address)
@@ -213,13 +215,14 @@ func (m meeting) updateCopy(to storage.Account, message *itip.Message) (seen boo
 			return false, err
 		}
 	}
-	// Scheduling makes no task list: who has none has never opened a calendar here.
+	// Scheduling never creates a task list, so an account without one has never opened a calendar
+	// here.
 	all, err := m.store.List(m.ctx, to.ID)
 	_, seen = findDefault(all, collection.Tasks)
 	return seen, err
 }
 
-// copyOf finds an account's copy of an event, or a place for it in the default calendar.
+// copyOf returns an account's copy of an event, or a free slot in its default calendar.
 func (t *transaction) copyOf(a storage.Account, event *calendar.Calendar) (placed, error) {
 	found, err := t.copies(t.ctx, a.ID, event.Main().Text("UID"))
 	if err != nil || len(found) > 0 {
@@ -229,7 +232,8 @@ func (t *transaction) copyOf(a storage.Account, event *calendar.Calendar) (place
 	return newSlot(c), err
 }
 
-// putIfFits is put for another's object, whose limits must not stop the writer.
+// putIfFits writes another account's object if it fits and reports whether it did. That account's
+// limits must not fail the writer's change.
 func (t *transaction) putIfFits(at placed, object *calendar.Calendar, minor bool) (bool, error) {
 	data := object.Bytes()
 	fits, err := t.fits(at, data)
@@ -254,7 +258,7 @@ func unstamped(c *calendar.Calendar) *calendar.Calendar {
 	return c
 }
 
-// answerAll gives one answer, if any, to all instances.
+// answerAll sets who's response on all instances, unless status is empty.
 func (t *transaction) answerAll(object *calendar.Calendar, who, status string) {
 	for _, e := range object.Events() {
 		if status != "" {
@@ -263,8 +267,8 @@ func (t *transaction) answerAll(object *calendar.Calendar, who, status string) {
 	}
 }
 
-// noteFailures tells the organizer's programs who was not reached (RFC 6638, 3.2.9). Success is not
-// noted, so that their bytes can stay as they are.
+// noteFailures sets SCHEDULE-STATUS for unreachable attendees (RFC 6638, 3.2.9). Success is not
+// recorded, so that the client's bytes can be stored unchanged.
 func (m meeting) noteFailures(object *calendar.Calendar) {
 	for _, e := range object.Index() {
 		for _, p := range e.Attendees() {

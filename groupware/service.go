@@ -21,27 +21,27 @@ type (
 	Query      = collection.Query
 )
 
-// Config is what a [Service] needs.
+// Config holds the dependencies of a [Service].
 type Config struct {
 	Store  *storage.Store
 	Logger *slog.Logger
 	Now    func() time.Time
 	// Submit turns a user's message into deliveries, as submission does, without storing them.
 	Submit func(context.Context, Message) ([]storage.Delivery, error)
-	// Translate returns a text of the catalogue in an account's language; nil: subjects of mail
-	// are the events' titles alone.
+	// Translate returns a catalogue text in an account's language. If it is nil, a mail's subject
+	// is just the event's title.
 	Translate func(ctx context.Context, account int64, key string) string
-	// Client fetches the URLs that users give.
+	// Client fetches user-supplied URLs.
 	Client *http.Client
-	// Audit is told who has shared, published or removed a collection of whom; nil: nobody is.
+	// Audit, if not nil, is called when a collection is shared, published or removed.
 	Audit func(by, operation, owner string, err error)
 }
 
-// Service is for any number of goroutines.
+// Service provides calendars and contacts for all accounts. It is safe for concurrent use.
 type Service struct {
 	cfg   Config
 	store *collection.Store
-	// A calendar file is parsed as a whole, which takes many times its size.
+	// importing limits the bytes of calendar files being parsed, which takes many times their size.
 	importing *semaphore.Weighted
 	mailed    mailCount
 }
@@ -52,10 +52,11 @@ func New(cfg Config) *Service {
 		importing: semaphore.NewWeighted(MaxFile)}
 }
 
-// Available reports whether all nodes are new enough. Until then nothing can be saved.
+// Available reports whether the cluster's feature level supports collections. Until it does,
+// nothing can be saved.
 func (s *Service) Available() bool { return s.store.Available() }
 
-// User is the service as one account has it.
+// User is one account's view of the service.
 type User struct {
 	Account storage.Account
 	service *Service
@@ -63,10 +64,11 @@ type User struct {
 	audit   func(by, operation, owner string, err error)
 }
 
-// For returns the service for an account that is authenticated.
+// For returns the service for an authenticated account.
 func (s *Service) For(a storage.Account) *User { return &User{a, s, s.store, s.cfg.Audit} }
 
-// OnBehalfOf is For where the caller has an entry of its own in the audit log, as an operator has.
+// OnBehalfOf is like [Service.For] but does not audit. It is for callers, such as operator
+// commands, that write their own audit entry.
 func (s *Service) OnBehalfOf(a storage.Account) *User { return &User{a, s, s.store, nil} }
 
 func (u *User) audited(operation string, c Collection, err error) error {
@@ -79,9 +81,9 @@ func (u *User) audited(operation string, c Collection, err error) error {
 	return err
 }
 
-// party is what an address stands for.
+// party is the result of resolving an address.
 type party struct {
-	account   storage.Account // whose alone it is; zero: nobody's here
+	account   storage.Account // the local account that solely owns the address, or zero
 	reachable bool            // mail to it would be accepted
 }
 
@@ -94,7 +96,7 @@ func (s *Service) resolve(ctx context.Context, address string) (p party, err err
 	p.reachable = (!r.Local || r.Known()) && !r.Full(invitation)
 	if len(r.Owners) == 1 && len(r.Groups) == 0 {
 		p.account, err = s.cfg.Store.Account(ctx, r.Owners[0])
-	} else if len(r.Owners) > 0 { // an account that forwards to a group is still itself
+	} else if len(r.Owners) > 0 { // an account that forwards to a group still owns its address
 		p.account, err = s.cfg.Store.AccountByAddress(ctx, address)
 		if storage.KindOf(err) == storage.KindNotFound {
 			return party{reachable: p.reachable}, nil
@@ -103,7 +105,7 @@ func (s *Service) resolve(ctx context.Context, address string) (p party, err err
 	return p, err
 }
 
-// Is reports whether an address is the user's and nobody else's.
+// Is reports whether an address belongs to the user alone.
 func (u *User) Is(ctx context.Context, address string) (bool, error) {
 	if address == u.Account.Address {
 		return true, nil

@@ -20,7 +20,7 @@ func (u *User) Shares(ctx context.Context, id int64) ([]collection.Share, error)
 	return u.store.Shares(ctx, id)
 }
 
-// Share gives an account, or the owner's whole domain, access to a collection; None ends it.
+// Share grants an account, or the owner's whole domain, access to a collection. None revokes it.
 func (u *User) Share(
 	ctx context.Context, id int64, grantee string, access collection.Access,
 ) error {
@@ -52,10 +52,11 @@ func (u *User) leave(ctx context.Context, c Collection) error {
 	return u.store.SetShare(ctx, c.ID, collection.Share{Grantee: u.Account.Address})
 }
 
-// LinkPath is where the calendar with a secret is served.
+// LinkPath returns the URL path of the published calendar with the given secret.
 func LinkPath(secret string) string { return "/dav/public/" + secret + ".ics" }
 
-// Publish gives a calendar a new secret for [LinkPath], or none. The former link ends either way.
+// Publish gives a calendar a new secret for [LinkPath] if on is set, and otherwise unpublishes it.
+// The previous link stops working in both cases.
 func (u *User) Publish(ctx context.Context, id int64, on bool) (secret string, err error) {
 	c, err := u.need(ctx, id, collection.Own)
 	if err != nil || c.Kind == collection.Cards {
@@ -68,7 +69,8 @@ func (u *User) Publish(ctx context.Context, id int64, on bool) (secret string, e
 	return secret, u.audited("publish", c, err)
 }
 
-// Published finds the calendar of a secret. write exports it, of private events the times only.
+// Published returns the calendar with the given secret. write exports it, revealing only the times
+// of private events.
 func (s *Service) Published(
 	ctx context.Context, secret string,
 ) (c Collection, write func(io.Writer) error, err error) {
@@ -78,13 +80,14 @@ func (s *Service) Published(
 	return c, func(w io.Writer) error { return s.export(ctx, c, w) }, nil
 }
 
-// Principal is somebody, or something, that can be invited.
+// Principal is a person, room or resource that can be invited.
 type Principal struct {
 	Address, Name string
 	Resource      string // room or resource; empty: a person
 }
 
-// Principals returns at most limit accounts of the user's domain whose name or address has a text.
+// Principals returns at most limit accounts in the user's domain whose name or address contains
+// text.
 func (u *User) Principals(ctx context.Context, text string, limit int) (all []Principal, _ error) {
 	accounts, err := u.service.cfg.Store.Accounts(ctx)
 	for _, a := range accounts {
@@ -101,7 +104,7 @@ func (u *User) Principals(ctx context.Context, text string, limit int) (all []Pr
 	return all, err
 }
 
-// Principal returns who has an address, if the user may know.
+// Principal returns the owner of an address, if that account is visible to the user.
 func (u *User) Principal(ctx context.Context, address string) (Principal, error) {
 	a, err := u.acquaintance(ctx, address)
 	if err != nil {
@@ -120,7 +123,8 @@ func (u *User) colleague(address string) bool {
 	return domainOf(address) == domainOf(u.Account.Address)
 }
 
-// acquaintance finds an account of the user's domain, or one that shares a calendar with them.
+// acquaintance returns an address's account if it is in the user's domain or shares a calendar with
+// the user.
 func (u *User) acquaintance(ctx context.Context, address string) (storage.Account, error) {
 	p, err := u.service.resolve(ctx, address)
 	if err != nil || u.colleague(p.account.Address) {

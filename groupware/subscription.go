@@ -20,18 +20,18 @@ import (
 	"trivet/storage/collection"
 )
 
-// How subscriptions are fetched.
+// Limits for fetching subscriptions.
 const (
 	RefreshInterval = 6 * time.Hour
 	MaxFeed         = 8 << 20 // bytes
 	fetchTimeout    = 25 * time.Second
 	mirrorTimeout   = time.Minute
-	refreshTurn     = 10 * time.Second  // after which an account begins no further feed
-	maxRefreshing   = MaxFile / MaxFeed // accounts at a time: the memory of one import
+	refreshTurn     = 10 * time.Second  // after this, no further feed of an account is started
+	maxRefreshing   = MaxFile / MaxFeed // concurrent accounts; uses the memory of one import
 )
 
-// Subscribe makes a read-only calendar that mirrors the one at an http, https or webcal URL. It
-// makes none if that cannot be read now.
+// Subscribe creates a read-only calendar that mirrors an http, https or webcal URL. It creates
+// nothing if the URL cannot be fetched now.
 func (u *User) Subscribe(
 	ctx context.Context, source string, properties map[string]string,
 ) (Collection, error) {
@@ -62,16 +62,16 @@ func (u *User) Subscribe(
 	return u.Collection(ctx, c.ID)
 }
 
-// Refresh fetches a subscription now. What goes wrong with that becomes its Problem.
+// Refresh fetches a subscription now. A failure is stored as the collection's Problem.
 func (u *User) Refresh(ctx context.Context, id int64) error {
 	c, err := u.need(ctx, id, collection.Own)
 	if err != nil || !c.Subscribed {
-		return cmp.Or(err, invalid("this is no subscription"))
+		return cmp.Or(err, invalid("this is not a subscription"))
 	}
 	return u.service.refresh(ctx, c)
 }
 
-// RefreshStale fetches the subscriptions that are due, those of several accounts side by side.
+// RefreshStale fetches the subscriptions that are due, for several accounts concurrently.
 func (s *Service) RefreshStale(ctx context.Context) error {
 	stale, err := s.store.Stale(ctx, s.cfg.Now().Add(-RefreshInterval))
 	byOwner := map[int64][]Collection{}
@@ -139,7 +139,7 @@ func (s *Service) download(ctx context.Context, source string) (*calendar.Calend
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answers with status %d", response.StatusCode)
+		return nil, fmt.Errorf("the server returned status %d", response.StatusCode)
 	}
 	data, err := readAtMost(response.Body, MaxFeed)
 	if err != nil {
@@ -147,12 +147,12 @@ func (s *Service) download(ctx context.Context, source string) (*calendar.Calend
 	}
 	feed, err := calendar.ReadFile(bytes.NewReader(data))
 	if err == nil && slices.Contains(feed.Damaged, feed.Component) {
-		return nil, errors.New("the file is cut off") // what it lacks must not be deleted
+		return nil, errors.New("the file is cut off") // or its missing events would be deleted
 	}
 	return feed, err
 }
 
-// mirror makes a calendar hold the events of a feed, without their alarms.
+// mirror replaces a calendar's contents with the events of a feed, without their alarms.
 func (s *Service) mirror(ctx context.Context, c Collection, feed *calendar.Calendar) error {
 	ctx, cancel := context.WithTimeout(ctx, mirrorTimeout)
 	defer cancel()

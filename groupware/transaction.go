@@ -11,10 +11,10 @@ import (
 	"trivet/storage/collection"
 )
 
-// maxAttempts is how often a change is worked out while others keep changing what it reads.
+// maxAttempts limits the retries of a change that conflicts with concurrent changes.
 const maxAttempts = 50
 
-// people remembers what the addresses of one request stand for.
+// people caches address lookups for one request.
 type people struct {
 	itip.Scheduler
 	*Service
@@ -66,11 +66,13 @@ func (p *people) status(e calendar.Event, who string) (status string, invited bo
 type transaction struct {
 	*people
 	change collection.Change
-	// postReply takes an attendee's reply in place of the change's mail, unless it is nil.
+	// postReply, if not nil, receives an attendee's reply instead of its being mailed with the
+	// change.
 	postReply func(*calendar.Calendar) error
 }
 
-// transact commits what plan gathers. If what it read has changed meanwhile, it runs again.
+// transact commits the change that plan builds, and reruns plan if the data that it read has
+// changed.
 func (s *Service) transact(ctx context.Context, plan func(*transaction) error) error {
 	for range maxAttempts {
 		t := &transaction{people: s.newPeople(ctx)}
@@ -89,14 +91,14 @@ func (s *Service) transact(ctx context.Context, plan func(*transaction) error) e
 	return refuse(storage.KindUnavailable, collection.ErrConflict, "try again")
 }
 
-// slot returns the object of a name, or the free place for it.
+// slot returns the named object, or an empty slot with that name.
 func (t *transaction) slot(c Collection, name string) (placed, error) {
 	o, err := t.store.Find(t.ctx, c.ID, named(name))
 	o.Name = name
 	return placed{o, c}, err
 }
 
-// newSlot is a free place in a collection.
+// newSlot returns an empty slot with a random name.
 func newSlot(c Collection) placed { return placed{Object{Name: NewName(c.Kind)}, c} }
 
 // NewName returns a name for a new object.
@@ -107,7 +109,7 @@ func NewName(kind collection.Kind) string {
 	return NewUID() + ".ics"
 }
 
-// put validates data, and has it replace an object.
+// put validates data and adds a write of it to the transaction.
 func (t *transaction) put(at placed, data []byte, minor bool) error {
 	sum, err := t.summarize(at.in, data)
 	if err == nil {

@@ -18,12 +18,12 @@ import (
 const (
 	MaxAttendees = 500  // of an instance
 	MaxOverrides = 2000 // instances that differ from their series
-	MaxLines     = 5000 // of one instance: those of the master are searched for each override
+	MaxLines     = 5000 // per instance; the master's are scanned for each override
 
-	maxCardAddresses = 50 // that are offered when writing mail
+	maxCardAddresses = 50 // offered as suggestions when composing mail
 )
 
-// Component is the kind of component that a calendar or a task list holds.
+// Component returns the iCalendar component type that a calendar or task list holds.
 func Component(kind collection.Kind) string {
 	if kind == collection.Tasks {
 		return calendar.KindTask
@@ -31,11 +31,11 @@ func Component(kind collection.Kind) string {
 	return calendar.KindEvent
 }
 
-// summarize validates data for a collection, and works out the columns that are kept beside it.
+// summarize validates data for a collection and computes the columns stored with it.
 func (s *Service) summarize(c Collection, data []byte) (collection.Summary, error) {
 	if len(data) > collection.MaxObjectSize {
 		return collection.Summary{}, refuse(storage.KindTooLarge, nil,
-			fmt.Sprintf("an event or a card has at most %d bytes", collection.MaxObjectSize))
+			fmt.Sprintf("an event or card may have at most %d bytes", collection.MaxObjectSize))
 	}
 	if c.Kind == collection.Cards {
 		return summarizeCard(data)
@@ -57,8 +57,8 @@ func (s *Service) summarize(c Collection, data []byte) (collection.Summary, erro
 	return sum, nil
 }
 
-// checkObject holds an object to RFC 4791, 4.1. A rule that is invalid or has no instance passes:
-// its event is kept, and shown once.
+// checkObject validates an object against RFC 4791, 4.1. It accepts a rule that is invalid or has
+// no instances; such an event is stored and shown once.
 func checkObject(object *calendar.Calendar, component string) error {
 	wrong := func(cause error, hint string) error {
 		return refuse(storage.KindInvalid, cause, hint)
@@ -68,9 +68,9 @@ func checkObject(object *calendar.Calendar, component string) error {
 	case len(object.Damaged) > 0:
 		return wrong(ErrSyntax, "an END is missing")
 	case len(events) == 0:
-		return wrong(ErrObject, "it has none")
+		return wrong(ErrObject, "no event or task was found")
 	case len(events) > MaxOverrides+1:
-		return wrong(ErrInstances, fmt.Sprintf("a series has at most %d", MaxOverrides))
+		return wrong(ErrInstances, fmt.Sprintf("a series may have at most %d", MaxOverrides))
 	}
 	uid := events[0].Text("UID")
 	for _, e := range events {
@@ -80,15 +80,15 @@ func checkObject(object *calendar.Calendar, component string) error {
 		case uid == "" || len(uid) > MaxName || e.Text("UID") != uid:
 			return wrong(ErrObject, "all its components need the same UID")
 		case seen[e.ID] || e.ID == "" && e.Get("RECURRENCE-ID") != nil:
-			return wrong(ErrObject, "a RECURRENCE-ID is invalid, or comes twice")
+			return wrong(ErrObject, "a RECURRENCE-ID is invalid, or duplicated")
 		case e.Kind == calendar.KindEvent && e.Start().IsZero():
 			return wrong(ErrSyntax, "DTSTART is missing or invalid")
 		case len(e.Properties)+len(e.Children) > MaxLines:
 			return refuse(storage.KindTooLarge, nil,
-				fmt.Sprintf("an event has at most %d properties", MaxLines))
+				fmt.Sprintf("an event may have at most %d properties", MaxLines))
 		case slices.ContainsFunc(e.Properties, overlong):
 			return wrong(ErrSyntax, fmt.Sprintf(
-				"a time, a zone's name, a class or a status has at most %d bytes", MaxName))
+				"a time, zone name, class or status may have at most %d bytes", MaxName))
 		case len(e.All("ATTENDEE")) > MaxAttendees:
 			return wrong(ErrAttendees, fmt.Sprintf("invite at most %d, or a group", MaxAttendees))
 		}
@@ -97,7 +97,7 @@ func checkObject(object *calendar.Calendar, component string) error {
 	return nil
 }
 
-// overlong finds padding in what is read, or copied, once for each instance.
+// overlong reports whether a property that is read or copied for every instance is too long.
 func overlong(p *contentline.Property) bool {
 	switch p.Name {
 	case "DTSTART", "DTEND", "DUE", "DURATION", "RECURRENCE-ID", "SEQUENCE", "STATUS", "CLASS":
@@ -128,7 +128,7 @@ func summarizeCard(data []byte) (collection.Summary, error) {
 	return sum, nil
 }
 
-// title is a text as one short line.
+// title returns text as one line of limited length.
 func title(text string) string {
 	line := strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r)

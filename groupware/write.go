@@ -10,17 +10,18 @@ import (
 	"trivet/storage/collection"
 )
 
-// Condition is what a write expects of the object, as in HTTP; "*" is any ETag. If it does not
-// hold, on whatever node the object was changed, the error is [ErrChanged].
+// Condition is the precondition of a write, as in HTTP; "*" matches any ETag. If it fails,
+// regardless of which node changed the object, the error is [ErrChanged].
 type Condition struct {
 	Match, NoneMatch []string
-	// ScheduleTag lets answers of attendees have come meanwhile, and keeps them.
+	// ScheduleTag allows attendees' replies to have arrived since the read, and preserves them.
 	ScheduleTag string
 	// NoReply deletes an invitation without declining it.
 	NoReply bool
 }
 
-// IfMatch expects an ETag; for the empty one, that there is no object.
+// IfMatch returns a condition that requires etag or, if etag is empty, that the object does not
+// exist.
 func IfMatch(etag string) Condition {
 	if etag == "" {
 		return Condition{NoneMatch: []string{"*"}}
@@ -28,7 +29,7 @@ func IfMatch(etag string) Condition {
 	return Condition{Match: []string{etag}}
 }
 
-// Holds reports whether an object, which need not exist, is as expected.
+// Holds reports whether an object, which need not exist, meets the condition.
 func (c Condition) Holds(o Object) bool {
 	in := func(tags []string) bool {
 		return o.ID != 0 && (slices.Contains(tags, "*") || slices.Contains(tags, o.ETag))
@@ -40,12 +41,12 @@ func (c Condition) Holds(o Object) bool {
 // Saved is the result of [User.Put].
 type Saved struct {
 	Created bool
-	// ETag is that of the bytes that were given. What scheduling adds to them, such as the answer
-	// of a room, counts as the next change: Stored differs then.
+	// ETag is the ETag of the submitted bytes, and Stored that of the stored bytes. They differ if
+	// scheduling added something, such as a room's response.
 	ETag, Stored string
 }
 
-// open finds the place of an object that the user wants to write.
+// open returns the slot of an object after checking write access and the condition.
 func (u *User) open(t *transaction, id int64, name string, cond Condition) (placed, error) {
 	c, err := u.need(t.ctx, id, collection.Write)
 	if err := cmp.Or(err, checkName(name)); err != nil {
@@ -63,7 +64,7 @@ func (u *User) open(t *transaction, id int64, name string, cond Condition) (plac
 	return at, nil
 }
 
-// Put saves an event, a task or a card, and tells those whom that concerns.
+// Put saves an event, task or card, and sends any resulting scheduling messages.
 func (u *User) Put(
 	ctx context.Context, id int64, name string, data []byte, cond Condition,
 ) (saved Saved, err error) {
@@ -79,15 +80,15 @@ func (u *User) Put(
 	return saved, err
 }
 
-// Edit is one of the objects of [User.PutAll].
+// Edit is one change in [User.PutAll].
 type Edit struct {
 	Name string
-	ETag string // that was read; empty: it is new
-	Data []byte // nil: it is deleted
+	ETag string // as read; empty for a new object
+	Data []byte // nil deletes the object
 }
 
-// PutAll saves and deletes several objects with different UIDs, all or none: the two halves of a
-// series, or cards that are merged.
+// PutAll atomically saves and deletes several objects with different UIDs, such as the two halves
+// of a split series or merged cards.
 func (u *User) PutAll(ctx context.Context, id int64, edits []Edit) error {
 	return u.service.transact(ctx, func(t *transaction) error {
 		for _, e := range edits {
@@ -130,19 +131,20 @@ func (u *User) save(t *transaction, at placed, data []byte, cond Condition) ([]b
 	return data, nil
 }
 
-// checkUID refuses a UID that an object has, unless that is about to be replaced or to leave.
+// checkUID returns an error if another object has the UID, unless that object is being replaced or
+// moved away.
 func (t *transaction) checkUID(at placed, uid string, leaving ...int64) error {
 	o, err := t.store.Find(t.ctx, at.in.ID, Query{UID: uid})
 	switch {
 	case o.ID == 0 || o.ID == at.ID || slices.Contains(leaving, o.ID):
 		return err
-	case o.Name == at.Name: // it came after the place was looked at
+	case o.Name == at.Name: // created after the slot was read
 		return collection.ErrConflict
 	}
 	return refuse(storage.KindExists, UIDConflict{o.Name}, "")
 }
 
-// Delete removes an object. That cancels the user's meeting, and declines another's.
+// Delete deletes an object. This cancels a meeting that the user organizes and declines any other.
 func (u *User) Delete(ctx context.Context, id int64, name string, cond Condition) error {
 	return u.service.transact(ctx, func(t *transaction) error {
 		at, err := u.open(t, id, name, cond)
@@ -163,15 +165,14 @@ func (u *User) remove(t *transaction, at placed, cond Condition) error {
 	return u.schedule(t, at, nil, cond)
 }
 
-// Place names an object, and what is expected of it.
+// Place identifies an object's location and a precondition on it.
 type Place struct {
 	Collection int64
 	Name       string
 	Condition  Condition
 }
 
-// Move takes an object to another place, without a word to its attendees. It reports whether that
-// place was free.
+// Move moves an object without notifying its attendees. It reports whether the destination was new.
 func (u *User) Move(ctx context.Context, from, to Place) (created bool, err error) {
 	err = u.service.transact(ctx, func(t *transaction) error {
 		source, err := u.open(t, from.Collection, from.Name, from.Condition)
@@ -185,7 +186,7 @@ func (u *User) Move(ctx context.Context, from, to Place) (created bool, err erro
 	return created, err
 }
 
-// Copy is Move, but that the object stays where it is too.
+// Copy is like [User.Move] but keeps the source object.
 func (u *User) Copy(ctx context.Context, from, to Place) (created bool, err error) {
 	err = u.service.transact(ctx, func(t *transaction) error {
 		source, err := u.Object(ctx, from.Collection, from.Name)
@@ -201,16 +202,16 @@ func (u *User) Copy(ctx context.Context, from, to Place) (created bool, err erro
 func (u *User) place(t *transaction, o Object, to Place, leaving placed) (created bool, _ error) {
 	at, err := u.open(t, to.Collection, to.Name, to.Condition)
 	if err != nil || at.ID == o.ID {
-		return false, cmp.Or(err, denied("it is there already"))
+		return false, cmp.Or(err, denied("the source and destination are the same"))
 	}
 	err = cmp.Or(t.checkUID(at, o.UID, leaving.ID), t.put(at, o.Data, false))
-	if err == nil && leaving.in.Owner == at.in.Owner { // it stays the copy that follows its meeting
+	if err == nil && leaving.in.Owner == at.in.Owner { // scheduling keeps updating this copy
 		t.change.Puts[len(t.change.Puts)-1].Moved = leaving.ID
 	}
 	return at.ID == 0, err
 }
 
-// Versions lists what was replaced or deleted lately in a collection of the user's own.
+// Versions lists the recently replaced or deleted objects of one of the user's own collections.
 func (u *User) Versions(ctx context.Context, id int64) ([]collection.Version, error) {
 	if _, err := u.need(ctx, id, collection.Own); err != nil {
 		return nil, err
@@ -218,7 +219,7 @@ func (u *User) Versions(ctx context.Context, id int64) ([]collection.Version, er
 	return u.store.Versions(ctx, id)
 }
 
-// Revert saves a former version again, as Put does.
+// Revert restores an earlier version by saving it with [User.Put].
 func (u *User) Revert(ctx context.Context, id, version int64) error {
 	if _, err := u.need(ctx, id, collection.Own); err != nil {
 		return err

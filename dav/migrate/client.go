@@ -27,11 +27,11 @@ const (
 
 var (
 	errLogin = errors.New("the server refuses the user name or the password")
-	// errAnswer is the failure of one request, after which others may still succeed.
+	// errAnswer marks the failure of a single request; later requests may still succeed.
 	errAnswer = errors.New("the server's answer cannot be used")
 )
 
-// Source is an account elsewhere.
+// Source identifies an account on another server.
 type Source struct {
 	URL      string `json:"url"` // of the server, or of one collection
 	User     string `json:"user"`
@@ -44,10 +44,10 @@ type client struct {
 	http  http.Client
 }
 
-// entry is a resource in an answer.
+// entry is one resource in a multistatus response.
 type entry struct {
 	url        *url.URL
-	properties *wire.Element // those that it has
+	properties *wire.Element // the properties that were found
 }
 
 func newClient(transport http.RoundTripper, from Source) (*client, error) {
@@ -61,8 +61,8 @@ func newClient(transport http.RoundTripper, from Source) (*client, error) {
 		http.Client{Transport: transport, CheckRedirect: byHand, Timeout: timeout}}, nil
 }
 
-// trusts reports whether the password may go to a URL: within the organisation that was named, as
-// iCloud needs it, and never with less encryption.
+// trusts reports whether the password may be sent to u: either the original origin, or HTTPS within
+// the same registrable domain, which iCloud requires.
 func (c *client) trusts(u *url.URL) bool {
 	site := func(host string) string {
 		domain, err := publicsuffix.EffectiveTLDPlusOne(host)
@@ -90,7 +90,7 @@ func (c *client) ask(
 ) ([]entry, error) {
 	for range maxRedirects {
 		if !c.trusts(at) {
-			return nil, fmt.Errorf("the server refers to %.200q; give that URL if you trust it", at)
+			return nil, fmt.Errorf("the server points to %.200q; give that URL if you trust it", at)
 		}
 		request, err := http.NewRequestWithContext(ctx, method, at.String(),
 			strings.NewReader(body))
@@ -121,7 +121,7 @@ func readEntries(base *url.URL, response *http.Response) (all []entry, _ error) 
 	case http.StatusUnauthorized:
 		return nil, errLogin
 	default:
-		return nil, fmt.Errorf("%w: %.200q answers with status %d", errAnswer, base,
+		return nil, fmt.Errorf("%w: %.200q returned status %d", errAnswer, base,
 			response.StatusCode)
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
@@ -148,7 +148,7 @@ func readEntries(base *url.URL, response *http.Response) (all []entry, _ error) 
 	return all, nil
 }
 
-// xmlCharacter drops the control characters that some servers pass on from a card.
+// xmlCharacter drops the control characters that some servers copy from a card into their XML.
 func xmlCharacter(r rune) rune {
 	if r < ' ' && r != '\t' && r != '\n' && r != '\r' {
 		return -1

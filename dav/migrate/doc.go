@@ -1,3 +1,3 @@
-// Package migrate brings all calendars and address books of an account on another CalDAV or CardDAV
-// server into one here, byte for byte. It only reads there, and can be repeated.
+// Package migrate copies all calendars and address books of an account on another CalDAV or CardDAV
+// server into a local account, byte for byte. It never writes to the source and is safe to repeat.
 package migrate

@@ -17,10 +17,10 @@ import (
 	"trivet/storage/collection"
 )
 
-// objectsAtOnce is how many one request fetches.
+// objectsAtOnce is the number of objects fetched per request.
 const objectsAtOnce = 50
 
-// Protocol is the names in which CalDAV and CardDAV differ.
+// Protocol holds the names that differ between CalDAV and CardDAV.
 type Protocol struct {
 	kind                        collection.Kind
 	wellKnown, collection, data string
@@ -42,8 +42,9 @@ type pull struct {
 	names  groupware.Names
 }
 
-// Pull copies each collection into the user's of the same name, which is made if need be. An only
-// address book goes into the default one. For a URL that a user gives, transport is egress's.
+// Pull copies each remote collection into the user's collection of the same name, creating it if
+// necessary. If there is only one address book, it goes into the default one. For a user-supplied
+// URL, transport must come from package egress.
 func (p Protocol) Pull(
 	ctx context.Context, transport http.RoundTripper, from Source, to *groupware.User,
 ) (groupware.Imported, error) {
@@ -53,7 +54,7 @@ func (p Protocol) Pull(
 	if err == nil {
 		found, err = job.discover()
 	}
-	// In an order that stays, so that namesakes get the same numbers the next time.
+	// A stable order gives collections with equal names the same numbers on the next run.
 	slices.SortFunc(found, func(a, b entry) int { return cmp.Compare(a.url.Path, b.url.Path) })
 	for i := 0; i < len(found) && err == nil; i++ {
 		err = job.copy(found[i], len(found) == 1)
@@ -64,7 +65,7 @@ func (p Protocol) Pull(
 	return job.result, err
 }
 
-// discover finds the collection at the URL, or else those of the account (RFC 6764).
+// discover returns the collection at the URL or, failing that, all of the account's (RFC 6764).
 func (p *pull) discover() ([]entry, error) {
 	if found, err := p.collections(p.start, "0"); len(found) > 0 || errors.Is(err, errLogin) {
 		return found, err
@@ -86,7 +87,7 @@ func (p *pull) discover() ([]entry, error) {
 func (p *pull) follow(at *url.URL, property string) (*url.URL, error) {
 	found, err := p.propfind(p.ctx, at, "0", property)
 	if len(found) == 0 || found[0].properties.Find(property, "D:href") == nil {
-		return nil, cmp.Or(err, errors.New("nothing is found there; give the URL of a collection"))
+		return nil, cmp.Or(err, errors.New("no collections found; give the URL of a collection"))
 	}
 	return found[0].url.Parse(found[0].properties.Find(property, "D:href").Text())
 }
@@ -103,7 +104,7 @@ func (p *pull) copy(from entry, only bool) error {
 	properties := p.propertiesOf(from)
 	name := p.names.Unique(properties[collection.PropertyName])
 	if name != properties[collection.PropertyName] {
-		p.result.Note(from.url.Path, fmt.Sprintf("another has its name, so it becomes %q", name))
+		p.result.Note(from.url.Path, fmt.Sprintf("duplicate name; imported as %q", name))
 		properties[collection.PropertyName] = name
 	}
 	members, err := p.propfind(p.ctx, from.url, "1", "D:resourcetype", "D:getetag")
@@ -124,7 +125,7 @@ func (p *pull) copy(from entry, only bool) error {
 	return err
 }
 
-// copyMembers imports some objects. If the server fails at them, it asks for each alone.
+// copyMembers imports a batch of objects. If the batch request fails, it retries them one by one.
 func (p *pull) copyMembers(at *url.URL, some []entry, properties map[string]string, only bool) error {
 	byKind, err := p.fetch(at, some)
 	if !errors.Is(err, errAnswer) {
@@ -145,7 +146,7 @@ func (p *pull) copyMembers(at *url.URL, some []entry, properties map[string]stri
 	return nil
 }
 
-// fetch sorts objects by the kind of collection that takes them: other servers mix events and
+// fetch downloads objects and groups them by collection kind, because other servers mix events and
 // tasks.
 func (p *pull) fetch(at *url.URL, members []entry) (map[collection.Kind][]groupware.Object, error) {
 	request := wire.Tag("D:prop", wire.Tag(p.data))
@@ -163,7 +164,7 @@ func (p *pull) fetch(at *url.URL, members []entry) (map[collection.Kind][]groupw
 	for _, m := range members {
 		o, kind := groupware.Object{Name: m.url.Path, Data: data[m.url.Path]}, p.kind
 		if len(o.Data) == 0 || len(o.Data) > collection.MaxObjectSize {
-			p.result.Skip(o.Name, "the server does not give it, or it is too large")
+			p.result.Skip(o.Name, "the server did not return it, or it is too large")
 			continue
 		}
 		c, err := calendar.Parse(o.Data)

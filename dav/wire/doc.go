@@ -1,4 +1,4 @@
-// Package wire is the XML of WebDAV. Names in the namespaces that it knows have fixed prefixes,
-// both in what it reads and in what it writes: "D:href". Others are "{namespace}name". It imports
-// nothing of ours.
+// Package wire reads and writes WebDAV XML. Names in known namespaces have fixed prefixes, such as
+// "D:href", in both directions. Other names have the form "{namespace}name". The package imports no
+// other Trivet package.
 package wire

@@ -23,7 +23,7 @@ var namespaces = [][2]string{
 
 var errUnreadable = errors.New("the XML is too deep, too large, or has an invalid name")
 
-// Element is what was read. Its methods take nil for an element that is absent.
+// Element is a parsed XML element. Its methods accept a nil receiver, meaning an absent element.
 type Element struct {
 	Name     string
 	Children []*Element
@@ -31,7 +31,8 @@ type Element struct {
 	text     []byte
 }
 
-// Parse reads a document; nil: it is empty. Entities of its own are an error.
+// Parse parses a document and returns its root, or nil if it is empty. Custom entities are an
+// error.
 func Parse(r io.Reader, maxElements int) (*Element, error) {
 	decoder, open := xml.NewDecoder(r), []*Element{{}}
 	for count := 0; ; {
@@ -58,7 +59,7 @@ func Parse(r io.Reader, maxElements int) (*Element, error) {
 	}
 }
 
-// Name is how this package calls an element; empty: it could not be written.
+// Name returns this package's name for an element, or "" if the name is invalid or too long.
 func Name(namespace, local string) string {
 	if len(namespace)+len(local) > maxName || !isName(local) {
 		return ""
@@ -92,10 +93,10 @@ func (e *Element) All(path ...string) (found []*Element) {
 	return found
 }
 
-// Find returns the first of All, or nil.
+// Find returns the first result of [Element.All], or nil.
 func (e *Element) Find(path ...string) *Element { return append(e.All(path...), nil)[0] }
 
-// Data is the character data as it came.
+// Data returns the element's character data, untrimmed.
 func (e *Element) Data() []byte {
 	if e == nil {
 		return nil
@@ -103,10 +104,10 @@ func (e *Element) Data() []byte {
 	return e.text
 }
 
-// Text is the character data without the space around it.
+// Text returns the character data without surrounding white space.
 func (e *Element) Text() string { return strings.TrimSpace(string(e.Data())) }
 
-// Attr is the value of an attribute.
+// Attr returns the value of an attribute, or "".
 func (e *Element) Attr(name string) string {
 	if e != nil {
 		for _, a := range e.attrs {
@@ -118,7 +119,7 @@ func (e *Element) Attr(name string) string {
 	return ""
 }
 
-// Size counts the element and all within it.
+// Size returns the number of elements in the subtree, including e.
 func (e *Element) Size() int {
 	n := 1
 	for _, child := range e.All("*") {
@@ -127,7 +128,7 @@ func (e *Element) Size() int {
 	return n
 }
 
-// Content writes what is within the element again.
+// Content serialises the element's text and children.
 func (e *Element) Content() XML {
 	parts := []XML{Text(string(e.text))}
 	for _, child := range e.Children {

@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// piece is how many bytes are gathered before they are sent.
+// piece is the number of bytes buffered before a write.
 const piece = 32 << 10
 
 var compressors = sync.Pool{New: func() any {
@@ -18,8 +18,8 @@ var compressors = sync.Pool{New: func() any {
 	return w
 }}
 
-// Multistatus writes an answer with status 207. A long one goes out in pieces, compressed if the
-// client likes; until the first, another answer can take its place.
+// Multistatus writes a 207 response. A long response is streamed, with gzip if the client accepts
+// it. Until the first write, the caller can still send a different response.
 type Multistatus struct {
 	w        http.ResponseWriter
 	compress bool
@@ -27,7 +27,7 @@ type Multistatus struct {
 	buffer   []byte
 }
 
-// NewMultistatus begins the answer to a request.
+// NewMultistatus starts a multistatus response to r.
 func NewMultistatus(w http.ResponseWriter, r *http.Request) *Multistatus {
 	m := &Multistatus{w: w, buffer: []byte(opening("D:multistatus"))}
 	for coding := range strings.SplitSeq(r.Header.Get("Accept-Encoding"), ",") {
@@ -60,7 +60,7 @@ func (m *Multistatus) flush() error {
 	return err
 }
 
-// Close ends the answer.
+// Close completes and flushes the response.
 func (m *Multistatus) Close() error {
 	if m.buffer = append(m.buffer, "</D:multistatus>\n"...); m.out == nil {
 		m.compress = false

@@ -7,14 +7,14 @@ import (
 	"unicode/utf8"
 )
 
-// ContentType is that of the documents.
+// ContentType is the media type of WebDAV XML documents.
 const ContentType = "application/xml; charset=utf-8"
 
 // XML is markup that is ready to be sent.
 type XML string
 
-// Text escapes character data. It leaves out what XML cannot carry, at which a client would stop,
-// and keeps carriage returns, which a parser would drop.
+// Text escapes character data. It drops characters that are illegal in XML, which would make a
+// client fail, and escapes carriage returns, which a parser would otherwise drop.
 func Text(text string) XML {
 	var b strings.Builder
 	done := 0
@@ -50,10 +50,10 @@ func Text(text string) XML {
 	return XML(b.String())
 }
 
-// Number writes one.
+// Number formats an integer.
 func Number(n int64) XML { return XML(strconv.FormatInt(n, 10)) }
 
-// Join puts pieces one after the other.
+// Join concatenates XML fragments.
 func Join(parts ...XML) XML {
 	if len(parts) == 1 {
 		return parts[0]
@@ -68,7 +68,7 @@ func Join(parts ...XML) XML {
 // Tag writes an element.
 func Tag(name string, content ...XML) XML { return tag(name, nil, content) }
 
-// Empty writes an element with nothing but attributes: names and values in turn.
+// Empty returns an empty element. attrs alternates attribute names and values.
 func Empty(name string, attrs ...string) XML { return tag(name, attrs, nil) }
 
 func tag(name string, attrs []string, content []XML) XML {
@@ -104,7 +104,7 @@ func PropStat(code int, properties ...XML) XML {
 		"</D:propstat>"
 }
 
-// Document writes a whole one.
+// Document returns a complete XML document with the given root element.
 func Document(root string, content ...XML) string {
 	return opening(root) + string(Join(content...)) + "</" + root + ">\n"
 }

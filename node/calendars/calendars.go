@@ -24,7 +24,7 @@ const (
 	refreshInterval = time.Minute
 )
 
-// Config is how calendars reach people.
+// Config holds the dependencies of a [Part].
 type Config struct {
 	Journal *journal.Journal
 	// Submission returns nil while the node is starting.
@@ -33,7 +33,7 @@ type Config struct {
 	Translate  func(ctx context.Context, account int64, key string) string
 }
 
-// Part is the calendars and contacts of a node.
+// Part runs calendars and contacts on a node.
 type Part struct {
 	*replica.Replica
 	Service *groupware.Service
@@ -42,7 +42,7 @@ type Part struct {
 	alone   atomic.Int64 // seconds without a quorum
 }
 
-// New returns the part of a replica.
+// New returns the Part for a replica.
 func New(r *replica.Replica, cfg Config) *Part {
 	p := &Part{Replica: r, Metrics: newMetrics(r), cfg: cfg}
 	p.Service = groupware.New(groupware.Config{
@@ -52,9 +52,9 @@ func New(r *replica.Replica, cfg Config) *Part {
 	return p
 }
 
-// submit gives invitations the checks, limits and signatures of all mail that users send.
+// submit prepares an invitation with the same checks, limits and signatures as other user mail.
 func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Delivery, error) {
-	failure := &storage.Error{Op: "tell the attendees", Kind: storage.KindUnavailable}
+	failure := &storage.Error{Op: "notify the attendees", Kind: storage.KindUnavailable}
 	submitter := p.cfg.Submission().Submitter()
 	if submitter == nil {
 		return nil, failure
@@ -72,7 +72,8 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 	return all, err
 }
 
-// Run does the leader's work until ctx ends. Slow feeds and floods of mail delay no reminder.
+// Run does the leader's background work until ctx ends. Slow feeds and mail floods do not delay
+// reminders.
 func (p *Part) Run(ctx context.Context) {
 	remind := func(ctx context.Context) error { return p.Service.Remind(ctx, p.cfg.Remind) }
 	var loops sync.WaitGroup
@@ -80,7 +81,7 @@ func (p *Part) Run(ctx context.Context) {
 	loops.Go(func() { clock.Every(ctx, time.Second, p.watchQuorum) })
 	loops.Go(func() {
 		clock.Every(ctx, remindInterval, p.asLeader("send reminders", remind),
-			p.asLeader("make cards of contacts", p.Service.AdoptContacts))
+			p.asLeader("convert contacts to vCards", p.Service.AdoptContacts))
 	})
 	loops.Go(func() {
 		clock.Every(ctx, refreshInterval, p.asLeader("fetch subscriptions", p.Service.RefreshStale))
@@ -90,7 +91,7 @@ func (p *Part) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-p.Store.Collections.MailCame():
-		case <-time.After(remindInterval): // what a former leader has left
+		case <-time.After(remindInterval): // picks up mail left by a previous leader
 		}
 	}
 }

@@ -1,3 +1,3 @@
-// Package calendars runs package groupware on a node: the leader's share of the work, the metrics,
-// and the operations of 'trivet calendar' and 'trivet contact'.
+// Package calendars runs package groupware on a node. It provides the leader's background work, the
+// metrics, and the operations behind 'trivet calendar' and 'trivet contact'.
 package calendars

@@ -31,7 +31,7 @@ func newMetrics(r *replica.Replica) *Metrics {
 	}, []string{"method", "code"})}
 }
 
-// Request counts one.
+// Request counts a DAV request.
 func (m *Metrics) Request(method string, status int) {
 	m.requests.WithLabelValues(method, strconv.Itoa(status)).Inc()
 }

@@ -14,7 +14,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// Request is the input of all operations; each reads what it needs.
+// Request is the input of all operations. Each uses only some of the fields.
 type Request struct {
 	Address string          `json:"address"`
 	Kind    collection.Kind `json:"kind"`
@@ -27,7 +27,7 @@ type Request struct {
 	Version    int64             `json:"version,omitempty"`
 }
 
-// Subject is the command, and the first word of the operations, for a kind of collection.
+// Subject returns the command name and operation prefix for a kind of collection.
 func Subject(kind collection.Kind) string {
 	if kind == collection.Cards {
 		return "contact"
@@ -49,17 +49,17 @@ type Entry struct {
 	Resource   string            `json:"resource,omitempty"`
 }
 
-// Link is where anybody can read a calendar; empty: nowhere.
+// Link holds a calendar's public URL, which is empty if it is not published.
 type Link struct {
 	URL string `json:"url"`
 }
 
-// call is an operation under way.
+// call holds the state of one operation.
 type call struct {
 	Request
 	ctx  context.Context
 	user *groupware.User
-	own  []groupware.Collection // of the subject
+	own  []groupware.Collection // the user's own collections of the request's subject
 }
 
 func (p *Part) begin(ctx context.Context, in Request) (call, error) {
@@ -97,10 +97,10 @@ func (c call) find() (int64, error) {
 		return named[0], nil
 	}
 	return 0, &storage.Error{Op: c.Name, Kind: storage.KindInvalid,
-		Hint: "several have that name, so give the slug; " + hint}
+		Hint: "several collections have that name, so give the slug; " + hint}
 }
 
-// onOne adapts an operation on an existing collection.
+// onOne wraps an operation so that it receives the ID of the collection that the request names.
 func onOne(do func(c call, id int64) (any, error)) func(call) (any, error) {
 	return func(c call) (any, error) {
 		id, err := c.find()
@@ -111,7 +111,7 @@ func onOne(do func(c call, id int64) (any, error)) func(call) (any, error) {
 	}
 }
 
-// Operations are those of calendars and of contacts.
+// Operations returns the control operations for calendars and contacts.
 func (p *Part) Operations() map[string]control.Operation {
 	all := map[string]control.Operation{}
 	for verb, do := range map[string]func(call) (any, error){
@@ -147,7 +147,7 @@ func (p *Part) Operations() map[string]control.Operation {
 	return all
 }
 
-// entry describes a collection, unless what was done to it has failed.
+// entry describes a collection, or returns failed if that is not nil.
 func (c call) entry(id int64, failed error) (Entry, error) {
 	one, err := c.user.Collection(c.ctx, id)
 	if err := cmp.Or(failed, err); err != nil {
@@ -183,7 +183,8 @@ func (c call) add() (any, error) {
 	return c.entry(made.ID, err)
 }
 
-// pull may reach private addresses: the operator gives the URL.
+// pull imports from another server. It may reach private addresses, because the operator supplies
+// the URL.
 func (c call) pull() (any, error) {
 	protocol := migrate.CalDAV
 	if c.Kind == collection.Cards {

@@ -22,7 +22,7 @@ const (
 	fileType   = "application/octet-stream"
 )
 
-// Routes adds them.
+// Routes registers the import, export and restore routes on the control socket's mux.
 func (p *Part) Routes(mux *http.ServeMux) {
 	for verb, do := range map[string]func(call, http.ResponseWriter, io.Reader) (any, error){
 		"import": call.importFile, "export": call.exportFile, "restore": call.restore,
@@ -37,7 +37,7 @@ func (p *Part) Routes(mux *http.ServeMux) {
 			if err == nil {
 				result, err = do(c, w, io.MultiReader(decoder.Buffered(), r.Body))
 			}
-			_, _ = io.Copy(io.Discard, r.Body) // the command reads the answer when it has sent all
+			_, _ = io.Copy(io.Discard, r.Body) // the client sends all before it reads
 			p.cfg.Journal.NoteChange(journal.OperatorName, Subject(in.Kind)+"."+verb, in.Address,
 				err)
 			if w.Header().Get("Content-Type") != fileType {
@@ -49,11 +49,11 @@ func (p *Part) Routes(mux *http.ServeMux) {
 	}
 }
 
-// sayProgress adds to the error of an import how far that came.
+// sayProgress adds the number of imported items to the error of a partial import.
 func sayProgress(r groupware.Imported, err error) (any, error) {
 	if err != nil && r.Saved() > 0 {
 		err = &storage.Error{Kind: storage.KindOf(err), Err: err,
-			Hint: fmt.Sprintf("%d were imported, and the same command brings the rest", r.Saved())}
+			Hint: fmt.Sprintf("%d were imported; run the command again for the rest", r.Saved())}
 	}
 	return r, err
 }
@@ -78,7 +78,7 @@ func (c call) exportFile(w http.ResponseWriter, _ io.Reader) (any, error) {
 	return nil, c.user.Export(c.ctx, id, w)
 }
 
-// backedUp is some objects of a collection in a backup.
+// backedUp is a batch of one collection's objects from a backup.
 type backedUp struct {
 	Collection groupware.Collection
 	Objects    []groupware.Object
@@ -103,14 +103,14 @@ func send(
 	return r, err
 }
 
-// Import has a running node import a file.
+// Import sends a file to a running node for import.
 func Import(
 	ctx context.Context, node *control.Client, in Request, file io.Reader,
 ) (groupware.Imported, error) {
 	return send(ctx, node, "import", in, file)
 }
 
-// Export returns a collection of a running node as a file, which the caller closes.
+// Export downloads a collection from a running node. The caller must close the result.
 func Export(ctx context.Context, node *control.Client, in Request) (io.ReadCloser, error) {
 	response, err := node.Post(ctx, streamPath+"export", in)
 	if err != nil {
@@ -122,8 +122,8 @@ func Export(ctx context.Context, node *control.Client, in Request) (io.ReadClose
 	return response.Body, nil
 }
 
-// Restore has a running node add what an account had in a backup and lacks, and returns how many
-// events, tasks and cards that were.
+// Restore sends an account's collections from a backup to a running node, which adds the missing
+// objects. It returns the number of events, tasks and cards added.
 func Restore(
 	ctx context.Context, node *control.Client, backup *storage.Store, a storage.Account,
 ) (added int, err error) {

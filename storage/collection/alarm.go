@@ -9,7 +9,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Alarm is when an object is to be looked at for reminders.
+// Alarm is the time at which an object must next be checked for reminders.
 type Alarm struct {
 	Owner      int64  `cbor:"-"`
 	Collection int64  `cbor:"1,keyasint"`
@@ -18,7 +18,7 @@ type Alarm struct {
 	At         int64  `cbor:"4,keyasint"` // Unix seconds; 0: never
 }
 
-// DueAlarms returns some whose time has come, the oldest first.
+// DueAlarms returns up to 1000 due alarms, oldest first.
 func (s *Store) DueAlarms(ctx context.Context, now time.Time) ([]Alarm, error) {
 	return readAll(ctx, s, func(st *sqlite.Stmt) Alarm {
 		return Alarm{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2), st.ColumnText(3),
@@ -28,7 +28,7 @@ func (s *Store) DueAlarms(ctx context.Context, now time.Time) ([]Alarm, error) {
 		WHERE o.alarm > 0 AND o.alarm <= ? ORDER BY o.alarm LIMIT 1000`, now.Unix())
 }
 
-// SetAlarms gives other times to the objects that still have their ETags. Clients see no change.
+// SetAlarms updates the alarm times of the objects whose ETags still match. Clients see no change.
 func (s *Store) SetAlarms(ctx context.Context, alarms []Alarm) error {
 	if len(alarms) == 0 {
 		return nil
@@ -44,8 +44,8 @@ func applySetAlarms(t *engine.Tx, alarms []Alarm) (any, error) {
 	})
 }
 
-// reviewAlarms has all alarms of an owner's calendar looked at next: in another zone, those of
-// dates and floating times may come earlier.
+// reviewAlarms makes all alarms of an owner's calendar due for a check. After a zone change, alarms
+// of dates and floating times may be earlier.
 func reviewAlarms(t *engine.Tx, id, owner int64) error {
 	_, err := t.DB.Exec(`UPDATE collection_object SET alarm = ?3 WHERE alarm > ?3
 		AND collection_id = (SELECT id FROM collection WHERE id = ?1 AND account_id = ?2)`,

@@ -19,7 +19,8 @@ const (
 	maxChangeBytes = 3 << 20 // compressed
 )
 
-// ErrConflict is in the error of a change whose proposer read what has changed since.
+// ErrConflict is wrapped by the error of a change that was computed from data that has since
+// changed.
 var ErrConflict = errors.New("it was changed meanwhile")
 
 const opConflict = "compare objects"
@@ -30,28 +31,28 @@ func errConflict() error { return engine.Fail(opConflict, engine.KindExists, "")
 type Put struct {
 	Collection int64   `cbor:"1,keyasint"`
 	Name       string  `cbor:"2,keyasint"`
-	Expected   string  `cbor:"3,keyasint,omitempty"` // its ETag now; empty: there is none
-	Data       []byte  `cbor:"4,keyasint,omitempty"` // nil: it is deleted
+	Expected   string  `cbor:"3,keyasint,omitempty"` // its current ETag; empty if it must not exist
+	Data       []byte  `cbor:"4,keyasint,omitempty"` // nil deletes the object
 	Summary    Summary `cbor:"5,keyasint"`
-	// Minor keeps the schedule tag, and keeps no former version.
+	// Minor keeps the schedule tag and saves no previous version.
 	Minor bool `cbor:"6,keyasint,omitempty"`
-	// Moved is the id to take over from an object that the change has deleted before.
+	// Moved is the ID to take over from an object deleted earlier in the same change.
 	Moved int64 `cbor:"7,keyasint,omitempty"`
 }
 
-// Guard demands that a collection has not changed.
+// Guard requires that a collection still has the given modification sequence.
 type Guard struct {
 	Collection int64 `cbor:"1,keyasint"`
 	ModSeq     int64 `cbor:"2,keyasint"`
 }
 
-// Change is done as a whole or not at all.
+// Change is a set of writes and outgoing mail that is applied atomically.
 type Change struct {
 	Puts    []Put
 	Guards  []Guard
 	Mail    []queue.Delivery
-	Settled []Mail    // messages that it follows from, with their outcomes
-	Adopted []Contact // that it makes cards of
+	Settled []Mail    // the messages that caused the change, with their outcomes
+	Adopted []Contact // contact rows that the change converts to cards
 }
 
 type (
@@ -62,7 +63,7 @@ type (
 		Settled []Mail      `cbor:"4,keyasint,omitempty"`
 		Adopted []Contact   `cbor:"5,keyasint,omitempty"`
 	}
-	// put has its data as it is stored.
+	// put is a Put whose data is in its stored, possibly compressed form.
 	put struct {
 		Put
 		ETag string `cbor:"20,keyasint,omitempty"`
@@ -73,7 +74,8 @@ type (
 // Carries implements [engine.Carrier].
 func (b change) Carries() []engine.Record { return b.Mail.Carries() }
 
-// kind is one that a full disk takes if the change deletes, and adds neither an object nor mail.
+// kind returns the command for the change. A change that deletes and adds neither objects nor mail
+// uses kindDelete, which is accepted on a full disk.
 func (b change) kind() *engine.Command {
 	deletes := slices.ContainsFunc(b.Puts, func(p put) bool { return p.Size == 0 })
 	adds := slices.ContainsFunc(b.Puts, func(p put) bool { return p.Expected == "" })
@@ -83,13 +85,13 @@ func (b change) kind() *engine.Command {
 	return kindChange
 }
 
-// Commit does a change by one command.
+// Commit applies a change as one Raft command.
 func (s *Store) Commit(ctx context.Context, c Change) (err error) {
 	b, bytes := change{Guards: c.Guards, Settled: c.Settled, Adopted: c.Adopted}, 0
 	for _, p := range c.Puts {
 		if len(p.Data) > MaxObjectSize {
 			return engine.Fail("save", engine.KindTooLarge,
-				fmt.Sprintf("an event or a card has at most %d bytes", MaxObjectSize))
+				fmt.Sprintf("an event or card may have at most %d bytes", MaxObjectSize))
 		}
 		stored := put{p, ETag(p.Data), int64(len(p.Data))}
 		stored.Data = compress(p.Data)
@@ -133,7 +135,7 @@ func applyEach[T any](t *engine.Tx, all []T, apply func(*engine.Tx, T) error) er
 	return nil
 }
 
-// expect runs a statement, and is a conflict unless that returns a row.
+// expect runs a statement and returns a conflict error unless it yields a row.
 func expect(t *engine.Tx, sql string, args ...any) error {
 	found, err := t.DB.Row(sql, nil, args...)
 	if err == nil && !found {
@@ -153,7 +155,7 @@ func applyPut(t *engine.Tx, p put) error {
 	if err != nil || old.ETag != p.Expected {
 		return cmp.Or(err, errConflict())
 	}
-	// No object is empty, so a size says whether there is one.
+	// Objects are never empty, so size 0 means that there is none.
 	modseq, err := charge(t, p.Collection, min(p.Size, 1)-min(old.Size, 1), p.Size-old.Size)
 	if err != nil {
 		return err
@@ -177,14 +179,14 @@ func insert(t *engine.Tx, p put, old Object, modseq int64) error {
 	if err != nil {
 		return err
 	}
-	if old.UID != p.Summary.UID { // ids tell which copy of a UID came first
+	if old.UID != p.Summary.UID { // IDs determine which copy of a UID is oldest
 		old = Object{}
 	}
 	s, tag := p.Summary, p.ETag
 	if p.Minor {
 		tag = cmp.Or(old.ScheduleTag, tag)
 	}
-	if 0 < old.Alarm && old.Alarm <= t.At/1000 { // a reminder is due that has not gone out yet
+	if 0 < old.Alarm && old.Alarm <= t.At/1000 { // keep a due reminder that has not been sent
 		s.Alarm = old.Alarm
 	}
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO collection_object
@@ -197,7 +199,8 @@ func insert(t *engine.Tx, p put, old Object, modseq int64) error {
 	return err
 }
 
-// charge counts a change of a collection, and returns its modification sequence.
+// charge updates a collection's counters, checks the quota and returns the new modification
+// sequence.
 func charge(t *engine.Tx, id, objects, bytes int64) (modseq int64, err error) {
 	n, err := t.DB.Exec(`UPDATE collection SET modseq = modseq + 1, objects = objects + ?,
 		size = size + ? WHERE id = ?`, objects, bytes, id)
@@ -219,10 +222,10 @@ func charge(t *engine.Tx, id, objects, bytes int64) (modseq int64, err error) {
 	return modseq, err
 }
 
-// Usage is the bytes of an account's collections, and how many more they may have.
+// Usage holds the bytes that an account's collections use and the bytes still available.
 type Usage struct{ Used, Available int64 }
 
-// Usage returns that of an account.
+// Usage returns an account's usage.
 func (s *Store) Usage(ctx context.Context, account int64) (u Usage, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
 		u, err = readUsage(c, account)

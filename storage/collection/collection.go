@@ -14,16 +14,16 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits. Apply holds to them, so they change with a feature level only.
+// Limits that apply enforces. Changing them requires a new feature level.
 const (
 	MaxCollections   = 100      // of an account
 	MaxObjects       = 100_000  // of a collection
-	MaxBytes         = 1 << 30  // of all objects of an account; its quota holds as well
+	MaxBytes         = 1 << 30  // of all of an account's objects; its quota also applies
 	MaxShares        = 1000     // of a collection
-	MaxPropertyBytes = 64 << 10 // that one account keeps about a collection
+	MaxPropertyBytes = 64 << 10 // per account and collection
 )
 
-// Kind is what a collection holds.
+// Kind is the type of objects in a collection.
 type Kind uint8
 
 // The kinds of collection.
@@ -41,32 +41,32 @@ type Collection struct {
 	Owner        int64
 	OwnerAddress string
 	Kind         Kind
-	Slug         string // the last segment of its owner's URL for it
+	Slug         string // the last segment of its URL for the owner
 	Access       Access
 	ModSeq       int64
 	Objects      int64
 	Size         int64
-	// Properties are the owner's, overlaid with those of the account that looks.
+	// Properties holds the owner's properties, overlaid with the reading account's.
 	Properties map[string]string
 
 	Subscribed bool      // it mirrors Source
-	Source     string    // a URL; only the owner sees it, and the two that follow
-	Problem    string    // with fetching it the last time
-	Link       string    // the secret of the link to read it; empty: there is none
+	Source     string    // a URL; like Problem and Link, visible only to the owner
+	Problem    string    // the error of the last fetch
+	Link       string    // the public link's secret; empty if unpublished
 	Fetched    time.Time // zero: not yet
 }
 
-// The properties that the server itself reads. Others are kept for clients.
+// Properties that the server interprets. Others are only stored for clients.
 const (
 	PropertyName        = "name"
 	PropertyDescription = "description"
 	PropertyColor       = "color"       // #RRGGBB or #RRGGBBAA
 	PropertyZone        = "zone"        // the IANA name for dates and floating times
-	PropertyTransparent = "transparent" // not empty: its events make nobody busy
-	PropertyResource    = "resource"    // room or resource: it answers invitations by itself
+	PropertyTransparent = "transparent" // if set, its events do not count as busy time
+	PropertyResource    = "resource"    // room or resource: it answers invitations automatically
 )
 
-// Name is what the collection is shown as.
+// Name returns the collection's display name.
 func (c Collection) Name() string { return cmp.Or(c.Properties[PropertyName], c.Slug) }
 
 // Writable reports whether the account may change objects.
@@ -140,7 +140,7 @@ func (s *Store) All(ctx context.Context) ([]Collection, error) {
 	return s.collections(ctx, 0, asOwner+"ORDER BY c.id")
 }
 
-// ByLink returns the collection that a secret lets anybody read.
+// ByLink returns the published collection with the given link secret, with read access.
 func (s *Store) ByLink(ctx context.Context, secret string) (Collection, error) {
 	c, err := one(s.collections(ctx, 0,
 		asOwner+"WHERE c.link <> '' AND c.link = ? AND NOT a.disabled", secret))
@@ -148,8 +148,8 @@ func (s *Store) ByLink(ctx context.Context, secret string) (Collection, error) {
 	return c, err
 }
 
-// Stale returns some subscriptions that were not fetched since a time.
-// Each account has one in the list before any has two.
+// Stale returns up to 100 subscriptions that have not been fetched since the given time. Accounts
+// alternate, so that one account cannot fill the list.
 func (s *Store) Stale(ctx context.Context, since time.Time) ([]Collection, error) {
 	return s.collections(ctx, 0, asOwner+`WHERE c.source <> '' AND c.fetched < ?
 		AND NOT a.disabled
@@ -157,20 +157,20 @@ func (s *Store) Stale(ctx context.Context, since time.Time) ([]Collection, error
 		since.Unix())
 }
 
-// Total is what the collections of a kind hold.
+// Total holds the counts of all collections of one kind.
 type Total struct {
 	Kind                       Kind
 	Collections, Objects, Size int64
 }
 
-// Totals counts all collections.
+// Totals returns the counts for each kind of collection.
 func (s *Store) Totals(ctx context.Context) ([]Total, error) {
 	return readAll(ctx, s, func(st *sqlite.Stmt) Total {
 		return Total{Kind(st.ColumnInt(0)), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnInt64(3)}
 	}, "SELECT kind, count(*), sum(objects), sum(size) FROM collection GROUP BY kind")
 }
 
-// Creation is a new collection.
+// Creation describes a collection to create.
 type Creation struct {
 	Owner      int64             `cbor:"1,keyasint"`
 	Kind       Kind              `cbor:"2,keyasint"`
@@ -179,7 +179,7 @@ type Creation struct {
 	Properties map[string]string `cbor:"5,keyasint,omitempty"`
 }
 
-// Create makes a collection. KindExists: the slug is taken.
+// Create creates a collection. It fails with KindExists if the slug is taken.
 func (s *Store) Create(ctx context.Context, c Creation) (Collection, error) {
 	var id int64
 	if _, err := s.engine.Propose(ctx, kindCreate, nil, c, &id); err != nil {
@@ -206,7 +206,7 @@ func applyCreate(t *engine.Tx, b Creation) (any, error) {
 	return id, setProperties(t, id, b.Owner, b.Properties)
 }
 
-// atMost refuses the command if a query counts more than a limit.
+// atMost rejects the command if a query's count exceeds limit.
 func atMost(t *engine.Tx, limit int64, what, sql string, args ...any) error {
 	var n int64
 	_, err := t.DB.Row(sql, func(st *sqlite.Stmt) { n = st.ColumnInt64(0) }, args...)
@@ -232,17 +232,17 @@ func setProperties(t *engine.Tx, id, account int64, properties map[string]string
 		"SELECT sum(octet_length(name) + octet_length(value))"+own, id, account)
 }
 
-// Update changes a collection. What is nil stays.
+// Update describes a change to a collection's metadata. Nil fields stay unchanged.
 type Update struct {
 	ID      int64 `cbor:"1,keyasint"`
-	Account int64 `cbor:"2,keyasint"` // whose properties they are
+	Account int64 `cbor:"2,keyasint"` // the account whose properties are set
 	// An empty value removes a property.
 	Properties map[string]string `cbor:"3,keyasint,omitempty"`
 	Link       *string           `cbor:"4,keyasint"`
-	Problem    *string           `cbor:"5,keyasint"` // of a fetch that has just ended
+	Problem    *string           `cbor:"5,keyasint"` // the result of a fetch; also updates Fetched
 }
 
-// Update changes what is said of a collection.
+// Update changes a collection's metadata.
 func (s *Store) Update(ctx context.Context, u Update) error {
 	return s.engine.Decide(ctx, kindUpdate, u)
 }
@@ -272,7 +272,7 @@ type removal struct {
 	ID int64 `cbor:"1,keyasint"`
 }
 
-// Remove deletes a collection and all that is in it.
+// Remove deletes a collection and its contents.
 func (s *Store) Remove(ctx context.Context, id int64) error {
 	return s.engine.Decide(ctx, kindRemove, removal{id})
 }
@@ -286,7 +286,7 @@ func applyRemove(t *engine.Tx, b removal) (any, error) {
 	return nil, remove(t, "id", b.ID)
 }
 
-// remove deletes the collections that have a value in a column.
+// remove deletes the collections whose column has the given value.
 func remove(t *engine.Tx, column string, value int64) error {
 	those := " FROM collection WHERE " + column + " = ?"
 	for _, table := range []string{"property", "share", "object", "tombstone", "version"} {

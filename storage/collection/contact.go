@@ -9,16 +9,16 @@ import (
 	"trivet/storage/engine"
 )
 
-// Contact is an address with the name that an account has for it.
+// Contact is an address and the name under which an account stores it.
 type Contact struct {
 	Account int64  `cbor:"1,keyasint"`
 	Address string `cbor:"2,keyasint"`
 	Name    string `cbor:"3,keyasint"`
 }
 
-// Contacts returns the addresses on the cards that an account owns, and with shared on those that
-// others of its domain let it read, its own first. Anybody can share a book unasked, and a stranger
-// must not choose the address that a name is completed to.
+// Contacts returns the addresses on an account's own cards and then, if shared is set, on cards
+// shared from within its domain. Other domains are excluded: anyone can share a book unasked, and a
+// stranger must not control address completion.
 func (s *Store) Contacts(ctx context.Context, account int64, shared bool) ([]Contact, error) {
 	books, err := s.collections(ctx, account, visibleTo+`WHERE a.domain_id =
 		(SELECT domain_id FROM account WHERE id = ?1) `+ownFirst, account)
@@ -39,8 +39,8 @@ func (s *Store) Contacts(ctx context.Context, account int64, shared bool) ([]Con
 	return all, err
 }
 
-// Unadopted returns some rows of the table contact that are to become cards: those of the first
-// account behind an id that has any. Rows that hide an address stay where they are.
+// Unadopted returns up to 500 rows of the table contact that must become cards, all of the first
+// account with an ID above after that has any. Rows that hide an address are never converted.
 func (s *Store) Unadopted(ctx context.Context, after int64) ([]Contact, error) {
 	return readAll(ctx, s, func(st *sqlite.Stmt) Contact {
 		return Contact{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2)}

@@ -1,10 +1,11 @@
-// Package collection keeps calendars, task lists and address books: collections of objects, which
-// are the bytes that a client sent and a few columns that the proposer worked out. Nothing here
-// reads an object, since another release or other zone rules would read it otherwise.
+// Package collection stores calendars, task lists and address books as collections of objects. An
+// object is the bytes that a client sent, plus a few columns computed before the command was
+// proposed. The package never parses an object, because another release or other time zone rules
+// could parse it differently.
 //
-// Each change of an object takes the next modification sequence of its collection, and a deletion
-// leaves a tombstone, so [Store.Changes] can be cut anywhere. A [Change] writes objects of any
-// accounts and sends mail, all or nothing, if each object still is what its proposer read.
+// Each change of an object takes its collection's next modification sequence, and a deletion leaves
+// a tombstone, so [Store.Changes] can be paged at any point. A [Change] atomically writes objects
+// of any accounts and sends mail, provided that each object is unchanged since it was read.
 //
-// Who may do what is decided by package groupware, from the [Access] that is read here.
+// Package groupware authorises requests, using the [Access] that this package reads.
 package collection

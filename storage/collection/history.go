@@ -10,14 +10,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// What is remembered of the past of a collection.
+// Limits on a collection's history.
 const (
 	VersionAge   = 30 * 24 * time.Hour
 	VersionBytes = 16 << 20
-	ChangesKept  = 100_000 // a client that has missed more may have to sync anew
+	ChangesKept  = 100_000 // a client that has missed more may need a full sync
 )
 
-// Version is what an object was before it was replaced or deleted.
+// Version is an object's state before it was replaced or deleted.
 type Version struct {
 	ID       int64     `json:"id"`
 	Name     string    `json:"name"`
@@ -25,7 +25,7 @@ type Version struct {
 	Replaced time.Time `json:"replaced"`
 }
 
-// Versions lists those of a collection, the newest first.
+// Versions lists a collection's previous versions, newest first.
 func (s *Store) Versions(ctx context.Context, id int64) ([]Version, error) {
 	return readAll(ctx, s, func(st *sqlite.Stmt) Version {
 		return Version{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
@@ -34,7 +34,7 @@ func (s *Store) Versions(ctx context.Context, id int64) ([]Version, error) {
 		ORDER BY id DESC`, id)
 }
 
-// Version returns the name and the data that an object had.
+// Version returns the name and data of a previous version.
 func (s *Store) Version(ctx context.Context, id, version int64) (string, []byte, error) {
 	found, err := readAll(ctx, s, func(st *sqlite.Stmt) Object {
 		return Object{Name: st.ColumnText(0), Size: st.ColumnInt64(1),
@@ -48,7 +48,7 @@ func (s *Store) Version(ctx context.Context, id, version int64) (string, []byte,
 	return found[0].Name, data, err
 }
 
-// retire deletes the row of an object.
+// retire deletes an object's row, saving it as a version first if keepVersion is set.
 func retire(t *engine.Tx, object int64, keepVersion bool) error {
 	if keepVersion {
 		_, err := t.DB.Exec(`INSERT INTO collection_version
@@ -65,7 +65,8 @@ func retire(t *engine.Tx, object int64, keepVersion bool) error {
 // held selects the collections of accounts under a legal hold, which keep all their versions.
 const held = "SELECT c.id FROM legal_hold h JOIN collection c ON c.account_id = h.account_id"
 
-// forget drops the past of a collection, up to a version and a modification sequence.
+// forget is the command that drops a collection's versions up to Version and tombstones up to
+// Floor.
 type forget struct {
 	Collection int64 `cbor:"1,keyasint"`
 	Version    int64 `cbor:"2,keyasint,omitempty"`

@@ -10,10 +10,10 @@ import (
 	"trivet/storage/queue"
 )
 
-// Outcome is what became of a message with a calendar part.
+// Outcome is the result of processing a message with a calendar part.
 type Outcome string
 
-// The outcomes. All but the first say why the calendar was left alone.
+// The outcomes. All but Taken give the reason why the calendar was not changed.
 const (
 	Taken         Outcome = "taken"
 	InJunk        Outcome = "junk"           // it was delivered to Junk or Trash
@@ -21,9 +21,9 @@ const (
 	UnknownSender Outcome = "unknown-sender" // no colleague, contact or correspondent sent it
 	WrongSender   Outcome = "wrong-sender"   // it is not from the organizer of that event
 	NotInvited    Outcome = "not-invited"
-	NoEvent       Outcome = "no-event" // it is about one that the account does not have
+	NoEvent       Outcome = "no-event" // the account does not have the event
 	Outdated      Outcome = "outdated"
-	Unusable      Outcome = "unusable" // it is no request, reply or cancellation that can be kept
+	Unusable      Outcome = "unusable" // not a valid request, reply or cancellation
 	OverQuota     Outcome = "over-quota"
 	TooMany       Outcome = "too-many-instances"
 )
@@ -33,13 +33,14 @@ type Mail struct {
 	Message int64   `cbor:"1,keyasint"`
 	Account int64   `cbor:"2,keyasint"`
 	Outcome Outcome `cbor:"3,keyasint"`
-	Proved  string  `cbor:"-"` // the domain of its author, if that is authenticated
+	Proved  string  `cbor:"-"` // the author's domain, if authenticated
 }
 
-// MailCame receives when [Store.WaitingMail] may have more. It is for one receiver.
+// MailCame returns a channel that signals when [Store.WaitingMail] may have more. It supports only
+// one receiver.
 func (s *Store) MailCame() <-chan struct{} { return s.mail.Changed() }
 
-// WaitingMail returns some messages behind one that have no outcome yet, the oldest first.
+// WaitingMail returns up to 100 unprocessed messages that follow after, oldest first.
 func (s *Store) WaitingMail(ctx context.Context, after Mail) ([]Mail, error) {
 	return readAll(ctx, s, func(st *sqlite.Stmt) Mail {
 		return Mail{Message: st.ColumnInt64(0), Account: st.ColumnInt64(1),
@@ -49,7 +50,7 @@ func (s *Store) WaitingMail(ctx context.Context, after Mail) ([]Mail, error) {
 		after.Message, after.Account)
 }
 
-// Outcome returns what became of a message; empty: nothing yet, or it was not delivered here.
+// Outcome returns a message's outcome, or "" if it is unprocessed or was not delivered here.
 func (s *Store) Outcome(ctx context.Context, account, message int64) (Outcome, error) {
 	found, err := readAll(ctx, s,
 		func(st *sqlite.Stmt) Outcome { return Outcome(st.ColumnText(0)) },

@@ -16,24 +16,24 @@ import (
 )
 
 const (
-	// MaxObjectSize is the most bytes of an event, a task or a card.
+	// MaxObjectSize is the size limit in bytes of an event, task or card.
 	MaxObjectSize = 2 << 20
-	// compressAbove is the size up to which compressing gains too little.
+	// compressAbove is the size above which objects are compressed.
 	compressAbove = 2 << 10
-	// What one read brings at most, so that a slow client holds no connection and little memory.
+	// Limits on one read, so that a slow client holds no database connection and little memory.
 	pageObjects = 500
 	pageBytes   = 1 << 20
 )
 
-// Summary is what the proposer found in an object. Times are Unix seconds.
+// Summary holds the data extracted from an object before it is stored. Times are Unix seconds.
 type Summary struct {
 	UID       string `cbor:"1,keyasint"`
 	First     int64  `cbor:"2,keyasint,omitempty"` // all instances lie between First and Last
 	Last      int64  `cbor:"3,keyasint,omitempty"`
 	Alarm     int64  `cbor:"4,keyasint,omitempty"` // when to look for reminders; 0: never
 	Private   bool   `cbor:"5,keyasint,omitempty"`
-	Title     string `cbor:"6,keyasint,omitempty"` // of a card, the name
-	Addresses string `cbor:"7,keyasint,omitempty"` // of a card: in lower case, between spaces
+	Title     string `cbor:"6,keyasint,omitempty"` // for a card, the name
+	Addresses string `cbor:"7,keyasint,omitempty"` // of a card: lower case, space-separated
 }
 
 // Object is an event with all its instances, a task or a card.
@@ -43,13 +43,13 @@ type Object struct {
 	Collection  int64
 	Name        string // the last segment of its URL
 	ETag        string
-	ScheduleTag string // the ETag that it had before attendees answered (RFC 6638, 3.2.10)
+	ScheduleTag string // the ETag before attendees' replies (RFC 6638, 3.2.10)
 	Size        int64
 	Changed     time.Time
 	Data        []byte // nil unless it was asked for
 }
 
-// ETag is the entity tag of some bytes, without quotation marks.
+// ETag returns the entity tag of data, without quotation marks.
 func ETag(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:12])
@@ -59,9 +59,9 @@ func ETag(data []byte) string {
 type Query struct {
 	Data     bool
 	UID      string
-	Names    []string  // in this order; nil: any, by name
-	After    string    // only names behind this one
-	From, To time.Time // those that may have an instance between them, if To is not zero
+	Names    []string  // in this order; nil selects all, sorted by name
+	After    string    // only names that sort after this
+	From, To time.Time // if To is set, only objects that may overlap this range
 }
 
 const selectObject = `SELECT id, name, etag, schedule_tag, size, changed, uid, first, last, alarm,
@@ -75,7 +75,8 @@ func scanObject(st *sqlite.Stmt, collection int64) Object {
 			st.ColumnBool(10), st.ColumnText(11), st.ColumnText(12)}}
 }
 
-// Objects yields what a query selects; an error is the last. They are read a page at a time.
+// Objects yields the objects that match a query, reading a page at a time. An error ends the
+// sequence.
 func (s *Store) Objects(ctx context.Context, id int64, q Query) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		for p := (pager{id: id, rest: q, full: true}); p.full; {
@@ -128,7 +129,7 @@ func (p *pager) read(c *engine.Conn) (err error) {
 		p.add, p.id, q.Data, q.After, from, to)
 }
 
-// Find returns the first object that a query selects; the zero value if there is none.
+// Find returns the first object that matches a query, or the zero Object.
 func (s *Store) Find(ctx context.Context, id int64, q Query) (Object, error) {
 	for o, err := range s.Objects(ctx, id, q) {
 		return o, err

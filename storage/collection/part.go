@@ -35,10 +35,10 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 	return s
 }
 
-// Available reports whether all nodes know collections.
+// Available reports whether the cluster's feature level supports collections.
 func (s *Store) Available() bool { return s.engine.Allows(kindChange, 1) }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands lists this part's Raft commands and their numbers in the log.
 var commands engine.Commands
 
 var kindCreate = engine.Declare(&commands, 320, applyCreate).Since(6)
@@ -47,7 +47,7 @@ var kindRemove = engine.Declare(&commands, 322, applyRemove).Since(6).Freeing()
 var kindShare = engine.Declare(&commands, 323, applyShare).Since(6)
 var kindChange = engine.Declare(&commands, 324, applyChange).Since(6)
 
-// If a full disk refused this, the same reminders would go out again and again.
+// kindSetAlarms must work on a full disk, or the same reminders would be sent repeatedly.
 var kindSetAlarms = engine.Declare(&commands, 325, applySetAlarms).Since(6).Freeing()
 var kindForget = engine.Declare(&commands, 326, applyForget).Since(6).Freeing()
 var kindDelete = engine.Declare(&commands, 327, applyChange).Since(6).Freeing()

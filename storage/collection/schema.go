@@ -2,10 +2,10 @@ package collection
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix seconds.
+// schema lists this part's schema steps. Times are Unix seconds.
 var schema = []engine.Step{
 	{Version: 36, Piece: 30, SQL: []string{
-		// Tombstones up to floor are forgotten.
+		// Tombstones up to floor have been deleted.
 		`CREATE TABLE collection (id INTEGER PRIMARY KEY, account_id INTEGER NOT NULL,
 		kind INTEGER NOT NULL, slug TEXT NOT NULL, modseq INTEGER NOT NULL DEFAULT 1,
 		floor INTEGER NOT NULL DEFAULT 0, objects INTEGER NOT NULL DEFAULT 0,
@@ -33,7 +33,7 @@ var schema = []engine.Step{
 		`CREATE TABLE collection_tombstone (collection_id INTEGER NOT NULL, modseq INTEGER NOT NULL,
 		name TEXT NOT NULL, PRIMARY KEY (collection_id, modseq), UNIQUE (collection_id, name))
 		STRICT, WITHOUT ROWID`,
-		// What objects were before somebody replaced or deleted them.
+		// Previous versions of replaced or deleted objects.
 		`CREATE TABLE collection_version (id INTEGER PRIMARY KEY, collection_id INTEGER NOT NULL,
 		name TEXT NOT NULL, title TEXT NOT NULL, replaced INTEGER NOT NULL, size INTEGER NOT NULL,
 		data BLOB NOT NULL) STRICT`,
@@ -63,14 +63,14 @@ var tables = []engine.Table{
 	{Rank: 126, Name: "collection_mail", Key: "message_id, account_id", OfAccount: true},
 }
 
-// files selects the objects of an account in a table, for its export.
+// files returns the query that selects an account's objects in a table, for its export.
 func files(table, name string) string {
 	return `SELECT iif(c.kind = 3, 'contacts/', 'calendars/') || c.slug || '/' || ` + name + `,
 		o.data, o.size FROM collection c JOIN ` + table + ` o ON o.collection_id = c.id
 		WHERE c.account_id = ?`
 }
 
-// recounts find rows whose counters are wrong.
+// recounts lists queries that find rows with wrong counters.
 var recounts = []string{
 	`SELECT 'collection ' || c.id || ': counts ' || c.objects || '/' || c.size
 		FROM collection c LEFT JOIN collection_object o ON o.collection_id = c.id GROUP BY c.id

@@ -10,14 +10,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// Access is what an account may do with a collection. Each level includes those before it.
+// Access is an account's level of access to a collection. Each level includes the lower ones.
 type Access uint8
 
 // The levels of access. Their numbers are stored.
 const (
 	None   Access = iota
-	Read          // of private events, the times only
-	Write         // objects that are not private
+	Read          // read; only the times of private events
+	Write         // change objects that are not private
 	Manage        // share it with others
 	Own
 )
@@ -30,7 +30,7 @@ type Share struct {
 	Access  Access
 }
 
-// Shares lists those of a collection.
+// Shares lists a collection's shares.
 func (s *Store) Shares(ctx context.Context, id int64) ([]Share, error) {
 	return readAll(ctx, s, func(st *sqlite.Stmt) Share {
 		return Share{st.ColumnText(0), Access(st.ColumnInt(1))}
@@ -45,7 +45,7 @@ type share struct {
 	Access  Access `cbor:"3,keyasint"`
 }
 
-// SetShare gives access to a collection, or takes it away. The grantee is in its canonical form.
+// SetShare grants or revokes access to a collection. The grantee must be in canonical form.
 func (s *Store) SetShare(ctx context.Context, id int64, to Share) error {
 	return s.engine.Decide(ctx, kindShare, share{id, to.Grantee, to.Access})
 }
@@ -72,5 +72,5 @@ func removeDomain(t *engine.Tx, d directory.DomainRemoved) error {
 	return err
 }
 
-// Conceals reports whether the account is to see no more of an object than its times.
+// Conceals reports whether the reading account may see only the times of an object.
 func (c Collection) Conceals(o Object) bool { return o.Private && c.Access != Own }

@@ -11,14 +11,15 @@ import (
 	"trivet/storage/engine"
 )
 
-// ErrToken is in the error of a sync token that is too old, or was never given out.
+// ErrToken is wrapped by the error for a sync token that is too old or was never issued.
 var ErrToken = errors.New("the sync token is not valid")
 
-// position is how far a client has come.
+// position is a client's sync state, as encoded in a token.
 type position struct {
 	collection int64
 	modseq     int64
-	// horizon is up to where deletions are of no concern: it is ahead during a first sync in pages.
+	// horizon is the sequence up to which deletions are irrelevant to the client. It is ahead of
+	// modseq during a paged initial sync.
 	horizon int64
 }
 
@@ -28,23 +29,24 @@ func (p position) token() string {
 	return fmt.Sprintf(tokenFormat, p.collection, p.modseq, max(p.modseq, p.horizon))
 }
 
-// Token is the sync token of a client that has all of the collection.
+// Token returns the sync token for the collection's current state.
 func (c Collection) Token() string { return position{c.ID, c.ModSeq, 0}.token() }
 
-// Changes is what happened to a collection since a sync token.
+// Changes lists the changes to a collection since a sync token.
 type Changes struct {
 	Members []Member // the earliest change first
 	Token   string   // of the last of them
 	More    bool
 }
 
-// Member is an object that was changed.
+// Member is a changed or deleted object.
 type Member struct {
 	Name string
 	ETag string // empty: it was deleted
 }
 
-// Changes returns at most limit changes since a token; for the empty one, the objects there are.
+// Changes returns at most limit changes since a token. For the empty token it returns the existing
+// objects.
 func (s *Store) Changes(ctx context.Context, id int64, token string, limit int) (Changes, error) {
 	var out Changes
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
@@ -89,7 +91,8 @@ func resume(c *engine.Conn, id int64, token string) (at position, highest int64,
 	return at, highest, nil
 }
 
-// standAlone ends all tokens: those of the missing time would get another meaning.
+// standAlone invalidates all sync tokens when a node becomes its own cluster, because sequence
+// numbers from the lost changes would be reused.
 func standAlone(t *engine.Tx, _ *engine.StandingAlone) error {
 	const gap = int64(1) << 32
 	_, err := t.DB.Exec("UPDATE collection SET modseq = modseq + ?1, floor = modseq + ?1", gap)

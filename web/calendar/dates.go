@@ -7,8 +7,8 @@ import (
 	"trivet/web"
 )
 
-// Pages reckon in wall time: what the visitor's clock shows, as if it were UTC. Each day has 24
-// hours there, as it has in the grid.
+// Pages calculate in wall time: the visitor's local time, represented as UTC. Every day then has 24
+// hours, as in the grid.
 const (
 	day         = 24 * time.Hour
 	week        = 7 * day
@@ -17,12 +17,12 @@ const (
 
 func wall(t time.Time) time.Time { return moment(t, time.UTC) }
 
-// moment is when the clocks of a zone show a wall time.
+// moment converts a wall time in a zone to an instant.
 func moment(t time.Time, zone *time.Location) time.Time {
 	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, zone)
 }
 
-// latest is such a weekday on or before a date.
+// latest returns the last given weekday on or before a date.
 func latest(weekday time.Weekday, date time.Time) time.Time {
 	return date.AddDate(0, 0, -int(date.Weekday()-weekday+7)%7)
 }
@@ -40,13 +40,14 @@ func parseWall(date, clock string) (time.Time, bool) {
 	return t, ok && err == nil
 }
 
-// span is a stretch of wall time.
+// span is a range of wall time.
 type span struct {
 	Start, End time.Time
 	AllDay     bool
 }
 
-// spanOf converts moments. Where a change of clocks skips midnight, a day still begins then.
+// spanOf converts instants to wall time. An all-day span starts at midnight even if daylight saving
+// skips it.
 func spanOf(start, end time.Time, allDay bool) span {
 	if allDay {
 		return span{wall(start).Round(day), wall(end).Round(day), true}
@@ -69,28 +70,28 @@ func (s span) touches(date time.Time) bool {
 	return !s.firstDay().After(date) && !s.lastDay().Before(date)
 }
 
-// Long reports whether it is drawn across days rather than down the hours.
+// Long reports whether the span is drawn as a bar across days rather than in the hour grid.
 func (s span) Long() bool { return s.AllDay || s.length() >= day }
 
-// dates writes wall times in the visitor's language.
+// dates formats wall times in the visitor's language.
 type dates struct{ visit *web.Visit }
 
 func (d dates) word(list string, i int) string { return strings.Fields(d.visit.T(list))[i] }
 
-// Weekday is like "Fri".
+// Weekday returns a weekday abbreviation such as "Fri".
 func (d dates) Weekday(t time.Time) string { return d.word("date.weekdays", int(t.Weekday())) }
 
-// NarrowWeekday fits a column of the small month.
+// NarrowWeekday returns a weekday name that fits a column of the sidebar's month.
 func (d dates) NarrowWeekday(t time.Time) string {
 	return d.word("calendar.narrow-weekdays", int(t.Weekday()))
 }
 
-// Month is like "January 2027".
+// Month formats a month as in "January 2027".
 func (d dates) Month(t time.Time) string {
 	return d.visit.T("calendar.month-year", d.word("calendar.months", int(t.Month())-1), t.Year())
 }
 
-// ShortDate is like "15 Jan".
+// ShortDate formats a date as in "15 Jan".
 func (d dates) ShortDate(t time.Time) string {
 	return d.visit.T("date.day", t.Day(), d.word("date.months", int(t.Month())-1))
 }
@@ -99,7 +100,7 @@ func (d dates) date(t time.Time) string {
 	return d.visit.T("date.date", t.Day(), d.word("date.months", int(t.Month())-1), t.Year())
 }
 
-// LongDate is like "Fri, 15 Jan 2027".
+// LongDate formats a date as in "Fri, 15 Jan 2027".
 func (d dates) LongDate(t time.Time) string { return d.Weekday(t) + ", " + d.date(t) }
 
 func (d dates) period(s span) string {

@@ -1,10 +1,10 @@
-// Package calendar is the calendar and the tasks in the browser.
+// Package calendar implements the web pages for calendars and tasks.
 //
-// Every page is a view (day, week, month, list or tasks) of a date, with or without a panel that
-// shows or edits one object. The server lays everything out, by classes, so pages work without
-// script; the script adds dragging and keys, which post forms like any other.
+// Every page is a view (day, week, month, list or tasks) of a date, optionally with a panel that
+// shows or edits one object. The server does the layout with CSS classes, so pages work without
+// JavaScript; the script adds dragging and keyboard shortcuts, which post ordinary forms.
 //
-// An edit compares the form that was sent with the form of the stored event, and writes only what
-// differs, under the ETag that was shown. So all that a device has written and the form does not
-// know stays. Rights, validation and invitations are package groupware's.
+// An edit compares the submitted form with the form of the stored event and writes only the
+// differences, conditional on the ETag that was shown. Data that a device wrote and the form does
+// not cover is therefore preserved. Package groupware handles rights, validation and invitations.
 package calendar

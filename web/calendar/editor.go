@@ -23,8 +23,8 @@ type editor struct {
 	Schedules []schedule
 }
 
-// Offers reports whether the event can be saved to a calendar. One that exists stays with its
-// owner, in whose name its guests were invited.
+// Offers reports whether the event may be saved to a calendar. An existing event must stay with its
+// owner, in whose name the guests were invited.
 func (e *editor) Offers(c collections.Shown) bool {
 	return c.Kind == collection.Events && c.Writable() &&
 		(e.Entry.Name == "" || c.Owner == e.Entry.In.Owner)
@@ -42,7 +42,7 @@ func (p *page) showEditor() error {
 	return p.render(p.loadSchedules(p.Editor))
 }
 
-// draft shows in the view where a new event will be.
+// draft returns a placeholder entry that shows where a new event will be.
 func (p *page) draft() []*entry {
 	e := p.Editor
 	if e == nil || e.Entry.Name != "" {
@@ -56,7 +56,7 @@ func (p *page) draft() []*entry {
 		Path: "#subject", Chosen: true}}
 }
 
-// proposal is the form of a new event: from a line of text, or for a place in the grid.
+// proposal returns the initial form of a new event, from a line of text or a position in the grid.
 func (p *page) proposal() form {
 	if line := p.Text("text"); line != "" {
 		e := p.readLine(line)
@@ -95,7 +95,7 @@ func (p *page) saveEvent() error {
 	if o.Entry.Name == "" {
 		o.Entry.In = e.Into
 	}
-	if sent := e.Form; o.Entry.Guest { // all else is the organizer's
+	if sent := e.Form; o.Entry.Guest { // a guest cannot change the other fields
 		e.Form = p.formOf(o)
 		e.Form.Reminders, e.Form.Free = sent.Reminders, sent.Free
 	}
@@ -108,10 +108,10 @@ func (p *page) saveEvent() error {
 	return p.render(cmp.Or(err, p.loadSchedules(e)))
 }
 
-// save writes the form, and turns the view to where the event is.
+// save stores the form and moves the view to the event's date.
 func (p *page) save(e *editor) error {
 	c := change{opened: e.opened, old: p.formOf(e.opened), new: e.Form, zone: p.Zone}
-	c.object = c.object.Clone() // a form that is refused is shown again
+	c.object = c.object.Clone() // keep the original, to redisplay a rejected form
 	if e.Into.Own() {
 		c.ownerName = p.Account.Name
 	}

@@ -17,19 +17,19 @@ type entry struct {
 	In                   collections.Shown
 	Name, Instance, ETag string
 	Title, Place, Period string
-	Key                  string // the same after it has moved
+	Key                  string // stays the same when the entry moves
 	Path, Remark         string
-	Chosen               bool // the panel is about it
+	Chosen               bool // shown in the panel
 	Cancelled, Writable  bool
 }
 
-// IsTask reports whether it is no event.
+// IsTask reports whether the entry is a task.
 func (e *entry) IsTask() bool { return e.In.Kind == collection.Tasks }
 
-// Movable reports whether its times are the visitor's to change.
+// Movable reports whether the visitor may change the entry's times.
 func (e *entry) Movable() bool { return e.Writable && !e.Guest && !e.IsTask() }
 
-// Look is its classes.
+// Look returns the entry's CSS classes.
 func (e *entry) Look() string {
 	look := "color-" + e.In.Color.Name
 	switch {
@@ -70,5 +70,5 @@ func (p *page) entryAt(e entry, i calendar.Instance) *entry {
 	return &e
 }
 
-// excerpt bounds a text that a series repeats on each day.
+// excerpt shortens a text, which a series may repeat on every day, to one line.
 func excerpt(text string) string { return collections.Line(fmt.Sprintf("%.200s", text)) }

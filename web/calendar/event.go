@@ -13,20 +13,21 @@ import (
 	"trivet/web/collections"
 )
 
-// Which instances of a series a change is for, if not for one.
+// Scopes of a change to a series, other than a single instance.
 const (
 	scopeFollowing = "following"
 	scopeAll       = "all"
 )
 
-// opened is the instance that a request is about.
+// opened is the event instance that a request refers to.
 type opened struct {
 	Entry  *entry
 	object *calendar.Calendar
-	event  calendar.Event // that describes the instance
+	event  calendar.Event // the master or override that describes the instance
 }
 
-// open reads what the fields in, name and at stand for. Without a name it is a new object.
+// open loads the instance named by the form fields in, name and at. Without a name it returns a new
+// object.
 func (p *page) open(kind collection.Kind) (o opened, _ error) {
 	in, err := p.Find(p.Text("in"), kind)
 	if err != nil || p.Text("name") == "" {
@@ -42,7 +43,7 @@ func (p *page) open(kind collection.Kind) (o opened, _ error) {
 	id := p.Text("at")
 	if o.event = o.object.Main(); id == "" || kind == collection.Tasks {
 		if id = o.event.ID; o.event.Repeats() && kind == collection.Events {
-			id = upcoming(o.object, p.room.Now())
+			id = upcoming(o.object, p.handlers.Now())
 		}
 	}
 	if instance := o.object.Clone().Detach(id); instance.Exists() {
@@ -55,9 +56,9 @@ func (p *page) open(kind collection.Kind) (o opened, _ error) {
 	return o, err
 }
 
-// upcoming is the id of an instance of a series that is still to come, or else of its first.
+// upcoming returns the id of a future instance of a series, or else of its first.
 func upcoming(object *calendar.Calendar, now time.Time) string {
-	// Those that were found are enough.
+	// A partial result is enough.
 	coming, _ := object.Instances(now, calendar.Latest, len(object.Events()))
 	if len(coming) == 0 {
 		return object.Main().Start().Key()
@@ -70,16 +71,16 @@ func (p *page) occurrence(o groupware.Object, e calendar.Event) groupware.Occurr
 		Start: e.Start().In(p.Zone), End: e.End().In(p.Zone), AllDay: e.Start().Date}}
 }
 
-// Series reports whether the instance has others before or after it.
+// Series reports whether the instance belongs to a recurring series.
 func (o opened) Series() bool { return o.Entry.Instance != "" && o.object.Main().Repeats() }
 
-// put saves an object under the ETag of the form, and with it the rest of a series that was cut.
-// It returns the name of the last.
+// put saves an object conditional on the form's ETag, and also rest, the second part of a split
+// series, if it is not nil. It returns the name of the last object saved.
 func (p *page) put(e *entry, object, rest *calendar.Calendar) (name string, _ error) {
 	var edits []groupware.Edit
 	add := func(name, etag string, c *calendar.Calendar) {
 		for _, event := range c.Events() {
-			event.Stamp(p.room.Now())
+			event.Stamp(p.handlers.Now())
 			event.Set("LAST-MODIFIED", event.Text("DTSTAMP"))
 		}
 		name = cmp.Or(name, groupware.NewName(e.In.Kind))
@@ -97,9 +98,9 @@ func (p *page) put(e *entry, object, rest *calendar.Calendar) (name string, _ er
 	return edits[len(edits)-1].Name, p.User.PutAll(p.Context(), e.In.ID, edits)
 }
 
-// adoptZone gives a calendar without a zone its owner's, in which whole days then remind.
+// adoptZone sets the owner's zone on a calendar that has none, so that all-day reminders use it.
 func (p *page) adoptZone(c collections.Shown) error {
-	zone := calendar.At(p.room.Now().In(p.Zone)).TZID
+	zone := calendar.At(p.handlers.Now().In(p.Zone)).TZID
 	if zone == "" || !c.Own() || c.Properties[collection.PropertyZone] != "" {
 		return nil
 	}
@@ -120,12 +121,12 @@ type details struct {
 	Private            bool
 }
 
-// Answers are what a guest can say.
+// Answers returns the responses that a guest can give.
 func (*details) Answers() []string {
 	return []string{calendar.Accepted, calendar.Tentative, calendar.Declined}
 }
 
-// Answer names a guest's status in the catalogue.
+// Answer returns the suffix of the translation key for a guest's status.
 func (*details) Answer(status string) string { return statusWord(status) }
 
 // Unreached reports whether the invitation of a guest has failed (RFC 6638, 3.2.9).
@@ -152,7 +153,7 @@ func (p *page) showEvent() error {
 	return p.render(nil)
 }
 
-// run is some text and the link behind it.
+// run is a piece of text followed by an optional link.
 type run struct{ Text, Link string }
 
 var linkSyntax = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:!?)]`)
@@ -182,7 +183,7 @@ func (p *page) answer() error {
 	return p.Redirect(p.About("/event", e), err)
 }
 
-// moveEvent shifts one instance by some minutes, and its end by some more.
+// moveEvent shifts one instance by the form's "by" minutes, and its end by a further "stretch".
 func (p *page) moveEvent() error {
 	o, err := p.open(collection.Events)
 	if err != nil || o.Entry.Name == "" || !o.Entry.Movable() {

@@ -10,7 +10,7 @@ import (
 	"trivet/web/collections"
 )
 
-// form is an event as the editor has it.
+// form holds an event's values in the editor.
 type form struct {
 	Title, Place, Notes, Guests string
 	Times                       times
@@ -19,7 +19,7 @@ type form struct {
 	Private, Free               bool
 }
 
-// times are as they are typed. An event of whole days ends with its last day.
+// times holds the dates and times as typed. An all-day event's end date is inclusive.
 type times struct {
 	StartDate, StartTime, EndDate, EndTime string
 	AllDay                                 bool
@@ -29,13 +29,13 @@ type times struct {
 func timesOf(s span) times {
 	t := times{StartDate: s.Start.Format(time.DateOnly), StartTime: s.Start.Format(clockLayout),
 		EndDate: s.End.Format(time.DateOnly), EndTime: s.End.Format(clockLayout), AllDay: s.AllDay}
-	if s.AllDay { // the times are offered when the box is cleared
+	if s.AllDay { // defaults for when "all day" is unticked
 		t.StartTime, t.EndDate, t.EndTime = "09:00", s.lastDay().Format(time.DateOnly), "10:00"
 	}
 	return t
 }
 
-// read returns the wall times, and the zone that they are in.
+// read parses the fields and returns the wall times and their zone.
 func (t times) read(visitor *time.Location) (span, *time.Location, error) {
 	if t.AllDay {
 		t.StartTime, t.EndTime, t.Zone = "00:00", "00:00", ""
@@ -59,7 +59,8 @@ func (t times) read(visitor *time.Location) (span, *time.Location, error) {
 	return span{start, end, t.AllDay}, zone, nil
 }
 
-// like returns wall times of a zone as an event has them: in the zone of model, if that is a time.
+// like converts a span in zone to calendar times, in the zone of model unless that is zero or a
+// date.
 func (s span) like(model calendar.Time, zone *time.Location) (start, end calendar.Time) {
 	if s.AllDay {
 		return calendar.On(s.Start), calendar.On(s.End)
@@ -70,7 +71,7 @@ func (s span) like(model calendar.Time, zone *time.Location) (start, end calenda
 	return model.MovedTo(moment(s.Start, zone)), model.MovedTo(moment(s.End, zone))
 }
 
-// formOf fills the form in with an instance; that of a new event is empty.
+// formOf returns the form for an instance. A new event's form is empty.
 func (p *page) formOf(o opened) form {
 	e := o.event
 	return form{Title: collections.Line(e.Text("SUMMARY")), Notes: e.Text("DESCRIPTION"),
@@ -88,7 +89,7 @@ func readForm(q *collections.Request) form {
 			q.Text("end-time"), q.Text("all-day") != "", q.Text("zone")}}
 }
 
-// change is the difference between the form of a stored instance and the one that was sent.
+// change holds the form of a stored instance and the submitted form.
 type change struct {
 	opened
 	old, new  form
@@ -96,7 +97,8 @@ type change struct {
 	ownerName string
 }
 
-// apply makes the change for a scope. If that cuts a series in two, it returns the second part.
+// apply applies the change to the instances in scope. If that splits a series, it returns the
+// second part.
 func (c change) apply(scope, uid string) (rest *calendar.Calendar, err error) {
 	id, object := c.Entry.Instance, c.object
 	if id != "" && (!c.Series() || scope != scopeAll && scope != scopeFollowing) {
@@ -120,7 +122,7 @@ func (c change) apply(scope, uid string) (rest *calendar.Calendar, err error) {
 	if err == nil && c.new.Repeat != c.old.Repeat {
 		rule, _ := master.Rule()
 		if count := c.new.Repeat.Count; count > 0 && count == c.old.Repeat.Count {
-			c.new.Repeat.Count = max(rule.Count, 1) // those that are left after a cut
+			c.new.Repeat.Count = max(rule.Count, 1) // the count that remains after a split
 		}
 		err = c.new.Repeat.set(master, c.zone)
 	}
@@ -130,7 +132,7 @@ func (c change) apply(scope, uid string) (rest *calendar.Calendar, err error) {
 	return rest, err
 }
 
-// newTimes returns those of the form for an event.
+// newTimes returns the form's start and end for an event.
 func (c change) newTimes(e calendar.Event) (start, end calendar.Time, _ error) {
 	s, zone, err := c.new.Times.read(c.zone)
 	if c.new.Times.Zone == "" {
@@ -153,7 +155,8 @@ func (c change) setTimes(e calendar.Event) error {
 	return err
 }
 
-// shiftSeries gives a master the instance's new time of day, and moves it by as many days.
+// shiftSeries gives a master the instance's new time of day, and moves it by the same number of
+// days.
 func (c change) shiftSeries(master calendar.Event) error {
 	if c.new.Times == c.old.Times {
 		return nil
@@ -195,7 +198,8 @@ func (c change) setFields(e calendar.Event) error {
 	return c.setGuests(e)
 }
 
-// setChanged sets a property that was edited, and removes those that say the old in another form.
+// setChanged sets a property if it was edited, and removes the properties that hold its old value
+// in another format.
 func setChanged(e calendar.Event, name, old, text string, outdated ...string) {
 	if text != old {
 		e.SetText(name, text)

@@ -18,7 +18,7 @@ const (
 	maxCompletions = 10
 )
 
-// typed is an address as people write it.
+// typed formats an address as a person would type it.
 func typed(a mail.Address) string {
 	name := strings.Join(strings.Fields(a.Name), " ")
 	if name == "" {
@@ -30,7 +30,7 @@ func typed(a mail.Address) string {
 	return name + " <" + a.Address + ">"
 }
 
-// listed reports whether the form has an attendee. It leaves the others as they are.
+// listed reports whether an attendee appears in the form. Other attendees are left unchanged.
 func listed(e calendar.Event, p calendar.Person) bool {
 	return strings.Contains(p.Address(), "@") && p.Address() != e.Organizer().Address()
 }
@@ -59,7 +59,7 @@ func parseGuests(text string) (all []mail.Address, _ error) {
 	return all, nil
 }
 
-// setGuests adds and removes those that were: an instance may have guests of its own.
+// setGuests applies the form's additions and removals to e, which may have guests of its own.
 func (c change) setGuests(e calendar.Event) error {
 	guests, err := parseGuests(c.new.Guests)
 	if err != nil {
@@ -90,7 +90,7 @@ func (c change) setGuests(e calendar.Event) error {
 	return nil
 }
 
-// completeGuests answers with the colleagues and rooms that fit what is typed, a line each.
+// completeGuests responds with the colleagues and rooms that match the typed text, one per line.
 func (p *page) completeGuests() error {
 	found, err := p.User.Principals(p.Context(), p.Search, maxCompletions)
 	if err != nil {
@@ -103,7 +103,7 @@ func (p *page) completeGuests() error {
 	return nil
 }
 
-// schedule is somebody's day.
+// schedule holds one person's busy times on a day.
 type schedule struct {
 	Who   string
 	Known bool
@@ -128,7 +128,7 @@ func slotOf(s span, date time.Time, tentative bool) slot {
 
 // loadSchedules finds when the owner and the guests are busy on the day that the event begins.
 func (p *page) loadSchedules(e *editor) error {
-	guests, _ := parseGuests(e.Form.Guests) // what is wrong is said on saving
+	guests, _ := parseGuests(e.Form.Guests) // errors are reported on saving
 	s, zone, invalid := e.Form.Times.read(p.Zone)
 	if len(guests) == 0 || invalid != nil || e.Entry.Guest {
 		return nil

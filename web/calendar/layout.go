@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// What calendar-grid.css has classes for. Entries beyond are counted, with a link to the list.
+// Limits of the classes in calendar-grid.css. Entries beyond them are counted, with a link to the
+// list view.
 const (
 	maxRows    = 4 // of bars
 	maxColumns = 7 // of boxes side by side
 	precision  = 5 * time.Minute
-	minHeight  = 30 * time.Minute // that a line of text takes
+	minHeight  = 30 * time.Minute // enough for one line of text
 )
 
 // cell is one day of a view.
@@ -19,18 +20,18 @@ type cell struct {
 	Date                   time.Time
 	ISO                    string
 	Today, Outside, Chosen bool
-	Bars, Boxes            []piece // across days, from this one; down its hours
-	More                   int     // entries that have no room
+	Bars, Boxes            []piece // bars that start on this day; boxes in its hour grid
+	More                   int     // entries that do not fit
 }
 
 // piece is the part of an entry that is drawn in one place.
 type piece struct {
 	Entry        *entry
 	Class        string
-	Begins, Ends bool // the entry does here
+	Begins, Ends bool // whether the entry begins or ends in this piece
 }
 
-// listDaily returns the days that have entries, and whether that is all of them.
+// listDaily returns the days that have entries, and whether the list is complete.
 func listDaily(days []cell, entries []*entry) (listed []cell, whole bool) {
 	count := 0
 	for _, c := range days {
@@ -53,7 +54,7 @@ func (c *cell) pieceOf(e *entry, class string) piece {
 	return piece{e, class, e.firstDay().Equal(c.Date), e.lastDay().Equal(c.Date)}
 }
 
-// stackBars puts each entry, in the order of their starts, into the highest row that is free.
+// stackBars puts each entry, in start order, into the topmost free row.
 func stackBars(days []cell, entries []*entry) {
 	var freeFrom [maxRows]int
 	for _, e := range entries {
@@ -76,7 +77,7 @@ func stackBars(days []cell, entries []*entry) {
 	}
 }
 
-// box is an entry in the hours of a day.
+// box is an entry's position in a day's hour grid.
 type box struct {
 	entry    *entry
 	from, to time.Duration
@@ -110,7 +111,7 @@ func (c *cell) placeBoxes(entries []*entry) {
 	c.addCluster(cluster, len(freeFrom))
 }
 
-// addCluster widens each box up to its next neighbour.
+// addCluster adds a group of overlapping boxes, widening each up to its next neighbour.
 func (c *cell) addCluster(cluster []box, columns int) {
 	for _, b := range cluster {
 		limit := columns

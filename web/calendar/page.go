@@ -15,7 +15,7 @@ import (
 	"trivet/web/collections"
 )
 
-// What a browser remembers: a phone may want another view than a desk.
+// Preferences are cookies, because a phone may need a different view than a desktop.
 const (
 	viewCookie   = "trivet-calendar-view"
 	weekCookie   = "trivet-calendar-week"
@@ -24,13 +24,13 @@ const (
 
 var views = []string{"day", "week", "month", "list", "tasks"}
 
-// page is a request, and what its answer shows.
+// page holds a request and the data for its template.
 type page struct {
 	*collections.Request
 	dates
-	room   *room
-	chosen string // the key of the entry that the panel is about
-	role   func(groupware.Collection, calendar.Event) (groupware.Role, error)
+	handlers *handlers
+	chosen   string // key of the entry shown in the panel
+	role     func(groupware.Collection, calendar.Event) (groupware.Role, error)
 
 	View, Search     string
 	Date, Today, Now time.Time
@@ -40,14 +40,14 @@ type page struct {
 	Partial bool     // there is more than is shown
 	Lists   []taskList
 
-	// The panel is one of these, or none.
+	// At most one of these is set and shown in the panel.
 	Event  *details
 	Editor *editor
 	Task   *task
 }
 
-func (m *room) newPage(q *collections.Request) *page {
-	p := &page{Request: q, dates: dates{q.Visit}, room: m, role: m.Service.Roles(q.Context()),
+func (m *handlers) newPage(q *collections.Request) *page {
+	p := &page{Request: q, dates: dates{q.Visit}, handlers: m, role: m.Service.Roles(q.Context()),
 		Now: wall(m.Now().In(q.Zone)), Search: q.Text("q")}
 	p.Today = p.Now.Truncate(day)
 	p.Date = p.Today
@@ -72,15 +72,16 @@ func (p *page) remember(name, value string) {
 		MaxAge: 365 * 86400, HttpOnly: true, Secure: p.TLS != nil, SameSite: http.SameSiteLaxMode})
 }
 
-// Views are those that can be chosen.
+// Views returns the names of the available views.
 func (*page) Views() []string { return views }
 
-// At is the address of a view.
+// At returns the URL of a view of a date.
 func (*page) At(view string, date time.Time) string {
 	return "/calendar?view=" + view + "&date=" + date.Format(time.DateOnly)
 }
 
-// To is the address of a page below /calendar with the same view, and further names and values.
+// To returns the URL of a page below /calendar, with the current view and additional name-value
+// pairs.
 func (p *page) To(path string, pairs ...string) string {
 	query := url.Values{"view": {p.View}, "date": {p.Date.Format(time.DateOnly)}}
 	for pair := range slices.Chunk(append(pairs, "q", p.Search), 2) {
@@ -91,7 +92,7 @@ func (p *page) To(path string, pairs ...string) string {
 	return "/calendar" + path + "?" + query.Encode()
 }
 
-// About is the address of a page about an entry.
+// About returns the URL of a page for an entry.
 func (p *page) About(path string, e *entry) string {
 	return p.To(path, "in", strconv.FormatInt(e.In.ID, 10), "name", e.Name, "at", e.Instance)
 }
@@ -112,13 +113,13 @@ func (p *page) toggleHidden() error {
 	return p.Redirect(p.To(""), nil)
 }
 
-// WeekStarts are a Monday, a Saturday and a Sunday.
+// WeekStarts returns one date for each day on which weeks may start: Monday, Saturday and Sunday.
 func (p *page) WeekStarts() []time.Time {
 	days := p.Weekdays()
 	return []time.Time{days[0], days[5], days[6]}
 }
 
-// Weekdays are seven days from a Monday.
+// Weekdays returns seven consecutive dates, starting with a Monday.
 func (p *page) Weekdays() (days [7]time.Time) {
 	for i := range days {
 		days[i] = latest(time.Monday, p.Today).AddDate(0, 0, i)
@@ -126,7 +127,7 @@ func (p *page) Weekdays() (days [7]time.Time) {
 	return days
 }
 
-// WeekStart is the day with which the visitor's weeks begin.
+// WeekStart returns the first day of the visitor's weeks.
 func (p *page) WeekStart() time.Weekday {
 	for _, date := range p.WeekStarts() {
 		if date.Weekday().String() == p.recall(weekCookie) {
@@ -148,7 +149,7 @@ func (p *page) show() error {
 	return p.render(nil)
 }
 
-// render shows the view, the panel, and why its form was refused.
+// render shows the view and the panel, with the reason if its form was rejected.
 func (p *page) render(refused error) error {
 	status, text, err := p.Refuse(refused)
 	if p.Refusal = text; err == nil {
@@ -162,8 +163,8 @@ func (p *page) render(refused error) error {
 	if err != nil {
 		return err
 	}
-	return p.room.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{
-		Title: p.Heading(), Page: p.room.template, Data: p, Status: status, App: true,
+	return p.handlers.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{
+		Title: p.Heading(), Page: p.handlers.template, Data: p, Status: status, App: true,
 		Styles:  []string{"colors.css", "calendar.css", "calendar-grid.css"},
 		Modules: []string{"calendar.js", "calendar-editor.js"},
 	})

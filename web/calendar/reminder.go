@@ -12,13 +12,13 @@ import (
 
 const maxReminders = 10
 
-// lead is the minutes from a reminder to the start. An alarm that is nothing of the kind has a
-// negative one, the complement of its index among the event's.
+// lead is the number of minutes from a reminder to the event's start. An alarm that cannot be
+// expressed that way is stored as the bitwise complement of its index among the event's alarms.
 type lead int
 
 var usualLeads = []lead{0, 5, 10, 15, 30, 60, 120, 6 * 60, 24 * 60, 2 * 24 * 60, 7 * 24 * 60}
 
-// In says it in the visitor's language.
+// In describes the lead in the visitor's language.
 func (l lead) In(v *web.Visit) string {
 	switch n := int(l); {
 	case n < 0:
@@ -40,14 +40,14 @@ type reminder struct {
 	Set, Mail bool
 }
 
-// Leads are those that can be chosen.
+// Leads returns the leads that the form offers.
 func (r reminder) Leads() []lead {
 	all := append([]lead{r.Lead}, usualLeads...)
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// ReminderRows are the reminders, and room for more.
+// ReminderRows returns the reminders, followed by empty rows for new ones.
 func (f form) ReminderRows() []reminder {
 	rows := append(slices.Clone(f.Reminders), make([]reminder, 3)...)
 	return rows[:min(len(rows), maxReminders)]

@@ -11,7 +11,7 @@ import (
 	"trivet/web/collections"
 )
 
-// custom is the kind of a repetition that the form cannot express. It is kept as it is.
+// custom is the kind of a recurrence that the form cannot express. Such a rule is left unchanged.
 const custom = "custom"
 
 var (
@@ -21,7 +21,7 @@ var (
 		"yearly": recur.Yearly}
 )
 
-// repetition is a rule as the form has it. The zero value is none.
+// repetition is a recurrence rule as the form represents it. The zero value means no recurrence.
 type repetition struct {
 	Kind            string
 	Interval, Count int
@@ -29,7 +29,7 @@ type repetition struct {
 	Days            [7]bool // of a weekly one, from Monday, in the visitor's zone
 }
 
-// Kinds are those that can be chosen.
+// Kinds returns the kinds of recurrence that the form offers.
 func (r repetition) Kinds() []string {
 	if r.Kind == custom {
 		return append([]string{custom}, repeatKinds...)
@@ -50,7 +50,8 @@ func readRepetition(q *collections.Request) repetition {
 	return r
 }
 
-// mondayOf is the weekday, in the zone of an event, of its instances on the visitor's Monday.
+// mondayOf returns the weekday, in the event's zone, of instances that fall on the visitor's
+// Monday.
 func mondayOf(start calendar.Time, zone *time.Location) time.Weekday {
 	return (time.Monday + start.Wall.Weekday() - start.In(zone).Weekday() + 7) % 7
 }
@@ -82,7 +83,8 @@ func repetitionOf(master calendar.Event, zone *time.Location) repetition {
 	return repetition{Kind: custom}
 }
 
-// pattern is equal for rules that name the same days, however often and long.
+// pattern returns a string that is equal for rules that name the same days, ignoring interval and
+// end.
 func pattern(r recur.Rule, start time.Time) string {
 	r = withoutImplied(r, start)
 	r.Interval, r.Count, r.Until, r.WeekStart = 0, 0, "", 0
@@ -91,7 +93,7 @@ func pattern(r recur.Rule, start time.Time) string {
 	return r.String()
 }
 
-// withoutImplied drops the day and the month from a rule if its start says the same.
+// withoutImplied removes the day and month from a rule if its start implies them.
 func withoutImplied(r recur.Rule, start time.Time) recur.Rule {
 	if len(r.Days) > 0 || !slices.Equal(r.MonthDays, []int{start.Day()}) {
 		return r
@@ -104,7 +106,7 @@ func withoutImplied(r recur.Rule, start time.Time) recur.Rule {
 	return r
 }
 
-// rule is the repetition without its last day.
+// rule converts the repetition to a recurrence rule without UNTIL.
 func (r repetition) rule(start calendar.Time, zone *time.Location) recur.Rule {
 	rule := recur.Rule{Frequency: frequencies[r.Kind], Count: r.Count}
 	if r.Interval > 1 {
@@ -145,8 +147,8 @@ func (r repetition) set(master calendar.Event, zone *time.Location) error {
 	return nil
 }
 
-// shiftRule makes the days that a rule names follow a master that has moved by some days. "The
-// day after the second Tuesday" is no rule, so that is refused.
+// shiftRule adjusts the days named in a rule after its master has moved by some days. It returns an
+// error if the result, such as "the day after the second Tuesday", cannot be expressed.
 func shiftRule(master calendar.Event, days int) error {
 	r, has := master.Rule()
 	if !has {

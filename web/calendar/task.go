@@ -11,9 +11,9 @@ import (
 	"trivet/web/collections"
 )
 
-const maxDone = 100 // completed tasks of a list that are shown, the latest
+const maxDone = 100 // the most recently completed tasks shown per list
 
-// task is one in a list, or in its form.
+// task is a task as shown in a list or a form.
 type task struct {
 	Entry                    *entry
 	Title, Notes, Date, Time string
@@ -79,7 +79,7 @@ func (p *page) loadTasks() error {
 }
 
 func (l taskList) sorted() taskList {
-	due := func(t task) string { return cmp.Or(t.Date+t.Time, "never") } // behind all digits
+	due := func(t task) string { return cmp.Or(t.Date+t.Time, "never") } // sorts after dates
 	slices.SortFunc(l.Open, func(a, b task) int {
 		return cmp.Or(cmp.Compare(due(a), due(b)), cmp.Compare(a.Title, b.Title))
 	})
@@ -111,7 +111,8 @@ func (p *page) changeTask() error {
 		t.Done = !t.Done
 	case "add":
 		line := p.readLine(p.Text("text"))
-		// A task has a title and a day. A line that says more is taken as it is.
+		// A task has only a title and a due time. A line with other details becomes the title
+		// unchanged.
 		t.Title = p.Text("text")
 		if (line.Dated || line.Timed) && line.Place+line.Repeat == "" && len(line.Guests) == 0 {
 			t.Title = cmp.Or(line.Title, t.Title)
@@ -122,7 +123,7 @@ func (p *page) changeTask() error {
 		t.Date, t.Time = p.Text("due-date"), p.Text("due-time")
 		t.Important, t.Done = p.Text("important") != "", p.Text("done") != ""
 	}
-	if err = t.write(o.object, old, p.room.Now().In(p.Zone)); err == nil {
+	if err = t.write(o.object, old, p.handlers.Now().In(p.Zone)); err == nil {
 		_, err = p.put(o.Entry, o.object, nil)
 	}
 	if p.Task = &t; err != nil {
@@ -131,7 +132,7 @@ func (p *page) changeTask() error {
 	return p.Redirect(p.To(""), nil)
 }
 
-// write changes what differs from old. now is in the visitor's zone.
+// write applies the fields that differ from old. now must be in the visitor's zone.
 func (t task) write(object *calendar.Calendar, old task, now time.Time) error {
 	e, priority := object.Main(), map[bool]string{true: "1"}
 	setChanged(e, "SUMMARY", old.Title, t.Title)
@@ -171,7 +172,7 @@ func (t task) writeDue(e calendar.Event, zone *time.Location) error {
 	return nil
 }
 
-// advance makes a task that repeats begin with its next instance, if it has one.
+// advance moves a recurring task to its next instance and reports whether there is one.
 func advance(object *calendar.Calendar) bool {
 	const horizon = 10 // years
 	e := object.Main()
@@ -179,7 +180,7 @@ func advance(object *calendar.Calendar) bool {
 		return false
 	}
 	from := e.Start().In(time.UTC)
-	// Those that were found are enough.
+	// A partial result is enough.
 	coming, _ := object.Instances(from, from.AddDate(horizon, 0, 0), len(object.Events())+2)
 	for _, next := range coming {
 		if rest := object.CutAt(next.ID, e.Text("UID")); rest != nil {

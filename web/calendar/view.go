@@ -16,7 +16,7 @@ const (
 	maxEntries = 2000 // of a page
 )
 
-// shown is the days of the view.
+// shown returns the range of days in the view.
 func (p *page) shown() span {
 	switch {
 	case p.View == "day":
@@ -38,7 +38,7 @@ func (p *page) weeksOfMonth() span {
 	return span{p.weekOf(first), p.weekOf(first.AddDate(0, 1, -1)).Add(week), true}
 }
 
-// Step is the address of the view before or behind this one.
+// Step returns the URL of the previous or next view.
 func (p *page) Step(by int) string {
 	date := p.Date.Add(time.Duration(by) * p.shown().length())
 	if p.View == "month" {
@@ -47,10 +47,10 @@ func (p *page) Step(by int) string {
 	return p.To("", "date", date.Format(time.DateOnly))
 }
 
-// MonthBy is the first day of a month before or after this one.
+// MonthBy returns the first day of the month at the given offset from the current one.
 func (p *page) MonthBy(months int) time.Time { return firstOfMonth(p.Date).AddDate(0, months, 0) }
 
-// Heading says which days are shown.
+// Heading returns the title that names the days shown.
 func (p *page) Heading() string {
 	switch s := p.shown(); {
 	case p.View == "tasks":
@@ -66,22 +66,22 @@ func (p *page) Heading() string {
 	}
 }
 
-// WeekNumber is that of ISO 8601.
+// WeekNumber returns the ISO 8601 number of the week shown.
 func (p *page) WeekNumber() int {
 	_, n := p.weekOf(p.Date).Add(week / 2).ISOWeek()
 	return n
 }
 
-// ZoneName is that of the visitor's zone.
+// ZoneName returns the name of the visitor's time zone.
 func (p *page) ZoneName() string {
-	now := p.room.Now().In(p.Zone)
+	now := p.handlers.Now().In(p.Zone)
 	return cmp.Or(calendar.At(now).TZID, now.Format("MST"))
 }
 
-// NowClass places the line of the present time.
+// NowClass returns the CSS classes that position the current-time line.
 func (p *page) NowClass() string { return timeClass("from", p.Now.Sub(p.Today)) }
 
-// SmallMonth is the days of the side bar.
+// SmallMonth returns the days of the sidebar's month.
 func (p *page) SmallMonth() []cell { return p.cells(p.weeksOfMonth()) }
 
 func (p *page) cells(s span) (all []cell) {
@@ -116,7 +116,7 @@ func (p *page) loadDays() error {
 	return err
 }
 
-// entries returns those of the calendars that are not hidden, by start and the longer first.
+// entries returns the entries of the visible calendars, sorted by start, longer ones first.
 func (p *page) entries(s span) (all []*entry, _ error) {
 	all = p.draft()
 	for _, c := range p.Collections {
@@ -136,12 +136,12 @@ func (p *page) entries(s span) (all []*entry, _ error) {
 	return all[:min(len(all), maxEntries)], nil
 }
 
-// entriesIn reads the texts and the guests of a series once, however often it repeats.
+// entriesIn returns one calendar's entries. It reads a series' texts and guests only once.
 func (p *page) entriesIn(c collections.Shown, s span) (all []*entry, _ error) {
 	found, whole, err := p.User.Occurrences(p.Context(), c.ID,
 		moment(s.Start, p.Zone).Add(-time.Second), moment(s.End, p.Zone))
 	p.Partial = p.Partial || !whole
-	known := map[calendar.Event]*entry{} // nil: it is left out
+	known := map[calendar.Event]*entry{} // nil if omitted
 	for _, o := range found {
 		e, has := known[o.Event]
 		if !has && !isDone(o.Event) && (p.Search == "" || mentions(o.Event, p.Search)) {
@@ -150,7 +150,7 @@ func (p *page) entriesIn(c collections.Shown, s span) (all []*entry, _ error) {
 		if known[o.Event] = e; err != nil || len(all) > maxEntries {
 			break
 		}
-		// A task comes again when it is done.
+		// A recurring task's next instance appears only once the current one is done.
 		if e != nil && (!e.IsTask() || o.ID == "" || o.ID == o.Event.Start().Key()) {
 			all = append(all, p.entryAt(*e, o.Instance))
 		}

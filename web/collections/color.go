@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// Color is one that pages offer. They show it by the class color-NAME, which has enough contrast in
-// both themes; devices get Value.
+// Color is a colour that the pages offer. Pages use the CSS class color-NAME, which has enough
+// contrast in both themes; devices get Value.
 type Color struct{ Name, Value string }
 
-// palette ends with the one colour that has no hue.
+// palette lists the colours. The last one must be grey.
 var palette = []Color{
 	{"blue", "#3572c6"}, {"teal", "#128a7d"}, {"purple", "#8657c9"}, {"yellow", "#d9b012"},
 	{"pink", "#c2478f"}, {"green", "#2e9440"}, {"orange", "#e0701a"}, {"red", "#d42a3a"},
 	{"grey", "#787c82"},
 }
 
-// nearestColor returns the colour of the palette for one that a device has chosen.
+// nearestColor returns the palette colour closest to one that a device has set.
 func nearestColor(value string) Color {
 	hues := palette[:len(palette)-1]
 	wanted, vivid := hue(value)
@@ -39,7 +39,7 @@ func hue(value string) (angle float64, vivid bool) {
 	return angle, err == nil && max(r, g, b)-min(r, g, b) > 32
 }
 
-// unusedColor returns a colour for one more collection.
+// unusedColor returns a colour for a new collection, unused if possible.
 func unusedColor(all []Shown) Color {
 	for _, color := range palette {
 		if !slices.ContainsFunc(all, func(c Shown) bool { return c.Color == color }) {

@@ -1,4 +1,4 @@
-// Package collections is what the calendar and the address book in the browser have in common:
-// colours, the words for refusals, and the settings pages that create, share, publish, subscribe
-// to, import, export and restore collections. All rights are checked by package groupware.
+// Package collections holds the code shared by the calendar and address book pages: colours, error
+// messages, and the settings pages that create, share, publish, subscribe to, import, export and
+// restore collections. Package groupware checks all rights.
 package collections

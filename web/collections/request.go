@@ -13,17 +13,17 @@ import (
 	"trivet/web"
 )
 
-// Shown is a collection as pages show it.
+// Shown is a collection with its display title and colour.
 type Shown struct {
 	groupware.Collection
 	Title string
 	Color Color
 }
 
-// Own reports whether it is the visitor's.
+// Own reports whether the visitor owns the collection.
 func (s Shown) Own() bool { return s.Access == collection.Own }
 
-// Default reports whether it is one that every account has.
+// Default reports whether the collection is one of the visitor's default collections.
 func (s Shown) Default() bool { return groupware.IsDefault(s.Collection) }
 
 func show(v *web.Visit, c groupware.Collection, unused Color) Shown {
@@ -40,7 +40,7 @@ func show(v *web.Visit, c groupware.Collection, unused Color) Shown {
 	return s
 }
 
-// Request is one to a page about collections.
+// Request is a request to a calendar or contacts page.
 type Request struct {
 	*http.Request
 	*web.Visit
@@ -49,7 +49,7 @@ type Request struct {
 	Collections []Shown // that the visitor may read, their own first
 }
 
-// Handler gives h the visitor's collections of some kinds.
+// Handler returns a web handler that calls h with the visitor's collections of the given kinds.
 func Handler(s *groupware.Service, h func(*Request) error, kinds ...collection.Kind) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 		if !s.Available() {
@@ -59,7 +59,7 @@ func Handler(s *groupware.Service, h func(*Request) error, kinds ...collection.K
 		if err := q.list(kinds); err != nil {
 			return err
 		}
-		// A form that is cut off must not pass for one whose fields were emptied.
+		// A truncated form must not be mistaken for one whose fields were cleared.
 		if err := r.ParseForm(); err != nil {
 			return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 		}
@@ -78,8 +78,8 @@ func (q *Request) list(kinds []collection.Kind) error {
 	return err
 }
 
-// Find returns the collection with an id, if it is of one of some kinds; for the empty id the
-// default one.
+// Find returns the collection with the given ID if it has one of the kinds. An empty ID selects the
+// default collection.
 func (q *Request) Find(id string, kinds ...collection.Kind) (Shown, error) {
 	for _, c := range q.Collections {
 		if slices.Contains(kinds, c.Kind) &&
@@ -90,18 +90,18 @@ func (q *Request) Find(id string, kinds ...collection.Kind) (Shown, error) {
 	return Shown{}, web.ErrNotFound
 }
 
-// Text returns a field of the form as cards and events have texts.
+// Text returns a form field, trimmed and with LF line endings.
 func (q *Request) Text(field string) string {
 	return strings.TrimSpace(strings.ReplaceAll(q.Form.Get(field), "\r\n", "\n"))
 }
 
-// Number returns a field of the form; 0 if it is no number.
+// Number returns a form field as an integer, or 0 if it is not one.
 func (q *Request) Number(field string) int {
 	n, _ := strconv.ParseInt(q.Text(field), 10, 32)
 	return int(n)
 }
 
-// Redirect answers a form with the page at a path, unless there is an error.
+// Redirect redirects to path if err is nil, and returns err.
 func (q *Request) Redirect(path string, err error) error {
 	if err == nil {
 		http.Redirect(q.Writer, q.Request, path, http.StatusSeeOther)
@@ -109,20 +109,20 @@ func (q *Request) Redirect(path string, err error) error {
 	return err
 }
 
-// Refuse returns the status of a page, and what it says of an error beside its form. An error that
-// is not for visitors to read comes back.
+// Refuse returns the HTTP status and the message to show beside a form for err. An internal error
+// is returned instead of shown.
 func (q *Request) Refuse(err error) (status int, text string, _ error) {
 	if err == nil || web.StatusOf(err) == http.StatusInternalServerError {
 		return http.StatusOK, "", err
 	}
-	said, more := q.Wrong(worded(err))
-	return web.StatusOf(err), strings.TrimSpace(said + " " + more), nil
+	message, more := q.Wrong(worded(err))
+	return web.StatusOf(err), strings.TrimSpace(message + " " + more), nil
 }
 
-// ErrChanged refuses a form that was filled in for an earlier version of an object.
+// ErrChanged rejects a form that was based on an earlier version of an object.
 var ErrChanged = web.Refusal(storage.KindExists, "collection.changed")
 
-// Invalid refuses a form with a text of the catalogue.
+// Invalid returns a form error with the given translation key.
 func Invalid(key string, args ...any) error {
 	return web.Refusal(storage.KindInvalid, key, args...)
 }
@@ -134,5 +134,5 @@ func worded(err error) error {
 	return err
 }
 
-// Line is a text as a field of one line shows it, and sends it back.
+// Line converts text to the form that a single-line input shows and submits.
 func Line(text string) string { return strings.ReplaceAll(text, "\n", ", ") }

@@ -22,10 +22,10 @@ var files embed.FS
 const (
 	maxUpload    = 1 << 30 // an address book with its photos
 	transferTime = 15 * time.Minute
-	maxVersions  = 30 // that are offered to be restored
+	maxVersions  = 30 // offered for restoring
 )
 
-// Config is what the settings pages need.
+// Config holds the dependencies of the settings pages.
 type Config struct {
 	Shell   *web.Shell
 	Service *groupware.Service
@@ -33,7 +33,7 @@ type Config struct {
 	Transport http.RoundTripper
 }
 
-// settings are the pages below /calendar/settings, or those below /contacts/settings.
+// settings serves the pages below /calendar/settings or /contacts/settings.
 type settings struct {
 	Config
 	template *template.Template
@@ -60,7 +60,7 @@ func Mount(cfg Config) error {
 	return cfg.Shell.AddAssets(files, "assets")
 }
 
-// Base is the path of the list of collections.
+// Base returns the path of the list of collections.
 func (s *settings) Base() string { return "/" + s.Room + "/settings" }
 
 func (s *settings) mount(method, path string, body int64, h func(*page) error) {
@@ -95,10 +95,10 @@ type page struct {
 // Manages reports whether the visitor may share the collection.
 func (p *page) Manages() bool { return p.One.Access >= collection.Manage }
 
-// Origin is where devices reach this server: with TLS, be it a proxy's.
+// Origin returns the origin for devices. It is always HTTPS, possibly through a proxy.
 func (p *page) Origin() string { return "https://" + p.Host }
 
-// SecretLink is where anybody can read the collection.
+// SecretLink returns the collection's public URL.
 func (p *page) SecretLink() string { return p.Origin() + groupware.LinkPath(p.One.Link) }
 
 func (p *page) show() error { return p.render(nil) }
@@ -167,7 +167,8 @@ func (p *page) change() (err error) {
 	return p.saved(id, err)
 }
 
-// properties are those of the form. A device's colour stays unless another was chosen.
+// properties returns the properties from the form. A colour set by a device is kept unless the user
+// picked another.
 func (p *page) properties() map[string]string {
 	all := map[string]string{collection.PropertyName: cmp.Or(p.Text("name"), p.One.Name())}
 	if color := p.Text("color"); color != "" && color != p.One.Color.Value {

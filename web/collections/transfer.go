@@ -11,7 +11,7 @@ import (
 	"trivet/storage/collection"
 )
 
-// Attach makes the answer a download of events, tasks or cards.
+// Attach sets the response headers for a download of events, tasks or cards.
 func (q *Request) Attach(name string, kind collection.Kind) {
 	mediaType, extension := "text/calendar", ".ics"
 	if kind == collection.Cards {
@@ -25,7 +25,7 @@ func (q *Request) Attach(name string, kind collection.Kind) {
 func (p *page) export() error {
 	p.Attach(p.One.Name(), p.One.Kind)
 	if p.User.Export(p.Context(), p.One.ID, p.Writer) != nil {
-		panic(http.ErrAbortHandler) // a part of the file must not pass for all of it
+		panic(http.ErrAbortHandler) // a partial file must not look complete
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func (p *page) importFile() error {
 		bring = p.User.ImportByName
 	}
 	result, err := bring(p.Context(), p.One.ID, file)
-	_, _ = io.Copy(io.Discard, p.Body) // browsers look at the answer when they have sent all
+	_, _ = io.Copy(io.Discard, p.Body) // browsers read the response only after sending everything
 	return p.report(result, err)
 }
 
@@ -57,7 +57,7 @@ func (p *page) pull() error {
 	}, p.User))
 }
 
-// report says how far an import came, also if it failed.
+// report shows an import's results, even if it failed partway.
 func (p *page) report(r groupware.Imported, failure error) error {
 	if failure == nil || r.Found > 0 {
 		p.Imported = &r

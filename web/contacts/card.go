@@ -18,11 +18,11 @@ import (
 type opened struct {
 	Summary *summary
 	Rows    [][]row
-	Groups  map[string]bool // that have it, by the names of their objects
+	Groups  map[string]bool // membership, by the group's object name
 	card    *contacts.Card
 }
 
-// read returns a card of the book; for the empty name, a new one.
+// read returns the named card of the address book, or a new card if name is empty.
 func (p *page) read(name string) (groupware.Object, *contacts.Card, error) {
 	if name == "" {
 		return groupware.Object{}, contacts.New(groupware.NewUID(), ""), nil
@@ -44,7 +44,7 @@ func (p *page) open() error {
 	return nil
 }
 
-// Shown is the value of a row for the visitor.
+// Shown formats a row's value for the visitor.
 func (p *page) Shown(r row) string {
 	date, err := parseDate(r.Text())
 	if err != nil || !r.IsDate() {
@@ -60,7 +60,7 @@ func (p *page) Shown(r row) string {
 // bookkeeping are the properties that say nothing about a person.
 var bookkeeping = []string{"VERSION", "UID", "REV", "PRODID"}
 
-// Others are the names and values of the properties that have no field.
+// Others returns the names and values of the properties that have no form field.
 func (o *opened) Others() (all [][2]string) {
 	labels := labelsOf(o.card)
 	for _, p := range o.card.Properties {
@@ -100,7 +100,8 @@ func (p *page) download() error {
 	return err
 }
 
-// edit takes the rows of a form. The name that is shown follows its parts, unless it was edited.
+// edit applies the submitted rows to the card. The display name follows the name's parts unless it
+// was edited.
 func (o *opened) edit(text func(name string) string) (err error) {
 	shown, derived := o.card.Text("FN"), nameOf(o.card)
 	for _, rows := range o.Rows {
@@ -120,12 +121,12 @@ func (o *opened) edit(text func(name string) string) (err error) {
 	return err
 }
 
-// written is the edit that saves a card as an object, which need not exist.
+// written returns the edit that saves a card. An empty name creates a new object.
 func written(name, etag string, card *contacts.Card) groupware.Edit {
 	if card.Complete(); card.UID() == "" {
 		card.Set("UID", contentline.Escape(groupware.NewUID()))
 	}
-	card.Remove("REV") // it is no longer true
+	card.Remove("REV") // now out of date
 	name = cmp.Or(name, groupware.NewName(collection.Cards))
 	return groupware.Edit{Name: name, ETag: etag, Data: card.Bytes()}
 }

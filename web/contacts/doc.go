@@ -1,7 +1,7 @@
-// Package contacts is the address book in the browser.
+// Package contacts implements the web pages for address books.
 //
-// Lists, groups and duplicates come from an index in memory, which reads only the cards that have
-// changed. A form has a row for each property that it knows, and rewrites only those that were
-// edited, under the ETag that was shown. People from the account's mail are offered; none becomes a
-// card unasked. Rights and validation are package groupware's.
+// Lists, groups and duplicates come from an in-memory index, which rereads only changed cards. The
+// form has a row for each known property and rewrites only the edited ones, conditional on the ETag
+// that was shown. Correspondents from the account's mail are suggested but never added
+// automatically. Package groupware handles rights and validation.
 package contacts

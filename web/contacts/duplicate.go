@@ -14,9 +14,9 @@ import (
 
 const maxMerged = 20 // cards at once
 
-// marks are what two cards of one person are likely to share.
+// marks returns the values that two cards of the same person are likely to share.
 func (s *summary) marks() []string {
-	const fewest, last = 7, 9 // digits of a number; before the last ones, prefixes differ
+	const fewest, last = 7, 9 // digits of a phone number; prefixes vary, so compare the last ones
 	words := strings.Fields(strings.ReplaceAll(s.order, ",", " "))
 	slices.Sort(words)
 	all := append([]string{strings.Join(words, " ")}, s.Addresses...)
@@ -58,7 +58,7 @@ func (p *page) showDuplicates() error {
 	return p.render("duplicates", nil)
 }
 
-// merge makes one of the cards that are ticked, each as "ETAG NAME". The largest stays.
+// merge merges the ticked cards, each submitted as "ETAG NAME", into the largest.
 func (p *page) merge() error {
 	ticked := slices.Compact(slices.Sorted(slices.Values(p.Form["card"])))
 	if len(ticked) < 2 || len(ticked) > maxMerged {
@@ -89,12 +89,12 @@ func (p *page) merge() error {
 	}))
 }
 
-// single are the properties of which devices keep one.
+// single lists the properties of which devices keep only one value.
 var single = []string{
 	"FN", "N", "BDAY", "ANNIVERSARY", "GENDER", "KIND", "ORG", "TITLE", "ROLE", "NOTE", "PHOTO",
 }
 
-// essence is equal for properties that say the same.
+// essence returns a string that is equal for equivalent properties.
 func essence(p *contentline.Property) string {
 	switch p.Name {
 	case "TEL":
@@ -105,8 +105,8 @@ func essence(p *contentline.Property) string {
 	return p.Name + ":" + strings.TrimRight(dateOf(p), ";")
 }
 
-// absorb adds what another card says. Where there is room for one text, the other's goes into the
-// note; a second photo is dropped.
+// absorb merges other into card. A second value of a single-valued property goes into the note; a
+// second photo is dropped.
 func absorb(card, other *contacts.Card) {
 	card.Complete()
 	other.Convert(card.Text("VERSION"))
@@ -141,8 +141,8 @@ func absorb(card, other *contacts.Card) {
 	}
 }
 
-// addRegrouped gives properties groups such as "item1" that the card does not use yet, so each
-// keeps its own label. A label without its property is left out.
+// addRegrouped adds properties under unused group names such as "item1", so that each keeps its own
+// label. A label without its property is dropped.
 func addRegrouped(card *contacts.Card, added []*contentline.Property) {
 	used, renamed, n := map[string]bool{}, map[string]string{}, 0
 	for _, p := range card.Properties {

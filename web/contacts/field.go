@@ -16,13 +16,13 @@ import (
 	"trivet/web/collections"
 )
 
-// field is a kind of property that the form knows.
+// field describes a property that the form can edit.
 type field struct {
 	Property, Label string
 	Parts           []part   // of a structured value, in the order of the form
-	Types           []string // that can be chosen; a card may have several of such a field
-	Mode            string   // of a phone's keyboard
-	Rare            bool     // it is folded away while it is empty
+	Types           []string // selectable types; a card may have several such fields
+	Mode            string   // the inputmode for touch keyboards
+	Rare            bool     // hidden while empty
 }
 
 type part struct {
@@ -55,17 +55,17 @@ var fields = []field{
 	{Property: "CATEGORIES", Label: "categories", Rare: true},
 }
 
-// IsDate reports whether its value is one.
+// IsDate reports whether the field holds a date.
 func (f field) IsDate() bool { return f.Property == "BDAY" || f.Property == "ANNIVERSARY" }
 
 // row is a property in the form.
 type row struct {
 	field
-	Key      string // what the names of its inputs begin with
+	Key      string // prefix of its inputs' names
 	Values   []string
 	Type     string
-	Custom   string                // the label that Apple's and Google's programs have given it
-	property *contentline.Property // nil: it is room for a new one
+	Custom   string                // a custom label from an Apple or Google client
+	property *contentline.Property // nil for an empty row
 }
 
 // maxRows is how many properties of a kind are shown.
@@ -116,7 +116,7 @@ func phoneOf(p *contentline.Property) string { return strings.TrimPrefix(p.Text(
 
 var dateSyntax = regexp.MustCompile(`^(\d{4}|-)-?(\d\d)-?(\d\d)(T.*)?$`)
 
-// dateOf is like 1990-04-23, or --04-23 without a year.
+// dateOf formats a date property as 1990-04-23, or as --04-23 without a year.
 func dateOf(p *contentline.Property) string {
 	date := dateSyntax.ReplaceAllString(p.Text(), "$1-$2-$3")
 	if year := p.Param("X-APPLE-OMIT-YEAR"); year != "" {
@@ -125,7 +125,7 @@ func dateOf(p *contentline.Property) string {
 	return date
 }
 
-// parseDate gives the year 0 to a date that has none.
+// parseDate parses a date in the format of dateOf. A date without a year gets the year 0.
 func parseDate(text string) (time.Time, error) {
 	return time.Parse(time.DateOnly, strings.Replace(text, "--", "0000-", 1))
 }
@@ -154,7 +154,7 @@ func join(separator string, texts ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(texts), empty), separator)
 }
 
-// Text is the value as it is shown.
+// Text returns the row's value for display.
 func (r row) Text() string {
 	switch v := r.Values; r.Property {
 	case "N":
@@ -166,7 +166,7 @@ func (r row) Text() string {
 	}
 }
 
-// Link is where the value leads; a card chooses no scheme but that of the web.
+// Link returns the URL that the value links to, or "". A card can supply only http and https URLs.
 func (r row) Link() template.URL {
 	switch text := r.Text(); {
 	case r.Property == "EMAIL":
@@ -180,7 +180,7 @@ func (r row) Link() template.URL {
 	return ""
 }
 
-// sent returns the row as a form has it.
+// sent returns the row with the submitted values.
 func (r row) sent(text func(name string) string) row {
 	r.Values = make([]string, len(r.Values))
 	for i := range r.Values {
@@ -192,7 +192,7 @@ func (r row) sent(text func(name string) string) row {
 	return r
 }
 
-// write changes what differs from old. Parameters and labels stay.
+// write applies the differences from old to the card, keeping parameters and labels.
 func (r row) write(card *contacts.Card, old row) error {
 	p, same := r.property, slices.Equal(r.Values, old.Values)
 	if r.Text() == "" {
@@ -268,7 +268,7 @@ func remove(card *contacts.Card, gone *contentline.Property) {
 	})
 }
 
-// nameOf is what a card is shown as, unless it says so itself.
+// nameOf derives a card's display name from properties other than FN.
 func nameOf(card *contacts.Card) string {
 	name := row{field: fields[0], Values: fields[0].read(card.Get("N"))}
 	return cmp.Or(name.Text(), join(", ", card.Get("ORG").Split(';')...), card.Text("EMAIL"),

@@ -21,7 +21,7 @@ func without(members []string, uids ...string) []string {
 		func(member string) bool { return slices.Contains(uids, member) })
 }
 
-// putWithGroups makes some edits and gives each group its new members, all or none.
+// putWithGroups atomically applies edits and updates the members of each group.
 func (p *page) putWithGroups(edits []groupware.Edit, members func(*summary) []string) error {
 	for _, g := range p.Groups {
 		wanted := members(g)
@@ -38,7 +38,7 @@ func (p *page) putWithGroups(edits []groupware.Edit, members func(*summary) []st
 	return p.User.PutAll(p.Context(), p.Book.ID, edits)
 }
 
-// saveGroup makes or renames one.
+// saveGroup creates or renames a group.
 func (p *page) saveGroup() error {
 	o, card, err := p.read(p.Form.Get("name"))
 	if err != nil || p.Text("title") == "" {

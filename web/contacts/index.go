@@ -17,23 +17,23 @@ import (
 	"trivet/storage/collection"
 )
 
-// summary is what lists need of a card.
+// summary holds the data of a card that lists need.
 type summary struct {
 	Name, UID, ETag   string
 	Title, Detail     string
 	Addresses, Phones []string
 	Members           []string
 	Group, Photo      bool
-	order, text       string // folded: the title, and all that is searched
+	order, text       string // folded sort key and search text
 }
 
-// Initial stands in for a photo.
+// Initial returns the letter shown in place of a photo.
 func (s *summary) Initial() string { return strings.ToUpper(fmt.Sprintf("%.1s", s.Title)) }
 
-// Series is the number of its colour.
+// Series returns the number of the initial's colour.
 func (s *summary) Series() uint32 { return crc32.ChecksumIEEE([]byte(s.Title))%6 + 1 }
 
-// fold ignores case and accents.
+// fold removes case and accents from text.
 func fold(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.Is(unicode.Mn, r) {
@@ -69,7 +69,7 @@ func summarize(o groupware.Object, card *contacts.Card) *summary {
 	return s
 }
 
-// index has the summaries of the address books that were opened lately. They are never changed.
+// index caches the summaries of recently opened address books. Cached summaries are immutable.
 type index struct {
 	mu    sync.Mutex
 	books map[int64]indexed
@@ -82,7 +82,7 @@ type indexed struct {
 	size   int // cards, and members of groups
 }
 
-// of returns the cards of a book that the user may read, by name.
+// of returns a book's summaries, sorted by name. The user must have read access to the book.
 func (x *index) of(
 	ctx context.Context, u *groupware.User, book groupware.Collection,
 ) ([]*summary, error) {

@@ -14,28 +14,28 @@ import (
 
 const pageSize = 100
 
-// page is a request, and what its answer shows: a list, and something beside it.
+// page holds a request and the data for its template: a list and a side panel.
 type page struct {
 	*collections.Request
-	room  *room
-	Book  collections.Shown
-	cards []*summary
+	handlers *handlers
+	Book     collections.Shown
+	cards    []*summary
 
 	Groups, People []*summary
-	Group          *summary // whose members are listed; nil: all are
-	Recipients     string   // the addresses of these
+	Group          *summary // the selected group; nil lists all cards
+	Recipients     string   // the listed members' addresses
 	Total          int
 	Page, Pages    int
 
-	Beside     string // the name of a template; empty: nothing
+	Beside     string // the side panel's template; empty for none
 	Refusal    string
 	Card       *opened
 	Duplicates [][]*summary
 	Suggested  []mail.Address
 }
 
-func (m *room) newPage(q *collections.Request) (p *page, err error) {
-	p = &page{Request: q, room: m}
+func (m *handlers) newPage(q *collections.Request) (p *page, err error) {
+	p = &page{Request: q, handlers: m}
 	if p.Book, err = q.Find(q.Text("in"), collection.Cards); err != nil {
 		return nil, err
 	}
@@ -51,7 +51,8 @@ func (m *room) newPage(q *collections.Request) (p *page, err error) {
 	return p, err
 }
 
-// To is the address of a page below /contacts with the same list, and further names and values.
+// To returns the URL of a page below /contacts, with the current list and additional name-value
+// pairs.
 func (p *page) To(path string, pairs ...string) string {
 	query := url.Values{"in": {strconv.FormatInt(p.Book.ID, 10)}}
 	list := []string{"group", p.Form.Get("group"), "q", p.Text("q"), "page", p.Text("page")}
@@ -63,7 +64,7 @@ func (p *page) To(path string, pairs ...string) string {
 	return "/contacts" + path + "?" + query.Encode()
 }
 
-// Turn is the address of another page of the list; empty: there is none.
+// Turn returns the URL of the list page at the given offset, or "" if there is none.
 func (p *page) Turn(by int) string {
 	if to := p.Page + by; to >= 1 && to <= p.Pages {
 		return p.To("", "page", strconv.Itoa(to))
@@ -77,7 +78,7 @@ type face struct {
 	Book int64
 }
 
-// Face is that of a card.
+// Face returns the template data for a card's photo or initial.
 func (p *page) Face(s *summary) face { return face{s, p.Book.ID} }
 
 func (p *page) loadList() {
@@ -110,8 +111,8 @@ func (p *page) render(beside string, refused error) error {
 	}
 	p.Beside, p.Refusal = beside, text
 	p.loadList()
-	return p.room.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{
-		Title: "contacts.title", Page: p.room.template, Data: p, Status: status, App: true,
+	return p.handlers.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{
+		Title: "contacts.title", Page: p.handlers.template, Data: p, Status: status, App: true,
 		Styles: []string{"contacts.css"}, Modules: []string{"contacts.js"},
 	})
 }

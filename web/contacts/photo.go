@@ -12,13 +12,15 @@ import (
 	"trivet/web/collections"
 )
 
-// maxPhoto is the most bytes of one that is uploaded. Script scales it down before.
+// maxPhoto is the size limit in bytes of an uploaded photo. The page's script scales photos down
+// first.
 const maxPhoto = 1 << 20
 
-// photoTypes can hold no script.
+// photoTypes lists the allowed image types, none of which can contain scripts.
 var photoTypes = []string{"image/jpeg", "image/png", "image/gif", "image/webp"}
 
-// photoOf goes by the bytes, not by the type that the card claims.
+// photoOf returns a card's photo if its bytes, regardless of the declared type, are an allowed
+// image.
 func photoOf(card *contacts.Card) (mediaType string, data []byte) {
 	_, data = card.Photo()
 	if mediaType = http.DetectContentType(data); !slices.Contains(photoTypes, mediaType) {
@@ -37,7 +39,7 @@ func (p *page) photo() error {
 		return web.ErrNotFound
 	}
 	p.Writer.Header().Set("Content-Type", mediaType)
-	p.Writer.Header().Set("Cache-Control", "private, max-age=86400") // its address has the ETag
+	p.Writer.Header().Set("Cache-Control", "private, max-age=86400") // the URL includes the ETag
 	p.Writer.Header().Set("Vary", "Cookie")
 	_, _ = p.Writer.Write(data) // fails only when the client has gone away
 	return nil

@@ -15,7 +15,7 @@ import (
 
 // showSuggested offers the correspondents who have no card and were not dismissed.
 func (p *page) showSuggested() error {
-	known, err := p.room.Store.Contacts(p.Context(), p.Account.ID)
+	known, err := p.handlers.Store.Contacts(p.Context(), p.Account.ID)
 	if err != nil {
 		return err
 	}
@@ -23,7 +23,7 @@ func (p *page) showSuggested() error {
 	for _, c := range known {
 		seen[c.Address] = true
 	}
-	all, err := p.room.Correspondents(p.Context(), p.Account.ID)
+	all, err := p.handlers.Correspondents(p.Context(), p.Account.ID)
 	for _, a := range all {
 		if key := strings.ToLower(a.Address); !seen[key] && len(p.Suggested) < pageSize {
 			p.Suggested, seen[key] = append(p.Suggested, a), true
@@ -43,19 +43,19 @@ func (p *page) decide() error {
 		card.SetText("EMAIL", a.Address)
 		err = p.User.PutAll(p.Context(), p.Book.ID, []groupware.Edit{written("", "", card)})
 	} else {
-		err = p.room.Store.SetContacts(p.Context(), p.Account.ID,
+		err = p.handlers.Store.SetContacts(p.Context(), p.Account.ID,
 			[]storage.AddressBookEntry{{Address: strings.ToLower(a.Address), Hidden: true}})
 	}
 	return p.Redirect(p.To("/suggested"), err)
 }
 
-// unhide has the addresses of a card offered again when writing mail, if they were dismissed. That
-// goes by way of the default book.
+// unhide makes a card's dismissed addresses available for completion again. It applies only to the
+// default address book.
 func (p *page) unhide(card *contacts.Card) error {
 	if !p.Book.Default() {
 		return nil
 	}
-	known, err := p.room.Store.Contacts(p.Context(), p.Account.ID)
+	known, err := p.handlers.Store.Contacts(p.Context(), p.Account.ID)
 	var again []storage.AddressBookEntry
 	addresses := card.All("EMAIL")
 	for _, c := range known {
@@ -67,5 +67,5 @@ func (p *page) unhide(card *contacts.Card) error {
 	if len(again) == 0 {
 		return err
 	}
-	return p.room.Store.SetContacts(p.Context(), p.Account.ID, again)
+	return p.handlers.Store.SetContacts(p.Context(), p.Account.ID, again)
 }

@@ -1,5 +1,5 @@
-// Package quick reads an event from one line of text, such as "Lunch with Eve Friday 12:30". It
-// takes out a day, a time or a range of times, a duration, a repetition, guests' addresses and a
-// place behind "@"; what it does not understand stays in the title. It is pure: the caller gives
-// the words of the language and today's date.
+// Package quick parses an event from one line of text, such as "Lunch with Eve Friday 12:30". It
+// extracts a day, a time or time range, a duration, a recurrence, guests' addresses and a place
+// after "@"; everything else stays in the title. The package is pure: the caller supplies the
+// language's words and today's date.
 package quick

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Words are those of a language, between spaces; "|" separates several for the same thing.
+// Words holds a language's keywords. Each field is a space-separated list, and "|" separates
+// synonyms.
 type Words struct {
 	Weekdays string // from Sunday
 	Months   string
@@ -23,7 +24,7 @@ type Words struct {
 	Fillers  string // dropped before what is understood: on, from, for
 }
 
-// Event is what a line says. Times are those of a wall clock, as if they were UTC.
+// Event is the result of parsing a line. Times are wall times represented as UTC.
 type Event struct {
 	Title, Place string
 	Guests       []string
@@ -39,10 +40,10 @@ type parser struct {
 	Event
 	today, date  time.Time
 	from, length time.Duration
-	rest         []string // the words from the one that is looked at
+	rest         []string // the current word and those after it
 }
 
-// Parse reads a line. Without a day it is today's; without a time it takes the whole day.
+// Parse parses a line. The day defaults to today, and an event without a time lasts all day.
 func Parse(line string, words Words, today time.Time) Event {
 	p := parser{Words: words, today: today, date: today, rest: strings.Fields(line)}
 	var title, place []string
@@ -72,7 +73,8 @@ func Parse(line string, words Words, today time.Time) Event {
 	return p.Event
 }
 
-// understand returns how many words it has taken, as do the readers that it tries.
+// understand tries each reader at the current word. Like them, it returns the number of words
+// consumed.
 func (p *parser) understand() int {
 	for _, read := range []func() int{p.guest, p.repetition, p.day, p.duration, p.times} {
 		if n := read(); n > 0 {

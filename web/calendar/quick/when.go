@@ -39,7 +39,8 @@ func (p *parser) day() int {
 	return p.namedDay()
 }
 
-// behindFiller passes over a word that joins the parts of a date. In "at 5 on May 7" none does.
+// behindFiller returns i, or i+1 if word i joins the parts of a date. In "at 5 on May 7", "on" does
+// not.
 func (p *parser) behindFiller(i int) int {
 	if has(p.Fillers, p.word(i)) && !ordinal.MatchString(p.word(i+2)) {
 		return i + 1
@@ -47,7 +48,8 @@ func (p *parser) behindFiller(i int) int {
 	return i
 }
 
-// on takes some words as a date, if that exists. Without a year it is the next such day.
+// on sets the date and returns words, or returns 0 if the date is invalid. Year 0 means the next
+// such day.
 func (p *parser) on(year, month, dayOfMonth, words int) int {
 	in := func(year int) time.Time {
 		return time.Date(year, time.Month(month), dayOfMonth, 0, 0, 0, 0, time.UTC)
@@ -95,7 +97,7 @@ func (p *parser) duration() int {
 	if unit < 0 || unit >= len(units) {
 		return 0
 	}
-	n, _ := strconv.ParseFloat(strings.Replace(m[1], ",", ".", 1), 64) // it has that form
+	n, _ := strconv.ParseFloat(strings.Replace(m[1], ",", ".", 1), 64) // a valid number
 	p.length = time.Duration(n * float64(units[unit]))
 	return words
 }
@@ -104,10 +106,10 @@ func (p *parser) duration() int {
 type clock struct {
 	time    time.Duration
 	half    string // am, pm or empty
-	certain bool   // it is more than a number
+	certain bool   // clearly a time, not just a number
 }
 
-// in is the time in a half of the day, unless it names its own.
+// in returns the time of day, assuming the given am or pm unless c has its own.
 func (c clock) in(half string) time.Duration {
 	if c.half != "" {
 		half = c.half
@@ -121,7 +123,7 @@ func (c clock) in(half string) time.Duration {
 	return c.time%(day/2) + day/2
 }
 
-// clock reads a time; taken is 1 if the word behind it belongs to it.
+// clock parses a time. taken is 1 if the following word is part of it.
 func (p *parser) clock(text, behind string) (c clock, taken int, ok bool) {
 	m := clockTime.FindStringSubmatch(text)
 	if m == nil {

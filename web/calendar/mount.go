@@ -18,7 +18,7 @@ import (
 //go:embed templates assets
 var files embed.FS
 
-// Config is what the pages need.
+// Config holds the dependencies of the calendar pages.
 type Config struct {
 	Shell   *web.Shell
 	Service *groupware.Service
@@ -26,15 +26,15 @@ type Config struct {
 	Now     func() time.Time
 }
 
-type room struct {
+type handlers struct {
 	Config
 	template *template.Template
 }
 
-// Mount adds the pages below /calendar; package collections has their settings.
+// Mount adds the pages below /calendar. Package collections provides their settings pages.
 func Mount(cfg Config) error {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
-	m, user := &room{cfg, t}, web.Access{Role: web.User}
+	m, user := &handlers{cfg, t}, web.Access{Role: web.User}
 	for pattern, h := range map[string]func(*page) error{
 		"GET /calendar":         (*page).show,
 		"POST /calendar/hide":   (*page).toggleHidden,
@@ -59,12 +59,12 @@ func Mount(cfg Config) error {
 	return cfg.Shell.AddAssets(files, "assets")
 }
 
-func (m *room) watch(v *web.Visit) (<-chan struct{}, func()) {
+func (m *handlers) watch(v *web.Visit) (<-chan struct{}, func()) {
 	w := m.Watch(v.Account.ID, 0)
 	return w.C, w.Close
 }
 
-func (m *room) tell(v *web.Visit) func(context.Context, *web.Stream) error {
+func (m *handlers) tell(v *web.Visit) func(context.Context, *web.Stream) error {
 	return func(ctx context.Context, s *web.Stream) error {
 		state, err := stateOf(ctx, m.Service.For(v.Account))
 		if err != nil {
@@ -74,7 +74,8 @@ func (m *room) tell(v *web.Visit) func(context.Context, *web.Stream) error {
 	}
 }
 
-// stateOf differs whenever an object has changed, so a page can tell whether it is out of date.
+// stateOf returns a value that changes whenever an object changes, so a page can tell that it is
+// stale.
 func stateOf(ctx context.Context, u *groupware.User) (string, error) {
 	all, err := u.Collections(ctx)
 	sum := fnv.New64a()

@@ -17,34 +17,34 @@ import (
 //go:embed templates assets
 var files embed.FS
 
-// maxForm lets a photo that is too large be refused beside the form.
+// maxForm is well above maxPhoto, so that an oversized photo gets an error beside the form.
 const maxForm = 16 << 20
 
-// Store knows the addresses that an account has, or does not want to be offered.
+// Store reads and writes an account's known and dismissed addresses.
 type Store interface {
 	Contacts(ctx context.Context, account int64) ([]storage.AddressBookEntry, error)
 	SetContacts(ctx context.Context, account int64, contacts []storage.AddressBookEntry) error
 }
 
-// Config is what the pages need.
+// Config holds the dependencies of the contacts pages.
 type Config struct {
 	Shell   *web.Shell
 	Service *groupware.Service
 	Store   Store
-	// Correspondents returns those with whom an account exchanges mail, the closest first.
+	// Correspondents returns the people an account exchanges mail with, closest first.
 	Correspondents func(ctx context.Context, account int64) ([]mail.Address, error)
 }
 
-type room struct {
+type handlers struct {
 	Config
 	template *template.Template
 	index    index
 }
 
-// Mount adds the pages below /contacts; package collections has their settings.
+// Mount adds the pages below /contacts. Package collections provides their settings pages.
 func Mount(cfg Config) error {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
-	m := &room{Config: cfg, template: t}
+	m := &handlers{Config: cfg, template: t}
 	for pattern, h := range map[string]func(*page) error{
 		"GET /contacts":             (*page).show,
 		"GET /contacts/edit":        (*page).showEditor,
@@ -65,7 +65,7 @@ func Mount(cfg Config) error {
 	return cfg.Shell.AddAssets(files, "assets")
 }
 
-func (m *room) handler(h func(*page) error) web.Handler {
+func (m *handlers) handler(h func(*page) error) web.Handler {
 	serve := collections.Handler(m.Service, func(q *collections.Request) error {
 		p, err := m.newPage(q)
 		if err != nil {
@@ -77,7 +77,7 @@ func (m *room) handler(h func(*page) error) web.Handler {
 		if m.Service.Available() {
 			return serve(w, r, v)
 		}
-		http.Redirect(w, r, "/mail/contacts", http.StatusSeeOther) // older nodes know no cards
+		http.Redirect(w, r, "/mail/contacts", http.StatusSeeOther) // feature level too low
 		return nil
 	}
 }
