@@ -10,7 +10,7 @@ import (
 	"trivet/app/wire"
 )
 
-// MaxSource bounds a source file, and the program with its source map.
+// MaxSource is the size limit in bytes of a source file, and of a program with its source map.
 const MaxSource = 32 * mebibyte
 
 const (
@@ -52,7 +52,7 @@ func (p *Pool) Build(ctx context.Context, s Sources) ([]byte, error) {
 	return nil, cmp.Or(err, death)
 }
 
-// feed gives a child the files that it asks for, and returns its last frame, if it sends one.
+// feed sends a child the source files that it requests, and returns its final frame, if any.
 func feed(child *pipes, s Sources) (wire.Frame, error) {
 	setup := wire.Setup{
 		StartCPU: buildCPU, ChildMemory: buildMemory, Entry: s.Entry, Files: s.Names,

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// Cache is env.CACHE: values in this node's memory, of which the least recently used make room.
-// The zero value is ready.
+// Cache implements env.CACHE, an LRU cache in this node's memory. The zero value is ready to use.
 type Cache struct {
 	mu    sync.Mutex
 	byKey map[string]*list.Element
@@ -104,7 +103,7 @@ func (e *event) cacheDelete(c cacheCall, _ []byte) (reply, error) {
 	return reply{}, nil
 }
 
-// cacheList looks at every key, and so counts as a query.
+// cacheList lists keys by prefix. It scans every key, so it counts against the query limit.
 func (e *event) cacheList(c cacheCall, _ []byte) (reply, error) {
 	if err := e.spend(Queries, 1); err != nil {
 		return reply{}, err

@@ -10,11 +10,11 @@ import (
 	"trivet/app/wire"
 )
 
-// About the memory that things take besides their data.
+// Estimated memory overheads in bytes, in addition to the data itself.
 const (
 	callCost  = 8 << 10
 	valueCost = 128 // of a decoded value in the head of a call
-	// FetchWindow is what [Config.Transport] may buffer of a response that nobody reads.
+	// FetchWindow is the number of bytes of an unread response that [Config.Transport] may buffer.
 	FetchWindow = 128 << 10
 	fileCost    = 256 << 10
 )
@@ -23,17 +23,18 @@ const (
 type reply struct {
 	head any
 	body []byte
-	span string // what the trace shows, also of a call that failed; empty: nothing
+	span string // text for the trace, even if the call failed; empty for no span
 }
 
 type service struct {
 	serve   func(*event, wire.Frame) (reply, error)
-	ordered bool // an event's calls of these take effect in the order in which it made them
-	// What a call keeps, besides itself, until the event is over; 0: not even itself.
+	ordered bool // an event's ordered calls take effect in the order in which they were made
+	// keeps is the number of bytes, beyond the call's own, that stay charged until the event ends.
+	// If it is 0, nothing stays charged.
 	keeps int64
 }
 
-// services are all that an application can do outside of its process.
+// services lists every call by which an application can act outside its process.
 var services = map[string]service{
 	"query":        {serve: typed((*event).query), ordered: true},
 	"batch":        {serve: typed((*event).batch), ordered: true},
@@ -49,7 +50,7 @@ var services = map[string]service{
 	"read":         {serve: typed((*event).read)},
 }
 
-// costOf is about the memory of a decoded call. Two bytes of JSON can become a map.
+// costOf estimates the memory of a decoded call. Two bytes of JSON can become a map.
 func costOf(f wire.Frame) int64 {
 	cost, quoted := callCost+f.Size(), false
 	for i := 0; i < len(f.Head); i++ {
@@ -67,7 +68,7 @@ func costOf(f wire.Frame) int64 {
 	return cost
 }
 
-// run turns a panic into an error: no server stands above this goroutine to do that.
+// run serves a call and converts a panic to an error, since no HTTP server recovers this goroutine.
 func (s service) run(e *event, f wire.Frame) (_ reply, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -83,7 +84,7 @@ func (s service) run(e *event, f wire.Frame) (_ reply, err error) {
 	return s.serve(e, f)
 }
 
-// typed decodes the head of a call.
+// typed wraps serve in a function that first decodes the call's JSON head.
 func typed[Head any](
 	serve func(*event, Head, []byte) (reply, error),
 ) func(*event, wire.Frame) (reply, error) {

@@ -16,7 +16,7 @@ import (
 type Database interface {
 	// Query runs one statement.
 	Query(ctx context.Context, s Statement, into *Result) error
-	// Batch runs statements as one transaction, each into its result.
+	// Batch runs statements in one transaction and stores the result of all[i] in into[i].
 	Batch(ctx context.Context, all []Statement, into []*Result) error
 }
 
@@ -37,16 +37,16 @@ type Result struct {
 	} `json:"meta"`
 
 	event *event
-	size  *int64 // of all results of the call
+	size  *int64 // total bytes of all results of the call
 }
 
-// Column adds a column, within the limits.
+// Column adds a column, or returns an error if a limit is exceeded.
 func (r *Result) Column(name string) error {
 	r.Columns = append(r.Columns, name)
 	return r.count(name)
 }
 
-// Row adds a copy of a row, within the limits.
+// Row adds a copy of a row, or returns an error if a limit is exceeded.
 func (r *Result) Row(row []any) error {
 	if err := cmp.Or(r.count(row...), r.event.spend(Rows, 1)); err != nil {
 		return err
@@ -76,14 +76,15 @@ func (r *Result) count(values ...any) error {
 	return r.event.hold(size)
 }
 
-// wrapped is a value with the name of its type. A map would take many times what is counted.
+// wrapped is a value tagged with its type. A map would use far more memory than is accounted for.
 type wrapped struct{ kind, text string }
 
 func (w wrapped) MarshalJSON() ([]byte, error) {
 	return []byte(`{"` + w.kind + `":"` + w.text + `"}`), nil
 }
 
-// encodeValue wraps what JSON cannot carry exactly, as database.js expects it.
+// encodeValue wraps values that JSON cannot represent exactly, in the form that database.js
+// expects.
 func encodeValue(value any) any {
 	const maxSafe = 1<<53 - 1
 	switch v := value.(type) {

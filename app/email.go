@@ -14,14 +14,14 @@ import (
 
 // Message is mail for an application.
 type Message struct {
-	ID       string // the same whenever this message is handed over
+	ID       string // stable across repeated deliveries of this message
 	From, To string
 	Header   http.Header
 	Raw      io.Reader
 	Mailbox  Mailbox
 }
 
-// Email runs the handler of that name to its end.
+// Email runs the application's email handler and waits for it to finish.
 func (r *Runner) Email(ctx context.Context, m Message) error {
 	e := r.newEvent("email " + m.From)
 	raw, err := e.buffer(m.Raw)
@@ -36,7 +36,7 @@ func (r *Runner) Email(ctx context.Context, m Message) error {
 	return r.run(ctx, e, wire.Frame{Op: wire.Email, Head: head})
 }
 
-// Mailbox does what a handler decides about its message.
+// Mailbox carries out an email handler's decision to forward or reject its message.
 type Mailbox interface {
 	Forward(ctx context.Context, to string, message io.Reader) error
 	Reject(ctx context.Context, reason string) error
@@ -48,11 +48,11 @@ type decision struct {
 	Fields         fields
 }
 
-// decide counts a decision as a mail. A message that the program has kept would otherwise stand
-// for that of a later event.
+// decide checks that a forward or reject refers to the current message, and counts it against the
+// mail limit. Otherwise a message object kept from an earlier event could act on a later message.
 func (e *event) decide(d decision) error {
 	if e.message == nil || e.message.Mailbox == nil || e.message.ID != d.ID {
-		return errors.New("the handler of this message has ended")
+		return errors.New("the email handler for this message has ended")
 	}
 	return e.spend(Mails, 1)
 }

@@ -23,31 +23,31 @@ var (
 	errEnded    = errors.New("the request has ended")
 )
 
-// event is one run of a handler. It is over when the child has ended it and its caller has closed
-// it, in either order: work can follow a response, and a response can be slow to leave.
+// event is one run of a handler. It is over once the child has ended it and the caller has closed
+// it, in either order: work can continue after a response, and a response can be slow to send.
 type event struct {
 	*Runner
 	process  *process
 	id       uint32
 	cpuLimit time.Duration
 	public   http.Handler // env.FILES
-	gzip     bool         // the client takes it
-	message  *Message     // of the handler email
-	raw      []byte       // of the message
+	gzip     bool         // the client accepts gzip
+	message  *Message     // set for the email handler
+	raw      []byte       // the message's bytes
 
-	ctx     context.Context // of its calls
+	ctx     context.Context // context of the event's calls
 	cancel  context.CancelCauseFunc
 	answers chan wire.Frame
 	ended   chan struct{}
 	ending  sync.Once
-	ordered chan struct{} // closed when the last call that keeps its order has returned
+	ordered chan struct{} // closed when the latest ordered call has returned
 
 	mu      sync.Mutex
 	timer   *time.Timer
 	hasSlot bool
 	closed  bool
 	over    bool
-	held    int64 // of the runner's buffers
+	held    int64 // bytes acquired from the runner's buffers
 	spent   map[Limit]int64
 	streams []*stream
 	lines   int
@@ -66,11 +66,11 @@ func (r *Runner) newEvent(name string) *event {
 // start waits for a slot and a child, and sends the frame that starts the event.
 func (e *event) start(ctx context.Context, f wire.Frame) error {
 	wall := time.Duration(e.Limits.of(Wall))
-	patience := wall
-	if f.Op == "" { // it is for the start alone
-		patience = max(wall, startWall)
+	timeout := wall
+	if f.Op == "" { // the event only starts the program
+		timeout = max(wall, startWall)
 	}
-	err := e.admit(ctx, patience)
+	err := e.admit(ctx, timeout)
 	if err == nil && !slices.Contains(e.process.handlers, f.Op) {
 		e.end(nil)
 		e.forget()
@@ -84,9 +84,9 @@ func (e *event) start(ctx context.Context, f wire.Frame) error {
 	return nil
 }
 
-func (e *event) admit(ctx context.Context, patience time.Duration) error {
+func (e *event) admit(ctx context.Context, timeout time.Duration) error {
 	if !e.slots.TryAcquire(1) {
-		waiting, cancel := context.WithTimeoutCause(ctx, patience, e.Limits.exceeded(Requests))
+		waiting, cancel := context.WithTimeoutCause(ctx, timeout, e.Limits.exceeded(Requests))
 		defer cancel()
 		if e.slots.Acquire(waiting, 1) != nil {
 			return context.Cause(waiting)
@@ -99,8 +99,8 @@ func (e *event) admit(ctx context.Context, patience time.Duration) error {
 	select {
 	case <-e.process.loaded:
 		return e.process.loadErr
-	case <-time.After(patience):
-		return LimitError{Wall, int64(patience)}
+	case <-time.After(timeout):
+		return LimitError{Wall, int64(timeout)}
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -118,7 +118,8 @@ func (e *event) send(f wire.Frame) {
 	e.process.send(f)
 }
 
-// expire does not rely on the child, which ends with the last of its other events.
+// expire ends an event that timed out, without relying on the child. The child is retired and exits
+// after its other events.
 func (e *event) expire(err error) {
 	if !e.hasEnded() {
 		e.process.retire()
@@ -128,7 +129,7 @@ func (e *event) expire(err error) {
 	e.cancel(err)
 }
 
-// receive takes a frame from the child. It never waits.
+// receive handles a frame from the child. It never blocks.
 func (e *event) receive(f wire.Frame) {
 	switch {
 	case f.Call != 0:
@@ -148,12 +149,12 @@ func (e *event) receive(f wire.Frame) {
 		}
 		select {
 		case e.answers <- f:
-		default: // nobody has asked for it
+		default: // nobody is waiting for this frame
 		}
 	}
 }
 
-// account notes what the event has cost, and returns the limit that has ended it, if one has.
+// account records the event's resource usage and returns a LimitError if a limit ended the event.
 func (e *event) account(f wire.Frame) error {
 	var usage wire.Usage
 	err := json.Unmarshal(f.Head, &usage)
@@ -163,7 +164,7 @@ func (e *event) account(f wire.Frame) error {
 	if usage.Exceeded == "" {
 		return err
 	}
-	e.process.retire() // the program was stopped at any point, so its state cannot be trusted
+	e.process.retire() // the program was interrupted at an arbitrary point, so its state is suspect
 	if usage.Exceeded == wire.LimitMemory {
 		return e.Limits.exceeded(Memory)
 	}
@@ -203,7 +204,7 @@ func (e *event) hasEnded() bool {
 	}
 }
 
-// end is called when the child has no more to do with the event.
+// end marks the event as finished on the child's side.
 func (e *event) end(err error) {
 	e.ending.Do(func() {
 		if err != nil {
@@ -221,7 +222,7 @@ func (e *event) end(err error) {
 	})
 }
 
-// close is called when the caller has no more to do with the event.
+// close marks the event as finished on the caller's side.
 func (e *event) close() {
 	if e.process == nil {
 		e.end(nil)
@@ -247,7 +248,7 @@ func (e *event) conclude(closed bool) {
 	e.publish()
 }
 
-// spend counts against a limit of the event.
+// spend counts n against a per-event limit and returns an error if the limit is exceeded.
 func (e *event) spend(limit Limit, n int) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -257,7 +258,7 @@ func (e *event) spend(limit Limit, n int) error {
 	return nil
 }
 
-// hold counts bytes that this process keeps for the event, until it is over.
+// hold accounts for n bytes that this process buffers until the event is over.
 func (e *event) hold(n int64) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"net/url"
 )
 
-// fetchCall is a request of the application's.
+// fetchCall is an outgoing HTTP request made by the application.
 type fetchCall struct {
 	Method, URL, Redirect string
 	Fields                fields
@@ -50,7 +50,7 @@ func (e *event) fetch(c fetchCall, body []byte) (reply, error) {
 	return e.received(response, target, nil), nil
 }
 
-// received describes a response to the child.
+// received converts an HTTP response to a reply for the child.
 func (e *event) received(r *http.Response, target string, file http.Header) reply {
 	head := map[string]any{"status": r.StatusCode, "statusText": http.StatusText(r.StatusCode),
 		"url": r.Request.URL.String(), "redirected": r.Request.Response != nil,
@@ -84,7 +84,7 @@ func (e *event) files(c fetchCall, body []byte) (reply, error) {
 	return e.received(response, c.Method+" "+request.URL.Path, file), nil
 }
 
-// serveInProcess returns a handler's response as soon as that has its header.
+// serveInProcess runs handler and returns its response as soon as the header is written.
 func serveInProcess(handler http.Handler, r *http.Request) *http.Response {
 	reader, writer := io.Pipe()
 	w := &pipedResponse{body: writer, header: http.Header{}, ready: make(chan struct{}),

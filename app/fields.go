@@ -9,10 +9,10 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// fields is a header as JavaScript has it: names in lower case, a character for each byte.
+// fields is an HTTP header in JavaScript's form: lower-case names and one character per byte.
 type fields map[string][]string
 
-// framing are the fields that are not an application's to set.
+// framing lists the header fields that an application may not set.
 var framing = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te",
 	"Trailer", "Transfer-Encoding", "Upgrade"}
 
@@ -26,7 +26,7 @@ func fieldsOf(h http.Header) fields {
 		name = strings.ToLower(name)
 		for _, value := range values {
 			if !isASCII(value) {
-				value, _ = charmap.ISO8859_1.NewDecoder().String(value) // takes every byte
+				value, _ = charmap.ISO8859_1.NewDecoder().String(value) // cannot fail
 			}
 			f[name] = append(f[name], value)
 		}
@@ -34,12 +34,12 @@ func fieldsOf(h http.Header) fields {
 	return f
 }
 
-// copyTo replaces fields of a header.
+// copyTo sets the fields in h, except for framing fields.
 func (f fields) copyTo(h http.Header) {
 	for name, values := range f {
 		for i, value := range values {
 			if !isASCII(value) {
-				values[i], _ = charmap.ISO8859_1.NewEncoder().String(value) // Headers has checked
+				values[i], _ = charmap.ISO8859_1.NewEncoder().String(value) // checked by Headers
 			}
 		}
 		if name = http.CanonicalHeaderKey(name); !slices.Contains(framing, name) {

@@ -30,7 +30,7 @@ const (
 	CacheSize   Limit = "cache"
 )
 
-// unit is how the values of a limit are written.
+// unit parses and formats the values of a limit.
 type unit struct {
 	parse  func(string) (int64, error)
 	format func(int64) string
@@ -83,7 +83,7 @@ var limitTable = map[Limit]struct {
 	CacheSize:   {"size of the cache", size, 8 * mebibyte, 0, 256 * mebibyte},
 }
 
-// Limits are those that differ from the defaults.
+// Limits holds the limits that differ from their defaults.
 type Limits map[Limit]int64
 
 func (l Limits) of(name Limit) int64 {
@@ -108,7 +108,7 @@ func (l Limits) Set(name Limit, text string) error {
 	return nil
 }
 
-// All returns the value of every limit, as people write it.
+// All returns every limit's value in human-readable form.
 func (l Limits) All() map[Limit]string {
 	all := map[Limit]string{}
 	for name, row := range limitTable {
@@ -117,7 +117,7 @@ func (l Limits) All() map[Limit]string {
 	return all
 }
 
-// LimitError says that a limit was exceeded.
+// LimitError reports that a limit was exceeded.
 type LimitError struct {
 	Limit Limit
 	Value int64

@@ -54,7 +54,7 @@ func (e *event) mail(m outgoing, contents []byte) (reply, error) {
 	return reply{head: map[string]string{"messageId": message.ID}, span: span}, err
 }
 
-// message checks what the application has passed, and converts it.
+// message validates the application's arguments and builds the message.
 func (m outgoing) message(contents []byte) (*compose.Message, error) {
 	if strings.ContainsAny(m.Subject, "\r\n\x00") {
 		return nil, errors.New("a subject cannot have line breaks")
@@ -89,7 +89,7 @@ func (a address) parse() (mail.Address, error) {
 
 func (m outgoing) body(contents []byte) (compose.Part, error) {
 	if len(m.Attachments) > maxAttachments {
-		return compose.Part{}, fmt.Errorf("a message has at most %d attachments", maxAttachments)
+		return compose.Part{}, fmt.Errorf("more than %d attachments", maxAttachments)
 	}
 	var texts []compose.Part
 	if m.Text != "" || m.HTML == "" {

@@ -9,10 +9,10 @@ import (
 // maxChildren bounds the processes of all applications on a node.
 const maxChildren = 16
 
-// ErrUnavailable is in the errors of events that failed through no fault of their own.
+// ErrUnavailable is wrapped by the errors of events that failed for a reason outside the event.
 var ErrUnavailable = errors.New("the application is unavailable")
 
-// Pool is the children of a node.
+// Pool manages the child processes of a node.
 type Pool struct {
 	executable string
 	building   sync.Mutex
@@ -22,7 +22,7 @@ type Pool struct {
 	closed   bool
 }
 
-// Self is the running binary, even after an upgrade has replaced its file.
+// Self returns the path of the running binary, valid even after an upgrade has replaced the file.
 func Self() string {
 	const link = "/proc/self/exe"
 	if _, err := os.Stat(link); err != nil {
@@ -46,7 +46,7 @@ func (p *Pool) Close() {
 	}
 }
 
-// start starts a child, if need be in place of the one that has been idle the longest.
+// start starts a child. If the pool is full, it evicts the child that has been idle longest.
 func (p *Pool) start(r *Runner) (*process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

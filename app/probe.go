@@ -7,7 +7,7 @@ import (
 	"trivet/app/wire"
 )
 
-// Probe has a child enter the sandbox, and reports whether Landlock is part of it.
+// Probe starts a child in the sandbox and reports whether Landlock is in effect.
 func (p *Pool) Probe(ctx context.Context) (landlock bool, err error) {
 	child, err := spawn(ctx, p.executable)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // idleTime is how long a child without events lives.
 const idleTime = 5 * time.Minute
 
-// frameCost is about the memory of a queued frame without its data.
+// frameCost estimates the memory of a queued frame, excluding its data.
 const frameCost = 256
 
 // process is a child that runs a program, and the events in it.
@@ -22,7 +22,7 @@ type process struct {
 	ctx    context.Context
 	kill   context.CancelCauseFunc
 
-	loaded   chan struct{} // closed when the next two are set
+	loaded   chan struct{} // closed once handlers and loadErr are set
 	handlers []string
 	loadErr  error
 
@@ -30,7 +30,7 @@ type process struct {
 	events   map[uint32]*event
 	lastID   uint32
 	lastUsed time.Time
-	retired  bool // it takes no more events, and ends with the last
+	retired  bool // accepts no new events and exits after the last
 	outbox   []wire.Frame
 	queued   int64 // bytes in the outbox
 	wake     chan struct{}
@@ -48,7 +48,8 @@ func startProcess(r *Runner) (_ *process, err error) {
 	return p, nil
 }
 
-// read hands the child's frames to their events, and fails those that the child leaves behind.
+// read dispatches the child's frames to their events. When the child exits, it fails the remaining
+// events.
 func (p *process) read() {
 	for {
 		f, err := wire.Read(p.pipes.out, p.runner.maxFrame())
@@ -98,7 +99,7 @@ func (p *process) write() {
 	}
 }
 
-// send never waits for the child.
+// send queues a frame for the child without blocking.
 func (p *process) send(f wire.Frame) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,7 +114,7 @@ func (p *process) send(f wire.Frame) {
 	}
 }
 
-// add gives an event its number, unless the process takes no more.
+// add assigns the event an ID. It returns false if the process accepts no more events.
 func (p *process) add(e *event) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,7 +147,7 @@ func (p *process) endIfDrained() {
 	}
 }
 
-// idleFor is 0 while it starts or has events.
+// idleFor returns how long the process has been idle, or 0 while it is starting or has events.
 func (p *process) idleFor() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// asComponent makes of [url.QueryEscape]'s result that of encodeURIComponent.
+// asComponent converts the result of [url.QueryEscape] to that of encodeURIComponent.
 var asComponent = strings.NewReplacer(
 	"+", "%20", "%21", "!", "%27", "'", "%28", "(", "%29", ")", "%2A", "*")
 
-// redactor hides secrets as they are, and as they stand in JSON, in URLs and in base64.
+// redactor hides secrets in their literal, JSON, URL-encoded and base64 forms.
 type redactor struct {
 	replacer *strings.Replacer
 	longest  int
@@ -33,7 +33,8 @@ func newRedactor(secrets map[string]string) (r redactor) {
 	return r
 }
 
-// hide reads little more of a text than is ever shown, and drops what may be a secret cut in two.
+// hide replaces the secrets in text. It truncates text that is much longer than is ever shown, and
+// drops the tail, which might hold part of a secret.
 func (r redactor) hide(text string) string {
 	enough := 2 * (maxText + r.longest)
 	if len(text) <= enough {

@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	// The module's own code may take this long, whatever the limits of an event.
+	// Time limits for a module's top-level code, independent of the per-event limits.
 	startCPU  = 2 * time.Second
 	startWall = 2 * time.Minute
-	// restartPause is how long an application that failed to start is left alone.
+	// restartPause is the delay before an application that failed to start is tried again.
 	restartPause = 2 * time.Second
-	// maxHead is what a frame may have besides a body.
+	// maxHead is the size limit in bytes of a frame, excluding its body.
 	maxHead = 256 << 10
 )
 
-// Config is a program and all that it may use.
+// Config holds a program and the resources that it may use.
 type Config struct {
 	Program    []byte // from [Pool.Build]
-	Deployment int    // its number, for traces
+	Deployment int    // deployment number, for traces
 	Variables  map[string]string
 	Secrets    map[string]string // variables that are kept out of logs
 	Limits     Limits
@@ -40,7 +40,7 @@ type Config struct {
 	Send      func(ctx context.Context, from string, to []string, message []byte) error
 	Files     http.Handler
 	Cache     *Cache
-	Transport http.RoundTripper // of fetch
+	Transport http.RoundTripper // used by fetch
 	Log       func(level, text string)
 	Monitor   *monitor.Monitor
 }
@@ -50,8 +50,8 @@ type Runner struct {
 	Config
 	pool     *Pool
 	redactor redactor
-	slots    *semaphore.Weighted // events
-	buffers  *semaphore.Weighted // bytes that this process holds for them
+	slots    *semaphore.Weighted // limits concurrent events
+	buffers  *semaphore.Weighted // limits the bytes that this process buffers for events
 
 	mu                sync.Mutex
 	current, draining *process
@@ -60,14 +60,14 @@ type Runner struct {
 	closed            bool
 }
 
-// NewRunner returns a runner.
+// NewRunner returns a runner for c. No child is started until the first event.
 func (p *Pool) NewRunner(c Config) *Runner {
 	return &Runner{Config: c, pool: p, redactor: newRedactor(c.Secrets),
 		slots:   semaphore.NewWeighted(c.Limits.of(Requests)),
 		buffers: semaphore.NewWeighted(c.Limits.of(ChildMemory))}
 }
 
-// Close has the child end with its last event. An event that comes late is still served.
+// Close makes the child exit after its last event. An event that arrives later is still served.
 func (r *Runner) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,7 +78,7 @@ func (r *Runner) Close() {
 
 func (r *Runner) maxFrame() int64 { return r.Limits.of(Body) + maxHead }
 
-// place puts an event into a child.
+// place assigns an event to the current child, starting a new child if necessary.
 func (r *Runner) place(e *event) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,7 +112,7 @@ func (r *Runner) place(e *event) error {
 	return nil
 }
 
-// load has a new child evaluate the program.
+// load makes a new child evaluate the program.
 func (r *Runner) load(p *process, e *event) {
 	defer close(p.loaded)
 	defer e.close()
@@ -130,7 +130,7 @@ func (r *Runner) load(p *process, e *event) {
 		err = json.Unmarshal(answer.Head[:min(len(answer.Head), maxText)], &p.handlers)
 	}
 	if err != nil {
-		p.loadErr = fmt.Errorf("the application does not start: %w", err)
+		p.loadErr = fmt.Errorf("the application failed to start: %w", err)
 		r.mu.Lock()
 		r.failure, r.failedAt = p.loadErr, time.Now()
 		r.mu.Unlock()
@@ -138,7 +138,7 @@ func (r *Runner) load(p *process, e *event) {
 	}
 }
 
-// Start starts the program, and reports whether that works.
+// Start starts the program and returns an error if it fails to load.
 func (r *Runner) Start(ctx context.Context) error {
 	if err := r.run(ctx, r.newEvent(""), wire.Frame{}); !errors.Is(err, ErrNoHandler) {
 		return err
@@ -146,7 +146,7 @@ func (r *Runner) Start(ctx context.Context) error {
 	return nil
 }
 
-// Scheduled runs the handler of that name to its end.
+// Scheduled runs the application's scheduled handler and waits for it to finish.
 func (r *Runner) Scheduled(ctx context.Context, cron string, at time.Time) error {
 	head := encode(map[string]any{"cron": cron, "scheduledTime": at.UnixMilli()})
 	return r.run(ctx, r.newEvent("scheduled "+cron), wire.Frame{Op: wire.Scheduled, Head: head})

@@ -26,7 +26,7 @@ func TestBuildErrors(t *testing.T) {
 		"\nlet x: = 1":                 "app.ts:2:8",
 		"import '../outside.json'":     "the deployed folder has no such file",
 		"import '" + childBinary + "'": "the deployed folder has no such file",
-		"import 'node:fs'":             "only the web's interfaces",
+		"import 'node:fs'":             "only web APIs",
 		"import 'hono'":                "npm install",
 	} {
 		_, err := build(t, pool, files{"app.ts": source})

@@ -15,14 +15,14 @@ import (
 	"trivet/app/wire"
 )
 
-// User is who is logged in: env.user.
+// User is the logged-in user, exposed as env.user.
 type User struct {
 	ID    int64  `json:"id"`
 	Email string `json:"email"`
 	Name  string `json:"name"`
 }
 
-// Visitor is what a server knows of a request.
+// Visitor holds the server's information about a request.
 type Visitor struct {
 	Origin string // such as https://club.example
 	User   *User
@@ -40,14 +40,14 @@ type (
 	responseHead struct {
 		Status  int
 		Fields  fields
-		Stream  int  // the body is one that this process holds
-		Chunked bool // the body is to be pulled
+		Stream  int  // ID of a body that this process holds
+		Chunked bool // the body must be pulled from the child in chunks
 	}
 )
 
 var acceptsGzip = regexp.MustCompile(`\bgzip(,|$)`)
 
-// Serve answers a request. Without a fetch handler the files answer.
+// Serve answers a request. If the application has no fetch handler, v.Files serves it.
 func (r *Runner) Serve(w http.ResponseWriter, request *http.Request, v Visitor) {
 	e := r.newEvent(request.Method + " " + request.URL.EscapedPath())
 	defer e.close()
@@ -126,7 +126,7 @@ func (e *event) response(ctx context.Context) (head responseHead, body []byte, e
 }
 
 func (e *event) writeHeader(w http.ResponseWriter, head responseHead) {
-	w.Header()["Content-Type"] = nil // never guessed: it could make a page of an upload
+	w.Header()["Content-Type"] = nil // never sniffed: an upload could be served as HTML
 	head.Fields.copyTo(w.Header())
 	e.setStatus(head.Status)
 	w.WriteHeader(head.Status)
@@ -154,7 +154,7 @@ func (e *event) passOn(w http.ResponseWriter, r *http.Request, head responseHead
 	return nil
 }
 
-// pull asks the child for each chunk when the one before has been read.
+// pull returns a reader that requests each chunk from the child after the previous chunk is read.
 func (e *event) pull(ctx context.Context) io.Reader {
 	var chunk bytes.Reader
 	return readerFunc(func(p []byte) (int, error) {
@@ -170,8 +170,8 @@ func (e *event) pull(ctx context.Context) io.Reader {
 	})
 }
 
-// relay sends a body as it comes. After an error the connection is cut, so that no client takes a
-// part for the whole.
+// relay streams a body to the client. After an error it aborts the connection, so that the client
+// does not mistake a partial body for a complete one.
 func (e *event) relay(w http.ResponseWriter, r *http.Request, body io.Reader) {
 	body = e.bounded(body)
 	buffer := make([]byte, chunkSize/2)
@@ -202,7 +202,7 @@ func statusOfUpload(err error) int {
 	return http.StatusBadRequest
 }
 
-// statusClientGone is for the log, as in nginx.
+// statusClientGone is logged when the client disconnects, as in nginx.
 const statusClientGone = 499
 
 func statusOf(err error) int {
@@ -217,7 +217,8 @@ func statusOf(err error) int {
 	return http.StatusInternalServerError
 }
 
-// writeError tells visitors of limits, which may have come back as exceptions, and of nothing else.
+// writeError writes an error response. Unless ShowErrors is set, it reveals only exceeded limits,
+// including those that came back as exceptions.
 func (e *event) writeError(w http.ResponseWriter, status int, err error) {
 	text := "The application could not answer. Its log says why."
 	for name := range limitTable {

@@ -12,10 +12,10 @@ import (
 	"trivet/app/wire"
 )
 
-// chunkSize is how much of a body travels in one frame.
+// chunkSize is the number of body bytes per frame.
 const chunkSize = 64 << 10
 
-// pipes are the ends of a running child.
+// pipes holds a running child's command and standard streams.
 type pipes struct {
 	command *exec.Cmd
 	in      *bufio.Writer
@@ -23,7 +23,7 @@ type pipes struct {
 	stderr  firstBytes
 }
 
-// firstBytes keeps the beginning of what is written.
+// firstBytes is a writer that keeps only the first maxText bytes.
 type firstBytes []byte
 
 func (b *firstBytes) Write(p []byte) (int, error) {
@@ -54,20 +54,20 @@ func spawn(ctx context.Context, executable string) (*pipes, error) {
 
 var outOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|OOM`)
 
-// reap ends the child, and returns why it would have ended by itself.
+// reap kills the child, waits for it and returns an error that describes its exit.
 func (p *pipes) reap(noMemory error) error {
 	p.command.Process.Kill()
 	status := p.command.Wait()
 	if outOfMemory.Match(p.stderr) {
 		return noMemory
 	}
-	said, _, _ := strings.Cut(printable(string(p.stderr), maxText), "\n")
-	return unavailable(strings.TrimSpace(fmt.Sprintf("its process ended (%v) %s", status, said)))
+	line, _, _ := strings.Cut(printable(string(p.stderr), maxText), "\n")
+	return unavailable(strings.TrimSpace(fmt.Sprintf("its process ended (%v) %s", status, line)))
 }
 
 func unavailable(why string) error { return fmt.Errorf("%w: %s", ErrUnavailable, why) }
 
-// encode is for the heads of frames, whose types always have a JSON form.
+// encode marshals a frame's head. All head types can be marshalled, so there is no error.
 func encode(head any) []byte {
 	data, _ := json.Marshal(head)
 	return data

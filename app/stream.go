@@ -9,17 +9,17 @@ import (
 	"sync"
 )
 
-// stream is a body that this process holds. The child reads it in chunks, or names it as that of
-// its response, and then it does not pass through the child.
+// stream is a body that this process holds. The child either reads it in chunks or names it as its
+// response body, in which case the data bypasses the child.
 type stream struct {
 	body io.ReadCloser
-	file http.Header // of one of the site's files: its length and coding; nil for other bodies
+	file http.Header // length and encoding if the body is a site file; otherwise nil
 
 	mu    sync.Mutex
-	plain io.Reader // from the first read on
+	plain io.Reader // the decoded body, set by the first read
 }
 
-// offer returns the number under which the child finds a body.
+// offer registers a body and returns the ID by which the child refers to it.
 func (e *event) offer(body io.ReadCloser, file http.Header) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -60,15 +60,15 @@ func (e *event) read(id int, _ []byte) (reply, error) {
 	if err == io.EOF {
 		err = nil
 	}
-	return reply{body: bytes.Clone(chunk[:n])}, err // the outbox counts only its length
+	return reply{body: bytes.Clone(chunk[:n])}, err // the outbox counts length, not capacity
 }
 
-// readerFunc makes a function a reader.
+// readerFunc adapts a function to io.Reader.
 type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// bounded fails where a body exceeds its limit.
+// bounded returns a reader that fails once body exceeds the body size limit.
 func (e *event) bounded(body io.Reader) io.Reader {
 	left := e.Limits.of(Body)
 	return readerFunc(func(p []byte) (int, error) {

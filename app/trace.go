@@ -25,7 +25,7 @@ const (
 
 var sourceLine = regexp.MustCompile(`([^ (]+:\d+):\d+`)
 
-// clean makes text of an application or a visitor fit to be kept and shown.
+// clean redacts, truncates and sanitises untrusted text for storage and display.
 func (r *Runner) clean(text string, limit int) string {
 	return printable(r.redactor.hide(text), limit)
 }
@@ -42,7 +42,7 @@ func printable(text string, limit int) string {
 	}, text)
 }
 
-// log takes a line of the console, or an error outside of the handler.
+// log handles a console line, or an error thrown outside the handler.
 func (e *event) log(f wire.Frame) {
 	var head struct {
 		Level, Stack string
@@ -67,7 +67,7 @@ func (e *event) log(f wire.Frame) {
 	}
 }
 
-// fail logs an error. The first is that of the trace.
+// fail logs an error. The first error is also recorded in the trace.
 func (e *event) fail(err error) {
 	if errors.Is(err, context.Canceled) { // the client has left
 		return
@@ -105,14 +105,14 @@ func (e *event) span(kind, text string, start time.Time, err error) {
 	}
 }
 
-// forget has the event leave no trace.
+// forget prevents the event's trace from being published.
 func (e *event) forget() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.trace.Name = ""
 }
 
-// publish is called with the lock held.
+// publish passes the trace to the monitor. The caller must hold e.mu.
 func (e *event) publish() {
 	if e.trace.Name == "" {
 		return

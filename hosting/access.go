@@ -20,7 +20,7 @@ var (
 	errBusy      = refuse(http.StatusServiceUnavailable, "this site is busy; try again in a moment")
 )
 
-// ErrRate refuses a client that has asked, or guessed a password, too often.
+// ErrRate is returned to a client that has made too many requests or password guesses.
 var ErrRate = refuse(http.StatusTooManyRequests, "too many requests; try again later")
 
 func (v *Visit) admitToEnvironment(r *http.Request) error {
@@ -37,16 +37,17 @@ func (v *Visit) admitToEnvironment(r *http.Request) error {
 }
 
 func (v *Visit) notForUser() error {
-	return refuse(http.StatusForbidden, "this is not open to "+v.User.Address)
+	return refuse(http.StatusForbidden, "access denied for "+v.User.Address)
 }
 
-// admitPath applies the rules for a request's path and for its file, which it returns.
+// admitPath enforces the rules for a request's path and for the file that it maps to, and returns
+// that file.
 func (v *Visit) admitPath(r *http.Request) (*static.File, error) {
 	if _, plain := rules.Fold(r.URL.Path); !plain {
 		return nil, errPath
 	}
 	file, _ := v.Deployment.Public.Find(r.URL.Path)
-	if len(v.release.rules) == 0 && v.User.ID == 0 { // a user's visit must heed later rules too
+	if len(v.release.rules) == 0 && v.User.ID == 0 { // a user's visit must obey later rules too
 		return file, nil
 	}
 	spellings := rules.Spellings(r.URL.Path)
@@ -56,7 +57,7 @@ func (v *Visit) admitPath(r *http.Request) (*static.File, error) {
 	return file, v.admit(r, v.release, spellings)
 }
 
-// admit enforces the rules that match, each once in a visit.
+// admit enforces the matching rules, each at most once per visit.
 func (v *Visit) admit(r *http.Request, of *release, spellings []string) error {
 	for _, rule := range of.rules {
 		if !rule.Matches(spellings) || slices.Contains(v.matched, rule) {
@@ -88,7 +89,7 @@ func (v *Visit) enforce(r *http.Request, rule *rules.Rule) error {
 	return err
 }
 
-// limit counts a request against a rate and bounds its body; zero values are no limits.
+// limit applies a rate limit and a body size limit to a request. A zero value means no limit.
 func (v *Visit) limit(r *http.Request, rate *rules.Rate, size rules.Size) error {
 	if wait := v.release.limiter.take(rate, v.Client, time.Now()); wait > 0 {
 		v.exchange.Header().Set("Retry-After", strconv.Itoa(int(wait.Seconds())+1))
@@ -103,7 +104,7 @@ func (v *Visit) limit(r *http.Request, rate *rules.Rate, size rules.Size) error 
 	return nil
 }
 
-// Includes reports whether an account is in an audience, by the groups as they are now.
+// Includes reports whether an account is in an audience, using current group memberships.
 func Includes(
 	ctx context.Context, store *storage.Store, a rules.Audience, address string,
 ) (bool, error) {
@@ -124,8 +125,8 @@ func Includes(
 	return a.Includes(address, inGroup)
 }
 
-// renamed is an audience with the current names of accounts and domains. No rename rewrites the
-// rules of a deployment.
+// renamed returns an audience with the current names of its accounts and domains, because a rename
+// does not rewrite a deployment's rules.
 func renamed(ctx context.Context, store *storage.Store, a rules.Audience) (rules.Audience, error) {
 	var current rules.Audience
 	for _, entry := range a {

@@ -8,13 +8,14 @@ import (
 )
 
 const (
-	// formBudget bounds the bodies of large forms that are in memory together.
+	// formBudget limits the total bytes of large form bodies in memory.
 	formBudget = 4 * rules.MaxFormBytes
-	// formShare is what one client may have of it: a slow upload keeps its part for hours.
+	// formShare is one client's limit within formBudget. A slow upload can hold its share for
+	// hours.
 	formShare = rules.MaxFormBytes
 )
 
-// budget counts the bytes of formBudget. The zero value is ready.
+// budget tracks the use of formBudget. The zero value is ready to use.
 type budget struct {
 	mu    sync.Mutex
 	total int64

@@ -16,8 +16,8 @@ func peerOf(r *http.Request) netip.Addr {
 	return peer.Addr().Unmap().WithZone("")
 }
 
-// client returns who asks and by which scheme. Only trusted proxies are believed, from the nearest
-// outwards.
+// client returns a request's client address and scheme. It follows forwarding headers only through
+// trusted proxies, starting with the nearest.
 func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
 	client, scheme = peerOf(r), "http"
 	trusted := t.proxies.Contains(client)
@@ -37,8 +37,8 @@ func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
 	return client, scheme
 }
 
-// parseHop reads an entry of X-Forwarded-For. A client that the proxy cannot name must not get the
-// proxy's own address, which rules are likely to let in.
+// parseHop parses an X-Forwarded-For entry. An invalid entry becomes 0.0.0.0 rather than the
+// proxy's own address, which rules are likely to allow.
 func parseHop(hop string) netip.Addr {
 	if host, _, err := net.SplitHostPort(hop); err == nil {
 		hop = host
@@ -50,7 +50,7 @@ func parseHop(hop string) netip.Addr {
 	return address.Unmap().WithZone("")
 }
 
-// Programs behind a proxy take these fields for the proxy's word.
+// Header fields that upstreams assume were set by their proxy.
 var (
 	forgeablePrefixes = []string{"X-Forwarded", "X-Trivet-", "Remote-", "X-Remote-", "X-Webauth-",
 		"X-Auth-Request-"}
@@ -68,7 +68,7 @@ func dropForged(h http.Header) {
 	}
 }
 
-// withPort is a host name with the port of an authority.
+// withPort returns host with the port of authority, if it has one.
 func withPort(host, authority string) string {
 	if port := (&url.URL{Host: authority}).Port(); port != "" {
 		return net.JoinHostPort(host, port)
@@ -76,7 +76,8 @@ func withPort(host, authority string) string {
 	return host
 }
 
-// origin is where a client reaches a host name: by https, unless it is on this machine.
+// origin returns the origin at which a client reaches host. It prefers HTTPS, except for loopback
+// clients.
 func (s *Server) origin(t *table, r *http.Request, host string) string {
 	client, scheme := t.client(r)
 	if own := s.cfg.Node.WebHost(); own != nil && scheme == "http" && !client.IsLoopback() {

@@ -21,20 +21,20 @@ const (
 	publicFolder = "public/"
 )
 
-// Deployment is what the files of a deployment mean. It is shared: do not change it.
+// Deployment is the interpreted content of a deployment. It is shared and must not be modified.
 type Deployment struct {
 	storage.SiteDeployment
-	// Stored are all its files, by their path in the uploaded folder.
+	// Stored holds all files, by path in the uploaded folder.
 	Stored map[string]storage.SiteFile
-	// Public are those that are served, by their path in a URL.
+	// Public holds the files that are served, by URL path.
 	Public static.Tree
 	Config *rules.Config
-	// App is "app.ts" or "app.js"; empty: it has no application.
+	// App is "app.ts" or "app.js", or empty if there is no application.
 	App string
-	// Refusal is why an upload of these files is refused: they have server code that is not run. A
-	// deployment that an earlier release has stored is shown without that code.
+	// Refusal is set if an upload of these files must be refused because it contains server code
+	// that would not run. A deployment stored by an earlier release is served without that code.
 	Refusal error
-	// Notes name files that have no effect, for who deploys.
+	// Notes tell the deployer about files that have no effect.
 	Notes []string
 
 	redirects rules.Redirects
@@ -45,7 +45,7 @@ type Deployment struct {
 // ReadFile returns a file of a deployment by its path.
 type ReadFile func(path string) ([]byte, error)
 
-// Interpret reads the layout and the rules of a folder, or says what is wrong with them.
+// Interpret parses and validates the layout and rules of an uploaded folder.
 func Interpret(files map[string]storage.SiteFile, read ReadFile) (d *Deployment, err error) {
 	d = &Deployment{Stored: files, relays: map[*rules.Redirect]*rules.Rule{}}
 	root := ""
@@ -82,7 +82,8 @@ func (d *Deployment) has(name string) bool {
 	return has
 }
 
-// either finds a file in the folder that is served, or beside it.
+// either returns the path of a file in the served folder if it exists, and otherwise at the top
+// level.
 func (d *Deployment) either(root, name string) string {
 	if root != "" && d.has(root+name) && d.has(name) {
 		d.Notes = append(d.Notes, name+" is not read, because there is "+root+name)
@@ -93,7 +94,7 @@ func (d *Deployment) either(root, name string) string {
 	return name
 }
 
-// parse reads a file of rules; one that is missing is empty.
+// parse parses a rules file. A missing file counts as empty.
 func parse[T any](
 	d *Deployment, read ReadFile, name string, parser func([]byte) (T, error), into *T,
 ) (err error) {
@@ -112,7 +113,8 @@ func parse[T any](
 
 var defaultExport = regexp.MustCompile(`\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b`)
 
-// findApp tells an application from the app.js that many pages load, which exports no handlers.
+// findApp sets d.App. It distinguishes an application from a browser script named app.js, which
+// exports no handlers.
 func (d *Deployment) findApp(root string, read ReadFile) error {
 	switch {
 	case d.has("app.ts"):
@@ -163,13 +165,13 @@ func (d *Deployment) publish(root string, read ReadFile) error {
 	}
 	if php > 0 {
 		d.Notes = append(d.Notes, fmt.Sprintf("PHP files are neither run nor served (%d); "+
-			"PHP runs from the root of a rule, outside the deployment", php))
+			"PHP needs a FastCGI rule whose root is outside the deployment", php))
 	}
 	d.Public = static.NewTree(public)
 	return err
 }
 
-// Rules are those of site.toml, and one for each line of _redirects that proxies.
+// Rules returns the rules of site.toml, plus one for each proxying line of _redirects.
 func (d *Deployment) Rules() []*rules.Rule {
 	return slices.AppendSeq(slices.Clone(d.Config.Rules), maps.Values(d.relays))
 }

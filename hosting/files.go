@@ -12,19 +12,19 @@ import (
 	"trivet/hosting/static"
 )
 
-// Files answers an application's requests from the public files, as a site without one would answer
-// this visitor. It may be called concurrently, and after the visit.
+// Files returns a handler that serves the public files to an application, with this visitor's
+// access rights. The handler may be used concurrently and after the visit ends.
 func (v *Visit) Files() http.Handler {
 	visit := *v
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		own := visit
 		own.exchange, own.matched = &pace.Exchange{ResponseWriter: w}, slices.Clip(own.matched)
-		r.Header.Del("Authorization") // or it could guess passwords from the visitor's address
+		r.Header.Del("Authorization") // or the application could guess passwords as the visitor
 		own.serveFilesToApp(w, r)
 	})
 }
 
-// Files answers from a deployment's public files where there is no visitor.
+// Files returns a handler that serves a deployment's public files for events without a visitor.
 func (s *Server) Files(d *Deployment) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		file := d.Public[r.URL.Path]
@@ -86,13 +86,13 @@ func (v *Visit) serveFile(
 ) error {
 	if status == http.StatusOK && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		return refuse(http.StatusMethodNotAllowed, "a file can only be read")
+		return refuse(http.StatusMethodNotAllowed, "only GET and HEAD are allowed for a file")
 	}
 	return v.server.cache.Serve(w, r, file, status, v.Current().At)
 }
 
-// serveNeighbour finds what a page of another deployment needs: of one that was replaced lately, or
-// of the next, which another node may show a moment earlier.
+// serveNeighbour serves an asset needed by a page of another deployment: a recently replaced one,
+// or the next one, which another node may already serve.
 func (v *Visit) serveNeighbour(w http.ResponseWriter, r *http.Request) (served bool, err error) {
 	served, err = v.serveAsset(w, r, v.environment)
 	if served || err != nil || !static.Fingerprinted(r.URL.Path) {
@@ -106,14 +106,14 @@ func (v *Visit) serveNeighbour(w http.ResponseWriter, r *http.Request) (served b
 	return v.serveAsset(w, r, next)
 }
 
-// serveAsset serves a file under the rules of its own deployment. Of one that was replaced, it serves
-// only what open pages are drawn with: pages, documents and data that are gone stay gone.
+// serveAsset serves a file under its own deployment's rules. From a replaced deployment it serves
+// only assets that open pages need; removed pages, documents and data are not served.
 func (v *Visit) serveAsset(w http.ResponseWriter, r *http.Request, e *environment) (bool, error) {
 	lingers := static.IsAsset(r.URL.Path)
 	for i := 0; i < len(e.shown) && (i == 0 || lingers && e.inGrace(i)); i++ {
 		other, err := e.load(r.Context(), i)
 		if err != nil {
-			continue // collected meanwhile
+			continue // garbage-collected meanwhile
 		}
 		if file := other.Public[r.URL.Path]; file != nil && !file.IsPage() && !wantsPage(r) {
 			if v.hides(other, file) || v.hides(v.release, file) {

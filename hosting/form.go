@@ -12,10 +12,11 @@ import (
 	"trivet/hosting/sitelog"
 )
 
-// smallForm does not count against the budget, so that slow uploads cannot keep it out.
+// smallForm is the body size up to which a form is exempt from formBudget, so that slow uploads
+// cannot block it.
 const smallForm = 32 << 10
 
-// What [Config.Submit] fails with for the visitor to read.
+// Errors from [Config.Submit] that are shown to the visitor.
 var (
 	ErrSpam       = refuse(http.StatusForbidden, "this looks like spam and was not sent")
 	ErrConstraint = refuse(http.StatusUnprocessableEntity,
@@ -55,7 +56,7 @@ func (v *Visit) accept(r *http.Request, f *rules.Form) error {
 	switch _, tooLarge := errors.AsType[*http.MaxBytesError](err); {
 	case tooLarge:
 		return err
-	case err != nil: // which may quote the body, so the log does not get it
+	case err != nil: // err may quote the body, so it is not logged
 		return &refusal{http.StatusBadRequest, "the form was not sent: " + err.Error(),
 			errors.New("invalid form")}
 	case s.Trapped:

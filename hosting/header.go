@@ -11,12 +11,12 @@ import (
 	"trivet/storage"
 )
 
-// finishHeader has the last word on the header of every answer.
+// finishHeader makes the final changes to the header of every response.
 func (v *Visit) finishHeader(h http.Header) {
 	if v.release != nil && v.problem == "" && !strings.HasPrefix(v.asked.Path, ownPaths) {
 		caching := h["Cache-Control"]
 		v.release.headers.Apply(h, v.Hosts[0], v.asked.Path, cmp.Or(v.file, v.asked.Path))
-		if v.exchange.Status >= http.StatusBadRequest { // a year is meant for files that exist
+		if v.exchange.Status >= http.StatusBadRequest { // errors must not be cached for long
 			h["Cache-Control"] = caching
 		}
 		for _, rule := range slices.Backward(v.matched) { // the first rule prevails
@@ -32,10 +32,11 @@ func (v *Visit) finishHeader(h http.Header) {
 	confineCookies(h)
 }
 
-// sparingCookies rewrites Clear-Site-Data, which clears the cookies of the whole domain.
+// sparingCookies removes cookies from Clear-Site-Data, which would clear them for the whole domain.
 var sparingCookies = strings.NewReplacer(`"cookies"`, `"cache"`, `"*"`, `"cache", "storage"`)
 
-// confineCookies keeps an answer away from the cookies of sibling names, such as the webmail's.
+// confineCookies prevents a response from affecting the cookies of sibling hosts, such as the
+// webmail.
 func confineCookies(h http.Header) {
 	for i, kinds := range h["Clear-Site-Data"] {
 		h["Clear-Site-Data"][i] = sparingCookies.Replace(kinds)
@@ -45,7 +46,7 @@ func confineCookies(h http.Header) {
 	}
 }
 
-// keepPrivate keeps an answer out of shared caches.
+// keepPrivate prevents shared caches from storing a response.
 func keepPrivate(h http.Header) {
 	for name := range h { // a CDN obeys these instead (RFC 9213)
 		if strings.HasSuffix(name, "-Cache-Control") || name == "Surrogate-Control" {

@@ -8,14 +8,14 @@ import (
 	"trivet/hosting/rules"
 )
 
-// maxCounted bounds the clients that a limiter knows. Beyond it, it forgets one by chance.
+// maxCounted limits the clients that a limiter tracks. Beyond it, a random client is evicted.
 const maxCounted = 50_000
 
-// limiter counts requests by the generic cell rate algorithm: a client may use a whole period's
-// count at once, and gets it back evenly. The zero value is ready.
+// limiter implements the generic cell rate algorithm: a client may use a whole period's allowance
+// at once, and regains it at an even rate. The zero value is ready to use.
 type limiter struct {
 	mu   sync.Mutex
-	full map[counted]time.Time // when all is back
+	full map[counted]time.Time // when the allowance is fully restored
 }
 
 type counted struct {
@@ -23,12 +23,12 @@ type counted struct {
 	network netip.Prefix
 }
 
-// networkOf is what counts as one client: one of IPv6 has a /64.
+// networkOf returns the prefix that counts as one client: an IPv4 address or an IPv6 /64.
 func networkOf(client netip.Addr) netip.Prefix {
 	return netip.PrefixFrom(client, min(client.BitLen(), 64)).Masked()
 }
 
-// take counts a request, or returns how long it has to wait.
+// take counts a request and returns 0, or returns how long the client must wait.
 func (l *limiter) take(rate *rules.Rate, client netip.Addr, now time.Time) time.Duration {
 	if rate.Count == 0 {
 		return 0

@@ -41,7 +41,8 @@ const (
 )
 
 var (
-	// cookieDomain is taken off all cookies: one for the whole domain would reach the webmail.
+	// cookieDomain matches the Domain attribute, which is removed from all cookies so that they
+	// cannot reach the webmail.
 	cookieDomain = regexp.MustCompile(`(?i);\s*domain\s*=[^;]*`)
 	ownCookie    = regexp.MustCompile(`^(__Host-)?trivet-(site|site-nonce|session)\s*=`)
 	localPath    = regexp.MustCompile(`^/([^/\\\s][^\\\s]*)?$`)
@@ -70,7 +71,8 @@ func (v *Visit) setCookie(w http.ResponseWriter, name, value string, life time.D
 		SameSite: http.SameSiteLaxMode})
 }
 
-// identify finds the user by the cookie, which it takes out of the request.
+// identify logs in the user named by the site's login cookie, and removes the cookie from the
+// request.
 func (v *Visit) identify(r *http.Request) error {
 	sealed := v.cookie(r, passCookie)
 	if dropOwnCookies(r.Header); sealed == "" {
@@ -83,7 +85,8 @@ func (v *Visit) identify(r *http.Request) error {
 	return err
 }
 
-// dropOwnCookies drops the webmail's too, which a name has if it once showed the webmail.
+// dropOwnCookies removes Trivet's cookies from a request, including the webmail's, which a host has
+// if it once served the webmail.
 func dropOwnCookies(h http.Header) {
 	if h["Cookie"] == nil {
 		return
@@ -99,7 +102,7 @@ func dropOwnCookies(h http.Header) {
 	}
 }
 
-// crossOrigin reports whether another site's page would act in the user's name.
+// crossOrigin reports whether a request comes from another site's page and could act as the user.
 func crossOrigin(r *http.Request) bool {
 	if origin := r.Header.Get("Origin"); origin != "" && r.Header["Upgrade"] != nil {
 		return !strings.HasSuffix(origin, "://"+r.Host)
@@ -107,7 +110,7 @@ func crossOrigin(r *http.Request) bool {
 	return sameOrigin.Check(r) != nil
 }
 
-// requireUser accepts HTTP Basic from programs, which have no cookie.
+// requireUser ensures that a user is logged in. It accepts HTTP Basic for clients without cookies.
 func (v *Visit) requireUser(r *http.Request) error {
 	if v.User.ID != 0 {
 		return nil
@@ -124,10 +127,10 @@ func (v *Visit) requireUser(r *http.Request) error {
 	return err
 }
 
-// withholdPassword removes HTTP Basic that names an account, since a program that has logged in
-// sends it for every path. The password is not checked: that would count an upstream's own logins
-// as failures, or allow guessing. Only an administrator's upstream gets it, on a site that never
-// asks for one.
+// withholdPassword removes HTTP Basic credentials that name a local account, since a logged-in
+// client sends them for every path. The password is not checked: that would count an upstream's own
+// logins as failures, or allow guessing. The credentials are passed only to an administrator's
+// upstream on a site that never requires a login.
 func (v *Visit) withholdPassword(r *http.Request, to *rules.Rule) {
 	user, _, given := r.BasicAuth()
 	if !given || to != nil && v.release.trusts(to) && !v.hasLogin() {
@@ -140,7 +143,7 @@ func (v *Visit) withholdPassword(r *http.Request, to *rules.Rule) {
 	}
 	if kind := storage.KindOf(err); kind != storage.KindNotFound && kind != storage.KindInvalid {
 		r.Header.Del("Authorization")
-		v.note = "Authorization names an account and was not passed on"
+		v.note = "the Authorization header names an account and was not passed on"
 	}
 }
 
@@ -149,8 +152,8 @@ func (v *Visit) hasLogin() bool {
 		slices.ContainsFunc(v.release.rules, func(r *rules.Rule) bool { return r.Allow != nil })
 }
 
-// Login returns the account whose password a request has, and its identity, or zero values. An
-// account with a second factor needs an app password.
+// Login authenticates a request's HTTP Basic credentials. It returns zero values if they are
+// missing or wrong. An account with a second factor must use an app password.
 func (s *Server) Login(
 	r *http.Request, client netip.Addr, service auth.Service,
 ) (account storage.Account, who auth.Identity, err error) {
@@ -174,9 +177,9 @@ func (s *Server) Login(
 	return account, who, err
 }
 
-// Basic is [Server.Login] without the identity.
+// Basic is like [Server.Login] but does not return the identity.
 //
-// Deprecated: a request needs the identity to end with its password.
+// Deprecated: Use Login. The identity is needed to end a request when its password is revoked.
 func (s *Server) Basic(
 	r *http.Request, client netip.Addr, service auth.Service,
 ) (storage.Account, error) {
@@ -188,7 +191,8 @@ func channel(client netip.Addr, service auth.Service) auth.Channel {
 	return auth.Channel{Remote: &net.TCPAddr{IP: client.AsSlice()}, Secure: true, Service: service}
 }
 
-// askToLogIn reports whether it has sent a browser to the webmail.
+// askToLogIn redirects a browser to the webmail's login, or challenges another client for HTTP
+// Basic. It reports whether it redirected.
 func (v *Visit) askToLogIn(w http.ResponseWriter, r *http.Request) bool {
 	if wantsPage(r) {
 		v.sendToWebmail(w, r, v.asked.RequestURI())
@@ -208,10 +212,12 @@ func (v *Visit) sendToWebmail(w http.ResponseWriter, r *http.Request, next strin
 	http.Redirect(w, r, to, http.StatusSeeOther)
 }
 
-// challenge stands for a nonce in URLs, as in PKCE: a history or a proxy's log redeems no ticket.
+// challenge returns the hash that represents a nonce in URLs, as in PKCE, so that a ticket cannot
+// be redeemed from a browser history or proxy log.
 func challenge(nonce string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(nonce))) }
 
-// Handoff returns the way back to a site for a request to [HandoffPath]; nil: no such site.
+// Handoff returns the URL, with a login ticket, that leads from [HandoffPath] back to a site. It
+// returns nil if there is no such site.
 func (s *Server) Handoff(r *http.Request, session storage.WebSession) (*url.URL, error) {
 	query := r.URL.Query()
 	e := s.table(r.Context()).hosts[query.Get("host")]
@@ -224,7 +230,7 @@ func (s *Server) Handoff(r *http.Request, session storage.WebSession) (*url.URL,
 		RawQuery: url.Values{"ticket": {ticket}, "next": {query.Get("next")}}.Encode()}, err
 }
 
-// serveOwn answers the paths that every site has.
+// serveOwn serves the login and logout paths under /.trivet/, which every site has.
 func (v *Visit) serveOwn(w http.ResponseWriter, r *http.Request) error {
 	if !v.private() {
 		return errInsecure

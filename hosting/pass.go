@@ -12,8 +12,8 @@ import (
 	"trivet/storage"
 )
 
-// pass names a session of the webmail to one environment. It is worth nothing elsewhere, nor once
-// that session has ended.
+// pass is a token that ties a webmail session to one environment. It is invalid elsewhere, and once
+// the session has ended.
 type pass struct{ account, session, expires int64 }
 
 // seal signs a pass for a purpose.
@@ -28,7 +28,7 @@ func (e *environment) seal(ctx context.Context, p pass, purpose string) (string,
 	return fmt.Sprintf("%s.%x", text, mac.Sum(nil)), nil
 }
 
-// unseal returns the zero value for what is forged or has expired.
+// unseal verifies a sealed pass. It returns the zero pass if it is forged or expired.
 func (e *environment) unseal(ctx context.Context, sealed, purpose string) (p pass, err error) {
 	_, _ = fmt.Sscanf(sealed, "%d.%d.%d.", &p.account, &p.session, &p.expires) // compared below
 	genuine, err := e.seal(ctx, p, purpose)
@@ -38,7 +38,7 @@ func (e *environment) unseal(ctx context.Context, sealed, purpose string) (p pas
 	return p, nil
 }
 
-// enterByPass makes the account of a pass the user, if its session still lasts.
+// enterByPass logs in the pass's account if its session is still valid.
 func (v *Visit) enterByPass(ctx context.Context, p pass) error {
 	cfg := &v.server.cfg
 	sessions, err := cfg.Store.WebSessions(ctx, p.account)
@@ -50,7 +50,7 @@ func (v *Visit) enterByPass(ctx context.Context, p pass) error {
 	if err != nil || account.Disabled {
 		return err
 	}
-	// A node that is cut off trusts no session, but still serves what is public.
+	// A node without a quorum trusts no session, but still serves public content.
 	who, err := cfg.Connections.Session(account, channel(v.Client, auth.ServiceSite), sessions[i])
 	if err == nil {
 		v.enter(account, who)

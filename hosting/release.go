@@ -18,17 +18,17 @@ import (
 // grace is how long the scripts and images of a deployment are served after it was replaced.
 const grace = 10 * time.Minute
 
-// environment answers for the host names of one.
+// environment handles requests for the host names of one site environment.
 type environment struct {
 	*storage.SiteEnvironment
 	server *Server
 	table  *table
 	site   *storage.Site
 	log    *sitelog.Log
-	shown  []*release // like Releases, as far as they are in their grace; at least one
+	shown  []*release // the current release, then those still in their grace period
 }
 
-// releaseKey is all that a release depends on.
+// releaseKey holds everything that a release depends on.
 type releaseKey struct {
 	site        int64
 	environment string
@@ -36,14 +36,14 @@ type releaseKey struct {
 	siteRules   string
 }
 
-// release is a deployment under a site's rules, with what is counted and known of upstreams. It is
-// loaded at its first request, and passes from table to table.
+// release is a deployment combined with its site's rules, rate counters and upstream state. It is
+// loaded on its first request and carried over when the host table is rebuilt.
 type release struct {
 	key      releaseKey
 	inFlight atomic.Int32
 	limiter  limiter
 
-	loading sync.Mutex // of what follows
+	loading sync.Mutex // guards the fields below
 	*Deployment
 	rules    []*rules.Rule // the site's, then the deployment's
 	fallback string
@@ -62,7 +62,8 @@ func (e *environment) adoptReleases(old *table) {
 	}
 }
 
-// settled returns the environment with the deployment that its database has been migrated for.
+// settled finishes any pending switch and returns the environment whose deployment matches the
+// database's migrations.
 func (e *environment) settled(ctx context.Context) (*environment, error) {
 	if e.Database == "" || e.server.cfg.FinishSwitch == nil {
 		return e, nil
@@ -73,7 +74,7 @@ func (e *environment) settled(ctx context.Context) (*environment, error) {
 
 func (e *environment) inGrace(i int) bool { return time.Since(e.Releases[i-1].At) < grace }
 
-// load returns the i-th of those shown, the current one first.
+// load returns e.shown[i], loading it if necessary. Index 0 is the current release.
 func (e *environment) load(ctx context.Context, i int) (*release, error) {
 	r := e.shown[i]
 	r.loading.Lock()
@@ -89,7 +90,7 @@ func (e *environment) load(ctx context.Context, i int) (*release, error) {
 		return nil, err
 	}
 	if r.Refusal != nil {
-		e.Log(sitelog.Warn, fmt.Sprintf("deployment %d is shown without its server code: %v",
+		e.Log(sitelog.Warn, fmt.Sprintf("deployment %d is served without its server code: %v",
 			r.Number, r.Refusal))
 	}
 	r.rules = slices.Concat(own.Rules, r.Config.Rules)
@@ -107,7 +108,7 @@ func (e *environment) load(ctx context.Context, i int) (*release, error) {
 	return r, nil
 }
 
-// trusts reports whether a rule is an administrator's.
+// trusts reports whether a rule was set by an administrator.
 func (r *release) trusts(rule *rules.Rule) bool {
 	return r.Trusted || slices.Contains(r.rules[:len(r.rules)-len(r.Config.Rules)], rule)
 }

@@ -17,43 +17,45 @@ import (
 	"trivet/storage"
 )
 
-// cacheBytes is how much of the sites' files stays in memory.
+// cacheBytes is the size of the in-memory cache of site files.
 const cacheBytes = 64 << 20
 
-// Node is what a [Server] needs of its node.
+// Node is the part of the node that a [Server] uses.
 type Node interface {
-	// WebHost is its name, with the port of https unless that is 443; nil: it has no https.
+	// WebHost returns a function that gives the node's host name, with the HTTPS port unless it is
+	// 443. It returns nil if the node does not serve HTTPS.
 	WebHost() func() string
-	// OwnsName reports whether a host name is a node's, or in a certificate of the operator's.
+	// OwnsName reports whether host is a node's name or is in a certificate supplied by the
+	// operator.
 	OwnsName(ctx context.Context, host string) bool
-	// CatchUp waits briefly for what other nodes have applied already.
+	// CatchUp waits briefly for this node to apply what other nodes have applied.
 	CatchUp(ctx context.Context)
-	// LoginKey is the secret with which all nodes sign logins.
+	// LoginKey returns the secret with which all nodes sign logins.
 	LoginKey(ctx context.Context) ([]byte, error)
 	// LogOf returns this node's log of a site.
 	LogOf(site int64) *sitelog.Log
 }
 
-// Config is what a [Server] works with.
+// Config holds the dependencies of a [Server].
 type Config struct {
 	Node  Node
 	Store *storage.Store
 	Auth  func() *auth.Authenticator // returns nil while the node starts
-	// Connections end requests with their credentials; nil: nothing does.
+	// Connections, if not nil, ends requests whose credentials are revoked.
 	Connections *auth.Connections
 	// Trusted connects to the upstreams of administrators, Untrusted to those of others.
 	Trusted, Untrusted proxy.Dial
-	// App answers for a deployment with an application.
+	// App serves requests for a deployment that has an application.
 	App func(http.ResponseWriter, *http.Request, *Visit)
-	// FinishSwitch makes a switch whose migrations have run, if there is one. It may be nil.
+	// FinishSwitch completes a pending deployment switch whose migrations have run. It may be nil.
 	FinishSwitch func(ctx context.Context, site *storage.Site, environment string) error
-	// Submit stores and mails what a form has sent.
+	// Submit stores and mails a form submission.
 	Submit func(context.Context, *Visit, *rules.Form, *form.Submission) error
 }
 
 // Server answers the requests of all sites.
 type Server struct {
-	// Gate holds requests back for the listeners that it prefers.
+	// Gate delays site requests in favour of higher-priority listeners.
 	Gate *priority.Gate
 
 	cfg                Config
@@ -74,7 +76,7 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// Load reads a deployment from the state. Number 0 is the empty one of a new environment.
+// Load reads a deployment from the state. Number 0 is a new environment's empty deployment.
 func (s *Server) Load(ctx context.Context, site *storage.Site, number int) (*Deployment, error) {
 	stored, kept := site.Deployment(number)
 	files, err := s.cfg.Store.Sites.Files(ctx, stored.ID)

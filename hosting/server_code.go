@@ -13,11 +13,12 @@ import (
 	"trivet/hosting/static"
 )
 
-// Code that was written for a server, and is no application here, must not be served as files.
+// This file detects server code that Trivet does not run, because it must not be served as static
+// files.
 
 const script = `\.([cm]?[jt]s|[jt]sx)`
 
-// Names, relative to the top of a project.
+// Patterns for file names, relative to the top of a project.
 var (
 	wranglerFile = regexp.MustCompile(`(?i)(^|/)wrangler(\.[\w-]+)?\.(toml|jsonc?)$`)
 	workerBuild  = regexp.MustCompile(`(?i)(^|/)_worker(` + script + `|\.bundle)([./]|$)`)
@@ -33,7 +34,7 @@ var (
 	sourceFile = regexp.MustCompile(`(?i)(` + script + `|\.(py|json|map|ya?ml))$`)
 )
 
-// Contents.
+// Patterns for file contents.
 var (
 	wranglerMain = regexp.MustCompile(`(?m)(?:^|[{,])\s*"?main"?\s*[=:]\s*["']([^"'\n]+)`)
 	fetchHandler = regexp.MustCompile(`(?s)\bfetch\b.*(new\s+Response\b|\bResponse\.\w+\(|\benv\.)`)
@@ -50,17 +51,17 @@ var (
 
 // serverCode is a program that was found among the files.
 type serverCode struct {
-	file  string // by which it was recognised
+	file  string // the file that identified the program
 	entry string // where it starts; empty: unknown
 	// project is the folder that may hold its sources, with a final slash unless it is the top.
 	project string
-	bundled bool // a build has put all of it into the entry and what that imports
-	// optional: it may be only a tool beside the site, which does no harm unless it is served.
+	bundled bool // the entry and its imports contain the whole program
+	// optional means that it may be just a tool beside the site, harmless unless it is served.
 	optional bool
 	advice   string
 }
 
-// folder returns the first folder within the project that the entry is in; empty: there is none.
+// folder returns the project's top-level folder that contains the entry, or "".
 func (c *serverCode) folder() string {
 	if first, _, nested := strings.Cut(strings.TrimPrefix(c.entry, c.project), "/"); nested {
 		return c.project + first + "/"
@@ -76,10 +77,11 @@ type codeFinder struct {
 	read  ReadFile
 	err   error // of the first file that could not be read
 
-	references map[string]map[string]bool // of the index.html of each folder
+	references map[string]map[string]bool // files referenced by each folder's index.html
 }
 
-// scanned is how much is searched at each end of a large file: imports come first, exports last.
+// scanned is the number of bytes searched at each end of a large file: imports come first, exports
+// last.
 const scanned = 128 << 10
 
 func (f *codeFinder) text(name string) []byte {
@@ -121,7 +123,7 @@ func (d *Deployment) findServerCode(root string, read ReadFile) (map[string]bool
 	return withheld, f.err
 }
 
-// top returns the folder that all files are in, as when a project was compressed with its folder.
+// top returns the folder that contains all files, as in a project zipped with its folder, or "".
 func (f *codeFinder) top() string {
 	if len(f.names) == 0 || f.root != "" {
 		return ""
@@ -136,8 +138,8 @@ func (f *codeFinder) top() string {
 	return top
 }
 
-// recognise returns the program that a file belongs to, or nil. What lies in a folder within public/
-// is taken to be meant for visitors, unless it is a built Worker.
+// recognise returns the program that a file belongs to, or nil. Files in subfolders of public/ are
+// assumed to be meant for visitors, unless they are a built Worker.
 func (f *codeFinder) recognise(name, top string) *serverCode {
 	public := f.root != "" && strings.HasPrefix(name, f.root)
 	if public {
@@ -163,7 +165,7 @@ func (f *codeFinder) recognise(name, top string) *serverCode {
 	return f.otherServer(name, top)
 }
 
-// runIt is the advice for a Worker that starts at a file.
+// runIt returns advice on running a Worker with the given entry point.
 func runIt(entry string) string {
 	return fmt.Sprintf("To run it, add a file app.ts with the line "+
 		"\"export { default } from './%s'\", put what visitors may see into public/, "+
@@ -196,7 +198,7 @@ func (f *codeFinder) wranglerProject(name string) *serverCode {
 	return code
 }
 
-// loaded reports whether the first page of a folder refers to a file, as it does to its scripts.
+// loaded reports whether a folder's index.html references a file, for example as a script.
 func (f *codeFinder) loaded(name, top string) bool {
 	if f.references[top] == nil {
 		f.references[top] = map[string]bool{}
@@ -245,8 +247,8 @@ func (f *codeFinder) otherServer(name, top string) *serverCode {
 			"Remove it, or put what visitors may see into public/; an application starts at app.ts"}
 }
 
-// withhold returns the files that may belong to programs. Only deployments of earlier releases are
-// ever shown with such code, and their pages keep working as far as possible.
+// withhold returns the files that may belong to server programs. Only deployments from earlier
+// releases can contain such code, and their pages should keep working as far as possible.
 func (f *codeFinder) withhold(found []*serverCode) map[string]bool {
 	withheld, projects, folders := map[string]bool{}, map[string]bool{}, map[string]string{}
 	for _, code := range found {
@@ -269,14 +271,14 @@ func (f *codeFinder) withhold(found []*serverCode) map[string]bool {
 	return withheld
 }
 
-// inProject reports whether a file in the folder of a project is unlikely to be meant for visitors.
-// Without a first page, that is everything but other pages and their styles and images.
+// inProject reports whether a file in a project's folder is unlikely to be meant for visitors.
+// Without an index.html, that is everything except pages and their styles and images.
 func (f *codeFinder) inProject(name, project string) bool {
 	return notForBrowsers.MatchString(name) || !f.has(project+"index.html") &&
 		(sourceFile.MatchString(name) || path.Ext(name) != ".html" && !static.IsAsset(name))
 }
 
-// withholdImports adds a source file, and those that it imports by relative paths.
+// withholdImports adds a source file and, recursively, its relative imports to withheld.
 func (f *codeFinder) withholdImports(name string, withheld map[string]bool) {
 	if withheld[name] || !f.has(name) || !sourceFile.MatchString(name) {
 		return

@@ -14,16 +14,16 @@ import (
 	"trivet/storage"
 )
 
-// The settings of the web server, each a list that commas separate.
+// Names of the web server's settings. Lists are comma-separated.
 const (
 	SettingWebmailNames   = "webmail-names"
 	SettingTrustedProxies = "trusted-proxies"
-	// SettingHadSites keeps the webmail off a removed site's name, where its service worker may
-	// still run.
+	// SettingHadSites is set once a site has existed. It keeps the webmail off a removed site's
+	// host name, where the site's service worker may still run.
 	SettingHadSites = "had-sites"
 )
 
-// table is the host names as of one catalogue.
+// table maps host names to environments for one version of the site catalogue.
 type table struct {
 	catalogue *storage.SiteCatalogue
 	hosts     map[string]*environment
@@ -41,7 +41,7 @@ func (s *Server) table(ctx context.Context) *table {
 	}
 	s.rebuilding.Lock()
 	defer s.rebuilding.Unlock()
-	catalogue, err = s.cfg.Store.Sites.Catalogue(ctx) // never an older one than the table has
+	catalogue, err = s.cfg.Store.Sites.Catalogue(ctx) // reread: it may have changed meanwhile
 	if old := s.current.Load(); err == nil && old.catalogue != catalogue {
 		s.current.Store(s.newTable(catalogue, old))
 	}
@@ -71,7 +71,7 @@ func List(c *storage.SiteCatalogue, setting string) []string {
 	return strings.FieldsFunc(c.Settings[setting], func(r rune) bool { return r == ',' })
 }
 
-// Reserved reports whether a host name belongs to mail, whatever the nodes are called.
+// Reserved reports whether a host name is reserved for mail services, independently of node names.
 func Reserved(c *storage.SiteCatalogue, host string) bool {
 	label, domain, dotted := strings.Cut(host, ".")
 	_, notAddress := netip.ParseAddr(host)
@@ -84,7 +84,7 @@ func hostName(authority string) string {
 	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: authority}).Hostname(), "."))
 }
 
-// IsSite reports whether a name is a site's.
+// IsSite reports whether a host name belongs to a site.
 func (s *Server) IsSite(ctx context.Context, name string) bool {
 	return s.table(ctx).hosts[hostName(name)] != nil
 }
@@ -96,8 +96,8 @@ var (
 	davDiscovery = regexp.MustCompile(`^/\.well-known/(cal|card)dav/?$`)
 )
 
-// Route returns the handler of a request for a site. For any other request it says whether the
-// webmail's pages are shown.
+// Route returns the handler for a site's request. For any other request it returns nil and reports
+// whether the webmail's pages may be served.
 func (s *Server) Route(r *http.Request) (site http.Handler, pages bool) {
 	t, host := s.table(r.Context()), hostName(r.Host)
 	if t.mark != "" && strings.Contains(strings.Join(r.Header["Cdn-Loop"], ","), t.mark) {
@@ -123,8 +123,9 @@ func refuseLoop(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "the upstream is this server itself", http.StatusLoopDetected)
 }
 
-// showsPages is true of every name until there is a site or a list of names, since nobody knows by
-// which names an installation is reached. A proxy in front has its own table of hosts.
+// showsPages reports whether the webmail is served at host. Until a site or a list of webmail names
+// exists, every name qualifies, since the installation's names are unknown. Requests through a
+// front proxy qualify too, because the proxy has its own host table.
 func (s *Server) showsPages(t *table, r *http.Request, host string) bool {
 	peer := peerOf(r)
 	relayed := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil ||

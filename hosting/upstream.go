@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	// upstreamPatience is how long an upstream may be silent, unless its rule says otherwise.
-	upstreamPatience = 2 * time.Minute
-	// statusClientGone is nginx's status for a client that did not wait. Only the log sees it.
+	// upstreamTimeout is how long an upstream may be silent, unless its rule overrides it.
+	upstreamTimeout = 2 * time.Minute
+	// statusClientGone is logged when the client disconnects, as in nginx.
 	statusClientGone = 499
 	parallelChecks   = 16
 )
 
-// pool returns the upstreams of the first rule that has some, or nil.
+// pool returns the upstream pool of the first rule that routes the request, or nil.
 func (v *Visit) pool(r *http.Request) *proxy.Pool {
 	for _, rule := range v.release.rules {
 		if pool := v.release.pools[rule]; pool != nil && rule.Routes(r.URL.Path) {
@@ -37,7 +37,8 @@ func (v *Visit) pool(r *http.Request) *proxy.Pool {
 	return nil
 }
 
-// introduce tells the upstreams of a rule who asks, or for nil the application.
+// introduce sets the forwarding headers for a rule's upstreams, or for the application if to is
+// nil.
 func (v *Visit) introduce(r *http.Request, to *rules.Rule) {
 	dropForged(r.Header)
 	v.withholdPassword(r, to)
@@ -66,7 +67,7 @@ func (v *Visit) forward(w http.ResponseWriter, r *http.Request, pool *proxy.Pool
 	if !slices.Contains(v.matched, rule) {
 		v.matched = append(v.matched, rule)
 	}
-	r = v.exchange.Watch(r, cmp.Or(rule.Timeout.Duration, upstreamPatience))
+	r = v.exchange.Watch(r, cmp.Or(rule.Timeout.Duration, upstreamTimeout))
 	err := pool.Forward(w, r, func(out *http.Request) {
 		v.introduce(out, rule)
 		out.Header.Add("Cdn-Loop", v.table.mark)
@@ -83,8 +84,8 @@ func (v *Visit) forward(w http.ResponseWriter, r *http.Request, pool *proxy.Pool
 	return &refusal{http.StatusBadGateway, "the program behind this site does not answer", err}
 }
 
-// serveRoot answers with a file of a document root, or applies the rules for the script that will
-// run: /uploads/a/ is /uploads/a/index.php.
+// serveRoot serves a static file from a document root, or enforces the rules for the script that
+// will run: /uploads/a/ runs /uploads/a/index.php.
 func (v *Visit) serveRoot(w http.ResponseWriter, r *http.Request, pool *proxy.Pool) (bool, error) {
 	prefix, name := pool.Split(r.URL.Path)
 	if fastcgi.ServeAsset(w, r, pool.Rule.Root, name) {
@@ -113,7 +114,7 @@ func (s *Server) Roots(ctx context.Context) (roots []string) {
 	return slices.Compact(roots)
 }
 
-// CheckUpstreams runs the health checks of all rules that have one, or tries all upstreams. It
+// CheckUpstreams runs the configured health checks or, if all is set, checks every upstream. It
 // returns the results by main host name.
 func (s *Server) CheckUpstreams(ctx context.Context, all bool) map[string][]proxy.Health {
 	var mu sync.Mutex

@@ -15,10 +15,10 @@ import (
 	"trivet/storage"
 )
 
-// maxInFlight bounds the requests of one environment that a node works on, WebSockets included.
+// maxInFlight limits one environment's concurrent requests on a node, including WebSockets.
 const maxInFlight = 2048
 
-// maxPath bounds what is matched against every pattern, in bytes.
+// maxPath is the length limit in bytes of a path, which is matched against every pattern.
 const maxPath = 4096
 
 // Visit is one request to a site.
@@ -34,15 +34,15 @@ type Visit struct {
 	release  *release
 	exchange *pace.Exchange
 	asked    *url.URL      // before any rewriting
-	file     string        // the path of the file that asked leads to, if any
-	matched  []*rules.Rule // those that hold for it
+	file     string        // path of the file that the URL maps to, if any
+	matched  []*rules.Rule // rules that apply to this visit
 	nonce    string        // of a login that is under way
 	login    login
 	problem  string // for the log
 	note     string // for the log, if there is no problem
 }
 
-// refusal is an answer other than the one asked for. Visitors read its text, the log has its cause.
+// refusal is an error response. The visitor sees text, and cause goes to the log.
 type refusal struct {
 	status int
 	text   string
@@ -103,13 +103,14 @@ func (v *Visit) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	return v.dispatch(w, r)
 }
 
-// Extend lets an application be silent for some time, beyond the server's deadline.
+// Extend lets an application stay silent for the given time, beyond the server's deadline.
 func (v *Visit) Extend(silence time.Duration) { v.exchange.Extend(silence) }
 
-// private reports whether nobody can read along.
+// private reports whether the connection is safe from eavesdropping: HTTPS or loopback.
 func (v *Visit) private() bool { return v.Scheme == "https" || v.Client.IsLoopback() }
 
-// redirectToMain leads to https and to the first of the host names.
+// redirectToMain redirects to HTTPS and the main host name if necessary, and reports whether it
+// did.
 func (v *Visit) redirectToMain(w http.ResponseWriter, r *http.Request) bool {
 	if hostName(r.Host) == v.Hosts[0] && (v.private() || v.server.cfg.Node.WebHost() == nil) {
 		return false
@@ -145,7 +146,7 @@ func (v *Visit) dispatch(w http.ResponseWriter, r *http.Request) error {
 	return v.follow(w, r, line, to)
 }
 
-// follow does what a line of _redirects says.
+// follow applies a line of _redirects.
 func (v *Visit) follow(
 	w http.ResponseWriter, r *http.Request, line *rules.Redirect, to *url.URL,
 ) error {

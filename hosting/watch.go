@@ -9,10 +9,10 @@ import (
 	"trivet/storage"
 )
 
-// login ends a visit when its user's credential, role or rule is taken away. WebSockets and streams
-// last for hours.
+// login ends a visit when its user's credential, role or access is revoked. This matters because
+// WebSockets and streams can last for hours.
 type login struct {
-	cancel    context.CancelCauseFunc // of the request; nil: it has no credentials
+	cancel    context.CancelCauseFunc // cancels the request; nil if it has no credentials
 	watch     *auth.Connection        // nil until somebody has logged in
 	spellings []string                // of the paths that were admitted
 }
@@ -40,8 +40,8 @@ func (v *Visit) enter(account storage.Account, who auth.Identity) {
 	v.requireAdmission()
 }
 
-// requireAdmission ends the visit when its user would no longer be admitted to the environment, or
-// to a path that was admitted so far.
+// requireAdmission arranges for the visit to end when its user loses access to the environment or
+// to any path admitted so far.
 func (v *Visit) requireAdmission(spellings ...string) {
 	v.login.spellings = append(v.login.spellings, spellings...)
 	if v.login.watch == nil {
@@ -58,7 +58,7 @@ func (v *Visit) requireAdmission(spellings ...string) {
 	})
 }
 
-// environment returns that of a site, or nil.
+// environment returns a site's named environment, or nil.
 func (t *table) environment(site int64, name string) *environment {
 	i := slices.IndexFunc(t.catalogue.Sites, func(s *storage.Site) bool { return s.ID == site })
 	if i < 0 {
@@ -70,7 +70,7 @@ func (t *table) environment(site int64, name string) *environment {
 	return nil
 }
 
-// admits reports whether the roles and the current rules let an account see some paths.
+// admits reports whether the roles and current rules allow an account to access the given paths.
 func (e *environment) admits(ctx context.Context, id int64, spellings []string) (bool, error) {
 	store := e.server.cfg.Store
 	account, err := store.Account(ctx, id)

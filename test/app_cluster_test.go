@@ -73,7 +73,7 @@ func TestAppSwitchStandsOnceMigrated(t *testing.T) {
 		"migrations/1.sql": "CREATE VIEW vote AS SELECT 1"}
 	appSays(n, "site deploy club "+files.folder(t), "a form will not work")
 	files["index.html"] = "two"
-	siteRefused(n, "make the table", "site", "deploy", "club", files.folder(t))
+	siteRefused(n, "create the table", "site", "deploy", "club", files.folder(t))
 	newSiteVisitor(n).get("/").is(200, "one")
 }
 

@@ -15,16 +15,16 @@ import (
 //go:embed js
 var scripts embed.FS
 
-// modules are the files in js, each after those that it imports.
+// modules lists the files in js in dependency order.
 var modules = []string{
 	"idl", "loop", "events", "console", "readable", "writable", "encoding", "url", "blob", "clone",
 	"headers", "body", "fetch", "crypto", "database", "env", "main",
 }
 
 const (
-	// opTimer is the frame that the loop gives itself when a timer is due.
+	// opTimer is the operation of the frame that the loop generates when a timer is due.
 	opTimer = "timer"
-	// longTurn is the time after which output no longer waits for that of other turns.
+	// longTurn is the turn duration above which output is flushed at once instead of batched.
 	longTurn = time.Millisecond
 )
 
@@ -35,16 +35,16 @@ type loop struct {
 	setup   wire.Setup
 	program *bundle.Program
 	isolate *quickjs.Isolate
-	// What main.js exports.
+	// Functions exported by main.js.
 	dispatch, settle, rejected quickjs.Value
 
-	accounts map[uint32]*account // of the events that run
-	ended    []uint32            // in this turn
+	accounts map[uint32]*account // by ID of running event
+	ended    []uint32            // events that ended in this turn
 	alarm    time.Time           // when the next timer is due; zero: there is none
-	sleeper  uint32              // whose that timer is
+	sleeper  uint32              // the event that owns that timer
 }
 
-// account is an event's processor time.
+// account tracks an event's CPU time.
 type account struct{ used, limit time.Duration }
 
 func serve(node *link, m *meter, setup wire.Setup, load wire.Frame) (err error) {
@@ -106,7 +106,7 @@ func (l *loop) turn(f wire.Frame) error {
 	}
 	a := l.accounts[f.Event]
 	if a == nil {
-		return nil // it has ended while the frame was on its way
+		return nil // the event ended while the frame was in transit
 	}
 	before := a.used
 	err := l.run(f, a)
@@ -189,7 +189,7 @@ func (l *loop) send(f wire.Frame) error {
 	if f.Size() > l.setup.MaxFrame {
 		return errors.New(l.setup.TooLarge)
 	}
-	// An event beyond its limit has no more effects, whatever the program catches.
+	// An event over its limit must have no further effects, even if the program catches the error.
 	if f.Event != l.meter.event || !l.Interrupted() {
 		l.node.send(f)
 	}

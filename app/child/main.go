@@ -28,7 +28,7 @@ func Main() int {
 }
 
 func run() error {
-	_ = os.WriteFile("/proc/self/comm", []byte("trivet-app"), 0) // or top calls it exe
+	_ = os.WriteFile("/proc/self/comm", []byte("trivet-app"), 0) // otherwise top shows "exe"
 	node, err := connect()
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func build(node *link, setup wire.Setup) error {
 	return node.flush()
 }
 
-// link is the pipes to the node.
+// link holds the pipes to the node.
 type link struct {
 	pipe *os.File
 	in   *bufio.Reader
@@ -118,7 +118,7 @@ func (l *link) flush() error {
 	return l.out.Flush()
 }
 
-// receive returns the next frame. What was sent is flushed before it waits.
+// receive returns the next frame. It flushes pending output before blocking.
 func (l *link) receive() (wire.Frame, error) {
 	if l.in.Buffered() == 0 {
 		if err := l.flush(); err != nil {
@@ -128,7 +128,7 @@ func (l *link) receive() (wire.Frame, error) {
 	return wire.Read(l.in, math.MaxInt32)
 }
 
-// quietFor waits for input, and reports whether the time has passed without any.
+// quietFor waits up to d for input and reports whether none arrived.
 func (l *link) quietFor(d time.Duration) bool {
 	if l.in.Buffered() > 0 || l.flush() != nil {
 		return false

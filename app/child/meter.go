@@ -10,16 +10,16 @@ import (
 	"trivet/app/wire"
 )
 
-// grace is how long the engine gets to stop by itself. It cannot while it parses, or computes
-// with large integers.
+// grace is how long the engine is given to stop by itself. It cannot be interrupted while parsing
+// or computing with large integers.
 const grace = 100 * time.Millisecond
 
-// meter measures the processor time of the turn that runs.
+// meter measures the CPU time of the current turn.
 type meter struct {
 	mu      sync.Mutex
 	running bool
 	event   uint32
-	origin  time.Duration // the process's time at which the event would have used none
+	origin  time.Duration // process CPU time minus the event's CPU time
 	limit   time.Duration
 }
 
@@ -29,7 +29,7 @@ func processTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// startMeter starts a watchdog too, which ends the process when a turn does not stop.
+// startMeter returns a meter and starts a watchdog that exits the process if a turn does not stop.
 func startMeter(node *link) *meter {
 	m := &meter{}
 	go func() {
@@ -52,7 +52,7 @@ func (m *meter) begin(event uint32, used, limit time.Duration) {
 	m.running, m.event, m.origin, m.limit = true, event, processTime()-used, limit
 }
 
-// end returns what the event has used in all.
+// end stops the meter and returns the event's total CPU time.
 func (m *meter) end() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -60,10 +60,10 @@ func (m *meter) end() time.Duration {
 	return processTime() - m.origin
 }
 
-// over is for the goroutine that began the turn.
+// over reports whether the turn is over its limit. Only the turn's goroutine may call it.
 func (m *meter) over() bool { return m.running && processTime()-m.origin > m.limit }
 
-// exempt does work within a turn that is not the event's to pay for.
+// exempt runs work without charging its CPU time to the event.
 func (m *meter) exempt(work func()) {
 	defer m.begin(m.event, m.end(), m.limit)
 	work()

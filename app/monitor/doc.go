@@ -1,6 +1,6 @@
-// Package monitor keeps what an application has done on this node: totals, errors in groups, and
-// the traces of its last events.
+// Package monitor records an application's activity on this node: totals, grouped errors and the
+// traces of recent events.
 //
-// It is bounded, in memory and never replicated; a reader merges the [Report] of every node. It
-// imports nothing of ours.
+// The data is bounded, held in memory and not replicated; a reader merges the [Report] of every
+// node. The package imports no other Trivet package.
 package monitor

@@ -14,7 +14,7 @@ const (
 	keptGroups = 50
 )
 
-// Trace is one event: a request, a message, a scheduled run, or the start of the application.
+// Trace records one event: a request, a message, a scheduled run or the application's start.
 type Trace struct {
 	ID         string        `json:"id"`
 	Start      time.Time     `json:"start"`
@@ -23,7 +23,7 @@ type Trace struct {
 	Status     int           `json:"status,omitempty"`
 	Duration   time.Duration `json:"duration_ns"`
 	CPU        time.Duration `json:"cpu_ns"`
-	Memory     int64         `json:"memory_bytes"` // the peak of the isolate
+	Memory     int64         `json:"memory_bytes"` // peak heap size of the isolate
 	Error      string        `json:"error,omitempty"`
 	Spans      []Span        `json:"spans,omitempty"`
 }
@@ -37,7 +37,7 @@ type Span struct {
 	Error    string        `json:"error,omitempty"`
 }
 
-// Group is the errors of one type from one place.
+// Group aggregates errors of the same type and source location.
 type Group struct {
 	Key   string    `json:"key"`
 	Count int64     `json:"count"`
@@ -45,7 +45,7 @@ type Group struct {
 	Last  Trace     `json:"last"`
 }
 
-// Usage is the sum of events.
+// Usage holds the totals and peaks of a set of events.
 type Usage struct {
 	Events     int64         `json:"events"`
 	Failures   int64         `json:"failures"`
@@ -55,10 +55,10 @@ type Usage struct {
 	PeakMemory int64         `json:"peak_memory_bytes"`
 }
 
-// MeanCPU is the processor time of an average event.
+// MeanCPU returns the mean CPU time per event.
 func (u Usage) MeanCPU() time.Duration { return u.CPU / time.Duration(max(u.Events, 1)) }
 
-// MeanDuration is the wall time of an average event.
+// MeanDuration returns the mean wall time per event.
 func (u Usage) MeanDuration() time.Duration { return u.Duration / time.Duration(max(u.Events, 1)) }
 
 func (u *Usage) add(other Usage) {
@@ -70,10 +70,10 @@ func (u *Usage) add(other Usage) {
 	u.PeakMemory = max(u.PeakMemory, other.PeakMemory)
 }
 
-// Millis writes a duration for people.
+// Millis formats a duration in milliseconds for display.
 func Millis(d time.Duration) string { return fmt.Sprintf("%.1f ms", d.Seconds()*1000) }
 
-// Report is what monitors hold, the newest first.
+// Report holds the data of one or more monitors. Errors and traces are sorted newest first.
 type Report struct {
 	Usage  Usage   `json:"usage"`
 	Errors []Group `json:"errors"`
@@ -121,7 +121,7 @@ var (
 	numbers  = regexp.MustCompile(`\d+`)
 )
 
-// keyOf leaves out what differs between the occurrences of an error.
+// keyOf returns an error's grouping key, which omits details that vary between occurrences.
 func keyOf(text string) string {
 	if frame := topFrame.FindStringSubmatch(text); frame != nil {
 		return text[:strings.IndexAny(text, ":\n")] + " " + frame[1]
@@ -129,10 +129,10 @@ func keyOf(text string) string {
 	return numbers.ReplaceAllString(text, "N")
 }
 
-// Monitor is that of one environment. The zero value is ready.
+// Monitor records the events of one environment of a site. The zero value is ready to use.
 type Monitor struct {
 	mu   sync.Mutex
-	kept Report // its traces are a ring
+	kept Report // Traces is a ring buffer
 }
 
 // Add records an event that has ended.
@@ -154,7 +154,7 @@ func (m *Monitor) Add(t Trace) {
 	}
 }
 
-// Report returns a copy of what it holds.
+// Report returns a copy of the recorded data.
 func (m *Monitor) Report() (r Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -162,7 +162,7 @@ func (m *Monitor) Report() (r Report) {
 	return r
 }
 
-// Clear forgets everything.
+// Clear discards all recorded data.
 func (m *Monitor) Clear() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

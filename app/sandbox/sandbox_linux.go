@@ -19,10 +19,10 @@ const (
 	spareThreads = 512
 )
 
-// Enter confines all threads of this process, which may then have so many bytes of memory.
-// It reports whether Landlock applies.
+// Enter confines all threads of this process and limits it to memory bytes. It reports whether
+// Landlock is in effect.
 func Enter(memory int64) (landlock bool, err error) {
-	runtime.LockOSThread() // no_new_privs is the thread's until the filter spreads it
+	runtime.LockOSThread() // no_new_privs is per thread until the filter is synchronised
 	defer runtime.UnlockOSThread()
 	if err := closeStrays(); err != nil {
 		return false, fmt.Errorf("close descriptors: %w", err)
@@ -39,8 +39,8 @@ func Enter(memory int64) (landlock bool, err error) {
 	return landlock, nil
 }
 
-// closeStrays closes what has survived exec, and sockets, which libraries open when they are
-// initialised. The standard streams and the runtime's own descriptors stay.
+// closeStrays closes descriptors inherited through exec, and sockets that libraries opened during
+// initialisation. The standard streams and the runtime's own descriptors stay open.
 func closeStrays() error {
 	open, err := os.ReadDir("/proc/self/fd")
 	for _, entry := range open {
@@ -70,9 +70,9 @@ func limit(memory uint64) error {
 	)
 }
 
-// limitThreads keeps the process from using up the threads of its service, for want of which the
-// node would crash. The kernel counts all threads of the user, so the limit lies above the number
-// that the machine has now.
+// limitThreads prevents the process from exhausting the service's threads, which would crash the
+// node. The kernel counts all of the user's threads, so the limit is set above the machine's
+// current count.
 func limitThreads() error {
 	var machine unix.Sysinfo_t
 	var old unix.Rlimit

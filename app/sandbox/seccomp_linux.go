@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// harmless are the system calls that may have any arguments.
+// harmless lists the system calls that are allowed with any arguments.
 var harmless = []uint32{
 	unix.SYS_READ, unix.SYS_WRITE, unix.SYS_CLOSE, unix.SYS_EPOLL_PWAIT, unix.SYS_FUTEX,
 	unix.SYS_CLOCK_GETTIME, unix.SYS_GETTIMEOFDAY, unix.SYS_NANOSLEEP, unix.SYS_SCHED_YIELD,
@@ -46,12 +46,12 @@ func load(offset uint32) unix.SockFilter {
 	return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: offset}
 }
 
-// expect denies the call unless what was loaded is the value.
+// expect returns instructions that deny the call unless the accumulator equals value.
 func expect(value uint32) program {
 	return program{{Code: unix.BPF_JMP | unix.BPF_JEQ, K: value, Jt: 1}, deny}
 }
 
-// argument denies the call unless the masked bits of an argument have the value.
+// argument returns instructions that deny the call unless the masked argument equals value.
 func argument(index, mask, value uint32) program {
 	masked := program{load(offsetArguments + 8*index), {Code: unix.BPF_ALU | unix.BPF_AND, K: mask}}
 	return append(masked, expect(value)...)

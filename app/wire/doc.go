@@ -1,8 +1,8 @@
-// Package wire is the protocol between a node and the child process that runs an application.
+// Package wire defines the protocol between a node and the child process that runs an application.
 //
-// Both sides send a [Frame] at a time over a pipe. The node starts an event; the child makes calls
-// on its behalf, each of which gets one reply, and ends it with [Done]. Frames of different events
-// interleave. The node trusts nothing that it reads.
+// Each side sends one [Frame] at a time over a pipe. The node starts an event; the child makes
+// calls for the event, each of which gets one reply, and ends it with [Done]. Frames of different
+// events interleave. The node treats all input as untrusted.
 //
-// It imports nothing of ours.
+// The package imports no other Trivet package.
 package wire

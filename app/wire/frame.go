@@ -7,7 +7,7 @@ import (
 	"io"
 )
 
-// Frame is one message.
+// Frame is one protocol message.
 type Frame struct {
 	Op    string
 	Event uint32
@@ -16,13 +16,13 @@ type Frame struct {
 	Body  []byte
 }
 
-// prefixSize is that of Event, Call, and the lengths of Op, Head and Body.
+// prefixSize is the encoded size of Event, Call and the lengths of Op, Head and Body.
 const prefixSize = 5 * 4
 
-// ErrTooLarge is returned before any memory is spent on the frame.
+// ErrTooLarge is returned by [Read], before allocating, for a frame over the limit.
 var ErrTooLarge = errors.New("frame too large")
 
-// Size is the length of the frame without its prefix.
+// Size returns the length of the frame in bytes, excluding its prefix.
 func (f Frame) Size() int64 { return int64(len(f.Op) + len(f.Head) + len(f.Body)) }
 
 // Write buffers a frame. The next Flush of w reports errors.

@@ -2,10 +2,10 @@ package wire
 
 import "time"
 
-// Command is the argument that makes the binary a child.
+// Command is the command-line argument that runs the binary as a child.
 const Command = "app-child"
 
-// What the node sends. The first frame is Probe, Build or Load, with a [Setup].
+// Operations sent by the node. The first frame is Probe, Build or Load, with a [Setup].
 const (
 	Probe     = "probe" // the head of the answer says whether Landlock applies
 	Build     = "build"
@@ -20,24 +20,24 @@ const (
 	Cancel    = "cancel" // the event's time is up
 )
 
-// What the child sends, besides calls.
+// Operations sent by the child, other than calls.
 const (
-	Source  = "source" // asks for the file that the body names
+	Source  = "source" // requests the file named in the body
 	Built   = "built"
 	Log     = "log"
 	Respond = "respond"
-	Chunk   = "chunk" // an empty one ends the response
+	Chunk   = "chunk" // an empty chunk ends the response
 	Fail    = "fail"  // the handler, its response or the build failed; the body says why
 	Done    = "done"  // with a [Usage]
 )
 
-// The limits that the child notices.
+// Names of the limits that the child enforces.
 const (
 	LimitCPU    = "cpu"
 	LimitMemory = "memory"
 )
 
-// Setup is what a child needs to know first.
+// Setup configures a child. It is the head of the first frame.
 type Setup struct {
 	CPU         time.Duration     `json:"cpu"`
 	StartCPU    time.Duration     `json:"startCPU"` // for Build or Load
@@ -50,9 +50,9 @@ type Setup struct {
 	Files       []string          `json:"files,omitempty"`
 }
 
-// Usage is what an event has cost.
+// Usage holds the resources that an event used.
 type Usage struct {
 	CPU      time.Duration `json:"cpu"`
 	Memory   int64         `json:"memory"`
-	Exceeded string        `json:"exceeded,omitempty"` // the limit that ended it
+	Exceeded string        `json:"exceeded,omitempty"` // the limit that ended the event
 }

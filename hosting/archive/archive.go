@@ -24,20 +24,21 @@ const (
 	maxDirectory = 16 << 20
 )
 
-// Archive is a ZIP whose every entry was checked and read once.
+// Archive is a ZIP file whose entries have all been validated and read once.
 type Archive struct {
 	fs.FS
 	Paths []string // of its files, sorted, without hidden ones
 }
 
-// Open checks a ZIP. If all its files are in one folder with a site in it, that is the root.
+// Open validates a ZIP file. If all files are in one folder that contains a site, that folder
+// becomes the root.
 func Open(r io.ReaderAt, size int64) (*Archive, error) {
 	metered := &meter{r, maxDirectory}
 	z, err := zip.NewReader(metered, size)
-	if err != nil && !errors.Is(err, zip.ErrInsecurePath) { // which entry is said below
+	if err != nil && !errors.Is(err, zip.ErrInsecurePath) { // the entry is named by check below
 		return nil, fmt.Errorf("read the ZIP: %w", err)
 	}
-	metered.left = 2*size + maxDirectory // entries that overlap would take more
+	metered.left = 2*size + maxDirectory // overlapping entries would exceed this
 	c := checker{seen: map[string]string{}}
 	for _, f := range z.File {
 		if err := c.check(f); err != nil {
@@ -45,7 +46,7 @@ func Open(r io.ReaderAt, size int64) (*Archive, error) {
 		}
 	}
 	if len(c.paths) == 0 {
-		return nil, errors.New("there are no files")
+		return nil, errors.New("the archive has no files")
 	}
 	if z, err = zip.NewReader(r, size); err != nil {
 		return nil, err
@@ -54,7 +55,7 @@ func Open(r io.ReaderAt, size int64) (*Archive, error) {
 	return unwrap(&Archive{z, c.paths})
 }
 
-// meter fails once some bytes were read.
+// meter is a reader that fails after a limited number of bytes.
 type meter struct {
 	r    io.ReaderAt
 	left int64
@@ -76,7 +77,7 @@ type checker struct {
 }
 
 func (c *checker) check(f *zip.File) error {
-	written := strings.TrimPrefix(f.Name, "./") // as bsdtar has it
+	written := strings.TrimPrefix(f.Name, "./") // bsdtar writes this prefix
 	name, folder := strings.CutSuffix(written, "/")
 	switch {
 	case f.Name == "./":
@@ -105,9 +106,10 @@ func (c *checker) check(f *zip.File) error {
 	return verify(f)
 }
 
-var errNotRegular = errors.New("is a link or a device; put the file itself there")
+var errNotRegular = errors.New("is a link or a device; replace it with a regular file")
 
-// claim takes a name and its folders, which must differ from all others on any file system.
+// claim registers a name and its parent folders. They must be distinct from all others even on a
+// file system that folds case or Unicode form.
 func (c *checker) claim(name string) error {
 	for name != "" {
 		bare, folder := strings.CutSuffix(name, "/")
@@ -127,7 +129,7 @@ func (c *checker) claim(name string) error {
 	return nil
 }
 
-// verify reads a file; package zip stops at the size that the entry declares.
+// verify reads an entry to check its size and checksum. Package zip stops at the declared size.
 func verify(f *zip.File) error {
 	r, err := f.Open()
 	if err == nil {
@@ -141,7 +143,8 @@ func verify(f *zip.File) error {
 	return nil
 }
 
-// Hidden reports whether a path is no part of a site: .git, .env and what archivers add.
+// Hidden reports whether a path is excluded from a site: dot files such as .git and .env, and
+// archiver metadata.
 func Hidden(name string) bool {
 	for segment := range strings.SplitSeq(name, "/") {
 		if strings.HasPrefix(segment, ".") && segment != ".well-known" || segment == "__MACOSX" {
@@ -151,7 +154,7 @@ func Hidden(name string) bool {
 	return false
 }
 
-// unwrap descends into the one folder that a file manager puts around what it compresses.
+// unwrap descends into the single folder that file managers wrap around compressed files.
 func unwrap(a *Archive) (_ *Archive, err error) {
 	top, _, _ := strings.Cut(a.Paths[0], "/")
 	inner, isSite := &Archive{}, false

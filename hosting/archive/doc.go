@@ -1,5 +1,5 @@
-// Package archive reads the ZIP in which a site is uploaded, and packs a folder into one.
+// Package archive reads the ZIP file in which a site is uploaded, and packs a folder into one.
 //
-// An archive is hostile: one bad entry refuses all of it, by name, and nothing is repaired. Nothing
-// is ever unpacked to disk. The package imports nothing of ours.
+// Archives are untrusted: one bad entry, which the error names, rejects the whole archive, and
+// nothing is repaired. Nothing is unpacked to disk. The package imports no other Trivet package.
 package archive

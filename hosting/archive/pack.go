@@ -7,7 +7,7 @@ import (
 	"io/fs"
 )
 
-// rootMark is a hidden entry which says that no folder was put around the files.
+// rootMark is a hidden entry that marks the archive as having no wrapping folder.
 const rootMark = ".root"
 
 // Pack writes the files of a folder as an uncompressed ZIP, without hidden ones.

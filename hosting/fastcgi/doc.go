@@ -1,6 +1,6 @@
-// Package fastcgi has PHP-FPM answer HTTP requests.
+// Package fastcgi passes HTTP requests to PHP-FPM.
 //
-// A [Transport] finds the script for a path, as WordPress and Nextcloud expect it, and speaks the
-// responder role of FastCGI 1.0, a connection for each request. [ServeAsset] serves the other files
-// of the document root. The package writes no file, and imports nothing of ours.
+// A [Transport] finds the script for a path, as WordPress and Nextcloud expect, and speaks the
+// responder role of FastCGI 1.0 with one connection per request. [ServeAsset] serves the other
+// files of the document root. The package writes no files and imports no other Trivet package.
 package fastcgi

@@ -73,7 +73,7 @@ func writeRequest(conn io.Writer, params map[string]string, body io.Reader) (err
 	return w.Flush()
 }
 
-// stdout reads what a script prints out of the records of a connection.
+// stdout extracts a script's output from the records of a connection.
 type stdout struct {
 	r          *bufio.Reader
 	left, skip int // of the current record
@@ -106,7 +106,7 @@ func (s *stdout) next() error {
 		return err
 	}
 	if header[0] != version {
-		return errors.New("the answer is not FastCGI")
+		return errors.New("the response is not FastCGI")
 	}
 	s.left, s.skip = int(binary.BigEndian.Uint16(header[4:])), int(header[6])
 	if header[1] != typeStdout {

@@ -15,8 +15,8 @@ const index = "index.php"
 // private matches hidden files, and sources and their backups such as wp-config.php.bak.
 var private = regexp.MustCompile(`(?i)/\.|\.(php|pht|phar)|(\.(inc|bak|old|orig|save|swp)|~)$`)
 
-// ServeAsset answers with a file below root that is no script, or adds the slash to the path of a
-// folder. It reports whether it has answered.
+// ServeAsset serves a non-script file below root, or redirects a folder's path to add the trailing
+// slash. It reports whether it wrote a response.
 func ServeAsset(w http.ResponseWriter, r *http.Request, root, name string) bool {
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead,
@@ -41,8 +41,8 @@ func ServeAsset(w http.ResponseWriter, r *http.Request, root, name string) bool 
 	return err == nil
 }
 
-// open follows a link out of root, of which Debian's packages have many, only to what every user
-// of the machine may read: a script can make links, and this process can read the mail.
+// open opens a file below root. It follows a symlink out of root, as Debian's packages need, only
+// to a world-readable file, because a script can create links and this process can read mail.
 func open(root, name string) (*os.File, error) {
 	if file, err := os.OpenInRoot(root, "."+name); err == nil {
 		return file, nil
@@ -75,9 +75,9 @@ func isFile(root, name string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// Locate returns the script for a path and what follows it: the one that the path names, else the
-// index of its folder, else none. PHP never gets a name that is not a script's, for it would run
-// /upload.jpg in place of /upload.jpg/x.php.
+// Locate returns the script for a path and the PATH_INFO after it: the named script, or else the
+// folder's index.php, or else "". It returns only existing scripts, because PHP would run
+// /upload.jpg for /upload.jpg/x.php.
 func Locate(root, asked string) (script, pathInfo string) {
 	script = path.Join(asked, index)
 	if i := strings.Index(asked+"/", ".php/"); i >= 0 {

@@ -21,7 +21,8 @@ import (
 
 const (
 	maxHeader = 128 << 10
-	// maxUnsized bounds a body without Content-Length, which has to be read first: CGI needs one.
+	// maxUnsized limits a body without Content-Length, which must be buffered because CGI needs the
+	// length.
 	maxUnsized = 1 << 20
 	// maxHeld bounds how many such bodies are in memory for one upstream.
 	maxHeld = 64
@@ -29,8 +30,8 @@ const (
 
 var errHeld = errors.New("too many requests without Content-Length at once")
 
-// Transport is the [http.RoundTripper] of one PHP-FPM. It learns of the client from the fields that
-// a proxy sets: X-Real-IP, X-Forwarded-Proto, X-Forwarded-Prefix and X-Trivet-User.
+// Transport is an [http.RoundTripper] for one PHP-FPM. It takes the client's details from the proxy
+// headers X-Real-IP, X-Forwarded-Proto, X-Forwarded-Prefix and X-Trivet-User.
 type Transport struct {
 	Dial func(context.Context) (net.Conn, error)
 	Root string
@@ -46,7 +47,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	context.AfterFunc(ctx, func() { conn.Close() })
-	go func() { // a script may answer before it has read all
+	go func() { // a script may respond before it has read the whole body
 		if err := t.send(conn, r); err != nil {
 			cancel(err)
 		}
@@ -60,7 +61,8 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// send reports what is wrong with the request; what is wrong with conn, its reader finds.
+// send writes the request to conn. It returns only errors in the request; the reader detects
+// connection errors.
 func (t *Transport) send(conn net.Conn, r *http.Request) error {
 	body, length := io.Reader(r.Body), r.ContentLength
 	if length < 0 {
@@ -81,7 +83,7 @@ func (t *Transport) send(conn net.Conn, r *http.Request) error {
 	return err
 }
 
-// params are the meta-variables of RFC 3875, and those that PHP programs expect besides.
+// params returns the meta-variables of RFC 3875 and the additional ones that PHP programs expect.
 func (t *Transport) params(r *http.Request, length int64) map[string]string {
 	script, pathInfo := Locate(t.Root, r.URL.Path)
 	script = cmp.Or(script, "/"+index)
@@ -112,7 +114,7 @@ func (t *Transport) params(r *http.Request, length int64) map[string]string {
 		params["REMOTE_USER"] = user
 	}
 	for name, values := range r.Header {
-		if !strings.ContainsAny(name, "_.") { // such a name could pass for another
+		if !strings.ContainsAny(name, "_.") { // such a name could collide with another header
 			params["HTTP_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))] =
 				strings.Join(values, ", ")
 		}

@@ -10,10 +10,10 @@ import (
 	"trivet/hosting/rules"
 )
 
-// Columns are the columns for the fields of each form, by its path.
+// Columns maps each form's path to the table columns for its fields.
 type Columns map[string][]string
 
-// Add adds the columns for some fields. Those that get none are kept in _other.
+// Add adds columns for the given fields. Fields that get no column are stored in _other.
 func (c Columns) Add(f *rules.Form, fields ...string) {
 	for _, field := range fields {
 		name := rules.SQLName(field[:min(len(field), maxName)])

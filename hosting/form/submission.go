@@ -18,11 +18,11 @@ const (
 	maxFields = 500
 	maxName   = 200
 	maxText   = 256 << 10 // of all fields together
-	// honeypot is a field that a page hides, and that only programs fill in.
+	// honeypot is a hidden field that only bots fill in.
 	honeypot = "_gotcha"
 )
 
-// Submission is what a form has sent, in the order of the page.
+// Submission holds a form's submitted fields and files, in page order.
 type Submission struct {
 	Fields  []Field
 	Files   []File
@@ -32,7 +32,8 @@ type Submission struct {
 	parts, text int
 }
 
-// Field is a name with its values, a line for each. The name of an attached file is a value.
+// Field is a submitted field. Multiple values, including attached files' names, are on separate
+// lines.
 type Field struct{ Name, Value string }
 
 // File is an attached file.
@@ -41,7 +42,8 @@ type File struct {
 	Content           []byte
 }
 
-// Read reads a request's body, which the caller bounds. Its errors are for the visitor.
+// Read parses a request body, whose size the caller must limit. Its errors are shown to the
+// visitor.
 func Read(body io.Reader, contentType string, f *rules.Form) (s *Submission, err error) {
 	s = &Submission{}
 	switch kind, params, _ := mime.ParseMediaType(contentType); kind {
@@ -77,7 +79,7 @@ func (s *Submission) readPairs(body io.Reader) error {
 func (s *Submission) readParts(parts *multipart.Reader) error {
 	for {
 		part, err := parts.NextPart()
-		if err == io.EOF { // a body that was cut short wraps it
+		if err == io.EOF { // not errors.Is: a truncated body wraps io.EOF
 			return nil
 		}
 		if err == nil {
@@ -103,7 +105,7 @@ func (s *Submission) readPart(part *multipart.Part) error {
 	}
 	kind, _, _ := mime.ParseMediaType(part.Header.Get("Content-Type"))
 	if top, _, valid := strings.Cut(kind, "/"); !valid || len(kind) > maxName ||
-		top == "multipart" || top == "message" { // which a mail cannot have in Base64
+		top == "multipart" || top == "message" { // these types cannot be base64-encoded in mail
 		kind = "application/octet-stream"
 	}
 	s.Files = append(s.Files, File{clean(part.FormName()), name, kind, content})
@@ -152,7 +154,7 @@ func (s *Submission) check(f *rules.Form) error {
 	return nil
 }
 
-// digest is the same for a submission that is sent again.
+// digest returns a hash that is the same for a repeated submission.
 func (s *Submission) digest() string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q", s.User, s.Fields)

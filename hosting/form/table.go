@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// Table is the table of a form. Its name and those of its columns are of [rules.SQLName].
+// Table is a form's SQL table. Its name and column names must come from [rules.SQLName].
 type Table struct {
 	Session storage.SQLSession
 	Name    string
@@ -34,7 +34,7 @@ func (t Table) statement(format string, args ...storage.SQLValue) storage.SQLSta
 	return storage.SQLStatement{SQL: fmt.Sprintf(format, t.Name), Args: args}
 }
 
-// Ensure makes the table, or adds the columns that it lacks. It never drops one.
+// Ensure creates the table or adds missing columns. It never drops a column.
 func (t Table) Ensure(ctx context.Context) error {
 	existing, err := t.Session.Inspect(ctx,
 		t.statement("SELECT lower(name) FROM pragma_table_info('%s')"))
@@ -58,8 +58,9 @@ func (t Table) Ensure(ctx context.Context) error {
 	return err
 }
 
-// InsertUnsent is [Table.Insert] for a submission that is to be mailed. Its row has a mark until
-// [Table.Sent]; until then the same submission adds no row, and gets the same mark.
+// InsertUnsent is like [Table.Insert] for a submission that will be mailed. The row is marked as
+// unsent until [Table.Sent]; until then, repeating the submission adds no row and returns the same
+// mark.
 func (t Table) InsertUnsent(
 	ctx context.Context, s *Submission, at time.Time, spam bool,
 ) (mark string, err error) {
@@ -76,7 +77,7 @@ func (t Table) InsertUnsent(
 	return mark, t.insert(ctx, s, at, spam, mark)
 }
 
-// Sent takes a mark off its row.
+// Sent clears a row's unsent mark.
 func (t Table) Sent(ctx context.Context, mark string) error {
 	_, err := t.Session.Transaction(ctx, []storage.SQLStatement{
 		t.statement(`UPDATE "%s" SET _unsent = NULL WHERE _unsent = ?`, mark)})

@@ -16,7 +16,7 @@ func (d denial) Error() string { return string(d) }
 
 const errOff = denial("the proxy is switched off")
 
-// decide returns the rule that lets an account reach a host now.
+// decide returns the rule under which an account may reach a host now, or an error if it may not.
 func (s *Server) decide(ctx context.Context, who storage.Account, host string) (*Rule, error) {
 	p := s.cfg.Policy(ctx)
 	if p == nil {
@@ -48,7 +48,7 @@ func (s *Server) matches(
 	}
 	for _, name := range r.Lists {
 		loaded, known := s.lists.Load(p.Lists[name])
-		if !known { // an empty one would let everything through
+		if !known { // treating it as empty would let everything through
 			return false, fmt.Errorf("the list %s is not loaded yet", name)
 		}
 		if loaded.(list).hosts.contains(host) {

@@ -1,7 +1,7 @@
-// Package forward is a forward proxy for the people of a house: CONNECT and plain HTTP.
+// Package forward is a forward proxy for a household or office, supporting CONNECT and plain HTTP.
 //
-// Every request has an account's password, and is decided by the first rule of the [Policy] that
-// matches. Administrators and others connect through different dialers, and share no connection.
-// TLS is never opened, so of a tunnel only the name and the size are known. The package writes
-// nothing but its [Log], which stays on this node.
+// Every request carries an account's password and is decided by the first matching rule of the
+// [Policy]. Administrators and other users connect through different dialers and share no
+// connections. TLS is never intercepted, so only a tunnel's host name and size are known. The
+// package writes only its [Log], which stays on this node.
 package forward

@@ -15,24 +15,25 @@ import (
 	"trivet/hosting/proxy"
 )
 
-// originPatience is how long a server may be silent in plain HTTP.
-const originPatience = 5 * time.Minute
+// originTimeout is how long an origin server may be silent in plain HTTP.
+const originTimeout = 5 * time.Minute
 
-// filter is the way out under a rule.
+// filter forwards requests under one rule's type and size restrictions.
 type filter struct {
 	*Rule
 	transport *http.Transport
 }
 
 func (f filter) relay(w *pace.Exchange, r *http.Request) error {
-	return proxy.Relay(w, w.Watch(r, originPatience), f, func(out *http.Request) {
+	return proxy.Relay(w, w.Watch(r, originTimeout), f, func(out *http.Request) {
 		out.Header.Add("Via", "1.1 trivet")
 		out.Header.Del("Upgrade") // clients open WebSockets by CONNECT
 		out.Header.Del("Connection")
 	})
 }
 
-// RoundTrip refuses an answer by its header, and cuts off one that does not say its size.
+// RoundTrip rejects a response whose header violates the rule, and truncates a body of unknown
+// length at the size limit.
 func (f filter) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := f.transport.RoundTrip(r)
 	if err != nil {
@@ -54,7 +55,7 @@ func (f filter) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (f filter) tooLarge() error {
-	return denial("this proxy blocks what is larger than " + f.MaxSize.String())
+	return denial("this proxy blocks downloads larger than " + f.MaxSize.String())
 }
 
 func (f filter) limit(r io.ReadCloser) io.ReadCloser {
@@ -66,7 +67,7 @@ func (f filter) limit(r io.ReadCloser) io.ReadCloser {
 
 // tunnel answers CONNECT.
 func (f filter) tunnel(ctx context.Context, w *pace.Exchange, to *url.URL) error {
-	if f.DenyTypes != nil && to.Port() != "443" { // plain HTTP in it would pass the filter
+	if f.DenyTypes != nil && to.Port() != "443" { // tunnelled HTTP would bypass the filter
 		return denial("this proxy tunnels to port 443 only")
 	}
 	origin, err := f.transport.DialContext(ctx, "tcp", to.Host)
@@ -92,7 +93,7 @@ func (f filter) tunnel(ctx context.Context, w *pace.Exchange, to *url.URL) error
 	return nil // either side may hang up
 }
 
-// upload copies what the client sends. After its end the answer has a moment to arrive.
+// upload copies the client's data to the origin. After EOF, it allows some time for the response.
 func upload(origin, client net.Conn) {
 	_, err := io.Copy(pace.Tunnel(origin), client)
 	if tcp, is := origin.(*net.TCPConn); !is || err != nil || tcp.CloseWrite() != nil ||

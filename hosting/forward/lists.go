@@ -22,7 +22,7 @@ const (
 	listTimeout  = 45 * time.Second
 )
 
-// hostSet holds host names, each with those below it.
+// hostSet is a set of host names, each including its subdomains.
 type hostSet map[string]bool
 
 func (s hostSet) contains(host string) bool {
@@ -34,8 +34,8 @@ func (s hostSet) contains(host string) bool {
 
 var listedName = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)+$`)
 
-// parseList reads the forms in which block lists are published: a name on each line, a hosts file,
-// or ||name^. Other lines are passed over.
+// parseList parses the common block list formats: one name per line, a hosts file, or ||name^.
+// Other lines are ignored.
 func parseList(text string) hostSet {
 	set := hostSet{}
 	for line := range strings.Lines(strings.ToLower(text)) {
@@ -63,8 +63,8 @@ type list struct {
 	read  time.Time
 }
 
-// LoadLists reads the files of a policy if they have changed, and its URLs once a day. A list that
-// cannot be read stays as it was.
+// LoadLists reloads a policy's list files when they change, and its URLs once a day. A list that
+// cannot be read keeps its previous contents.
 func (s *Server) LoadLists(ctx context.Context, p *Policy) (all error) {
 	for name, source := range p.Lists {
 		if old, known := s.lists.Load(source); known && old.(list).fresh(source) {
@@ -82,7 +82,7 @@ func (s *Server) LoadLists(ctx context.Context, p *Policy) (all error) {
 	return all
 }
 
-// ForgetLists frees the lists that a policy does not have.
+// ForgetLists frees the lists that p does not use.
 func (s *Server) ForgetLists(p *Policy) {
 	for source := range s.lists.Range {
 		if !slices.Contains(slices.Collect(maps.Values(p.Lists)), source.(string)) {
@@ -125,7 +125,7 @@ func (s *Server) open(ctx context.Context, source string) (io.ReadCloser, error)
 	}
 	if response.StatusCode != http.StatusOK {
 		response.Body.Close()
-		return nil, fmt.Errorf("its server answers %d", response.StatusCode)
+		return nil, fmt.Errorf("its server returned status %d", response.StatusCode)
 	}
 	return response.Body, nil
 }

@@ -37,7 +37,7 @@ func (l *Log) file(day time.Time) string {
 	return filepath.Join(l.Dir, day.UTC().Format(time.DateOnly)+".jsonl")
 }
 
-// files are those of all days, the oldest first.
+// files returns the paths of the daily files, oldest first.
 func (l *Log) files() (names []string) {
 	entries, _ := os.ReadDir(l.Dir) // there is none before the first entry
 	for _, e := range entries {
@@ -60,12 +60,12 @@ func (l *Log) Add(e Entry) error {
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err == nil && info.Size() > maxDayBytes {
-		return errors.New("today's file is full")
+		return errors.New("today's log file is full")
 	}
 	return json.NewEncoder(file).Encode(e)
 }
 
-// Prune keeps some days, today included.
+// Prune deletes all but the last days files, counting today.
 func (l *Log) Prune(now time.Time, days int) (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,7 +77,7 @@ func (l *Log) Prune(now time.Time, days int) (err error) {
 	return err
 }
 
-// Last returns the last n entries, of one user or, for an empty one, of all.
+// Last returns the last n entries of a user, or of all users if user is empty.
 func (l *Log) Last(user string, n int) (found []Entry, err error) {
 	for _, name := range slices.Backward(l.files()) {
 		if len(found) >= n {

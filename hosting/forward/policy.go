@@ -14,9 +14,9 @@ import (
 	"trivet/storage"
 )
 
-// Policy is who may go where, and when.
+// Policy defines which accounts may reach which hosts, and when.
 type Policy struct {
-	Zone  string            `toml:"zone"`  // of days and hours; empty: the node's
+	Zone  string            `toml:"zone"`  // for days and hours; empty means the node's zone
 	Lists map[string]string `toml:"lists"` // URLs or files of host names, by a name for rules
 	Rules []*Rule           `toml:"rule"`
 
@@ -26,9 +26,9 @@ type Policy struct {
 // Rule decides the requests that meet all its conditions.
 type Rule struct {
 	Who       rules.Audience `toml:"who"`
-	Hosts     []string       `toml:"hosts"`     // with the names below them
-	Lists     []string       `toml:"lists"`     // or the hosts of these
-	Addresses bool           `toml:"addresses"` // or any IP address in place of a name
+	Hosts     []string       `toml:"hosts"`     // including subdomains
+	Lists     []string       `toml:"lists"`     // or any host in these lists
+	Addresses bool           `toml:"addresses"` // or any IP address literal
 	Days      []string       `toml:"days"`
 	Hours     string         `toml:"hours"`
 
@@ -72,13 +72,13 @@ func (r *Rule) parseHosts(p *Policy) error {
 	}
 	for _, list := range r.Lists {
 		if p.Lists[list] == "" {
-			return fmt.Errorf("%q is not under [lists]", list)
+			return fmt.Errorf("list %q is not defined under [lists]", list)
 		}
 	}
 	return nil
 }
 
-// canonicalHost gives all spellings of a host one form, which is matched and connected to.
+// canonicalHost returns the normalised form of a host, used both to match and to connect.
 func canonicalHost(host string) (string, error) {
 	if name, err := storage.CanonicalDomain(host); err == nil {
 		return name, nil
@@ -125,7 +125,8 @@ func (r *Rule) checkFilter() error {
 
 func minuteOf(t time.Time) int { return t.Hour()*60 + t.Minute() }
 
-// holdsAt counts the hours after midnight to the day on which they began.
+// holdsAt reports whether the rule applies at t. An overnight range belongs to the day on which it
+// starts.
 func (r *Rule) holdsAt(t time.Time) bool {
 	minute, day, overnight := minuteOf(t), t.Weekday(), r.until <= r.from
 	if overnight && minute < r.until {

@@ -22,11 +22,12 @@ import (
 const (
 	// maxPerAccount bounds the requests and tunnels of one account on a node.
 	maxPerAccount = 512
-	// recheck is how often what is under way is held against the times and lists of the policy.
+	// recheck is how often open requests and tunnels are checked against the policy's times and
+	// lists.
 	recheck = 15 * time.Second
 )
 
-// Config is what a [Server] works with.
+// Config holds the dependencies of a [Server].
 type Config struct {
 	Store *storage.Store
 	Now   func() time.Time
@@ -34,13 +35,13 @@ type Config struct {
 	Policy func(context.Context) *Policy
 	// Login is [trivet/hosting.Server.Login].
 	Login func(*http.Request, netip.Addr, auth.Service) (storage.Account, auth.Identity, error)
-	// Basic is used if there is no Login.
+	// Basic is used if Login is nil.
 	//
-	// Deprecated: with it, a tunnel outlasts its password.
+	// Deprecated: Use Login. With Basic, a tunnel stays open after its password is revoked.
 	Basic func(*http.Request, netip.Addr, auth.Service) (storage.Account, error)
 	// Trusted connects for administrators, Untrusted for others.
 	Trusted, Untrusted proxy.Dial
-	// Record is told of each request of an account when it is over.
+	// Record is called when an authenticated request ends.
 	Record func(Entry)
 }
 
@@ -113,7 +114,8 @@ func (s *Server) authenticate(
 	return who, identity, err
 }
 
-// normalize gives a request's URL the HOST:PORT that is checked and dialled, and returns that.
+// normalize sets the request URL's host to the HOST:PORT that is checked and dialled, and returns
+// it.
 func normalize(r *http.Request) (string, error) {
 	host, err := canonicalHost(r.URL.Hostname())
 	tunnel := r.Method == http.MethodConnect
@@ -154,7 +156,8 @@ func (s *Server) serve(
 	return via.relay(w, r.WithContext(ctx))
 }
 
-// stillAllowed checks that a request would not be refused now: browsers keep tunnels for hours.
+// stillAllowed returns a check that the request would still be allowed. Browsers keep tunnels open
+// for hours.
 func (s *Server) stillAllowed(who storage.Account, host string) auth.Check {
 	return func(ctx context.Context) (bool, error) {
 		now, err := s.cfg.Store.Account(ctx, who.ID)
@@ -168,8 +171,8 @@ func (s *Server) stillAllowed(who storage.Account, host string) auth.Check {
 	}
 }
 
-// supervise ends a request that is refused without any change of the state: by the time of day, or
-// by a list that was fetched again.
+// supervise ends a request that becomes forbidden without a state change: through the time of day,
+// or a reloaded list.
 func supervise(ctx context.Context, end func(), allowed auth.Check) {
 	defer end()
 	for {

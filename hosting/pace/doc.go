@@ -1,6 +1,6 @@
-// Package pace moves the deadlines of an HTTP exchange while its bytes flow.
+// Package pace extends the deadlines of an HTTP exchange while data flows.
 //
-// The server gives a request a fixed time, which would cut off large downloads, uploads and
-// streams. An [Exchange] may last as long as it makes progress, and ends when it stalls. The
-// package imports nothing of ours.
+// The server's fixed timeouts would cut off large downloads, uploads and streams. An [Exchange]
+// lasts as long as it makes progress, and ends when it stalls. The package imports no other Trivet
+// package.
 package pace

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// Patience is how long a client may take for the next writeStep or readStep bytes.
+	// Patience is how long a client may take to transfer the next writeStep or readStep bytes.
 	Patience  = time.Minute
 	writeStep = 128 << 10
 	readStep  = 1 << 10
-	// tunnelPatience is how long a WebSocket or a tunnel may be silent.
-	tunnelPatience = time.Hour
-	// granularity is how often deadlines move at most; most requests are over before.
+	// tunnelIdleTimeout is how long a WebSocket or tunnel may be silent.
+	tunnelIdleTimeout = time.Hour
+	// granularity is the minimum time between deadline updates. Most requests finish sooner.
 	granularity = time.Second
 )
 
-// ErrStalled is the cause of a context of [Exchange.Watch] that ended for lack of progress.
+// ErrStalled is the cancellation cause of an [Exchange.Watch] context that made no progress.
 var ErrStalled = errors.New("no answer in time")
 
 // Exchange is the response writer of one request.
@@ -31,26 +31,27 @@ type Exchange struct {
 	Status       int               // 0 until the header is written
 	Bytes        int64             // of the response's body
 	BeforeHeader func(http.Header) // may be nil
-	Yield        func()            // is called between the pieces of a large body; may be nil
+	Yield        func()            // called between the pieces of a large body; may be nil
 
 	mu       sync.Mutex // a proxy reads the request's body on another goroutine
 	moved    time.Time
-	silence  time.Duration // what Watch or Extend permits
+	silence  time.Duration // idle time allowed by Watch or Extend
 	watchdog *time.Timer
 	ended    bool
 }
 
-// Begin returns what a handler is to use in place of w and r, until [Exchange.End].
+// Begin returns the writer and request that a handler must use instead of w and r until
+// [Exchange.End].
 func Begin(w http.ResponseWriter, r *http.Request) (*Exchange, *http.Request) {
 	e := &Exchange{ResponseWriter: w, moved: time.Now()}
 	if r.ContentLength != 0 {
-		r = r.WithContext(r.Context()) // the server looks at the body of its own
+		r = r.WithContext(r.Context()) // copy: the server inspects the original's Body
 		r.Body = &body{ReadCloser: r.Body, exchange: e}
 	}
 	return e, r
 }
 
-// End must be called before the handler returns.
+// End stops the watchdog and deadline updates. It must be called before the handler returns.
 func (e *Exchange) End() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -60,7 +61,8 @@ func (e *Exchange) End() {
 	}
 }
 
-// Watch returns a request whose context ends when no byte has moved either way for some time.
+// Watch returns a request whose context is cancelled when no data flows in either direction for the
+// given time.
 func (e *Exchange) Watch(r *http.Request, silence time.Duration) *http.Request {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	e.mu.Lock()
@@ -70,7 +72,7 @@ func (e *Exchange) Watch(r *http.Request, silence time.Duration) *http.Request {
 	return r.WithContext(ctx)
 }
 
-// Extend lets a handler that has a time limit of its own be silent for that long.
+// Extend lets a handler that enforces its own time limit stay silent for that long.
 func (e *Exchange) Extend(silence time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -84,7 +86,7 @@ func (e *Exchange) controller() *http.ResponseController {
 
 func (e *Exchange) moveWriteDeadline() {
 	e.moved = time.Now()
-	_ = e.controller().SetWriteDeadline(e.moved.Add(e.silence + Patience)) // else the server's
+	_ = e.controller().SetWriteDeadline(e.moved.Add(e.silence + Patience)) // best effort
 }
 
 func (e *Exchange) progress(reading bool) {
@@ -97,7 +99,7 @@ func (e *Exchange) progress(reading bool) {
 		e.watchdog.Reset(e.silence)
 	}
 	if reading {
-		_ = e.controller().SetReadDeadline(time.Now().Add(Patience)) // else the server's
+		_ = e.controller().SetReadDeadline(time.Now().Add(Patience)) // best effort
 	}
 	if time.Since(e.moved) > granularity {
 		e.moveWriteDeadline()
@@ -115,7 +117,7 @@ func (e *Exchange) WriteHeader(status int) {
 	e.ResponseWriter.WriteHeader(status)
 }
 
-// FinishHeader calls BeforeHeader. Who writes a header to a hijacked connection must call it.
+// FinishHeader calls BeforeHeader. Code that writes a header to a hijacked connection must call it.
 func (e *Exchange) FinishHeader(h http.Header) {
 	if e.BeforeHeader != nil {
 		e.BeforeHeader(h)
@@ -139,7 +141,7 @@ func (e *Exchange) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// FlushError is for [http.ResponseController].
+// FlushError flushes the response. It is called by [http.ResponseController].
 func (e *Exchange) FlushError() error {
 	if e.Status == 0 {
 		e.WriteHeader(http.StatusOK)
@@ -147,7 +149,7 @@ func (e *Exchange) FlushError() error {
 	return e.controller().Flush()
 }
 
-// Unwrap is for [http.ResponseController].
+// Unwrap returns the underlying writer for [http.ResponseController].
 func (e *Exchange) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 // Hijack implements [http.Hijacker]. Reads of the connection begin with what was buffered.
@@ -170,7 +172,7 @@ type body struct {
 }
 
 func (b *body) Read(p []byte) (int, error) {
-	if b.owed <= 0 && !b.done { // a read deadline behind the body would cancel the request
+	if b.owed <= 0 && !b.done { // a read deadline after the body's end would cancel the request
 		b.exchange.progress(true)
 		b.owed = readStep
 	}
@@ -179,7 +181,7 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Tunnel returns a connection that stays open while bytes move either way.
+// Tunnel wraps a connection so that it times out only when idle in both directions.
 func Tunnel(conn net.Conn) net.Conn { return &tunnel{conn, conn} }
 
 type tunnel struct {
@@ -188,12 +190,12 @@ type tunnel struct {
 }
 
 func (t *tunnel) Read(p []byte) (int, error) {
-	_ = t.SetReadDeadline(time.Now().Add(tunnelPatience)) // if that fails, so does Read
+	_ = t.SetReadDeadline(time.Now().Add(tunnelIdleTimeout)) // if that fails, so does Read
 	return t.r.Read(p)
 }
 
 func (t *tunnel) Write(p []byte) (int, error) {
-	_ = t.SetReadDeadline(time.Now().Add(tunnelPatience)) // if that fails, so does Write
+	_ = t.SetReadDeadline(time.Now().Add(tunnelIdleTimeout)) // if that fails, so does Write
 	_ = t.SetWriteDeadline(time.Now().Add(Patience))
 	return t.Conn.Write(p)
 }

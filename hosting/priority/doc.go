@@ -1,6 +1,6 @@
-// Package priority lets mail go before sites on the processor.
+// Package priority gives mail precedence over sites for the CPU.
 //
-// Goroutines have no priorities, so each step of a delivery would queue behind all requests of
-// sites. A [Gate] learns from mail's connections when a command is being worked on, and holds busy
-// sites back meanwhile. The package imports nothing of ours.
+// Goroutines have no priorities, so each step of a delivery would queue behind all site requests. A
+// [Gate] observes mail connections to learn when a command is being processed, and pauses busy
+// sites meanwhile. The package imports no other Trivet package.
 package priority

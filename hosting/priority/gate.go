@@ -8,30 +8,30 @@ import (
 )
 
 const (
-	// maxPause bounds a pause. The next begins only after as long again as it has lasted, so sites
-	// keep half of the time whatever mail does.
+	// maxPause limits one pause. An equally long gap follows each pause, so sites always keep half
+	// of the time.
 	maxPause = 20 * time.Millisecond
-	// linger bridges the gap between an answer and a nearby client's next command.
+	// linger bridges the gap between a reply and a nearby client's next command.
 	linger = time.Millisecond
-	// Sites are busy once they are a burst ahead of one turn in each turnTime on every core.
+	// Sites count as busy once they exceed one turn per turnTime per core by more than burst.
 	turnTime = 4 * time.Millisecond
 	burst    = 100 * time.Millisecond
 )
 
-// cores is read at the start, before a node adds processors for the threads that wait for its disk.
+// cores is read at startup, before the node raises GOMAXPROCS for threads that wait on the disk.
 var cores = runtime.GOMAXPROCS(0)
 
 // Gate pauses sites for mail, which never waits for them.
 type Gate struct {
 	turn  time.Duration
-	cores chan struct{} // a token for each that computes
+	cores chan struct{} // one token per running computation
 
 	mu       sync.Mutex
-	commands int           // being worked on
-	wanted   time.Time     // until when mail wants the processor
+	commands int           // mail commands in progress
+	wanted   time.Time     // mail has precedence until this time
 	booked   time.Time     // until when the sites' turns would last
 	rested   time.Time     // when the next pause may begin
-	resume   chan struct{} // nil but in a pause
+	resume   chan struct{} // nil except during a pause
 }
 
 // NewGate returns an open gate.
@@ -39,8 +39,8 @@ func NewGate() *Gate {
 	return &Gate{turn: turnTime / time.Duration(cores), cores: make(chan struct{}, max(1, cores-1))}
 }
 
-// Compute is [Gate.Yield] for a turn of a long computation, such as a query. These leave one core
-// free, or mail would wait to be noticed.
+// Compute is like [Gate.Yield] for a slice of a long computation, such as a query; call end
+// afterwards. Computations leave one core free, or incoming mail would not be noticed promptly.
 func (g *Gate) Compute(ctx context.Context) (end func()) {
 	select {
 	case g.cores <- struct{}{}:
@@ -51,7 +51,8 @@ func (g *Gate) Compute(ctx context.Context) (end func()) {
 	}
 }
 
-// Yield is called before each turn of a site: a request, or a piece of a large answer.
+// Yield blocks while sites are paused. Call it before each request and each piece of a large
+// response.
 func (g *Gate) Yield() {
 	g.mu.Lock()
 	now := time.Now()
@@ -80,7 +81,8 @@ func (g *Gate) pause(begun time.Time) {
 	g.resume, g.rested = nil, time.Now().Add(time.Since(begun))
 }
 
-// begin claims one pause at most: a command that takes longer mostly waits, as for the DNS.
+// begin marks the start of a mail command. It claims at most one pause, because a longer command is
+// usually waiting, for example for DNS.
 func (g *Gate) begin() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// Prefer returns a listener whose connections go first, from the moment that the server has read
-// something until it reads again or closes them.
+// Prefer returns a listener whose connections take precedence from each successful read until the
+// next read or close.
 func (g *Gate) Prefer(l net.Listener) net.Listener { return listener{l, g} }
 
 type listener struct {
@@ -43,7 +43,8 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite lets a server's last words reach a client that is still sending.
+// CloseWrite half-closes the connection, so that a final reply reaches a client that is still
+// sending.
 func (c *conn) CloseWrite() error {
 	if half, can := c.Conn.(interface{ CloseWrite() error }); can {
 		return half.CloseWrite()

@@ -1,6 +1,6 @@
-// Package proxy passes requests on to other programs.
+// Package proxy is the reverse proxy for sites.
 //
-// [net/http/httputil.ReverseProxy] does the protocol, upgrades included. A [Pool] is its transport:
-// it picks one of a rule's upstreams, and another if that one fails and the request may be
-// repeated. Where connections may go is decided by the dialer of its [Transports] alone.
+// [net/http/httputil.ReverseProxy] handles the protocol, including upgrades. A [Pool] is its
+// transport: it picks one of a rule's upstreams, and another if that fails and the request is safe
+// to retry. The dialer of the pool's [Transports] alone decides where connections may go.
 package proxy

@@ -11,8 +11,8 @@ import (
 	"unicode"
 )
 
-// Forward answers a request from an upstream. prepare sets the fields of the outgoing request,
-// after those that the client named in Connection are gone. After an error nothing is written.
+// Forward proxies a request to an upstream. prepare sets the outgoing headers, after the hop-by-hop
+// headers named in Connection have been removed. On error nothing has been written.
 func (p *Pool) Forward(w http.ResponseWriter, r *http.Request, prepare func(*http.Request)) error {
 	return Relay(w, r, p, func(out *http.Request) {
 		prepare(out)
@@ -20,7 +20,7 @@ func (p *Pool) Forward(w http.ResponseWriter, r *http.Request, prepare func(*htt
 	})
 }
 
-// Relay is [Pool.Forward] over any transport.
+// Relay is like [Pool.Forward] but uses any transport.
 func Relay(
 	w http.ResponseWriter, r *http.Request, via http.RoundTripper, prepare func(*http.Request),
 ) (failure error) {
@@ -29,7 +29,7 @@ func Relay(
 		BufferPool: &buffers,
 		ErrorLog:   silent,
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.RawQuery = r.In.URL.RawQuery // as it came: no rule is about it
+			r.Out.URL.RawQuery = r.In.URL.RawQuery // unchanged: no rule examines the query
 			// Any other upgrade, h2c above all, would carry requests past the rules.
 			if !strings.EqualFold(r.Out.Header.Get("Upgrade"), "websocket") {
 				r.Out.Header.Del("Upgrade")
@@ -49,14 +49,16 @@ func Relay(
 	return failure
 }
 
-// finisher is a response writer with the last word on headers, which an upgrade would bypass.
+// finisher is a response writer that finalises headers, a step that an upgrade would otherwise
+// bypass.
 type finisher interface{ FinishHeader(http.Header) }
 
 var silent = log.New(io.Discard, "", 0)
 
 func (p *Pool) prefix() string { return strings.TrimSuffix(p.Rule.Strip, "/") }
 
-// Split returns what the rule strips off a path, and what the upstream gets.
+// Split splits a path into the prefix that the rule strips and the rest, which goes to the
+// upstream.
 func (p *Pool) Split(path string) (prefix, rest string) {
 	rest, found := strings.CutPrefix(path, p.prefix())
 	if !found || rest != "" && rest[0] != '/' {
@@ -86,7 +88,7 @@ func SetFields(h http.Header, fields map[string]string) {
 	}
 }
 
-// FoldField returns the name that a field can pass for behind CGI, which reads X_A and X.A as X-A.
+// FoldField returns the name under which a CGI program sees a header: X_A and X.A both become X-A.
 func FoldField(name string) string {
 	return http.CanonicalHeaderKey(strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
@@ -96,7 +98,8 @@ func FoldField(name string) string {
 	}, name))
 }
 
-// SetRequest is [SetFields] for a request, whose Host is not among its fields.
+// SetRequest is like [SetFields] for a request. It also handles Host and removes headers that fold
+// to the same names.
 func SetRequest(r *http.Request, fields map[string]string) {
 	set := map[string]bool{}
 	for name := range fields {

@@ -14,11 +14,11 @@ const probeTimeout = 3 * time.Second
 type Health struct {
 	Upstream string
 	Err      error
-	Changed  bool // since the check before
+	Changed  bool // differs from the previous check
 }
 
-// Check asks all upstreams for the rule's health path under a host name, and has requests avoid
-// those that fail. Without such a path it only tries to connect.
+// Check requests the rule's health path from every upstream with the given Host, and makes requests
+// avoid those that fail. If the rule has no health path, it only tests connecting.
 func (p *Pool) Check(ctx context.Context, host string) []Health {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -55,7 +55,7 @@ func (p *Pool) probe(ctx context.Context, u *upstream, host string) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("%s answers %d", p.Rule.Health, response.StatusCode)
+		return fmt.Errorf("%s returned status %d", p.Rule.Health, response.StatusCode)
 	}
 	return nil
 }

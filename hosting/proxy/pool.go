@@ -18,22 +18,23 @@ import (
 )
 
 const (
-	// penalty is how long an upstream that has failed a request comes last.
+	// penalty is how long an upstream is tried last after a failed request.
 	penalty = 10 * time.Second
-	// maxRepeats bounds the upstreams that see one request, which may be what crashes them.
+	// maxRepeats limits the upstreams that receive one request, since the request may be what
+	// crashes them.
 	maxRepeats = 3
 )
 
-// ErrDrained says that no upstream takes new visitors.
+// ErrDrained is returned when no upstream accepts new visitors.
 var ErrDrained = errors.New("all upstreams are drained")
 
-// Pool is the upstreams of one rule.
+// Pool balances requests over the upstreams of one rule.
 type Pool struct {
 	Rule *rules.Rule
 
 	dial      Dial
 	upstreams []*upstream
-	cookie    string // its name, if the rule is sticky
+	cookie    string // name of the cookie, if the rule is sticky
 	turn      atomic.Uint32
 }
 
@@ -43,7 +44,7 @@ type upstream struct {
 	transport http.RoundTripper
 	drained   bool
 	unhealthy atomic.Bool               // by the last health check
-	failed    atomic.Pointer[time.Time] // when a request last did
+	failed    atomic.Pointer[time.Time] // time of the last failed request
 }
 
 // NewPool returns the pool of a rule with upstreams.
@@ -65,8 +66,8 @@ func (u *upstream) down() bool {
 	return u.unhealthy.Load() || failed != nil && time.Since(*failed) < penalty
 }
 
-// candidates returns the upstreams in the order to try: the visitor's own, those that are up in
-// turns, then the rest, since a try is better than a certain error.
+// candidates returns the upstreams in the order to try: the visitor's sticky one, the healthy ones
+// in rotation, then the rest as a last resort.
 func (p *Pool) candidates(own string) []*upstream {
 	var first, up, down []*upstream
 	for _, u := range p.upstreams {
@@ -106,7 +107,7 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		ended := context.Cause(r.Context())
 		if errors.Is(ended, context.Canceled) || seen > 0 && !repeatable(r) {
-			break // which may be the client's doing
+			break // the client may have caused the failure
 		}
 		u.failed.Store(new(time.Now()))
 		if ended != nil || seen == maxRepeats {
@@ -120,7 +121,7 @@ func repeatable(r *http.Request) bool {
 	return r.Body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 }
 
-// address returns a copy of a request that goes to the upstream.
+// address returns a copy of a request, addressed to the upstream.
 func (u *upstream) address(r *http.Request) *http.Request {
 	out := r.WithContext(r.Context())
 	out.URL = &url.URL{Scheme: u.base.Scheme, Host: u.base.Host, RawQuery: r.URL.RawQuery,
@@ -132,7 +133,8 @@ func (u *upstream) address(r *http.Request) *http.Request {
 	return out
 }
 
-// adopt makes an upstream's header the site's: it names no inner address, and binds the visitor.
+// adopt rewrites an upstream's response header: it removes the internal address from Location and
+// sets the sticky cookie.
 func (p *Pool) adopt(h http.Header, r *http.Request, u *upstream, own string) {
 	scheme := r.Header.Get("X-Forwarded-Proto")
 	if to, err := url.Parse(h.Get("Location")); err == nil && to.Host == u.base.Host {

@@ -12,21 +12,21 @@ import (
 	"trivet/hosting/rules"
 )
 
-// Dial connects to an upstream, or refuses to.
+// Dial connects to an upstream, or returns an error if the address is not allowed.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Transports are the connections of one dialer, shared by many pools.
+// Transports holds the connection pools of one dialer, shared by many [Pool] values.
 type Transports struct {
 	dial      Dial
 	http, h2c *http.Transport
 }
 
-// unreached says that the upstream has seen nothing of a request.
+// unreached marks an error that occurred before the upstream received any of the request.
 type unreached struct{ error }
 
 func (u unreached) Unwrap() error { return u.error }
 
-// NewTransports returns transports that connect by dial only.
+// NewTransports returns transports that connect only through dial.
 func NewTransports(dial Dial) *Transports {
 	t := &Transports{dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -41,7 +41,7 @@ func NewTransports(dial Dial) *Transports {
 	return t
 }
 
-// NewHTTP returns a transport that passes bodies on as they are.
+// NewHTTP returns a transport that does not decompress bodies.
 func NewHTTP(dial Dial) *http.Transport {
 	return &http.Transport{
 		DialContext:            dial,
@@ -55,7 +55,7 @@ func NewHTTP(dial Dial) *http.Transport {
 	}
 }
 
-// to returns the transport for an upstream, and the URL that requests are sent below.
+// to returns the transport and base URL for an upstream.
 func (t *Transports) to(u *url.URL, root string) (http.RoundTripper, *url.URL) {
 	switch u.Scheme {
 	case rules.SchemeFastCGI:
@@ -69,7 +69,7 @@ func (t *Transports) to(u *url.URL, root string) (http.RoundTripper, *url.URL) {
 	return t.http, u
 }
 
-// Address returns what is dialled for an upstream.
+// Address returns the network and address to dial for an upstream.
 func Address(u *url.URL) (network, address string) {
 	if u.Host == "" {
 		return "unix", u.Path

@@ -12,7 +12,7 @@ type Audience []string
 
 var validAudience = regexp.MustCompile(`^(accounts|domain:[^\s@:]+|(group:)?[^\s@:*]+@[^\s@:]+)$`)
 
-// Check refuses entries of another form.
+// Check returns an error if an entry is malformed.
 func (a Audience) Check() error {
 	for _, entry := range a {
 		if !validAudience.MatchString(entry) {
@@ -23,7 +23,7 @@ func (a Audience) Check() error {
 	return nil
 }
 
-// Includes reports whether the account of a canonical address is meant.
+// Includes reports whether the audience includes the account with the given canonical address.
 func (a Audience) Includes(address string, inGroup func(string) (bool, error)) (bool, error) {
 	for _, entry := range a {
 		entry = strings.ToLower(entry)

@@ -22,15 +22,15 @@ const (
 	maxTimeout   = time.Hour
 )
 
-// Config is a site.toml.
+// Config is a parsed site.toml.
 type Config struct {
 	Fallback string  `toml:"fallback"` // the page for paths without a file
 	Rules    []*Rule `toml:"rule"`
 	Forms    []*Form `toml:"form"`
 }
 
-// Rule is what holds for some paths. The restrictions and header fields of all rules that match
-// apply; the first with upstreams gets the request.
+// Rule configures the handling of matching paths. The restrictions and headers of all matching
+// rules apply; the first one with upstreams gets the request.
 type Rule struct {
 	Path string `toml:"path"` // empty: all
 
@@ -46,7 +46,7 @@ type Rule struct {
 	SetResponse map[string]string `toml:"set-response"`
 
 	Proxy   []string `toml:"proxy"`
-	Drain   []string `toml:"drain"` // those of Proxy that get no new visitors
+	Drain   []string `toml:"drain"` // entries of Proxy that get no new visitors
 	Strip   string   `toml:"strip"`
 	Health  string   `toml:"health"`
 	Sticky  bool     `toml:"sticky"`
@@ -80,7 +80,7 @@ func Parse(text []byte) (*Config, error) {
 	return c, cmp.Or(c.completeForms(), checkPath("fallback", c.Fallback))
 }
 
-// ParseShared reads the rules that hold for all deployments of a site.
+// ParseShared parses the rules that apply to all deployments of a site.
 func ParseShared(text []byte) (*Config, error) {
 	var only struct {
 		Fallback string  `toml:"fallback"`
@@ -92,7 +92,8 @@ func ParseShared(text []byte) (*Config, error) {
 	return Parse(text)
 }
 
-// ForAll writes the rule that puts upstreams behind all paths, a login in front of them, or both.
+// ForAll returns the TOML of a rule that applies the given upstreams, audience or both to all
+// paths.
 func ForAll(proxy, allow []string) string {
 	if len(proxy)+len(allow) == 0 {
 		return ""
@@ -131,7 +132,7 @@ func (r *Rule) compile() (err error) {
 		r.denied.Set(strings.Join(r.DenyNetworks, ",")))
 }
 
-// SchemeFastCGI begins fastcgi://HOST:PORT and fastcgi:///PATH/OF/SOCKET.
+// SchemeFastCGI is the scheme of fastcgi://HOST:PORT and fastcgi:///PATH/OF/SOCKET.
 const SchemeFastCGI = "fastcgi"
 
 func (r *Rule) parseUpstreams() error {
@@ -142,7 +143,7 @@ func (r *Rule) parseUpstreams() error {
 				"h2c://HOST:PORT, fastcgi://HOST:PORT or fastcgi:///SOCKET, without user or query")
 		}
 		if (u.Scheme == SchemeFastCGI) != (r.Root != "") || r.Root != "" && !path.IsAbs(r.Root) {
-			return errors.New("fastcgi and root, the absolute path of the scripts, go together")
+			return errors.New("fastcgi and root (the scripts' absolute path) require each other")
 		}
 		r.Upstreams = append(r.Upstreams, u)
 	}
@@ -162,25 +163,25 @@ func validUpstream(u *url.URL) bool {
 func (r *Rule) checkProxy() error {
 	for _, drained := range r.Drain {
 		if !slices.Contains(r.Proxy, drained) {
-			return fmt.Errorf("drain names %q, which proxy does not", drained)
+			return fmt.Errorf("drain lists %q, which is not in proxy", drained)
 		}
 	}
 	switch {
 	case r.Timeout.Duration > maxTimeout:
-		return fmt.Errorf("a timeout is at most %v", maxTimeout)
+		return fmt.Errorf("timeout must be at most %v", maxTimeout)
 	case len(r.Proxy) == 0 && (r.Strip+r.Health+r.Root != "" || r.Sticky || r.Timeout.Duration > 0):
 		return errors.New("strip, health, sticky, timeout and root need proxy")
 	}
 	return cmp.Or(checkPath("strip", r.Strip), checkPath("health", r.Health))
 }
 
-// Matches reports whether the rule holds for one of the [Spellings] of a path.
+// Matches reports whether the rule matches any of the [Spellings] of a path.
 func (r *Rule) Matches(spellings []string) bool {
 	return slices.ContainsFunc(spellings, r.pattern.Match)
 }
 
-// Routes reports whether the rule's upstreams get a path: /api.html is guarded by /api/*, but it
-// stays a file.
+// Routes reports whether a path goes to the rule's upstreams. It is stricter than Matches: /api/*
+// restricts /api.html, but that stays a file.
 func (r *Rule) Routes(path string) bool {
 	if r.pattern.whole == nil {
 		return true
@@ -189,10 +190,10 @@ func (r *Rule) Routes(path string) bool {
 	return r.pattern.Match(folded)
 }
 
-// ByNetwork reports whether the client's address decides.
+// ByNetwork reports whether the rule depends on the client's address.
 func (r *Rule) ByNetwork() bool { return r.Networks != nil || r.DenyNetworks != nil }
 
-// Refuses reports whether a client is kept out, whoever is logged in.
+// Refuses reports whether the rule denies a client regardless of who is logged in.
 func (r *Rule) Refuses(client netip.Addr, agent string) bool {
 	return r.Deny || r.Networks != nil && !r.allowed.Contains(client) ||
 		r.denied.Contains(client) || slices.ContainsFunc(r.DenyAgents, func(word string) bool {

@@ -1,5 +1,5 @@
-// Package rules reads what a site says about its requests: site.toml, _redirects and _headers.
+// Package rules parses a site's request configuration: site.toml, _redirects and _headers.
 //
-// It parses, validates and matches; package hosting acts. What it does not understand it refuses,
-// with the line: a rule that is skipped might have been the one that keeps strangers out.
+// It parses, validates and matches; package hosting enforces. Anything unknown is an error with its
+// line number, because a skipped rule might have been an access restriction.
 package rules

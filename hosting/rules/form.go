@@ -11,18 +11,18 @@ import (
 
 const (
 	maxForms = 50
-	// MaxFormBytes is the most that a form's max-body may be, and its default.
+	// MaxFormBytes is the default and maximum of a form's max-body.
 	MaxFormBytes = 8 << 20
 )
 
-// Form says what becomes of a POST to a path. [Parse] fills in the defaults.
+// Form configures the handling of a POST to a path. [Parse] fills in the defaults.
 type Form struct {
 	Path     string   `toml:"path"`
 	Table    string   `toml:"table"`
 	Mail     string   `toml:"mail"` // empty: no mail is sent
 	Subject  string   `toml:"subject"`
-	Then     string   `toml:"then"`   // the page that thanks
-	Fields   []string `toml:"fields"` // columns besides those that the pages have
+	Then     string   `toml:"then"`   // the page to redirect to afterwards
+	Fields   []string `toml:"fields"` // columns in addition to those found in the pages
 	Required []string `toml:"required"`
 	Files    *int     `toml:"files"` // how many may be attached
 	MaxBody  Size     `toml:"max-body"`
@@ -32,7 +32,7 @@ type Form struct {
 
 var notInName = regexp.MustCompile(`[^\pL\pN]+`)
 
-// SQLName makes the name of a table or a column of any text. It never begins with _.
+// SQLName converts any text to a table or column name. The result never begins with _.
 func SQLName(text string) string {
 	return strings.Trim(notInName.ReplaceAllString(strings.ToLower(text), "_"), "_")
 }
@@ -44,18 +44,18 @@ func (f *Form) complete() error {
 	f.Total = cmp.Or(f.Total, Rate{1000, 24 * time.Hour})
 	switch {
 	case f.Path == "" || strings.Contains(f.Path, "*"):
-		return errors.New("it needs a path, without *")
+		return errors.New("path is required and cannot contain *")
 	case f.Table != SQLName(f.Table):
-		return fmt.Errorf("invalid table %q; use small letters, digits and _", f.Table)
+		return fmt.Errorf("invalid table %q; use lower-case letters, digits and _", f.Table)
 	case f.MaxBody < 0 || f.MaxBody > MaxFormBytes:
-		return fmt.Errorf("max-body is at most %v", Size(MaxFormBytes))
+		return fmt.Errorf("max-body must be at most %v", Size(MaxFormBytes))
 	case *f.Files < 0:
-		return errors.New("files is 0 or more")
+		return errors.New("files must be 0 or more")
 	}
 	return cmp.Or(checkPath("path", f.Path), checkPath("then", f.Then))
 }
 
-// Form returns the form of a path, or nil. A final slash makes no difference.
+// Form returns the form for a path, or nil. A trailing slash is ignored.
 func (c *Config) Form(path string) *Form {
 	for _, f := range c.Forms {
 		if strings.TrimSuffix(f.Path, "/") == strings.TrimSuffix(path, "/") {

@@ -46,13 +46,14 @@ func checkField(name, value string) error {
 	switch http.CanonicalHeaderKey(name) {
 	case "Content-Length", "Content-Range", "Transfer-Encoding", "Connection", "Upgrade":
 		return fmt.Errorf("the server sets %s itself", name)
-	case "Basic-Auth": // a password at Netlify, which would be sent to everybody here
+	case "Basic-Auth": // Netlify's password setting, which would be public here
 		return fmt.Errorf("%s is not supported; use allow in site.toml", name)
 	}
 	return nil
 }
 
-// Apply sets the fields for any of some paths. A later block replaces those of an earlier one.
+// Apply sets the headers of the blocks that match any of the paths. Later blocks override earlier
+// ones.
 func (all Headers) Apply(h http.Header, host string, paths ...string) {
 	for _, block := range all {
 		if !slices.ContainsFunc(paths, func(p string) bool { return block.matches(host, p) }) {

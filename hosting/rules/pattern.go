@@ -11,8 +11,8 @@ import (
 
 const maxPattern = 1000
 
-// Pattern matches paths: * stands for anything and :name for one segment. A final slash makes no
-// difference, and /a/* matches /a. The zero value matches all.
+// Pattern matches paths: * matches anything and :name one segment. A trailing slash is ignored, and
+// /a/* matches /a. The zero value matches every path.
 type Pattern struct {
 	prefix string // up to the first placeholder
 	whole  *regexp.Regexp
@@ -47,7 +47,7 @@ func (p Pattern) Match(path string) bool {
 	return p.whole == nil || strings.HasPrefix(path, p.prefix) && p.whole.MatchString(path)
 }
 
-// values returns what the placeholders stand for in a path that matches.
+// values returns the placeholder values of a matching path.
 func (p Pattern) values(path string) map[string]string {
 	values := map[string]string{}
 	for i, value := range p.whole.FindStringSubmatch(path) {
@@ -56,8 +56,8 @@ func (p Pattern) values(path string) map[string]string {
 	return values
 }
 
-// Fold returns a path as the most lenient program would read it: in lower case, with backslashes as
-// slashes, without empty segments and ;parameters. ok is false if it has dot segments or a NUL,
+// Fold normalises a path as the most lenient program would read it: lower case, backslashes as
+// slashes, no empty segments or ;parameters. ok is false if the path has dot segments or a NUL,
 // which browsers never send.
 func Fold(path string) (folded string, ok bool) {
 	var b strings.Builder
@@ -79,7 +79,7 @@ func Fold(path string) (folded string, ok bool) {
 	return b.String(), !strings.Contains(path, "\x00")
 }
 
-// Spellings returns a path, folded, and the shorter ones that lead to the same page or script.
+// Spellings returns the folded path and the shorter paths that lead to the same page or script.
 func Spellings(asked string) []string {
 	folded, _ := Fold(asked)
 	if !strings.ContainsAny(asked, `;\`) {

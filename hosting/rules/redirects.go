@@ -14,18 +14,19 @@ import (
 // Redirects is a _redirects file: lines of FROM [KEY=VALUE…] TO [STATUS[!]].
 type Redirects []*Redirect
 
-// Redirect is one line. A status other than 3xx shows the target in place.
+// Redirect is one line of _redirects. A status other than 3xx serves the target without
+// redirecting.
 type Redirect struct {
 	Status int
-	Origin *url.URL // of a target elsewhere; nil: it is on this site
+	Origin *url.URL // of an external target; nil for this site
 
 	source
 	query  map[string]string
 	to     string // without the origin
-	forced bool   // although a file exists
+	forced bool   // applies even if a file exists
 }
 
-// source is a pattern of paths, on one host or on any.
+// source is a path pattern, optionally limited to one host.
 type source struct {
 	host string
 	path Pattern
@@ -62,10 +63,10 @@ func unescape(path string) string {
 	return path
 }
 
-// maxLines bounds _redirects and _headers, which every request goes through.
+// maxLines limits _redirects and _headers, which are scanned for every request.
 const maxLines = 2500
 
-// eachLine hands on the lines that are neither empty nor comments.
+// eachLine calls read for each line that is neither empty nor a comment.
 func eachLine(text []byte, read func(string) error) error {
 	lines := strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n")
 	if len(text) > MaxBytes || len(lines) > maxLines {
@@ -145,8 +146,8 @@ func (r *Redirect) parseStatus(words []string) error {
 // Proxies reports whether the answer is fetched from Origin.
 func (r *Redirect) Proxies() bool { return r.Origin != nil && r.Status == http.StatusOK }
 
-// Find returns the first line for a request, and its target without the origin. exists says that
-// the path has a file.
+// Find returns the first line that matches a request, and its target without the origin. exists
+// reports that the path has a file.
 func (all Redirects) Find(host string, u *url.URL, exists bool) (*Redirect, *url.URL) {
 	for _, r := range all {
 		if exists && !r.forced || !r.matches(host, u.Path) {
@@ -159,7 +160,7 @@ func (all Redirects) Find(host string, u *url.URL, exists bool) (*Redirect, *url
 	return nil, nil
 }
 
-// Hiding is [Redirects.Find] for a line that answers with an error in place of a file.
+// Hiding is like [Redirects.Find] but returns only a line that replaces a file with an error.
 func (all Redirects) Hiding(host, file string) (*Redirect, *url.URL) {
 	r, to := all.Find(host, &url.URL{Path: file}, true)
 	if r == nil || r.Status < http.StatusBadRequest {
@@ -192,7 +193,7 @@ func (r *Redirect) target(asked *url.URL, values map[string]string) *url.URL {
 		})
 	}
 	u, _ := url.Parse(r.to) // parseTarget has checked it
-	// With two slashes in front, the visitor would choose the host.
+	// Two leading slashes would let the visitor choose the host.
 	u.Path = "/" + strings.TrimLeft(fill(u.Path, strings.Clone), "/")
 	u.RawQuery, u.Fragment = fill(u.RawQuery, url.QueryEscape), fill(u.Fragment, strings.Clone)
 	if u.RawQuery == "" && len(r.query) == 0 {

@@ -13,10 +13,10 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// MaxBytes bounds a file of rules.
+// MaxBytes is the size limit of a rules file.
 const MaxBytes = 256 << 10
 
-// Decode reads TOML into v, and refuses keys that v does not have.
+// Decode decodes TOML into v and rejects unknown keys.
 func Decode(text []byte, v any) error {
 	if len(text) > MaxBytes {
 		return fmt.Errorf("more than %d bytes", MaxBytes)

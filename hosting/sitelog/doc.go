@@ -1,6 +1,6 @@
-// Package sitelog keeps what happened to a site on this node: the last lines of its log, and counts
-// of requests and errors for a day.
+// Package sitelog keeps a site's recent log lines on this node, and one day of request and error
+// counts.
 //
-// It is bounded and never replicated; who reads it asks every node. It holds no query, cookie or
-// body. The package imports nothing of ours.
+// The log is bounded and not replicated; a reader queries every node. It contains no query strings,
+// cookies or bodies. The package imports no other Trivet package.
 package sitelog

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// Kept is how many requests a log keeps, and how many other lines.
+	// Kept is the number of requests, and separately of other lines, that a log keeps.
 	Kept    = 2000
 	maxText = 4 << 10
 	maxPath = 500
@@ -45,7 +45,7 @@ type Entry struct {
 	Millis int64      `json:"ms,omitempty"`
 }
 
-// Message is the entry without time and place, safe to print on a terminal.
+// Message formats the entry without its time, node and environment, safe to print on a terminal.
 func (e Entry) Message() string {
 	text := e.Text
 	if e.Method != "" {
@@ -60,7 +60,7 @@ func (e Entry) Message() string {
 	}, strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n    "))
 }
 
-// Count is the requests of one [Step].
+// Count holds the request counts of one [Step].
 type Count struct {
 	Time     time.Time `json:"time"`
 	Requests int64     `json:"requests"`
@@ -72,7 +72,7 @@ type Count struct {
 type Log struct {
 	mu              sync.Mutex
 	last            time.Time
-	requests, lines ring // apart, so that visitors do not push the errors out
+	requests, lines ring // separate, so that requests do not evict errors
 	counts          []Count
 }
 
@@ -89,7 +89,7 @@ func (r *ring) add(e Entry) {
 	r.entries[r.oldest], r.oldest = e, (r.oldest+1)%Kept
 }
 
-// clip copies, because a part of a request's line would keep all of it in memory.
+// clip returns a truncated copy of s. A substring would keep the whole request line in memory.
 func clip(s string, most int) string { return strings.Clone(s[:min(len(s), most)]) }
 
 // Add adds an entry, and counts it if it has a status.
@@ -106,7 +106,7 @@ func (l *Log) Add(e Entry) {
 	}
 }
 
-// Clear forgets the entries; the counts stay.
+// Clear discards the entries but keeps the counts.
 func (l *Log) Clear() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -136,7 +136,7 @@ func (l *Log) count(e Entry) {
 	}
 }
 
-// Snapshot is what a log holds, the oldest first.
+// Snapshot holds the contents of a log, oldest first.
 type Snapshot struct {
 	Entries []Entry `json:"entries"`
 	Counts  []Count `json:"counts"`
@@ -151,7 +151,7 @@ func (l *Log) Snapshot() (s Snapshot) {
 	return s
 }
 
-// Restore returns a log that goes on from a snapshot.
+// Restore returns a log initialised from a snapshot.
 func Restore(s Snapshot) *Log {
 	l := &Log{counts: s.Counts}
 	for _, e := range s.Entries {

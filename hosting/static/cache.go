@@ -11,7 +11,7 @@ import (
 
 const (
 	blockSize = 256 << 10
-	entryCost = 256 // bytes beside its data
+	entryCost = 256 // overhead in bytes
 )
 
 // Source reads files; [storage.SiteStore] is one.
@@ -19,13 +19,13 @@ type Source interface {
 	Read(ctx context.Context, f storage.SiteFile, offset, n int64) ([]byte, error)
 }
 
-// Cache keeps the blocks and compressed files that were used last.
+// Cache is an LRU cache of file blocks and compressed files.
 type Cache struct {
 	source      Source
 	compressing sync.Mutex // one file at a time leaves the other cores to mail
 
 	mu      sync.Mutex
-	room    int
+	free    int
 	entries map[key]*entry
 	recent  list.List // of the keys that are loaded, the last used first
 }
@@ -37,14 +37,14 @@ type key struct {
 }
 
 type entry struct {
-	load  func() ([]byte, error) // runs once, however many ask
+	load  func() ([]byte, error) // runs once for all concurrent callers
 	size  int
 	place *list.Element
 }
 
-// NewCache returns a cache of some bytes.
+// NewCache returns a cache with a capacity of the given number of bytes.
 func NewCache(source Source, bytes int) *Cache {
-	return &Cache{source: source, room: bytes, entries: map[key]*entry{}}
+	return &Cache{source: source, free: bytes, entries: map[key]*entry{}}
 }
 
 func (c *Cache) get(f *File, coding string, block int64) ([]byte, error) {
@@ -65,7 +65,8 @@ func (c *Cache) get(f *File, coding string, block int64) ([]byte, error) {
 	return e.load()
 }
 
-// read outlasts the request that began it, because others may wait for it.
+// read loads an entry. It ignores the request's context, because other requests may be waiting for
+// it.
 func (c *Cache) read(f *File, k key) ([]byte, error) {
 	if k.coding == "" {
 		return c.source.Read(context.Background(), f.SiteFile, k.block*blockSize, blockSize)
@@ -79,7 +80,7 @@ func (c *Cache) read(f *File, k key) ([]byte, error) {
 	return compress(k.coding, plain)
 }
 
-// settle counts an entry that was loaded, and evicts others to make room.
+// settle accounts for a loaded entry and evicts others if the cache is over capacity.
 func (c *Cache) settle(k key, size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,9 +90,9 @@ func (c *Cache) settle(k key, size int, err error) {
 	}
 	e := c.entries[k]
 	e.size, e.place = size+entryCost, c.recent.PushFront(k)
-	for c.room -= e.size; c.room < 0; {
+	for c.free -= e.size; c.free < 0; {
 		oldest := c.recent.Remove(c.recent.Back()).(key)
-		c.room += c.entries[oldest].size
+		c.free += c.entries[oldest].size
 		delete(c.entries, oldest)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Files of these sizes are compressed.
+// The range of file sizes that are compressed.
 const (
 	minCompressed = 512
 	maxCompressed = 4 << 20

@@ -1,6 +1,6 @@
-// Package static answers with files: which one a path means, its type, how long it may be cached,
-// conditions, ranges and compression.
+// Package static serves files. It handles path lookup, media types, caching headers, conditional
+// requests, ranges and compression.
 //
-// Contents come from a [Source] and stay in a bounded [Cache], in blocks, so that a slow client
-// holds one block and not its file. The package only reads, and decides nothing about access.
+// Contents come from a [Source] and are held in blocks in a bounded [Cache], so a slow client pins
+// one block rather than a whole file. The package only reads, and does no access control.
 package static

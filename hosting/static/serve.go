@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// maxRanges bounds the ranges of a request, each of which may cost a block. Who asks for more gets
+// maxRanges limits the ranges of a request, since each may load a block. A request for more gets
 // the whole file.
 const maxRanges = 16
 
-// Serve answers with a file. Conditions and ranges count only for status 200. After an error
+// Serve writes a file as the response. Conditions and ranges apply only to status 200. On error
 // nothing has been written.
 func (c *Cache) Serve(
 	w http.ResponseWriter, r *http.Request, f *File, status int, modified time.Time,
@@ -21,7 +21,7 @@ func (c *Cache) Serve(
 		r.Header.Del("Range")
 	}
 	coding := ""
-	if r.Header["Range"] == nil { // players and download managers mean the plain bytes
+	if r.Header["Range"] == nil { // players and download managers expect uncompressed ranges
 		coding = negotiate(r.Header.Get("Accept-Encoding"), f)
 	}
 	body, err := c.open(f, coding)
@@ -72,7 +72,7 @@ type representation struct {
 	cache *Cache
 	file  *File
 	size  int64
-	data  []byte // the block read last, or all of what was compressed here
+	data  []byte // the last block read, or the whole compressed file
 	start int64  // the offset of data
 }
 
@@ -88,7 +88,7 @@ func (c *Cache) open(f *File, coding string) (*representation, error) {
 	return r, err
 }
 
-// from returns some bytes from an offset below the size.
+// from returns the bytes from offset to the end of its block. offset must be less than the size.
 func (r *representation) from(offset int64) (_ []byte, err error) {
 	if offset < r.start || offset >= r.start+int64(len(r.data)) {
 		r.start = offset - offset%blockSize
@@ -99,7 +99,7 @@ func (r *representation) from(offset int64) (_ []byte, err error) {
 	return r.data[offset-r.start:], nil
 }
 
-// ReadAt is for a section reader, which stays below the size.
+// ReadAt implements [io.ReaderAt] for a section reader, which never reads past the size.
 func (r *representation) ReadAt(p []byte, offset int64) (n int, err error) {
 	for n < len(p) && err == nil {
 		var data []byte
@@ -109,7 +109,7 @@ func (r *representation) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
-// send writes the blocks without copying them. A client tells a failure by Content-Length.
+// send writes the blocks without copying them. A client detects a failure from Content-Length.
 func (r *representation) send(w io.Writer) {
 	for offset := int64(0); offset < r.size; {
 		data, err := r.from(offset)

@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// File is a file as it is served.
+// File is a stored file with the metadata needed to serve it.
 type File struct {
 	storage.SiteFile
 	Path string // begins with a slash
@@ -31,14 +31,15 @@ func (f *File) IsPage() bool { return strings.HasPrefix(f.mediaType, "text/html"
 var assetName = regexp.MustCompile(
 	`(?i)\.(m?js|css|wasm|woff2?|[ot]tf|eot|png|jpe?g|gif|webp|avif|svg|ico)$`)
 
-// IsAsset reports whether a name is that of something a page is drawn with: a script, a style, a
-// font or an image, but no document or data.
+// IsAsset reports whether a name is that of a script, style sheet, font or image, as opposed to a
+// document or data.
 func IsAsset(name string) bool { return assetName.MatchString(name) }
 
-// Tree is the files that a deployment serves, by path in NFC: macOS writes names decomposed.
+// Tree maps URL paths to a deployment's served files. Paths are in NFC, because macOS writes
+// decomposed names.
 type Tree map[string]*File
 
-// NewTree describes files whose paths begin with a slash.
+// NewTree builds a Tree. The paths must begin with a slash.
 func NewTree(files map[string]storage.SiteFile) Tree {
 	t := make(Tree, len(files))
 	for name, stored := range files {
@@ -54,8 +55,8 @@ func NewTree(files map[string]storage.SiteFile) Tree {
 	return t
 }
 
-// Find returns the file for a path: itself, PATH.html or PATH/index.html, or nil. moved is the
-// path to redirect to if a final slash is missing or too much: relative links depend on it.
+// Find returns the file for a path (PATH, PATH.html or PATH/index.html), or nil. moved is the
+// redirect target if a trailing slash must be added or removed, which matters for relative links.
 func (t Tree) Find(asked string) (f *File, moved string) {
 	if f := t[asked]; f != nil {
 		return f, ""
@@ -76,7 +77,7 @@ func (t Tree) Find(asked string) (f *File, moved string) {
 	return f, ""
 }
 
-// mediaTypes are common on sites, and not known to package mime on every machine.
+// mediaTypes lists common types that package mime does not know on every machine.
 var mediaTypes = map[string]string{
 	".woff": "font/woff", ".woff2": "font/woff2", ".ttf": "font/ttf", ".otf": "font/otf",
 	".map": "application/json", ".webmanifest": "application/manifest+json",
@@ -101,8 +102,8 @@ var (
 	base64Hash = regexp.MustCompile(`[-.]([\w-]{8})\.(m?js|css|woff2|wasm)$`)
 )
 
-// Fingerprinted reports whether a name has a hash of its content, as bundlers write them. It errs
-// towards no: a date or a word taken for a hash would keep an old file in caches for a year.
+// Fingerprinted reports whether a name contains a content hash, as bundlers write. In doubt it
+// returns false: a date or word mistaken for a hash would keep an old file in caches for a year.
 func Fingerprinted(name string) bool {
 	if m := hexHash.FindStringSubmatch(name); m != nil && changes(m[1]) >= 2 {
 		return !strings.HasSuffix(name, ".html")

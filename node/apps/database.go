@@ -11,13 +11,13 @@ import (
 	"trivet/storage"
 )
 
-// maxReaders bounds the queries of an environment that run at a time: they run in the node's
-// process. Writes take turns anyway, and gain by waiting together.
+// maxReaders limits an environment's concurrent queries, which run in the node's process. Writes
+// are exempt: they are serialised anyway and benefit from batching.
 const maxReaders = 2
 
 var plainWrite = regexp.MustCompile(`(?i)^\s*(insert|update|delete|replace)\b`)
 
-// openSQL opens the environment's own database, which no application gets to name.
+// openSQL opens the environment's database. An application cannot choose another.
 func (e *environment) openSQL(
 	ctx context.Context, consistency storage.Consistency,
 ) (storage.SQLSession, error) {
@@ -32,7 +32,8 @@ func (e *environment) openSQL(
 	return e.service.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name, consistency)
 }
 
-// afterMail returns the context for an application's statements, once mail leaves room for them.
+// afterMail waits while mail has precedence, then returns a low-priority context for an
+// application's statements.
 func (s *Service) afterMail(ctx context.Context) context.Context {
 	s.sites.Server.Gate.Yield()
 	return s.store.SQLBackground(ctx)
@@ -98,7 +99,7 @@ func (e *environment) warn(o storage.SQLOutcome) {
 	}
 }
 
-// sink makes a result a [storage.SQLSink].
+// sink adapts an [app.Result] to [storage.SQLSink].
 type sink struct{ *app.Result }
 
 func (s sink) Columns(columns []storage.SQLColumn) error {

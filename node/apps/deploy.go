@@ -14,7 +14,7 @@ import (
 	"trivet/storage"
 )
 
-// programFile is the result of the build, which every environment and every node runs.
+// programFile is the name of the build output, which all environments and nodes run.
 const programFile = "program"
 
 // Build implements [sites.Runtime].
@@ -37,7 +37,7 @@ func (s *Service) Build(
 	return map[string][]byte{programFile: program}, nil
 }
 
-// Prepare implements [sites.Runtime]. A program that does not start leaves the database alone.
+// Prepare implements [sites.Runtime]. If the program fails to start, no migrations are run.
 func (s *Service) Prepare(ctx context.Context, to sites.Switch) ([]string, error) {
 	e := s.environment(to.Site, to.Environment.Name)
 	if to.Rollback {

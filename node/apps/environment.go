@@ -18,20 +18,20 @@ import (
 	"trivet/storage"
 )
 
-// environment is what this node has of one. It outlasts deployments.
+// environment is this node's state for one site environment. It persists across deployments.
 type environment struct {
-	service   *Service
-	key       storage.AppEnvironment
-	siteName  string
-	cache     app.Cache
-	monitor   monitor.Monitor
-	readers   *semaphore.Weighted
-	finishing singleflight.Group // requests share the look at a pending switch
-	running   sync.Map           // the triggers that do, by name
-	deaf      atomic.Int64       // the number of a deployment that is known to take no mail
+	service        *Service
+	key            storage.AppEnvironment
+	siteName       string
+	cache          app.Cache
+	monitor        monitor.Monitor
+	readers        *semaphore.Weighted
+	finishing      singleflight.Group // deduplicates checks for a pending switch
+	running        sync.Map           // running triggers, by name
+	noEmailHandler atomic.Int64       // number of a deployment known to have no email handler
 
 	mu       sync.Mutex
-	settings *storage.AppSettings // that the runners were made with
+	settings *storage.AppSettings // the settings that the runners were created with
 	// Requests that began before a switch still find the previous runner.
 	current, previous *app.Runner
 }
@@ -47,7 +47,8 @@ func (s *Service) environment(site *storage.Site, name string) *environment {
 	return s.environments[key]
 }
 
-// site returns the site as it is now, and not another that has taken its name.
+// site returns the current state of the site, or an error if it was removed, even if its name was
+// reused.
 func (e *environment) site(ctx context.Context) (*storage.Site, error) {
 	site, err := e.service.store.Sites.ByName(ctx, e.siteName)
 	if err == nil && (site.ID != e.key.Site || site.Environment(e.key.Name) == nil) {
@@ -56,7 +57,7 @@ func (e *environment) site(ctx context.Context) (*storage.Site, error) {
 	return site, err
 }
 
-// runnerFor returns the runner of a deployment with the environment's present settings.
+// runnerFor returns the runner for a deployment with the environment's current settings.
 func (e *environment) runnerFor(ctx context.Context, d *hosting.Deployment) (*app.Runner, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

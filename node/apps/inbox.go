@@ -16,22 +16,22 @@ import (
 	"trivet/storage/message"
 )
 
-// attempts are the pauses before each attempt at a message.
+// attempts lists the delay before each attempt to handle a message.
 var attempts = []time.Duration{0, time.Second, 5 * time.Second}
 
-// drain hands over the new messages of an inbox, in their order, each at least once.
+// drain passes an inbox's new messages to the application in order, each at least once.
 func (e *environment) drain(ctx context.Context, address string, shown int) (err error) {
 	for more := true; more && err == nil && e.service.sites.Leads(); {
 		more, err = e.takeNext(ctx, address)
 	}
 	if errors.Is(err, app.ErrNoHandler) {
-		e.deaf.Store(int64(shown))
-		return fmt.Errorf("%w; messages wait for a deployment that has it", err)
+		e.noEmailHandler.Store(int64(shown))
+		return fmt.Errorf("%w; messages wait for a deployment with that handler", err)
 	}
 	return err
 }
 
-// endOfInbox returns an account's INBOX, and the cursor behind its last message.
+// endOfInbox returns the ID of an account's INBOX and a cursor past its last message.
 func (s *Service) endOfInbox(ctx context.Context, account int64) (int64, storage.AppCursor, error) {
 	box, err := s.store.Mailbox(ctx, account, storage.Inbox)
 	end := storage.AppCursor{Account: account, UIDValidity: box.UIDValidity, UIDNext: box.UIDNext}
@@ -55,7 +55,7 @@ func (e *environment) takeNext(ctx context.Context, address string) (more bool, 
 	case at.UIDNext >= next.UIDNext:
 		return false, nil
 	}
-	// No handler runs while the cursor could not be moved.
+	// Do not run a handler if the cursor could not be advanced afterwards.
 	if err := e.service.sites.Healthy(ctx); err != nil {
 		return false, err
 	}
@@ -72,7 +72,8 @@ func (e *environment) takeNext(ctx context.Context, address string) (more bool, 
 	return true, store.Apps.Advance(ctx, e.key, next)
 }
 
-// handOver returns nil also when it gives up on a message, so that one does not hold up the rest.
+// handOver passes one message to the email handler. It also returns nil when it gives up, so that
+// one message does not block the rest.
 func (e *environment) handOver(ctx context.Context, d delivered) error {
 	body, err := e.service.store.OpenItem(ctx, d.item)
 	if err != nil {

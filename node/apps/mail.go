@@ -11,8 +11,8 @@ import (
 	"trivet/storage"
 )
 
-// requestFrom starts a request for the account that owns a permitted sender address. That account's
-// limits and keys apply.
+// requestFrom starts a submission request for the account that owns a permitted sender address.
+// That account's limits and DKIM keys apply.
 func (e *environment) requestFrom(
 	ctx context.Context, from string,
 ) (_ *submit.Service, r submit.Request, _ error) {
@@ -22,7 +22,7 @@ func (e *environment) requestFrom(
 	}
 	local, domain, _ := storage.CanonicalAddress(from) // an invalid one is not permitted
 	id, permitted := settings.Senders[local+"@"+domain]
-	if !permitted { // deployed code may have the name from before a rename
+	if !permitted { // deployed code may still use a domain's old name
 		domain, _ = e.service.store.People.CurrentName(ctx, domain)
 		id, permitted = settings.Senders[local+"@"+domain]
 	}
@@ -71,7 +71,8 @@ func (d delivered) Forward(ctx context.Context, to string, message io.Reader) er
 	return submitter.Redirect(ctx, r)
 }
 
-// Reject tells the sender first: a message that has left the inbox is not handed over again.
+// Reject bounces the message and moves it to Trash. The bounce comes first, because a message that
+// has left the inbox is never retried.
 func (d delivered) Reject(ctx context.Context, reason string) error {
 	submitter, r, err := d.requestFrom(ctx, d.address)
 	if err == nil {

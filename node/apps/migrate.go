@@ -20,14 +20,14 @@ import (
 )
 
 const (
-	// MigrationFolder has the migrations of a deployment.
+	// MigrationFolder is the folder of a deployment that holds its migrations.
 	MigrationFolder = "migrations/"
-	maxMigrations   = 8 << 20 // bytes, of all
+	maxMigrations   = 8 << 20 // total bytes
 	migrationTime   = time.Minute
 )
 
-// The record of migrations is in the database itself, so it commits and is restored with them. Its
-// key stops the second of two deployments at once.
+// Applied migrations are recorded in the database itself, so the record commits and is restored
+// with them. Its primary key makes the second of two concurrent deployments fail.
 const (
 	createRecord = `CREATE TABLE IF NOT EXISTS _migrations (name TEXT PRIMARY KEY,
 		sha256 TEXT NOT NULL, deployment INTEGER NOT NULL, applied TEXT NOT NULL)`
@@ -36,7 +36,7 @@ const (
 
 var number = regexp.MustCompile(`\d+`)
 
-// inOrder puts 9.sql before 10.sql.
+// inOrder compares file names with numbers in numeric order, so that 9.sql precedes 10.sql.
 func inOrder(a, b string) int {
 	padded := func(name string) string {
 		return number.ReplaceAllStringFunc(name, func(n string) string {
@@ -59,12 +59,12 @@ func migrationsOf(d *hosting.Deployment) (names []string, size int64) {
 
 var (
 	downFile = regexp.MustCompile(`(?i)[./]down\.sql$`)
-	// upFiles are the endings of migrations, by those of the files that undo them. Without its
-	// partner a file such as 2-scale-down.sql is a migration itself.
+	// upFiles maps the suffix of a down migration to that of its up migration. Without its
+	// counterpart, a file such as 2-scale-down.sql is an ordinary migration.
 	upFiles = map[string]string{"-down.sql": "-up.sql", "_down.sql": "_up.sql", ".undo.sql": ".do.sql"}
 )
 
-// undoes reports whether a file has the statements that take a migration back.
+// undoes reports whether a file is a down migration.
 func undoes(file string, d *hosting.Deployment) bool {
 	for down, up := range upFiles {
 		if stem, ok := strings.CutSuffix(file, down); ok {
@@ -108,7 +108,7 @@ func (e *environment) applied(
 	return records, err
 }
 
-// migrationsKept says which migrations the database has and a deployment does not know.
+// migrationsKept returns a note for each migration that the database has but the deployment lacks.
 func (e *environment) migrationsKept(ctx context.Context, to sites.Switch) []string {
 	if to.Environment.Database == "" {
 		return nil
@@ -128,7 +128,7 @@ func (e *environment) migrationsKept(ctx context.Context, to sites.Switch) []str
 	return notes
 }
 
-// migrate runs the migrations that are new to the environment, as one transaction.
+// migrate runs the environment's pending migrations in one transaction.
 func (e *environment) migrate(ctx context.Context, d *hosting.Deployment) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, migrationTime)
 	defer cancel()
@@ -151,13 +151,14 @@ func (e *environment) migrate(ctx context.Context, d *hosting.Deployment) ([]str
 	s := database.StateOf(err)
 	if s == database.StateUnavailable || s == database.StateUnknown || ctx.Err() != nil {
 		return nil, &storage.Error{Op: "migrate", Kind: storage.KindUnavailable, Err: err,
-			Hint: "it is deployed with all migrations or not at all; see 'trivet site show'"}
+			Hint: "it was deployed with all migrations or not at all; see 'trivet site show'"}
 	}
 	return nil, invalid("nothing was deployed or migrated",
 		fmt.Errorf("%s: %s", p.locate(ctx, session), err))
 }
 
-// locate finds the statement that fails, in a transaction that is never committed.
+// locate returns the source position of the failing statement by replaying the plan in a
+// transaction that is never committed.
 func (p *plan) locate(ctx context.Context, session storage.SQLSession) string {
 	ctx, cancel := context.WithTimeout(ctx, database.DefaultWriteTime)
 	defer cancel()
@@ -181,7 +182,7 @@ type discard struct{}
 func (discard) Columns([]storage.SQLColumn) error { return nil }
 func (discard) Row([]storage.SQLValue) error      { return nil }
 
-// plan is the statements to run, each with its place in the sources.
+// plan holds the statements to run and their source positions.
 type plan struct {
 	statements []storage.SQLStatement
 	places     []string

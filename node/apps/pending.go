@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// switchGrace leaves a switch to the node that announced it.
+	// switchGrace is how long a switch is left to the node that announced it.
 	switchGrace = 2 * time.Second
-	// switchLife is when migrations that have not run never will.
+	// switchLife is the age at which a switch whose migrations have not run is abandoned.
 	switchLife = 2 * migrationTime
-	// switchPatience is how long a request waits for a switch.
-	switchPatience = 10 * time.Second
+	// switchTimeout is how long a request waits for a switch.
+	switchTimeout = 10 * time.Second
 )
 
 // FinishSwitch implements [trivet/node/sites.Migrator]. A switch is announced before its
@@ -32,10 +32,10 @@ func (e *environment) finishSwitch(ctx context.Context) error {
 		return err
 	}
 	_, err, _ = e.finishing.Do("", func() (any, error) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchPatience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchTimeout)
 		defer cancel()
 		for _, number := range slices.Backward(slices.Sorted(maps.Keys(settings.Pending))) {
-			// A database that cannot be read shows no new schema, and must not stop the files.
+			// An unreadable database exposes no new schema, and must not prevent serving files.
 			if ran, _ := e.migratedFor(ctx, number, storage.ConsistencyLocal); ran {
 				return nil, e.service.store.Apps.Settle(ctx, e.key, number, true)
 			}
@@ -45,7 +45,8 @@ func (e *environment) finishSwitch(ctx context.Context) error {
 	return err
 }
 
-// settle makes or drops an announced switch that neither its node nor a request has finished.
+// settle completes or abandons an announced switch that neither its node nor a request has
+// finished.
 func (e *environment) settle(ctx context.Context, number int, announced time.Time) error {
 	age := e.service.sites.Now().Sub(announced)
 	if age < switchGrace {
@@ -61,7 +62,7 @@ func (e *environment) settle(ctx context.Context, number int, announced time.Tim
 	return e.service.store.Apps.Settle(ctx, e.key, number, migrated)
 }
 
-// migratedFor reports whether a deployment's new migrations have run, which they do all or none.
+// migratedFor reports whether a deployment's new migrations have run. They run atomically.
 func (e *environment) migratedFor(
 	ctx context.Context, number int, consistency storage.Consistency,
 ) (bool, error) {

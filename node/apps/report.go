@@ -11,13 +11,13 @@ import (
 
 const peerReport = "/site/app-report"
 
-// Report is what an environment's application has done on all nodes since they started.
+// Report holds an application's activity on all nodes since they started.
 type Report struct {
 	monitor.Report
 	Silent []string `json:"silent"` // nodes that did not answer
 }
 
-// PeerHandlers answer other nodes.
+// PeerHandlers returns the handlers for requests from other nodes.
 func (s *Service) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{peerReport: sites.PeerHandler(s.localReport)}
 }

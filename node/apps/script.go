@@ -12,7 +12,7 @@ import (
 const comment = `--[^\n]*|/\*(?s:.*?)(?:\*/|$)`
 
 var (
-	// A semicolon, or something in which one does not count.
+	// token matches a semicolon, or a string, quoted name or comment that may contain one.
 	token = regexp.MustCompile(`;|'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|` + comment)
 	blank = regexp.MustCompile(`^(?:[\s;]+|` + comment + `)*`)
 )
@@ -57,7 +57,7 @@ var (
 		`(?i)^--[ \t]*(migrate:down\b|\+(goose|migrate)[ \t]+down\b|-- create above / drop below)`)
 )
 
-// upSection returns a script without the section that takes it back.
+// upSection returns a migration script without its down section.
 func upSection(script string) string {
 	for at, up := 0, false; ; {
 		found := token.FindStringIndex(script[at:])

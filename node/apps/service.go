@@ -44,7 +44,7 @@ func New(s *sites.Service, submission func() *smtp.Server) *Service {
 		environments: map[storage.AppEnvironment]*environment{}}
 }
 
-// Operations are the operations on applications.
+// Operations returns the control operations for applications.
 func (s *Service) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"site.set":        control.Op(s.set),
@@ -53,16 +53,16 @@ func (s *Service) Operations() map[string]control.Operation {
 	}
 }
 
-// Run starts what is due, and drops what is no longer deployed, until ctx ends.
+// Run starts due triggers and releases the environments of removed sites, until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	clock.Every(ctx, time.Second, s.tend)
 	s.triggers.Wait()
 }
 
-// Close ends the children, once no more requests are served.
+// Close stops the child processes. Call it after the last request has been served.
 func (s *Service) Close() { s.pool.Close() }
 
-// Probe is [app.Pool.Probe].
+// Probe tests the sandbox; see [app.Pool.Probe].
 func (s *Service) Probe(ctx context.Context) (landlock bool, err error) { return s.pool.Probe(ctx) }
 
 func (s *Service) tend(ctx context.Context) {
@@ -100,7 +100,7 @@ func (s *Service) Serve(w http.ResponseWriter, r *http.Request, v *hosting.Visit
 		visitor.User = &app.User{ID: v.User.ID, Email: v.User.Address, Name: v.User.Name}
 	}
 	if wall, changed := runner.Limits[app.Wall]; changed {
-		v.Extend(3 * time.Duration(wall)) // it may wait as long for a slot, and for the start
+		v.Extend(3 * time.Duration(wall)) // waiting for a slot and starting may each take as long
 	}
 	runner.Serve(w, r, visitor)
 }

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// MaxValue bounds a variable or a secret, in bytes.
+	// MaxValue is the size limit in bytes of a variable or secret.
 	MaxValue = 16 << 10
-	// minSecret keeps the hiding of a secret from garbling the log.
+	// minSecret is the minimum length of a secret. Redacting shorter ones would garble the log.
 	minSecret = 4
 	maxList   = 20
 )
@@ -27,13 +27,14 @@ var (
 	bindings     = []string{"DB", "MAIL", "FILES", "CACHE", "user"}
 )
 
-// Target names an environment; an empty one is production.
+// Target names a site and environment. An empty environment means production.
 type Target struct {
 	Name        string `json:"name"`
 	Environment string `json:"environment"`
 }
 
-// Change is a change of settings. Each of the lists at its end replaces one, unless it is nil.
+// Change is a change of settings. Schedules, Senders and Inboxes each replace the current list,
+// unless nil.
 type Change struct {
 	Target
 	Variables map[string]string `json:"variables"`
@@ -45,7 +46,7 @@ type Change struct {
 	Inboxes   []string          `json:"inboxes"`
 }
 
-// Settings are what an environment's application runs with.
+// Settings is the configuration of an environment's application.
 type Settings struct {
 	Variables map[string]string    `json:"variables"`
 	Secrets   []string             `json:"secrets"` // their names
@@ -116,7 +117,7 @@ func (s *Service) set(ctx context.Context, in Change) (*Settings, error) {
 
 func (c Change) check(old *storage.AppSettings) error {
 	if max(len(c.Schedules), len(c.Senders), len(c.Inboxes)) > maxList {
-		return fmt.Errorf("an environment has at most %d schedules, senders or inboxes", maxList)
+		return fmt.Errorf("the limit is %d schedules, senders or inboxes per environment", maxList)
 	}
 	for _, name := range c.Unset {
 		if _, isVariable := old.Variables[name]; !isVariable && old.Secrets[name] == "" {
@@ -140,8 +141,8 @@ func (c Change) check(old *storage.AppSettings) error {
 func checkValues(values map[string]string, least int) error {
 	for name, value := range values {
 		switch {
-		case !variableName.MatchString(name): // it may be a value in the wrong place
-			return errors.New("a name has up to 64 letters, digits and underscores, as in API_KEY")
+		case !variableName.MatchString(name): // not quoted: it may be a misplaced secret
+			return errors.New("a name may have up to 64 letters, digits and underscores (API_KEY)")
 		case slices.Contains(bindings, name):
 			return fmt.Errorf("env.%s is built in; choose another name", name)
 		case len(value) < least || len(value) > MaxValue:
@@ -159,7 +160,7 @@ func parseLimits(texts map[string]string) (limits app.Limits, err error) {
 	return limits, err
 }
 
-// addPrivileged adds what gives an application more of the machine, or somebody's mail.
+// addPrivileged adds the settings that require an administrator: limits, senders and inboxes.
 func (s *Service) addPrivileged(ctx context.Context, c *storage.AppChange, in Change) error {
 	actor, err := s.sites.Actor(ctx)
 	if err == nil && !actor.Admin {

@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// triggerPause follows a trigger that the node could not run.
+// triggerPause is the delay before a failed trigger is retried.
 const triggerPause = 5 * time.Second
 
 // trigger starts the pending switches, schedules and inboxes of a site that have work.
@@ -40,14 +40,14 @@ func (s *Service) trigger(ctx context.Context, site *storage.Site) {
 			})
 		}
 		for address := range settings.Inboxes {
-			if e.deaf.Load() != int64(shown) {
+			if e.noEmailHandler.Load() != int64(shown) {
 				e.alone(ctx, "inbox "+address, func() error { return e.drain(ctx, address, shown) })
 			}
 		}
 	}
 }
 
-// alone runs a trigger in the background, unless it runs already.
+// alone runs a trigger in the background, unless it is already running.
 func (e *environment) alone(ctx context.Context, name string, run func() error) {
 	if _, runs := e.running.LoadOrStore(name, true); runs {
 		return
@@ -61,7 +61,7 @@ func (e *environment) alone(ctx context.Context, name string, run func() error) 
 	})
 }
 
-// shownRunner returns the started runner of the deployment that the environment shows.
+// shownRunner returns the started runner of the environment's current deployment.
 func (e *environment) shownRunner(ctx context.Context) (*app.Runner, error) {
 	if err := e.finishSwitch(ctx); err != nil {
 		return nil, err
@@ -97,7 +97,8 @@ func parseSchedule(text string) (cron.Schedule, error) {
 	return schedule, nil
 }
 
-// zoned makes UTC the default, and ends a zone with the space that the parser relies on.
+// zoned prefixes a schedule with TZ=UTC unless it names a zone, and appends the space that the
+// parser needs after a zone.
 func zoned(text string) string {
 	if !strings.Contains(text, "TZ=") {
 		text = "TZ=UTC " + text
@@ -117,7 +118,7 @@ func (e *environment) runSchedule(ctx context.Context, text string, last time.Ti
 	}
 	runner, err := e.shownRunner(ctx)
 	if err != nil && !errors.Is(err, app.ErrNoHandler) {
-		return err // and it stays due
+		return err // the run stays due
 	}
 	if won, err := e.service.store.Apps.Claim(ctx, e.key, text, due); !won {
 		return err
@@ -128,5 +129,5 @@ func (e *environment) runSchedule(ctx context.Context, text string, last time.Ti
 	if errors.Is(err, app.ErrNoHandler) {
 		return err
 	}
-	return nil // the runner has logged any other
+	return nil // the runner has already logged any other error
 }

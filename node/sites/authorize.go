@@ -11,10 +11,10 @@ import (
 	"trivet/storage"
 )
 
-// tokenKey is where a context has its bearer.
+// tokenKey is the context key of the bearer.
 type tokenKey struct{}
 
-// bearer has shown a token of a site; the zero value has shown none.
+// bearer describes the site token that a request presented. The zero value means no token.
 type bearer struct {
 	site, maker int64
 	secret      string
@@ -25,7 +25,8 @@ func bearerOf(ctx context.Context) bearer {
 	return b
 }
 
-// Actor returns the account that asks. The operator is an administrator, a token is nobody.
+// Actor returns the account making the request. The operator counts as an administrator, and a
+// token as the zero account.
 func (s *Service) Actor(ctx context.Context) (storage.Account, error) {
 	switch name := journal.Actor(ctx); {
 	case bearerOf(ctx).site != 0:
@@ -37,8 +38,8 @@ func (s *Service) Actor(ctx context.Context) (storage.Account, error) {
 	}
 }
 
-// Authorize returns a site if who asks has at least a role in it. Who has none does not learn that
-// it exists.
+// Authorize returns a site if the caller has at least the given role in it. A caller with no role
+// gets a not-found error.
 func (s *Service) Authorize(
 	ctx context.Context, name string, need storage.SiteRole,
 ) (*storage.Site, error) {
@@ -86,10 +87,11 @@ func (s *Service) requireAdministrator(ctx context.Context, op string) error {
 	return err
 }
 
-// WithToken returns a context that may deploy to one site, for as long as the token's maker may.
+// WithToken validates a token and returns a context that may deploy to its site. A token is valid
+// only while its creator may deploy.
 func (s *Service) WithToken(ctx context.Context, name, secret string) (context.Context, error) {
 	denied := &storage.Error{Op: "check the token", Kind: storage.KindDenied,
-		Hint: "make one with 'trivet site token add'"}
+		Hint: "create a token with 'trivet site token add'"}
 	site, err := s.Store.Sites.ByName(ctx, name)
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil, denied
@@ -109,7 +111,7 @@ func (s *Service) WithToken(ctx context.Context, name, secret string) (context.C
 	return journal.WithActor(ctx, "token "+token.Name), nil
 }
 
-// Grant gives an account a role in a site; an empty role takes it away.
+// Grant is a request to give an account a role in a site. An empty role revokes it.
 type Grant struct {
 	Name    string           `json:"name"`
 	Account string           `json:"account"`
@@ -124,7 +126,7 @@ func (s *Service) grant(ctx context.Context, in Grant) (*storage.Site, error) {
 	return s.changed(ctx, in.Name, s.Store.Sites.Grant(ctx, site.ID, in.Account, in.Role))
 }
 
-// Token names a token of a site.
+// Token is the input and output of the operations on a site's deploy tokens.
 type Token struct {
 	Name   string        `json:"name"` // of the site
 	Label  string        `json:"label"`
@@ -143,7 +145,7 @@ func (s *Service) addToken(ctx context.Context, in Token) (Token, error) {
 	}
 	token := storage.SiteToken{Name: in.Label, Account: maker.ID}
 	if in.Valid < 0 {
-		return in, invalid("add a token", errors.New("its time is negative"))
+		return in, invalid("add a token", errors.New("the validity period is negative"))
 	} else if in.Valid > 0 {
 		token.Expires = s.Now().Add(in.Valid)
 	}

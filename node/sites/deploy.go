@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// PathDeploy is where the control socket takes a ZIP, with ?site=NAME&to=ENVIRONMENT.
+	// PathDeploy is the control socket's route for ZIP uploads, with ?site=NAME&to=ENVIRONMENT.
 	PathDeploy = "/site/deploy"
-	// maxUploads bounds the ZIPs that lie on a node's disk at a time.
+	// maxUploads limits the uploaded ZIP files on a node's disk at a time.
 	maxUploads = 4
 	spoolStep  = 16 << 20
 )
@@ -33,7 +33,7 @@ func (s *Service) ServeDeploy(w http.ResponseWriter, r *http.Request) {
 	control.Respond(w, control.WithLists(result), err)
 }
 
-// Deploy makes a deployment of a ZIP, and has an environment show it.
+// Deploy creates a deployment from a ZIP file and switches an environment to it.
 func (s *Service) Deploy(
 	ctx context.Context, name, environment string, zip io.Reader,
 ) (_ *Result, err error) {
@@ -73,8 +73,8 @@ func (s *Service) Deploy(
 	return s.switchTo(ctx, site, environment, number, false)
 }
 
-// uploader has one upload at a time, so that nobody holds all slots: an account with all its
-// tokens, the operator's tokens for one site, or the operator.
+// uploader identifies who is limited to one upload at a time, so that nobody holds all slots: an
+// account with its tokens, the operator's tokens for one site, or the operator.
 type uploader struct{ account, site int64 }
 
 func (s *Service) ownSlot(ctx context.Context) (chan struct{}, error) {
@@ -88,7 +88,8 @@ func (s *Service) ownSlot(ctx context.Context) (chan struct{}, error) {
 	return slot.(chan struct{}), err
 }
 
-// receive copies an upload to a file, which loses its name so that no crash leaves it behind.
+// receive copies an upload to a file, which is unlinked first so that a crash cannot leave it
+// behind.
 func (s *Service) receive(spool *os.File, zip io.Reader) (*archive.Archive, error) {
 	size, err := int64(0), os.Remove(spool.Name())
 	for err == nil && size <= archive.MaxBytes {
@@ -110,7 +111,7 @@ func (s *Service) receive(spool *os.File, zip io.Reader) (*archive.Archive, erro
 	return source, nil
 }
 
-// store checks and builds an upload, and returns its number as a deployment.
+// store validates, builds and stores an upload, and returns its deployment number.
 func (s *Service) store(
 	ctx context.Context, site *storage.Site, source *archive.Archive,
 ) (int, error) {
@@ -139,8 +140,8 @@ func (s *Service) store(
 	return draft.Commit(ctx, site.ID, journal.Actor(ctx), d.Trusted)
 }
 
-// examine refuses an upload with server code that would not run, or whose rules are wrong or more
-// than its author may ask for.
+// examine rejects an upload with server code that would not run, or with rules that are invalid or
+// exceed the uploader's rights.
 func (s *Service) examine(
 	ctx context.Context, source *archive.Archive,
 ) (*hosting.Deployment, error) {

@@ -1,6 +1,7 @@
-// Package sites is the operations on web sites, and what package hosting needs of the node.
+// Package sites implements the operations on web sites, and the node services that package hosting
+// needs.
 //
-// Commands, pages and tokens all come through [Service.Authorize]. A deployment is checked whole,
-// built, stored unseen, prepared for its environment, and only then switched to; the steps that
-// concern applications belong to a [Runtime].
+// Commands, web pages and tokens are all checked by [Service.Authorize]. A deployment is validated,
+// built, stored and prepared for its environment before traffic is switched to it. A [Runtime]
+// handles the steps that concern applications.
 package sites

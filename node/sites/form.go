@@ -18,10 +18,10 @@ import (
 	"trivet/storage"
 )
 
-// columnsFile has the [form.Columns] of a deployment.
+// columnsFile is the file that holds a deployment's [form.Columns].
 const columnsFile = BuildFolder + "forms.json"
 
-// forms takes the forms of the sites.
+// forms handles the form submissions of sites.
 type forms struct{ *Service }
 
 // discover checks the forms of an upload, and adds the columnsFile to its draft.
@@ -55,7 +55,7 @@ func (s forms) discover(
 	return draft.Add(ctx, columnsFile, bytes.NewReader(text))
 }
 
-// makeTables makes the tables of a deployment's forms before an environment shows it.
+// makeTables creates the tables for a deployment's forms before an environment switches to it.
 func (s forms) makeTables(ctx context.Context, to Switch) error {
 	for _, f := range to.Deployment.Config.Forms {
 		table, err := s.open(ctx, to, f)
@@ -67,7 +67,7 @@ func (s forms) makeTables(ctx context.Context, to Switch) error {
 	return nil
 }
 
-// open returns a form's table, which has all its columns. The caller closes the session.
+// open returns a form's table after adding any missing columns. The caller must close the session.
 func (s forms) open(ctx context.Context, at Switch, f *rules.Form) (t form.Table, err error) {
 	var columns form.Columns
 	file := at.Deployment.Stored[columnsFile]
@@ -89,13 +89,13 @@ func (s forms) open(ctx context.Context, at Switch, f *rules.Form) (t form.Table
 	}
 	if err := t.Ensure(ctx); err != nil {
 		t.Session.Close()
-		return t, fmt.Errorf("make the table %s: %w", f.Table, err)
+		return t, fmt.Errorf("create the table %s: %w", f.Table, err)
 	}
 	return t, nil
 }
 
-// submit judges a submission, stores it and mails it. If the mail fails, the visitor is asked to
-// try again, which repeats only what is missing.
+// submit spam-checks, stores and mails a submission. If mailing fails, the visitor is asked to
+// retry, and the retry repeats only the missing steps.
 func (s forms) submit(
 	ctx context.Context, v *hosting.Visit, f *rules.Form, sent *form.Submission,
 ) error {
@@ -109,7 +109,7 @@ func (s forms) submit(
 		return err
 	}
 	defer table.Session.Close()
-	ctx = context.WithoutCancel(ctx) // a visitor who leaves does not part the row from its mail
+	ctx = context.WithoutCancel(ctx) // a disconnect must not leave a row without its mail
 	if f.Mail == "" {
 		return forVisitor(table.Insert(ctx, sent, s.Now(), m.junk))
 	}
@@ -126,7 +126,8 @@ func (s forms) submit(
 	return nil
 }
 
-// forVisitor tells the errors of a row that the visitor can correct.
+// forVisitor converts a constraint violation, which the visitor can correct, to
+// [hosting.ErrConstraint].
 func forVisitor(err error) error {
 	if e, is := errors.AsType[*storage.SQLError](err); is &&
 		strings.HasPrefix(string(e.State), "23") { // the class of violated constraints

@@ -23,18 +23,18 @@ import (
 	"trivet/storage/queue"
 )
 
-// formMail is the mail of a submission, and what the spam filter says of it.
+// formMail is a submission's mail and its spam verdicts.
 type formMail struct {
 	text     []byte
 	domain   string
 	remote   []string
-	verdicts []spam.Verdict // that of no account stands for remote
-	junk     bool           // for all
+	verdicts []spam.Verdict // the verdict without an account covers remote
+	junk     bool           // junk for every recipient
 	trail    storage.Trail
 }
 
-// recipients resolves a form's address. It has to be one of this server's, so that no site is a
-// relay; an alias can lead elsewhere.
+// recipients resolves a form's mail address. It must be local, so that a site cannot relay mail; an
+// alias may still forward elsewhere.
 func (s forms) recipients(
 	ctx context.Context, f *rules.Form, trusted bool,
 ) (to storage.Recipient, err error) {
@@ -50,7 +50,7 @@ func (s forms) recipients(
 	}
 	for _, g := range to.Groups {
 		if !trusted && g.Senders != storage.SendersAnyone {
-			return to, invalid(op, errors.New("the group takes no mail from strangers"))
+			return to, invalid(op, errors.New("the group does not accept mail from everyone"))
 		}
 		to.Accounts = slices.Concat(to.Accounts, g.Accounts)
 		to.Remote = slices.Concat(to.Remote, g.Remote)
@@ -58,7 +58,7 @@ func (s forms) recipients(
 	return to, nil
 }
 
-// judge composes the mail, even if there is nobody to get it, and has the filter read it.
+// judge composes the mail, even if it has no recipient, and runs the spam filter on it.
 func (s forms) judge(
 	ctx context.Context, v *hosting.Visit, f *rules.Form, sent *form.Submission,
 ) (*formMail, error) {
@@ -90,9 +90,9 @@ func (s forms) judge(
 	return m, nil
 }
 
-// verdicts go by content alone: a visitor's address is on the lists of those that send no mail, and
-// no visitor can answer a greylist or a challenge. The mail has no author whose reputation one
-// spammer could spoil for all.
+// verdicts runs the spam filter on content alone: visitors' addresses are on dial-up block lists,
+// and a visitor cannot answer greylisting or a challenge. No author is given, so one spammer cannot
+// spoil a shared reputation.
 func (s forms) verdicts(
 	ctx context.Context, m *formMail, accounts []storage.Account,
 ) ([]spam.Verdict, error) {
@@ -115,7 +115,8 @@ func (s forms) verdicts(
 	return s.parts.Spam.Filter.Judge(ctx, asked), nil
 }
 
-// deliver files junk as such, and keeps it from other systems. A key is delivered once.
+// deliver delivers the mail, at most once per key. Junk is filed as junk and is not sent to remote
+// recipients.
 func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error) {
 	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(),
 		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &queue.Overflow{}}
@@ -140,7 +141,8 @@ func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error)
 	return err
 }
 
-// reportedToPostmaster queues mail that has no sender who could be told of a failure.
+// reportedToPostmaster returns outbound recipients whose failures go to the postmaster, since the
+// mail has no sender to notify.
 func reportedToPostmaster(addresses []string) *storage.Outbound {
 	out := &storage.Outbound{}
 	for _, address := range addresses {

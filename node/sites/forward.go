@@ -28,16 +28,16 @@ const (
 	maxLogLines    = 10_000
 )
 
-// ProxySettings are those of the forward proxy.
+// ProxySettings holds the settings of the forward proxy.
 type ProxySettings struct {
 	On      bool   `json:"on"`
 	Rules   string `json:"rules"`
 	LogDays int    `json:"log_days"` // 0: no log
-	// Listens is where the node that answers has the proxy; it is no setting.
+	// Listens lists the proxy's addresses on the responding node. It is not a stored setting.
 	Listens []string `json:"listens,omitempty"`
 }
 
-// ProxyChange changes those settings that are not nil.
+// ProxyChange is a change of [ProxySettings]. Nil fields stay unchanged.
 type ProxyChange struct {
 	On      *bool   `json:"on"`
 	Rules   *string `json:"rules"`
@@ -50,7 +50,7 @@ type ProxyLogQuery struct {
 	Limit   int    `json:"limit"`
 }
 
-// ProxyLog is the logs of all nodes, merged.
+// ProxyLog holds the merged proxy logs of all nodes.
 type ProxyLog struct {
 	Entries []forward.Entry `json:"entries"`
 	Silent  []string        `json:"silent"` // nodes that did not answer
@@ -61,12 +61,12 @@ type forwarder struct {
 	*Service
 	server   *forward.Server
 	requests forward.Log
-	warned   atomic.Bool // that the log fails
+	warned   atomic.Bool // a log failure has been reported
 	parsed   atomic.Pointer[proxyState]
-	loading  sync.Mutex // of the lists
+	loading  sync.Mutex // serialises loading the lists
 }
 
-// proxyState is the settings of one catalogue, parsed.
+// proxyState holds the parsed settings of one catalogue version.
 type proxyState struct {
 	ProxySettings
 	of     *storage.SiteCatalogue
@@ -78,7 +78,7 @@ func newForwarder(s *Service) *forwarder {
 	f.server = forward.New(forward.Config{Store: s.Store, Now: s.Now, Login: s.Server.Login,
 		Trusted: upstreams{s}.dialTrusted, Untrusted: upstreams{s}.dialUntrusted, Record: f.record,
 		Policy: func(ctx context.Context) *forward.Policy {
-			state, _ := f.state(ctx) // off while it is not known
+			state, _ := f.state(ctx) // off if the state is unreadable
 			return state.policy
 		}})
 	return f
@@ -143,7 +143,7 @@ func (f *forwarder) change(ctx context.Context, in ProxyChange) (ProxySettings, 
 
 func (f *forwarder) save(ctx context.Context, s ProxySettings) error {
 	if s.LogDays < 0 || s.LogDays > maxLogDays {
-		return invalid("keep the log", errors.New("give between 0 days and ten years"))
+		return invalid("log retention", errors.New("must be between 0 and 3650 days"))
 	}
 	f.loading.Lock()
 	defer f.loading.Unlock()
@@ -162,7 +162,7 @@ func (f *forwarder) save(ctx context.Context, s ProxySettings) error {
 	return f.Store.Sites.SetSetting(ctx, settingForward, string(text))
 }
 
-// follow takes over a change that another node has made, even if that does not wait.
+// follow applies a change made on another node, and continues even if that node stops waiting.
 func (f *forwarder) follow(ctx context.Context, _ struct{}) (struct{}, error) {
 	err := f.ReadBarrier(ctx)
 	f.upkeep(context.WithoutCancel(ctx))

@@ -21,7 +21,7 @@ func (s *Service) LogOf(site int64) *sitelog.Log {
 	if !known {
 		var saved sitelog.Snapshot
 		if text, err := os.ReadFile(s.logFile(site)); err == nil {
-			_ = json.Unmarshal(text, &saved) // a damaged log begins anew
+			_ = json.Unmarshal(text, &saved) // a damaged log starts empty
 		}
 		log, _ = s.logs.LoadOrStore(site, sitelog.Restore(saved))
 	}
@@ -32,7 +32,8 @@ func (s *Service) logFile(site int64) string {
 	return s.Dir.Path(fmt.Sprintf("local/site-%d.json", site))
 }
 
-// saveLogs lets the logs outlast a restart, but not their sites.
+// saveLogs writes the logs to disk so that they survive a restart, and deletes those of removed
+// sites.
 func (s *Service) saveLogs(ctx context.Context) {
 	all, err := s.Store.Sites.Catalogue(ctx)
 	if err != nil {
@@ -50,7 +51,7 @@ func (s *Service) saveLogs(ctx context.Context) {
 			err = datadir.WriteFile(file, text)
 		}
 		if err != nil {
-			s.Log.Warn("the log of a site is not saved", "error", err)
+			s.Log.Warn("cannot save a site's log", "error", err)
 		}
 	}
 }
@@ -76,10 +77,10 @@ type LogQuery struct {
 	Environment string               `json:"environment"` // empty: all
 	Errors      bool                 `json:"errors"`      // only warnings and errors
 	Limit       int                  `json:"limit"`       // 0: 100
-	After       map[string]time.Time `json:"after"`       // of the answer before
+	After       map[string]time.Time `json:"after"`       // from the previous LogPage
 }
 
-// LogPage is the logs of all nodes, merged.
+// LogPage holds the merged logs of all nodes.
 type LogPage struct {
 	sitelog.Snapshot
 	After  map[string]time.Time `json:"after"`  // by node: how far it was read

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// What nodes ask one another.
+// Paths of the requests between nodes.
 const (
 	peerCatchUp      = "/site/catch-up"
 	peerLog          = "/site/log"
@@ -19,14 +19,14 @@ const (
 )
 
 const (
-	// peerPatience is how long a node that may be down is waited for.
-	peerPatience = 2 * time.Second
-	// catchUpPatience outlasts an election.
-	catchUpPatience = 5 * time.Second
-	maxPeerAnswer   = 64 << 20
+	// peerTimeout is how long to wait for a node that may be down.
+	peerTimeout = 2 * time.Second
+	// catchUpTimeout is longer than an election.
+	catchUpTimeout = 5 * time.Second
+	maxPeerAnswer  = 64 << 20
 )
 
-// PeerHandlers answer other nodes.
+// PeerHandlers returns the handlers for requests from other nodes.
 func (s *Service) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{
 		peerCatchUp: PeerHandler(func(ctx context.Context, _ struct{}) (struct{}, error) {
@@ -38,7 +38,7 @@ func (s *Service) PeerHandlers() map[string]http.Handler {
 	}
 }
 
-// PeerHandler answers [AskPeers].
+// PeerHandler adapts a function to serve requests from [AskPeers].
 func PeerHandler[In, Out any](answer func(context.Context, In) (Out, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var in In
@@ -55,7 +55,8 @@ func PeerHandler[In, Out any](answer func(context.Context, In) (Out, error)) htt
 	})
 }
 
-// AskPeers returns the answers of the other nodes, and the names of those that gave none.
+// AskPeers sends a request to all other nodes. It returns their answers and the names of those that
+// did not answer.
 func AskPeers[Out any](
 	ctx context.Context, s *Service, path string, in any,
 ) (answers []Out, silent []string) {
@@ -83,7 +84,7 @@ func AskPeers[Out any](
 }
 
 func (s *Service) askPeer(ctx context.Context, id, path string, in, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, peerPatience)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	question, err := json.Marshal(in)
 	if err != nil {
@@ -97,7 +98,8 @@ func (s *Service) askPeer(ctx context.Context, id, path string, in, out any) err
 	return json.NewDecoder(io.LimitReader(response.Body, maxPeerAnswer)).Decode(out)
 }
 
-// Spread waits until the nodes that are up have applied a change, unless that ended with an error.
+// Spread waits until the reachable nodes have applied a change, unless err is not nil. It returns
+// err.
 func (s *Service) Spread(ctx context.Context, err error) error {
 	if err == nil {
 		AskPeers[struct{}](ctx, s, peerCatchUp, struct{}{})
@@ -105,12 +107,13 @@ func (s *Service) Spread(ctx context.Context, err error) error {
 	return err
 }
 
-// CatchUp implements [trivet/hosting.Node]. Visitors can cause it, so they share one barrier; the
-// one that a caller joins may have begun too early, but the next cannot have.
+// CatchUp implements [trivet/hosting.Node]. Visitors can trigger it, so concurrent calls share one
+// read barrier. A shared barrier may have started too early, so the caller then waits for a second
+// one.
 func (s *Service) CatchUp(ctx context.Context) {
 	for range 2 {
 		_, err, shared := s.catchingUp.Do("", func() (any, error) {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpPatience)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
 			defer cancel()
 			return nil, s.ReadBarrier(ctx)
 		})

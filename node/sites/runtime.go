@@ -10,31 +10,32 @@ import (
 	"trivet/storage"
 )
 
-// BuildFolder is where the results of [Runtime.Build] are in a deployment. No upload can write
-// there, and nothing there is served.
+// BuildFolder is the folder of a deployment that holds the output of [Runtime.Build]. Uploads
+// cannot write to it and it is never served.
 const BuildFolder = ".build/"
 
 // Runtime runs the applications of deployments.
 type Runtime interface {
-	// Build is called for an upload with an application, before any of it is stored: d.Stored has
-	// only the paths, whose contents are in source. It returns more files, by name.
+	// Build is called for an upload with an application, before anything is stored: d.Stored has
+	// only the paths, and source has the contents. It returns additional files by name.
 	Build(ctx context.Context, d *hosting.Deployment, source fs.FS) (map[string][]byte, error)
 	// Prepare is called before every switch, with or without an application. An error prevents the
-	// switch; notes are shown to who asked for it.
+	// switch; notes are shown to the user.
 	Prepare(ctx context.Context, s Switch) (notes []string, err error)
-	// Serve answers a request that the rules have let in. The visit has the files and the log.
+	// Serve handles a request that has passed the rules. The visit provides the files and the log.
 	Serve(w http.ResponseWriter, r *http.Request, v *hosting.Visit)
-	// ClearTraces is called with [Service.ClearLogs].
+	// ClearTraces discards all traces. [Service.ClearLogs] calls it.
 	ClearTraces()
 }
 
-// Migrator is a [Runtime] whose Prepare commits an environment to a switch.
+// Migrator is implemented by a [Runtime] whose Prepare can make a switch irreversible.
 type Migrator interface {
-	// FinishSwitch makes such a switch, if it is still outstanding. It precedes every request.
+	// FinishSwitch completes such a switch if it is still pending. It is called before every
+	// request.
 	FinishSwitch(ctx context.Context, site *storage.Site, environment string) error
 }
 
-// Switch is a deployment that an environment is about to show.
+// Switch describes a deployment that is about to become an environment's current one.
 type Switch struct {
 	Site        *storage.Site
 	Environment *storage.SiteEnvironment

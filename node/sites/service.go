@@ -66,7 +66,7 @@ func New(r *replica.Replica, parts Parts) *Service {
 	return s
 }
 
-// Operations are the operations on sites.
+// Operations returns the control operations for sites.
 func (s *Service) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"site.list":          control.Op(s.list),
@@ -88,7 +88,7 @@ func (s *Service) Operations() map[string]control.Operation {
 	}
 }
 
-// Run checks upstreams, and keeps logs and lists, until ctx ends.
+// Run checks upstreams, saves logs and refreshes proxy lists until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { clock.Every(ctx, saveInterval, s.saveLogs) })

@@ -12,7 +12,7 @@ import (
 	"trivet/storage"
 )
 
-// Settings are those of the web server as a whole. In a change, what is nil stays.
+// Settings holds the server-wide web settings. In a change, nil fields stay unchanged.
 type Settings struct {
 	WebmailNames   []string `json:"webmail_names"`
 	TrustedProxies []string `json:"trusted_proxies"`
@@ -55,7 +55,7 @@ func (s *Service) checkSettings(ctx context.Context, in Settings) (err error) {
 			return err
 		}
 		if s.Server.IsSite(ctx, in.WebmailNames[i]) {
-			return invalid("host name "+name, errors.New("a site has it; see 'trivet site list'"))
+			return invalid("host name "+name, errors.New("a site uses it; see 'trivet site list'"))
 		}
 	}
 	if err := new(egress.Networks).Set(strings.Join(in.TrustedProxies, ",")); err != nil {

@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// Setup is a new site, or a change of one, in which what is left out stays.
+// Setup describes a new site or a change to one. In a change, omitted fields stay unchanged.
 type Setup struct {
 	Name        string   `json:"name"`
 	Rules       *string  `json:"rules,omitempty"`
@@ -45,7 +45,8 @@ func (s *Service) show(ctx context.Context, in control.Named) (*storage.Site, er
 	return s.redacted(ctx, site), nil
 }
 
-// redacted hides the administrators' rules from others: they may have an upstream's password.
+// redacted returns a copy of a site, without its rules unless the caller is an administrator. The
+// rules may contain an upstream's password.
 func (s *Service) redacted(ctx context.Context, site *storage.Site) *storage.Site {
 	shown := *site
 	if s.requireAdministrator(ctx, "read rules") != nil {
@@ -54,7 +55,8 @@ func (s *Service) redacted(ctx context.Context, site *storage.Site) *storage.Sit
 	return &shown
 }
 
-// changed returns a site after a change that ended with err.
+// changed returns err if it is not nil, and otherwise the site once the change has reached all
+// nodes.
 func (s *Service) changed(ctx context.Context, name string, err error) (*storage.Site, error) {
 	if err := s.Spread(ctx, err); err != nil {
 		return nil, err
@@ -71,7 +73,7 @@ func (s *Service) add(ctx context.Context, in Setup) (*storage.Site, error) {
 	if err := s.checkSetup(ctx, in); err != nil {
 		return nil, err
 	}
-	if _, err := s.LoginKey(ctx); err != nil { // made now, so that no visitor has to
+	if _, err := s.LoginKey(ctx); err != nil { // create it now, not during a visitor's request
 		return nil, err
 	}
 	return s.changed(ctx, in.Name, s.Store.Sites.Create(ctx, in.Name, in.Hosts, *in.Rules))
@@ -92,7 +94,8 @@ func (s *Service) configure(ctx context.Context, in Setup) (*storage.Site, error
 		Rules: in.Rules, Environment: in.Environment, Hosts: in.Hosts, Public: in.Public}))
 }
 
-// checkSetup leaves host names and rules to administrators, and makes the names canonical.
+// checkSetup requires an administrator for host names and rules, validates them, and canonicalises
+// the names.
 func (s *Service) checkSetup(ctx context.Context, in Setup) error {
 	if in.Rules == nil && len(in.Hosts) == 0 {
 		return nil
@@ -110,7 +113,8 @@ func (s *Service) checkSetup(ctx context.Context, in Setup) error {
 	return upstreams{s}.checkUpstreams(ctx, config.Rules, true)
 }
 
-// checkHosts keeps sites off the webmail's origins, where their scripts could read mail.
+// checkHosts canonicalises host names and rejects the webmail's, where a site's scripts could read
+// mail.
 func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 	all, err := s.Store.Sites.Catalogue(ctx)
 	if err != nil {
@@ -139,10 +143,10 @@ func (s *Service) remove(ctx context.Context, name string) error {
 	return s.Spread(ctx, s.Store.Sites.Remove(ctx, site.ID))
 }
 
-// hostPrefixes make an environment's first host name of production's.
+// hostPrefixes holds the prefixes that derive an environment's default host name from production's.
 var hostPrefixes = map[string]string{storage.Staging: "staging.", storage.Development: "dev."}
 
-// CheckEnvironment refuses an unknown name, and makes an empty one production.
+// CheckEnvironment rejects an unknown environment name, and replaces an empty one with production.
 func CheckEnvironment(name *string) error {
 	*name = cmp.Or(*name, storage.Production)
 	if !slices.Contains([]string{storage.Production, storage.Staging, storage.Development}, *name) {
@@ -152,7 +156,8 @@ func CheckEnvironment(name *string) error {
 	return nil
 }
 
-// WithEnvironment returns a site as it is now, with an environment that is made if need be.
+// WithEnvironment returns the site's current state, after creating the named environment if
+// necessary.
 func (s *Service) WithEnvironment(
 	ctx context.Context, site *storage.Site, name string,
 ) (_ *storage.Site, err error) {

@@ -14,7 +14,8 @@ import (
 	"trivet/storage"
 )
 
-// Result is what an environment shows after a switch, and how that differs from before.
+// Result describes an environment's deployment after a switch, and the differences from the
+// previous one.
 type Result struct {
 	Site        string   `json:"site"`
 	Environment string   `json:"environment"`
@@ -27,7 +28,7 @@ type Result struct {
 	Notes       []string `json:"notes"`
 }
 
-// Promotion has one environment show the deployment of another.
+// Promotion is a request to switch one environment to the deployment of another.
 type Promotion struct {
 	Name string `json:"name"`
 	From string `json:"from"`
@@ -47,7 +48,8 @@ func (s *Service) promote(ctx context.Context, in Promotion) (*Result, error) {
 	return s.switchTo(ctx, site, in.To, from.Current().Deployment, false)
 }
 
-// Rollback has an environment show another deployment; 0: the older one that it showed last.
+// Rollback is a request to switch an environment to another deployment. Deployment 0 means the most
+// recently served older one.
 type Rollback struct {
 	Name        string `json:"name"`
 	Environment string `json:"environment"`
@@ -68,7 +70,7 @@ func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
 	}
 	if in.Deployment == 0 || len(e.Releases) == 0 {
 		return nil, invalid("roll back "+in.Environment,
-			errors.New("it has shown no earlier deployment; see 'trivet site show'"))
+			errors.New("it has no earlier deployment; see 'trivet site show'"))
 	}
 	return s.switchTo(ctx, site, in.Environment, in.Deployment, shownBefore)
 }
@@ -122,7 +124,7 @@ func (s *Service) committed(ctx context.Context, to Switch) bool {
 }
 
 func (s *Service) compare(ctx context.Context, to Switch) (*Result, error) {
-	shown, _ := to.Site.Deployment(to.Environment.Current().Deployment) // none has no files
+	shown, _ := to.Site.Deployment(to.Environment.Current().Deployment) // zero if there is none
 	before, err := s.Store.Sites.Files(ctx, shown.ID)
 	r := &Result{Site: to.Site.Name, Environment: to.Environment.Name,
 		URL: s.URL(to.Environment.Hosts[0]), Deployment: to.Deployment.Number}
@@ -145,7 +147,7 @@ func (s *Service) compare(ctx context.Context, to Switch) (*Result, error) {
 	return r, err
 }
 
-// URL is the address of a host name's first page on this node's listeners.
+// URL returns the root URL of a host name on this node's listeners.
 func (s *Service) URL(host string) string {
 	scheme := config.ListenHTTPS
 	if s.Listeners[scheme] == nil {

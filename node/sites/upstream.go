@@ -20,8 +20,8 @@ import (
 
 const dialTimeout = 5 * time.Second
 
-// A request that came back to this node would look local, which opens /metrics and logins without
-// TLS.
+// errItself refuses an upstream that is this node. Such a request would appear local, which allows
+// /metrics and logins without TLS.
 var errItself = fmt.Errorf("%w: it is this server itself", egress.ErrRefused)
 
 // upstreams decides where the proxies may connect.
@@ -52,7 +52,7 @@ func (s upstreams) dialUntrusted(
 	return conn, err
 }
 
-// listensAt reports whether an address leads to a listener of this node.
+// listensAt reports whether an address reaches one of this node's listeners.
 func (s upstreams) listensAt(target netip.AddrPort) bool {
 	to := target.Addr().Unmap().WithZone("")
 	for _, l := range s.Listeners {
@@ -73,7 +73,7 @@ func isLocal(a netip.Addr) bool {
 	})
 }
 
-// checkUpstreams tells the author of rules now what the dialers would refuse later.
+// checkUpstreams rejects, at configuration time, upstreams that the dialers would refuse later.
 func (s upstreams) checkUpstreams(ctx context.Context, list []*rules.Rule, trusted bool) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -113,7 +113,7 @@ func (s upstreams) checkUpstream(ctx context.Context, u *url.URL, trusted bool) 
 	return err
 }
 
-// checkRoot guards the document root of FastCGI, whose files are served.
+// checkRoot validates a FastCGI document root, whose files become public.
 func (s upstreams) checkRoot(root string, trusted bool) error {
 	if root == "" {
 		return nil

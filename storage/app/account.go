@@ -7,8 +7,8 @@ import (
 	"trivet/storage/engine"
 )
 
-// permitNewAddress lets an application send as a renamed account under both names: deployed code
-// has the old one.
+// permitNewAddress lets an application send from both names of a renamed account, since deployed
+// code uses the old one.
 func permitNewAddress(t *engine.Tx, r directory.Renamed) error {
 	at := strings.LastIndexByte(r.To, '@')
 	if t.Level < 7 || at < 0 {

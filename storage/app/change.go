@@ -15,8 +15,9 @@ import (
 // maxValues bounds the variables and secrets of an environment.
 const maxValues = 128
 
-// Change is a change of [Settings], whose parts the caller has checked. Values are added. The last
-// three replace what there is, unless they are nil; an entry that stays keeps its position.
+// Change is a change of [Settings] that the caller has validated. Values are merged. Schedules,
+// Senders and Inboxes replace the current ones unless nil; a retained schedule or inbox keeps its
+// progress.
 type Change struct {
 	Of        Environment       `cbor:"1,keyasint"`
 	Unset     []string          `cbor:"2,keyasint"`
@@ -28,12 +29,12 @@ type Change struct {
 	Inboxes   *[]Cursor         `cbor:"8,keyasint,omitzero"`
 }
 
-// Change makes all of a change, or nothing.
+// Change applies a change atomically.
 func (s *Store) Change(ctx context.Context, c Change) error {
 	return s.engine.Decide(ctx, kindChange, c)
 }
 
-// writer runs statements about one environment until one fails.
+// writer runs statements for one environment and stops at the first error.
 type writer struct {
 	t   *engine.Tx
 	of  Environment
@@ -53,7 +54,7 @@ func (w *writer) setValues(prefix string, values map[string]string, secret bool)
 	}
 }
 
-// keepOnly deletes the rows of a table whose column has none of the values.
+// keepOnly deletes the environment's rows of a table whose column is not in values.
 func (w *writer) keepOnly(table, column string, values []any) {
 	list := strings.TrimSuffix(strings.Repeat("?,", len(values)), ",")
 	w.exec("DELETE FROM "+table+ofEnvironment+" AND "+column+" NOT IN ("+list+")", values...)
@@ -129,8 +130,8 @@ type (
 	}
 )
 
-// Claim is true for only one of those who ask for the run that was due at a time. It uses up all
-// runs that were missed since.
+// Claim claims the scheduled run that was due at a time. Exactly one caller wins. The claim also
+// covers all runs missed since then.
 func (s *Store) Claim(
 	ctx context.Context, of Environment, cron string, due time.Time,
 ) (won bool, err error) {

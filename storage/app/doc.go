@@ -1,6 +1,6 @@
-// Package app keeps what the application of a site's environment runs with: variables, secrets,
-// limits, the addresses that it may send from, and how far its schedules and its inbox have come.
+// Package app stores the configuration of each site environment's application: variables, secrets,
+// limits, permitted sender addresses, and the progress of its schedules and inboxes.
 //
-// All of it belongs to the environment and none to a deployment, so a promotion cannot carry it
-// along. The package writes its own tables, and reads those of sites, accounts and domains.
+// All of it belongs to the environment rather than to a deployment, so a promotion does not carry
+// it along. The package writes its own tables and reads those of sites, accounts and domains.
 package app

@@ -28,7 +28,7 @@ func New(e *engine.Engine) *Store {
 	return &Store{engine: e, generation: e.Follow(changed, site.Changed, directory.Changed)}
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands lists this part's Raft commands and their numbers in the log.
 var commands engine.Commands
 
 var (

@@ -7,7 +7,8 @@ import (
 	"trivet/storage/site"
 )
 
-// stillPending leaves out a switch that another has overtaken, or whose deployment is gone.
+// stillPending selects the announced switches that have not been superseded and whose deployment
+// still exists.
 const stillPending = `(SELECT p.* FROM app_switch p JOIN site_deployment USING (site_id, number)
 	WHERE NOT EXISTS (SELECT 1 FROM site_release r
 		WHERE r.site_id = p.site_id AND r.environment = p.environment AND r.id > p.id))`
@@ -25,8 +26,8 @@ type (
 	}
 )
 
-// Announce records that an environment is to show a deployment once its migrations have run. The
-// switch is pending until it is settled, or until any switch of the environment.
+// Announce records that an environment will switch to a deployment once its migrations have run.
+// The switch stays pending until it is settled or the environment makes any switch.
 func (s *Store) Announce(ctx context.Context, of Environment, number int, by string) error {
 	return s.engine.Decide(ctx, kindAnnounce, announceAppSwitch{of, number, by})
 }
@@ -40,7 +41,7 @@ func applyAnnounce(t *engine.Tx, b announceAppSwitch) (any, error) {
 	return nil, w.err
 }
 
-// Settle makes a switch that is still pending if its migrations have run, and drops it otherwise.
+// Settle completes a pending switch if migrated is set, and otherwise discards it.
 func (s *Store) Settle(ctx context.Context, of Environment, number int, migrated bool) error {
 	return s.engine.Decide(ctx, kindSettle, settleAppSwitch{of, number, migrated})
 }

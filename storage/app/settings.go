@@ -10,7 +10,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Environment names one.
+// Environment identifies one environment of a site.
 type Environment struct {
 	Site int64  `cbor:"1,keyasint"`
 	Name string `cbor:"2,keyasint"`
@@ -21,7 +21,8 @@ const (
 	limitPrefix   = "-"
 )
 
-// Settings are those of an environment. They are shared: do not change them.
+// Settings holds an environment's application settings. The value is shared and must not be
+// modified.
 type Settings struct {
 	Variables, Secrets, Limits map[string]string
 
@@ -31,14 +32,14 @@ type Settings struct {
 	Pending   map[int]time.Time    // by deployment: when the switch to it was announced
 }
 
-// Cursor is the next message that an application gets of an account's INBOX.
+// Cursor marks the next message in an account's INBOX to pass to an application.
 type Cursor struct {
 	Account     int64  `cbor:"1,keyasint"`
 	UIDValidity uint32 `cbor:"2,keyasint"`
 	UIDNext     uint32 `cbor:"3,keyasint"`
 }
 
-// Settings returns the settings of an environment, from memory while nothing changes.
+// Settings returns an environment's settings. They are cached until they change.
 func (s *Store) Settings(ctx context.Context, of Environment) (*Settings, error) {
 	return s.settings.Get(s.generation.Load(), of, func() (*Settings, error) {
 		all := &Settings{Variables: map[string]string{}, Secrets: map[string]string{},

@@ -5,14 +5,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// ownedFiles are those that the environments of an account's sites show.
+// ownedFiles selects the files currently served by the sites that an account owns.
 const ownedFiles = `SELECT 'sites/' || s.name || '/' || e.environment || '/' || ltrim(f.path, '/'),
 	f.message_id FROM site_role r JOIN site s ON s.id = r.site_id
 	JOIN (SELECT site_id, environment, number, max(id) FROM site_release GROUP BY 1, 2) e
 	ON e.site_id = s.id JOIN site_deployment d ON d.site_id = s.id AND d.number = e.number
 	JOIN site_file f ON f.deployment_id = d.id WHERE r.account_id = ? AND r.role = 'owner'`
 
-// refuseOnlyOwner has somebody decide about the sites of a person before the person is erased.
+// refuseOnlyOwner prevents erasing an account that is the only owner of a site.
 func refuseOnlyOwner(t *engine.Tx, e directory.Erasing) error {
 	return t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
 		"it is the only owner of a site; remove that or add an owner, see 'trivet site list'"),
@@ -25,7 +25,7 @@ func eraseAuthor(t *engine.Tx, e directory.Erased) error {
 		"UPDATE site_release SET author = 'erased' WHERE author = ?1"}, e.Address)
 }
 
-// refuseHeld keeps the files of a site whose owner is under a legal hold.
+// refuseHeld prevents removing a site whose owner is under a legal hold.
 func refuseHeld(t *engine.Tx, site Removed) error {
 	if t.Level < 7 {
 		return nil

@@ -8,14 +8,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// Catalogue is all sites as of one command. It is shared: do not change it.
+// Catalogue is a consistent snapshot of all sites. It is shared and must not be modified.
 type Catalogue struct {
 	Sites    []*Site           // by name
 	Settings map[string]string // of the web server as a whole
 	Domains  []string          // those hosted for mail
 }
 
-// Catalogue returns the same pointer for as long as nothing in it changes.
+// Catalogue returns the current catalogue. The pointer stays the same until its contents change.
 func (s *Store) Catalogue(ctx context.Context) (*Catalogue, error) {
 	return s.catalogue.Get(s.generation.Load(), struct{}{}, func() (*Catalogue, error) {
 		r := reader{&Catalogue{Sites: []*Site{}, Settings: map[string]string{}}, map[int64]*Site{}}

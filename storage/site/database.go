@@ -8,7 +8,8 @@ import (
 	"trivet/storage/sql"
 )
 
-// databaseQuota is the first quota of an environment's database, which strangers can fill.
+// databaseQuota is the initial quota of an environment's database, which anonymous visitors can
+// fill.
 const databaseQuota = 1 << 30
 
 type addSiteDatabase struct {
@@ -18,8 +19,8 @@ type addSiteDatabase struct {
 	Image       []byte `cbor:"4,keyasint"`
 }
 
-// Database returns the name of an environment's database, which is made when it is first needed.
-// It belongs to no account; the site's owners are granted all of it.
+// Database returns the name of an environment's database, creating it on first use. No account owns
+// it; the site's owners are granted full access.
 func (s *Store) Database(ctx context.Context, site *Site, environment string) (string, error) {
 	if e := site.Environment(environment); e != nil && e.Database != "" {
 		return e.Database, nil
@@ -67,7 +68,8 @@ func applyAddDatabase(t *engine.Tx, b addSiteDatabase) (any, error) {
 	return b.Name, err
 }
 
-// grantDatabases lets an account into a site's databases if it is an owner, and out otherwise.
+// grantDatabases grants an account access to a site's databases if role is Owner, and otherwise
+// revokes it.
 func grantDatabases(t *engine.Tx, site int64, address string, role Role) error {
 	may := database.PrivilegeNone
 	if role == Owner {

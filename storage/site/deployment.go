@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// keptDeployments of a site stay, and the last keptReleases of each environment.
+	// A site keeps its last keptDeployments deployments, and the last keptReleases of each
+	// environment.
 	keptDeployments = 10
 	keptReleases    = 3
-	// draftLife is how long a draft may take.
+	// draftLife is the age at which an uncommitted draft is deleted.
 	draftLife = 6 * time.Hour
-	// dropBatch is how many files one command collects.
+	// dropBatch is the number of files that one command deletes.
 	dropBatch = 1000
 )
 
@@ -38,7 +39,7 @@ type (
 	}
 )
 
-// Switch has an environment show a deployment.
+// Switch makes a deployment the current one of an environment.
 func (s *Store) Switch(
 	ctx context.Context, site int64, environment string, number int, by string,
 ) error {
@@ -68,7 +69,7 @@ func applyCommit(t *engine.Tx, b commitDraft) (any, error) {
 	return number, retire(t, b.Site, number-keptDeployments)
 }
 
-// retire leaves the deployments up to a number to be collected, but for those shown lately.
+// retire marks the deployments up to a number for garbage collection, except recently served ones.
 func retire(t *engine.Tx, site, upTo int64) error {
 	if _, err := t.DB.Exec(`DELETE FROM site_release WHERE number <= ?2 AND id IN (
 		SELECT id FROM (SELECT id, rank() OVER (PARTITION BY environment ORDER BY id DESC) AS age
@@ -82,7 +83,7 @@ func retire(t *engine.Tx, site, upTo int64) error {
 	return err
 }
 
-// Show is [Store.Switch] within another command.
+// Show does the work of [Store.Switch] inside another command.
 func Show(t *engine.Tx, site int64, environment string, number int, by string) error {
 	_, err := applySwitch(t, switchSite{site, environment, number, by})
 	return err

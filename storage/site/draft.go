@@ -10,14 +10,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// One command carries about this much of a draft, so that mail does not wait behind it.
+// Approximate limits on one command of a draft, so that mail is not delayed behind it.
 const (
 	batchFiles = 200
 	batchBytes = 256 << 10
 )
 
-// Draft is a deployment while its files are added. One that is never committed is collected. It is
-// for one goroutine.
+// Draft is a deployment whose files are being added. A draft that is never committed is
+// garbage-collected. It is not safe for concurrent use.
 type Draft struct {
 	store *Store
 	batch putSiteFiles
@@ -55,7 +55,7 @@ func (s *Store) NewDraft() *Draft {
 	return &Draft{store: s, batch: putSiteFiles{Draft: 1 + rand.Int64N(math.MaxInt64)}}
 }
 
-// Add adds a file. Its content goes through the log only if the state lacks it.
+// Add adds a file. Its content goes through the Raft log only if it is not already stored.
 func (d *Draft) Add(ctx context.Context, path string, r io.Reader) error {
 	e := d.store.engine
 	content, err := e.Prepare(ctx, io.MultiReader(strings.NewReader(fileHeader), r))
@@ -75,7 +75,7 @@ func (d *Draft) Add(ctx context.Context, path string, r io.Reader) error {
 		record := e.Record(content)
 		d.batch.New = append(d.batch.New, newFile{path, record})
 		d.size += len(record.Inline)
-		if record.Parts > 0 { // these are read from the content, while it is open
+		if record.Parts > 0 { // parts are read from content, which must still be open
 			return d.flush(ctx)
 		}
 	}
@@ -85,7 +85,8 @@ func (d *Draft) Add(ctx context.Context, path string, r io.Reader) error {
 	return d.flush(ctx)
 }
 
-// storedBody returns the id of a content that is in use, and so not about to be collected, or 0.
+// storedBody returns the ID of a stored body with this content, or 0. It ignores unreferenced
+// bodies, which may be collected.
 func (s *Store) storedBody(ctx context.Context, content *engine.Content) (id int64, err error) {
 	hash := content.Hash()
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -101,7 +102,8 @@ func (d *Draft) flush(ctx context.Context) error {
 	return d.store.engine.Decide(ctx, kindPutFiles, batch)
 }
 
-// Commit makes the draft a site's next deployment and returns its number. Nothing shows it yet.
+// Commit turns the draft into a site's next deployment and returns its number. It does not switch
+// any environment.
 func (d *Draft) Commit(ctx context.Context, site int64, by string, trusted bool) (int, error) {
 	if err := d.flush(ctx); err != nil {
 		return 0, err
@@ -125,7 +127,7 @@ func applyPutFiles(t *engine.Tx, b putSiteFiles) (any, error) {
 		b.Stored = append(b.Stored, storedFile{f.Path, body})
 	}
 	for _, f := range b.Stored {
-		// A path that is there twice or a body that is gone adds no row; the commit counts them.
+		// A duplicate path or a missing body adds no row, which the commit detects by counting.
 		n, err := t.DB.Exec(`INSERT OR IGNORE INTO site_file
 			SELECT ?, ?, id FROM message WHERE id = ?`, b.Draft, f.Path, f.Body)
 		if err == nil {

@@ -9,9 +9,8 @@ import (
 	"trivet/storage/engine"
 )
 
-// fileHeader stands before every file in the packs. Bodies are shared by their hash, so a file has
-// to be a message like any other; this makes it one that neither the MIME scanner nor the search
-// index looks into.
+// fileHeader precedes every file in the packs. Bodies are deduplicated by hash, so a file must be a
+// valid message; this header makes the MIME scanner and the search index skip its content.
 const fileHeader = "Content-Type: application/octet-stream\r\n\r\n"
 
 // File is a file of a deployment.
@@ -37,7 +36,7 @@ func (s *Store) Files(ctx context.Context, deployment int64) (map[string]File, e
 	return files, engine.ReadError("list the files of a deployment", err)
 }
 
-// Read returns n bytes of a file from an offset, fewer at its end.
+// Read returns up to n bytes of a file, starting at offset.
 func (s *Store) Read(ctx context.Context, f File, offset, n int64) ([]byte, error) {
 	body, err := s.engine.OpenBody(ctx, f.Body)
 	if err != nil {

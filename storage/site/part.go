@@ -6,10 +6,10 @@ import (
 	"trivet/storage/sql"
 )
 
-// Changed is the topic of all that a [Catalogue] holds.
+// Changed is the topic signalled when anything in the [Catalogue] changes.
 const Changed engine.Topic = "sites"
 
-// Removed is emitted before a site goes, for the parts that keep something of it.
+// Removed is emitted before a site is removed, so that other parts can delete their data for it.
 type Removed struct{ ID int64 }
 
 // Store reads and changes sites.
@@ -36,7 +36,7 @@ func New(e *engine.Engine) *Store {
 	return s
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands lists this part's Raft commands and their numbers in the log.
 var commands engine.Commands
 
 var (

@@ -8,7 +8,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Role is what an account may do with a site.
+// Role is an account's level of access to a site.
 type Role string
 
 // The roles. Each includes those before it.
@@ -20,7 +20,7 @@ const (
 
 var roles = []Role{"", Viewer, Deployer, Owner}
 
-// Includes reports whether r may do all that other may.
+// Includes reports whether r has all the rights of other.
 func (r Role) Includes(other Role) bool {
 	return slices.Index(roles, r) >= slices.Index(roles, other)
 }
@@ -32,7 +32,7 @@ type Member struct {
 	Role    Role   `json:"role"`
 }
 
-// RoleOf returns an account's role; empty: none. Administrators own every site.
+// RoleOf returns an account's role, or "" if it has none. Administrators own every site.
 func (s *Site) RoleOf(a directory.Account) Role {
 	if a.Disabled {
 		return ""
@@ -54,7 +54,7 @@ type grantSite struct {
 	Role    Role   `cbor:"3,keyasint"`
 }
 
-// Grant gives an account a role; an empty one takes its role away.
+// Grant gives an account a role. An empty role revokes it.
 func (s *Store) Grant(ctx context.Context, site int64, address string, role Role) error {
 	if !slices.Contains(roles, role) {
 		return engine.Fail("grant "+engine.Quote(string(role)), engine.KindInvalid,

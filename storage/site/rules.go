@@ -10,8 +10,8 @@ import (
 	"trivet/storage/engine"
 )
 
-// Rules are text that administrators wrote. Names are replaced where they stand, so that comments
-// stay and apply needs no parser.
+// Rules are text written by administrators. Names are replaced in place, so that comments survive
+// and apply needs no parser.
 var (
 	// quotedName matches a string of TOML, also inside JSON, that may name accounts.
 	quotedName = regexp.MustCompile(`"[^"\\\s]*[@:][^"\\\s]*\\?"|'[^'"\s]*[@:][^'"\s]*'`)
@@ -19,7 +19,8 @@ var (
 	plainName = regexp.MustCompile(`^[\w.+@[:^ascii:]-]+$`)
 )
 
-// renameInRules keeps the rights of an address from passing to its next holder.
+// renameInRules updates a renamed address in all rules, so that its rights do not pass to its next
+// holder.
 func renameInRules(t *engine.Tx, r directory.Renamed) error {
 	if err := renameInColumn(t, r, "site", "rules"); err != nil {
 		return err
@@ -27,13 +28,15 @@ func renameInRules(t *engine.Tx, r directory.Renamed) error {
 	return renameInColumn(t, r, "site_setting", "value")
 }
 
-// eraseFromRules leaves a name that nobody has: a rule without any might admit everybody.
+// eraseFromRules replaces an erased address with an unusable one. Deleting it could leave a rule
+// that admits everybody.
 func eraseFromRules(t *engine.Tx, e directory.Erased) error {
 	return renameInRules(t, directory.Renamed{From: e.Address, To: "erased@erased.invalid"})
 }
 
-// ruleMentions finds the names in a column of rules; place is an SQL expression that describes a
-// row. Like an erasure, a removal leaves a name that nobody has.
+// ruleMentions describes how to find and clear names in a column of rules; place is an SQL
+// expression that describes a row. As with erasure, a cleared name is replaced with an unusable
+// one.
 func ruleMentions(table, column, place string) engine.Mentions {
 	find := func(c *engine.Conn, _ string) (found []engine.Mention, err error) {
 		err = c.Rows("SELECT "+column+", "+place+" FROM "+table, func(st *sqlite.Stmt) bool {

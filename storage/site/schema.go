@@ -2,7 +2,7 @@ package site
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds.
+// schema lists this part's schema steps. Times are Unix milliseconds.
 var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
 	// deployed is the number of the last deployment.
 	`CREATE TABLE site (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, rules TEXT NOT NULL,
@@ -12,7 +12,7 @@ var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
 		PRIMARY KEY (site_id, name)) STRICT, WITHOUT ROWID`,
 	`CREATE TABLE site_host (name TEXT PRIMARY KEY, site_id INTEGER NOT NULL,
 		environment TEXT NOT NULL, position INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
-	// site_id is 0 for a draft, and for what waits to be collected.
+	// site_id is 0 for drafts and for deployments awaiting garbage collection.
 	`CREATE TABLE site_deployment (id INTEGER PRIMARY KEY, site_id INTEGER NOT NULL DEFAULT 0,
 		number INTEGER NOT NULL DEFAULT 0, created INTEGER NOT NULL,
 		author TEXT NOT NULL DEFAULT '', trusted INTEGER NOT NULL DEFAULT 0,
@@ -20,13 +20,13 @@ var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
 	`CREATE INDEX site_deployment_number ON site_deployment (site_id, number)`,
 	`CREATE TABLE site_file (deployment_id INTEGER NOT NULL, path TEXT NOT NULL,
 		message_id INTEGER NOT NULL, PRIMARY KEY (deployment_id, path)) STRICT, WITHOUT ROWID`,
-	// When an environment last switched to a deployment. It shows that of the greatest id.
+	// When an environment last switched to each deployment. The greatest id is the current one.
 	`CREATE TABLE site_release (id INTEGER PRIMARY KEY, site_id INTEGER NOT NULL,
 		environment TEXT NOT NULL, number INTEGER NOT NULL, at INTEGER NOT NULL,
 		author TEXT NOT NULL, UNIQUE (site_id, environment, number)) STRICT`,
 	`CREATE TABLE site_role (site_id INTEGER NOT NULL, account_id INTEGER NOT NULL,
 		role TEXT NOT NULL, PRIMARY KEY (site_id, account_id)) STRICT, WITHOUT ROWID`,
-	// account_id is who made the token; 0: the operator.
+	// account_id is the token's creator, or 0 for the operator.
 	`CREATE TABLE site_token (site_id INTEGER NOT NULL, name TEXT NOT NULL, hash BLOB NOT NULL,
 		account_id INTEGER NOT NULL, created INTEGER NOT NULL, expires INTEGER NOT NULL,
 		PRIMARY KEY (site_id, name)) STRICT, WITHOUT ROWID`,

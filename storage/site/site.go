@@ -15,13 +15,14 @@ const maxHosts = 50
 
 var validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`)
 
-const nameHint = "a name begins with a letter and has up to 40 of a-z, 0-9 and -"
+const nameHint = "a name must begin with a letter and have up to 40 characters of a-z, 0-9 and -"
 
-// Change is a change of a site's settings. What is nil stays.
+// Change is a change of a site's settings. Nil fields stay unchanged.
 type Change struct {
 	Site  int64   `cbor:"1,keyasint"`
 	Rules *string `cbor:"2,keyasint"`
-	// Environment is whose Hosts and Public change. It is made if need be, and needs hosts then.
+	// Environment is the environment whose Hosts and Public change. A new one is created if Hosts
+	// is given.
 	Environment string   `cbor:"3,keyasint"`
 	Hosts       []string `cbor:"4,keyasint"` // in canonical form
 	Public      *bool    `cbor:"5,keyasint"`
@@ -42,7 +43,7 @@ type (
 	}
 )
 
-// Create makes a site whose production has some host names.
+// Create creates a site whose production environment has the given host names.
 func (s *Store) Create(ctx context.Context, name string, hosts []string, rules string) error {
 	if !validName.MatchString(name) {
 		return engine.Fail("add site "+engine.Quote(name), engine.KindInvalid, nameHint)
@@ -50,7 +51,7 @@ func (s *Store) Create(ctx context.Context, name string, hosts []string, rules s
 	return s.engine.Decide(ctx, kindCreate, createSite{name, hosts, rules})
 }
 
-// Configure makes all of a change, or nothing.
+// Configure applies a change atomically.
 func (s *Store) Configure(ctx context.Context, c Change) error {
 	return s.engine.Decide(ctx, kindConfigure, c)
 }
@@ -65,7 +66,7 @@ func (s *Store) SetSetting(ctx context.Context, name, value string) error {
 	return s.engine.Decide(ctx, kindSetSetting, setSiteSetting{name, value})
 }
 
-// Require refuses a command unless the site has the environment.
+// Require returns an error unless the site exists and has the environment.
 func Require(t *engine.Tx, site int64, environment string) error {
 	found, err := t.DB.Row("SELECT 1 FROM site_environment WHERE site_id = ? AND name = ?", nil,
 		site, environment)
@@ -75,7 +76,7 @@ func Require(t *engine.Tx, site int64, environment string) error {
 	return err
 }
 
-// integer returns the first column of the first row; 0 without one.
+// integer returns the first column of a query's first row, or 0 if there is none.
 func integer(c *engine.Conn, sql string, args ...any) (n int64, err error) {
 	_, err = c.Row(sql, func(st *sqlite.Stmt) { n = st.ColumnInt64(0) }, args...)
 	return n, err

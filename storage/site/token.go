@@ -17,14 +17,14 @@ const maxTokens = 100
 // Token lets a program deploy to one site.
 type Token struct {
 	Name    string    `json:"name"`
-	Account int64     `json:"-"` // who made it; 0: the operator
+	Account int64     `json:"-"` // its creator; 0 for the operator
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"`
 
 	hash []byte
 }
 
-// Token returns the token of a secret, unless it has expired.
+// Token returns the unexpired token with the given secret.
 func (s *Site) Token(secret string, now time.Time) (Token, bool) {
 	hash := sha256.Sum256([]byte(secret))
 	for _, t := range s.Tokens {
@@ -49,7 +49,7 @@ type (
 	}
 )
 
-// AddToken makes a token and returns its secret, of which only a hash is kept.
+// AddToken creates a token and returns its secret. Only a hash of the secret is stored.
 func (s *Store) AddToken(ctx context.Context, site int64, t Token) (string, error) {
 	if !validName.MatchString(t.Name) {
 		return "", engine.Fail("add token "+engine.Quote(t.Name), engine.KindInvalid, nameHint)

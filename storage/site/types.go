@@ -17,7 +17,7 @@ type Site struct {
 	ID      int64     `json:"id"`
 	Name    string    `json:"name"`
 	Created time.Time `json:"created"`
-	// Rules are the administrators', in TOML. They hold before those of any deployment.
+	// Rules holds the administrators' rules in TOML. They take precedence over a deployment's.
 	Rules        string         `json:"rules,omitempty"`
 	Environments []*Environment `json:"environments"` // production first
 	Deployments  []Deployment   `json:"deployments"`  // the newest first
@@ -25,24 +25,24 @@ type Site struct {
 	Tokens       []Token        `json:"tokens"`
 }
 
-// Environment is a site under some host names, with data of its own.
+// Environment is an instance of a site, with its own host names and data.
 type Environment struct {
 	Name   string   `json:"name"`
 	Hosts  []string `json:"hosts"`  // the others redirect to the first
 	Public bool     `json:"public"` // otherwise only for those with a role
-	// Database is the name of its database; empty until [Store.Database] is asked for it.
+	// Database is the name of its database, or empty until [Store.Database] creates it.
 	Database string    `json:"database,omitempty"`
 	Releases []Release `json:"releases"` // the current one first
 }
 
-// Release is the switch of an environment to a deployment.
+// Release records the switch of an environment to a deployment.
 type Release struct {
 	Deployment int       `json:"deployment"` // its number
 	At         time.Time `json:"at"`
 	By         string    `json:"by"`
 }
 
-// Deployment is a set of files that never changes.
+// Deployment is an immutable set of files.
 type Deployment struct {
 	ID      int64     `json:"-"` // unique among all sites
 	Number  int       `json:"number"`
@@ -53,7 +53,7 @@ type Deployment struct {
 	Bytes   int64     `json:"bytes"`
 }
 
-// Environment returns the environment of a name, or nil.
+// Environment returns the named environment, or nil.
 func (s *Site) Environment(name string) *Environment {
 	for _, e := range s.Environments {
 		if e.Name == name {
@@ -63,7 +63,7 @@ func (s *Site) Environment(name string) *Environment {
 	return nil
 }
 
-// Deployment returns the deployment of a number, if it is still kept.
+// Deployment returns the deployment with the given number, if it has not been deleted.
 func (s *Site) Deployment(number int) (Deployment, bool) {
 	i := slices.IndexFunc(s.Deployments, func(d Deployment) bool { return d.Number == number })
 	if i < 0 {
@@ -72,7 +72,7 @@ func (s *Site) Deployment(number int) (Deployment, bool) {
 	return s.Deployments[i], true
 }
 
-// Current is the release that the environment shows; the zero value before the first.
+// Current returns the environment's current release, or the zero Release if there is none.
 func (e *Environment) Current() Release {
 	if len(e.Releases) == 0 {
 		return Release{}

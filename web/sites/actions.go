@@ -14,10 +14,10 @@ import (
 	"trivet/web"
 )
 
-// input is that of an operation.
+// input is the JSON input of an operation.
 type input map[string]any
 
-// outcome is what a page says of an operation's result.
+// outcome holds the parts of an operation's result that a page shows.
 type outcome struct {
 	Done  bool     `json:"-"`
 	Token string   `json:"token"`
@@ -28,7 +28,8 @@ func words(text string) []string { return strings.Fields(strings.ReplaceAll(text
 
 func rulesOf(form url.Values) string { return strings.ReplaceAll(form.Get("rules"), "\r\n", "\n") }
 
-// inputOf makes the input of the operation site.ACTION from a form; nil: there is no such action.
+// inputOf builds the input of the operation site.ACTION from a form. It returns nil for an unknown
+// action.
 func inputOf(action string, form url.Values) input {
 	switch "site." + action {
 	case "site.add":
@@ -58,7 +59,7 @@ func inputOf(action string, form url.Values) input {
 	return nil
 }
 
-// act does what the field "do" of a form names.
+// act runs the operation named by the form field "do".
 func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	action, back := r.PostFormValue("do"), r.URL.EscapedPath()
 	in, name := inputOf(action, r.PostForm), cmp.Or(r.PathValue("site"), r.PostForm.Get("name"))
@@ -78,7 +79,8 @@ func (p *pages) act(w http.ResponseWriter, r *http.Request, v *web.Visit) error 
 	return p.conclude(w, r, v, back, o, err)
 }
 
-// conclude redirects, unless there is something to say that no later page knows.
+// conclude redirects after an operation, or renders the page if there is an error, token or note
+// that a redirect would lose.
 func (p *pages) conclude(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, back string, o outcome, err error,
 ) error {
@@ -105,7 +107,7 @@ func (p *pages) upload(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	return p.conclude(w, r, v, r.URL.EscapedPath(), o, err)
 }
 
-// readUpload reads a form up to its file, which is not held in memory.
+// readUpload reads a form up to its file, which it returns as a stream.
 func readUpload(r *http.Request) (environment string, zip io.Reader, err error) {
 	parts, err := r.MultipartReader()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"trivet/web"
 )
 
-// parameters are those of each action that a token has.
+// parameters lists the query parameters of each action that a token may perform.
 var parameters = map[string][]string{
 	"deploy": {"to"}, "promote": {"from", "to"}, "rollback": {"on", "to"},
 }
@@ -40,7 +40,7 @@ func (p *pages) call(r *http.Request) (result json.RawMessage, err error) {
 		return nil, err
 	}
 	in, valid := inputOf(action, query), parameters[action] != nil
-	for name := range query { // a misspelt one would mean production
+	for name := range query { // a misspelt parameter would default to production
 		valid = valid && slices.Contains(parameters[action], name) && query.Get(name) != ""
 	}
 	if valid && action == "deploy" {

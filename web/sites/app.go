@@ -15,7 +15,7 @@ const (
 	shownTraces = 20
 )
 
-// application is the tab of that name, for one environment.
+// application holds the data of the application tab for one environment.
 type application struct {
 	monitor.Report
 	Silent   []string
@@ -28,7 +28,8 @@ type application struct {
 
 func (application) Millis(d time.Duration) string { return monitor.Millis(d) }
 
-// Percent is a part of the selected trace, wide enough to be seen.
+// Percent returns d as a percentage of the selected trace's duration, at least 0.5 so that it is
+// visible.
 func (a application) Percent(d time.Duration) float64 {
 	return max(0.5, float64(100*d/max(a.Selected.Duration, 1)))
 }
@@ -48,7 +49,7 @@ func (p *pages) loadApp(r *http.Request, v *web.Visit, data *view) error {
 	return p.backend.Operate(r.Context(), v.Account, "site.app.show", in, &a.Settings)
 }
 
-// variableInput is the input of site.set.
+// variableInput builds the input of site.set from a form.
 func variableInput(form url.Values) input {
 	in := input{"environment": form.Get("on")}
 	value := input{form.Get("key"): strings.ReplaceAll(form.Get("value"), "\r\n", "\n")}

@@ -6,7 +6,7 @@ import (
 	"trivet/hosting/sitelog"
 )
 
-// chart is a day's counts, in a viewBox of Width by Top.
+// chart is a bar chart of one day's counts, in an SVG viewBox of Width by Top.
 type chart struct {
 	Name       string
 	Total, Top int64
@@ -20,7 +20,7 @@ type bar struct {
 	Time  time.Time
 }
 
-// Half is what the line across the middle is worth.
+// Half returns the value of the middle grid line.
 func (c chart) Half() int64 { return c.Top / 2 }
 
 func charts(counts []sitelog.Count, now time.Time) []chart {

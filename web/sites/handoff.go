@@ -8,15 +8,16 @@ import (
 	"trivet/web"
 )
 
-// handoff is the question whether a site may know who visits, or the way back after a yes.
+// handoff holds the data of the page that asks for consent to log in to a site, or leads back to
+// the site afterwards.
 type handoff struct {
 	Host, Action string
 	Back         *url.URL
 }
 
-// MountHandoff mounts the page that leads back to a site after a login. Any site can send a
-// visitor there, so only a POST gets a ticket. The way back cannot be a redirect: a form may not
-// end on another origin (form-action 'self').
+// MountHandoff mounts the page that leads back to a site after a login. Any site can send a visitor
+// there, so only a POST gets a ticket. It cannot return by redirect, because form-action 'self'
+// forbids a form to end on another origin.
 func MountHandoff(shell *web.Shell, server *hosting.Server) error {
 	page := shell.LazyPage(files, "templates/handoff.html")
 	serve := func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {

@@ -21,13 +21,13 @@ var files embed.FS
 // uploadTime is how long a ZIP may take to arrive.
 const uploadTime = 30 * time.Minute
 
-// Backend is the node.
+// Backend is the part of the node that the pages use.
 type Backend interface {
 	// Operate runs an operation of the control socket in an account's name.
 	Operate(ctx context.Context, by storage.Account, name string, in, out any) error
 	Deploy(ctx context.Context, by storage.Account, site, environment string, zip io.Reader) (
 		result json.RawMessage, err error)
-	// WithToken returns the context and the name under which a site's token acts.
+	// WithToken validates a site's token and returns the context and account under which it acts.
 	WithToken(ctx context.Context, site, secret string) (context.Context, storage.Account, error)
 	Catalogue(ctx context.Context) (*storage.SiteCatalogue, error)
 	URL(host string) string

@@ -11,7 +11,7 @@ import (
 	"trivet/web"
 )
 
-// The page of what holds for all sites, and of the forward proxy. No site can have its name.
+// The page for server-wide settings and the forward proxy. Its path is not a valid site name.
 const (
 	serverPage = "server"
 	serverPath = "/sites/_server"
@@ -59,7 +59,8 @@ func (p *pages) changeServer(w http.ResponseWriter, r *http.Request, v *web.Visi
 	return p.conclude(w, r, v, serverPath, o, err)
 }
 
-// serverInput is like inputOf.
+// serverInput builds the input of a server-wide operation from a form. It returns nil if the
+// operation or form is invalid.
 func serverInput(operation string, form url.Values) input {
 	switch operation {
 	case "site.settings":

@@ -18,7 +18,7 @@ const listPage = "list"
 // tabs are the pages of a site, by the names of their templates.
 var tabs = []string{"overview", "log", appTab, "settings"}
 
-// view is what the templates see.
+// view holds the data for the templates.
 type view struct {
 	outcome
 	Problem, Detail string
@@ -48,7 +48,7 @@ func (view) Environments() []string {
 
 func (d view) Charts() []chart { return charts(d.Log.Counts, time.Now()) }
 
-// render shows the page of a request, after a form that may have failed.
+// render shows the requested page, with a form's outcome or error.
 func (p *pages) render(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, o outcome, failure error,
 ) (err error) {

@@ -22,7 +22,7 @@ var loaders = map[string]api.Loader{
 	".sql": api.LoaderText, ".svg": api.LoaderText, ".bin": api.LoaderBinary,
 }
 
-// Build returns the program that starts at entry, for [Open].
+// Build bundles the program whose entry point is entry. Pass the result to [Open].
 func Build(entry string, names []string, read func(name string) ([]byte, error)) ([]byte, error) {
 	files := newTree(names, read)
 	options := api.BuildOptions{
@@ -66,7 +66,7 @@ func (t *tree) plugIn(build api.PluginBuild) {
 			name, err := t.resolve(path.Dir(args.Importer), args.Path, kind)
 			optional := kind == "require" || args.Kind == api.ResolveJSDynamicImport
 			if err != nil && optional && strings.HasPrefix(args.Importer, "node_modules/") {
-				// Packages probe for other platforms; this fails if it is ever run.
+				// Packages probe for other platforms. The import fails only if it is executed.
 				return api.OnResolveResult{External: true}, nil
 			}
 			return api.OnResolveResult{Path: name, Namespace: namespace}, err

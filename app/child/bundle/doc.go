@@ -1,7 +1,8 @@
-// Package bundle makes one module of an application's sources, with esbuild, and maps positions in
-// it back to them.
+// Package bundle uses esbuild to bundle an application's sources into one module, and maps
+// positions in the module back to the sources.
 //
-// esbuild sees no file system: imports are resolved here, among the names of the deployment.
+// esbuild has no access to the file system: this package resolves imports against the file names of
+// the deployment.
 //
-// It imports nothing of ours.
+// It imports no other Trivet package.
 package bundle

@@ -10,17 +10,17 @@ import (
 	"github.com/go-sourcemap/sourcemap"
 )
 
-// Name is what stack traces call the program.
+// Name is the program's file name in stack traces.
 const Name = "bundle.js"
 
 const maxFrames = 20
 
-// separator follows the source map, which is JSON and so has none.
+// separator ends the source map, which is JSON and so contains no NUL byte.
 var separator = []byte{0}
 
 var position = regexp.MustCompile(regexp.QuoteMeta(Name) + `:(\d+):(\d+)`)
 
-// Program is what [Build] has made.
+// Program is the parsed output of [Build].
 type Program struct {
 	Code []byte
 
@@ -28,13 +28,13 @@ type Program struct {
 	sources  *sourcemap.Consumer
 }
 
-// Open takes a program apart.
+// Open splits the output of [Build] into code and source map.
 func Open(built []byte) *Program {
 	sourceMap, code, _ := bytes.Cut(built, separator)
 	return &Program{Code: code, unparsed: sourceMap}
 }
 
-// LoadMap parses the source map, unless that has been done.
+// LoadMap parses the source map on its first call.
 func (p *Program) LoadMap() {
 	if p.unparsed != nil {
 		p.sources, _ = sourcemap.Parse("", p.unparsed) // an empty program has none

@@ -15,7 +15,7 @@ var (
 	conditions = []string{"workerd", "worker", "browser", "default"}
 )
 
-// tree is the files of a deployment.
+// tree holds the files of a deployment.
 type tree struct {
 	has  map[string]bool
 	read func(name string) ([]byte, error)
@@ -29,10 +29,10 @@ func newTree(names []string, read func(string) ([]byte, error)) *tree {
 	return t
 }
 
-// resolve finds what a module in dir imports, as Node does. The kind is import or require.
+// resolve resolves an import by a module in dir, as Node does. kind is "import" or "require".
 func (t *tree) resolve(dir, specifier, kind string) (string, error) {
 	if strings.Contains(specifier, ":") {
-		return "", fmt.Errorf("cannot import %q: applications have only the web's interfaces",
+		return "", fmt.Errorf("cannot import %q: applications can use only web APIs",
 			specifier)
 	}
 	if strings.HasPrefix(specifier, ".") || path.IsAbs(specifier) {
@@ -53,7 +53,7 @@ func (t *tree) resolve(dir, specifier, kind string) (string, error) {
 	}
 }
 
-// splitPackage returns where a package would be, and the key in its exports or imports.
+// splitPackage returns a specifier's package directory and its key in exports or imports.
 func splitPackage(specifier string) (folder, subpath string) {
 	if strings.HasPrefix(specifier, "#") {
 		return "", specifier
@@ -66,7 +66,8 @@ func splitPackage(specifier string) (folder, subpath string) {
 	return "node_modules/" + name, "." + specifier[len(name):]
 }
 
-// file completes a name. TypeScript writes x.js for x.ts.
+// file returns the existing file that name refers to, trying extensions and index files. TypeScript
+// imports x.ts as x.js.
 func (t *tree) file(name string) string {
 	for _, stem := range []string{name, strings.TrimSuffix(name, ".js"), path.Join(name, "index")} {
 		for _, extension := range extensions {

@@ -1,6 +1,6 @@
-// Package native is the part of the web interfaces that Go's libraries do: URLs, character sets,
-// MIME and cryptography. Its functions keep no state and run inside the sandbox, on the
-// application's processor time.
+// Package native implements the parts of the web APIs that use Go libraries: URLs, character sets,
+// MIME and cryptography. Its functions are stateless, run inside the sandbox and count against the
+// application's CPU time.
 //
-// Of ours it imports storage/message.
+// The only Trivet package that it imports is storage/message.
 package native

@@ -21,7 +21,7 @@ func parseForm(a Args) (any, error) {
 	var fields []any
 	for {
 		part, err := parts.NextRawPart()
-		if err == io.EOF { // a form that is cut off wraps it
+		if err == io.EOF { // not errors.Is: a truncated form wraps io.EOF
 			return fields, nil
 		}
 		var data []byte

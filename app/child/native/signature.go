@@ -21,7 +21,7 @@ var curves = map[string]func() elliptic.Curve{
 	"P-256": elliptic.P256, "P-384": elliptic.P384, "P-521": elliptic.P521,
 }
 
-// keyKind(key, private)
+// keyKind(key, private) returns the kind of a key.
 func keyKind(a Args) (any, error) {
 	parse := x509.ParsePKIXPublicKey
 	if a.Bool(1) {
@@ -65,7 +65,7 @@ func integer(data []byte) *big.Int { return new(big.Int).SetBytes(data) }
 
 func scalarSize(curve elliptic.Curve) int { return (curve.Params().BitSize + 7) / 8 }
 
-// sign(hash, key, data)
+// sign(hash, key, data) returns the signature of data.
 func sign(h crypto.Hash, a Args) (any, error) {
 	key, err := x509.ParsePKCS8PrivateKey(a.Bytes(0))
 	if err != nil {
@@ -87,7 +87,7 @@ func sign(h crypto.Hash, a Args) (any, error) {
 	return nil, errKey
 }
 
-// verify(hash, key, data, signature)
+// verify(hash, key, data, signature) reports whether the signature is valid.
 func verify(h crypto.Hash, a Args) (any, error) {
 	key, err := x509.ParsePKIXPublicKey(a.Bytes(0))
 	if err != nil {

@@ -20,8 +20,8 @@ func encodingName(a Args) (any, error) {
 	return nil, nil
 }
 
-// decode(encoding, bytes, last, fatal) returns the text and how many bytes it has taken.
-// ISO-8859-8-I has the table of ISO-8859-8.
+// decode(encoding, bytes, last, fatal) returns the text and the number of bytes consumed.
+// ISO-8859-8-I uses the table of ISO-8859-8.
 func decode(a Args) (any, error) {
 	name, data, last := strings.TrimSuffix(a.String(0), "-i"), a.Bytes(1), a.Bool(2)
 	if name == "utf-8" && !last {
@@ -37,7 +37,7 @@ func decode(a Args) (any, error) {
 	return []any{string(text), taken}, err
 }
 
-// wholeRunes cuts off a character that more data may complete.
+// wholeRunes returns data without a trailing incomplete UTF-8 sequence.
 func wholeRunes(data []byte) []byte {
 	for i := max(0, len(data)-utf8.UTFMax+1); i < len(data); i++ {
 		if !utf8.FullRune(data[i:]) {
@@ -49,13 +49,13 @@ func wholeRunes(data []byte) []byte {
 
 func toUTF8(name string, data []byte, last bool) (text []byte, taken int, err error) {
 	encoding, err := htmlindex.Get(name)
-	if err != nil || name == "iso-2022-jp" && !last { // it has a state, so it is decoded whole
+	if err != nil || name == "iso-2022-jp" && !last { // stateful, so decoded in one piece
 		return nil, 0, err
 	}
 	if table, ok := encoding.(*charmap.Charmap); ok {
 		for _, b := range data {
 			r := table.DecodeByte(b)
-			if r == utf8.RuneError && b < 0xa0 { // the web has control characters in these gaps
+			if r == utf8.RuneError && b < 0xa0 { // WHATWG maps these gaps to control characters
 				r = rune(b)
 			}
 			text = utf8.AppendRune(text, r)

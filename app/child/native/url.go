@@ -14,13 +14,13 @@ var setters = map[string]func(*url.Url, string){
 	"hash": (*url.Url).SetHash,
 }
 
-// components are in the order that url.js names them.
+// components returns a URL's components in the order that url.js expects.
 func components(u *url.Url) []any {
 	return []any{u.Href(false), u.Protocol(), u.Username(), u.Password(), u.Host(), u.Hostname(),
 		u.Port(), u.Pathname(), u.Search(), u.Hash()}
 }
 
-// parseURL(...urls) resolves the second against the first. An invalid URL gives nothing.
+// parseURL(...urls) resolves the second URL against the first. It returns nil for an invalid URL.
 func parseURL(a Args) (result any, _ error) {
 	u, err := url.Parse(a.String(0))
 	if err == nil && len(a) > 1 {

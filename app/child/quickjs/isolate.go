@@ -8,13 +8,13 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Host is what an isolate calls.
+// Host receives the callbacks of an isolate.
 type Host interface {
-	// Native is the global function native. Its error is thrown as a TypeError.
+	// Native implements the JavaScript global function native. An error is thrown as a TypeError.
 	Native(args []any) (any, error)
-	// Interrupted is asked while a program runs; true stops it.
+	// Interrupted is polled while a program runs. Returning true stops the program.
 	Interrupted() bool
-	// Rejected tells of a promise that was rejected without a handler, or has now got one.
+	// Rejected is called when a promise is rejected without a handler, or later gains one.
 	Rejected(promise, reason Value, handled bool)
 }
 
@@ -28,22 +28,22 @@ type Isolate struct {
 	runtime, context uintptr
 	heap             *lib.TJSMallocState
 	peak             lib.Tsize_t
-	allocator        lib.TJSMallocFunctions // the engine's own
+	allocator        lib.TJSMallocFunctions // the engine's original allocator
 }
 
-// isolate is where the engine's callbacks find it.
+// isolate is global so that the engine's callbacks can reach it.
 var isolate *Isolate
 
-// errNoMemory ends the process, as Go's runtime does when the system gives no more.
+// errNoMemory ends the process when the system has no more memory, as Go's runtime does.
 var errNoMemory = errors.New("out of memory")
 
-// maxDepth bounds recursion, in frames; they lie on the goroutine's stack.
+// maxDepth limits recursion, in frames. The frames are on the goroutine's stack.
 const maxDepth = 3000
 
 // cast reinterprets a word: an address as a pointer, a top-level function as an address, or back.
 func cast[To, From any](word From) To { return *(*To)(unsafe.Pointer(&word)) }
 
-// New makes the isolate of this process, with a heap of at most so many bytes.
+// New creates the process's isolate, with a heap limit of memory bytes.
 func New(host Host, memory int64) *Isolate {
 	tls := libc.NewTLS()
 	rt := lib.XJS_NewRuntime(tls)
@@ -117,7 +117,7 @@ func (i *Isolate) TakePeak() int64 {
 	return int64(peak)
 }
 
-// Module is a module that was evaluated. Later ones can import it by its name.
+// Module is an evaluated module. Later modules can import it by name.
 type Module struct {
 	Evaluated Value // a promise
 	Exports   Value
@@ -141,14 +141,14 @@ func (i *Isolate) Evaluate(name string, source []byte) (Module, error) {
 	return Module{Evaluated: promise, Exports: exports}, i.check(exports)
 }
 
-// Property returns a property of an object, and keeps it alive.
+// Property returns a property of an object. The reference is never released.
 func (i *Isolate) Property(object Value, name string) Value {
 	key := toC(i.tls, name)
 	defer libc.Xfree(i.tls, key)
 	return lib.XJS_GetPropertyStr(i.tls, i.context, object, key)
 }
 
-// Call calls a function for its effects.
+// Call calls a JavaScript function and discards its result.
 func (i *Isolate) Call(function Value, args ...any) error {
 	size := len(args) * int(unsafe.Sizeof(function))
 	argv := i.tls.Alloc(size)
@@ -175,12 +175,12 @@ func (i *Isolate) Call(function Value, args ...any) error {
 func (i *Isolate) RunJobs() {
 	context := i.tls.Alloc(wordSize)
 	defer i.tls.Free(wordSize)
-	// Only an interruption makes a job fail, and the host knows of that.
+	// A job fails only when interrupted, which the host already knows about.
 	for lib.XJS_ExecutePendingJob(i.tls, i.runtime, context) != 0 {
 	}
 }
 
-// check returns the pending exception, if v stands for one.
+// check returns the pending exception as an error if v is the exception marker.
 func (i *Isolate) check(v Value) error {
 	if v.Ftag != lib.EJS_TAG_EXCEPTION {
 		return nil

@@ -8,7 +8,7 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Value is a JavaScript value that Go only hands on.
+// Value is a JavaScript value that is opaque to Go.
 type Value = lib.TJSValue
 
 var undefined = Value{Ftag: lib.EJS_TAG_UNDEFINED}
@@ -56,7 +56,7 @@ func (i *Isolate) text(v Value) string {
 	}
 	defer lib.XJS_FreeCString(i.tls, i.context, p)
 	data := libc.GoBytes(p, *cast[*int](size))
-	if !utf8.Valid(data) { // then it is a copy: the engine lends only ASCII
+	if !utf8.Valid(data) { // safe to modify: the engine copies all but ASCII strings
 		for n := 0; n+2 < len(data); n++ {
 			if data[n] == 0xed && data[n+1] >= 0xa0 {
 				utf8.EncodeRune(data[n:], utf8.RuneError)
@@ -79,7 +79,7 @@ func (i *Isolate) bytes(v Value) []byte {
 	return libc.GoBytes(data, view.total)[view.offset:min(view.offset+view.length, view.total)]
 }
 
-// toJS returns a new reference. Bytes become an ArrayBuffer.
+// toJS converts a Go value and returns a new reference. A []byte becomes an ArrayBuffer.
 func (i *Isolate) toJS(value any) Value {
 	switch v := value.(type) {
 	case nil:
