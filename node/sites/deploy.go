@@ -124,7 +124,7 @@ func (s *Service) store(
 		return 0, err
 	}
 	draft := s.Store.Sites.NewDraft()
-	if err := (forms{s}).discover(ctx, d, source, draft); err != nil {
+	if err := s.forms.discover(ctx, d, source, draft); err != nil {
 		return 0, err
 	}
 	for _, path := range source.Paths {
@@ -158,7 +158,7 @@ func (s *Service) examine(
 		return nil, invalid("nothing was deployed", err)
 	}
 	d.Trusted = s.requireAdministrator(ctx, "deploy") == nil
-	return d, upstreams{s}.checkUpstreams(ctx, d.Rules(), d.Trusted)
+	return d, s.upstreams.checkUpstreams(ctx, d.Rules(), d.Trusted)
 }
 
 func addFile(ctx context.Context, draft *storage.SiteDraft, source fs.FS, path string) error {

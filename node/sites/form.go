@@ -15,6 +15,9 @@ import (
 	"trivet/hosting/form"
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
+	"trivet/node/antispam"
+	"trivet/node/outbound"
+	"trivet/node/replica"
 	"trivet/storage"
 )
 
@@ -22,7 +25,11 @@ import (
 const columnsFile = BuildFolder + "forms.json"
 
 // forms handles the form submissions of sites.
-type forms struct{ *Service }
+type forms struct {
+	*replica.Replica
+	spam     *antispam.Service
+	outbound *outbound.Sender
+}
 
 // discover checks the forms of an upload, and adds the columnsFile to its draft.
 func (s forms) discover(

@@ -112,7 +112,7 @@ func (s forms) verdicts(
 	if len(accounts) == 0 || len(m.remote) > 0 {
 		asked.Recipients = append(asked.Recipients, spam.Recipient{})
 	}
-	return s.parts.Spam.Filter.Judge(ctx, asked), nil
+	return s.spam.Filter.Judge(ctx, asked), nil
 }
 
 // deliver delivers the mail, at most once per key. Junk is filed as junk and is not sent to remote
@@ -126,7 +126,7 @@ func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error)
 			d.Recipients = append(d.Recipients, v.Recipient.Account)
 		} else if v.Action == spam.Accept && len(m.remote) > 0 {
 			d.Outbound = reportedToPostmaster(m.remote)
-			signature, err = s.parts.Outbound.Sign(ctx, m.domain, m.text)
+			signature, err = s.outbound.Sign(ctx, m.domain, m.text)
 		}
 	}
 	if err != nil || d.Recipients == nil && d.Outbound == nil {

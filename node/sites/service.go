@@ -48,6 +48,8 @@ type Service struct {
 	Runtime Runtime
 
 	parts      Parts
+	upstreams  upstreams
+	forms      forms
 	forwarder  *forwarder
 	uploads    chan struct{}
 	uploaders  sync.Map // a slot for each uploader
@@ -58,10 +60,14 @@ type Service struct {
 // New returns the service of a node.
 func New(r *replica.Replica, parts Parts) *Service {
 	s := &Service{Replica: r, parts: parts, uploads: make(chan struct{}, maxUploads)}
+	s.upstreams = upstreams{r, func(ctx context.Context, host string) bool {
+		return s.isNode(host) || s.Server.IsSite(ctx, host)
+	}}
+	s.forms = forms{r, parts.Spam, parts.Outbound}
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
 		Connections: parts.Connections,
-		Trusted:     upstreams{s}.dialTrusted, Untrusted: upstreams{s}.dialUntrusted,
-		App: s.serveApp, FinishSwitch: s.finishSwitch, Submit: forms{s}.submit})
+		Trusted:     s.upstreams.dialTrusted, Untrusted: s.upstreams.dialUntrusted,
+		App: s.serveApp, FinishSwitch: s.finishSwitch, Submit: s.forms.submit})
 	s.forwarder = newForwarder(s)
 	return s
 }

@@ -110,7 +110,7 @@ func (s *Service) checkSetup(ctx context.Context, in Setup) error {
 	if err != nil {
 		return invalid("read the rules", err)
 	}
-	return upstreams{s}.checkUpstreams(ctx, config.Rules, true)
+	return s.upstreams.checkUpstreams(ctx, config.Rules, true)
 }
 
 // checkHosts canonicalises host names and rejects the webmail's, where a site's scripts could read

@@ -97,7 +97,7 @@ func (s *Service) switchTo(
 	if refusal := to.Deployment.Refusal; refusal != nil {
 		result.Notes = append(result.Notes, "its server code is withheld: "+refusal.Error())
 	}
-	if err := (forms{s}).makeTables(ctx, to); err != nil {
+	if err := s.forms.makeTables(ctx, to); err != nil {
 		if !s.committed(ctx, to) {
 			return nil, err
 		}

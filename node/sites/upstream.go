@@ -16,6 +16,7 @@ import (
 	"trivet/hosting/proxy"
 	"trivet/hosting/rules"
 	"trivet/node/datadir"
+	"trivet/node/replica"
 )
 
 const dialTimeout = 5 * time.Second
@@ -25,7 +26,10 @@ const dialTimeout = 5 * time.Second
 var errItself = fmt.Errorf("%w: it is this server itself", egress.ErrRefused)
 
 // upstreams decides where the proxies may connect.
-type upstreams struct{ *Service }
+type upstreams struct {
+	*replica.Replica
+	hosted func(ctx context.Context, host string) bool // the name of a node or of a site
+}
 
 // dialTrusted connects to anything but this server. It uses the system's resolver, which knows the
 // names of containers and of /etc/hosts.
@@ -97,7 +101,7 @@ func (s upstreams) checkUpstream(ctx context.Context, u *url.URL, trusted bool) 
 	}
 	host, port, _ := net.SplitHostPort(address)
 	found, _ := s.Resolver.LookupNetIP(ctx, "ip", host) // it may resolve later
-	if s.isNode(host) || s.Server.IsSite(ctx, host) {
+	if s.hosted(ctx, host) {
 		found = append(found, netip.IPv4Unspecified())
 	}
 	for _, a := range found {
