@@ -69,6 +69,12 @@ func openStored(t *testing.T, level int) {
 		findLevel6(n)
 		n.command("", "sso", "rotate") // reads one key, and from level 7 the one before it
 	}
+	if level >= 8 { // only the stored index knows the thread of the new message's parent
+		n.appendReply("Work/2026", 3)
+		if ids := n.threadIDs("Work/2026"); len(ids) != 3 || len(slices.Compact(ids)) != 1 {
+			t.Errorf("a chain of three replies has the threads %v", ids)
+		}
+	}
 	n.verify()
 }
 
@@ -138,6 +144,10 @@ func storeState(t *testing.T, file string) {
 	}
 	ann := n.rawIMAP("ann")
 	ann.command("CREATE Work/2026")
+	n.appendReply("Work/2026", 1)
+	n.appendReply("Work/2026", 2)
+	n.command("", "account", "add", "former@"+domain)
+	n.command("", "account", "remove", "former@"+domain)
 	ann.command(`SETMETADATA INBOX (/private/comment "from level 5")`)
 	ann.command(`GENURLAUTH "imap://ann%%40%s@mail.test/INBOX/;UID=1;URLAUTH=anonymous" INTERNAL`, domain) // makes the mailbox's key
 	n.kill()
