@@ -10,29 +10,28 @@ import (
 )
 
 const (
-	// askPatience is how long a first MX has to say whether it takes mail for a recipient: somebody
-	// waits.
-	askPatience = 10 * time.Second
-	// maxAsking bounds how many are asked at once.
-	maxAsking = 16
-	// askedAge is how long an answer holds.
-	askedAge = 5 * time.Minute
+	// calloutTimeout limits a recipient callout to the primary MX. An SMTP client is waiting.
+	calloutTimeout = 10 * time.Second
+	// maxCallouts limits concurrent callouts.
+	maxCallouts = 16
+	// calloutCacheAge is how long a callout's result is cached.
+	calloutCacheAge = 5 * time.Minute
 )
 
-// Answer is what a first MX says to a recipient.
+// Answer is the primary MX's reply to a recipient callout.
 type Answer struct {
-	Code     int    // 250: it takes mail for it; 0: it could not be asked
-	Enhanced [3]int // zero: not said
-	Text     string // printable, of one line
+	Code     int    // 250 if accepted; 0 if the MX gave no usable reply
+	Enhanced [3]int // zero if absent
+	Text     string // one printable line
 }
 
-// Ask finds out whether the first MX of an address's domain takes mail for it (the sender is the
-// null one), so that what is passed on to it later does not come back. That we are the first
-// ourselves is a refusal, too.
+// Ask checks, with the null sender, whether the primary MX of address's domain accepts the
+// recipient. A backup MX uses it to avoid accepting mail that would bounce. If this server is
+// itself the primary MX, the answer is a refusal.
 func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	domain, err := storage.CanonicalDomain(address[strings.LastIndexByte(address, '@')+1:])
 	if err != nil {
-		return answerOf(said(553, "5.1.3", "%v", err))
+		return answerOf(localReply(553, "5.1.3", "%v", err))
 	}
 	now := q.cfg.Now()
 	if n, known := q.memory.get("asked "+address, now); known {
@@ -41,16 +40,16 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	if _, down := q.memory.whyDown(domain, now); down || q.memory.paused("mute "+domain, now) {
 		return Answer{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	ctx, cancel := context.WithTimeout(ctx, calloutTimeout)
 	defer cancel()
 	select {
 	case q.asking <- struct{}{}:
 	case <-ctx.Done():
-		return answerOf(said(451, "4.3.2", "too many recipients are looked up, try again"))
+		return answerOf(localReply(451, "4.3.2", "too many recipient checks in progress, try again"))
 	}
 	mute := func() { q.memory.pause("mute "+domain, now.Add(q.cfg.Limits.DestinationPause)) }
 	result := make(chan reply, 1)
-	go func() { // it may outlast our patience, until a step's own bound ends it
+	go func() { // may outlive the timeout, until its current SMTP step times out
 		defer func() { <-q.asking }()
 		result <- q.ask(ctx, domain, address)
 	}()
@@ -60,7 +59,7 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 			mute()
 		}
 		if r.positive() || r.permanent() {
-			q.memory.put("asked "+address, note{until: now.Add(askedAge), said: r})
+			q.memory.put("asked "+address, note{until: now.Add(calloutCacheAge), said: r})
 		}
 		return answerOf(r)
 	case <-ctx.Done():
@@ -69,9 +68,9 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	}
 }
 
-// ask is what the first MX says, or a reply with code 0.
+// ask performs a callout. It returns a reply with code 0 if the primary MX gives no answer.
 func (q *Queue) ask(ctx context.Context, domain, address string) reply {
-	r, refusal := q.findRoute(ctx, domain, way{})
+	r, refusal := q.findRoute(ctx, domain, routeOptions{})
 	switch {
 	case refusal != nil && refusal.permanent():
 		return *refusal
@@ -79,24 +78,24 @@ func (q *Queue) ask(ctx context.Context, domain, address string) reply {
 		return reply{}
 	}
 	for _, h := range r.hosts {
-		if h.pref != r.hosts[0].pref { // one that does not know the recipients either
+		if h.pref != r.hosts[0].pref { // another backup MX does not know the recipients either
 			break
 		}
 		if c, err := q.connectHost(ctx, r, h); err == nil {
 			defer c.quit()
-			return c.takes(address)
+			return c.verifyRecipient(address)
 		}
 	}
 	return reply{}
 }
 
-// takes asks a server for a recipient, and sends nothing.
-func (c *client) takes(address string) reply {
-	c.ends = time.Now().Add(askPatience)
-	if r, err := c.command(askPatience, "MAIL FROM:<>"); err != nil || !r.positive() {
+// verifyRecipient returns the server's reply to RCPT TO without sending a message.
+func (c *client) verifyRecipient(address string) reply {
+	c.ends = time.Now().Add(calloutTimeout)
+	if r, err := c.command(calloutTimeout, "MAIL FROM:<>"); err != nil || !r.positive() {
 		return reply{}
 	}
-	r, err := c.command(askPatience, "RCPT TO:<"+c.path(address)+">")
+	r, err := c.command(calloutTimeout, "RCPT TO:<"+c.path(address)+">")
 	if err != nil || r.passes(false) {
 		return reply{}
 	}
@@ -106,7 +105,7 @@ func (c *client) takes(address string) reply {
 func answerOf(r reply) Answer {
 	a := Answer{Code: r.code, Text: printable(strings.Join(r.lines, " / "))}
 	for i, part := range strings.SplitN(r.enhanced, ".", 3) {
-		a.Enhanced[i], _ = strconv.Atoi(part) // it was read as digits
+		a.Enhanced[i], _ = strconv.Atoi(part) // already validated as digits
 	}
 	return a
 }

@@ -6,21 +6,21 @@ import (
 	"errors"
 )
 
-// assurance is what is known of who is at the other end.
+// assurance is the level of encryption and authentication of a connection.
 type assurance uint8
 
 const (
-	assuredNothing   assurance = iota // in clear
-	assuredEncrypted                  // TLS with whoever it is
-	assuredName                       // TLS with a certificate that a public authority gave for the name
-	assuredDANE                       // TLS with what the domain's DNSSEC says (RFC 7672)
+	assuredNothing   assurance = iota // cleartext
+	assuredEncrypted                  // unauthenticated TLS
+	assuredName                       // TLS with a publicly trusted certificate for the name
+	assuredDANE                       // TLS authenticated by DANE (RFC 7672)
 )
 
 var assuranceNames = [...]string{"no TLS", "TLS", "verified TLS", "DANE-verified TLS"}
 
 func (a assurance) String() string { return assuranceNames[a] }
 
-// tlsResult is a result type of RFC 8460 section 4.3; empty: a session with TLS, as wanted.
+// tlsResult is a result type of RFC 8460 section 4.3. It is empty for a successful session.
 type tlsResult string
 
 const (
@@ -37,7 +37,7 @@ const (
 	resultPolicyCert  tlsResult = "sts-webpki-invalid"
 )
 
-// tlsFailure classes the error of a handshake.
+// tlsFailure classifies a handshake error.
 func tlsFailure(err error) tlsResult {
 	var name x509.HostnameError
 	var invalid x509.CertificateInvalidError
@@ -55,11 +55,11 @@ func tlsFailure(err error) tlsResult {
 	return resultValidation
 }
 
-// tlsConfig is how TLS with a host is begun: what must be proved, is proved in
-// the handshake.
+// tlsConfig returns the TLS configuration for a host. The handshake fails unless the host passes
+// the authentication that the route requires.
 func (q *Queue) tlsConfig(h *host, r *route) *tls.Config {
 	config := &tls.Config{ServerName: h.name, MinVersion: tls.VersionTLS12, RootCAs: q.cfg.RootCAs,
-		// Certificates are checked below, against what there is to check them with.
+		// VerifyConnection below checks the certificate where a policy requires it.
 		InsecureSkipVerify: true}
 	switch {
 	case len(h.tlsa) > 0:
@@ -80,8 +80,8 @@ func (q *Queue) verifyName(name string, state tls.ConnectionState) error {
 	return err
 }
 
-// wouldFail is why a session would not have been made if the policy that is being tested were
-// enforced (RFC 8461 section 5); empty: it would, or nothing is tested.
+// wouldFail returns the failure that an MTA-STS policy in testing mode would cause if it were
+// enforced (RFC 8461 section 5), or "" if there is none.
 func (q *Queue) wouldFail(r *route, h *host, state tls.ConnectionState) tlsResult {
 	if !r.testing {
 		return ""
@@ -95,7 +95,7 @@ func (q *Queue) wouldFail(r *route, h *host, state tls.ConnectionState) tlsResul
 	return ""
 }
 
-// assure is what a finished handshake proved.
+// assure returns the assurance level of a completed handshake.
 func (q *Queue) assure(h *host, state *tls.ConnectionState) assurance {
 	switch {
 	case state == nil:

@@ -8,11 +8,11 @@ import (
 	"trivet/storage"
 )
 
-// cause is what is wrong, as people see it.
+// cause classifies a delivery failure for the human-readable part of a report.
 type cause int
 
 const (
-	causeRefused cause = iota // whatever has no better name
+	causeRefused cause = iota // any other failure
 	causeNoAddress
 	causeNoDomain
 	causeClosed
@@ -26,8 +26,8 @@ const (
 	causeDropped
 )
 
-// causesByCode are the causes by status codes (RFC 3463), without their class; the longest that
-// fits counts.
+// causesByCode maps status codes (RFC 3463), without their class, to causes. The longest match
+// wins.
 var causesByCode = map[string]cause{
 	"1.": causeNoAddress, "1.2": causeNoDomain, "1.10": causeNoDomain,
 	"1.7": causeRefused, "1.8": causeUnproven,
@@ -45,7 +45,7 @@ var causesByCode = map[string]cause{
 // vagueCodes are status codes that providers use for several causes.
 var vagueCodes = []string{"0.0", "1.0", "1.10", "5.0", "7.1"}
 
-// causesByText decide where the status code is vague or missing; the first that matches counts.
+// causesByText applies if the status code is vague or missing. The first match wins.
 var causesByText = []struct {
 	text  *regexp.Regexp
 	cause cause
@@ -59,10 +59,10 @@ var causesByText = []struct {
 	{regexp.MustCompile(`mailbox unavailable`), causeNoAddress},
 }
 
-// causesByReply are those of replies that say nothing else. 550 and 554 may mean anything.
+// causesByReply maps basic reply codes to causes, as a last resort. 550 and 554 are too vague.
 var causesByReply = map[string]cause{"551": causeNoAddress, "552": causeFull, "556": causeNoDomain}
 
-// causeOf reads the last reply to a recipient.
+// causeOf classifies a recipient's last SMTP reply.
 func causeOf(reply string) cause {
 	if last, late := strings.CutPrefix(reply, expired); late {
 		if causeOf(last) == causeFull {

@@ -12,38 +12,38 @@ import (
 	"time"
 )
 
-// client is one connection to a server. It is for one goroutine.
+// client is an SMTP connection to a server. It is not safe for concurrent use.
 type client struct {
 	conn    net.Conn
 	r       *bufio.Reader
 	w       *bufio.Writer
 	limits  *Limits
-	ends    time.Time // no step lasts beyond it; zero: only its own bound counts
+	ends    time.Time // overall deadline; if zero, only the step timeouts apply
 	release func() bool
 
-	name     string // ours, for EHLO
-	host     string // theirs, for certificates
-	remote   string // host and address, for people
+	name     string // our EHLO name
+	host     string // the server's name, for certificates
+	remote   string // host and address, for logs and traces
 	ext      extensions
-	tls      *tls.ConnectionState // nil: in clear
+	tls      *tls.ConnectionState // nil without TLS
 	assured  assurance
 	messages int
-	plain    bool // no parameter is sent that the message does not need: the server failed at one
-	broken   bool // not in step any more: to be closed
+	plain    bool // omit optional parameters, because the server failed on one
+	broken   bool // out of sync; must be closed
 }
 
-// extensions are what a server said it can do (RFC 5321 section 4.1.1.1).
+// extensions holds the ESMTP extensions that a server advertised (RFC 5321 section 4.1.1.1).
 type extensions struct {
 	pipelining, eightBit, smtpUTF8, chunking, dsn, requireTLS, startTLS bool
-	size                                                                int64  // largest message; 0: not said
+	size                                                                int64  // maximum message size; 0 if unknown
 	auth                                                                string // mechanisms, in upper case
 }
 
-// sessionError is a connection that could not be made, or broke.
+// sessionError reports a connection that failed to open or broke.
 type sessionError struct {
-	reply reply // what is recorded of it
+	reply reply // recorded for the recipients
 	err   error
-	tls   tlsResult // what is reported of it (RFC 8460); empty: it has nothing to do with TLS
+	tls   tlsResult // for TLS reports (RFC 8460); empty if unrelated to TLS
 }
 
 func (e *sessionError) Error() string {
@@ -55,7 +55,7 @@ func (e *sessionError) Error() string {
 
 func (e *sessionError) Unwrap() error { return e.err }
 
-// newClient reads the greeting and says EHLO over a connection, which it closes when that fails.
+// newClient reads the greeting and sends EHLO. It closes conn on failure.
 func newClient(ctx context.Context, conn net.Conn, l *Limits, name, host, remote string) (*client, error) {
 	c := &client{conn: conn, limits: l, name: name, host: host, remote: remote, ends: time.Now().Add(l.Transaction)}
 	c.release = context.AfterFunc(ctx, func() { conn.Close() })
@@ -80,25 +80,25 @@ func (c *client) attach(conn net.Conn) {
 	c.r, c.w = bufio.NewReaderSize(conn, 4096), bufio.NewWriterSize(conn, 32<<10)
 }
 
-// close ends the connection without a word.
+// close closes the connection without QUIT.
 func (c *client) close() {
 	c.release()
 	c.conn.Close()
 }
 
-// quitPatience bounds the good-bye: the mail is sent, so nothing depends on it.
-const quitPatience = time.Second
+// quitTimeout limits the wait for the reply to QUIT, on which nothing depends.
+const quitTimeout = time.Second
 
-// quit says good-bye and closes.
+// quit sends QUIT and closes the connection.
 func (c *client) quit() {
 	if !c.broken {
-		c.ends = time.Now().Add(quitPatience)
-		_, _ = c.command(quitPatience, "QUIT") // whatever comes, we go
+		c.ends = time.Now().Add(quitTimeout)
+		_, _ = c.command(quitTimeout, "QUIT") // the reply does not matter
 	}
 	c.close()
 }
 
-// within is the deadline of a step.
+// within returns the deadline for a step with timeout d.
 func (c *client) within(d time.Duration) time.Time {
 	t := time.Now().Add(d)
 	if !c.ends.IsZero() && c.ends.Before(t) {
@@ -107,23 +107,23 @@ func (c *client) within(d time.Duration) time.Time {
 	return t
 }
 
-// fault is what an error of the connection is recorded as.
+// fault marks the connection as broken and wraps err in a sessionError.
 func (c *client) fault(doing string, err error) error {
 	c.broken = true
-	said := said(421, "4.4.2", "%s: connection broke: %v", doing, err)
+	said := localReply(421, "4.4.2", "%s: connection broke: %v", doing, err)
 	var timeout net.Error
 	switch {
 	case errors.As(err, &timeout) && timeout.Timeout():
-		said = saidTimeout(doing)
+		said = timeoutReply(doing)
 	case errors.Is(err, errReplySyntax), errors.Is(err, errReplyLong):
-		said = saidConfused(doing, err)
+		said = protocolErrorReply(doing, err)
 	}
 	return &sessionError{reply: said, err: err}
 }
 
-func saidTimeout(doing string) reply { return said(421, "4.4.2", "%s: no answer in time", doing) }
-func saidConfused(doing string, err error) reply {
-	return said(421, "4.5.0", "%s: %v", doing, err)
+func timeoutReply(doing string) reply { return localReply(421, "4.4.2", "%s: timed out", doing) }
+func protocolErrorReply(doing string, err error) reply {
+	return localReply(421, "4.5.0", "%s: %v", doing, err)
 }
 
 // read flushes what was written and reads one reply, in at most d.
@@ -160,7 +160,7 @@ func (c *client) flush() error {
 // write queues a command line; read sends it.
 func (c *client) write(line string) error {
 	if strings.ContainsAny(line, "\r\n") {
-		return fmt.Errorf("a command has a line end in it: %q", line)
+		return fmt.Errorf("SMTP command contains a line break: %q", line)
 	}
 	if c.w.Available() < len(line)+2 {
 		if err := c.flush(); err != nil {
@@ -168,7 +168,7 @@ func (c *client) write(line string) error {
 		}
 	}
 	c.w.WriteString(line)
-	c.w.WriteString("\r\n") // errors come out at the flush
+	c.w.WriteString("\r\n") // flush reports write errors
 	return nil
 }
 
@@ -180,7 +180,7 @@ func (c *client) command(d time.Duration, line string) (reply, error) {
 	return c.read(d)
 }
 
-// hello says EHLO, and HELO to a server that does not know it (RFC 5321 section 3.2).
+// hello sends EHLO and falls back to HELO if the server rejects it (RFC 5321 section 3.2).
 func (c *client) hello() error {
 	c.ext = extensions{}
 	r, err := c.command(c.limits.Command, "EHLO "+c.name)
@@ -233,7 +233,7 @@ func parseExtensions(lines []string) extensions {
 	return e
 }
 
-// startTLS turns the connection into a TLS one (RFC 3207).
+// startTLS upgrades the connection to TLS (RFC 3207).
 func (c *client) startTLS(ctx context.Context, config *tls.Config) error {
 	r, err := c.command(c.limits.Command, "STARTTLS")
 	if err != nil {
@@ -242,21 +242,21 @@ func (c *client) startTLS(ctx context.Context, config *tls.Config) error {
 	if r.code != 220 {
 		return &sessionError{reply: r, tls: resultNoSTARTTLS}
 	}
-	if c.r.Buffered() > 0 { // said in clear, perhaps by somebody in between: not to be taken for the server's
+	if c.r.Buffered() > 0 { // cleartext after the reply may have been injected
 		c.broken = true
-		return &sessionError{reply: said(454, "4.7.0", "the server went on talking before TLS"), tls: resultValidation}
+		return &sessionError{reply: localReply(454, "4.7.0", "the server sent data before the TLS handshake"), tls: resultValidation}
 	}
 	ctx, cancel := context.WithDeadline(ctx, c.within(c.limits.Command))
 	defer cancel()
 	conn := tls.Client(c.conn, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		c.broken = true
-		return &sessionError{reply: said(454, "4.7.5", "TLS with %s failed: %v", c.host, err), err: err, tls: tlsFailure(err)}
+		return &sessionError{reply: localReply(454, "4.7.5", "TLS with %s failed: %v", c.host, err), err: err, tls: tlsFailure(err)}
 	}
 	state := conn.ConnectionState()
 	c.tls = &state
 	c.attach(conn)
-	return c.hello() // RFC 3207 section 4.2: what was said before does not count
+	return c.hello() // RFC 3207 section 4.2: discard the earlier EHLO response
 }
 
 // authenticate logs in with PLAIN or LOGIN (RFC 4954).
@@ -266,7 +266,7 @@ func (c *client) authenticate(user, password string) error {
 	var err error
 	switch {
 	case c.tls == nil:
-		return &sessionError{reply: said(454, "4.7.11", "a password is not sent without TLS")}
+		return &sessionError{reply: localReply(454, "4.7.11", "a password is not sent without TLS")}
 	case strings.Contains(mechanisms, " PLAIN "):
 		r, err = c.command(c.limits.Command, "AUTH PLAIN "+encode64("\x00"+user+"\x00"+password))
 	case strings.Contains(mechanisms, " LOGIN "):
@@ -276,22 +276,22 @@ func (c *client) authenticate(user, password string) error {
 			}
 		}
 	default:
-		return &sessionError{reply: said(454, "4.7.11", "the server offers neither PLAIN nor LOGIN")}
+		return &sessionError{reply: localReply(454, "4.7.11", "the server offers neither PLAIN nor LOGIN")}
 	}
 	if err != nil {
 		return err
 	}
 	if !r.positive() {
-		// A wrong password is for the operator to mend: the mail waits.
-		return &sessionError{reply: said(454, "4.7.8", "the server refused our login: %s", r)}
+		// An administrator must fix a wrong password, so the failure is temporary.
+		return &sessionError{reply: localReply(454, "4.7.8", "the server refused our login: %s", r)}
 	}
 	return nil
 }
 
-// reset gives up a transaction (RFC 5321 section 4.1.1.5).
+// reset aborts the current transaction (RFC 5321 section 4.1.1.5).
 func (c *client) reset() error {
 	if c.broken {
-		return &sessionError{reply: said(421, "4.4.2", "the connection is closed")}
+		return &sessionError{reply: localReply(421, "4.4.2", "the connection is closed")}
 	}
 	r, err := c.command(c.limits.Command, "RSET")
 	if err == nil && !r.positive() {

@@ -8,8 +8,8 @@ import (
 	"trivet/storage"
 )
 
-// combiner makes one command of what many workers want while the command before
-// is under way: under little load nobody waits, under much the commands get larger.
+// combiner batches the requests that arrive while the previous batch is running. It adds no delay
+// under light load and makes larger batches under heavy load.
 type combiner[T any] struct {
 	in   chan T
 	most int
@@ -45,7 +45,7 @@ func (c *combiner[T]) work(ctx context.Context) {
 // leaseRequest asks for recipients of a destination.
 type leaseRequest struct {
 	want   storage.QueueWant
-	answer chan leaseAnswer // has room for one
+	answer chan leaseAnswer // buffered
 }
 
 type leaseAnswer struct {
@@ -53,7 +53,8 @@ type leaseAnswer struct {
 	err   error
 }
 
-// leaseFor takes due recipients of a destination. Who gets some is one of their lease's holders.
+// leaseFor leases due recipients of a destination. If it returns any, the caller counts as a holder
+// of their lease.
 func (q *Queue) leaseFor(ctx context.Context, domain string, most int) ([]storage.QueueRecipient, error) {
 	request := leaseRequest{storage.QueueWant{Domain: domain, Max: most}, make(chan leaseAnswer, 1)}
 	select {
@@ -61,7 +62,7 @@ func (q *Queue) leaseFor(ctx context.Context, domain string, most int) ([]storag
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	answer := <-request.answer // always comes: run answers all
+	answer := <-request.answer // takeLeases answers every request
 	if answer.err != nil || answer.token == 0 {
 		return nil, answer.err
 	}
@@ -73,8 +74,8 @@ func (q *Queue) leaseFor(ctx context.Context, domain string, most int) ([]storag
 	return found, nil
 }
 
-// takeLeases is one command for what some workers want, or more where several
-// want the same destination: what a token holds of a destination is one worker's.
+// takeLeases serves a batch of lease requests with one command. Requests for the same destination
+// need separate commands, because a token and a destination identify one worker's recipients.
 func (q *Queue) takeLeases(requests []leaseRequest) {
 	for len(requests) > 0 {
 		var now, later []leaseRequest
@@ -100,7 +101,7 @@ func (q *Queue) takeLease(requests []leaseRequest) {
 	q.holders.taking.Lock()
 	defer q.holders.taking.Unlock()
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), leasePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), leaseTimeout)
 	defer cancel()
 	token, _, err := q.cfg.Store.LeaseQueue(ctx, q.cfg.Node, wants, q.cfg.Limits.Lease)
 	if err == nil {
@@ -114,14 +115,15 @@ func (q *Queue) takeLease(requests []leaseRequest) {
 	}
 }
 
-// Patience with the log: a lease that comes late is of no use, a result is recorded however long it takes.
+// Timeouts for log commands. A late lease is useless, but recording a result is retried until it
+// succeeds.
 const (
-	leasePatience  = 10 * time.Second
-	recordPatience = 30 * time.Second
-	recordPause    = time.Second
+	leaseTimeout  = 10 * time.Second
+	recordTimeout = 30 * time.Second
+	recordPause   = time.Second
 )
 
-// recordRequest is results of one worker.
+// recordRequest holds one worker's results.
 type recordRequest struct {
 	results []storage.QueueResult
 	done    chan struct{}
@@ -135,8 +137,8 @@ func (q *Queue) record(results []storage.QueueResult) <-chan struct{} {
 	return request.done
 }
 
-// putRecords is one command for the results of some workers. It is tried until
-// it is done: what the other side has accepted must be known.
+// putRecords records the results of several workers in as few commands as possible. It retries
+// until shutdown, because a lost result would cause a duplicate delivery.
 func (q *Queue) putRecords(requests []recordRequest) {
 	var all []storage.QueueResult
 	for _, r := range requests {
@@ -157,20 +159,20 @@ func (q *Queue) putResults(results []storage.QueueResult) {
 	request := make([]byte, 16)
 	rand.Read(request)
 	for {
-		ctx, cancel := context.WithTimeout(q.life, recordPatience)
+		ctx, cancel := context.WithTimeout(q.life, recordTimeout)
 		refused, err := q.cfg.Store.RecordQueue(ctx, request, q.cfg.Node, results)
 		cancel()
 		if err == nil {
 			if len(refused) > 0 {
-				q.log.Warn("results were refused: the lease was lost, and the recipients are tried again", "recipients", refused)
+				q.log.Warn("lease lost before results were recorded; recipients will be retried", "recipients", refused)
 			}
 			return
 		}
 		if q.life.Err() != nil {
-			q.log.Error("results could not be recorded; the recipients are tried again", "recipients", len(results), "error", err)
+			q.log.Error("cannot record delivery results; recipients will be retried", "recipients", len(results), "error", err)
 			return
 		}
-		q.log.Warn("results cannot be recorded yet", "recipients", len(results), "error", err)
+		q.log.Warn("cannot record delivery results; retrying", "recipients", len(results), "error", err)
 		pause(q.life, recordPause)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// transaction opens the message of some recipients.
+// transaction opens a queued message for delivery to recipients.
 func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueRecipient) (*transaction, error) {
 	body, err := w.q.cfg.Store.OpenBody(context.WithoutCancel(w.ctx), m.MessageID)
 	if err != nil {
@@ -28,8 +28,8 @@ func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueR
 	return &transaction{message: m, recipients: recipients, body: out, fence: w.q.fence}, nil
 }
 
-// fit converts the message if the server cannot take it as it is. What cannot be
-// converted is refused.
+// fit converts the message to 7-bit if the server lacks 8BITMIME. A failure is stored in
+// t.unconvertible and later fails the delivery.
 func (w *worker) fit(t *transaction) {
 	if w.client.ext.eightBit || t.converted || !t.body.hasEightBit() || t.needsUTF8() {
 		return
@@ -39,23 +39,22 @@ func (w *worker) fit(t *transaction) {
 	}
 }
 
-// connect makes a connection unless there is one, to a host that can take the
-// message if there is such a host.
+// connect reuses or opens a connection, preferring a host that can accept the message.
 func (w *worker) connect(t *transaction) error {
 	if w.client != nil && w.client.messages < w.q.cfg.Limits.MessagesPerConnection {
-		return w.another(t)
+		return w.switchHost(t)
 	}
 	w.drop()
 	if err := w.dial(); err != nil {
 		return err
 	}
-	return w.another(t)
+	return w.switchHost(t)
 }
 
-// another exchanges the connection for one to another host if that one can take
-// the message and this one cannot: where a message requires TLS, all hosts are to be
-// tried (RFC 8689 section 4.2.1). It fails if one that could not be asked may be able to.
-func (w *worker) another(t *transaction) error {
+// switchHost moves to another host if the current host cannot accept the message and the other can.
+// REQUIRETLS demands that all hosts be tried (RFC 8689 section 4.2.1). It fails if a host that
+// might accept the message is temporarily unreachable.
+func (w *worker) switchHost(t *transaction) error {
 	refusal := w.client.unfit(t)
 	if refusal == nil || len(w.route.hosts) < 2 {
 		return nil
@@ -111,7 +110,7 @@ func (w *worker) dial() error {
 		q.cfg.Observer.Connection("failed")
 		q.memory.failed(h.name, now)
 		worst = worse(worst, err)
-		q.log.Info("no connection", "domain", w.domain, "host", h.name, "error", err)
+		q.log.Info("cannot connect to mail server", "domain", w.domain, "host", h.name, "error", err)
 	}
 	if q.slots.workersOf(w.domain) > 1 && q.memory.paused("proven "+w.domain, now) {
 		q.memory.pause("busy "+w.domain, now.Add(crowdPause))
@@ -125,15 +124,13 @@ func (w *worker) dial() error {
 	return &sessionError{reply: said, err: worst}
 }
 
-// errCrowded: the destination takes mail over other connections of ours, but
-// wants no more of them.
-var errCrowded = errors.New("no further connection")
+// errCrowded means that the destination accepts mail on existing connections but refuses more.
+var errCrowded = errors.New("the destination refuses more connections")
 
-// crowdPause is how long no further connection is tried then.
+// crowdPause is how long no new connection is opened after errCrowded.
 const crowdPause = 10 * time.Second
 
-// worse keeps a failure that may pass over one that will not: another host may
-// be back later.
+// worse returns the error to report, preferring a temporary failure: that host may recover.
 func worse(a, b error) error {
 	if a != nil && !replyOf(a).permanent() {
 		return a
@@ -141,21 +138,22 @@ func worse(a, b error) error {
 	return b
 }
 
-// replyOf is what is recorded of a failed connection. A server that turns us away
-// with 554 may let us in later (RFC 5321 section 3.1), but 521 and 556 mean that it takes no mail at all (RFC 7504).
+// replyOf returns the reply to record for a failed connection. A 554 greeting is treated as
+// temporary (RFC 5321 section 3.1), but 521 and 556 mean that the host never accepts mail (RFC
+// 7504).
 func replyOf(err error) reply {
 	var session *sessionError
 	if !errors.As(err, &session) {
-		return said(451, "4.4.1", "%v", err)
+		return localReply(451, "4.4.1", "%v", err)
 	}
 	r := session.reply
 	if r.permanent() && r.enhanced == "" && r.code != 521 && r.code != 556 {
-		r = said(451, "4.3.2", "turned away: %s", r)
+		r = localReply(451, "4.3.2", "session refused: %s", r)
 	}
 	return r
 }
 
-// connectHost makes a connection to one host, as safe as it must be.
+// connectHost connects to one host with the TLS level that the route requires.
 func (q *Queue) connectHost(ctx context.Context, r *route, h *host) (*client, error) {
 	addresses, refusal := q.addresses(ctx, r, h)
 	if refusal != nil {
@@ -164,29 +162,30 @@ func (q *Queue) connectHost(ctx context.Context, r *route, h *host) (*client, er
 	c, err := q.session(ctx, r, h, addresses, !q.memory.paused("clear "+h.name, q.cfg.Now()))
 	var session *sessionError
 	if errors.As(err, &session) && session.tls != "" && !h.mustEncrypt(r) {
-		// RFC 7435: without a policy, mail in clear is better than none.
+		// RFC 7435: without a policy, fall back to cleartext.
 		q.memory.pause("clear "+h.name, q.cfg.Now().Add(quirkAge))
 		return q.session(ctx, r, h, addresses, false)
 	}
 	return c, err
 }
 
-// mustEncrypt reports whether mail may not go to the host in clear.
+// mustEncrypt reports whether the host requires TLS.
 func (h *host) mustEncrypt(r *route) bool {
 	return len(h.tlsa) > 0 || h.encrypt || r.needs > assuredNothing
 }
 
-// session connects, greets, and turns TLS on if the host has it and useTLS, or it must be.
+// session connects, greets, and starts TLS if it is required, or if it is offered and useTLS is
+// set.
 func (q *Queue) session(ctx context.Context, r *route, h *host, addresses []netip.AddrPort, useTLS bool) (*client, error) {
 	conn, err := q.dial(ctx, addresses)
 	if err != nil {
-		return nil, &sessionError{reply: said(451, "4.4.1", "connect to %s: %v", h.name, err), err: err}
+		return nil, &sessionError{reply: localReply(451, "4.4.1", "connect to %s: %v", h.name, err), err: err}
 	}
 	remote := h.name
 	if a := conn.RemoteAddr().String(); !h.literal.IsValid() {
 		remote += " [" + a + "]"
 	}
-	// The connection may outlive the worker: only the end of everything cuts it.
+	// The connection may outlive the worker, so it uses the queue's context.
 	c, err := newClient(q.life, conn, &q.cfg.Limits, q.cfg.Hostname, h.name, remote)
 	if err != nil {
 		return nil, err
@@ -207,7 +206,7 @@ func (q *Queue) session(ctx context.Context, r *route, h *host, addresses []neti
 	return c, nil
 }
 
-// encrypt begins TLS and counts for reports how that went.
+// encrypt starts TLS and counts the outcome for TLS reports.
 func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTLS bool) error {
 	must := h.mustEncrypt(r)
 	if r.relay != nil && r.relay.TLS == "none" {
@@ -216,7 +215,7 @@ func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTL
 	var err error
 	switch {
 	case !c.ext.startTLS && must:
-		err = &sessionError{reply: said(451, "4.7.4", "%s offers no TLS, which its policy demands", h.name), tls: resultNoSTARTTLS}
+		err = &sessionError{reply: localReply(451, "4.7.4", "%s offers no TLS, which its policy demands", h.name), tls: resultNoSTARTTLS}
 	case !c.ext.startTLS:
 		q.tls.count(r.policy, resultNoSTARTTLS, h.name, addressOf(c.conn))
 		return nil

@@ -10,20 +10,20 @@ import (
 	"trivet/storage/message"
 )
 
-// maxConverted is the largest message that is converted for a server without
-// 8BITMIME, in octets: it is held in memory for that.
+// maxConverted is the size in bytes of the largest message that is converted for a server without
+// 8BITMIME. Conversion holds the message in memory.
 const maxConverted = 32 << 20
 
-var errEightBitLarge = fmt.Errorf("it has more than %d octets", maxConverted)
+var errEightBitLarge = fmt.Errorf("it is larger than %d bytes", maxConverted)
 
-// toSevenBit converts a message (RFC 6152 section 3). It fails where that would change what the author signed, or cannot be
-// said in ASCII.
+// toSevenBit converts a message to 7-bit (RFC 6152 section 3). It fails if that would alter content
+// that the author signed or that ASCII cannot represent.
 func toSevenBit(raw []byte) ([]byte, error) {
 	out, err := message.ToSevenBit(raw)
 	if err != nil || isASCII(string(out)) {
 		return out, err
 	}
-	return bytes.Map(func(r rune) rune { // say in a preamble or behind the last delimiter, which nobody reads
+	return bytes.Map(func(r rune) rune { // bytes left in a MIME preamble or epilogue
 		if r >= 0x80 {
 			return '?'
 		}
@@ -31,7 +31,7 @@ func toSevenBit(raw []byte) ([]byte, error) {
 	}, out), nil
 }
 
-// memory is a message that is held in memory.
+// heldMessage is an in-memory message source.
 type heldMessage []byte
 
 func (h heldMessage) Size() int64 { return int64(len(h)) }
@@ -45,9 +45,8 @@ func (h heldMessage) WriteRange(w io.Writer, off, n int64) error {
 	return err
 }
 
-// convert makes the message of a transaction one that a server without 8BITMIME
-// takes. Signatures over its body hold no more: one of our own domain is made
-// anew, those of others cannot be.
+// convert re-encodes a transaction's message for a server without 8BITMIME. This breaks DKIM
+// signatures: convert replaces that of a hosted domain but cannot repair others.
 func (q *Queue) convert(ctx context.Context, t *transaction) error {
 	if t.body.size() > maxConverted {
 		return errEightBitLarge
@@ -73,7 +72,7 @@ func (q *Queue) convert(ctx context.Context, t *transaction) error {
 	return nil
 }
 
-// authorDomain is the domain in From; empty: there is not one author.
+// authorDomain returns the domain in From, or "" unless there is exactly one author.
 func authorDomain(raw []byte) string {
 	from, _ := message.FindHeader(headerOf(raw), "From")
 	list := message.ParseAddressList(from)
@@ -83,7 +82,7 @@ func authorDomain(raw []byte) string {
 	return list[0].Host
 }
 
-// withoutSignature leaves out what a domain signed before.
+// withoutSignature removes domain's DKIM signatures from a message.
 func withoutSignature(raw []byte, domain string) []byte {
 	header := headerOf(raw)
 	var out bytes.Buffer

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// TLSA is a record that says which certificate a server has (RFC 6698 section 2.1).
+// TLSA is a DNS record that identifies a server's certificate (RFC 6698 section 2.1).
 type TLSA struct {
 	Usage, Selector, MatchingType uint8
 	Data                          []byte
@@ -33,7 +33,7 @@ const (
 
 var errNoTLSAMatch = errors.New("the certificate matches no TLSA record")
 
-// usable reports whether a record can be matched by us.
+// usable reports whether the record's parameters are supported for SMTP.
 func (t TLSA) usable() bool {
 	if t.Usage != usageDANETA && t.Usage != usageDANEEE || t.Selector > 1 {
 		return false
@@ -49,7 +49,7 @@ func (t TLSA) usable() bool {
 	return false
 }
 
-// matches reports whether a certificate is the one meant.
+// matches reports whether the record identifies c.
 func (t TLSA) matches(c *x509.Certificate) bool {
 	data := c.Raw
 	if t.Selector == 1 {
@@ -66,9 +66,8 @@ func (t TLSA) matches(c *x509.Certificate) bool {
 	return bytes.Equal(data, t.Data)
 }
 
-// lookupTLSA finds what DNSSEC says of a host's certificate. secure tells that
-// the answers which led to the host were signed; without that DANE does not
-// apply (RFC 7672 section 2.2).
+// lookupTLSA sets a host's TLSA records. secure reports whether the MX answer was validated by
+// DNSSEC; otherwise DANE does not apply (RFC 7672 section 2.2).
 func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	if !secure || q.cfg.Port == 0 {
 		return nil
@@ -81,7 +80,7 @@ func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	if isNotFound(err) {
 		return nil
 	}
-	if err != nil { // RFC 7672 section 2.1.1: it may be that somebody hides the records
+	if err != nil { // RFC 7672 section 2.1.1: an attacker may be suppressing the records
 		return fmt.Errorf("look up %s: %w", name, err)
 	}
 	if ok, err := q.cfg.Resolver.Secure(ctx, "TLSA", name); err != nil || !ok {
@@ -92,7 +91,7 @@ func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 			h.tlsa = append(h.tlsa, t)
 		}
 	}
-	// RFC 7672 section 2.2: with records that we cannot use, TLS is wanted all the same.
+	// RFC 7672 section 2.2: unusable records still make TLS mandatory.
 	h.encrypt = len(records) > 0
 	return nil
 }

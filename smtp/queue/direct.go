@@ -11,15 +11,15 @@ import (
 	"trivet/storage/directory"
 )
 
-// SendNow makes one attempt to hand a message in ASCII to the recipient's server, by the usual
-// routes and policies. It is not queued, so it leaves also when the state takes no change.
+// SendNow makes one attempt to deliver an ASCII message, using the usual routes and policies. It
+// bypasses the queue, so it works even when the replicated state is not writable.
 func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
 	canonical, err := directory.CanonicalRecipient(to)
 	if err != nil {
 		return err
 	}
 	domain := addressDomain(canonical)
-	w := &worker{q: q, ctx: ctx, domain: domain, legs: map[way]*leg{}}
+	w := &worker{q: q, ctx: ctx, domain: domain, legs: map[routeOptions]*leg{}}
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
 		recipients: []storage.QueueRecipient{{Address: to, Domain: domain}},
 		body:       &outgoing{source: textSource{strings.NewReader(message)}},
 	}
-	w.leg = w.legOf(w.wayOf(t.message))
+	w.leg = w.legOf(w.routeOptionsOf(t.message))
 	defer w.finish()
 	defer w.drop()
 	switch {

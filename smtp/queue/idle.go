@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// idle keeps connections for a moment, for other mail to the same host.
+// idle is a pool that keeps connections open briefly for more mail to the same host.
 type idle struct {
 	mu     sync.Mutex
 	kept   map[string][]*client
@@ -15,7 +15,7 @@ type idle struct {
 
 func newIdle() *idle { return &idle{kept: map[string][]*client{}} }
 
-// idleKey tells hosts apart, and whom we are logged in as.
+// idleKey returns the pool key for a host and the relay login used with it.
 func idleKey(r *route, name string) string {
 	if r.relay != nil {
 		return name + " " + r.relay.Domain + " " + r.relay.User + " " + r.relay.TLS + map[bool]string{true: " sender"}[r.relay.Sender]
@@ -23,7 +23,7 @@ func idleKey(r *route, name string) string {
 	return name
 }
 
-// put keeps a connection for d at the most.
+// put keeps a connection in the pool for at most d.
 func (i *idle) put(r *route, c *client, d time.Duration) {
 	key := idleKey(r, c.host)
 	i.mu.Lock()
@@ -56,7 +56,8 @@ func (i *idle) remove(key string, c *client) bool {
 	return false
 }
 
-// get takes a connection to a host that proves what the route demands, or nil.
+// get takes from the pool a connection to h that meets the route's TLS requirements, or returns
+// nil.
 func (i *idle) get(r *route, h *host) *client {
 	key := idleKey(r, h.name)
 	i.mu.Lock()
@@ -73,7 +74,7 @@ func (i *idle) get(r *route, h *host) *client {
 	return found
 }
 
-// close ends all connections, and those that come later.
+// close closes all pooled connections and any that are added later.
 func (i *idle) close() {
 	i.mu.Lock()
 	i.closed = true

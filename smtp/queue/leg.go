@@ -6,28 +6,27 @@ import (
 	"trivet/storage"
 )
 
-// way tells apart how messages to one destination go there. Its zero value is
-// the usual one.
-type way struct {
-	sender string // by the route of this domain's senders
-	noTLS  bool   // policies on TLS do not count ("TLS-Required: No", RFC 8689 section 5)
+// routeOptions holds the properties of a message that affect its route to a destination. The zero
+// value selects the normal route.
+type routeOptions struct {
+	sender string // sender domain whose relay is used
+	noTLS  bool   // ignore TLS policies ("TLS-Required: No", RFC 8689 section 5)
 }
 
-// leg is a worker's way to its destination: a route, or why there is none, and a
-// connection.
+// leg holds a worker's route and connection for one set of routeOptions.
 type leg struct {
-	way     way
-	key     string // what is remembered of it goes by this
+	options routeOptions
+	key     string // key for cached failures
 	route   *route
-	refusal *reply // what recipients get instead
-	retries uint64 // of operators, before the route was looked for
-	busy    bool   // the host has all the connections it may have
+	refusal *reply // set if there is no route
+	retries uint64 // QueueRetries before the route lookup
+	busy    bool   // the host is at its connection limit
 	client  *client
 }
 
-// wayOf says how a message goes.
-func (w *worker) wayOf(m storage.QueueMessage) way {
-	var as way
+// routeOptionsOf returns the routing options of a message.
+func (w *worker) routeOptionsOf(m storage.QueueMessage) routeOptions {
+	var as routeOptions
 	if sender := strings.ToLower(asciiDomain(m.Sender)); len(w.senders) > 0 {
 		if domain := sender[strings.LastIndexByte(sender, '@')+1:]; w.senders[domain] {
 			as.sender = domain
@@ -37,13 +36,14 @@ func (w *worker) wayOf(m storage.QueueMessage) way {
 	return as
 }
 
-// legOf finds the worker's leg, with a place among the connections to its host.
-func (w *worker) legOf(as way) *leg {
+// legOf returns the worker's leg for the options. On first use it resolves the route and reserves a
+// connection slot for the host.
+func (w *worker) legOf(as routeOptions) *leg {
 	if l := w.legs[as]; l != nil {
 		return l
 	}
 	q := w.q
-	l := &leg{way: as, key: w.domain, retries: q.memory.retries()}
+	l := &leg{options: as, key: w.domain, retries: q.memory.retries()}
 	w.legs[as] = l
 	if as.sender != "" {
 		l.key += " from " + as.sender
@@ -68,7 +68,7 @@ func (w *worker) legOf(as way) *leg {
 	return l
 }
 
-// drop closes the connection at hand, if there is one.
+// drop closes the leg's connection, if any.
 func (l *leg) drop() {
 	if l.client != nil {
 		l.client.quit()
@@ -76,7 +76,7 @@ func (l *leg) drop() {
 	}
 }
 
-// finish leaves the connections to whoever has mail for the same hosts next.
+// finish returns the worker's connections to the idle pool and releases its host slots.
 func (w *worker) finish() {
 	for _, l := range w.legs {
 		if l.route == nil || l.route.local || l.busy {

@@ -2,42 +2,39 @@ package queue
 
 import "time"
 
-// Limits bound what sending may cost. Make them with [DefaultLimits].
+// Limits holds the resource limits and timeouts for sending. Start from [DefaultLimits].
 type Limits struct {
-	// Workers is how many connections are open at a time; 0: nothing is sent. Destinations that
-	// failed lately get no more than half of them.
+	// Workers limits concurrent connections; 0 disables sending. Destinations that failed recently
+	// get at most half.
 	Workers int
-	// PerDestination is how many of them one domain, or one host that many
-	// domains share, may have.
+	// PerDestination limits the connections to one domain, or to one host that domains share.
 	PerDestination int
 	// MessagesPerConnection is how many messages go over one connection.
 	MessagesPerConnection int
-	// RecipientsPerMessage is how many recipients one transaction has at the
-	// most; every server takes 100 (RFC 5321 section 4.5.3.1.8).
+	// RecipientsPerMessage limits the recipients of one transaction. Every server must accept 100
+	// (RFC 5321 section 4.5.3.1.8).
 	RecipientsPerMessage int
 
-	// Connect bounds connecting to one address; Greeting the wait for its
-	// greeting; Command that for the reply to a command; Data the writing of
-	// 64 KiB; End the wait for the reply to a message. (RFC 5321 section 4.5.3.2
-	// gives minutes to all of them.)
+	// Timeouts for connecting to one address, the greeting, the reply to a command, writing 64 KiB
+	// of data, and the reply to the end of data (RFC 5321 section 4.5.3.2).
 	Connect, Greeting, Command, Data, End time.Duration
-	// Transaction bounds one message from MAIL to its last reply, and the whole
-	// of making a connection, however busy the other side looks.
+	// Transaction limits the total time from MAIL to the final reply, and separately the total time
+	// to set up a connection, even if the server keeps making progress.
 	Transaction time.Duration
 	// Idle is how long a connection waits for more mail to the same host.
 	Idle time.Duration
 
-	// Lease is how long a lease lasts that is not renewed.
+	// Lease is how long a lease lasts without renewal.
 	Lease time.Duration
-	// Delay is after what time the sender hears that a message is delayed,
-	// Expire after what time it is given up (RFC 5321 section 4.5.4.1).
+	// Delay is the age at which the sender gets a delay warning, and Expire the age at which the
+	// message bounces (RFC 5321 section 4.5.4.1).
 	Delay, Expire time.Duration
-	// DestinationPause is how long nobody connects to a destination of which no
-	// host could be reached; what becomes due meanwhile is deferred.
+	// DestinationPause is how long a destination is skipped after all its hosts were unreachable.
+	// Recipients that become due meanwhile are deferred.
 	DestinationPause time.Duration
 }
 
-// DefaultLimits are for a node of two cores.
+// DefaultLimits returns limits suited to a node with two cores.
 func DefaultLimits() Limits {
 	return Limits{
 		Workers: 200, PerDestination: 10, MessagesPerConnection: 100, RecipientsPerMessage: 100,
@@ -47,9 +44,9 @@ func DefaultLimits() Limits {
 	}
 }
 
-// Limits of what another system may say.
+// Limits on a remote server's replies.
 const (
-	maxReplyLine  = 2048 // octets of one line of a reply; RFC 5321 section 4.5.3.1.5 has 512
+	maxReplyLine  = 2048 // bytes per line; RFC 5321 section 4.5.3.1.5 allows 512
 	maxReplyLines = 100  // lines of one reply
-	maxReplyText  = 800  // octets of a reply that are kept
+	maxReplyText  = 800  // bytes of a reply that are kept
 )

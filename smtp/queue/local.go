@@ -12,8 +12,8 @@ import (
 	storedqueue "trivet/storage/queue"
 )
 
-// deliverOne delivers to a recipient here: an account whose mailbox was full, or an address of a
-// domain that is hosted by now.
+// deliverOne delivers to a local recipient: an account whose mailbox was full, or an address whose
+// domain became hosted after the message was queued.
 func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 	to, err := w.q.cfg.Store.Resolve(w.ctx, r.Address)
 	own := slices.IndexFunc(to.Accounts, func(a storage.Account) bool {
@@ -25,9 +25,9 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 	switch {
 	case err != nil:
 	case len(to.Groups) > 0:
-		return said(550, "5.2.4", "%s leads to a group here by now; send it again", r.Address)
+		return localReply(550, "5.2.4", "%s now expands to a local group; send the message again", r.Address)
 	case !to.Known():
-		return said(550, "5.1.1", "there is no mailbox %s", r.Address)
+		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
 	case to.Full(0):
 		return mailboxFull
 	default:
@@ -35,19 +35,19 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 	}
 	switch {
 	case err == nil:
-		return said(250, "2.0.0", "delivered here")
+		return localReply(250, "2.0.0", "delivered here")
 	case storage.KindOf(err) == storage.KindOverQuota:
 		return mailboxFull
 	}
-	w.q.log.Warn("queued mail cannot be delivered here", "queue", r.QueueID, "error", err)
-	return said(451, "4.3.0", "%v", err)
+	w.q.log.Warn("cannot deliver queued mail locally", "queue", r.QueueID, "error", err)
+	return localReply(451, "4.3.0", "%v", err)
 }
 
-// mailboxFull begins as [storedqueue.MailboxFull] says.
-var mailboxFull = said(452, "4.2.2", "the mailbox is full")
+// mailboxFull must start with [storedqueue.MailboxFull].
+var mailboxFull = localReply(452, "4.2.2", "the mailbox is full")
 
-// put stores the message under a transaction of the queued recipient: done twice, it is delivered
-// once.
+// put stores the message locally. The transaction ID is derived from the queued recipient, so a
+// retry does not deliver twice.
 func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	m, err := w.message(r.QueueID)
 	if err != nil {
@@ -81,7 +81,7 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	return err
 }
 
-// sendHere is send for recipients of this system.
+// sendHere delivers to local recipients and returns their results.
 func (w *worker) sendHere(recipients []storage.QueueRecipient) (results []storage.QueueResult) {
 	for _, r := range recipients {
 		result := w.result(r, "", w.deliverOne(r))
@@ -94,25 +94,26 @@ func (w *worker) sendHere(recipients []storage.QueueRecipient) (results []storag
 	return results
 }
 
-// roomPoll is how soon mail follows when a full mailbox has room again.
-const roomPoll = 2 * time.Second
+// quotaPollInterval is how often full mailboxes are checked for free space.
+const quotaPollInterval = 2 * time.Second
 
-// mailboxStore is a [Store] that knows which full mailboxes have room again.
+// mailboxStore is a [Store] that can retry mail for mailboxes that are no longer full.
 type mailboxStore interface {
 	RetryMailboxes(ctx context.Context) error
 }
 
 var _ mailboxStore = (*storage.Store)(nil)
 
-// watchMailboxes spares waiting copies the hours until their next attempt, while this node leads.
+// watchMailboxes retries queued copies as soon as their mailboxes have space, instead of at the
+// next scheduled attempt. Only the leader acts.
 func (q *Queue) watchMailboxes(ctx context.Context) {
 	store, ok := q.cfg.Store.(mailboxStore)
-	for ok && pause(ctx, roomPoll) {
+	for ok && pause(ctx, quotaPollInterval) {
 		if !q.cfg.Leader() || !q.cfg.Healthy() {
 			continue
 		}
 		if err := store.RetryMailboxes(ctx); err != nil && ctx.Err() == nil {
-			q.log.Warn("mail for full mailboxes cannot be tried again", "error", err)
+			q.log.Warn("cannot retry mail for full mailboxes", "error", err)
 		}
 	}
 }

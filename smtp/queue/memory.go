@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// maxMemory bounds what one node remembers of hosts and destinations.
+// maxMemory limits the entries in a node's cache of hosts and destinations.
 const maxMemory = 10_000
 
-// suspicion is how long a host that failed is tried after its equals.
+// suspicion is how long a failed host is tried after the others of equal preference.
 const suspicion = 5 * time.Minute
 
-// quirkAge is how long a host that failed at an extension is spared it.
+// quirkAge is how long extensions stay disabled for a host that failed on one.
 const quirkAge = time.Hour
 
-// memory is what this node has seen of others lately: no more than hints, so
-// it is neither replicated nor kept.
+// memory caches this node's recent observations of hosts and destinations. They are only hints, so
+// they are neither replicated nor stored.
 type memory struct {
 	retries func() uint64 // see storage.Store.QueueRetries
 
@@ -26,7 +26,7 @@ type memory struct {
 type note struct {
 	until   time.Time
 	said    reply  // why a destination is paused
-	retries uint64 // as of when it was
+	retries uint64 // QueueRetries at the time of the failure
 }
 
 func newMemory(retries func() uint64) *memory {
@@ -37,7 +37,7 @@ func (m *memory) put(key string, n note) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.notes) >= maxMemory {
-		for old := range m.notes { // any half of them: hints
+		for old := range m.notes { // evict an arbitrary half
 			delete(m.notes, old)
 			if len(m.notes) <= maxMemory/2 {
 				break
@@ -64,7 +64,7 @@ func (m *memory) forget(key string) {
 	delete(m.notes, key)
 }
 
-// pause has a thing left alone until a time.
+// pause sets a flag under key that expires at until.
 func (m *memory) pause(key string, until time.Time) { m.put(key, note{until: until}) }
 
 func (m *memory) paused(key string, now time.Time) bool {
@@ -72,24 +72,24 @@ func (m *memory) paused(key string, now time.Time) bool {
 	return ok
 }
 
-// failed notes that a host did not answer, or badly.
+// failed records that a connection to host failed.
 func (m *memory) failed(host string, now time.Time) { m.pause("host "+host, now.Add(suspicion)) }
 
 func (m *memory) suspect(host string, now time.Time) bool { return m.paused("host "+host, now) }
 
-// quirk notes that a host failed at what it said it can do.
+// quirk records that host failed on an extension that it advertised.
 func (m *memory) quirk(host string, now time.Time) { m.pause("quirk "+host, now.Add(quirkAge)) }
 
 func (m *memory) quirky(host string, now time.Time) bool { return m.paused("quirk "+host, now) }
 
-// down notes that no host of a destination could be reached, and why, by an attempt
-// that began after so many retries of operators.
+// down records why no host of a destination was reachable. retries is the value of QueueRetries
+// when the attempt began.
 func (m *memory) down(domain string, said reply, until time.Time, retries uint64) {
 	m.put("domain "+domain, note{until, said, retries})
 }
 
-// whyDown returns what was said, if the destination is paused. An operator who
-// has something tried again wants to see it tried.
+// whyDown returns the cached failure of a paused destination. An administrator's retry invalidates
+// the entry.
 func (m *memory) whyDown(domain string, now time.Time) (reply, bool) {
 	n, ok := m.get("domain "+domain, now)
 	return n.said, ok && n.retries == m.retries()

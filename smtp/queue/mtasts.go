@@ -27,7 +27,7 @@ const (
 	stsRecordPrefix = "v=STSv1"
 )
 
-// stsPolicy is a policy that was understood.
+// stsPolicy is a parsed MTA-STS policy.
 type stsPolicy struct {
 	mode   string // "enforce", "testing" or "none"
 	mx     []string
@@ -62,7 +62,7 @@ func parseSTSPolicy(text string) (stsPolicy, error) {
 		case "max_age":
 			n, err := strconv.ParseUint(value, 10, 32)
 			if err != nil {
-				return p, fmt.Errorf("max_age %q is no number", value)
+				return p, fmt.Errorf("max_age %q is not a number", value)
 			}
 			p.maxAge = min(time.Duration(n)*time.Second, maxPolicyAge)
 		}
@@ -73,9 +73,9 @@ func parseSTSPolicy(text string) (stsPolicy, error) {
 	case p.mode != "enforce" && p.mode != "testing" && p.mode != "none":
 		return p, fmt.Errorf("mode is %q", p.mode)
 	case len(p.mx) == 0 && p.mode != "none":
-		return p, errors.New("it names no mx")
+		return p, errors.New("mx is missing")
 	case !seen["max_age"]:
-		return p, errors.New("it has no max_age")
+		return p, errors.New("max_age is missing")
 	}
 	return p, nil
 }
@@ -91,7 +91,7 @@ func (p stsPolicy) allows(host string) bool {
 	})
 }
 
-// secure finds out what TLS must prove for the hosts of a route.
+// secure applies DANE or MTA-STS to a route. It returns a reply if no host may be used.
 func (q *Queue) secure(ctx context.Context, r *route) *reply {
 	r.policy = policy{domain: r.domain, kind: policyNone}
 	signed, err := q.cfg.Resolver.Secure(ctx, "MX", r.domain)
@@ -138,8 +138,8 @@ func (q *Queue) applySTS(ctx context.Context, r *route) *reply {
 	return nil
 }
 
-// policyOf returns the policy of a domain: kept, or fetched when its TXT record has
-// another id than the one kept (RFC 8461 section 3.3). No policy: its mode is empty.
+// policyOf returns a domain's cached MTA-STS policy, or fetches it if the ID in the TXT record has
+// changed (RFC 8461 section 3.3). The mode is empty if the domain has no policy.
 func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) {
 	now := q.cfg.Now()
 	kept, err := q.cfg.Store.STSPolicy(ctx, domain)
@@ -149,13 +149,13 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 		if !has {
 			return stsPolicy{}, nil
 		}
-		return parseSTSPolicy(kept.Policy) // a policy holds until it expires, whatever the DNS says now
+		return parseSTSPolicy(kept.Policy) // a cached policy applies until it expires
 	}
 	fetched, err := q.fetchPolicy(ctx, domain)
 	if err != nil {
 		q.memory.pause("sts "+domain, now.Add(policyRefetch))
 		q.tls.count(policy{domain: domain, kind: policySTS}, fetchResult(err), "", "")
-		q.log.Info("MTA-STS policy cannot be fetched", "domain", domain, "error", err)
+		q.log.Info("cannot fetch MTA-STS policy", "domain", domain, "error", err)
 		if has {
 			return parseSTSPolicy(kept.Policy)
 		}
@@ -163,12 +163,12 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 	}
 	keep := storage.STSPolicy{Domain: domain, ID: id, Policy: fetched.text, Expires: now.Add(fetched.maxAge)}
 	if err := q.cfg.Store.KeepSTSPolicy(ctx, keep); err != nil {
-		q.log.Warn("MTA-STS policy cannot be kept", "domain", domain, "error", err)
+		q.log.Warn("cannot cache MTA-STS policy", "domain", domain, "error", err)
 	}
 	return fetched, nil
 }
 
-// errPolicyInvalid is the error of a policy that came and cannot be used.
+// errPolicyInvalid means that a policy was fetched but cannot be used.
 var errPolicyInvalid = errors.New("the policy is invalid")
 
 func fetchResult(err error) tlsResult {
@@ -181,7 +181,7 @@ func fetchResult(err error) tlsResult {
 	return resultPolicyFetch
 }
 
-// policyID is the id in the TXT record of a domain, or empty (RFC 8461 section 3.1).
+// policyID returns the ID in a domain's MTA-STS TXT record, or "" (RFC 8461 section 3.1).
 func (q *Queue) policyID(ctx context.Context, domain string) string {
 	records, err := q.cfg.Resolver.LookupTXT(ctx, "_mta-sts."+domain)
 	if err != nil {
@@ -194,7 +194,7 @@ func (q *Queue) policyID(ctx context.Context, domain string) string {
 	return tagValue(records[0], "id")
 }
 
-// tagValue is the value of a tag in "v=…; name=value; …".
+// tagValue returns the value of a tag in "v=…; name=value; …".
 func tagValue(record, name string) string {
 	for field := range strings.SplitSeq(record, ";") {
 		key, value, _ := strings.Cut(field, "=")
@@ -231,7 +231,7 @@ func (q *Queue) fetchPolicy(ctx context.Context, domain string) (stsPolicy, erro
 		return stsPolicy{}, err
 	}
 	if len(body) > storage.MaxSTSPolicy {
-		return stsPolicy{}, fmt.Errorf("%w: %s is longer than %d octets",
+		return stsPolicy{}, fmt.Errorf("%w: %s is longer than %d bytes",
 			errPolicyInvalid, url, storage.MaxSTSPolicy)
 	}
 	p, err := parseSTSPolicy(string(body))
@@ -241,8 +241,8 @@ func (q *Queue) fetchPolicy(ctx context.Context, domain string) (stsPolicy, erro
 	return p, err
 }
 
-// newHTTP is the client for policies and reports: it asks our resolver, and
-// connects to public addresses only.
+// newHTTP returns the HTTP client for policies and reports. It uses the configured resolver and
+// connects only to public addresses unless AllowPrivate is set.
 func (q *Queue) newHTTP() *http.Client {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		name, port, err := net.SplitHostPort(address)

@@ -32,7 +32,7 @@ func (h *holders) has(token uint64) bool {
 	return h.workers[token] > 0
 }
 
-// inUse is has, but waits for an answer that is under way: it may bring this token.
+// inUse is like has, but first waits for a pending lease request, which may return token.
 func (h *holders) inUse(token uint64) bool {
 	if h.has(token) {
 		return true
@@ -42,14 +42,15 @@ func (h *holders) inUse(token uint64) bool {
 	return h.has(token)
 }
 
-// orphanStore is a [Store] that can end single leases.
+// orphanStore is a [Store] that can revoke individual leases.
 type orphanStore interface {
 	RevokeOrphans(ctx context.Context, node string, inUse func(token uint64) bool) (int, error)
 }
 
 var _ orphanStore = (*storage.Store)(nil)
 
-// revokeOrphans ends our leases that no worker has: a renewal would keep them with the others.
+// revokeOrphans revokes this node's leases that no worker holds. Renewal would otherwise keep them
+// alive with the others.
 func (q *Queue) revokeOrphans(ctx context.Context) {
 	store, ok := q.cfg.Store.(orphanStore)
 	if !ok {
@@ -59,6 +60,6 @@ func (q *Queue) revokeOrphans(ctx context.Context) {
 	defer cancel()
 	// After an error the next renewal tries again, and reports what is wrong with the log.
 	if n, _ := store.RevokeOrphans(ctx, q.cfg.Node, q.holders.inUse); n > 0 {
-		q.log.Warn("a lease reached no worker; its recipients are tried again", "recipients", n)
+		q.log.Warn("revoked a lease without a worker; recipients will be retried", "recipients", n)
 	}
 }

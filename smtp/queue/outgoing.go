@@ -7,21 +7,21 @@ import (
 	"strings"
 )
 
-// source is a message as storage has it: a [storage.Body].
+// source is a stored message, usually a [storage.Body].
 type source interface {
 	Size() int64
 	ReadAt(p []byte, off int64) (int, error)
 	WriteRange(w io.Writer, off, n int64) error
 }
 
-// outgoing is a message without the Return-Path that it got on its arrival
-// here: only where it is delivered for good has it one (RFC 5321 section 4.4).
+// outgoing is a message without the Return-Path field added on arrival, which belongs only on final
+// delivery (RFC 5321 section 4.4).
 type outgoing struct {
 	source
-	skip int64 // octets of Return-Path
+	skip int64 // length of the Return-Path field
 }
 
-// maxReturnPath bounds the field, in octets.
+// maxReturnPath limits the Return-Path field, in bytes.
 const maxReturnPath = 1024
 
 func newOutgoing(s source) (*outgoing, error) {
@@ -33,7 +33,7 @@ func newOutgoing(s source) (*outgoing, error) {
 	return &outgoing{s, returnPath(head[:n])}, nil
 }
 
-// returnPath is the length of the Return-Path field that head begins with.
+// returnPath returns the length of a Return-Path field at the start of head, or 0.
 func returnPath(head []byte) int64 {
 	const name = "return-path:"
 	if len(head) < len(name) || !strings.EqualFold(string(head[:len(name)]), name) {
@@ -59,7 +59,7 @@ func (o *outgoing) writeRange(w io.Writer, off, n int64) error {
 	return o.WriteRange(w, o.skip+off, n)
 }
 
-// scan looks for octets above 127: in the header, or anywhere.
+// scan is a writer that detects non-ASCII bytes in the header or the whole message.
 type scan struct {
 	headerOnly bool
 	found      bool
@@ -83,26 +83,25 @@ func (s *scan) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// hasEightBit reports whether the message has octets above 127, or cannot be read.
+// hasEightBit reports whether the message has non-ASCII bytes or cannot be read.
 func (o *outgoing) hasEightBit() bool {
 	s := &scan{}
 	return o.writeTo(s) != nil || s.found
 }
 
-// hasEightBitHeader is the same of the header of the message itself; those of its parts do not count.
+// hasEightBitHeader is like hasEightBit but examines only the top-level header.
 func (o *outgoing) hasEightBitHeader() bool {
 	s := &scan{headerOnly: true}
 	err := o.writeTo(s)
 	return s.found || err != nil && !s.ended
 }
 
-// dotWriter writes a message for DATA: it doubles a dot at the start of a line
-// (RFC 5321 section 4.5.2), and makes CRLF of any CR or LF that stands alone, so
-// that nobody can take a piece of the message for its end.
+// dotWriter dot-stuffs a message for DATA (RFC 5321 section 4.5.2). It also turns a bare CR or LF
+// into CRLF, so that no server can mistake message content for the end of data.
 type dotWriter struct {
 	w    *bufio.Writer
 	step func() error
-	cr   bool // a CR was the last octet, and is not written yet
+	cr   bool // the last byte was a CR, not yet written
 	line bool // inside a line
 }
 
@@ -146,7 +145,7 @@ func (d *dotWriter) Write(p []byte) (int, error) {
 }
 
 func (d *dotWriter) newLine() {
-	d.w.WriteString("\r\n") // errors of a bufio.Writer stay and come out at the end
+	d.w.WriteString("\r\n") // bufio.Writer keeps the error for later
 	d.cr, d.line = false, false
 }
 

@@ -22,41 +22,40 @@ type ownMessage struct {
 }
 
 // newMessage returns a report without a body.
-func (q *reporter) newMessage(from, to, subject, autoSubmitted string) *ownMessage {
+func (rp *reporter) newMessage(from, to, subject, autoSubmitted string) *ownMessage {
 	return &ownMessage{Message: compose.Message{
 		From: mail.Address{Name: "Mail Delivery System", Address: from}, To: compose.Addresses(to),
-		Subject: subject, Date: q.cfg.Now(), ID: compose.NewID(q.cfg.Hostname),
+		Subject: subject, Date: rp.cfg.Now(), ID: compose.NewID(rp.cfg.Hostname),
 		AutoSubmitted: autoSubmitted,
 	}}
 }
 
-// deliver gives one of our own messages to its recipient: a mailbox here, or the
-// queue. id makes it one transaction however often it is tried; about says
-// what it reports.
-func (q *reporter) deliver(ctx context.Context, m *ownMessage, to, about string, id [32]byte,
+// deliver stores or queues a generated message. id makes retries idempotent, and about describes
+// the report's subject in its trace.
+func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string, id [32]byte,
 	reports []storage.QueueReport) error {
 	raw, err := m.Bytes()
 	if err != nil {
 		return err
 	}
-	if q.cfg.Sign != nil {
-		fields, err := q.cfg.Sign(ctx, q.cfg.Hostname, raw)
+	if rp.cfg.Sign != nil {
+		fields, err := rp.cfg.Sign(ctx, rp.cfg.Hostname, raw)
 		if err != nil {
 			return err
 		}
 		raw = append([]byte(fields), raw...)
 	}
-	accounts, elsewhere, err := q.readers(ctx, to)
+	accounts, elsewhere, err := rp.readers(ctx, to)
 	if err != nil {
 		return err
 	}
-	content, err := q.cfg.Store.Prepare(ctx, bytes.NewReader(raw))
+	content, err := rp.cfg.Store.Prepare(ctx, bytes.NewReader(raw))
 	if err != nil {
 		return err
 	}
 	defer content.Close()
 	d := storage.Delivery{Transaction: id, Content: content, Received: m.Date, Reports: reports,
-		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: q.cfg.Node, Via: storedqueue.ViaReport, Verdict: about},
+		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: rp.cfg.Node, Via: storedqueue.ViaReport, Verdict: about},
 		Overflow: &storedqueue.Overflow{Always: true, Silent: m.toPostmaster}}
 	if m.toPostmaster {
 		d.Trail.Via = storedqueue.ViaPostmasterReport
@@ -70,23 +69,24 @@ func (q *reporter) deliver(ctx context.Context, m *ownMessage, to, about string,
 	for _, address := range elsewhere {
 		d.Outbound.Recipients = append(d.Outbound.Recipients, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever}) // RFC 3461 section 6.1
 	}
-	_, err = q.cfg.Store.Deliver(ctx, d)
+	_, err = rp.cfg.Store.Deliver(ctx, d)
 	return err
 }
 
-// readers are who reads what we say to an address: its mailboxes, where its mail is forwarded to, and of a group its owner.
-func (q *reporter) readers(ctx context.Context,
+// readers returns the local accounts and remote addresses that receive a report sent to address.
+// For a group, these are its owners.
+func (rp *reporter) readers(ctx context.Context,
 	address string) (accounts []storage.Account, elsewhere []string, err error) {
-	to, err := q.cfg.Store.Resolve(ctx, address)
+	to, err := rp.cfg.Store.Resolve(ctx, address)
 	switch {
 	case err != nil:
 		return nil, nil, err
 	case !to.Local:
 		return nil, []string{address}, nil
 	}
-	accounts, elsewhere = slices.Clone(to.Accounts), slices.Clone(to.Remote) // others read what the store remembers
+	accounts, elsewhere = slices.Clone(to.Accounts), slices.Clone(to.Remote) // the store's cache shares these slices
 	for _, g := range to.Groups {
-		owner, err := q.cfg.Store.Resolve(ctx, g.Owner)
+		owner, err := rp.cfg.Store.Resolve(ctx, g.Owner)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -17,7 +17,7 @@ import (
 	"trivet/storage"
 )
 
-// Store is what sending needs of [storage.Store].
+// Store is the part of [storage.Store] that the queue uses.
 type Store interface {
 	QueueChanged() <-chan struct{}
 	QueueRetries() uint64
@@ -48,17 +48,17 @@ type Store interface {
 	ForgetTLS(ctx context.Context, before int64, domain string) error
 }
 
-// Observer is told what happens, for metrics. Its methods return at once.
+// Observer receives events for metrics. Its methods must not block.
 type Observer interface {
 	// Result is called for each recipient with "sent", "deferred" or "failed".
 	Result(outcome string)
-	// Transaction is called with how long one took.
+	// Transaction is called with the duration of each SMTP transaction.
 	Transaction(took time.Duration)
-	// Connection is called for each that was tried, with "connected" or "failed".
+	// Connection is called for each connection attempt with "connected" or "failed".
 	Connection(outcome string)
 }
 
-// Config is what a [Queue] is made of. Node, Hostname, Store and Resolver are needed.
+// Config configures a [Queue]. Node, Hostname, Store and Resolver are required.
 type Config struct {
 	Node     string // in leases and traces
 	Hostname string // in EHLO and in reports
@@ -66,48 +66,49 @@ type Config struct {
 	Resolver Resolver
 	Logger   *slog.Logger // nil: slog.Default
 	Limits   Limits       // the zero value: DefaultLimits
-	Observer Observer     // nil: nobody is told
+	Observer Observer     // optional
 
-	// Port is where other systems' mail servers listen; 0: 25. HTTPSPort is where
-	// their MTA-STS policies are; 0: 443.
+	// Port is the SMTP port of remote servers (default 25). HTTPSPort is the port for fetching
+	// MTA-STS policies (default 443).
 	Port, HTTPSPort uint16
-	// AllowPrivate permits hosts that the DNS gives private or loopback addresses.
+	// AllowPrivate permits hosts that resolve to private or loopback addresses.
 	AllowPrivate bool
-	// IPv6 reports whether others take mail from the address under which we would reach one of IPv6. nil: they do.
+	// IPv6 reports whether remote servers would accept mail from the source address used to reach
+	// an IPv6 address. Nil means yes.
 	IPv6 func(ctx context.Context, to netip.AddrPort) bool
-	// Self reports whether an address is a listener of this system. nil: none is.
+	// Self, if set, reports whether an address is one of this system's listeners.
 	Self func(netip.AddrPort) bool
-	// Healthy reports whether this node may take leases. nil: always.
+	// Healthy reports whether this node may take leases. Nil means always.
 	Healthy func() bool
-	// Leader reports whether this node is the one that watches leases and sends reports. nil: it is.
+	// Leader reports whether this node expires leases and sends reports. Nil means always.
 	Leader func() bool
-	// Nodes are those in contact, this one among them. nil: it is alone.
+	// Nodes returns the reachable nodes, including this node. Nil means a single node.
 	Nodes func() []string
-	// Sign returns the fields that sign a message in the name of a domain, to be put
-	// in front of it: our reports, and what is converted after it was signed. nil: they are not signed.
+	// Sign, if set, returns the signature fields to prepend to a message from domain. It is used
+	// for reports and for messages converted after signing.
 	Sign func(ctx context.Context, domain string, message []byte) (string, error)
 
-	// ReturnTo is who gets a report that is due to a reverse path: whoever sent what was forwarded under a
-	// rewritten one. nil: the path itself.
+	// ReturnTo, if set, maps a reverse path to the address that receives its reports: the original
+	// sender, if the path was rewritten for forwarding.
 	ReturnTo func(ctx context.Context, sender string) (string, error)
-	// LeaveFields returns the signed fields by which a member leaves the list whose message has
-	// that header. nil: there are none.
+	// LeaveFields, if set, returns a member's signed unsubscribe fields for the list message with
+	// the given header.
 	LeaveFields func(ctx context.Context, header []byte, member string) (string, error)
-	// Language is that of an account, as a tag such as "de"; empty: not known. nil: of none.
+	// Language, if set, returns an account's language tag, such as "de", or "" if unknown.
 	Language func(ctx context.Context, account int64) string
-	// Ended is told how many recipients ended in one of the ways of [Ends]. nil: nobody is told.
+	// Ended, if set, is called with a final outcome (see [Ends]) and a number of recipients.
 	Ended func(end string, recipients int)
 
 	RootCAs *x509.CertPool // nil: the system's
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	Now     func() time.Time // nil: time.Now
-	// Grace is how long transactions may go on after Run's context ended.
+	// Grace is how long transactions may continue after Run's context is canceled.
 	Grace time.Duration
 	// Flush is how often the counts for TLS reports are stored, if more often than once a minute.
 	Flush time.Duration
 }
 
-// Queue sends what is queued. Make it with [New].
+// Queue delivers queued mail. Create it with [New].
 type Queue struct {
 	cfg    Config
 	log    *slog.Logger
@@ -125,14 +126,14 @@ type Queue struct {
 	unrecorded sync.WaitGroup
 	workers    sync.WaitGroup
 	wake       chan struct{} // a worker ended
-	asking     chan struct{} // one for each recipient that a first MX is asked for
-	held       atomic.Int64  // until when our leases hold, Unix nanoseconds
+	asking     chan struct{} // semaphore for recipient callouts
+	held       atomic.Int64  // expiry of this node's leases, Unix nanoseconds
 
 	life context.Context // ends when transactions are cut off
 	kill context.CancelFunc
 }
 
-// New makes a queue; it does nothing yet.
+// New returns a Queue. Call [Queue.Run] to start it.
 func New(cfg Config) *Queue {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
@@ -168,47 +169,47 @@ func New(cfg Config) *Queue {
 		cfg.Ended = func(string, int) {}
 	}
 	if cfg.Observer == nil {
-		cfg.Observer = nobody{}
+		cfg.Observer = noopObserver{}
 	}
 	q := &Queue{cfg: cfg, log: cfg.Logger, slots: newSlots(cfg.Limits), memory: newMemory(cfg.Store.QueueRetries), idle: newIdle(), tls: newTLSCounts(cfg.Now),
-		wake: make(chan struct{}, 1), asking: make(chan struct{}, maxAsking)}
+		wake: make(chan struct{}, 1), asking: make(chan struct{}, maxCallouts)}
 	q.http = q.newHTTP()
-	q.reports = &reporter{Queue: q, notices: make(chan struct{}, 1)}
+	q.reports = &reporter{queue: q, cfg: &q.cfg, log: q.log, notices: make(chan struct{}, 1)}
 	q.leases = newCombiner(maxCombined, q.takeLeases)
 	q.records = newCombiner(maxCombined, q.putRecords)
 	q.life, q.kill = context.WithCancel(context.Background())
 	return q
 }
 
-// maxCombined bounds the workers whose wishes become one command.
+// maxCombined limits the worker requests batched into one command.
 const maxCombined = 200
 
-// nobody is an observer.
-type nobody struct{}
+// noopObserver is the default Observer.
+type noopObserver struct{}
 
-func (nobody) Result(string)             {}
-func (nobody) Transaction(time.Duration) {}
-func (nobody) Connection(string)         {}
+func (noopObserver) Result(string)             {}
+func (noopObserver) Transaction(time.Duration) {}
+func (noopObserver) Connection(string)         {}
 
 func (q *Queue) httpTLS() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: q.cfg.RootCAs}
 }
 
-// Times of the loop that finds work.
+// Scheduler intervals.
 const (
 	pollEvery = time.Second
-	// leastPoll bounds how often what is due is looked through.
+	// leastPoll is the minimum time between scans for due destinations.
 	leastPoll = 10 * time.Millisecond
-	// courtesy is how long a destination is left to the node that comes first for it.
+	// courtesy is how long other nodes leave a due destination to its preferred node.
 	courtesy = time.Second
-	// busyPause is how long a destination is passed over whose host has all the connections it may have.
+	// busyPause is how long a destination is skipped when its host is at the connection limit.
 	busyPause = 200 * time.Millisecond
-	// provenFor is how long a destination that took a message may have several connections.
+	// provenFor is how long after a successful delivery a destination may have several connections.
 	provenFor = time.Minute
 )
 
-// Run sends until ctx ends, then lets transactions end, for Grace at the most,
-// and gives back what it has not tried.
+// Run sends mail until ctx is canceled. It then waits up to Grace for running transactions and
+// releases the recipients that it has not tried.
 func (q *Queue) Run(ctx context.Context) {
 	background, stop := context.WithCancel(context.Background())
 	var helpers sync.WaitGroup
@@ -233,13 +234,13 @@ func (q *Queue) Run(ctx context.Context) {
 	q.http.CloseIdleConnections()
 }
 
-// recover takes back what a process of this node held that ended before.
+// recover revokes the leases of this node's previous process. It returns false if ctx ends first.
 func (q *Queue) recover(ctx context.Context) bool {
 	for {
 		n, err := q.cfg.Store.RevokeLeases(ctx, q.cfg.Node, 0)
 		if err == nil {
 			if n > 0 {
-				q.log.Warn("recipients were being tried when this node stopped; they are tried again", "recipients", n)
+				q.log.Warn("deliveries were in progress when this node stopped; recipients will be retried", "recipients", n)
 			}
 			return true
 		}
@@ -273,13 +274,13 @@ func (q *Queue) loop(ctx context.Context) {
 	}
 }
 
-// Bounds of one look through what is due.
+// Limits on one scan for due destinations.
 const (
 	destinationPage = 200
 	maxPages        = 50
 )
 
-// schedule begins workers for destinations that are due, as far as there is room.
+// schedule starts workers for due destinations while slots are free.
 func (q *Queue) schedule(ctx context.Context) {
 	now := q.cfg.Now()
 	nodes := q.cfg.Nodes()
@@ -288,7 +289,7 @@ func (q *Queue) schedule(ctx context.Context) {
 		due, err := q.cfg.Store.QueueDestinations(ctx, now, after, destinationPage)
 		if err != nil {
 			if ctx.Err() == nil {
-				q.log.Warn("the queue cannot be read", "error", err)
+				q.log.Warn("cannot read the queue", "error", err)
 			}
 			return
 		}
@@ -305,7 +306,7 @@ func (q *Queue) schedule(ctx context.Context) {
 	}
 }
 
-// consider begins a worker for a destination, if it may have one more.
+// consider starts a worker for a destination if its limits allow.
 func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now time.Time, nodes []string) {
 	if q.memory.paused("busy "+d.Domain, now) || preferred(d.Domain, nodes) != q.cfg.Node && now.Sub(d.Next) < courtesy {
 		return
@@ -321,7 +322,7 @@ func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now ti
 	})
 }
 
-// awake has the loop look again.
+// awake wakes the scheduler.
 func (q *Queue) awake() {
 	select {
 	case q.wake <- struct{}{}:
@@ -329,8 +330,8 @@ func (q *Queue) awake() {
 	}
 }
 
-// preferred is the node that comes first for a destination: the nodes agree on
-// it without asking, so that they do not compete for each message.
+// preferred picks the node for a destination by rendezvous hashing, so that nodes agree without
+// communicating and do not compete for each message.
 func preferred(domain string, nodes []string) string {
 	best, most := "", uint64(0)
 	for _, n := range nodes {
@@ -343,7 +344,7 @@ func preferred(domain string, nodes []string) string {
 	return best
 }
 
-// holdUntil notes that our leases hold until then.
+// holdUntil extends the local expiry of this node's leases to t.
 func (q *Queue) holdUntil(t time.Time) {
 	for {
 		old := q.held.Load()
@@ -353,8 +354,8 @@ func (q *Queue) holdUntil(t time.Time) {
 	}
 }
 
-// fence says whether our leases still hold: by the time at which the last command
-// that made or renewed them was sent, which is never later than what the others count from.
+// fence returns errLeaseLost if this node's leases may have expired. It counts from when the last
+// lease or renewal command was sent, which is never later than the time the leader counts from.
 func (q *Queue) fence() error {
 	if time.Now().UnixNano() > q.held.Load() {
 		return errLeaseLost
@@ -362,7 +363,7 @@ func (q *Queue) fence() error {
 	return nil
 }
 
-// renew renews our leases while there is something to renew.
+// renew periodically renews this node's leases while it has workers.
 func (q *Queue) renew(ctx context.Context) {
 	for pause(ctx, q.cfg.Limits.Lease/4) {
 		if q.slots.count() == 0 {
@@ -374,7 +375,7 @@ func (q *Queue) renew(ctx context.Context) {
 		cancel()
 		switch {
 		case err != nil && ctx.Err() == nil:
-			q.log.Warn("leases cannot be renewed", "error", err)
+			q.log.Warn("cannot renew leases", "error", err)
 		case n > 0:
 			q.holdUntil(begun.Add(q.cfg.Limits.Lease))
 			q.revokeOrphans(ctx)
@@ -382,14 +383,14 @@ func (q *Queue) renew(ctx context.Context) {
 	}
 }
 
-// Times of watching leases.
+// Lease monitoring.
 const (
 	watchEvery = 3 * time.Second
-	// goneAfter is how many looks in a row a node must be out of contact before its leases are taken away.
+	// goneAfter is the number of consecutive checks that a node must miss to lose its leases.
 	goneAfter = 4
 )
 
-// watchLeases takes leases back that expired or whose node is gone, while this node leads.
+// watchLeases revokes expired leases and those of unreachable nodes. Only the leader acts.
 func (q *Queue) watchLeases(ctx context.Context) {
 	missing := map[string]int{}
 	for pause(ctx, watchEvery) {
@@ -399,7 +400,7 @@ func (q *Queue) watchLeases(ctx context.Context) {
 		}
 		n, err := q.cfg.Store.ExpireLeases(ctx, q.cfg.Limits.Lease, 0)
 		if err == nil && n > 0 {
-			q.log.Warn("leases expired; their recipients are tried again", "recipients", n)
+			q.log.Warn("leases expired; recipients will be retried", "recipients", n)
 		}
 		holders, err := q.cfg.Store.LeaseNodes(ctx)
 		if err != nil {
@@ -424,7 +425,7 @@ func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[st
 		}
 		delete(missing, node)
 		if n, err := q.cfg.Store.RevokeLeases(ctx, node, 0); err == nil {
-			q.log.Warn("a node that holds leases is gone; its recipients are tried again", "node", node, "recipients", n)
+			q.log.Warn("revoked the leases of an unreachable node; recipients will be retried", "node", node, "recipients", n)
 		}
 	}
 }

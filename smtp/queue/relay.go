@@ -7,9 +7,9 @@ import (
 	"trivet/storage"
 )
 
-// relayFor is the route that an operator set, or nil: for the destination itself,
-// for the sender's domain, or for all others, the first that there is.
-func (q *Queue) relayFor(ctx context.Context, domain string, as way) (*storage.QueueRoute, error) {
+// relayFor returns the configured relay, or nil. The destination's route takes precedence, then
+// that of the sender's domain, then the default route.
+func (q *Queue) relayFor(ctx context.Context, domain string, as routeOptions) (*storage.QueueRoute, error) {
 	if as.sender != "" {
 		if r, err := q.cfg.Store.SenderRouteFor(ctx, as.sender, domain); err != nil || r != nil {
 			return r, err
@@ -18,8 +18,8 @@ func (q *Queue) relayFor(ctx context.Context, domain string, as way) (*storage.Q
 	return q.cfg.Store.RouteFor(ctx, domain)
 }
 
-// relayRoute is the route by way of a host that an operator named: neither MX
-// nor policies of the domain apply, and its address may be private.
+// relayRoute directs r through a configured relay. The destination's MX records and TLS policies do
+// not apply, and the relay may have a private address.
 func (q *Queue) relayRoute(r *route, relay *storage.QueueRoute) (*route, *reply) {
 	h := &host{name: relay.Host, port: relay.Port}
 	if a, err := netip.ParseAddr(relay.Host); err == nil {

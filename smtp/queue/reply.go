@@ -10,21 +10,21 @@ import (
 	"strings"
 )
 
-// reply is what a server said (RFC 5321 section 4.2).
+// reply is an SMTP reply (RFC 5321 section 4.2).
 type reply struct {
 	code     int      // 200 to 599
 	enhanced string   // RFC 3463: "5.1.1"; empty: none
-	lines    []string // without code; of one whose text is kept, without enhanced code
-	passing  bool     // it says 5xx of what will be otherwise later; see passes
+	lines    []string // text without the basic and enhanced codes
+	passing  bool     // a 5xx reply that is treated as temporary; see passes
 }
 
-// Errors of replies. A server that cannot speak SMTP is not spoken to any more.
+// Errors for malformed replies. Both end the connection.
 var (
-	errReplySyntax = errors.New("what came is no SMTP reply")
+	errReplySyntax = errors.New("malformed SMTP reply")
 	errReplyLong   = errors.New("the reply is too long")
 )
 
-// readReply reads one reply, all lines of it.
+// readReply reads one reply, which may have several lines.
 func readReply(r *bufio.Reader) (reply, error) {
 	var out reply
 	for len(out.lines) < maxReplyLines {
@@ -46,7 +46,7 @@ func readReply(r *bufio.Reader) (reply, error) {
 	return out, errReplyLong
 }
 
-// readLine reads up to LF, and takes a CR before it away.
+// readLine reads a line and strips its line ending.
 func readLine(r *bufio.Reader) (string, error) {
 	var line []byte
 	for {
@@ -114,22 +114,24 @@ func isEnhanced(s string) bool {
 	return true
 }
 
-// positive, temporary and permanent are the classes of replies.
+// positive, temporary and permanent report a reply's class.
 func (r reply) positive() bool  { return r.code/100 == 2 }
 func (r reply) temporary() bool { return r.code/100 == 4 || r.code/100 == 5 && r.passing }
 func (r reply) permanent() bool { return r.code/100 == 5 && !r.passing }
 
-// passingCodes are the states of the other system, not of the message or its recipient (RFC 3463): full, not
-// taking mail now, congested.
+// passingCodes are 5xx status codes (RFC 3463) for transient server conditions: system full, not
+// accepting mail, and congestion.
 var passingCodes = [...]string{"5.3.1", "5.3.2", "5.4.5"}
 
-// passes reports whether a 5xx is said of something that will be otherwise later.
+// passes reports whether a 5xx reply should be treated as temporary. others reports whether other
+// recipients were accepted.
 func (r reply) passes(others bool) bool {
 	return r.code/100 == 5 && (r.tooMany(others) || slices.Contains(passingCodes[:], r.enhanced))
 }
 
-// tooMany reports whether a recipient is refused only because the transaction has too many. 552 says that in the
-// old way (RFC 5321 section 4.5.3.1.10), beside others that were accepted; with 5.2.2, or to the only recipient, it means a full mailbox.
+// tooMany reports whether a recipient was refused only because the transaction has too many. A bare
+// 552 has this meaning if others were accepted (RFC 5321 section 4.5.3.1.10); otherwise it means a
+// full mailbox.
 func (r reply) tooMany(others bool) bool {
 	switch r.enhanced {
 	case "":
@@ -140,7 +142,7 @@ func (r reply) tooMany(others bool) bool {
 	return false
 }
 
-// String is the reply in one line of printable text.
+// String formats the reply as one line of printable text.
 func (r reply) String() string {
 	text := strings.Join(r.lines, " / ")
 	if r.enhanced != "" {
@@ -149,7 +151,7 @@ func (r reply) String() string {
 	return printable(strings.TrimSpace(strconv.Itoa(r.code) + " " + text))
 }
 
-// printable bounds and cleans text from outside.
+// printable truncates untrusted text and replaces control characters and invalid UTF-8.
 func printable(s string) string {
 	if len(s) > maxReplyText {
 		s = s[:maxReplyText]
@@ -162,7 +164,7 @@ func printable(s string) string {
 	}, strings.ToValidUTF8(s, "?"))
 }
 
-// said is the reply that stands for a failure of our own.
-func said(code int, enhanced, format string, args ...any) reply {
+// localReply builds a reply for an outcome that no remote server reported.
+func localReply(code int, enhanced, format string, args ...any) reply {
 	return reply{code: code, enhanced: enhanced, lines: []string{printable(fmt.Sprintf(format, args...))}}
 }

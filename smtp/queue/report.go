@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +17,9 @@ import (
 
 // reporter writes and sends the queue's own mail: delivery status notifications and TLS reports.
 type reporter struct {
-	*Queue
+	queue   *Queue // for its TLS counts and HTTP client
+	cfg     *Config
+	log     *slog.Logger
 	notices chan struct{} // there may be reports to send
 }
 
@@ -24,21 +27,21 @@ type reporter struct {
 const (
 	// maxReported bounds the recipients in one report.
 	maxReported = 200
-	// maxReturned is how large a message may be that is returned whole, in octets;
-	// of a larger one the header and the text are.
+	// maxReturned is the size in bytes of the largest message that a bounce returns whole. For a
+	// larger message, it returns the header and the text.
 	maxReturned = 1 << 20
-	// maxReturnedHeader and maxReturnedText bound those, in octets.
+	// maxReturnedHeader and maxReturnedText limit the returned header and text, in bytes.
 	maxReturnedHeader = 64 << 10
 	maxReturnedText   = 64 << 10
-	// noticePage is how many recipients are looked at at a time.
+	// noticePage is the number of recipients read at once.
 	noticePage = 1000
 )
 
-// errNobody: the sender is an address here that has no mailbox.
+// errNobody means that a report is addressed to a local address without a mailbox.
 var errNobody = errors.New("the sender has no mailbox")
 
-// sendReports sends what reports there are to send, while this node leads.
-func (q *reporter) sendReports(ctx context.Context) {
+// sendReports sends pending delivery status notifications. Only the leader acts.
+func (rp *reporter) sendReports(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
@@ -46,19 +49,19 @@ func (q *reporter) sendReports(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-q.notices:
+		case <-rp.notices:
 		}
-		for q.cfg.Leader() && q.cfg.Healthy() && ctx.Err() == nil && q.sendSomeReports(ctx) {
+		for rp.cfg.Leader() && rp.cfg.Healthy() && ctx.Err() == nil && rp.sendSomeReports(ctx) {
 		}
 	}
 }
 
-// sendSomeReports reports whether there may be more to send.
-func (q *reporter) sendSomeReports(ctx context.Context) bool {
-	pending, err := q.cfg.Store.QueueNotices(ctx, noticePage)
+// sendSomeReports sends one page of notifications and reports whether more may be pending.
+func (rp *reporter) sendSomeReports(ctx context.Context) bool {
+	pending, err := rp.cfg.Store.QueueNotices(ctx, noticePage)
 	if err != nil {
 		if ctx.Err() == nil {
-			q.log.Warn("the reports that are due cannot be read", "error", err)
+			rp.log.Warn("cannot read pending delivery reports", "error", err)
 		}
 		return false
 	}
@@ -67,9 +70,9 @@ func (q *reporter) sendSomeReports(ctx context.Context) bool {
 		for _, kind := range []storage.Notice{storage.NoticeFailed, storage.NoticeDelayed, storage.NoticeRelayed, storage.NoticeDelivered} {
 			of := slices.DeleteFunc(slices.Clone(recipients), func(r storage.QueueRecipient) bool { return r.Notice&kind == 0 })
 			for _, some := range byReader(of) {
-				err := q.report(ctx, id, kind, some)
+				err := rp.report(ctx, id, kind, some)
 				if err != nil && ctx.Err() == nil {
-					q.log.Warn("a report cannot be sent yet", "queue", id, "error", err)
+					rp.log.Warn("cannot send a delivery report; will retry", "queue", id, "error", err)
 				}
 				failed = failed || err != nil
 				sent = true
@@ -79,11 +82,11 @@ func (q *reporter) sendSomeReports(ctx context.Context) bool {
 	return sent && !failed
 }
 
-// forPostmaster reports whether the sender must not hear about a recipient, and the postmaster does.
+// forPostmaster reports whether reports about r go to the postmaster instead of the sender.
 func forPostmaster(r storage.QueueRecipient) bool { return r.Notify&storedqueue.NotifyPostmaster != 0 }
 
-// byReader splits the recipients of a message into those of one report each. A postmaster hears
-// only about one domain.
+// byReader groups a message's recipients into reports. A postmaster's report covers only one
+// domain.
 func byReader(recipients []storage.QueueRecipient) (reports [][]storage.QueueRecipient) {
 	groups := map[string][]storage.QueueRecipient{}
 	for _, r := range recipients {
@@ -99,28 +102,29 @@ func byReader(recipients []storage.QueueRecipient) (reports [][]storage.QueueRec
 	return reports
 }
 
-// reportReader is somebody who may get a report, and how its recipients have ended then.
+// reportReader is a candidate address for a report, with the final outcome if it accepts.
 type reportReader struct{ address, end string }
 
-// readersOf returns who is to get the report about a recipient, in the order in which they are tried.
-func (q *reporter) readersOf(ctx context.Context, m storage.QueueMessage, kind storage.Notice,
+// readersOf returns the candidate addresses for a report about r, in the order to try them.
+func (rp *reporter) readersOf(ctx context.Context, m storage.QueueMessage, kind storage.Notice,
 	r storage.QueueRecipient) ([]reportReader, error) {
 	if forPostmaster(r) {
-		postmaster, err := q.postmaster(ctx, r.Domain, addressDomain(m.Sender), q.cfg.Hostname)
+		postmaster, err := rp.postmaster(ctx, r.Domain, addressDomain(m.Sender), rp.cfg.Hostname)
 		return []reportReader{{postmaster, EndPostmaster}}, err
 	}
-	to, err := q.cfg.ReturnTo(ctx, m.Sender)
+	to, err := rp.cfg.ReturnTo(ctx, m.Sender)
 	if err != nil || kind != storage.NoticeFailed {
 		return []reportReader{{to, EndReported}}, err
 	}
-	postmaster, err := q.postmaster(ctx, q.cfg.Hostname, addressDomain(m.Sender))
+	postmaster, err := rp.postmaster(ctx, rp.cfg.Hostname, addressDomain(m.Sender))
 	return []reportReader{{to, EndReported}, {postmaster, EndPostmaster}}, err
 }
 
-// report tells the sender of one message about some of its recipients, or, if nobody there can take the report, the postmaster.
-func (q *reporter) report(ctx context.Context, id int64, kind storage.Notice,
+// report notifies a message's sender about recipients. If the sender cannot receive a failure
+// report, it notifies the postmaster.
+func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 	recipients []storage.QueueRecipient) error {
-	m, err := q.cfg.Store.QueueMessage(ctx, id)
+	m, err := rp.cfg.Store.QueueMessage(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -132,7 +136,7 @@ func (q *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		ids[i], reports[i] = r.ID, storage.QueueReport{Recipient: r.ID, Notice: kind}
 		fmt.Fprintf(h, " %d", r.ID)
 	}
-	readers, err := q.readersOf(ctx, m, kind, recipients[0])
+	readers, err := rp.readersOf(ctx, m, kind, recipients[0])
 	if err != nil {
 		return err
 	}
@@ -140,31 +144,31 @@ func (q *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		if reader.address == "" {
 			continue
 		}
-		report, err := q.compose(ctx, m, reader, kind, recipients)
+		report, err := rp.compose(ctx, m, reader, kind, recipients)
 		if err != nil {
 			return err
 		}
-		err = q.deliver(ctx, report, reader.address, actionOf(kind)+" "+m.TraceID, [32]byte(h.Sum(nil)), reports)
+		err = rp.deliver(ctx, report, reader.address, actionOf(kind)+" "+m.TraceID, [32]byte(h.Sum(nil)), reports)
 		if err == nil {
-			q.ended(kind, reader.end, len(recipients))
+			rp.ended(kind, reader.end, len(recipients))
 			return nil
 		}
-		if storage.KindOf(err) == storage.KindExists { // another node, which led before, was faster
+		if storage.KindOf(err) == storage.KindExists { // a previous leader already sent the report
 			return nil
 		}
 		if !refusesReport(err) {
 			return err
 		}
-		q.log.Warn("a report cannot be delivered", "to", reader.address, "about", m.TraceID, "error", err)
+		rp.log.Warn("a report cannot be delivered", "to", reader.address, "about", m.TraceID, "error", err)
 	}
-	if _, err = q.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids); err == nil {
-		q.log.Error("nobody can take a report", "about", m.TraceID, "action", actionOf(kind))
-		q.ended(kind, EndUntold, len(recipients))
+	if _, err = rp.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids); err == nil {
+		rp.log.Error("discarded a delivery report that nobody can receive", "about", m.TraceID, "action", actionOf(kind))
+		rp.ended(kind, EndUntold, len(recipients))
 	}
 	return err
 }
 
-// refusesReport tells a reader who cannot take a report from a state that passes.
+// refusesReport reports whether err permanently prevents delivering a report to an address.
 func refusesReport(err error) bool {
 	switch storage.KindOf(err) {
 	case storage.KindInvalid, storage.KindTooLarge, storage.KindNotFound:
@@ -173,12 +177,12 @@ func refusesReport(err error) bool {
 	return errors.Is(err, errNobody)
 }
 
-// postmaster is that of the hosted domain nearest to the first name that has one (RFC 5321 section
-// 4.5.1); empty: there is none.
-func (q *reporter) postmaster(ctx context.Context, names ...string) (string, error) {
+// postmaster returns the postmaster address (RFC 5321 section 4.5.1) of the first hosted domain
+// among names and their parent domains, or "".
+func (rp *reporter) postmaster(ctx context.Context, names ...string) (string, error) {
 	for _, name := range names {
 		for ; name != ""; _, name, _ = strings.Cut(name, ".") {
-			switch to, err := q.cfg.Store.Resolve(ctx, "postmaster@"+name); {
+			switch to, err := rp.cfg.Store.Resolve(ctx, "postmaster@"+name); {
 			case err == nil && to.Known():
 				return "postmaster@" + name, nil
 			case err != nil && !refusesReport(err):
@@ -189,11 +193,12 @@ func (q *reporter) postmaster(ctx context.Context, names ...string) (string, err
 	return "", nil
 }
 
-// wordsFor are the texts in the language of whoever wrote the message: that of the account, or what their program says.
-func (q *reporter) wordsFor(ctx context.Context, m storage.QueueMessage, about *original) *words {
+// wordsFor returns the report texts in the author's language, taken from the account or else from
+// the message's header.
+func (rp *reporter) wordsFor(ctx context.Context, m storage.QueueMessage, about *original) *words {
 	tags := []string{""}
 	if m.Account != 0 {
-		tags[0] = q.cfg.Language(ctx, m.Account)
+		tags[0] = rp.cfg.Language(ctx, m.Account)
 	}
 	header := about.header()
 	for _, name := range []string{"Content-Language", "Accept-Language"} {
@@ -209,7 +214,7 @@ func (q *reporter) wordsFor(ctx context.Context, m storage.QueueMessage, about *
 	return &english
 }
 
-// actionOf is the Action of a report (RFC 3464 section 2.3.3).
+// actionOf returns the Action field for a notice (RFC 3464 section 2.3.3).
 func actionOf(n storage.Notice) string {
 	switch n {
 	case storage.NoticeDelayed:

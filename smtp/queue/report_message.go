@@ -19,12 +19,12 @@ import (
 // original is the message that a report is about.
 type original struct {
 	*outgoing
-	seen *message.Message // of its first maxReturned bytes
+	seen *message.Message // parsed from the first maxReturned bytes
 	body *storage.Body
 }
 
-func (q *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*original, error) {
-	body, err := q.cfg.Store.OpenBody(ctx, m.MessageID)
+func (rp *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*original, error) {
+	body, err := rp.cfg.Store.OpenBody(ctx, m.MessageID)
 	if err != nil {
 		return nil, err
 	}
@@ -39,22 +39,22 @@ func (q *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*o
 }
 
 // compose makes the report (RFC 3464, and RFC 6533 where addresses need UTF-8).
-func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, reader reportReader,
+func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader reportReader,
 	kind storage.Notice, recipients []storage.QueueRecipient) (*ownMessage, error) {
-	about, err := q.openOriginal(ctx, m)
+	about, err := rp.openOriginal(ctx, m)
 	if err != nil {
 		return nil, err
 	}
 	defer about.body.Close()
 	if forPostmaster(recipients[0]) {
-		m.Return = storage.ReturnHeaders // the text is for others
+		m.Return = storage.ReturnHeaders // the postmaster must not see the body
 	}
 	to := reader.address
 	utf8 := !isASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !isASCII(r.Address) })
-	until := m.Created.Add(q.cfg.Limits.Expire)
-	words := reportText{words: q.wordsFor(ctx, m, about), kind: kind, about: about.seen, created: m.Created, until: until, recipients: recipients, host: q.cfg.Hostname}
+	until := m.Created.Add(rp.cfg.Limits.Expire)
+	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.seen, created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname}
 	words.attached = kind == storage.NoticeFailed && m.Return != storage.ReturnHeaders
-	out := q.newMessage("postmaster@"+q.cfg.Hostname, to, words.subject(), "auto-replied")
+	out := rp.newMessage("postmaster@"+rp.cfg.Hostname, to, words.subject(), "auto-replied")
 	out.utf8 = utf8
 	thread(out, about.seen)
 	text := words.text()
@@ -71,15 +71,15 @@ func (q *reporter) compose(ctx context.Context, m storage.QueueMessage, reader r
 	}
 	out.Body = compose.Report("delivery-status",
 		compose.Verbatim("text/plain; charset=utf-8", []byte(text)),
-		compose.Verbatim(status, q.deliveryStatus(m, kind, recipients, until, utf8)),
+		compose.Verbatim(status, rp.deliveryStatus(m, kind, recipients, until, utf8)),
 		returned)
 	return out, nil
 }
 
-// maxReferences bounds the message ids that a report refers to: the first of the thread, and the last ones.
+// maxReferences limits the message IDs in References. The first and the most recent are kept.
 const maxReferences = 10
 
-// thread puts the report where mail clients show the message that it is about (RFC 5322 section 3.6.4).
+// thread adds the report to the original message's thread (RFC 5322 section 3.6.4).
 func thread(out *ownMessage, about *message.Message) {
 	own := messageIDs(about.Envelope.MessageID)
 	if len(own) != 1 {
@@ -93,10 +93,10 @@ func thread(out *ownMessage, about *message.Message) {
 	out.References = strings.Join(ids, " ")
 }
 
-// maxMessageID bounds one that is repeated, in bytes.
+// maxMessageID limits the length in bytes of a message ID copied into a report.
 const maxMessageID = 500
 
-// messageIDs are those in a field that have the form of one.
+// messageIDs returns the well-formed message IDs in a header field.
 func messageIDs(field string) []string {
 	return slices.DeleteFunc(strings.Fields(field), func(id string) bool {
 		return len(id) < 3 || len(id) > maxMessageID || id[0] != '<' || id[len(id)-1] != '>' || !isASCII(id) || strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c == 0x7f })
@@ -110,21 +110,21 @@ func hostSaid(r storage.QueueRecipient) string {
 	return r.Reply
 }
 
-// remoteHost is the name of who said it, without its address and the TLS there was; empty: nobody did.
+// remoteHost returns the name of the host that gave the last reply, or "" if none did.
 func remoteHost(r storage.QueueRecipient) string {
 	host, _, _ := strings.Cut(r.Remote, " ")
 	return strings.TrimSuffix(host, ",")
 }
 
-// deliveryStatus is the part for machines (RFC 3464 section 2).
-func (q *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
+// deliveryStatus returns the machine-readable part of a report (RFC 3464 section 2).
+func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 	recipients []storage.QueueRecipient, until time.Time, utf8 bool) []byte {
 	var b bytes.Buffer
 	field := func(name, value string) { fmt.Fprintf(&b, "%s: %s\r\n", name, printable(value)) }
 	if m.EnvelopeID != "" {
 		field("Original-Envelope-Id", decodeXtext(m.EnvelopeID))
 	}
-	field("Reporting-MTA", "dns; "+q.cfg.Hostname)
+	field("Reporting-MTA", "dns; "+rp.cfg.Hostname)
 	field("Arrival-Date", m.Created.UTC().Format(time.RFC1123Z))
 	for _, r := range recipients {
 		b.WriteString("\r\n")
@@ -154,7 +154,7 @@ func (q *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 	return b.Bytes()
 }
 
-// addressType is the type of RFC 3464 section 2.3.2, or RFC 6533 section 3.
+// addressType returns the address type prefix (RFC 3464 section 2.3.2, RFC 6533 section 3).
 func addressType(address string) string {
 	if isASCII(address) {
 		return "rfc822; "
@@ -171,7 +171,7 @@ func toASCII(s string) string {
 	}, s)
 }
 
-// statusOf is the Status field (RFC 3463).
+// statusOf returns the Status field (RFC 3463).
 func statusOf(kind storage.Notice, said string) string {
 	class := "5"
 	switch kind {
@@ -190,7 +190,7 @@ func statusOf(kind storage.Notice, said string) string {
 	return class + ".0.0"
 }
 
-// decodeXtext undoes the encoding of RFC 3461 section 4; what is malformed stays as it is.
+// decodeXtext decodes xtext (RFC 3461 section 4), leaving malformed escapes unchanged.
 func decodeXtext(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
@@ -206,8 +206,9 @@ func decodeXtext(s string) string {
 	return b.String()
 }
 
-// returned is the part with the message. Of one that is too large it has the header and the text; where the sender
-// asked for no more, and in reports of what was not lost, the header alone.
+// returned builds the part of a report that holds the original message. An oversized message is
+// reduced to its header and text. Only the header is returned for RET=HDRS and in reports other
+// than failures.
 func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (_ compose.Part, err error) {
 	data, name := []byte(nil), "message/rfc822"
 	switch {
@@ -227,8 +228,8 @@ func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (_ comp
 	return compose.Verbatim(name, data), nil
 }
 
-// whole is the message, or only its text if it has long lines that cannot be shortened: a strict
-// server would refuse the report for them.
+// whole returns the whole message. If it has overlong lines that cannot be wrapped, for which a
+// strict server would reject the report, whole returns only the header and text.
 func (o *original) whole() ([]byte, error) {
 	var b bytes.Buffer
 	if err := o.writeTo(&b); err != nil {
@@ -241,14 +242,14 @@ func (o *original) whole() ([]byte, error) {
 	return o.textAlone()
 }
 
-// header is that of the message, up to maxReturnedHeader bytes of it.
+// header returns up to maxReturnedHeader bytes of the message's header.
 func (o *original) header() []byte {
 	head := make([]byte, min(o.size(), maxReturnedHeader))
 	n, _ := o.ReadAt(head, o.skip) // what cannot be read is not returned
 	return headerOf(head[:n])
 }
 
-// textAlone is the message with its text in place of all that it had.
+// textAlone returns the message with its body replaced by its first text part.
 func (o *original) textAlone() ([]byte, error) {
 	var b bytes.Buffer
 	for f := range message.Fields(o.header()) {
@@ -272,7 +273,7 @@ func (o *original) textAlone() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// firstText is what a reader sees first; nil: there is no text.
+// firstText returns the first inline text/plain part, or nil.
 func (o *original) firstText() (text *message.Part) {
 	o.seen.Root.Walk(func(p *message.Part) bool {
 		if text == nil && p.Type == "text" && p.Subtype == "plain" && !p.Attachment() {
@@ -283,7 +284,7 @@ func (o *original) firstText() (text *message.Part) {
 	return text
 }
 
-// headerOf is the header of a message, as far as it is there, to its last whole line.
+// headerOf returns the header at the start of data, up to its last complete line.
 func headerOf(data []byte) []byte {
 	if end := bytes.Index(data, []byte("\r\n\r\n")); end >= 0 {
 		return data[:end+2]

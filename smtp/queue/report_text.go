@@ -19,9 +19,9 @@ type words struct {
 	several   map[storage.Notice]string
 	ends      map[storage.Notice]string
 	causes    [causeDropped + 1]string
-	delays    map[cause]string // causeRefused stands for all others
+	delays    map[cause]string // causeRefused is the default
 	attached  string
-	inPlaceOf string // to the postmaster, of the sender and the trace id
+	inPlaceOf string // for the postmaster; takes the sender and the trace ID
 	subject   string
 	sent      string
 	date      string // layout of time.Format
@@ -49,10 +49,10 @@ var english = words{
 		storage.NoticeDelivered: "Your message was delivered to %d recipients.",
 	},
 	ends: map[storage.Notice]string{
-		storage.NoticeFailed: "It is not tried again.",
-		storage.NoticeDelayed: "You need not do anything: it is tried until %s, and you hear " +
-			"if that fails, too.",
-		storage.NoticeRelayed: "That system does not tell what becomes of it.",
+		storage.NoticeFailed: "No further attempts will be made.",
+		storage.NoticeDelayed: "No action is needed. Delivery will be retried until %s, and you will " +
+			"be notified if it fails.",
+		storage.NoticeRelayed: "That system does not send delivery confirmations.",
 	},
 	causes: [...]string{
 		causeRefused: "The mail system there refused it. What it said is below; the " +
@@ -74,7 +74,7 @@ var english = words{
 			"dangerous. Reword it and leave out attachments, or try another way.",
 		causeFormat: "The mail system there cannot read messages of this form. Send " +
 			"it as plain text, with file names in plain letters.",
-		causeNoTLS: "You asked for an encrypted way, and there is none to this recipient.",
+		causeNoTLS: "You required encrypted delivery, which is not available for this recipient.",
 		causeDropped: "An administrator of our mail system took it out of the queue. " +
 			"Ask them why.",
 	},
@@ -160,13 +160,13 @@ var german = words{
 	details:  "Einzelheiten für Administratoren",
 }
 
-// wordsIn returns the texts in the language of a tag such as de-AT; nil: there are none.
+// wordsIn returns the texts for a language tag such as de-AT, or nil if there are none.
 func wordsIn(tag string) *words {
 	primary, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(tag)), "-")
 	return map[string]*words{"en": &english, "de": &german}[primary]
 }
 
-// reportText is what a report says to people.
+// reportText builds the human-readable part of a report.
 type reportText struct {
 	words          *words
 	kind           storage.Notice
@@ -174,7 +174,7 @@ type reportText struct {
 	created, until time.Time
 	recipients     []storage.QueueRecipient
 	host           string
-	attached       bool // more than the header comes back
+	attached       bool // the report returns more than the header
 }
 
 // maxShownSubject bounds the subject that is repeated, in characters.
@@ -190,7 +190,7 @@ func (l *reportText) title() string {
 
 func (l *reportText) subject() string { return l.words.subjects[l.kind] + l.title() }
 
-// when writes a time in the zone that the sender wrote in.
+// when formats t in the sender's time zone.
 func (l *reportText) when(t time.Time) string {
 	zone := time.UTC
 	if !l.about.Date.IsZero() {
@@ -225,7 +225,7 @@ func (l *reportText) text() string {
 	return b.String()
 }
 
-// explain says what is wrong and what to do, once for all recipients that it is true of.
+// explain writes each distinct explanation once, with the recipients to which it applies.
 func (l *reportText) explain(b *strings.Builder) {
 	of := map[string][]string{}
 	for _, r := range l.recipients {

@@ -8,16 +8,14 @@ import (
 	"trivet/storage"
 )
 
-// waits are the times between attempts; the last one goes on (RFC 5321 section
-// 4.5.4.1: soon at first, then at longer intervals).
+// waits holds the intervals between attempts (RFC 5321 section 4.5.4.1). The last repeats.
 var waits = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 4 * time.Hour}
 
 // jitterPercent spreads attempts that failed together.
 const jitterPercent = 20
 
-// nextAttempt is when a recipient is to be tried again after it failed at now
-// for the attempts+1st time. Recipients of one message to one destination stay
-// together, so that they share a transaction.
+// nextAttempt returns the retry time for a recipient that failed at now. Recipients with the same
+// message and destination get the same jitter, so that they share a transaction.
 func nextAttempt(now time.Time, r storage.QueueRecipient) time.Time {
 	wait := waits[min(r.Attempts, len(waits)-1)]
 	h := fnv.New64a()
@@ -27,9 +25,9 @@ func nextAttempt(now time.Time, r storage.QueueRecipient) time.Time {
 	return now.Add(wait + time.Duration(h.Sum64()%uint64(spread)))
 }
 
-// leastAttempts is how often a recipient must have been tried before it counts as
-// that old: as often as it is in a quarter of the time. The age is a difference of
-// wall clocks, of which one may be wrong or jump, and attempts are apart by real time.
+// leastAttempts returns the number of attempts required before a recipient counts as having reached
+// age: as many as fit in a quarter of that time. This guards against a wrong or jumping wall clock,
+// since attempts are spaced by real time.
 func leastAttempts(age time.Duration) int {
 	n := 1
 	for next := waits[0]; next <= age/4; next += waits[min(n, len(waits)-1)] {
@@ -38,7 +36,7 @@ func leastAttempts(age time.Duration) int {
 	return n
 }
 
-// settle turns the reply to a recipient into what is recorded of it.
+// settle converts a recipient's SMTP reply into the result to record.
 func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote string, said reply, now time.Time) storage.QueueResult {
 	result := storage.QueueResult{Recipient: r.ID, Token: r.Lease, At: now.UnixMilli(), Remote: remote, Reply: said.String()}
 	age := now.Sub(m.Created)
@@ -66,11 +64,11 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 	return result
 }
 
-// expired begins the reply of what was given up for its age.
+// expired is the prefix of the reply recorded for a message that expired in the queue.
 const expired = "not delivered in time; last: "
 
-// notice is n if the sender wants to hear of it, or the postmaster is to. The null sender never does
-// (RFC 5321 section 4.5.5).
+// notice returns n if the sender or the postmaster is to be notified, and otherwise 0. The null
+// sender is never notified (RFC 5321 section 4.5.5).
 func notice(m storage.QueueMessage, r storage.QueueRecipient, kind storage.Notify, n storage.Notice) storage.Notice {
 	if forPostmaster(r) && kind != storage.NotifySuccess {
 		return n

@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// Resolver is what routing asks of the DNS. Errors are *net.DNSError.
+// Resolver performs the DNS lookups for routing. Errors are *net.DNSError.
 type Resolver interface {
 	LookupMX(ctx context.Context, name string) ([]*net.MX, error)
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -26,7 +26,7 @@ type Resolver interface {
 	Secure(ctx context.Context, qtype, name string) (bool, error)
 }
 
-// Bounds of what the DNS can make us do.
+// Limits on the DNS results that are used.
 const (
 	maxHosts     = 10 // of one destination
 	maxAddresses = 6  // of one host
@@ -39,33 +39,32 @@ type host struct {
 	pref    uint16
 	literal netip.Addr // when the name is an address
 	tlsa    []TLSA     // usable records: TLS must match them
-	encrypt bool       // TLS is wanted, although nothing can be checked
+	encrypt bool       // TLS is required but not authenticated
 	foreign bool       // the MTA-STS policy in testing mode does not name it
 }
 
-// route is where the mail of a destination goes.
+// route lists the hosts and TLS requirements for a destination.
 type route struct {
 	domain  string
 	hosts   []*host
-	needs   assurance // of every host without TLSA records
+	needs   assurance // required of hosts without TLSA records
 	relay   *storage.QueueRoute
-	policy  policy // what is reported of TLS (RFC 8460)
-	local   bool   // the domain is hosted here by now
+	policy  policy // for TLS reports (RFC 8460)
+	local   bool   // the domain is now hosted here
 	testing bool   // MTA-STS in testing mode: failures are reported only
 }
 
-// hop is what the limit of connections counts by besides the domain.
+// hop returns the first host's name, the key for the per-host connection limit.
 func (r *route) hop() string { return r.hosts[0].name }
 
-// isNotFound reports whether the DNS answered that there is nothing.
+// isNotFound reports whether err means that a DNS name or record does not exist.
 func isNotFound(err error) bool {
 	var dns *net.DNSError
 	return errors.As(err, &dns) && dns.IsNotFound
 }
 
-// findRoute finds where mail for a destination goes, or the reply that its
-// recipients get instead.
-func (q *Queue) findRoute(ctx context.Context, domain string, as way) (*route, *reply) {
+// findRoute returns the route to a destination, or else the reply to record for its recipients.
+func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (*route, *reply) {
 	r := &route{domain: domain}
 	relay, err := q.relayFor(ctx, domain, as)
 	if err != nil {
@@ -106,7 +105,7 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as way) (*route, *
 	if refusal := q.order(r); refusal != nil {
 		return nil, refusal
 	}
-	if as.noTLS { // nor are such sessions reported (RFC 8460 section 3)
+	if as.noTLS { // such sessions are also left out of TLS reports (RFC 8460 section 3)
 		return r, nil
 	}
 	if refusal := q.secure(ctx, r); refusal != nil {
@@ -116,11 +115,11 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as way) (*route, *
 }
 
 func refuse(code int, enhanced, format string, args ...any) *reply {
-	r := said(code, enhanced, format, args...)
+	r := localReply(code, enhanced, format, args...)
 	return &r
 }
 
-// literalRoute is that of an address in brackets (RFC 5321 section 4.1.3).
+// literalRoute routes to an address literal (RFC 5321 section 4.1.3).
 func (q *Queue) literalRoute(r *route) (*route, *reply) {
 	text := strings.Trim(r.domain, "[]")
 	if rest, ok := cutPrefixFold(text, "ipv6:"); ok {
@@ -128,7 +127,7 @@ func (q *Queue) literalRoute(r *route) (*route, *reply) {
 	}
 	addr, err := netip.ParseAddr(text)
 	if err != nil || addr.Zone() != "" {
-		return nil, refuse(550, "5.1.2", "%s is no address", r.domain)
+		return nil, refuse(550, "5.1.2", "%s is not a valid address literal", r.domain)
 	}
 	r.hosts = []*host{{name: addr.Unmap().String(), port: q.cfg.Port, literal: addr.Unmap()}}
 	return r, nil
@@ -141,9 +140,8 @@ func cutPrefixFold(s, prefix string) (string, bool) {
 	return s[len(prefix):], true
 }
 
-// order sorts hosts by preference, those of the same one at random (RFC 5321
-// section 5.1) but hosts that failed lately last, and cuts off what leads back
-// to ourselves.
+// order sorts hosts by preference. Hosts of equal preference are shuffled (RFC 5321 section 5.1),
+// with recently failed hosts last. Hosts that would cause a mail loop are removed.
 func (q *Queue) order(r *route) *reply {
 	rand.Shuffle(len(r.hosts), func(i, j int) { r.hosts[i], r.hosts[j] = r.hosts[j], r.hosts[i] })
 	now := q.cfg.Now()
@@ -155,7 +153,7 @@ func (q *Queue) order(r *route) *reply {
 	})
 	for i, h := range r.hosts {
 		if strings.EqualFold(h.name, q.cfg.Hostname) {
-			// We are one of the hosts: only those preferred to us may get it.
+			// This server is an MX itself, so only more preferred hosts may be used.
 			r.hosts = slices.DeleteFunc(r.hosts[:i], func(other *host) bool { return other.pref >= h.pref })
 			break
 		}
@@ -177,7 +175,7 @@ func boolCompare(a, b bool) int {
 	return -1
 }
 
-// addresses finds where a host is. What may not be connected to is left out.
+// addresses resolves a host and omits the addresses that must not be contacted.
 func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrPort, *reply) {
 	found := []netip.Addr{h.literal}
 	if !h.literal.IsValid() {
@@ -198,7 +196,7 @@ func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrP
 		case q.cfg.Self != nil && q.cfg.Self(ap):
 			refusal = refuse(554, "5.4.6", "mail for %s loops back to us: %s is this system", r.domain, ap)
 		case r.relay == nil && !q.cfg.AllowPrivate && !IsPublic(a):
-			refusal = refuse(550, "5.4.4", "%s is %s, which is no public address", h.name, a)
+			refusal = refuse(550, "5.4.4", "%s is %s, which is not a public address", h.name, a)
 		default:
 			usable = append(usable, ap)
 		}
@@ -207,13 +205,14 @@ func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrP
 		return nil, refusal
 	}
 	if r.relay == nil {
-		usable = q.welcome(ctx, usable)
+		usable = q.omitRefusedIPv6(ctx, usable)
 	}
 	return usable[:min(len(usable), maxAddresses)], nil
 }
 
-// welcome leaves IPv6 out if mail from our address there would be refused, and there is another way.
-func (q *Queue) welcome(ctx context.Context, all []netip.AddrPort) []netip.AddrPort {
+// omitRefusedIPv6 drops IPv6 addresses if mail from this node's IPv6 address would be refused and
+// an IPv4 address is available.
+func (q *Queue) omitRefusedIPv6(ctx context.Context, all []netip.AddrPort) []netip.AddrPort {
 	six := slices.IndexFunc(all, func(a netip.AddrPort) bool { return a.Addr().Is6() })
 	four := slices.DeleteFunc(slices.Clone(all),
 		func(a netip.AddrPort) bool { return a.Addr().Is6() })
@@ -223,7 +222,7 @@ func (q *Queue) welcome(ctx context.Context, all []netip.AddrPort) []netip.AddrP
 	return four
 }
 
-// interleave orders addresses as RFC 8305 section 4 has it: IPv6 first, then in turn.
+// interleave alternates IPv6 and IPv4 addresses, starting with IPv6 (RFC 8305 section 4).
 func interleave(all []netip.Addr) []netip.Addr {
 	var six, four, out []netip.Addr
 	for _, a := range all {
@@ -244,14 +243,14 @@ func interleave(all []netip.Addr) []netip.Addr {
 	return out
 }
 
-// IsPublic reports whether a name from outside may lead us to an address:
-// otherwise it could have us talk to what only we can reach.
+// IsPublic reports whether a is a public address. Untrusted names must resolve only to such
+// addresses, or they could direct connections to internal services.
 func IsPublic(a netip.Addr) bool { return egress.IsPublic(a) }
 
-// headStart is how long an address has before the next one is tried beside it (RFC 8305 section 5).
+// headStart is the delay before the next address is dialed in parallel (RFC 8305 section 5).
 const headStart = 250 * time.Millisecond
 
-// dial connects to the first of some addresses that answers.
+// dial returns a connection to the first of addresses that answers.
 func (q *Queue) dial(ctx context.Context, addresses []netip.AddrPort) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, q.cfg.Limits.Connect)
 	defer cancel()

@@ -2,7 +2,7 @@ package queue
 
 import "sync"
 
-// slots count the workers, so that no destination keeps the others waiting.
+// slots counts and limits workers so that no destination starves the others.
 type slots struct {
 	limits Limits
 
@@ -10,7 +10,7 @@ type slots struct {
 	total    int
 	suspects int            // workers of destinations that failed lately
 	domains  map[string]int // workers of each destination
-	starting map[string]int // those of them that have not leased yet
+	starting map[string]int // workers that have no lease yet
 	hops     map[string]int // connections to each host
 }
 
@@ -37,8 +37,8 @@ func (s *slots) workersOf(domain string) int {
 	return s.domains[domain]
 }
 
-// take counts one more worker, or says no. A destination has one worker until
-// it has taken a message, and none begins before the one before has its lease.
+// take reserves a worker slot and reports whether it succeeded. A destination gets only one worker
+// until it has accepted a message, and a new worker waits until the previous one has its lease.
 func (s *slots) take(domain string, suspect, proven bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,7 +57,7 @@ func (s *slots) take(domain string, suspect, proven bool) bool {
 	return true
 }
 
-// started tells that a worker has its first lease, or none.
+// started records that a worker has finished its first lease request.
 func (s *slots) started(domain string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +74,7 @@ func (s *slots) release(domain string, suspect bool) {
 	}
 }
 
-// takeHop counts a connection to a host that many destinations may share.
+// takeHop reserves a connection slot for a host, which many destinations may share.
 func (s *slots) takeHop(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"trivet/storage"
 )
 
-// together is how many recipients of a message one transaction may have: of a list's, one, because
-// each gets a link of their own. It is stored once all the same.
+// together returns the maximum number of recipients per transaction for r's message. It is 1 for
+// list mail, because each member gets a personal unsubscribe link.
 func (w *worker) together(r storage.QueueRecipient) int {
 	if m, err := w.message(r.QueueID); err == nil && m.Subscribed {
 		return 1
@@ -18,7 +18,7 @@ func (w *worker) together(r storage.QueueRecipient) int {
 	return w.q.cfg.Limits.RecipientsPerMessage
 }
 
-// address puts the fields for one member of a list in front of a message.
+// address prepends a list member's unsubscribe fields to a message.
 func (q *Queue) address(ctx context.Context, o *outgoing, member string) (*outgoing, error) {
 	header, err := o.wholeHeader()
 	if err != nil {
@@ -45,7 +45,7 @@ func (o *outgoing) wholeHeader() ([]byte, error) {
 	}
 }
 
-// addressed is a message with fields in front.
+// addressed is a message with prepended header fields.
 type addressed struct {
 	fields []byte
 	*outgoing

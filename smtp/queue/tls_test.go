@@ -254,7 +254,7 @@ func TestRoutes(t *testing.T) {
 		"loop.example": "first", "us.example": "554 5.4.6", "broken.example": "451 4.4.3", "[192.0.2.9]": "192.0.2.9", "[ipv6:2001:db8::1]": "2001:db8::1",
 		"[nonsense]": "550 5.1.2", "relayed.example": "10.0.0.1", "example.org": "",
 	} {
-		r, refusal := q.findRoute(context.Background(), domain, way{})
+		r, refusal := q.findRoute(context.Background(), domain, routeOptions{})
 		got := ""
 		if refusal != nil {
 			got = refusal.String()

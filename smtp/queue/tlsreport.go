@@ -20,13 +20,13 @@ import (
 	"trivet/storage"
 )
 
-// Times of reporting TLS (RFC 8460).
+// Intervals and limits for TLS reporting (RFC 8460).
 const (
 	countEvery  = time.Minute
 	reportEvery = 10 * time.Minute
-	// keepTLSDays is how long results wait for somebody to report them to.
+	// keepTLSDays is how many days unreported results are kept.
 	keepTLSDays = 3
-	// maxReportURIs bounds where one domain may have its reports sent.
+	// maxReportURIs limits the report destinations of one domain.
 	maxReportURIs = 4
 	// maxReportDomains bounds the domains reported to at a time.
 	maxReportDomains = 100
@@ -34,57 +34,57 @@ const (
 
 // reportTLS counts TLS results in the replicated state, and, on the leader,
 // reports those of past days to the domains that want it.
-func (q *reporter) reportTLS(ctx context.Context) {
+func (rp *reporter) reportTLS(ctx context.Context) {
 	var last time.Time
-	for pause(ctx, min(cmp.Or(q.cfg.Flush, countEvery), countEvery)) {
-		if counts := q.tls.take(); len(counts) > 0 {
-			if err := q.cfg.Store.CountTLS(ctx, counts); err != nil {
-				q.log.Warn("TLS results cannot be counted", "error", err)
+	for pause(ctx, min(cmp.Or(rp.cfg.Flush, countEvery), countEvery)) {
+		if counts := rp.queue.tls.take(); len(counts) > 0 {
+			if err := rp.cfg.Store.CountTLS(ctx, counts); err != nil {
+				rp.log.Warn("cannot store TLS results", "error", err)
 			}
 		}
-		if now := q.cfg.Now(); q.cfg.Leader() && now.Sub(last).Abs() >= reportEvery {
+		if now := rp.cfg.Now(); rp.cfg.Leader() && now.Sub(last).Abs() >= reportEvery {
 			last = now
-			q.sendTLSReports(ctx, dayOf(now))
+			rp.sendTLSReports(ctx, dayOf(now))
 		}
 	}
 }
 
 // sendTLSReports reports the days before today.
-func (q *reporter) sendTLSReports(ctx context.Context, today int64) {
-	domains, err := q.cfg.Store.TLSDomains(ctx, today, maxReportDomains)
+func (rp *reporter) sendTLSReports(ctx context.Context, today int64) {
+	domains, err := rp.cfg.Store.TLSDomains(ctx, today, maxReportDomains)
 	if err != nil {
-		q.log.Warn("TLS results cannot be read", "error", err)
+		rp.log.Warn("cannot read TLS results", "error", err)
 		return
 	}
 	for _, domain := range domains {
-		if err := q.reportDomain(ctx, today, domain); err != nil && ctx.Err() == nil {
-			q.log.Info("TLS report is not sent yet", "domain", domain, "error", err)
+		if err := rp.reportDomain(ctx, today, domain); err != nil && ctx.Err() == nil {
+			rp.log.Info("cannot send TLS report; will retry", "domain", domain, "error", err)
 		}
 	}
-	if err := q.cfg.Store.ForgetTLS(ctx, today-keepTLSDays, ""); err != nil {
-		q.log.Warn("old TLS results cannot be forgotten", "error", err)
+	if err := rp.cfg.Store.ForgetTLS(ctx, today-keepTLSDays, ""); err != nil {
+		rp.log.Warn("cannot delete old TLS results", "error", err)
 	}
 }
 
-// reportDomain sends a domain its report and forgets what was in it.
-func (q *reporter) reportDomain(ctx context.Context, today int64, domain string) error {
-	targets, err := q.reportTargets(ctx, domain)
+// reportDomain sends a domain's TLS reports and deletes the reported counts.
+func (rp *reporter) reportDomain(ctx context.Context, today int64, domain string) error {
+	targets, err := rp.reportTargets(ctx, domain)
 	if err != nil {
 		return err
 	}
 	if len(targets) > 0 {
-		counts, err := q.cfg.Store.TLSCounts(ctx, today, domain)
+		counts, err := rp.cfg.Store.TLSCounts(ctx, today, domain)
 		if err != nil {
 			return err
 		}
 		for day := range byDay(counts) {
 			of := slices.DeleteFunc(slices.Clone(counts), func(c storage.TLSCount) bool { return c.Day != day })
-			if err := q.sendTLSReport(ctx, newTLSReport(q.cfg.Hostname, domain, day, of), targets, day); err != nil {
+			if err := rp.sendTLSReport(ctx, newTLSReport(rp.cfg.Hostname, domain, day, of), targets, day); err != nil {
 				return err
 			}
 		}
 	}
-	return q.cfg.Store.ForgetTLS(ctx, today, domain)
+	return rp.cfg.Store.ForgetTLS(ctx, today, domain)
 }
 
 func byDay(counts []storage.TLSCount) map[int64]bool {
@@ -95,9 +95,9 @@ func byDay(counts []storage.TLSCount) map[int64]bool {
 	return days
 }
 
-// reportTargets are the URIs of a domain's TLSRPT record (RFC 8460 section 3).
-func (q *reporter) reportTargets(ctx context.Context, domain string) ([]*url.URL, error) {
-	records, err := q.cfg.Resolver.LookupTXT(ctx, "_smtp._tls."+domain)
+// reportTargets returns the URIs in a domain's TLSRPT record (RFC 8460 section 3).
+func (rp *reporter) reportTargets(ctx context.Context, domain string) ([]*url.URL, error) {
+	records, err := rp.cfg.Resolver.LookupTXT(ctx, "_smtp._tls."+domain)
 	if isNotFound(err) {
 		return nil, nil
 	}
@@ -194,8 +194,8 @@ func policyText(c storage.TLSCount) tlsPolicyText {
 	return p
 }
 
-// sendTLSReport sends it to every target; that one fails does not keep the others from it.
-func (q *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*url.URL,
+// sendTLSReport sends r to every target. It fails only if all targets fail.
+func (rp *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*url.URL,
 	day int64) error {
 	plain, err := json.Marshal(r)
 	if err != nil {
@@ -213,9 +213,9 @@ func (q *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*u
 	done := 0
 	for _, u := range targets {
 		if u.Scheme == "https" {
-			err = q.postReport(ctx, u, packed.Bytes())
+			err = rp.postReport(ctx, u, packed.Bytes())
 		} else {
-			err = q.mailReport(ctx, r, u, packed.Bytes(), day)
+			err = rp.mailReport(ctx, r, u, packed.Bytes(), day)
 		}
 		if err != nil {
 			failed = err
@@ -229,15 +229,15 @@ func (q *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*u
 	return failed
 }
 
-// postReport is the HTTPS way (RFC 8460 section 5.4). A certificate that is not valid does not keep
-// the report back (section 3).
-func (q *reporter) postReport(ctx context.Context, u *url.URL, packed []byte) error {
-	err := postTo(ctx, q.http, u, packed)
+// postReport submits a report over HTTPS (RFC 8460 section 5.4). It ignores an invalid certificate,
+// as section 3 allows.
+func (rp *reporter) postReport(ctx context.Context, u *url.URL, packed []byte) error {
+	err := postTo(ctx, rp.queue.http, u, packed)
 	var unverified *tls.CertificateVerificationError
 	if !errors.As(err, &unverified) {
 		return err
 	}
-	client := q.newHTTP()
+	client := rp.queue.newHTTP()
 	defer client.CloseIdleConnections()
 	client.Transport.(*http.Transport).TLSClientConfig.InsecureSkipVerify = true
 	return postTo(ctx, client, u, packed)
@@ -260,25 +260,25 @@ func postTo(ctx context.Context, client *http.Client, u *url.URL, packed []byte)
 	return nil
 }
 
-// mailReport is the way by mail (RFC 8460 section 5.3).
-func (q *reporter) mailReport(ctx context.Context, r *tlsReport, u *url.URL, packed []byte,
+// mailReport submits a report by mail (RFC 8460 section 5.3).
+func (rp *reporter) mailReport(ctx context.Context, r *tlsReport, u *url.URL, packed []byte,
 	day int64) error {
 	to, err := url.PathUnescape(u.Opaque)
 	if err != nil || !strings.Contains(to, "@") || strings.ContainsAny(to, "\r\n<>\x00 ") {
-		return fmt.Errorf("%s is no mail address", u.Redacted())
+		return fmt.Errorf("%s is not a mail address", u.Redacted())
 	}
-	subject := "Report Domain: " + r.domain + " Submitter: " + q.cfg.Hostname + " Report-ID: <" + r.ID + ">"
-	m := q.newMessage(r.Contact, to, subject, "auto-generated")
+	subject := "Report Domain: " + r.domain + " Submitter: " + rp.cfg.Hostname + " Report-ID: <" + r.ID + ">"
+	m := rp.newMessage(r.Contact, to, subject, "auto-generated")
 	m.noTLS = true // RFC 8460 section 5.3.1: the failure that is reported must not block the report
 	m.Fields = []compose.Field{
 		{Name: "TLS-Required", Value: "No"}, // the same for a relay (RFC 8689 section 5)
 		{Name: "TLS-Report-Domain", Value: r.domain},
-		{Name: "TLS-Report-Submitter", Value: q.cfg.Hostname},
+		{Name: "TLS-Report-Submitter", Value: rp.cfg.Hostname},
 	}
-	name := fmt.Sprintf("%s!%s!%d!%d.json.gz", q.cfg.Hostname, r.domain, r.Range.Start.Unix(), r.Range.End.Unix())
+	name := fmt.Sprintf("%s!%s!%d!%d.json.gz", rp.cfg.Hostname, r.domain, r.Range.Start.Unix(), r.Range.End.Unix())
 	m.Body = compose.Report("tlsrpt",
 		compose.Text("This is a report of TLS sessions with the mail servers of "+r.domain+" (RFC 8460)."),
 		compose.Attachment(name, "application/tlsrpt+gzip", compose.Data(packed)))
 	id := sha256.Sum256(fmt.Appendf(nil, "tlsrpt %s %d %s", r.domain, day, to))
-	return q.deliver(ctx, m, to, "", id, nil)
+	return rp.deliver(ctx, m, to, "", id, nil)
 }

@@ -18,9 +18,9 @@ import (
 
 // Limits of a TLS report from outside (RFC 8460).
 const (
-	MaxTLSReportBytes = 10 << 20 // as it comes, compressed or not
+	MaxTLSReportBytes = 10 << 20 // as received, compressed or not
 	maxTLSReportJSON  = 16 << 20 // unpacked
-	maxTLSReportText  = 253      // octets of a text that is kept
+	maxTLSReportText  = 253      // bytes kept of each string
 	maxTLSReportTime  = 7258118400
 )
 
@@ -29,8 +29,8 @@ var (
 	errTLSReportNone  = errors.New("TLS report: neither JSON nor gzip")
 )
 
-// ReadTLSReport reads a report, plain or packed by gzip. Whoever sent it, what comes
-// out is bounded and printable ASCII: the policies and failures with the most sessions.
+// ReadTLSReport parses a plain or gzipped TLS report from an untrusted sender. The result is
+// limited in size and holds only printable ASCII. Failures with the most sessions come first.
 func ReadTLSReport(r io.Reader) (storage.TLSReport, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxTLSReportBytes+1))
 	if err != nil {
@@ -61,7 +61,7 @@ func ReadTLSReport(r io.Reader) (storage.TLSReport, error) {
 	return in.report()
 }
 
-// readReport is the JSON of RFC 8460 section 4.4, as far as it is kept.
+// readReport holds the fields of RFC 8460 section 4.4 that are stored.
 type readReport struct {
 	Organization string                               `json:"organization-name"`
 	Range        readRange                            `json:"date-range"`
@@ -96,8 +96,8 @@ type readFailure struct {
 	Count   int64  `json:"failed-session-count"`
 }
 
-// boundedList is an array of which only the first elements are held: a few octets of
-// JSON make an element of very many.
+// boundedList is a JSON array of which only the first elements are decoded, because a few bytes of
+// JSON can produce a large element.
 type boundedList[T any, B bound] []T
 
 type bound interface{ most() int }
@@ -130,7 +130,7 @@ func (l *boundedList[T, B]) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// report checks what a report must have, and bounds what is kept of it.
+// report validates the required fields and returns the size-limited report.
 func (in *readReport) report() (storage.TLSReport, error) {
 	out := storage.TLSReport{Organization: cleaned(in.Organization), ReportID: cleaned(in.ID), Contact: cleaned(in.Contact),
 		Begin: in.Range.Start.Unix(), End: in.Range.End.Unix()}
@@ -148,14 +148,14 @@ func (in *readReport) report() (storage.TLSReport, error) {
 	}
 	switch {
 	case out.Domain == "" || out.Organization == "" || out.ReportID == "":
-		return out, errors.New("TLS report: it does not say who reports on what")
+		return out, errors.New("TLS report: organization-name, report-id or policy-domain is missing")
 	case out.Begin <= 0 || out.End < out.Begin || out.End > maxTLSReportTime:
-		return out, errors.New("TLS report: it does not say on what time")
+		return out, errors.New("TLS report: date-range is missing or invalid")
 	}
 	return out, nil
 }
 
-// cleaned bounds a text, and leaves printable ASCII of it.
+// cleaned truncates text and replaces everything but printable ASCII.
 func cleaned(text string) string {
 	text = strings.TrimSpace(text)
 	return strings.Map(func(c rune) rune {
@@ -168,7 +168,7 @@ func cleaned(text string) string {
 
 func domainOf(text string) string { return strings.ToLower(strings.TrimSuffix(cleaned(text), ".")) }
 
-// cleanedAddress is an IP address; what is none is left out.
+// cleanedAddress returns the canonical form of an IP address, or "" if text is invalid.
 func cleanedAddress(text string) string {
 	a, err := netip.ParseAddr(strings.TrimSpace(text))
 	if err != nil {

@@ -16,7 +16,8 @@ const (
 	policyNone = "no-policy-found"
 )
 
-// policy is what a TLS session was held to, for the report. Without a domain nothing is counted.
+// policy describes the TLS policy applied to a session, for reporting. Sessions are not counted if
+// domain is empty.
 type policy struct {
 	domain string
 	kind   string
@@ -33,7 +34,7 @@ func stsReported(domain string, p stsPolicy) policy {
 	return policy{domain, policySTS, strings.Join(lines, "\n")}
 }
 
-// daneReported has the records of all hosts, in one order however the hosts are.
+// daneReported returns the policy for a DANE route: all hosts' TLSA records, sorted.
 func daneReported(r *route) policy {
 	var lines []string
 	for _, h := range r.hosts {
@@ -52,7 +53,7 @@ const maxPolicyTLSA = 20
 // maxTLSKinds bounds the different results that wait to be counted.
 const maxTLSKinds = 5000
 
-// tlsCounts count sessions until they are added to the replicated state.
+// tlsCounts buffers session counts until they are added to the replicated state.
 type tlsCounts struct {
 	now func() time.Time
 

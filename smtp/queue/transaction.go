@@ -10,35 +10,35 @@ import (
 	"trivet/storage"
 )
 
-// transaction is one message on its way over a connection to some recipients.
+// transaction is one attempt to send a message to recipients over a connection.
 type transaction struct {
 	message    storage.QueueMessage
 	recipients []storage.QueueRecipient
 	body       *outgoing
-	// fence is asked before the last octet, from which on the server has the
-	// message: is the lease still ours?
+	// fence checks that the lease is still held. It is called just before the end of data, after
+	// which the server owns the message.
 	fence func() error
 
 	replies []reply // for each recipient
-	// unsure: the message was sent whole, and no reply came: the server may have it.
+	// unsure is set if the whole message was sent but no reply came, so it may have been accepted.
 	unsure bool
-	// opened: the server answered MAIL and RCPT.
+	// opened is set once the server has answered MAIL and RCPT.
 	opened bool
-	// converted: the body is not that of storage, but in ASCII; unconvertible is
-	// why it cannot be.
+	// converted is set if body was converted to 7-bit. unconvertible holds the error if that
+	// failed.
 	converted     bool
 	unconvertible error
-	// confused: the server refused what it had said it can do.
+	// confused is set if the server rejected an extension that it advertised.
 	confused bool
 }
 
-// errLeaseLost: somebody else may be sending this by now.
+// errLeaseLost means that another node may now be sending the message.
 var errLeaseLost = errors.New("the lease was lost")
 
 func encode64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
-// send sends the message and sets replies. Its error is that of the connection;
-// replies are set all the same.
+// send runs the transaction and always sets t.replies. It returns an error if the connection
+// failed.
 func (c *client) send(t *transaction) error {
 	t.replies = make([]reply, len(t.recipients))
 	if refusal := c.unfit(t); refusal != nil {
@@ -48,33 +48,33 @@ func (c *client) send(t *transaction) error {
 	c.messages++
 	err := c.transact(t)
 	if err != nil {
-		failed := said(421, "4.4.2", "%v", err)
+		failed := localReply(421, "4.4.2", "%v", err)
 		var session *sessionError
 		if errors.As(err, &session) {
 			failed = session.reply
 		}
 		if !failed.temporary() {
-			failed = said(451, "4.5.0", "unexpected reply: %s", failed)
+			failed = localReply(451, "4.5.0", "unexpected reply: %s", failed)
 		}
 		t.answerRest(failed)
 	}
 	return err
 }
 
-// unfit is why the server cannot take the message at all, or nil.
+// unfit returns a refusal if the server cannot accept the message at all, and otherwise nil.
 func (c *client) unfit(t *transaction) *reply {
 	m := t.message
 	refuse := func(code int, enhanced, format string, args ...any) *reply {
-		r := said(code, enhanced, format, args...)
+		r := localReply(code, enhanced, format, args...)
 		return &r
 	}
 	switch {
 	case c.ext.size > 0 && t.body.size() > c.ext.size: // RFC 1870 section 6.2
-		return refuse(552, "5.3.4", "the message has %d octets, %s takes %d", t.body.size(), c.host, c.ext.size)
+		return refuse(552, "5.3.4", "the message has %d bytes, but %s accepts at most %d", t.body.size(), c.host, c.ext.size)
 	case m.RequireTLS && c.assured < assuredName: // RFC 8689 section 4.2.1
-		return refuse(550, "5.7.10", "the sender requires TLS with a host that proves its name, which %s does not", c.host)
+		return refuse(550, "5.7.10", "the sender requires authenticated TLS, which %s does not provide", c.host)
 	case m.RequireTLS && !c.ext.requireTLS:
-		return refuse(550, "5.7.30", "the sender requires TLS all the way, which %s does not offer", c.host)
+		return refuse(550, "5.7.30", "the sender requires REQUIRETLS, which %s does not offer", c.host)
 	case t.needsUTF8() && !c.ext.smtpUTF8: // RFC 6531 section 3.2
 		return refuse(550, "5.6.7", "the message needs SMTPUTF8, which %s does not offer", c.host)
 	case !c.ext.eightBit && t.unconvertible != nil: // RFC 6152 section 3
@@ -83,8 +83,8 @@ func (c *client) unfit(t *transaction) *reply {
 	return nil
 }
 
-// needsUTF8 reports whether the message cannot go to a server without SMTPUTF8:
-// a domain can be written in ASCII, a local part or a header cannot.
+// needsUTF8 reports whether the message requires SMTPUTF8. A domain can be converted to ASCII, but
+// a local part or header cannot.
 func (t *transaction) needsUTF8() bool {
 	if !t.message.UTF8 {
 		return false
@@ -115,7 +115,7 @@ func (t *transaction) answerRest(r reply) {
 	}
 }
 
-// transact is MAIL, RCPT and the message.
+// transact sends MAIL, RCPT and the message data.
 func (c *client) transact(t *transaction) error {
 	accepted, err := c.envelope(t)
 	if err != nil || accepted == 0 {
@@ -130,9 +130,9 @@ func (c *client) transact(t *transaction) error {
 	if err != nil {
 		return err
 	}
-	if c.ext.chunking && (final.code == 500 || final.code == 502) { // it does not know BDAT, whatever it said
+	if c.ext.chunking && (final.code == 500 || final.code == 502) { // BDAT was advertised but is not supported
 		t.confused = true
-		final = said(451, "4.5.0", "%s said it takes BDAT, and then: %s", c.host, final)
+		final = localReply(451, "4.5.0", "%s advertised CHUNKING but rejected BDAT: %s", c.host, final)
 	}
 	final.passing = final.passes(false)
 	for i := range t.replies {
@@ -178,13 +178,13 @@ func (c *client) envelope(t *transaction) (accepted int, err error) {
 
 func (c *client) resetIfOpen() error {
 	if c.broken {
-		return nil // the replies are there, and count
+		return nil // the replies already received remain valid
 	}
 	return c.reset()
 }
 
-// exchange sends lines, together where the server takes that (RFC 2920), and
-// returns a reply for each. After a refused MAIL the rest is not sent, or not read.
+// exchange sends commands, pipelined if possible (RFC 2920), and returns a reply for each. If the
+// connection breaks or an unpipelined MAIL is refused, the remaining commands get the same reply.
 func (c *client) exchange(lines []string) ([]reply, error) {
 	replies := make([]reply, len(lines))
 	if c.ext.pipelining {
@@ -258,7 +258,7 @@ func (c *client) rcptLine(t *transaction, r storage.QueueRecipient) string {
 	return line
 }
 
-// path is an address as this server takes it.
+// path formats an address for MAIL or RCPT on this connection.
 func (c *client) path(address string) string {
 	address = quoted(address)
 	if c.ext.smtpUTF8 {
@@ -283,7 +283,7 @@ func notifyNames(n storage.Notify) string {
 	return strings.Join(names, ",")
 }
 
-// quoted restores the quotes of a local part that needs them: the directory keeps it without.
+// quoted adds quotes to a local part that needs them. The directory stores it unquoted.
 func quoted(address string) string {
 	at := max(0, strings.LastIndexByte(address, '@'))
 	local := address[:at]
@@ -342,7 +342,7 @@ func (c *client) data(t *transaction) (reply, error) {
 	return c.finalReply(t)
 }
 
-// finalReply waits for the reply that decides.
+// finalReply reads the reply to the end of data.
 func (c *client) finalReply(t *transaction) (reply, error) {
 	if err := c.flush(); err != nil {
 		t.unsure = true
@@ -360,7 +360,8 @@ func (c *client) finalReply(t *transaction) (reply, error) {
 	return r, nil
 }
 
-// mayEnd checks the fence. Without the end the server discards the message.
+// mayEnd checks the lease before the end of data is sent. If it fails, the connection is dropped
+// and the server discards the message.
 func (c *client) mayEnd(t *transaction) error {
 	if t.fence == nil {
 		return nil
@@ -372,12 +373,12 @@ func (c *client) mayEnd(t *transaction) error {
 	return nil
 }
 
-// step gives the writing of the next piece its time.
+// step resets the write deadline for the next block of data.
 func (c *client) step() error {
 	return c.conn.SetWriteDeadline(c.within(c.limits.Data))
 }
 
-// chunkSize is how much one BDAT carries, in octets.
+// chunkSize is the size of a BDAT chunk in bytes.
 const chunkSize = 1 << 20
 
 // chunks sends the message by BDAT (RFC 3030).
@@ -413,7 +414,7 @@ func (c *client) chunks(t *transaction) (reply, error) {
 	}
 }
 
-// stepWriter writes to the connection, each piece in its time.
+// stepWriter resets the connection's write deadline before each write.
 type stepWriter struct{ c *client }
 
 func (s *stepWriter) Write(p []byte) (int, error) {

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// Unsubscribe takes an account off a mailing list with the one request that the list asked for (RFC 8058): an https
-// address on the public network, which learns nothing but what is in the address.
+// Unsubscribe sends a one-click unsubscribe request (RFC 8058) to a public HTTPS URL. The request
+// reveals nothing beyond the URL.
 func (q *Queue) Unsubscribe(ctx context.Context, address string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, strings.NewReader("List-Unsubscribe=One-Click"))
 	if err != nil {
 		return err
 	}
 	if request.URL.Scheme != "https" {
-		return errors.New("it is no https address")
+		return errors.New("the unsubscribe URL does not use https")
 	}
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	response, err := q.http.Do(request)

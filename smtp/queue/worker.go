@@ -9,23 +9,23 @@ import (
 	"trivet/storage"
 )
 
-// leaseSize is how many recipients a worker takes at a time. If the node dies,
-// so many of each worker are listed as perhaps duplicates.
+// leaseSize is the number of recipients that a worker leases at once. If the node dies, up to this
+// many per worker are listed as possible duplicates.
 const leaseSize = 50
 
-// work sends what is due of a destination.
+// work delivers a destination's due mail.
 func (q *Queue) work(ctx context.Context, domain string) {
-	w := &worker{q: q, ctx: ctx, domain: domain, messages: map[int64]storage.QueueMessage{}, legs: map[way]*leg{}}
-	defer w.begun()
+	w := &worker{q: q, ctx: ctx, domain: domain, messages: map[int64]storage.QueueMessage{}, legs: map[routeOptions]*leg{}}
+	defer w.markStarted()
 	var err error
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
 		if ctx.Err() == nil {
-			q.log.Warn("the routes cannot be read", "error", err)
+			q.log.Warn("cannot read routes", "error", err)
 		}
 		return
 	}
-	if len(w.senders) == 0 { // the usual way is that of nearly all: found before anything is taken
-		w.leg = w.legOf(way{})
+	if len(w.senders) == 0 { // common case: resolve the only route before leasing
+		w.leg = w.legOf(routeOptions{})
 		if ctx.Err() != nil {
 			return
 		}
@@ -38,30 +38,30 @@ func (q *Queue) work(ctx context.Context, domain string) {
 	w.finish()
 }
 
-// worker is one destination's worth of work.
+// worker delivers mail to one destination.
 type worker struct {
 	q        *Queue
 	ctx      context.Context
 	domain   string
 	senders  map[string]bool // domains whose senders have routes of their own
-	legs     map[way]*leg
-	*leg     // of the message at hand
+	legs     map[routeOptions]*leg
+	*leg     // for the current message
 	leased   bool
-	over     bool                           // the others are to do the rest
+	over     bool                           // stop and leave the rest to other workers
 	messages map[int64]storage.QueueMessage // of the present lease
 }
 
-// begun tells the scheduler, once, that the first lease is taken or will not be.
-func (w *worker) begun() {
+// markStarted tells the scheduler, once, that the first lease request is finished.
+func (w *worker) markStarted() {
 	if !w.leased {
 		w.leased = true
 		w.q.slots.started(w.domain)
 	}
 }
 
-// lease takes some recipients, grouped by message; none: nothing is due.
+// lease returns up to most newly leased recipients, grouped by message.
 func (w *worker) lease(most int) []storage.QueueRecipient {
-	defer w.begun()
+	defer w.markStarted()
 	if w.ctx.Err() != nil || !w.q.cfg.Healthy() {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (w *worker) lease(most int) []storage.QueueRecipient {
 	recipients, err := w.q.leaseFor(w.ctx, w.domain, most)
 	if err != nil {
 		if w.ctx.Err() == nil {
-			w.q.log.Warn("recipients cannot be leased", "domain", w.domain, "error", err)
+			w.q.log.Warn("cannot lease recipients", "domain", w.domain, "error", err)
 			pause(w.ctx, pollEvery)
 		}
 		return nil
@@ -80,12 +80,12 @@ func (w *worker) lease(most int) []storage.QueueRecipient {
 	return recipients
 }
 
-// run sends until nothing is due, or the connection has had its share.
+// run sends until nothing is due or MessagesPerConnection is reached.
 func (w *worker) run() {
 	for rounds := 0; !w.over && rounds < w.q.cfg.Limits.MessagesPerConnection; {
 		most := leaseSize
 		if w.leg != nil && w.refusal != nil {
-			most, rounds = storage.MaxLeased, 0 // nothing is sent: all that is due gets its reply
+			most, rounds = storage.MaxLeased, 0 // no route: refuse all due recipients in bulk
 		}
 		recipients := w.lease(most)
 		if len(recipients) == 0 {
@@ -100,7 +100,7 @@ func (w *worker) run() {
 			results = append(results, some...)
 			recipients = recipients[n:]
 			rounds++
-			if tried || len(recipients) == 0 { // what another system has accepted must be known at once
+			if tried || len(recipients) == 0 { // record a remote server's acceptance at once
 				recorded = append(recorded, w.q.record(results))
 				results = nil
 			}
@@ -113,7 +113,7 @@ func (w *worker) run() {
 	}
 }
 
-// sameMessage counts the first recipients that have the same message, up to most.
+// sameMessage counts the leading recipients that share a message, up to most.
 func sameMessage(recipients []storage.QueueRecipient, most int) int {
 	n := 1
 	for n < len(recipients) && n < most && recipients[n].QueueID == recipients[0].QueueID &&
@@ -123,7 +123,7 @@ func sameMessage(recipients []storage.QueueRecipient, most int) int {
 	return n
 }
 
-// message is the one a recipient belongs to.
+// message returns a queued message, cached for the current lease.
 func (w *worker) message(id int64) (storage.QueueMessage, error) {
 	if m, ok := w.messages[id]; ok {
 		return m, nil
@@ -135,7 +135,7 @@ func (w *worker) message(id int64) (storage.QueueMessage, error) {
 	return m, err
 }
 
-// result is what is recorded of a recipient, and told to the observer.
+// result converts a reply into the result to record and notifies the observer.
 func (w *worker) result(r storage.QueueRecipient, remote string, said reply) storage.QueueResult {
 	now := w.q.cfg.Now()
 	m, err := w.message(r.QueueID)
@@ -152,13 +152,13 @@ func (w *worker) result(r storage.QueueRecipient, remote string, said reply) sto
 
 var outcomeNames = [...]string{"released", "sent", "deferred", "failed"}
 
-// released gives a recipient back untried.
+// released returns the result that releases a recipient without an attempt.
 func released(r storage.QueueRecipient, now time.Time) storage.QueueResult {
 	return storage.QueueResult{Recipient: r.ID, Token: r.Lease, Outcome: storage.OutcomeReleased, At: now.UnixMilli(), Next: now.UnixMilli()}
 }
 
-// send sends one message to some recipients, and returns what is to be recorded,
-// and whether another system was asked to take it.
+// send delivers one message to recipients. It returns the results to record and whether an SMTP
+// transaction was attempted.
 func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.QueueResult, tried bool) {
 	q := w.q
 	now := q.cfg.Now()
@@ -169,15 +169,15 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	if err != nil {
 		return releaseAll(recipients, now.Add(pollEvery)), false
 	}
-	if recipients[0].Mailbox() { // whatever route its domain has
+	if recipients[0].Mailbox() { // local copies ignore the domain's route
 		return w.sendHere(recipients), false
 	}
-	w.leg = w.legOf(w.wayOf(m))
+	w.leg = w.legOf(w.routeOptionsOf(m))
 	switch {
 	case w.ctx.Err() != nil:
 		return releaseAll(recipients, now), false
 	case w.refusal != nil && w.retries != q.memory.retries():
-		w.over = true // an operator may have mended the cause: the next worker looks anew
+		w.over = true // an administrator asked for a retry: resolve the route again
 		return releaseAll(recipients, now), false
 	case w.refusal != nil:
 		return w.replyAll(recipients, *w.refusal), false
@@ -197,7 +197,7 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		return releaseAll(recipients, now), false
 	}
 	if err != nil {
-		said := said(451, "4.3.0", "%v", err)
+		said := localReply(451, "4.3.0", "%v", err)
 		var session *sessionError
 		if errors.As(err, &session) {
 			said = session.reply
@@ -207,7 +207,7 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	return w.transact(t), true
 }
 
-// releaseAll gives recipients back untried, to be tried at a time.
+// releaseAll releases recipients without an attempt and schedules them for next.
 func releaseAll(recipients []storage.QueueRecipient, next time.Time) []storage.QueueResult {
 	results := make([]storage.QueueResult, len(recipients))
 	for i, r := range recipients {
@@ -216,7 +216,7 @@ func releaseAll(recipients []storage.QueueRecipient, next time.Time) []storage.Q
 	return results
 }
 
-// replyAll gives all recipients the same reply, which no host has said.
+// replyAll gives all recipients the same reply when no transaction took place.
 func (w *worker) replyAll(recipients []storage.QueueRecipient, said reply) []storage.QueueResult {
 	w.q.log.Info("message not sent", "queue", recipients[0].QueueID, "domain", w.domain,
 		"recipients", len(recipients), "reply", said.String())
@@ -227,7 +227,7 @@ func (w *worker) replyAll(recipients []storage.QueueRecipient, said reply) []sto
 	return results
 }
 
-// transact runs one transaction over the connection there is.
+// transact runs one transaction on the worker's current connection.
 func (w *worker) transact(t *transaction) []storage.QueueResult {
 	q, c := w.q, w.client
 	begun := time.Now()
@@ -236,7 +236,7 @@ func (w *worker) transact(t *transaction) []storage.QueueResult {
 	w.fit(t)
 	err := c.send(t)
 	if reused && c.broken && !t.opened {
-		// The server had enough of the connection: that says nothing about the message.
+		// The server closed a reused connection, which says nothing about this message.
 		w.drop()
 		if cerr := w.connect(t); cerr == nil {
 			c = w.client
@@ -266,7 +266,7 @@ func (w *worker) transact(t *transaction) []storage.QueueResult {
 		result.Doubtful = t.unsure
 		if result.Outcome == storage.OutcomeSent {
 			sent = true
-			if !c.ext.dsn { // RFC 3461 section 5.2.2: from here on nobody will tell
+			if !c.ext.dsn { // RFC 3461 section 5.2.2: the next server will not send a notification
 				result.Notice = notice(t.message, r, storage.NotifySuccess, storage.NoticeRelayed)
 			}
 		}
@@ -284,17 +284,18 @@ func (w *worker) transact(t *transaction) []storage.QueueResult {
 	return results
 }
 
-// soften turns the refusal of what a host said it can do into "later", when it
-// is tried without that.
+// soften turns permanent rejections of an advertised extension into temporary failures, so that the
+// message is retried without extensions.
 func (t *transaction) soften() {
 	for i, r := range t.replies {
 		if r.permanent() && t.confused {
-			t.replies[i] = said(451, "4.5.0", "tried again without extensions, after: %s", r)
+			t.replies[i] = localReply(451, "4.5.0", "will retry without extensions after: %s", r)
 		}
 	}
 }
 
-// beyond marks recipients that were refused only because there were too many.
+// beyond marks the recipients refused only because the transaction had too many, and reports
+// whether any recipient was accepted.
 func (t *transaction) beyond() (marks []bool, accepted bool) {
 	marks = make([]bool, len(t.replies))
 	accepted = slices.ContainsFunc(t.replies, reply.positive)

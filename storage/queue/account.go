@@ -8,11 +8,11 @@ import (
 	"trivet/storage/engine"
 )
 
-// Sent is emitted for a message that an account submitted, or that an address leads elsewhere.
+// Sent is emitted when an account submits a message or a local address forwards one.
 type Sent struct {
 	Message    int64
-	Submitter  int64  // 0: nobody
-	For        string // empty: it is not sent on
+	Submitter  int64  // the submitting account, or 0
+	For        string // the forwarding address, or empty
 	Recipients []string
 	To         []string // as in [Trail]
 }
@@ -36,15 +36,15 @@ func emitSent(t *engine.Tx, b dispatch, message int64, delivered []string) error
 	return engine.Emit(t, sent)
 }
 
-// copySenderRoute has a renamed domain send through the same relay under both names.
+// copySenderRoute copies the outbound relay of a renamed domain to its new name.
 func copySenderRoute(t *engine.Tx, r directory.Renamed) error {
 	_, err := t.DB.Exec(`INSERT OR IGNORE INTO sender_route SELECT ?, host, port, tls, user,
 		password FROM sender_route WHERE domain = ?`, r.To, r.From)
 	return err
 }
 
-// eraseTrails blanks the trails that name an address. Their rows stay, to take later events with
-// them when they expire.
+// eraseTrails blanks the delivery traces that mention an erased address. The rows remain so that
+// events added later are deleted when the trace expires.
 func eraseTrails(t *engine.Tx, e directory.Erased) error {
 	const chosen = ` IN (SELECT trail FROM trail_address WHERE address = ?1
 		UNION SELECT id FROM trail WHERE substr(via, -length(?1) - 1) = ' ' || ?1)`

@@ -13,7 +13,7 @@ type CalendarDelivered struct {
 	Proved           string // see [Delivery]
 }
 
-// calendarMark says that a dispatch has a calendar part.
+// calendarMark marks a dispatched message that has a calendar part.
 type calendarMark struct {
 	Proved string `cbor:"1,keyasint,omitempty"`
 }

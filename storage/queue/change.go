@@ -10,20 +10,20 @@ import (
 	"trivet/storage/engine"
 )
 
-// QueueChange is what an operator does to recipients in the queue.
+// QueueChange is an administrator's action on queued recipients.
 type QueueChange uint8
 
-// The changes. None of them touches a recipient that a node is just trying.
+// The actions on queued recipients. None affects a delivery attempt in progress.
 const (
-	QueueRetry QueueChange = iota + 1 // try now; also ends a hold
-	QueueHold                         // do not try until told so
-	QueueDrop                         // take it out, with a report to the sender
-	QueueErase                        // take it out, and tell nobody
-	// forget the report that is to be sent of it: nobody can take it
+	QueueRetry QueueChange = iota + 1 // attempt delivery now; also releases a hold
+	QueueHold                         // suspend delivery until QueueRetry
+	QueueDrop                         // remove and send a bounce
+	QueueErase                        // remove without a bounce
+	// QueueMute discards a pending delivery status notification that cannot be delivered.
 	QueueMute
 )
 
-// DroppedReply is the reply of a recipient that an operator took out of the queue.
+// DroppedReply is the SMTP reply recorded for a recipient that an administrator dropped.
 const DroppedReply = "554 5.7.0 The administrator of the sending system took the message out of " +
 	"its queue"
 
@@ -35,8 +35,8 @@ type changeQueue struct {
 	Recipients []int64     `cbor:"2,keyasint"`
 }
 
-// ChangeQueue does something to recipients of the queue and returns how many it was done to: those
-// that are gone or just being tried are left alone.
+// ChangeQueue applies change to queued recipients and returns how many were changed. It skips
+// recipients that no longer exist or are being delivered.
 func (s *Store) ChangeQueue(
 	ctx context.Context, change QueueChange, recipients []int64,
 ) (int, error) {
@@ -52,7 +52,7 @@ func (s *Store) ChangeQueue(
 	return total, nil
 }
 
-// queued is a recipient that is to be changed.
+// queued holds the stored fields of a recipient that a QueueChange needs.
 type queued struct {
 	queue           int64
 	address, domain string
@@ -97,7 +97,7 @@ func applyChangeQueue(t *engine.Tx, b changeQueue) (any, error) {
 	return count, r.finish()
 }
 
-// change does it to one recipient.
+// change applies a QueueChange to one recipient and reports whether it had an effect.
 func (r *recording) change(change QueueChange, id int64, q queued) (bool, error) {
 	done := q.state >= StateSent
 	var kind EventKind

@@ -20,36 +20,38 @@ type Delivery struct {
 	Received    time.Time // becomes INTERNALDATE
 	Recipients  []int64   // account ids; duplicates are delivered once
 	Outbound    *Outbound // remote recipients; nil: none
-	Trail       *Trail    // how it came, for [Store.Trace]; nil: that is not remembered
-	// Reports are the queued recipients that this message is a report of, each with the one
-	// [Notice] that it gives. KindExists: one was reported already.
+	Trail       *Trail    // origin for [Store.Trace]; may be nil
+	// Reports lists the queued recipients and notices that this delivery status notification
+	// covers. Delivery fails with KindExists if any was already reported.
 	Reports []QueueReport
-	// Submission counts the message against the limits of who submitted it; nil: nobody did.
+	// Submission, if not nil, counts the message against the submitter's sending limits.
 	Submission *Submission
-	// Answer is set for the vacation notice of an account. KindExists: its recipient had it
-	// already.
+	// Answer is set for a vacation reply. Delivery fails with KindExists if the recipient has
+	// already received the reply.
 	Answer *directory.VacationAnswer
-	// Junk puts the message into each recipient's mailbox for junk, where there is one, instead of
-	// INBOX.
+	// Junk files the message in each recipient's Junk mailbox, if there is one, instead of INBOX.
 	Junk bool
-	// Verdicts are what the message came to for recipients; those of who is none are not kept.
+	// Verdicts holds the spam verdict for each account. Verdicts for accounts that are not in
+	// Recipients are discarded.
 	Verdicts []spam.SpamVerdict
 	// Proved is the domain of the author, if DMARC or a login has authenticated it.
 	Proved string
-	// Overflow says what becomes of copies for full mailboxes; nil: one refuses the delivery.
+	// Overflow controls the queueing of copies for full mailboxes. If it is nil, one full mailbox
+	// fails the whole delivery.
 	Overflow *Overflow
 }
 
-// QueueReport says that a delivery reports a recipient of the queue to its sender.
+// QueueReport identifies a queued recipient and the notice that a delivery status notification
+// gives about it.
 type QueueReport struct {
 	Recipient int64
 	Notice    Notice
 }
 
-// Delivered is what became of a [Delivery].
+// Delivered is the result of a [Delivery].
 type Delivered struct {
 	Duplicate bool  // the transaction had been delivered before; nothing was added
-	MessageID int64 // of the content
+	MessageID int64 // ID of the stored content
 	QueueID   int64 // of the message in the queue; 0: nothing was queued
 }
 
@@ -65,9 +67,9 @@ type (
 	}
 )
 
-// Deliver puts a message into INBOX of each recipient and into the queue for those elsewhere, or
-// refuses it for all of them. KindNotFound: a recipient is gone; KindOverQuota: one has no room,
-// and its copy may not wait (see [Overflow]).
+// Deliver atomically stores a message for its local recipients and queues it for the remote ones.
+// It fails with KindNotFound if a recipient no longer exists, and with KindOverQuota if a mailbox
+// is full and its copy cannot be queued (see [Overflow]).
 func (s *Store) Deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	done, err := s.DeliverAll(ctx, []Delivery{d})
 	if err != nil {
@@ -77,7 +79,7 @@ func (s *Store) Deliver(ctx context.Context, d Delivery) (Delivered, error) {
 }
 
 func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
-	d, accounts, filings, err := s.arranged(ctx, d)
+	d, accounts, filings, err := s.prepare(ctx, d)
 	if err != nil {
 		return Delivered{}, err
 	}
@@ -92,9 +94,9 @@ func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	return Delivered{Duplicate: repeated, MessageID: out.MessageID}, err
 }
 
-// arranged is a delivery as the level of the state allows it, its accounts, sorted and each once,
-// and where their filters put it.
-func (s *Store) arranged(
+// prepare removes from d what the cluster's feature level does not support. It also returns the
+// sorted, distinct recipient accounts and the mailboxes that their filters chose.
+func (s *Store) prepare(
 	ctx context.Context, d Delivery,
 ) (out Delivery, accounts []int64, filings []mailbox.Filing, err error) {
 	accounts = slices.Clone(d.Recipients)
@@ -108,7 +110,7 @@ func (s *Store) arranged(
 		d.Verdicts = nil
 	}
 	if !s.engine.Allows(kindDispatch, 1) {
-		d.Trail, d.Junk = nil, false // mail goes on while nodes of an older release are there
+		d.Trail, d.Junk = nil, false // older nodes support neither
 	}
 	filings, err = s.mailboxes.Filings(ctx, d.Content, accounts)
 	return d, accounts, filings, err

@@ -61,7 +61,7 @@ type (
 		Delivered bool   `cbor:"5,keyasint,omitempty"`
 		For       string `cbor:"6,keyasint,omitempty"`
 	}
-	// reported is a recipient that a delivery, which is a report, tells about.
+	// reported is the log encoding of a [QueueReport].
 	reported struct {
 		Recipient int64  `cbor:"1,keyasint"`
 		Notice    Notice `cbor:"2,keyasint"`
@@ -72,8 +72,8 @@ type (
 	}
 )
 
-// Layout implements [engine.Layered]: the second one has verdicts and filings, the third says who
-// sent it to which address, the fourth that it has labels or a calendar part, or is forwarded.
+// Layout implements [engine.Layered]. Layout 2 adds verdicts and filings, layout 3 the original
+// sender and recipients, and layout 4 labels, calendar parts and forwards.
 func (b dispatch) Layout() uint8 {
 	switch {
 	case b.Calendar != nil, len(b.forwards()) > 0,
@@ -111,7 +111,8 @@ func (o *Outbound) options() int64 {
 	return n
 }
 
-// dispatch is Deliver where the message goes elsewhere too, or its way is to be remembered.
+// dispatch delivers a message that needs more than the basic deliver command, such as remote
+// recipients or a trace.
 func (s *Store) dispatch(
 	ctx context.Context, d Delivery, accounts []int64, filings []mailbox.Filing,
 ) (Delivered, error) {
@@ -125,7 +126,7 @@ func (s *Store) dispatch(
 	return Delivered{Duplicate: repeated, MessageID: out.MessageID, QueueID: out.QueueID}, err
 }
 
-// dispatchOf is the command, but for the content.
+// dispatchOf builds the dispatch command for d. The caller sets its Content.
 func (s *Store) dispatchOf(
 	d Delivery, accounts []int64, filings []mailbox.Filing,
 ) (dispatch, error) {
@@ -141,7 +142,8 @@ func (s *Store) dispatchOf(
 	return body, err
 }
 
-// startOfTrail is d's trail; one without an id gets its transaction's.
+// startOfTrail returns the first record of d's trace. The ID defaults to a prefix of the
+// transaction digest.
 func (s *Store) startOfTrail(d Delivery) trailStart {
 	var t Trail
 	if d.Trail != nil {
@@ -161,7 +163,7 @@ func (s *Store) startOfTrail(d Delivery) trailStart {
 	return start
 }
 
-// clip bounds text that is kept for people to read.
+// clip truncates diagnostic text to MaxQueueReply bytes.
 func clip(s string) string { return engine.Clip(s, MaxQueueReply) }
 
 func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
@@ -170,11 +172,11 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 	}
 	if len(o.Recipients) > MaxOutbound {
 		return nil, engine.Fail("queue message", engine.KindTooLarge,
-			fmt.Sprintf("a message goes to at most %d remote recipients", MaxOutbound))
+			fmt.Sprintf("a message can have at most %d remote recipients", MaxOutbound))
 	}
 	if len(o.Sender) > directory.MaxRecipient || len(o.EnvelopeID) > MaxEnvelopeID {
 		return nil, engine.Fail("queue message", engine.KindInvalid,
-			"the sender or the envelope id is too long")
+			"the sender address or the envelope ID is too long")
 	}
 	out := &outbound{Sender: o.Sender, EnvelopeID: o.EnvelopeID, Options: o.options(),
 		Account: o.Account, NotBefore: o.NotBefore.UnixMilli()}
@@ -207,7 +209,7 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 	return out, nil
 }
 
-// destinationOf is the domain of an address that is not ours, or its literal.
+// destinationOf returns the domain or address literal of a remote address.
 func destinationOf(address string) (string, error) {
 	at := strings.LastIndexByte(address, '@')
 	if at < 1 || len(address) > directory.MaxRecipient || engine.HasControl(address) ||
@@ -218,7 +220,7 @@ func destinationOf(address string) (string, error) {
 	return directory.RecipientDomain(address[at+1:])
 }
 
-// applyDispatch delivers to mailboxes and queues for others, all or nothing.
+// applyDispatch atomically delivers to local mailboxes and queues the remote recipients.
 func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	if len(b.Accounts) == 0 && b.Outbound == nil {
 		return nil, engine.Fail(opDispatch, engine.KindInvalid, "no recipient")
@@ -282,7 +284,7 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	return out, settleReports(t, b.Reports)
 }
 
-// mayDispatch counts what a message counts against, or refuses it.
+// mayDispatch enforces and updates the submission limits and the record of vacation replies.
 func mayDispatch(t *engine.Tx, b dispatch) error {
 	if b.Submission != nil {
 		if err := countSubmission(t, *b.Submission); err != nil {
@@ -295,7 +297,7 @@ func mayDispatch(t *engine.Tx, b dispatch) error {
 	return nil
 }
 
-// enqueue gives a message its remote recipients, and returns its id in the queue.
+// enqueue adds a message and its remote recipients to the queue and returns its queue ID.
 func enqueue(t *engine.Tx, message, trail int64, b dispatch) (int64, error) {
 	o, size := b.Outbound, b.Content.Size
 	if len(o.Recipients) > MaxOutbound {

@@ -20,7 +20,7 @@ type dispatchAll struct {
 	Messages []dispatch `cbor:"1,keyasint"`
 }
 
-// Layout implements [engine.Layered]: the second one has messages of the third layout.
+// Layout implements [engine.Layered]. Layout n holds dispatch commands of up to layout n+1.
 func (b dispatchAll) Layout() uint8 {
 	layout := uint8(1)
 	for _, m := range b.Messages {
@@ -29,14 +29,14 @@ func (b dispatchAll) Layout() uint8 {
 	return layout
 }
 
-// DeliverAll delivers several messages that one transaction made, say what each group among its
-// recipients gets, all or none: by one command, whose id is made of all of theirs. Where they are
-// more than one command may hold, or a node of an older release is there, each is delivered by
-// itself and an error may leave the first ones delivered: their own ids keep a repetition from
-// doing it twice.
+// DeliverAll delivers the messages of one transaction, such as a copy for each group among its
+// recipients. It normally uses one atomic command, whose request ID is derived from all transaction
+// IDs. If the messages exceed the limits of a command, or the cluster has nodes of an older
+// release, it delivers them one by one. An error may then leave some delivered; their transaction
+// IDs prevent duplicates on a retry.
 func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, error) {
-	// Quotas are read only after a refusal, which is rare. Another delivery may take the room that
-	// was found, hence several attempts.
+	// Quotas are read only after a refusal, which is rare. A concurrent delivery may use up the
+	// free space, hence several attempts.
 	const attempts = 5
 	done, err := s.deliverAll(ctx, all)
 	for n := 1; n < attempts && err != nil && engine.KindOf(err) == engine.KindOverQuota; n++ {
@@ -80,10 +80,10 @@ func (s *Store) deliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 	return done, err
 }
 
-// Batch is deliveries as a command carries them, also one of another part.
+// Batch is a set of deliveries encoded for the log. Commands of other packages can embed it.
 type Batch = dispatchAll
 
-// Batch settles deliveries for a command.
+// Batch encodes deliveries for a command, queueing the copies for full mailboxes where allowed.
 func (s *Store) Batch(ctx context.Context, all []Delivery) (Batch, error) {
 	if len(all) > 0 {
 		if queued, err := s.queueOverflow(ctx, all); err != nil {
@@ -98,7 +98,7 @@ func (s *Store) Batch(ctx context.Context, all []Delivery) (Batch, error) {
 func (s *Store) batch(ctx context.Context, all []Delivery) (Batch, error) {
 	body := Batch{Messages: make([]dispatch, len(all))}
 	for i, d := range all {
-		d, accounts, filings, err := s.arranged(ctx, d)
+		d, accounts, filings, err := s.prepare(ctx, d)
 		if err == nil {
 			body.Messages[i], err = s.dispatchOf(d, accounts, filings)
 		}
@@ -110,7 +110,7 @@ func (s *Store) batch(ctx context.Context, all []Delivery) (Batch, error) {
 	return body, nil
 }
 
-// Apply delivers within a command of another part.
+// Apply performs the deliveries as part of another package's command.
 func (b dispatchAll) Apply(t *engine.Tx) error {
 	_, err := applyDispatchAll(t, b)
 	return err
@@ -128,8 +128,7 @@ func (s *Store) deliverEach(ctx context.Context, all []Delivery) ([]Delivered, e
 	return done, nil
 }
 
-// applyDispatchAll does it for each, or, when one is refused, for none: an error undoes the
-// command.
+// applyDispatchAll delivers all messages or none: an error rolls the command back.
 func applyDispatchAll(t *engine.Tx, b dispatchAll) (any, error) {
 	if len(b.Messages) > MaxDeliveries {
 		return nil, engine.Fail(opDispatch, engine.KindTooLarge,

@@ -12,31 +12,31 @@ import (
 	"trivet/storage/engine"
 )
 
-// maxRevokedTokens bounds the leases that one command takes away.
+// maxRevokedTokens limits the leases that one command revokes.
 const maxRevokedTokens = 100
 
 type (
 	revokeTokens struct {
 		Leases []oldLease `cbor:"1,keyasint"`
-		// when their recipients are to be tried, Unix milliseconds
+		// Next is the time of the next delivery attempt, in Unix milliseconds.
 		Next int64 `cbor:"2,keyasint"`
 	}
-	// oldLease is a lease as it was when it was found too old: one renewed since then stays.
+	// oldLease identifies an expired lease. A lease renewed in the meantime no longer matches
+	// Expires and is not revoked.
 	oldLease struct {
 		Token   int64 `cbor:"1,keyasint"`
 		Expires int64 `cbor:"2,keyasint"`
 	}
 )
 
-// leaseAges says how long each lease has not been renewed, by the time that passed here: a clock
-// that jumps, here or where the lease was taken, must not end what is being sent, because that
-// sends it twice.
+// leaseAges measures how long each lease has gone without renewal. It uses local uptime because a
+// clock jump on any node must not revoke an active lease, which would send a message twice.
 type leaseAges struct {
 	mu   sync.Mutex
 	seen map[oldLease]time.Duration // uptime at which it was first seen with that expiry
 }
 
-// note takes down the leases there are, and returns those seen unchanged for longer than valid.
+// note records the current leases and returns those unchanged for longer than valid.
 func (a *leaseAges) note(leases []oldLease, uptime, valid time.Duration) []oldLease {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -56,9 +56,9 @@ func (a *leaseAges) note(leases []oldLease, uptime, valid time.Duration) []oldLe
 	return over
 }
 
-// ExpireLeases takes leases away that were not renewed for longer than valid, as far as this
-// process has seen: whoever has one renews it more often. Their recipients are due again after a
-// delay, and listed as perhaps duplicates. The leader calls it every few seconds.
+// ExpireLeases revokes the leases that this process has seen go unrenewed for longer than valid.
+// Their recipients become due after delay and are marked as possible duplicates. The leader calls
+// ExpireLeases every few seconds.
 func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (int, error) {
 	var leases []oldLease
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -90,7 +90,7 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 
 func applyRevokeTokens(t *engine.Tx, b revokeTokens) (any, error) {
 	if len(b.Leases) > maxRevokedTokens {
-		return nil, engine.Fail("end leases", engine.KindTooLarge,
+		return nil, engine.Fail("revoke leases", engine.KindTooLarge,
 			fmt.Sprintf("at most %d at a time", maxRevokedTokens))
 	}
 	var tokens []int64
@@ -107,8 +107,8 @@ func applyRevokeTokens(t *engine.Tx, b revokeTokens) (any, error) {
 	return revokeAll(t, tokens, b.Next)
 }
 
-// RevokeOrphans ends the leases of a node that it does not work on, such as one whose answer was
-// lost, as if they had expired. inUse is asked after the leases are read.
+// RevokeOrphans revokes the leases that node holds but does not use, for example because the
+// response to its lease request was lost. It calls inUse after reading the leases.
 func (s *Store) RevokeOrphans(
 	ctx context.Context, node string, inUse func(token uint64) bool,
 ) (n int, err error) {

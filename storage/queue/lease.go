@@ -10,7 +10,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Bounds of what one command of the queue does.
+// Limits on one queue command.
 const (
 	// MaxLeased bounds the recipients that one lease takes.
 	MaxLeased = 1000
@@ -18,7 +18,7 @@ const (
 	MaxResults = 1000
 )
 
-// QueueWant asks a lease for due recipients of one destination.
+// QueueWant requests up to Max due recipients of one destination domain.
 type QueueWant struct {
 	Domain string `cbor:"1,keyasint"`
 	Max    int    `cbor:"2,keyasint"`
@@ -39,9 +39,9 @@ type (
 		Expires int64  `cbor:"2,keyasint"` // Unix milliseconds
 	}
 	revokeLease struct {
-		// all leases of a node that is gone; empty: those that expired
+		// Node selects all leases of a stopped node. If it is empty, expired leases are selected.
 		Node string `cbor:"1,keyasint,omitempty"`
-		// when their recipients are to be tried, Unix milliseconds
+		// Next is the time of the next delivery attempt, in Unix milliseconds.
 		Next int64 `cbor:"2,keyasint"`
 	}
 	record struct {
@@ -50,9 +50,9 @@ type (
 	}
 )
 
-// LeaseQueue takes due recipients of some destinations for a node, for a time. The token fences:
-// what is recorded under it is refused once the lease was lost. No recipients were due any more:
-// the token is 0.
+// LeaseQueue leases due recipients to node for the duration valid. It returns a fencing token:
+// results recorded with the token are refused once the lease is lost. The token is 0 if no
+// recipient was due.
 func (s *Store) LeaseQueue(
 	ctx context.Context, node string, wants []QueueWant, valid time.Duration,
 ) (token uint64, count int, err error) {
@@ -65,7 +65,7 @@ func (s *Store) LeaseQueue(
 func applyLease(t *engine.Tx, b lease) (any, error) {
 	if b.Node == "" || b.Expires <= t.At {
 		return nil,
-			engine.Fail("lease recipients", engine.KindInvalid, "a lease has a node and lasts")
+			engine.Fail("lease recipients", engine.KindInvalid, "the node or a future expiry is missing")
 	}
 	count := 0
 	for _, w := range b.Wants {
@@ -95,7 +95,7 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 	return leased{t.Index, count}, err
 }
 
-// settleDestination finds anew when a domain is next due.
+// settleDestination recomputes when a domain is next due.
 func settleDestination(t *engine.Tx, domain string) error {
 	var next int64
 	found := false
@@ -115,7 +115,7 @@ func settleDestination(t *engine.Tx, domain string) error {
 	return err
 }
 
-// RenewLeases makes all leases that a node still has last longer, and returns how many.
+// RenewLeases extends all leases of node and returns their number.
 func (s *Store) RenewLeases(ctx context.Context, node string, valid time.Duration) (int, error) {
 	var n int
 	_, err := s.engine.Propose(ctx, kindRenewLease, nil,
@@ -128,9 +128,9 @@ func applyRenewLease(t *engine.Tx, b renewLease) (any, error) {
 		b.Expires, b.Node)
 }
 
-// RevokeLeases takes a node's leases away, because the node is known to have stopped. Their
-// recipients are due again after a delay, and listed as perhaps duplicates: how far the node got is
-// not known. It returns how many there were.
+// RevokeLeases revokes the leases of a node that is known to have stopped, and returns the number
+// of recipients affected. They become due after delay and are marked as possible duplicates,
+// because the node may already have sent to them.
 func (s *Store) RevokeLeases(ctx context.Context, node string, delay time.Duration) (int, error) {
 	n := 0
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -147,8 +147,8 @@ func (s *Store) RevokeLeases(ctx context.Context, node string, delay time.Durati
 	return n, err
 }
 
-// lost is a recipient whose lease is taken away.
-type lost struct {
+// revokedRecipient is a recipient whose lease is being revoked.
+type revokedRecipient struct {
 	id, queue       int64
 	address, domain string
 	node            string
@@ -156,7 +156,7 @@ type lost struct {
 
 func applyRevokeLease(t *engine.Tx, b revokeLease) (any, error) {
 	where, arg := "node = ?", any(b.Node)
-	if b.Node == "" { // releases before level 3 ended by their clocks what had expired
+	if b.Node == "" { // releases before level 3 expire leases by wall clock
 		where, arg = "expires < ?", t.At
 	}
 	var tokens []int64
@@ -171,7 +171,7 @@ func applyRevokeLease(t *engine.Tx, b revokeLease) (any, error) {
 	return revokeAll(t, tokens, b.Next)
 }
 
-// revokeAll gives the recipients of some leases back.
+// revokeAll returns the recipients of the given leases to the queue.
 func revokeAll(t *engine.Tx, tokens []int64, next int64) (count int, err error) {
 	for _, token := range tokens {
 		n, err := revoke(t, token, next)
@@ -183,12 +183,12 @@ func revokeAll(t *engine.Tx, tokens []int64, next int64) (count int, err error) 
 	return count, nil
 }
 
-// revoke gives the recipients of one lease back.
+// revoke returns the recipients of one lease to the queue.
 func revoke(t *engine.Tx, token, next int64) (int, error) {
-	var all []lost
+	var all []revokedRecipient
 	err := t.DB.Rows(`SELECT id, queue_id, address, domain, node FROM queue_recipient
 		WHERE lease = ? AND lease <> 0 ORDER BY id`, func(st *sqlite.Stmt) bool {
-		all = append(all, lost{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
+		all = append(all, revokedRecipient{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
 			st.ColumnText(3), st.ColumnText(4)})
 		return true
 	}, token)
@@ -224,7 +224,7 @@ func settleDestinations(t *engine.Tx, domains []string) error {
 	return nil
 }
 
-// addEventOf adds a step to the way of a message in the queue.
+// addEventOf adds an event to the trace of a queued message.
 func addEventOf(t *engine.Tx, queue int64, e Event) error {
 	var trail int64
 	found, err := t.DB.Row("SELECT trail FROM queue_message WHERE id = ?", func(st *sqlite.Stmt) {

@@ -11,25 +11,25 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxQueuePage bounds what one listing of the queue returns.
+// MaxQueuePage limits the entries in one page of a queue listing.
 const MaxQueuePage = 1000
 
-// QueueChanged receives after changes that may have left something to send, or to report, on this
-// node's state. It is for one receiver.
+// QueueChanged returns a channel that signals when this node's state may have new mail or reports
+// to send. It supports only one receiver.
 func (s *Store) QueueChanged() <-chan struct{} { return s.queued.Changed() }
 
-// QueueRetries grows on every node when an operator changes the queue, say to have recipients tried
-// again: what a node remembers of destinations that failed does not count then.
+// QueueRetries returns a counter that increases on every node when an administrator changes the
+// queue. A node then discards its cached destination failures.
 func (s *Store) QueueRetries() uint64 { return s.retried.Load() }
 
-// QueueDestination is a domain with recipients to be tried.
+// QueueDestination is a domain with recipients awaiting delivery.
 type QueueDestination struct {
 	Domain string
-	Next   time.Time // when the first of them is to be tried
+	Next   time.Time // earliest next attempt of its recipients
 }
 
-// QueueDestinations returns the destinations that are due by now, after the one given (zero: from
-// the start), in the order of their times.
+// QueueDestinations returns up to limit destinations that are due at now, ordered by due time. It
+// starts behind after, or at the beginning if after is zero.
 func (s *Store) QueueDestinations(
 	ctx context.Context, now time.Time, after QueueDestination, limit int,
 ) ([]QueueDestination, error) {
@@ -63,7 +63,7 @@ func (s *Store) QueueBacklog(
 	return n, engine.ReadError("count due recipients", err)
 }
 
-// recipientColumns are what scanRecipient reads.
+// recipientColumns lists the columns that scanRecipient reads.
 const recipientColumns = `r.id, r.queue_id, r.address, r.domain, r.original, r.notify, r.state,
 	r.attempts, r.next, r.lease, r.notice, r.told,
 	r.doubtful, r.attempted, r.node, r.remote, r.reply`
@@ -82,7 +82,7 @@ func scanRecipient(st *sqlite.Stmt) QueueRecipient {
 	return r
 }
 
-// messageColumns are what scanQueueMessage reads, from column on.
+// messageColumns lists the columns that scanQueueMessage reads.
 const messageColumns = `m.id, m.message_id, m.sender, m.envelope_id, m.options, m.account_id,
 	m.size, m.created, m.pending,
 	ifnull((SELECT name FROM trail WHERE id = m.trail), '')`
@@ -99,9 +99,8 @@ func scanQueueMessage(st *sqlite.Stmt, col int) QueueMessage {
 		TraceID: st.ColumnText(col + 9)}
 }
 
-// LeasedRecipients returns what a lease holds of a destination, in the order of their messages.
-// (That a token is not 0 is said in words, here and elsewhere, because the index on leases, which
-// leaves 0 out, is used only then.)
+// LeasedRecipients returns the recipients in domain that a lease holds, ordered by message. This
+// query and others include "lease <> 0" so that SQLite uses the partial index on leases.
 func (s *Store) LeasedRecipients(
 	ctx context.Context, token uint64, domain string,
 ) ([]QueueRecipient, error) {
@@ -117,7 +116,7 @@ func (s *Store) LeasedRecipients(
 	return found, engine.ReadError("read leased recipients", err)
 }
 
-// QueueMessage reads a message of the queue. KindNotFound: there is none.
+// QueueMessage returns a queued message, or an error of KindNotFound.
 func (s *Store) QueueMessage(ctx context.Context, id int64) (QueueMessage, error) {
 	var m QueueMessage
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -132,8 +131,8 @@ func (s *Store) QueueMessage(ctx context.Context, id int64) (QueueMessage, error
 	return m, engine.ReadError("read queued message", err)
 }
 
-// QueueNotices returns messages of which the sender is to get a report, with the recipients that it
-// is to be of, at most limit of each.
+// QueueNotices returns up to limit recipients that need a delivery status notification, grouped by
+// the queue ID of their message.
 func (s *Store) QueueNotices(ctx context.Context, limit int) (map[int64][]QueueRecipient, error) {
 	found := map[int64][]QueueRecipient{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -147,21 +146,21 @@ func (s *Store) QueueNotices(ctx context.Context, limit int) (map[int64][]QueueR
 	return found, engine.ReadError("find reports to send", err)
 }
 
-// QueueFilter chooses recipients of the queue; its zero value all of them.
+// QueueFilter selects queued recipients. The zero value selects all.
 type QueueFilter struct {
-	Queue          int64       `json:"queue,omitempty"`           // of this message
-	ID             int64       `json:"id,omitempty"`              // this one
-	Domain         string      `json:"domain,omitempty"`          // to this destination
-	Sender         string      `json:"sender,omitempty"`          // from this address
-	Address        string      `json:"address,omitempty"`         // to this address
-	State          *QueueState `json:"state,omitempty"`           // in this state
-	MaybeDuplicate bool        `json:"maybe_duplicate,omitempty"` // perhaps sent twice
-	After          int64       `json:"after,omitempty"`           // with greater ids: the next page
-	// at most so many; 0 or more than [MaxQueuePage]: that
+	Queue          int64       `json:"queue,omitempty"`           // message ID
+	ID             int64       `json:"id,omitempty"`              // recipient ID
+	Domain         string      `json:"domain,omitempty"`          // destination
+	Sender         string      `json:"sender,omitempty"`          // envelope sender
+	Address        string      `json:"address,omitempty"`         // recipient
+	State          *QueueState `json:"state,omitempty"`           // delivery state
+	MaybeDuplicate bool        `json:"maybe_duplicate,omitempty"` // possibly sent twice
+	After          int64       `json:"after,omitempty"`           // last ID of the previous page
+	// Limit is the page size. It defaults to, and is capped at, [MaxQueuePage].
 	Limit int `json:"limit,omitempty"`
-	// only the mail of these hosted domains, separated by spaces
+	// Within restricts the result to mail of these hosted domains, separated by spaces.
 	Within string `json:"within,omitempty"`
-	// only what this account has submitted, whatever the sender
+	// Account restricts the result to mail that this account submitted, with any sender.
 	Account int64 `json:"-"`
 }
 
@@ -171,7 +170,8 @@ type QueueEntry struct {
 	Message QueueMessage `json:"message"`
 }
 
-// where is the filter as SQL: every text is constant, so that statements are few.
+// where returns the filter as an SQL condition and its arguments. Values are always bound, which
+// keeps the number of distinct statements small.
 func (f QueueFilter) where() (string, []any) {
 	conditions := []string{"r.id > ?"}
 	args := []any{f.After}
@@ -205,12 +205,12 @@ func (f QueueFilter) where() (string, []any) {
 	if f.MaybeDuplicate {
 		add("r.doubtful <> 0")
 	} else if f.ID == 0 && f.Queue == 0 {
-		add("(r.state < 3 OR r.notice <> 0)") // what is done is listed as perhaps a duplicate only
+		add("(r.state < 3 OR r.notice <> 0)") // hide finished recipients
 	}
 	return strings.Join(conditions, " AND "), args
 }
 
-// ListQueue returns recipients by their ids, a page at a time.
+// ListQueue returns a page of queued recipients, ordered by ID.
 func (s *Store) ListQueue(ctx context.Context, f QueueFilter) ([]QueueEntry, error) {
 	where, args := f.where()
 	limit := f.Limit
@@ -229,17 +229,17 @@ func (s *Store) ListQueue(ctx context.Context, f QueueFilter) ([]QueueEntry, err
 	return found, engine.ReadError("list the queue", err)
 }
 
-// QueueTotals are the figures of the queue.
+// QueueTotals holds the number of queued recipients in each state.
 type QueueTotals struct {
 	Due            int       `json:"due"`
 	Leased         int       `json:"leased"`
 	Held           int       `json:"held"`
-	Reports        int       `json:"reports"` // recipients whose sender is to get a report
+	Reports        int       `json:"reports"` // awaiting a status notification
 	MaybeDuplicate int       `json:"maybe_duplicate"`
-	Oldest         time.Time `json:"oldest,omitzero"` // when the oldest message came
+	Oldest         time.Time `json:"oldest,omitzero"` // arrival of the oldest message
 }
 
-// QueueTotals counts the queue.
+// QueueTotals counts the queued recipients.
 func (s *Store) QueueTotals(ctx context.Context) (QueueTotals, error) {
 	var q QueueTotals
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
@@ -260,7 +260,7 @@ func (s *Store) QueueTotals(ctx context.Context) (QueueTotals, error) {
 	return q, engine.ReadError("count the queue", err)
 }
 
-// QueueTotalsWithin counts the mail of some domains, as [QueueFilter.Within] names them.
+// QueueTotalsWithin counts the queued recipients of domains, given as in [QueueFilter.Within].
 func (s *Store) QueueTotalsWithin(ctx context.Context, domains string) (q QueueTotals, err error) {
 	if domains == "" {
 		return s.QueueTotals(ctx)

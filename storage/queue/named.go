@@ -8,15 +8,15 @@ import (
 	"trivet/storage/engine"
 )
 
-// Named is a part of a message as its sender may know it: without the targets of aliases and
-// forwards and the members of groups.
+// Named lists the recipients of a message that its sender may see. It omits group members and the
+// targets of aliases and forwards.
 type Named struct {
-	// Delivered are the addresses here that took the message, for themselves or for others.
+	// Delivered lists the local addresses that accepted the message, including aliases and groups.
 	Delivered []string
 	Queued    []string
 }
 
-// Named returns the recipients of the part that the sender wrote.
+// Named returns the recipients that the sender addressed directly.
 func (r *TrailRow) Named(c *engine.Conn) (n Named, err error) {
 	written := lines(r.sentTo)
 	if r.onFor != "" { // a copy for a group, a forward or a rule
@@ -31,8 +31,8 @@ func (r *TrailRow) Named(c *engine.Conn) (n Named, err error) {
 	return n, nil
 }
 
-// namedQueued returns the queued recipients that the sender wrote. Older releases left those
-// elsewhere out of written.
+// namedQueued returns the queued recipients that the sender addressed directly. In traces from
+// older releases, written lacks the remote recipients.
 func (r *TrailRow) namedQueued(c *engine.Conn, written []string) (named []string, err error) {
 	isWritten, forwarded, seen := lowerSet(written), map[string]bool{}, map[string]bool{}
 	for _, line := range lines(r.forwards) {

@@ -12,24 +12,24 @@ import (
 
 // Limits of the outbox.
 const (
-	MaxOutbox        = 100 // messages of one account that wait
-	MaxOutboxProblem = 500 // bytes of why a message was not sent
+	MaxOutbox        = 100 // pending messages per account
+	MaxOutboxProblem = 500 // bytes in the reason for a failure
 )
 
-// Outgoing is a message that is about to be sent: it lies among the drafts until then, and can be
-// taken back.
+// Outgoing is a message scheduled for sending. Until it is due, it stays in the drafts mailbox and
+// can be recalled.
 type Outgoing struct {
 	ID      int64
 	Account int64
-	Mailbox int64 // of the message
+	Mailbox int64 // mailbox that holds the draft
 	UID     uint32
 	Due     time.Time
-	// Source is the message that it answers or forwards, which gets SourceFlag (\Answered or a
-	// keyword) when it is sent; SourceUID 0: none.
+	// SourceMailbox and SourceUID identify the message being answered or forwarded; SourceUID is 0
+	// if there is none. It receives SourceFlag (\Answered or a keyword) after sending.
 	SourceMailbox int64
 	SourceUID     uint32
 	SourceFlag    string
-	Problem       string // why it was refused; empty: it was not
+	Problem       string // why sending was refused, if it was
 	Claimed       bool   // a node has begun to send it
 }
 
@@ -45,19 +45,19 @@ type (
 	}
 	claimOutbox struct {
 		ID    int64 `cbor:"1,keyasint"`
-		Stale int64 `cbor:"2,keyasint"` // a claim before this is given up, Unix milliseconds
+		Stale int64 `cbor:"2,keyasint"` // earlier claims are void; Unix milliseconds
 	}
 	endOutbox struct {
 		ID int64 `cbor:"1,keyasint"`
-		// 0: whoever claimed it; else its owner, who takes it back
+		// Account is the owner who recalls the message, or 0 when the sending node ends it.
 		Account   int64  `cbor:"2,keyasint,omitempty"`
 		Problem   string `cbor:"3,keyasint,omitempty"`
-		Unclaimed bool   `cbor:"4,keyasint,omitempty"` // only if no node has begun
+		Unclaimed bool   `cbor:"4,keyasint,omitempty"` // only if no node has claimed it
 	}
 )
 
-// PutOutbox has a message of a mailbox sent when its time comes. KindNotFound: it is not there;
-// KindExists: it is about to be sent already.
+// PutOutbox schedules a draft for sending and returns its outbox ID. It fails with KindNotFound if
+// the draft does not exist and with KindExists if it is already scheduled.
 func (s *Store) PutOutbox(ctx context.Context, o Outgoing) (int64, error) {
 	var id int64
 	_, err := s.engine.Propose(ctx, kindPutOutbox, nil, putOutbox{o.Account, o.Mailbox, o.UID,
@@ -65,23 +65,23 @@ func (s *Store) PutOutbox(ctx context.Context, o Outgoing) (int64, error) {
 	return id, err
 }
 
-// ClaimOutbox says that a message is being sent now: it cannot be taken back any more.
-// KindNotFound: it was; KindExists: another node is at it, unless it began longer ago than patience
-// and is taken for dead.
-func (s *Store) ClaimOutbox(ctx context.Context, id int64, patience time.Duration) error {
+// ClaimOutbox marks a message as being sent, after which it cannot be recalled. It fails with
+// KindNotFound if the message was recalled, and with KindExists if another node claimed it less
+// than timeout ago.
+func (s *Store) ClaimOutbox(ctx context.Context, id int64, timeout time.Duration) error {
 	return s.engine.Decide(ctx, kindClaimOutbox,
-		claimOutbox{id, s.engine.Now().Add(-patience).UnixMilli()})
+		claimOutbox{id, s.engine.Now().Add(-timeout).UnixMilli()})
 }
 
-// EndOutbox takes a message out of the outbox because it is sent, or, with a problem, keeps it
-// there for its owner to see.
+// EndOutbox removes a sent message from the outbox. If problem is not empty, the message stays in
+// the outbox with that reason for its owner to see.
 func (s *Store) EndOutbox(ctx context.Context, id int64, problem string) error {
 	return s.engine.Decide(ctx, kindEndOutbox,
 		endOutbox{ID: id, Problem: clip(problem[:min(len(problem), MaxOutboxProblem)])})
 }
 
-// RecallOutbox takes a message of an account back before it is sent, or clears one away that was
-// refused. KindNotFound: it is sent.
+// RecallOutbox cancels an account's scheduled message or removes one that was refused. It fails
+// with KindNotFound if sending has already begun.
 func (s *Store) RecallOutbox(ctx context.Context, account, id int64) error {
 	return s.engine.Decide(ctx, kindEndOutbox, endOutbox{ID: id, Account: account, Unclaimed: true})
 }
@@ -108,13 +108,13 @@ func (s *Store) outgoing(ctx context.Context, where string, args ...any) ([]Outg
 	return list, engine.ReadError("read the outbox", err)
 }
 
-// DueOutbox lists messages whose time has come, the earliest first.
+// DueOutbox lists the messages that are due at now, earliest first.
 func (s *Store) DueOutbox(ctx context.Context, now time.Time, limit int) ([]Outgoing, error) {
 	return s.outgoing(ctx, "due <= ? AND problem = '' ORDER BY due, id LIMIT ?",
 		now.UnixMilli(), limit)
 }
 
-// Outbox lists the messages of an account that wait or were refused.
+// Outbox lists an account's scheduled and refused messages.
 func (s *Store) Outbox(ctx context.Context, account int64) ([]Outgoing, error) {
 	return s.outgoing(ctx, "account_id = ? ORDER BY id", account)
 }
@@ -128,7 +128,7 @@ func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 		return nil, err
 	}
 	if !there {
-		return nil, engine.Fail(op, engine.KindNotFound, "the draft is gone")
+		return nil, engine.Fail(op, engine.KindNotFound, "the draft no longer exists")
 	}
 	if _, err := t.DB.Row("SELECT count(*) FROM outbox WHERE account_id = ?",
 		func(st *sqlite.Stmt) { waiting = st.ColumnInt(0) }, b.Account); err != nil {
@@ -136,7 +136,7 @@ func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 	}
 	if waiting >= MaxOutbox {
 		return nil, engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("at most %d messages wait to be sent", MaxOutbox))
+			fmt.Sprintf("at most %d messages can be scheduled", MaxOutbox))
 	}
 	known, err := t.DB.Row("SELECT 1 FROM outbox WHERE mailbox_id = ? AND uid = ?",
 		nil, b.Mailbox, b.UID)
@@ -144,7 +144,7 @@ func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 		return nil, err
 	}
 	if known {
-		return nil, engine.Fail(op, engine.KindExists, "it is about to be sent already")
+		return nil, engine.Fail(op, engine.KindExists, "the message is already scheduled")
 	}
 	id := t.NewID()
 	_, err = t.DB.Exec(`INSERT INTO outbox (id, account_id, mailbox_id, uid, due, claimed,
@@ -162,9 +162,9 @@ func applyClaimOutbox(t *engine.Tx, b claimOutbox) (any, error) {
 	case err != nil:
 		return nil, err
 	case !found:
-		return nil, engine.Fail("send", engine.KindNotFound, "it was taken back")
+		return nil, engine.Fail("send", engine.KindNotFound, "the message was recalled")
 	case claimed > b.Stale:
-		return nil, engine.Fail("send", engine.KindExists, "another node is at it")
+		return nil, engine.Fail("send", engine.KindExists, "another node is sending the message")
 	}
 	_, err = t.DB.Exec("UPDATE outbox SET claimed = ? WHERE id = ?", t.At, b.ID)
 	return nil, err
@@ -186,7 +186,7 @@ func applyEndOutbox(t *engine.Tx, b endOutbox) (any, error) {
 		n, err = t.DB.Exec("DELETE FROM outbox WHERE "+where, args...)
 	}
 	if err == nil && n == 0 && b.Account != 0 {
-		err = engine.Fail("take back", engine.KindNotFound, "it is sent")
+		err = engine.Fail("recall message", engine.KindNotFound, "it has already been sent")
 	}
 	return nil, err
 }

@@ -12,36 +12,37 @@ import (
 	"trivet/storage/spam"
 )
 
-// Overflow lets the copy for a full mailbox wait in the queue, so that it holds up no other
-// recipient. The proposer moves such accounts among the queued recipients; apply knows nothing of it.
+// Overflow queues the copy for a full mailbox so that it does not block other recipients. The
+// proposer moves such accounts to the queued recipients, so apply needs no special case.
 type Overflow struct {
-	// Always queues copies even if nobody gets the message now. Otherwise that case is refused,
-	// which tells the sender.
+	// Always queues copies even if no recipient can accept the message now. Otherwise such a
+	// delivery is refused, which informs the sender.
 	Always bool
-	// Notify has the reports that the sender wants, for the accounts that it may hear about. The
-	// postmaster gets those about all others.
+	// Notify holds the sender's notification options for the accounts that may be disclosed to the
+	// sender. Reports about other accounts go to the postmaster.
 	Notify map[int64]Notify
 	// Silent sends no reports at all, so that a report to the postmaster causes no further one.
 	Silent bool
 }
 
-// MailboxFull begins the reply that is recorded of a copy that still finds no room.
+// MailboxFull is the prefix of the reply recorded when a mailbox is still over quota.
 const MailboxFull = "452 4.2.2"
 
-// Mailbox reports whether the recipient is an account here whose copy waits for room.
+// Mailbox reports whether the recipient is a local account whose copy was queued because its
+// mailbox was full.
 func (r QueueRecipient) Mailbox() bool { return r.Notify&flagMailbox != 0 }
 
-// Junk reports whether such a copy goes to the account's mailbox for junk.
+// Junk reports whether a copy queued for a full mailbox belongs in the Junk mailbox.
 func (r QueueRecipient) Junk() bool { return r.Notify&flagJunk != 0 }
 
-// quotas are accounts by id, with what they would use after the copies taken so far.
+// quotas maps IDs to accounts, with usage that includes the copies counted so far.
 type quotas map[int64]*directory.Account
 
 // take counts a copy against an account's quota, and reports whether it fits.
 func (q quotas) take(c *engine.Conn, account, size int64) (bool, error) {
 	a := q[account]
 	if a == nil {
-		a = &directory.Account{ID: account} // one that is gone has room: apply refuses it
+		a = &directory.Account{ID: account} // a deleted account passes here; apply refuses it
 		_, err := c.Row(`SELECT address, quota_bytes, quota_messages, used_bytes, used_messages
 			FROM account WHERE id = ?`, func(st *sqlite.Stmt) {
 			a.Address, a.QuotaBytes, a.QuotaMessages = st.ColumnText(0), st.ColumnInt64(1),
@@ -61,9 +62,9 @@ func (q quotas) take(c *engine.Conn, account, size int64) (bool, error) {
 }
 
 // queueOverflow returns the deliveries with the copies for full mailboxes queued. It returns nil if
-// they are to be refused.
+// the deliveries must be refused.
 func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, error) {
-	out, room, accepted := slices.Clone(all), quotas{}, false
+	out, usage, accepted := slices.Clone(all), quotas{}, false
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		for i, d := range all {
 			if d.Overflow == nil {
@@ -71,16 +72,16 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 			}
 			out[i].Recipients = nil
 			for _, id := range slices.Compact(slices.Sorted(slices.Values(d.Recipients))) {
-				switch fits, err := room.take(c, id, d.Content.Size()); {
+				switch fits, err := usage.take(c, id, d.Content.Size()); {
 				case err != nil:
 					return err
 				case fits:
 					out[i].Recipients = append(out[i].Recipients, id)
 				default:
-					out[i].Outbound = out[i].withWaiting(room[id])
+					out[i].Outbound = out[i].withWaiting(usage[id])
 				}
 			}
-			accepted = accepted || d.Overflow.Always || len(out[i].Recipients) > 0 || d.leaves()
+			accepted = accepted || d.Overflow.Always || len(out[i].Recipients) > 0 || d.queuesMail()
 		}
 		return nil
 	})
@@ -90,13 +91,13 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 	return out, nil
 }
 
-// leaves reports whether the delivery queues the message for somebody.
-func (d Delivery) leaves() bool {
+// queuesMail reports whether the delivery has a recipient that is still to be delivered to.
+func (d Delivery) queuesMail() bool {
 	return d.Outbound != nil && slices.ContainsFunc(d.Outbound.Recipients,
 		func(r OutboundRecipient) bool { return !r.Delivered })
 }
 
-// withWaiting returns a copy of d.Outbound that has an account among its recipients.
+// withWaiting returns a copy of d.Outbound with account a added as a queued recipient.
 func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 	var o Outbound
 	if d.Outbound != nil {
@@ -115,7 +116,7 @@ func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 	case notify == 0:
 		notify = NotifyFailure | NotifyDelay
 	}
-	// A report of success has to wait, too.
+	// A success notification must also wait for the delivery.
 	o.Recipients = slices.DeleteFunc(slices.Clone(o.Recipients), func(r OutboundRecipient) bool {
 		return r.Delivered && strings.EqualFold(r.Address, a.Address)
 	})
@@ -124,7 +125,7 @@ func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 	return &o
 }
 
-// RetryMailboxes makes the waiting copies due for which there is room by now, the oldest first.
+// RetryMailboxes makes the queued copies due that now fit their mailbox's quota, oldest first.
 func (s *Store) RetryMailboxes(ctx context.Context) error {
 	var due []int64
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -139,17 +140,17 @@ func (s *Store) RetryMailboxes(ctx context.Context) error {
 					st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)})
 				return true
 			}, s.engine.Now().UnixMilli(), int64(flagMailbox), MailboxFull)
-		room := quotas{}
+		usage := quotas{}
 		for i := 0; i < len(waiting) && err == nil; i++ {
 			var fits bool
-			if fits, err = room.take(c, waiting[i].account, waiting[i].size); fits {
+			if fits, err = usage.take(c, waiting[i].account, waiting[i].size); fits {
 				due = append(due, waiting[i].id)
 			}
 		}
 		return err
 	})
 	if err != nil {
-		return engine.ReadError("find mail that waits for room", err)
+		return engine.ReadError("find mail queued for full mailboxes", err)
 	}
 	_, err = s.ChangeQueue(ctx, QueueRetry, due)
 	return err

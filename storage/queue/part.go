@@ -7,10 +7,10 @@ import (
 
 const (
 	queueChanged engine.Topic = "queue"       // there may be something to send
-	retryWanted  engine.Topic = "queue retry" // an operator wants it tried now
+	retryWanted  engine.Topic = "queue retry" // an administrator asked for a retry
 )
 
-// Store reads and changes the queue, and delivers.
+// Store delivers messages and manages the mail queue.
 type Store struct {
 	engine    *engine.Engine
 	mailboxes *mailbox.Store
@@ -19,7 +19,7 @@ type Store struct {
 	leases          leaseAges
 }
 
-// New registers this part of the state.
+// New registers the queue's schema and commands with e and returns the Store.
 func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	s := &Store{
 		engine:    e,
@@ -41,7 +41,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	return s
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindDeliver = engine.Declare(&commands, 33, applyDeliver).Since(1)

@@ -10,9 +10,9 @@ import (
 	"trivet/storage/engine"
 )
 
-// RecordQueue records what became of recipients, at most [MaxResults]. It returns those that were
-// refused because their lease was lost or superseded. request identifies the call: the same one
-// again has no further effect.
+// RecordQueue records up to [MaxResults] delivery results. It returns the recipients whose results
+// were refused because their lease was lost or superseded. Repeating a call with the same request
+// ID has no effect.
 func (s *Store) RecordQueue(
 	ctx context.Context, request []byte, node string, results []QueueResult,
 ) (refused []int64, err error) {
@@ -41,17 +41,17 @@ func applyRecord(t *engine.Tx, b record) (any, error) {
 	return refused, r.finish()
 }
 
-// recording is one command that records results.
+// recording collects the bookkeeping of one command that changes queued recipients.
 type recording struct {
 	*engine.Tx
 	node    string
 	tokens  []uint64
 	domains []string
-	order   []int64       // queue ids that may have nothing left to do
-	done    map[int64]int // how many recipients of each are done
+	order   []int64       // queue IDs of messages that may be finished
+	done    map[int64]int // finished recipients by queue ID
 }
 
-// result records one, unless its lease is not held any more.
+// result records one delivery result. It returns false if the lease is no longer held.
 func (r *recording) result(q QueueResult) (bool, error) {
 	var queue, trail int64
 	var address, domain string
@@ -99,8 +99,7 @@ func (r *recording) result(q QueueResult) (bool, error) {
 	return true, err
 }
 
-// close ends a recipient of which nothing is left to do. One that was perhaps sent twice stays to
-// be listed.
+// close deletes a finished recipient. A possible duplicate is kept so that it can be listed.
 func (r *recording) close(recipient, queue int64, doubtful bool) error {
 	r.order = append(r.order, queue)
 	r.done[queue]++
@@ -111,7 +110,7 @@ func (r *recording) close(recipient, queue int64, doubtful bool) error {
 	return err
 }
 
-// finish settles leases, destinations and messages.
+// finish deletes empty leases and messages and updates the due times of destinations.
 func (r *recording) finish() error {
 	for _, token := range r.tokens {
 		_, err := r.DB.Exec(`DELETE FROM queue_lease WHERE token = ?1 AND NOT EXISTS (SELECT 1
@@ -136,7 +135,7 @@ func (r *recording) finish() error {
 	return dropEmptyMessages(r.Tx, r.order)
 }
 
-// countDone counts recipients that are done, and gives the content back after the last.
+// countDone subtracts n from a message's pending recipients and releases its content at zero.
 func countDone(t *engine.Tx, queue int64, n int) error {
 	var pending, message int64
 	_, err := t.DB.Row(`UPDATE queue_message SET pending = pending - ? WHERE id = ?
@@ -154,7 +153,7 @@ func countDone(t *engine.Tx, queue int64, n int) error {
 	return err
 }
 
-// dropEmptyMessages deletes those of the messages that have no recipient left.
+// dropEmptyMessages deletes the messages in ids that have no recipients left.
 func dropEmptyMessages(t *engine.Tx, ids []int64) error {
 	slices.Sort(ids)
 	for _, id := range slices.Compact(ids) {
@@ -167,8 +166,8 @@ func dropEmptyMessages(t *engine.Tx, ids []int64) error {
 	return nil
 }
 
-// settleReports marks recipients as reported to their sender, who gets the report by this same
-// command; a report that went out already is refused.
+// settleReports marks recipients as reported, in the command that delivers the status notification.
+// It refuses a notification that was already sent.
 func settleReports(t *engine.Tx, reports []reported) error {
 	r := &recording{Tx: t, done: map[int64]int{}}
 	for _, b := range reports {
@@ -186,7 +185,7 @@ func settleReports(t *engine.Tx, reports []reported) error {
 			return err
 		}
 		if !found {
-			return engine.Fail("report", engine.KindExists, "the sender has got this report")
+			return engine.Fail("report", engine.KindExists, "this report was already sent")
 		}
 		if err := addEventOf(t, queue, Event{At: time.UnixMilli(t.At), Kind: EventReported,
 			Address: address, Text: noticeText(b.Notice)}); err != nil {

@@ -14,9 +14,9 @@ const (
 	ViaPostmasterReport = "report to the postmaster"
 )
 
-// checkReported returns an event of [EventReported] as one of [EventNotice] unless the report has
-// reached the sender. Apply records the event when the report is made, and that may still have to
-// pass the queue. The report's trail is from the same command, so it is the last before the event.
+// checkReported changes an [EventReported] to [EventNotice] unless the report has reached the
+// sender. Apply records the event when the report is created, but the report may still be queued.
+// The same command creates the report's trace, so that trace is the last before the event.
 func checkReported(c *engine.Conn, id int64, e Event) (Event, error) {
 	var report TrailRow
 	_, err := c.Row("SELECT "+TrailColumns+" FROM trail t WHERE t.id < ? AND t.id >= ? "+
@@ -38,7 +38,8 @@ func checkReported(c *engine.Conn, id int64, e Event) (Event, error) {
 	return e, err
 }
 
-// undelivered says why no queued recipient has the message; empty: one has it.
+// undelivered describes why the message has reached none of its queued recipients. It returns "" if
+// it has reached one.
 func (r *TrailRow) undelivered(c *engine.Conn) (string, error) {
 	sent, ended := 0, 0
 	_, err := c.Row("SELECT total(kind = ?), total(kind IN (?, ?)) FROM event WHERE trail = ?",

@@ -9,29 +9,29 @@ import (
 	"trivet/storage/engine"
 )
 
-// Bounds of the tables.
+// Limits on routes and cached MTA-STS policies.
 const (
 	MaxRoutes      = 1000
-	MaxSTSPolicy   = 64 << 10 // octets of one policy (RFC 8461 section 3.3)
-	maxSTSPolicies = 10_000   // what expires first goes first
+	MaxSTSPolicy   = 64 << 10 // bytes in one policy (RFC 8461 section 3.3)
+	maxSTSPolicies = 10_000   // the earliest to expire are evicted first
 )
 
-// QueueRoute is a host that takes mail for a domain instead of its MX.
+// QueueRoute names a relay host that receives a domain's mail instead of its MX hosts.
 type QueueRoute struct {
-	Domain string `json:"domain" cbor:"1,keyasint"` // "*": all that have no route of their own
+	Domain string `json:"domain" cbor:"1,keyasint"` // "*" is the default route
 	Host   string `json:"host" cbor:"2,keyasint,omitempty"`
 	Port   uint16 `json:"port" cbor:"3,keyasint,omitempty"`
-	// "verify", "starttls" (whoever it is) or "none"
+	// TLS is "verify", "starttls" (the certificate is not checked) or "none".
 	TLS      string `json:"tls" cbor:"4,keyasint,omitempty"`
 	User     string `json:"user,omitempty" cbor:"5,keyasint,omitempty"`
 	Password string `json:"-" cbor:"6,keyasint,omitempty"`
-	// Sender: Domain is that of senders; the host takes all that they send elsewhere.
+	// Sender makes the route apply to all outbound mail from Domain instead of mail to it.
 	Sender bool `json:"sender,omitempty" cbor:"-"`
 }
 
 var routeTLS = [...]string{"verify", "starttls", "none"}
 
-// SetRoute makes a route or replaces it.
+// SetRoute creates or replaces a route.
 func (s *Store) SetRoute(ctx context.Context, r QueueRoute) error {
 	domain, err := routeDomain(r.Domain, r.Sender)
 	if err != nil {
@@ -57,8 +57,8 @@ func (s *Store) SetRoute(ctx context.Context, r QueueRoute) error {
 	return s.engine.Decide(ctx, routeKind(r.Sender), r)
 }
 
-// RemoveRoute removes a route, of a destination or of a domain's senders. KindNotFound: there is
-// none.
+// RemoveRoute removes a destination route or, if sender is set, a sender route. It fails with
+// KindNotFound if the route does not exist.
 func (s *Store) RemoveRoute(ctx context.Context, domain string, sender bool) error {
 	domain, err := routeDomain(domain, sender)
 	if err != nil {
@@ -67,7 +67,7 @@ func (s *Store) RemoveRoute(ctx context.Context, domain string, sender bool) err
 	return s.engine.Decide(ctx, routeKind(sender), QueueRoute{Domain: domain})
 }
 
-// routeDomain is what a route is for, as it is written down.
+// routeDomain returns the canonical form of a route's domain.
 func routeDomain(domain string, sender bool) (string, error) {
 	switch {
 	case sender:
@@ -85,7 +85,7 @@ func routeKind(sender bool) *engine.Command {
 	return kindSetRoute
 }
 
-// applySetRoute removes the route when it has no host.
+// applySetRoute stores a route, or removes it if Host is empty.
 func applySetRoute(t *engine.Tx, r QueueRoute) (any, error) { return nil, putRoute(t, "route", r) }
 
 func scanRoute(st *sqlite.Stmt) QueueRoute {
@@ -95,7 +95,7 @@ func scanRoute(st *sqlite.Stmt) QueueRoute {
 		Password: st.ColumnText(5)}
 }
 
-// Routes lists the routes, those of destinations first, by domain.
+// Routes lists destination routes and then sender routes, by domain and without passwords.
 func (s *Store) Routes(ctx context.Context) ([]QueueRoute, error) {
 	found := []QueueRoute{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -111,7 +111,7 @@ func (s *Store) Routes(ctx context.Context) ([]QueueRoute, error) {
 	return found, engine.ReadError("list routes", err)
 }
 
-// RouteFor returns the route of a domain with its password, or nil: to its MX.
+// RouteFor returns the route for a domain, including its password, or nil to use the MX hosts.
 func (s *Store) RouteFor(ctx context.Context, domain string) (*QueueRoute, error) {
 	var r *QueueRoute
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

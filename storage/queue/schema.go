@@ -2,21 +2,20 @@ package queue
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds unless said otherwise.
+// schema holds this package's migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
-	// What waits to be sent to other systems, and what is remembered of each message's way. Times
-	// are Unix milliseconds.
+	// The outbound queue and the delivery traces.
 	{Version: 5, SQL: []string{
-		// A message with remote recipients. message_id is its content, of which it is one
-		// reference, or 0 once nothing is left to do with it; pending counts the recipients that
-		// still need it. options are the bits of outboundOptions.
+		// A message with remote recipients. message_id holds one reference to the content, or is 0
+		// when the message is finished. pending counts the recipients that still need the content.
+		// options holds the bits from Outbound.options.
 		`CREATE TABLE queue_message (
 		id INTEGER PRIMARY KEY, message_id INTEGER NOT NULL, trail INTEGER NOT NULL, sender TEXT NOT NULL, envelope_id TEXT NOT NULL,
 		options INTEGER NOT NULL, account_id INTEGER NOT NULL, size INTEGER NOT NULL, created INTEGER NOT NULL, pending INTEGER NOT NULL) STRICT`,
-		// One recipient of such a message. next is when it is to be tried, lease the token of who
-		// tries it, or 0; notice are the reports that the sender is still to get of it, told those
-		// it has got; doubtful is 1 when a lease was lost: the other system may have got the
-		// message without our knowing.
+		// A recipient of a queued message. next is the time of the next attempt, and lease the
+		// token of the current attempt or 0. notice holds the notifications still to be sent, told
+		// those already sent. doubtful is 1 after a lost lease, when the remote server may have
+		// accepted the message.
 		`CREATE TABLE queue_recipient (
 		id INTEGER PRIMARY KEY, queue_id INTEGER NOT NULL, address TEXT NOT NULL, domain TEXT NOT NULL, original TEXT NOT NULL,
 		notify INTEGER NOT NULL, state INTEGER NOT NULL, attempts INTEGER NOT NULL, next INTEGER NOT NULL, lease INTEGER NOT NULL,
@@ -28,14 +27,14 @@ var schema = []engine.Step{
 		`CREATE INDEX queue_recipient_notice ON queue_recipient (queue_id) WHERE notice <> 0`,
 		`CREATE INDEX queue_recipient_held ON queue_recipient (id) WHERE state = 2`,
 		`CREATE INDEX queue_recipient_doubtful ON queue_recipient (id) WHERE doubtful <> 0`,
-		// Each domain that has due recipients, and when the first of them is to be tried: what
-		// finds work for all domains alike, however many recipients one has.
+		// The earliest due time for each domain. It lets the scheduler treat domains equally,
+		// however many recipients each has.
 		`CREATE TABLE queue_destination (domain TEXT PRIMARY KEY, next INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX queue_destination_next ON queue_destination (next)`,
-		// token is the index of the command that gave the lease: it fences.
+		// token is the log index of the command that granted the lease, used for fencing.
 		`CREATE TABLE queue_lease (token INTEGER PRIMARY KEY, node TEXT NOT NULL, expires INTEGER NOT NULL) STRICT`,
-		// The beginning of a message's way: who sent it to us, how, and for whom. delivered and
-		// queued are addresses, one on each line.
+		// The start of a delivery trace: who sent the message, how, and to whom. delivered and
+		// queued hold one address per line.
 		`CREATE TABLE trail (
 		id INTEGER PRIMARY KEY, name TEXT NOT NULL, at INTEGER NOT NULL, node TEXT NOT NULL, sender TEXT NOT NULL,
 		remote TEXT NOT NULL, via TEXT NOT NULL, verdict TEXT NOT NULL, size INTEGER NOT NULL,
@@ -43,21 +42,20 @@ var schema = []engine.Step{
 		`CREATE INDEX trail_name ON trail (name)`,
 		// Finds trails by the address of a sender or recipient, in lower case.
 		`CREATE TABLE trail_address (address TEXT NOT NULL, trail INTEGER NOT NULL, PRIMARY KEY (address, trail)) STRICT, WITHOUT ROWID`,
-		// What happened to a message after that, one row for each recipient and step.
+		// The later events of a trace, one row for each recipient and step.
 		`CREATE TABLE event (
 		trail INTEGER NOT NULL, id INTEGER NOT NULL, at INTEGER NOT NULL, node TEXT NOT NULL, kind INTEGER NOT NULL,
 		address TEXT NOT NULL, remote TEXT NOT NULL, reply TEXT NOT NULL, PRIMARY KEY (trail, id)) STRICT, WITHOUT ROWID`,
 	}},
 	{Version: 8, Piece: 2, SQL: []string{
-		// What an account has submitted in an hour since 1970; older hours do not count.
+		// An account's submissions in one hour, numbered from 1970. Earlier hours do not count.
 		`CREATE TABLE submission_count (account_id INTEGER PRIMARY KEY, hour INTEGER NOT NULL, messages INTEGER NOT NULL, recipients INTEGER NOT NULL) STRICT`,
-		// Limits of an account that differ from the nodes' settings; 0: none, -1: as the settings
-		// say.
+		// Per-account overrides of the submission limits: 0 is unlimited, -1 uses the setting.
 		`CREATE TABLE submission_limit (account_id INTEGER PRIMARY KEY, messages INTEGER NOT NULL, recipients INTEGER NOT NULL) STRICT`,
 	}},
 	{Version: 9, Piece: 1, SQL: []string{
-		// The host that takes mail for a domain instead of its MX; "*" is for all others. password
-		// is a secret: it is in no view and no answer.
+		// The relay that receives a domain's mail instead of its MX hosts; "*" is the default
+		// route. password is secret and appears in no view or response.
 		`CREATE TABLE route (domain TEXT PRIMARY KEY, host TEXT NOT NULL, port INTEGER NOT NULL, tls INTEGER NOT NULL,
 		user TEXT NOT NULL, password TEXT NOT NULL) STRICT, WITHOUT ROWID`,
 		// MTA-STS policies as fetched (RFC 8461), kept until they expire.
@@ -66,31 +64,30 @@ var schema = []engine.Step{
 		`CREATE INDEX sts_policy_expires ON sts_policy (expires)`,
 	}},
 	{Version: 15, Piece: 1, SQL: []string{
-		// A message in a mailbox (of drafts) that is to be sent when due comes. claimed is when a
-		// node began to; problem says why it was refused, and then it stays until its owner has
-		// seen it. What it answers is flagged when it is sent.
+		// A draft scheduled for sending at due. claimed is when a node began to send it. problem is
+		// the reason for a refusal, which stays until the owner has seen it. The source message is
+		// flagged after sending.
 		`CREATE TABLE outbox (id INTEGER PRIMARY KEY, account_id INTEGER NOT NULL, mailbox_id INTEGER NOT NULL, uid INTEGER NOT NULL, due INTEGER NOT NULL,
 		claimed INTEGER NOT NULL, source_mailbox INTEGER NOT NULL, source_uid INTEGER NOT NULL, source_flag TEXT NOT NULL, problem TEXT NOT NULL,
 		UNIQUE (mailbox_id, uid)) STRICT`,
 		`CREATE INDEX outbox_due ON outbox (due) WHERE problem = ''`,
 		`CREATE INDEX outbox_account ON outbox (account_id)`,
 	}},
-	// The host that takes what a domain's users and forwards send elsewhere, whoever it is for.
-	// password is a secret: it is in no view and no answer.
+	// The relay for all outbound mail of a domain's users and forwards. password is secret and
+	// appears in no view or response.
 	{Version: 19, SQL: []string{
 		`CREATE TABLE sender_route (domain TEXT PRIMARY KEY, host TEXT NOT NULL, port INTEGER NOT NULL, tls INTEGER NOT NULL,
 		user TEXT NOT NULL, password TEXT NOT NULL) STRICT, WITHOUT ROWID`,
 	}},
-	// Who sent a message and to what address, where that is neither the reverse path nor a
-	// recipient: origin is the sender before it was rewritten, on_for the address for which it is
-	// sent on, sent_to those as they were given, one on each line.
+	// origin is the sender before rewriting, on_for the local address that forwards the message,
+	// and sent_to the recipients as the sender gave them, one per line.
 	{Version: 32, SQL: []string{
 		`ALTER TABLE trail ADD COLUMN origin TEXT NOT NULL DEFAULT ''`,
 		`ALTER TABLE trail ADD COLUMN on_for TEXT NOT NULL DEFAULT ''`,
 		`ALTER TABLE trail ADD COLUMN sent_to TEXT NOT NULL DEFAULT ''`,
 	}},
-	// owner is the domain for which a recipient gets a message sent on; forwards has a line for
-	// each such recipient of a submitted one, with a tab and that domain.
+	// owner is the domain that forwards the message to the recipient. forwards has a line for each
+	// forwarded recipient of a submitted message: the address, a tab and that domain.
 	{Version: 36, Piece: 64, SQL: []string{
 		`ALTER TABLE queue_recipient ADD COLUMN owner TEXT NOT NULL DEFAULT ''`,
 		`ALTER TABLE trail ADD COLUMN forwards TEXT NOT NULL DEFAULT ''`,

@@ -10,10 +10,10 @@ import (
 	"trivet/storage/engine"
 )
 
-// A remote recipient belongs to the domain of the address for which the message is sent on to it,
-// or else to that of the account that submitted the message.
+// A remote recipient belongs to the domain of the address that forwards to it, or otherwise to the
+// domain of the submitting account.
 
-// forwards are the remote recipients of a submitted message that a local address leads to.
+// forwards returns the remote recipients of a submitted message that a local address forwards to.
 func (b dispatch) forwards() (all []outboundRecipient) {
 	if b.Outbound != nil {
 		for _, r := range b.Outbound.Recipients {
@@ -25,7 +25,7 @@ func (b dispatch) forwards() (all []outboundRecipient) {
 	return all
 }
 
-// noteForwards records whose they are.
+// noteForwards records the forwarding domain of each forwarded recipient and emits [Sent].
 func noteForwards(t *engine.Tx, b dispatch, trail, message int64) error {
 	var lines []string
 	targets := map[string][]string{}
@@ -46,7 +46,7 @@ func noteForwards(t *engine.Tx, b dispatch, trail, message int64) error {
 	return err
 }
 
-// owner is the domain of a remote recipient; empty: that of the account.
+// owner returns the domain that forwards to r, or "" if r belongs to the submitter's domain.
 func (r outboundRecipient) owner(t *engine.Tx, onFor string) string {
 	if t.Level < 6 {
 		return ""
@@ -54,12 +54,12 @@ func (r outboundRecipient) owner(t *engine.Tx, onFor string) string {
 	return ASCIILower(directory.DomainOf(cmp.Or(r.For, onFor)))
 }
 
-// ofDomains is the condition that the recipient r of the message m belongs to one of some domains.
+// ofDomains is an SQL condition: recipient r of message m belongs to one of the given domains.
 const ofDomains = `instr(' ' || ? || ' ', ' ' || ifnull(nullif(r.owner, ''),
 	(SELECT d.name FROM account a JOIN domain d ON d.id = a.domain_id WHERE a.id = m.account_id))
 	|| ' ')`
 
-// scope are the domains whose administrator asks for a trace.
+// scope lists the domains of the administrator who requests a trace.
 type scope []string
 
 func (s scope) has(address string) bool {
@@ -67,11 +67,11 @@ func (s scope) has(address string) bool {
 		slices.Contains(s, ASCIILower(directory.DomainOf(address)))
 }
 
-// narrow takes out of the parts of messages what concerns only other domains, and the parts that
-// an address outside the scope would then no longer find.
+// narrow removes from trace rows the details that concern only other domains. If asked is an
+// address outside the scope, it also drops the rows in which that address is no longer visible.
 func (s scope) narrow(parts []TrailRow, asked string) (visible []TrailRow) {
 	for _, p := range parts {
-		own := s.has(cmp.Or(p.onFor, p.Via)) // which ends with who submitted it
+		own := s.has(cmp.Or(p.onFor, p.Via)) // Via ends with the submitter's address
 		if !own {
 			p.onFor = ""
 		}
@@ -87,7 +87,7 @@ func (s scope) narrow(parts []TrailRow, asked string) (visible []TrailRow) {
 	return visible
 }
 
-// recipients says which remote recipients of a part belong to the scope.
+// recipients reports for each remote recipient of a trace row whether it belongs to the scope.
 func (s scope) recipients(p TrailRow, own bool) map[string]bool {
 	belongs := map[string]bool{}
 	for address := range strings.SplitSeq(p.Queued, "\n") {

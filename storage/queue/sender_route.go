@@ -45,7 +45,7 @@ func putRoute(t *engine.Tx, table string, r QueueRoute) error {
 	return err
 }
 
-// SenderRoutes returns the domains whose senders have a route of their own; usually there is none.
+// SenderRoutes returns the sender domains that have their own route. Usually there are none.
 func (s *Store) SenderRoutes(ctx context.Context) (map[string]bool, error) {
 	var found map[string]bool
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -60,8 +60,9 @@ func (s *Store) SenderRoutes(ctx context.Context) (map[string]bool, error) {
 	return found, engine.ReadError("find routes of senders", err)
 }
 
-// SenderRouteFor returns the route of what a domain's senders send to another domain, with its
-// password; nil: there is none, or the destination has a route of its own, which comes first.
+// SenderRouteFor returns the route, including its password, for mail from the domain sender to
+// destination. It returns nil if there is no such route or if the destination has its own route,
+// which takes precedence.
 func (s *Store) SenderRouteFor(
 	ctx context.Context, sender, destination string,
 ) (*QueueRoute, error) {

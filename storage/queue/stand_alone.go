@@ -5,7 +5,8 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// holdAll holds what was to be sent: it may have been sent in the time that is missing.
+// holdAll holds all unsent mail when a node is made to stand alone, because the lost part of the
+// log may have recorded that the mail was sent.
 func holdAll(t *engine.Tx, e *engine.StandingAlone) error {
 	held, err := t.DB.Exec(
 		"UPDATE queue_recipient SET state = ?, lease = 0, doubtful = 1 WHERE state IN (?, ?)",

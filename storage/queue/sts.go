@@ -26,7 +26,7 @@ type keepPolicy struct {
 	Expires int64  `cbor:"4,keyasint"` // Unix milliseconds
 }
 
-// KeepSTSPolicy keeps a policy for all nodes.
+// KeepSTSPolicy caches an MTA-STS policy for all nodes.
 func (s *Store) KeepSTSPolicy(ctx context.Context, p STSPolicy) error {
 	if len(p.Policy) > MaxSTSPolicy || len(p.Domain) > directory.MaxDomain {
 		return engine.Fail("keep policy of "+engine.Quote(p.Domain), engine.KindTooLarge, "")
@@ -49,7 +49,7 @@ func applyKeepPolicy(t *engine.Tx, b keepPolicy) (any, error) {
 	return nil, err
 }
 
-// STSPolicy returns the policy kept of a domain, or KindNotFound.
+// STSPolicy returns a domain's cached MTA-STS policy, or an error of KindNotFound.
 func (s *Store) STSPolicy(ctx context.Context, domain string) (STSPolicy, error) {
 	var p STSPolicy
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

@@ -11,30 +11,30 @@ import (
 	"trivet/storage/engine"
 )
 
-// SubmissionLimit is what an account may submit in an hour. 0: any number; -1, of an account: what
-// the settings of the node say.
+// SubmissionLimit limits an account's submissions per hour. 0 means unlimited. In an account's own
+// limit, -1 means that the node's setting applies.
 type SubmissionLimit struct {
 	Messages   int64 `json:"messages" cbor:"1,keyasint"`
 	Recipients int64 `json:"recipients" cbor:"2,keyasint"`
 }
 
-// Submission says that a [Delivery] was submitted by an account, which may not submit more than the
-// limit in an hour. KindLimited: it has.
+// Submission attributes a [Delivery] to the submitting account. The delivery fails with KindLimited
+// if the account has reached its hourly limit.
 type Submission struct {
 	Account    int64 `cbor:"1,keyasint"`
 	Recipients int64 `cbor:"2,keyasint"`
-	// of the node's settings; that of the account comes first
+	// Limit is the node's setting. An account's own limit takes precedence.
 	Limit SubmissionLimit `cbor:"3,keyasint"`
 }
 
-// SubmissionState is what an account has submitted in this hour, and may.
+// SubmissionState holds an account's limits and its usage in the current hour.
 type SubmissionState struct {
-	SubmissionLimit // 0: any number
+	SubmissionLimit // 0 means unlimited
 	Used            SubmissionLimit
 	Until           time.Time // when counting starts again
 }
 
-// Left is how many more messages and recipients may be submitted before Until.
+// Left returns how many more messages and recipients may be submitted before Until.
 func (s SubmissionState) Left() (messages, recipients int64) {
 	left := func(limit, used int64) int64 {
 		if limit == 0 {
@@ -47,8 +47,8 @@ func (s SubmissionState) Left() (messages, recipients int64) {
 
 const hourMilli = int64(time.Hour / time.Millisecond)
 
-// Submitted returns what an account has submitted in this hour, with limit where the account has
-// none of its own.
+// Submitted returns an account's usage in the current hour. limit applies unless the account has
+// its own.
 func (s *Store) Submitted(
 	ctx context.Context, account int64, limit SubmissionLimit,
 ) (SubmissionState, error) {
@@ -85,8 +85,8 @@ func readSubmission(
 	return state, err
 }
 
-// countSubmission counts a message, or refuses it. The count is of the hour that the command came
-// in: hours of the proposers' clocks.
+// countSubmission counts a message against the account's hourly limit, or refuses it. The hour
+// comes from the command's timestamp, which is set by the proposer's clock.
 func countSubmission(t *engine.Tx, b Submission) error {
 	state, err := readSubmission(t.DB, b.Account, b.Limit, t.At)
 	if err != nil {
@@ -110,7 +110,7 @@ type setSubmissionLimit struct {
 	Limit   SubmissionLimit `cbor:"2,keyasint"`
 }
 
-// SetSubmissionLimit gives an account limits of its own; -1: as the settings say.
+// SetSubmissionLimit sets an account's own limits. -1 restores the node's setting.
 func (s *Store) SetSubmissionLimit(
 	ctx context.Context, address string, limit SubmissionLimit,
 ) error {

@@ -12,41 +12,41 @@ import (
 	"trivet/storage/engine"
 )
 
-// Bounds of what is remembered of messages' ways.
+// Limits on delivery traces.
 const (
-	// TrailAge is how long the way of a message is remembered.
+	// TrailAge is how long a delivery trace is kept.
 	TrailAge = 30 * 24 * time.Hour
-	// MaxTrails is how many ways are remembered; the oldest go first.
+	// MaxTrails is the number of delivery traces kept; the oldest are deleted first.
 	MaxTrails = 500_000
 	// maxTraced bounds the messages that one trace shows.
 	maxTraced = 100
-	// maxTracedParts bounds what was made of them for forwards and groups, together.
+	// maxTracedParts limits the trace rows read at once, including copies for forwards and groups.
 	maxTracedParts = 2 * MaxDeliveries
-	// maxTraceEvents bounds the steps that a trace shows of each message.
+	// maxTraceEvents limits the events shown for each message.
 	maxTraceEvents = 10_000
-	// forgetTrails bounds the ways that one command forgets.
+	// forgetTrails limits the traces that one command deletes.
 	forgetTrails = 1000
 )
 
-// EventKind is a step on the way of a message.
+// EventKind is the type of an event in a delivery trace.
 type EventKind uint8
 
-// The steps. The first three are read from the trail itself.
+// The event kinds. The first three and EventForwarded are derived from the trail row.
 const (
-	EventReceived  EventKind = iota + 1 // we took it
-	EventDelivered                      // it is in a mailbox here
-	EventQueued                         // it is to go elsewhere
-	EventSent                           // the other system has it
-	EventDeferred                       // an attempt failed for now
-	EventFailed                         // given up
-	// a node lost its lease in the middle: perhaps the other system has it
+	EventReceived  EventKind = iota + 1 // accepted by this server
+	EventDelivered                      // stored in a local mailbox
+	EventQueued                         // queued for delivery
+	EventSent                           // accepted by the remote server
+	EventDeferred                       // failed temporarily
+	EventFailed                         // failed permanently
+	// EventLost means that a lease was lost during an attempt, so the message may have been sent.
 	EventLost
 	EventReported  // the sender got a report
-	EventHeld      // an operator holds it
-	EventRetried   // an operator has it tried again
-	EventDropped   // an operator took it out of the queue
-	EventForwarded // it is sent on for an address here; of the trail, too
-	// a report was made, but the sender does not have it; stored as EventReported
+	EventHeld      // held by an administrator
+	EventRetried   // retried by an administrator
+	EventDropped   // dropped by an administrator
+	EventForwarded // forwarded for a local address
+	// EventNotice means that a report has not reached the sender. It is stored as EventReported.
 	EventNotice
 )
 
@@ -69,20 +69,20 @@ func (k *EventKind) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Event is one step.
+// Event is one step in a delivery trace.
 type Event struct {
 	At      time.Time `json:"at"`
 	Node    string    `json:"node,omitempty"`
 	Kind    EventKind `json:"kind"`
-	Address string    `json:"address,omitempty"` // the recipient; of received: the sender
-	Remote  string    `json:"remote,omitempty"`  // the other side
-	Text    string    `json:"text,omitempty"`    // the reply, or how it came
+	Address string    `json:"address,omitempty"` // recipient; sender for EventReceived
+	Remote  string    `json:"remote,omitempty"`  // the remote host
+	Text    string    `json:"text,omitempty"`    // SMTP reply, or how the message arrived
 }
 
-// Traced is the way of one message, with that of all which was made of it for forwards and groups.
+// Traced is the delivery trace of a message, including its copies for forwards and groups.
 type Traced struct {
 	ID     string  `json:"id"`
-	Sender string  `json:"sender"` // who sent it to us, whatever name it is sent on in
+	Sender string  `json:"sender"` // original sender, before any rewriting
 	Size   int64   `json:"size"`
 	Events []Event `json:"events"`
 }
@@ -99,10 +99,10 @@ type TrailRow struct {
 	Delivered, Queued string
 	origin, onFor     string
 	forwards, sentTo  string
-	only              map[string]bool // the recipients whose steps are told; nil: all
+	only              map[string]bool // recipients whose events are shown; nil for all
 }
 
-// TrailColumns are what [ScanTrail] reads, of the table trail as t.
+// TrailColumns lists the columns that [ScanTrail] reads. The trail table must be aliased as t.
 const TrailColumns = "t.id, t.name, t.at, t.node, t.sender, t.remote, t.via, t.verdict, t.size, " +
 	"t.delivered, t.queued, t.origin, t.on_for, t.forwards, t.sent_to"
 
@@ -117,7 +117,7 @@ func ScanTrail(st *sqlite.Stmt) TrailRow {
 		sentTo: st.ColumnText(14)}
 }
 
-// startTrail writes the beginning of a message's way.
+// startTrail inserts the first row of a delivery trace and indexes its addresses.
 func startTrail(t *engine.Tx, id int64, b dispatch, delivered []string) error {
 	var queued []string
 	if b.Outbound != nil {
@@ -147,7 +147,7 @@ func startTrail(t *engine.Tx, id int64, b dispatch, delivered []string) error {
 	return nil
 }
 
-// trailAddresses are the addresses that a trail is found by.
+// trailAddresses returns the distinct lower-case addresses under which a trace is indexed.
 func trailAddresses(lists ...[]string) []string {
 	all := slices.Concat(lists...)
 	for i, a := range all {
@@ -158,7 +158,8 @@ func trailAddresses(lists ...[]string) []string {
 	return slices.DeleteFunc(all, func(a string) bool { return a == "" })
 }
 
-// ASCIILower is the same in every release, which strings.ToLower is not.
+// ASCIILower lower-cases only ASCII letters. Unlike strings.ToLower, its result does not depend on
+// the Go release, so it is safe in apply.
 func ASCIILower(s string) string {
 	b := []byte(s)
 	for i, c := range b {
@@ -169,7 +170,7 @@ func ASCIILower(s string) string {
 	return string(b)
 }
 
-// addEvent adds a step to the way of a message.
+// addEvent appends an event to a delivery trace.
 func addEvent(t *engine.Tx, trail int64, e Event) error {
 	_, err := t.DB.Exec(`INSERT INTO event (trail, id, at, node, kind, address, remote, reply)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
@@ -177,13 +178,13 @@ func addEvent(t *engine.Tx, trail int64, e Event) error {
 	return err
 }
 
-// Trace returns the ways of the messages with an id, or, when what has an @, of those from or to an
-// address: the newest first, at most 100.
+// Trace returns up to 100 delivery traces, newest first. what is a trace ID or, if it contains "@",
+// a sender or recipient address.
 func (s *Store) Trace(ctx context.Context, what string) ([]Traced, error) {
 	return s.TraceWithin(ctx, what, "")
 }
 
-// TraceWithin is Trace as far as it concerns some domains, as [QueueFilter.Within] names them.
+// TraceWithin is like Trace but shows only what concerns domains, given as in [QueueFilter.Within].
 func (s *Store) TraceWithin(ctx context.Context, what, domains string) ([]Traced, error) {
 	names := "?"
 	if strings.Contains(what, "@") {
@@ -204,10 +205,10 @@ func (s *Store) TraceWithin(ctx context.Context, what, domains string) ([]Traced
 		}
 		for len(parts) > 0 && len(found) < maxTraced && err == nil {
 			name := parts[0].ID
-			var way Traced
-			way, err = wayOf(c, slices.DeleteFunc(slices.Clone(parts),
+			var trace Traced
+			trace, err = mergeTrace(c, slices.DeleteFunc(slices.Clone(parts),
 				func(p TrailRow) bool { return p.ID != name }))
-			found = append(found, way)
+			found = append(found, trace)
 			parts = slices.DeleteFunc(parts, func(p TrailRow) bool { return p.ID == name })
 		}
 		return err
@@ -215,36 +216,35 @@ func (s *Store) TraceWithin(ctx context.Context, what, domains string) ([]Traced
 	return found, engine.ReadError("trace", err)
 }
 
-// wayOf tells in one story what became of the parts of a message, of which the last was stored
-// first.
-func wayOf(c *engine.Conn, parts []TrailRow) (Traced, error) {
+// mergeTrace merges the trace rows of one message, given newest first, into one trace.
+func mergeTrace(c *engine.Conn, parts []TrailRow) (Traced, error) {
 	slices.Reverse(parts)
 	first := parts[0]
-	way := Traced{ID: first.ID, Sender: cmp.Or(first.origin, first.Sender), Size: first.Size}
+	trace := Traced{ID: first.ID, Sender: cmp.Or(first.origin, first.Sender), Size: first.Size}
 	via := first.Via
 	if first.Verdict != "" {
 		via = strings.TrimSpace(via + "; " + first.Verdict)
 	}
-	way.Events = []Event{{At: first.At, Node: first.Node, Kind: EventReceived, Address: way.Sender,
+	trace.Events = []Event{{At: first.At, Node: first.Node, Kind: EventReceived, Address: trace.Sender,
 		Remote: first.Remote, Text: via}}
 	for _, p := range parts {
-		way.Events = append(way.Events, p.begun()...)
+		trace.Events = append(trace.Events, p.initialEvents()...)
 	}
-	begun := len(way.Events)
+	begun := len(trace.Events)
 	for _, p := range parts {
 		steps, err := p.Steps(c)
 		if err != nil {
-			return way, err
+			return trace, err
 		}
-		way.Events = append(way.Events, steps...)
+		trace.Events = append(trace.Events, steps...)
 	}
-	slices.SortStableFunc(way.Events[begun:], func(a, b Event) int { return a.At.Compare(b.At) })
-	way.Events = way.Events[:min(len(way.Events), maxTraceEvents)]
-	return way, nil
+	slices.SortStableFunc(trace.Events[begun:], func(a, b Event) int { return a.At.Compare(b.At) })
+	trace.Events = trace.Events[:min(len(trace.Events), maxTraceEvents)]
+	return trace, nil
 }
 
-// begun is where a part of a message went at once.
-func (r *TrailRow) begun() (events []Event) {
+// initialEvents returns the events recorded when the message was accepted.
+func (r *TrailRow) initialEvents() (events []Event) {
 	if r.onFor != "" {
 		events = append(events, Event{At: r.At, Node: r.Node, Kind: EventForwarded,
 			Address: r.onFor, Text: "from <" + r.Sender + ">"})
@@ -263,7 +263,7 @@ func (r *TrailRow) begun() (events []Event) {
 	return events
 }
 
-// Steps are what happened to it after that.
+// Steps returns the events that followed the message's acceptance.
 func (r *TrailRow) Steps(c *engine.Conn) (events []Event, err error) {
 	var ids []int64
 	err = c.Rows(`SELECT at, node, kind, address, remote, reply, id FROM event WHERE trail = ?
@@ -285,20 +285,20 @@ func (r *TrailRow) Steps(c *engine.Conn) (events []Event, err error) {
 	return events, err
 }
 
-// forgetTrails deletes trails older than before, or beyond the number kept.
+// forgetQueue is the command that deletes old traces and old possible duplicates.
 type forgetQueue struct {
-	Before int64 `cbor:"1,keyasint"` // trails that began before, Unix milliseconds
-	// trails with an id up to this one, whatever their age
+	Before int64 `cbor:"1,keyasint"` // delete earlier traces; Unix milliseconds
+	// Through deletes traces up to this ID regardless of age.
 	Through int64 `cbor:"2,keyasint,omitempty"`
-	// recipients done that are listed as perhaps duplicates, tried before
+	// Doubtful deletes finished possible duplicates that were last attempted before this time.
 	Doubtful int64 `cbor:"3,keyasint"`
 }
 
-// DoubtfulAge is how long a recipient that is done is listed as perhaps a duplicate.
+// DoubtfulAge is how long a finished recipient stays listed as a possible duplicate.
 const DoubtfulAge = 7 * 24 * time.Hour
 
-// pruneQueue decides what is to be forgotten of the ways of messages: for their number, and, if the
-// clock can be trusted, for their age.
+// pruneQueue deletes the traces beyond MaxTrails and, if the clock is trusted, expired traces and
+// possible duplicates.
 func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 	now := s.engine.Now()
 	b := forgetQueue{Before: now.Add(-TrailAge).UnixMilli(),
@@ -364,7 +364,7 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 	return nil, forgetDoubtful(t, b.Doubtful)
 }
 
-// forgetDoubtful takes recipients that are done off the list of possible duplicates.
+// forgetDoubtful removes finished recipients from the list of possible duplicates.
 func forgetDoubtful(t *engine.Tx, before int64) error {
 	var messages []int64
 	err := t.DB.Rows(`DELETE FROM queue_recipient WHERE id IN (SELECT id FROM queue_recipient

@@ -6,34 +6,35 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits of what is queued.
+// Limits on queued messages.
 const (
-	// MaxOutbound bounds the remote recipients of one [Delivery]: they are queued by one command,
-	// which holds up the others.
+	// MaxOutbound limits the remote recipients of one [Delivery]. A single command queues them all
+	// and blocks other commands meanwhile.
 	MaxOutbound = 10_000
 	// MaxEnvelopeID and MaxOriginal are the longest ENVID and ORCPT, in bytes (RFC 3461 sections
 	// 4.4 and 4.2).
 	MaxEnvelopeID = 100
 	MaxOriginal   = 500
-	// MaxQueueReply is how much is kept of what the other system said, in bytes.
+	// MaxQueueReply is the number of bytes kept from a remote server's reply.
 	MaxQueueReply = 1000
 )
 
-// ReturnKind is how much of a message a report of its failure returns (RFC 3461 section 4.3).
+// ReturnKind specifies how much of a message a bounce returns (RFC 3461 section 4.3).
 type ReturnKind uint8
 
-// The values of RET. Unsaid is for us to choose: the header.
+// The values of the RET parameter. ReturnUnsaid leaves the choice to the server.
 const (
 	ReturnUnsaid ReturnKind = iota
 	ReturnFull
 	ReturnHeaders
 )
 
-// Notify says of what the sender wants reports (RFC 3461 section 4.1), as bits. None: of failures
-// and delays.
+// Notify is the set of events for which the sender wants a delivery status notification (RFC 3461
+// section 4.1). The zero value means failures and delays.
 type Notify uint8
 
-// The values of NOTIFY, of which Never stands alone, and flags of our own. Apply only stores them.
+// The values of NOTIFY, followed by Trivet's own flags. NotifyNever excludes the other NOTIFY
+// values. Apply only stores them.
 const (
 	NotifyNever Notify = 1 << iota
 	NotifySuccess
@@ -59,59 +60,58 @@ func (n Notify) Wants(k Notify) bool {
 
 // Outbound is the part of a [Delivery] that goes to other systems.
 type Outbound struct {
-	Sender     string // reverse path; empty: null, which never gets a report
+	Sender     string // reverse path; the null sender gets no reports
 	EnvelopeID string // ENVID as received (xtext); empty: none
 	Return     ReturnKind
 	UTF8       bool      // needs SMTPUTF8 (RFC 6531)
 	EightBit   bool      // BODY=8BITMIME: the content has bytes above 127
 	RequireTLS bool      // REQUIRETLS (RFC 8689)
-	TLSNo      bool      // "TLS-Required: No" (RFC 8689 section 5): rather in clear than not at all
-	Subscribed bool      // members of a list: each gets a link of their own to leave it
-	Account    int64     // who submitted it; 0: forwarded, or by ourselves
-	NotBefore  time.Time // when the first attempt may be; zero: now
+	TLSNo      bool      // "TLS-Required: No" (RFC 8689 section 5): ignore TLS policies
+	Subscribed bool      // list mail: each member gets a personal unsubscribe link
+	Account    int64     // submitter; 0 for forwarded or generated mail
+	NotBefore  time.Time // earliest first attempt; zero means now
 	Recipients []OutboundRecipient
 }
 
-// OutboundRecipient is one recipient elsewhere.
+// OutboundRecipient is a recipient to be queued.
 type OutboundRecipient struct {
 	Address  string // as it goes into RCPT TO, without the angle brackets
 	Original string // ORCPT as received, with its type: "rfc822;bob@example.org"; empty: none
 	Notify   Notify
-	// Delivered: the recipient is local and has the message by this very delivery; it is listed
-	// only for its report of success (RFC 3461 section 5.2.3), and left out unless Notify wants
-	// one.
+	// Delivered marks a local recipient that this same delivery serves. It is listed only for a
+	// success notification (RFC 3461 section 5.2.3), and omitted unless Notify requests one.
 	Delivered bool
-	// For is the local address that leads to it, of a submitted message; empty: none.
+	// For is the local address that forwards a submitted message to this recipient, if any.
 	For string
 }
 
-// Trail is how a message came to us: the beginning of what `trivet trace` shows.
+// Trail describes how a message arrived. It starts the trace that `trivet trace` shows.
 type Trail struct {
-	ID     string // as the SMTP reply and the Received field name the message
-	Node   string // which node took it
+	ID     string // as in the SMTP reply and the Received field
+	Node   string // the node that accepted the message
 	Sender string // reverse path
-	Remote string // address of the client; empty: made here
-	// protocol, TLS, who logged in: "ESMTPSA TLS_AES_128_GCM_SHA256 alice@example.org"
+	Remote string // client address; empty for generated mail
+	// Via holds the protocol, cipher and login: "ESMTPSA TLS_AES_128_GCM_SHA256 alice@example.org".
 	Via     string
-	Verdict string // what the checks said: "spf=pass dkim=pass dmarc=pass"
+	Verdict string // authentication results: "spf=pass dkim=pass dmarc=pass"
 
-	// What it takes to find the message by what its sender knows of it.
-	Origin string   // who sent it, where Sender is another's
-	For    string   // the address here for which it is sent on; empty: it is the message itself
-	To     []string // the recipients as they were written, if any of them leads to others
+	// These fields let a trace be found by the addresses that the sender knows.
+	Origin string   // original sender, if Sender was rewritten
+	For    string   // the local address that forwards this copy, if any
+	To     []string // recipients as given, if any of them expands to others
 }
 
-// QueueState is what is to be done about a recipient.
+// QueueState is the delivery state of a queued recipient.
 type QueueState uint8
 
-// The states of a recipient. The last two are seen only while a report of it is to be sent, or when
-// it is listed as perhaps a duplicate.
+// The states of a recipient. StateSent and StateFailed are visible only while a report is pending
+// or the recipient is listed as a possible duplicate.
 const (
-	StateDue    QueueState = iota // to be tried at its time
+	StateDue    QueueState = iota // waiting for the next attempt
 	StateLeased                   // being tried by a node
-	StateHeld                     // not to be tried until an operator says so
-	StateSent                     // the other system has it
-	StateFailed                   // given up
+	StateHeld                     // held by an administrator
+	StateSent                     // accepted by the remote server
+	StateFailed                   // failed permanently
 )
 
 var queueStateNames = [...]string{"due", "leased", "held", "sent", "failed"}
@@ -138,22 +138,22 @@ func (s *QueueState) UnmarshalText(text []byte) error {
 		"the states are due, leased, held, sent and failed")
 }
 
-// Notice is a report that the sender is to get of a recipient, as bits.
+// Notice is the set of delivery status notifications due for a recipient.
 type Notice uint8
 
-// The reports (the actions of RFC 3464 section 2.3.3).
+// The kinds of notification (the actions of RFC 3464 section 2.3.3).
 const (
-	NoticeFailed    Notice = 1 << iota // given up
+	NoticeFailed    Notice = 1 << iota // failed permanently
 	NoticeDelayed                      // still being tried
-	NoticeRelayed                      // sent to a system that sends no reports itself
-	NoticeDelivered                    // in a mailbox here
+	NoticeRelayed                      // relayed to a server without DSN support
+	NoticeDelivered                    // stored in a local mailbox
 )
 
 // QueueMessage is a message with remote recipients.
 type QueueMessage struct {
 	ID      int64  `json:"id"`
 	TraceID string `json:"trace_id"`
-	// of the content, for [engine.Engine.OpenBody]; 0: nothing is left to do
+	// MessageID identifies the content for [engine.Engine.OpenBody]. It is 0 once finished.
 	MessageID  int64     `json:"-"`
 	Sender     string    `json:"sender"`
 	EnvelopeID string    `json:"envelope_id,omitempty"`
@@ -170,7 +170,7 @@ type QueueMessage struct {
 	Subscribed bool       `json:"subscribed,omitempty"`
 }
 
-// QueueRecipient is one recipient of such a message.
+// QueueRecipient is one recipient of a [QueueMessage].
 type QueueRecipient struct {
 	ID       int64      `json:"id"`
 	QueueID  int64      `json:"queue_id"`
@@ -184,18 +184,18 @@ type QueueRecipient struct {
 	Lease    uint64     `json:"lease,omitempty"` // token
 	Notice   Notice     `json:"-"`
 	Told     Notice     `json:"-"`
-	// the other system may have the message twice
+	// MaybeDuplicate reports that the remote server may have received the message twice.
 	MaybeDuplicate bool      `json:"maybe_duplicate"`
 	Attempted      time.Time `json:"attempted,omitzero"`
-	Node           string    `json:"node,omitempty"`   // which tried it last
-	Remote         string    `json:"remote,omitempty"` // the host it was tried with last
-	Reply          string    `json:"reply,omitempty"`  // what was said last
+	Node           string    `json:"node,omitempty"`   // node of the last attempt
+	Remote         string    `json:"remote,omitempty"` // host of the last attempt
+	Reply          string    `json:"reply,omitempty"`  // last SMTP reply
 }
 
-// QueueOutcome is what became of one attempt.
+// QueueOutcome is the outcome of a delivery attempt.
 type QueueOutcome uint8
 
-// The outcomes. Released gives a recipient back untried.
+// The outcomes. OutcomeReleased returns a recipient to the queue without an attempt.
 const (
 	OutcomeReleased QueueOutcome = iota
 	OutcomeSent
@@ -206,15 +206,15 @@ const (
 // QueueResult is the outcome for one recipient.
 type QueueResult struct {
 	Recipient int64        `cbor:"1,keyasint"`
-	Token     uint64       `cbor:"2,keyasint"` // of the lease it was tried under
+	Token     uint64       `cbor:"2,keyasint"` // lease of the attempt
 	Outcome   QueueOutcome `cbor:"3,keyasint"`
-	At        int64        `cbor:"4,keyasint"` // when, Unix milliseconds
-	// deferred: when to try again, Unix milliseconds
+	At        int64        `cbor:"4,keyasint"` // Unix milliseconds
+	// Next is the time of the next attempt after a deferral, in Unix milliseconds.
 	Next   int64  `cbor:"5,keyasint,omitempty"`
-	Notice Notice `cbor:"6,keyasint,omitempty"` // the report to send of it
+	Notice Notice `cbor:"6,keyasint,omitempty"` // notification to send
 	Remote string `cbor:"7,keyasint,omitempty"`
 	Reply  string `cbor:"8,keyasint,omitempty"`
-	// Doubtful: the message was sent whole and the connection broke before the reply, so that the
-	// other system may have it.
+	// Doubtful reports that the connection broke after the whole message was sent but before the
+	// reply, so the remote server may have accepted it.
 	Doubtful bool `cbor:"9,keyasint,omitempty"`
 }
