@@ -12,27 +12,27 @@ import (
 	"trivet/storage"
 )
 
-// Why somebody did not get in. Test with [errors.Is].
+// Reasons for a failed login. Test with [errors.Is].
 var (
-	// ErrCredentials: no such user or not their password; which of the two is not told.
+	// ErrCredentials means an unknown user or a wrong password, deliberately not distinguished.
 	ErrCredentials = errors.New("user name or password is wrong")
-	// ErrDisabled: the password is right, the account may not log in.
+	// ErrDisabled means that the password is correct but the account is disabled.
 	ErrDisabled = errors.New("the account is disabled")
-	// ErrUnavailable: this node cannot tell at the moment; ask again.
+	// ErrUnavailable means that this node cannot check credentials now; the client should retry.
 	ErrUnavailable = errors.New("authentication is not available at the moment")
-	// ErrMalformed: what the client sent is no message of the mechanism.
+	// ErrMalformed means that the client's message is invalid for the mechanism.
 	ErrMalformed = errors.New("malformed authentication message")
-	// ErrMechanism: no such mechanism here.
+	// ErrMechanism means that the mechanism is not supported.
 	ErrMechanism = errors.New("unknown authentication mechanism")
-	// ErrInsecure: the mechanism shows the password, and somebody may read along.
+	// ErrInsecure means that the mechanism would expose a secret on an unencrypted connection.
 	ErrInsecure = errors.New("the mechanism needs TLS")
-	// ErrRevoked: the credential that opened a connection, or a right that it used, is gone.
+	// ErrRevoked means that a connection's credential, or a right that it used, was revoked.
 	ErrRevoked = errors.New("access was revoked")
-	// ErrThrottled: too many failures; see [ThrottledError] for how long.
+	// ErrThrottled means that there were too many failures. [ThrottledError] has the delay.
 	ErrThrottled = errors.New("too many failed logins")
 )
 
-// ThrottledError is an [ErrThrottled] that says when to come back.
+// ThrottledError is an [ErrThrottled] with the time to wait before retrying.
 type ThrottledError struct {
 	RetryAfter time.Duration // more than 0
 }
@@ -44,56 +44,54 @@ func (e *ThrottledError) Error() string {
 // Is makes errors.Is(err, ErrThrottled) true.
 func (e *ThrottledError) Is(target error) bool { return target == ErrThrottled }
 
-// Identity is who logged in.
+// Identity describes an authenticated account.
 type Identity struct {
 	AccountID int64
 	Address   string // canonical
 	Admin     bool
-	// AppPassword is the name of the app password that was used; empty: it was
-	// the account's own.
+	// AppPassword names the app password that was used, if any.
 	AppPassword string
 
 	proof *proof // for [Identity.Watch]; nil: it is not watched
 }
 
-// Directory is what is known of accounts; [storage.Store] is one.
+// Directory provides account data. [storage.Store] implements it.
 //
-// Credentials fails with kind NotFound or Invalid when there is nobody of that
-// address; any other kind means that it could not be found out. OffersCRAM says
-// whether any account has CRAM-MD5; it is asked for each greeting. All are called
-// on the session's goroutine.
+// Credentials fails with KindNotFound or KindInvalid for an unknown address; any other kind means
+// that the lookup failed. OffersCRAM reports whether any account has CRAM-MD5 enabled and is called
+// for each greeting. All methods are called on the session's goroutine.
 type Directory interface {
 	Credentials(ctx context.Context, address string) (storage.Credentials, error)
 	Account(ctx context.Context, id int64) (storage.Account, error)
 	OffersCRAM(ctx context.Context) bool
 }
 
-// Config is what an [Authenticator] may be told. The zero value works.
+// Config configures an [Authenticator]. The zero value is usable.
 type Config struct {
-	// Secret makes the salts of users that do not exist. It should outlive the
-	// process, and be the same on all nodes: whoever sees such a salt change
-	// knows. Empty: a random one.
+	// Secret derives the salts of nonexistent users. It should be persistent and the same on all
+	// nodes, because a changing salt reveals that a user does not exist. If it is empty, a random
+	// secret is used.
 	Secret   []byte
 	Throttle Throttle
 	Now      func() time.Time // nil: time.Now
-	Guard    *Guard           // told who logs in and who fails to; nil: nobody is
-	Observe  func(Outcome)    // called after each attempt, for metrics; nil: nobody is
-	Attempts func(Attempt)    // called after each guess at a password; nil: nobody is
+	Guard    *Guard           // optional; told of successful and failed logins
+	Observe  func(Outcome)    // optional; called after each attempt, for metrics
+	Attempts func(Attempt)    // optional; called after each credential check
 
 	Federation  Federation   // nil: only local passwords count
 	Connections *Connections // nil: connections outlast their credentials
 }
 
-// Attempt is a guess at a password, right or wrong.
+// Attempt describes one credential check, successful or not.
 type Attempt struct {
 	Remote  net.Addr
 	Service Service
 	Account int64  // 0: there is no such account
-	Address string // of the account; what somebody typed who has none may be a password
+	Address string // empty for an unknown user name, which may be a mistyped password
 	Outcome Outcome
 }
 
-// Outcome is how an attempt ended, as a metric label.
+// Outcome is the result of an attempt, used as a metric label.
 type Outcome string
 
 // The outcomes.
@@ -116,9 +114,9 @@ type Authenticator struct {
 	remembered *remembered
 	observe    func(Outcome)
 	attempts   func(Attempt)
-	slots      chan struct{} // held while a guess is checked: as many as there are cores
+	slots      chan struct{} // limits concurrent checks to the number of cores
 	federation Federation
-	waiting    domainSlots // held while another system is asked
+	waiting    domainSlots // limits concurrent requests to external providers
 
 	connections *Connections
 }
@@ -159,16 +157,16 @@ func NewSecret() []byte {
 	return secret
 }
 
-// Loopback reports whether addr is of this machine. Such a client may log in
-// without TLS; it is not excused from anything else.
+// Loopback reports whether addr is a loopback address. Such a client may log in without TLS but
+// gets no other exemption.
 func Loopback(addr net.Addr) bool {
 	ip, ok := addressOf(addr)
 	return ok && ip.IsLoopback()
 }
 
-// Password checks a password as it came, by LOGIN of IMAP or a form. It takes
-// about 1.3 ms of one core whether there is such a user or not, less if it was
-// right lately, and waits for a core until ctx ends. The caller sees to it that the channel is secure.
+// Password checks a plaintext password, as from IMAP LOGIN or a web form. A check takes about 1.3
+// ms of CPU whether or not the user exists, and less for a recently accepted password. It waits for
+// a free core until ctx ends. The caller must ensure that the channel is secure.
 func (a *Authenticator) Password(ctx context.Context, c Channel, user, password string) (Identity, error) {
 	id, err := a.password(ctx, c, user, password)
 	a.observe(outcome(err))
@@ -197,11 +195,11 @@ func (a *Authenticator) password(ctx context.Context, c Channel, user, password 
 	return a.guess(ctx, c, cred, own)
 }
 
-// credential is what a user name leads to: that of an account, or one that looks
-// like it and that no password opens.
+// credential holds an account's credentials or, for an unknown user, a decoy that no password
+// matches.
 type credential struct {
 	storage.Credentials
-	user     string // the canonical address, or what there is for one: the key of the throttle
+	user     string // canonical user name; the throttle key
 	verifier storage.Verifier
 	known    bool
 }
@@ -210,7 +208,7 @@ func knownCredential(c storage.Credentials) credential {
 	return credential{Credentials: c, user: c.Address, verifier: c.Verifier, known: true}
 }
 
-// lookup finds the credentials of user, and makes some up where there are none.
+// lookup returns the credentials of user, or a decoy if the user does not exist.
 func (a *Authenticator) lookup(ctx context.Context, user string) (credential, error) {
 	if err := a.connections.Available(); err != nil {
 		return credential{}, err
@@ -231,8 +229,8 @@ func (a *Authenticator) lookup(ctx context.Context, user string) (credential, er
 	}
 }
 
-// candidates are the passwords that may be used for a service, the account's own
-// first, with an empty name.
+// candidates returns the passwords valid for a service. The main password comes first and has an
+// empty name.
 func (c credential) candidates(service Service) []storage.AppPassword {
 	candidates := []storage.AppPassword{{Verifier: c.verifier}}
 	for _, p := range c.AppPasswords {
@@ -243,8 +241,8 @@ func (c credential) candidates(service Service) []storage.AppPassword {
 	return candidates
 }
 
-// verify finds the password among those of an account. Those of one salt, as they
-// usually are, cost no more than one.
+// verify returns the candidate that matches password. Candidates normally share a salt, so the key
+// is derived only once.
 func verify(candidates []storage.AppPassword, password string) (storage.AppPassword, bool) {
 	var derived derivedKeys
 	for _, candidate := range candidates {
@@ -259,12 +257,11 @@ func (a *Authenticator) unknown(user string) credential {
 	return credential{user: user, verifier: fakeVerifier(a.secret, user)}
 }
 
-// checker finds out whether the client knows a password of the account, and which.
+// checker reports whether the client knows one of the account's passwords, and which.
 type checker func() (storage.AppPassword, bool)
 
-// guess lets check decide, unless this client has guessed too often. Holding a
-// slot from the look at the throttle to the count of the failure bounds how many
-// guesses made at once get past it.
+// guess runs check unless the client is throttled. A slot is held from the throttle lookup until
+// the failure is counted, which limits how many concurrent guesses can slip through.
 func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, check checker) (Identity, error) {
 	id, err := a.decide(ctx, c, cred, func() (storage.AppPassword, bool) {
 		used, ok := check() // a password that the service refuses fails like a wrong one
@@ -298,7 +295,7 @@ func (a *Authenticator) decide(ctx context.Context, c Channel, cred credential, 
 	return a.identity(ctx, c, cred, passwordProof(used))
 }
 
-// report tells the guard. A login that is put off counts as one that failed.
+// report passes the result to the Guard. A throttled login counts as a failure.
 func (a *Authenticator) report(remote net.Addr, cred credential, ok bool) {
 	switch {
 	case a.guard == nil:
@@ -319,7 +316,8 @@ func (a *Authenticator) checked(remote net.Addr, cred credential, check checker)
 	return used, ok, 0
 }
 
-// identity reads the account again: SCRAM may have read the credentials long ago.
+// identity rereads the account and returns its Identity. A SCRAM exchange may have read the
+// credentials long before.
 func (a *Authenticator) identity(ctx context.Context, c Channel, cred credential, p proof) (Identity, error) {
 	account, err := a.directory.Account(ctx, cred.AccountID)
 	if err != nil {

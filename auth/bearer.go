@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// maxBearerMessage is [MaxMessageLength] for tokens, which may list many groups.
+// maxBearerMessage replaces [MaxMessageLength] for tokens, which may list many groups.
 const maxBearerMessage = 8 << 10
 
 // parseBearer reads the message of OAUTHBEARER (RFC 7628 section 3.1) or XOAUTH2. They differ in

@@ -12,20 +12,19 @@ import (
 // Channel is the connection that a client logs in over.
 type Channel struct {
 	Remote net.Addr
-	// TLS is the session whose handshake is done, made by [ServerTLS] if
-	// tls-server-end-point is to be had; nil: none.
+	// TLS is the established TLS connection, or nil. It must come from [ServerTLS] to support
+	// tls-server-end-point binding.
 	TLS *tls.Conn
-	// Secure says that nobody between the two can read along: TLS, or a client
-	// of this machine (see [Loopback]). PLAIN and LOGIN need it.
+	// Secure reports that the connection is safe from eavesdropping, by TLS or because it is local
+	// (see [Loopback]). PLAIN and LOGIN require it.
 	Secure bool
-	// BindingUnlisted keeps SCRAM-SHA-256-PLUS out of Mechanisms; who asks for it gets it. Some clients
-	// take the strongest mechanism that is listed, cannot do it, and give up: mutt with GNU SASL.
+	// BindingUnlisted omits SCRAM-SHA-256-PLUS from Mechanisms but still accepts it. Some clients,
+	// such as mutt with GNU SASL, pick the strongest listed mechanism and give up when it fails.
 	BindingUnlisted bool
-	// Service is what the client wants; empty: app passwords of a scope are not
-	// good for it.
+	// Service is the service being accessed. If it is empty, scoped app passwords are refused.
 	Service Service
-	// User is who the client said it is before the mechanism began, which
-	// counts when the mechanism's messages name nobody: PostgreSQL.
+	// User is a user name given before the SASL exchange, as in PostgreSQL. It overrides the name
+	// in SCRAM messages.
 	User string
 }
 
@@ -35,7 +34,7 @@ const (
 	bindingEndPoint = "tls-server-end-point" // RFC 5929 section 4
 )
 
-// bound reports whether SCRAM can be tied to this channel.
+// bound reports whether the channel supports SCRAM channel binding.
 func (c Channel) bound() bool {
 	if _, ok := c.binding(bindingExporter); ok {
 		return true
@@ -44,7 +43,7 @@ func (c Channel) bound() bool {
 	return ok
 }
 
-// binding returns what ties a login to this channel, if there is such a type here.
+// binding returns the channel binding data of the given type, if available.
 func (c Channel) binding(kind string) (scram.ChannelBinding, bool) {
 	if c.TLS == nil {
 		return scram.ChannelBinding{}, false
@@ -55,7 +54,7 @@ func (c Channel) binding(kind string) (scram.ChannelBinding, bool) {
 		b, err := scram.NewTLSExporterBinding(&state) // fails below TLS 1.3 without an extended master secret
 		return b, err == nil
 	case bindingEndPoint:
-		shown, ok := c.TLS.NetConn().(*showing)
+		shown, ok := c.TLS.NetConn().(*certConn)
 		if !ok || shown.leaf == nil {
 			return scram.ChannelBinding{}, false
 		}
@@ -65,8 +64,8 @@ func (c Channel) binding(kind string) (scram.ChannelBinding, bool) {
 	return scram.ChannelBinding{}, false
 }
 
-// endPointDigest is the certificate under the hash of its signature, of which
-// MD5 and SHA-1 count as SHA-256 (RFC 5929 section 4.1). Ed25519 has none.
+// endPointDigest hashes a certificate with its signature's hash function, using SHA-256 for MD5 and
+// SHA-1 (RFC 5929 section 4.1). It returns false for Ed25519, which has none.
 func endPointDigest(leaf *x509.Certificate) ([]byte, bool) {
 	h := crypto.SHA256
 	switch leaf.SignatureAlgorithm {
@@ -82,37 +81,36 @@ func endPointDigest(leaf *x509.Certificate) ([]byte, bool) {
 	return digest.Sum(nil), true
 }
 
-// showing is a connection under TLS that remembers the certificate that was
-// shown on it: crypto/tls tells only those of the other side.
-type showing struct {
+// certConn records the server certificate presented on a connection. crypto/tls exposes only the
+// peer's certificates.
+type certConn struct {
 	net.Conn
 	leaf *x509.Certificate
 }
 
-// CloseWrite half-closes the connection where that can be had.
-func (s *showing) CloseWrite() error {
+// CloseWrite half-closes the connection if the underlying type supports it.
+func (s *certConn) CloseWrite() error {
 	if half, ok := s.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return net.ErrClosed
 }
 
-// ServerTLS is tls.Server for a configuration that [RecordCertificate] made.
+// ServerTLS is like tls.Server, for a configuration from [RecordCertificate].
 func ServerTLS(conn net.Conn, config *tls.Config) *tls.Conn {
-	return tls.Server(&showing{Conn: conn}, config)
+	return tls.Server(&certConn{Conn: conn}, config)
 }
 
-// RecordCertificate returns a copy of config under which connections of
-// [ServerTLS] know what certificate they showed. It is made once, not for each
-// connection: session tickets belong to a configuration. A resumed session
-// shows none.
+// RecordCertificate returns a copy of config that records the certificate presented on each
+// [ServerTLS] connection. Call it once and not per connection, because session tickets belong to a
+// configuration. A resumed session presents no certificate.
 func RecordCertificate(config *tls.Config) *tls.Config {
 	recorded := config.Clone()
 	choose := certificateChooser(config)
 	recorded.Certificates = nil
 	recorded.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		certificate, err := choose(hello)
-		if s, ok := hello.Conn.(*showing); ok && err == nil && certificate != nil {
+		if s, ok := hello.Conn.(*certConn); ok && err == nil && certificate != nil {
 			s.leaf = leafOf(certificate)
 		}
 		return certificate, err
@@ -120,7 +118,7 @@ func RecordCertificate(config *tls.Config) *tls.Config {
 	return recorded
 }
 
-// certificateChooser is what crypto/tls does with GetCertificate and Certificates.
+// certificateChooser reproduces how crypto/tls chooses from GetCertificate and Certificates.
 func certificateChooser(config *tls.Config) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ask, own := config.GetCertificate, config.Certificates
 	return func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {

@@ -33,7 +33,7 @@ type Connection struct {
 
 	cause atomic.Pointer[error] // nil until it is ended
 	right atomic.Pointer[Check]
-	// due: it is new, has a new right, or its last check failed.
+	// due is set if the connection is new, has a new right, or its last check failed.
 	due     atomic.Bool
 	renamed atomic.Bool // who.Address is a former address, which any directory change may release
 
@@ -105,7 +105,7 @@ func (c *Connection) Release() {
 // longAgo is a deadline that has passed.
 var longAgo = time.Unix(1, 0)
 
-// end reports whether it was this call that ended the connection.
+// end ends the connection and reports whether this call was the first to do so.
 func (c *Connection) end(cause error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

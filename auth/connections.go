@@ -23,14 +23,14 @@ const checkInterval = 250 * time.Millisecond
 var errCutOff = fmt.Errorf("%w: this node has lost contact with the majority of its cluster; "+
 	"use another node", ErrUnavailable)
 
-// ConnectionsConfig is what [Connections] work with.
+// ConnectionsConfig configures [Connections].
 type ConnectionsConfig struct {
 	Store  *storage.Store
 	Logger *slog.Logger
 	Now    func() time.Time // the clock by which credentials expire
 	// InContact reports whether this node would learn of a revocation now.
 	InContact func() bool
-	// MaxIsolation is how long credentials are trusted without that; 0: for ever.
+	// MaxIsolation is how long credentials are trusted while InContact is false. 0 means forever.
 	MaxIsolation time.Duration
 }
 

@@ -14,13 +14,12 @@ import (
 	"trivet/storage"
 )
 
-// CRAMSecretLength is what is stored for CRAM-MD5 of a password, in octets.
+// CRAMSecretLength is the size of a stored CRAM-MD5 secret in bytes.
 const CRAMSecretLength = 2 * md5.Size
 
-// NewCRAMSecret returns what CRAM-MD5 (RFC 2195) needs to know of a password: the
-// two states of MD5 after the padded key, as RFC 2104 section 4 suggests. It is
-// as good as the password to whoever speaks CRAM-MD5, though not the password
-// itself: keep it for accounts that need it only.
+// NewCRAMSecret derives the CRAM-MD5 (RFC 2195) secret from a password: the two MD5 states after
+// the padded key, as RFC 2104 section 4 suggests. The secret is equivalent to the password for
+// CRAM-MD5, so store it only for accounts that need it.
 func NewCRAMSecret(password string) ([]byte, error) {
 	if len(password) > MaxPasswordLength {
 		return nil, ErrPasswordTooLong
@@ -49,11 +48,11 @@ func NewCRAMSecret(password string) ([]byte, error) {
 	return secret, nil
 }
 
-// md5State begins what crypto/md5 marshals its state to: then come the 4 words
-// of the chaining value, a block of input that waits, and the octets so far.
+// md5State is the prefix of crypto/md5's marshaled state. It is followed by the 4 words of the
+// chaining value, one block of buffered input, and the byte count.
 const md5State = "md5\x01"
 
-// cramDigest is HMAC-MD5 of a challenge under a secret of NewCRAMSecret.
+// cramDigest returns the HMAC-MD5 of challenge under a secret from NewCRAMSecret.
 func cramDigest(secret, challenge []byte) ([]byte, error) {
 	inner, err := resumeMD5(secret[:md5.Size], challenge)
 	if err != nil {
@@ -85,8 +84,8 @@ func cramChallenge(_ *Exchange, response []byte) ([]byte, step, error) {
 	return challenge, cramResponse(challenge), nil
 }
 
-// cramResponse takes the user name and the digest of the challenge. An account
-// without CRAM-MD5 is like one that does not exist.
+// cramResponse returns the step that checks the client's user name and digest. An account without
+// CRAM-MD5 is treated as nonexistent.
 func cramResponse(challenge []byte) step {
 	return func(e *Exchange, response []byte) ([]byte, step, error) {
 		i := bytes.LastIndexByte(response, ' ')

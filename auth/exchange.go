@@ -19,11 +19,10 @@ const (
 	MechanismXOAuth2     = "XOAUTH2"     // its forerunner
 )
 
-// MaxMessageLength is the most octets a client may send in one message of an
-// exchange: user name, password and what SCRAM puts around them.
+// MaxMessageLength limits one client message in an exchange, in bytes.
 const MaxMessageLength = 4096
 
-// Mechanisms returns what to offer on a channel, best first.
+// Mechanisms returns the SASL mechanisms to advertise on a channel, best first.
 func (a *Authenticator) Mechanisms(ctx context.Context, c Channel) []string {
 	var offered []string
 	if c.bound() && !c.BindingUnlisted {
@@ -36,7 +35,7 @@ func (a *Authenticator) Mechanisms(ctx context.Context, c Channel) []string {
 	if c.Secure {
 		passwords, tokens := a.offers(ctx)
 		if passwords && c.Service != ServiceSQL {
-			offered = nil // a bind needs the password itself, and clients take the best listed
+			offered = nil // LDAP needs the plaintext, and clients pick the best listed
 		}
 		offered = append(offered, MechanismPlain, MechanismLogin)
 		if tokens {
@@ -51,19 +50,20 @@ func (a *Authenticator) Mechanisms(ctx context.Context, c Channel) []string {
 // client sent no initial response.
 type Exchange struct {
 	auth     *Authenticator
-	ctx      context.Context // of the session: the interface of go-sasl has none
+	ctx      context.Context // stored because go-sasl's interface takes no context
 	channel  Channel
 	step     step
 	identity Identity
 	limit    int // bytes of a message
 }
 
-// step takes one message of the client and returns the answer and what comes next; nil: it is over.
+// step handles one client message and returns the challenge and the next step, which is nil at the
+// end.
 type step func(e *Exchange, response []byte) (challenge []byte, next step, err error)
 
-// Start begins an attempt with a mechanism, whatever its case. ctx bounds the
-// whole of it. [ErrMechanism]: there is no such mechanism; [ErrInsecure]: not on
-// this channel.
+// Start begins an exchange with a mechanism, whose name is case-insensitive. ctx covers the whole
+// exchange. Start fails with [ErrMechanism] for an unsupported mechanism and with [ErrInsecure] if
+// the mechanism needs a secure channel.
 func (a *Authenticator) Start(ctx context.Context, mechanism string, c Channel) (*Exchange, error) {
 	e := &Exchange{auth: a, ctx: ctx, channel: c, limit: MaxMessageLength}
 	switch strings.ToUpper(mechanism) {
@@ -97,8 +97,8 @@ func (a *Authenticator) Start(ctx context.Context, mechanism string, c Channel) 
 	return e, nil
 }
 
-// Next takes what the client sent. After done the identity is known; after an
-// error the exchange is over.
+// Next processes a client response. Once done is true, [Exchange.Identity] is valid. An error ends
+// the exchange.
 func (e *Exchange) Next(response []byte) (challenge []byte, done bool, err error) {
 	if e.step == nil {
 		return nil, false, fmt.Errorf("%w: the exchange is over", ErrMalformed)
@@ -118,12 +118,12 @@ func (e *Exchange) Next(response []byte) (challenge []byte, done bool, err error
 
 func (e *Exchange) take(response []byte) ([]byte, step, error) {
 	if len(response) > e.limit {
-		return nil, nil, fmt.Errorf("%w: longer than %d octets", ErrMalformed, e.limit)
+		return nil, nil, fmt.Errorf("%w: longer than %d bytes", ErrMalformed, e.limit)
 	}
 	return e.step(e, response)
 }
 
-// Identity returns who logged in; it is zero before Next said done.
+// Identity returns the authenticated identity. It is zero until Next reports done.
 func (e *Exchange) Identity() Identity {
 	if e.step != nil {
 		return Identity{}
@@ -131,7 +131,7 @@ func (e *Exchange) Identity() Identity {
 	return e.identity
 }
 
-// plainMessage takes [authzid] NUL authcid NUL passwd (RFC 4616 section 2).
+// plainMessage handles [authzid] NUL authcid NUL passwd (RFC 4616 section 2).
 func plainMessage(e *Exchange, response []byte) ([]byte, step, error) {
 	if response == nil {
 		return []byte{}, plainMessage, nil
@@ -149,7 +149,7 @@ func plainMessage(e *Exchange, response []byte) ([]byte, step, error) {
 	return nil, nil, err
 }
 
-// loginUser takes the user name of LOGIN, which some clients send at once.
+// loginUser handles the user name of LOGIN, which some clients send as the initial response.
 func loginUser(e *Exchange, response []byte) ([]byte, step, error) {
 	if response == nil {
 		return []byte("Username:"), loginUser, nil
@@ -165,8 +165,8 @@ func loginPassword(user string) step {
 	}
 }
 
-// actsAsSelf reports whether the authorization identity, when there is one, is
-// that of the user: nobody acts for somebody else.
+// actsAsSelf reports whether the authorization identity is empty or equals user. Acting as another
+// user is not supported.
 func actsAsSelf(authz, user string) bool {
 	return authz == "" || canonical(authz) == canonical(user)
 }

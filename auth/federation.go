@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// Federation checks credentials that other systems keep. It fails with [ErrCredentials] for wrong
-// ones; any other error means that it could not tell.
+// Federation checks credentials against external systems. Its methods return [ErrCredentials] for
+// wrong credentials; any other error means that the check failed.
 type Federation interface {
-	// Offers reports whether any domain has such passwords, and whether any token can be good.
+	// Offers reports whether external passwords and tokens are configured for any domain.
 	Offers(ctx context.Context) (passwords, tokens bool)
-	// HasPassword reports whether Password is to be asked about a user.
+	// HasPassword reports whether user's password is checked externally, by Password.
 	HasPassword(ctx context.Context, user string) bool
 	Password(ctx context.Context, user, password string) (Voucher, error)
 	// Token checks an OAuth 2.0 access token. user may be empty.
 	Token(ctx context.Context, user, token string) (Voucher, error)
 }
 
-// Voucher names the account that credentials belong to.
+// Voucher identifies the account whose credentials a [Federation] has verified.
 type Voucher struct {
 	Address      string
-	SecondFactor bool // the account's own was shown, if it has one
-	// Credential says how long it holds; nil: as long as the account.
+	SecondFactor bool // the account's second factor, if any, was verified
+	// Credential limits the login's validity. If it is nil, the login lasts as long as the account.
 	Credential *Credential
 
 	local *proof // set if one of the account's own passwords was used
@@ -38,13 +38,13 @@ func (v Voucher) proof() proof {
 		singleFactor: !v.SecondFactor}
 }
 
-// Person is what an identity provider says of somebody.
+// Person is an identity provider's description of a user.
 type Person struct {
-	Subject string // never given to anybody else
+	Subject string // unique and never reassigned
 	Address string
 	Name    string
 	Groups  []string
-	Expires time.Time // of the access token that says so; zero: not known
+	Expires time.Time // expiry of the access token; zero if unknown
 }
 
 func (a *Authenticator) offers(ctx context.Context) (passwords, tokens bool) {
@@ -54,7 +54,8 @@ func (a *Authenticator) offers(ctx context.Context) (passwords, tokens bool) {
 	return a.federation.Offers(ctx)
 }
 
-// federatedPassword tries the account's own passwords first: they work while the server is down.
+// federatedPassword checks local passwords first, so that they work while the external server is
+// down, and then asks the Federation.
 func (a *Authenticator) federatedPassword(
 	ctx context.Context, c Channel, cred credential, own checker, user, password string,
 ) (Identity, error) {
@@ -69,7 +70,7 @@ func (a *Authenticator) federatedPassword(
 	})
 }
 
-// federated is guess for a check that may ask another system, and may create the account.
+// federated is like guess, for a check that may ask an external system and create the account.
 func (a *Authenticator) federated(
 	ctx context.Context, c Channel, claimed credential, check func() (Voucher, error),
 ) (id Identity, err error) {
@@ -103,7 +104,7 @@ func (a *Authenticator) federated(
 	return id, err
 }
 
-// vouched returns the account of a voucher if it is the claimed one, and may use the service.
+// vouched returns the voucher's account if it is the claimed account and may use the service.
 func (a *Authenticator) vouched(
 	ctx context.Context, service Service, claimed credential, v Voucher,
 ) (credential, error) {

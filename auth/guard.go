@@ -13,8 +13,8 @@ import (
 	"trivet/storage"
 )
 
-// Bans is where a [Guard] keeps what all nodes are to know; [storage.Store] is
-// one. Banned is asked for every connection and answers from memory.
+// Bans stores a [Guard]'s cluster-wide data. [storage.Store] implements it. Banned is called for
+// every connection and must answer from memory.
 type Bans interface {
 	Banned(ctx context.Context, address netip.Addr) (storage.Ban, bool, error)
 	AddBan(ctx context.Context, b storage.Ban, force bool) error
@@ -22,7 +22,7 @@ type Bans interface {
 	HasLoggedIn(ctx context.Context, network netip.Prefix) (bool, error)
 }
 
-// Offence is what somebody does who means no good, and how much it counts.
+// Offence is a kind of client misbehavior. Its value is the number of penalty points.
 type Offence int
 
 // The offences.
@@ -34,15 +34,14 @@ const (
 	OffenceHarvest          Offence = 10 // too many unknown recipients in a session
 )
 
-// GuardConfig says what a [Guard] puts up with. A zero switches off what it
-// stands for; start from [DefaultGuard].
+// GuardConfig holds a [Guard]'s limits. A zero value disables the limit. Start from [DefaultGuard].
 type GuardConfig struct {
 	Offences    int           // points in OffenceTime after which a network is banned
-	OffenceTime time.Duration // in which points are forgotten, evenly
-	BanTime     time.Duration // how long; 0: nobody is banned
+	OffenceTime time.Duration // period over which points decay linearly
+	BanTime     time.Duration // duration of a ban; 0 disables bans
 	Connections int           // connections a network may open in a minute
 	Commands    int           // SMTP commands a network may send in a minute before it is slowed down
-	FreeGuesses int           // points that cost no time; each further one doubles the delay of refusals
+	FreeGuesses int           // points without delay; each further point doubles the delay
 	MaxDelay    time.Duration // the longest of these delays
 
 	Node   string           // which node this is, for the list of bans
@@ -50,27 +49,26 @@ type GuardConfig struct {
 	Now    func() time.Time // nil: time.Now
 }
 
-// DefaultGuard is meant for a host on the internet.
+// DefaultGuard returns limits suited to a host on the internet.
 func DefaultGuard() GuardConfig {
 	return GuardConfig{Offences: 100, OffenceTime: time.Hour, BanTime: 24 * time.Hour, Connections: 300, Commands: 12_000,
 		FreeGuesses: 5, MaxDelay: 5 * time.Second}
 }
 
 const (
-	// guardEntries bounds the networks that are counted, about 10 MiB; beyond it
-	// the one that did nothing for longest is forgotten.
+	// guardEntries limits the tracked networks, to about 10 MiB. The least recently active network
+	// is evicted.
 	guardEntries = 65536
 	firstDelay   = 100 * time.Millisecond // of a refusal after the free guesses
-	loginPause   = 100 * time.Millisecond // for which logins are gathered that are remembered by one command
+	loginPause   = 100 * time.Millisecond // for batching logins into one command
 	guardQueue   = 1000                   // bans and logins that wait for Run; more are dropped
-	// loginAgain is after how long the same login is remembered again.
+	// loginAgain is the interval after which the same login is recorded again.
 	loginAgain = 7 * 24 * time.Hour
 )
 
-// Guard keeps out networks that attack. It counts what they do over all protocols
-// of a node, slows them down, and has them banned on all nodes: never a network
-// from which somebody has logged in, and never this machine. It is safe for
-// concurrent use.
+// Guard defends against abusive networks. It counts their offences across all of a node's
+// protocols, slows them down, and bans them cluster-wide. It never bans loopback or a network with
+// a successful login. It is safe for concurrent use.
 type Guard struct {
 	cfg  GuardConfig
 	bans Bans
@@ -84,22 +82,22 @@ type Guard struct {
 	fresh  chan storage.GoodLogin
 }
 
-// conduct is what a network has done lately.
+// conduct holds a network's recent activity.
 type conduct struct {
 	network     netip.Prefix
 	offences    leaky
 	connections leaky
 	commands    leaky
-	banned      time.Time // until when it need not be asked for again
+	banned      time.Time // no new ban is requested before this time
 }
 
-// leaky counts what leaks away evenly.
+// leaky is a leaky-bucket counter.
 type leaky struct {
 	level float64
 	at    time.Time
 }
 
-// add counts n, of which limit leak away in per, and returns how many there are.
+// add drains the bucket at the rate of limit every per, adds n, and returns the new level.
 func (l *leaky) add(n float64, limit int, per time.Duration, now time.Time) float64 {
 	if !l.at.IsZero() {
 		l.level = max(0, l.level-float64(limit)*now.Sub(l.at).Seconds()/per.Seconds())
@@ -108,7 +106,7 @@ func (l *leaky) add(n float64, limit int, per time.Duration, now time.Time) floa
 	return l.level
 }
 
-// NewGuard returns a guard; Run does what takes longer.
+// NewGuard returns a Guard. Call [Guard.Run] to store its bans and logins.
 func NewGuard(bans Bans, cfg GuardConfig) *Guard {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -141,8 +139,8 @@ func (g *Guard) of(remote net.Addr) *conduct {
 	return element.Value.(*conduct)
 }
 
-// Admit counts a connection and says why it is refused, or nil. The text is for
-// the client.
+// Admit counts a connection and returns an error if it must be refused. The error text may be shown
+// to the client.
 func (g *Guard) Admit(ctx context.Context, remote net.Addr) error {
 	ip, ok := addressOf(remote)
 	if !ok || ip.IsLoopback() {
@@ -162,7 +160,7 @@ func (g *Guard) Admit(ctx context.Context, remote net.Addr) error {
 	return nil
 }
 
-// Command counts a command and returns how long it is to wait.
+// Command counts a command and returns how long to delay it.
 func (g *Guard) Command(remote net.Addr) time.Duration {
 	if g.cfg.Commands <= 0 || Loopback(remote) {
 		return 0
@@ -180,8 +178,8 @@ func (g *Guard) Command(remote net.Addr) time.Duration {
 	return min(time.Duration(over*float64(time.Minute)/float64(g.cfg.Commands)), max(g.cfg.MaxDelay, firstDelay))
 }
 
-// Offend counts an offence, has the network banned if that was the last, and
-// returns how long the answer is to wait.
+// Offend counts an offence, requests a ban if the network has reached the limit, and returns how
+// long to delay the reply.
 func (g *Guard) Offend(remote net.Addr, what Offence) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -201,7 +199,7 @@ func (g *Guard) Offend(remote net.Addr, what Offence) time.Duration {
 	return g.delay(points)
 }
 
-// delay doubles with each point after the free ones.
+// delay returns the reply delay, which doubles with each point beyond FreeGuesses.
 func (g *Guard) delay(points float64) time.Duration {
 	over := int(points) - g.cfg.FreeGuesses
 	if g.cfg.MaxDelay <= 0 || over <= 0 {
@@ -214,7 +212,7 @@ func (g *Guard) delay(points float64) time.Duration {
 	return min(delay, g.cfg.MaxDelay)
 }
 
-// LoggedIn notes that somebody logged in from there: the network is not banned.
+// LoggedIn records a successful login, which exempts the network from automatic bans.
 func (g *Guard) LoggedIn(remote net.Addr, account int64) {
 	ip, ok := addressOf(remote)
 	if !ok || ip.IsLoopback() {
@@ -228,7 +226,7 @@ func (g *Guard) LoggedIn(remote net.Addr, account int64) {
 		return
 	}
 	if len(g.logins) >= guardEntries {
-		clear(g.logins) // they are only remembered once more
+		clear(g.logins) // at worst, logins are recorded again
 	}
 	g.logins[login] = now
 	select {
@@ -238,15 +236,15 @@ func (g *Guard) LoggedIn(remote net.Addr, account int64) {
 	}
 }
 
-// Run bans and remembers until ctx ends. A login from a new place is remembered at
-// once: no other node is to ban it.
+// Run stores bans and logins until ctx ends. A login from a new network is stored promptly so that
+// no other node bans the network.
 func (g *Guard) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case b := <-g.wanted:
-			g.flush(ctx) // whoever logged in a moment ago counts
+			g.flush(ctx) // a recent login prevents the ban
 			g.ban(ctx, b)
 		case first := <-g.fresh:
 			pause := time.NewTimer(loginPause)
@@ -269,9 +267,9 @@ func (g *Guard) ban(ctx context.Context, b storage.Ban) {
 	case used, storage.KindOf(err) == storage.KindDenied && err != nil:
 		g.cfg.Logger.Info("not banned: somebody has logged in from there", "network", b.Network)
 	case err != nil:
-		g.cfg.Logger.Warn("ban failed; the next offence asks again", "network", b.Network, "error", err)
+		g.cfg.Logger.Warn("ban failed; will retry at the next offence", "network", b.Network, "error", err)
 	default:
-		g.acquit(b.Network) // so that who is let off is not banned again for what it has paid for
+		g.acquit(b.Network) // so that old offences do not renew a lifted ban
 		g.cfg.Logger.Warn("banned", "network", b.Network, "until", b.Expires, "reason", b.Reason)
 	}
 }
@@ -285,7 +283,7 @@ func (g *Guard) acquit(network netip.Prefix) {
 	}
 }
 
-// flush remembers the logins that wait, in one command.
+// flush stores the queued logins in one command.
 func (g *Guard) flush(ctx context.Context, batch ...storage.GoodLogin) {
 	for {
 		select {
@@ -300,7 +298,7 @@ func (g *Guard) flush(ctx context.Context, batch ...storage.GoodLogin) {
 		return
 	}
 	if err := g.bans.RememberLogins(ctx, batch); err != nil {
-		g.cfg.Logger.Warn("logins not remembered; the next ones are", "logins", len(batch), "error", err)
+		g.cfg.Logger.Warn("cannot record logins; will retry at the next login", "logins", len(batch), "error", err)
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		for _, l := range batch {

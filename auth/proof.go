@@ -20,10 +20,10 @@ const (
 	KindDevice      = "device"  // a network that sends without login
 )
 
-// Check reports whether a credential or a right still holds. After an error it is asked again.
+// Check reports whether a credential or right is still valid. After an error it is retried.
 type Check func(context.Context) (bool, error)
 
-// Credential is what a client has logged in with.
+// Credential describes the credential that a client logged in with.
 type Credential struct {
 	Kind    string
 	Name    string    // by which its owner knows it; may be empty
@@ -43,7 +43,7 @@ type proof struct {
 	singleFactor bool // see [Service.admits]
 }
 
-// passwordProof is that of a login with the account's own password, which has no name, or an app password.
+// passwordProof returns the proof for a login with an app password or the unnamed main password.
 func passwordProof(used storage.AppPassword) proof {
 	p := proof{Credential: Credential{Kind: KindAppPassword, Name: used.Name},
 		storedKey: used.Verifier.StoredKey}
@@ -76,7 +76,7 @@ func (c *Connections) identify(account storage.Account, channel Channel, p proof
 	return who, nil
 }
 
-// Session is [Connections.Identify] for a web session.
+// Session is like [Connections.Identify], for a web session.
 func (c *Connections) Session(
 	account storage.Account, channel Channel, session storage.WebSession,
 ) (Identity, error) {
@@ -88,7 +88,7 @@ func (c *Connections) Session(
 		}})
 }
 
-// Token is [Connections.Identify] for the secret of a database token.
+// Token is like [Connections.Identify], for the secret of a database token.
 func (c *Connections) Token(
 	ctx context.Context, account storage.Account, channel Channel, secret string,
 ) (Identity, error) {

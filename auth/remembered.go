@@ -9,16 +9,15 @@ import (
 	"trivet/storage"
 )
 
-// Limits of the passwords that were right lately.
+// Limits of the cache of recently accepted passwords.
 const (
 	rememberedPasswords = 4096
 	rememberFor         = time.Hour
 )
 
-// remembered knows passwords that were right lately, so that a program that
-// opens a connection for each message does not cost a millisecond each time. It
-// keeps a keyed hash of a password with its verifier, in memory only: another
-// password of the account is not found, nor one that was taken away.
+// remembered caches recently accepted passwords, so that a client that connects for each message
+// does not cost a key derivation each time. It holds, in memory only, a keyed hash of the password
+// and its verifier, so a changed or removed password no longer matches.
 type remembered struct {
 	key []byte
 	now func() time.Time
@@ -39,7 +38,7 @@ func (r *remembered) hash(v storage.Verifier, password string) (sum [sha256.Size
 	return sum
 }
 
-// find returns the one of candidates whose password was right lately.
+// find returns the candidate for which password was recently accepted.
 func (r *remembered) find(candidates []storage.AppPassword, password string) (storage.AppPassword, bool) {
 	if len(password) > MaxPasswordLength {
 		return storage.AppPassword{}, false
@@ -57,7 +56,7 @@ func (r *remembered) find(candidates []storage.AppPassword, password string) (st
 	return storage.AppPassword{}, false
 }
 
-// add remembers a password that is right.
+// add caches an accepted password.
 func (r *remembered) add(c storage.AppPassword, password string) {
 	sum := r.hash(c.Verifier, password)
 	r.mu.Lock()

@@ -12,8 +12,8 @@ import (
 	"trivet/storage"
 )
 
-// scramFirst takes client-first-message (RFC 5802 section 5) and answers with
-// nonce, salt and iterations, of nobody's if need be.
+// scramFirst handles client-first-message (RFC 5802 section 5) and replies with the nonce, salt and
+// iteration count, using a decoy for an unknown user.
 func scramFirst(e *Exchange, response []byte) ([]byte, step, error) {
 	if response == nil {
 		return []byte{}, scramFirst, nil
@@ -22,19 +22,19 @@ func scramFirst(e *Exchange, response []byte) ([]byte, step, error) {
 	if kind != "" {
 		return nil, nil, ErrMalformed // section 6: a binding needs the name with -PLUS
 	}
-	// A client that says "y" saw no -PLUS; where there is one, somebody took it
-	// out of our offer, and the library refuses the client if it knows.
+	// The flag "y" means that the client saw no -PLUS mechanism. If one was advertised, this is a
+	// downgrade attack, which the library detects when it is given the binding.
 	binding, ok := e.channel.binding(bindingExporter)
 	if !ok {
 		binding, _ = e.channel.binding(bindingEndPoint)
 	}
 	if e.channel.BindingUnlisted {
-		binding = scram.ChannelBinding{} // it saw none for a good reason
+		binding = scram.ChannelBinding{} // -PLUS really was not advertised
 	}
 	return e.scramChallenge(string(response), binding)
 }
 
-// scramPlusFirst is scramFirst of a client that ties its login to the channel.
+// scramPlusFirst is like scramFirst, with channel binding.
 func scramPlusFirst(e *Exchange, response []byte) ([]byte, step, error) {
 	if response == nil {
 		return []byte{}, scramPlusFirst, nil
@@ -57,7 +57,7 @@ func bindingAsked(response []byte) (kind string, ok bool) {
 	return kind, ok
 }
 
-// scramAttempt is what the final message is checked against.
+// scramAttempt holds the state needed to check client-final-message.
 type scramAttempt struct {
 	first   string
 	nonce   string
@@ -103,9 +103,8 @@ func (s *scramAttempt) begin(find func(user string) (storage.Verifier, error)) (
 	return conversation, challenge, err
 }
 
-// final takes client-final-message and proves in turn that the server knows the
-// password. Which of the account's passwords the client has is found by trying
-// those of the salt it was told.
+// final checks client-final-message and returns the server's proof. It tries each of the account's
+// passwords that has the salt sent to the client.
 func (s *scramAttempt) final(e *Exchange, response []byte) ([]byte, step, error) {
 	var proof string
 	check := func() (storage.AppPassword, bool) {
@@ -132,7 +131,7 @@ func (s *scramAttempt) final(e *Exchange, response []byte) ([]byte, step, error)
 	return []byte(proof), scramEnd(id), nil
 }
 
-// scramEnd takes the empty message with which the client accepts the server's proof.
+// scramEnd returns the step for the empty message with which the client accepts the server's proof.
 func scramEnd(id Identity) step {
 	return func(e *Exchange, response []byte) ([]byte, step, error) {
 		if len(response) != 0 {

@@ -7,9 +7,9 @@ import (
 	"net"
 )
 
-// SecondFactor checks what somebody shows whose password was right: check finds out whether it is good, and asks nobody.
-// Failures are counted for the account wherever they come from, and apart from those of its password: who knows the password,
-// and has many addresses, gets no more guesses at a code.
+// SecondFactor runs check, which must not do I/O, to verify a second factor after a correct
+// password. Failures are throttled per account regardless of the client's address and separately
+// from password failures, so that an attacker with many addresses gets no extra guesses.
 func (a *Authenticator) SecondFactor(ctx context.Context, c Channel, who Identity, check func() bool) error {
 	err := a.second(ctx, c.Remote, who, check)
 	if err != nil && a.guard != nil {
@@ -20,7 +20,8 @@ func (a *Authenticator) SecondFactor(ctx context.Context, c Channel, who Identit
 	return err
 }
 
-// second holds a slot as decide does, which bounds how many guesses made at once get past the throttle.
+// second runs check while holding a slot, which limits how many concurrent guesses pass the
+// throttle.
 func (a *Authenticator) second(ctx context.Context, remote net.Addr, who Identity, check func() bool) error {
 	select {
 	case a.slots <- struct{}{}:
@@ -40,8 +41,9 @@ func (a *Authenticator) second(ctx context.Context, remote net.Addr, who Identit
 	return nil
 }
 
-// secondRemote is where guesses at the second factor of an account are counted as coming from: a network that is its alone
-// (RFC 4193 section 3.2). Those of this machine are counted as such, since they may be excused.
+// secondRemote returns the address under which second-factor guesses are throttled: a unique local
+// network (RFC 4193 section 3.2) derived from the account. A loopback address is kept, since it may
+// be exempt.
 func secondRemote(remote net.Addr, address string) net.Addr {
 	if Loopback(remote) {
 		return remote

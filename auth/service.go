@@ -8,7 +8,8 @@ import (
 	"trivet/storage"
 )
 
-// Service is what somebody logs in for. An app password may be limited to one.
+// Service identifies the protocol or application that a client logs in to. An app password may be
+// limited to one.
 type Service string
 
 // The services. Each needs a row in services.
@@ -25,11 +26,12 @@ const (
 // serviceRules says which credentials open a service.
 type serviceRules struct {
 	name Service
-	// asksFactor: it asks for the second factor itself, and therefore refuses app passwords.
+	// asksFactor means that the service asks for the second factor itself and refuses app
+	// passwords.
 	asksFactor bool
-	// optOut: an account with a second factor may choose to let its own password open it.
+	// optOut lets an account with a second factor choose to use its main password here.
 	optOut bool
-	// programs: service accounts may use it.
+	// programs admits service accounts.
 	programs bool
 	// alias is another name for its scope.
 	alias string
@@ -80,7 +82,7 @@ func ParseScope(scope string) (Service, error) {
 	return "", fmt.Errorf("scope is one of %s", strings.Join(names, ", "))
 }
 
-// rules returns the strictest rules for a service that is not listed.
+// rules returns the service's rules, or the strictest rules if it is not listed.
 func (s Service) rules() serviceRules {
 	if i := slices.IndexFunc(services, func(r serviceRules) bool { return r.name == s }); i >= 0 {
 		return services[i]

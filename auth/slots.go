@@ -9,7 +9,8 @@ import (
 // maxFederated bounds the logins of one domain that wait for another system.
 const maxFederated = 16
 
-// domainSlots gives each domain slots of its own, so that a server that hangs holds up no other.
+// domainSlots limits concurrent external checks per domain, so that one hung server does not block
+// other domains.
 type domainSlots struct {
 	mu    sync.Mutex
 	inUse map[string]*slots
@@ -17,7 +18,7 @@ type domainSlots struct {
 
 type slots struct {
 	taken  chan struct{}
-	logins int // that have one or wait
+	logins int // holding or waiting for a slot
 }
 
 // take waits for a slot of a user's domain.
@@ -33,7 +34,8 @@ func (d *domainSlots) take(ctx context.Context, user string) (release func(), er
 	}
 }
 
-// count forgets a domain with its last login: clients choose the names.
+// count adjusts a domain's number of logins and returns its semaphore. An unused domain is deleted,
+// because clients choose the names.
 func (d *domainSlots) count(domain string, logins int) chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()

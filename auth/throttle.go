@@ -10,13 +10,11 @@ import (
 	"time"
 )
 
-// Throttle says how guessing is slowed down. Failures are counted for an account
-// as seen from one network, and for the network over all accounts; a network is
-// an IPv4 address or an IPv6 /64. After the free failures each further one
-// doubles the time in which nothing is checked for them, from BaseDelay to
-// MaxDelay. A success clears the count of its account there. Only failures
-// count: any number of good logins is never slowed down. Zero fields take the
-// defaults below.
+// Throttle configures the slowing of password guessing. Failures are counted per account and
+// network, and per network across all accounts. A network is an IPv4 address or an IPv6 /64. After
+// the free failures, each further one doubles the lock-out, from BaseDelay up to MaxDelay. A
+// success clears the account's count for that network. Successful logins are never counted. Zero
+// fields use the defaults below.
 type Throttle struct {
 	Off             bool
 	ExemptLoopback  bool          // do not count failures of 127.0.0.0/8 and ::1
@@ -38,7 +36,7 @@ const (
 	DefaultThrottleEntries = 65536 // about 10 MiB when full
 )
 
-// ipv6Network is how much of an IPv6 address tells networks apart: a site has at least a /64.
+// ipv6Network is the prefix length that identifies an IPv6 network. A site has at least a /64.
 const ipv6Network = 64
 
 func (t Throttle) withDefaults() Throttle {
@@ -62,8 +60,8 @@ type throttle struct {
 	recent *list.List                    // most recently failed in front
 }
 
-// throttleKey keeps a hash of the account instead of its name, so that long
-// names take no more memory. The seed is random: nobody can aim at a collision.
+// throttleKey holds a hash of the account name, so that long names use no extra memory. The random
+// seed prevents deliberate collisions.
 type throttleKey struct {
 	network netip.Addr
 	account uint64 // 0: the whole network
@@ -73,7 +71,7 @@ type failures struct {
 	key   throttleKey
 	n     int
 	last  time.Time
-	until time.Time // nothing is checked before
+	until time.Time // end of the lock-out
 }
 
 func newThrottle(settings Throttle, now func() time.Time) *throttle {
@@ -86,7 +84,7 @@ func newThrottle(settings Throttle, now func() time.Time) *throttle {
 	}
 }
 
-// wait returns how long user from remote has to wait before a guess is looked at; 0: not at all.
+// wait returns the remaining lock-out for user from remote, or 0.
 func (t *throttle) wait(remote net.Addr, user string) time.Duration {
 	account, network, counted := t.keys(remote, user)
 	if !counted {
@@ -115,7 +113,7 @@ func (t *throttle) record(remote net.Addr, user string, success bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if success {
-		// The network's count stays: else a guesser with an account clears it at will.
+		// Keep the network's count, or an attacker with an account could reset it at will.
 		t.forget(account)
 		return
 	}
@@ -141,7 +139,7 @@ func (t *throttle) fail(key throttleKey, free int, now time.Time) {
 	t.recent.MoveToFront(element)
 }
 
-// delay is the lock-out after over failures beyond the free ones.
+// delay returns the lock-out after over failures beyond the free ones.
 func (t *throttle) delay(over int) time.Duration {
 	if over <= 0 {
 		return 0
@@ -166,9 +164,9 @@ func (t *throttle) forget(key throttleKey) {
 	}
 }
 
-// keys returns the two counts a guess belongs to, or that it belongs to none.
+// keys returns the two counters for a guess. counted is false if the guess is exempt.
 func (t *throttle) keys(remote net.Addr, user string) (account, network throttleKey, counted bool) {
-	ip, _ := addressOf(remote) // all without an address share the zero one
+	ip, _ := addressOf(remote) // clients without an IP address share the zero value
 	if t.Off || t.ExemptLoopback && ip.IsLoopback() {
 		return account, network, false
 	}
@@ -180,7 +178,7 @@ func (t *throttle) keys(remote net.Addr, user string) (account, network throttle
 	return account, network, true
 }
 
-// addressOf returns the IP address of addr, IPv4 as such, without a zone.
+// addressOf returns the IP address of addr, unmapped and without a zone.
 func addressOf(addr net.Addr) (netip.Addr, bool) {
 	if tcp, ok := addr.(*net.TCPAddr); ok {
 		ip, ok := netip.AddrFromSlice(tcp.IP)

@@ -11,14 +11,15 @@ import (
 	"trivet/internal/pemtext"
 )
 
-// ClientTLS trusts the authorities of a PEM text or, if that is empty, those of the system.
+// ClientTLS returns a TLS configuration that trusts the PEM certificates in authorities, or the
+// system's roots if it is empty.
 func ClientTLS(authorities string) (*tls.Config, error) {
 	if authorities == "" {
 		return &tls.Config{}, nil
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(pemtext.Clean([]byte(authorities))) {
-		return nil, errors.New("the CA is no certificate in PEM")
+		return nil, errors.New("the CA is not a certificate in PEM")
 	}
 	return &tls.Config{RootCAs: roots}, nil
 }

@@ -15,40 +15,39 @@ import (
 	"trivet/storage"
 )
 
-// Limits of user names and passwords, in octets.
+// Limits on user names and passwords, in bytes.
 const (
-	// MaxUserLength is what RFC 5321 section 4.5.3.1 allows a local part, an @ and a domain.
+	// MaxUserLength fits a local part, an @ and a domain (RFC 5321 section 4.5.3.1).
 	MaxUserLength = 64 + 1 + 255
-	// MaxPasswordLength bounds what hashing a password costs.
+	// MaxPasswordLength limits the cost of hashing a password.
 	MaxPasswordLength = 1024
 )
 
-// Iterations is the cost of a new verifier: the least RFC 7677 section 4 allows,
-// about 1.3 ms of a core.
+// Iterations is the iteration count of a new verifier: the minimum of RFC 7677 section 4, about 1.3
+// ms of CPU.
 const Iterations = 4096
 
-const saltLength = 16 // octets
+const saltLength = 16 // bytes
 
-// Why a password was not taken.
+// Reasons for refusing a new password.
 var (
 	ErrPasswordEmpty      = errors.New("the password is empty")
-	ErrPasswordTooLong    = fmt.Errorf("the password is longer than %d octets", MaxPasswordLength)
+	ErrPasswordTooLong    = fmt.Errorf("the password is longer than %d bytes", MaxPasswordLength)
 	ErrPasswordCharacters = errors.New("the password has characters that not every client sends alike " +
 		"(RFC 4013): control characters, emoji or mixed writing directions")
 )
 
-// NewVerifier returns what is to be stored of a password of 1 to
-// [MaxPasswordLength] octets of UTF-8.
+// NewVerifier returns the stored form of a password of 1 to [MaxPasswordLength] bytes of UTF-8.
 func NewVerifier(password string) (storage.Verifier, error) {
 	salt := make([]byte, saltLength)
 	rand.Read(salt) // never fails, see crypto/rand
 	return NewVerifierLike(password, storage.Verifier{Salt: salt, Iterations: Iterations})
 }
 
-// NoPassword returns a verifier that no password opens.
+// NoPassword returns a verifier that no password matches.
 func NoPassword() storage.Verifier { return fakeVerifier(NewSecret(), "") }
 
-// NewPassword makes up a password of 100 bits, in groups that can be read out.
+// NewPassword generates a random 100-bit password, grouped for readability.
 func NewPassword() string {
 	var random [15]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
@@ -56,9 +55,9 @@ func NewPassword() string {
 	return text[:5] + "-" + text[5:10] + "-" + text[10:15] + "-" + text[15:20]
 }
 
-// NewVerifierLike is NewVerifier with the salt and the iterations of another
-// password of the same account. SCRAM tells a client one salt before it knows
-// which of the account's passwords the client has; so they share theirs.
+// NewVerifierLike is like NewVerifier but reuses the salt and iteration count of another of the
+// account's passwords. SCRAM sends the salt before it knows which password the client has, so all
+// must share it.
 func NewVerifierLike(password string, other storage.Verifier) (storage.Verifier, error) {
 	if len(password) > MaxPasswordLength {
 		return storage.Verifier{}, ErrPasswordTooLong
@@ -86,15 +85,14 @@ func derive(password string, salt []byte, iterations int) (storage.Verifier, err
 	return storage.Verifier{Salt: salt, Iterations: iterations, StoredKey: keys.StoredKey, ServerKey: keys.ServerKey}, nil
 }
 
-// derivedKeys are the keys of a password under one salt, worked out when asked for.
+// derivedKeys caches the keys derived from a password for one salt.
 type derivedKeys struct {
 	storage.Verifier
 	sane bool
 }
 
-// verifies reports whether password is the one v was made of. It costs the same
-// for a password that is too long or not to be prepared, and little for another
-// verifier of the same salt.
+// verifies reports whether password matches v. It takes the same time for an overlong or invalid
+// password, and reuses the keys if the salt is unchanged.
 func (k *derivedKeys) verifies(v storage.Verifier, password string) bool {
 	if !sameSalt(k.Verifier, v) {
 		k.derive(v, password)
@@ -118,8 +116,8 @@ func sameSalt(a, b storage.Verifier) bool {
 	return a.Iterations == b.Iterations && bytes.Equal(a.Salt, b.Salt)
 }
 
-// fakeVerifier is what a user who does not exist has: always the same salt for
-// the same name, and keys that belong to no password.
+// fakeVerifier returns a decoy for a nonexistent user: a stable salt and keys that match no
+// password.
 func fakeVerifier(secret []byte, user string) storage.Verifier {
 	return storage.Verifier{
 		Salt:       keyed(secret, "salt", user)[:saltLength],
@@ -137,7 +135,7 @@ func keyed(secret []byte, purpose, user string) []byte {
 	return mac.Sum(nil)
 }
 
-// canonical makes one name of the spellings of a user name, whether it is an address or not.
+// canonical normalizes a user name, which need not be an address.
 func canonical(user string) string {
 	local, domain, err := storage.CanonicalAddress(user)
 	if err != nil {

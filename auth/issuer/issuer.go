@@ -16,25 +16,26 @@ const (
 	settingKey = "openid.key" // storage/identity watches it
 )
 
-// Issuer is safe for concurrent use. Until [Issuer.SetURL] it fails with KindNotFound.
+// Issuer signs and verifies tokens. It is safe for concurrent use. Its methods fail with
+// KindNotFound until [Issuer.SetURL] has been called.
 type Issuer struct {
 	store  *storage.Store
 	now    func() time.Time
 	parsed atomic.Pointer[keyring]
 }
 
-// New returns the issuer of a state.
+// New returns an Issuer that keeps its keys in store.
 func New(store *storage.Store, now func() time.Time) *Issuer {
 	return &Issuer{store: store, now: now}
 }
 
-// URL identifies the issuer; its endpoints are below it.
+// URL returns the issuer identifier, which is also the base URL of its endpoints.
 func (i *Issuer) URL(ctx context.Context) (string, error) {
 	url, err := i.store.Setting(ctx, settingURL)
 	return string(url), err
 }
 
-// SetURL also makes the key, the first time.
+// SetURL sets the issuer identifier and creates a signing key if there is none.
 func (i *Issuer) SetURL(ctx context.Context, url string) error {
 	_, err := i.keyring(ctx)
 	if storage.KindOf(err) == storage.KindNotFound {

@@ -19,7 +19,7 @@ import (
 
 const (
 	keyBits = 2048
-	// rotationLevel is the feature level from which every node notices another key.
+	// rotationLevel is the first feature level at which all nodes notice a rotated key.
 	rotationLevel = 7
 )
 
@@ -42,7 +42,8 @@ func webKey(private *rsa.PrivateKey) jose.JSONWebKey {
 		Algorithm: string(jose.RS256), Use: "sig"}
 }
 
-// keyring reads the setting each time, since any node may rotate. The result is shared.
+// keyring returns the current keys, which the caller must not modify. It reads the setting on each
+// call, because any node may rotate them.
 func (i *Issuer) keyring(ctx context.Context) (*keyring, error) {
 	setting, err := i.store.Setting(ctx, settingKey)
 	if err != nil {
@@ -66,7 +67,7 @@ func (r *keyring) unexpired(now time.Time) []retiredKey {
 		func(k retiredKey) bool { return now.After(k.Until) })
 }
 
-// Keys are the public keys whose tokens count, the current one first.
+// Keys returns the public keys whose tokens are accepted, starting with the current key.
 func (i *Issuer) Keys(ctx context.Context) (set jose.JSONWebKeySet, err error) {
 	ring, err := i.keyring(ctx)
 	if err != nil {
@@ -79,8 +80,8 @@ func (i *Issuer) Keys(ctx context.Context) (set jose.JSONWebKeySet, err error) {
 	return set, nil
 }
 
-// Rotate signs with a new key from now on, and returns its id. The tokens of earlier keys stay
-// valid, unless they are revoked.
+// Rotate switches to a new signing key and returns its ID. Tokens signed with earlier keys stay
+// valid unless revoke is set.
 func (i *Issuer) Rotate(ctx context.Context, revoke bool) (keyID string, err error) {
 	const op = "rotate the signing key"
 	if i.store.Level() < rotationLevel {

@@ -16,7 +16,7 @@ import (
 	"trivet/storage"
 )
 
-// Kind is the typ of a token, which keeps one from passing for another.
+// Kind is a token's typ header, which prevents using one kind of token as another.
 type Kind string
 
 // The kinds.
@@ -26,12 +26,12 @@ const (
 	id      Kind = "JWT"
 )
 
-// ScopeMail opens IMAP and SMTP.
+// ScopeMail grants access to IMAP and SMTP.
 const ScopeMail = "mail"
 
 var lives = map[Kind]time.Duration{Access: time.Hour, id: time.Hour, Refresh: 30 * 24 * time.Hour}
 
-// Grant is what a client may do for somebody.
+// Grant records the access that a user has given a client.
 type Grant struct {
 	Account      int64  `json:"sub,string"`
 	Session      int64  `json:"sid,string"`
@@ -46,7 +46,7 @@ type Grant struct {
 // Has reports whether a scope was granted.
 func (g Grant) Has(scope string) bool { return slices.Contains(strings.Fields(g.Scope), scope) }
 
-// Claims are what the client may know of the account.
+// Claims returns the claims about an account that the grant's scopes allow.
 func (i *Issuer) Claims(
 	ctx context.Context, g Grant, a storage.Account,
 ) (claims map[string]any, err error) {
@@ -73,7 +73,8 @@ type Tokens struct {
 	Scope     string `json:"scope"`
 }
 
-// Issue makes the tokens of a grant. [auth.ErrCredentials]: it was revoked.
+// Issue creates the tokens for a grant. It fails with [auth.ErrCredentials] if the grant was
+// revoked.
 func (i *Issuer) Issue(ctx context.Context, g Grant, nonce string) (Tokens, error) {
 	t := Tokens{Type: "Bearer", ExpiresIn: int(lives[Access].Seconds()), Scope: g.Scope}
 	account, client, err := i.standing(ctx, g)
@@ -91,7 +92,7 @@ func (i *Issuer) Issue(ctx context.Context, g Grant, nonce string) (Tokens, erro
 	var errs [3]error
 	t.ID, errs[0] = i.sign(ctx, id, claims)
 	t.Access, errs[1] = i.sign(ctx, Access, g)
-	if !client.Public { // who stole it would need no secret to use it
+	if !client.Public { // a stolen refresh token would be usable without a secret
 		t.Refresh, errs[2] = i.sign(ctx, Refresh, g)
 	}
 	return t, errors.Join(errs[:]...)
@@ -114,7 +115,8 @@ func (i *Issuer) sign(ctx context.Context, kind Kind, claims any) (string, error
 		Claims(claims).Serialize()
 }
 
-// Verify returns what a token stands for. [auth.ErrCredentials]: nothing, or not any more.
+// Verify returns a token's grant and account. It fails with [auth.ErrCredentials] if the token is
+// invalid, expired or revoked.
 func (i *Issuer) Verify(
 	ctx context.Context, kind Kind, token string,
 ) (g Grant, a storage.Account, err error) {
@@ -148,7 +150,7 @@ func (i *Issuer) Credential(token string, g Grant) *auth.Credential {
 		}}
 }
 
-// standing returns the two sides of a grant that was not revoked.
+// standing returns a grant's account and client, or [auth.ErrCredentials] if it was revoked.
 func (i *Issuer) standing(
 	ctx context.Context, g Grant,
 ) (a storage.Account, c storage.OAuthClient, err error) {

@@ -14,7 +14,7 @@ import (
 	"trivet/auth"
 )
 
-// Settings say where people are.
+// Settings configures the connection to an LDAP server and its searches.
 type Settings struct {
 	URL          string `json:"url" help:"ldaps://HOST, or ldap://HOST with StartTLS"`
 	Base         string `json:"base" help:"DN below which people and groups are"`
@@ -31,10 +31,10 @@ const (
 	timeout            = 5 * time.Second // of each step
 )
 
-// idAttributes are the lasting ids of entries: RFC 4530, Active Directory, 389 Directory Server.
+// idAttributes lists the stable entry IDs of RFC 4530, Active Directory and 389 Directory Server.
 var idAttributes = []string{"entryUUID", "objectGUID", "nsUniqueId"}
 
-// Conn is a connection for one goroutine.
+// Conn is an LDAP connection. It is not safe for concurrent use.
 type Conn struct {
 	settings Settings
 	conn     *ldap.Conn
@@ -79,13 +79,14 @@ func Dial(s Settings) (*Conn, error) {
 // Close ends the connection.
 func (c *Conn) Close() { c.conn.Close() }
 
-// Entry is a person in the directory. Groups has the DN and the cn of each.
+// Entry is a user in the directory. Groups holds both the DN and the cn of each group.
 type Entry struct {
 	auth.Person
 	dn string
 }
 
-// ByAddress finds a person. [auth.ErrCredentials]: there is not exactly one.
+// ByAddress finds a user by address. It fails with [auth.ErrCredentials] unless exactly one
+// matches.
 func (c *Conn) ByAddress(address string) (Entry, error) {
 	user := address[:max(strings.LastIndexByte(address, '@'), 0)]
 	e, err := c.find(c.filter(ldap.EscapeFilter(address), ldap.EscapeFilter(user)))
@@ -93,7 +94,7 @@ func (c *Conn) ByAddress(address string) (Entry, error) {
 	return e, err
 }
 
-// BySubject finds a person again, whatever their address is now, if the filter still admits them.
+// BySubject finds a user by stable ID, regardless of address, if the filter still matches.
 func (c *Conn) BySubject(subject string) (Entry, error) {
 	return c.find("(&" + subject + c.filter("*", "*") + ")")
 }
@@ -115,7 +116,7 @@ func (c *Conn) find(filter string) (Entry, error) {
 		}
 	}
 	if e.Subject == "" {
-		return e, fmt.Errorf("%s shows none of %v", e.dn, idAttributes)
+		return e, fmt.Errorf("%s has none of the ID attributes %v", e.dn, idAttributes)
 	}
 	e.Groups, err = c.groups(e.dn, cmp.Or(value("uid"), e.dn))
 	return e, err
@@ -143,7 +144,7 @@ func (c *Conn) search(filter string, attributes []string) ([]*ldap.Entry, error)
 	return result.Entries, nil
 }
 
-// Check tries the base and both filters.
+// Check tests the base DN and both filters.
 func (c *Conn) Check() error {
 	_, err := c.search(c.filter("-", "-"), idAttributes)
 	if err == nil {
@@ -152,7 +153,7 @@ func (c *Conn) Check() error {
 	return err
 }
 
-// Bind checks a person's password. The connection is theirs afterwards.
+// Bind checks a user's password. Afterwards the connection is bound as that user.
 func (c *Conn) Bind(e Entry, password string) error {
 	err := c.conn.Bind(e.dn, password)
 	if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.ErrorEmptyPassword,

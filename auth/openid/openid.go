@@ -39,7 +39,7 @@ type Provider struct {
 	remote   *oidc.Provider
 }
 
-// Discover reads what a provider publishes about itself.
+// Discover fetches a provider's OpenID configuration.
 func Discover(ctx context.Context, s Settings) (*Provider, error) {
 	if s.Issuer == "" || s.ClientID == "" {
 		return nil, errors.New("an issuer and a client ID are needed")
@@ -54,7 +54,7 @@ func Discover(ctx context.Context, s Settings) (*Provider, error) {
 	return p, err
 }
 
-// guard keeps requests on TLS and bounds responses.
+// guard is a transport that requires secure URLs and limits the size of responses.
 type guard struct{ next http.RoundTripper }
 
 func (g guard) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -68,10 +68,10 @@ func (g guard) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// Flow is what a browser keeps while it is at the provider.
+// Flow holds the secrets that a browser keeps during a login at the provider.
 type Flow struct{ State, Nonce, Verifier string }
 
-// Begin returns where a browser logs in, to come back to callback.
+// Begin starts a login. It returns the provider's authorization URL, which redirects to callback.
 func (p *Provider) Begin(callback string) (url string, f Flow) {
 	f = Flow{rand.Text(), rand.Text(), oauth2.GenerateVerifier()}
 	return p.config(callback).AuthCodeURL(f.State, oidc.Nonce(f.Nonce),
@@ -84,7 +84,7 @@ func (p *Provider) config(callback string) *oauth2.Config {
 		Scopes: append([]string{oidc.ScopeOpenID, "email", "profile"}, p.settings.Scopes...)}
 }
 
-// Finish exchanges the code that the browser came back with.
+// Finish exchanges the authorization code for the user's identity.
 func (p *Provider) Finish(
 	ctx context.Context, callback string, f Flow, code string,
 ) (who auth.Person, err error) {
@@ -102,7 +102,7 @@ func (p *Provider) Finish(
 	}
 	var c claims
 	if id.Nonce != f.Nonce || id.Claims(&c) != nil {
-		return who, refused("the ID token is of another login")
+		return who, refused("the ID token belongs to another login")
 	}
 	if err := p.addUserInfo(ctx, token.AccessToken, c); err != nil {
 		return who, err
@@ -146,18 +146,19 @@ func (p *Provider) addUserInfo(ctx context.Context, token string, c claims) erro
 		return fmt.Errorf("userinfo: %w", err)
 	}
 	if info.Subject != c.text("sub") {
-		return refused("userinfo is about somebody else")
+		return refused("userinfo has a different subject than the token")
 	}
 	if info.Email != "" && info.Email != c.text("email") {
-		delete(c, "email_verified") // that was said of another address
+		delete(c, "email_verified") // it applied to the other address
 	}
 	return info.Claims(&c)
 }
 
-// person has no address unless the provider vouches for one.
+// person converts claims to a Person. Address is empty unless the provider has verified it or
+// AddressClaim is set.
 func (p *Provider) person(c claims) (auth.Person, error) {
 	if c.text("sub") == "" {
-		return auth.Person{}, refused("the token is about nobody")
+		return auth.Person{}, refused("the token has no sub claim")
 	}
 	who := auth.Person{Subject: p.settings.Issuer + " " + c.text("sub"), Name: c.text("name"),
 		Groups: c.list(cmp.Or(p.settings.GroupsClaim, "groups"))}

@@ -15,7 +15,8 @@ import (
 	"trivet/auth"
 )
 
-// Token says whose an access token is. One that was issued for another application is refused.
+// Token verifies an access token and returns its user. It refuses tokens issued for other
+// applications.
 func (p *Provider) Token(ctx context.Context, token string) (auth.Person, error) {
 	read := p.introspect
 	if strings.Count(token, ".") == 2 {
@@ -26,7 +27,7 @@ func (p *Provider) Token(ctx context.Context, token string) (auth.Person, error)
 		return auth.Person{}, err
 	}
 	if !c.bearer() {
-		return auth.Person{}, refused("the token is no bearer access token")
+		return auth.Person{}, refused("the token is not a bearer access token")
 	}
 	audiences := c.list("aud")
 	if len(audiences) == 0 {
@@ -38,7 +39,7 @@ func (p *Provider) Token(ctx context.Context, token string) (auth.Person, error)
 		return auth.Person{}, refused("the token is for %q", audiences)
 	}
 	who, err := p.person(c)
-	// Not every token is good for userinfo; a linked account needs no address.
+	// Not every token is accepted for userinfo, and a linked account needs no address.
 	if err == nil && who.Address == "" && p.addUserInfo(ctx, token, c) == nil {
 		who, err = p.person(c)
 	}
@@ -48,8 +49,8 @@ func (p *Provider) Token(ctx context.Context, token string) (auth.Person, error)
 	return who, err
 }
 
-// bearer is false for a token that says it is something else: an ID, refresh or logout token, or
-// one that is good only with a key (RFC 7800). Providers have no common way to say the opposite.
+// bearer reports whether the claims may belong to a bearer access token. It rules out ID, refresh,
+// logout and key-bound (RFC 7800) tokens; providers have no common way to mark an access token.
 func (c claims) bearer() bool {
 	for _, name := range []string{"typ", "token_use", "token_type"} {
 		switch strings.TrimSuffix(strings.ToLower(c.text(name)), "_token") {
@@ -77,7 +78,7 @@ func (p *Provider) introspect(ctx context.Context, token string) (c claims, err 
 	}
 	endpoint := published.text("introspection_endpoint")
 	if endpoint == "" || token == "" {
-		return nil, refused("the token is no JWT and cannot be introspected")
+		return nil, refused("the token is not a JWT and cannot be introspected")
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint,
 		strings.NewReader(url.Values{"token": {token}}.Encode()))

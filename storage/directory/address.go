@@ -16,10 +16,10 @@ import (
 const (
 	MaxLocalPart = 64  // bytes
 	MaxDomain    = 255 // bytes, as A-labels
-	MaxAddress   = 254 // octets (RFC 3696 erratum 1690)
+	MaxAddress   = 254 // bytes (RFC 3696 erratum 1690)
 
-	// maxName is how long a domain of that length may be in UTF-8. Writing a name as A-labels takes
-	// time that grows with its square, so one that is longer is not.
+	// maxName is the longest UTF-8 form of a valid domain. Longer names are refused before the
+	// conversion to A-labels, which takes quadratic time.
 	maxName = 4 * MaxDomain
 )
 
@@ -40,13 +40,14 @@ func CanonicalDomain(name string) (string, error) {
 	for label := range strings.SplitSeq(ascii, ".") {
 		if label == "" || len(label) > 63 {
 			return "", engine.Fail("domain "+engine.Quote(name), engine.KindInvalid,
-				"each label has 1 to 63 characters")
+				"each label must have 1 to 63 characters")
 		}
 	}
 	return strings.ToLower(ascii), nil
 }
 
-// isLettersAndDigits is true of most names, which IDNA leaves as they are.
+// isLettersAndDigits reports whether name has only lower-case ASCII letters, digits and dots, and
+// so needs no IDNA conversion.
 func isLettersAndDigits(name string) bool {
 	return !strings.ContainsFunc(name, func(c rune) bool {
 		return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '.'
@@ -63,12 +64,12 @@ func CanonicalAddress(address string) (local, domain string, err error) {
 	if local == "" || len(local) > MaxLocalPart || len(local)+1+len(domain) > MaxAddress ||
 		engine.HasControl(local) {
 		return "", "", engine.Fail("address "+engine.Quote(address), engine.KindInvalid,
-			"the part before the @ has 1 to 64 printable characters")
+			"the part before the @ must have 1 to 64 printable characters")
 	}
 	return local, domain, nil
 }
 
-// splitAddress returns the compared forms of an address's parts, without checking the local part.
+// splitAddress returns the canonical local part and domain without validating the local part.
 func splitAddress(
 	address string, canonicalDomain func(string) (string, error),
 ) (local, domain string, err error) {
@@ -83,7 +84,7 @@ func splitAddress(
 	return strings.ToLower(norm.NFC.String(unquoteLocal(address[:i]))), domain, nil
 }
 
-// Canonical is CanonicalAddress as one string.
+// Canonical returns the result of [CanonicalAddress] as one string.
 func Canonical(address string) (string, error) {
 	local, domain, err := CanonicalAddress(address)
 	return local + "@" + domain, err
@@ -97,10 +98,9 @@ func canonicalName(name string) (string, error) {
 	return CanonicalDomain(name)
 }
 
-// WrittenAddress is an address that a person has just written, as it can be kept: without the white
-// space and the mailto: that are copied along. What mail could not be sent to as it stands is
-// refused, so that "ann,bob@example.org" never becomes an account; a local part in quotes may be
-// anything, and keeps them.
+// WrittenAddress cleans up an address that a person typed or pasted, removing surrounding white
+// space and a mailto: prefix. It refuses undeliverable forms such as "ann,bob@example.org". A
+// quoted local part may contain special characters and keeps its quotes.
 func WrittenAddress(written string) (string, error) {
 	return cleanAddress(written, CanonicalAddress)
 }
@@ -125,7 +125,8 @@ func cleanAddress(written string, split func(string) (string, string, error)) (s
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(local) + `"@` + domain, nil
 }
 
-// NewAddress is canonical for what a person has just written. Every new name here goes through it.
+// NewAddress returns the canonical form of a typed address. Every new local address must pass
+// through it.
 func NewAddress(written string) (string, error) {
 	address, err := WrittenAddress(written)
 	if err != nil {
@@ -137,7 +138,7 @@ func NewAddress(written string) (string, error) {
 const mailto = "mailto:"
 
 // isDotAtom reports whether a local part needs no quotes (RFC 5322 section 3.2.3, RFC 6531 section
-// 3.3). Dots may stand anywhere: some systems have such addresses.
+// 3.3). It allows dots anywhere, because some systems have such addresses.
 func isDotAtom(local string) bool {
 	return !strings.ContainsFunc(local, func(r rune) bool {
 		return unicode.IsSpace(r) || strings.ContainsRune(`()<>[]:;@\,"`, r)

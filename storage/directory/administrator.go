@@ -14,8 +14,8 @@ type setDomainAdministrator struct {
 	Remove  bool   `cbor:"3,keyasint,omitempty"`
 }
 
-// SetDomainAdministrator has an account administer a domain: its accounts, aliases, keys and
-// policies. remove: no longer.
+// SetDomainAdministrator grants an account the right to administer a domain's accounts, aliases,
+// keys and policies, or revokes it if remove is set.
 func (s *Store) SetDomainAdministrator(
 	ctx context.Context, domain, address string, remove bool,
 ) error {
@@ -37,7 +37,7 @@ func (s *Store) AdministeredDomains(ctx context.Context, account int64) ([]strin
 		JOIN domain d ON d.id = a.domain_id WHERE a.account_id = ? ORDER BY d.name`, account)
 }
 
-// DomainAdministrators lists the addresses of those who administer a domain.
+// DomainAdministrators lists the addresses of a domain's administrators.
 func (s *Store) DomainAdministrators(ctx context.Context, domain string) ([]string, error) {
 	return s.names(ctx, `SELECT c.address FROM domain_administrator a
 		JOIN domain d ON d.id = a.domain_id JOIN account c ON c.id = a.account_id

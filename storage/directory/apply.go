@@ -35,12 +35,12 @@ type (
 		Address  string `cbor:"1,keyasint"`
 		Bytes    int64  `cbor:"2,keyasint"`
 		Messages int64  `cbor:"3,keyasint"`
-		Kept     uint8  `cbor:"4,keyasint,omitempty"` // bits of the limits that stay as they are
+		Kept     uint8  `cbor:"4,keyasint,omitempty"` // bits of the limits to leave unchanged
 	}
 	createAlias struct {
 		Address string   `cbor:"1,keyasint"`
 		Targets []string `cbor:"2,keyasint"`
-		// WithDomain: it came with its domain, and goes with it.
+		// WithDomain marks an alias that is created and removed together with its domain.
 		WithDomain bool `cbor:"3,keyasint,omitempty"`
 	}
 )
@@ -52,7 +52,7 @@ func applyCreateDomain(t *engine.Tx, b Named) (any, error) {
 		err = engine.Fail("create domain "+b.Name, engine.KindExists, "see 'trivet domain list'")
 	}
 	if err == nil {
-		// its mail stays here now
+		// A hosted domain no longer needs a secondary MX entry.
 		_, err = t.DB.Exec("DELETE FROM secondary WHERE domain = ?", b.Name)
 	}
 	return nil, err
@@ -99,7 +99,7 @@ func applyRemoveDomain(t *engine.Tx, b Named) (any, error) {
 	return nil, noteVacated(t, b.Name, 0)
 }
 
-// DomainID returns the id of a hosted domain, or refuses.
+// DomainID returns the ID of a hosted domain, or an error of KindNotFound.
 func DomainID(t *engine.Tx, op, name string) (int64, error) {
 	var id int64
 	found, err := t.DB.Row("SELECT id FROM domain WHERE name = ?", func(st *sqlite.Stmt) {
@@ -112,7 +112,7 @@ func DomainID(t *engine.Tx, op, name string) (int64, error) {
 	return id, err
 }
 
-// AccountID returns the id of an account, or refuses.
+// AccountID returns the ID of the account with an address, or an error of KindNotFound.
 func AccountID(t *engine.Tx, op, address string) (int64, error) {
 	var id int64
 	found, err := t.DB.Row("SELECT id FROM account WHERE address = ?", func(st *sqlite.Stmt) {
@@ -125,7 +125,7 @@ func AccountID(t *engine.Tx, op, address string) (int64, error) {
 	return id, err
 }
 
-// DomainOf is the domain of a canonical address.
+// DomainOf returns the domain of a canonical address.
 func DomainOf(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
 
 func applyCreateAccount(t *engine.Tx, b createAccount) (any, error) {
@@ -151,7 +151,7 @@ func applyCreateAccount(t *engine.Tx, b createAccount) (any, error) {
 	return nil, engine.Emit(t, AccountCreated{id, b.Service})
 }
 
-// addressFree refuses when an address is an account's or an alias already.
+// addressFree fails with KindExists if address belongs to an account, alias or group.
 func addressFree(t *engine.Tx, op, address string) error {
 	current, err := CurrentAddress(t.DB, address) // it may be in use under its domain's new name
 	if err != nil {
@@ -205,7 +205,7 @@ func dropAccount(t *engine.Tx, address string) error {
 	return noteVacated(t, address, id)
 }
 
-// Layout implements [engine.Layered]: the second one can switch CRAM-MD5 on.
+// Layout implements [engine.Layered]. Layout 2 can enable CRAM-MD5.
 func (b setPassword) Layout() uint8 {
 	if len(b.CRAM) > 0 {
 		return 2
@@ -241,7 +241,7 @@ const (
 	keptMessages
 )
 
-// Layout implements [engine.Layered]: the second one can leave a limit as it is.
+// Layout implements [engine.Layered]. Layout 2 can leave a limit unchanged.
 func (b setQuota) Layout() uint8 {
 	if b.Kept != 0 {
 		return 2
@@ -260,7 +260,7 @@ func applySetQuota(t *engine.Tx, b setQuota) (any, error) {
 	return nil, err
 }
 
-// Layout implements [engine.Layered]: the second one can belong to its domain.
+// Layout implements [engine.Layered]. Layout 2 adds WithDomain.
 func (b createAlias) Layout() uint8 {
 	if b.WithDomain {
 		return 2
@@ -326,7 +326,8 @@ func applyRemoveAlias(t *engine.Tx, b Named) (any, error) {
 	return nil, dropAliases(t, "id = ?1", id)
 }
 
-// Layout implements [engine.Layered]: older releases would make mailboxes.
+// Layout implements [engine.Layered]. Layout 2 adds service accounts, for which older releases
+// would create mailboxes.
 func (b createAccount) Layout() uint8 {
 	if b.Service {
 		return 2

@@ -10,22 +10,22 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxDevices bounds the networks from which devices send without login.
+// MaxDevices limits the networks that may send without logging in.
 const MaxDevices = 1000
 
-// Device is a printer, a scanner or the like that sends without login, or a network of such.
+// Device is an address or network, such as a printer's, that may send without logging in.
 type Device struct {
 	Network netip.Prefix `json:"network"`
-	Account string       `json:"account"` // in whose name and limits it sends
+	Account string       `json:"account"` // whose identity and limits apply
 }
 
 type setDevice struct {
 	Network string `cbor:"1,keyasint"`
-	Account string `cbor:"2,keyasint,omitempty"` // empty: it has to log in again
+	Account string `cbor:"2,keyasint,omitempty"` // empty removes the device
 }
 
-// SetDevice lets devices of a network send as an account without login. Where others could be, only
-// a single address is taken.
+// SetDevice lets a network send as an account without logging in. A public network must be a single
+// address.
 func (s *Store) SetDevice(ctx context.Context, d Device) error {
 	network := unmapped(d.Network).Masked()
 	op := "let " + d.Network.String() + " send"
@@ -41,13 +41,13 @@ func (s *Store) SetDevice(ctx context.Context, d Device) error {
 		func(a string) any { return setDevice{network.String(), a} })
 }
 
-// RemoveDevice has the devices of a network log in again.
+// RemoveDevice requires a network to log in again before sending.
 func (s *Store) RemoveDevice(ctx context.Context, network netip.Prefix) error {
 	return s.engine.Decide(ctx, kindSetDevice,
 		setDevice{Network: unmapped(network).Masked().String()})
 }
 
-// unmapped is an IPv4 network that was written as one of IPv6.
+// unmapped converts an IPv4-mapped IPv6 prefix to IPv4 and returns other prefixes unchanged.
 func unmapped(p netip.Prefix) netip.Prefix {
 	if p.Addr().Is4In6() && p.Bits() >= 96 {
 		return netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
@@ -55,8 +55,8 @@ func unmapped(p netip.Prefix) netip.Prefix {
 	return p
 }
 
-// privateNetworks are those that no router of the internet leads to (RFC 1918, 4193, 3927, 4291,
-// 1122).
+// privateNetworks lists the networks that are not routed on the internet (RFC 1918, 4193, 3927,
+// 4291, 1122).
 var privateNetworks = [...]netip.Prefix{
 	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"),
 	netip.MustParsePrefix("192.168.0.0/16"), netip.MustParsePrefix("fc00::/7"),
@@ -73,7 +73,7 @@ func private(network netip.Prefix) bool {
 	return false
 }
 
-// Devices lists them by network.
+// Devices lists the devices, ordered by network.
 func (s *Store) Devices(ctx context.Context) ([]Device, error) {
 	found := []Device{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -88,8 +88,8 @@ func (s *Store) Devices(ctx context.Context) ([]Device, error) {
 	return found, engine.ReadError("list devices", err)
 }
 
-// DeviceAccount returns the account in whose name a device may send, that of the smallest network
-// it is in; KindNotFound: it has to log in.
+// DeviceAccount returns the account of the most specific device network that contains remote. It
+// fails with KindNotFound if there is none or the account is disabled.
 func (s *Store) DeviceAccount(ctx context.Context, remote netip.Addr) (Account, error) {
 	remote = remote.Unmap().WithZone("")
 	var id int64

@@ -11,15 +11,15 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxAliasTargets bounds the targets of one alias, MaxAliasDepth how many aliases [Owner] follows,
-// MaxAliasAccounts how many accounts it looks at.
+// MaxAliasTargets limits the targets of one alias. MaxAliasDepth and MaxAliasAccounts limit the
+// aliases that [Owner] follows and the accounts that it examines.
 const (
 	MaxAliasTargets  = 100
 	MaxAliasDepth    = 8
 	MaxAliasAccounts = 1000
 )
 
-// NewAccount is what [Store.CreateAccount] is given.
+// NewAccount holds the arguments of [Store.CreateAccount].
 type NewAccount struct {
 	Address       string
 	Name          string // display name; may be empty
@@ -133,8 +133,8 @@ func (s *Store) CreateDomain(ctx context.Context, name string) (Domain, error) {
 	return Domain{Name: name}, err
 }
 
-// RemoveDomain stops hosting a domain that has no accounts left, and no aliases but those that came
-// with it.
+// RemoveDomain stops hosting a domain. The domain must have no accounts or groups, and no aliases
+// except those created with it.
 func (s *Store) RemoveDomain(ctx context.Context, name string) error {
 	name, err := CanonicalDomain(name)
 	if err != nil {
@@ -154,11 +154,11 @@ func (s *Store) CreateAccount(ctx context.Context, a NewAccount) (Account, error
 	}
 	if a.QuotaBytes < 0 || a.QuotaMessages < 0 {
 		return Account{}, engine.Fail("create account "+address, engine.KindInvalid,
-			"a quota is 0 (none) or more")
+			"a quota must be positive, or 0 for no limit")
 	}
 	if a.Service && a.Admin {
 		return Account{}, engine.Fail("create account "+address, engine.KindInvalid,
-			"a service account is no administrator; grant it what it needs")
+			"a service account cannot be an administrator; grant it the rights it needs")
 	}
 	err = s.engine.Decide(ctx, kindCreateAccount,
 		createAccount{Address: address, Name: a.Name, Admin: a.Admin,
@@ -175,26 +175,26 @@ func checkDisplayName(address, name string) error {
 		return nil
 	}
 	return engine.Fail("name the account "+address, engine.KindInvalid,
-		"a name is one line without control characters")
+		"a name must be one line without control characters")
 }
 
-// RemoveAccount deletes an account with all its mail, and clears the places that name it: see
-// [People.Mentions].
+// RemoveAccount deletes an account with all its mail and clears the references to its address (see
+// [People.Mentions]).
 func (s *Store) RemoveAccount(ctx context.Context, address string) error {
 	return DecideFor(ctx, s.engine, kindRemoveAccount, address, func(a string) any {
 		return Named{a}
 	})
 }
 
-// SetPassword replaces the verifier of an account, and switches CRAM-MD5 off: its secret is of the
-// old password. App passwords stay.
+// SetPassword replaces an account's verifier and disables CRAM-MD5, whose secret derives from the
+// old password. App passwords remain valid.
 func (s *Store) SetPassword(ctx context.Context, address string, v Verifier) error {
 	return DecideFor(ctx, s.engine, kindSetPassword, address, func(a string) any {
 		return setPassword{a, v, nil}
 	})
 }
 
-// SetPasswordCRAM is SetPassword that switches CRAM-MD5 on, with its secret.
+// SetPasswordCRAM is like SetPassword but enables CRAM-MD5 with the given secret.
 func (s *Store) SetPasswordCRAM(
 	ctx context.Context, address string, v Verifier, secret []byte,
 ) error {
@@ -215,8 +215,8 @@ func (s *Store) SetQuota(ctx context.Context, address string, octets, messages i
 	return s.ChangeQuota(ctx, address, &octets, &messages)
 }
 
-// ChangeQuota is SetQuota for one limit or both: nil leaves a limit as it is, whatever others do at
-// the same time.
+// ChangeQuota sets one or both quota limits. A nil limit is left unchanged, even by concurrent
+// updates.
 func (s *Store) ChangeQuota(ctx context.Context, address string, octets, messages *int64) error {
 	var b setQuota
 	if octets != nil {
@@ -230,7 +230,7 @@ func (s *Store) ChangeQuota(ctx context.Context, address string, octets, message
 		b.Kept |= keptMessages
 	}
 	if b.Bytes < 0 || b.Messages < 0 {
-		return engine.Fail("set quota", engine.KindInvalid, "a quota is 0 (none) or more")
+		return engine.Fail("set quota", engine.KindInvalid, "a quota must be positive, or 0 for no limit")
 	}
 	return DecideFor(ctx, s.engine, kindSetQuota, address, func(a string) any {
 		b.Address = a
@@ -238,13 +238,13 @@ func (s *Store) ChangeQuota(ctx context.Context, address string, octets, message
 	})
 }
 
-// CreateAlias makes an address whose mail goes to others, here or elsewhere.
+// CreateAlias creates an address whose mail goes to local or remote targets.
 func (s *Store) CreateAlias(ctx context.Context, address string, targets []string) (Alias, error) {
 	return s.createAlias(ctx, address, targets, false)
 }
 
-// CreateDomainAlias is CreateAlias for an address that is made because its domain must have it: it
-// goes with the domain.
+// CreateDomainAlias creates an alias that its domain requires, such as postmaster. It is removed
+// together with the domain.
 func (s *Store) CreateDomainAlias(
 	ctx context.Context, address string, targets []string) (Alias, error) {
 	return s.createAlias(ctx, address, targets, s.engine.Allows(kindCreateAlias, 2))
@@ -275,7 +275,7 @@ func (s *Store) RemoveAlias(ctx context.Context, address string) error {
 	})
 }
 
-// DecideFor proposes a command whose body names an address, in its canonical form.
+// DecideFor canonicalizes address, passes it to body, and proposes the resulting command.
 func DecideFor(
 	ctx context.Context, e *engine.Engine, k *engine.Command, address string, body func(string) any,
 ) error {

@@ -18,15 +18,15 @@ import (
 // MaxDKIMKeys bounds the keys of one domain.
 const MaxDKIMKeys = 16
 
-// DKIMState is what a key is for. Its record has to be in the DNS in any state: verifiers may still
-// meet what a retired key has signed.
+// DKIMState is a key's stage in rotation. The DNS record must be published in every state, because
+// verifiers may still see mail signed with a retired key.
 type DKIMState uint8
 
 // The states of a key, in the order it goes through them.
 const (
-	DKIMNext    DKIMState = iota // to be published; nothing is signed with it yet
-	DKIMActive                   // mail is signed with it
-	DKIMRetired                  // mail was signed with it
+	DKIMNext    DKIMState = iota // to be published; not yet used for signing
+	DKIMActive                   // used for signing
+	DKIMRetired                  // no longer used for signing
 )
 
 var dkimStates = [...]string{"next", "active", "retired"}
@@ -59,11 +59,11 @@ type DKIMKey struct {
 	Selector string        `json:"selector"`
 	State    DKIMState     `json:"state"`
 	Created  time.Time     `json:"created"`
-	Changed  time.Time     `json:"changed"` // when it came into its state
+	Changed  time.Time     `json:"changed"` // last change of State
 	Private  crypto.Signer `json:"-"`       // *rsa.PrivateKey or ed25519.PrivateKey: a secret
 }
 
-// Algorithm is the name of the key's algorithm in a signature (RFC 6376 section 3.3, RFC 8463).
+// Algorithm returns the key's algorithm name in signatures (RFC 6376 section 3.3, RFC 8463).
 func (k DKIMKey) Algorithm() string {
 	if _, ok := k.Private.(ed25519.PrivateKey); ok {
 		return "ed25519-sha256"
@@ -71,11 +71,11 @@ func (k DKIMKey) Algorithm() string {
 	return "rsa-sha256"
 }
 
-// Name is the domain name under which the key's record is published.
+// Name returns the DNS name under which the key's record is published.
 func (k DKIMKey) Name() string { return k.Selector + "._domainkey." + k.Domain }
 
-// Record is the TXT record to publish (RFC 6376 section 3.6.1), as one string; longer than 255
-// bytes it is published in pieces.
+// Record returns the TXT record to publish (RFC 6376 section 3.6.1) as one string. The caller must
+// split it if it exceeds 255 bytes.
 func (k DKIMKey) Record() string {
 	switch public := k.Private.Public().(type) {
 	case ed25519.PublicKey:
@@ -104,8 +104,8 @@ type (
 	}
 )
 
-// DKIMKeys lists the keys of a hosted domain, oldest first. It is answered from memory while the
-// directory stays as it is. KindNotFound: no such domain.
+// DKIMKeys lists the keys of a hosted domain, oldest first. The result is cached until the
+// directory changes. It fails with KindNotFound if the domain is not hosted.
 func (s *Store) DKIMKeys(ctx context.Context, domain string) ([]DKIMKey, error) {
 	domain, err := CanonicalDomain(domain)
 	if err != nil {
@@ -163,8 +163,8 @@ func parseDKIMKey(der []byte) (crypto.Signer, error) {
 	return nil, engine.Fail("read key", engine.KindInvalid, "a DKIM key is RSA or Ed25519")
 }
 
-// AddDKIMKey gives a domain a key: an *rsa.PrivateKey or an ed25519.PrivateKey. KindExists: it has
-// one of that selector.
+// AddDKIMKey adds an *rsa.PrivateKey or ed25519.PrivateKey to a domain. It fails with KindExists if
+// the selector is in use.
 func (s *Store) AddDKIMKey(
 	ctx context.Context, domain, selector string, key crypto.Signer, state DKIMState,
 ) error {
@@ -175,7 +175,7 @@ func (s *Store) AddDKIMKey(
 	if _, err := CanonicalDomain(selector + "." + domain); err != nil ||
 		strings.Contains(selector, ".") {
 		return engine.Fail("add key "+engine.Quote(selector), engine.KindInvalid,
-			"a selector is one label of letters, digits and hyphens")
+			"a selector must be one label of letters, digits and hyphens")
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
@@ -185,12 +185,13 @@ func (s *Store) AddDKIMKey(
 		addDKIMKey{domain, strings.ToLower(selector), der, state})
 }
 
-// ActivateDKIMKey has mail of a domain signed with a key, and retires those of the same algorithm.
+// ActivateDKIMKey starts signing a domain's mail with a key and retires the other active keys of
+// the same algorithm.
 func (s *Store) ActivateDKIMKey(ctx context.Context, domain, selector string) error {
 	return s.decideKey(ctx, kindActivateDKIMKey, domain, selector)
 }
 
-// RemoveDKIMKey forgets a key that nothing is signed with any more.
+// RemoveDKIMKey deletes a key that is not active.
 func (s *Store) RemoveDKIMKey(ctx context.Context, domain, selector string) error {
 	return s.decideKey(ctx, kindRemoveDKIMKey, domain, selector)
 }
@@ -236,7 +237,7 @@ func applyAddDKIMKey(t *engine.Tx, b addDKIMKey) (any, error) {
 	return nil, err
 }
 
-// findDKIMKey reads the keys of a domain that are of the algorithm of one of them.
+// findDKIMKey returns the key with the given domain and selector.
 func findDKIMKey(
 	t *engine.Tx, op string, b dkimSelector,
 ) (domain, id int64, state DKIMState, key crypto.Signer, err error) {

@@ -1,6 +1,6 @@
-// Package directory is who there is: domains and their DKIM keys, accounts, aliases, groups,
-// forwards and automatic replies ([Store]), and how people log in to the web ([Logins]).
+// Package directory stores domains and their DKIM keys, accounts, aliases, groups, forwards and
+// automatic replies ([Store]), and web sessions and second factors ([Logins]).
 //
-// It touches its own tables only. What others keep of an account follows [AccountCreated] and
-// [AccountRemoved].
+// It writes only its own tables. Other packages maintain their per-account data by handling
+// [AccountCreated] and [AccountRemoved].
 package directory

@@ -2,14 +2,14 @@ package directory
 
 import "trivet/storage/engine"
 
-// Erased is emitted for each address of a removed account of which nothing is to stay. Unlike
-// [AccountRemoved] it asks for logs and statistics too.
+// Erased is emitted for each address of an erased account. Unlike [AccountRemoved], it also
+// requires handlers to delete logs and statistics.
 type Erased struct {
 	Account int64
 	Address string
 }
 
-// Erasing is emitted before that, while the account is still whole.
+// Erasing is emitted before [Erased], while the account's data still exists.
 type Erasing Erased
 
 // Erase removes an account and every mention of its addresses, and returns the id that it had.
@@ -25,7 +25,7 @@ func Erase(t *engine.Tx, address string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	// An alias that would lead nowhere keeps its target, and so refuses the removal.
+	// An alias keeps its last target, which makes the removal fail.
 	_, err = t.DB.Exec(`DELETE FROM alias_target WHERE target = ?1
 		AND alias_id IN (SELECT alias_id FROM alias_target WHERE target <> ?1)`, address)
 	if err != nil {
@@ -42,7 +42,7 @@ func Erase(t *engine.Tx, address string) (int64, error) {
 	})
 }
 
-// EraseRemoved is [Erase] for an account that was removed before.
+// EraseRemoved erases what remains of an account that was already removed.
 func EraseRemoved(t *engine.Tx, e Erased) error {
 	if err := addressFree(t, "erase "+e.Address, e.Address); err != nil {
 		return err
@@ -53,7 +53,8 @@ func EraseRemoved(t *engine.Tx, e Erased) error {
 	return forgetAddress(t, e)
 }
 
-// allAddresses are the current and former ones, also under the former names of their domains.
+// allAddresses returns an account's current and former addresses, including those under former
+// domain names.
 func allAddresses(t *engine.Tx, account int64, address string) ([]string, error) {
 	own, err := formerAddresses(t, account)
 	if err != nil {

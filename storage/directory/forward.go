@@ -10,11 +10,11 @@ import (
 	"trivet/storage/engine"
 )
 
-// Forward is where the mail of an account goes.
+// Forward holds the forwarding settings of an account.
 type Forward struct {
 	Address string   `json:"address"`
-	Targets []string `json:"targets"` // addresses here or elsewhere; none: it is not forwarded
-	Keep    bool     `json:"keep"`    // the account gets it too
+	Targets []string `json:"targets"` // local or remote; empty disables forwarding
+	Keep    bool     `json:"keep"`    // also deliver to the account
 }
 
 type setForward struct {
@@ -23,7 +23,7 @@ type setForward struct {
 	Keep    bool     `cbor:"3,keyasint"`
 }
 
-// SetForward says where the mail of an account goes. Without targets it is no longer forwarded.
+// SetForward sets an account's forwarding. An empty Targets disables it.
 func (s *Store) SetForward(ctx context.Context, f Forward) error {
 	if len(f.Targets) > MaxForwards {
 		return engine.Fail("forward "+engine.Quote(f.Address), engine.KindTooLarge,
@@ -65,7 +65,7 @@ func applySetForward(t *engine.Tx, b setForward) (any, error) {
 	}
 	for _, target := range b.Targets {
 		if strings.ContainsAny(target, " ") {
-			return nil, engine.Fail(op, engine.KindInvalid, "a target has no spaces")
+			return nil, engine.Fail(op, engine.KindInvalid, "a target must not contain spaces")
 		}
 		if known, err := knows(t, target, ""); err != nil || !known {
 			return nil, OrNotFound(err, op, target)

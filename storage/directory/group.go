@@ -20,15 +20,15 @@ const (
 	MaxGroupName    = 200 // bytes
 )
 
-// GroupSenders says who may send to a group. Those whom it lists by name may always.
+// GroupSenders is the policy on who may send to a group. Listed senders always may.
 type GroupSenders uint8
 
 // The policies.
 const (
 	SendersAnyone  GroupSenders = iota
-	SendersDomain               // accounts of this system that have logged in
+	SendersDomain               // authenticated local accounts
 	SendersMembers              // its members
-	SendersListed               // only those who are listed
+	SendersListed               // only listed senders
 )
 
 var groupSenders = [...]string{"anyone", "local", "members", "listed"}
@@ -54,25 +54,25 @@ func (p *GroupSenders) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Group is an address whose mail goes to many, as from a mailing list.
+// Group is a mailing list: an address whose mail goes to its members.
 type Group struct {
 	ID      int64        `json:"-"`
 	Address string       `json:"address"`
 	Name    string       `json:"name,omitempty"`
-	Owner   string       `json:"owner"` // who gets what cannot be delivered; an address
+	Owner   string       `json:"owner"` // address that receives bounces
 	Senders GroupSenders `json:"senders"`
 	SendAs  bool         `json:"send_as"` // its members may send in its name
 	Members []string     `json:"members"` // addresses here or elsewhere
-	Listed  []string     `json:"listed"`  // who may send besides those whom Senders names
+	Listed  []string     `json:"listed"`  // allowed senders in addition to Senders
 	Created time.Time    `json:"created"`
 
-	// Where the members' mail goes, as [Store.Resolve] finds it.
+	// Accounts and Remote are the members' destinations, filled in by [Store.Resolve].
 	Accounts []Account `json:"-"`
 	Remote   []string  `json:"-"`
-	// Subscribed are those of Remote that are members themselves, of it or of a group in it. Mail
-	// for the others goes there by an alias or a forward of somebody.
+	// Subscribed lists the Remote addresses that are members of the group or a nested group, as
+	// opposed to targets of a member's alias or forward.
 	Subscribed []string `json:"-"`
-	// Missing are members that are hosted here, but do not exist.
+	// Missing lists members in hosted domains that do not exist.
 	Missing []string `json:"-"`
 }
 
@@ -149,10 +149,10 @@ func (s *Store) Group(ctx context.Context, address string) (Group, error) {
 	return g, engine.ReadError("find group", err)
 }
 
-// CreateGroup makes a group. KindExists: the address is in use.
+// CreateGroup creates a group. It fails with KindExists if the address is in use.
 func (s *Store) CreateGroup(ctx context.Context, g Group) error { return s.setGroup(ctx, g, true) }
 
-// SetGroup replaces what is known of a group, its members among it.
+// SetGroup replaces the settings and members of an existing group.
 func (s *Store) SetGroup(ctx context.Context, g Group) error { return s.setGroup(ctx, g, false) }
 
 func (s *Store) setGroup(ctx context.Context, g Group, isNew bool) error {
@@ -265,16 +265,16 @@ func applyRemoveGroup(t *engine.Tx, b Named) (any, error) {
 	})
 }
 
-// GroupLinkLevel is the feature level from which on members can leave by a link.
+// GroupLinkLevel is the first feature level at which members can unsubscribe by a link.
 const GroupLinkLevel = 5
 
-// groupsWithin are the group of an address and those in it.
+// groupsWithin is an SQL prefix that selects a group and its nested groups.
 const groupsWithin = `WITH RECURSIVE within(id) AS (
 	SELECT id FROM mail_group WHERE address = ?1
 	UNION SELECT g.id FROM within w JOIN mail_group_member m ON m.group_id = w.id
 		JOIN mail_group g ON g.address = m.address) `
 
-// GroupsOf lists the addresses of the groups that a canonical address is in, also through others.
+// GroupsOf lists the groups that contain a canonical address, directly or through nested groups.
 func (s *People) GroupsOf(ctx context.Context, address string) ([]string, error) {
 	return engine.List(ctx, s.engine, `WITH RECURSIVE around(address) AS (SELECT ?1
 		UNION SELECT g.address FROM around a CROSS JOIN mail_group g
@@ -288,8 +288,8 @@ type leaveGroup struct {
 	Member string `cbor:"2,keyasint"`
 }
 
-// MemberOf returns a group whose mail an address gets as a member, of it or of a group in it.
-// KindNotFound: it does not.
+// MemberOf returns group if member belongs to it, directly or through a nested group. Otherwise it
+// fails with KindNotFound.
 func (s *Store) MemberOf(ctx context.Context, group, member string) (Group, error) {
 	var g Group
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
@@ -307,8 +307,8 @@ func (s *Store) MemberOf(ctx context.Context, group, member string) (Group, erro
 	return g, engine.ReadError("find a member", err)
 }
 
-// LeaveGroup takes a member out of a group and of the groups in it, so that nothing sent to it goes
-// there any more. It is no error if nobody is left to take out.
+// LeaveGroup removes member from a group and its nested groups. It is not an error if the address
+// is not a member.
 func (s *Store) LeaveGroup(ctx context.Context, group, member string) error {
 	return s.engine.Decide(ctx, kindLeaveGroup, leaveGroup{group, member})
 }
@@ -319,7 +319,7 @@ func applyLeaveGroup(t *engine.Tx, b leaveGroup) (any, error) {
 	return nil, err
 }
 
-// notTargeted refuses when an alias points to an address.
+// notTargeted fails if an alias points to address.
 func notTargeted(t *engine.Tx, op, address string) error {
 	used, err := t.DB.Row("SELECT 1 FROM alias_target WHERE target = ?", nil, address)
 	if err == nil && used {

@@ -32,7 +32,7 @@ func (s *Store) GuardPrivileged(ctx context.Context, actor int64, names ...strin
 	return engine.ReadError("check the addresses of administrators", err)
 }
 
-// readings returns the canonical names that an operation may take a text for.
+// readings returns the canonical names that an operation might derive from written.
 func readings(written string) (names []string) {
 	if name, err := canonicalName(strings.TrimSpace(written)); err == nil {
 		names = append(names, name)
@@ -43,7 +43,7 @@ func readings(written string) (names []string) {
 	return slices.Compact(names)
 }
 
-// guard knows the privileged accounts as of one read.
+// guard is a snapshot of the privileged accounts and the addresses that their mail reaches.
 type guard struct {
 	c        *engine.Conn
 	accounts map[int64]string // their addresses
@@ -91,13 +91,13 @@ func (g *guard) guardsAddress(address string) (bool, error) {
 	}
 	_, owner, err := holderOf(g.c, address)
 	privileged, guarded := g.accounts[owner]
-	// Every new domain gives these to the first administrator, until it has somebody of its own.
+	// A new domain aliases these to the first administrator until it has its own recipient.
 	lent := DomainOf(privileged) != DomainOf(address) &&
 		(strings.HasPrefix(address, "postmaster@") || strings.HasPrefix(address, "abuse@"))
 	return guarded && !lent, err
 }
 
-// guardsDomain also looks at the domains that the domain is an alias of.
+// guardsDomain reports whether domain, or a domain that it is an alias of, has a guarded address.
 func (g *guard) guardsDomain(domain string) (bool, error) {
 	chain, err := g.c.Texts(`WITH RECURSIVE chain(name) AS (SELECT ? UNION
 		SELECT p.alias_of FROM chain c JOIN domain d ON d.name = c.name

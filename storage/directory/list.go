@@ -16,22 +16,22 @@ import (
 // Lists searches, pages and counts the long lists of a directory.
 type Lists struct{ engine *engine.Engine }
 
-// NewLists returns those of a directory.
+// NewLists returns the Lists of a directory.
 func NewLists(s *Store) Lists { return Lists{s.engine} }
 
-// Selection chooses rows of a list; the zero value all of them.
+// Selection filters and pages a list. The zero value selects all rows.
 type Selection struct {
 	paging.Request
 	Domains []string // canonical; none: all
 }
 
-// list is the parts of a query.
+// list holds the SQL fragments of a list query.
 type list struct {
 	name          string
 	columns, from string
-	text          string // what is searched
+	text          string // expression to search
 	domain        string // the id of a row's domain
-	order         string // what follows the condition
+	order         string // clauses after WHERE
 }
 
 func (l Lists) each(ctx context.Context, q list, s Selection, scan func(*sqlite.Stmt)) error {
@@ -65,7 +65,7 @@ var domainList = list{
 	order:  "ORDER BY d.name",
 }
 
-// Domains are in the order of their names.
+// Domains returns the selected domains, ordered by name.
 func (l Lists) Domains(ctx context.Context, s Selection) (page []Domain, err error) {
 	err = l.each(ctx, domainList, s, func(st *sqlite.Stmt) {
 		page = append(page, Domain{ID: st.ColumnInt64(0), Name: st.ColumnText(1),
@@ -84,7 +84,7 @@ var accountList = list{
 	order:   "ORDER BY address",
 }
 
-// Accounts are in the order of their addresses.
+// Accounts returns the selected accounts, ordered by address.
 func (l Lists) Accounts(ctx context.Context, s Selection) (page []Account, err error) {
 	err = l.each(ctx, accountList, s, func(st *sqlite.Stmt) {
 		page = append(page, scanAccount(st))
@@ -92,7 +92,7 @@ func (l Lists) Accounts(ctx context.Context, s Selection) (page []Account, err e
 	return page, err
 }
 
-// aliasTargets has one on each line.
+// aliasTargets is an SQL expression for an alias's targets, one per line.
 const aliasTargets = `(SELECT group_concat(target, char(10)) FROM alias_target
 	WHERE alias_id = alias.id)`
 
@@ -106,7 +106,7 @@ var aliasList = list{
 	order:  "ORDER BY address",
 }
 
-// Aliases are in the order of their addresses.
+// Aliases returns the selected aliases, ordered by address.
 func (l Lists) Aliases(ctx context.Context, s Selection) (page []Alias, err error) {
 	err = l.each(ctx, aliasList, s, func(st *sqlite.Stmt) {
 		page = append(page, Alias{Address: st.ColumnText(0),
@@ -116,7 +116,7 @@ func (l Lists) Aliases(ctx context.Context, s Selection) (page []Alias, err erro
 	return page, err
 }
 
-// Totals count all pages of a selection.
+// Totals holds counts over all pages of a selection.
 type Totals struct {
 	Domains  int   `json:"domains"`
 	Accounts int   `json:"accounts"`

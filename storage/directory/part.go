@@ -8,19 +8,20 @@ const (
 	FactorsChanged engine.Topic = "second factors"
 )
 
-// Events of the directory, for the parts that keep something of an account or a domain.
+// Events for packages that store data about an account or a domain.
 type (
-	// AccountCreated is emitted when an account is there.
+	// AccountCreated is emitted after an account is created.
 	AccountCreated struct {
 		ID      int64
 		Service bool
 	}
-	// AccountRemoved is emitted before an account goes, with the rows of [engine.Table.OfAccount].
+	// AccountRemoved is emitted before an account and its [engine.Table.OfAccount] rows are
+	// deleted.
 	AccountRemoved struct {
 		ID      int64
 		Address string
 	}
-	// DomainRemoved is emitted before a domain goes.
+	// DomainRemoved is emitted before a domain is deleted.
 	DomainRemoved struct{ Name string }
 )
 
@@ -30,11 +31,11 @@ type Store struct {
 	generation *engine.Generation
 
 	resolved engine.Memo[string, Recipient]
-	signing  engine.Memo[string, []DKIMKey] // to parse an RSA key takes longer than to use it
+	signing  engine.Memo[string, []DKIMKey] // parsing an RSA key costs more than signing
 	cram     engine.Memo[struct{}, bool]
 }
 
-// New registers this part of the state.
+// New registers the directory's schema and commands with e and returns the Store.
 func New(e *engine.Engine) *Store {
 	s := &Store{
 		engine:     e,
@@ -49,16 +50,16 @@ func New(e *engine.Engine) *Store {
 	return s
 }
 
-// Logins are the web sessions and second factors of a directory's accounts.
+// Logins manages the web sessions and second factors of a directory's accounts.
 type Logins struct {
 	engine    *engine.Engine
 	directory *Store
 }
 
-// NewLogins returns those of a directory.
+// NewLogins returns the Logins of a directory.
 func NewLogins(s *Store) *Logins { return &Logins{s.engine, s} }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindCreateDomain = engine.Declare(&commands, 1, applyCreateDomain).Since(1).Changing(Changed)

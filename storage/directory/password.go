@@ -13,14 +13,14 @@ import (
 
 // Limits of app passwords.
 const (
-	MaxAppPasswords    = 20 // of one account: each costs a login that fails
+	MaxAppPasswords    = 20 // per account; a failed login checks them all
 	MaxAppPasswordName = 64 // bytes
 )
 
-// AppPassword is a password of an account that one program has.
+// AppPassword is an additional password that an account gives to one program.
 type AppPassword struct {
 	Name     string    `json:"name"`
-	Scope    string    `json:"scope,omitempty"` // the service it is good for; empty: all
+	Scope    string    `json:"scope,omitempty"` // the service it is valid for; empty for all
 	Created  time.Time `json:"created"`
 	Verifier Verifier  `json:"-"`
 }
@@ -38,7 +38,7 @@ type (
 	}
 )
 
-// readOthers adds to the credentials of an account what is not in its own row.
+// readOthers loads the CRAM secret, second-factor status and app passwords.
 func (cr *Credentials) readOthers(c *engine.Conn) error {
 	_, err := c.Row("SELECT secret FROM cram_secret WHERE account_id = ?", func(st *sqlite.Stmt) {
 		cr.CRAM = engine.ColumnBytes(st, 0)
@@ -66,8 +66,8 @@ func (cr *Credentials) readOthers(c *engine.Conn) error {
 		}, cr.AccountID)
 }
 
-// AddAppPassword gives an account an app password, for all services or the one of scope.
-// KindExists: it has one of that name.
+// AddAppPassword adds an app password, limited to the service scope unless that is empty. It fails
+// with KindExists if the name is in use.
 func (s *Store) AddAppPassword(ctx context.Context, address, name, scope string, v Verifier) error {
 	if name == "" || len(name) > MaxAppPasswordName || !printable.IsLine(name) ||
 		strings.ContainsAny(scope, " ,") {
@@ -79,7 +79,7 @@ func (s *Store) AddAppPassword(ctx context.Context, address, name, scope string,
 	})
 }
 
-// RemoveAppPassword takes a password from an account.
+// RemoveAppPassword deletes an account's app password.
 func (s *Store) RemoveAppPassword(ctx context.Context, address, name string) error {
 	return DecideFor(ctx, s.engine, kindRemoveAppPassword, address, func(a string) any {
 		return removeAppPassword{a, name}
@@ -127,7 +127,7 @@ func applyRemoveAppPassword(t *engine.Tx, b removeAppPassword) (any, error) {
 	return nil, err
 }
 
-// setCRAM switches CRAM-MD5 of an account on or, without a secret, off.
+// setCRAM stores an account's CRAM-MD5 secret, or deletes it if secret is empty.
 func setCRAM(t *engine.Tx, account int64, secret []byte) error {
 	if len(secret) == 0 {
 		_, err := t.DB.Exec("DELETE FROM cram_secret WHERE account_id = ?", account)

@@ -13,13 +13,13 @@ const (
 	MaxForwards        = 20
 	MaxVacationSubject = 200      // bytes
 	MaxVacationText    = 64 << 10 // bytes
-	// MinVacationEvery is how seldom a sender is told at least (RFC 3834 section 2 asks for several
-	// days by default, and for a bound in any case).
+	// MinVacationEvery is the shortest interval between automatic replies to one sender. RFC 3834
+	// section 2 asks for a minimum and for a default of several days.
 	MinVacationEvery     = 24 * time.Hour
 	DefaultVacationEvery = 7 * 24 * time.Hour
 )
 
-// domainPolicy is what a domain does with addresses that nobody has.
+// domainPolicy holds a domain's handling of addresses without an account, alias or group.
 type domainPolicy struct {
 	Domain    string `cbor:"1,keyasint"`
 	AliasOf   string `cbor:"2,keyasint"`
@@ -27,9 +27,9 @@ type domainPolicy struct {
 	CatchAll  string `cbor:"4,keyasint"`
 }
 
-// SetDomainPolicy says what a domain does with addresses that nobody has: they are those of another
-// domain, have a detail behind a delimiter (empty: no such thing), or go to a catch-all address.
-// Empty texts switch off.
+// SetDomainPolicy sets how a domain resolves addresses without an account, alias or group: through
+// another domain (AliasOf), by stripping a subaddress (Delimiter), or to a catch-all address
+// (CatchAll). An empty field disables that step.
 func (s *Store) SetDomainPolicy(ctx context.Context, d Domain) error {
 	p := domainPolicy{Delimiter: d.Delimiter}
 	var err error
@@ -49,7 +49,7 @@ func (s *Store) SetDomainPolicy(ctx context.Context, d Domain) error {
 	if len(p.Delimiter) > 1 || strings.ContainsAny(p.Delimiter, "@.\" <>\\") ||
 		engine.HasControl(p.Delimiter) {
 		return engine.Fail("set the delimiter of "+p.Domain, engine.KindInvalid,
-			"a delimiter is one character such as + or -")
+			"a delimiter must be one character such as + or -")
 	}
 	return s.engine.Decide(ctx, kindSetDomainPolicy, p)
 }
@@ -62,7 +62,7 @@ func applySetDomainPolicy(t *engine.Tx, b domainPolicy) (any, error) {
 	}
 	if b.AliasOf != "" {
 		if b.AliasOf == b.Domain {
-			return nil, engine.Fail(op, engine.KindInvalid, "a domain is no alias of itself")
+			return nil, engine.Fail(op, engine.KindInvalid, "a domain cannot be an alias of itself")
 		}
 		if _, err := DomainID(t, op, b.AliasOf); err != nil {
 			return nil, err
@@ -79,8 +79,8 @@ func applySetDomainPolicy(t *engine.Tx, b domainPolicy) (any, error) {
 	return nil, err
 }
 
-// knows reports whether mail for an address may be directed there: an account, an alias other than
-// the one named, a group, or an address elsewhere.
+// knows reports whether address is a valid target: an account, an alias other than except, a group,
+// or a remote address.
 func knows(t *engine.Tx, address, except string) (bool, error) {
 	known, err := t.DB.Row(`SELECT 1 FROM account WHERE address = ?1 UNION ALL SELECT 1 FROM alias
 		WHERE address = ?1 AND address <> ?2
@@ -89,13 +89,13 @@ func knows(t *engine.Tx, address, except string) (bool, error) {
 		return known, err
 	}
 	if t.Level < 2 {
-		return false, nil // older releases refuse what leads elsewhere
+		return false, nil // older releases refuse remote targets
 	}
 	hosted, err := t.DB.Row("SELECT 1 FROM domain WHERE name = ?", nil, DomainOf(address))
 	return !hosted, err
 }
 
-// OrNotFound is err or, without one, the refusal of a target that is not here.
+// OrNotFound returns err if it is not nil, and otherwise a KindNotFound error for a target.
 func OrNotFound(err error, op, address string) error {
 	if err != nil {
 		return err

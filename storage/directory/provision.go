@@ -7,16 +7,17 @@ import (
 	"trivet/storage/engine"
 )
 
-// People changes accounts in bulk, and the names of accounts and domains.
+// People changes accounts in bulk and renames accounts and domains.
 type People struct{ engine *engine.Engine }
 
-// NewPeople returns those of a directory.
+// NewPeople returns the People of a directory.
 func NewPeople(s *Store) *People { return &People{s.engine} }
 
-// MaxAccountChanges bounds one call of [People.Provision], by the ids that a command may take.
+// MaxAccountChanges limits one call of [People.Provision], because a command can allocate only so
+// many IDs.
 const MaxAccountChanges = 4000
 
-// AccountChange creates or changes an account. What is nil stays as it is.
+// AccountChange creates or changes an account. Nil fields are left unchanged.
 type AccountChange struct {
 	Address       string    `cbor:"1,keyasint"` // canonical
 	Create        bool      `cbor:"2,keyasint,omitempty"`
@@ -25,14 +26,14 @@ type AccountChange struct {
 	Admin         *bool     `cbor:"5,keyasint"`
 	QuotaBytes    *int64    `cbor:"6,keyasint"`
 	QuotaMessages *int64    `cbor:"7,keyasint"`
-	Verifier      *Verifier `cbor:"8,keyasint"` // needed to create one
+	Verifier      *Verifier `cbor:"8,keyasint"` // required with Create
 }
 
 type provision struct {
 	Changes []AccountChange `cbor:"1,keyasint"`
 }
 
-// Provision makes all of some changes, or none.
+// Provision applies changes atomically.
 func (s *People) Provision(ctx context.Context, changes ...AccountChange) error {
 	if len(changes) > MaxAccountChanges {
 		return engine.Fail("change accounts", engine.KindTooLarge,

@@ -8,11 +8,11 @@ import (
 	"trivet/storage/engine"
 )
 
-// The rules of address.go limit the names that are given out here. Those of this file are for
-// addresses that mail comes from or goes to, which other systems have chosen.
+// The rules in address.go apply to local addresses. The looser rules in this file apply to senders
+// and recipients, whose addresses other systems chose.
 
-// MaxRecipient is the longest such address, in bytes. It leaves room for a sender of the greatest
-// length that SMTP accepts to be rewritten for a forward.
+// MaxRecipient is the maximum length of a sender or recipient address in bytes. It allows the
+// longest sender that SMTP accepts to be rewritten for forwarding.
 const MaxRecipient = 900
 
 // foreignDomain matches names in use that IDNA refuses, such as mail_out.example.org, and address
@@ -22,7 +22,8 @@ var foreignDomain = regexp.MustCompile(
 
 const foreignLabel = `\w([\w-]{0,61}\w)?`
 
-// RecipientDomain is [CanonicalDomain] for the domain of any recipient.
+// RecipientDomain is like [CanonicalDomain] but also accepts address literals and remote names that
+// IDNA refuses.
 func RecipientDomain(name string) (string, error) {
 	domain, err := CanonicalDomain(name)
 	if err != nil && len(name) <= MaxDomain && foreignDomain.MatchString(name) {
@@ -31,7 +32,7 @@ func RecipientDomain(name string) (string, error) {
 	return domain, err
 }
 
-// CanonicalRecipient is [Canonical] for the address of any recipient.
+// CanonicalRecipient is like [Canonical] but accepts any sender or recipient address.
 func CanonicalRecipient(address string) (string, error) {
 	local, domain, err := splitRecipient(address)
 	return local + "@" + domain, err
@@ -46,12 +47,13 @@ func splitRecipient(address string) (local, domain string, err error) {
 	return local, domain, err
 }
 
-// WrittenRecipient is [WrittenAddress] for the address of any recipient.
+// WrittenRecipient is like [WrittenAddress] but accepts any sender or recipient address.
 func WrittenRecipient(written string) (string, error) {
 	return cleanAddress(written, splitRecipient)
 }
 
-// NewRecipient is [NewAddress] for the target of an alias, a forward or a rule, or a group's member.
+// NewRecipient returns the canonical form of a typed group member or target of an alias, forward or
+// rule.
 func NewRecipient(written string) (string, error) {
 	address, err := WrittenRecipient(written)
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// Renamed is emitted when an account or a domain has got another name. Columns that a table lists
-// in [engine.Table.Names] have it already.
+// Renamed is emitted when an account or a domain is renamed. The columns listed in
+// [engine.Table.Names] are already updated.
 type Renamed struct {
 	From string `cbor:"1,keyasint"`
 	To   string `cbor:"2,keyasint"`
 }
 
-// Of returns what an address or a domain is called afterwards.
+// Of returns the new form of an address or domain, or name itself if it is unaffected.
 func (r Renamed) Of(name string) string {
 	if name == r.From || DomainOf(name) == r.From {
 		return strings.TrimSuffix(name, r.From) + r.To
@@ -24,8 +24,8 @@ func (r Renamed) Of(name string) string {
 	return name
 }
 
-// RenameAccount gives an account another address. The old one becomes an alias, with which the
-// account also logs in.
+// RenameAccount changes an account's address. The old address becomes an alias and remains valid
+// for login.
 func (s *People) RenameAccount(ctx context.Context, from, to string) (r Renamed, err error) {
 	if r.From, err = Canonical(from); err != nil {
 		return r, err
@@ -33,14 +33,14 @@ func (s *People) RenameAccount(ctx context.Context, from, to string) (r Renamed,
 	if r.To, err = NewAddress(to); err != nil {
 		return r, err
 	}
-	if strings.Contains(r.To, " ") { // which separates the targets of forwards
+	if strings.Contains(r.To, " ") { // spaces separate stored forward targets
 		return r, engine.Fail("rename "+r.From, engine.KindInvalid, "use an address without spaces")
 	}
 	return r, s.engine.Decide(ctx, kindRenameAccount, r)
 }
 
-// RenameDomain gives a domain and all its addresses another name, which may be that of an empty
-// hosted domain. The old one becomes an alias domain, with which its accounts also log in.
+// RenameDomain renames a domain and all its addresses. The new name may be that of an empty hosted
+// domain. The old name becomes an alias domain and remains valid for login.
 func (s *People) RenameDomain(ctx context.Context, from, to string) (r Renamed, err error) {
 	if r.From, err = CanonicalDomain(from); err != nil {
 		return r, err
@@ -51,7 +51,7 @@ func (s *People) RenameDomain(ctx context.Context, from, to string) (r Renamed, 
 	return r, s.engine.Decide(ctx, kindRenameDomain, r)
 }
 
-// CurrentName returns what an address or a domain is called now, if it is a former name.
+// CurrentName returns the current name of an address or domain that may have been renamed.
 func (s *People) CurrentName(ctx context.Context, name string) (string, error) {
 	name, err := canonicalName(name)
 	if err != nil {
@@ -114,7 +114,8 @@ func applyRenameAccount(t *engine.Tx, r Renamed) (any, error) {
 	return nil, err
 }
 
-// vacateAddress lets an account take an alias that leads to it alone, and no other address in use.
+// vacateAddress frees the new address if it is an alias of only the renamed account. It fails if
+// the address is otherwise in use.
 func vacateAddress(t *engine.Tx, op string, r Renamed) error {
 	targets, err := t.DB.Texts(`SELECT t.target FROM alias a JOIN alias_target t
 		ON t.alias_id = a.id WHERE a.address = ?`, r.To)
@@ -139,7 +140,7 @@ func formerAddresses(t *engine.Tx, account int64) ([]string, error) {
 		WHERE f.account_id = ? ORDER BY l.address`, account)
 }
 
-// dropFormerAddresses removes them with their account.
+// dropFormerAddresses removes the aliases left by renames of an account.
 func dropFormerAddresses(t *engine.Tx, account int64) error {
 	former, err := formerAddresses(t, account)
 	for _, address := range former {
@@ -150,8 +151,8 @@ func dropFormerAddresses(t *engine.Tx, account int64) error {
 	return err
 }
 
-// applyRenameDomain has the domain and an empty one exchange their names, so that all which refers
-// to the domain by id stays with it. DKIM keys stay with the name under which they are published.
+// applyRenameDomain swaps the names of the domain and an empty domain, so that references by ID
+// remain valid. DKIM keys stay with the name under which they are published.
 func applyRenameDomain(t *engine.Tx, r Renamed) (any, error) {
 	op := "rename " + r.From + " to " + r.To
 	id, err := DomainID(t, op, r.From)
@@ -177,7 +178,8 @@ func applyRenameDomain(t *engine.Tx, r Renamed) (any, error) {
 	return nil, r.rewrite(t)
 }
 
-// exchangeDomains takes the ids of the domain and the empty one, then the old and the new name.
+// exchangeDomains holds the statements for the swap. Their parameters are the IDs of the domain and
+// the empty domain, then the old and new names.
 var exchangeDomains = []string{
 	"UPDATE domain SET name = '' WHERE id = ?2",
 	"UPDATE domain SET name = ?4 WHERE id = ?1",
@@ -190,7 +192,7 @@ var exchangeDomains = []string{
 	"DELETE FROM domain_administrator WHERE domain_id = ?2",
 }
 
-// vacateDomain returns the id of an empty domain with the new name.
+// vacateDomain returns the ID of an empty domain with the new name, creating it if necessary.
 func vacateDomain(t *engine.Tx, op string, r Renamed) (int64, error) {
 	_, err := applyCreateDomain(t, Named{r.To})
 	if err != nil && engine.KindOf(err) != engine.KindExists {
@@ -233,7 +235,7 @@ func (r Renamed) rewrite(t *engine.Tx) error {
 	return engine.Emit(t, r)
 }
 
-// rewriteForwards drops a target whose new name is empty.
+// rewriteForwards renames forward targets and drops those whose new name is empty.
 func (r Renamed) rewriteForwards(t *engine.Tx) error {
 	var accounts []int64
 	var lists []string

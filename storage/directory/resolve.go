@@ -14,18 +14,18 @@ import (
 // DefaultDelimiter separates a local part from its detail, in ann+lists@example.org.
 const DefaultDelimiter = "+"
 
-// Recipient is what an address resolves to.
+// Recipient is the result of resolving an address.
 type Recipient struct {
 	Local    bool      // the domain is hosted here
-	Accounts []Account // into whose INBOX the mail goes
-	Remote   []string  // addresses elsewhere to which it is forwarded
-	Groups   []Group   // whose members get it
-	// Owners are the accounts whose address it is, themselves, through aliases or as a catch-all:
-	// they may send in its name.
+	Accounts []Account // local accounts that receive the mail
+	Remote   []string  // remote addresses to forward to
+	Groups   []Group   // groups whose members receive the mail
+	// Owners lists the accounts that may send as the address: it is theirs directly, through an
+	// alias or as a catch-all.
 	Owners []int64
-	// Away are those of Accounts that have a vacation notice, in force or not.
+	// Away lists the Accounts that have a vacation reply, whether or not it is active.
 	Away []int64
-	// Missing are targets of its aliases and forwards that are hosted here, but do not exist.
+	// Missing lists alias and forward targets in hosted domains that do not exist.
 	Missing []string
 }
 
@@ -34,17 +34,16 @@ func (r Recipient) Known() bool {
 	return len(r.Accounts) > 0 || len(r.Remote) > 0 || len(r.Groups) > 0
 }
 
-// Full reports whether mail of some size has nowhere to go but mailboxes that lack room for it.
+// Full reports whether all destinations are local mailboxes whose quota size bytes would exceed.
 func (r Recipient) Full(size int64) bool {
 	return len(r.Accounts) > 0 && len(r.Remote)+len(r.Groups) == 0 &&
 		!slices.ContainsFunc(r.Accounts, func(a Account) bool { return !a.Over(size) })
 }
 
-// Resolve says where mail for an address goes. The account, alias or group of that name comes
-// first; then what the domain says: that it is an alias of another, that the local part has a
-// detail, that there is a catch-all. That the domain is not hosted here, or nobody has the address,
-// is no error. Of an account without a quota, what it uses may be out of date. The result is
-// shared: do not change it.
+// Resolve returns the destinations of mail for an address. An account, alias or group takes
+// precedence, followed by the domain's alias, subaddress and catch-all settings. An unknown domain
+// or address is not an error. Usage figures may be stale for accounts without a quota. The result
+// is shared and must not be modified.
 func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) {
 	address, err := CanonicalRecipient(address)
 	if err != nil {
@@ -68,7 +67,7 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 		return Recipient{}, engine.ReadError("resolve "+engine.Quote(address), err)
 	}
 	r.out.Local = r.out.Local || r.out.Known()
-	// Accounts with a quota are read each time, for what they use.
+	// Results with a quota are not cached, because they need current usage.
 	limited := func(a Account) bool { return a.QuotaBytes > 0 || a.QuotaMessages > 0 }
 	if r.out.Known() && !slices.ContainsFunc(r.out.Accounts, limited) {
 		s.resolved.Keep(version, address, r.out)
@@ -76,7 +75,8 @@ func (s *Store) Resolve(ctx context.Context, address string) (Recipient, error) 
 	return r.out, nil
 }
 
-// Owner returns the one account whose address a canonical address is; 0: none, or several.
+// Owner returns the ID of the account that owns a canonical address, or 0 unless there is exactly
+// one.
 func Owner(c *engine.Conn, address string) (int64, error) {
 	if !strings.Contains(address, "@") {
 		return 0, nil
@@ -101,7 +101,7 @@ func holderOf(c *engine.Conn, address string) (entry string, owner int64, err er
 	return r.entry, owner, err
 }
 
-// resolver follows an address to where its mail goes. No address is followed twice, so circles end.
+// resolver expands an address to its destinations. It visits each address once, so loops end.
 type resolver struct {
 	c    *engine.Conn
 	seen map[string]bool
@@ -110,17 +110,18 @@ type resolver struct {
 	ownersOnly bool // forwards and the members of groups are not followed
 	noCatchAll bool
 	entry      string // the first account, alias or group on the way
-	// members are the direct members of the groups met so far; nil: it expands no group.
+	// members holds the direct members of the groups seen so far. It is nil outside a group.
 	members map[string]bool
 }
 
-// exhausted bounds the search for an owner, which is part of apply. Mail goes to everybody.
+// exhausted reports whether a search for an owner, which runs in apply, has reached its limits.
+// Resolving for delivery is not limited.
 func (r *resolver) exhausted(depth int) bool {
 	return depth > MaxAliasDepth || len(r.out.Accounts)+len(r.out.Remote) >= MaxAliasAccounts
 }
 
-// follow adds where mail for an address goes, and reports whether that is anywhere. owns: whoever
-// has the address has the one that was asked for.
+// follow adds the destinations of address and reports whether the address exists. If owns is set,
+// the owner of address also owns the address being resolved.
 func (r *resolver) follow(address string, depth int, owns bool) (found bool, err error) {
 	if r.seen[address] || r.ownersOnly && (!owns || r.exhausted(depth)) {
 		return true, nil
@@ -128,7 +129,7 @@ func (r *resolver) follow(address string, depth int, owns bool) (found bool, err
 	r.seen[address] = true
 	for _, kind := range [...]func(string, int, bool) (bool, error){r.account, r.alias, r.group} {
 		if found, err = kind(address, depth, owns); found || err != nil {
-			r.entry = address // the first is the last to return
+			r.entry = address // the outermost call sets it last
 			return found, err
 		}
 	}
@@ -142,7 +143,7 @@ func (r *resolver) account(address string, depth int, owns bool) (bool, error) {
 	if err != nil || !found {
 		return false, err
 	}
-	if a.Service { // as if there were nobody
+	if a.Service { // service accounts receive no mail
 		return true, nil
 	}
 	if owns {
@@ -189,7 +190,7 @@ func (r *resolver) alias(address string, depth int, owns bool) (bool, error) {
 	return true, r.followAll(targets, depth, owns)
 }
 
-// group adds a group with where its members' mail goes. Groups in it give it their members.
+// group adds a group with its members' destinations. Nested groups are flattened.
 func (r *resolver) group(address string, depth int, _ bool) (bool, error) {
 	var g Group
 	found, err := r.c.Row("SELECT "+groupColumns+" FROM mail_group WHERE address = ?",
@@ -240,7 +241,7 @@ func uniqueTexts(list []string) []string {
 	return slices.Compact(list)
 }
 
-// domain says what becomes of an address that nobody has.
+// domain applies the domain's policy to an address without an account, alias or group.
 func (r *resolver) domain(address string, depth int, owns bool) (bool, error) {
 	local, name := address[:strings.LastIndexByte(address, '@')], DomainOf(address)
 	p := domainPolicy{Delimiter: DefaultDelimiter}
@@ -255,7 +256,7 @@ func (r *resolver) domain(address string, depth int, owns bool) (bool, error) {
 	case err != nil:
 		return false, err
 	case !hosted:
-		if depth > 0 { // an alias or a forward leads elsewhere
+		if depth > 0 { // a remote target of an alias or forward
 			r.out.Remote = append(r.out.Remote, address)
 		}
 		return depth > 0, nil

@@ -2,7 +2,7 @@ package directory
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds unless said otherwise.
+// schema holds this package's migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
 	{Version: 1, Piece: 2, SQL: []string{
 		`CREATE TABLE domain (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, created INTEGER NOT NULL) STRICT`,
@@ -20,7 +20,7 @@ var schema = []engine.Step{
 		`CREATE TABLE alias_target (alias_id INTEGER NOT NULL, target TEXT NOT NULL, PRIMARY KEY (alias_id, target)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX alias_target_target ON alias_target (target)`,
 	}},
-	// What accounts have besides their password.
+	// Credentials other than the account's password.
 	{Version: 4, SQL: []string{
 		// The secret of CRAM-MD5, of accounts that have it switched on.
 		`CREATE TABLE cram_secret (account_id INTEGER PRIMARY KEY, secret BLOB NOT NULL) STRICT`,
@@ -30,35 +30,33 @@ var schema = []engine.Step{
 		UNIQUE (account_id, name)) STRICT`,
 	}},
 	{Version: 7, SQL: []string{
-		// What mail of a domain is signed with (RFC 6376); private is PKCS #8, a secret. state is a
-		// DKIMState.
+		// DKIM signing keys (RFC 6376). private is a secret in PKCS #8; state is a DKIMState.
 		`CREATE TABLE dkim_key (id INTEGER PRIMARY KEY, domain_id INTEGER NOT NULL, selector TEXT NOT NULL, private BLOB NOT NULL,
 		state INTEGER NOT NULL, created INTEGER NOT NULL, changed INTEGER NOT NULL, UNIQUE (domain_id, selector)) STRICT`,
 	}},
 	{Version: 8, Piece: 1, SQL: []string{
-		// What differs from the defaults for a domain. alias_of is the name of another hosted
-		// domain, or empty; catch_all an address, or empty.
+		// Per-domain overrides. alias_of names another hosted domain and catch_all an address;
+		// either may be empty.
 		`CREATE TABLE domain_policy (domain_id INTEGER PRIMARY KEY, alias_of TEXT NOT NULL, delimiter TEXT NOT NULL, catch_all TEXT NOT NULL) STRICT`,
-		// Where the mail of an account goes instead or, with keep, besides; targets are addresses
-		// separated by spaces.
+		// Account forwarding. targets holds addresses separated by spaces; keep also delivers
+		// locally.
 		`CREATE TABLE forward (account_id INTEGER PRIMARY KEY, keep INTEGER NOT NULL, targets TEXT NOT NULL) STRICT`,
-		// An address whose mail goes to many, as from a list. senders is a GroupSenders.
+		// Mailing lists. senders is a GroupSenders.
 		`CREATE TABLE mail_group (id INTEGER PRIMARY KEY, address TEXT NOT NULL UNIQUE, domain_id INTEGER NOT NULL, name TEXT NOT NULL,
 		owner TEXT NOT NULL, senders INTEGER NOT NULL, send_as INTEGER NOT NULL, created INTEGER NOT NULL) STRICT`,
 		`CREATE INDEX mail_group_domain ON mail_group (domain_id)`,
 		`CREATE TABLE mail_group_member (group_id INTEGER NOT NULL, address TEXT NOT NULL, PRIMARY KEY (group_id, address)) STRICT, WITHOUT ROWID`,
-		// Who may send to a group besides those whom senders names.
+		// Senders allowed in addition to the group's policy.
 		`CREATE TABLE mail_group_sender (group_id INTEGER NOT NULL, address TEXT NOT NULL, PRIMARY KEY (group_id, address)) STRICT, WITHOUT ROWID`,
-		// The answer of somebody who is away. from_at and until_at are 0 where there is no bound.
+		// Vacation replies. from_at and until_at are 0 if unbounded.
 		`CREATE TABLE vacation (account_id INTEGER PRIMARY KEY, subject TEXT NOT NULL, text TEXT NOT NULL,
 		from_at INTEGER NOT NULL, until_at INTEGER NOT NULL, every INTEGER NOT NULL) STRICT`,
-		// Who has been answered, and when: nobody is told again before every has passed.
+		// When each sender last got a vacation reply, to enforce the interval.
 		`CREATE TABLE vacation_answer (account_id INTEGER NOT NULL, sender TEXT NOT NULL, at INTEGER NOT NULL,
 		PRIMARY KEY (account_id, sender)) STRICT, WITHOUT ROWID`,
 	}},
 	{Version: 11, SQL: []string{
-		// Who is logged in to the web, by the hash of the secret in the browser's cookie. used is
-		// brought up to date now and then.
+		// Web sessions, by the hash of the cookie's secret. used is updated only periodically.
 		`CREATE TABLE web_session (hash BLOB PRIMARY KEY, id INTEGER NOT NULL UNIQUE, account_id INTEGER NOT NULL, created INTEGER NOT NULL,
 		used INTEGER NOT NULL, expires INTEGER NOT NULL, address TEXT NOT NULL, client TEXT NOT NULL) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX web_session_account ON web_session (account_id, used)`,
@@ -70,21 +68,21 @@ var schema = []engine.Step{
 		`ALTER TABLE account ADD COLUMN service INTEGER NOT NULL DEFAULT 0`,
 	}},
 	{Version: 23, SQL: []string{
-		// Who administers which domain: accounts that are not administrators of everything.
+		// Accounts that administer single domains.
 		`CREATE TABLE domain_administrator (domain_id INTEGER NOT NULL, account_id INTEGER NOT NULL, PRIMARY KEY (domain_id, account_id)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX domain_administrator_account ON domain_administrator (account_id)`,
 	}},
-	// What an account has to show besides its password when it logs in to the web.
+	// Second factors for web login.
 	{Version: 26, SQL: []string{
-		// secret is the key of TOTP, or the record of a passkey; counter the last step of time, or
-		// the last count of uses, that was good: nothing is good twice.
+		// secret is a TOTP key or a passkey record. counter is the last accepted time step or
+		// signature count, which prevents replay.
 		`CREATE TABLE second_factor (id INTEGER PRIMARY KEY, account_id INTEGER NOT NULL, kind INTEGER NOT NULL, name TEXT NOT NULL,
 		created INTEGER NOT NULL, used INTEGER NOT NULL, counter INTEGER NOT NULL, secret BLOB NOT NULL, UNIQUE (account_id, name)) STRICT`,
 		// Recovery codes that were not used, by their hash.
 		`CREATE TABLE recovery_code (account_id INTEGER NOT NULL, hash BLOB NOT NULL, PRIMARY KEY (account_id, hash)) STRICT, WITHOUT ROWID`,
-		// The accounts with a second factor whose own password opens more than the web.
+		// Accounts with a second factor whose main password also works outside the web.
 		`CREATE TABLE second_factor_choice (account_id INTEGER PRIMARY KEY) STRICT`,
-		// What a browser is in the middle of, by the hash of a secret that it has.
+		// Unfinished browser flows, by the hash of the browser's secret.
 		`CREATE TABLE web_pending (hash BLOB NOT NULL, purpose INTEGER NOT NULL, account_id INTEGER NOT NULL, created INTEGER NOT NULL, expires INTEGER NOT NULL,
 		data BLOB NOT NULL, PRIMARY KEY (hash, purpose)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX web_pending_account ON web_pending (account_id, created)`,
@@ -94,16 +92,16 @@ var schema = []engine.Step{
 	{Version: 31, SQL: []string{
 		`ALTER TABLE alias ADD COLUMN with_domain INTEGER NOT NULL DEFAULT 0`,
 	}},
-	// From network, mail is taken without login in the name of an account.
+	// Networks that may send as an account without logging in.
 	{Version: 34, SQL: []string{
 		`CREATE TABLE device (network TEXT PRIMARY KEY, account_id INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
 	}},
-	// Domains hosted elsewhere whose mail is taken and passed on to a better MX. everybody: without
-	// asking that one who its recipients are.
+	// Domains for which this system is a secondary MX. everybody accepts all recipients without
+	// asking the primary MX.
 	{Version: 35, SQL: []string{
 		`CREATE TABLE secondary (domain TEXT PRIMARY KEY, everybody INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
 	}},
-	// The aliases and alias domains that renames have left, with which people still log in.
+	// Aliases and alias domains left by renames, which remain valid for login.
 	{Version: 36, Piece: 60, SQL: []string{
 		`CREATE TABLE former_address (alias_id INTEGER PRIMARY KEY, account_id INTEGER NOT NULL)
 			STRICT`,

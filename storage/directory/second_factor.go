@@ -17,20 +17,20 @@ const (
 	MaxFactorName     = 64 // bytes
 	MaxFactorSecret   = 4 << 10
 	MaxRecoveryCodes  = 10
-	MaxWebPending     = 20 // of one account; a further one ends the oldest
+	MaxWebPending     = 20 // per account; the oldest is evicted
 	MaxWebPendingData = 8 << 10
 )
 
-// FactorKind is how somebody shows that they have something.
+// FactorKind is the type of a second factor.
 type FactorKind int
 
 // The kinds of factors.
 const (
-	FactorTOTP    FactorKind = 1 // a code that changes with the time (RFC 6238)
+	FactorTOTP    FactorKind = 1 // time-based one-time password (RFC 6238)
 	FactorPasskey FactorKind = 2 // WebAuthn
 )
 
-// String is the name of a kind, as commands print it.
+// String returns the kind's name as commands print it.
 func (k FactorKind) String() string {
 	if k == FactorPasskey {
 		return "passkey"
@@ -38,7 +38,7 @@ func (k FactorKind) String() string {
 	return "totp"
 }
 
-// Factor is something an account shows besides its password.
+// Factor is a TOTP key or passkey registered for an account.
 type Factor struct {
 	ID      int64      `json:"id"`
 	Account int64      `json:"-"`
@@ -46,31 +46,32 @@ type Factor struct {
 	Name    string     `json:"name"`
 	Created time.Time  `json:"created"`
 	Used    time.Time  `json:"used,omitzero"`
-	Counter int64      `json:"-"` // the last step or count that was good
+	Counter int64      `json:"-"` // last accepted time step or signature count
 	Secret  []byte     `json:"-"`
 }
 
-// SecondFactor is all that an account has for a second factor.
+// SecondFactor holds an account's second-factor settings.
 type SecondFactor struct {
-	Factors []Factor            // empty: none, and the password is enough
+	Factors []Factor            // if empty, the password suffices
 	Codes   [][sha256.Size]byte // hashes of the recovery codes that were not used
-	// OpenPassword: the account's own password opens mail and SQL too, which show no second factor.
+	// OpenPassword lets the main password work for protocols without a second factor, such as mail
+	// and SQL.
 	OpenPassword bool
 }
 
-// PendingPurpose is what a browser is in the middle of.
+// PendingPurpose is the type of an unfinished browser flow.
 type PendingPurpose int
 
 // The purposes.
 const (
-	PendingLogin   PendingPurpose = 1 // the password was right
-	PendingTOTP    PendingPurpose = 2 // a key was made, and no code seen of it yet
-	PendingPasskey PendingPurpose = 3 // a passkey is being made
-	PendingSetup   PendingPurpose = 4 // the first run: good once
+	PendingLogin   PendingPurpose = 1 // password accepted, second factor due
+	PendingTOTP    PendingPurpose = 2 // TOTP key created but not yet confirmed
+	PendingPasskey PendingPurpose = 3 // passkey registration in progress
+	PendingSetup   PendingPurpose = 4 // first-run setup; single use
 	PendingGrant   PendingPurpose = 5 // an authorization code of OpenID Connect
 )
 
-// Pending is what a browser is in the middle of.
+// Pending is the stored state of an unfinished browser flow, such as a login.
 type Pending struct {
 	Hash    [sha256.Size]byte // of the secret that the browser has
 	Purpose PendingPurpose
@@ -83,9 +84,9 @@ type (
 	setFactor struct {
 		Account int64      `cbor:"1,keyasint"`
 		Add     *newFactor `cbor:"2,keyasint,omitempty"`
-		Remove  int64      `cbor:"3,keyasint,omitempty"` // an id; -1: all
-		Codes   [][]byte   `cbor:"4,keyasint,omitempty"` // instead of those there are
-		// 1: the password opens mail and SQL; -1: it does not
+		Remove  int64      `cbor:"3,keyasint,omitempty"` // factor ID, or -1 for all
+		Codes   [][]byte   `cbor:"4,keyasint,omitempty"` // replaces the recovery codes
+		// Open sets (1) or clears (-1) SecondFactor.OpenPassword.
 		Open int `cbor:"5,keyasint,omitempty"`
 	}
 	newFactor struct {
@@ -96,7 +97,7 @@ type (
 	}
 	useFactor struct {
 		Account int64  `cbor:"1,keyasint"`
-		Pending []byte `cbor:"2,keyasint"`           // the login, which is over with this
+		Pending []byte `cbor:"2,keyasint"`           // the pending login to complete
 		Factor  int64  `cbor:"3,keyasint,omitempty"` // 0: a recovery code
 		Counter int64  `cbor:"4,keyasint,omitempty"`
 		Code    []byte `cbor:"5,keyasint,omitempty"`
@@ -105,7 +106,7 @@ type (
 		Hash    []byte `cbor:"1,keyasint"`
 		Purpose int    `cbor:"2,keyasint"`
 		Account int64  `cbor:"3,keyasint,omitempty"`
-		// milliseconds; 0: it is over, and refused if it was before
+		// Life is in milliseconds. 0 ends the flow, and fails if it has already ended.
 		Life int64  `cbor:"4,keyasint,omitempty"`
 		Data []byte `cbor:"5,keyasint,omitempty"`
 	}
@@ -116,7 +117,7 @@ const (
 	opFactor   = "change the second factor"
 )
 
-// SecondFactor returns what an account has for a second factor.
+// SecondFactor returns an account's second-factor settings.
 func (s *Logins) SecondFactor(ctx context.Context, account int64) (f SecondFactor, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		err := c.Rows(`SELECT id, kind, name, created, used, counter, secret FROM second_factor
@@ -150,8 +151,8 @@ func (s *Logins) SecondFactor(ctx context.Context, account int64) (f SecondFacto
 	return f, engine.ReadError("read the second factor", err)
 }
 
-// AddFactor gives an account a factor, and recovery codes by their hashes instead of those it has,
-// unless there are none given. KindExists: it has one of that name. KindTooLarge: it has
+// AddFactor adds a factor to an account. codes, if not empty, replaces the hashes of its recovery
+// codes. It fails with KindExists if the name is in use and with KindTooLarge if the account has
 // [MaxFactors].
 func (s *Logins) AddFactor(ctx context.Context, f Factor, codes [][sha256.Size]byte) error {
 	if f.Name == "" || len(f.Name) > MaxFactorName || !printable.IsLine(f.Name) ||
@@ -170,17 +171,17 @@ func codeHashes(codes [][sha256.Size]byte) (hashes [][]byte) {
 	return hashes
 }
 
-// RemoveFactor takes one factor from an account. With the last one go the recovery codes.
+// RemoveFactor deletes one factor. Deleting the last also deletes the recovery codes.
 func (s *Logins) RemoveFactor(ctx context.Context, account, id int64) error {
 	return s.engine.Decide(ctx, kindSetFactor, setFactor{Account: account, Remove: id})
 }
 
-// RemoveFactors takes all factors from an account, and its recovery codes.
+// RemoveFactors deletes all of an account's factors and recovery codes.
 func (s *Logins) RemoveFactors(ctx context.Context, account int64) error {
 	return s.engine.Decide(ctx, kindSetFactor, setFactor{Account: account, Remove: allFactors})
 }
 
-// SetRecoveryCodes gives an account codes, by their hashes, instead of those that it has.
+// SetRecoveryCodes replaces the hashes of an account's recovery codes.
 func (s *Logins) SetRecoveryCodes(
 	ctx context.Context, account int64, codes [][sha256.Size]byte,
 ) error {
@@ -188,8 +189,7 @@ func (s *Logins) SetRecoveryCodes(
 		setFactor{Account: account, Codes: codeHashes(codes)})
 }
 
-// SetOpenPassword says whether the own password of an account with a second factor opens mail and
-// SQL.
+// SetOpenPassword sets [SecondFactor.OpenPassword] for an account.
 func (s *Logins) SetOpenPassword(ctx context.Context, account int64, open bool) error {
 	choice := setFactor{Account: account, Open: -1}
 	if open {
@@ -198,18 +198,18 @@ func (s *Logins) SetOpenPassword(ctx context.Context, account int64, open bool) 
 	return s.engine.Decide(ctx, kindSetFactor, choice)
 }
 
-// FactorUse is what somebody showed who had shown their password.
+// FactorUse describes the second factor presented to complete a login.
 type FactorUse struct {
 	Account int64
-	Login   [sha256.Size]byte // the pending login, which is over then
+	Login   [sha256.Size]byte // the pending login to complete
 	Factor  int64             // 0: a recovery code
-	Counter int64             // the step of time of a TOTP code, or the count of a passkey
+	Counter int64             // TOTP time step or passkey signature count
 	Code    [sha256.Size]byte // of a recovery code
 }
 
-// UseFactor marks as used what somebody showed, and ends the login that was pending. KindNotFound:
-// there is no such login any more, or no such factor or code. KindExists: the code was used before,
-// here or on another node.
+// UseFactor marks a code as used and ends the pending login. It fails with KindNotFound if the
+// login, factor or recovery code does not exist, and with KindExists if the code was already used
+// on any node.
 func (s *Logins) UseFactor(ctx context.Context, u FactorUse) error {
 	use := useFactor{Account: u.Account, Pending: u.Login[:], Factor: u.Factor, Counter: u.Counter}
 	if u.Factor == 0 {
@@ -218,7 +218,7 @@ func (s *Logins) UseFactor(ctx context.Context, u FactorUse) error {
 	return s.engine.Decide(ctx, kindUseFactor, use)
 }
 
-// PutPending remembers what a browser is in the middle of, for life.
+// PutPending stores an unfinished browser flow, which expires after life.
 func (s *Logins) PutPending(ctx context.Context, p Pending, life time.Duration) error {
 	if len(p.Data) > MaxWebPendingData || life <= 0 {
 		return engine.Fail("begin", engine.KindTooLarge, "")
@@ -227,15 +227,16 @@ func (s *Logins) PutPending(ctx context.Context, p Pending, life time.Duration) 
 		setPending{p.Hash[:], int(p.Purpose), p.Account, life.Milliseconds(), p.Data})
 }
 
-// EndPending ends what a browser was in the middle of. KindNotFound: it was over. So of several who
-// ask, on whatever nodes, one is told that it was them.
+// EndPending ends a browser flow. It fails with KindNotFound if the flow has already ended, so
+// exactly one of several concurrent callers succeeds, across all nodes.
 func (s *Logins) EndPending(
 	ctx context.Context, hash [sha256.Size]byte, purpose PendingPurpose,
 ) error {
 	return s.engine.Decide(ctx, kindPending, setPending{Hash: hash[:], Purpose: int(purpose)})
 }
 
-// Pending returns what a browser is in the middle of. KindNotFound: nothing, or not any more.
+// Pending returns an unfinished browser flow, or an error of KindNotFound if it is unknown or
+// expired.
 func (s *Logins) Pending(
 	ctx context.Context, hash [sha256.Size]byte, purpose PendingPurpose,
 ) (p Pending, err error) {
@@ -316,8 +317,7 @@ func removeFactor(t *engine.Tx, account, id int64) error {
 	return dropFactors(t, account)
 }
 
-// dropFactors forgets all that an account has for a second factor, and the logins that wait for
-// one.
+// dropFactors deletes an account's second-factor settings and pending flows.
 func dropFactors(t *engine.Tx, account int64) error {
 	for _, table := range [...]string{"second_factor", "recovery_code", "second_factor_choice",
 		"web_pending"} {
@@ -328,7 +328,7 @@ func dropFactors(t *engine.Tx, account int64) error {
 	return nil
 }
 
-// dropLogins forgets how an account that goes logged in to the web.
+// dropLogins deletes the web sessions and second factors of a removed account.
 func dropLogins(t *engine.Tx, account int64) error {
 	if t.Level < 3 {
 		return nil
@@ -361,7 +361,7 @@ func setRecoveryCodes(t *engine.Tx, account int64, codes [][]byte) error {
 	return nil
 }
 
-// orRefusal is err, or the refusal where that is nil.
+// orRefusal returns err if it is not nil, and otherwise refusal.
 func orRefusal(err error, refusal error) error {
 	if err != nil {
 		return err
@@ -387,7 +387,7 @@ func applyUseFactor(t *engine.Tx, b useFactor) (any, error) {
 		}
 		return nil, err
 	}
-	// A passkey that does not count says 0 each time (WebAuthn section 6.1.1).
+	// A passkey without a signature counter always reports 0 (WebAuthn section 6.1.1).
 	n, err = t.DB.Exec(`UPDATE second_factor SET counter = max(counter, ?1), used = max(used, ?2)
 		WHERE id = ?3 AND account_id = ?4
 		AND (counter < ?1 OR kind = ?5 AND counter = 0 AND ?1 = 0)`, b.Counter, t.At, b.Factor,
@@ -398,7 +398,7 @@ func applyUseFactor(t *engine.Tx, b useFactor) (any, error) {
 	return nil, err
 }
 
-// applyPending also clears away what has expired, and what is too much.
+// applyPending starts or ends a flow, and deletes expired and excess flows.
 func applyPending(t *engine.Tx, b setPending) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM web_pending WHERE expires <= ?", t.At); err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ const MaxSecondaries = 1000
 // Secondary is a domain hosted elsewhere for which this system is a secondary MX.
 type Secondary struct {
 	Domain string `json:"domain"`
-	// all recipients are taken; otherwise those that the first MX takes, while it can be asked
+	// Everybody accepts all recipients. Otherwise the primary MX is asked, if it is reachable.
 	Everybody bool `json:"everybody"`
 }
 
@@ -25,7 +25,7 @@ type setSecondary struct {
 	Remove    bool   `cbor:"3,keyasint,omitempty"`
 }
 
-// SetSecondary takes mail for a domain that is hosted elsewhere, to pass it on.
+// SetSecondary makes this system a secondary MX for a domain hosted elsewhere.
 func (s *Store) SetSecondary(ctx context.Context, d Secondary) error {
 	domain, err := CanonicalDomain(d.Domain)
 	if err != nil {
@@ -35,7 +35,7 @@ func (s *Store) SetSecondary(ctx context.Context, d Secondary) error {
 		setSecondary{Domain: domain, Everybody: d.Everybody})
 }
 
-// RemoveSecondary takes no more mail for a domain. What is queued is still passed on.
+// RemoveSecondary stops accepting mail for a domain. Queued mail is still relayed.
 func (s *Store) RemoveSecondary(ctx context.Context, domain string) error {
 	domain, err := CanonicalDomain(domain)
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *Store) Secondaries(ctx context.Context) ([]Secondary, error) {
 	return found, engine.ReadError("list secondary domains", err)
 }
 
-// SecondaryFor returns what is taken for a domain; KindNotFound: nothing.
+// SecondaryFor returns the secondary MX settings for a domain, or an error of KindNotFound.
 func (s *Store) SecondaryFor(ctx context.Context, domain string) (Secondary, error) {
 	d := Secondary{Domain: domain}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

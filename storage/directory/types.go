@@ -8,20 +8,20 @@ type Domain struct {
 	Name    string    `json:"name"` // lower case, A-labels
 	Created time.Time `json:"created"`
 
-	// What becomes of addresses that nobody has: see [Store.SetDomainPolicy].
+	// Handling of unassigned addresses; see [Store.SetDomainPolicy].
 	AliasOf   string `json:"alias_of,omitempty"`
 	Delimiter string `json:"delimiter"`
 	CatchAll  string `json:"catch_all,omitempty"`
 }
 
-// Account is somebody who can log in and has mailboxes.
+// Account is a user or service that can log in.
 type Account struct {
 	ID       int64  `json:"id"`
 	Address  string `json:"address"` // canonical: lower-case local part and domain
 	Name     string `json:"name,omitempty"`
 	Admin    bool   `json:"admin"`
 	Disabled bool   `json:"disabled"` // may not log in; mail is still accepted
-	// a program: no mailboxes, gets no mail, logs in for SQL only
+	// Service marks a program's account: it has no mailboxes and can log in only for SQL.
 	Service       bool      `json:"service"`
 	QuotaBytes    int64     `json:"quota_bytes"`    // 0: no limit
 	QuotaMessages int64     `json:"quota_messages"` // 0: no limit
@@ -39,13 +39,13 @@ func (a Account) Over(size int64) bool {
 // Alias is an address whose mail goes to others.
 type Alias struct {
 	Address string `json:"address"`
-	// canonical addresses of accounts, aliases, groups or elsewhere
+	// Targets holds canonical local or remote addresses.
 	Targets []string  `json:"targets"`
 	Created time.Time `json:"created"`
 }
 
-// Verifier is what is stored of a password: the SCRAM-SHA-256 keys of RFC 5802 section 3. It
-// verifies PLAIN as well and cannot be turned back into the password other than by guessing.
+// Verifier is the stored form of a password: the SCRAM-SHA-256 keys of RFC 5802 section 3. It also
+// verifies PLAIN, and reveals the password only to brute force.
 type Verifier struct {
 	Salt       []byte `cbor:"1,keyasint"`
 	Iterations int    `cbor:"2,keyasint"`
@@ -60,13 +60,13 @@ type Credentials struct {
 	Disabled  bool
 	Service   bool // see [Account.Service]
 	Verifier  Verifier
-	// CRAM is the secret for CRAM-MD5; empty: it is switched off.
+	// CRAM is the secret for CRAM-MD5, or empty if that is disabled.
 	CRAM         []byte
 	AppPasswords []AppPassword
-	// Apart: there is a second factor, so that the account's own password opens the web only, and
-	// all else takes an app password.
+	// Apart is set if the account has a second factor. Its main password then works only for the
+	// web, and other services need an app password.
 	Apart bool
-	// OptedOut: there is a second factor, and the account has chosen to waive it where package auth
-	// allows that.
+	// OptedOut is set if the account has a second factor but waives it for the services where
+	// package auth allows that.
 	OptedOut bool
 }

@@ -12,19 +12,19 @@ import (
 	"trivet/storage/engine"
 )
 
-// Vacation is the answer of an account whose owner is away (RFC 3834).
+// Vacation is an account's automatic out-of-office reply (RFC 3834).
 type Vacation struct {
 	Address string `json:"address"`
-	// empty: "Auto: " and the subject of what is answered
+	// Subject defaults to "Auto: " followed by the original subject.
 	Subject string    `json:"subject,omitempty"`
-	Text    string    `json:"text"` // UTF-8; empty: there is none
+	Text    string    `json:"text"` // UTF-8; empty disables the reply
 	From    time.Time `json:"from,omitzero"`
 	Until   time.Time `json:"until,omitzero"`
-	// a sender is not answered again before; 0: [DefaultVacationEvery]
+	// Every is the minimum interval between replies to one sender; 0 means [DefaultVacationEvery].
 	Every time.Duration `json:"every"`
 }
 
-// Active reports whether the answer is given at a time.
+// Active reports whether replies are sent at the time now.
 func (v Vacation) Active(now time.Time) bool {
 	return v.Text != "" && (v.From.IsZero() || !now.Before(v.From)) &&
 		(v.Until.IsZero() || now.Before(v.Until))
@@ -39,8 +39,8 @@ type setVacation struct {
 	Every   int64  `cbor:"6,keyasint,omitempty"`
 }
 
-// SetVacation sets the answer of an account; without a text there is none. Who was answered before
-// may be answered again.
+// SetVacation sets an account's vacation reply, or disables it if Text is empty. It also resets the
+// record of senders who have had a reply.
 func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
 	op := "set the vacation notice of " + engine.Quote(v.Address)
 	if len(v.Subject) > MaxVacationSubject || !printable.IsLine(v.Subject) ||
@@ -61,7 +61,7 @@ func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
 	})
 }
 
-// Vacation returns the answer of an account; without a text there is none.
+// Vacation returns an account's vacation reply. Text is empty if there is none.
 func (s *Store) Vacation(ctx context.Context, account int64) (Vacation, error) {
 	var v Vacation
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -109,16 +109,17 @@ func applySetVacation(t *engine.Tx, b setVacation) (any, error) {
 	return nil, err
 }
 
-// VacationAnswer is a delivery that is the vacation notice of an account.
+// VacationAnswer identifies a vacation reply from an account to a sender.
 type VacationAnswer struct {
 	Account int64  `cbor:"1,keyasint"`
-	Sender  string `cbor:"2,keyasint"` // who gets it
+	Sender  string `cbor:"2,keyasint"` // recipient of the reply
 }
 
-// maxVacationAnswers bounds who is remembered for one account.
+// maxVacationAnswers is the number of recorded replies per account at which old ones are deleted.
 const maxVacationAnswers = 10_000
 
-// NoteAutoReply notes that a sender gets a notice, or refuses: it had one.
+// NoteAutoReply records a vacation reply to a sender. It fails with KindExists if the sender
+// already had one within the interval.
 func NoteAutoReply(t *engine.Tx, b VacationAnswer) error {
 	op, every := "answer "+engine.Quote(b.Sender), int64(0)
 	found, err := t.DB.Row("SELECT every FROM vacation WHERE account_id = ?",
@@ -133,7 +134,7 @@ func NoteAutoReply(t *engine.Tx, b VacationAnswer) error {
 		"SELECT 1 FROM vacation_answer WHERE account_id = ? AND sender = ? AND at > ?",
 		nil, b.Account, b.Sender, t.At-every)
 	if err == nil && had {
-		err = engine.Fail(op, engine.KindExists, "it had the notice already")
+		err = engine.Fail(op, engine.KindExists, "the sender already received the vacation reply")
 	}
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 
 // Limits of web sessions.
 const (
-	MaxWebSessions = 50 // of one account; a further one ends the one that was idle longest
+	MaxWebSessions = 50 // per account; the least recently used is evicted
 	MaxWebClient   = 200
 )
 
@@ -21,10 +21,10 @@ type WebSession struct {
 	ID      int64
 	Account int64
 	Created time.Time
-	Used    time.Time // about
+	Used    time.Time // approximate
 	Expires time.Time
-	Address string // where it was last used from
-	Client  string // what it called itself when it logged in
+	Address string // client address at the last use
+	Client  string // client description at login
 }
 
 type (
@@ -42,13 +42,13 @@ type (
 	}
 	endWebSessions struct {
 		Account int64 `cbor:"1,keyasint"`
-		ID      int64 `cbor:"2,keyasint,omitempty"` // the one to end; 0: all
-		Except  int64 `cbor:"3,keyasint,omitempty"` // but this one
+		ID      int64 `cbor:"2,keyasint,omitempty"` // session to end, or 0 for all
+		Except  int64 `cbor:"3,keyasint,omitempty"` // session to keep
 	}
 )
 
-// CreateWebSession logs a browser in that will show the secret with this hash. It lasts for life
-// after it was last used.
+// CreateWebSession stores a session under the hash of its secret. The session expires after being
+// idle for life.
 func (s *Logins) CreateWebSession(
 	ctx context.Context, hash [sha256.Size]byte, w WebSession, life time.Duration,
 ) error {
@@ -57,8 +57,8 @@ func (s *Logins) CreateWebSession(
 		createWebSession{hash[:], w.Account, life.Milliseconds(), w.Address, client})
 }
 
-// WebSession returns the session of a secret with this hash, and its account, or KindNotFound: it
-// ended, or the account may not log in any more.
+// WebSession returns the session with the given secret hash, and its account. It fails with
+// KindNotFound if the session has ended or the account is disabled.
 func (s *Logins) WebSession(
 	ctx context.Context, hash [sha256.Size]byte,
 ) (WebSession, Account, error) {
@@ -92,7 +92,7 @@ func scanWebSession(st *sqlite.Stmt) WebSession {
 		Client: st.ColumnText(6)}
 }
 
-// WebSessions lists the sessions of an account, the one used last first.
+// WebSessions lists an account's sessions, most recently used first.
 func (s *Logins) WebSessions(ctx context.Context, account int64) ([]WebSession, error) {
 	var list []WebSession
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -107,7 +107,7 @@ func (s *Logins) WebSessions(ctx context.Context, account int64) ([]WebSession, 
 	return list, engine.ReadError("list web sessions", err)
 }
 
-// TouchWebSession says that a session is used: it lasts for life from now.
+// TouchWebSession records a use of a session and extends it to life from now.
 func (s *Logins) TouchWebSession(
 	ctx context.Context, hash [sha256.Size]byte, address string, life time.Duration,
 ) error {
@@ -115,18 +115,18 @@ func (s *Logins) TouchWebSession(
 		touchWebSession{hash[:], life.Milliseconds(), address})
 }
 
-// EndWebSession ends one session of an account, if it has it.
+// EndWebSession ends one session of an account, if it exists.
 func (s *Logins) EndWebSession(ctx context.Context, account, id int64) error {
 	return s.engine.Decide(ctx, kindEndWebSessions, endWebSessions{Account: account, ID: id})
 }
 
-// EndWebSessions ends all sessions of an account but one; 0: all.
+// EndWebSessions ends all of an account's sessions other than except, which may be 0.
 func (s *Logins) EndWebSessions(ctx context.Context, account, except int64) error {
 	return s.engine.Decide(ctx, kindEndWebSessions,
 		endWebSessions{Account: account, Except: except})
 }
 
-// applyCreateWebSession also clears away what has expired, and what is too much.
+// applyCreateWebSession stores a session and deletes expired and excess sessions.
 func applyCreateWebSession(t *engine.Tx, b createWebSession) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM web_session WHERE expires <= ?", t.At); err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func applyCreateWebSession(t *engine.Tx, b createWebSession) (any, error) {
 		ORDER BY used DESC, id DESC LIMIT -1 OFFSET ?)`, b.Account, MaxWebSessions-1); err != nil {
 		return nil, err
 	}
-	Revoke(t, b.Account) // a session may have made way for this one
+	Revoke(t, b.Account) // another session may have been evicted
 	_, err := t.DB.Exec(`INSERT INTO web_session (hash, id, account_id, created, used, expires,
 		address, client) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 		b.Hash, t.NewID(), b.Account, t.At, t.At, t.At+b.Life, b.Address, b.Client)
@@ -158,7 +158,8 @@ func applyEndWebSessions(t *engine.Tx, b endWebSessions) (any, error) {
 	return nil, err
 }
 
-// endLogins has everybody log in again: a session may have been ended in the time that is missing.
+// endLogins ends all web sessions when a node is made to stand alone, because the lost part of the
+// log may have contained logouts.
 func endLogins(t *engine.Tx, _ *engine.StandingAlone) error {
 	return t.Clear("web_session", "web_pending")
 }

@@ -10,8 +10,8 @@ import (
 	"trivet/storage/engine"
 )
 
-// defaultMailboxes are what a new account has. The names are what clients make when a server has
-// none of that use, so that those find them.
+// defaultMailboxes lists the mailboxes of a new account. The names match those that clients create
+// themselves, so that they find them.
 var defaultMailboxes = []struct {
 	name string
 	use  SpecialUse
@@ -35,7 +35,7 @@ func createDefaults(t *engine.Tx, a directory.AccountCreated) error {
 	return nil
 }
 
-// removeAccount deletes an account's mailboxes, and what it has in those of others.
+// removeAccount deletes an account's mailboxes, and its rights and annotations in others'.
 func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 	var mailboxes []int64
 	err := t.DB.Rows("SELECT id FROM mailbox WHERE account_id = ?", func(st *sqlite.Stmt) bool {
@@ -61,11 +61,11 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 	return err
 }
 
-// OthersPrefix, with the owner's address behind it, begins the name of a shared mailbox.
+// OthersPrefix starts the name of a shared mailbox and is followed by the owner's address.
 const OthersPrefix = "Other Users" + Delimiter
 
-// renameSubscriptions keeps shared mailboxes in the clients that show only subscribed ones. Without
-// a new name the subscriptions go.
+// renameSubscriptions updates subscriptions to shared mailboxes after a rename, so that clients
+// keep showing them. An empty new name deletes the subscriptions.
 func renameSubscriptions(t *engine.Tx, r directory.Renamed) error {
 	if t.Level < 7 {
 		return nil

@@ -12,8 +12,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Rights are what somebody may do with a mailbox: letters of RFC 4314 section 2.1, sorted, each
-// once.
+// Rights is a set of mailbox rights: distinct, sorted letters from RFC 4314 section 2.1.
 type Rights string
 
 // The rights, all of which an owner has.
@@ -32,7 +31,7 @@ const (
 	RightsAll    Rights = "aeiklprstwx"
 )
 
-// Anyone is the identifier that stands for everybody who has an account here.
+// Anyone is the ACL identifier for all local accounts.
 const Anyone = "anyone"
 
 // Has reports whether all rights of want are among r.
@@ -45,8 +44,8 @@ func (r Rights) Has(want Rights) bool {
 	return true
 }
 
-// ParseRights sorts rights. KindInvalid: a letter that is none; "c" and "d" of RFC 2086 stand for
-// "kx" and "te" (RFC 4314 section 2.1.1).
+// ParseRights returns text as canonical Rights, or KindInvalid for an unknown letter. The "c" and
+// "d" of RFC 2086 mean "kx" and "te" (RFC 4314 section 2.1.1).
 func ParseRights(text string) (Rights, error) {
 	text = strings.NewReplacer("c", "kx", "d", "te").Replace(text)
 	letters := []byte(text)
@@ -59,7 +58,7 @@ func ParseRights(text string) (Rights, error) {
 	return r, nil
 }
 
-// Grant is a line of a mailbox's access control list.
+// Grant is an entry in a mailbox's access control list.
 type Grant struct {
 	Identifier string // an account's address, or "anyone"
 	Rights     Rights
@@ -81,8 +80,8 @@ func (s *Store) Grants(ctx context.Context, mailbox int64) ([]Grant, error) {
 	return out, engine.ReadError("list rights", err)
 }
 
-// RightsOf returns what somebody other than the owner may do with a mailbox: what they and anyone
-// were granted.
+// RightsOf returns the rights granted on a mailbox to address or to "anyone". It does not cover the
+// owner.
 func (s *Store) RightsOf(ctx context.Context, mailbox int64, address string) (Rights, error) {
 	letters := ""
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -102,11 +101,11 @@ func (s *Store) RightsOf(ctx context.Context, mailbox int64, address string) (Ri
 	return ParseRights(letters)
 }
 
-// Shared is a mailbox of somebody else.
+// Shared is a mailbox shared by another account.
 type Shared struct {
 	Mailbox
 	Owner  string // address
-	Rights Rights // of whoever asked
+	Rights Rights // the requesting account's rights
 }
 
 // SharedMailboxes lists the mailboxes of other accounts that an account may see, by owner and name.
@@ -147,9 +146,9 @@ type setRights struct {
 	Rights     Rights `cbor:"4,keyasint,omitempty"`
 }
 
-// SetRights gives somebody rights on a mailbox: these with change 0, these as well with '+', all
-// but these with '-'. No rights: they are off the list. KindNotFound: the identifier is neither an
-// account here nor "anyone".
+// SetRights replaces (change 0), adds ('+') or removes ('-') an identifier's rights on a mailbox.
+// An entry without rights is deleted. It fails with KindNotFound if the identifier is neither a
+// local account nor "anyone".
 func (s *Store) SetRights(
 	ctx context.Context, mailbox int64, identifier string, change byte, rights Rights,
 ) error {

@@ -11,7 +11,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits of what is written to mailboxes.
+// Limits on changes to mailboxes.
 const (
 	MaxKeyword  = 128       // bytes of one keyword
 	MaxKeywords = 100       // on one message
@@ -30,8 +30,8 @@ type (
 	}
 )
 
-// Append adds a message to a mailbox. The same content appended twice is there twice. KindNotFound:
-// no such mailbox; KindOverQuota: no room.
+// Append adds a message to a mailbox. Appending the same content twice adds two messages. It fails
+// with KindNotFound if the mailbox does not exist and with KindOverQuota if it is full.
 func (s *Store) Append(
 	ctx context.Context, mailbox int64, c *engine.Content, flags Flags, keywords []string,
 	date time.Time,
@@ -47,13 +47,13 @@ func (s *Store) Append(
 	return out, err
 }
 
-// DateAndZone is an INTERNALDATE as commands carry it.
+// DateAndZone splits an INTERNALDATE into Unix seconds and a zone offset for the log.
 func DateAndZone(t time.Time) (seconds int64, minutes int) {
 	_, offset := t.Zone()
 	return t.Unix(), offset / 60
 }
 
-// NewItem is a message on its way into a mailbox.
+// NewItem describes a message to add to a mailbox.
 type NewItem struct {
 	Message  int64
 	Size     int64
@@ -63,13 +63,13 @@ type NewItem struct {
 	Zone     int
 }
 
-// Target is a mailbox by its id or, with id 0, by account and name.
+// Target identifies a mailbox by ID or, if ID is 0, by account and name.
 type Target struct {
 	ID, Account int64
 	Name        string
 }
 
-// AddItem gives a message the next UID of a mailbox. The account's quota is counted elsewhere.
+// AddItem adds a message to a mailbox and returns its UID. The caller charges the quota.
 func AddItem(t *engine.Tx, to Target, it NewItem) (uid int64, err error) {
 	a, err := startAdding(t, to, 1)
 	if err != nil {
@@ -119,8 +119,8 @@ func startAdding(t *engine.Tx, to Target, n int) (*adder, error) {
 	return a, err
 }
 
-// add gives a message the next UID and modification sequence. key is the thread that it has in this
-// account, or empty.
+// add inserts a message with the next UID and modification sequence. key is its existing thread in
+// this account, or empty.
 func (a *adder) add(it NewItem, key thread.Key) (uid int64, err error) {
 	t := a.tx
 	if key, err = a.enterThread(it.Message, key); err != nil {
@@ -152,7 +152,7 @@ func (a *adder) add(it NewItem, key thread.Key) (uid int64, err error) {
 	return uid, engine.Emit(t, Added{a.account, it.Message, it.Flags&FlagDraft != 0})
 }
 
-// enterThread assigns a thread unless key is one, and counts the message in it.
+// enterThread counts the message in the thread key, or assigns a thread if key is empty.
 func (a *adder) enterThread(message int64, key thread.Key) (_ thread.Key, err error) {
 	if a.tx.Level < thread.Level {
 		return "", nil
@@ -183,7 +183,7 @@ func (a *adder) finish() error {
 	return err
 }
 
-// Charge counts messages against an account's quota, and refuses when it is exceeded.
+// Charge adds bytes and messages to an account's usage, or fails with KindOverQuota.
 func Charge(t *engine.Tx, op string, account, octets, messages int64) error {
 	charged, err := t.DB.Exec(`UPDATE account SET used_bytes = used_bytes + ?1,
 		used_messages = used_messages + ?2 WHERE id = ?3 AND (?1 <= 0 AND ?2 <= 0
@@ -219,7 +219,7 @@ func applyAppend(t *engine.Tx, b appendMessage) (any, error) {
 	return Appended{UIDValidity: m.UIDValidity, UID: uint32(uid)}, err
 }
 
-// findMailbox reads a mailbox, or refuses.
+// findMailbox returns a mailbox, or a KindNotFound error for op.
 func findMailbox(t *engine.Tx, op string, id int64) (Mailbox, error) {
 	m, err := ReadMailbox(t.DB, id)
 	if engine.KindOf(err) == engine.KindNotFound {

@@ -19,15 +19,15 @@ const (
 
 // Annotation is one entry of RFC 5464 with its value.
 type Annotation struct {
-	Mailbox int64  // 0: of the server, that is of the account as a whole
+	Mailbox int64  // 0 for a server annotation, stored per account
 	Entry   string // "/private/…" or "/shared/…", in lower case
-	Value   []byte // nil, given to [Store.Annotate]: the entry goes
+	Value   []byte // nil makes [Store.Annotate] delete the entry
 }
 
 // annotate is the body of kindAnnotate.
 type annotate struct {
-	Account int64        `cbor:"1,keyasint"` // that the annotations are kept with: the mailbox's
-	Reader  int64        `cbor:"2,keyasint"` // whose the /private ones are
+	Account int64        `cbor:"1,keyasint"` // owner of the mailbox
+	Reader  int64        `cbor:"2,keyasint"` // owner of the /private entries
 	Entries []annotation `cbor:"3,keyasint"`
 }
 
@@ -58,8 +58,8 @@ func (s *Store) Annotations(
 	return out, engine.ReadError("list annotations", err)
 }
 
-// Annotate sets or removes annotations, all or none. KindTooLarge: a value, or the number of them;
-// KindInvalid: a name that is none.
+// Annotate atomically sets or removes annotations. It fails with KindTooLarge if a value or the
+// number of annotations exceeds its limit, and with KindInvalid for a malformed name.
 func (s *Store) Annotate(ctx context.Context, account, reader int64, entries []Annotation) error {
 	b := annotate{Account: account, Reader: reader}
 	for _, e := range entries {

@@ -11,10 +11,11 @@ import (
 // Limits of [Store.AppendAll].
 const (
 	MaxAppend = 1000 // messages in one call
-	// bytes of small bodies, compressed, in its command; those behind go ahead of it
+	// MaxAppendBytes limits the compressed bodies embedded in the command. Further bodies are
+	// proposed separately before it.
 	MaxAppendBytes = 2 << 20
-	// maxAppendHead bounds what the command says of the messages besides, in bytes; with the bodies
-	// it fits the log.
+	// maxAppendHead limits the message metadata in the command, in bytes, so that it fits in a log
+	// entry together with the bodies.
 	maxAppendHead = 3 << 19
 )
 
@@ -32,16 +33,16 @@ type (
 		Messages []appendMessage `cbor:"2,keyasint"` // their Mailbox is not used
 		Replaced replaced        `cbor:"3,keyasint,omitempty"`
 	}
-	// replaced is the message that goes as the new ones come; UID 0: none.
+	// replaced identifies the message that an append replaces. UID is 0 if there is none.
 	replaced struct {
 		Mailbox int64  `cbor:"1,keyasint"`
 		UID     uint32 `cbor:"2,keyasint"`
 	}
 )
 
-// AppendAll adds messages to a mailbox, all or none, in order (RFC 3502). With replaceUID not 0
-// that message of mailbox replace goes in the same step (RFC 8508); KindNotFound when it is gone,
-// and nothing is added then.
+// AppendAll atomically adds messages to a mailbox, in order (RFC 3502). If replaceUID is not 0, it
+// also removes that message from the mailbox replace (RFC 8508), or fails with KindNotFound if the
+// message no longer exists.
 func (s *Store) AppendAll(
 	ctx context.Context, mailbox int64, messages []NewMessage, replace int64, replaceUID uint32,
 ) ([]Appended, error) {
@@ -76,7 +77,7 @@ func (s *Store) AppendAll(
 
 func applyAppendAll(t *engine.Tx, b appendAll) (any, error) {
 	out := make([]Appended, 0, len(b.Messages))
-	// First what goes: an account at its quota can replace a message by a smaller one.
+	// Remove first, so that an account at its quota can replace a message with a smaller one.
 	if b.Replaced.UID != 0 {
 		if err := removeReplaced(t, b.Replaced); err != nil {
 			return nil, err
@@ -93,7 +94,7 @@ func applyAppendAll(t *engine.Tx, b appendAll) (any, error) {
 	return out, nil
 }
 
-// removeReplaced removes one message for ever, whatever its flags.
+// removeReplaced expunges one message regardless of its flags.
 func removeReplaced(t *engine.Tx, r replaced) error {
 	m, err := findMailbox(t, "replace", r.Mailbox)
 	if err != nil {

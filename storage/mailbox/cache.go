@@ -9,26 +9,25 @@ import (
 	"trivet/storage/engine"
 )
 
-// cache is what one mailbox shows, in the memory of this node: what SELECT, FETCH FLAGS, SEARCH
-// UNSEEN and every session's poll ask for. It is read from mail.db once and follows the commands
-// from there on; its modseq says up to which. A cache that is full has the rows. One that is light
-// had to give them up, and keeps the last changes, for the sessions that only wait for news.
+// cache holds one mailbox's message metadata in memory, for SELECT, FETCH FLAGS, SEARCH UNSEEN and
+// polling. It is loaded from mail.db once and then updated by each command, up to modseq. A full
+// cache has all rows. A light cache has evicted them and keeps only recent changes, which suffices
+// for idle sessions.
 type cache struct {
 	mu     sync.RWMutex
 	id     int64
 	modseq uint64 // all changes up to this one are in it
-	octets int64  // what it takes, roughly
+	octets int64  // approximate memory use
 
 	full   bool
 	blocks []*cacheBlock // of the rows, ascending; none is empty
 	count  int
-	// of all rows, or nil; views have the same memory, so only what is behind their ends is written
-	// to
+	// uids lists all UIDs, or is nil. Views share its memory, so it is only appended to.
 	uids   []uint32
-	words  []string // what [cacheRow.words] counts in
+	words  []string // keyword sets, indexed by cacheRow.words
 	wordAt map[string]uint32
 
-	changed      []Change // of a light one: what changed after changedFloor, oldest first
+	changed      []Change // light cache only: changes after changedFloor, oldest first
 	changedFloor uint64
 	gone         []goneUID // expunged after goneFloor, oldest first
 	goneFloor    uint64
@@ -47,11 +46,11 @@ type cacheRow struct {
 	flags   Flags
 }
 
-// cacheBlock is a run of rows, so that no change moves more than a block and what did not change is
-// passed over.
+// cacheBlock is a run of rows. Blocks limit the rows that a change moves, and let scans skip
+// unchanged runs.
 type cacheBlock struct {
 	rows   []cacheRow
-	modseq uint64 // no row has a greater one
+	modseq uint64 // upper bound for the rows
 	unseen int    // rows without \Seen
 }
 
@@ -63,17 +62,17 @@ type goneUID struct {
 const (
 	cacheBlockRows  = 512
 	cacheRowOctets  = 60      // with the UID in uids
-	cacheWordOctets = 64      // of each combination of keywords, besides its letters
+	cacheWordOctets = 64      // overhead of each keyword set
 	maxCacheWords   = 1 << 14 // combinations of keywords
-	maxCacheRecent  = 128     // changes that a light one keeps, and expunges that any keeps
+	maxCacheRecent  = 128     // changes and expunges kept
 )
 
 func newCache(id int64) *cache {
 	return &cache{id: id, words: []string{""}, wordAt: map[string]uint32{"": 0}}
 }
 
-// cacheChange is what a command did to one mailbox under one modification sequence. One of row,
-// store, gone and dropped says what.
+// cacheChange describes a command's change to one mailbox under one modification sequence. Exactly
+// one of row, store, gone and dropped is set.
 type cacheChange struct {
 	mailbox  int64
 	modseq   uint64
@@ -81,17 +80,16 @@ type cacheChange struct {
 	keywords string   // of row
 	store    *storeFlags
 	stored   int      // rows that store changed
-	few      []Change // these, where somebody needs them and they are few
+	few      []Change // the changed rows, if a light cache needs them and they are few
 	gone     []uint32 // ascending
 	dropped  bool     // the mailbox was deleted
 }
 
-// follow takes in a change. It reports false when it cannot: the cache is of no use any more and
-// has to be read again.
+// follow applies a change. It returns false if the cache is out of sync and must be reloaded.
 func (r *cache) follow(c *cacheChange) bool {
 	switch {
 	case c.modseq <= r.modseq:
-		return true // was there when it was read
+		return true // already included when the cache was loaded
 	case c.modseq != r.modseq+1:
 		return false
 	}
@@ -108,7 +106,7 @@ func (r *cache) follow(c *cacheChange) bool {
 	return r.add(c.row, c.keywords)
 }
 
-// remember keeps who went, as far as it is worth it.
+// remember records expunged UIDs, keeping at most maxCacheRecent.
 func (r *cache) remember(c *cacheChange) {
 	for _, uid := range c.gone {
 		r.gone = append(r.gone, goneUID{c.modseq, uid})
@@ -116,11 +114,11 @@ func (r *cache) remember(c *cacheChange) {
 	if n := len(r.gone) - maxCacheRecent; n > 0 {
 		r.goneFloor = r.gone[n-1].modseq
 		r.gone = slices.DeleteFunc(r.gone, func(g goneUID) bool { return g.modseq <= r.goneFloor })
-		r.forgetNotes(r.goneFloor) // of messages of which it is no longer known that they went
+		r.forgetNotes(r.goneFloor) // they may refer to forgotten expunges
 	}
 }
 
-// note keeps what changed in a light cache.
+// note records a change in a light cache.
 func (r *cache) note(c *cacheChange) bool {
 	switch {
 	case c.store == nil:
@@ -128,7 +126,7 @@ func (r *cache) note(c *cacheChange) bool {
 			Change{UID: c.row.uid, Flags: c.row.flags, Keywords: c.keywords, ModSeq: c.modseq})
 	case len(c.few) == c.stored:
 		r.changed = append(r.changed, c.few...)
-	default: // who needs to know reads the mailbox
+	default: // readers must fall back to the rows
 		r.forgetNotes(c.modseq)
 	}
 	if n := len(r.changed) - maxCacheRecent; n > 0 {
@@ -212,8 +210,8 @@ func (r *cache) within(uids Range, f func(b *cacheBlock, rows []cacheRow) bool) 
 	return true
 }
 
-// store does to the rows what applyStoreFlags did, and reports false if those were not the same
-// rows.
+// store repeats applyStoreFlags on the cached rows. It returns false if the number of changed rows
+// differs.
 func (r *cache) store(c *cacheChange) bool {
 	since := c.store.UnchangedSince
 	if since == 0 {
@@ -244,8 +242,8 @@ func (r *cache) store(c *cacheChange) bool {
 	return changed == c.stored
 }
 
-// altered is what a row has after a STORE. rewritten remembers what that makes of each combination
-// of keywords.
+// altered returns a row's flags and keyword set after a STORE. rewritten memoizes the result for
+// each keyword set.
 func (r *cache) altered(
 	row *cacheRow, b *storeFlags, rewritten map[uint32]uint32,
 ) (flags Flags, words uint32, ok bool) {
@@ -267,7 +265,7 @@ func (r *cache) altered(
 	return flags, words, ok
 }
 
-// remove takes out the rows of UIDs, and reports false if one was not there.
+// remove deletes the rows with the given UIDs. It returns false if any is missing.
 func (r *cache) remove(uids []uint32) bool {
 	if !r.full {
 		return true
@@ -297,15 +295,15 @@ func (r *cache) remove(uids []uint32) bool {
 	return removed == len(uids)
 }
 
-// lighten gives up the rows.
+// lighten evicts the rows, making the cache light.
 func (r *cache) lighten() {
 	r.full, r.blocks, r.count, r.octets, r.uids = false, nil, 0, 0, nil
 	r.words, r.wordAt = []string{""}, map[string]uint32{"": 0}
 	r.changed, r.changedFloor = nil, r.modseq
 }
 
-// view lists the UIDs, which are not to be changed, and the first without \Seen. The lock is for
-// writing.
+// view returns the UIDs, which must not be modified, and the first UID without \Seen. The caller
+// holds the write lock.
 func (r *cache) view() (uids []uint32, firstUnseen uint32) {
 	if r.uids == nil {
 		r.uids = make([]uint32, 0, r.count+r.count/16+16)
@@ -333,8 +331,8 @@ func (b *cacheBlock) firstUnseen() uint32 {
 	return 0
 }
 
-// changes lists the messages that changed after a modification sequence, and those expunged, unless
-// more is false: then mail.db knows them. ok is false if the cache does not know what changed.
+// changes returns the messages changed and expunged after since. If more is true, the expunges must
+// be read from mail.db instead. ok is false if the cache does not reach back to since.
 func (r *cache) changes(since uint64) (changed []Change, expunged []uint32, more, ok bool) {
 	switch {
 	case r.full:
@@ -371,7 +369,7 @@ func (r *cache) changedRows(since uint64) (changed []Change) {
 	return changed
 }
 
-// changedNotes takes the last note of each message that was not expunged after it.
+// changedNotes returns the latest recorded change of each message that has not been expunged.
 func (r *cache) changedNotes(since uint64) (changed []Change) {
 	last := map[uint32]bool{}
 	for _, g := range r.gone {

@@ -12,12 +12,11 @@ import (
 	"trivet/storage/engine"
 )
 
-// DefaultRosterBytes is how much of the memory the caches of mailboxes take together, in bytes,
-// unless said otherwise: 56 for each message of a mailbox that somebody has open, so a little more
-// than a million messages.
+// DefaultRosterBytes is the default memory limit for all mailbox caches. At about 60 bytes per
+// message, it holds a little more than a million messages.
 const DefaultRosterBytes = 64 << 20
 
-// memory is all that this part keeps of the state. It implements [engine.Cache].
+// memory holds this package's caches. It implements [engine.Cache].
 type memory struct {
 	caches   *caches
 	contents *contents
@@ -30,12 +29,11 @@ func (m memory) Clear() {
 	m.contents.clear()
 }
 
-// maxLightCaches bounds the mailboxes of which only the last changes are kept.
+// maxLightCaches limits the number of light caches.
 const maxLightCaches = 1 << 13
 
-// caches are the mailboxes that this node keeps in memory, the most recently used ones. The machine
-// tells them of every change once it is committed and before anybody hears of it, so what they say
-// is never older than what a session was told.
+// caches is an LRU set of mailbox caches. The state machine applies each change after the commit
+// and before notifying anyone, so a cache is never older than what a session has seen.
 type caches struct {
 	limit int64
 
@@ -43,11 +41,11 @@ type caches struct {
 	byID    map[int64]*kept
 	full    *list.List // of *kept with rows, the last used first
 	light   *list.List // of *kept without
-	octets  int64      // of those in full, as they were accounted
+	octets  int64      // accounted size of the full caches
 	loading map[int64]*loading
 }
 
-// kept is a cache with its place in the order of use.
+// kept is a cache with its position in the LRU list.
 type kept struct {
 	*cache
 	at        *list.Element
@@ -58,7 +56,7 @@ type kept struct {
 type loading struct {
 	done    chan struct{}
 	pending []cacheChange // committed meanwhile
-	stale   bool          // what is being read is of no use
+	stale   bool          // the result must be discarded
 }
 
 // maxPending bounds the changes that wait for a cache to be read.
@@ -90,7 +88,8 @@ func (rs *caches) listOf(k *kept) *list.List {
 	return rs.light
 }
 
-// needsFew reports whether the changes of a small STORE are worth being read.
+// needsFew reports whether a mailbox has a light cache, which needs the rows that a small STORE
+// changed.
 func (rs *caches) needsFew(mailbox int64) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -98,7 +97,7 @@ func (rs *caches) needsFew(mailbox int64) bool {
 	return k != nil && !k.full
 }
 
-// follow takes in what a batch of commands changed. It is called by the machine alone.
+// follow applies the changes of a batch of commands. Only the state machine calls it.
 func (rs *caches) follow(notes []any) {
 	if len(notes) == 0 {
 		return
@@ -144,7 +143,7 @@ func (rs *caches) account(k *kept) {
 	k.accounted = k.octets
 }
 
-// shrink takes the rows of those used longest ago, until the limit is kept.
+// shrink evicts the rows of the least recently used caches until the memory limit is met.
 func (rs *caches) shrink() {
 	for rs.octets > rs.limit && rs.full.Len() > 0 {
 		k := rs.full.Remove(rs.full.Back()).(*kept)
@@ -160,7 +159,7 @@ func (rs *caches) shrink() {
 	}
 }
 
-// clear forgets everything: the state was replaced.
+// clear drops all caches after the state was replaced.
 func (rs *caches) clear() {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -173,8 +172,8 @@ func (rs *caches) clear() {
 	}
 }
 
-// begin says that a cache is to be read, or returns what is waited for because somebody else reads
-// it.
+// begin registers the loading of a cache. If mine is false, another goroutine is already loading it
+// and the caller waits for l.done.
 func (rs *caches) begin(mailbox int64) (l *loading, mine bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -186,8 +185,8 @@ func (rs *caches) begin(mailbox int64) (l *loading, mine bool) {
 	return l, true
 }
 
-// end puts a cache that was read into use, brought up to what was committed meanwhile. A nil one
-// could not be read.
+// end applies the changes committed during loading and installs the cache. r is nil if loading
+// failed.
 func (rs *caches) end(mailbox int64, l *loading, r *cache) *cache {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -212,8 +211,8 @@ func (rs *caches) end(mailbox int64, l *loading, r *cache) *cache {
 	return r
 }
 
-// cache returns the cache of a mailbox with its rows. nil: it has to be read from mail.db, because
-// it is too large or the memory is needed for others.
+// cache returns a mailbox's full cache, loading it if necessary. It returns nil if the mailbox
+// cannot be cached, and the caller must then read mail.db.
 func (s *Store) cache(ctx context.Context, mailbox int64) (*cache, error) {
 	if err := s.engine.Machine().Readable(); err != nil {
 		return nil, err
@@ -244,7 +243,7 @@ func (r *cache) isFull() bool {
 
 var errCacheTooLarge = errors.New("the mailbox is too large to be kept in memory")
 
-// readCache reads a cache as of one moment.
+// readCache loads a cache from a consistent snapshot.
 func (s *Store) readCache(ctx context.Context, mailbox int64) (*cache, error) {
 	r := newCache(mailbox)
 	r.full = true
@@ -309,7 +308,8 @@ func (rs *caches) all() []*cache {
 	return out
 }
 
-// agrees reports whether two caches of one moment say the same; of two moments nothing can be said.
+// agrees reports whether two caches have the same rows. It returns true if their modification
+// sequences differ, since they cannot be compared then.
 func (r *cache) agrees(read *cache) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

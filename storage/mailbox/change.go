@@ -44,7 +44,7 @@ func (s *Store) StoreFlags(ctx context.Context, mailbox int64, ch FlagChange) (S
 		return out, err
 	}
 	if s.engine.Level() < 2 {
-		ch.Known = 0 // older releases do not answer it
+		ch.Known = 0 // older releases ignore it
 	}
 	_, err = s.engine.Propose(ctx, kindStoreFlags, nil,
 		storeFlags{mailbox, ch.UIDs, ch.Op, ch.Flags, keywords, ch.UnchangedSince, ch.Known}, &out)
@@ -74,8 +74,8 @@ func (s *Store) transfer(
 	return out, err
 }
 
-// Expunge removes those of the messages that have \Deleted, for ever. No ranges: all of them. It
-// returns the UIDs that went, ascending.
+// Expunge permanently removes the messages in uids that have \Deleted, or all such messages if uids
+// is empty. It returns the removed UIDs in ascending order.
 func (s *Store) Expunge(ctx context.Context, mailbox int64, uids []Range) ([]uint32, error) {
 	var out []uint32
 	if err := CheckRanges("expunge", uids); err != nil {
@@ -94,7 +94,7 @@ func CheckRanges(op string, ranges []Range) error {
 	last := uint32(0)
 	for _, r := range ranges {
 		if r.First > r.Last || r.First <= last && last > 0 {
-			return engine.Fail(op, engine.KindInvalid, "ranges ascend and do not overlap")
+			return engine.Fail(op, engine.KindInvalid, "UID ranges must ascend and must not overlap")
 		}
 		last = r.Last
 	}
@@ -161,10 +161,11 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 	return out, err
 }
 
-// maxFew is how many UIDs a STORE may name for what it changed to be read again at once.
+// maxFew is the largest STORE, in UIDs, whose changed rows are read back for a light cache.
 const maxFew = 64
 
-// noteStored tells the caches of a STORE. One without rows cannot work out what changed.
+// noteStored passes a STORE to the caches. It includes the changed rows for a light cache, which
+// cannot compute them.
 func noteStored(t *engine.Tx, b *storeFlags, modseq uint64, changed int) error {
 	c := cacheChange{mailbox: b.Mailbox, modseq: modseq, store: b, stored: changed}
 	span := uint64(0)

@@ -12,19 +12,19 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits of what an account says of its correspondents.
+// Limits on an account's contacts.
 const (
 	MaxContacts       = 5000 // of one account
 	MaxContactsAtOnce = 500  // of one command
 	MaxContactName    = 200  // bytes
-	maxContactAddress = 254  // octets (RFC 5321 section 4.5.3.1.3)
+	maxContactAddress = 254  // bytes (RFC 5321 section 4.5.3.1.3)
 )
 
-// AddressBookEntry is what an account says of an address, which is in lower case.
+// AddressBookEntry holds an account's settings for one lower-case address.
 type AddressBookEntry struct {
 	Address string `cbor:"1,keyasint"`
 	Name    string `cbor:"2,keyasint"`
-	Hidden  bool   `cbor:"3,keyasint"` // it is not to be offered
+	Hidden  bool   `cbor:"3,keyasint"` // never suggest the address
 }
 
 type setContacts struct {
@@ -32,7 +32,7 @@ type setContacts struct {
 	Contacts []AddressBookEntry `cbor:"2,keyasint"`
 }
 
-// Contacts lists what an account says of addresses, by these.
+// Contacts lists an account's address book entries, ordered by address.
 func (s *Store) Contacts(ctx context.Context, account int64) ([]AddressBookEntry, error) {
 	var list []AddressBookEntry
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -47,8 +47,7 @@ func (s *Store) Contacts(ctx context.Context, account int64) ([]AddressBookEntry
 	return list, engine.ReadError("list contacts", err)
 }
 
-// SetContacts keeps what an account says of addresses, in place of what it said of them before. All
-// or none are kept.
+// SetContacts atomically adds or replaces address book entries.
 func (s *Store) SetContacts(ctx context.Context, account int64, contacts []AddressBookEntry) error {
 	if len(contacts) > MaxContactsAtOnce {
 		return engine.Fail("set contacts", engine.KindTooLarge,

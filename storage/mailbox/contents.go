@@ -10,22 +10,20 @@ import (
 	"trivet/storage/engine"
 )
 
-// DefaultContentBytes is how much memory the envelopes and structures take that were read lately,
-// in bytes, unless said otherwise.
+// DefaultContentBytes is the default memory limit for cached envelopes and MIME structures.
 const DefaultContentBytes = 32 << 20
 
 const (
-	contentOctets   = 256      // what an entry takes besides its bytes, roughly
-	maxContentEntry = 32 << 10 // a larger one is read each time
+	contentOctets   = 256      // approximate overhead of an entry
+	maxContentEntry = 32 << 10 // larger entries are not cached
 )
 
-// contentFields are those of [Fields] that contents keeps.
+// contentFields is the subset of [Fields] that contents caches.
 const contentFields = FieldEnvelope | FieldBodyStructure | FieldStructure
 
-// contents are envelopes and structures of messages, as they were read. A content never changes,
-// and no two have the same id, so what is kept is right as long as the state is the same. There are
-// two generations: when the young one has half of the memory, it becomes the old one, and that is
-// forgotten.
+// contents caches the envelopes and structures of messages. Contents are immutable and their IDs
+// unique, so entries stay valid until the state is replaced. There are two generations: when the
+// young one reaches half the limit, it replaces the old one.
 type contents struct {
 	limit int64
 
@@ -34,7 +32,7 @@ type contents struct {
 	octets     int64 // of young
 }
 
-// contentEntry holds those of the fields that have says. It is not changed any more.
+// contentEntry holds the fields listed in have. It is immutable once cached.
 type contentEntry struct {
 	have                               Fields
 	envelope, bodyStructure, structure []byte
@@ -45,15 +43,15 @@ func newContents(limit int64) *contents {
 	return &contents{limit: limit, young: map[int64]*contentEntry{}}
 }
 
-// clear forgets everything: the state was replaced.
+// clear drops all entries after the state was replaced.
 func (cs *contents) clear() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.young, cs.old, cs.octets = map[int64]*contentEntry{}, nil, 0
 }
 
-// fill gives items what is known of their fields, and returns the first and the last index of those
-// it is not known of, or -1.
+// fill copies cached fields into items. It returns the indexes of the first and last cache miss, or
+// -1.
 func (cs *contents) fill(items []Item, fields Fields) (first, last int) {
 	first, last = -1, -1
 	cs.mu.Lock()
@@ -99,7 +97,7 @@ func (e *contentEntry) octets() int64 {
 	return int64(n)
 }
 
-// keep remembers what was read of items.
+// keep caches the given fields of items.
 func (cs *contents) keep(items []Item, fields Fields) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -110,7 +108,7 @@ func (cs *contents) keep(items []Item, fields Fields) {
 	}
 }
 
-// merge adds an entry, with what was known before. The caller holds mu.
+// merge caches e, combined with any existing entry. The caller holds mu.
 func (cs *contents) merge(id int64, e *contentEntry) {
 	if known := cs.lookUp(id); known != nil {
 		e.join(known)
@@ -122,7 +120,7 @@ func (cs *contents) merge(id int64, e *contentEntry) {
 	}
 }
 
-// join takes in what another entry has besides.
+// join copies from other the fields that e lacks.
 func (e *contentEntry) join(other *contentEntry) {
 	if e.have&FieldEnvelope == 0 {
 		e.envelope = other.envelope
@@ -138,7 +136,7 @@ func (e *contentEntry) join(other *contentEntry) {
 	e.excerpts = slices.Delete(e.excerpts, min(len(e.excerpts), maxExcerpts), len(e.excerpts))
 }
 
-// cacheItems is AppendItems by a cache. ok is false if that has no rows.
+// cacheItems implements AppendItems from a cache. ok is false if the cache cannot answer.
 func (s *Store) cacheItems(
 	ctx context.Context, r *cache, out []Item, uids []Range, fields Fields, limit int,
 ) (items []Item, ok bool, err error) {
@@ -157,13 +155,13 @@ func (s *Store) cacheItems(
 	if first >= 0 {
 		if out, err = s.fillItems(ctx, r.id, out, first, last, fields); err != nil ||
 			len(out) == 0 {
-			return out, false, err // all were expunged meanwhile: mail.db says what is behind them
+			return out, false, err // all were expunged meanwhile: fall back to mail.db
 		}
 	}
 	return withinBytes(out), true, nil
 }
 
-// withinBytes cuts items where they have [MaxItemsBytes].
+// withinBytes truncates items after the one that reaches [MaxItemsBytes].
 func withinBytes(items []Item) []Item {
 	octets := 0
 	for i := range items {
@@ -178,8 +176,8 @@ func (it *Item) octets() int {
 	return len(it.Envelope) + len(it.BodyStructure) + len(it.Structure) + len(it.Thread.References)
 }
 
-// fillItems reads the fields of items[first:last+1] from mail.db. What has been expunged meanwhile
-// is left out; where it gets too much, the rest is.
+// fillItems reads the fields of items[first:last+1] from mail.db. It omits messages expunged in the
+// meantime and truncates the result at MaxItemsBytes.
 func (s *Store) fillItems(
 	ctx context.Context, mailbox int64, items []Item, first, last int, fields Fields,
 ) ([]Item, error) {

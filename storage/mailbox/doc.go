@@ -1,6 +1,6 @@
-// Package mailbox is what accounts see of their mail: mailboxes, UIDs, flags, rights, annotations,
-// filters, contacts and preferences, with the caches and the search index that serve them.
+// Package mailbox stores mailboxes, UIDs, flags, rights, annotations, filters, contacts and
+// preferences, and maintains their caches and the search index.
 //
-// Besides its own tables it writes an account's use and last UIDVALIDITY, and the reference counts
-// of messages.
+// Besides its own tables, it updates an account's usage and last UIDVALIDITY, and the reference
+// counts of messages.
 package mailbox

@@ -6,28 +6,29 @@ import (
 )
 
 const (
-	maxExcerpts   = 3  // of one message: each of its owner's clients asks in a way of its own
-	excerptOctets = 64 // what one takes besides its bytes, roughly
+	maxExcerpts   = 3  // per message; each client asks for different fields
+	excerptOctets = 64 // approximate overhead of an excerpt
 )
 
-// excerpt is something that a reader has cut out of a message, such as some header fields.
+// excerpt is a cached extract of a message, such as selected header fields.
 type excerpt struct {
 	kind [sha256.Size]byte
 	text []byte
 }
 
-// Excerpts keeps excerpts of one kind in memory, beside the envelopes and within their limit.
+// Excerpts caches message extracts of one kind, within the memory limit for envelopes.
 type Excerpts struct {
 	contents *contents
 	kind     [sha256.Size]byte
 }
 
-// ExcerptsOf returns those of a kind, which names all that they depend on besides the message.
+// ExcerptsOf returns the cache for one kind of excerpt. kind must encode everything but the message
+// that an excerpt depends on.
 func ExcerptsOf(s *Store, kind string) *Excerpts {
 	return &Excerpts{s.contents, sha256.Sum256([]byte(kind))}
 }
 
-// Get returns the excerpt of a message, which is not to be changed.
+// Get returns a message's cached excerpt, which must not be modified.
 func (x *Excerpts) Get(message int64) (text []byte, known bool) {
 	x.contents.mu.Lock()
 	defer x.contents.mu.Unlock()

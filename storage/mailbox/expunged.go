@@ -8,18 +8,17 @@ import (
 	"trivet/storage/engine"
 )
 
-// DefaultExpungedKept is how many expunged UIDs are remembered of each mailbox, the last ones,
-// unless said otherwise.
+// DefaultExpungedKept is the default number of recently expunged UIDs kept for each mailbox.
 const DefaultExpungedKept = 100_000
 
-// forgetExpunged is its body.
+// forgetExpunged is the body of kindForgetExpunged.
 type forgetExpunged struct {
 	Mailbox int64  `cbor:"1,keyasint"`
-	Through uint64 `cbor:"2,keyasint"` // modification sequence up to which it is forgotten
+	Through uint64 `cbor:"2,keyasint"` // last modification sequence to delete
 }
 
-// expungedBetween lists who was expunged after since, up to a modification sequence. forgotten says
-// that not all of them are known any more. It is read within one transaction.
+// expungedBetween lists the UIDs expunged after since and up to upTo. forgotten reports that the
+// list may be incomplete. The caller must hold a read transaction.
 func expungedBetween(
 	c *engine.Conn, mailbox int64, since, upTo uint64,
 ) (uids []uint32, forgotten bool, err error) {
@@ -36,8 +35,7 @@ func expungedBetween(
 	return uids, forgotten, err
 }
 
-// pruneExpunged decides what of the expunges is forgotten: a few thousand at a time, since they
-// hold up apply.
+// pruneExpunged deletes old expunge records, in small batches because they block apply.
 func (s *Store) pruneExpunged(ctx context.Context, _ bool) error {
 	if !s.engine.Allows(kindForgetExpunged, 1) {
 		return nil
@@ -67,7 +65,8 @@ func (s *Store) pruneExpunged(ctx context.Context, _ bool) error {
 	return engine.ReadError("forget expunges", err)
 }
 
-// oldExpunges chooses what a mailbox forgets next: all of one modification sequence go together.
+// oldExpunges returns the next batch of expunge records to delete. It never splits a modification
+// sequence.
 func (s *Store) oldExpunges(c *engine.Conn, mailbox int64) (forgetExpunged, error) {
 	b := forgetExpunged{Mailbox: mailbox}
 	newest := uint64(0)

@@ -20,16 +20,15 @@ const (
 	MaxFilterText = 200 // bytes
 )
 
-// Filter is what an account wants done with mail as it comes. A text must occur in its field,
-// whatever its case, decoded; an empty one does not matter. The first filter that fits decides;
-// mail that is moved to Junk is not filtered.
+// Filter is a simple rule for incoming mail. Each non-empty text must occur in its decoded header
+// field, ignoring case. The first matching filter applies. Mail filed as junk is not filtered.
 type Filter struct {
 	From, To, Subject string // To: To or Cc
-	Mailbox           int64  // where it goes; 0: INBOX
+	Mailbox           int64  // destination; 0 for INBOX
 	Flag              bool   // \Flagged
 	Seen              bool   // \Seen
 	Discard           bool   // into the trash, seen; Mailbox is not used
-	Forward           string // an address, here or elsewhere, that gets it too; empty: nobody does
+	Forward           string // local or remote address that gets a copy, if any
 }
 
 // The bits of mail_filter.actions.
@@ -52,7 +51,7 @@ type (
 		Account int64       `cbor:"1,keyasint"`
 		Filters []filterRow `cbor:"2,keyasint,omitempty"`
 	}
-	// Filing is where a message goes for an account that has a filter which fits.
+	// Filing is the destination and flags that an account's rules chose for a message.
 	Filing struct {
 		Account int64 `cbor:"1,keyasint"`
 		Mailbox int64 `cbor:"2,keyasint,omitempty"` // 0: INBOX
@@ -63,7 +62,7 @@ type (
 	}
 )
 
-// Layout implements [engine.Layered]: 2 can say that mail is sent on.
+// Layout implements [engine.Layered]. Layout 2 adds Forward.
 func (b setFilters) Layout() uint8 {
 	if slices.ContainsFunc(b.Filters, func(f filterRow) bool { return f.Forward != "" }) {
 		return 2
@@ -87,7 +86,7 @@ func (s *filtering) SetFilters(ctx context.Context, account int64, filters []Fil
 			}
 		}
 		if f.From == "" && f.To == "" && f.Subject == "" {
-			return engine.Fail(op, engine.KindInvalid, "a filter looks at one field at least")
+			return engine.Fail(op, engine.KindInvalid, "a filter must test at least one field")
 		}
 		row := filterRow{From: f.From, To: f.To, Subject: f.Subject, Mailbox: f.Mailbox}
 		if f.Forward != "" {
@@ -110,7 +109,8 @@ func (s *filtering) SetFilters(ctx context.Context, account int64, filters []Fil
 	return s.engine.Decide(ctx, kindSetFilters, b)
 }
 
-// Filters lists the filters of an account, in their order; none if a rule of it says more.
+// Filters lists an account's filters in order. It returns none if the account has a rule that a
+// Filter cannot express.
 func (s *filtering) Filters(ctx context.Context, account int64) ([]Filter, error) {
 	var list []Filter
 	err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {
@@ -163,7 +163,7 @@ func applySetFilters(t *engine.Tx, b setFilters) (any, error) {
 	return nil, nil
 }
 
-// Rule is the filter as a tree.
+// Rule converts the filter to the equivalent rule.
 func (f Filter) Rule() rule.Rule {
 	r := rule.Rule{If: rule.Condition{Test: rule.AllOf}}
 	contains := func(value string, headers ...string) {
@@ -189,7 +189,7 @@ func (f Filter) Rule() rule.Rule {
 	return r
 }
 
-// asFilter is the filter that says exactly what a rule says, if there is one.
+// asFilter converts a rule to a Filter and reports whether the two are equivalent.
 func asFilter(r rule.Rule) (Filter, bool) {
 	texts := map[string]string{}
 	for _, c := range r.If.Of {
@@ -203,8 +203,8 @@ func asFilter(r rule.Rule) (Filter, bool) {
 	return f, reflect.DeepEqual(f.Rule(), r)
 }
 
-// filed is where a message goes for an account, and with what flags: what its filter says, if the
-// mailbox is still there.
+// filed returns the mailbox and filing that an account's rules chose. It falls back to INBOX if
+// that mailbox no longer exists.
 func filed(t *engine.Tx, account int64, filings []Filing) (to Target, f Filing, err error) {
 	to = Target{Account: account, Name: Inbox}
 	i := slices.IndexFunc(filings, func(f Filing) bool { return f.Account == account })
@@ -224,8 +224,8 @@ func filed(t *engine.Tx, account int64, filings []Filing) (to Target, f Filing, 
 	return to, f, err
 }
 
-// Landing is where mail for an account goes, and with what flags: where its filters say, or its
-// mailbox for junk if that is what it is taken for and there is one.
+// Landing returns the mailbox and flags for an incoming message. Junk goes to the Junk mailbox, if
+// there is one; other mail follows the account's rules.
 func Landing(t *engine.Tx, account int64, junk bool, filings []Filing) (Target, Filing, error) {
 	if !junk {
 		return filed(t, account, filings)

@@ -12,7 +12,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Select reads a mailbox and the UIDs in it, as of one moment.
+// Select returns a consistent snapshot of a mailbox and its UIDs.
 func (s *Store) Select(ctx context.Context, mailbox int64) (View, error) {
 	r, err := s.cache(ctx, mailbox)
 	if err != nil {
@@ -44,8 +44,8 @@ func (s *Store) Select(ctx context.Context, mailbox int64) (View, error) {
 	return v, engine.ReadError("select mailbox", err)
 }
 
-// selectCache is Select by a cache. The mailbox's row is read first: what the cache has is of that
-// moment or later.
+// selectCache implements Select from a cache. It reads the mailbox's row first, so that the cache
+// is at least as new.
 func (s *Store) selectCache(ctx context.Context, r *cache) (v View, ok bool, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		v.Mailbox, err = ReadMailbox(c, r.id)
@@ -66,8 +66,8 @@ func (s *Store) selectCache(ctx context.Context, r *cache) (v View, ok bool, err
 	return v, true, nil
 }
 
-// Changes reads what happened in a mailbox after a modification sequence, as of one moment.
-// KindNotFound: the mailbox was deleted.
+// Changes returns a consistent snapshot of a mailbox's changes after a modification sequence. It
+// fails with KindNotFound if the mailbox was deleted.
 func (s *Store) Changes(ctx context.Context, mailbox int64, since uint64) (Changes, error) {
 	if err := s.engine.Machine().Readable(); err != nil {
 		return Changes{}, err
@@ -87,7 +87,7 @@ func (s *Store) Changes(ctx context.Context, mailbox int64, since uint64) (Chang
 	return s.readChanges(ctx, mailbox, since)
 }
 
-// cacheChanges is Changes by a cache, which forgets who was expunged; mail.db does not.
+// cacheChanges implements Changes from a cache, reading older expunges from mail.db.
 func (s *Store) cacheChanges(
 	ctx context.Context, r *cache, since uint64,
 ) (ch Changes, ok bool, err error) {
@@ -106,7 +106,7 @@ func (s *Store) cacheChanges(
 	return ch, true, err
 }
 
-// readChanges is Changes of a mailbox that no cache is kept of.
+// readChanges implements Changes for an uncached mailbox.
 func (s *Store) readChanges(ctx context.Context, mailbox int64, since uint64) (Changes, error) {
 	var ch Changes
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
@@ -133,20 +133,20 @@ func (s *Store) readChanges(ctx context.Context, mailbox int64, since uint64) (C
 const itemColumns = "i.uid, i.message_id, i.flags, i.keywords, i.modseq, i.size, " +
 	"i.internal_date, i.zone, i.save_date"
 
-// MaxItemsBytes is how much of envelopes and structures one call of [Store.Items] reads, in bytes,
-// and one message more: those of a hostile message can be megabytes.
+// MaxItemsBytes limits the envelopes and structures that one call of [Store.Items] returns. The
+// last message may exceed it. A hostile message can have megabytes of them.
 const MaxItemsBytes = 4 << 20
 
-// Items reads messages of a mailbox in the order of their UIDs, at most limit of them and little
-// more than [MaxItemsBytes]. Whoever wants more goes on behind the last UID; none are left when
-// none come. Limit 0: no limits.
+// Items returns a mailbox's messages in UID order, up to limit messages and about [MaxItemsBytes].
+// To get more, continue after the last UID until the result is empty. A limit of 0 disables both
+// limits.
 func (s *Store) Items(
 	ctx context.Context, mailbox int64, uids []Range, fields Fields, limit int,
 ) ([]Item, error) {
 	return s.AppendItems(ctx, nil, mailbox, uids, fields, limit)
 }
 
-// AppendItems is [Store.Items] into memory that the caller has; what is in out is overwritten.
+// AppendItems is like [Store.Items] but reuses and overwrites the memory of out.
 func (s *Store) AppendItems(
 	ctx context.Context, out []Item, mailbox int64, uids []Range, fields Fields, limit int,
 ) ([]Item, error) {
@@ -162,7 +162,7 @@ func (s *Store) AppendItems(
 	return s.readItems(ctx, out, mailbox, uids, fields, limit)
 }
 
-// readItems is AppendItems of a mailbox that no cache is kept of.
+// readItems implements AppendItems for an uncached mailbox.
 func (s *Store) readItems(
 	ctx context.Context, out []Item, mailbox int64, uids []Range, fields Fields, limit int,
 ) ([]Item, error) {
@@ -173,17 +173,17 @@ func (s *Store) readItems(
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		zones := map[int]*time.Location{0: time.UTC}
 		octets := 0
-		// Not LIMIT: SQLite would plan again for each range, as less is left.
-		room := func() bool { return limit <= 0 || len(out) < limit && octets < MaxItemsBytes }
+		// Avoid LIMIT: its changing value would make SQLite replan for each range.
+		wantsMore := func() bool { return limit <= 0 || len(out) < limit && octets < MaxItemsBytes }
 		for _, r := range uids {
 			err := c.Rows(sql, func(st *sqlite.Stmt) bool {
 				it := scanItem(st, fields, zones)
 				out = append(out, it)
 				octets += len(it.Envelope) + len(it.BodyStructure) + len(it.Structure) +
 					len(it.Thread.References)
-				return room()
+				return wantsMore()
 			}, mailbox, r.First, r.Last)
-			if err != nil || !room() {
+			if err != nil || !wantsMore() {
 				return err
 			}
 		}
@@ -196,7 +196,7 @@ func (s *Store) readItems(
 	return out, engine.ReadError("read messages", err)
 }
 
-// completeThread derives what the state does not store of a message's thread.
+// completeThread computes the fields of it.Thread that are not stored.
 func (s *Store) completeThread(ctx context.Context, it *Item) error {
 	th := &it.Thread
 	if !th.Known {
@@ -217,7 +217,7 @@ func (s *Store) completeThread(ctx context.Context, it *Item) error {
 	return nil
 }
 
-// fieldColumns are the columns of table message that each of [Fields] reads, in order.
+// fieldColumns maps each of [Fields] to its column in the message table, in query order.
 var fieldColumns = [...]struct {
 	field  Fields
 	column string
@@ -297,8 +297,8 @@ func (s *Store) OpenItem(ctx context.Context, it *Item) (*engine.Body, error) {
 	return s.engine.OpenRef(ctx, it.body())
 }
 
-// OpenItems opens the contents of the first of items, one at the least, as far as it is good to
-// read them together. One that is nil is opened by itself.
+// OpenItems opens the contents of as many leading items as are efficient to read together, and at
+// least one. The caller must open a nil entry separately.
 func (s *Store) OpenItems(ctx context.Context, items []Item) ([]*engine.Body, error) {
 	return s.engine.OpenRefs(ctx, len(items), func(i int) engine.BodyRef { return items[i].body() })
 }

@@ -34,8 +34,8 @@ func joinKeywords(keywords []string) string {
 	return strings.Join(slices.CompactFunc(keywords, strings.EqualFold), " ")
 }
 
-// functions give the writer the SQL function trivet_keywords(old, op, given): the keywords of a
-// message after a STORE.
+// functions defines the SQL function trivet_keywords(old, op, given) for the writer. It returns a
+// message's keywords after a STORE.
 var functions = map[string]*sqlite.FunctionImpl{
 	"trivet_keywords": {
 		NArgs: 3, Deterministic: true,

@@ -62,7 +62,7 @@ func CanonicalMailbox(name string) (string, error) {
 const mailboxColumns = `id, account_id, name, uidvalidity, uidnext, highestmodseq, ` +
 	`special_use, messages, unseen, deleted, size, created, recent_uid`
 
-// mailboxColumnCount is how many those are.
+// mailboxColumnCount is the number of mailboxColumns.
 const mailboxColumnCount = 13
 
 func scanMailbox(st *sqlite.Stmt) Mailbox {
@@ -163,8 +163,8 @@ type (
 	}
 )
 
-// CreateMailbox makes a mailbox and the superior ones that its name implies. KindExists: there is
-// one of that name, or one of that special use.
+// CreateMailbox creates a mailbox and any missing parents. It fails with KindExists if the name or
+// the special use is taken.
 func (s *Store) CreateMailbox(
 	ctx context.Context, account int64, name string, use SpecialUse,
 ) (Mailbox, error) {
@@ -178,8 +178,8 @@ func (s *Store) CreateMailbox(
 	return s.Mailbox(ctx, account, name)
 }
 
-// DeleteMailbox deletes a mailbox with its messages. Those below it stay, under a name that is no
-// mailbox any more (RFC 9051 section 6.3.5). KindInvalid: INBOX.
+// DeleteMailbox deletes a mailbox and its messages, but not its children (RFC 9051 section 6.3.5).
+// It fails with KindInvalid for INBOX.
 func (s *Store) DeleteMailbox(ctx context.Context, account int64, name string) error {
 	name, err := CanonicalMailbox(name)
 	if err != nil {
@@ -210,7 +210,7 @@ func (s *Store) Subscribe(ctx context.Context, account int64, name string, on bo
 	return s.engine.Decide(ctx, kindSubscribe, subscribe{account, name, on})
 }
 
-// mailboxID finds a mailbox of an account, or refuses.
+// mailboxID returns the ID of an account's mailbox, or an error of KindNotFound.
 func mailboxID(t *engine.Tx, op string, account int64, name string) (int64, error) {
 	var id int64
 	found, err := t.DB.Row("SELECT id FROM mailbox WHERE account_id = ? AND name = ?",
@@ -221,9 +221,8 @@ func mailboxID(t *engine.Tx, op string, account int64, name string) (int64, erro
 	return id, err
 }
 
-// createMailbox adds one mailbox. UIDVALIDITY is the time in seconds, pushed on where that would
-// not be greater than the last one of the account: no name ever gets the same value twice (RFC 9051
-// section 2.3.1.1).
+// createMailbox adds one mailbox. UIDVALIDITY is the time in seconds, raised if necessary above the
+// account's last value, so that no name gets the same value twice (RFC 9051 section 2.3.1.1).
 func createMailbox(t *engine.Tx, account int64, name string, use SpecialUse) (int64, error) {
 	var validity int64
 	found, err := t.DB.Row(`UPDATE account SET uidvalidity = max(uidvalidity + 1, ?) WHERE id = ?
@@ -310,7 +309,7 @@ func applyDeleteMailbox(t *engine.Tx, b mailboxName) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Level < 2 { // as releases of that level have it
+	if t.Level < 2 { // older releases refuse a mailbox with children
 		children, err := t.DB.Row(
 			"SELECT 1 FROM mailbox WHERE account_id = ? AND name > ? AND name < ? LIMIT 1", nil,
 			b.Account, b.Name+Delimiter, b.Name+afterDelimiter)
@@ -343,8 +342,8 @@ func applyDeleteMailbox(t *engine.Tx, b mailboxName) (any, error) {
 // name+Delimiter and name+afterDelimiter.
 const afterDelimiter = "0"
 
-// removeMailbox deletes a mailbox with its messages and what they used. The caller sees to their
-// threads.
+// removeMailbox deletes a mailbox and its messages, and releases their quota. The caller updates
+// their threads.
 func removeMailbox(t *engine.Tx, id int64) error {
 	t.Note(&cacheChange{mailbox: id, dropped: true})
 	_, err := t.DB.Exec(`UPDATE account SET (used_bytes, used_messages) =
@@ -432,7 +431,7 @@ func mailboxChanged(t *engine.Tx, account, id int64) error {
 	return changelog.AddMailbox(t, account, changelog.MailboxChanged, id)
 }
 
-// longestName refuses a rename that would make a name below it too long.
+// longestName fails if a rename would make a child's name too long.
 func longestName(t *engine.Tx, op string, b renameMailbox) error {
 	long, err := t.DB.Row(`SELECT 1 FROM mailbox WHERE account_id = ? AND name > ? AND name < ?
 		AND octet_length(name) > ? LIMIT 1`, nil,

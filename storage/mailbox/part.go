@@ -35,7 +35,7 @@ type (
 	}
 )
 
-// Config bounds what a [Store] keeps; storage.Config describes the fields.
+// Config holds a [Store]'s limits. storage.Config describes the fields.
 type Config struct {
 	CacheBytes   int64
 	ContentBytes int64
@@ -55,7 +55,7 @@ type Store struct {
 	*filtering
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine, cfg Config) *Store {
 	s := &Store{
 		engine:       e,
@@ -87,7 +87,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 	return s
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindCreateMailbox = engine.Declare(&commands, 16, applyCreateMailbox).Since(1).Freeing()

@@ -23,7 +23,7 @@ type setPreference struct {
 	Value   string `cbor:"3,keyasint,omitempty"`
 }
 
-// SetPreference keeps what an account wants, by a name; without a value it is forgotten.
+// SetPreference stores an account's preference. An empty value deletes it.
 func (s *Store) SetPreference(ctx context.Context, account int64, name, value string) error {
 	if name == "" || len(name) > MaxPreferenceName || len(value) > MaxPreference ||
 		!utf8.ValidString(value) {
@@ -33,7 +33,7 @@ func (s *Store) SetPreference(ctx context.Context, account int64, name, value st
 	return s.engine.Decide(ctx, kindSetPreference, setPreference{account, name, value})
 }
 
-// Preferences returns what an account wants, by name.
+// Preferences returns an account's preferences by name.
 func (s *Store) Preferences(ctx context.Context, account int64) (map[string]string, error) {
 	all := map[string]string{}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {

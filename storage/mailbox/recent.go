@@ -14,14 +14,13 @@ type claimRecent struct {
 	Next    uint32 `cbor:"2,keyasint"` // UIDs below it are claimed
 }
 
-// ClaimRecent takes the messages below UID next that no session has been shown yet, and returns the
-// first UID of them: they are \Recent for whoever asks first, and for nobody else (RFC 3501 section
-// 2.3.2).
+// ClaimRecent claims the messages below UID next that no session has seen, and returns the first
+// claimed UID. They are \Recent only for the first session to claim them (RFC 3501 section 2.3.2).
 func (s *Store) ClaimRecent(
 	ctx context.Context, mailbox int64, next uint32,
 ) (first uint32, err error) {
 	if !s.engine.Allows(kindClaimRecent, 1) {
-		return next, nil // a node of an older release could not say so
+		return next, nil // the cluster's feature level cannot record claims
 	}
 	_, err = s.engine.Propose(ctx, kindClaimRecent, nil, claimRecent{mailbox, next}, &first)
 	return first, err

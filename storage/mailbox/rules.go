@@ -82,7 +82,8 @@ func applySetRules(t *engine.Tx, b setRules) (any, error) {
 	return nil, err
 }
 
-// renameRuleForwards has them follow a rename: a domain that is given up may go to a stranger.
+// renameRuleForwards updates forwarding rules after a rename, because the old domain may pass to a
+// stranger.
 func renameRuleForwards(t *engine.Tx, r directory.Renamed) error {
 	var changes [][]any
 	err := t.DB.Rows(`SELECT account_id, a.fullkey || '.value', lower(a.value ->> 'value')
@@ -129,7 +130,7 @@ func (s *filtering) rulesOf(ctx context.Context, account int64) ([]rule.Rule, er
 	})
 }
 
-// Filings are what the rules of accounts say of a message.
+// Filings runs each account's rules on a message and returns the results of those that matched.
 func (s *filtering) Filings(
 	ctx context.Context, c *engine.Content, accounts []int64,
 ) ([]Filing, error) {
@@ -167,7 +168,7 @@ func filingOf(account int64, o rule.Outcome) Filing {
 	return f
 }
 
-// RuleForwards returns where the rules of an account send copies of a message, which is asked for
+// RuleForwards returns the addresses to which an account's rules forward a message. It calls read
 // only if some rule forwards.
 func (s *filtering) RuleForwards(
 	ctx context.Context, account int64, read func() (*rule.Message, error),
@@ -183,7 +184,8 @@ func (s *filtering) RuleForwards(
 	return rule.Run(rules, m).Forwards, nil
 }
 
-// FilterForward is the first of RuleForwards for whoever has only the envelope; empty: none.
+// FilterForward is like RuleForwards but uses only the envelope. It returns the first address, or
+// "".
 func (s *filtering) FilterForward(
 	ctx context.Context, account int64, envelope func() (*message.Envelope, error),
 ) (string, error) {

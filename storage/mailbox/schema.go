@@ -2,7 +2,7 @@ package mailbox
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds unless said otherwise.
+// schema holds this package's migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
 	{Version: 1, Piece: 3, SQL: []string{
 		`CREATE TABLE mailbox (
@@ -28,8 +28,8 @@ var schema = []engine.Step{
 		`ALTER TABLE mailbox ADD COLUMN recent_uid INTEGER NOT NULL DEFAULT 1`,
 	}},
 	{Version: 3, Piece: 3, SQL: []string{
-		// Who may do what with a mailbox besides its owner, who may do everything (RFC 4314).
-		// identifier is an account's address or "anyone"; rights are the letters, sorted.
+		// Access control lists (RFC 4314). The owner has all rights and needs no row. identifier is
+		// an account's address or "anyone"; rights holds sorted letters.
 		`CREATE TABLE acl (mailbox_id INTEGER NOT NULL, identifier TEXT NOT NULL, rights TEXT NOT NULL,
 		PRIMARY KEY (mailbox_id, identifier)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX acl_identifier ON acl (identifier)`,
@@ -39,37 +39,36 @@ var schema = []engine.Step{
 		`CREATE TABLE annotation (account_id INTEGER NOT NULL, mailbox_id INTEGER NOT NULL, reader INTEGER NOT NULL,
 		entry TEXT NOT NULL, value BLOB NOT NULL, PRIMARY KEY (account_id, mailbox_id, reader, entry)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX annotation_mailbox ON annotation (mailbox_id)`,
-		// For taking an account's own entries with it.
+		// For deleting a removed account's private entries.
 		`CREATE INDEX annotation_reader ON annotation (reader) WHERE reader <> 0`,
 	}},
 	{Version: 15, Piece: 2, SQL: []string{
-		// What is done with mail for an account as it comes: the first that fits. Texts are what a
-		// field must contain, empty: anything.
+		// Filters for incoming mail; the first match applies. An empty text matches anything.
 		`CREATE TABLE mail_filter (account_id INTEGER NOT NULL, n INTEGER NOT NULL, "from" TEXT NOT NULL, "to" TEXT NOT NULL, subject TEXT NOT NULL,
 		mailbox_id INTEGER NOT NULL, actions INTEGER NOT NULL, PRIMARY KEY (account_id, n)) STRICT, WITHOUT ROWID`,
 		`CREATE TABLE preference (account_id INTEGER NOT NULL, name TEXT NOT NULL, value TEXT NOT NULL, PRIMARY KEY (account_id, name)) STRICT, WITHOUT ROWID`,
 	}},
-	// What changed since a modification sequence the caches say. The index cost every STORE three
-	// times what the rows did, and every delivery a page.
+	// The caches answer queries by modification sequence. The index cost a STORE three times as
+	// much as the rows, and each delivery a page.
 	{Version: 17, SQL: []string{
 		`DROP INDEX mailbox_message_modseq`,
 	}},
-	// Up to which modification sequence a mailbox has forgotten who was expunged; 0: nothing was.
+	// The modification sequence up to which expunge records were deleted, or 0.
 	{Version: 24, SQL: []string{
 		`ALTER TABLE mailbox ADD COLUMN expunged_floor INTEGER NOT NULL DEFAULT 0`,
 	}},
-	// Lets filters send mail on.
+	// Lets filters forward mail.
 	{Version: 27, SQL: []string{
 		`ALTER TABLE mail_filter ADD COLUMN forward TEXT NOT NULL DEFAULT ''`,
 	}},
 	{Version: 28, SQL: []string{
-		// What accounts say of addresses they write to: a name, or that one is not to be offered.
-		// Who is written to is in the mailbox of what was sent.
+		// Address book overrides: a display name, or hiding an address from suggestions. The
+		// addresses themselves come from sent mail.
 		`CREATE TABLE contact (account_id INTEGER NOT NULL, address TEXT NOT NULL, name TEXT NOT NULL, hidden INTEGER NOT NULL,
 		PRIMARY KEY (account_id, address)) STRICT, WITHOUT ROWID`,
 	}},
 	{Version: 33, SQL: []string{
-		// What an account's URLs to the messages of a mailbox are authorised with.
+		// The keys that sign an account's URLs to a mailbox (URLAUTH).
 		`CREATE TABLE url_key (
 		account_id INTEGER NOT NULL, mailbox_id INTEGER NOT NULL, key BLOB NOT NULL,
 		PRIMARY KEY (account_id, mailbox_id)) STRICT, WITHOUT ROWID`,

@@ -14,9 +14,9 @@ import (
 	"trivet/storage/search"
 )
 
-// The words of package search, for those who ask [Store.Narrow].
+// Aliases of package search's types, for callers of [Store.Narrow].
 type (
-	// SearchQuery is what a message must have.
+	// SearchQuery describes the text that a message must contain.
 	SearchQuery = search.Query
 	// SearchField is a part of a message that is searched by itself.
 	SearchField = search.Field
@@ -33,19 +33,18 @@ const (
 	SearchFiles      = search.Files
 )
 
-// SearchFileMark is in the indexed text of every message with a file, a picture or a message in it,
-// and in [SearchFiles] of just those for which [message.Part.HasFile] holds.
+// SearchFileMark is a token in the indexed text of every message with an attachment, image or
+// enclosed message. It is in [SearchFiles] only if [message.Part.HasFile] is true.
 const SearchFileMark = filter.FileMark
 
-// Bounds of what is searched in one message, for the index and for whoever reads it to decide.
+// Limits on the text searched in one message, both by the index and by exact matching.
 const (
 	MaxSearchHeader = filter.MaxHeader // bytes of a header
 	MaxSearchHTML   = filter.MaxHTML   // bytes of text taken from one HTML part
 )
 
-// Narrow returns the UIDs of the messages of a mailbox that the index of this node does not rule
-// out, ascending: those that may match the query, and those that are not in the index yet. ok is
-// false when the index has nothing to say.
+// Narrow returns, in ascending order, the UIDs in a mailbox that may match q or are not yet indexed
+// on this node. ok is false if the index cannot narrow the search.
 func (s *Store) Narrow(
 	ctx context.Context, mailbox int64, q SearchQuery,
 ) (uids []uint32, ok bool, err error) {
@@ -73,18 +72,19 @@ func (s *Store) Narrow(
 // Index returns the search index of a store, for the parts that search all mailboxes.
 func Index(s *Store) *search.Index { return s.index }
 
-// SearchStatus is how far the index of this node is.
+// SearchStatus describes the progress of this node's search index.
 type SearchStatus struct {
 	search.Status
 	Waiting int64 // messages that are not in it, at most [MaxWaiting]; searches read them
-	// about when the first of them came; zero: none waits, or it came more than an hour ago
+	// Since is roughly when the oldest unindexed message arrived. It is zero if there is none or it
+	// arrived more than an hour ago.
 	Since time.Time
 }
 
-// MaxWaiting is up to where [SearchStatus] counts.
+// MaxWaiting caps [SearchStatus.Waiting].
 const MaxWaiting = 1_000_000
 
-// SearchStatus says how far the index of this node is.
+// SearchStatus returns the progress of this node's search index.
 func (s *Store) SearchStatus(ctx context.Context) (SearchStatus, error) {
 	st := SearchStatus{Status: s.index.Status()}
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -93,7 +93,7 @@ func (s *Store) SearchStatus(ctx context.Context) (SearchStatus, error) {
 			WHERE id > ? ORDER BY id LIMIT ?)`, func(row *sqlite.Stmt) {
 			st.Waiting, first = row.ColumnInt64(0), row.ColumnInt64(1)
 		}, st.Mark, MaxWaiting)
-		if err == nil && st.Waiting > 0 { // the command that brought it says when
+		if err == nil && st.Waiting > 0 { // use the time of the command that stored it
 			_, err = c.Row(`SELECT at FROM request WHERE "index" = ?`, func(row *sqlite.Stmt) {
 				st.Since = engine.Millis(row.ColumnInt64(0))
 			}, first/engine.IDsPerCommand)
@@ -103,15 +103,15 @@ func (s *Store) SearchStatus(ctx context.Context) (SearchStatus, error) {
 	return st, engine.ReadError("look at the index", err)
 }
 
-// indexSource gives the index the messages of the state.
+// indexSource supplies stored messages to the search index.
 type indexSource struct {
 	s     *Store
-	asked time.Time // when Busy was last asked
-	then  uint64    // what was applied by then
+	asked time.Time // last call of Busy
+	then  uint64    // applied log index at that time
 }
 
-// busyRate is how many commands a second make the index wait. Bringing 10,000 messages into it
-// takes a second of a core, which mail that is just coming in can use better.
+// busyRate is the number of commands per second above which indexing pauses. Indexing 10,000
+// messages takes a CPU-second, which incoming mail needs more.
 const busyRate = 200
 
 // Busy implements [search.Source].
@@ -122,9 +122,8 @@ func (src *indexSource) Busy() bool {
 	return rate > busyRate
 }
 
-// After implements [search.Source]. Message ids grow with the log. When the greatest is below what
-// was indexed, the state was put back, unless what was indexed last has been collected since: then
-// the index is built again for nothing, once.
+// After implements [search.Source]. Message IDs grow with the log, so an id beyond the applied log
+// means that an older state was restored and the index must be rebuilt.
 func (src *indexSource) After(ctx context.Context, id int64, limit int) ([]int64, error) {
 	var ids []int64
 	var last uint64
@@ -150,14 +149,14 @@ func (src *indexSource) Read(ctx context.Context, id int64, add search.Adder) er
 	return ReadText(ctx, src.s, id, add)
 }
 
-// TextSink takes the text of a message, as [search.Adder] does.
+// TextSink receives the text of a message, like [search.Adder].
 type TextSink interface {
 	String(f search.Field, text string)
 	Reader(ctx context.Context, f search.Field, r io.Reader) error
 	Any()
 }
 
-// ReadText gives a sink all that a search of a message's text may look at.
+// ReadText passes all of a message's searchable text to add.
 func ReadText(ctx context.Context, s *Store, id int64, add TextSink) error {
 	src := &indexSource{s: s}
 	var envelope, structure []byte
@@ -229,7 +228,7 @@ func indexEnvelope(e *message.Envelope, add TextSink) {
 	}
 }
 
-// indexFiles adds the names of files as they are shown, which is not always as they are stored.
+// indexFiles indexes file names in their displayed form, which may differ from the stored form.
 func indexFiles(structure []byte, add TextSink) error {
 	root, err := message.ReadStructure(structure)
 	if err != nil {
@@ -245,8 +244,8 @@ func indexFiles(structure []byte, add TextSink) error {
 	return nil
 }
 
-// SearchAddressText is how addresses are searched: as a header shows them, so that a name and an
-// address in one string match.
+// SearchAddressText formats addresses as in a header, so that a query containing both a name and an
+// address matches.
 func SearchAddressText(list []message.Address) string { return filter.AddressText(list) }
 
 func indexHeader(body *engine.Body, p *message.Part, add TextSink) {

@@ -8,16 +8,16 @@ import (
 	"trivet/storage/engine"
 )
 
-// How far numbers are pushed on that clients remember: further than they can have come in what is
-// missing.
+// Gaps added to the counters that clients cache. They exceed any growth in the lost part of the
+// log.
 const (
 	uidGap      = 1 << 20
 	modseqGap   = 1 << 32
-	validityGap = 1 << 17 // seconds, by which clocks may have been wrong
+	validityGap = 1 << 17 // seconds; allows for wrong clocks
 	lastUID     = 1<<32 - 1
 )
 
-// standAlone pushes on the numbers that clients remember, and has them told of all flags.
+// standAlone advances the counters that clients cache and forces clients to refetch all flags.
 func standAlone(t *engine.Tx, e *engine.StandingAlone) error {
 	if e.Behind > 0 {
 		if err := renumber(t, e.Behind); err != nil {
@@ -47,10 +47,10 @@ func standAlone(t *engine.Tx, e *engine.StandingAlone) error {
 	return err
 }
 
-// Renumbering is emitted before messages get other UIDs, for the parts that refer to some.
+// Renumbering is emitted before messages get new UIDs, for packages that store UIDs.
 type Renumbering struct{ since int64 }
 
-// Update gives the new UIDs to a table, by its columns for a mailbox and a UID.
+// Update renumbers the UIDs in a table, given the names of its mailbox and UID columns.
 func (r Renumbering) Update(t *engine.Tx, table, mailbox, uid string) error {
 	sql := fmt.Sprintf(`UPDATE %[1]s SET %[3]s = %[3]s + ?1 WHERE (%[2]s, %[3]s) IN (
 		SELECT i.mailbox_id, i.uid FROM mailbox_message i JOIN mailbox b ON b.id = i.mailbox_id
@@ -59,10 +59,10 @@ func (r Renumbering) Update(t *engine.Tx, table, mailbox, uid string) error {
 	return err
 }
 
-// renumber gives the messages that came to a mailbox by commands behind one other UIDs, from the
-// gap that standAlone makes: the end of a log may be what a majority has never agreed on, and has
-// given the same UIDs to other messages. Which came then is told by the time; a few more cost only
-// that clients fetch them again.
+// renumber moves the messages added after log index behind to new UIDs in the gap that standAlone
+// creates. The end of the log may never have been committed, and the majority may have assigned the
+// same UIDs to other messages. Messages are selected by time; including a few extra only makes
+// clients refetch them.
 func renumber(t *engine.Tx, behind uint64) error {
 	since := t.At
 	_, err := t.DB.Row(`SELECT ifnull(min(at), ?) FROM request WHERE "index" > ?`,

@@ -6,7 +6,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// flagCount is what mailboxes keep count of.
+// flagCount holds a mailbox's flag counters.
 type flagCount struct{ unseen, deleted int64 }
 
 // flagSQL is a message's flags after a STORE of the flags ?4, and the test whether they change.

@@ -28,8 +28,8 @@ const Delimiter = "/"
 // Inbox is the one mailbox every account has; the name is case-insensitive (RFC 9051 section 5.1).
 const Inbox = "INBOX"
 
-// Mailbox is the state of one mailbox. Messages, Unseen, Deleted and Size are kept by apply, so
-// that STATUS counts nothing.
+// Mailbox is the state of one mailbox. Apply maintains Messages, Unseen, Deleted and Size, so
+// STATUS need not count.
 type Mailbox struct {
 	ID            int64
 	AccountID     int64
@@ -41,7 +41,7 @@ type Mailbox struct {
 	Messages      uint32
 	Unseen        uint32
 	Deleted       uint32
-	Size          int64 // octets, the sum of RFC822.SIZE
+	Size          int64 // bytes, the sum of RFC822.SIZE
 	Created       time.Time
 	RecentUID     uint32 // messages from this UID on have been shown to no session yet
 }
@@ -83,11 +83,11 @@ type Range struct {
 	First, Last uint32
 }
 
-// Fields chooses what [Store.Items] reads of each message. UID, flags, keywords, modification
-// sequence, internal and save date, size and ids always come.
+// Fields selects the optional fields that [Store.Items] reads. UID, flags, keywords, modification
+// sequence, internal and save date, size and IDs are always read.
 type Fields uint8
 
-// What [Store.Items] reads on request.
+// The optional fields of [Store.Items].
 const (
 	FieldEnvelope      Fields = 1 << iota // Item.Envelope
 	FieldBodyStructure                    // Item.BodyStructure
@@ -98,7 +98,7 @@ const (
 	FieldThreadID                         // all of Item.Thread, and Item.Envelope
 )
 
-// Item is a message as one mailbox shows it.
+// Item is a message in one mailbox.
 type Item struct {
 	UID          uint32
 	Flags        Flags
@@ -106,7 +106,7 @@ type Item struct {
 	ModSeq       uint64
 	InternalDate time.Time // second resolution, with the zone it was given in
 	SaveDate     time.Time // when it came into this mailbox (RFC 8514)
-	Size         int64     // octets (RFC822.SIZE)
+	Size         int64     // bytes (RFC822.SIZE)
 	MessageID    int64     // identifies the content; equal for copies; for [engine.Engine.OpenBody]
 	SentDate     time.Time // the Date field; zero when it has none that parses
 
@@ -119,7 +119,7 @@ type Item struct {
 
 // Thread is a message's place in a conversation.
 type Thread struct {
-	Known      bool   // false: the message came before References was kept; see its header
+	Known      bool   // false if the message was stored without References
 	References string // message ids in angle brackets, oldest first, separated by spaces
 
 	// ID identifies the thread within the account. It is equal in all mailboxes and on all nodes,
@@ -138,26 +138,25 @@ type Change struct {
 	ModSeq   uint64
 }
 
-// Changes is what happened in a mailbox since a modification sequence.
+// Changes lists a mailbox's changes since a modification sequence.
 type Changes struct {
 	ModSeq   uint64   // the HIGHESTMODSEQ these changes lead to
 	Changed  []Change // new or changed messages that still exist, by UID
 	Expunged []uint32 // UIDs, ascending
-	// Forgotten says that others were expunged, too: it was too long ago. Whoever asks has to
-	// compare with what is there.
+	// Forgotten reports that Expunged is incomplete because old records were deleted. The caller
+	// must compare its UIDs with the mailbox.
 	Forgotten bool
 }
 
 // View is a mailbox at one moment, for SELECT.
 type View struct {
 	Mailbox Mailbox
-	// ascending: the message with sequence number n is UIDs[n-1]; others read them, too: not to be
-	// changed
+	// UIDs is ascending: sequence number n is UIDs[n-1]. It is shared and must not be modified.
 	UIDs        []uint32
 	FirstUnseen uint32 // UID of the first message without \Seen; 0: none
 }
 
-// FlagOp says what [Store.StoreFlags] does with the flags it is given.
+// FlagOp selects whether [Store.StoreFlags] replaces, adds or removes flags.
 type FlagOp uint8
 
 // The operations of STORE (RFC 9051 section 6.4.6).
@@ -177,7 +176,7 @@ type FlagChange struct {
 	Known          uint64 // the caller knows all changes up to this one; see [Stored.News]
 }
 
-// Stored is what a [FlagChange] did.
+// Stored is the result of a [FlagChange].
 type Stored struct {
 	ModSeq   uint64   // of the messages that changed; 0: none did
 	Modified []uint32 // UIDs left alone because of UnchangedSince

@@ -18,7 +18,7 @@ type (
 		Account int64  `cbor:"1,keyasint"`
 		Mailbox int64  `cbor:"2,keyasint"`
 		Key     []byte `cbor:"3,keyasint"`
-		Replace bool   `cbor:"4,keyasint,omitempty"` // also where there is a key
+		Replace bool   `cbor:"4,keyasint,omitempty"` // overwrite an existing key
 	}
 	removeURLKeys struct {
 		Account int64 `cbor:"1,keyasint"`
@@ -29,7 +29,7 @@ type (
 	}
 )
 
-// KeepsURLKeys reports whether all nodes know of keys for URLs.
+// KeepsURLKeys reports whether the cluster's feature level supports URLAUTH keys.
 func (s *Store) KeepsURLKeys() bool { return s.engine.Allows(kindSetURLKey, 1) }
 
 // URLKey returns the key of an account's URLs to a mailbox, nil if there is none.
@@ -47,8 +47,8 @@ func urlKey(c *engine.Conn, account, mailbox int64) (key []byte, err error) {
 	return key, err
 }
 
-// MakeURLKey gives an account a key for its URLs to a mailbox, unless it has one, or a new one:
-// then the URLs that there are authorise nobody any more. It returns the key that counts.
+// MakeURLKey returns an account's URLAUTH key for a mailbox, creating it if necessary. If anew is
+// set, it replaces the key, which revokes existing URLs.
 func (s *Store) MakeURLKey(ctx context.Context, account, mailbox int64, anew bool) (
 	key []byte, err error,
 ) {
@@ -59,12 +59,13 @@ func (s *Store) MakeURLKey(ctx context.Context, account, mailbox int64, anew boo
 	return key, err
 }
 
-// RemoveURLKeys takes all keys of an account's URLs, and with them what these authorise.
+// RemoveURLKeys deletes all of an account's URLAUTH keys, which revokes its URLs.
 func (s *Store) RemoveURLKeys(ctx context.Context, account int64) error {
 	return s.engine.Decide(ctx, kindRemoveURLKeys, removeURLKeys{account})
 }
 
-// SetURLSubmitter makes an account that of a submission server, or an ordinary one again.
+// SetURLSubmitter marks an account as a submission server for URLAUTH, or unmarks it if remove is
+// set.
 func (s *Store) SetURLSubmitter(ctx context.Context, address string, remove bool) error {
 	address, err := directory.Canonical(address)
 	if err != nil {
