@@ -8,7 +8,7 @@ import (
 	"trivet/storage/message"
 )
 
-// Message is what rules see of a message. It is for one goroutine.
+// Message is the input to rules. It is not safe for concurrent use.
 type Message struct {
 	Envelope *message.Envelope
 	Size     int64

@@ -80,7 +80,7 @@ func (r Rule) Action(do Verb) Action {
 // Does reports whether the rule has an action with a verb.
 func (r Rule) Does(do Verb) bool { return r.Action(do).Do == do }
 
-// Check says why a rule is not valid.
+// Check returns an error if the rule is invalid.
 func (r Rule) Check() error {
 	if !isLine(r.Name) {
 		return errText

@@ -17,8 +17,8 @@ type Outcome struct {
 	Forwards      []string
 }
 
-// Run applies rules in their order. The first that names a place decides where the message goes;
-// flags, labels and copies add up.
+// Run applies rules in order. The first matching rule that files the message decides its mailbox;
+// flags, labels and forwards accumulate.
 func Run(rules []Rule, m *Message) (o Outcome) {
 	for _, r := range rules {
 		if r.Disabled || !r.If.matches(m) {

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Contacts lists what an account says of addresses, by these: on its own and shared cards, and by
-// SetContacts, which counts first until the leader has made cards of it.
+// Contacts lists an account's address book entries by address, from its own and shared vCards and
+// from SetContacts. The latter take precedence until the leader converts them to vCards.
 func (s *Store) Contacts(ctx context.Context, account int64) ([]AddressBookEntry, error) {
-	// In this order, one that becomes a card between the two reads is not missed.
+	// This order cannot miss an entry that is converted between the two reads.
 	all, err := s.mailboxStore.Contacts(ctx, account)
 	if err != nil {
 		return nil, err

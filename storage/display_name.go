@@ -8,7 +8,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// MaxDisplayName is the length of an account's name, in bytes.
+// MaxDisplayName limits an account's display name, in bytes.
 const MaxDisplayName = 200
 
 // ValidDisplayName reports whether a text can be a display name.

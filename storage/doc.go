@@ -1,24 +1,23 @@
-// Package storage is the replicated state of a node: the directory of domains, accounts and
-// aliases, the mailboxes and messages, and the bodies beside them.
+// Package storage is a node's replicated state: domains, accounts and aliases, mailboxes, messages
+// and their bodies.
 //
-// Four types carry the model:
+// The main types are:
 //
-//   - [Store] is the door for everybody else. Its reads come from a bounded pool of read-only
-//     connections and see every change that was applied on this node; its writes settle whatever is
-//     random, slow or outside (ids, the clock, MIME structure, compression), encode the decision as
-//     a command and propose it to the [Log]. A write returns when the command is durable and
-//     applied, or with an [Error] that says what became of it.
-//   - [Machine] is the other side of that log: it applies committed commands, in order, a batch in
-//     one transaction, with short and deterministic SQL. Two machines that applied the same
-//     commands hold the same logical state, and [Store.Checksum] is how that is compared.
-//   - [Content] is a message on its way in: read once, hashed, scanned by storage/message,
-//     compressed, and spooled to disk when it is large.
-//   - [Body] is a message on its way out: random access to exactly the bytes that came in.
+//   - [Store] is the entry point for other packages. Reads use a bounded pool of read-only
+//     connections and see every change applied on this node. Writes do everything random, slow or
+//     external (IDs, the clock, MIME parsing, compression), encode the result as a command and
+//     propose it to the [Log]. A write returns when the command is durable and applied, or with an
+//     [Error] that describes its outcome.
+//   - [Machine] applies committed commands in order, one transaction per batch, with short,
+//     deterministic SQL. Machines that applied the same commands hold the same logical state, which
+//     [Store.Checksum] verifies.
+//   - [Content] is an incoming message: read once, hashed, parsed by storage/message, compressed,
+//     and spooled to disk if large.
+//   - [Body] gives random access to the exact bytes of a stored message.
 //
-// The code is in the packages below: [engine] at the bottom, and one for each part of the state.
-// This one puts them together (store.go), has their names for others (a file for each), and touches
-// nothing itself.
+// The implementation is in the subpackages: [engine] at the bottom, and one package for each part
+// of the state. This package assembles them (store.go) and re-exports their names.
 //
-// mail.db holds all but the bodies, packs/N.db hold the bodies as compressed chunks. DESIGN.md says
-// how the two stay consistent through a power cut.
+// mail.db holds everything but the bodies, which are compressed chunks in packs/N.db. DESIGN.md
+// explains how the two stay consistent through a power cut.
 package storage

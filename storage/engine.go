@@ -8,7 +8,7 @@ import (
 	"trivet/storage/message"
 )
 
-// Core is what others than the parts use of [engine.Engine], which documents the methods.
+// Core is the subset of [engine.Engine] used outside storage. The methods are documented there.
 type Core interface {
 	Attach(log Log)
 	Machine() *Machine

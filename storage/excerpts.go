@@ -2,8 +2,8 @@ package storage
 
 import "trivet/storage/mailbox"
 
-// Excerpts keeps in memory what readers cut out of messages.
+// Excerpts caches extracts of messages, such as selected header fields.
 type Excerpts = mailbox.Excerpts
 
-// Excerpts returns those of a kind, see [mailbox.ExcerptsOf].
+// Excerpts returns the cache for one kind of excerpt; see [mailbox.ExcerptsOf].
 func (s *Store) Excerpts(kind string) *Excerpts { return mailbox.ExcerptsOf(s.mailboxStore, kind) }

@@ -31,7 +31,7 @@ type (
 	AccountFile = engine.AccountFile
 )
 
-// Constants of the same.
+// Constants re-exported from packages directory and archive.
 const (
 	MaxAccountChanges = directory.MaxAccountChanges
 	PendingGrant      = directory.PendingGrant

@@ -25,7 +25,7 @@ import (
 	"trivet/storage/webmail"
 )
 
-// Config is what a [Store] needs to know.
+// Config configures a [Store].
 type Config struct {
 	Dir    string       // the node's data directory; DATA/state and DATA/local are used
 	Logger *slog.Logger // nil: nothing is logged
@@ -35,10 +35,9 @@ type Config struct {
 	Readers int
 	// PackBytes is the size at which a pack is sealed; 0: [DefaultPackBytes].
 	PackBytes int64
-	// RosterBytes is how much memory the mailboxes take that somebody has open; 0:
-	// [DefaultRosterBytes].
+	// RosterBytes limits the memory for mailbox caches; 0 means [DefaultRosterBytes].
 	RosterBytes int64
-	// ContentBytes is how much memory the envelopes and structures take that were read lately; 0:
+	// ContentBytes limits the memory for cached envelopes and MIME structures; 0 means
 	// [DefaultContentBytes].
 	ContentBytes int64
 	// ExpungedKept is how many expunged UIDs are remembered of each mailbox; 0:
@@ -47,27 +46,26 @@ type Config struct {
 	// SearchSettle is how long a new message may wait before it is in the search index; 0:
 	// search.DefaultSettle.
 	SearchSettle time.Duration
-	// SQLObserver is told of SQL statements; nil: nobody is.
+	// SQLObserver, if set, is notified of SQL statements.
 	SQLObserver SQLObserver
-	// Rebuilds opens a damaged state as well: other nodes have it, see [Machine.Damaged].
+	// Rebuilds lets Open accept a damaged state because other nodes can replace it; see
+	// [Machine.Damaged].
 	Rebuilds bool
-	// Failpoint is called at each of [Sites]; what it returns becomes that step's error. nil: no
-	// faults.
+	// Failpoint, if set, is called at each of [Sites]. An error that it returns fails that step.
 	Failpoint func(site string) error
-	// SQL bounds what a client of the users' databases can cost; zero fields are the defaults.
+	// SQL limits the resources of clients of the users' databases. Zero fields use the defaults.
 	SQL SQLLimits
-	// Short reports whether the disk is short of room, so that what is free in the files is given
-	// back to it; nil: it never is.
+	// Short, if set, reports whether disk space is low. Free pages are then returned to the file
+	// system.
 	Short func() bool
 	// Now is the clock; nil: time.Now.
 	Now func() time.Time
-	// Uptime is how much time has passed since some moment, whatever the clock was set to
-	// meanwhile; nil: since Open.
+	// Uptime returns monotonic elapsed time. It defaults to the time since Open.
 	Uptime func() time.Duration
 }
 
-// Store is the replicated state as the rest of the node uses it: the methods of [Core] and of all
-// parts. They may be called from any goroutine. Errors are of type [*Error].
+// Store is the node's interface to the replicated state, with the methods of [Core] and of all
+// parts. It is safe for concurrent use. Errors are of type [*Error].
 type Store struct {
 	Core
 	*clusterStore
@@ -96,7 +94,7 @@ type Store struct {
 	Revocations *directory.Revocations
 }
 
-// Embedded types need names that differ.
+// These aliases give the embedded types distinct field names.
 type (
 	clusterStore   = cluster.Store
 	journalStore   = journal.Store
@@ -111,8 +109,8 @@ type (
 	webmailStore   = webmail.Store
 )
 
-// assemble is the list of parts. Their triggers run in this order, and those may take ids: a new
-// part goes to the end.
+// assemble registers all parts. Triggers run in this order and may allocate IDs, so add a new part
+// at the end, before Revocations.
 func assemble(e *engine.Engine, cfg Config) *Store {
 	s := &Store{Core: e}
 	s.clusterStore = cluster.New(e)
@@ -161,7 +159,7 @@ func Open(cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// declared is an engine that is never opened: it knows what the parts declare.
+// declared returns an unopened engine, for inspecting what the parts declare.
 var declared = sync.OnceValue(func() *engine.Engine {
 	e := engine.New(engine.Config{})
 	assemble(e, Config{})
@@ -171,6 +169,6 @@ var declared = sync.OnceValue(func() *engine.Engine {
 // Sites names the points of the state where a fault can be injected.
 func Sites() []string { return declared().Sites() }
 
-// FreesRoom reports whether a command is one that a node accepts although its disk is full: in the
-// end it frees room.
+// FreesRoom reports whether a node accepts command even when its disk is full, because the command
+// helps to free space.
 func FreesRoom(command []byte) bool { return declared().FreesRoom(command) }

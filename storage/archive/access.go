@@ -13,7 +13,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Operator stands for the owner of the data directory where an auditor's id is asked for.
+// Operator is the auditor ID for the owner of the data directory.
 const Operator = -1
 
 // Page is how many messages or log entries are returned at a time.
@@ -26,7 +26,7 @@ type access struct {
 	Detail  string `cbor:"4,keyasint"`
 }
 
-// admit returns the id of the domain once an access is allowed and logged on a majority.
+// admit authorizes an access and commits it to the access log, then returns the domain's ID.
 func (s *Store) admit(ctx context.Context, a access) (domain int64, err error) {
 	if a.Domain, err = directory.CanonicalDomain(a.Domain); err != nil {
 		return 0, err
@@ -95,7 +95,8 @@ type Access struct {
 	Detail string    `json:"detail"`
 }
 
-// Log returns the [Page] newest entries of a domain after an id in that order; 0: the first.
+// Log returns up to a [Page] of a domain's access log, newest first, continuing from the entry
+// after. If after is 0, it starts with the newest.
 func (s *Store) Log(ctx context.Context, domain string, after int64) ([]Access, error) {
 	domain, err := directory.CanonicalDomain(domain)
 	if err != nil {

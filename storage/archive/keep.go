@@ -14,10 +14,10 @@ import (
 
 const (
 	day   = 24 * 60 * 60 * 1000 // milliseconds
-	batch = 2000                // messages that one command archives or lets go
+	batch = 2000                // messages that one command archives or expires
 )
 
-// custodian is whose mail is kept, and why.
+// custodian identifies the owner of archived mail and its retention or hold.
 type custodian struct {
 	domain, account int64
 	address         string
@@ -36,7 +36,8 @@ func custodianOf(t *engine.Tx, account int64) (c custodian, err error) {
 	return c, err
 }
 
-// keep archives a message, if there is a reason to. Its seal is set once.
+// keep archives a message if a retention period or hold applies. The retention date is set only
+// once.
 func (c custodian) keep(t *engine.Tx, message int64, recipients []string) error {
 	var until int64
 	if c.days > 0 {
@@ -102,7 +103,8 @@ func keepForwarded(t *engine.Tx, m queue.Sent) error {
 	return keepPassing(t, m.Message, m.For, m.Recipients)
 }
 
-// keepPassing archives a message for the domain of an address, if no account there has it.
+// keepPassing archives a message for an address's domain, unless it is already archived for an
+// account there.
 func keepPassing(t *engine.Tx, message int64, address string, recipients []string) error {
 	c := custodian{address: queue.ASCIILower(address)}
 	_, err := t.DB.Row(`SELECT p.domain_id, p.days FROM domain d
@@ -121,7 +123,7 @@ func keepPassing(t *engine.Tx, message int64, address string, recipients []strin
 
 type backfill struct{}
 
-// backfill archives what mailboxes had before their retention or hold began.
+// backfill archives the mail that existed before a retention period or hold began.
 func (s *Store) backfill(ctx context.Context) error {
 	return s.repeat(ctx, kindBackfill, backfill{}, "SELECT 1 FROM archive_backlog LIMIT 1")
 }

@@ -14,7 +14,7 @@ type Store struct {
 	mailboxes *mailbox.Store
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	s := &Store{e, mailboxes}
 	e.Register(engine.Part{
@@ -62,7 +62,8 @@ func (s *Store) repeat(
 
 const ofDomain = " WHERE domain_id = (SELECT id FROM domain WHERE name = ?1)"
 
-// refuseTakenName: what was set for the new name of a domain would now hold for the old one.
+// refuseTakenName refuses to rename a domain to a name with its own archive, which would end up
+// under the old name.
 func refuseTakenName(t *engine.Tx, r directory.Renamed) error {
 	return t.RefuseIf(engine.Fail("rename "+r.From, engine.KindExists,
 		r.To+" has an archive of its own, which a rename cannot merge"),
@@ -87,7 +88,7 @@ func removeDomain(t *engine.Tx, d directory.DomainRemoved) error {
 		"DELETE FROM archive_auditor" + ofDomain, "DELETE FROM archive_access" + ofDomain}, d.Name)
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var (

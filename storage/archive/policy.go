@@ -33,8 +33,8 @@ type (
 	}
 )
 
-// SetRetention archives the mail that a domain has and gets, for so many days; 0 archives no more.
-// What is sealed already keeps its date.
+// SetRetention archives a domain's existing and new mail for the given number of days. 0 stops
+// archiving. Messages already archived keep their retention date.
 func (s *Store) SetRetention(ctx context.Context, domain string, days int64) error {
 	domain, err := directory.CanonicalDomain(domain)
 	if err != nil {
@@ -63,7 +63,7 @@ func applySetRetention(t *engine.Tx, b setRetention) (any, error) {
 	}, domain, b.Days)
 }
 
-// SetHold puts an account under a legal hold or, without a reason, releases it.
+// SetHold places an account under a legal hold, or releases it if reason is empty.
 func (s *Store) SetHold(ctx context.Context, address, reason string) error {
 	if !printable.IsLine(reason) {
 		return engine.Fail("set a legal hold", engine.KindInvalid,
@@ -94,7 +94,7 @@ func applySetHold(t *engine.Tx, b setHold) (any, error) {
 	}, account, b.Reason, t.At)
 }
 
-// SetAuditor lets an account search the archive of a domain, or no longer.
+// SetAuditor grants or revokes an account's right to search a domain's archive.
 func (s *Store) SetAuditor(ctx context.Context, domain, address string, remove bool) error {
 	domain, err := directory.CanonicalDomain(domain)
 	if err != nil {
@@ -142,7 +142,7 @@ type Domain struct {
 	Bytes    int64    `json:"bytes"` // of the messages, uncompressed
 }
 
-// Domains lists those with a retention, archived mail or auditors.
+// Domains lists the domains with a retention period, archived mail or auditors.
 func (s *Store) Domains(ctx context.Context) ([]Domain, error) {
 	return engine.List(ctx, s.engine, `SELECT * FROM (SELECT d.name,
 		(SELECT days FROM archive_policy WHERE domain_id = d.id) AS days,
@@ -164,7 +164,7 @@ type Hold struct {
 	Since   time.Time `json:"since"`
 }
 
-// Holds lists them by address.
+// Holds lists the legal holds, ordered by address.
 func (s *Store) Holds(ctx context.Context) ([]Hold, error) {
 	return engine.List(ctx, s.engine, `SELECT a.address, h.reason, h.created FROM legal_hold h
 		JOIN account a ON a.id = h.account_id ORDER BY 1`, func(st *sqlite.Stmt) Hold {

@@ -2,14 +2,14 @@ package archive
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds.
+// schema holds this package's migrations. Times are Unix milliseconds.
 var schema = []engine.Step{
 	{Version: 36, Piece: 62, SQL: []string{
 		`CREATE TABLE archive_policy (domain_id INTEGER PRIMARY KEY, days INTEGER NOT NULL) STRICT`,
 		`CREATE TABLE legal_hold (account_id INTEGER PRIMARY KEY, reason TEXT NOT NULL,
 			created INTEGER NOT NULL) STRICT`,
-		// account_id is 0 for mail that an alias or a group sent on, until for mail that only a
-		// hold keeps. address is whose it was then; recipients are those of the envelope.
+		// account_id is 0 for mail forwarded by an alias or group. until is 0 for mail kept only by
+		// a hold. address is the owner's address at the time; recipients come from the envelope.
 		`CREATE TABLE archived (domain_id INTEGER NOT NULL, message_id INTEGER NOT NULL,
 			account_id INTEGER NOT NULL, address TEXT NOT NULL, recipients TEXT NOT NULL,
 			at INTEGER NOT NULL, until INTEGER NOT NULL,

@@ -29,7 +29,7 @@ type Query struct {
 	After        int64  // [Found.Next] of the page before
 }
 
-// String is the query as the log has it.
+// String formats the query for the access log.
 func (q Query) String() string {
 	given := url.Values{}
 	for name, value := range map[string]string{
@@ -89,7 +89,7 @@ func (s *Store) Search(ctx context.Context, auditor int64, q Query) (Found, erro
 	return found, nil
 }
 
-// candidates are the next messages that neither their row nor the search index rules out.
+// candidates returns the next messages that neither their metadata nor the search index excludes.
 func (s *Store) candidates(
 	ctx context.Context, domain int64, q Query, words *filter.Matcher,
 ) (ids []int64, err error) {

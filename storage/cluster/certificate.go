@@ -14,7 +14,7 @@ import (
 const (
 	MaxCertificateName  = 500     // bytes
 	MaxCertificateValue = 1 << 20 // bytes
-	// maxCertificateLocks bounds the locks that one change is made under.
+	// maxCertificateLocks limits the locks that guard one change.
 	maxCertificateLocks = 16
 )
 
@@ -25,8 +25,7 @@ type CertificateFile struct {
 	Modified time.Time
 }
 
-// CertificateLock is a lock somebody holds, or held. The later of two holders has the greater
-// Token.
+// CertificateLock identifies one acquisition of a lock. A later acquisition has a greater Token.
 type CertificateLock struct {
 	Name  string `cbor:"1,keyasint"`
 	Token uint64 `cbor:"2,keyasint"`
@@ -53,8 +52,7 @@ type (
 	}
 )
 
-// PutCertificateFile replaces a file. KindDenied: one of the locks was lost; then nothing is
-// changed.
+// PutCertificateFile creates or replaces a file. It fails with KindDenied if any of locks was lost.
 func (s *Store) PutCertificateFile(
 	ctx context.Context, name string, value []byte, locks []CertificateLock,
 ) error {
@@ -66,16 +64,16 @@ func (s *Store) PutCertificateFile(
 	return s.engine.Decide(ctx, kindPutCertificateFile, putCertificateFile{name, value, locks})
 }
 
-// DeleteCertificateFiles deletes a file, if there is one, and all below it. KindDenied: one of the
-// locks was lost.
+// DeleteCertificateFiles deletes the file name and all files below it. It fails with KindDenied if
+// any of locks was lost.
 func (s *Store) DeleteCertificateFiles(
 	ctx context.Context, name string, locks []CertificateLock,
 ) error {
 	return s.engine.Decide(ctx, kindDeleteCertificateFiles, deleteCertificateFiles{name, locks})
 }
 
-// CertificateFile returns the content of a file, or KindNotFound. Some are private keys: they are
-// for the ACME client and for TLS.
+// CertificateFile returns a file's content, or an error of KindNotFound. Some files are private
+// keys, meant only for the ACME client and TLS.
 func (s *Store) CertificateFile(ctx context.Context, name string) ([]byte, error) {
 	var value []byte
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -89,7 +87,7 @@ func (s *Store) CertificateFile(ctx context.Context, name string) ([]byte, error
 	return value, engine.ReadError("read certificate file", err)
 }
 
-// CertificateFiles lists the file of a name and those below it, in order; all with an empty name.
+// CertificateFiles lists the file name and the files below it, sorted. An empty name lists all.
 func (s *Store) CertificateFiles(ctx context.Context, name string) ([]CertificateFile, error) {
 	var files []CertificateFile
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -104,8 +102,8 @@ func (s *Store) CertificateFiles(ctx context.Context, name string) ([]Certificat
 	return files, engine.ReadError("list certificate files", err)
 }
 
-// LockCertificates takes a lock for life. KindExists: somebody has it, the hint says who. Whoever
-// holds it extends it before its end, or loses it to the next.
+// LockCertificates acquires a lock for the duration life. If the lock is held, it fails with
+// KindExists and names the holder. The holder must extend the lock before it expires.
 func (s *Store) LockCertificates(
 	ctx context.Context, name, holder string, life time.Duration,
 ) (CertificateLock, error) {
@@ -119,7 +117,8 @@ func (s *Store) LockCertificates(
 	return lock, err
 }
 
-// ExtendCertificateLock lets a lock live for life from now. KindDenied: it was lost.
+// ExtendCertificateLock makes a lock expire life from now. It fails with KindDenied if the lock was
+// lost.
 func (s *Store) ExtendCertificateLock(
 	ctx context.Context, lock CertificateLock, life time.Duration,
 ) error {
@@ -127,12 +126,12 @@ func (s *Store) ExtendCertificateLock(
 		lockCertificates{lock.Name, "", life.Milliseconds(), lock.Token})
 }
 
-// UnlockCertificates gives a lock back; one that was lost stays whose it is.
+// UnlockCertificates releases a lock. It does nothing if the lock was lost.
 func (s *Store) UnlockCertificates(ctx context.Context, lock CertificateLock) error {
 	return s.engine.Decide(ctx, kindUnlockCertificates, unlockCertificates{lock})
 }
 
-// checkLocks refuses a change under a lock that another has taken since.
+// checkLocks fails if another holder has acquired any of locks.
 func checkLocks(t *engine.Tx, locks []CertificateLock) error {
 	for _, l := range locks {
 		found, err := t.DB.Row("SELECT 1 FROM certificate_lock WHERE name = ? AND token = ?",
@@ -168,9 +167,8 @@ func applyDeleteCertificateFiles(t *engine.Tx, b deleteCertificateFiles) (any, e
 	return nil, err
 }
 
-// applyLockCertificates takes a lock that nobody holds, or extends one that the same holder still
-// has. Whether it has ended is judged by the clock of who asks: a clock that is wrong takes a lock
-// too early, and the fencing makes that safe.
+// applyLockCertificates acquires a free lock or extends a held one. Expiry is judged by the
+// requester's clock. A wrong clock may take a lock early, which the fencing token makes safe.
 func applyLockCertificates(t *engine.Tx, b lockCertificates) (any, error) {
 	var token, expires int64
 	var holder string

@@ -1,5 +1,3 @@
-// Package cluster is what the nodes share to run as one: invitations to join, and the files and
-// locks of the ACME client.
-//
-// It touches its own tables only.
+// Package cluster stores invitations to join the cluster, and the files and locks of the ACME
+// client. It writes only its own tables.
 package cluster

@@ -22,8 +22,8 @@ type (
 	}
 )
 
-// CreateInvitation remembers that whoever shows the secret with this hash before expires may join
-// the cluster, once; replica: never to vote.
+// CreateInvitation stores a single-use invitation under the hash of its secret. If replica is set,
+// the node that uses it never votes.
 func (s *Store) CreateInvitation(
 	ctx context.Context, hash [sha256.Size]byte, expires time.Time, replica bool,
 ) error {
@@ -31,8 +31,9 @@ func (s *Store) CreateInvitation(
 		createInvitation{hash[:], expires.UnixMilli(), replica})
 }
 
-// UseInvitation takes an invitation for a node. KindDenied: there is none, it expired, or another
-// node took it. The same node may take it again, so that a lost answer does no harm.
+// UseInvitation redeems an invitation for a node. It fails with KindDenied if the invitation is
+// unknown, expired or used by another node. The same node may redeem it again, in case the response
+// was lost.
 func (s *Store) UseInvitation(
 	ctx context.Context, hash [sha256.Size]byte, node string,
 ) (replica bool, err error) {
@@ -40,7 +41,7 @@ func (s *Store) UseInvitation(
 	return replica, err
 }
 
-// applyCreateInvitation also clears away what expired a day ago.
+// applyCreateInvitation stores an invitation and deletes those that expired over a day ago.
 func applyCreateInvitation(t *engine.Tx, b createInvitation) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM invitation WHERE expires < ?",
 		t.At-24*time.Hour.Milliseconds()); err != nil {

@@ -7,7 +7,7 @@ type Store struct {
 	engine *engine.Engine
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine) *Store {
 	s := &Store{engine: e}
 	e.Register(engine.Part{
@@ -24,7 +24,7 @@ func standAlone(t *engine.Tx, _ *engine.StandingAlone) error {
 	return t.Clear("certificate_lock", "invitation")
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindCreateInvitation = engine.Declare(&commands, 65, applyCreateInvitation).Since(1)

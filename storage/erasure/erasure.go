@@ -13,18 +13,18 @@ import (
 	"trivet/storage/journal"
 )
 
-// Erasure is how far one has come.
+// Erasure describes the progress of one erasure.
 type Erasure struct {
 	ID          int64
 	Reference   string
 	At          time.Time
-	SealedUntil time.Time // of its last message in the archive; zero: there is none
+	SealedUntil time.Time // when its last archived message expires; zero if none
 	Collected   bool
-	Nodes       []string // that have scrubbed since
-	Scrubbed    uint64   // the index from which no node has anything; 0: not yet
+	Nodes       []string // nodes that have scrubbed their files
+	Scrubbed    uint64   // log index at which all nodes were clean, or 0
 }
 
-// AwaitsScrub reports whether only the files and logs of nodes hold the erasure up.
+// AwaitsScrub reports whether only the scrubbing of nodes' files and logs remains.
 func (e Erasure) AwaitsScrub() bool { return e.Collected && e.Scrubbed == 0 }
 
 type (
@@ -38,8 +38,8 @@ type (
 
 const maxReference = 200 // bytes
 
-// Erase removes an account with every mention of it, and returns the id of the erasure.
-// removed: the account is gone already.
+// Erase deletes an account and all references to it, and returns the erasure's ID. Set removed if
+// the account was already removed.
 func (s *Store) Erase(
 	ctx context.Context, address, reference string, removed bool,
 ) (id int64, err error) {
@@ -68,7 +68,8 @@ func applyErase(t *engine.Tx, b erase) (any, error) {
 		t.At, id, b.Reference)
 }
 
-// eraseRemoved finds the id that the account had, if a row still ties that to its address.
+// eraseRemoved erases a removed account. It recovers the account's ID from the archive or journal
+// if possible.
 func eraseRemoved(t *engine.Tx, address string) (int64, error) {
 	id := t.NewID()
 	_, err := t.DB.Row(`SELECT account_id FROM (SELECT account_id FROM archived WHERE address = ?1
@@ -97,7 +98,7 @@ func (s *Store) List(ctx context.Context) ([]Erasure, error) {
 	})
 }
 
-// AccountData is what an erasure of an account would delete, for an export.
+// AccountData returns the data that erasing an account would delete, for an export.
 func (s *Store) AccountData(ctx context.Context, account int64) (engine.AccountData, error) {
 	return s.engine.AccountData(ctx, account)
 }
@@ -129,7 +130,7 @@ func (s *Store) advance(ctx context.Context, _ bool) error {
 
 func applyAdvance(t *engine.Tx, _ advance) (any, error) {
 	return nil, t.ExecAll([]string{
-		// Entries that were still on their way when the account went.
+		// Entries that were still buffered when the account was erased.
 		"DELETE FROM journal WHERE account_id IN (SELECT id FROM erasure WHERE collected = 0)",
 		"UPDATE erasure SET collected = ?2 WHERE " + collectable,
 		release,

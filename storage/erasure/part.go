@@ -6,13 +6,13 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// Store erases people, and exports what there is of them.
+// Store erases and exports people's data.
 type Store struct {
 	engine    *engine.Engine
 	mailboxes *mailbox.Store
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	s := &Store{e, mailboxes}
 	e.Register(engine.Part{
@@ -25,7 +25,8 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	return s
 }
 
-// eraseJournal keeps what an administrator did to others, without the name.
+// eraseJournal deletes the journal entries about an erased account and anonymizes its actions on
+// others.
 func eraseJournal(t *engine.Tx, e directory.Erased) error {
 	return t.ExecAll([]string{
 		"DELETE FROM journal WHERE account_id = ?1 OR ?2 IN (lower(sender), lower(text))",
@@ -36,12 +37,12 @@ func eraseJournal(t *engine.Tx, e directory.Erased) error {
 
 var schema = []engine.Step{
 	{Version: 36, Piece: 63, SQL: []string{
-		// id was the account's. at and released are Unix milliseconds, collected and scrubbed
-		// indexes of the log; 0: not yet.
+		// id is the former account ID. at and released are Unix milliseconds; collected and
+		// scrubbed are log indexes. 0 means not yet.
 		`CREATE TABLE erasure (id INTEGER PRIMARY KEY, reference TEXT NOT NULL, at INTEGER NOT NULL,
 			released INTEGER NOT NULL, collected INTEGER NOT NULL, scrubbed INTEGER NOT NULL)
 			STRICT`,
-		// A node has nothing left of what was deleted up to an index.
+		// The log index up to which each node has scrubbed deleted data.
 		`CREATE TABLE node_scrub (node TEXT PRIMARY KEY, through INTEGER NOT NULL)
 			STRICT, WITHOUT ROWID`,
 	}},
@@ -52,7 +53,7 @@ var tables = []engine.Table{
 	{Rank: 178, Name: "node_scrub", Key: "node"},
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var (

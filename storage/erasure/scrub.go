@@ -19,8 +19,8 @@ type (
 	}
 )
 
-// ScrubFiles rids this node's state and search index of all that was deleted up to the index that
-// it returns.
+// ScrubFiles removes all remains of deleted data from this node's state and search index. It
+// returns the log index up to which they are clean.
 func (s *Store) ScrubFiles(ctx context.Context) (through uint64, err error) {
 	through = s.engine.Machine().Applied()
 	if err := s.engine.Scrub(ctx); err != nil {
@@ -29,16 +29,15 @@ func (s *Store) ScrubFiles(ctx context.Context) (through uint64, err error) {
 	return through, mailbox.Index(s.mailboxes).Rebuild(ctx)
 }
 
-// Pad writes a command that changes nothing. The log is deleted by whole segments, and on a quiet
-// server it takes months to fill one.
+// Pad appends a large no-op command to the log. The log is deleted in whole segments, and a quiet
+// server takes months to fill one.
 func (s *Store) Pad(ctx context.Context) error {
 	return s.engine.Decide(ctx, kindPad, pad{make([]byte, 512<<10)})
 }
 
 func applyPad(*engine.Tx, pad) (any, error) { return nil, nil }
 
-// NoteScrubbed records that the files and the log of one of the members have nothing that was
-// deleted up to an index.
+// NoteScrubbed records that a node's files and log contain nothing deleted up to the index through.
 func (s *Store) NoteScrubbed(
 	ctx context.Context, node string, through uint64, members []string,
 ) error {
@@ -53,8 +52,8 @@ func applyScrubbed(t *engine.Tx, b scrubbed) (any, error) {
 	}, b.Node, b.Through, t.Index, len(b.Members), " "+strings.Join(b.Members, " ")+" ")
 }
 
-// CleanFrom returns the index from which the state has nothing of the last erasure that was
-// scrubbed: a backup must take nothing over from an earlier one.
+// CleanFrom returns the log index at which the latest erasure was scrubbed. A backup must not reuse
+// data from a backup before that index.
 func (s *Store) CleanFrom(ctx context.Context) (index uint64, err error) {
 	all, err := s.List(ctx)
 	for _, e := range all {

@@ -11,14 +11,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// Client is a program whose users log in with their accounts here.
+// Client is an application that uses Trivet as its OpenID provider.
 type Client struct {
 	Name      string   `json:"client_id" cbor:"1,keyasint"`
 	Redirects []string `json:"redirect_uris" cbor:"2,keyasint"`
 	Mail      bool     `json:"mail" cbor:"3,keyasint"` // its tokens may open IMAP and SMTP
 	Hash      []byte   `json:"-" cbor:"4,keyasint"`
 	Public    bool     `json:"public" cbor:"-"` // it has no secret
-	ID        int64    `json:"-" cbor:"-"`      // differs from that of a former one of its name
+	ID        int64    `json:"-" cbor:"-"`      // distinguishes it from a removed client of the same name
 }
 
 // Authenticates reports whether a secret is the client's.
@@ -26,7 +26,7 @@ func (c Client) Authenticates(secret string) bool {
 	return c.Public || subtle.ConstantTimeCompare(c.Hash, digest(secret)) == 1
 }
 
-// AddClient registers a client and returns its secret: the one time it is known.
+// AddClient registers a client and returns its secret, which cannot be retrieved later.
 func (s *Store) AddClient(ctx context.Context, c Client) (secret string, err error) {
 	if err := checkName(c.Name); err != nil {
 		return "", err
@@ -47,14 +47,14 @@ func (s *Store) RemoveClient(ctx context.Context, name string) error {
 
 const selectClients = "SELECT name, redirects, mail, hash, id FROM oauth_client "
 
-// Clients lists them by name. The result is shared: do not change it.
+// Clients lists the clients by name. The result is shared and must not be modified.
 func (s *Store) Clients(ctx context.Context) ([]Client, error) {
 	return s.clients.Get(s.generation.Load(), struct{}{}, func() ([]Client, error) {
 		return engine.List(ctx, s.engine, selectClients+"ORDER BY name", scanClient)
 	})
 }
 
-// Client returns one; the zero value, which nothing authenticates, if there is none.
+// Client returns the named client, or the zero value, which no secret authenticates.
 func (s *Store) Client(ctx context.Context, name string) (Client, error) {
 	return first(engine.List(ctx, s.engine, selectClients+"WHERE name = ?", scanClient, name))
 }

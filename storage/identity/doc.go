@@ -1,5 +1,5 @@
-// Package identity is what ties accounts to other systems: the identity providers of domains, who
-// each account is there, the clients of Trivet's own OpenID provider, and provisioning tokens.
+// Package identity stores the links to external identity systems: domains' identity providers, each
+// account's identity there, the clients of Trivet's own OpenID provider, and provisioning tokens.
 //
-// It touches its own tables only. The settings of providers are opaque to it.
+// It writes only its own tables and treats provider settings as opaque.
 package identity

@@ -5,7 +5,7 @@ import (
 	"trivet/storage/engine"
 )
 
-const changed engine.Topic = "identity" // sources and clients, which each greeting asks for
+const changed engine.Topic = "identity" // sources and clients, which are cached
 
 // Store reads and changes identity providers, links, clients and tokens.
 type Store struct {
@@ -15,7 +15,7 @@ type Store struct {
 	clients    engine.Memo[struct{}, []Client]
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine) *Store {
 	e.Register(engine.Part{
 		Schema:   schema,
@@ -29,7 +29,8 @@ func New(e *engine.Engine) *Store {
 
 const ofDomain = " WHERE domain_id = (SELECT id FROM domain WHERE name = ?1)"
 
-// refuseTakenName: what was set for the new name of a domain would now hold for the old one.
+// refuseTakenName refuses to rename a domain to a name with its own providers or tokens, which
+// would end up under the old name.
 func refuseTakenName(t *engine.Tx, r directory.Renamed) error {
 	return t.RefuseIf(engine.Fail("rename "+r.From, engine.KindExists,
 		r.To+" has single sign-on or API tokens of its own, which a rename cannot merge"),
@@ -50,7 +51,7 @@ func removeDomain(t *engine.Tx, d directory.DomainRemoved) error {
 		"DELETE FROM identity_link" + ofDomain, "DELETE FROM api_token" + ofDomain}, d.Name)
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var (

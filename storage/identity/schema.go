@@ -2,7 +2,7 @@ package identity
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds.
+// schema holds this package's migrations. Times are Unix milliseconds.
 var schema = []engine.Step{
 	{Version: 36, Piece: 61, SQL: []string{
 		// settings have secrets: they are in no view.
@@ -16,7 +16,7 @@ var schema = []engine.Step{
 		`CREATE TABLE oauth_client (name TEXT PRIMARY KEY, id INTEGER NOT NULL,
 			redirects TEXT NOT NULL, hash BLOB NOT NULL, mail INTEGER NOT NULL)
 			STRICT, WITHOUT ROWID`,
-		// domain_id is 0 for all domains, expires for never.
+		// domain_id is 0 for all domains; expires is 0 for never.
 		`CREATE TABLE api_token (name TEXT PRIMARY KEY, hash BLOB NOT NULL UNIQUE,
 			roles TEXT NOT NULL, domain_id INTEGER NOT NULL, expires INTEGER NOT NULL)
 			STRICT, WITHOUT ROWID`,

@@ -24,7 +24,7 @@ func (s *Store) SetSource(ctx context.Context, source Source) (err error) {
 	return s.engine.Decide(ctx, kindSetSource, source)
 }
 
-// Sources lists them by domain. The result is shared: do not change it.
+// Sources lists the identity providers by domain. The result is shared and must not be modified.
 func (s *Store) Sources(ctx context.Context) ([]Source, error) {
 	return s.sources.Get(s.generation.Load(), struct{}{}, func() ([]Source, error) {
 		return engine.List(ctx, s.engine, `SELECT d.name, s.kind, s.settings FROM identity_source s
@@ -54,16 +54,16 @@ func applySetSource(t *engine.Tx, b Source) (any, error) {
 		"DELETE FROM identity_source"+where, domain, b.Kind)
 }
 
-// Link says who an account is at a source of its domain. It keeps whoever gets the same address
-// there later out of the account.
+// Link ties an account to a user at its domain's identity provider. It keeps out a different user
+// who later gets the same address there.
 type Link struct {
 	Address string `cbor:"1,keyasint"` // of the account
 	Kind    string `cbor:"2,keyasint"`
-	Subject string `cbor:"3,keyasint"` // the source's lasting id of the person
+	Subject string `cbor:"3,keyasint"` // the provider's stable user ID
 }
 
-// SetLink links an account or, without a subject, removes all its links. KindDenied: the account or
-// the subject has another.
+// SetLink links an account, or removes all its links if Subject is empty. It fails with KindDenied
+// if the account or subject already has another link.
 func (s *Store) SetLink(ctx context.Context, l Link) error {
 	return s.engine.Decide(ctx, kindSetLink, l)
 }
@@ -78,12 +78,12 @@ func (s *Store) LinkTo(ctx context.Context, at Source, subject string) (Link, er
 	return first(s.links(ctx, "d.name = ? AND l.subject = ?", at.Kind, at.Domain, subject))
 }
 
-// Links lists those of a source.
+// Links lists the links of an identity provider.
 func (s *Store) Links(ctx context.Context, at Source) ([]Link, error) {
 	return s.links(ctx, "d.name = ? ORDER BY a.address", at.Kind, at.Domain)
 }
 
-// links leaves out accounts that have moved to another domain.
+// links queries links, omitting accounts that have moved to another domain.
 func (s *Store) links(ctx context.Context, where string, args ...any) ([]Link, error) {
 	return engine.List(ctx, s.engine, `SELECT a.address, l.kind, l.subject
 		FROM identity_link l JOIN account a ON a.id = l.account_id AND a.domain_id = l.domain_id

@@ -50,7 +50,7 @@ func digest(secret string) []byte {
 	return sum[:]
 }
 
-// AddToken makes a token and returns its secret: the one time it is known.
+// AddToken creates a token and returns its secret, which cannot be retrieved later.
 func (s *Store) AddToken(ctx context.Context, token Token) (secret string, err error) {
 	if err := checkName(token.Name); err != nil {
 		return "", err
@@ -76,7 +76,7 @@ func (s *Store) RemoveToken(ctx context.Context, name string) error {
 const selectTokens = `SELECT t.name, t.roles, ifnull(d.name, ''), t.expires FROM api_token t
 	LEFT JOIN domain d ON d.id = t.domain_id `
 
-// Tokens lists them by name.
+// Tokens lists the API tokens by name.
 func (s *Store) Tokens(ctx context.Context) ([]Token, error) {
 	return engine.List(ctx, s.engine, selectTokens+"ORDER BY t.name", scanToken)
 }

@@ -1,5 +1,4 @@
-// Package journal remembers what nothing else keeps: logins, refusals, and who changed what.
-// Entries wait in memory and are written in batches; nothing depends on them.
-//
-// It touches its own table only.
+// Package journal records logins, refused mail and administrative changes. Entries are buffered in
+// memory and written in batches; no other state depends on them. The package writes only its own
+// table.
 package journal

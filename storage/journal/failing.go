@@ -9,9 +9,9 @@ import (
 	"trivet/storage/engine"
 )
 
-// FailingLogins finds devices that seem to have an old password: the Address and the Remote of
-// those that failed three times or more within a day, and have not succeeded since, for accounts
-// that have logged in from there before.
+// FailingLogins finds devices that appear to use an old password. It returns the Address and Remote
+// of clients that once logged in successfully, failed at least three times in the last day, and
+// have not succeeded since.
 func (s *Store) FailingLogins(ctx context.Context, service string) (all []JournalEntry, _ error) {
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(`SELECT address, remote FROM journal WHERE kind = ?1 AND account_id <> 0

@@ -11,7 +11,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// JournalKind is what an entry of the journal is about.
+// JournalKind is the type of a journal entry.
 type JournalKind uint8
 
 // The kinds of entries.
@@ -30,7 +30,7 @@ const (
 	MaxJournal = 200_000
 	// JournalPause is how long an entry may wait to be written with others.
 	JournalPause = 2 * time.Second
-	// MaxJournalWaiting bounds the entries that wait on a node; more are left out.
+	// MaxJournalWaiting limits the entries buffered on a node. Further entries are dropped.
 	MaxJournalWaiting = 10_000
 	// maxJournalBatch bounds the entries of one command.
 	maxJournalBatch = 500
@@ -38,19 +38,19 @@ const (
 	MaxJournalText = 500
 )
 
-// JournalEntry is something that happened. The time is when it was written.
+// JournalEntry records one event. Its timestamp is the time at which it is written.
 type JournalEntry struct {
 	Kind JournalKind `cbor:"1,keyasint"`
 	Node string      `cbor:"2,keyasint,omitempty"`
-	// whom it concerns, and who may see it; 0: administrators
+	// Account is the account concerned, which may see the entry. If 0, only administrators may.
 	Account int64 `cbor:"3,keyasint,omitempty"`
-	// login: of the account; refusal: the recipient; change: who did it
+	// Address is the account of a login, the recipient of a refusal, or the author of a change.
 	Address string `cbor:"4,keyasint,omitempty"`
 	Sender  string `cbor:"5,keyasint,omitempty"` // refusal: reverse path
 	Remote  string `cbor:"6,keyasint,omitempty"` // address of the client
-	// login: imap, smtp, sql, web; change: what was done, as "account.add"
+	// Service is the protocol of a login (imap, smtp, sql, web) or a change such as "account.add".
 	Service string `cbor:"7,keyasint,omitempty"`
-	// login: success and others; refusal: the code of the reply; change: done, or the kind of error
+	// Outcome is a login's result, a refusal's reply code, or "done" or an error kind for a change.
 	Outcome string `cbor:"8,keyasint,omitempty"`
 	Text    string `cbor:"9,keyasint,omitempty"`
 }
@@ -69,20 +69,20 @@ type (
 	}
 	journalTo struct {
 		Kind JournalKind `cbor:"1,keyasint"`
-		// entries with an id up to this one, whatever their age
+		// Through deletes entries up to this ID regardless of age.
 		Through int64 `cbor:"2,keyasint"`
 	}
 )
 
-// journal holds what waits to be written.
+// journal buffers entries until they are written.
 type journal struct {
 	mu      sync.Mutex
 	waiting map[JournalEntry]int64
 	order   []JournalEntry
 }
 
-// Note has something remembered, within seconds. It does not wait. Logins and refusals that cannot
-// be written are left out; entries of the audit log wait for the next attempt.
+// Note buffers an entry to be written within seconds. It does not block. If the write fails, logins
+// and refusals are dropped, but audit entries are retried.
 func (s *Store) Note(e JournalEntry) {
 	for _, text := range []*string{&e.Node, &e.Address, &e.Sender, &e.Remote, &e.Service,
 		&e.Outcome, &e.Text} {
@@ -93,7 +93,7 @@ func (s *Store) Note(e JournalEntry) {
 	s.journal.add(e, 1)
 }
 
-// add counts an entry. The audit log has room of its own, which no flood of logins can take.
+// add counts an entry. Audit entries have reserved capacity that a flood of logins cannot use.
 func (j *journal) add(e JournalEntry, count int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -113,7 +113,7 @@ func (j *journal) add(e JournalEntry, count int64) {
 	j.waiting[e] += count
 }
 
-// take returns what waits, and forgets it.
+// take returns and clears the buffered entries.
 func (j *journal) take() (entries []countedEntry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -124,7 +124,8 @@ func (j *journal) take() (entries []countedEntry) {
 	return entries
 }
 
-// WriteJournal writes what waits. While the cluster has an older level, that is left out.
+// WriteJournal writes the buffered entries. It drops them if the cluster's feature level has no
+// journal.
 func (s *Store) WriteJournal(ctx context.Context) error {
 	entries := s.journal.take()
 	if !s.engine.Allows(kindWriteJournal, 1) {
@@ -161,8 +162,8 @@ func applyWriteJournal(t *engine.Tx, b writeJournal) (any, error) {
 	return nil, nil
 }
 
-// LastChange returns the newest entry about an account that says that something was done, and when
-// it was written; the zero value: there is none.
+// LastChange returns the newest audit entry for an account with the action done, and its time. It
+// returns zero values if there is none.
 func (s *Store) LastChange(
 	ctx context.Context, account int64, done string,
 ) (e JournalEntry, at time.Time, err error) {
@@ -180,7 +181,7 @@ func (s *Store) LastChange(
 	return e, at, engine.ReadError("read the journal", err)
 }
 
-// pruneJournal decides what of the journal is forgotten.
+// pruneJournal deletes old and excess entries.
 func (s *Store) pruneJournal(ctx context.Context, _ bool) error {
 	if !s.engine.Allows(kindForgetJournal, 1) {
 		return nil

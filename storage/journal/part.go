@@ -8,7 +8,7 @@ type Store struct {
 	journal journal
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine) *Store {
 	s := &Store{engine: e}
 	e.Register(engine.Part{
@@ -20,7 +20,7 @@ func New(e *engine.Engine) *Store {
 	return s
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindWriteJournal = engine.Declare(&commands, 150, applyWriteJournal).Since(3)

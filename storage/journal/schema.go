@@ -2,12 +2,11 @@ package journal
 
 import "trivet/storage/engine"
 
-// schema is this part's steps of the schema. Times are Unix milliseconds unless said otherwise.
+// schema holds this package's migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
-	// What is remembered of what nothing else keeps: who logged in, what was refused, who changed
-	// what.
+	// Logins, refused mail and administrative changes.
 	{Version: 16, SQL: []string{
-		// kind is a JournalKind; count how often that happened within seconds.
+		// kind is a JournalKind; count is the number of identical events in one batch.
 		`CREATE TABLE journal (id INTEGER PRIMARY KEY, kind INTEGER NOT NULL, at INTEGER NOT NULL, node TEXT NOT NULL, account_id INTEGER NOT NULL,
 		address TEXT NOT NULL, sender TEXT NOT NULL, remote TEXT NOT NULL, service TEXT NOT NULL, outcome TEXT NOT NULL, text TEXT NOT NULL, count INTEGER NOT NULL) STRICT`,
 		`CREATE INDEX journal_kind ON journal (kind, id)`,

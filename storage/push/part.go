@@ -7,7 +7,7 @@ type Store struct {
 	engine *engine.Engine
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands})
 	return &Store{engine: e}
@@ -28,7 +28,7 @@ var tables = []engine.Table{
 		Export: "SELECT session_id FROM push_subscription WHERE account_id = ?"},
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindSubscribe = engine.Declare(&commands, 300, applySubscribe).Since(6)

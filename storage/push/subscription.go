@@ -8,7 +8,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Subscription is where and how the browser of a web session is notified (RFC 8291).
+// Subscription holds the Web Push endpoint and keys of a web session's browser (RFC 8291).
 type Subscription struct {
 	Account   int64  `cbor:"1,keyasint"`
 	Session   int64  `cbor:"2,keyasint"`
@@ -22,7 +22,7 @@ type unsubscribe struct {
 	Endpoint string `cbor:"2,keyasint"`
 }
 
-// SubscribePush replaces the subscription of a session. KindNotFound: the session has ended.
+// SubscribePush sets a session's subscription. It fails with KindNotFound if the session has ended.
 func (s *Store) SubscribePush(ctx context.Context, sub Subscription) error {
 	return s.engine.Decide(ctx, kindSubscribe, sub)
 }
@@ -32,7 +32,7 @@ func (s *Store) UnsubscribePush(ctx context.Context, account int64, endpoint str
 	return s.engine.Decide(ctx, kindUnsubscribe, unsubscribe{account, endpoint})
 }
 
-// PushSubscriptions lists those of an account's browsers that are still logged in.
+// PushSubscriptions lists the subscriptions of an account's active sessions.
 func (s *Store) PushSubscriptions(ctx context.Context, account int64) ([]Subscription, error) {
 	var list []Subscription
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -70,7 +70,7 @@ func (s *Store) PushInboxes(ctx context.Context) ([]Inbox, error) {
 	return list, engine.ReadError("list subscribed inboxes", err)
 }
 
-// applySubscribe also clears away what the account's ended sessions have left.
+// applySubscribe stores a subscription and deletes those of the account's ended sessions.
 func applySubscribe(t *engine.Tx, b Subscription) (any, error) {
 	found, err := t.DB.Row("SELECT 1 FROM web_session WHERE id = ? AND account_id = ?",
 		func(*sqlite.Stmt) {}, b.Session, b.Account)

@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// maxText is how much text of one message is indexed, in octets. A message with more is one that every
-	// search has to read.
+	// maxText limits the indexed text of one message, in bytes. Every search must read a message
+	// that exceeds it.
 	maxText = 8 << 20
 	// readWindow is how much text is folded at a time.
 	readWindow = 32 << 10
-	// postWindow is for how much text the postings get room at a time.
+	// postWindow is the amount of text for which posting space is reserved at once.
 	postWindow = 4 << 10
-	// builderPostings bounds the memory of a segment that is being built, in postings of 8 octets.
+	// builderPostings limits the memory of a segment under construction, in 8-byte postings.
 	builderPostings = 512 << 10
 	builderDocs     = 4096
 )
 
-// posting says that a message has a key: the key in the upper half, the local number of the message in the lower, so that
-// numbers in order are postings in order.
+// posting records that a message contains a key. The key is in the upper half and the message's
+// local number in the lower, so numeric order is posting order.
 type posting uint64
 
 func (p posting) key() key    { return key(p >> 32) }
@@ -38,12 +38,12 @@ type builder struct {
 	literals literals
 	seen     *keySet // of the message being added
 	first    int     // its first posting
-	left     int     // octets that may be added to it; negative: it is too large
+	left     int     // bytes remaining for the message; negative if too large
 	folder   *message.Folder
 	text     []byte // that is being added
 }
 
-// Adder takes in the text of one message.
+// Adder receives the text of one message.
 type Adder struct{ b *builder }
 
 // begin starts a message.
@@ -62,7 +62,7 @@ func (b *builder) begin(id int64) Adder {
 // Any makes every search read the message.
 func (a Adder) Any() { a.b.left = -1 }
 
-// String adds text, which it folds.
+// String folds text and adds it to a field.
 func (a Adder) String(f Field, text string) {
 	a.b.text = message.AppendFolded(a.b.text[:0], []byte(text))
 	a.folded(f, message.Unaccent(a.b.text))
@@ -88,8 +88,8 @@ func (a Adder) folded(f Field, text []byte) {
 	}
 }
 
-// postTrigrams is post for each in a text. Whether one is new cannot be predicted, so there is no
-// branch for it: each is written, and those that are not new are written over.
+// postTrigrams calls the equivalent of post for each trigram in text. Whether a trigram is new is
+// unpredictable, so the loop avoids a branch: it writes every posting and overwrites duplicates.
 func (b *builder) postTrigrams(f Field, text []byte) {
 	n, doc := len(b.postings), posting(len(b.docs)-1)
 	room := slices.Grow(b.postings, len(text))[:n+len(text)]
@@ -116,15 +116,15 @@ func (b *builder) post(k key) bool {
 	return true
 }
 
-// postShort notes one or two bytes, and the first of them.
+// postShort posts a run of one or two bytes, and its first byte.
 func (b *builder) postShort(f Field, run []byte) {
 	if b.post(shortKey(f, run)) {
 		b.post(shortKey(f, run[:1]))
 	}
 }
 
-// Reader adds text to the end of r, which it folds, or until ctx ends: a thread that
-// others go ahead of can take long for it.
+// Reader folds and adds all text from r. It stops if ctx ends, since the low-priority indexing
+// thread may be slow.
 func (a Adder) Reader(ctx context.Context, f Field, r io.Reader) error {
 	b := a.b
 	b.folder.Reset(r)
@@ -132,7 +132,7 @@ func (a Adder) Reader(ctx context.Context, f Field, r io.Reader) error {
 		text, err := b.folder.Next()
 		b.text = append(b.text, message.Unaccent(text)...)
 		a.folded(f, b.text)
-		b.text = append(b.text[:0], b.text[max(0, len(b.text)-2):]...) // runs go on in the next
+		b.text = append(b.text[:0], b.text[max(0, len(b.text)-2):]...) // trigrams span the window boundary
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -154,7 +154,7 @@ func (b *builder) end() {
 	}
 }
 
-// shrink gives up the room of a full segment.
+// shrink releases the buffers left from a full segment.
 func (b *builder) shrink() {
 	if b.spare != nil {
 		b.postings, b.spare = append([]posting(nil), b.postings...), nil
@@ -165,8 +165,8 @@ func (b *builder) full() bool {
 	return len(b.docs) >= builderDocs || len(b.postings) >= builderPostings || b.literals.full()
 }
 
-// Postings are sorted by digits of their keys, the least first: messages are in order already, and stay so. Comparing took
-// ten times as long.
+// Postings are radix-sorted by key, least significant digit first, which preserves the order of
+// messages and is ten times as fast as a comparison sort.
 const (
 	digitBits = 9
 	digits    = 3 // of the 27 bits of a key

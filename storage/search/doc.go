@@ -1,19 +1,19 @@
-// Package search is this node's index of the text of messages: which messages may contain a string. It is derived
-// from the replicated state, rebuilt when it is lost or damaged, and never replicated.
+// Package search is a node's full-text index of messages. It is derived from the replicated state,
+// rebuilt if lost or damaged, and never replicated.
 //
-// It is a filter, not an answer. [Index.Search] returns every message that has all three-octet runs (trigrams) of
-// the folded string, so that searches by substring, which RFC 9051 asks for, need to read only those; the
-// message decides. Messages behind [Index.Mark] are not in it yet and have to be read as well.
+// The index only narrows a search. [Index.Search] returns the messages that contain the three-byte
+// sequences (trigrams) of the folded string, and the caller reads those to do the substring match
+// that RFC 9051 requires. Messages after [Index.Mark] are not yet indexed and must also be read.
 //
-// A negated query rules out the messages that certainly have the string, by frequent words and
+// A negated query excludes the messages that certainly contain the string, using frequent words and
 // lines (literals).
 //
-// Three types carry it:
+// The main types are:
 //
-//   - [Index] is a chain of segments and the goroutine that extends it, [Index.Run].
-//   - segment is an immutable file: for each trigram, which of its messages have it. Segments are
-//     merged as they grow in number, eight at a time.
-//   - builder collects the trigrams of the messages of the next segment in memory.
+//   - [Index] is a list of segments, extended by [Index.Run].
+//   - segment is an immutable file that maps each trigram to its messages. Segments are merged
+//     eight at a time.
+//   - builder collects the trigrams for the next segment in memory.
 //
-// DESIGN.md says why it is built like this, and what it costs.
+// DESIGN.md gives the reasons for this design and its costs.
 package search

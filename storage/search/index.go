@@ -13,28 +13,30 @@ import (
 	"time"
 )
 
-// Source is where the messages come from. It is called from the goroutine of [Index.Run] only.
+// Source supplies the messages to index. Only the goroutine of [Index.Run] calls it.
 type Source interface {
-	// After lists ids of messages behind an id, ascending, at most limit of them. Ids only grow: what is there
-	// later has a greater one. ErrOther: the state is not the one that was indexed.
+	// After returns up to limit message IDs greater than id, ascending. Later messages always have
+	// greater IDs. It fails with ErrOther if the state is not the one that was indexed.
 	After(ctx context.Context, id int64, limit int) ([]int64, error)
-	// Read hands the text of a message to an Adder. A message that is gone has none; one whose text cannot be
-	// read calls Any. An error ends the round, and the message is tried again.
+	// Read passes a message's text to add. It adds nothing for a deleted message and calls add.Any
+	// for an unreadable one. After an error the message is retried later.
 	Read(ctx context.Context, id int64, add Adder) error
-	// Busy says that so much is being changed that the index had better wait.
+	// Busy reports whether the write load is high enough that indexing should wait.
 	Busy() bool
 }
 
-// ErrOther is what a [Source] says when ids do not mean the messages that were indexed: it was put back, or is another one.
+// ErrOther is returned by a [Source] whose state was restored or replaced, so that its IDs no
+// longer match the index.
 var ErrOther = errors.New("search: the messages are not those that were indexed")
 
 const (
 	batch = 200 // ids asked for at a time
 	// pollEvery is how often new messages are looked for.
 	pollEvery = time.Second
-	// settle is how many messages make a segment before their time.
+	// settle is the number of messages at which a segment is written without waiting.
 	settle = 200
-	// DefaultSettle is how long messages wait for others: until they are in a segment, searches read them.
+	// DefaultSettle is the default time that new messages wait to be batched into a segment. Until
+	// then, searches read them directly.
 	DefaultSettle = 20 * time.Second
 	// fanout is how many segments of one size are merged into one.
 	fanout = 8
@@ -52,10 +54,10 @@ type Index struct {
 	segments []*segment   // in the order of what they cover, without gaps
 }
 
-// New returns an index in a folder, which is made if need be. Nothing is in it until Run has opened it.
+// New returns an index stored in dir. It is empty until Run opens it.
 //
-// settle is how long a new message may wait for others before a segment is written, and how long the index waits
-// for a busy source to calm down; 0: [DefaultSettle].
+// settle limits how long a new message waits for a segment to be written, and how long indexing
+// yields to a busy source. 0 means [DefaultSettle].
 func New(dir string, settle time.Duration, log *slog.Logger) *Index {
 	if settle == 0 {
 		settle = DefaultSettle
@@ -63,7 +65,7 @@ func New(dir string, settle time.Duration, log *slog.Logger) *Index {
 	return &Index{dir: dir, settle: settle, log: log, rebuild: make(chan chan struct{})}
 }
 
-// Mark is the id up to which messages are in the index.
+// Mark returns the ID up to which messages are indexed.
 func (x *Index) Mark() int64 {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -77,7 +79,7 @@ func (x *Index) mark() int64 {
 	return x.segments[len(x.segments)-1].to
 }
 
-// Status is how far the index is and what it takes.
+// Status describes the progress and size of an index.
 type Status struct {
 	Mark     int64 // messages up to this id are in it
 	Messages int64
@@ -85,7 +87,7 @@ type Status struct {
 	Octets   int64 // on disk
 }
 
-// Status says how far the index is.
+// Status returns the index's progress and size.
 func (x *Index) Status() Status {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
@@ -139,8 +141,8 @@ func (x *Index) search(q Query) (ids []int64, mark int64, err error) {
 	return ids, x.mark(), nil
 }
 
-// Run opens the index and keeps it up with the source until ctx ends. What is damaged, and what does not belong to the
-// messages of the source, is thrown away and built again.
+// Run opens the index and keeps it up to date until ctx ends. It rebuilds segments that are damaged
+// or do not match src.
 func (x *Index) Run(ctx context.Context, src Source) {
 	LowerPriority()
 	defer x.close()
@@ -193,7 +195,7 @@ func (x *Index) open() error {
 			_ = os.Remove(filepath.Join(x.dir, f.Name()))
 		}
 	}
-	// Of two that begin at one place the longer is the merger of what the other is a part of.
+	// If two spans start at the same ID, the longer is a merge that includes the shorter.
 	slices.SortFunc(spans, func(a, b span) int {
 		if a.from != b.from {
 			return int(min(1, max(-1, a.from-b.from)))
@@ -231,7 +233,7 @@ func (x *Index) close() {
 	x.segments = nil
 }
 
-// reset throws everything away.
+// reset deletes all segments.
 func (x *Index) reset() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -252,10 +254,11 @@ type round struct {
 	caughtUp time.Time // when it had last read all that there was
 }
 
-// givesWay reports whether the source is busy, and the index not behind for long.
+// givesWay reports whether indexing should yield: the source is busy and the index was recently up
+// to date.
 func (r *round) givesWay() bool { return r.source.Busy() && time.Since(r.caughtUp) < r.index.settle }
 
-// run takes in what is new, and writes a segment when there is enough of it.
+// run indexes new messages and writes a segment if there are enough or they have waited too long.
 func (r *round) run(ctx context.Context) error {
 	for {
 		ids, err := r.source.After(ctx, r.next, batch)
@@ -280,7 +283,7 @@ func (r *round) run(ctx context.Context) error {
 	return nil
 }
 
-// read takes in messages.
+// read adds messages to the builder and writes a segment whenever it is full.
 func (r *round) read(ctx context.Context, ids []int64) error {
 	for _, id := range ids {
 		if len(r.builder.docs) == 0 {
@@ -299,7 +302,7 @@ func (r *round) read(ctx context.Context, ids []int64) error {
 	return nil
 }
 
-// abandon forgets what is not yet in a segment; it is read again.
+// abandon discards the builder. Its messages will be read again.
 func (r *round) abandon() {
 	r.builder, r.next = &builder{}, r.index.Mark()
 }
@@ -333,14 +336,14 @@ func (r *round) write() error {
 	x.mu.Unlock()
 	r.builder = &builder{docs: b.docs[:0], postings: b.postings[:0], spare: b.spare,
 		seen: b.seen, folder: b.folder}
-	if !b.full() { // it will be a while to the next one
+	if !b.full() { // free the buffers until more mail arrives
 		r.builder = &builder{}
 	}
 	r.builder.literals.met = b.literals.met
 	return x.compact()
 }
 
-// compact merges the last segments while there are many of about one size. Only this goroutine changes the list.
+// compact merges trailing segments of similar size. Only Run's goroutine changes the list.
 func (x *Index) compact() error {
 	for {
 		from := mergeFrom(x.segments)
@@ -364,8 +367,8 @@ func (x *Index) compact() error {
 	}
 }
 
-// mergeFrom returns where the run of segments at the end begins that are worth merging: at least fanout, of one size or
-// smaller. Each message is written anew once for each size its segment grows to.
+// mergeFrom returns the start of the trailing run of segments to merge: at least fanout segments of
+// one tier or below. Each message is rewritten once per tier.
 func mergeFrom(segments []*segment) int {
 	from := len(segments)
 	for tier := 0; from > 0; tier++ {
@@ -379,7 +382,7 @@ func mergeFrom(segments []*segment) int {
 	return len(segments)
 }
 
-// tierOf is the size of a segment: each is fanout times the one before.
+// tierOf returns a segment's size class. Each tier is fanout times as large as the last.
 func tierOf(s *segment) int {
 	tier := 0
 	for n := settle * fanout; n <= s.docs; n *= fanout {
@@ -388,8 +391,8 @@ func tierOf(s *segment) int {
 	return tier
 }
 
-// Rebuild returns when [Index.Run] has deleted all segments, and with them what they had of deleted
-// messages. It builds them again in the background.
+// Rebuild waits until [Index.Run] has deleted all segments, including their traces of deleted
+// messages. The index is then rebuilt in the background.
 func (x *Index) Rebuild(ctx context.Context) error {
 	done := make(chan struct{})
 	select {

@@ -16,7 +16,7 @@ const (
 	short // in keys: runs of one or two bytes, of any field
 )
 
-// included are the fields whose text belongs to another without being added to it.
+// included maps a field to the fields that it implicitly contains.
 var included = [short][]Field{Text: {Body}, Addresses: {Sender, Recipients}}
 
 // leaf reports whether a field includes no other. Only those have short runs and literals.
@@ -28,8 +28,8 @@ type key uint32
 // trigram is the length of the longest run that has a key.
 const trigram = 3
 
-// Behind the keys of runs come those of a segment's literals, in their order, and then one under
-// which the literals themselves are listed.
+// The keys of a segment's literals follow those of trigrams. The last key holds the list of the
+// literals themselves.
 const (
 	firstLiteral = key(short+1) << 24
 	literalsKey  = ^key(0)
@@ -39,12 +39,12 @@ func keyOf(f Field, a, b, c byte) key {
 	return key(f)<<24 | key(a)<<16 | key(b)<<8 | key(c)
 }
 
-// shortKey is the key of one or two bytes.
+// shortKey returns the key for a run of one or two bytes.
 func shortKey(f Field, run []byte) key {
 	return keyOf(short, byte(f)<<2|byte(len(run)), run[0], run[len(run)-1])
 }
 
-// keysOf are the keys that every text with a needle has, with repetitions.
+// keysOf returns the keys of any text that contains needle, possibly with duplicates.
 func keysOf(f Field, needle []byte) (keys []key) {
 	if len(needle) < trigram {
 		return []key{shortKey(f, needle)}
@@ -61,7 +61,7 @@ type keySet [firstLiteral >> 16]*keyBlock
 // keyBlock is padded: at distances of a power of two, the bits of letters would share cache sets.
 type keyBlock [1<<16/64 + 8]uint64
 
-// word is where the bit of a key is.
+// word returns the bitmap word that holds a key's bit.
 func (s *keySet) word(k key) *uint64 {
 	block := &s[k>>16]
 	if *block == nil {

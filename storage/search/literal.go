@@ -8,21 +8,21 @@ import (
 	"strings"
 )
 
-// A literal is a frequent word or line, behind a byte for its field. Trigrams only prove that a
-// message lacks a needle; a literal with the needle in it proves that it has it. Any literal may be
-// cut or left out: its messages are read then.
+// A literal is a frequent word or line, prefixed with a byte for its field. Trigrams can only prove
+// that a message lacks a needle; a literal containing the needle proves that it has it. Literals
+// may be truncated or omitted, in which case their messages are read.
 const (
 	maxWord = 40  // bytes that are kept of a word
 	maxLine = 120 // and of a line
-	// frequent is how often a literal must have been met lately.
+	// frequent is the number of recent occurrences that makes a text a literal.
 	frequent = 16
-	// rare: a segment drops a literal that less than one in so many of its messages has.
+	// A segment drops a literal that fewer than one in rare of its messages contain.
 	rare = 1000
-	// builderLiterals bounds those of a segment that is being built.
+	// builderLiterals limits the literals of a segment under construction.
 	builderLiterals = 1 << 16
 )
 
-// sketch estimates how often texts were met lately.
+// sketch estimates how often texts occurred recently.
 type sketch struct {
 	counts [1 << 20]uint8
 	added  int
@@ -44,7 +44,7 @@ func (s *sketch) meet(sum uint32) bool {
 	return *n >= frequent
 }
 
-// literals collects those of the next segment.
+// literals collects the literals of the next segment.
 type literals struct {
 	met      *sketch // outlasts the segment, which may have a single message
 	docs     map[string]*[]uint32
@@ -124,7 +124,7 @@ func (w *segmentWriter) keyOf(t term) key {
 	return firstLiteral + key(len(w.literals)-1)
 }
 
-// literals lists those of a segment.
+// literals returns a segment's literals.
 func (s *segment) literals() ([]string, error) {
 	offset, size, err := s.extent(s.keys - 1)
 	if err != nil || size == 0 {

@@ -10,13 +10,13 @@ import (
 // cursor goes through the keys of a segment in order.
 type cursor struct {
 	seg  *segment
-	base uint32 // what its local numbers become more by
+	base uint32 // offset added to its local numbers
 	dir  *bufio.Reader
 	data *bufio.Reader
 	done bool // there is no current key
 	at   term
 	buf  []byte // its postings
-	// The entry behind the current one: where its postings begin, the current ones end.
+	// The next directory entry, whose offset is also the end of the current postings.
 	entry   [entrySize]byte
 	nextKey key
 	next    int64
@@ -24,7 +24,7 @@ type cursor struct {
 	literals []string
 }
 
-// term is a key in a form that all segments share: each numbers its literals by itself.
+// term is a segment-independent key. Each segment numbers its literals differently.
 type term struct {
 	key     key
 	literal string // if key is firstLiteral
@@ -81,7 +81,7 @@ func (c *cursor) advance() error {
 	return err
 }
 
-// merge writes one segment that covers what neighbouring ones do.
+// merge combines adjacent segments into one.
 func merge(dir string, run []*segment) (*segment, error) {
 	var cursors []*cursor
 	var always []uint32

@@ -5,11 +5,11 @@ import (
 	"syscall"
 )
 
-// niceness is that of the indexing thread: it takes what the others leave.
+// niceness lets the indexing thread use only otherwise idle CPU time.
 const niceness = 15
 
-// LowerPriority makes the calling goroutine the only one of its thread, and that thread one that others go ahead of. The
-// thread ends with the goroutine.
+// LowerPriority locks the calling goroutine to its thread and lowers that thread's priority. The
+// thread exits with the goroutine.
 func LowerPriority() {
 	runtime.LockOSThread()
 	_ = syscall.Setpriority(syscall.PRIO_PROCESS, syscall.Gettid(), niceness)

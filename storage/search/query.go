@@ -9,8 +9,8 @@ import (
 	"trivet/storage/message"
 )
 
-// Query says what a message must have: all of All, one of Any, and the text of Needle in a field. An empty Query
-// is had by every message.
+// Query matches messages that satisfy all of All, one of Any, and contain Needle in Field. The
+// empty Query matches every message.
 type Query struct {
 	Field  Field
 	Needle string // folded
@@ -34,10 +34,10 @@ func (q Query) Once() Query {
 	return q
 }
 
-// needle is Needle as the index has text: without diacritics.
+// needle returns Needle without diacritics, as the index stores text.
 func (q Query) needle() []byte { return message.Unaccent([]byte(q.Needle)) }
 
-// indexed reports whether the index knows anything of the needle.
+// indexed reports whether the index can narrow a search for the needle.
 func (q Query) indexed() bool {
 	n := len(q.needle())
 	return n >= trigram && !q.Not || n > 0 && q.Field.leaf() && utf8.ValidString(q.Needle)
@@ -52,8 +52,8 @@ func (q Query) Narrows() bool {
 	return len(q.Any) > 0 && !slices.ContainsFunc(q.Any, func(alternative Query) bool { return !alternative.Narrows() })
 }
 
-// matches returns the local numbers of the messages of a segment that the query does not rule out. all: it rules out
-// none.
+// matches returns the local numbers of a segment's candidate messages. all is true if the query
+// excludes none.
 func (q Query) matches(s *segment) (docs []uint32, all bool, err error) {
 	all = true
 	narrow := func(found []uint32) {
@@ -119,10 +119,10 @@ func anyOf(alternatives []Query, s *segment) (docs []uint32, all bool, err error
 	return docs, false, nil
 }
 
-// enough is how few messages are left when it costs less to read them than to look at more postings.
+// enough is the number of candidates below which reading them is cheaper than more postings.
 const enough = 16
 
-// having returns the messages that have every trigram of a needle, the rarest first.
+// having returns the candidates for a needle by intersecting its trigrams' postings, rarest first.
 func (s *segment) having(f Field, needle []byte) ([]uint32, error) {
 	type list struct{ offset, size int64 }
 	keys := keysOf(f, needle)
@@ -157,7 +157,7 @@ func (s *segment) having(f Field, needle []byte) ([]uint32, error) {
 	return docs, nil
 }
 
-// intersect keeps in a, ascending, what is in b as well.
+// intersect returns the intersection of two ascending lists, reusing a.
 func intersect(a, b []uint32) []uint32 {
 	out, j := a[:0], 0
 	for _, v := range a {

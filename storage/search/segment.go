@@ -25,7 +25,7 @@ import (
 //
 // All numbers are little-endian.
 const (
-	// "TRIVSEG7"; the number grows with the format, and with what text a message has
+	// segmentMagic is "TRIVSEG7". Increase the digit when the format or the indexed text changes.
 	segmentMagic = 0x54524956_53454737
 	entrySize    = 12
 	footerSize   = 8 * 8
@@ -36,13 +36,13 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// What openSegment finds wrong with a file.
+// Errors from openSegment.
 var (
 	errDamaged = errors.New("search: the segment is damaged")
 	errFormat  = errors.New("search: the segment was written by another release")
 )
 
-// span is the interval of message ids that a segment covers: all that existed behind From, up to To.
+// span is the range of message IDs that a segment covers: from exclusive, to inclusive.
 type span struct{ from, to int64 }
 
 func (s span) name() string { return fmt.Sprintf("%016x-%016x.seg", s.from, s.to) }
@@ -57,7 +57,7 @@ type segment struct {
 	span
 	file   *os.File
 	size   int64
-	always int // how many of these
+	always int // number of messages that every search reads
 	docs   int
 	keys   int
 
@@ -110,7 +110,7 @@ func (w *segmentWriter) put(k key, value []byte) {
 	w.write(value)
 }
 
-// appendPostings chooses the shorter layout: a common key costs an eighth of an octet for each message.
+// appendPostings encodes docs as deltas or, for a common key, as a bitmap.
 func appendPostings(b []byte, docs []uint32, total int) []byte {
 	if len(docs) > total/8 {
 		b = append(b, layoutBitmap)
@@ -156,7 +156,8 @@ func decodePostings(dst []uint32, b []byte, total int) ([]uint32, error) {
 	return dst, nil
 }
 
-// finish writes the rest and gives the file its name. Nothing is synced: what a power cut takes is found damaged, and built again.
+// finish completes and renames the file. It does not sync: a segment torn by a power cut fails its
+// checksum and is rebuilt.
 func (w *segmentWriter) finish(dir string, s span, always []uint32, docs []int64) (*segment, error) {
 	w.put(literalsKey, []byte(strings.Join(w.literals, "\n")))
 	seg := &segment{span: s, always: len(always), docs: len(docs), keys: len(w.keys) / entrySize, alwaysAt: w.at}
@@ -249,7 +250,7 @@ func (s *segment) entry(n int) (key, int64, error) {
 	return key(binary.LittleEndian.Uint32(b[:])), int64(binary.LittleEndian.Uint64(b[4:])), err
 }
 
-// find returns where the postings of a key are; no octets if no message has it.
+// find returns the location of a key's postings. size is 0 if no message has the key.
 func (s *segment) find(k key) (offset, size int64, err error) {
 	n := sort.Search(s.keys, func(i int) bool {
 		got, _, e := s.entry(i)
@@ -285,7 +286,7 @@ func (s *segment) postings(dst []uint32, offset, size int64) ([]uint32, error) {
 	return decodePostings(dst, b, s.docs)
 }
 
-// alwaysDocs are the messages that every search reads.
+// alwaysDocs returns the messages that every search must read.
 func (s *segment) alwaysDocs() ([]uint32, error) {
 	b := make([]byte, 4*s.always)
 	if _, err := s.file.ReadAt(b, s.alwaysAt); err != nil && len(b) > 0 {
@@ -298,7 +299,7 @@ func (s *segment) alwaysDocs() ([]uint32, error) {
 	return out, nil
 }
 
-// ids are the ids of all messages of the segment.
+// ids returns the IDs of all messages in the segment.
 func (s *segment) ids() ([]int64, error) {
 	b := make([]byte, 8*s.docs)
 	if _, err := s.file.ReadAt(b, s.docsAt); err != nil && len(b) > 0 {

@@ -67,7 +67,7 @@ func (c *Clock) Advance(d time.Duration) {
 	c.now, c.uptime = c.now.Add(d), c.uptime+d
 }
 
-// Set makes the clock wrong: no time passes.
+// Set shifts the wall clock by d without advancing uptime.
 func (c *Clock) Set(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +127,7 @@ func (f *Fixture) Must(err error) {
 	}
 }
 
-// Exec changes mail.db as no command does.
+// Exec runs a statement directly on mail.db, bypassing the log.
 func (f *Fixture) Exec(statement string, args ...any) {
 	f.T.Helper()
 	c, err := sqlite.OpenConn(filepath.Join(f.Dir, mailFile), sqlite.OpenReadWrite)

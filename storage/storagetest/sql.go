@@ -35,7 +35,7 @@ func (f *Fixture) SQL(
 	return last, nil
 }
 
-// MustSQL is SQL that has to succeed.
+// MustSQL is like SQL but fails the test on an error.
 func (f *Fixture) MustSQL(
 	a storage.Account, name, text string, args ...storage.SQLValue,
 ) [][]storage.SQLValue {
@@ -47,7 +47,7 @@ func (f *Fixture) MustSQL(
 	return rows
 }
 
-// Lines shows rows, a line each.
+// Lines formats rows, one per line.
 func Lines(rows [][]storage.SQLValue) string {
 	var all []string
 	for _, row := range rows {

@@ -11,10 +11,10 @@ import (
 	"trivet/storage/engine"
 )
 
-// Store reads and changes this part.
+// Store manages snoozes, snippets, delegates, assignments and notes.
 type Store struct{ engine *engine.Engine }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine) *Store {
 	e.Register(engine.Part{
 		Schema: schema, Tables: tables, Commands: commands,
@@ -37,7 +37,8 @@ var (
 	kindRemoveNote  = engine.Declare(&commands, 277, applyRemoveNote).Since(6).Freeing()
 )
 
-// schema is this part's steps. Times are Unix milliseconds; account_id is whose mail it is.
+// schema holds this package's migrations. Times are Unix milliseconds; account_id is the mail's
+// owner.
 var schema = []engine.Step{{Version: 36, Piece: 11, SQL: []string{
 	`CREATE TABLE snooze (mailbox_id INTEGER NOT NULL, message_id INTEGER NOT NULL,
 		account_id INTEGER NOT NULL, due INTEGER NOT NULL,
@@ -107,7 +108,7 @@ func list[T any](
 	return all, engine.ReadError(op, err)
 }
 
-// among is the SQL that compares with an argument made by idList.
+// among is an SQL test for membership in an idList argument.
 const among = " IN (SELECT value FROM json_each(?))"
 
 func idList(ids []int64) string { return strings.ReplaceAll(fmt.Sprint(ids), " ", ",") }

@@ -66,7 +66,7 @@ func (s *Store) SnippetNames(ctx context.Context, account int64, kind string) ([
 		"SELECT name FROM snippet WHERE account_id = ? AND kind = ? ORDER BY name", account, kind)
 }
 
-// Snippet reads one; its HTML is empty if there is none.
+// Snippet returns a snippet by kind and name. HTML is empty if it does not exist.
 func (s *Store) Snippet(ctx context.Context, account int64, kind, name string) (Snippet, error) {
 	found, err := list(ctx, s, "read a snippet", func(st *sqlite.Stmt) Snippet {
 		return Snippet{account, kind, name, st.ColumnText(0), st.ColumnText(1)}

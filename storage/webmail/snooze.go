@@ -22,12 +22,12 @@ type snooze struct {
 	Due      int64   `cbor:"3,keyasint"`
 }
 
-// SetSnooze notes a snooze, in place of earlier ones of its messages. It moves nothing.
+// SetSnooze records a snooze, replacing earlier snoozes of its messages. It does not move them.
 func (s *Store) SetSnooze(ctx context.Context, z Snooze) error {
 	return s.engine.Decide(ctx, kindSnooze, snooze{z.Mailbox, z.Messages, z.Due.UnixMilli()})
 }
 
-// EndSnooze forgets a snooze, but for messages that got another time meanwhile.
+// EndSnooze deletes a snooze, except for messages that were snoozed again meanwhile.
 func (s *Store) EndSnooze(ctx context.Context, z Snooze) error {
 	return s.engine.Decide(ctx, kindEndSnooze, snooze{z.Mailbox, z.Messages, z.Due.UnixMilli()})
 }
@@ -50,7 +50,7 @@ func (s *Store) DueSnoozes(ctx context.Context, now time.Time, limit int) ([]Sno
 	return s.snoozes(ctx, "due <= ? ORDER BY due, mailbox_id LIMIT ?", now.UnixMilli(), limit)
 }
 
-// Snoozes lists those of some messages of a mailbox.
+// Snoozes lists the snoozes of the given messages in a mailbox.
 func (s *Store) Snoozes(ctx context.Context, mailbox int64, ids []int64) ([]Snooze, error) {
 	return s.snoozes(ctx, "mailbox_id = ? AND message_id"+among, mailbox, idList(ids))
 }

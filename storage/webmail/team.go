@@ -35,7 +35,8 @@ type Assignment struct {
 	Assignee Colleague
 }
 
-// MessageNote is a remark beside a message, for all who can read that in one account's mail.
+// MessageNote is a comment on a message, visible to everyone who can read the message in that
+// account.
 type MessageNote struct {
 	ID     int64
 	Author Colleague
@@ -99,8 +100,8 @@ func (s *Store) MailDelegators(ctx context.Context, delegate int64) ([]Colleague
 		WHERE d.delegate_id = ? AND NOT a.disabled ORDER BY a.address`, delegate)
 }
 
-// Assign passes a thread in an account's mail from one assignee to another; 0 is nobody. A thread
-// belongs to whoever has its newest assigned message. KindExists: that is somebody else by now.
+// Assign reassigns a thread in an account's mail; 0 means unassigned. The current assignee is that
+// of the newest assigned message. Assign fails with KindExists if this is neither from nor to.
 func (s *Store) Assign(ctx context.Context, account int64, thread []int64, from, to int64) error {
 	return s.engine.Decide(ctx, kindAssign, assign{account, thread, from, to})
 }
@@ -127,7 +128,7 @@ func applyAssign(t *engine.Tx, b assign) (any, error) {
 	return nil, err
 }
 
-// Assignments lists those of some messages in an account's mail, the newest message first.
+// Assignments lists the assignments of the given messages in an account's mail, newest first.
 func (s *Store) Assignments(ctx context.Context, account int64, ids []int64) ([]Assignment, error) {
 	return list(ctx, s, "read assignments", func(st *sqlite.Stmt) Assignment {
 		return Assignment{st.ColumnInt64(3), scanColleague(st)}
@@ -177,7 +178,7 @@ func applyRemoveNote(t *engine.Tx, b removeNote) (any, error) {
 	return nil, nil
 }
 
-// MessageNotes lists those beside some messages in an account's mail, the oldest first.
+// MessageNotes lists the notes on the given messages in an account's mail, oldest first.
 func (s *Store) MessageNotes(
 	ctx context.Context, account int64, ids []int64,
 ) ([]MessageNote, error) {
