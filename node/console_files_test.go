@@ -235,7 +235,7 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	ann.refuses(400, "no SQL in UTF-8", "one", "x.sql", good)
 	ann.refuses(400, "its end is missing", "one", "x.sql", "BEGIN; CREATE TABLE x (a);")
 	ann.refuses(400, "wrong number of fields", "one", "x.csv", "a,b\n1,2\n3\n")
-	ann.refuses(507, "no room", "small", "x.sqlite",
+	ann.refuses(507, "over its quota", "small", "x.sqlite",
 		ann.read(ann.File("large.sqlite",
 			"CREATE TABLE b (a); INSERT INTO b VALUES (zeroblob(100000));")))
 	if _, err := os.Stat(stolen); err == nil {
@@ -246,7 +246,7 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	}
 	ann.imports("1 table, 1 row", "one", "x.sql",
 		"CREATE TABLE parent (name);INSERT INTO parent VALUES (1)")
-	ann.refuses(400, "there already", "one", "x.sqlite", good)
+	ann.refuses(400, "already exists", "one", "x.sqlite", good)
 	if got := ann.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "1\n" {
 		t.Errorf("something is left: %s", got)
 	}

@@ -121,7 +121,7 @@ func TestACMERenewsWhenTheAuthoritySays(t *testing.T) {
 	if left := time.Until(first.NotAfter); left > days*24*time.Hour || left < (days-1)*24*time.Hour {
 		t.Errorf("it lives for %v", left)
 	}
-	if out, _ := n.try("", "doctor", "--offline"); strings.Contains(string(out), "ends on") {
+	if out, _ := n.try("", "doctor", "--offline"); strings.Contains(string(out), "expires on") {
 		t.Errorf("a young certificate is warned of: %s", out)
 	}
 	if !regexp.MustCompile(`\ntrivet_certificate_remaining_ratio 0\.9`).MatchString(n.figures()) {

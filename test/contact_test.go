@@ -65,7 +65,7 @@ func TestADeadNodeIsNotReady(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		n.wait("seeing the leader", func() bool { ready, _ := n.sees(s.Node); return ready })
-		if q := n.quorum(); q.Status != "ok" || q.Found != "3 of 3 voting nodes are well; 1 more may fail" {
+		if q := n.quorum(); q.Status != "ok" || q.Found != "3 of 3 voting nodes are healthy; 1 more may fail" {
 			t.Errorf("three nodes: %+v", q)
 		}
 	}
@@ -75,7 +75,7 @@ func TestADeadNodeIsNotReady(t *testing.T) {
 		n.wait("seeing that a node is dead", func() bool { ready, _ := n.sees(s.Node); return !ready })
 		t.Logf("seen %v after the kill", time.Since(killed))
 		n.wait("ready again", n.ready)
-		if q := n.quorum(); q.Status != "warn" || !strings.HasPrefix(q.Found, "2 of 3 voting nodes are well; no further one may fail") || !strings.Contains(q.Advice, s.Node) {
+		if q := n.quorum(); q.Status != "warn" || !strings.HasPrefix(q.Found, "2 of 3 voting nodes are healthy; no further one may fail") || !strings.Contains(q.Advice, s.Node) {
 			t.Errorf("two of three: %+v", q)
 		}
 		if ready, tolerance := n.sees(s.Node); ready || tolerance != 0 {

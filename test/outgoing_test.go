@@ -203,7 +203,7 @@ func smarthostIsKnown(t *testing.T, w *world, n *node) {
 		t.Errorf("a policy with the smarthost is %s", status)
 	}
 	if status := finding([]string{"doctor", "--no-blocklists", "--ntp", free(t)},
-		"port 25 to the outside"); status != "ok" {
+		"outbound port 25"); status != "ok" {
 		t.Errorf("port 25 is %s", status)
 	}
 }

@@ -157,9 +157,9 @@ func (s scaleSize) build(t *testing.T, n *node) {
 // checkIndex wants every message to be in the search index, or counted as waiting.
 func (s scaleSize) checkIndex(t *testing.T, n *node) {
 	out, _ := n.try("", "doctor", "--offline")
-	said := regexp.MustCompile(`\d+ messages in it[^"]*`).FindString(string(out))
+	said := regexp.MustCompile(`\d+ messages indexed[^"]*`).FindString(string(out))
 	var indexed, waiting int
-	fmt.Sscanf(said, "%d messages in it, %d wait", &indexed, &waiting)
+	fmt.Sscanf(said, "%d messages indexed, %d waiting", &indexed, &waiting)
 	if t.Log("search index:", said); indexed+waiting != s.messages {
 		t.Errorf("there are %d", s.messages)
 	}

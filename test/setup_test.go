@@ -71,7 +71,7 @@ func TestBrowserSetup(t *testing.T) {
 	b.shots("setup-begin")
 	b.do("begin", chromedp.SetValue("[name=new]", next), chromedp.SetValue("[name=again]", next), chromedp.Click("main button.primary"))
 	b.text("DNS records of " + domain)
-	b.text("There is none: mail for " + domain + " does not come here")
+	b.text("There is none: mail for " + domain + " is not delivered here")
 	b.shots("setup-domain")
 	w.record(domain + ". 60 IN MX 10 mx.old.example.")
 	b.text("Mail goes to mx.old.example instead") // by itself, as all that follows
@@ -89,10 +89,10 @@ func TestBrowserSetup(t *testing.T) {
 	b.shots("setup-domain-ticked")
 
 	b.do("next", chromedp.Click(`main a.primary[href="/setup/message"]`), chromedp.WaitVisible("[name=to]"))
-	b.text("Nothing has come from elsewhere yet")
+	b.text("No external mail has arrived yet")
 	b.do("send", chromedp.SetValue("[name=to]", "friend@elsewhere.example"), chromedp.Click("form[action='/setup/message'] button"))
 	b.text("Delivery status")
-	b.text("the other side has it") // by itself
+	b.text("accepted by the receiving server") // by itself
 	if got := friend.got(); len(got) != 1 {
 		t.Errorf("elsewhere, %d messages arrived", len(got))
 	}

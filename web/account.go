@@ -16,15 +16,15 @@ func (s *Shell) mountAccount() {
 	s.mountAppPasswords()
 }
 
-// accountPage is what /account shows.
+// accountPage holds the data of /account.
 type accountPage struct {
 	Sessions []storage.WebSession
 	Programs []storage.AppPassword
 	Scopes   []auth.Service
-	Factors  int    // that it has besides the password
-	Apart    bool   // its own password opens only the web
-	Done     string // a key of the catalogue: what was done; empty: nothing
-	Problem  string // why it was not
+	Factors  int    // number of second factors
+	Apart    bool   // the account password works only for the web
+	Done     string // catalogue key of a success notice, or empty
+	Problem  string // catalogue key of an error, or empty
 }
 
 func (s *Shell) showAccount(w http.ResponseWriter, r *http.Request, v *Visit) error {
@@ -58,7 +58,8 @@ func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Narrow: true, Status: status})
 }
 
-// changePassword asks for the one there is, so that a browser left open is not enough. All other browsers are logged out.
+// changePassword sets a new password and logs out all other browsers. It requires the current
+// password, so that a browser left open is not enough.
 func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	refuse := func(status int, problem string) error {
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
@@ -74,7 +75,7 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	if err != nil {
 		return err
 	}
-	verifier, err := auth.NewVerifierLike(next, have.Verifier) // so that app passwords go on with SCRAM
+	verifier, err := auth.NewVerifierLike(next, have.Verifier) // keeps app passwords working with SCRAM
 	if err != nil {
 		return refuse(http.StatusBadRequest, passwordProblem(err))
 	}

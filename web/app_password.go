@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// mountAppPasswords adds what an account does about the passwords of its programs.
+// mountAppPasswords mounts the routes that manage an account's app passwords.
 func (s *Shell) mountAppPasswords() {
 	user := Access{Role: User, Body: maxLoginBody}
 	s.Mount("POST /account/app-passwords", user, s.addAppPassword)
@@ -18,10 +18,10 @@ func (s *Shell) mountAppPasswords() {
 	s.Mount("GET /account/apple.png", user, s.applePicture)
 }
 
-// appleScopes are those of the programs that a profile for Apple devices sets up.
+// appleScopes lists the app password scopes that suit the profile for Apple devices.
 var appleScopes = []auth.Service{"", auth.ServiceIMAP, auth.ServiceSubmission, auth.ServiceDAV}
 
-// addAppPassword makes a password up, which is shown once.
+// addAppPassword generates an app password and shows it once.
 func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	refuse := func(status int, problem string) error {
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
@@ -64,12 +64,12 @@ func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Vis
 	return nil
 }
 
-// applePicture leads the camera of an iPhone to the profile of the account. There is no password in it.
+// applePicture serves a QR code of the URL of the account's Apple profile. It contains no password.
 func (s *Shell) applePicture(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return QR(w, s.AppleURL(r, v.Account.Address))
 }
 
-// AppleURL is where the profile for Apple's clients is.
+// AppleURL returns the URL of the Apple configuration profile for address.
 func (s *Shell) AppleURL(r *http.Request, address string) string {
 	u := url.URL{Scheme: "https", Host: r.Host, Path: mobileConfigPath, RawQuery: url.Values{"email": {address}}.Encode()}
 	if s.host != nil {

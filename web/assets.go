@@ -15,29 +15,29 @@ import (
 	"sync"
 )
 
-// assetPath is where files of the pages are: style sheets, scripts, pictures.
+// assetPath is the URL prefix of style sheets, scripts and images.
 const assetPath = "/assets/"
 
-// assets are served from memory under names that have their hash: whoever has
-// one need never ask again.
+// assets serves static files from memory. Their names include a hash of the content, so browsers
+// can cache them forever.
 type assets struct {
 	mu    sync.RWMutex
-	names map[string]string // as templates say, to as it is served
-	files map[string]asset  // by the latter
+	names map[string]string // from the name in templates to the hashed name
+	files map[string]asset  // by hashed name
 }
 
 type asset struct {
 	plain  []byte
-	zipped func() []byte // nil where that would not be shorter
+	zipped func() []byte // returns nil if gzip saves nothing
 }
 
-// hashLength is how much of the hash is in a name, in octets: enough that no two versions share it.
+// hashLength is the number of hash bytes in an asset's name, enough to tell versions apart.
 const hashLength = 8
 
 func newAssets() *assets { return &assets{names: map[string]string{}, files: map[string]asset{}} }
 
-// add serves the files of a folder. A name that is there already is an error. In
-// scripts, "asset:NAME" is replaced by where the asset of that name is, which must be there before.
+// add registers the files of a directory. A duplicate name is an error. In scripts, "asset:NAME" is
+// replaced by the URL of that asset, which must have been added earlier.
 func (a *assets) add(files fs.FS, folder string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -51,9 +51,9 @@ func (a *assets) add(files fs.FS, folder string) error {
 		}
 		short := strings.TrimPrefix(name, folder+"/")
 		if _, twice := a.names[short]; twice {
-			return fmt.Errorf("asset %s is there twice", short)
+			return fmt.Errorf("asset %s is defined twice", short)
 		}
-		if data, err = a.linked(short, stripped(short, data)); err != nil {
+		if data, err = a.resolveImports(short, stripComments(short, data)); err != nil {
 			return err
 		}
 		sum := sha256.Sum256(data)
@@ -66,22 +66,22 @@ func (a *assets) add(files fs.FS, folder string) error {
 	})
 }
 
-// leadingComment is a comment that begins a line.
+// leadingComment matches a comment that begins a line.
 var leadingComment = regexp.MustCompile(`(?m)^ *(//.*|/\*(?s:.*?)\*/)`)
 
-// stripped is a script or a style sheet without such comments, which browsers need not load.
-func stripped(name string, data []byte) []byte {
+// stripComments removes comments that begin a line from a script or style sheet.
+func stripComments(name string, data []byte) []byte {
 	if kind := path.Ext(name); kind != ".js" && kind != ".css" {
 		return data
 	}
 	return leadingComment.ReplaceAll(data, nil)
 }
 
-// importMark is what a module writes in front of the name of another.
+// importMark precedes the name of an asset in an import statement.
 const importMark = ` from "asset:`
 
-// linked is a script with the addresses of those that it imports.
-func (a *assets) linked(name string, data []byte) ([]byte, error) {
+// resolveImports replaces the asset names in a script's imports by their URLs.
+func (a *assets) resolveImports(name string, data []byte) ([]byte, error) {
 	if path.Ext(name) != ".js" {
 		return data, nil
 	}
@@ -94,13 +94,13 @@ func (a *assets) linked(name string, data []byte) ([]byte, error) {
 		other, rest, _ := strings.Cut(rest, `"`)
 		served, ok := a.names[other]
 		if !ok {
-			return nil, fmt.Errorf("%s imports %q, which is not there", name, other)
+			return nil, fmt.Errorf("%s imports %q, which does not exist", name, other)
 		}
 		text = before + ` from "` + assetPath + served + `"` + rest
 	}
 }
 
-// zipped is data under gzip, or nil if that saves nothing.
+// zipped returns data compressed with gzip, or nil if that saves nothing.
 func zipped(data []byte) []byte {
 	var b bytes.Buffer
 	w, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
@@ -113,7 +113,7 @@ func zipped(data []byte) []byte {
 	return b.Bytes()
 }
 
-// url is where an asset is; templates fail on one that there is not.
+// url returns the URL of an asset. An unknown name is an error, which fails the template.
 func (a *assets) url(name string) (string, error) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
@@ -137,7 +137,7 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", mime.TypeByExtension(path.Ext(r.URL.Path)))
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // of a picture opened by itself
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // for an image that is opened directly
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Vary", "Accept-Encoding")
 	body := file.plain
@@ -151,7 +151,8 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// acceptsGzip reads Accept-Encoding as far as browsers use it (RFC 9110 section 12.5.3).
+// acceptsGzip reports whether an Accept-Encoding field allows gzip. It handles only the forms that
+// browsers send (RFC 9110 section 12.5.3).
 func acceptsGzip(field string) bool {
 	for item := range strings.SplitSeq(field, ",") {
 		coding, weight, _ := strings.Cut(strings.TrimSpace(item), ";")

@@ -10,8 +10,8 @@ import (
 
 var iconName = regexp.MustCompile(` id="([^"]+)"`)
 
-// showComponents is the page of the manual that shows every component. It is no
-// [Shell.LazyPage], because a manual need not have it.
+// showComponents returns the handler of the manual's page of UI components. It does not use
+// [Shell.LazyPage], because a manual need not include that page.
 func (s *Shell) showComponents(manual fs.FS) Handler {
 	parse := sync.OnceValues(func() (*template.Template, error) {
 		return s.Page(manual, "components.html")

@@ -1,19 +1,22 @@
-// Package web is the shell around everything that is served over HTTP.
+// Package web provides the HTTP server and the parts that all web pages share.
 //
-// A [Server] is made of a [Config] and serves any number of listeners, with TLS
-// and without. To anybody it says how the node is (/healthz, /readyz, /metrics), answers
-// authorities that prove a name, and tells clients and servers what a hosted domain
-// offers ([Directory]): MTA-STS policy, autoconfig, autodiscover, Apple profiles.
+// A [Server] is built from a [Config] and serves any number of listeners, with or without TLS.
+// Without a login it reports the node's state (/healthz, /readyz, /metrics), answers ACME
+// challenges, and publishes the settings of hosted domains ([Directory]): MTA-STS policy,
+// autoconfig, autodiscover and Apple profiles.
 //
-// To people it shows pages, and these are made with the [Shell]. A room of the web
-// mounts its pages on it: a pattern, who may see it ([Access]), and a [Handler] that
-// gets the [Visit] with the account that is logged in, and renders a [View] of a
-// template within the layout. The shell does the rest, the same for all: sessions
-// in the replicated state, so that any node serves any browser; logging in through
-// package auth; a policy that allows nothing inline and nothing from elsewhere;
-// refusing what other sites' pages send; assets under hashed names; the languages of the
-// catalogues in messages/; errors as pages; streams of events ([Shell.MountEvents]). All of it works without
-// script, and is livelier with it. DESIGN.md has the conventions: parts, components, tokens, modules, texts.
+// Pages are built on the [Shell]. Each section, such as the webmail, mounts a page with a pattern,
+// an [Access] rule and a [Handler]. The handler receives the [Visit], which holds the logged-in
+// account, and renders a [View] inside the common layout. The shell provides:
+//
+//   - sessions in the replicated state, so that any node can serve any browser, and login through
+//     package auth;
+//   - a Content-Security-Policy that forbids inline and third-party content, and rejection of
+//     cross-origin forms;
+//   - assets under hashed names, translations from messages/, and error pages;
+//   - server-sent events ([Shell.MountEvents]).
+//
+// Pages work without JavaScript, which only enhances them. DESIGN.md describes the conventions.
 //
 //	shell.AddNav(web.NavItem{Path: "/mail", Label: "mail.title", Role: web.User})
 //	page := shell.LazyPage(templates, "templates/list.html") // defines "content"

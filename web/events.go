@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// The limits of streams of events.
+// Limits of event streams.
 const (
-	MaxStreams    = 256              // at once; further ones are refused, and their pages ask for news less often
-	streamBeat    = 25 * time.Second // between two signs of life, each of which looks whether the session still is
-	streamPatient = 10 * time.Second // for a client to take what is sent
+	MaxStreams         = 256              // concurrent streams; pages beyond this are refused and poll instead
+	streamHeartbeat    = 25 * time.Second // between keep-alive comments; each also rechecks the session
+	streamWriteTimeout = 10 * time.Second // for a client to accept a write
 )
 
-// Stream sends events to one page (the EventSource of the HTML standard). It is
-// for one goroutine.
+// Stream sends server-sent events to one page. It is not safe for concurrent use.
 type Stream struct {
 	w  http.ResponseWriter
 	rc *http.ResponseController
@@ -31,7 +30,7 @@ func (s *Stream) Send(event string, data any) error {
 }
 
 func (s *Stream) write(text string) error {
-	if err := s.rc.SetWriteDeadline(time.Now().Add(streamPatient)); err != nil {
+	if err := s.rc.SetWriteDeadline(time.Now().Add(streamWriteTimeout)); err != nil {
 		return err
 	}
 	if _, err := s.w.Write([]byte(text)); err != nil {
@@ -40,15 +39,16 @@ func (s *Stream) write(text string) error {
 	return s.rc.Flush()
 }
 
-// Watcher begins to watch what a page shows: wake gets a token after each change, until stop is called.
+// Watcher starts watching a page's data. wake receives a value after each change, until stop is
+// called.
 type Watcher func(v *Visit) (wake <-chan struct{}, stop func())
 
-// Teller makes what sends the news of one page: it is called at once, and after
-// each change, and returns when it has sent what there was.
+// Teller returns the function that sends one page's events. That function is called when the stream
+// opens and after each change, and returns once it has sent the pending events.
 type Teller func(v *Visit) func(context.Context, *Stream) error
 
-// MountEvents answers GET requests of a path with a stream of events (<tv-events src=PATH> in
-// a page). It ends when the page goes away, the session ends or the node stops.
+// MountEvents serves server-sent events at path, for <tv-events src=PATH> in a page. A stream ends
+// when the page closes, the session ends or the node stops.
 func (s *Shell) MountEvents(path string, a Access, watch Watcher, tell Teller) {
 	s.Mount("GET "+path, a, func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		if s.streams.Add(1) > MaxStreams {
@@ -65,15 +65,15 @@ func (s *Shell) MountEvents(path string, a Access, watch Watcher, tell Teller) {
 		wake, stop := watch(v)
 		defer stop()
 		if err := s.stream(r.Context(), v, stream, wake, tell(v)); err != nil {
-			s.log.Debug("a stream of events ended", "error", err)
+			s.log.Debug("event stream ended", "error", err)
 		}
 		return nil
 	})
 }
 
-// stream tells until the page goes away, the session ends or the node stops.
+// stream sends events until the page closes, the session ends or the node stops.
 func (s *Shell) stream(ctx context.Context, v *Visit, stream *Stream, wake <-chan struct{}, tell func(context.Context, *Stream) error) error {
-	beat := time.NewTicker(streamBeat)
+	beat := time.NewTicker(streamHeartbeat)
 	defer beat.Stop()
 	for {
 		if err := tell(ctx, stream); err != nil {

@@ -8,16 +8,16 @@ import (
 	"trivet/auth"
 )
 
-// Federation is what the shell knows of single sign-on, whose pages are at /login/sso.
+// Federation is the shell's view of single sign-on, whose pages are at /login/sso.
 type Federation interface {
-	// Offered reports whether any domain has it.
+	// Offered reports whether any domain has single sign-on.
 	Offered(ctx context.Context) bool
-	// Linked reports whether an account has logged in by it.
+	// Linked reports whether the account has logged in by single sign-on.
 	Linked(ctx context.Context, address string) bool
 }
 
-// Federate has the login page offer single sign-on, before pages are served. It returns what logs a
-// browser in for somebody whom a provider vouches for, and sends it on to a path.
+// Federate adds single sign-on to the login page. Call it before serving pages. The returned
+// function logs in a user whom a provider has authenticated, and redirects to next.
 func (s *Shell) Federate(
 	f Federation,
 ) func(w http.ResponseWriter, r *http.Request, who auth.Identity, next string) error {
@@ -27,17 +27,18 @@ func (s *Shell) Federate(
 	}
 }
 
-// SingleSignOn reports whether that is offered.
-func (s sight) SingleSignOn() bool {
+// SingleSignOn reports whether the login page offers single sign-on.
+func (s pageContext) SingleSignOn() bool {
 	return s.shell.federation != nil && s.shell.federation.Offered(context.Background())
 }
 
-// Federated reports whether the visitor may have no password to confirm changes with.
-func (s sight) Federated() bool {
+// Federated reports whether the visitor uses single sign-on, and so may have no password to confirm
+// changes with.
+func (s pageContext) Federated() bool {
 	return s.shell.federated(context.Background(), s.Visit)
 }
 
-// freshLogin is how long a login stands in for that password.
+// freshLogin is how long after a single sign-on the user can confirm changes without a password.
 const freshLogin = 10 * time.Minute
 
 func (s *Shell) federated(ctx context.Context, v *Visit) bool {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Octets is a size for people.
-func (s sight) Octets(n int64) string {
+// Octets formats a size in bytes in the visitor's language.
+func (s pageContext) Octets(n int64) string {
 	size := s.Decimal(sizeIn(s.Language, n))
 	if s.Dir() == "rtl" {
 		return isolate(size)
@@ -15,12 +15,12 @@ func (s sight) Octets(n int64) string {
 	return size
 }
 
-// Decimal is a number with a point as the language of whoever visits writes it.
+// Decimal formats a decimal number with the separators of the visitor's language.
 func (v *Visit) Decimal(number string) string {
 	return catalogueFor(v.Language, "number.point").number(number)
 }
 
-// Octets is a size for people.
+// Octets formats a size in bytes in English, such as "1.5 MB".
 func Octets(n int64) string { return sizeIn(english, n) }
 
 func sizeIn(language string, n int64) string {
@@ -35,7 +35,7 @@ func sizeIn(language string, n int64) string {
 	return fmt.Sprintf("%.1f %s", value, units[unit])
 }
 
-// Duration is a time without what is zero at its end: 48h, not 48h0m0s.
+// Duration formats d without trailing zero units: 48h, not 48h0m0s.
 func Duration(d time.Duration) string {
 	text := d.String()
 	for _, zero := range [...]string{"m0s", "h0m"} {
@@ -46,19 +46,18 @@ func Duration(d time.Duration) string {
 	return text
 }
 
-// Day is a time for people, in the zone of whoever visits, which it says.
-func (s sight) Day(t time.Time) string {
+// Day formats a date and time in the visitor's time zone, followed by the zone's abbreviation.
+func (s pageContext) Day(t time.Time) string {
 	t = t.In(s.Zone)
 	month := strings.Fields(s.T("date.months"))[t.Month()-1]
 	return s.T("date.date", t.Day(), month, t.Year()) + t.Format(" 15:04 MST")
 }
 
-// When is a time for a list, as short as it can be: the time of today, the day
-// of this year, the date.
-func (s sight) When(t time.Time) string { return s.Visit.When(t, s.shell.now()) }
+// When formats t briefly for a list, relative to the current time. See [Visit.When].
+func (s pageContext) When(t time.Time) string { return s.Visit.When(t, s.shell.now()) }
 
-// When is a time for a list at another: the time of the same day, the day of the same
-// year, the date.
+// When formats t briefly for a list: the time if t is on the same day as now, the day and month if
+// it is in the same year, otherwise the full date.
 func (v *Visit) When(t, now time.Time) string {
 	t, now = t.In(v.Zone), now.In(v.Zone)
 	if t.Year() == now.Year() && t.YearDay() == now.YearDay() {
@@ -72,17 +71,18 @@ func (v *Visit) When(t, now time.Time) string {
 	return translate(v.Language, key, args...)
 }
 
-// Moment is a time in full: the weekday, the date, the time.
-func (s sight) Moment(t time.Time) string {
+// Moment formats t with weekday, date and time.
+func (s pageContext) Moment(t time.Time) string {
 	t = t.In(s.Zone)
 	days, months := strings.Fields(s.T("date.weekdays")), strings.Fields(s.T("date.months"))
 	return s.T("date.moment", days[t.Weekday()], t.Day(), months[t.Month()-1], t.Year(), t.Format("15:04"))
 }
 
-// Browser is what a client calls itself, for people: User-Agent as far as that tells.
-func (s sight) Browser(agent string) string { return browser(agent) }
+// Browser returns the browser and operating system that a User-Agent field names.
+func (s pageContext) Browser(agent string) string { return browser(agent) }
 
-// browserMarks are what gives a browser away; those that name others too come first.
+// browserMarks maps User-Agent substrings to browsers. Browsers whose User-Agent also names other
+// browsers come first.
 var browserMarks = [...]struct{ mark, name string }{
 	{"Edg/", "Edge"}, {"OPR/", "Opera"}, {"Firefox/", "Firefox"}, {"FxiOS/", "Firefox"}, {"CriOS/", "Chrome"}, {"Chrome/", "Chrome"}, {"Safari/", "Safari"}, {"curl/", "curl"},
 }

@@ -6,14 +6,14 @@ import (
 	"net/netip"
 )
 
-// healthz says that the process is alive, and no more: whoever restarts what
-// does not answer here must not restart a node that waits for its peers.
+// healthz reports only that the process is alive, so that a supervisor does not restart a node that
+// is waiting for its peers.
 func healthz(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, "ok")
 }
 
-// readyz says whether the node can do its work, or why not. A node whose disk is full does: people read and delete there, and must
-// still be sent to it.
+// readyz reports whether the node is ready, or why not. A node with a full disk counts as ready,
+// because users must still reach it to read and delete mail.
 func readyz(ready, room func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if err := ready(); err != nil {
@@ -26,7 +26,8 @@ func readyz(ready, room func() error) http.HandlerFunc {
 	}
 }
 
-// readyzMail says whether the node takes mail, or why not: for whoever sends it only that.
+// readyzMail reports whether the node accepts mail, or why not, for a load balancer that routes
+// only mail.
 func readyzMail(ready, room func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		err := ready()
@@ -56,9 +57,9 @@ func answer(w http.ResponseWriter, status int, text string) {
 	_, _ = io.WriteString(w, text+"\n") // fails only when the client has gone away
 }
 
-// nearby answers loopback and private networks only: figures say much of who is
-// hosted here, and the listener is open to the internet.
-func nearby(h http.Handler) http.Handler {
+// privateOnly restricts h to loopback and private networks. Metrics reveal a lot about the hosted
+// users, and the listener is open to the internet.
+func privateOnly(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
 		ip := from.Addr().Unmap()

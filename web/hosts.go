@@ -6,16 +6,17 @@ import (
 	"net/http"
 )
 
-// Hosts is the table of host names that stands before the pages.
+// Hosts routes requests by host name, before they reach the pages.
 type Hosts interface {
-	// IsSite reports whether a name is a site's.
+	// IsSite reports whether a host name belongs to a hosted site.
 	IsSite(ctx context.Context, name string) bool
-	// Route returns the handler of a request for a site. For any other request it says whether
-	// pages are shown; what programs ask for is answered under every name.
+	// Route returns the handler of a request for a site. For any other request it reports whether
+	// pages are served under that host name. Endpoints for programs are served under every name.
 	Route(r *http.Request) (site http.Handler, pages bool)
 }
 
-// byHost sends a request to its site, to all that the node has, or to that without the pages.
+// byHost routes a request to its site, to all of the node's handlers, or to the handlers other than
+// pages.
 func byHost(hosts Hosts, all, pageless http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch site, pages := hosts.Route(r); {
@@ -36,8 +37,8 @@ func unknownHost(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusNotFound, "nothing is served here under this name")
 }
 
-// countingByName counts a site's connection as such from its handshake on: browsers open some that
-// never bring a request.
+// countingByName counts a connection against the sites' limit from the TLS handshake on, because
+// browsers open connections that never carry a request.
 func countingByName(hosts Hosts, config *tls.Config) *tls.Config {
 	if hosts == nil || config == nil {
 		return config

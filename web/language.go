@@ -20,7 +20,7 @@ import (
 //go:embed messages
 var messageFiles embed.FS
 
-// english is shown to whoever reads no other language, and where a text is missing.
+// english is the fallback for unsupported languages and missing texts.
 const english = "en"
 
 // catalogue has the texts of a language.
@@ -30,7 +30,7 @@ type catalogue struct {
 	texts       map[string]string
 }
 
-// catalogues are all languages that have files, by their codes.
+// catalogues returns the catalogue of every language, by language code.
 var catalogues = sync.OnceValue(func() map[string]*catalogue {
 	all, err := readCatalogues(messageFiles)
 	if err != nil {
@@ -39,7 +39,7 @@ var catalogues = sync.OnceValue(func() map[string]*catalogue {
 	return all
 })
 
-// readCatalogues reads messages/LANGUAGE.json and messages/ROOM.LANGUAGE.json.
+// readCatalogues reads messages/LANGUAGE.json and messages/SECTION.LANGUAGE.json.
 func readCatalogues(files fs.FS) (map[string]*catalogue, error) {
 	names, err := fs.Glob(files, "messages/*.json")
 	all := map[string]*catalogue{}
@@ -54,7 +54,7 @@ func readCatalogues(files fs.FS) (map[string]*catalogue, error) {
 		}
 		data, err := fs.ReadFile(files, name)
 		if err == nil {
-			err = json.Unmarshal(data, &all[code].texts) // adds to what is there
+			err = json.Unmarshal(data, &all[code].texts) // merges into the existing map
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
@@ -63,7 +63,7 @@ func readCatalogues(files fs.FS) (map[string]*catalogue, error) {
 	return all, err
 }
 
-// catalogueFor is the catalogue of a language if that has the key, else the English one.
+// catalogueFor returns the language's catalogue if it has the key, otherwise the English one.
 func catalogueFor(code, key string) *catalogue {
 	if c := catalogues()[code]; c != nil && c.texts[key] != "" {
 		return c
@@ -71,7 +71,7 @@ func catalogueFor(code, key string) *catalogue {
 	return catalogues()[english]
 }
 
-// translate is a text of the catalogue; a key that is in none is the text itself.
+// translate formats the text for key in a language. An unknown key is used as the text.
 func translate(code, key string, args ...any) string {
 	return catalogueFor(code, key).text(key, args...)
 }
@@ -81,7 +81,7 @@ func (c *catalogue) text(key string, args ...any) string {
 	if !ok {
 		text = key
 	}
-	if len(args) == 0 || !strings.Contains(text, "%") { // "every week" has no place for the one
+	if len(args) == 0 || !strings.Contains(text, "%") { // a singular such as "every week" has no verb
 		return text
 	}
 	if c.rightToLeft {
@@ -113,7 +113,7 @@ func (c *catalogue) pluralSuffix(n int) string {
 	return pluralSuffixes[plural.Cardinal.MatchPlural(c.tag, max(n, -n, 0), 0, 0, 0, 0)]
 }
 
-// count is the text of key in the plural form for n.
+// count formats the text for key in the plural form for n.
 func (c *catalogue) count(key string, n int) string {
 	if form := key + c.pluralSuffix(n); c.texts[form] != "" {
 		key = form
@@ -122,7 +122,7 @@ func (c *catalogue) count(key string, n int) string {
 	return strings.Replace(c.text(key, n), digits, c.number(digits), 1)
 }
 
-// number rewrites the decimal number that text begins with. Four digits are not grouped.
+// number localises the decimal number at the start of text. Four digits are not grouped.
 func (c *catalogue) number(text string) string {
 	unsigned := strings.TrimLeft(text, "+-")
 	rest := strings.TrimLeft(unsigned, "0123456789")
@@ -135,7 +135,7 @@ func (c *catalogue) number(text string) string {
 	return sign + whole + strings.Replace(rest, ".", c.texts["number.point"], 1)
 }
 
-// Dir is the direction in which the visitor's language is written: ltr or rtl.
+// Dir returns the writing direction of the visitor's language: ltr or rtl.
 func (v *Visit) Dir() string {
 	if c := catalogues()[v.Language]; c != nil && c.rightToLeft {
 		return "rtl"
@@ -143,13 +143,13 @@ func (v *Visit) Dir() string {
 	return "ltr"
 }
 
-// Languages are the codes of those that can be chosen.
-func (sight) Languages() []string { return slices.Sorted(maps.Keys(catalogues())) }
+// Languages returns the sorted codes of the available languages.
+func (pageContext) Languages() []string { return slices.Sorted(maps.Keys(catalogues())) }
 
-// LanguageName is what a language calls itself.
-func (sight) LanguageName(code string) string { return translate(code, "language.name") }
+// LanguageName returns a language's name in that language.
+func (pageContext) LanguageName(code string) string { return translate(code, "language.name") }
 
-// languageOfRequest is the language that was chosen in this browser, else the one it asks for.
+// languageOfRequest returns the language from the cookie, or else from Accept-Language.
 func languageOfRequest(r *http.Request) string {
 	if c, err := r.Cookie(languageCookie); err == nil && catalogues()[c.Value] != nil {
 		return c.Value
@@ -164,7 +164,7 @@ func languageOf(field string) string {
 		tag, parameter, _ := strings.Cut(strings.TrimSpace(item), ";")
 		weight := 1.0
 		if q, ok := strings.CutPrefix(strings.TrimSpace(parameter), "q="); ok {
-			weight, _ = strconv.ParseFloat(q, 64) // what is no number counts as nothing
+			weight, _ = strconv.ParseFloat(q, 64) // an invalid weight counts as 0
 		}
 		primary, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(tag)), "-")
 		if catalogues()[primary] != nil && weight > bestWeight {
@@ -174,7 +174,8 @@ func languageOf(field string) string {
 	return best
 }
 
-// setLanguage keeps the choice in the browser, and for what the server writes to the account.
+// setLanguage stores the chosen language in a cookie, and in the account's preferences for mail
+// that the server writes.
 func (s *Shell) setLanguage(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	chosen := r.PostFormValue("language")
 	effective := chosen

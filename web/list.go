@@ -9,7 +9,7 @@ import (
 	"trivet/paging"
 )
 
-// listRows is the length of a page of a list.
+// listRows is the number of rows on one page of a list.
 const listRows = 100
 
 func listRequest(query url.Values, name string) paging.Request {
@@ -18,11 +18,12 @@ func listRequest(query url.Values, name string) paging.Request {
 	return r
 }
 
-// ListDepth is how many rows of a log a page must load for its list of that name.
+// ListDepth returns how many rows of a log must be loaded to show the requested page of the named
+// list.
 func ListDepth(query url.Values, name string) int { return listRequest(query, name).Depth(0) }
 
-// ListWindow is what a page asks of a list that storage pages: its rows, and one that tells whether
-// more follow. The template shows them by Window.
+// ListWindow returns the storage request for the named list: one page of rows, plus one row that
+// shows whether more follow. Templates display the result with Window.
 func ListWindow(query url.Values, name string) paging.Request {
 	r := listRequest(query, name)
 	r.Limit++
@@ -33,20 +34,20 @@ func ListWindow(query url.Values, name string) paging.Request {
 type list struct {
 	*Visit
 	paging.Request
-	Name string // before its parameters in the address: a page may have several lists
+	Name string // prefix of its URL parameters, since a page may have several lists
 	Rows any
 	More bool
-	Kept url.Values // the other parameters
+	Kept url.Values // the URL's other parameters
 }
 
-// List searches and pages a slice as the address asks.
-func (s sight) List(name string, rows any) list {
+// List searches and pages a slice according to the URL's parameters.
+func (s pageContext) List(name string, rows any) list {
 	window, _ := ListWindow(s.url.Query(), name).Rows(rows)
 	return s.Window(name, window)
 }
 
-// Window is List for rows that were chosen by [ListWindow].
-func (s sight) Window(name string, rows any) list {
+// Window returns a list of rows that storage has already paged with [ListWindow].
+func (s pageContext) Window(name string, rows any) list {
 	query := s.url.Query()
 	l := list{Visit: s.Visit, Request: listRequest(query, name), Name: name, Kept: query}
 	l.Rows, l.More = paging.Request{Limit: listRows}.Rows(rows)
@@ -56,11 +57,11 @@ func (s sight) Window(name string, rows any) list {
 	return l
 }
 
-// First and Last number the rows of the page.
+// First and Last return the numbers of the page's first and last rows, from 1.
 func (l list) First() int { return l.Offset + 1 }
 func (l list) Last() int  { return l.Offset + reflect.ValueOf(l.Rows).Len() }
 
-// Turn is the address of the page so many ahead.
+// Turn returns the URL of the page that lies the given number of pages ahead.
 func (l list) Turn(pages int) string {
 	query := maps.Clone(l.Kept)
 	query.Set(l.Name+"-offset", strconv.Itoa(max(l.Offset+pages*l.Limit, 0)))

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// MaxSiteConnections is how many connections of each listener the sites have, besides
-// [MaxConnections]. More are refused.
+// MaxSiteConnections limits the connections to hosted sites on each listener, in addition to
+// [MaxConnections]. Further ones are refused.
 const MaxSiteConnections = 4096
 
 var errSitesFull = errors.New("too many connections; try again in a moment")
@@ -17,8 +17,8 @@ var errSitesFull = errors.New("too many connections; try again in a moment")
 // slots is a counting semaphore.
 type slots chan struct{}
 
-// countingListener counts connections in two pools. Each begins in the mail side's, and leaves it
-// as soon as it names a site.
+// countingListener limits connections with two pools. A connection starts in the mail pool and
+// moves to the sites pool as soon as it names a site.
 type countingListener struct {
 	net.Listener
 	mail, sites slots
@@ -55,7 +55,7 @@ type countedConn struct {
 	sites slots
 
 	mu   sync.Mutex
-	pool slots // in which it has a slot; nil once it is closed
+	pool slots // the pool that holds its slot; nil once closed
 }
 
 func (c *countedConn) Close() error {
@@ -77,7 +77,8 @@ func withConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, conn)
 }
 
-// countAsSite moves the connection of a context to the sites' pool, if that has room.
+// countAsSite moves the context's connection to the sites pool. It returns false if that pool is
+// full.
 func countAsSite(ctx context.Context) bool {
 	c := ctx.Value(connKey{}).(*countedConn)
 	c.mu.Lock()

@@ -10,16 +10,16 @@ import (
 	"text/template/parse"
 )
 
-// localized keeps a copy of each page for each language that it was shown in, with its constants
-// folded: most actions of a page are fixed texts, icons and addresses of assets, and each costs
-// several calls by reflection.
+// localized caches a copy of each page template for each language, with constants folded. Most
+// template actions are fixed texts, icons and asset URLs, and each would cost several reflective
+// calls.
 type localized struct {
-	parsers sync.Map // by the stand-ins of [Shell.LazyPage]
+	parsers sync.Map // keyed by the placeholders of [Shell.LazyPage]
 	copies  sync.Map
 	made    atomic.Int64
 }
 
-// maxLocalized bounds the copies, for a room that makes its pages as it goes.
+// maxLocalized bounds the cache, in case a caller creates templates dynamically.
 const maxLocalized = 1000
 
 type localizedKey struct {
@@ -35,7 +35,7 @@ func (l *localized) page(page *template.Template, language string) (*template.Te
 		return known.(*template.Template), nil
 	}
 	clone, err := page.Clone()
-	if err != nil { // its room has executed it by itself
+	if err != nil { // the caller has already executed the template
 		return page, nil
 	}
 	if parser, lazy := l.parsers.Load(page); lazy {
@@ -55,13 +55,13 @@ func (l *localized) page(page *template.Template, language string) (*template.Te
 var constantAction = regexp.MustCompile(
 	`^\{\{(\$?\.T|sign|asset) "[\w./-]+"( \| _html_template_\w+)+\}\}$`)
 
-// foldConstants replaces constant actions by their output. It does so after html/template has
-// given each the escapers of its context, and has the page itself execute them.
+// foldConstants replaces constant actions by their output. It first lets html/template add the
+// escapers for each action's context, then executes each action through the page.
 func foldConstants(page *template.Template, v *Visit) {
-	_ = page.ExecuteTemplate(io.Discard, layoutName, struct{}{}) // escapes, then lacks its data
+	_ = page.ExecuteTemplate(io.Discard, layoutName, struct{}{}) // adds the escapers, then fails
 	layout := page.Lookup(layoutName)
 	if layout == nil || layout.Tree == nil {
-		return // rendering will say why
+		return // rendering will report the error
 	}
 	root := layout.Tree.Root
 	fold := func(action *parse.ActionNode) parse.Node {

@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// manualPath is where the manual is.
+// manualPath is the URL path of the manual.
 const manualPath = "/docs"
 
-// manualParts are the pages by what somebody wants, in the order of the contents. What is on no list is for operators.
+// manualParts groups the manual's pages for the table of contents. Unlisted pages go into the group
+// for operators.
 var manualParts = [...]manualGroup{
 	{"manual.begin", []string{"quickstart.md", "howto/clients.md", "howto/webmail.md",
 		"howto/offline.md", "howto/calendar.md", "howto/credentials.md", "troubleshooting.md"}},
@@ -42,7 +43,7 @@ type manualGroup struct {
 	files []string
 }
 
-// manual is the user's manual: files in Markdown.
+// manual is the user's manual, read from Markdown files.
 type manual struct {
 	files    fs.FS
 	parts    []manualPart
@@ -60,18 +61,18 @@ type manualEntry struct {
 	file  string
 }
 
-// manualPage is what the page shows.
+// manualPage holds the data of a page of the manual or of a search.
 type manualPage struct {
 	Parts []manualPart
 	Text  template.HTML
-	Asked string // what was searched for
+	Asked string // the search query
 	Found []manualHit
 }
 
-// newManual reads which pages there are.
+// newManual builds the table of contents and the search index.
 func newManual(files fs.FS) *manual {
 	m := &manual{files: files}
-	names, _ := fs.Glob(files, "howto/*.md") // the pattern is right
+	names, _ := fs.Glob(files, "howto/*.md") // the pattern is valid
 	rest := slices.DeleteFunc(names, func(name string) bool {
 		return slices.ContainsFunc(manualParts[:], func(g manualGroup) bool { return slices.Contains(g.files, name) })
 	})
@@ -95,17 +96,17 @@ func newManual(files fs.FS) *manual {
 	return m
 }
 
-// entry returns the first page that is meant, or nil.
-func (m *manual) entry(meant func(manualEntry) bool) *manualEntry {
+// entry returns the first page that matches, or nil.
+func (m *manual) entry(matches func(manualEntry) bool) *manualEntry {
 	for _, part := range m.parts {
-		if i := slices.IndexFunc(part.Entries, meant); i >= 0 {
+		if i := slices.IndexFunc(part.Entries, matches); i >= 0 {
 			return &part.Entries[i]
 		}
 	}
 	return nil
 }
 
-// pageOf is the path of a file's page.
+// pageOf returns the URL path of a Markdown file.
 func pageOf(file string) string {
 	if file == "quickstart.md" {
 		return manualPath
@@ -141,7 +142,8 @@ func (s *Shell) mountManual(files fs.FS) {
 	})
 }
 
-// link is where a link in a file leads: outside, within the page, to another page, or nowhere.
+// link resolves a link in the Markdown file from. It returns "" if the target is not an HTTPS URL,
+// a fragment or a page of the manual.
 func (m *manual) link(from, target string) string {
 	if strings.HasPrefix(target, "https://") || strings.HasPrefix(target, "#") {
 		return target

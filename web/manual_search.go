@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	maxManualHits  = 30  // sections that a search shows
-	maxManualWords = 8   // of a search that are looked for
-	excerptText    = 220 // octets of a section that a search shows
+	maxManualHits  = 30  // sections in a search result
+	maxManualWords = 8   // words of a query that are used
+	excerptText    = 220 // bytes in an excerpt
 )
 
-// manualSection is what stands below one heading.
+// manualSection is the text under one heading.
 type manualSection struct {
 	path        string // with the heading's anchor
 	page, title string // of the page, of the section
-	text        string // without marks of Markdown
+	text        string // without Markdown syntax
 }
 
 // manualHit is a section that has all words of a search.
@@ -25,7 +25,7 @@ type manualHit struct {
 	Before, Match, Behind string // an excerpt around the first of the words
 }
 
-// plainMarks takes the marks of Markdown out of a text that is searched.
+// plainMarks removes Markdown syntax from searchable text.
 var plainMarks = strings.NewReplacer("`", "", "**", "", "|", " ", "](", " (")
 
 // sectionsOf splits a page at its headings.
@@ -44,7 +44,7 @@ func sectionsOf(e manualEntry, text string) []manualSection {
 	return all
 }
 
-// search finds the sections with all words of what is asked; those first whose heading has them.
+// search returns the sections that contain all words of the query. Matches in headings rank first.
 func (m *manual) search(asked string) (found []manualHit) {
 	words := strings.Fields(strings.ToLower(asked))
 	if len(words) == 0 {
@@ -77,19 +77,20 @@ func (m *manual) search(asked string) (found []manualHit) {
 	return found
 }
 
-// hit is the section as a search shows it.
+// hit returns the section as a search result, with an excerpt.
 func (s manualSection) hit(words []string) manualHit {
 	h := manualHit{Path: s.path, Page: s.page, Title: s.title}
 	at, size, lower := 0, 0, strings.ToLower(s.text)
 	for _, word := range words {
-		// Lower case may have another length, but not of what the manual is written in; what is cut wrongly is only an excerpt.
+		// Lower-casing can change the length of some characters. The manual has none, and at worst
+		// the excerpt would be cut in the wrong place.
 		if i := strings.Index(lower, word); i >= 0 && i+len(word) <= len(s.text) {
 			at, size = i, len(word)
 			break
 		}
 	}
 	from, to := max(0, at-excerptText/3), min(len(s.text), at+excerptText)
-	// Words stay whole.
+	// Cut at word boundaries.
 	if i := strings.IndexByte(s.text[from:at], ' '); from > 0 && i >= 0 {
 		from += i + 1
 	}

@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// markdown turns a page of our own manual into HTML: headings, paragraphs, lists,
-// tables, code, links and emphasis. Everything else is text. link turns the target
-// of a link into where it leads; empty: nowhere, and only its text is shown.
+// markdown converts a page of the manual to HTML. It supports headings, paragraphs, lists, tables,
+// code, links and emphasis; everything else is text. link resolves a link's target; if it returns
+// "", only the link's text is shown.
 func markdown(source string, link func(target string) string) template.HTML {
 	m := &markdownPage{lines: strings.Split(source, "\n"), link: link}
 	for m.at < len(m.lines) {
 		m.block()
 	}
-	return template.HTML(m.out.String()) // all text in it went through escape
+	return template.HTML(m.out.String()) // all text was escaped
 }
 
 type markdownPage struct {
@@ -31,7 +31,7 @@ var (
 	numberLine  = regexp.MustCompile(`^[0-9]+\. +(.*)$`)
 )
 
-// block writes one block, and goes behind it.
+// block writes one block and advances past it.
 func (m *markdownPage) block() {
 	line := m.lines[m.at]
 	switch {
@@ -61,7 +61,7 @@ func (m *markdownPage) heading() {
 	m.at++
 }
 
-// anchor names a heading as GitHub does, so that links work there and here.
+// anchor returns a heading's anchor as GitHub computes it, so that links work in both places.
 func anchor(heading string) string {
 	var b strings.Builder
 	for _, r := range strings.ToLower(heading) {
@@ -75,7 +75,7 @@ func anchor(heading string) string {
 	return b.String()
 }
 
-// paragraph takes the lines up to the next block.
+// paragraph consumes the lines up to the next block.
 func (m *markdownPage) paragraph() (lines []string) {
 	for ; m.at < len(m.lines); m.at++ {
 		line := m.lines[m.at]
@@ -114,7 +114,7 @@ func (m *markdownPage) code(lines []string) {
 	m.out.WriteString(`<pre tabindex="0"><code>` + html.EscapeString(strings.Join(lines, "\n")) + "</code></pre>\n")
 }
 
-// list writes the items, each with the lines behind it that are indented or follow directly.
+// list writes a list's items with their continuation lines.
 func (m *markdownPage) list(kind string, item *regexp.Regexp) {
 	m.out.WriteString("<" + kind + ">\n")
 	for m.at < len(m.lines) {
@@ -144,7 +144,7 @@ func (m *markdownPage) continuation() (lines []string) {
 	return lines
 }
 
-// table writes rows; the second one says where the head ends.
+// table writes a table. A separator in the second row makes the first row a header.
 func (m *markdownPage) table() {
 	m.out.WriteString(`<div class="scroll" tabindex="0"><table>` + "\n")
 	head := m.at+1 < len(m.lines) && strings.HasPrefix(m.lines[m.at+1], "|--") || m.at+1 < len(m.lines) && strings.HasPrefix(m.lines[m.at+1], "| --")
@@ -157,13 +157,13 @@ func (m *markdownPage) table() {
 		for _, text := range cells(m.lines[m.at]) {
 			kind := cell
 			if text == "" {
-				kind = "td" // a heading that says nothing is none
+				kind = "td" // an empty cell is not a header
 			}
 			m.out.WriteString("<" + kind + ">" + m.inline(text) + "</" + kind + ">")
 		}
 		m.out.WriteString("</tr>" + end + "\n")
 		if first && head {
-			m.at++ // the line under the head
+			m.at++ // skip the separator row
 		}
 		first = false
 	}

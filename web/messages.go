@@ -12,13 +12,14 @@ import (
 	"trivet/storage"
 )
 
-// Phrase is a text of the catalogue with what is filled in: for what is found out before it is known who reads it.
+// Phrase is a catalogue key with its arguments. It lets code build a text before the reader's
+// language is known.
 type Phrase struct {
-	Key  string   `json:"key,omitempty"` // empty: a text that is the same in all languages, in Args
+	Key  string   `json:"key,omitempty"` // empty: Args holds an untranslated text
 	Args []string `json:"args,omitempty"`
 }
 
-// NewPhrase fills in a text of the catalogue. Its verbs are all %s.
+// NewPhrase returns the phrase for key and args. The catalogue text may use only %s verbs.
 func NewPhrase(key string, args ...any) Phrase {
 	p := Phrase{Key: key}
 	for _, a := range args {
@@ -30,10 +31,10 @@ func NewPhrase(key string, args ...any) Phrase {
 	return p
 }
 
-// Verbatim is what others say, or a name.
+// Verbatim returns a phrase that is not translated, such as a name or a remote server's reply.
 func Verbatim(text string) Phrase { return Phrase{Args: []string{text}} }
 
-// String is the text in English.
+// String returns the text in English.
 func (p Phrase) String() string { return p.in(english) }
 
 // Error lets a phrase be the cause of an error.
@@ -50,7 +51,8 @@ func (p Phrase) in(language string) string {
 	return translate(language, p.Key, args...)
 }
 
-// Say is a phrase in the language of whoever visits. It stands alone on a page, so it begins like a sentence, unless a name does.
+// Say translates p into the visitor's language. It capitalises the first letter, unless the text is
+// verbatim or begins with an argument.
 func (v *Visit) Say(p Phrase) string {
 	text := p.in(v.Language)
 	if strings.HasPrefix(translate(v.Language, p.Key), "%") || p.Key == "" {
@@ -60,13 +62,14 @@ func (v *Visit) Say(p Phrase) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
-// Refusal is an error with a text of the catalogue, for [Visit.Wrong].
+// Refusal returns an error with a catalogue text, which [Visit.Wrong] translates.
 func Refusal(kind storage.Kind, key string, args ...any) error {
 	return &storage.Error{Kind: kind, Err: NewPhrase(key, args...)}
 }
 
-// Wrong is why something was refused, in the language of whoever visits: the [Phrase] in an error. Nodes word the others in English; who reads another
-// language is told of which kind they are, and more is what the node says.
+// Wrong returns the text of err in the visitor's language. An error that wraps a [Phrase] is
+// translated. Other errors exist only in English: for another language, said is a generic text for
+// the error's kind and more is the English text.
 func (v *Visit) Wrong(err error) (said, more string) {
 	var words Phrase
 	switch {
@@ -78,13 +81,14 @@ func (v *Visit) Wrong(err error) (said, more string) {
 	return v.T("wrong." + cmp.Or(kinds[storage.KindOf(err)].word, "internal")), err.Error()
 }
 
-// Reason is why a message counts as wanted or not, in the language of whoever visits. name is that of a reason in a verdict;
-// text is what was written down with it, in English and with the details, or empty. more is that, where said leaves it out.
+// Reason describes a reason of a spam verdict in the visitor's language. name identifies the
+// reason, and text is its recorded English text with details, or empty. If said is a generic
+// translation, more repeats text.
 func (v *Visit) Reason(name, text string) (said, more string) {
 	if text != "" && v.Language == english {
 		return text, ""
 	}
-	kind, _, _ := strings.Cut(name, ".") // list.ZONE has one text for all
+	kind, _, _ := strings.Cut(name, ".") // every list.ZONE shares one text
 	for _, key := range []string{"reason." + name, "reason." + kind} {
 		if _, known := catalogues()[english].texts[key]; known {
 			return translate(v.Language, key), text

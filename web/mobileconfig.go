@@ -11,16 +11,16 @@ import (
 	"strings"
 )
 
-// mobileConfigPath gives Apple's clients a profile for the address in the query.
+// mobileConfigPath serves an Apple configuration profile for the address in the query.
 const mobileConfigPath = "/apple.mobileconfig"
 
-// serveMobileConfig answers with an unsigned profile: the client says so when it
-// asks its user, and the connection says whom it is from.
+// serveMobileConfig serves an unsigned profile. The device warns that it is unsigned, and TLS
+// authenticates its origin.
 func (d *discovery) serveMobileConfig(w http.ResponseWriter, r *http.Request) {
 	address := r.URL.Query().Get("email")
 	domain, ok := domainOfAddress(address)
 	if !ok {
-		answer(w, http.StatusBadRequest, "email is no address; ask for "+mobileConfigPath+"?email=YOU@DOMAIN")
+		answer(w, http.StatusBadRequest, "email is not a valid address; request "+mobileConfigPath+"?email=YOU@DOMAIN")
 		return
 	}
 	services, ok := d.services(w, r, domain)
@@ -41,10 +41,10 @@ type entry struct {
 	value any
 }
 
-// mobileConfig is a configuration profile with one mail account
+// mobileConfig returns a configuration profile with one mail account
 // (https://developer.apple.com/documentation/devicemanagement/mail).
 func mobileConfig(address string, s Services) []byte {
-	// Where TLS does not begin at once, Apple's clients do STARTTLS by themselves.
+	// On a port without implicit TLS, Apple's clients use STARTTLS automatically.
 	in, out := cmp.Or(s.IMAPS, s.IMAP), cmp.Or(s.Submissions, s.Submission)
 	account := []entry{
 		{"PayloadType", "com.apple.mail.managed"}, {"PayloadVersion", 1}, {"PayloadIdentifier", "mail.trivet." + s.Domain + ".account"},
@@ -70,7 +70,7 @@ func mobileConfig(address string, s Services) []byte {
 	return b.Bytes()
 }
 
-// davPayloads are the accounts for calendars and for contacts.
+// davPayloads returns the profile's CalDAV and CardDAV accounts.
 func davPayloads(address string, s Services) (all [][]entry) {
 	if s.DAV == 0 {
 		return nil
@@ -96,7 +96,7 @@ func writeDict(b *bytes.Buffer, entries []entry) {
 		switch value := e.value.(type) {
 		case string:
 			b.WriteString("<string>")
-			_ = xml.EscapeText(b, []byte(value)) // a buffer takes all
+			_ = xml.EscapeText(b, []byte(value)) // writing to a buffer cannot fail
 			b.WriteString("</string>\n")
 		case int:
 			fmt.Fprintf(b, "<integer>%d</integer>\n", value)
@@ -113,7 +113,8 @@ func writeDict(b *bytes.Buffer, entries []entry) {
 	b.WriteString("</dict>\n")
 }
 
-// stableUUID is the same for the same address, so that a profile replaces the one before (RFC 9562 section 5.8).
+// stableUUID derives a UUID from kind and address, so that a new profile replaces the previous one
+// (RFC 9562 section 5.8).
 func stableUUID(kind, address string) string {
 	sum := sha256.Sum256([]byte(kind + " " + address))
 	sum[6] = sum[6]&0x0f | 0x80

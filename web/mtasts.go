@@ -15,17 +15,18 @@ const (
 	STSTesting = "testing" // deliver, and report
 )
 
-// stsAge is how long senders keep a policy: weeks, as RFC 8461 section 3.2
-// advises, when it is enforced; a day while it is tried out.
+// stsAge is how long senders cache a policy: two weeks when enforced, as RFC 8461 section 3.2
+// advises, and one day in testing mode.
 var stsAge = map[string]time.Duration{STSEnforce: 14 * 24 * time.Hour, STSTesting: 24 * time.Hour}
 
-// STSPolicy says over which hosts mail of a domain has to come (RFC 8461).
+// STSPolicy is an MTA-STS policy, which lists the hosts that may receive a domain's mail (RFC
+// 8461).
 type STSPolicy struct {
-	Mode string   // one of the constants
+	Mode string   // STSEnforce or STSTesting
 	MX   []string // host names, without final dots
 }
 
-// String is the policy as it is served (section 3.2).
+// String returns the text of the policy file (RFC 8461 section 3.2).
 func (p STSPolicy) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "version: STSv1\r\nmode: %s\r\n", p.Mode)
@@ -36,16 +37,16 @@ func (p STSPolicy) String() string {
 	return b.String()
 }
 
-// ID is what the record at _mta-sts has: another one for another policy (section 3.1).
+// ID returns the id for the _mta-sts TXT record. It changes with the policy (RFC 8461 section 3.1).
 func (p STSPolicy) ID() string {
 	sum := sha256.Sum256([]byte(p.String()))
 	return hex.EncodeToString(sum[:8])
 }
 
-// stsPrefix is in front of a domain in the name of the host that serves its policy.
+// stsPrefix precedes the domain in the name of the MTA-STS policy host.
 const stsPrefix = "mta-sts."
 
-// serveSTS serves the policy of the domain that the request's host is for.
+// serveSTS serves the MTA-STS policy of the domain named by the request's host.
 func (d *discovery) serveSTS(w http.ResponseWriter, r *http.Request) {
 	domain, ok := strings.CutPrefix(d.hostOf(r), stsPrefix)
 	if !ok {

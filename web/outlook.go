@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// maxAutodiscoverBody bounds a request of Outlook, in octets; real ones have some hundred.
+// maxAutodiscoverBody limits an autodiscover request, in bytes. Real ones have a few hundred.
 const maxAutodiscoverBody = 16 << 10
 
 // The schemas of Outlook's autodiscover (MS-OXDSCLI section 2.2.4).
@@ -49,7 +49,7 @@ type outlookProtocol struct {
 	DomainNeeded string `xml:"DomainRequired"`
 	SPA          string `xml:"SPA"`
 	SSL          string `xml:"SSL"`
-	Encryption   string `xml:"Encryption"` // SSL or TLS, which is STARTTLS
+	Encryption   string `xml:"Encryption"` // SSL for implicit TLS, TLS for STARTTLS
 	AuthRequired string `xml:"AuthRequired"`
 }
 
@@ -90,7 +90,7 @@ func (d *discovery) serveAutodiscover(w http.ResponseWriter, r *http.Request) {
 		Account: &outlookAccount{Type: "email", Action: "settings", Protocols: protocols}}})
 }
 
-// outlookProtocols has one entry of a type: Outlook takes the first.
+// outlookProtocols returns at most one entry for a protocol, because Outlook uses only the first.
 func outlookProtocols(kind, login, host string, implicit, starttls int) []outlookProtocol {
 	p := outlookProtocol{Type: kind, Server: host, Port: implicit, LoginName: login, DomainNeeded: "off", SPA: "off", SSL: "on", Encryption: "SSL", AuthRequired: "on"}
 	switch {
@@ -108,7 +108,7 @@ func answerOutlookError(w http.ResponseWriter, code int, message string) {
 		Error: &outlookError{Time: time.Now().UTC().Format("15:04:05.0000000"), ID: "0", Code: code, Message: message}}})
 }
 
-// serveAutodiscoverJSON answers autodiscover v2, which only says where v1 is.
+// serveAutodiscoverJSON answers autodiscover v2 with the URL of v1.
 func (d *discovery) serveAutodiscoverJSON(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	address := r.PathValue("address")

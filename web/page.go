@@ -24,10 +24,10 @@ var ownTemplates embed.FS
 //go:embed assets
 var ownAssets embed.FS
 
-// layoutName is the template that every page begins with.
+// layoutName names the root template of every page.
 const layoutName = "layout.html"
 
-// pages are the shell's own.
+// pages holds the shell's own templates.
 type pages struct {
 	login, account, manual, problem, second, security, enrol, shown *template.Template
 }
@@ -40,23 +40,22 @@ func (s *Shell) ownPages() pages {
 		second: own("second"), security: own("security"), enrol: own("enrol"), shown: own("shown")}
 }
 
-// View is a page to be shown.
+// View describes a page to render.
 type View struct {
 	Title  string // a key of the catalogue, or a text
 	Page   *template.Template
 	Data   any
 	Status int  // 0: 200
-	Narrow bool // a form or a text: not over the whole width
-	// App: the page is an application that fills the window. Its template defines
-	// "app", with the <main id="content"> and what is in it, instead of "content";
-	// its side bar has the id "side" and the attribute popover.
+	Narrow bool // limit the width, for a form or a text
+	// App makes the page fill the window. Its template then defines "app", including <main
+	// id="content">, instead of "content". Its sidebar has the id "side" and the popover attribute.
 	App     bool
-	Styles  []string // further style sheets, by the names of their assets
-	Modules []string // scripts, by the names of their assets
+	Styles  []string // asset names of additional style sheets
+	Modules []string // asset names of scripts
 }
 
-// sight is what templates see: .Visit, .Data, and the methods.
-type sight struct {
+// pageContext is the value that page templates are executed with.
+type pageContext struct {
 	*Visit
 	Data  any
 	View  View
@@ -65,18 +64,18 @@ type sight struct {
 	shell *Shell
 }
 
-// Title is that of the page.
-func (s sight) Title() string { return s.T(s.View.Title) }
+// Title returns the page's translated title.
+func (s pageContext) Title() string { return s.T(s.View.Title) }
 
-// With is the same for a template that shows a piece of the data.
-func (s sight) With(data any) sight {
+// With returns a copy with different Data, for a nested template.
+func (s pageContext) With(data any) pageContext {
 	s.Data = data
 	return s
 }
 
-// Nav links to the rooms that whoever visits may see. A loop of the template would cost every page
-// dozens of calls by reflection.
-func (s sight) Nav() template.HTML {
+// Nav returns the links to the sections that the visitor may see. It is written in Go because a
+// template loop would cost every page dozens of reflective calls.
+func (s pageContext) Nav() template.HTML {
 	var b strings.Builder
 	for _, item := range *s.shell.nav.Load() {
 		if !item.leads(s.Visit) {
@@ -91,15 +90,15 @@ func (s sight) Nav() template.HTML {
 	return template.HTML(b.String())
 }
 
-// Current reports whether a page is in a room.
-func (s sight) Current(path string) bool {
+// Current reports whether the page being rendered is at or below path.
+func (s pageContext) Current(path string) bool {
 	return s.Path == path || strings.HasPrefix(s.Path, path+"/")
 }
 
-// Render shows a page.
+// Render executes the view's template inside the layout and writes the response.
 func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view View) error {
 	var b bytes.Buffer
-	seen := sight{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, url: r.URL, shell: s}
+	seen := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, url: r.URL, shell: s}
 	page, err := s.localized.page(view.Page, v.Language)
 	if err != nil {
 		return err
@@ -113,17 +112,17 @@ func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view Vi
 	return nil
 }
 
-// minZipped is the shortest page that is compressed, in octets.
+// minZipped is the size of the smallest page that is compressed, in bytes.
 const minZipped = 1400
 
-// pageZippers compress pages: quickly, for each is made once and sent once.
+// pageZippers pools gzip writers at the fastest level, since each page is sent only once.
 var pageZippers = sync.Pool{New: func() any {
 	w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // the level is valid
 	return w
 }}
 
-// sendPage sends a page, compressed if the browser takes that. No page has a secret that who sees its length could guess: forms are told from
-// those of other sites by what the browser says, not by a token.
+// sendPage writes a page, compressed if the browser accepts gzip. Pages have no CSRF token that
+// their compressed length could reveal: cross-origin forms are detected by request headers.
 func sendPage(w http.ResponseWriter, r *http.Request, page []byte, status int) {
 	if status == 0 {
 		status = http.StatusOK
@@ -142,14 +141,14 @@ func sendPage(w http.ResponseWriter, r *http.Request, page []byte, status int) {
 	_ = z.Close()
 }
 
-// problem is a page that says why there is no other.
+// problem holds the data of an error page.
 type problem struct {
 	Text   string
 	Detail string
-	Node   string // what the node says, in English
+	Node   string // the original error, in English
 }
 
-// kinds are what storage's errors are to a page: its status, and the text "wrong.WORD".
+// kinds maps each kind of storage error to an HTTP status and to the catalogue key "wrong.WORD".
 var kinds = map[storage.Kind]struct {
 	status int
 	word   string
@@ -162,14 +161,14 @@ var kinds = map[storage.Kind]struct {
 	storage.KindLimited: {http.StatusTooManyRequests, "limited"},
 }
 
-// texts are what is said of a status.
+// texts maps an HTTP status to the catalogue key of its explanation.
 var texts = map[int]string{
 	http.StatusNotFound: "problem.not-found", http.StatusForbidden: "problem.forbidden", http.StatusUnauthorized: "problem.logged-out",
 	http.StatusServiceUnavailable: "problem.unavailable", http.StatusRequestEntityTooLarge: "problem.too-large",
 	http.StatusInternalServerError: "problem.internal",
 }
 
-// StatusOf is the status of a page that shows an error beside what it is about.
+// StatusOf returns the HTTP status for err, for a page that shows the error beside its form.
 func StatusOf(err error) int {
 	var typed *storage.Error
 	if errors.As(err, &typed) && kinds[typed.Kind].status != 0 {
@@ -178,7 +177,7 @@ func StatusOf(err error) int {
 	return http.StatusInternalServerError
 }
 
-// fail shows why there is no page. What is not the visitor's doing is logged, and not shown.
+// fail renders an error page. Internal errors are logged and their details are not shown.
 func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error) {
 	if v == nil {
 		v = &Visit{Language: languageOf(""), Zone: time.Local}
@@ -205,10 +204,10 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 	}
 	p.Text = v.T(cmp.Or(texts[status], "problem.refused"))
 	if texts[status] != "" && p.Node != "" {
-		p.Detail = "" // the kind is in the text
+		p.Detail = "" // Text already describes the kind
 	}
 	if err := s.Render(w, r, v, View{Title: "problem.title", Page: s.pages.problem, Data: p, Status: status, Narrow: true}); err != nil {
-		s.log.Error("the page of an error failed", "error", err)
+		s.log.Error("cannot render the error page", "error", err)
 		answer(w, http.StatusInternalServerError, "internal error")
 	}
 }

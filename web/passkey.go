@@ -15,10 +15,10 @@ import (
 	"trivet/storage"
 )
 
-// relying is this server as passkeys know it: by the name in the browser's address bar (WebAuthn section 4, relying party
-// identifier). That is the client's word, so only the node's own name is taken, and "localhost" of this very machine.
-// nil: there are no passkeys under the name that was asked for.
-func (s *Shell) relying(r *http.Request) (*webauthn.WebAuthn, error) {
+// relyingParty returns the WebAuthn relying party for the request's host (WebAuthn section 4). The
+// client controls that name, so only the node's own name is accepted, or "localhost" from a
+// loopback address. For any other name it returns nil.
+func (s *Shell) relyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
 	name, scheme := hostname(r.Host), "https"
 	if r.TLS == nil {
 		scheme = "http"
@@ -31,7 +31,7 @@ func (s *Shell) relying(r *http.Request) (*webauthn.WebAuthn, error) {
 		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementDiscouraged, UserVerification: protocol.VerificationPreferred}})
 }
 
-// hostname is a host without its port, in lower case.
+// hostname returns host in lower case, without the port.
 func hostname(host string) string {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -39,20 +39,20 @@ func hostname(host string) string {
 	return strings.ToLower(host)
 }
 
-// holder is an account as passkeys know it.
-type holder struct {
+// passkeyUser adapts an account to [webauthn.User].
+type passkeyUser struct {
 	id      int64
 	address string
 	keys    []webauthn.Credential
 }
 
-func (h holder) WebAuthnID() []byte                         { return binary.BigEndian.AppendUint64(nil, uint64(h.id)) }
-func (h holder) WebAuthnName() string                       { return h.address }
-func (h holder) WebAuthnDisplayName() string                { return h.address }
-func (h holder) WebAuthnCredentials() []webauthn.Credential { return h.keys }
+func (h passkeyUser) WebAuthnID() []byte                         { return binary.BigEndian.AppendUint64(nil, uint64(h.id)) }
+func (h passkeyUser) WebAuthnName() string                       { return h.address }
+func (h passkeyUser) WebAuthnDisplayName() string                { return h.address }
+func (h passkeyUser) WebAuthnCredentials() []webauthn.Credential { return h.keys }
 
-func holderOf(id int64, address string, have storage.SecondFactor) (holder, error) {
-	h := holder{id: id, address: address}
+func newPasskeyUser(id int64, address string, have storage.SecondFactor) (passkeyUser, error) {
+	h := passkeyUser{id: id, address: address}
 	for _, f := range have.Factors {
 		if f.Kind != storage.FactorPasskey {
 			continue
@@ -67,66 +67,69 @@ func holderOf(id int64, address string, have storage.SecondFactor) (holder, erro
 	return h, nil
 }
 
-// asked is what a browser is asked of a passkey, and what is needed to judge the answer.
-type asked struct {
-	Name    string               `json:"name,omitempty"` // of a passkey that is being made
+// passkeyChallenge holds the WebAuthn options for the browser and the session data that verifies
+// its response.
+type passkeyChallenge struct {
+	Name    string               `json:"name,omitempty"` // of a passkey being registered
 	Options json.RawMessage      `json:"options"`
 	Session webauthn.SessionData `json:"session"`
 }
 
-// askedOf is what a browser is to be asked; empty: nothing.
-func askedOf(data []byte) string {
-	var a asked
+// challengeOptions returns the WebAuthn options of an encoded challenge, or "" if there are none.
+func challengeOptions(data []byte) string {
+	var a passkeyChallenge
 	if len(data) == 0 || json.Unmarshal(data, &a) != nil {
 		return ""
 	}
 	return string(a.Options)
 }
 
-// askPasskey prepares the question for an account's passkeys; nothing: it has none that work here.
+// askPasskey returns an encoded login challenge, or nil if the account has no passkey that works
+// under this host name.
 func (s *Shell) askPasskey(r *http.Request, who auth.Identity, have storage.SecondFactor) ([]byte, error) {
-	h, err := holderOf(who.AccountID, who.Address, have)
+	h, err := newPasskeyUser(who.AccountID, who.Address, have)
 	if err != nil || len(h.keys) == 0 {
 		return nil, err
 	}
-	relying, err := s.relying(r)
-	if err != nil || relying == nil {
+	relyingParty, err := s.relyingParty(r)
+	if err != nil || relyingParty == nil {
 		return nil, err
 	}
-	question, session, err := relying.BeginLogin(h)
+	question, session, err := relyingParty.BeginLogin(h)
 	if err != nil {
 		return nil, err
 	}
-	return marshalAsked("", question.Response, *session)
+	return marshalChallenge("", question.Response, *session)
 }
 
-func marshalAsked(name string, question any, session webauthn.SessionData) ([]byte, error) {
+func marshalChallenge(name string, question any, session webauthn.SessionData) ([]byte, error) {
 	options, err := json.Marshal(question)
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(asked{Name: name, Options: options, Session: session})
+	return json.Marshal(passkeyChallenge{Name: name, Options: options, Session: session})
 }
 
-// passkeyGood reports whether a passkey of the account signed what it was asked, and says which.
-func (s *Shell) passkeyGood(r *http.Request, who auth.Identity, have storage.SecondFactor, data []byte, answer string, use *storage.FactorUse) bool {
-	var question asked
+// verifyPasskey reports whether one of the account's passkeys signed the challenge, and records
+// that passkey in use.
+func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.SecondFactor, data []byte, answer string, use *storage.FactorUse) bool {
+	var question passkeyChallenge
 	if json.Unmarshal(data, &question) != nil {
 		return false
 	}
-	relying, err := s.relying(r)
-	if err != nil || relying == nil {
+	relyingParty, err := s.relyingParty(r)
+	if err != nil || relyingParty == nil {
 		return false
 	}
 	parsed, err := protocol.ParseCredentialRequestResponseBytes([]byte(answer))
 	if err != nil {
 		return false
 	}
-	h, err := holderOf(who.AccountID, who.Address, have)
+	h, err := newPasskeyUser(who.AccountID, who.Address, have)
 	if err != nil {
 		return false
 	}
-	key, err := relying.ValidateLogin(h, question.Session, parsed)
+	key, err := relyingParty.ValidateLogin(h, question.Session, parsed)
 	if err != nil || key.Authenticator.CloneWarning {
 		return false
 	}

@@ -12,9 +12,9 @@ import (
 
 const pushPath = "/account/notifications"
 
-// Pusher keeps the browsers that want notifications.
+// Pusher stores the Web Push subscriptions of browsers.
 type Pusher interface {
-	// PublicKey is what browsers subscribe with, in base64url.
+	// PublicKey returns the key that browsers subscribe with, in base64url.
 	PublicKey(ctx context.Context) (string, error)
 	Subscriptions(ctx context.Context, account int64) ([]storage.PushSubscription, error)
 	Subscribe(ctx context.Context, s storage.PushSubscription) error
@@ -37,7 +37,7 @@ func (s *Shell) MountPush(pusher Pusher) error {
 	return nil
 }
 
-// endpoint is that of the visitor's browser; empty: it has not subscribed.
+// endpoint returns the push endpoint of the visitor's browser, or "" if it has not subscribed.
 func (p pushPages) endpoint(ctx context.Context, v *Visit) (string, error) {
 	all, err := p.pusher.Subscriptions(ctx, v.Account.ID)
 	for _, s := range all {

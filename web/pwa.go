@@ -6,8 +6,8 @@ import (
 	"net/http"
 )
 
-// accountHeader names the account that a response is for. By it the service worker and the outbox
-// keep one account's data from the next that uses the browser.
+// accountHeader names the account that a response belongs to. The service worker and the outbox use
+// it to keep one account's data from the browser's next user.
 const accountHeader = "Trivet-Account"
 
 func (s *Shell) mountWebApp() {
@@ -45,8 +45,8 @@ func (s *Shell) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error
 	})
 }
 
-// worker is the service worker, whose address must not change. It names the asset with its code,
-// so that browsers notice a new release.
+// worker serves the service worker, whose URL must not change. It imports its code from a hashed
+// asset, so that browsers notice a new release.
 func (s *Shell) worker(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
 	code, err := s.assets.url("worker.js")
 	if err == nil {
@@ -56,7 +56,7 @@ func (s *Shell) worker(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
 	return err
 }
 
-// offline is what the service worker shows in place of a page that it does not have.
+// offline renders the page that the service worker shows in place of an uncached page.
 func (s *Shell) offline(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return s.Render(w, r, v, View{Title: "offline.title", Page: s.pages.problem,
 		Data: problem{Text: v.T("offline.title"), Detail: v.T("offline.page")}, Narrow: true})

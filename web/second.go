@@ -19,16 +19,17 @@ import (
 )
 
 const (
-	// secondLife is how long somebody whose password was right may take to show the second factor.
+	// secondLife is the time allowed between the password and the second factor.
 	secondLife = 10 * time.Minute
-	// totpStep is how long a code is shown, and totpSkew how many steps a clock may be off (RFC 6238 section 5.2).
+	// totpStep is the lifetime of a code in seconds, and totpSkew the tolerated clock error in
+	// steps (RFC 6238 section 5.2).
 	totpStep = 30
 	totpSkew = 1
-	// maxAnswerBody bounds a form with what a passkey answers, in octets.
+	// maxAnswerBody limits a form that carries a passkey response, in bytes.
 	maxAnswerBody = 64 << 10
 )
 
-// The cookies of those who are asked for the second factor; see sessionCookie.
+// The cookies of a login that awaits its second factor; see sessionCookie.
 const (
 	secondCookie      = "__Host-trivet-second"
 	plainSecondCookie = "trivet-second"
@@ -41,13 +42,14 @@ func secondCookieName(r *http.Request) string {
 	return plainSecondCookie
 }
 
-// mountSecond adds the second page of logging in.
+// mountSecond mounts the login page that asks for the second factor.
 func (s *Shell) mountSecond() {
 	s.Mount("GET /login/second", Access{}, s.showSecond)
 	s.Mount("POST /login/second", Access{Body: maxAnswerBody}, s.second)
 }
 
-// enter goes on when a password was right: to the second factor, if there is one, else in.
+// enter continues a login after the first factor. It redirects to the second factor if the account
+// has one, and otherwise starts a session.
 func (s *Shell) enter(w http.ResponseWriter, r *http.Request, who auth.Identity, next string) error {
 	have, err := s.store.SecondFactor(r.Context(), who.AccountID)
 	if err != nil {
@@ -76,16 +78,16 @@ func (s *Shell) enter(w http.ResponseWriter, r *http.Request, who auth.Identity,
 	return nil
 }
 
-// secondPage is what the page shows that asks for the second factor.
+// secondPage holds the data of the page that asks for the second factor.
 type secondPage struct {
 	Next    string
-	Code    bool   // there is something that shows codes, or there are recovery codes
-	Passkey string // what the browser is asked; empty: there is none that works here
+	Code    bool   // the account has TOTP or recovery codes
+	Passkey string // WebAuthn options; empty if no passkey works under this host name
 	Problem string
 	Seconds int
 }
 
-// pendingLogin is the login that a browser is in the middle of. KindNotFound: none.
+// pendingLogin returns the browser's unfinished login. It fails with KindNotFound if there is none.
 func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Identity, err error) {
 	over := &storage.Error{Op: "log in", Kind: storage.KindNotFound}
 	c, err := r.Cookie(secondCookieName(r))
@@ -115,7 +117,8 @@ func (s *Shell) showSecond(w http.ResponseWriter, r *http.Request, v *Visit) err
 	return s.renderSecond(w, r, v, page, pending, http.StatusOK)
 }
 
-// again sends somebody to begin with the password whose login is over.
+// again redirects to the password form if err says that the pending login has expired. It returns
+// any other error.
 func (s *Shell) again(w http.ResponseWriter, r *http.Request, next string, err error) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
@@ -130,11 +133,11 @@ func (s *Shell) renderSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 		return err
 	}
 	page.Code = len(have.Codes) > 0 || slices.ContainsFunc(have.Factors, func(f storage.Factor) bool { return f.Kind == storage.FactorTOTP })
-	page.Passkey = askedOf(pending.Data)
+	page.Passkey = challengeOptions(pending.Data)
 	return s.Render(w, r, v, View{Title: "second.title", Page: s.pages.second, Data: page, Narrow: true, Status: status, Modules: []string{"passkey.js"}})
 }
 
-// second checks what somebody shows whose password was right.
+// second verifies the second factor of a pending login and starts the session.
 func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := secondPage{Next: localPath(r.PostFormValue("next"))}
 	pending, who, err := s.pendingLogin(r)
@@ -148,9 +151,9 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	use := storage.FactorUse{Account: who.AccountID, Login: pending.Hash}
 	err = s.guess(r, who, func() bool {
 		if answer := r.PostFormValue("passkey"); answer != "" {
-			return s.passkeyGood(r, who, have, pending.Data, answer, &use)
+			return s.verifyPasskey(r, who, have, pending.Data, answer, &use)
 		}
-		return codeGood(have, r.PostFormValue("code"), s.now(), &use)
+		return verifyCode(have, r.PostFormValue("code"), s.now(), &use)
 	})
 	if err == nil {
 		err = s.store.UseFactor(r.Context(), use)
@@ -194,14 +197,15 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	return s.renderSecond(w, r, v, page, pending, status)
 }
 
-// codeGood reports whether a code is one that an account's factors show now, or one of its recovery codes, and says which.
-func codeGood(have storage.SecondFactor, code string, now time.Time, use *storage.FactorUse) bool {
+// verifyCode reports whether code is a current TOTP code or a recovery code of the account, and
+// records the match in use.
+func verifyCode(have storage.SecondFactor, code string, now time.Time, use *storage.FactorUse) bool {
 	code = plainCode(code)
 	for _, f := range have.Factors {
 		if f.Kind != storage.FactorTOTP {
 			continue
 		}
-		if step, ok := totpGood(string(f.Secret), code, now); ok {
+		if step, ok := verifyTOTP(string(f.Secret), code, now); ok {
 			use.Factor, use.Counter = f.ID, step
 			return true
 		}
@@ -210,8 +214,8 @@ func codeGood(have storage.SecondFactor, code string, now time.Time, use *storag
 	return slices.Contains(have.Codes, use.Code)
 }
 
-// totpGood finds the step of time that a code is of, among those that a clock may be off.
-func totpGood(secret, code string, now time.Time) (step int64, ok bool) {
+// verifyTOTP returns the time step for which code is valid, within the tolerated clock error.
+func verifyTOTP(secret, code string, now time.Time) (step int64, ok bool) {
 	for off := int64(-totpSkew); off <= totpSkew; off++ {
 		at := now.Unix()/totpStep + off
 		want, err := hotp.GenerateCodeCustom(secret, uint64(at), hotp.ValidateOpts{Digits: otp.DigitsSix, Algorithm: otp.AlgorithmSHA1})
@@ -222,12 +226,12 @@ func totpGood(secret, code string, now time.Time) (step int64, ok bool) {
 	return step, ok
 }
 
-// plainCode is a code as it was typed, without what only makes it easier to read.
+// plainCode lower-cases a typed code and removes spaces and hyphens.
 func plainCode(code string) string {
 	return strings.ToLower(strings.NewReplacer(" ", "", "-", "").Replace(code))
 }
 
-// newCodes makes recovery codes up, and what is stored of them.
+// newCodes generates recovery codes and the hashes to store.
 func newCodes() (codes []string, hashes [][sha256.Size]byte) {
 	for range storage.MaxRecoveryCodes {
 		code := auth.NewPassword()

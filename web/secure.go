@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// policy is the Content-Security-Policy of every page: nothing but what comes
-// from here as a file, nothing inline, nobody may put it into a frame.
+// policy is the Content-Security-Policy of every page. It allows only files from this origin, and
+// forbids inline content and framing.
 const policy = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; font-src 'self'; connect-src 'self'; " +
 	"manifest-src 'self'; form-action 'self'; frame-src 'self'; frame-ancestors 'none'; base-uri 'none'"
 
-// stsSeconds is how long a browser remembers to come over TLS: half a year.
+// stsSeconds is the max-age of Strict-Transport-Security: half a year.
 const stsSeconds = "15552000"
 
-// secureHeaders are those of every page. A handler may tighten the policy.
+// secureHeaders sets the security headers of every page. A handler may tighten the policy.
 func secureHeaders(h http.Header, tls bool) {
 	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -30,10 +30,9 @@ func secureHeaders(h http.Header, tls bool) {
 	}
 }
 
-// elsewhere sends whoever comes without TLS from another machine to where there
-// is TLS, and reports whether it did. The Host field is not taken over: it is the
-// client's word.
-func (s *Shell) elsewhere(w http.ResponseWriter, r *http.Request) bool {
+// requireTLS redirects or refuses a plaintext request from another machine, and reports whether it
+// did. The redirect does not use the Host field, which the client controls.
+func (s *Shell) requireTLS(w http.ResponseWriter, r *http.Request) bool {
 	if secure(r) {
 		return false
 	}
@@ -46,12 +45,12 @@ func (s *Shell) elsewhere(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// secure reports whether nobody can read along: TLS, or a client of this machine.
+// secure reports whether the request came over TLS or from a loopback address.
 func secure(r *http.Request) bool {
 	return r.TLS != nil || remoteIP(r).IsLoopback()
 }
 
-// remoteIP is the zero value for what is no address.
+// remoteIP returns the client's IP address, or the zero value if it cannot be parsed.
 func remoteIP(r *http.Request) netip.Addr {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -68,18 +67,18 @@ func remoteAddr(r *http.Request) net.Addr {
 	return net.TCPAddrFromAddrPort(from)
 }
 
-// loginURL leads to the login page and from there back to u.
+// loginURL returns the URL of the login page, which then redirects to u.
 func loginURL(u *url.URL) string {
 	return "/login?next=" + url.QueryEscape(u.RequestURI())
 }
 
-// loginPath leads to the login page and from there to a path of this server.
+// loginPath returns the URL of the login page, which then redirects to the local path next.
 func loginPath(next string) string { return "/login?next=" + url.QueryEscape(next) }
 
-// secondURL leads to the page that asks for the second factor.
+// secondURL returns the URL of the page that asks for the second factor.
 func secondURL(next string) string { return "/login/second?next=" + url.QueryEscape(next) }
 
-// localPath is target if it is a path of this server, else "/".
+// localPath returns target if it is a path on this server, otherwise "/".
 func localPath(target string) string {
 	u, err := url.Parse(target)
 	if err != nil || u.Scheme != "" || u.Host != "" || u.User != nil || !strings.HasPrefix(target, "/") || strings.HasPrefix(target, "//") ||

@@ -20,12 +20,13 @@ import (
 )
 
 const (
-	// enrolLife is how long somebody may take to show that what they added works.
+	// enrolLife is the time allowed to prove that a new second factor works.
 	enrolLife = 15 * time.Minute
 	qrSize    = 320 // pixels
 )
 
-// mountSecurity adds the pages of the second factor. Each change asks for the password, so that a browser left open is not enough.
+// mountSecurity mounts the pages that manage second factors. Each change requires the password, so
+// that a browser left open is not enough.
 func (s *Shell) mountSecurity() {
 	user := Access{Role: User, Body: maxLoginBody}
 	s.Mount("GET /account/security", user, s.showSecurity)
@@ -41,19 +42,20 @@ func (s *Shell) mountSecurity() {
 	s.Mount("POST /account/security/choice", user, s.choosePassword)
 }
 
-// securityPage is what /account/security shows.
+// securityPage holds the data of /account/security.
 type securityPage struct {
 	storage.SecondFactor
-	Passkeys bool // they work under the name that was asked for
+	Passkeys bool // passkeys work under the request's host name
 	Host     string
 	Done     string
 	Problem  string
 }
 
-// OptOuts are the services that the choice is about.
+// OptOuts returns the services for which a user may allow the account password despite a second
+// factor.
 func (securityPage) OptOuts() []auth.Service { return auth.OptOuts() }
 
-// Passkey reports whether a factor is one.
+// Passkey reports whether f is a passkey.
 func (securityPage) Passkey(f storage.Factor) bool { return f.Kind == storage.FactorPasskey }
 
 func (s *Shell) showSecurity(w http.ResponseWriter, r *http.Request, v *Visit) error {
@@ -70,18 +72,18 @@ func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	if page.SecondFactor, err = s.store.SecondFactor(r.Context(), v.Account.ID); err != nil {
 		return err
 	}
-	relying, err := s.relying(r)
+	relyingParty, err := s.relyingParty(r)
 	if err != nil {
 		return err
 	}
-	page.Passkeys = relying != nil
+	page.Passkeys = relyingParty != nil
 	if s.host != nil {
 		page.Host = s.host()
 	}
 	return s.Render(w, r, v, View{Title: "security.title", Page: s.pages.security, Data: page, Narrow: true, Status: status})
 }
 
-// confirm checks the password that comes with a change. status 0: it is right.
+// confirm checks the password that accompanies a change. It returns status 0 on success.
 func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) {
 	if r.PostFormValue("current") == "" && s.federated(r.Context(), v) {
 		if s.now().Sub(v.Session.Created) > freshLogin {
@@ -100,7 +102,8 @@ func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) 
 	return http.StatusForbidden, "account.wrong-password"
 }
 
-// confirmed shows the page of the second factor with what is wrong, unless the password is right.
+// confirmed reports whether the request's password is correct. If not, it renders the security page
+// with the error.
 func (s *Shell) confirmed(w http.ResponseWriter, r *http.Request, v *Visit) (bool, error) {
 	status, problem := s.confirm(r, v)
 	if status == 0 {
@@ -109,7 +112,8 @@ func (s *Shell) confirmed(w http.ResponseWriter, r *http.Request, v *Visit) (boo
 	return false, s.renderSecurity(w, r, v, securityPage{Problem: problem}, status)
 }
 
-// refuseSecurity shows what storage says against a change where the visitor can do something about it.
+// refuseSecurity renders the security page with a storage error that the visitor can correct. It
+// returns any other error.
 func (s *Shell) refuseSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	err error) error {
 	problem := map[storage.Kind]string{storage.KindExists: "security.exists", storage.KindInvalid: "security.name-wrong", storage.KindTooLarge: "security.too-many"}[storage.KindOf(err)]
@@ -119,16 +123,16 @@ func (s *Shell) refuseSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	return s.renderSecurity(w, r, v, securityPage{Problem: problem}, http.StatusBadRequest)
 }
 
-// enrolPage is what the page shows on which something new proves that it works.
+// enrolPage holds the data of the page that verifies a new second factor.
 type enrolPage struct {
 	Name    string
-	Secret  string // of TOTP, in groups
-	Link    string // otpauth:
-	Options string // what the browser is asked for a passkey
+	Secret  string // TOTP secret, in groups of four
+	Link    string // otpauth: URL
+	Options string // WebAuthn options for a passkey
 	Problem string
 }
 
-// totpKey makes the key of TOTP, or one of before.
+// totpKey builds the visitor's TOTP key from secret.
 func (s *Shell) totpKey(r *http.Request, v *Visit, secret []byte) (*otp.Key, error) {
 	issuer := hostname(r.Host)
 	if s.host != nil {
@@ -137,13 +141,13 @@ func (s *Shell) totpKey(r *http.Request, v *Visit, secret []byte) (*otp.Key, err
 	return totp.Generate(totp.GenerateOpts{Issuer: issuer, AccountName: v.Account.Address, Secret: secret})
 }
 
-// enrolling is a key of TOTP of which no code was seen yet.
+// enrolling is a TOTP key that has not yet been confirmed with a code.
 type enrolling struct {
 	Name string `json:"name"`
 	Key  []byte `json:"key"`
 }
 
-const totpKeyLength = 20 // octets; RFC 4226 section 4, R6
+const totpKeyLength = 20 // bytes; RFC 4226 section 4, R6
 
 func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
@@ -169,12 +173,12 @@ func factorName(r *http.Request, otherwise string) string {
 	return otherwise
 }
 
-// enrolment is what the session is in the middle of adding.
+// enrolment decodes the session's unfinished enrolment of a second factor.
 func (s *Shell) enrolment(r *http.Request, v *Visit, purpose storage.PendingPurpose,
 	into any) error {
 	pending, err := s.store.Pending(r.Context(), v.secret, purpose)
 	if err == nil && pending.Account != v.Account.ID {
-		err = &storage.Error{Op: "go on", Kind: storage.KindNotFound}
+		err = &storage.Error{Op: "add a second factor", Kind: storage.KindNotFound}
 	}
 	if err != nil {
 		return err
@@ -200,7 +204,8 @@ func (s *Shell) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, pro
 	return s.Render(w, r, v, View{Title: "security.add-app", Page: s.pages.enrol, Data: page, Narrow: true, Status: status})
 }
 
-// expired sends somebody back who took too long.
+// expired redirects to the security page if err says that the enrolment has expired. It returns any
+// other error.
 func (s *Shell) expired(w http.ResponseWriter, r *http.Request, err error) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
@@ -209,7 +214,7 @@ func (s *Shell) expired(w http.ResponseWriter, r *http.Request, err error) error
 	return nil
 }
 
-// otpauth lets a link of an app that shows codes through, which templates know nothing of.
+// otpauth marks an otpauth: URL as safe, since html/template would reject its scheme.
 func otpauth(link string) template.URL {
 	if !strings.HasPrefix(link, "otpauth://") {
 		return ""
@@ -217,7 +222,7 @@ func otpauth(link string) template.URL {
 	return template.URL(link)
 }
 
-// inGroups is a text that is typed from a screen, four characters at a time.
+// inGroups splits s into groups of four characters, for easier typing.
 func inGroups(s string) string {
 	var b strings.Builder
 	for i, r := range s {
@@ -241,7 +246,7 @@ func (s *Shell) totpPicture(w http.ResponseWriter, r *http.Request, v *Visit) er
 	return QR(w, key.URL())
 }
 
-// QR answers with a picture of a text that a phone reads.
+// QR writes a PNG image of a QR code for text.
 func QR(w http.ResponseWriter, text string) error {
 	picture, err := qrcode.Encode(text, qrcode.Medium, qrSize)
 	if err != nil {
@@ -261,15 +266,15 @@ func (s *Shell) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 	if err != nil {
 		return err
 	}
-	step, ok := totpGood(key.Secret(), plainCode(r.PostFormValue("code")), s.now())
+	step, ok := verifyTOTP(key.Secret(), plainCode(r.PostFormValue("code")), s.now())
 	if !ok {
 		return s.renderTOTP(w, r, v, "second.wrong", http.StatusForbidden)
 	}
 	return s.addFactor(w, r, v, storage.Factor{Account: v.Account.ID, Kind: storage.FactorTOTP, Name: e.Name, Secret: []byte(key.Secret()), Counter: step}, storage.PendingTOTP)
 }
 
-// addFactor keeps what has shown that it works. With the first one come recovery codes, and all other browsers are logged out:
-// they never showed it.
+// addFactor stores a verified second factor. For the first one it also generates recovery codes and
+// logs out all other browsers, which never presented the factor.
 func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f storage.Factor,
 	purpose storage.PendingPurpose) error {
 	have, err := s.store.SecondFactor(r.Context(), v.Account.ID)
@@ -296,19 +301,19 @@ func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f st
 	return s.showOnce(w, r, v, shown{Title: "security.added", About: "security.added-about", Codes: codes, Back: "/account/security"})
 }
 
-// note remembers in the journal what somebody changed about how they log in.
+// note records a change to the account's credentials in the journal.
 func (s *Shell) note(r *http.Request, v *Visit, what, subject string) {
 	s.store.Note(storage.JournalEntry{Kind: storage.JournalChange, Account: v.Account.ID, Address: v.Account.Address, Remote: remoteIP(r).String(),
 		Service: what, Outcome: "done", Text: subject})
 }
 
-// shown is a page with what is never shown again.
+// shown holds the data of a page whose secrets are displayed only once.
 type shown struct {
 	Title, About string
 	Codes        []string
 	Secret       string
 	Back         string
-	Apple        bool // with the way to set up Apple's clients
+	Apple        bool // also offer the Apple profile
 }
 
 func (s *Shell) showOnce(w http.ResponseWriter, r *http.Request, v *Visit, page shown) error {
@@ -319,15 +324,15 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
-	relying, err := s.relying(r)
+	relyingParty, err := s.relyingParty(r)
 	if err != nil {
 		return err
 	}
 	have, err := s.store.SecondFactor(r.Context(), v.Account.ID)
-	if err != nil || relying == nil {
+	if err != nil || relyingParty == nil {
 		return errors.Join(err, s.renderSecurity(w, r, v, securityPage{Problem: "security.elsewhere"}, http.StatusBadRequest))
 	}
-	h, err := holderOf(v.Account.ID, v.Account.Address, have)
+	h, err := newPasskeyUser(v.Account.ID, v.Account.Address, have)
 	if err != nil {
 		return err
 	}
@@ -335,11 +340,11 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 	for _, key := range h.keys {
 		excluded = append(excluded, key.Descriptor())
 	}
-	question, session, err := relying.BeginRegistration(h, webauthn.WithExclusions(excluded))
+	question, session, err := relyingParty.BeginRegistration(h, webauthn.WithExclusions(excluded))
 	if err != nil {
 		return err
 	}
-	data, err := marshalAsked(factorName(r, v.T("security.passkey")), question.Response, *session)
+	data, err := marshalChallenge(factorName(r, v.T("security.passkey")), question.Response, *session)
 	if err != nil {
 		return err
 	}
@@ -356,7 +361,7 @@ func (s *Shell) showPasskey(w http.ResponseWriter, r *http.Request, v *Visit) er
 
 func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 	problem string, status int) error {
-	var question asked
+	var question passkeyChallenge
 	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
 		return s.expired(w, r, err)
 	}
@@ -365,23 +370,23 @@ func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 }
 
 func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	var question asked
+	var question passkeyChallenge
 	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
 		return s.expired(w, r, err)
 	}
-	relying, err := s.relying(r)
+	relyingParty, err := s.relyingParty(r)
 	if err != nil {
 		return err
 	}
 	parsed, err := protocol.ParseCredentialCreationResponseBytes([]byte(r.PostFormValue("passkey")))
-	if err != nil || relying == nil {
+	if err != nil || relyingParty == nil {
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
-	key, err := relying.CreateCredential(holder{id: v.Account.ID, address: v.Account.Address}, question.Session, parsed)
+	key, err := relyingParty.CreateCredential(passkeyUser{id: v.Account.ID, address: v.Account.Address}, question.Session, parsed)
 	if err != nil {
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
-	key.Attestation = webauthn.CredentialAttestation{} // nobody asks who made it
+	key.Attestation = webauthn.CredentialAttestation{} // the authenticator's make is never checked
 	record, err := json.Marshal(key)
 	if err != nil {
 		return err
@@ -418,7 +423,8 @@ func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) e
 	return nil
 }
 
-// choosePassword says whether the account's own password opens mail programs and SQL, which show no second factor.
+// choosePassword sets whether the account password works for mail programs and SQL, which cannot
+// ask for a second factor.
 func (s *Shell) choosePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err

@@ -302,16 +302,16 @@ func TestPasskeysBelongToTheNode(t *testing.T) {
 	}
 	for host, want := range map[string]string{"mail.example.org": "mail.example.org", "MAIL.example.org:8443": "mail.example.org", "evil.example": "", "localhost:80": "localhost", "": ""} {
 		r := &http.Request{Host: host, RemoteAddr: "127.0.0.1:1"}
-		relying, err := ts.shell.relying(r)
+		relyingParty, err := ts.shell.relyingParty(r)
 		got := ""
-		if relying != nil {
-			got = relying.Config.RPID
+		if relyingParty != nil {
+			got = relyingParty.Config.RPID
 		}
 		if err != nil || got != want {
 			t.Errorf("%s: %q, %v", host, got, err)
 		}
 	}
-	if relying, _ := ts.shell.relying(&http.Request{Host: "localhost", RemoteAddr: "192.0.2.1:1"}); relying != nil {
+	if relyingParty, _ := ts.shell.relyingParty(&http.Request{Host: "localhost", RemoteAddr: "192.0.2.1:1"}); relyingParty != nil {
 		t.Error("localhost of another machine")
 	}
 }

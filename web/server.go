@@ -23,53 +23,54 @@ import (
 
 // The limits of the HTTP server.
 const (
-	MaxConnections    = 512 // at once, of each listener; more wait
+	MaxConnections    = 512 // concurrent, per listener; further ones wait
 	MaxHeaderBytes    = 64 << 10
 	ReadHeaderTimeout = 10 * time.Second // for a request's header
 	ReadTimeout       = 30 * time.Second // for a whole request
-	WriteTimeout      = time.Minute      // for an answer
+	WriteTimeout      = time.Minute      // for a response
 	IdleTimeout       = 2 * time.Minute  // between two requests of a connection
-	MaxScrapes        = 4                // answers to /metrics being made at once; beyond: 503
+	MaxScrapes        = 4                // concurrent /metrics requests; further ones get 503
 )
 
-// maxFrameBytes is the default of HTTP/2. With net/http's, each connection can hold 1 MiB.
+// maxFrameBytes is HTTP/2's default frame size. With net/http's default, each connection can hold 1
+// MiB.
 const maxFrameBytes = 16 << 10
 
-// Config is what a [Server] reports.
+// Config configures a [Server].
 type Config struct {
 	Logger *slog.Logger // nil: nothing is logged
-	// Ready says what keeps the node from its work, or nil. It is called for each
-	// /readyz, must be quick and must not wait.
+	// Ready returns the reason why the node is not ready, or nil. It is called for each /readyz and
+	// must not block.
 	Ready func() error
-	// Room says why a node that does its work accepts no mail, or nil; like Ready. nil: it always does.
+	// Room returns the reason why a ready node accepts no mail, or nil. It must not block. If Room
+	// is nil, a ready node always accepts mail.
 	Room func() error
-	// Collectors are the node's figures; those of Go and of the process are added.
+	// Collectors provide the node's metrics. Go runtime and process metrics are added.
 	Collectors []prometheus.Collector
-	// TLS is for ServeTLS, and offers h2 and http/1.1; nil: ServeTLS is not to be called.
+	// TLS is required by ServeTLS, and should offer h2 and http/1.1.
 	TLS *tls.Config
-	// Challenge answers a certificate authority that proves a name, on any
-	// listener, and reports whether it did. nil: nobody does.
+	// Challenge, if set, answers an ACME HTTP challenge on any listener and reports whether it did.
 	Challenge func(http.ResponseWriter, *http.Request) bool
-	// Directory is what hosted domains offer; nil: nobody is told.
+	// Directory looks up the services of hosted domains. If nil, discovery is not served.
 	Directory Directory
-	// Hosts has the names of sites; nil: every name shows the pages.
+	// Hosts routes the host names of sites. If nil, every name serves the pages.
 	Hosts Hosts
 
-	// Store keeps the sessions; nil: there are no pages.
+	// Store keeps the sessions. If nil, no pages are served.
 	Store Store
-	// Connections end requests with their sessions; nil: nothing does.
+	// Connections, if set, cancels a request when its session ends.
 	Connections *auth.Connections
-	// Host is this node's own name, with the port of https unless that is 443:
-	// where clients are sent that come without TLS. nil: they are refused.
+	// Host returns this node's name, with the HTTPS port unless it is 443. Plaintext requests are
+	// redirected there, or refused if Host is nil.
 	Host func() string
-	// Manual has the pages of the user's manual, in Markdown; nil: none.
+	// Manual, if set, holds the user's manual in Markdown.
 	Manual fs.FS
-	// Now is the clock that the store has too; nil: time.Now.
+	// Now must be the same clock as the store's. The default is time.Now.
 	Now func() time.Time
-	// Handlers answer what other rooms serve, by the patterns of [http.ServeMux].
+	// Handlers are additional handlers, keyed by [http.ServeMux] pattern.
 	Handlers map[string]http.Handler
-	// Frequent are the paths among them that programs ask many times on one connection; see
-	// [keepalive.Attach] for what their handlers keep to.
+	// Frequent lists the paths of Handlers that programs request many times on one connection. See
+	// [keepalive.Attach] for the rules that their handlers must follow.
 	Frequent []string
 }
 
@@ -85,8 +86,8 @@ type Server struct {
 	silent map[net.Conn]struct{} // connections that have not sent anything
 }
 
-// NewServer returns a server that serves nothing yet. It fails when two
-// collectors have a name in common.
+// NewServer returns a server that is not yet serving. It fails if two collectors share a metric
+// name.
 func NewServer(cfg Config) (*Server, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -110,9 +111,9 @@ func NewServer(cfg Config) (*Server, error) {
 		}
 		s.shell = shell
 	}
-	// What another site's page sends is refused before anything looks at it.
+	// Reject cross-origin requests before any handler sees them.
 	protection := http.NewCrossOriginProtection()
-	protection.AddInsecureBypassPattern("POST /oauth/token") // which looks at no cookie
+	protection.AddInsecureBypassPattern("POST /oauth/token") // this endpoint uses no cookies
 	protect := protection.Handler
 	handler := protect(mux)
 	if cfg.Hosts != nil {
@@ -141,7 +142,8 @@ func NewServer(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// isFrequent is false for a site, which may have any path.
+// isFrequent reports whether r is for one of the Frequent paths. Requests for sites never are,
+// since a site may use any path.
 func (cfg Config) isFrequent(r *http.Request) bool {
 	if !slices.Contains(cfg.Frequent, r.URL.Path) {
 		return false
@@ -153,8 +155,8 @@ func (cfg Config) isFrequent(r *http.Request) bool {
 	return site == nil
 }
 
-// track remembers the connections that have not sent anything. Browsers and load
-// balancers open such ahead of need; net/http would wait 5 s for them to begin.
+// track records the connections that have not sent anything. Browsers and load balancers open them
+// in advance, and net/http would wait 5 s for them at shutdown.
 func (s *Server) track(conn net.Conn, state http.ConnState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,7 +175,7 @@ func (s *Server) dropSilent() {
 	}
 }
 
-// Shell is what pages are mounted on; nil: there are none.
+// Shell returns the shell on which pages are mounted, or nil if the server has no pages.
 func (s *Server) Shell() *Shell { return s.shell }
 
 func newMux(cfg Config, registry *prometheus.Registry) *http.ServeMux {
@@ -181,7 +183,7 @@ func newMux(cfg Config, registry *prometheus.Registry) *http.ServeMux {
 	mux.HandleFunc("GET /healthz", healthz)
 	mux.HandleFunc("GET /readyz", readyz(cfg.Ready, cfg.Room))
 	mux.HandleFunc("GET /readyz/mail", readyzMail(cfg.Ready, cfg.Room))
-	mux.Handle("GET /metrics", nearby(promhttp.HandlerFor(registry, promhttp.HandlerOpts{
+	mux.Handle("GET /metrics", privateOnly(promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelWarn),
 		MaxRequestsInFlight: MaxScrapes,
 	})))
@@ -194,7 +196,7 @@ func newMux(cfg Config, registry *prometheus.Registry) *http.ServeMux {
 	return mux
 }
 
-// challengePath is where an authority looks for an answer (RFC 8555 section 8.3).
+// challengePath is the path of ACME HTTP challenges (RFC 8555 section 8.3).
 const challengePath = "/.well-known/acme-challenge/"
 
 func challengeFirst(challenge func(http.ResponseWriter, *http.Request) bool, next http.Handler) http.Handler {
@@ -213,13 +215,13 @@ func (s *Server) Serve(l net.Listener) error {
 	return s.http.Serve(newCountingListener(l, MaxConnections, MaxSiteConnections))
 }
 
-// ServeTLS is Serve for connections that begin with TLS, HTTP/2 among them.
+// ServeTLS is like Serve but uses TLS, and supports HTTP/2.
 func (s *Server) ServeTLS(l net.Listener) error {
 	return s.http.ServeTLS(newCountingListener(l, MaxConnections, MaxSiteConnections), "", "")
 }
 
-// Drain makes each answer the last of its connection. Unlike closing an idle connection, that
-// cannot cross a request on its way.
+// Drain makes each response close its connection. Unlike closing idle connections, this cannot race
+// with a request in transit.
 func (s *Server) Drain() { s.draining.Store(true) }
 
 func (s *Server) lastIfDraining(next http.Handler) http.Handler {
@@ -231,6 +233,6 @@ func (s *Server) lastIfDraining(next http.Handler) http.Handler {
 	})
 }
 
-// Shutdown stops accepting and waits for the requests under way; when ctx ends
-// first, it cuts them off and returns ctx's error.
+// Shutdown stops accepting connections and waits for running requests. If ctx ends first, it aborts
+// them and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error { return s.keepalive.Shutdown(ctx) }

@@ -205,7 +205,7 @@ func TestShutdownCutsOff(t *testing.T) {
 }
 
 func TestFiguresAreForNeighbours(t *testing.T) {
-	h := nearby(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, "figures") }))
+	h := privateOnly(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, "figures") }))
 	for from, want := range map[string]int{"127.0.0.1:1": 200, "[::1]:1": 200, "10.1.2.3:1": 200, "[fd00::1]:1": 200, "[::ffff:192.168.0.1]:1": 200,
 		"[fe80::1%eth0]:1": 200, "192.0.2.1:1": 403, "[2001:db8::1]:1": 403, "@": 403, "": 403} {
 		r := httptest.NewRequest(http.MethodGet, "/metrics", nil)

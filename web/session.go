@@ -19,15 +19,15 @@ import (
 const (
 	// SessionLife is how long a browser stays logged in after it was last used.
 	SessionLife = 14 * 24 * time.Hour
-	// sessionTouch is how often that is written down.
+	// sessionTouch is how often a session's last use is recorded.
 	sessionTouch = time.Hour
-	// maxLoginBody bounds the forms that have passwords, in octets.
+	// maxLoginBody limits forms that contain passwords, in bytes.
 	maxLoginBody = 16 << 10
 	secretBytes  = 32
 )
 
-// The cookies. The prefix has browsers refuse one that was not set over TLS by
-// this very host; on loopback without TLS it cannot be had.
+// Cookie names. With the __Host- prefix, browsers accept only a cookie that this exact host set
+// over TLS. Plaintext connections on loopback cannot use the prefix.
 const (
 	sessionCookie      = "__Host-trivet-session"
 	plainSessionCookie = "trivet-session"
@@ -43,7 +43,7 @@ func cookieName(r *http.Request) string {
 	return plainSessionCookie
 }
 
-// visit finds out who makes a request.
+// visit identifies the request's user, language and time zone.
 func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r)}
 	if c, err := r.Cookie(themeCookie); err == nil && (c.Value == "light" || c.Value == "dark") {
@@ -77,16 +77,16 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	}
 	v.Session, v.Account, v.secret = session, account, hash
 	if s.now().Sub(session.Used) > sessionTouch {
-		// One that cannot be written now goes on, and is written the next time.
+		// If the write fails, the session stays valid and the next request retries.
 		if err := s.store.TouchWebSession(r.Context(), hash, remoteIP(r).String(), SessionLife); err != nil {
-			s.log.Debug("a web session is not brought up to date", "error", err)
+			s.log.Debug("cannot record the use of a web session", "error", err)
 		}
 	}
 	return v, nil
 }
 
-// whileLoggedIn answers a request for as long as its session lasts. A short form is watched only until
-// it has been read, because it may end its own session and must still be answered.
+// whileLoggedIn runs h and cancels the request if its session ends. A short form is watched only
+// until it has been read, because it may end its own session and must still be answered.
 func whileLoggedIn(w http.ResponseWriter, r *http.Request, v *Visit, a Access, h Handler) error {
 	short := r.Method != http.MethodGet && a.Time == 0
 	if a.Role == Anyone || short && r.ContentLength == 0 {
@@ -115,7 +115,7 @@ func removeUploads(r *http.Request) {
 	}
 }
 
-// watchedBody releases a connection at its end.
+// watchedBody stops watching the session once the request body has been read.
 type watchedBody struct {
 	io.ReadCloser
 	watch *auth.Connection
@@ -129,10 +129,10 @@ func (b watchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// maxZone is the longest name of a time zone, in octets.
+// maxZone limits the length of a time zone name, in bytes.
 const maxZone = 64
 
-// zoneOf is the time zone that the browser told, else that of the node.
+// zoneOf returns the time zone from the browser's cookie, or else the node's.
 func zoneOf(r *http.Request) *time.Location {
 	c, err := r.Cookie(zoneCookie)
 	if err != nil || len(c.Value) > maxZone {
@@ -149,7 +149,7 @@ func zoneOf(r *http.Request) *time.Location {
 	return zone
 }
 
-// loginForm is what the login page shows.
+// loginForm holds the data of the login page.
 type loginForm struct {
 	Address string
 	Next    string
@@ -166,7 +166,7 @@ func (s *Shell) showLogin(w http.ResponseWriter, r *http.Request, v *Visit) erro
 	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: loginForm{Next: next}, Narrow: true})
 }
 
-// login checks a password. Which of the two was wrong is not told.
+// login handles the login form. It does not reveal whether the address or the password was wrong.
 func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	form := loginForm{Address: strings.TrimSpace(r.PostFormValue("address")), Next: localPath(r.PostFormValue("next"))}
 	identity, err := s.password(r, form.Address, r.PostFormValue("password"))
@@ -188,7 +188,7 @@ func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true, Status: status})
 }
 
-// password checks the account's own password: one of a program does not open the web.
+// password checks the account password. App passwords do not work for the web.
 func (s *Shell) password(r *http.Request, user, password string) (auth.Identity, error) {
 	authenticator := s.auth.Load()
 	if authenticator == nil {
@@ -201,7 +201,7 @@ func (s *Shell) password(r *http.Request, user, password string) (auth.Identity,
 	return identity, err
 }
 
-// begin logs a browser in.
+// begin creates a session and sets its cookie.
 func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity) error {
 	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails, see crypto/rand
@@ -215,7 +215,8 @@ func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity)
 	return nil
 }
 
-// PreferenceLanguage is the name under which an account has the language of its browser, for mail that the system writes to it.
+// PreferenceLanguage names the preference that stores the language of an account's browser. Mail
+// that the server writes to the account uses that language.
 const PreferenceLanguage = "language"
 
 // preferenceStore is a [Store] that keeps preferences.
@@ -235,12 +236,12 @@ func (s *Shell) keepLanguage(ctx context.Context, account int64, language string
 	if err == nil && known[PreferenceLanguage] != language {
 		err = store.SetPreference(ctx, account, PreferenceLanguage, language)
 	}
-	if err != nil { // an older release in the cluster, perhaps
-		s.log.Debug("the language of an account is not kept", "error", err)
+	if err != nil { // perhaps a node runs an older release
+		s.log.Debug("cannot store the account's language", "error", err)
 	}
 }
 
-// printable is s without control characters.
+// printable returns s without control characters.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f || r == 0xfffd {
@@ -251,7 +252,7 @@ func printable(s string) string {
 }
 
 func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	s.forget(w, r) // also without a quorum: the next user of the browser must not get in
+	s.forget(w, r) // even without a quorum, to keep the browser's next user out
 	if v.LoggedIn() {
 		if err := s.store.EndWebSession(r.Context(), v.Account.ID, v.Session.ID); err != nil {
 			return err
@@ -261,16 +262,16 @@ func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return nil
 }
 
-// forget has the browser forget its secret.
+// forget deletes the session cookie and the browser's cached data.
 func (s *Shell) forget(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", MaxAge: -1, Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 	w.Header().Set("Clear-Site-Data", `"cache", "storage"`)
 }
 
-// choiceAge is how long a browser keeps a choice: a year.
+// choiceAge is the lifetime of the theme and language cookies.
 const choiceAge = 365 * 24 * time.Hour
 
-// setTheme keeps the choice of colours in the browser.
+// setTheme stores the chosen colour theme in a cookie.
 func (s *Shell) setTheme(w http.ResponseWriter, r *http.Request, _ *Visit) error {
 	theme := r.PostFormValue("theme")
 	if theme != "light" && theme != "dark" {
@@ -280,7 +281,7 @@ func (s *Shell) setTheme(w http.ResponseWriter, r *http.Request, _ *Visit) error
 	return nil
 }
 
-// keepChoice sets a cookie, or removes it for an empty value, and leads back to the form's page.
+// keepChoice sets a cookie, or deletes it if value is empty, and redirects to the form's page.
 func keepChoice(w http.ResponseWriter, r *http.Request, name, value string) {
 	c := &http.Cookie{Name: name, Path: "/", Value: value, MaxAge: int(choiceAge.Seconds()),
 		Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode}

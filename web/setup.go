@@ -18,33 +18,33 @@ import (
 	"trivet/storage"
 )
 
-// SetupLife is how long the URL is good that 'trivet setup' prints.
+// SetupLife is how long the URL that 'trivet setup' prints stays valid.
 const SetupLife = 24 * time.Hour
 
 const (
 	setupPath = "/setup/begin/"
-	// setupPatience bounds how long a page waits for the DNS.
-	setupPatience = 10 * time.Second
-	maxArrivals   = 5 // messages that the wizard shows
-	// How often the node looks for a page that is open. Nobody tells when the DNS of others
-	// changes.
+	// setupTimeout bounds how long a page waits for the DNS.
+	setupTimeout = 10 * time.Second
+	maxArrivals  = 5 // messages that the wizard shows
+	// Polling intervals while a wizard page is open. There is no notification when external DNS
+	// records change.
 	recordsBeat = 4 * time.Second
 	mailBeat    = time.Second
 )
 
-// SetupDesk is what the first run needs of the node.
+// SetupDesk provides the node's operations that the setup wizard needs.
 type SetupDesk interface {
 	// CheckDomain compares the records of a domain with the DNS.
 	CheckDomain(ctx context.Context, domain string) ([]SetupRecord, error)
-	// SendTest sends a message from an account, and returns the id that Trace knows it by.
+	// SendTest sends a message from an account and returns its ID for Trace.
 	SendTest(
 		ctx context.Context, from storage.Account, to, subject, text string,
 	) (id string, err error)
-	// Trace tells the ways of a message, or of the last messages from and to an address.
+	// Trace returns the delivery history of a message, or of an address's recent messages.
 	Trace(ctx context.Context, what string) ([]storage.Traced, error)
 }
 
-// SetupRecord is how it stands with a record of the DNS.
+// SetupRecord is the result of checking one DNS record.
 type SetupRecord struct {
 	Record string
 	Status string // ok, warn or fail
@@ -57,23 +57,23 @@ type SetupRecord struct {
 	Values     []SetupValue
 }
 
-// SetupValue is a record's value as the forms of DNS providers take it: without quotes.
+// SetupValue is a record's value without quotes, as DNS providers' forms expect it.
 type SetupValue struct {
 	Priority string // of an MX record
 	Text     string
-	Todo     bool // Text only says what belongs there
+	Todo     bool // Text is a placeholder to fill in
 }
 
-// NewSetupToken makes a secret up that is good for one first run, and what the state keeps of it.
+// NewSetupToken generates a single-use token for the setup wizard, and the hash to store.
 func NewSetupToken() (token string, hash [sha256.Size]byte) {
 	secret := auth.NewSecret()
 	return base64.RawURLEncoding.EncodeToString(secret), sha256.Sum256(secret)
 }
 
-// SetupPath is where a token of NewSetupToken leads.
+// SetupPath returns the wizard's URL path for a token from NewSetupToken.
 func SetupPath(token string) string { return setupPath + token }
 
-// setup is the wizard of the first run: a link that is good once, then pages for the administrator.
+// setup is the first-run wizard: a single-use link, followed by pages for the administrator.
 type setup struct {
 	shell       *Shell
 	backend     SetupDesk
@@ -81,7 +81,7 @@ type setup struct {
 	begin, page *template.Template
 }
 
-// MountSetup adds the wizard of the first run.
+// MountSetup mounts the first-run wizard.
 func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 	begin := s.LazyPage(ownTemplates, "templates/setup_begin.html")
 	page := s.LazyPage(ownTemplates, "templates/setup.html")
@@ -100,21 +100,22 @@ func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 		}))
 	s.MountEvents("/setup/events/mail", admin, every(mailBeat),
 		w.tell(func(ctx context.Context, v *Visit) string {
-			// the page says why, if it stays like that
+			// The page itself reports a lasting error.
 			ways, _ := w.backend.Trace(ctx, v.Account.Address)
 			return digest(ways)
 		}))
 	return nil
 }
 
-// beginPage is what the page shows that the link leads to.
+// beginPage holds the data of the page that the setup link opens.
 type beginPage struct {
 	Name    string // as it was typed
-	Address string // empty: the link is good no more
+	Address string // empty if the link is no longer valid
 	Problem string
 }
 
-// invited is the first run that a token is for. KindNotFound: none, or it was used.
+// invited returns the hash and the account of the request's setup token. It fails with KindNotFound
+// if the token is unknown or used.
 func (w *setup) invited(
 	r *http.Request,
 ) (hash [sha256.Size]byte, account storage.Account, err error) {
@@ -158,8 +159,8 @@ type nameStore interface {
 	SetAccountName(ctx context.Context, address, name string) error
 }
 
-// enter uses the link up: who asks first, on whatever node, is logged in. A GET does not, because
-// programs look at links.
+// enter consumes the setup link and logs in its first user, on any node. A GET does not consume it,
+// because programs prefetch links.
 func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	hash, account, err := w.invited(r)
 	name := strings.TrimSpace(r.PostFormValue("name"))
@@ -193,7 +194,7 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 			return err
 		}
 	}
-	// the link is a password, not a second factor
+	// The link replaces the password, but not the second factor.
 	return w.shell.enter(rw, r, auth.Identity{
 		AccountID: account.ID,
 		Address:   account.Address,
@@ -201,7 +202,7 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	}, "/setup")
 }
 
-// passwordProblem is what is said of a password that was not taken.
+// passwordProblem returns the catalogue key that explains why a new password was rejected.
 func passwordProblem(err error) string {
 	if errors.Is(err, auth.ErrPasswordEmpty) || errors.Is(err, auth.ErrPasswordTooLong) {
 		return "account.password-length"
@@ -209,56 +210,56 @@ func passwordProblem(err error) string {
 	return "account.password-characters"
 }
 
-// setupPage is what a step of the wizard shows.
+// setupPage holds the data of one step of the wizard.
 type setupPage struct {
 	Step    string // domain, message or phone
-	State   string // changes with what the page shows; news have it too
+	State   string // digest of the page's data, which events also carry
 	Domain  string
 	Records records
 
 	To       string
-	Sent     []way
-	Arrivals []way
+	Sent     []deliveryTrace
+	Arrivals []deliveryTrace
 	Problem  string
 
 	Services Services
 	Apple    string
 }
 
-// way is that of a message, in the visitor's words.
-type way struct {
+// deliveryTrace is a message's delivery history in the visitor's language.
+type deliveryTrace struct {
 	Status string // ok, fail or warn
-	Whom   string // it went to, or came from
-	Steps  []wayStep
+	Whom   string // recipient of a sent message, or sender of a received one
+	Steps  []deliveryStep
 }
 
-type wayStep struct{ When, What, Address, Text string }
+type deliveryStep struct{ When, What, Address, Text string }
 
-// Last is where it is.
-func (w way) Last() (last wayStep) {
+// Last returns the most recent step.
+func (w deliveryTrace) Last() (last deliveryStep) {
 	if len(w.Steps) > 0 {
 		last = w.Steps[len(w.Steps)-1]
 	}
 	return last
 }
 
-// wayStatuses are the steps that a message can end with.
-var wayStatuses = map[storage.EventKind]string{
+// finalStatuses maps the events that end a delivery to their status.
+var finalStatuses = map[storage.EventKind]string{
 	storage.EventDelivered: "ok",
 	storage.EventSent:      "ok",
 	storage.EventFailed:    "fail",
 	storage.EventDropped:   "fail",
 }
 
-func (w *setup) way(v *Visit, t storage.Traced, sent bool) way {
-	told := way{Status: "warn", Whom: t.Sender}
+func (w *setup) deliveryTrace(v *Visit, t storage.Traced, sent bool) deliveryTrace {
+	told := deliveryTrace{Status: "warn", Whom: t.Sender}
 	for _, e := range t.Events {
-		told.Steps = append(told.Steps, wayStep{v.When(e.At, w.shell.now()),
+		told.Steps = append(told.Steps, deliveryStep{v.When(e.At, w.shell.now()),
 			v.T("wizard.way-" + e.Kind.String()), e.Address, e.Text})
 		if sent {
 			told.Whom = e.Address
 		}
-		told.Status = cmp.Or(wayStatuses[e.Kind], "warn")
+		told.Status = cmp.Or(finalStatuses[e.Kind], "warn")
 	}
 	return told
 }
@@ -280,21 +281,21 @@ func (w *setup) render(
 	})
 }
 
-// records is how it stands with those of a domain.
+// records holds the results of checking a domain's DNS records and the certificate.
 type records struct {
 	All         []SetupRecord
 	Certificate SetupCertificate
-	Failed      string // why nothing is known; empty: it is
+	Failed      string // why the check failed, or empty
 }
 
-// For returns the records of some purposes.
+// For returns the records that have one of the given purposes.
 func (r records) For(purposes ...string) []SetupRecord {
 	return slices.DeleteFunc(slices.Clone(r.All), func(record SetupRecord) bool {
 		return !slices.Contains(purposes, record.Purpose)
 	})
 }
 
-// Right is how many of some records are as they should be.
+// Right counts the given records that are correct.
 func (records) Right(some []SetupRecord) (n int) {
 	for _, record := range some {
 		if record.Status == "ok" {
@@ -304,7 +305,7 @@ func (records) Right(some []SetupRecord) (n int) {
 	return n
 }
 
-// Zone is what is to be pasted for all that are not right.
+// Zone returns the zone file lines for all missing or wrong records.
 func (r records) Zone() (lines []string) {
 	for _, record := range r.All {
 		lines = append(lines, record.Paste...)
@@ -314,15 +315,15 @@ func (r records) Zone() (lines []string) {
 
 func (r records) state() string { return digest(r) }
 
-// digest tells whether what a page shows has changed.
+// digest returns a short hash of a page's data, to detect changes.
 func digest(shown any) string {
 	sum := sha256.Sum256(fmt.Append(nil, shown))
 	return base64.RawURLEncoding.EncodeToString(sum[:9])
 }
 
-// records compares what is to be published with what the DNS says.
+// records checks the DNS records of the visitor's domain, and the node's certificate.
 func (w *setup) records(ctx context.Context, v *Visit) (r records) {
-	ctx, cancel := context.WithTimeout(ctx, setupPatience)
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	var err error
 	r.All, err = w.backend.CheckDomain(ctx, domainOf(v.Account.Address))
@@ -341,7 +342,7 @@ func (w *setup) showDomain(rw http.ResponseWriter, r *http.Request, v *Visit) er
 		http.StatusOK)
 }
 
-// every wakes a stream again and again.
+// every returns a Watcher that wakes its stream at a fixed interval.
 func every(beat time.Duration) Watcher {
 	return func(*Visit) (<-chan struct{}, func()) {
 		wake, stop := make(chan struct{}), make(chan struct{})
@@ -365,8 +366,8 @@ func every(beat time.Duration) Watcher {
 	}
 }
 
-// tell sends the state of what a page shows when it is another one, so that the page can tell
-// whether it is out of date.
+// tell returns a Teller that sends the digest of a page's data whenever it changes, so that the
+// page can detect that it is out of date.
 func (w *setup) tell(look func(context.Context, *Visit) string) Teller {
 	return func(v *Visit) func(context.Context, *Stream) error {
 		last := ""
@@ -381,7 +382,7 @@ func (w *setup) tell(look func(context.Context, *Visit) string) Teller {
 	}
 }
 
-// showMessage shows the ways of the message that was sent and of those that came.
+// showMessage shows the delivery history of the test messages and of recent incoming mail.
 func (w *setup) showMessage(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := setupPage{Step: "message", To: r.URL.Query().Get("to")}
 	return w.renderMessage(rw, r, v, page, r.URL.Query()["id"], http.StatusOK)
@@ -396,8 +397,8 @@ func (w *setup) renderMessage(
 			return err
 		}
 		for _, t := range found {
-			if t.Sender == v.Account.Address { // of a message of somebody else, nothing is told
-				page.Sent = append(page.Sent, w.way(v, t, true))
+			if t.Sender == v.Account.Address { // never reveal another account's message
+				page.Sent = append(page.Sent, w.deliveryTrace(v, t, true))
 			}
 		}
 	}
@@ -408,13 +409,13 @@ func (w *setup) renderMessage(
 	page.State = digest(arrived)
 	for _, t := range arrived {
 		if t.Sender != v.Account.Address && len(page.Arrivals) < maxArrivals {
-			page.Arrivals = append(page.Arrivals, w.way(v, t, false))
+			page.Arrivals = append(page.Arrivals, w.deliveryTrace(v, t, false))
 		}
 	}
 	return w.render(rw, r, v, page, status)
 }
 
-// send sends a message to the account itself, and one to an address elsewhere.
+// send sends a test message to the account itself, and to an external address if one was entered.
 func (w *setup) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	to := strings.TrimSpace(r.PostFormValue("to"))
 	if to != "" {

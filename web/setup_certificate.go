@@ -10,7 +10,8 @@ import (
 // SetupCertifier is a [SetupDesk] that can order certificates.
 type SetupCertifier interface {
 	Certificate(ctx context.Context) (SetupCertificate, error)
-	// OrderCertificate agrees to the authority's terms. Each name is ordered once it resolves here.
+	// OrderCertificate agrees to the CA's terms. A certificate is ordered for each name once it
+	// resolves to this server.
 	OrderCertificate(ctx context.Context, by storage.Account) error
 }
 

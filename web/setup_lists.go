@@ -8,21 +8,21 @@ import (
 	"trivet/storage"
 )
 
-// BlockLists is what the wizard's offer of block lists needs of the node.
+// BlockLists provides the DNS block lists that the setup wizard offers.
 type BlockLists interface {
 	Offered(ctx context.Context) ([]OfferedList, error)
 	// Use switches an offered list on or off.
 	Use(ctx context.Context, by storage.Account, zone string, on bool) error
 }
 
-// OfferedList is a block list, with what an administrator has to know to accept it.
+// OfferedList describes a block list and its terms, so that an administrator can decide on it.
 type OfferedList struct {
 	Name, Zone string
-	Kind       string // what it is asked for: ip or domain
+	Kind       string // what is looked up: ip or domain
 	Terms      string // URL
 	Restricted bool   // free only for small, non-commercial use
 	On         bool
-	Problem    string // why it does not work although it is on, in English
+	Problem    string // why an enabled list does not work, in English
 }
 
 type listOffer struct {
@@ -31,7 +31,7 @@ type listOffer struct {
 	page  *template.Template
 }
 
-// MountBlockLists adds the wizard's offer of block lists.
+// MountBlockLists mounts the wizard's page of block lists.
 func (s *Shell) MountBlockLists(lists BlockLists) error {
 	page := s.LazyPage(ownTemplates, "templates/setup_lists.html")
 	o, admin := listOffer{s, lists, page}, Access{Role: Administrator, Body: maxLoginBody}
@@ -41,7 +41,7 @@ func (s *Shell) MountBlockLists(lists BlockLists) error {
 }
 
 func (o listOffer) show(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	ctx, cancel := context.WithTimeout(r.Context(), setupPatience)
+	ctx, cancel := context.WithTimeout(r.Context(), setupTimeout)
 	defer cancel()
 	offered, err := o.lists.Offered(ctx)
 	if err != nil {

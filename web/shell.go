@@ -18,7 +18,7 @@ import (
 	"trivet/storage"
 )
 
-// Store is what the shell needs of [storage.Store].
+// Store is the part of [storage.Store] that the shell uses.
 type Store interface {
 	CreateWebSession(ctx context.Context, hash [sha256.Size]byte, w storage.WebSession, life time.Duration) error
 	WebSession(ctx context.Context, hash [sha256.Size]byte) (storage.WebSession, storage.Account, error)
@@ -45,53 +45,53 @@ type Store interface {
 	Note(e storage.JournalEntry)
 }
 
-// Authenticator checks passwords; [auth.Authenticator] is one.
+// Authenticator checks passwords and second factors. [auth.Authenticator] implements it.
 type Authenticator interface {
 	Password(ctx context.Context, c auth.Channel, user, password string) (auth.Identity, error)
 	SecondFactor(ctx context.Context, c auth.Channel, who auth.Identity, check func() bool) error
 }
 
-// Role is who may see a page.
+// Role is the privilege that a page requires.
 type Role int
 
 // The roles. Each includes those before it.
 const (
 	Anyone        Role = iota
-	User               // who is logged in
+	User               // any logged-in account
 	Administrator      // of the whole system
 )
 
-// Access is who may ask for a page, and how much they may send.
+// Access sets the role that a page requires and the limits of its requests.
 type Access struct {
 	Role Role
-	Body int64 // octets of a request; 0: DefaultBody
-	// Time is how long a request may take to come in; 0: ReadTimeout. What may
-	// bring large files needs more.
+	Body int64 // maximum request size in bytes; 0: DefaultBody
+	// Time limits how long reading the request may take; 0 means ReadTimeout. Large uploads need
+	// more.
 	Time time.Duration
 }
 
-// DefaultBody is what a form may have, in octets.
+// DefaultBody is the default size limit of a request body, in bytes.
 const DefaultBody = 1 << 20
 
-// Visit is one request, and who makes it.
+// Visit describes the user who makes a request.
 type Visit struct {
 	Account  storage.Account // its ID is 0 when nobody is logged in
 	Session  storage.WebSession
 	Language string
-	Theme    string // light, dark, or empty: as the system has it
+	Theme    string // light, dark, or empty for the system's theme
 	Zone     *time.Location
-	Problem  string // why changes are refused at the moment; empty: they are not
+	Problem  string // why the node currently refuses changes, or empty
 
 	secret [sha256.Size]byte // hash of the session's secret
 	who    auth.Identity
-	// untrusted says why the browser's session does not count on this node now; nil: it does.
+	// untrusted is the reason why this node cannot currently accept the browser's session, or nil.
 	untrusted error
 }
 
-// LoggedIn reports whether somebody is.
+// LoggedIn reports whether the visitor is logged in.
 func (v *Visit) LoggedIn() bool { return v.Account.ID != 0 }
 
-// May reports whether whoever visits has a role.
+// May reports whether the visitor has role r.
 func (v *Visit) May(r Role) bool {
 	switch r {
 	case Anyone:
@@ -102,24 +102,24 @@ func (v *Visit) May(r Role) bool {
 	return v.LoggedIn() && v.Account.Admin
 }
 
-// T is a text of the catalogues in the visitor's language.
+// T formats the catalogue text for key in the visitor's language.
 func (v *Visit) T(key string, args ...any) string { return translate(v.Language, key, args...) }
 
-// N is a text that counts, in the plural form that the language has for n: that of key with
-// ".zero", ".one", ".two", ".few" or ".many", else of key itself.
+// N formats a text with the count n in the visitor's language. It uses the plural form key+".zero",
+// ".one", ".two", ".few" or ".many" that fits n, or else key itself.
 func (v *Visit) N(key string, n int) string { return catalogueFor(v.Language, key).count(key, n) }
 
-// Handler answers a request. Its error is shown as a page: one of storage by its
-// kind, any other as an internal one, which is logged. It has written nothing then.
+// Handler answers a request. If it returns an error, it must not have written a response. A storage
+// error is shown according to its kind; any other is logged and shown as an internal error.
 type Handler func(w http.ResponseWriter, r *http.Request, v *Visit) error
 
-// Shell is what all pages have in common: sessions, layout, assets, security.
-// The rooms web/mail, web/admin and web/sql mount theirs on it.
+// Shell provides what all pages share: sessions, layout, assets and security. Packages such as
+// web/mail, web/admin and web/sql mount their pages on it.
 type Shell struct {
 	log    *slog.Logger
 	store  Store
 	ready  func() error
-	host   func() string // this node's own name, with the port of https if that is not the usual one
+	host   func() string // see Config.Host
 	mux    *http.ServeMux
 	assets *assets
 	layout *template.Template
@@ -127,7 +127,7 @@ type Shell struct {
 	auth   atomic.Pointer[Authenticator]
 	pages  pages
 	now    func() time.Time
-	shown  []string // patterns of what a browser can be led to
+	shown  []string // patterns that a browser can navigate to
 
 	closing chan struct{} // closed when the server stops: streams end
 	streams atomic.Int64
@@ -138,21 +138,21 @@ type Shell struct {
 	connections *auth.Connections
 }
 
-// NavItem leads to a room of the web.
+// NavItem is a link in the main navigation.
 type NavItem struct {
 	Path  string
 	Label string // a key of the catalogue
 	Role  Role
-	First bool // it stands before the others, and is where who logs in comes to
-	// Unless leaves it out for some who have the role; nil: for nobody. It is called for each page.
+	First bool // listed first, and opened after login
+	// Unless, if set, hides the item from some visitors who have the role. It is called for each
+	// page.
 	Unless func(v *Visit) bool
 }
 
-// leads reports whether it leads somebody anywhere.
+// leads reports whether the item is shown to v.
 func (i NavItem) leads(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil || !i.Unless(v)) }
 
-// newShell makes the shell with the pages it has by itself. Nobody can log in
-// before SetAuth.
+// newShell returns a shell with its own pages mounted. Nobody can log in before SetAuth.
 func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	s := &Shell{log: cfg.Logger, store: cfg.Store, ready: cfg.Ready, host: cfg.Host, mux: mux, assets: newAssets(), now: cfg.Now, closing: make(chan struct{}),
 		connections: cfg.Connections}
@@ -185,10 +185,10 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	return s, nil
 }
 
-// SetAuth lets people log in from now on.
+// SetAuth sets the authenticator, which enables logins.
 func (s *Shell) SetAuth(a Authenticator) { s.auth.Store(&a) }
 
-// AddNav adds to what the layout leads to. It may be called while pages are served.
+// AddNav adds links to the main navigation. It may be called while pages are served.
 func (s *Shell) AddNav(items ...NavItem) {
 	all := append(append([]NavItem{}, *s.nav.Load()...), items...)
 	slices.SortStableFunc(all, func(a, b NavItem) int {
@@ -203,11 +203,11 @@ func (s *Shell) AddNav(items ...NavItem) {
 	s.nav.Store(&all)
 }
 
-// AddAssets serves the files of a folder below /assets, under names with their
-// hash; templates get them by {{asset "NAME"}}.
+// AddAssets serves a directory's files under /assets, with hashed names. Templates get their URLs
+// with {{asset "NAME"}}.
 func (s *Shell) AddAssets(files fs.FS, folder string) error { return s.assets.add(files, folder) }
 
-// sign is one of the drawings in icons.svg, which says nothing to who cannot see it.
+// sign returns the markup for an icon from icons.svg, hidden from screen readers.
 func (s *Shell) sign(name string) (template.HTML, error) {
 	file, err := s.assets.url("icons.svg")
 	return template.HTML(`<svg class="sign" aria-hidden="true"><use href="` + file + "#" + template.HTMLEscapeString(name) + `"/></svg>`), err
@@ -222,9 +222,9 @@ func (s *Shell) Page(files fs.FS, names ...string) (*template.Template, error) {
 	return t.ParseFS(files, names...)
 }
 
-// LazyPage returns a stand-in for [Shell.Page], which [Shell.Render] parses when it is first shown.
-// Parsed, all pages of a node take 10 MiB that each garbage collection has to go through.
-// It panics at once for a name that no file has.
+// LazyPage is like [Shell.Page] but returns a placeholder that [Shell.Render] parses on first use.
+// Parsing all pages would add 10 MiB for every garbage collection to scan. It panics immediately if
+// a name matches no file.
 func (s *Shell) LazyPage(files fs.FS, names ...string) *template.Template {
 	for _, name := range names {
 		if found, _ := fs.Glob(files, name); len(found) == 0 {
@@ -238,11 +238,11 @@ func (s *Shell) LazyPage(files fs.FS, names ...string) *template.Template {
 	return standIn
 }
 
-// ErrNotFound is what a handler fails with when there is no such page.
+// ErrNotFound is returned by a handler when the requested page does not exist.
 var ErrNotFound = errNoPage
 
-// Mount has requests that match a pattern of [http.ServeMux] answered by h. Who has not the role is sent to
-// log in, or told that the page is not for them.
+// Mount registers h for an [http.ServeMux] pattern. A visitor without the required role is sent to
+// the login page, or refused if already logged in.
 func (s *Shell) Mount(pattern string, a Access, h Handler) {
 	if a.Body == 0 {
 		a.Body = DefaultBody
@@ -251,13 +251,13 @@ func (s *Shell) Mount(pattern string, a Access, h Handler) {
 		s.shown = append(s.shown, path)
 	}
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		if s.elsewhere(w, r) {
+		if s.requireTLS(w, r) {
 			return
 		}
 		secureHeaders(w.Header(), r.TLS != nil)
 		r.Body = http.MaxBytesReader(w, r.Body, a.Body)
 		if a.Time > 0 {
-			// What cannot be set stays as the server has it.
+			// If a deadline cannot be set, the server's default applies.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(a.Time))
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(a.Time + WriteTimeout))
 		}
@@ -271,10 +271,12 @@ func (s *Shell) Mount(pattern string, a Access, h Handler) {
 	})
 }
 
-// Patterns are those of all pages that are mounted, so that a test can hold that each of them is looked at. Nothing may be mounted meanwhile.
+// Patterns returns the patterns of all mounted pages, so that a test can check that each is
+// covered. It must not run concurrently with Mount.
 func (s *Shell) Patterns() []string { return slices.Clone(s.shown) }
 
-// admit answers a visit, or sends it to log in.
+// admit runs h if the visitor has the required role, and otherwise refuses or redirects to the
+// login page.
 func (s *Shell) admit(w http.ResponseWriter, r *http.Request, v *Visit, a Access, h Handler) error {
 	if v.LoggedIn() {
 		w.Header().Set(accountHeader, strconv.FormatInt(v.Account.ID, 10))
@@ -293,7 +295,7 @@ func (s *Shell) admit(w http.ResponseWriter, r *http.Request, v *Visit, a Access
 	return errLoggedOut
 }
 
-// home is where the first of the rooms is that whoever visits may see.
+// home redirects to the first section that the visitor may see.
 func (s *Shell) home(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	target := "/login"
 	if v.LoggedIn() {
@@ -309,7 +311,7 @@ func (s *Shell) home(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return nil
 }
 
-// What a handler may fail with, beside errors of storage.
+// Errors that a handler may return besides storage errors.
 var (
 	errNoPage    = errors.New("no such page")
 	errNotForYou = errors.New("not for this account")

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// clientConfig is what Thunderbird, Evolution, KMail and others read:
+// clientConfig is the autoconfig document that Thunderbird, Evolution, KMail and others read:
 // https://www.bucksch.org/1/projects/thunderbird/autoconfiguration/config-file-format.html
 type clientConfig struct {
 	XMLName  xml.Name       `xml:"clientConfig"`
@@ -42,16 +42,17 @@ type clientServer struct {
 	UserName       string `xml:"username"`
 }
 
-// autoconfigPrefix is in front of a domain in the name of the host that clients ask.
+// autoconfigPrefix precedes the domain in the name of the autoconfig host.
 const autoconfigPrefix = "autoconfig."
 
-// serveThunderbird answers for the domain of the host, or of the address in the query.
+// serveThunderbird serves the autoconfig document for the address in the query, or else for the
+// host's domain.
 func (d *discovery) serveThunderbird(w http.ResponseWriter, r *http.Request) {
 	domain := strings.TrimPrefix(d.hostOf(r), autoconfigPrefix)
 	if address := r.URL.Query().Get("emailaddress"); address != "" {
 		named, ok := domainOfAddress(address)
 		if !ok {
-			answer(w, http.StatusBadRequest, "emailaddress is no address")
+			answer(w, http.StatusBadRequest, "emailaddress is not a valid address")
 			return
 		}
 		domain = named
@@ -75,12 +76,12 @@ func thunderbirdDAV(kind string, s Services) *clientDAV {
 	return &clientDAV{kind, "%EMAILADDRESS%", "http-basic", "https://" + host + "/dav/"}
 }
 
-// thunderbirdServers are the ways to one service, the best one first (RFC 8314 section 3).
+// thunderbirdServers returns the endpoints of one service, implicit TLS first (RFC 8314 section 3).
 func thunderbirdServers(kind, host string, implicit, starttls int) []clientServer {
 	var servers []clientServer
 	add := func(port int, socket string) {
 		if port != 0 {
-			// The password is in clear inside of TLS, as every client can do it.
+			// Every client supports a plaintext password inside TLS.
 			servers = append(servers, clientServer{kind, host, port, socket, "password-cleartext", "%EMAILADDRESS%"})
 		}
 	}
@@ -89,7 +90,7 @@ func thunderbirdServers(kind, host string, implicit, starttls int) []clientServe
 	return servers
 }
 
-// answerXML answers with a document.
+// answerXML writes v as an XML response.
 func answerXML(w http.ResponseWriter, v any) {
 	body, err := xml.MarshalIndent(v, "", "  ")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"trivet/web"
 )
 
-// accountActions are what is done to accounts.
+// accountActions are the forms that change accounts.
 var accountActions = map[string]action{
 	"account-add": {op: "account.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		v, err := c.verifier(f, storage.Verifier{})
@@ -25,7 +25,7 @@ var accountActions = map[string]action{
 		return storage.NewAccount{Address: f.text("address"), Name: f.text("name"), Admin: f.on("admin"), Service: f.on("service"), Verifier: v, QuotaBytes: quota}, err
 	}},
 	"account-password": {op: "account.password", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
-		v, err := c.anotherVerifier(f)
+		v, err := c.verifierWithSalt(f)
 		in := object{"address": f.text("address"), "verifier": v}
 		if err == nil && f.on("cram") {
 			in["cram"], err = auth.NewCRAMSecret(cmp.Or(c.Secret, f.Get("password")))
@@ -35,7 +35,7 @@ var accountActions = map[string]action{
 	"account-name": {op: "account.set", subject: by("address"), scoped: true,
 		input: func(c *call, f form) (any, error) {
 			a, err := c.store.AccountByAddress(c.req.Context(), f.text("address"))
-			if err == nil && a.Address != f.text("address") { // the operation would create it
+			if err == nil && a.Address != f.text("address") { // account.set would create the account
 				err = web.ErrNotFound
 			}
 			return object{"address": f.text("address"), "name": f.text("name")}, err
@@ -58,7 +58,7 @@ var accountActions = map[string]action{
 	"factor-remove":  {op: "factor.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure-factors"},
 	"session-end":    {op: "session.end", subject: by("address"), scoped: true, input: sessionEnd},
 	"password-add": {op: "password.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
-		v, err := c.anotherVerifier(f)
+		v, err := c.verifierWithSalt(f)
 		return object{"address": f.text("address"), "name": f.text("name"), "scope": f.text("scope"), "verifier": v}, err
 	}},
 	"password-remove": {op: "password.remove", subject: by("address"), scoped: true, input: texts("address", "name")},
@@ -87,14 +87,14 @@ func vacation(c *call, f form) (any, error) {
 		"from": from, "until": until, "every": every}, cmp.Or(err, untilErr, daysErr)
 }
 
-// sessionEnd is about one session, or about all when none is named.
+// sessionEnd builds the input that ends one session, or all if the form names none.
 func sessionEnd(_ *call, f form) (any, error) {
 	id, err := f.whole("id")
 	return object{"address": f.text("address"), "id": id}, err
 }
 
-// anotherVerifier is for a password of an account that is there.
-func (c *call) anotherVerifier(f form) (v storage.Verifier, err error) {
+// verifierWithSalt derives a verifier for an existing account, reusing its salt.
+func (c *call) verifierWithSalt(f form) (v storage.Verifier, err error) {
 	if err := c.ask("account.salt", object{"name": f.text("address")}, &v); err != nil {
 		return v, err
 	}
@@ -128,7 +128,7 @@ func loadAccounts(c *call) (_ any, err error) {
 	return p, err
 }
 
-// The answers of operations about accounts, as far as pages show them.
+// The parts of account operations' results that the pages show.
 type (
 	factors struct {
 		Factors []struct {
@@ -152,7 +152,7 @@ type (
 
 type accountPage struct {
 	storage.Account
-	Closed    bool // who visits may not touch it, so its secrets' names are none of theirs
+	Closed    bool // the visitor may not change the account, so its credentials are not listed
 	Passwords []storage.AppPassword
 	Factors   factors
 	Sending   sending
@@ -163,20 +163,20 @@ type accountPage struct {
 	Forward   storage.Forward
 }
 
-// Scopes are the services that an app password can be limited to.
+// Scopes returns the services that an app password can be limited to.
 func (accountPage) Scopes() []auth.Service { return auth.Scopes() }
 
-// QuotaMB is the quota in the field of the form.
+// QuotaMB returns the quota in megabytes, for the form.
 func (p accountPage) QuotaMB() string { return megabytes(p.QuotaBytes) }
 
 const day = 24 * time.Hour
 
-// AnsweredAgain is after how many days a sender is answered again.
+// AnsweredAgain returns the number of days between automatic replies to one sender.
 func (p accountPage) AnsweredAgain() float64 {
 	return float64(cmp.Or(p.Vacation.Every, storage.DefaultVacationEvery)) / float64(day)
 }
 
-// Challenges are the ways to ask senders whom the account does not know.
+// Challenges returns the modes for challenging unknown senders.
 func (accountPage) Challenges() []string { return []string{"off", "refuse", "defer"} }
 
 func loadAccount(c *call) (any, error) {

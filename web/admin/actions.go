@@ -7,26 +7,28 @@ import (
 	"trivet/storage"
 )
 
-// action is a form: an operation, made from fields. Those of a room stand beside it.
+// action describes a form: the operation that it runs, and how its fields become the operation's
+// input. Actions are defined in the file of their page.
 type action struct {
 	op string
-	// subject is the address or the domain that it is about. nil: there is none, and it is for
-	// administrators of everything.
+	// subject returns the address or domain that the action affects. If it is nil, only system
+	// administrators may run the action, unless narrowed is set.
 	subject func(f form) string
-	// scoped: who administers domains may do it to what is theirs. within are further fields that
-	// must be theirs too.
+	// scoped allows domain administrators to run the action on subjects in their domains. within
+	// names further fields whose values must also be in those domains.
 	scoped bool
 	within []string
-	// narrowed: they may do it too, because its input confines the operation to their domains.
+	// narrowed allows domain administrators to run the action, because input restricts the
+	// operation to their domains.
 	narrowed bool
 	input    func(c *call, f form) (any, error)
-	// a key of the catalogue: what is asked before it is done, with the subject if there is one
+	// sure is the catalogue key of a confirmation question. The subject, if any, is its argument.
 	sure string
-	show bool   // its answer is shown
-	gone string // where to go afterwards, when what the page was about is no more
+	show bool   // show the operation's result
+	gone string // redirect target if the page's subject no longer exists afterwards
 }
 
-// allActions are all forms, by the last part of their address.
+// allActions returns all actions, keyed by the value of the form field "do".
 func allActions() map[string]action {
 	all := map[string]action{}
 	for _, some := range []map[string]action{domainActions, accountActions, addressActions,
@@ -39,15 +41,15 @@ func allActions() map[string]action {
 	return all
 }
 
-// object is the body of an operation.
+// object is the JSON input of an operation.
 type object map[string]any
 
-// named is an operation that takes a name.
+// named returns an input function that passes one form field as "name".
 func named(field string) func(*call, form) (any, error) {
 	return func(_ *call, f form) (any, error) { return object{"name": f.text(field)}, nil }
 }
 
-// texts is an operation that takes fields as they are.
+// texts returns an input function that passes the given form fields under their own names.
 func texts(fields ...string) func(*call, form) (any, error) {
 	return func(_ *call, f form) (any, error) {
 		in := object{}
@@ -60,9 +62,9 @@ func texts(fields ...string) func(*call, form) (any, error) {
 
 func by(field string) func(f form) string { return func(f form) string { return f.text(field) } }
 
-// verifier makes what is kept of a password: of the one that was typed, else of one that is made up
-// and shown once, with the answer. An account that has one keeps its salt, so that its other
-// passwords go on with SCRAM.
+// verifier derives the verifier of the form's password. If the field is empty, it generates a
+// password, which the response shows once. An existing account keeps its salt, so that its other
+// passwords still work with SCRAM.
 func (c *call) verifier(f form, like storage.Verifier) (storage.Verifier, error) {
 	password := f.Get("password")
 	if password == "" {

@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// addressActions are what is done to addresses whose mail goes elsewhere.
+// addressActions are the forms that change aliases, groups and forwards.
 var addressActions = map[string]action{
 	"alias-add": {op: "alias.add", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
 		return object{"address": f.text("address"), "targets": f.list("targets")}, nil
@@ -22,7 +22,8 @@ var addressActions = map[string]action{
 	}},
 }
 
-// changedGroup is a group as a form has it. What cannot be delivered goes to the postmaster of its domain unless the form names somebody.
+// changedGroup builds a group from a form. Its owner, who receives bounces, defaults to the
+// domain's postmaster.
 func changedGroup(_ *call, f form) (any, error) {
 	g := storage.Group{Address: f.text("address"), Name: f.text("name"), Owner: f.text("owner"), SendAs: f.on("send_as"), Members: f.list("members"), Listed: f.list("listed")}
 	if g.Owner == "" {
@@ -33,7 +34,7 @@ func changedGroup(_ *call, f form) (any, error) {
 	}
 	return struct {
 		storage.Group
-		Name string `json:"name"` // also if empty: an absent one would stay
+		Name string `json:"name"` // sent even if empty, since omitting it keeps the old name
 	}{g, g.Name}, nil
 }
 
@@ -61,7 +62,7 @@ func loadAddresses(c *call) (any, error) {
 
 type groupPage struct{ storage.Group }
 
-// Policies are the ways to say who may send to it.
+// Policies returns the choices for who may send to the group.
 func (groupPage) Policies() []string { return []string{"anyone", "local", "members", "listed"} }
 
 func loadGroup(c *call) (any, error) {

@@ -24,13 +24,13 @@ var templates embed.FS
 //go:embed assets
 var assets embed.FS
 
-// Operations is what the administration can do. [Operations.Operate] asks for the operation of a name, as the command line
-// does, in the name of an account; in and out are its JSON.
+// Operations runs the same named operations as the command line. [Operations.Operate] runs one on
+// behalf of an account; in and out are its JSON input and result.
 type Operations interface {
 	Operate(ctx context.Context, by storage.Account, name string, in, out any) error
 }
 
-// Store is what the rooms read without an operation; [storage.Store] is one.
+// Store provides the data that pages read without an operation. [storage.Store] implements it.
 type Store interface {
 	AdministeredDomains(ctx context.Context, account int64) ([]string, error)
 	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
@@ -38,25 +38,25 @@ type Store interface {
 	OpenSQL(ctx context.Context, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error)
 }
 
-// Admin is the administration of a shell.
+// Admin serves the administration pages.
 type Admin struct {
-	shell   *web.Shell
-	ops     Operations
-	store   Store
-	now     func() time.Time
-	rooms   []*room
-	actions map[string]action
-	sure    *template.Template // asks before what cannot be taken back
+	shell    *web.Shell
+	ops      Operations
+	store    Store
+	now      func() time.Time
+	sections []*section
+	actions  map[string]action
+	sure     *template.Template // confirmation page for irreversible actions
 }
 
 // New mounts the administration on a shell.
 func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*Admin, error) {
-	a := &Admin{shell: shell, ops: ops, store: store, now: now, rooms: allRooms(), actions: allActions()}
+	a := &Admin{shell: shell, ops: ops, store: store, now: now, sections: allSections(), actions: allActions()}
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
 	a.sure = shell.LazyPage(templates, "templates/frame.html", "templates/sure.html")
-	for _, r := range a.rooms {
+	for _, r := range a.sections {
 		r.page = shell.LazyPage(templates, "templates/frame.html", "templates/"+r.template+".html")
 		access := web.Access{Role: web.User, Body: r.body}
 		shell.Mount("GET "+r.path, access, a.handler(r, a.show))
@@ -66,7 +66,7 @@ func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*
 	return a, nil
 }
 
-// outsider reports whether the administration has nothing for an account.
+// outsider reports whether the visitor administers nothing.
 func (a *Admin) outsider(v *web.Visit) bool {
 	if v.Account.Admin {
 		return false
@@ -75,16 +75,16 @@ func (a *Admin) outsider(v *web.Visit) bool {
 	return err != nil || len(domains) == 0
 }
 
-// handler lets those into a room whom it is for.
-func (a *Admin) handler(room *room, next func(http.ResponseWriter, *call, *room) error) web.Handler {
+// handler wraps next so that only administrators who may see the section reach it.
+func (a *Admin) handler(section *section, next func(http.ResponseWriter, *call, *section) error) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 		c, err := a.call(r, v)
 		switch {
 		case err != nil:
 			return err
-		case c.scope.all || room.scoped:
-			return next(w, c, room)
-		case room.path == "/admin":
+		case c.scope.all || section.scoped:
+			return next(w, c, section)
+		case section.path == "/admin":
 			http.Redirect(w, r, "/admin/domains", http.StatusSeeOther)
 			return nil
 		}
@@ -100,13 +100,13 @@ type call struct {
 	scope scope
 	req   *http.Request
 	now   time.Time
-	// What an action came to: shown on its page.
-	Done    string // its name
+	// The outcome of an action, which its page shows.
+	Done    string // the action's name
 	About   string
 	Problem error
 	Result  map[string]any
-	Secret  string     // a password that was made up, shown this once
-	Form    url.Values // as it was sent, after a problem
+	Secret  string     // a generated password, shown only once
+	Form    url.Values // the submitted form, to fill in again
 }
 
 func (a *Admin) call(r *http.Request, v *web.Visit) (*call, error) {
@@ -122,15 +122,15 @@ func (a *Admin) call(r *http.Request, v *web.Visit) (*call, error) {
 	return c, err
 }
 
-// query is a parameter of the address.
+// query returns a trimmed URL parameter.
 func (c *call) query(name string) string { return strings.TrimSpace(c.req.URL.Query().Get(name)) }
 
-// ask asks for an operation.
+// ask runs an operation as the visitor.
 func (c *call) ask(name string, in, out any) error {
 	return c.ops.Operate(c.req.Context(), c.Account, name, in, out)
 }
 
-// question is an operation that tells something, and where its answer goes.
+// question is a read-only operation with its input and the destination of its result.
 type question struct {
 	op      string
 	in, out any
@@ -145,7 +145,7 @@ func (c *call) askAll(all []question) error {
 	return nil
 }
 
-// view is what templates get as .Data.
+// view is the .Data of the administration's templates.
 type view struct {
 	*call
 	Groups []group
@@ -153,16 +153,17 @@ type view struct {
 	Title  string
 }
 
-// group is some rooms of the side bar, below a heading.
+// group is a heading of the sidebar with its sections.
 type group struct {
 	Label string
-	Rooms []*room
+	Rooms []*section
 }
 
-// Everything reports whether whoever visits administers everything.
+// Everything reports whether the visitor is a system administrator.
 func (v view) Everything() bool { return v.scope.all }
 
-// Key is what the page shows. An answer or a problem stands at its top, so each is a page of its own that is looked at from there.
+// Key returns the page's data-key. A page with a result or an error gets a unique key, so that the
+// browser scrolls to the top where these are shown.
 func (v view) Key() string {
 	if v.Problem == nil && v.Result == nil && v.Secret == "" {
 		return v.req.URL.Path
@@ -170,45 +171,48 @@ func (v view) Key() string {
 	return v.req.URL.Path + " " + v.now.Format(time.RFC3339Nano)
 }
 
-// In reports whether the page is a room of the side bar, or below it.
+// In reports whether the current page is at or below a sidebar path.
 func (v view) In(path string) bool {
 	return v.req.URL.Path == path || path != "/admin" && strings.HasPrefix(v.req.URL.Path, path+"/")
 }
 
-// To is the address of the page about something.
-func (v view) To(room, name string) string { return "/admin/" + room + "/" + url.PathEscape(name) }
+// To returns the URL of the page for a named item in a section.
+func (v view) To(section, name string) string {
+	return "/admin/" + section + "/" + url.PathEscape(name)
+}
 
-// With is the address of this page with another value of a parameter; none takes it out.
+// With returns the current query with one parameter changed. An empty value removes it.
 func (v view) With(name, value string) string {
 	q := v.req.URL.Query()
 	q.Del("done")
 	q.Del("about")
 	q.Del("cleared")
 	q.Del("remaining")
-	q.Del("after") // another choice begins with its first page
+	q.Del("after") // a changed filter starts at the first page
 	if q.Set(name, value); value == "" {
 		q.Del(name)
 	}
 	return "?" + q.Encode()
 }
 
-// Refused reports whether an action was just refused that had this value in a field: then the page offers to do it all the same.
+// Refused reports whether the given action has just failed with that value in a field. The page
+// then offers to force it.
 func (v view) Refused(action, field, value string) bool {
 	return v.Problem != nil && v.Form.Get("do") == action && v.Form.Get(field) == value
 }
 
-func (a *Admin) show(w http.ResponseWriter, c *call, room *room) error {
+func (a *Admin) show(w http.ResponseWriter, c *call, section *section) error {
 	if c.Done == "" {
 		c.Done, c.About = c.query("done"), c.query("about")
 	}
 	if _, known := a.actions[c.Done]; !known {
 		c.Done, c.About = "", ""
 	}
-	data, err := room.load(c)
+	data, err := section.load(c)
 	if err != nil {
 		return err
 	}
-	v := view{call: c, Data: data, Title: room.Label, Groups: a.groups(c)}
+	v := view{call: c, Data: data, Title: section.Label, Groups: a.groups(c)}
 	if v.Title == "" {
 		v.Title = c.req.PathValue("name")
 	}
@@ -216,14 +220,14 @@ func (a *Admin) show(w http.ResponseWriter, c *call, room *room) error {
 	if c.Problem != nil {
 		status = web.StatusOf(c.Problem)
 	}
-	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: room.page, Data: v, App: true, Status: status,
+	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: section.page, Data: v, App: true, Status: status,
 		Styles: []string{"admin.css"}, Modules: []string{"admin.js", "save.js"}})
 }
 
-// groups are the rooms that whoever visits may see.
+// groups returns the sidebar sections that the visitor may see.
 func (a *Admin) groups(c *call) []group {
 	var all []group
-	for _, r := range a.rooms {
+	for _, r := range a.sections {
 		if r.Sign == "" || !c.scope.all && !r.scoped {
 			continue
 		}
@@ -236,11 +240,11 @@ func (a *Admin) groups(c *call) []group {
 	return all
 }
 
-// maxFormMemory is how much of the files that come with a form is held in memory, in octets.
+// maxFormMemory is how many bytes of a form's uploads are held in memory.
 const maxFormMemory = 1 << 20
 
-// do carries out an action, and shows the page that it stands on.
-func (a *Admin) do(w http.ResponseWriter, c *call, room *room) error {
+// do runs the posted action, then shows or redirects to its page.
+func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	r := c.req
 	if err := r.ParseMultipartForm(maxFormMemory); err != nil && !errors.Is(err, http.ErrNotMultipart) {
 		return err
@@ -263,7 +267,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, room *room) error {
 	}
 	if err != nil {
 		c.Problem, c.Form, c.Secret = err, r.PostForm, ""
-		return a.show(w, c, room)
+		return a.show(w, c, section)
 	}
 	c.Done = name
 	if act.subject != nil {
@@ -271,7 +275,7 @@ func (a *Admin) do(w http.ResponseWriter, c *call, room *room) error {
 	}
 	if act.show || c.Secret != "" {
 		c.Form = r.PostForm
-		return a.show(w, c, room)
+		return a.show(w, c, section)
 	}
 	back, query := r.URL.EscapedPath(), r.URL.Query()
 	if act.gone != "" {
@@ -284,17 +288,17 @@ func (a *Admin) do(w http.ResponseWriter, c *call, room *room) error {
 	return nil
 }
 
-// sureness is what somebody is asked who has no script that asks.
-type sureness struct {
+// confirmation holds the data of the page that confirms an action without JavaScript.
+type confirmation struct {
 	Question string
 	Fields   []field
 }
 
 type field struct{ Name, Value string }
 
-// ask asks whether an action is meant, with a form that says so.
+// ask renders a page that asks for confirmation and repeats the form's fields.
 func (a *Admin) ask(w http.ResponseWriter, c *call, act action, f form) error {
-	s := sureness{Question: c.T(act.sure)}
+	s := confirmation{Question: c.T(act.sure)}
 	if act.subject != nil {
 		s.Question = c.T(act.sure, act.subject(f))
 	}
@@ -307,36 +311,36 @@ func (a *Admin) ask(w http.ResponseWriter, c *call, act action, f form) error {
 	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: a.sure, Data: v, App: true, Styles: []string{"admin.css"}, Modules: []string{"admin.js"}})
 }
 
-// room is a page of the administration.
-type room struct {
-	path     string // a pattern without its method
-	Label    string // a key of the catalogue; empty: what the page is about
-	Sign     string // a symbol; empty: the room is reached from others, and not in the side bar
-	group    string // a key of the catalogue: the heading in the side bar
+// section is a page of the administration.
+type section struct {
+	path     string // ServeMux pattern without the method
+	Label    string // catalogue key of the title; empty: the name in the URL
+	Sign     string // icon name; empty: the page is not in the sidebar
+	group    string // catalogue key of its sidebar heading
 	template string
-	scoped   bool  // also for those who administer domains
-	body     int64 // octets of a form; 0: web.DefaultBody
+	scoped   bool  // also open to domain administrators
+	body     int64 // form size limit in bytes; 0: web.DefaultBody
 	load     func(c *call) (any, error)
 	page     *template.Template
 }
 
-// Path is where the room is.
-func (r *room) Path() string { return r.path }
+// Path returns the section's URL path.
+func (r *section) Path() string { return r.path }
 
-// part is a list for a template that several pages use, with the texts of the catalogue.
+// part holds the data of a template that several pages share, with the visitor for translations.
 type part struct {
 	*web.Visit
 	Data any
 	now  time.Time
 }
 
-// Of is a part of the page.
+// Of wraps data for a shared template.
 func (v view) Of(data any) part { return part{v.Visit, data, v.now} }
 
-// When is a time as in lists.
+// When formats t briefly, for a list.
 func (p part) When(t time.Time) string { return p.Visit.When(t, p.now) }
 
-// Percent is a probability for people. In policies 1 is never, and 0 says nothing.
+// Percent formats a probability threshold. In a spam policy, 1 means never and 0 means inherited.
 func (v view) Percent(p float64) string {
 	switch {
 	case p == 0:
@@ -347,17 +351,17 @@ func (v view) Percent(p float64) string {
 	return v.Decimal(strconv.FormatFloat(math.Round(p*1000)/10, 'f', -1, 64)) + " %"
 }
 
-// Date is the day of a report, which is one of UTC, for people.
+// Date formats the UTC day of a report.
 func (c *call) Date(t time.Time) string {
 	year, month, day := t.UTC().Date()
-	other := time.Date(c.now.Year(), time.January, 1, 0, 0, 0, 0, c.Zone) // a day of this year: of today, the time would be shown
+	other := time.Date(c.now.Year(), time.January, 1, 0, 0, 0, 0, c.Zone) // any other day of this year, or When would show a time
 	if month == time.January && day == 1 {
 		other = other.AddDate(0, 0, 1)
 	}
 	return c.When(time.Date(year, month, day, 0, 0, 0, 0, c.Zone), other)
 }
 
-// Day is a day for a field of a form; no time is nothing.
+// Day formats t for a date field. The zero time gives "".
 func (v view) Day(t time.Time) string {
 	if t.IsZero() {
 		return ""

@@ -7,14 +7,14 @@ import (
 	"trivet/web"
 )
 
-// alertActions say where alerts go, and try that.
+// alertActions are the forms that configure and test alerts.
 var alertActions = map[string]action{
 	"alert-test": {op: "alert.test", input: texts()},
 	"alert-set": {op: "alert.set", input: func(_ *call, f form) (any, error) {
 		in := object{"mail": append([]string{}, f.list("mail")...), "push": f.on("push"),
 			"mute": append([]string{}, f.list("mute")...), "ntp": f.text("ntp"),
 			"every": f.text("every")}
-		if f.text("webhook") != "" || f.on("no_webhook") { // the page never has the old one
+		if f.text("webhook") != "" || f.on("no_webhook") { // the page never shows the stored URL, so empty keeps it
 			in["webhook"] = f.text("webhook")
 		}
 		return in, nil
@@ -28,7 +28,7 @@ type alertsPage struct {
 	Firing              findings
 }
 
-// Joined is a list in a field of the form.
+// Joined formats a list for a form field.
 func (alertsPage) Joined(list []string) string { return strings.Join(list, ", ") }
 
 func loadAlerts(c *call) (any, error) {

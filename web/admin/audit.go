@@ -14,21 +14,21 @@ type change struct{ At, Who, Operation, Subject, Outcome, Node string }
 
 type auditPage struct {
 	Changes []change
-	Next    int // where the next page begins; 0: this is the last
+	Next    int // offset of the next page; 0 on the last page
 }
 
 const (
-	auditRows     = 100
-	auditPatience = 10 * time.Second
+	auditRows    = 100
+	auditTimeout = 10 * time.Second
 )
 
-// auditColumns are what the log can be filtered by.
+// auditColumns are the columns by which the log can be filtered.
 var auditColumns = [...]string{"who", "operation", "subject", "outcome"}
 
-// loadAudit asks the view over mail that has it: what an administrator sees there is what there is to see.
+// loadAudit queries the SQL view "audit" as the visitor, so the page shows exactly what SQL would.
 func loadAudit(c *call) (any, error) {
 	var p auditPage
-	ctx, cancel := context.WithTimeout(c.req.Context(), auditPatience)
+	ctx, cancel := context.WithTimeout(c.req.Context(), auditTimeout)
 	defer cancel()
 	session, err := c.store.OpenSQL(ctx, storage.SQLUser{AccountID: c.Account.ID, Admin: c.Account.Admin}, storage.MailDatabase, storage.ConsistencyLocal)
 	if err != nil {
@@ -63,15 +63,15 @@ func loadAudit(c *call) (any, error) {
 		}
 		var entry change
 		for j, field := range []*string{&entry.At, &entry.Who, &entry.Operation, &entry.Subject, &entry.Outcome, &entry.Node} {
-			*field, _ = row[j].(string) // NULL is nothing
+			*field, _ = row[j].(string) // NULL becomes ""
 		}
 		p.Changes = append(p.Changes, entry)
 	}
 	return p, nil
 }
 
-// Time is when it was; the view has it as text in UTC.
+// Time parses At, which the view stores as text in UTC.
 func (e change) Time() time.Time {
-	t, _ := time.Parse(time.DateTime, e.At) // the zero time is shown as such
+	t, _ := time.Parse(time.DateTime, e.At) // an invalid value gives the zero time
 	return t
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// backupActions are what is done about backups. The leader makes and checks them, in its own time.
+// backupActions are the forms for backups. The leader makes and verifies backups asynchronously.
 var backupActions = map[string]action{
 	"backup-now":   {op: "backup.order", input: func(*call, form) (any, error) { return object{"backup": true}, nil }},
 	"backup-check": {op: "backup.order", input: func(*call, form) (any, error) { return object{"check": true}, nil }},
@@ -15,7 +15,7 @@ var backupActions = map[string]action{
 	"backup-off":   {op: "backup.set", sure: "admin.sure-backup-off", input: func(*call, form) (any, error) { return object{}, nil }},
 	"backup-restore": {op: "backup.restore", input: func(_ *call, f form) (any, error) {
 		identity, err := f.optional("identity_file")
-		pasted := f.text("identity") // of a whole file, which a field has in one line, the key is the end
+		pasted := f.text("identity") // if a whole key file was pasted, the key is at its end
 		in := object{"backup": f.text("backup"), "into": f.text("into"), "identity": cmp.Or(identity, pasted[max(strings.LastIndex(pasted, secretKey), 0):])}
 		switch what := f.text("what"); {
 		case f.text("name") == "":
@@ -45,19 +45,19 @@ var backupActions = map[string]action{
 	}},
 }
 
-// secretKey is how a secret key of age begins.
+// secretKey is the prefix of an age secret key.
 const secretKey = "AGE-SECRET-KEY-"
 
 type (
-	// copied is one backup.
-	copied struct {
+	// backupInfo describes one backup.
+	backupInfo struct {
 		ID, Node   string
 		Time       time.Time
 		Size, New  int64
-		Lacks      []string // databases
-		Recipients []string // who can read it; none: everybody who can read the place
+		Lacks      []string // databases missing from it
+		Recipients []string // public keys that it is encrypted to; none: unencrypted
 	}
-	// backups are how these stand.
+	// backups is the result of the operation backup.status.
 	backups struct {
 		Schedule struct {
 			Where      string
@@ -68,14 +68,14 @@ type (
 		}
 		Last struct {
 			Where  string
-			Backup copied // with no time: there is none
+			Backup backupInfo // zero Time: there is no backup yet
 		}
 		Failure struct {
 			Error string
 			At    time.Time // zero: the last attempt succeeded
 		}
 		Next    time.Time
-		Finding finding // what is to be said of it
+		Finding finding // health check result
 		Order   struct{ Backup, Check bool }
 		Checked struct {
 			At    time.Time
@@ -93,14 +93,14 @@ type (
 type backupsPage struct {
 	backups
 	List struct {
-		Backups  []copied
+		Backups  []backupInfo
 		Problems []string
 	}
-	Unseen   error // why the place cannot be looked into
+	Unseen   error // why the destination cannot be listed
 	Restored job[restored]
 }
 
-// restored is what came back: the mail of an account, or a database.
+// restored describes the result of restoring an account's mail or a database.
 type restored struct {
 	Messages  int
 	Mailboxes []struct{ Mailbox string }
@@ -108,15 +108,15 @@ type restored struct {
 	Rows      int
 }
 
-// Encrypted reports whether it takes a key to read any of the backups.
+// Encrypted reports whether any listed backup is encrypted.
 func (p backupsPage) Encrypted() bool {
-	return slices.ContainsFunc(p.List.Backups, func(b copied) bool { return len(b.Recipients) > 0 })
+	return slices.ContainsFunc(p.List.Backups, func(b backupInfo) bool { return len(b.Recipients) > 0 })
 }
 
-// Hours is the time between two backups, in the field of the form.
+// Hours returns the interval between backups, for the form.
 func (p backupsPage) Hours() float64 { return cmp.Or(p.Schedule.Every, day).Hours() }
 
-// RateMB is the limit in the field of the form.
+// RateMB returns the rate limit in MB/s, for the form.
 func (p backupsPage) RateMB() string { return megabytes(p.Schedule.Rate) }
 
 func loadBackups(c *call) (any, error) {

@@ -2,7 +2,7 @@ package admin
 
 import "trivet/storage"
 
-// banActions are what is done to networks that are kept out.
+// banActions are the forms that ban networks and lift bans.
 var banActions = map[string]action{
 	"ban-add": {op: "ban.add", input: func(c *call, f form) (any, error) {
 		network, err := network(f.text("network"))

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// certificateActions are what is done to certificates and to the authority that gives them.
+// certificateActions are the forms for certificates and ACME settings.
 var certificateActions = map[string]action{
 	"certificate-acme": {op: "certificate.acme", input: func(_ *call, f form) (any, error) {
 		names := f.list("names")
@@ -41,18 +41,18 @@ type (
 		Names                              []string
 	}
 	waiting struct{ Name, Value string }
-	// shown is what clients get.
+	// shown describes the certificate that is served for a name.
 	shown struct {
 		Source, Issuer, PEM string
 		Names               []string
 		NotBefore           time.Time `json:"not_before"`
 		NotAfter            time.Time `json:"not_after"`
 		SHA256              string
-		KeySHA256           string `json:"key_sha256"` // as a TLSA record 3 1 1 has it
+		KeySHA256           string `json:"key_sha256"` // as in a TLSA 3 1 1 record
 	}
 )
 
-// Class is how its source is shown.
+// Class returns the CSS class for the certificate's source.
 func (l certificate) Class() string {
 	switch l.Source {
 	case "acme", "file", "imported":
@@ -66,12 +66,12 @@ func (l certificate) Class() string {
 type certificatesPage struct {
 	Certificates []certificate
 	Authority    authority
-	Waiting      []waiting // records that prove a name by hand
-	Asked        string    // a name; what clients get who ask for it is in Shown
+	Waiting      []waiting // DNS challenge records to publish by hand
+	Asked        string    // the name whose certificate is in Shown
 	Shown        *shown
 }
 
-// Challenges are the ways to prove a name.
+// Challenges returns the choices of ACME challenge type.
 func (certificatesPage) Challenges() []string {
 	return []string{"auto", "http-01", "tls-alpn-01", "dns-01"}
 }

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// lines are drawn over the last hours, in units of their viewBox.
+// lines is a line chart of the last hours, in viewBox units.
 type lines struct {
 	Title         string // a key of the catalogue
 	Width, Height int
 	Lines         []drawn
-	Top, Half     string // what the highest line across is worth, and that in the middle
+	Top, Half     string // labels of the top and middle grid lines
 	From, To      time.Time
 	Empty         bool
 }
 
-// line is one of them: a key of the catalogue below admin.plot-, and its values.
+// line defines one series of a line chart. Its label is the catalogue key "admin.plot-" + name.
 type line struct {
 	name  string
 	value func(Sample) float64
@@ -34,7 +34,7 @@ const (
 	plotHeight = 120
 )
 
-// roundUp is the next number that is easy to read: 1, 2 or 5 and zeroes.
+// roundUp rounds x up to 1, 2 or 5 times a power of ten.
 func roundUp(x float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(max(x, 1))))
 	for _, step := range []float64{1, 2, 5} {
@@ -47,7 +47,7 @@ func roundUp(x float64) float64 {
 
 func short(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
-// newLines draws samples, the oldest first.
+// newLines builds a line chart from samples, which are ordered oldest first.
 func newLines(title string, samples []Sample, all ...line) lines {
 	p := lines{Title: title, Width: plotWidth, Height: plotHeight, Empty: len(samples) < 2}
 	if p.Empty {
@@ -74,7 +74,7 @@ func newLines(title string, samples []Sample, all ...line) lines {
 	return p
 }
 
-// columns are drawn side by side, each of two parts: what is well stands below.
+// columns is a stacked bar chart. Each bar has its good part below its bad part.
 type columns struct{ all []column }
 
 type column struct {
@@ -86,7 +86,7 @@ func (c *columns) add(text string, good, bad float64) {
 	c.all = append(c.all, column{text, good, bad})
 }
 
-// Top and Half are what the highest line across is worth, and that in the middle.
+// Top and Half return the labels of the top and middle grid lines.
 func (c columns) Top() string  { return short(c.highest()) }
 func (c columns) Half() string { return short(c.highest() / 2) }
 
@@ -98,24 +98,24 @@ func (c columns) highest() float64 {
 	return roundUp(highest)
 }
 
-// Width is that of the viewBox, whose height is 100.
+// Width returns the width of the viewBox, whose height is 100.
 func (c columns) Width() int { return len(c.all) * columnWidth }
 
 const (
 	columnWidth  = 10
 	columnGap    = 2
 	columnHeight = 100
-	leastHeight  = 2 // of a part that is not nothing: it must be seen
+	leastHeight  = 2 // keeps a non-zero part visible
 )
 
-// bar is a column as it is drawn.
+// bar is the geometry of one column.
 type bar struct {
 	Text                                 string
 	X, Width                             int
 	GoodTop, GoodHeight, BadTop, BadHigh float64
 }
 
-// Bars are the columns as they are drawn.
+// Bars returns the geometry of all columns.
 func (c columns) Bars() []bar {
 	highest := c.highest()
 	height := func(n float64) float64 {

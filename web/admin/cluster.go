@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// clusterActions are what is done to nodes.
+// clusterActions are the forms that invite, verify and remove nodes, and transfer leadership.
 var clusterActions = map[string]action{
 	"invite": {op: "cluster.invite", show: true, input: func(_ *call, f form) (any, error) {
 		valid, err := f.hours("hours")
@@ -31,7 +31,7 @@ var clusterActions = map[string]action{
 	"node-transfer": {op: "cluster.transfer", subject: by("node"), input: named("node")},
 }
 
-// maxInvitation is the longest time that an invitation is good for.
+// maxInvitation is the longest validity of an invitation.
 const maxInvitation = 7 * 24 * time.Hour
 
 type (
@@ -40,7 +40,7 @@ type (
 		Ready                          bool
 		AppliedIndex                   uint64 `json:"applied_index"`
 		Level                          int
-		Listen                         map[string]string // name of a listener to its address
+		Listen                         map[string]string // addresses by listener name
 		Nodes                          []member
 		Quorum                         struct {
 			Voters           int
@@ -61,7 +61,7 @@ type (
 	}
 )
 
-// State is how a node is: ready, full, behind, away or lost.
+// State returns the node's state: ready, full, behind, away (not ready) or lost (no contact).
 func (m member) State() string {
 	switch {
 	case !m.InContact:
@@ -76,7 +76,7 @@ func (m member) State() string {
 	return "ready"
 }
 
-// Kind is its role, also of those that never vote.
+// Kind returns the node's Raft role, or "replica" for a node that never votes.
 func (m member) Kind() string {
 	if m.Replica {
 		return "replica"
@@ -84,7 +84,7 @@ func (m member) Kind() string {
 	return m.Role
 }
 
-// Lag is how long it is behind, in seconds.
+// Lag returns the node's replication lag in seconds, rounded to tenths.
 func (m member) Lag() float64 { return math.Round(m.LagSeconds*10) / 10 }
 
 type clusterPage struct {
@@ -92,8 +92,7 @@ type clusterPage struct {
 	Check job[verification]
 }
 
-// verification is what was found when the files, the messages and the state of this node were
-// checked.
+// verification is the result of checking this node's files, messages and state.
 type verification struct {
 	OK                 bool
 	Messages, Repaired int

@@ -6,7 +6,7 @@ import (
 	"trivet/storage"
 )
 
-// complianceActions are what is done about archives, legal holds and erasures.
+// complianceActions are the forms for archives, legal holds and erasures.
 var complianceActions = map[string]action{
 	"archive-retain": {op: "archive.retain", subject: by("domain"), sure: "archive.sure-retain",
 		input: func(_ *call, f form) (any, error) {

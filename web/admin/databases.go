@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// databaseActions are what is done to the SQL databases.
+// databaseActions are the forms that manage SQL databases.
 var databaseActions = map[string]action{
 	"database-create": {op: "database.create", input: func(_ *call, f form) (any, error) {
 		quota, err := f.octets("quota")
@@ -37,7 +37,7 @@ func loadDatabases(c *call) (any, error) {
 
 type databasePage struct{ storage.Database }
 
-// QuotaMB is the quota in the field of the form.
+// QuotaMB returns the quota in megabytes, for the form.
 func (p databasePage) QuotaMB() string { return megabytes(p.Quota) }
 
 func loadDatabase(c *call) (any, error) {

@@ -1,11 +1,12 @@
-// Package admin is the administration: pages below /admin.
+// Package admin serves the administration pages under /admin.
 //
-// Its mental model is three types. [Operations] is what can be done: the operations of the commands, by the
-// same names, so that there is one way to do a thing and one place that refuses it. A room is a page that shows what some of
-// them answer; a file has the rooms of one kind with what is done there. An action is a form of such a page: which operation it
-// asks for, made from which fields, about whom. A form is posted to the page that it stands on, and says in its field "do" which action it is.
+// It is built on three types. [Operations] runs the same named operations as the command line, so
+// each change has one implementation and one validation. A section is a page that shows the results
+// of some operations. An action is a form on such a page: it names an operation, builds its input
+// from the form's fields, and identifies its subject. A form is posted to its own page, and its
+// field "do" selects the action. Related sections and actions share a file.
 //
-// Administrators see everything. Somebody who administers domains sees those rooms that are about domains,
-// and of them only what belongs to theirs; scope decides that for each room and each action, by what the
-// operation is about and not by what the page shows.
+// System administrators see everything. Domain administrators see only the sections about domains,
+// and in them only their own domains. The type scope enforces this for each section and action,
+// based on the operation's subject rather than on what the page displays.
 package admin

@@ -10,7 +10,7 @@ import (
 	"trivet/web"
 )
 
-// domainActions are what is done to domains.
+// domainActions are the forms that change domains and their DKIM keys.
 var domainActions = map[string]action{
 	"domain-add":    {op: "domain.add", subject: by("domain"), input: named("domain")},
 	"domain-remove": {op: "domain.remove", subject: by("domain"), input: named("domain"), sure: "admin.sure-domain", gone: "/admin/domains"},
@@ -34,7 +34,7 @@ func dkimChange(_ *call, f form) (any, error) {
 	return object{"domain": f.text("domain"), "selector": f.text("selector"), "force": f.on("force")}, nil
 }
 
-// The answers of operations about domains, as far as pages show them.
+// The parts of domain operations' results that the pages show.
 type (
 	finding struct {
 		Status string
@@ -53,7 +53,8 @@ type (
 	}
 )
 
-// Bare is the value as the forms of DNS providers take it: they would publish the quotes of a TXT.
+// Bare returns the value without the quotes of a TXT record, which DNS providers' forms would
+// publish literally.
 func (r record) Bare() string {
 	if r.Type != "TXT" {
 		return r.Value
@@ -61,7 +62,7 @@ func (r record) Bare() string {
 	return strings.Trim(strings.ReplaceAll(r.Value, `" "`, ""), `"`)
 }
 
-// Class is how a finding is shown.
+// Class returns the CSS class for the finding's status.
 func (f finding) Class() string {
 	switch f.Status {
 	case "ok", "warn", "fail":
@@ -70,16 +71,17 @@ func (f finding) Class() string {
 	return "plain"
 }
 
-// Bad reports whether somebody should do something.
+// Bad reports whether the finding is a warning or a failure.
 func (f finding) Bad() bool { return f.Status == "warn" || f.Status == "fail" }
 
-// remedy is the room where what a finding advises can be done, in place of its command.
+// remedy links to the page where a finding's advice can be followed, in place of the command that
+// it names.
 type remedy struct {
 	Path, Label string
-	Text        string // a key: what of the advice is no command; empty: nothing
+	Text        string // catalogue key of the advice without its command, or empty
 }
 
-// remedies are by the key of the advice.
+// remedies maps the catalogue key of an advice to its remedy.
 var remedies = map[string]remedy{
 	"finding.see-cluster":        {"/admin/cluster", "admin.cluster", ""},
 	"finding.look-at":            {"/admin/cluster", "admin.cluster", ""},
@@ -111,10 +113,10 @@ var remedies = map[string]remedy{
 		"finding.backup-ahead-advice"},
 }
 
-// Remedy is the room for its advice; without a path there is none.
+// Remedy returns the link for the finding's advice. Its Path is empty if there is none.
 func (f finding) Remedy() remedy { return remedies[f.Texts.Advice.Key] }
 
-// findings are what a check found out, the worst first.
+// findings holds the results of a health check.
 type findings []finding
 
 func (all findings) sort() {
@@ -122,7 +124,7 @@ func (all findings) sort() {
 	slices.SortStableFunc(all, func(a, b finding) int { return rank[a.Status] - rank[b.Status] })
 }
 
-// Bad counts those that are not well.
+// Bad counts the findings whose status is not ok.
 func (all findings) Bad() (n int) {
 	for _, f := range all {
 		if f.Status != "ok" {
@@ -155,7 +157,7 @@ func loadDomains(c *call) (any, error) {
 	return rows, err
 }
 
-// domains are those that the visitor administers.
+// domains returns a page of the domains that the visitor administers.
 func (c *call) domains(page paging.Request) ([]storage.Domain, error) {
 	var all []storage.Domain
 	err := c.askPage("domain.list", page, inDomains(c.scope.domains...), &all)
@@ -164,9 +166,9 @@ func (c *call) domains(page paging.Request) ([]storage.Domain, error) {
 
 type domainPage struct {
 	storage.Domain
-	Own, Elsewhere []record // in the domain's zone, and in others
+	Own, Elsewhere []record // records in the domain's own zone, and in other zones
 	Checked        bool
-	Checks         findings // of the real DNS, when they were asked for
+	Checks         findings // results of the live DNS check, if requested
 	Keys           []dkimKey
 	Administrators []string
 }

@@ -14,16 +14,16 @@ import (
 	"trivet/web"
 )
 
-// form is what was sent.
+// form is a submitted form.
 type form struct {
 	url.Values
-	files *multipart.Form // nil: there are none
-	zone  *time.Location  // of whoever sent it
+	files *multipart.Form // nil if the form is not multipart
+	zone  *time.Location  // the visitor's time zone
 }
 
 func (f form) text(name string) string { return strings.TrimSpace(f.Get(name)) }
 
-// file is the text of a file that has to come with the form.
+// file returns the content of a required upload.
 func (f form) file(name string) (string, error) {
 	text, err := f.optional(name)
 	if err == nil && text == "" {
@@ -32,7 +32,7 @@ func (f form) file(name string) (string, error) {
 	return text, err
 }
 
-// optional is the text of a file; none is empty.
+// optional returns the content of an upload, or "" if there is none.
 func (f form) optional(name string) (string, error) {
 	if f.files == nil || len(f.files.File[name]) == 0 {
 		return "", nil
@@ -42,18 +42,18 @@ func (f form) optional(name string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(file) // the form has a limit
+	text, err := io.ReadAll(file) // bounded by the request's size limit
 	return string(text), err
 }
 
-// list is a field with several words.
+// list splits a field at white space, commas and semicolons.
 func (f form) list(name string) []string {
 	return strings.FieldsFunc(f.Get(name), func(r rune) bool { return strings.ContainsRune(" ,;\r\n\t", r) })
 }
 
 func (f form) on(name string) bool { return f.Get(name) != "" }
 
-// omitUnchanged takes the fields out of an operation for which "unchanged" was chosen.
+// omitUnchanged deletes from in the fields that are absent from the form or set to "unchanged".
 func (f form) omitUnchanged(in object, fields ...string) object {
 	for _, name := range fields {
 		if !f.Has(name) || f.Get(name) == "unchanged" {
@@ -63,7 +63,7 @@ func (f form) omitUnchanged(in object, fields ...string) object {
 	return in
 }
 
-// overlay puts the values of the fields that were filled in over those of an operation.
+// overlay copies values into in, for those fields that were filled in.
 func (f form) overlay(in, values object) object {
 	for name, value := range values {
 		if f.text(name) != "" {
@@ -73,7 +73,7 @@ func (f form) overlay(in, values object) object {
 	return in
 }
 
-// whole is a number, 0 if nothing is there.
+// whole parses a non-negative integer. An empty field gives 0.
 func (f form) whole(name string) (int64, error) {
 	text := f.text(name)
 	if text == "" {
@@ -86,7 +86,7 @@ func (f form) whole(name string) (int64, error) {
 	return n, nil
 }
 
-// limit is a number that may be left open, -1 then.
+// limit parses a non-negative integer. An empty field gives -1.
 func (f form) limit(name string) (int64, error) {
 	if f.text(name) == "" {
 		return -1, nil
@@ -94,7 +94,7 @@ func (f form) limit(name string) (int64, error) {
 	return f.whole(name)
 }
 
-// share is a probability in per cent, 0 if nothing is there.
+// share parses a percentage as a probability from 0 to 1. An empty field gives 0.
 func (f form) share(name string) (float64, error) {
 	n, err := f.number(name)
 	if err != nil || n < 0 || n > 100 {
@@ -103,7 +103,7 @@ func (f form) share(name string) (float64, error) {
 	return n / 100, nil
 }
 
-// number may have a fraction; it is 0 if nothing is there.
+// number parses a finite decimal number. An empty field gives 0.
 func (f form) number(name string) (float64, error) {
 	if f.text(name) == "" {
 		return 0, nil
@@ -115,10 +115,10 @@ func (f form) number(name string) (float64, error) {
 	return n, nil
 }
 
-// maxMegabytes is the largest size that a form takes.
+// maxMegabytes is the largest size that a form accepts.
 const maxMegabytes = 1 << 40
 
-// octets is a size in megabytes, 0 if nothing is there.
+// octets parses a size in megabytes and returns bytes. An empty field gives 0.
 func (f form) octets(name string) (int64, error) {
 	n, err := f.number(name)
 	switch {
@@ -130,7 +130,8 @@ func (f form) octets(name string) (int64, error) {
 	return int64(math.Round(n * 1e6)), err
 }
 
-// megabytes is a size in a field, exact so that saving the form does not change it; 0 is empty.
+// megabytes formats a size for a form field, exactly, so that saving the form does not change it.
+// Zero gives "".
 func megabytes(bytes int64) string {
 	if bytes == 0 {
 		return ""
@@ -138,10 +139,10 @@ func megabytes(bytes int64) string {
 	return strconv.FormatFloat(float64(bytes)/1e6, 'f', -1, 64)
 }
 
-// maxHours is the longest time that a form takes: 100 years.
+// maxHours is the longest duration that a form accepts: 100 years.
 const maxHours = 100 * 366 * 24
 
-// hours is a time, 0 if nothing is there.
+// hours parses a whole number of hours. An empty field gives 0.
 func (f form) hours(name string) (time.Duration, error) {
 	n, err := f.whole(name)
 	if n > maxHours {
@@ -150,7 +151,7 @@ func (f form) hours(name string) (time.Duration, error) {
 	return time.Duration(n) * time.Hour, err
 }
 
-// day is when a day begins where whoever sent the form is; nothing is no time.
+// day parses a date as midnight in the visitor's time zone. An empty field gives the zero time.
 func (f form) day(name string) (time.Time, error) {
 	if f.text(name) == "" {
 		return time.Time{}, nil
@@ -162,7 +163,8 @@ func (f form) day(name string) (time.Time, error) {
 	return t, nil
 }
 
-// moment is a day, with the time it had before if the field was left alone.
+// moment parses a date like day, but returns before, with its time of day, if the date is
+// unchanged.
 func (f form) moment(name string, before time.Time) (time.Time, error) {
 	if f.text(name) == before.In(f.zone).Format(time.DateOnly) {
 		return before, nil
@@ -170,7 +172,7 @@ func (f form) moment(name string, before time.Time) (time.Time, error) {
 	return f.day(name)
 }
 
-// network reads an address or a network; an IPv6 address stands for its /64.
+// network parses an address or a network. An IPv6 address stands for its /64.
 func network(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return storage.Network(a), nil
@@ -182,7 +184,7 @@ func network(text string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
-// invalid refuses a form, with a text of the catalogue.
+// invalid returns a KindInvalid error with a catalogue text.
 func invalid(key string, args ...any) error {
 	return web.Refusal(storage.KindInvalid, key, args...)
 }

@@ -2,7 +2,7 @@ package admin
 
 import "time"
 
-// jobActions are what is done to something long that the node does meanwhile.
+// jobActions are the forms that control background jobs.
 var jobActions = map[string]action{
 	"errand-stop": {
 		op:    "errand.stop",
@@ -10,7 +10,7 @@ var jobActions = map[string]action{
 	},
 }
 
-// job is something long that the node does, or did last, and what came of it.
+// job describes the node's running or most recent background job, and its result.
 type job[T any] struct {
 	Subject      string
 	Began, Ended time.Time
@@ -19,8 +19,8 @@ type job[T any] struct {
 	Result       T
 }
 
-// Well reports whether it came to its end.
+// Well reports whether the job finished without an error.
 func (j job[T]) Well() bool { return !j.Ended.IsZero() && j.Error == "" }
 
-// Runs reports whether it goes on.
+// Runs reports whether the job is still running.
 func (j job[T]) Runs() bool { return !j.Began.IsZero() && j.Ended.IsZero() }

@@ -9,37 +9,37 @@ import (
 	"trivet/storage"
 )
 
-// Sample is one minute of what a node did.
+// Sample holds one minute of a node's activity.
 type Sample struct {
 	At                                  time.Time
 	Received, Refused, Sent, Statements float64
 }
 
-// warning is something that wants a look, and the page for that.
+// warning is a problem on the overview, with the page that deals with it.
 type warning struct {
 	Text, Path string
-	Fails      bool // data may be lost, or are
+	Fails      bool // data is at risk or already lost
 }
 
 type overview struct {
 	Status    status
 	Queue     struct{ Totals storage.QueueTotals }
 	Accounts  int
-	Used      int64 // octets of mail
+	Used      int64 // bytes of mail
 	Domains   int
 	Databases int
-	Stored    int64 // octets of databases
+	Stored    int64 // bytes of databases
 	Charts    []lines
-	Disk      int64 // free on this node's disk
+	Disk      int64 // free bytes on this node's disk
 	Backups   backups
 	Summary   summary
-	Warnings  []warning // but the one of the summary
+	Warnings  []warning // except the one in Summary
 }
 
-// summary is the sentence that the overview begins with, and its button.
+// summary is the overview's first sentence and its button.
 type summary struct{ Status, Text, Button, Path string }
 
-// summarize takes the warning that matters most out of all.
+// summarize returns the most important warning as the summary, and the remaining warnings.
 func (c *call) summarize(all []warning, b backups) (summary, []warning) {
 	if len(all) == 0 {
 		return summary{"ok", c.T("admin.summary-well"), "admin.summary-check", "/admin/health"}, nil
@@ -49,7 +49,7 @@ func (c *call) summarize(all []warning, b backups) (summary, []warning) {
 			return summary{"warn", c.T("admin.summary-no-backup"), "admin.summary-backups",
 				all[0].Path}, nil
 		}
-		all = append(all[1:], all[0]) // what is broken now goes first
+		all = append(all[1:], all[0]) // a current failure outranks a missing backup
 	}
 	s := summary{"warn", all[0].Text, "admin.look", all[0].Path}
 	if all[0].Fails {
@@ -58,7 +58,7 @@ func (c *call) summarize(all []warning, b backups) (summary, []warning) {
 	return s, all[1:]
 }
 
-// queueOld is how long a message waits in the queue before the overview says so.
+// queueOld is the age of a queued message at which the overview warns.
 const queueOld = 4 * time.Hour
 
 func loadOverview(c *call) (any, error) {
@@ -98,7 +98,7 @@ func loadOverview(c *call) (any, error) {
 	return o, nil
 }
 
-// warnings are what somebody should look at.
+// warnings returns the problems that the overview reports.
 func (c *call) warnings(o overview, certificates []certificate) (all []warning) {
 	if f := o.Backups.Finding; f.Bad() {
 		all = append(all, warning{c.Say(f.Texts.Found) + ".", "/admin/backups", f.Status == "fail"})
@@ -148,12 +148,13 @@ func (c certificate) replacedBy(other certificate) bool {
 }
 
 type healthPage struct {
-	All      bool   // others were asked too
-	Reach    string // mail servers that were tried, as they were typed
+	All      bool   // external checks were run too
+	Reach    string // mail servers to test, as entered
 	Findings findings
 }
 
-// loadHealth has the node examined; questions to others take up to a minute, so they are asked when somebody wants that.
+// loadHealth runs the node's health checks. External checks take up to a minute, so they run only
+// on request.
 func loadHealth(c *call) (any, error) {
 	p := healthPage{All: c.query("all") != "", Reach: c.query("reach")}
 	in := object{"offline": !p.All, "ntp": timeServer}
@@ -165,7 +166,7 @@ func loadHealth(c *call) (any, error) {
 	return p, err
 }
 
-// exchanges are mail servers with the port where they take mail, unless another was typed.
+// exchanges parses a list of mail servers, and adds port 25 where none is given.
 func exchanges(text string) (all []string) {
 	for _, host := range strings.Fields(text) {
 		if _, _, err := net.SplitHostPort(host); err != nil {
@@ -176,5 +177,5 @@ func exchanges(text string) (all []string) {
 	return all
 }
 
-// timeServer is asked for the time.
+// timeServer is the NTP server for the clock check.
 const timeServer = "pool.ntp.org:123"

@@ -8,19 +8,19 @@ import (
 	"trivet/storage"
 )
 
-// ProblemText is what went wrong, for people.
+// ProblemText returns the action's error in the visitor's language.
 func (v view) ProblemText() string {
 	said, _ := v.Wrong(v.unhinted())
 	return said
 }
 
-// ProblemNode is what the node says of it, for who reads another language than that.
+// ProblemNode returns the original English error if ProblemText is only a generic translation.
 func (v view) ProblemNode() string {
 	_, more := v.Wrong(v.unhinted())
 	return more
 }
 
-// unhinted is the problem without what to do about it.
+// unhinted returns the action's error without its hint.
 func (v view) unhinted() error {
 	var typed *storage.Error
 	if !errors.As(v.Problem, &typed) {
@@ -31,7 +31,8 @@ func (v view) unhinted() error {
 	return &short
 }
 
-// ProblemHint is what to do about it, without commands: ProblemRoom leads to where that is done here.
+// ProblemHint returns the error's hint without the parts that name commands or flags. ProblemRoom
+// links to the equivalent page instead.
 func (v view) ProblemHint() string {
 	var typed *storage.Error
 	if !errors.As(v.Problem, &typed) {
@@ -46,15 +47,16 @@ func (v view) ProblemHint() string {
 	return strings.Join(parts, "; ")
 }
 
-// commandRooms are the rooms for what commands do.
-var commandRooms = map[string]string{"account": "accounts", "alias": "addresses", "backup": "backups", "ban": "bans", "certificate": "certificates", "cluster": "cluster",
+// commandSections maps a command to the section that offers the same functions.
+var commandSections = map[string]string{"account": "accounts", "alias": "addresses", "backup": "backups", "ban": "bans", "certificate": "certificates", "cluster": "cluster",
 	"database": "databases", "device": "relay", "domain": "domains", "forward": "addresses", "group": "addresses", "queue": "queue", "report": "reports", "route": "routes", "secondary": "relay",
 	"settings": "settings", "spam": "spam", "trace": "trace"}
 
 var hintedCommand = regexp.MustCompile(`'trivet ([a-z]+)`)
 
-// ProblemRoom is the room that stands for the command of a hint; nil: there is none, it is this one, or it is not for the visitor.
-func (v view) ProblemRoom() *room {
+// ProblemRoom returns the section equivalent to the command in the error's hint. It returns nil if
+// there is none, if it is the current page, or if the visitor may not see it.
+func (v view) ProblemRoom() *section {
 	var typed *storage.Error
 	if !errors.As(v.Problem, &typed) {
 		return nil
@@ -65,7 +67,7 @@ func (v view) ProblemRoom() *room {
 	}
 	for _, g := range v.Groups {
 		for _, r := range g.Rooms {
-			if r.path == "/admin/"+commandRooms[command[1]] && !v.In(r.path) {
+			if r.path == "/admin/"+commandSections[command[1]] && !v.In(r.path) {
 				return r
 			}
 		}

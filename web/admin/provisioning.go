@@ -30,7 +30,7 @@ func importAction(dryRun bool) action {
 	return action{op: "account.import", show: true, input: func(_ *call, f form) (any, error) {
 		file, err := f.optional("file")
 		if file != "" && utf8.ValidString(file) {
-			f.Set("csv", file) // the form comes back without the file
+			f.Set("csv", file) // a browser cannot refill a file input
 		}
 		return object{"csv": []byte(cmp.Or(file, f.Get("csv"))), "dry_run": dryRun,
 			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid")}, err
@@ -44,7 +44,7 @@ type provisioningPage struct {
 
 // Count returns a number of the result of an import, which comes as JSON.
 func (provisioningPage) Count(value any) int {
-	n, _ := strconv.Atoi(fmt.Sprint(value)) // 0 for what is missing
+	n, _ := strconv.Atoi(fmt.Sprint(value)) // 0 if missing
 	return n
 }
 

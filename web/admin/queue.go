@@ -6,7 +6,7 @@ import (
 	"trivet/storage"
 )
 
-// queueActions are what is done to recipients in the queue.
+// queueActions are the forms that change queued recipients.
 var queueActions = map[string]action{
 	"queue-retry": queueAction(storage.QueueRetry, ""),
 	"queue-hold":  queueAction(storage.QueueHold, ""),
@@ -14,7 +14,8 @@ var queueActions = map[string]action{
 	"queue-erase": queueAction(storage.QueueErase, "admin.sure-erase"),
 }
 
-// queueAction is about the recipients that were picked, or all that the page was asked for, also those on its further pages.
+// queueAction returns an action that applies change to the selected recipients, or to all that
+// match the page's filter, including those on later pages.
 func queueAction(change storage.QueueChange, sure string) action {
 	input := func(c *call, f form) (any, error) {
 		if f.on("all") {
@@ -38,7 +39,7 @@ func (c *call) narrowed(in object) object {
 	return in
 }
 
-// queueFilter is what the address of the page asks for.
+// queueFilter builds a queue filter from the URL's parameters.
 func (c *call) queueFilter() (storage.QueueFilter, error) {
 	f := storage.QueueFilter{Address: c.query("address"), Sender: c.query("sender"), MaybeDuplicate: c.query("maybe_duplicate") != "", Limit: queueRows}
 	f.Within = c.scope.within()
@@ -82,7 +83,7 @@ func loadQueue(c *call) (any, error) {
 	return &p, c.ask("queue.list", f, &p)
 }
 
-// Query is what the page is asked for, for its fields.
+// Query returns a URL parameter, to fill in a filter field.
 func (v view) Query(name string) string { return v.query(name) }
 
 type tracePage struct {
@@ -90,7 +91,7 @@ type tracePage struct {
 	Traced []storage.Traced
 }
 
-// Last is the last step of a message.
+// Last returns a message's most recent event, or nil.
 func (v view) Last(t storage.Traced) *storage.Event {
 	if len(t.Events) == 0 {
 		return nil

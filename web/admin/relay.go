@@ -6,8 +6,8 @@ import (
 	"trivet/storage"
 )
 
-// relayActions are what is done to those whose mail is passed on without a login: devices here,
-// domains hosted elsewhere.
+// relayActions are the forms for relaying without a login: local devices, and domains for which
+// this server is a backup MX.
 var relayActions = map[string]action{
 	"device-add": {op: "device.add", input: func(_ *call, f form) (any, error) {
 		network, err := exactNetwork(f.text("network"))
@@ -20,7 +20,7 @@ var relayActions = map[string]action{
 	"secondary-remove": {op: "secondary.remove", input: texts("name")},
 }
 
-// exactNetwork reads a network, or an address that stands for itself alone.
+// exactNetwork parses a network, or an address as a network of only that address.
 func exactNetwork(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return netip.PrefixFrom(a, a.BitLen()), nil

@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// tally is a report of somebody else, of DMARC or on TLS: how much was as it should be.
+// tally summarises a received DMARC or TLS report as counts of passes and failures.
 type tally struct {
 	ID           int64
 	Organization string
@@ -18,7 +18,7 @@ type tally struct {
 	Good, Bad    int64
 }
 
-// reported is what reports say of a domain.
+// reported sums up the reports on one domain.
 type reported struct {
 	Domain    string
 	Good, Bad int64
@@ -26,7 +26,7 @@ type reported struct {
 	From, To  time.Time
 }
 
-// Share is how much was good, in per cent; it is 100 only when all was.
+// Share returns the percentage of passes. It is 100 only if nothing failed.
 func (r reported) Share() string {
 	if r.Bad == 0 {
 		return "100"
@@ -41,11 +41,12 @@ type reportsPage struct {
 }
 
 const (
-	reportsAsked = 1000 // of a domain, or of all
+	reportsAsked = 1000 // reports fetched per query
 	reportDays   = 30
 )
 
-// reportsOf asks for the reports that whoever visits may see: on everything, or on each of their domains.
+// reportsOf fetches the reports that the visitor may see: all, or those on each administered
+// domain.
 func reportsOf[T any](c *call, op string) ([]T, error) {
 	domains := []string{""}
 	if !c.scope.all {
@@ -94,7 +95,7 @@ func loadTLS(c *call) (any, error) {
 	return c.reports(all, true), err
 }
 
-// reports adds up what was reported, by domain and by day.
+// reports sums up reports by domain and by day.
 func (c *call) reports(all []tally, tls bool) reportsPage {
 	p := reportsPage{TLS: tls}
 	slices.SortStableFunc(all, func(a, b tally) int { return b.Begin.Compare(a.Begin) })
@@ -123,7 +124,8 @@ func (c *call) reports(all []tally, tls bool) reportsPage {
 	return p
 }
 
-// reported is the report that the page is about. To whoever does not administer its domain there is none.
+// reported returns the report that the URL names. A report on a domain outside the visitor's scope
+// is not found.
 func (c *call) reported(all []tally, err error) (tally, error) {
 	if err != nil {
 		return tally{}, err

@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// routeActions are what is done to the ways that mail takes to others.
+// routeActions are the forms that change routes for outgoing mail.
 var routeActions = map[string]action{
 	"route-set": {op: "route.set", input: changedRoute},
 	"route-remove": {op: "route.remove", input: func(_ *call, f form) (any, error) {
@@ -16,11 +16,11 @@ var routeActions = map[string]action{
 	}},
 }
 
-// smarthostPort is where a smarthost takes mail, unless said otherwise (RFC 6409).
+// smarthostPort is the default port of a smarthost (RFC 6409).
 const smarthostPort = 587
 
-// changedRoute keeps what the form leaves empty, as long as the host is the same. The operation
-// does that for the password.
+// changedRoute builds a route from a form. If the host is unchanged, empty fields keep their
+// values; the operation itself keeps the password.
 func changedRoute(c *call, f form) (any, error) {
 	port, err := f.whole("port")
 	if port > math.MaxUint16 {

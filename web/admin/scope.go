@@ -10,14 +10,14 @@ import (
 	"trivet/storage"
 )
 
-// scope is whom somebody administers.
+// scope is the set of domains that a visitor administers.
 type scope struct {
 	all     bool
 	domains []string // as [storage.CanonicalDomain] gives them
 }
 
-// has reports whether an address or a domain is in the scope. It compares what the directory compares, so that no way of
-// writing a name leads past it.
+// has reports whether an address or a domain is in the scope. It compares canonical names, as the
+// directory does, so that no alternative spelling bypasses the check.
 func (s scope) has(subject string) bool {
 	if s.all {
 		return true
@@ -32,7 +32,7 @@ func (s scope) has(subject string) bool {
 	return err == nil && slices.Contains(s.domains, domain)
 }
 
-// within is the scope as operations take it; empty: everything.
+// within returns the scope as operations take it. An empty string means all domains.
 func (s scope) within() string { return strings.Join(s.domains, " ") }
 
 // guardStore is a [Store] that knows which addresses lead to privileged accounts.
@@ -42,13 +42,13 @@ type guardStore interface {
 
 var _ guardStore = (*storage.Store)(nil)
 
-// denied is what who administers domains is told about what belongs to others.
+// denied returns the error for a subject outside a domain administrator's scope.
 func denied() error {
 	return &storage.Error{Op: "administer", Kind: storage.KindDenied, Hint: "this is not yours to administer"}
 }
 
-// permits refuses what is outside of the scope, and what those who administer a domain could get at more with: whoever sets the
-// password of an account is that account.
+// permits refuses an action outside the visitor's scope, and one that would let a domain
+// administrator gain rights, such as setting the password of a more privileged account.
 func (c *call) permits(act action, f form) error {
 	if c.scope.all || act.narrowed {
 		return nil
@@ -76,7 +76,8 @@ func (c *call) mayTouch(subject string) error {
 	return c.guard(subject)
 }
 
-// mayChangePolicy refuses a change of a domain's policy that could divert such an account's mail.
+// mayChangePolicy refuses a change of a domain's policy that could divert the mail of a more
+// privileged account.
 func (c *call) mayChangePolicy(wanted storage.Domain) error {
 	name, err := storage.CanonicalDomain(wanted.Name)
 	if err != nil || c.scope.all {

@@ -13,7 +13,7 @@ import (
 	"trivet/web"
 )
 
-// senderActions are what is done about those who send.
+// senderActions are the forms for sender reputation, challenges, block lists and other checks.
 var senderActions = map[string]action{
 	"reputation-forget": {op: "spam.reputation.forget", input: named("name")},
 	"kept-release":      {op: "spam.release", input: keptID},
@@ -41,7 +41,8 @@ var senderActions = map[string]action{
 	"list-check":  {op: "spam.dnsbl.check", show: true, input: named("zone")},
 }
 
-// changedList keeps what the form leaves empty of a block list that is there already.
+// changedList builds a block list from a form. For an existing list, empty fields keep their
+// values.
 func changedList(c *call, f form) (any, error) {
 	var now checksPage
 	err := c.ask("spam.settings.show", object{}, &now)
@@ -62,7 +63,7 @@ func keptID(_ *call, f form) (any, error) {
 	return object{"id": id}, err
 }
 
-// networks are several.
+// networks parses a field with a list of networks.
 func (f form) networks(name string) ([]netip.Prefix, error) {
 	all := []netip.Prefix{}
 	for _, word := range f.list(name) {
@@ -75,7 +76,7 @@ func (f form) networks(name string) ([]netip.Prefix, error) {
 	return all, nil
 }
 
-// codes are what certain answers of a block list are worth: 127.0.0.2=4.
+// codes parses the points for a block list's return codes, such as 127.0.0.2=4.
 func (f form) codes(name string) (map[string]float64, error) {
 	codes := map[string]float64{}
 	for _, word := range f.list(name) {
@@ -106,7 +107,7 @@ func loadSenders(c *call) (any, error) {
 		{"sender.list", object{}, &p.Decisions}})
 }
 
-// checksPage is how mail is judged by who brings it.
+// checksPage holds the settings of the spam checks.
 type checksPage struct {
 	Greylist struct {
 		Off                 bool
@@ -114,7 +115,7 @@ type checksPage struct {
 		Good                []netip.Prefix
 	}
 	Lists         []blockList
-	Signs         map[string][]string // what was added, by list
+	Signs         map[string][]string // custom entries, by list name
 	Local         []netip.Prefix
 	Rate          int
 	Clamd, Rspamd string
@@ -124,10 +125,10 @@ type checksPage struct {
 	}
 }
 
-// period is a time as Go writes it: 48h0m0s.
+// period is a duration in Go's notation, such as 48h0m0s.
 type period string
 
-// Short is how people write it.
+// Short formats the duration without trailing zero units.
 func (p period) Short() string {
 	d, err := time.ParseDuration(string(p))
 	if err != nil {
@@ -142,7 +143,7 @@ type blockList struct {
 	Codes      map[string]float64
 }
 
-// Answers are the codes as the form takes them.
+// Answers formats the list's return codes for the form.
 func (l blockList) Answers() string {
 	var words []string
 	for _, code := range slices.Sorted(maps.Keys(l.Codes)) {
@@ -151,7 +152,7 @@ func (l blockList) Answers() string {
 	return strings.Join(words, " ")
 }
 
-// AskedFrom is the probability in per cent from which senders are asked.
+// AskedFrom returns the spam probability, in per cent, from which senders are challenged.
 func (p checksPage) AskedFrom() float64 { return p.Challenge.From * 100 }
 
 func loadChecks(c *call) (any, error) {

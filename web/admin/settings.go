@@ -2,7 +2,7 @@ package admin
 
 import "fmt"
 
-// settingsActions are what is done with the settings as text.
+// settingsActions are the forms that preview and apply settings, and disable IMAP capabilities.
 var settingsActions = map[string]action{
 	"settings-try":   {op: "settings.try", show: true, input: settingsText},
 	"settings-apply": {op: "settings.apply", show: true, input: settingsText},
@@ -13,10 +13,10 @@ var settingsActions = map[string]action{
 
 func settingsText(_ *call, f form) (any, error) { return object{"text": f.Get("text")}, nil }
 
-// settingsPage is the settings as text, or what somebody made of them.
+// settingsPage holds the current settings as text, or the visitor's edited version.
 type settingsPage struct {
 	Text     string
-	Changes  []string // that were made, or would be
+	Changes  []string // made, or previewed in a dry run
 	DryRun   bool
 	Tried    bool
 	Withheld struct{ Accounts, Clients map[string][]string }

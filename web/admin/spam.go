@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// spamActions are what is done about unwanted mail.
+// spamActions are the forms for spam policies, training and test checks.
 var spamActions = map[string]action{
 	"spam-policy": {op: "spam.policy", subject: by("scope"), scoped: true, input: func(_ *call, f form) (any, error) {
 		if f.on("reset") {
@@ -44,7 +44,7 @@ var spamActions = map[string]action{
 	"spam-forget": {op: "spam.forget", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure-forget"},
 }
 
-// origin is what a form says of the server that brought a message, and of what that said.
+// origin reads the sending server's IP address, HELO name and envelope sender from a form.
 func origin(f form) (object, error) {
 	in := object{"ip": f.text("ip"), "from": f.text("from"), "helo": f.text("helo")}
 	if _, err := netip.ParseAddr(f.text("ip")); err != nil && f.text("ip") != "" {
@@ -53,13 +53,13 @@ func origin(f form) (object, error) {
 	return in, nil
 }
 
-// senderDomain is the domain in whose name somebody sends.
+// senderDomain returns the domain of the form's envelope sender.
 func senderDomain(f form) string {
 	from := f.text("from")
 	return from[strings.LastIndexByte(from, '@')+1:]
 }
 
-// messages are the files of a form, or what was pasted.
+// messages returns the form's pasted message and uploaded files.
 func (f form) messages() (all [][]byte, err error) {
 	if text := f.Get("text"); f.text("text") != "" {
 		all = append(all, []byte(text))
@@ -71,7 +71,7 @@ func (f form) messages() (all [][]byte, err error) {
 				return nil, err
 			}
 			data, err := io.ReadAll(file)
-			file.Close() // it was read
+			file.Close() // only read, so the error does not matter
 			if err != nil {
 				return nil, err
 			}
@@ -86,7 +86,7 @@ func (f form) messages() (all [][]byte, err error) {
 	return all, nil
 }
 
-// scores are what the filter found of the latest messages.
+// scores summarises the spam scores of recent messages.
 type scores struct {
 	Messages int
 	Junk     int
@@ -124,9 +124,9 @@ func loadSpam(c *call) (any, error) {
 	return &p, err
 }
 
-// learned is what a model knows.
+// learned holds the training statistics of one spam model.
 type learned struct {
-	Address                    string // empty: the server's
+	Address                    string // empty for the server-wide model
 	Ham, Spam, Waiting, Octets int64
 	Mature                     bool
 }

@@ -8,7 +8,8 @@ import (
 	"trivet/storage"
 )
 
-// ssoActions are what is done to identity providers, and to the clients of Trivet's own.
+// ssoActions are the forms for external identity providers, and for clients of Trivet's OpenID
+// provider.
 var ssoActions = map[string]action{
 	"sso-oidc":      {op: "sso.oidc", subject: by("domain"), input: providerInput("oidc")},
 	"sso-ldap":      {op: "sso.ldap", subject: by("domain"), input: providerInput("ldap")},
@@ -57,7 +58,7 @@ func providerSettings(kind string, f form) object {
 		switch key := field.Key; field.Type {
 		case "check":
 			in[key] = f.on(key)
-		case "secret": // an empty one stays as it is
+		case "secret": // an empty field keeps the stored secret
 			f.overlay(in, object{key: f.Get(key)})
 		case "lines":
 			lines := []any{}
@@ -74,14 +75,14 @@ func providerSettings(kind string, f form) object {
 	return in
 }
 
-// providerForm shows a provider or, without a domain, adds one.
+// providerForm edits a provider, or adds one if Domain is empty.
 type providerForm struct {
 	Kind, Domain string
 	Values       object
 	Open         bool
 }
 
-// Fields are those of its kind.
+// Fields returns the settings of the provider's kind.
 func (p providerForm) Fields() []providerField { return providerFields[p.Kind] }
 
 type ssoPage struct {

@@ -22,8 +22,8 @@ type pages struct {
 	page  *template.Template
 }
 
-// Mount adds the pages to a shell. A look is a POST, so that no link can cause one in an auditor's
-// name.
+// Mount adds the archive pages to a shell. Searches and downloads use POST, so that following a
+// link cannot log an access in an auditor's name.
 func Mount(shell *web.Shell, store *storage.Store) error {
 	page := shell.LazyPage(templates, "templates/archive.html")
 	p, user := pages{shell, store, page}, web.Access{Role: web.User}
@@ -64,7 +64,7 @@ func (p pages) search(w http.ResponseWriter, r *http.Request, v *web.Visit) (err
 		web.View{Title: "archive.title", Page: p.page, Data: data, Narrow: true})
 }
 
-// number is 0 for a field that has none.
+// number parses an integer form field. It returns 0 if the field is missing or invalid.
 func number(r *http.Request, name string) int64 {
 	n, _ := strconv.ParseInt(r.PostFormValue(name), 10, 64)
 	return n
@@ -80,6 +80,6 @@ func (p pages) download(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	w.Header().Set("Content-Type", "message/rfc822")
 	w.Header().Set("Content-Length", strconv.FormatInt(body.Size(), 10))
 	w.Header().Set("Content-Disposition", fmt.Sprintf("attachment; filename=%d.eml", id))
-	_ = body.WriteRange(w, 0, body.Size()) // the client sees by the length that it is cut off
+	_ = body.WriteRange(w, 0, body.Size()) // Content-Length lets the client detect truncation
 	return nil
 }

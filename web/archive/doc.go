@@ -1,3 +1,3 @@
-// Package archive is the page on which auditors search and download archived mail. It decides
-// nothing: the store checks the role and logs each look.
+// Package archive serves the page on which auditors search and download archived mail. The store,
+// not this package, checks the role and logs each access.
 package archive

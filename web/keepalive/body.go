@@ -5,13 +5,14 @@ import (
 	"io"
 )
 
-// body has been read before the handler runs, so that the connection is free to be watched.
+// body is a request body that was read before the handler runs, which frees the connection to be
+// watched for a disconnect.
 type body struct {
 	read bytes.Reader
 	err  error // why the rest is missing
 }
 
-// fill reads so many bytes, or as many as come.
+// fill reads length bytes. If fewer arrive, Read returns the error after them.
 func (b *body) fill(from io.Reader, length int64) {
 	whole := make([]byte, length)
 	n, err := io.ReadFull(from, whole)

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// watchAfter is how long a handler runs before it is noticed that its client has left.
+// watchAfter is how long a handler runs before the connection is watched for a disconnect.
 const watchAfter = 100 * time.Millisecond
 
-// conn is a connection that was taken over.
+// conn is a connection taken over from net/http.
 type conn struct {
 	*rewound
 	server *Server
-	first  *http.Request // has what net/http knows of the connection
+	first  *http.Request // carries the context, remote address and TLS state
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -38,7 +38,7 @@ func newConn(s *Server, taken *rewound, first *http.Request) *conn {
 		watched: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(first.Context())
 	c.response = response{conn: c, header: http.Header{}}
-	c.watch = time.AfterFunc(time.Hour, c.noticeLeaving)
+	c.watch = time.AfterFunc(time.Hour, c.watchDisconnect)
 	return c
 }
 
@@ -61,7 +61,7 @@ func (c *conn) serve() {
 	}
 }
 
-// answer reports whether another request may follow.
+// answer runs the handler, and reports whether the connection can serve another request.
 func (c *conn) answer() bool {
 	c.request.Body = &c.body
 	c.SetWriteDeadline(deadline(c.server.http.WriteTimeout))
@@ -70,33 +70,35 @@ func (c *conn) answer() bool {
 	return c.response.finish()
 }
 
-// noticeLeaving begins the wait for the next request early.
-func (c *conn) noticeLeaving() {
+// watchDisconnect starts waiting for the next request while the handler runs, and cancels the
+// context if the client disconnects.
+func (c *conn) watchDisconnect() {
 	if _, err := c.in.Peek(1); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 		c.cancel()
 	}
 	c.watched <- struct{}{}
 }
 
-// awaitRequest reports whether the first bytes of one have come.
+// awaitRequest waits for the first bytes of the next request, and reports whether they arrived.
 func (c *conn) awaitRequest() bool {
 	watching := !c.watch.Stop()
 	c.idle.Store(true)
 	defer c.idle.Store(false)
 	c.SetReadDeadline(deadline(c.server.http.IdleTimeout))
-	if c.server.closing.Load() { // only now: Shutdown sets a deadline, too
+	if c.server.closing.Load() { // check after setting the deadline, which could overwrite Shutdown's
 		return false
 	}
 	if watching {
 		<-c.watched
 	}
-	// Old clients end a body with a line break, of which net/http passes over as many.
+	// Old clients send a line break after a body. Skip as many as net/http does.
 	start, err := c.in.Peek(len(endOfHead))
 	c.in.Discard(len(start) - len(bytes.TrimLeft(start, "\r\n")))
 	return err == nil
 }
 
-// readHead reads nothing, and returns false, if the next request is for net/http.
+// readHead parses the next request's header. It consumes nothing and returns false if net/http must
+// handle the request.
 func (c *conn) readHead() bool {
 	buffered, _ := c.in.Peek(c.in.Buffered())
 	size := c.last.match(buffered, &c.request)
@@ -130,7 +132,7 @@ func (c *conn) abort() {
 	c.Close()
 }
 
-// deadline is none for a timeout of 0.
+// deadline returns the time at which timeout expires, or the zero time if there is no timeout.
 func deadline(timeout time.Duration) time.Time {
 	if timeout <= 0 {
 		return time.Time{}

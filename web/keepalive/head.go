@@ -22,7 +22,8 @@ var (
 	lengthValue = regexp.MustCompile(`(?i)\ncontent-length: ([0-9]+)\r\n`)
 )
 
-// isPlain reports whether a request asks nothing of the connection but an answer.
+// isPlain reports whether r is a small HTTP/1.1 GET or POST without chunking, Expect, Upgrade or
+// Connection: close.
 func isPlain(r *http.Request) bool {
 	return r.Proto == "HTTP/1.1" && (r.Method == http.MethodPost || r.Method == http.MethodGet) &&
 		strings.HasPrefix(r.RequestURI, "/") && !r.Close &&
@@ -32,12 +33,12 @@ func isPlain(r *http.Request) bool {
 
 // head is a request line with its header fields, as text and parsed.
 type head struct {
-	before, after []byte // the digits of the length; after is nil without them
+	before, after []byte // the text around the digits of Content-Length; after is nil without that field
 	request       *http.Request
 }
 
-// parseHead returns nil unless input begins with a whole head of a plain request, to the same host
-// as the first of its connection.
+// parseHead parses the head at the start of input. It returns nil unless the head is complete,
+// plain, and for the same host as the connection's first request.
 func parseHead(ctx context.Context, input []byte, first *http.Request) *head {
 	end := bytes.Index(input, []byte(endOfHead))
 	if end < 0 {
@@ -63,7 +64,7 @@ func parseHead(ctx context.Context, input []byte, first *http.Request) *head {
 	return h
 }
 
-// isValid is what net/http's server asks of a header beyond [http.ReadRequest].
+// isValid applies the header checks that net/http's server adds to [http.ReadRequest].
 func isValid(header http.Header) bool {
 	for name, values := range header {
 		for _, value := range values {
@@ -75,7 +76,8 @@ func isValid(header http.Header) bool {
 	return true
 }
 
-// match fills r and returns the size of its head, if input begins with this one; else 0.
+// match checks whether input begins with h, apart from the content length. If so, it fills r and
+// returns the size of the head; otherwise it returns 0.
 func (h *head) match(input []byte, r *http.Request) int {
 	if h == nil || !bytes.HasPrefix(input, h.before) {
 		return 0

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// maxBuffered is how much of a body is held back in the hope to tell its length, in bytes.
+// maxBuffered is how many bytes of a body are buffered, so that short responses get a
+// Content-Length.
 const maxBuffered = 16 << 10
 
 // response is the [http.ResponseWriter] of a connection.
@@ -15,20 +16,20 @@ type response struct {
 	conn   *conn
 	header http.Header
 
-	out     bytes.Buffer // the head, without its last fields until the body is chunked or whole
+	out     bytes.Buffer // pending output; the head lacks its last field until the body is chunked or complete
 	body    []byte
 	begun   bool
 	chunked bool
-	last    bool  // the connection ends with it
-	err     error // of the connection
+	last    bool  // close the connection after this response
+	err     error // first write error
 
-	date   []byte // the field
-	second int64  // of date
+	date   []byte // cached Date field
+	second int64  // Unix time of date
 }
 
 func (w *response) Header() http.Header { return w.header }
 
-// ownFields are about the connection, whatever a handler says.
+// ownFields are the header fields that this package writes itself, ignoring the handler's values.
 var ownFields = map[string]bool{"Content-Length": true, "Transfer-Encoding": true, "Date": true}
 
 func (w *response) WriteHeader(status int) {
@@ -65,14 +66,14 @@ func (w *response) Write(p []byte) (n int, err error) {
 // Flush implements [http.Flusher].
 func (w *response) Flush() { w.FlushError() }
 
-// FlushError is for [http.ResponseController].
+// FlushError supports [http.ResponseController].
 func (w *response) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	w.chunk()
 	return w.send()
 }
 
-// SetWriteDeadline is for [http.ResponseController].
+// SetWriteDeadline supports [http.ResponseController].
 func (w *response) SetWriteDeadline(t time.Time) error { return w.conn.SetWriteDeadline(t) }
 
 func (w *response) chunk() {
@@ -86,7 +87,7 @@ func (w *response) chunk() {
 	}
 }
 
-// addBody moves the body to what is sent next, behind its length.
+// addBody moves the buffered body to the output, preceded by its length and a separator.
 func (w *response) addBody(base int, between string) {
 	length := strconv.AppendInt(w.out.AvailableBuffer(), int64(len(w.body)), base)
 	w.out.Write(append(length, between...))

@@ -8,13 +8,13 @@ import (
 	"slices"
 )
 
-// rewound is a connection with what was read from it and not used.
+// rewound is a connection that first returns bytes that were read but not consumed.
 type rewound struct {
 	net.Conn // as it was accepted
 	unread   []byte
 }
 
-// rewind puts back what a reader has buffered, if there is one.
+// rewind returns c with the bytes buffered by in put back. in may be nil.
 func rewind(c net.Conn, in *bufio.Reader) *rewound {
 	var buffered []byte
 	if in != nil {
@@ -53,7 +53,7 @@ func (c rewoundTLS) ConnectionState() tls.ConnectionState {
 	return c.Conn.(*tls.Conn).ConnectionState()
 }
 
-// giveBack has a server take a connection as a new one. That fails while it shuts down.
+// giveBack hands c to server as a new connection. It returns false if the server is shutting down.
 func giveBack(server *http.Server, c *rewound) (taken bool) {
 	l := &oneConnection{next: c, addr: c.LocalAddr()}
 	if _, secured := c.Conn.(*tls.Conn); secured {

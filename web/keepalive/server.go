@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 )
 
-// takeOverAt is which suitable request in a row is the first to be served here. Going back and
-// forth costs as much as a few of them gain.
+// takeOverAt is the number of consecutive suitable requests at which a connection is taken over.
+// Switching back and forth costs as much as a few requests save.
 const takeOverAt = 8
 
-// Server takes connections from an [http.Server], and keeps to that one's timeouts.
+// Server takes connections over from an [http.Server] and honours its timeouts.
 type Server struct {
 	http    *http.Server
 	handler http.Handler
@@ -26,8 +26,8 @@ type Server struct {
 
 type streakKey struct{}
 
-// Attach changes a server that has not started. suits names the requests whose handlers answer
-// with a body, and neither change the request nor hijack the connection.
+// Attach installs the takeover on server, which must not have started. suits selects the requests
+// whose handlers respond with a body, and neither modify the request nor hijack the connection.
 func Attach(server *http.Server, suits func(*http.Request) bool) *Server {
 	s := &Server{http: server, handler: server.Handler, suits: suits, conns: map[*conn]struct{}{}}
 	connContext := server.ConnContext
@@ -51,7 +51,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) isDue(r *http.Request) bool {
 	streak, attached := r.Context().Value(streakKey{}).(*int)
-	if !attached { // another server has borrowed the handler
+	if !attached { // another server is using this handler
 		return false
 	}
 	if *streak++; !isPlain(r) || !s.suits(r) {
@@ -102,8 +102,8 @@ func (s *Server) each(f func(*conn)) {
 	}
 }
 
-// Shutdown stops the [http.Server] and waits for the requests under way. When ctx ends first, it
-// cuts them off and returns ctx's error.
+// Shutdown stops the [http.Server] and waits for running requests. If ctx ends first, it aborts
+// them and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.closing.Store(true)
 	s.each((*conn).endIfIdle)

@@ -55,7 +55,7 @@ func (h *house) upload(mailbox, text string) (int, string) {
 func TestUploadedMbox(t *testing.T) {
 	h := newHouse(t)
 	h.room.settings.maxMbox = 10
-	h.has(h.page("/mail/settings/moving"), "An import (old.example) was begun on the node n-2", `action="/mail/import/file"`)
+	h.has(h.page("/mail/settings/moving"), "An import (old.example) is running on node n-2", `action="/mail/import/file"`)
 	archive := idText(h.boxes["Archive"].ID)
 	if status, page := h.upload(archive, "0123456789"); status != http.StatusOK || h.brought != "Archive: 0123456789" {
 		t.Errorf("%d, %q\n%s", status, h.brought, page)

@@ -1,12 +1,14 @@
-// Package release has the pages for people who hold a signed link: senders who were asked whether a person wrote
-// ("/challenge/TOKEN"), readers of a digest who want a message out of Junk ("/release/TOKEN"), and
-// members of a list elsewhere who want to leave it ("/leave/TOKEN"): their mail system may do that for
-// them by the POST alone (RFC 8058).
+// Package release serves the pages behind signed links:
 //
-// Nobody needs to be logged in: the link is the right. Programs open links, so a GET changes nothing: it shows a
-// form, and a POST of that does. What a link is for is in its token ([Links]), signed with a key that all nodes share, so
-// any node answers.
+//   - /challenge/TOKEN, where a challenged sender confirms a held message;
+//   - /release/TOKEN, where the reader of a digest moves a message out of Junk;
+//   - /leave/TOKEN, where an external member leaves a list, also by one-click POST (RFC 8058).
 //
-// The page of a challenge asks a little work of the browser, which an ES module does. Without script the button leads to
-// a page that says to wait and press again: the time is the proof then, signed into the form.
+// No login is needed: the link is the authorisation. Programs prefetch links, so a GET only shows a
+// form, and the POST makes the change. A token ([Links]) states its purpose and is signed with a
+// key that all nodes share, so any node can answer.
+//
+// The challenge page asks the browser for a small proof of work, which an ES module computes.
+// Without JavaScript, the sender waits and presses the button again; a signed timestamp in the form
+// proves the wait.
 package release

@@ -7,7 +7,7 @@ import (
 	"trivet/web"
 )
 
-// leavePage is what the page of a list's member shows.
+// leavePage holds the data of the unsubscribe page.
 type leavePage struct {
 	Token        string
 	List, Member string
@@ -33,7 +33,7 @@ func (p *pages) membership(r *http.Request) (Membership, leavePage, error) {
 	return m, page, err
 }
 
-// member shows the button. It changes nothing.
+// member shows the unsubscribe button. It changes nothing.
 func (p *pages) member(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	_, page, err := p.membership(r)
 	if err != nil {
@@ -46,14 +46,14 @@ func (p *pages) renderLeave(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, page leavePage,
 ) error {
 	view := web.View{Title: "release.leave-title", Page: p.leave, Data: page, Narrow: true}
-	if page.State == "gone" && page.Member == "" { // who has left and asks again is told so
+	if page.State == "gone" && page.Member == "" { // only for an invalid token; a former member gets 200
 		view.Status = http.StatusNotFound
 	}
 	return p.shell.Render(w, r, v, view)
 }
 
-// unsubscribe takes the member off the list, whether a person pressed the button or a mail system
-// sent the one request of RFC 8058.
+// unsubscribe removes the member from the list, after a press of the button or a one-click request
+// (RFC 8058).
 func (p *pages) unsubscribe(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	m, page, err := p.membership(r)
 	if err != nil {

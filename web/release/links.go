@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// Links makes and checks tokens.
+// Links creates and verifies the signed tokens in links.
 type Links struct{ key []byte }
 
-// NewLinks is for a key that all nodes share.
+// NewLinks returns Links that sign with key, which all nodes must share.
 func NewLinks(key []byte) Links { return Links{key} }
 
-// macBytes is how much of the HMAC is in a token, in octets.
+// macBytes is the length of the truncated HMAC in a token, in bytes.
 const macBytes = 16
 
-// Purposes of what is signed.
+// Purposes of tokens, which are part of the signed text.
 const (
 	forCopy = "challenge"
 	forJunk = "junk"
@@ -45,13 +45,13 @@ func (l Links) open(purpose, token string) (string, bool) {
 	return text, len(l.key) > 0 && subtle.ConstantTimeCompare([]byte(token[i+1:]), []byte(l.mac(purpose, text))) == 1
 }
 
-// maxToken is the longest token, in octets: one with two addresses.
+// maxToken limits the length of a token, in bytes. The longest ones hold two addresses.
 const maxToken = 900
 
-// Copy is the token of the page for a kept copy.
+// Copy returns the token of the challenge page for a held message.
 func (l Links) Copy(id int64) string { return l.sign(forCopy, strconv.FormatInt(id, 36)) }
 
-// OpenCopy reads a token of [Links.Copy].
+// OpenCopy verifies a token from [Links.Copy] and returns its ID.
 func (l Links) OpenCopy(token string) (id int64, ok bool) {
 	text, ok := l.open(forCopy, token)
 	if !ok {
@@ -61,14 +61,14 @@ func (l Links) OpenCopy(token string) (id int64, ok bool) {
 	return id, err == nil
 }
 
-// Junk names a message in the mailbox for junk of an account.
+// Junk identifies a message in an account's Junk mailbox.
 type Junk struct {
 	Account, Mailbox int64
 	UID              uint32
 	Expires          time.Time // of the link, to the second
 }
 
-// Junk is the token of the page for a message in Junk.
+// Junk returns the token of the page that releases a message from Junk.
 func (l Links) Junk(j Junk) string {
 	var words []string
 	for _, n := range []int64{j.Account, j.Mailbox, int64(j.UID), j.Expires.Unix()} {
@@ -77,7 +77,7 @@ func (l Links) Junk(j Junk) string {
 	return l.sign(forJunk, strings.Join(words, "-"))
 }
 
-// OpenJunk reads a token of [Links.Junk] that has not expired.
+// OpenJunk verifies a token from [Links.Junk], including its expiry, and returns its content.
 func (l Links) OpenJunk(token string, now time.Time) (j Junk, ok bool) {
 	text, ok := l.open(forJunk, token)
 	words := strings.Split(text, "-")
@@ -95,16 +95,16 @@ func (l Links) OpenJunk(token string, now time.Time) (j Junk, ok bool) {
 	return j, now.Before(j.Expires)
 }
 
-// Membership is that of an address in a list, itself an address.
+// Membership pairs the address of a list with the address of one member.
 type Membership struct{ List, Member string }
 
-// Leave is the token of the page on which a member leaves a list. It does not expire: the message
-// that has it may be read years later.
+// Leave returns the token of a member's unsubscribe page. It does not expire, because the message
+// may be read years later.
 func (l Links) Leave(m Membership) string {
 	return l.sign(forList, base64.RawURLEncoding.EncodeToString([]byte(m.List+"\x00"+m.Member)))
 }
 
-// OpenLeave reads a token of [Links.Leave].
+// OpenLeave verifies a token from [Links.Leave] and returns its content.
 func (l Links) OpenLeave(token string) (m Membership, ok bool) {
 	text, ok := l.open(forList, token)
 	if !ok {
@@ -115,18 +115,18 @@ func (l Links) OpenLeave(token string) (m Membership, ok bool) {
 	return m, ok && err == nil
 }
 
-// How long somebody without script waits between two presses, and how long the second counts.
+// The minimum and maximum time between the two button presses of a sender without JavaScript.
 const (
 	WaitLeast = 20 * time.Second
 	waitMost  = time.Hour
 )
 
-// wait is what the form has that is pressed again.
+// wait returns a ticket with the signed current time, for the form that is submitted again.
 func (l Links) wait(token string, now time.Time) string {
 	return strconv.FormatInt(now.Unix(), 36) + "." + l.mac(forWait, token+" "+strconv.FormatInt(now.Unix(), 36))
 }
 
-// age is how long ago a ticket of wait was made; ok is false for what is none.
+// age returns the age of a ticket from wait. ok is false if the ticket is invalid.
 func (l Links) age(token, ticket string, now time.Time) (age time.Duration, ok bool) {
 	at, mac, found := strings.Cut(ticket, ".")
 	seconds, err := strconv.ParseInt(at, 36, 64)
@@ -136,13 +136,13 @@ func (l Links) age(token, ticket string, now time.Time) (age time.Duration, ok b
 	return now.Sub(time.Unix(seconds, 0)), true
 }
 
-// waited reports whether a ticket of wait is old enough.
+// waited reports whether a ticket is old enough and has not expired.
 func (l Links) waited(token, ticket string, now time.Time) bool {
 	age, ok := l.age(token, ticket, now)
 	return ok && age >= WaitLeast && age <= waitMost
 }
 
-// waiting reports whether a ticket of wait will be old enough.
+// waiting reports whether a ticket is valid but not yet old enough.
 func (l Links) waiting(token, ticket string, now time.Time) bool {
 	age, ok := l.age(token, ticket, now)
 	return ok && age < WaitLeast

@@ -18,31 +18,33 @@ var templates embed.FS
 //go:embed assets
 var assets embed.FS
 
-// Desk is what the pages need of the node.
+// Desk provides the node's operations that the pages need.
 type Desk interface {
-	// Links has the key that all nodes share.
+	// Links returns the token signer, with the key that all nodes share.
 	Links(ctx context.Context) (Links, error)
 	KeptCopy(ctx context.Context, id int64) (storage.KeptCopy, error)
 	ReleaseCopy(ctx context.Context, id int64) error
-	// Junked returns a message that still is where a link says. KindNotFound: it is not.
+	// Junked returns the message that j identifies. It fails with KindNotFound if the message is no
+	// longer there.
 	Junked(ctx context.Context, j Junk) (Letter, error)
-	// Unjunk moves it to INBOX, teaches that it is wanted, and has the account know the sender.
+	// Unjunk moves the message to INBOX, trains the filter on it as ham, and marks the sender as
+	// known.
 	Unjunk(ctx context.Context, j Junk) error
-	// Proven reports whether a browser did the work that a page asks for.
+	// Proven reports whether proof is a valid proof of work for token.
 	Proven(token, proof string) bool
 	Now() time.Time
 }
 
-// Lists is what a [Desk] has besides if members can leave lists by a link.
+// Lists is implemented by a [Desk] that lets members unsubscribe by a link.
 type Lists interface {
-	// List is the name of a list, or its address, if a member still is in it. KindNotFound: it is
-	// not.
+	// List returns the list's name, or else its address. It fails with KindNotFound if the address
+	// is no longer a member.
 	List(ctx context.Context, m Membership) (string, error)
-	// Leave takes a member out of a list and tells its owner.
+	// Leave removes a member from a list and notifies the list's owner.
 	Leave(ctx context.Context, m Membership) error
 }
 
-// Letter is what is shown of a message.
+// Letter holds the header fields of a message that the page shows.
 type Letter struct {
 	From, Subject string
 	Date          time.Time
@@ -56,8 +58,7 @@ type pages struct {
 	shell                     *web.Shell
 }
 
-// Mount puts the pages on the shell. bits is the work that the page of a challenge asks for:
-// leading zero bits.
+// Mount adds the pages to shell. bits is the difficulty of the proof of work, in leading zero bits.
 func Mount(shell *web.Shell, backend Desk, bits int) error {
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return err
@@ -77,21 +78,22 @@ func Mount(shell *web.Shell, backend Desk, bits int) error {
 	return nil
 }
 
-// maxForm is what the forms may have, in octets.
+// maxForm limits the size of the forms, in bytes.
 const maxForm = 4 << 10
 
-// challengePage is what the page of a challenge shows.
+// challengePage holds the data of the challenge page.
 type challengePage struct {
 	Token  string
 	Bits   int
-	Domain string // of who wrote
+	Domain string // of the sender
 	Sent   time.Time
 	State  string // waiting, wait (press again), early, done, gone
 	Ticket string
 	Wait   int // seconds
 }
 
-// copyOf opens a token; a page without a domain: there is no such copy.
+// copyOf verifies the request's token and loads the held message. The page's State is "gone" if
+// there is none.
 func (p *pages) copyOf(r *http.Request) (Links, int64, challengePage, error) {
 	page := challengePage{
 		Token: r.PathValue("token"),
@@ -123,7 +125,7 @@ func (p *pages) copyOf(r *http.Request) (Links, int64, challengePage, error) {
 	return links, id, page, nil
 }
 
-// ask shows the button. It changes nothing.
+// ask shows the challenge's button. It changes nothing.
 func (p *pages) ask(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	_, _, page, err := p.copyOf(r)
 	if err != nil {
@@ -145,7 +147,7 @@ func (p *pages) render(
 	return p.shell.Render(w, r, v, view)
 }
 
-// answer releases the copy when the work was done, or the time waited.
+// answer releases the held message if the sender supplied a proof of work or waited long enough.
 func (p *pages) answer(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	links, id, page, err := p.copyOf(r)
 	if err != nil || page.State != "waiting" {
@@ -175,7 +177,7 @@ func (p *pages) answer(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	return p.render(w, r, v, page)
 }
 
-// junkPage is what the page of a message in Junk shows.
+// junkPage holds the data of the page for a message in Junk.
 type junkPage struct {
 	Token  string
 	Letter Letter
@@ -200,7 +202,7 @@ func (p *pages) junkOf(r *http.Request) (Junk, junkPage, error) {
 	return j, page, err
 }
 
-// show shows the button. It changes nothing.
+// show displays the button that releases a message from Junk. It changes nothing.
 func (p *pages) show(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	_, page, err := p.junkOf(r)
 	if err != nil {

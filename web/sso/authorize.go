@@ -18,13 +18,14 @@ import (
 
 const (
 	codeLife = 2 * time.Minute
-	// justNow is how old a login may be, in seconds, when a client asks for a new one.
+	// justNow is the age in seconds up to which a login satisfies a client's request for a fresh
+	// one.
 	justNow = 30
 )
 
 var scopes = []string{"openid", "email", "profile", "groups", issuer.ScopeMail}
 
-// code is what an authorization code stands for.
+// code holds the data behind an authorization code.
 type code struct {
 	issuer.Grant
 	Redirect, Challenge, Nonce string
@@ -54,7 +55,7 @@ func (p *pages) authorize(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 	return nil
 }
 
-// resume is where the login form leads.
+// resume continues an authorization request after the login form.
 func (p *pages) resume(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	return p.forward(w, r, v, "/oauth/authorize?"+r.URL.Query().Encode())
 }
@@ -75,7 +76,7 @@ func objection(q url.Values, client storage.OAuthClient) string {
 	return ""
 }
 
-// loggedIn reports whether somebody is, and as recently as the client wants.
+// loggedIn reports whether the visitor is logged in, and recently enough for the client.
 func (p *pages) loggedIn(q url.Values, v *web.Visit) bool {
 	maxAge, err := strconv.Atoi(q.Get("max_age"))
 	if slices.Contains(strings.Fields(q.Get("prompt")), "login") {
@@ -111,7 +112,7 @@ func (p *pages) grant(
 	return p.respond(w, r, "code", secret)
 }
 
-// respond sends the browser to the redirect URI, which was checked.
+// respond redirects the browser to the redirect URI, which the caller has validated.
 func (p *pages) respond(w http.ResponseWriter, r *http.Request, name, value string) error {
 	self, err := p.Issuer.URL(r.Context())
 	if err != nil {

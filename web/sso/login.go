@@ -11,8 +11,8 @@ import (
 	"trivet/web"
 )
 
-// CallbackPath, followed by the domain, is where its provider sends browsers back. Each has its
-// own, so that one provider cannot have the code of another sent to it (RFC 9700 section 4.4).
+// CallbackPath, followed by a domain, is the redirect URI of that domain's provider. Each domain
+// has its own, to prevent mix-up attacks between providers (RFC 9700 section 4.4).
 const CallbackPath = "/login/sso/"
 
 const loginSeconds = 15 * 60
@@ -27,7 +27,8 @@ func loginCookie(r *http.Request, value string, seconds int) *http.Cookie {
 	return c
 }
 
-// origin is the client's word, which the provider checks against what is registered.
+// origin returns the request's origin. The client controls it, but the provider checks it against
+// the registered redirect URIs.
 func origin(r *http.Request) string {
 	if r.TLS == nil && auth.SecureURL("http://"+r.Host) {
 		return "http://" + r.Host
@@ -77,7 +78,8 @@ func loginOf(r *http.Request) (l Login, ok bool) {
 	return l, ok && l.State == r.FormValue("state") && l.Domain == r.PathValue("domain")
 }
 
-// problem is what to say of an error. Nothing is refused to who has not tried yet.
+// problem returns the catalogue key for a login error. It returns "" instead of refusal if the user
+// has not entered anything yet.
 func problem(err error, tried bool, refusal string) string {
 	switch {
 	case errors.Is(err, auth.ErrDisabled):

@@ -17,31 +17,31 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// Providers are those of the hosted domains.
+// Providers performs logins through the identity providers of hosted domains.
 type Providers interface {
 	web.Federation
-	// Begin starts a login at the provider of an address or, without one, at the only provider.
-	// [auth.ErrCredentials]: there is none.
+	// Begin starts a login at the provider of an address or, without an address, at the only
+	// provider. It fails with [auth.ErrCredentials] if there is none.
 	Begin(ctx context.Context, address, origin string) (url string, l Login, err error)
-	// Finish ends it, for a client at a remote address.
+	// Finish completes a login with the provider's code. remote is the client's address.
 	Finish(ctx context.Context, l Login, origin, code, remote string) (auth.Identity, error)
 }
 
-// Login is one that is under way.
+// Login is the state of a login in progress.
 type Login struct {
 	openid.Flow
 	Domain string
 	Next   string
 }
 
-// Config is what the pages work with.
+// Config holds the dependencies of the pages.
 type Config struct {
 	Providers Providers
 	Issuer    *issuer.Issuer
 	Store     *storage.Store
 	Now       func() time.Time
-	// Barrier waits for what other nodes have acknowledged: a browser and the program that it logs
-	// in to need not talk to the same one.
+	// Barrier waits until this node has applied every acknowledged write, because the browser and
+	// the client program may talk to different nodes.
 	Barrier func(context.Context) error
 }
 
@@ -73,7 +73,7 @@ func Mount(shell *web.Shell, c Config) error {
 	return nil
 }
 
-// view is a link to follow or, without one, the question for an address.
+// view holds a link to follow. Without a link, the page asks for an address.
 type view struct {
 	Link, Next string
 	Problem    string // a key of the catalogue
@@ -88,8 +88,8 @@ func (p *pages) show(w http.ResponseWriter, r *http.Request, v *web.Visit, data 
 		web.View{Title: "sso.title", Page: p.page, Data: data, Narrow: true, Status: status})
 }
 
-// forward sends a browser on by a page: form-action forbids that a form ends in a redirect to
-// another site.
+// forward redirects the browser by way of a page, because the CSP's form-action forbids a form to
+// end in a redirect to another site.
 func (p *pages) forward(w http.ResponseWriter, r *http.Request, v *web.Visit, url string) error {
 	w.Header().Set("Refresh", "0; url="+url)
 	return p.show(w, r, v, view{Link: url})

@@ -31,7 +31,8 @@ var (
 	errGrantType = &oauthError{Code: "unsupported_grant_type"}
 )
 
-// endpoint answers in JSON. It looks at no cookie, so the scripts of any site may ask.
+// endpoint returns a handler that responds in JSON. It uses no cookies, so it allows requests from
+// any origin.
 func endpoint(answer func(*http.Request) (any, error)) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, _ *web.Visit) error {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
@@ -113,7 +114,7 @@ func refusedAs(refusal, err error) error {
 	return err
 }
 
-// redeem uses a code up, on all nodes.
+// redeem consumes an authorization code, for the whole cluster.
 func (p *pages) redeem(r *http.Request) (c code, err error) {
 	ctx, hash := r.Context(), sha256.Sum256([]byte(r.PostFormValue("code")))
 	if err := p.Barrier(ctx); err != nil {

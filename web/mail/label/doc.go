@@ -1,3 +1,3 @@
-// Package label maps the names of labels to IMAP keywords, so that mail programs see them: an
-// underscore for a space, and modified UTF-7 for what is not ASCII. It is pure.
+// Package label maps label names to IMAP keywords, so that mail programs see them. A space becomes
+// an underscore, and non-ASCII text becomes modified UTF-7. The package does no I/O.
 package label

@@ -8,12 +8,12 @@ import (
 	"trivet/imap/wire"
 )
 
-// Label is a keyword that is meant for people.
+// Label is an IMAP keyword that is shown to users.
 type Label string
 
-const maxKeyword = 128 // bytes, as the store has it
+const maxKeyword = 128 // bytes; the store's limit
 
-// thunderbird are the tags that this program has from the start.
+// thunderbird maps the keywords of Thunderbird's default tags to their names.
 var thunderbird = map[string]string{
 	"$label1": "Important", "$label2": "Work", "$label3": "Personal", "$label4": "To Do",
 	"$label5": "Later",
@@ -22,13 +22,13 @@ var thunderbird = map[string]string{
 // internal are keywords without a dollar sign that programs set for themselves.
 var internal = []string{"junk", "nonjunk", "notjunk", "junkrecorded", "forwarded", "redirected"}
 
-// New returns the label of a name, if a keyword can have that.
+// New returns the label for a name, and reports whether it is a valid keyword.
 func New(name string) (Label, bool) {
 	l := Label(wire.EncodeUTF7(strings.Join(strings.Fields(name), "_")))
 	return l, l.Valid()
 }
 
-// Valid reports whether it is an IMAP atom that has no meaning to programs.
+// Valid reports whether l is an IMAP atom that mail programs do not reserve.
 func (l Label) Valid() bool {
 	k := strings.ToLower(string(l))
 	return thunderbird[k] != "" || k != "" && len(k) <= maxKeyword && k[0] != '$' &&
@@ -37,7 +37,7 @@ func (l Label) Valid() bool {
 	})
 }
 
-// Name is what people read.
+// Name returns the label's display name.
 func (l Label) Name() string {
 	name, err := wire.DecodeUTF7(string(l))
 	if err != nil {
@@ -46,7 +46,7 @@ func (l Label) Name() string {
 	return cmp.Or(thunderbird[strings.ToLower(name)], strings.ReplaceAll(name, "_", " "))
 }
 
-// Hue is one of twelve colours, always the same for a label.
+// Hue returns one of twelve colour numbers, always the same for a label.
 func (l Label) Hue() (hue int) {
 	for _, c := range strings.ToLower(string(l)) {
 		hue = (hue*31 + int(c)) % 1009
@@ -54,16 +54,16 @@ func (l Label) Hue() (hue int) {
 	return hue % 12
 }
 
-// Is compares as IMAP does, without regard to case.
+// Is reports whether two labels are equal, ignoring case as IMAP does.
 func (l Label) Is(other Label) bool { return strings.EqualFold(string(l), string(other)) }
 
-// Set is labels, each once.
+// Set is a list of distinct labels.
 type Set []Label
 
 // Parse picks the labels from keywords that are separated by spaces.
 func Parse(keywords string) Set { return Set(nil).With(keywords) }
 
-// With is the set and the labels among keywords.
+// With returns s plus the labels among the space-separated keywords.
 func (s Set) With(keywords string) Set {
 	s = slices.Clip(s)
 	for k := range strings.FieldsSeq(keywords) {
@@ -77,7 +77,7 @@ func (s Set) With(keywords string) Set {
 // Has reports whether a label is in the set.
 func (s Set) Has(l Label) bool { return slices.ContainsFunc(s, l.Is) }
 
-// String is what [Parse] reads.
+// String returns the labels separated by spaces, as [Parse] reads them.
 func (s Set) String() string {
 	keywords := make([]string, len(s))
 	for i, l := range s {

@@ -1,5 +1,5 @@
-// Package pdf draws a page of an untrusted PDF file as a picture, and takes out its text.
+// Package pdf renders a page of an untrusted PDF file as an image, and extracts its text.
 //
-// The reader is PDFium, compiled to WebAssembly. Each page gets a fresh instance of it that has no
-// files and no network, and whose memory and time are bounded; one runs at a time.
+// It uses PDFium compiled to WebAssembly. Each page gets a fresh instance without file or network
+// access, and with limited memory and time. One instance runs at a time.
 package pdf

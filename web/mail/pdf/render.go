@@ -38,18 +38,19 @@ type Page struct {
 	Pages int // of the file
 }
 
-// Renderer draws pages. It costs nothing until the first.
+// Renderer renders PDF pages. It loads PDFium only on first use.
 type Renderer struct {
 	limit    time.Duration
-	turn     chan struct{} // its holder may use the fields below
+	turn     chan struct{} // a lock that guards the fields below
 	compiled wazero.CompilationCache
 	idle     *time.Timer
 }
 
-// NewRenderer returns one.
+// NewRenderer returns a Renderer with the default time limit.
 func NewRenderer() *Renderer { return &Renderer{limit: maxTime, turn: make(chan struct{}, 1)} }
 
-// Render draws a page, counted from 1. The file is read only when its turn has come.
+// Render renders a page, counted from 1. It waits for other renderings to finish before it reads
+// file.
 func (r *Renderer) Render(ctx context.Context, file io.Reader, page int) (Page, error) {
 	select {
 	case r.turn <- struct{}{}:
@@ -76,7 +77,7 @@ func (r *Renderer) Render(ctx context.Context, file io.Reader, page int) (Page, 
 	return render(reader, data, page-1)
 }
 
-// start makes a sandbox that ends with a context.
+// start creates a sandbox that stops when ctx ends.
 func (r *Renderer) start(ctx context.Context) (pdfium.Pool, error) {
 	if r.compiled == nil {
 		r.compiled, r.idle = wazero.NewCompilationCache(), time.AfterFunc(keepCompiled, r.release)

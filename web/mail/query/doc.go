@@ -1,4 +1,4 @@
-// Package query is the webmail's search language: [Parse] reads what people type, and a [Query]
-// says what it understood. A query is a conjunction of clauses, each a disjunction of terms.
-// [Query.Filter] translates it for the matcher that IMAP and rules use too.
+// Package query implements the webmail's search language. [Parse] turns the user's text into a
+// [Query], which is a conjunction of clauses, each a disjunction of terms. [Query.Filter]
+// translates it for the matcher that IMAP and rules also use.
 package query

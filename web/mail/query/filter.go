@@ -57,7 +57,7 @@ func (t Term) filter() filter.Filter {
 	return filter.Text{In: places[t.Field], Value: t.Value, Compare: filter.IgnoreAccents}
 }
 
-// labelled matches a label by the name that people read, or by its keyword.
+// labelled matches a label by its display name or its keyword.
 func labelled(name string) filter.Filter {
 	return filter.Func{Needs: filter.NeedMetadata, Test: func(m *filter.Message) bool {
 		return slices.ContainsFunc(label.Parse(m.Keywords), func(l label.Label) bool {

@@ -13,17 +13,17 @@ import (
 	"trivet/storage/message"
 )
 
-// Query is what is searched for: all clauses must match.
+// Query is a parsed search. All of its clauses must match.
 type Query struct {
 	Clauses []Clause
-	In      string   // a folder; empty: the usual ones
+	In      string   // folder to search; empty: the default folders
 	Unclear []string // words that look like operators, and are searched for as text
 }
 
 // Clause matches if one of its terms does.
 type Clause []Term
 
-// Field is what a term looks at.
+// Field names the property of a message that a term tests.
 type Field string
 
 // The fields. Those from Unread on have no value.
@@ -72,18 +72,20 @@ var states = map[string]Field{
 }
 
 var (
-	// likeOperator also finds those of other programs, but no link or time of day.
+	// likeOperator matches words that look like operators, including those of other mail programs,
+	// but not URLs or times of day.
 	likeOperator = regexp.MustCompile(`^-?(?:[\pL_]{2,}:(?:[^/]|$)|[({]|(?:OR|NOT)$)`)
 	replyPrefix  = regexp.MustCompile(`(?i)^(?:re|aw|fwd?|wg):`)
 	sizeForm     = regexp.MustCompile(`^(\d{1,9}(?:\.\d+)?)([kmg]?)b?$`)
 )
 
-// Fold is a text as it is compared: in one case and without diacritics.
+// Fold returns text case-folded and without diacritics, for comparison.
 func Fold(text string) string {
 	return string(message.Unaccent(message.AppendFolded(nil, []byte(text))))
 }
 
-// Parse reads words, "phrases", operators, -negations and OR, which binds closer than a space.
+// Parse reads words, "phrases", operators, -negations and OR, which binds more tightly than a
+// space.
 func Parse(text string, zone *time.Location) (q Query) {
 	words, or := splitQuery(text), false
 	for i, word := range words {
@@ -110,7 +112,8 @@ func cutOperator(word string) (name, value string) {
 	return strings.ToLower(name), strings.Trim(value, `"`)
 }
 
-// Meant is the field of an unclear word whose value alone is wrong; empty: there is none.
+// Meant returns the field of a word in [Query.Unclear] whose operator is known but whose value is
+// invalid, or else "".
 func Meant(word string) Field {
 	name, _ := cutOperator(strings.TrimPrefix(word, "-"))
 	return operators[name]
@@ -163,7 +166,7 @@ func ParseSize(text string) (int64, bool) {
 // Empty reports whether nothing is searched for.
 func (q Query) Empty() bool { return len(q.Clauses) == 0 && q.In == "" }
 
-// Without is the text of the query without one clause; -1 stands for its folder.
+// Without returns the text of the query without one clause, or without its folder if clause is -1.
 func (q Query) Without(clause int) string {
 	var words []string
 	if q.In != "" && clause >= 0 {
@@ -207,7 +210,7 @@ func splitQuery(text string) []string {
 	return out
 }
 
-// parseDay reads a day, a month or a year: its beginning.
+// parseDay parses a day, a month or a year, and returns its start.
 func parseDay(value string, zone *time.Location) (time.Time, bool) {
 	for _, layout := range []string{
 		"2006-1-2", "2006/1/2", "2.1.2006", "2.1.06", "2006-1", "2006",

@@ -1,6 +1,7 @@
-// Package richtext is what people write with formatting: HTML of few elements and no style sheets,
-// which may stand in a page of ours while it is written and reads the same everywhere.
+// Package richtext handles the formatted text that users write: HTML with few elements and no style
+// sheets, which is safe to embed in the editor and looks the same in all mail programs.
 //
-// [Tidy] makes it of whatever was typed, pasted or quoted; [Plain] is the text that goes with it;
-// [Document] is what is sent. [Editable] and [Linkify] start from plain text. All are pure.
+// [Tidy] reduces typed, pasted or quoted HTML to that subset. [Plain] returns its plain text
+// alternative, and [Document] the HTML that is sent. [Editable] and [Linkify] convert plain text to
+// HTML. None of them does I/O.
 package richtext

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// links are what is made a link in plain text: what one would type.
+// links matches URLs and email addresses in plain text.
 var links = regexp.MustCompile(`(?i)\b(?:https?://|www\.)[^\s<>"]+|\b[a-z0-9._%+-]{1,64}@[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63}){1,8}\b`)
 
-// quoteLines is how many quoted lines in a row are folded away.
+// quoteLines is the longest run of quoted lines that is not collapsed.
 const quoteLines = 4
 
-// Linkify shows plain text: links are links, long quotations are folded.
+// Linkify converts plain text to HTML with clickable links, and collapses long quotations.
 func Linkify(text string) template.HTML {
 	var b strings.Builder
 	lines := strings.Split(strings.TrimRight(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n")
@@ -50,7 +50,7 @@ func quoted(b *strings.Builder, lines []string) {
 	}
 }
 
-// linked writes a line with its links.
+// linked writes one line as HTML, with its URLs and addresses as links.
 func linked(b *strings.Builder, line string) {
 	if !strings.ContainsAny(line, "@:.") {
 		b.WriteString(template.HTMLEscapeString(line))

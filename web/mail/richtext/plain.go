@@ -8,7 +8,8 @@ import (
 	"golang.org/x/net/html/atom"
 )
 
-// Editable is plain text as HTML to go on writing in: a line is a div, and what is quoted a blockquote.
+// Editable converts plain text to HTML for the editor. Each line becomes a div, and quoted text a
+// blockquote.
 func Editable(text string) string {
 	var b strings.Builder
 	depth := 0
@@ -33,10 +34,11 @@ func Editable(text string) string {
 	return b.String()
 }
 
-// maxQuoted is how deep quotations are told apart.
+// maxQuoted is the maximum nesting depth of quotations.
 const maxQuoted = 10
 
-// Plain is the text of what [Tidy] wrote: quotations have their marks, lists their dots, and links their addresses.
+// Plain converts the output of [Tidy] to plain text, with quote marks, list bullets and the URLs of
+// links.
 func Plain(text string) string {
 	w := plainWriter{}
 	for _, n := range parseWritten(text) {
@@ -51,12 +53,12 @@ type plainWriter struct {
 	line   strings.Builder
 	quotes int
 	indent string // of lists
-	mark   string // stands in front of the next line instead of the last indent
+	mark   string // list marker that replaces the next line's indent
 	gap    bool   // an empty line is due before the next one
 	pre    bool
 }
 
-// end ends a line that has something.
+// end finishes the current line, unless it is blank.
 func (w *plainWriter) end() {
 	if strings.TrimSpace(w.line.String()) != "" {
 		w.flush()
@@ -75,7 +77,7 @@ func (w *plainWriter) flush() {
 	if !w.pre {
 		text = strings.TrimLeft(text, " ")
 	}
-	if text == "--" { // what is above a signature (RFC 3676 section 4.3)
+	if text == "--" { // signature separator (RFC 3676 section 4.3)
 		text = "-- "
 	}
 	indent := w.indent
@@ -178,7 +180,7 @@ func (w *plainWriter) list(n *html.Node) {
 	}
 }
 
-// link writes the address behind what it is called, if that is something else.
+// link writes a link's text, followed by its URL if that differs.
 func (w *plainWriter) link(n *html.Node, children func()) {
 	before := w.line.Len()
 	children()

@@ -15,13 +15,13 @@ import (
 	"trivet/web/mail/sanitize"
 )
 
-// MaxHTML is how much HTML is read, pictures included, in bytes.
+// MaxHTML limits the input HTML, including pictures, in bytes.
 const MaxHTML = 8 << 20
 
-// MaxMarkup is how much of that may be other than pictures.
+// MaxMarkup limits the input HTML, excluding pictures, in bytes.
 const MaxMarkup = 512 << 10
 
-// writtenPolicy is the second wall behind [Tidy].
+// writtenPolicy sanitises the output of [Tidy], as a second line of defence.
 var writtenPolicy = func() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
 	p.AllowElements("b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "table", "tbody", "tr", "td", "th")
@@ -38,13 +38,13 @@ var writtenPolicy = func() *bluemonday.Policy {
 	return p
 }()
 
-// formatted finds what plain text cannot say.
+// formatted matches the elements that plain text cannot express.
 var formatted = regexp.MustCompile(`<(?:b|i|u|s|sub|sup|code|a|ul|ol|pre|h[1-3]|hr|table|img|font)[ >/]`)
 
-// Formatted reports whether tidy HTML says more than its plain text.
+// Formatted reports whether the output of [Tidy] has formatting that plain text would lose.
 func Formatted(text string) bool { return formatted.MatchString(text) }
 
-// Fits reports whether [Tidy] reads all of some HTML.
+// Fits reports whether text is within the limits, so that [Tidy] does not truncate it.
 func Fits(text string) bool {
 	markup := len(text)
 	for _, rest := range strings.Split(text, `;base64,`)[1:] {
@@ -62,8 +62,8 @@ func attribute(n *html.Node, name string) string {
 	return ""
 }
 
-// colourOf is the colour that an element gives its text. Black, white and grey count as none:
-// they would vanish on a light or a dark page.
+// colourOf returns an element's text colour. It returns "" for black, white and grey, which would
+// vanish on a light or a dark page.
 func colourOf(n *html.Node) string {
 	text := attribute(n, "color")
 	if _, rest, found := strings.Cut(";"+styleOf(n), ";color:"); found {
@@ -83,15 +83,15 @@ func styleOf(n *html.Node) string {
 	return strings.ReplaceAll(strings.ToLower(attribute(n, "style")), " ", "")
 }
 
-// becomes are the elements that are written under another name.
+// becomes maps elements to their replacements.
 var becomes = map[atom.Atom]string{atom.Strong: "b", atom.Em: "i", atom.Cite: "i", atom.Dfn: "i", atom.Var: "i", atom.Ins: "u", atom.Del: "s", atom.Strike: "s", atom.Samp: "code", atom.Kbd: "code",
 	atom.Tt: "code", atom.H4: "h3", atom.H5: "h3", atom.H6: "h3", atom.Article: "div", atom.Section: "div", atom.Header: "div", atom.Footer: "div", atom.Main: "div", atom.Center: "div",
 	atom.Address: "div", atom.Figure: "div", atom.Figcaption: "div", atom.Dl: "div", atom.Dt: "div", atom.Dd: "div", atom.Nav: "div", atom.Aside: "div", atom.Form: "div"}
 
-// keeps are those that stay.
+// keeps lists the elements that are kept unchanged.
 var keeps = []string{"b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "a"}
 
-// parseWritten reads HTML as a browser does; nil: it is nested too deeply.
+// parseWritten parses HTML as a browser does. It returns nil if the nesting is too deep.
 func parseWritten(text string) []*html.Node {
 	body := &html.Node{Type: html.ElementNode, Data: "body", DataAtom: atom.Body}
 	nodes, err := html.ParseFragment(strings.NewReader(text), body)
@@ -101,7 +101,7 @@ func parseWritten(text string) []*html.Node {
 	return nodes
 }
 
-// Tidy is HTML as it may be written.
+// Tidy reduces HTML to the elements and attributes that the editor allows.
 func Tidy(text string) string {
 	if !Fits(text) {
 		text = text[:MaxMarkup]
@@ -154,7 +154,8 @@ func tidyNode(b *strings.Builder, n *html.Node, pre bool) {
 	}
 }
 
-// elementsFor are the elements that an element is written as: none, one, or several where its style says so.
+// elementsFor returns the elements that replace n: none, one, or several if its style requires
+// them.
 func elementsFor(n *html.Node) []string {
 	name, other := n.Data, becomes[n.DataAtom]
 	if other != "" {
@@ -172,7 +173,7 @@ func elementsFor(n *html.Node) []string {
 	}
 	style := styleOf(n)
 	var out []string
-	plain := strings.Contains(style, "font-weight:normal") || strings.Contains(style, "font-weight:400") // Google Docs wraps all it has in such a <b>
+	plain := strings.Contains(style, "font-weight:normal") || strings.Contains(style, "font-weight:400") // Google Docs wraps all content in such a <b>
 	if slices.Contains(keeps, name) && !(name == "b" && plain) {
 		out = append(out, name)
 	}
@@ -190,7 +191,8 @@ func elementsFor(n *html.Node) []string {
 	return out
 }
 
-// inLayout reports whether a table is there for the looks: it has a table within, or no row with two cells.
+// inLayout reports whether n belongs to a layout table: one that contains another table, or has no
+// row with two cells.
 func inLayout(n *html.Node) bool {
 	for n != nil && n.DataAtom != atom.Table {
 		n = n.Parent
@@ -210,7 +212,7 @@ func inLayout(n *html.Node) bool {
 	return !wide
 }
 
-// softened has spaces that are alone be such: editors write many as hard ones.
+// softened replaces isolated non-breaking spaces, of which editors insert many, by ordinary spaces.
 func softened(text string) string {
 	out := []rune(text)
 	for i, r := range out {
@@ -221,7 +223,7 @@ func softened(text string) string {
 	return string(out)
 }
 
-// collapsed is a text as HTML shows it: white space is one space.
+// collapsed replaces each run of white space by one space, as HTML rendering does.
 func collapsed(text string) string {
 	var b strings.Builder
 	space := false

@@ -1,3 +1,3 @@
-// Package ruleform converts between a rule and the form that edits it, which shows two levels of
-// the tree: conditions, and groups of conditions. It is pure.
+// Package ruleform converts between a rule and the form that edits it. The form shows two levels of
+// the rule's tree: conditions, and groups of conditions. The package does no I/O.
 package ruleform

@@ -11,11 +11,11 @@ import (
 	"trivet/web/mail/query"
 )
 
-// Form is a rule as it is typed; it need not be valid.
+// Form holds a rule as the user entered it. It need not be valid.
 type Form struct {
 	Name     string
 	Disabled bool
-	Groups   []Group // the first is the root, which the others are conditions of
+	Groups   []Group // the first is the root; the others are nested in it
 	Mailbox  int64
 	Trash    bool
 	Flag     bool
@@ -25,7 +25,7 @@ type Form struct {
 	Continue bool // with later rules
 }
 
-// Group is conditions of which all, or any, must hold.
+// Group is a list of conditions of which all, or any, must hold.
 type Group struct {
 	Any  bool
 	Rows []Row
@@ -39,12 +39,12 @@ type Row struct {
 	Value    string
 }
 
-// Fields are what a row can look at.
+// Fields returns the fields that a row can test.
 func (Form) Fields() []string {
 	return []string{"from", "to", "subject", "list", "header", "over", "under"}
 }
 
-// Operators are how a row compares a text.
+// Operators returns the text comparisons that a row can use.
 func (Form) Operators() []string {
 	return []string{"contains", "not-contains", "is", "not-is", "exists", "not-exists"}
 }
@@ -53,10 +53,11 @@ var headers = map[string][]string{
 	"from": {"from"}, "to": {"to", "cc"}, "subject": {"subject"}, "list": {"list-id"},
 }
 
-// Problem names what is wrong with a form, and the text that it is about.
+// Problem names the kind of error in a form, and the offending text.
 type Problem struct{ Kind, Text string }
 
-// Read reads a form. The fields from, to and subject are short for rows that contain their text.
+// Read parses a submitted form. The fields from, to and subject are shorthand for rows with the
+// operator "contains".
 func Read(values url.Values) Form {
 	at := func(name string, i int) string {
 		if i >= len(values[name]) {
@@ -69,7 +70,7 @@ func Read(values url.Values) Form {
 		Trash: at("where", 0) == "discard", Flag: at("flag", 0) != "", Seen: at("seen", 0) != "",
 		Continue: at("continue", 0) != "", Disabled: at("disabled", 0) != "",
 	}
-	f.Mailbox, _ = strconv.ParseInt(at("where", 0), 10, 64) // none for what is no number
+	f.Mailbox, _ = strconv.ParseInt(at("where", 0), 10, 64) // 0 if it is not a number
 	for i := range min(max(1, len(values["match"])), rule.MaxConditions) {
 		f.Groups = append(f.Groups, Group{Any: at("match", i) == "any"})
 	}
@@ -95,7 +96,7 @@ func (f *Form) add(group int, r Row) {
 // AddRow adds an empty row to a group, or to a new one if there is no such group.
 func (f *Form) AddRow(group int) { f.add(group, Row{Field: "from", Operator: "contains"}) }
 
-// RemoveRow removes a row, and a group with its last one.
+// RemoveRow removes a row. Removing the last row of a nested group removes the group.
 func (f *Form) RemoveRow(group, row int) {
 	if group < 0 || group >= len(f.Groups) || row < 0 || row >= len(f.Groups[group].Rows) {
 		return
@@ -106,7 +107,7 @@ func (f *Form) RemoveRow(group, row int) {
 	}
 }
 
-// Of is the form of a rule.
+// Of returns the form for a rule.
 func Of(r rule.Rule) Form {
 	f := Form{
 		Name: r.Name, Disabled: r.Disabled, Groups: []Group{{Any: r.If.Test == rule.AnyOf}},
@@ -149,7 +150,7 @@ func rowOf(c rule.Condition) Row {
 	return r
 }
 
-// Rule is what the form says.
+// Rule converts the form to a rule, or returns the problem that prevents it.
 func (f Form) Rule() (rule.Rule, *Problem) {
 	r := rule.Rule{Name: f.Name, Disabled: f.Disabled}
 	for i, g := range f.Groups {

@@ -11,12 +11,13 @@ import (
 
 // Limits of CSS in a message.
 const (
-	maxCSS       = 512 << 10 // octets of all style sheets of a part that are read
-	maxCSSValue  = 500       // octets of a value without its pictures
-	maxCSSLevels = 8         // of @media within each other
+	maxCSS       = 512 << 10 // bytes read from all style sheets of a part
+	maxCSSValue  = 500       // bytes in a value, excluding images
+	maxCSSLevels = 8         // nesting depth of @media
 )
 
-// styles are the properties that CSS of a message may set: none that takes an element out of its place, moves it or asks for anything.
+// styles lists the CSS properties that a message may set. None of them positions or animates an
+// element.
 var styles = []string{"background", "background-color", "background-image", "background-position", "background-repeat", "background-size", "border", "border-bottom",
 	"border-bottom-color", "border-bottom-left-radius", "border-bottom-right-radius", "border-bottom-style", "border-bottom-width", "border-collapse", "border-color", "border-left",
 	"border-left-color", "border-left-style", "border-left-width", "border-radius", "border-right", "border-right-color", "border-right-style", "border-right-width", "border-spacing",
@@ -27,12 +28,13 @@ var styles = []string{"background", "background-color", "background-image", "bac
 	"padding-bottom", "padding-left", "padding-right", "padding-top", "row-gap", "table-layout", "text-align", "text-decoration", "text-decoration-color", "text-indent",
 	"text-overflow", "text-shadow", "text-transform", "unicode-bidi", "vertical-align", "visibility", "white-space", "width", "word-break", "word-spacing", "word-wrap"}
 
-// cssFunctions may stand in a value. None of them takes an address.
+// cssFunctions lists the functions allowed in a value. None of them takes a URL.
 var cssFunctions = []string{"rgb(", "rgba(", "hsl(", "hsla(", "calc(", "min(", "max(", "clamp(", "linear-gradient(", "radial-gradient("}
 
-// stylist makes CSS of a message harmless: it is read as tokens, and what is on the lists above is written anew.
+// stylist sanitises a message's CSS. It tokenises the input and writes out only what styles and
+// cssFunctions allow.
 type stylist struct {
-	address func(string) string // what an address in url() becomes; empty: the value goes without it
+	address func(string) string // rewrites the target of url(); "" drops it from the value
 }
 
 type cssToken struct {
@@ -42,7 +44,7 @@ type cssToken struct {
 
 func cssTokens(text []byte) []cssToken {
 	var out []cssToken
-	// The lexer writes behind what it reads.
+	// The lexer writes past the end of its input, so give it a copy.
 	for l := css.NewLexer(parse.NewInputBytes(bytes.Clone(text))); ; {
 		kind, data := l.Next()
 		switch kind {
@@ -55,14 +57,14 @@ func cssTokens(text []byte) []cssToken {
 	}
 }
 
-// sheet writes a style sheet anew.
+// sheet returns a sanitised style sheet.
 func (s stylist) sheet(text []byte) string {
 	var b strings.Builder
 	s.rules(&b, cssTokens(text), 0)
 	return b.String()
 }
 
-// rules writes the rules that tokens have, those of @media too.
+// rules writes the sanitised rules in tokens, including those inside @media.
 func (s stylist) rules(b *strings.Builder, tokens []cssToken, level int) {
 	for len(tokens) > 0 {
 		end := slices.IndexFunc(tokens, func(t cssToken) bool { return t.kind == css.LeftBraceToken || t.kind == css.SemicolonToken })
@@ -92,7 +94,7 @@ func (s stylist) rules(b *strings.Builder, tokens []cssToken, level int) {
 	}
 }
 
-// cssBlock separates what is within braces from what follows.
+// cssBlock splits tokens at the brace that closes the current block.
 func cssBlock(tokens []cssToken) (body, rest []cssToken) {
 	depth := 1
 	for i, t := range tokens {
@@ -118,7 +120,7 @@ func trimmed(tokens []cssToken) []cssToken {
 	return tokens
 }
 
-// separated cuts tokens at those of a kind that are not in parentheses.
+// separated splits tokens at each separator that is not in parentheses.
 func separated(tokens []cssToken, by css.TokenType) [][]cssToken {
 	var out [][]cssToken
 	depth, from := 0, 0
@@ -137,7 +139,8 @@ func separated(tokens []cssToken, by css.TokenType) [][]cssToken {
 	return append(out, trimmed(tokens[from:]))
 }
 
-// selectors are those of a rule that are simple: elements, classes, ids and states.
+// selectors returns a rule's simple selectors: elements, classes, IDs and pseudo-classes. It drops
+// the others.
 func selectors(tokens []cssToken) string {
 	var out []string
 next:
@@ -160,7 +163,8 @@ next:
 	return strings.Join(out, ",")
 }
 
-// mediaQuery is a query for widths and kinds of screens; empty: it is another one. Dark colours are for a dark ground, and there is none.
+// mediaQuery returns a simple media query, such as one for widths, or "" for any other.
+// prefers-color-scheme is dropped, because such a message is always shown on white.
 func mediaQuery(tokens []cssToken) string {
 	var b strings.Builder
 	depth := 0
@@ -191,7 +195,7 @@ func mediaQuery(tokens []cssToken) string {
 	return b.String()
 }
 
-// declarations writes the declarations of a rule, or of a style attribute, anew.
+// declarations returns the sanitised declarations of a rule or a style attribute.
 func (s stylist) declarations(tokens []cssToken) string {
 	var b strings.Builder
 	for _, one := range separated(tokens, css.SemicolonToken) {
@@ -211,7 +215,7 @@ func (s stylist) declarations(tokens []cssToken) string {
 
 var sortedStyles = slices.Sorted(slices.Values(styles))
 
-// value writes a value anew; empty: it has something that is not allowed.
+// value returns a sanitised value, or "" if it contains anything that is not allowed.
 func (s stylist) value(name string, tokens []cssToken) string {
 	var b strings.Builder
 	depth, pictures := 0, 0
@@ -243,7 +247,7 @@ func (s stylist) value(name string, tokens []cssToken) string {
 				return ""
 			}
 		case css.DimensionToken:
-			if unit := strings.ToLower(strings.TrimLeft(t.text, "+-.0123456789e")); strings.Contains(unit, "v") { // of a window that is as high as what is in it
+			if unit := strings.ToLower(strings.TrimLeft(t.text, "+-.0123456789e")); strings.Contains(unit, "v") { // viewport units; the frame's height follows its content
 				return ""
 			}
 		case css.StringToken:
@@ -272,12 +276,12 @@ func (s stylist) value(name string, tokens []cssToken) string {
 	return strings.TrimSpace(b.String())
 }
 
-// plainCSS reports whether a token is what it seems to be: nothing is escaped, and nothing ends an element of HTML.
+// plainCSS reports whether text is free of escapes, quotes, control characters and HTML syntax.
 func plainCSS(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f || strings.ContainsRune("<>\\'\"&", r) })
 }
 
-// cssString is what stands between quotes.
+// cssString returns the content of a quoted string, and reports whether it is safe.
 func cssString(text string) (string, bool) {
 	if len(text) < 2 || text[0] != text[len(text)-1] {
 		return "", false
@@ -285,7 +289,7 @@ func cssString(text string) (string, bool) {
 	return text[1 : len(text)-1], plainCSS(text[1 : len(text)-1])
 }
 
-// cssAddress is what url() has.
+// cssAddress returns the target of a url() token, and reports whether it is safe.
 func cssAddress(text string) (string, bool) {
 	_, text, _ = strings.Cut(text, "(")
 	text = strings.TrimSpace(strings.TrimSuffix(text, ")"))

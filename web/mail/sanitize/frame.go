@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// frameHead and frameBody stand in front of HTML that came in a message, with its style sheets between them. The ground is white, as its
-// author expects. The name tells browsers that know it to make the frame as high as what is in it.
+// frameHead and frameBody precede a message's HTML, with its style sheets between them. The
+// background is white, as authors expect. The meta element responsive-embedded-sizing lets
+// supporting browsers fit the frame to its content.
 const (
 	frameHead = `<!doctype html><html><head><meta charset="utf-8"><meta name="referrer" content="no-referrer"><meta name="viewport" content="width=device-width">` +
 		`<meta name="responsive-embedded-sizing" content="allow-origins=*">` +
@@ -22,7 +23,7 @@ const (
 		`blockquote{margin:0;padding-inline-start:.8em;` +
 		`border-inline-start:2px solid #ddd;color:#555}` +
 		`a{color:#b23c0a}`
-	// frameNative is for HTML without colours: it looks like the page around it.
+	// frameNative styles HTML that sets no colours like the surrounding page.
 	frameNative = `html{color-scheme:light dark;background:none;color:light-dark(#1c2024,#e9e7e3);font-size:16px;line-height:1.6}body{margin:0}blockquote{color:inherit;opacity:.75;border-color:#8888}a{color:light-dark(#b23c0a,#ff9a66)}@media print{html{color-scheme:light}}`
 	frameBody   = `</style></head><body>`
 )
@@ -34,8 +35,8 @@ var fitScript string
 
 var fitHash = sha256.Sum256([]byte(fitScript))
 
-// policy allows nothing but the document and its pictures. The sandbox takes its origin away,
-// whoever opens it however.
+// policy returns the frame's Content-Security-Policy, which allows only the document and its
+// images. Its sandbox removes the origin, even if the document is opened directly.
 func policy(images, fit bool) string {
 	sources, sandbox := "img-src data:", "sandbox allow-popups allow-popups-to-escape-sandbox"
 	if images {

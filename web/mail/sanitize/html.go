@@ -23,10 +23,11 @@ import (
 // Limits of one part, in bytes.
 const (
 	MaxHTML   = 8 << 20
-	MaxInline = 8 << 20 // pictures within it
+	MaxInline = 8 << 20 // inline images
 )
 
-// Cleaner makes HTML of a message harmless: what runs, loads, submits or covers something else goes.
+// Cleaner sanitises the HTML of messages. It removes everything that runs, loads, submits or
+// overlays other content.
 type Cleaner struct {
 	policy *bluemonday.Policy
 
@@ -36,53 +37,55 @@ type Cleaner struct {
 	size  int
 }
 
-// pageKey names a cleaned part.
+// pageKey identifies a sanitised part in the cache.
 type pageKey struct {
 	message int64
 	offset  int64
 	images  bool
 }
 
-// Page is a cleaned part.
+// Page is a sanitised HTML part.
 type Page struct {
 	html   []byte
-	css    string  // of its style sheets
-	Remote int     // pictures that are elsewhere
-	Height int     // about, in pixels, on a desk
-	images bool    // remote pictures are left in it
-	Native bool    // it has no colours
-	Cut    bool    // it was too long
-	Shown  []int64 // the pictures of the message that it surely shows, by their BodyOffset
+	css    string  // its sanitised style sheets
+	Remote int     // number of remote images
+	Height int     // estimated, in pixels, on a desktop screen
+	images bool    // remote images were kept
+	Native bool    // it sets no colours
+	Cut    bool    // it was truncated at MaxHTML
+	Shown  []int64 // BodyOffset of each inline image that is certainly visible
 }
 
-// maxCleaned bounds what is kept of cleaned parts, in octets: the frame asks right after its page.
+// maxCleaned limits the cache of sanitised parts, in bytes. The frame is requested right after its
+// page.
 const maxCleaned = 32 << 20
 
-// plainColour is what a background may be: pictures are remote content.
+// plainColour matches the colour values that attributes may have.
 var plainColour = regexp.MustCompile(`^(#[0-9a-fA-F]{3,8}|[a-zA-Z]{1,30}|rgba?\([0-9., %]{1,40}\))$`)
 
-// safeStyle is a style attribute as [stylist] writes it: functions are known ones, and addresses those of pictures.
+// safeStyle matches a style attribute as [stylist] writes it, with only known functions and image
+// URLs.
 var safeStyle = regexp.MustCompile(`^(?:[^()<>\\@{}]|(?:rgba?|hsla?|calc|min|max|clamp|(?:linear|radial)-gradient|[\s,(+*/-])\(|\)|` +
 	`url\('(?:data:image/(?:png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]*|https?://[^'"()<>\\]*)'\))*$`)
 
-// coloured finds HTML that says how it is coloured. What people write by hand does not.
+// coloured matches HTML that sets colours, which hand-written mail usually does not.
 var coloured = regexp.MustCompile(`(?i)(?:color|background)[^<>]{0,20}[:=]`)
 
-// hiding finds HTML that may keep a picture from being seen.
+// hiding matches HTML that may hide an image.
 var hiding = regexp.MustCompile(
 	`(?i)display\s*:\s*none|visibility|opacity|overflow\s*:|` +
 		`(?:width|height)\s*[:=]["' ]*[01][^\d.]`)
 
-// className is what style sheets name elements by.
+// className matches the allowed values of class and id attributes.
 var className = regexp.MustCompile(`^[\w -]{1,300}$`)
 
-// simpleWords are values without functions: no url(), no expression().
+// simpleWords matches values without functions such as url() or expression().
 var simpleWords = regexp.MustCompile(`^[a-zA-Z0-9#.,%' "-]{1,200}$`)
 
-// dataPicture is what a data: URL has behind its scheme when it is a picture.
+// dataPicture matches the part after the scheme of an image's data: URL.
 var dataPicture = regexp.MustCompile(`^image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=\s]*$`)
 
-// NewCleaner returns a Cleaner, which remembers its last pages.
+// NewCleaner returns a Cleaner, which caches its most recent pages.
 func NewCleaner() *Cleaner {
 	p := bluemonday.NewPolicy()
 	p.AllowElements("a", "abbr", "address", "article", "aside", "b", "bdi", "bdo", "big", "blockquote", "br", "caption", "center", "cite", "code", "col", "colgroup",
@@ -108,7 +111,7 @@ func NewCleaner() *Cleaner {
 	return &Cleaner{policy: p, pages: map[pageKey]*Page{}}
 }
 
-// get is what was cleaned lately.
+// get returns a cached page, or nil.
 func (c *Cleaner) get(k pageKey) *Page {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,8 +133,8 @@ func (c *Cleaner) put(k pageKey, p *Page) {
 	}
 }
 
-// Clean returns an HTML part of the message with an id as it may be shown; with images, remote
-// pictures stay in it.
+// Clean returns the sanitised form of an HTML part of the message with the given id. If images is
+// true, remote images are kept.
 func (c *Cleaner) Clean(
 	id int64, root, part *message.Part, body io.ReaderAt, images bool,
 ) (*Page, error) {
@@ -155,7 +158,7 @@ func (c *Cleaner) Clean(
 	return p, nil
 }
 
-// inlinePictures are the pictures of a message that its HTML may show, by their Content-ID.
+// inlinePictures returns the images that a message's HTML may reference, by Content-ID.
 func inlinePictures(root *message.Part) map[string]*message.Part {
 	all := map[string]*message.Part{}
 	root.Walk(func(p *message.Part) bool {
@@ -167,29 +170,30 @@ func inlinePictures(root *message.Part) map[string]*message.Part {
 	return all
 }
 
-// rewriter changes where HTML leads to, before it is cleaned.
+// rewriter rewrites the URLs and styles in HTML before the allowlist is applied.
 type rewriter struct {
-	images bool // those elsewhere are left
+	images bool // keep remote images
 	inline map[string]*message.Part
 	body   io.ReaderAt
-	left   int64         // octets that pictures may still have
-	last   *message.Part // the picture that was put in last
+	left   int64         // remaining bytes for inline images
+	last   *message.Part // the most recently embedded image
 
-	sheets         strings.Builder // its style sheets, cleaned
-	css            int             // octets of them that were read
+	sheets         strings.Builder // sanitised style sheets
+	css            int             // bytes of style sheets read
 	remote         int
 	shown          []int64 // as in Page
-	letters, lines int     // for the height
-	pixels         int     // of pictures
+	letters, lines int     // for estimating the height
+	pixels         int     // total height of images
 }
 
-// hidden are the elements whose text is not the message's.
+// hidden lists the elements whose content is not part of the message's text.
 var hidden = []string{"script", "style", "title", "noscript", "noframes", "noembed", "iframe", "template", "svg", "math", "object", "head", "textarea", "select", "xmp", "plaintext"}
 
-// closable are those of them that "/>" ends, or whose content would be shown then. Of others HTML ignores it: <script/> is <script>.
+// closable lists the hidden elements for which "/>" is honoured. HTML ignores it for the others:
+// <script/> is <script>.
 var closable = []string{"svg", "math", "object"}
 
-// rewrite passes HTML on with other addresses.
+// rewrite returns the HTML with rewritten URLs and styles, and without hidden elements.
 func (r *rewriter) rewrite(raw []byte) io.Reader {
 	var out bytes.Buffer
 	out.Grow(len(raw))
@@ -205,7 +209,7 @@ func (r *rewriter) rewrite(raw []byte) io.Reader {
 				r.sheet(z.Raw(), media)
 			case "":
 				r.letters += len(bytes.TrimSpace(z.Raw()))
-				// A "<" of text would begin a tag with what follows what is left out.
+				// A literal "<" could form a tag with the text that follows a removed element.
 				out.Write(bytes.ReplaceAll(z.Raw(), []byte("<"), []byte("&lt;")))
 			}
 		case html.StartTagToken, html.SelfClosingTagToken:
@@ -216,7 +220,7 @@ func (r *rewriter) rewrite(raw []byte) io.Reader {
 				depth++
 			case skip != "":
 			case slices.Contains(hidden, t.Data) && t.Data != "head":
-				r.look(&t)
+				r.countRemote(&t)
 				if opens {
 					skip, depth, media = t.Data, 1, attribute(&t, "media")
 				}
@@ -241,8 +245,8 @@ func (r *rewriter) rewrite(raw []byte) io.Reader {
 	}
 }
 
-// look counts what an element would fetch.
-func (r *rewriter) look(t *html.Token) {
+// countRemote counts the remote resources that an element would fetch.
+func (r *rewriter) countRemote(t *html.Token) {
 	for _, a := range t.Attr {
 		if (a.Key == "src" || a.Key == "data" || a.Key == "href") && isRemote(a.Val) {
 			r.remote++
@@ -250,7 +254,7 @@ func (r *rewriter) look(t *html.Token) {
 	}
 }
 
-// element changes the attributes of one element.
+// element rewrites the attributes of one element.
 func (r *rewriter) element(t *html.Token) {
 	switch t.Data {
 	case "br", "p", "div", "tr", "li", "h1", "h2", "h3", "hr", "blockquote":
@@ -269,7 +273,7 @@ func (r *rewriter) element(t *html.Token) {
 	r.style(t)
 }
 
-// style cleans how an element says that it looks.
+// style sanitises an element's style and background attributes.
 func (r *rewriter) style(t *html.Token) {
 	css := stylist{r.address}
 	style, picture := "", ""
@@ -292,7 +296,7 @@ func (r *rewriter) style(t *html.Token) {
 	}
 }
 
-// sheet takes what is in a style element. It is for the media that the element names.
+// sheet sanitises and collects the content of a style element, restricted to its media attribute.
 func (r *rewriter) sheet(text []byte, media string) {
 	if r.css += len(text); r.css > maxCSS {
 		return
@@ -303,7 +307,7 @@ func (r *rewriter) sheet(text []byte, media string) {
 	r.sheets.WriteString(stylist{r.address}.sheet(text))
 }
 
-// attribute is the first of a name.
+// attribute returns the value of the first attribute with that name.
 func attribute(t *html.Token, name string) string {
 	for _, a := range t.Attr {
 		if a.Key == name {
@@ -319,7 +323,8 @@ func isRemote(target string) bool {
 	return strings.HasPrefix(target, "http://") || strings.HasPrefix(target, "https://") || strings.HasPrefix(target, "//")
 }
 
-// image lets a picture in that is in the message, and one that is elsewhere if it may be fetched. Instead of others stands what they show.
+// image keeps an inline image, or a remote one if those are allowed, and reports whether it did.
+// Any other image is replaced by its alt text.
 func (r *rewriter) image(t *html.Token) bool {
 	src := ""
 	t.Attr = slices.DeleteFunc(t.Attr, func(a html.Attribute) bool {
@@ -344,10 +349,11 @@ func (r *rewriter) image(t *html.Token) bool {
 	return false
 }
 
-// escapeAddress writes what would end an address in CSS.
+// escapeAddress escapes the characters that would end a URL in CSS.
 var escapeAddress = strings.NewReplacer("'", "%27", `"`, "%22", "(", "%28", ")", "%29", "<", "%3C", ">", "%3E", `\`, "%5C", " ", "%20", "\n", "", "\r", "", "\t", "")
 
-// address is where a picture is to come from: the message, or elsewhere if that is allowed. Empty: it is not shown.
+// address returns the URL to use for an image: a data: URL for an inline image, or the remote URL
+// if that is allowed. It returns "" if the image is not shown.
 func (r *rewriter) address(target string) string {
 	target = strings.TrimSpace(target)
 	lower := strings.ToLower(target)
@@ -370,10 +376,10 @@ func (r *rewriter) address(target string) string {
 	return ""
 }
 
-// placeKey marks what stands for a picture that is not shown: its description. The policy takes it off.
+// placeKey is the attribute that carries the alt text of a removed image. The allowlist strips it.
 const placeKey = "data-place"
 
-// picture is a picture of the message as a data: URL; empty: there is none, or they have become too large.
+// picture returns an inline image as a data: URL, or "" if it is missing or would exceed MaxInline.
 func (r *rewriter) picture(id string) string {
 	if unescaped, err := url.PathUnescape(id); err == nil {
 		id = unescaped
@@ -399,7 +405,8 @@ func (r *rewriter) picture(id string) string {
 	return "data:image/" + kind + ";base64," + base64.StdEncoding.EncodeToString(data)
 }
 
-// link leaves links to the web, in a window of their own, and has addresses written to here.
+// link makes web links open in a new window, points mailto: links to the compose page, and drops
+// all other targets.
 func (r *rewriter) link(t *html.Token) {
 	href := ""
 	t.Attr = slices.DeleteFunc(t.Attr, func(a html.Attribute) bool {
@@ -421,16 +428,17 @@ func (r *rewriter) link(t *html.Token) {
 	t.Attr = append(t.Attr, html.Attribute{Key: "href", Val: href}, html.Attribute{Key: "target", Val: "_blank"}, html.Attribute{Key: "rel", Val: "noopener noreferrer"})
 }
 
-// height is about how high the page will be, in pixels: a frame without an origin cannot say it. What is more scrolls within the frame.
+// height estimates the page's height in pixels, which a frame without an origin cannot report.
+// Longer content scrolls within the frame.
 func (r *rewriter) height() int {
 	const line, perLine, edges, least, most = 25, 65, 96, 140, 2400
 	return max(least, min(most, edges+line*(r.letters/perLine+r.lines)+r.pixels))
 }
 
-// pictureHeight is that of a picture of which nobody knows it, in pixels.
+// pictureHeight is the assumed height of an image of unknown size, in pixels.
 const pictureHeight = 200
 
-// heightOf is how high a picture will be shown, in pixels.
+// heightOf returns the height at which an image will be shown, in pixels.
 func heightOf(data []byte) int {
 	const widest, highest = 640, 1200
 	c, _, err := image.DecodeConfig(bytes.NewReader(data))
@@ -443,5 +451,5 @@ func heightOf(data []byte) int {
 	return min(highest, c.Height)
 }
 
-// IsHidden reports whether the text in an element of that name is not the message's.
+// IsHidden reports whether the content of the named element is not part of a message's text.
 func IsHidden(element string) bool { return slices.Contains(hidden, element) }

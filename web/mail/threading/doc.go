@@ -1,5 +1,5 @@
 // Package threading groups the messages of a mailbox into threads. Its [Index] is in this node's
-// memory: built from envelopes, extended as mail arrives, and dropped when nobody asks for it.
+// memory: it is built from envelopes, extended as mail arrives, and evicted when unused.
 //
 // Deprecated: Threads are stored with the messages. Read mailbox.FieldThreadID.
 package threading

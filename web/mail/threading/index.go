@@ -10,26 +10,26 @@ import (
 	"trivet/storage/message"
 )
 
-// Limits of what a node remembers of threads.
+// Limits of the thread index.
 const (
 	maxIndexed = 1_000_000 // messages, in all mailboxes together
 	indexPiece = 1000      // messages that are read at a time
 )
 
-// Store reads messages; storage.Store is one.
+// Store reads messages. storage.Store implements it.
 type Store interface {
 	Items(context.Context, int64, []storage.Range, storage.Fields, int) ([]storage.Item, error)
 }
 
-// Index knows which messages of a mailbox belong together: those that name each other's ids (RFC 5322 section
-// 3.6.4), directly or through a third. What a message says never changes, so only new ones are read.
+// Index groups the messages of a mailbox that refer to each other's IDs, directly or indirectly
+// (RFC 5322 section 3.6.4). Messages never change, so it reads only new ones.
 type Index struct {
 	store Store
 	seed  maphash.Seed
 
 	mu    sync.Mutex
 	boxes map[int64]*boxIndex
-	turn  uint64 // counts uses, to find what was not used for long
+	turn  uint64 // counts uses, to find the least recently used mailbox
 }
 
 // boxIndex is the index of one mailbox. Its mutex is held while it is used.
@@ -37,17 +37,17 @@ type boxIndex struct {
 	mu    sync.Mutex
 	known Mailbox
 
-	used uint64 // of Index, under its mutex
+	used uint64 // Index.turn at the last use; guarded by Index.mu
 	size int
 }
 
-// Mailbox is what is known of the messages of a mailbox.
+// Mailbox holds the threads of one mailbox.
 type Mailbox struct {
 	validity uint32
-	next     uint32   // UIDs below are known
+	next     uint32   // all lower UIDs are indexed
 	uids     []uint32 // ascending
-	of       []uint32 // the thread of each, before parents
-	parent   []uint32 // of a thread that was found to be part of another; its own number otherwise
+	of       []uint32 // the thread of each UID, before following parent
+	parent   []uint32 // the thread that each thread was merged into, or itself
 	ids      map[uint64]uint32
 }
 
@@ -81,7 +81,7 @@ func (t *Index) With(ctx context.Context, v storage.View, do func(*Mailbox)) err
 	return err
 }
 
-// settle notes how large an index is, and forgets those that were not used for long.
+// settle records the size of b, and evicts the least recently used mailboxes above maxIndexed.
 func (t *Index) settle(b *boxIndex, size int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -102,7 +102,7 @@ func (t *Index) settle(b *boxIndex, size int) {
 	}
 }
 
-// learn reads the messages that came since.
+// learn indexes the messages that arrived since the last call.
 func (t *Index) learn(ctx context.Context, k *Mailbox, v storage.View) error {
 	if len(v.UIDs) == 0 {
 		return nil
@@ -123,7 +123,7 @@ func (t *Index) learn(ctx context.Context, k *Mailbox, v storage.View) error {
 	return nil
 }
 
-// IDs are the hashes of the message ids that a message has or names.
+// IDs returns the hashes of a message's own ID and of the IDs that it refers to.
 func (t *Index) IDs(it *storage.Item) []uint64 {
 	var ids []uint64
 	add := func(text string) {
@@ -139,7 +139,8 @@ func (t *Index) IDs(it *storage.Item) []uint64 {
 	return ids
 }
 
-// add puts a message into the thread of those it names, and makes one of theirs if they are several.
+// add puts a message into the thread of the messages that it refers to, and merges their threads if
+// there are several.
 func (k *Mailbox) add(uid uint32, ids []uint64) {
 	thread := uint32(len(k.parent))
 	fresh := true
@@ -164,7 +165,7 @@ func (k *Mailbox) add(uid uint32, ids []uint64) {
 	k.uids, k.of, k.next = append(k.uids, uid), append(k.of, thread), uid+1
 }
 
-// root is the thread that another became part of.
+// root returns the thread into which thread was finally merged.
 func (k *Mailbox) root(thread uint32) uint32 {
 	for k.parent[thread] != thread {
 		k.parent[thread] = k.parent[k.parent[thread]]
@@ -173,7 +174,7 @@ func (k *Mailbox) root(thread uint32) uint32 {
 	return thread
 }
 
-// threadOf is the thread of a message; false: it is not known.
+// threadOf returns a message's thread, and reports whether the message is indexed.
 func (k *Mailbox) threadOf(uid uint32) (uint32, bool) {
 	i, found := slices.BinarySearch(k.uids, uid)
 	if !found {
@@ -182,10 +183,11 @@ func (k *Mailbox) threadOf(uid uint32) (uint32, bool) {
 	return k.root(k.of[i]), true
 }
 
-// Page groups the messages of a view into threads, the one with the newest message first, and returns those from first on, at
-// most n, and how many there are. The UIDs of each descend.
+// Page groups uids into threads, ordered by their newest message, descending. It returns at most n
+// threads starting at index first, and the total number of threads. The UIDs of each thread
+// descend.
 func (k *Mailbox) Page(uids []uint32, first, n int) (groups [][]uint32, total int) {
-	place := make([]int32, len(k.parent)) // of each thread in the list, from 1; 0: not met yet
+	place := make([]int32, len(k.parent)) // each thread's position in the list, from 1; 0: not seen yet
 	at := len(k.uids) - 1
 	for i := len(uids) - 1; i >= 0; i-- {
 		for at >= 0 && k.uids[at] > uids[i] {
@@ -209,7 +211,7 @@ func (k *Mailbox) Page(uids []uint32, first, n int) (groups [][]uint32, total in
 	return groups, total
 }
 
-// Group are the messages of a view that are of the thread of one of them, ascending.
+// Group returns those of uids that are in the same thread as uid, ascending.
 func (k *Mailbox) Group(uids []uint32, uid uint32) []uint32 {
 	thread, known := k.threadOf(uid)
 	if !known {
@@ -218,7 +220,7 @@ func (k *Mailbox) Group(uids []uint32, uid uint32) []uint32 {
 	return k.all(uids, func(other uint32) bool { return other == thread })
 }
 
-// Naming are the messages of a view whose threads have one of these ids, ascending.
+// Naming returns those of uids whose threads contain one of ids, ascending.
 func (k *Mailbox) Naming(uids []uint32, ids []uint64) []uint32 {
 	wanted := map[uint32]bool{}
 	for _, id := range ids {

@@ -1,7 +1,7 @@
 package admin
 
-// maxTaught is the largest form with messages for the filter to learn, in octets.
-const maxTaught = 32 << 20
+// maxTrainingForm limits a form with messages that train the spam filter, in bytes.
+const maxTrainingForm = 32 << 20
 
 // Headings of the side bar.
 const (
@@ -10,9 +10,9 @@ const (
 	system = "admin.group-system"
 )
 
-// allRooms are the pages, in the order of the side bar.
-func allRooms() []*room {
-	return []*room{
+// allSections returns the pages in the order of the sidebar.
+func allSections() []*section {
+	return []*section{
 		{path: "/admin", Label: "admin.overview", Sign: "chart", template: "overview", load: loadOverview},
 		{path: "/admin/health", Label: "admin.health", Sign: "check", template: "health", load: loadHealth},
 		{path: "/admin/alerts", Label: "alert.title", Sign: "bell", template: "alerts",
@@ -40,7 +40,7 @@ func allRooms() []*room {
 		{path: "/admin/relay", group: mail, Label: "admin.relay", Sign: "print", template: "relay",
 			load: loadRelay},
 		{path: "/admin/spam", group: mail, Label: "admin.spam", Sign: "junk", template: "spam", scoped: true, load: loadSpam},
-		{path: "/admin/spam/learning", Label: "admin.spam-learning", template: "learning", scoped: true, body: maxTaught, load: loadLearning},
+		{path: "/admin/spam/learning", Label: "admin.spam-learning", template: "learning", scoped: true, body: maxTrainingForm, load: loadLearning},
 		{path: "/admin/spam/senders", Label: "admin.spam-senders", template: "senders", load: loadSenders},
 		{path: "/admin/spam/checks", Label: "admin.spam-checks", template: "checks", load: loadChecks},
 		{path: "/admin/reports", group: mail, Label: "admin.reports", Sign: "report", template: "reports", scoped: true, load: loadDMARC},
