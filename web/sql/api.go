@@ -20,7 +20,7 @@ import (
 type request struct {
 	Database    string              `json:"database"`
 	SQL         string              `json:"sql"`  // one statement
-	Args        json.RawMessage     `json:"args"` // of it: an array, or an object by names
+	Args        json.RawMessage     `json:"args"` // parameters of SQL: an array, or an object keyed by name
 	Statements  []statement         `json:"statements"`
 	Consistency storage.Consistency `json:"consistency"`
 	Transaction bool                `json:"transaction"` // all statements or none
@@ -35,7 +35,7 @@ type statement struct {
 type result struct {
 	Columns      []string `json:"columns,omitempty"`
 	Types        []string `json:"types,omitempty"` // as declared
-	Rows         [][]any  `json:"rows,omitzero"`   // empty if a query finds nothing; nil of what asks for none
+	Rows         [][]any  `json:"rows,omitzero"`   // empty if a query finds nothing; nil for a statement without a result set
 	RowsAffected int64    `json:"rows_affected"`
 	LastInsertID int64    `json:"last_insert_id,omitempty"`
 	Warning      string   `json:"warning,omitempty"`
@@ -111,7 +111,7 @@ func runEach(
 	return results, errs
 }
 
-// maxAnswer bounds a result that is not streamed, in octets.
+// maxAnswer limits a result that is not streamed, in bytes.
 const maxAnswer = 64 << 20
 
 // run runs one statement and keeps its rows.
@@ -125,7 +125,7 @@ func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatemen
 	return resultOf(out, &rows.SQLRows), nil
 }
 
-// limited keeps rows up to a bound.
+// limited is a sink that buffers rows up to maxAnswer.
 type limited struct {
 	storage.SQLRows
 	size   int
@@ -172,7 +172,7 @@ func resultOf(out storage.SQLOutcome, rows *storage.SQLRows) result {
 	return r
 }
 
-// jsonValue is a value as JSON has it: a BLOB in base64.
+// jsonValue converts a value for JSON. A BLOB becomes base64, and a non-finite number a string.
 func jsonValue(v storage.SQLValue) any {
 	switch v := v.(type) {
 	case []byte:
@@ -203,7 +203,7 @@ func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQL
 	return nil
 }
 
-// withArgs reads the parameters of a statement.
+// withArgs returns a statement with the parameters decoded from raw.
 func withArgs(sql string, raw json.RawMessage) (storage.SQLStatement, error) {
 	st := storage.SQLStatement{SQL: sql}
 	if len(raw) == 0 || string(raw) == "null" {
@@ -213,7 +213,7 @@ func withArgs(sql string, raw json.RawMessage) (storage.SQLStatement, error) {
 	d.UseNumber()
 	var v any
 	if err := d.Decode(&v); err != nil {
-		return st, &storage.SQLError{State: "22023", Message: "the parameters are no JSON"}
+		return st, &storage.SQLError{State: "22023", Message: "the parameters are not valid JSON"}
 	}
 	switch v := v.(type) {
 	case []any:
@@ -234,12 +234,12 @@ func withArgs(sql string, raw json.RawMessage) (storage.SQLStatement, error) {
 			st.Named[strings.TrimLeft(name, ":@$")] = value
 		}
 	default:
-		return st, &storage.SQLError{State: "22023", Message: "parameters are an array, or an object"}
+		return st, &storage.SQLError{State: "22023", Message: "parameters must be an array or an object"}
 	}
 	return st, nil
 }
 
-// argument is a parameter of JSON. {"base64": "…"} is a BLOB.
+// argument converts a JSON parameter to an SQL value. {"base64": "…"} is a BLOB.
 func argument(a any) (storage.SQLValue, error) {
 	switch v := a.(type) {
 	case json.Number:
@@ -255,12 +255,12 @@ func argument(a any) (storage.SQLValue, error) {
 		if text, ok := v["base64"].(string); ok && len(v) == 1 {
 			data, err := base64.StdEncoding.DecodeString(text)
 			if err != nil {
-				return nil, &storage.SQLError{State: "22P02", Message: "a parameter is no base64"}
+				return nil, &storage.SQLError{State: "22P02", Message: "a parameter is not valid base64"}
 			}
 			return data, nil
 		}
 	case nil, string, bool:
 		return v, nil
 	}
-	return nil, &storage.SQLError{State: "22023", Message: `a parameter is null, a boolean, a number, a text or {"base64": "…"}`}
+	return nil, &storage.SQLError{State: "22023", Message: `a parameter must be null, a boolean, a number, a text or {"base64": "…"}`}
 }

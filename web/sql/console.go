@@ -18,20 +18,20 @@ var templates embed.FS
 //go:embed assets
 var assets embed.FS
 
-// Limits of the console. What a program may ask is more: see [Server].
+// Limits of the console. The limits for programs are higher; see [Server].
 const (
-	ConsoleTime  = 20 * time.Second // for a page, all its statements
-	PageRows     = 100              // of a result on one page
-	ChartRows    = 1000             // that a chart is drawn of
-	FacetValues  = 12               // of one facet
+	ConsoleTime  = 20 * time.Second // for all statements of one page
+	PageRows     = 100              // rows on one page
+	ChartRows    = 1000             // rows in a chart
+	FacetValues  = 12               // values in one facet
 	MaxFacets    = 6
 	CountedRows  = 100_000                // rows of a table or result are counted up to here
-	countTime    = 500 * time.Millisecond // and for so long
+	countTime    = 500 * time.Millisecond // time limit for counting rows
 	facetTime    = 5 * time.Second        // for all facets of a page
-	MaxQueryText = 48 << 10               // octets of a statement that is a URL; longer ones are sent as forms
+	MaxQueryText = 48 << 10               // bytes of a statement in a URL; longer ones are posted
 )
 
-// Catalogue is what the console needs of storage besides [Databases]; [storage.Store] is one.
+// Catalogue is the part of storage that the console uses. [storage.Store] implements it.
 type Catalogue interface {
 	Databases
 	Databases(ctx context.Context, dropped bool) ([]storage.Database, error)
@@ -41,15 +41,16 @@ type Catalogue interface {
 	Note(e storage.JournalEntry)
 }
 
-// Freshness is how new what a node answers is.
+// Freshness describes how up to date a node's data is.
 type Freshness struct {
 	Node   string
-	Index  uint64        // of the log, up to which everything is in it
+	Index  uint64        // last applied log index
 	Age    time.Duration // since the leader was last heard; 0 on the leader itself
 	Leader bool
 }
 
-// Console is SQL for people: the pages below /sql. What is asked is the URL, so that it can be kept, sent and gone back to.
+// Console serves the SQL pages under /sql. The query is part of the URL, so it can be bookmarked,
+// shared and revisited.
 type Console struct {
 	shell    *web.Shell
 	store    Catalogue
@@ -66,13 +67,14 @@ type Console struct {
 	maxImport int64
 }
 
-// NamedQuery is a question that a database comes with.
+// NamedQuery is a built-in query of a database.
 type NamedQuery struct {
 	Name, SQL string            // the name is a key of the catalogue
-	Params    map[string]string // what its parameters are at first
+	Params    map[string]string // initial parameter values
 }
 
-// NewConsole mounts the console on a shell. queries are the questions that come with databases, by their names.
+// NewConsole mounts the console on a shell. queries holds the built-in queries, keyed by database
+// name.
 func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Freshness, queries map[string][]NamedQuery) (*Console, error) {
 	c := &Console{shell: shell, store: store, fresh: fresh, now: time.Now, queries: queries, files: files, copies: copies{own: map[int64]int{}}, maxImport: MaxImport}
 	if err := shell.AddAssets(assets, "assets"); err != nil {
@@ -100,53 +102,54 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	return c, nil
 }
 
-// shelf is a database as the list of them shows it.
-type shelf struct {
+// databaseEntry is a database with the visitor's privilege on it.
+type databaseEntry struct {
 	storage.Database
 	May   string // read, write or own
-	Views bool   // over mail
+	Views bool   // it is the read-only mail database
 }
 
-// Writes reports whether more than reading is allowed.
-func (s shelf) Writes() bool { return s.May == "write" || s.May == "own" }
+// Writes reports whether the visitor may change the database.
+func (s databaseEntry) Writes() bool { return s.May == "write" || s.May == "own" }
 
 func (c *Console) showDatabases(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	shelves, err := c.shelves(r.Context(), v)
+	databaseEntries, err := c.databaseEntries(r.Context(), v)
 	if err != nil {
 		return err
 	}
-	for i := range shelves {
-		shelves[i].Grants = nil // a search would tell who else has one
+	for i := range databaseEntries {
+		databaseEntries[i].Grants = nil // a search of the list would reveal other users' grants
 	}
-	return c.shell.Render(w, r, v, web.View{Title: "sql.title", Page: c.list, Data: shelves, Styles: []string{"sql.css"}})
+	return c.shell.Render(w, r, v, web.View{Title: "sql.title", Page: c.list, Data: databaseEntries, Styles: []string{"sql.css"}})
 }
 
-// shelves are the databases that whoever visits may use.
-func (c *Console) shelves(ctx context.Context, v *web.Visit) ([]shelf, error) {
+// databaseEntries returns the databases that the visitor may use.
+func (c *Console) databaseEntries(ctx context.Context, v *web.Visit) ([]databaseEntry, error) {
 	all, err := c.store.Databases(ctx, false)
-	shelves := []shelf{{Database: storage.Database{Name: storage.MailDatabase}, May: "read", Views: true}}
+	databaseEntries := []databaseEntry{{Database: storage.Database{Name: storage.MailDatabase}, May: "read", Views: true}}
 	for _, d := range all {
 		if may := privilegeOf(d, v.Account); may != "" {
-			shelves = append(shelves, shelf{Database: d, May: may})
+			databaseEntries = append(databaseEntries, databaseEntry{Database: d, May: may})
 		}
 	}
-	return shelves, err
+	return databaseEntries, err
 }
 
-// shelf is one of them. KindNotFound: it was there until now.
-func (c *Console) shelf(ctx context.Context, v *web.Visit, name string) (shelf, error) {
-	shelves, err := c.shelves(ctx, v)
+// databaseEntry returns the named database. It fails with KindNotFound if the database was just
+// dropped or revoked.
+func (c *Console) databaseEntry(ctx context.Context, v *web.Visit, name string) (databaseEntry, error) {
+	databaseEntries, err := c.databaseEntries(ctx, v)
 	if err != nil {
-		return shelf{}, err
+		return databaseEntry{}, err
 	}
-	i := slices.IndexFunc(shelves, func(s shelf) bool { return s.Name == name })
+	i := slices.IndexFunc(databaseEntries, func(s databaseEntry) bool { return s.Name == name })
 	if i < 0 {
-		return shelf{}, &storage.Error{Op: "open database " + name, Kind: storage.KindNotFound}
+		return databaseEntry{}, &storage.Error{Op: "open database " + name, Kind: storage.KindNotFound}
 	}
-	return shelves[i], nil
+	return databaseEntries[i], nil
 }
 
-// privilegeOf is what an account may do with a database, for showing: storage decides.
+// privilegeOf returns an account's privilege on a database, for display only. Storage enforces it.
 func privilegeOf(d storage.Database, a storage.Account) string {
 	if a.Admin || d.Owner == a.Address {
 		return "own"
@@ -157,7 +160,7 @@ func privilegeOf(d storage.Database, a storage.Account) string {
 	return ""
 }
 
-// open opens a session for whoever visits.
+// open opens an SQL session for the visitor.
 func (c *Console) open(ctx context.Context, v *web.Visit, database string, consistency storage.Consistency) (storage.SQLSession, error) {
 	return c.store.OpenSQL(ctx, storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin}, database, consistency)
 }

@@ -11,16 +11,16 @@ import (
 	"trivet/storage"
 )
 
-// chart is a result as a picture. What lies along the width is in percent of it, so that a chart fits where it stands and its texts stay as
-// large as others; heights are in pixels.
+// chart is a result drawn as a chart. Horizontal positions are percentages, so that the chart fits
+// its container without scaling its text. Heights are in pixels.
 type chart struct {
 	Kind    string // bar or line
-	X       string // the column along it
+	X       string // the column on the x axis
 	Columns []string
 	Numbers []string // columns that can be drawn
 	Series  []*series
-	Names   []string // of the rows that are drawn
-	Zero    float64  // where bars begin
+	Names   []string // labels of the drawn rows
+	Zero    float64  // position of the value 0
 	Ticks   []tick
 	Labels  []label
 	Cut     bool // there are more rows than are drawn
@@ -30,9 +30,9 @@ type chart struct {
 // series is a column of numbers. All series of a chart have one scale.
 type series struct {
 	Name   string
-	Colour int    // of the style sheet's scale, from 1
+	Colour int    // index into the style sheet's palette, from 1
 	Bars   []bar  // one for each row
-	Line   string // points of a polyline, of LineWidth by LineHeight
+	Line   string // polyline points, within LineWidth by LineHeight
 	Dots   []dot
 	column int
 	values []float64 // NaN: the row has no number
@@ -48,7 +48,7 @@ type dot struct {
 	Label, Value string
 }
 
-// tick is a line across with its value.
+// tick is a horizontal grid line with its label.
 type tick struct {
 	At    float64
 	Value string
@@ -71,7 +71,7 @@ const (
 	maxDots     = 60
 )
 
-// LineWidth and LineHeight are the space that the points of Line are in.
+// LineWidth and LineHeight return the size of the coordinate space of a series' Line.
 func (c *chart) LineWidth() int  { return lineWidth }
 func (c *chart) LineHeight() int { return lineHeight }
 
@@ -106,23 +106,23 @@ func newChart(q *query, g *grid) *chart {
 	return c
 }
 
-// seriesColumns are those that were asked for; else the numbers that are neither keys nor along the
-// chart; else the last column with numbers.
+// seriesColumns returns the columns to draw: the requested ones; else the numeric ones other than
+// keys and the x axis; else the last numeric one.
 func seriesColumns(q *query, g *grid, x int) []int {
-	var asked, usual, last []int
+	var execution, usual, last []int
 	for i, h := range g.Columns {
 		if !h.Numbers {
 			continue
 		}
 		if slices.Contains(q.Y, h.Name) {
-			asked = append(asked, i)
+			execution = append(execution, i)
 		}
 		if i != x && g.Rows[0][i].Link == "" {
 			usual = append(usual, i)
 		}
 		last = []int{i}
 	}
-	for _, columns := range [][]int{asked, usual} {
+	for _, columns := range [][]int{execution, usual} {
 		if columns != nil {
 			return columns[:min(len(columns), maxSeries)]
 		}
@@ -157,7 +157,7 @@ func (c *chart) Draws(column string) bool {
 	return slices.ContainsFunc(c.Series, func(s *series) bool { return s.Name == column })
 }
 
-// Y names the series.
+// Y returns the names of the series, separated by commas.
 func (c *chart) Y() string {
 	var names []string
 	for _, s := range c.Series {
@@ -175,7 +175,7 @@ func (c *chart) extent() (low, high float64) {
 	return slices.Min(all), slices.Max(all)
 }
 
-// float is NaN for what cannot be drawn.
+// float converts a value to a float64, or to NaN if it cannot be drawn.
 func float(v storage.SQLValue) float64 {
 	switch v := v.(type) {
 	case int64:
@@ -191,7 +191,7 @@ func float(v storage.SQLValue) float64 {
 func (c *chart) drawBars() {
 	low, high := c.extent()
 	low, high = min(0, low), max(0, high)
-	at := func(v float64) float64 { return (v/2 - low/2) / max(high/2-low/2, math.SmallestNonzeroFloat64) * 100 } // halves: the difference may be too large a number
+	at := func(v float64) float64 { return (v/2 - low/2) / max(high/2-low/2, math.SmallestNonzeroFloat64) * 100 } // halved, because the difference could overflow
 	c.Zero = at(0)
 	for _, s := range c.Series {
 		s.Bars = make([]bar, len(s.values))
@@ -235,7 +235,7 @@ func (c *chart) drawLines() {
 	c.drawLabels()
 }
 
-// along is where a row stands, in percent of the width.
+// along returns a row's position on the x axis, in percent of the width.
 func (c *chart) along(row int) float64 {
 	return float64(row) / float64(max(len(c.Names)-1, 1)) * 100
 }
@@ -253,7 +253,7 @@ func (c *chart) drawLabels() {
 	}
 }
 
-// niceStep is 1, 2 or 5 times a power of ten, not below n.
+// niceStep rounds n up to 1, 2 or 5 times a power of ten.
 func niceStep(n float64) float64 {
 	if n <= 0 || math.IsInf(n, 0) {
 		return 1
@@ -267,7 +267,7 @@ func niceStep(n float64) float64 {
 	return 10 * power
 }
 
-// short is a number for a chart.
+// short formats a number compactly, with k, M, G or T for large ones.
 func short(v float64) string {
 	for _, unit := range []struct {
 		size float64

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	keyEdit     = "_edit"  // the cell that is open, as ROW-COLUMN of the page
-	valuePrefix = "value." // of the fields of a new row
+	keyEdit     = "_edit"  // the cell being edited, as ROW-COLUMN on the page
+	valuePrefix = "value." // prefix of a new row's form fields
 )
 
 var (
@@ -30,13 +30,13 @@ var (
 // editor is the form in a cell.
 type editor struct {
 	Column, Value string
-	Lines         bool // the value has several
+	Lines         bool // the value has several lines
 	Nullable      bool
 	Match         string // the row's key and the value that was shown, encoded as a URL's query
 }
 
-// source is the table whose rows the statement returns unchanged, or nil.
-func (a *asked) source() *table {
+// source returns the table whose rows the statement selects unchanged, or nil.
+func (a *execution) source() *table {
 	found := plainSelect.FindStringSubmatch(a.one)
 	if found == nil || compound.MatchString(found[2]) {
 		return nil
@@ -48,7 +48,7 @@ func (a *asked) source() *table {
 }
 
 // offerEditing marks the cells that can be edited in write mode, and opens one of them.
-func (a *asked) offerEditing(g *grid, open string) {
+func (a *execution) offerEditing(g *grid, open string) {
 	if g.Source = a.source(); g.Source == nil || !a.Write {
 		return
 	}
@@ -71,7 +71,7 @@ func (a *asked) offerEditing(g *grid, open string) {
 	}
 }
 
-// editable reports whether a value survives the way through a form.
+// editable reports whether a value survives a round trip through a form.
 func editable(v storage.SQLValue) bool {
 	_, blob := v.([]byte)
 	s := text(v)
@@ -95,7 +95,7 @@ func (g *grid) match(row []storage.SQLValue, edited *column) url.Values {
 	return all
 }
 
-// editRow inserts, updates or deletes one row, and leads back to the query in its URL.
+// editRow inserts, updates or deletes one row, and redirects to the query in its URL.
 func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
@@ -174,16 +174,16 @@ func (c *rowChange) column(name string) column {
 	return column{}
 }
 
-// bind returns a parameter that has the value.
+// bind adds value as a parameter and returns its placeholder.
 func (c *rowChange) bind(value storage.SQLValue) string {
 	name := "v" + strconv.Itoa(len(c.values))
 	c.values[name] = value
 	return ":" + name
 }
 
-// typed binds what was typed for a column, whose affinity converts it.
+// typed binds the text entered for a column, whose affinity converts it.
 func (c *rowChange) typed(target column, text string) string {
-	text = strings.ReplaceAll(text, "\r\n", "\n") // as browsers send line ends
+	text = strings.ReplaceAll(text, "\r\n", "\n") // browsers send CRLF
 	if target.Type == "" || strings.EqualFold(target.Type, "ANY") {
 		return c.bind(argumentOf(text))
 	}
@@ -196,7 +196,7 @@ func (c *rowChange) typed(target column, text string) string {
 	return c.bind(text)
 }
 
-// newRow leaves empty fields to their defaults.
+// newRow returns the column list and values of an INSERT. Empty fields get their defaults.
 func (c *rowChange) newRow() string {
 	var names, values []string
 	for _, target := range c.table.Columns {

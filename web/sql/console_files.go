@@ -22,28 +22,29 @@ import (
 	"trivet/web"
 )
 
-// Limits of files that databases are copied from and into.
+// Limits of imports and exports.
 const (
-	MaxImport    = 256 << 20        // octets of a file that is imported
-	FileTime     = time.Hour        // for a file to come in, or to go out
+	MaxImport    = 256 << 20        // bytes in an imported file
+	FileTime     = time.Hour        // for an upload or download
 	CopyTime     = 10 * time.Minute // to copy between file and database
-	MaxCopies    = 8                // imports and exports at once on a node, with their files
-	MaxOwnCopies = 2                // of these, of one account
+	MaxCopies    = 8                // concurrent imports and exports on a node
+	MaxOwnCopies = 2                // concurrent imports and exports of one account
 )
 
-// File is a database, or one of its tables, in a file.
+// File describes the file of an import or export.
 type File struct {
-	Path   string // its folder is for this copy alone: more can be put there meanwhile
+	Path   string // its directory is private to this job and may hold temporary files
 	Format string // sqlite, sql or csv
-	Table  string // of csv
-	Parts  bool   // an import is committed in parts, and the same file goes on where it was cut
-	// Layout is how CSV is imported.
+	Table  string // the table, for csv
+	Parts  bool   // commit an import in parts, so that the same file can resume it
+	// Layout describes how to read an imported CSV file.
 	Layout *sheet.Layout
-	// Spreadsheet is the language for whose spreadsheets CSV is exported; empty: it is exact.
+	// Spreadsheet, if set, exports CSV for spreadsheets in that language. Otherwise values are
+	// exported exactly.
 	Spreadsheet string
 }
 
-// FileFormat is the format that a file has by the end of its name; empty: none.
+// FileFormat returns the format that a file name's extension implies, or "".
 func FileFormat(name string) string {
 	return map[string]string{".csv": "csv", ".tsv": "csv", ".txt": "csv",
 		".sql": "sql", ".sqlite": "sqlite", ".sqlite3": "sqlite",
@@ -53,24 +54,27 @@ func FileFormat(name string) string {
 // fileTypes are the media types of the formats.
 var fileTypes = map[string]string{"sqlite": "application/vnd.sqlite3", "sql": "application/sql", "csv": "text/csv; charset=utf-8"}
 
-// Copied is what an import did.
+// Copied is the result of an import.
 type Copied struct {
 	Tables int
 	Rows   int64
-	// Already is how many of Rows were there before.
+	// Already counts those of Rows that existed before.
 	Already int64
 }
 
-// Count is Rows, for texts.
+// Count returns Rows as an int, for plural forms.
 func (c Copied) Count() int { return int(c.Rows) }
 
-// Files copies databases into files and back, as the commands 'trivet database import' and 'export' do.
+// Files imports and exports databases, like 'trivet database import' and 'export'.
 type Files interface {
-	// Folder makes an empty folder, which the caller removes. KindDiskFull: there is no room for so many octets.
+	// Folder creates an empty directory, which the caller must remove. It fails with KindDiskFull
+	// if fewer than room bytes are free.
 	Folder(room int64) (string, error)
-	// Import copies a file into the database of a session: all of it or nothing, or in parts. KindInvalid: the file is wrong.
+	// Import copies a file into the session's database, atomically or in parts. It fails with
+	// KindInvalid if the file is malformed.
 	Import(ctx context.Context, session storage.SQLSession, f File) (Copied, error)
-	// Export writes a new file of what the database is at one moment. Afterwards the session is good for nothing but to be closed.
+	// Export writes a consistent snapshot of the database to a new file. Afterwards the session can
+	// only be closed.
 	Export(ctx context.Context, session storage.SQLSession, f File) error
 }
 
@@ -81,7 +85,7 @@ type copies struct {
 	all int
 }
 
-// begin takes a place for one, until done is called.
+// begin reserves a slot for an import or export until done is called.
 func (c *copies) begin(account int64) (done func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,47 +104,48 @@ func (c *copies) begin(account int64) (done func(), err error) {
 	}, nil
 }
 
-// filesPage is where files go in and out.
+// filesPage holds the data of the import and export page.
 type filesPage struct {
-	shelf
+	databaseEntry
 	Tables  []string
 	Limit   int64
 	Copied  *Copied            // what was imported
-	Skipped []sheet.SkippedRow // and what not
-	At      string             // tells one import from the next
-	File    File               // as the form had it
+	Skipped []sheet.SkippedRow // rows that were skipped
+	At      string             // distinguishes successive imports
+	File    File               // as entered in the form
 	Form    url.Values         // its other fields
 	Review  *review
 	Problem *fileProblem
 }
 
-// Found is how many rows the imported file had.
+// Found returns the number of rows in the imported file.
 func (p *filesPage) Found() int64 { return p.Copied.Rows + int64(len(p.Skipped)) }
 
-// Imported is how many of them this import has added.
+// Imported returns the number of rows that this import added.
 func (p *filesPage) Imported() int64 { return p.Copied.Rows - p.Copied.Already }
 
-// WhySkipped is [WhySkipped], for the template.
+// WhySkipped exposes [WhySkipped] to the template.
 func (*filesPage) WhySkipped(row sheet.SkippedRow) web.Phrase { return WhySkipped(row) }
 
-// fileProblem is why a file was not imported.
+// fileProblem explains why a file was not imported.
 type fileProblem struct {
 	Text   string // a key of the catalogue
 	Detail string
-	After  string // a key: what became of the database
+	After  string // catalogue key that describes the database's resulting state
 }
 
-// openFiles opens a session on a database that has files, and tells what it is.
-func (c *Console) openFiles(r *http.Request, v *web.Visit) (storage.SQLSession, shelf, error) {
+// openFiles opens a session on the request's database for import or export, which the mail database
+// does not support.
+func (c *Console) openFiles(r *http.Request, v *web.Visit) (storage.SQLSession, databaseEntry, error) {
 	name := r.PathValue("database")
 	if name == storage.MailDatabase {
-		return nil, shelf{}, web.ErrNotFound
+		return nil, databaseEntry{}, web.ErrNotFound
 	}
 	session, err := c.open(r.Context(), v, name, storage.ConsistencyLocal)
 	if err != nil {
-		return nil, shelf{}, err
+		return nil, databaseEntry{}, err
 	}
-	d, err := c.shelf(r.Context(), v, name)
+	d, err := c.databaseEntry(r.Context(), v, name)
 	if err != nil {
 		session.Close()
 	}
@@ -153,7 +158,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 		return err
 	}
 	defer session.Close()
-	p := &filesPage{shelf: d}
+	p := &filesPage{databaseEntry: d}
 	form := r.URL.Query()
 	tables, err := strconv.Atoi(form.Get("tables"))
 	rows, rowsErr := strconv.ParseInt(form.Get("rows"), 10, 64)
@@ -194,7 +199,7 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 
 // sendExport makes the file and sends it.
 func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int64,
-	session storage.SQLSession, d shelf, f File) error {
+	session storage.SQLSession, d databaseEntry, f File) error {
 	done, err := c.copies.begin(account)
 	if err != nil {
 		return err
@@ -205,7 +210,7 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 		return consoleError(err)
 	}
 	defer out.Close()
-	session.Close() // what it holds need not wait until the file is sent
+	session.Close() // release its resources before the download
 	size, err := out.Seek(0, io.SeekEnd)
 	if err == nil {
 		_, err = out.Seek(0, io.SeekStart)
@@ -221,13 +226,13 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name + "." + f.Format}))
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	w.Header().Set("Cache-Control", "no-store")
-	_, _ = io.Copy(w, out) // fails only when the client has gone away, or gets fewer octets than it was told
+	_, _ = io.Copy(w, out) // on failure, Content-Length lets the client detect truncation
 	return nil
 }
 
-// exported makes a file that has no name any more.
-func (c *Console) exported(ctx context.Context, session storage.SQLSession, d shelf, f File) (*os.File, error) {
-	folder, err := c.files.Folder(3 * d.Bytes) // a dump is made of a copy, and BLOBs are twice as long in it
+// exported writes the export and returns it as an open, already unlinked file.
+func (c *Console) exported(ctx context.Context, session storage.SQLSession, d databaseEntry, f File) (*os.File, error) {
+	folder, err := c.files.Folder(3 * d.Bytes) // a dump needs a copy of the database, and doubles the size of BLOBs
 	if err != nil {
 		return nil, err
 	}
@@ -248,7 +253,7 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 		return err
 	}
 	defer session.Close()
-	p := &filesPage{shelf: d}
+	p := &filesPage{databaseEntry: d}
 	done, err := c.admit(v, p)
 	if err != nil {
 		return c.refuse(w, r, v, session, p, err)
@@ -256,7 +261,7 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	defer done()
 	copied, err := c.imported(w, r, session, p)
 	if errors.Is(err, errReview) {
-		p.At = p.Form.Get("review") // so the form stays as it is, with its file
+		p.At = p.Form.Get("review") // keeps the form in place, with its chosen file
 		return c.renderFiles(w, r, v, session, p, http.StatusOK)
 	}
 	if err == nil || p.File.Parts { // else nothing was changed
@@ -266,8 +271,8 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 		return c.refuse(w, r, v, session, p, err)
 	}
 	at := strconv.FormatInt(c.now().UnixMilli(), 36)
-	if l := p.File.Layout; l != nil && len(l.Skipped) > 0 { // too much to name in an address
-		done := &filesPage{shelf: d, Copied: &copied, Skipped: l.Skipped, At: at}
+	if l := p.File.Layout; l != nil && len(l.Skipped) > 0 { // too much for a redirect's URL
+		done := &filesPage{databaseEntry: d, Copied: &copied, Skipped: l.Skipped, At: at}
 		return c.renderFiles(w, r, v, session, done, http.StatusOK)
 	}
 	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)}, "rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {at}}
@@ -275,7 +280,7 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	return nil
 }
 
-// noteImport remembers in the journal who brought rows into a database.
+// noteImport records an import in the journal.
 func (c *Console) noteImport(v *web.Visit, database string, err error) {
 	outcome := "done"
 	if err != nil {
@@ -285,7 +290,7 @@ func (c *Console) noteImport(v *web.Visit, database string, err error) {
 		Service: "database.import", Outcome: outcome, Text: database})
 }
 
-// admit refuses an import before its file is looked at. What may be written is decided where it is.
+// admit rejects an import early, before its file is read. The session enforces the actual rights.
 func (c *Console) admit(v *web.Visit, p *filesPage) (done func(), err error) {
 	switch {
 	case !p.Writes():
@@ -313,7 +318,7 @@ func (c *Console) imported(w http.ResponseWriter, r *http.Request, session stora
 	if f.Format == "csv" && f.Table == "" {
 		f.Table = strings.TrimSuffix(name, path.Ext(name))
 	}
-	// What came in took its time already. What cannot be set stays as it is.
+	// Extend the deadlines, since the upload has used some time. If that fails, they stay.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(CopyTime + web.WriteTimeout))
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(CopyTime + web.WriteTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), CopyTime)
@@ -329,10 +334,10 @@ func (c *Console) imported(w http.ResponseWriter, r *http.Request, session stora
 	return c.files.Import(ctx, session, f)
 }
 
-// maxField is the longest text of the form with a file, in octets.
+// maxField limits a text field of the upload form, in bytes.
 const maxField = 1000
 
-// receive reads the form, writes its file to f.Path, and returns the name that this had.
+// receive reads the form, writes the upload to f.Path, and returns its original name.
 func (c *Console) receive(r *http.Request, f *File, form url.Values) (name string, err error) {
 	parts, err := r.MultipartReader()
 	if err != nil {
@@ -366,7 +371,7 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 			return "", err
 		}
 	}
-	_, _ = io.Copy(io.Discard, r.Body) // to its end: only then is it noticed when the browser goes away
+	_, _ = io.Copy(io.Discard, r.Body) // net/http detects a disconnect only after the whole body is read
 	if name == "" {
 		return "", errNoFile
 	}
@@ -376,7 +381,7 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 	return name, nil
 }
 
-// cutForm is what became of a form whose end did not come.
+// cutForm returns the error for a truncated upload.
 func cutForm(err error) error {
 	return &storage.Error{Op: "receive the file", Kind: storage.KindInvalid, Hint: "send it again", Err: err}
 }
@@ -388,7 +393,7 @@ var (
 	errLongFile  = errors.New("the file is too large")
 )
 
-// spool writes a file that comes in to a path.
+// spool writes an upload to path.
 func (c *Console) spool(part *multipart.Part, path string) (err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -408,7 +413,7 @@ func (c *Console) spool(part *multipart.Part, path string) (err error) {
 	return nil
 }
 
-// refuse shows the form again, with why nothing was imported.
+// refuse shows the form again, with the reason why the import failed.
 func (c *Console) refuse(w http.ResponseWriter, r *http.Request, v *web.Visit, session storage.SQLSession, p *filesPage, err error) error {
 	status := http.StatusBadRequest
 	p.Problem = &fileProblem{After: "sql.file-nothing"}
@@ -430,17 +435,17 @@ func (c *Console) refuse(w http.ResponseWriter, r *http.Request, v *web.Visit, s
 	if status == http.StatusInternalServerError {
 		return err
 	}
-	_, _ = io.Copy(io.Discard, r.Body) // browsers look at the answer when they have sent all
+	_, _ = io.Copy(io.Discard, r.Body) // browsers read the response only after sending the whole body
 	return c.renderFiles(w, r, v, session, p, status)
 }
 
-// fileTexts say what to do next, by the SQLSTATE that an import failed with, or its class.
+// fileTexts maps an import's SQLSTATE, or its class, to the catalogue key of the advice.
 var fileTexts = map[string]string{
 	"42501": "sql.file-denied", "42P07": "sql.file-exists", "40001": "sql.file-conflict", "40003": "sql.file-unknown", "53100": "sql.file-full",
 	"54000": "sql.file-much", "25P03": "sql.file-much", "57014": "sql.file-much", "57": "sql.file-unavailable", "23": "sql.file-constraint",
 }
 
-// explain finds the words for an error, and the status of the page.
+// explain fills in p for err and returns the HTTP status.
 func (p *fileProblem) explain(err error) (status int) {
 	var typed *storage.Error
 	if errors.As(err, &typed) && typed.Kind == storage.KindInvalid {

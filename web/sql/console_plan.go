@@ -13,7 +13,7 @@ type step struct {
 	Below  []*step
 }
 
-// Kind is what the step costs at a glance: scan, search or other.
+// Kind classifies the step as scan, search, sort or other.
 func (s *step) Kind() string {
 	for _, kind := range []string{"scan", "search"} {
 		if strings.HasPrefix(strings.ToLower(s.Detail), kind) {
@@ -26,8 +26,8 @@ func (s *step) Kind() string {
 	return "other"
 }
 
-// plan is how SQLite would run the statement.
-func (a *asked) plan(ctx context.Context) ([]*step, error) {
+// plan returns SQLite's query plan for the statement.
+func (a *execution) plan(ctx context.Context) ([]*step, error) {
 	steps := map[int64]*step{0: {}}
 	st := a.statement(a.one, 0, 0)
 	st.SQL = "EXPLAIN QUERY PLAN " + st.SQL

@@ -11,12 +11,13 @@ import (
 	"trivet/storage"
 )
 
-// query is what a URL of the console asks. Parameters of the statement have their own names in it, everything else begins with _.
+// query is the state encoded in a console URL. The statement's parameters use their own names;
+// options begin with an underscore.
 type query struct {
 	Database    string
 	SQL         string
 	Params      map[string]string // by their names
-	Sort        string            // a column; empty: as it comes
+	Sort        string            // a column; empty: the statement's order
 	Down        bool              // sorted descending
 	Page        int               // from 0
 	Facets      []string          // columns
@@ -24,21 +25,21 @@ type query struct {
 	Has         []filter          // columns that must pass a test
 	View        string            // table, chart or plan
 	Chart       string            // bar or line
-	X           string            // the column along the chart
-	Y           []string          // those of its series
+	X           string            // the column on the x axis
+	Y           []string          // the columns of the series
 	Consistency storage.Consistency
 	Write       bool
 	Format      string // csv, spreadsheet, json, ndjson, md; empty: a page
 }
 
-// filter is a column with a value that was picked in a facet, or with a test that somebody typed: "> 10", "<= x", "!= x", "= x", or words that
-// its text has.
+// filter restricts a column to a value picked in a facet, or by a typed test: "> 10", "<= x", "!=
+// x", "= x", or a substring.
 type filter struct{ Column, Value string }
 
-// tests are what a test may begin with; longer ones first.
+// tests lists the operators that a test may begin with, longer ones first.
 var tests = [...]string{"<=", ">=", "!=", "<", ">", "="}
 
-// condition is the test as SQL, with a parameter and its value.
+// condition returns the test as SQL that uses parameter, and the value to bind.
 func (f filter) condition(parameter string) (sql string, value storage.SQLValue) {
 	for _, operator := range tests {
 		if operand, is := strings.CutPrefix(f.Value, operator); is {
@@ -48,20 +49,20 @@ func (f filter) condition(parameter string) (sql string, value storage.SQLValue)
 	return quoteColumn(f.Column) + " LIKE " + parameter + ` ESCAPE '\'`, "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(f.Value) + "%"
 }
 
-// The names of a URL that are not those of parameters.
+// URL keys that are not statement parameters.
 const (
 	keySQL, keySort, keyPage, keyFacet, keyIs, keyHas  = "sql", "_sort", "_page", "_facet", "_is.", "_has."
 	keyView, keyChart, keyX, keyY, keyMode, keyWrite   = "_view", "_chart", "_x", "_y", "_consistency", "_write"
 	keyFormat, keyRow, keyColumn, keyChanged, keyTable = "_format", "_row", "_column", "_changed", "_table"
 )
 
-// How values of facets stand in a URL: texts that could be taken for something else behind a quote.
+// Encoding of facet values in a URL. An ambiguous text is prefixed with a quote.
 const (
 	nullValue  = "NULL"
 	textPrefix = "'"
 )
 
-// pick is a value in a URL, picked is the value again.
+// pick encodes a value for a URL, and picked decodes it.
 func pick(v storage.SQLValue) string {
 	switch v := v.(type) {
 	case nil:
@@ -93,7 +94,7 @@ func parseQuery(database string, form url.Values) query {
 		q.SQL = "SELECT * FROM " + quoteName(table)
 	}
 	q.Sort, q.Down = strings.CutPrefix(form.Get(keySort), "-")
-	q.Page, _ = strconv.Atoi(form.Get(keyPage)) // what is no number is the first
+	q.Page, _ = strconv.Atoi(form.Get(keyPage)) // an invalid number gives the first page
 	q.Page = min(max(q.Page, 0), 1<<30/PageRows)
 	for _, column := range form[keyFacet] {
 		if !slices.Contains(q.Facets, column) && len(q.Facets) < MaxFacets {
@@ -124,7 +125,7 @@ func parseQuery(database string, form url.Values) query {
 	return q
 }
 
-// url is the one that asks q.
+// url returns the URL of q.
 func (q query) url() string {
 	path, form := "/sql/"+url.PathEscape(q.Database), q.form()
 	if len(form) == 0 {
@@ -133,17 +134,18 @@ func (q query) url() string {
 	return path + "?" + form.Encode()
 }
 
-// Saving is where a form that saves q goes to: from there the page comes back as it was.
+// Saving returns the target of the form that saves q. It carries q, so that the same page comes
+// back.
 func (q query) Saving() string {
 	return "/sql/" + url.PathEscape(q.Database) + "/saved?" + q.form().Encode()
 }
 
-// Editing is the same for a form that changes a row.
+// Editing returns the target of the form that changes a row. It carries q, like Saving.
 func (q query) Editing() string {
 	return "/sql/" + url.PathEscape(q.Database) + "/row?" + q.form().Encode()
 }
 
-// form is what the URL of q has: only what differs from the usual.
+// form returns the URL parameters of q, omitting defaults.
 func (q query) form() url.Values {
 	form := url.Values{}
 	set := func(key, value, usual string) {
@@ -189,7 +191,8 @@ func (q query) form() url.Values {
 	return form
 }
 
-// Kept are fields for a form that asks q from its first page on, but for what the form itself asks for: keys that begin with one of but.
+// Kept returns hidden form fields that preserve q, reset to its first page. It omits keys that
+// begin with one of but, which the form supplies itself.
 func (q query) Kept(but ...string) (fields []field) {
 	q.Page = 0
 	for key, values := range q.form() {
@@ -203,27 +206,27 @@ func (q query) Kept(but ...string) (fields []field) {
 	return fields
 }
 
-// The URLs that templates lead to.
+// URLs for the templates' links.
 
-// Sorted is q in the order of a column; asked twice, the other way round.
+// Sorted returns the URL of q sorted by a column, descending if down is true.
 func (q query) Sorted(column string, down bool) string {
 	q.Sort, q.Down, q.Page = column, down, 0
 	return q.url()
 }
 
-// Unsorted is q in the order of the statement itself.
+// Unsorted returns the URL of q in the statement's own order.
 func (q query) Unsorted() string {
 	q.Sort, q.Down, q.Page = "", false, 0
 	return q.url()
 }
 
-// At is another page of q.
+// At returns the URL of another page of q.
 func (q query) At(page int) string {
 	q.Page = page
 	return q.url()
 }
 
-// Faceted is q with a facet more, or less if it has it.
+// Faceted returns the URL of q with a column's facet toggled.
 func (q query) Faceted(column string) string {
 	if i := slices.Index(q.Facets, column); i >= 0 {
 		q.Facets = slices.Delete(slices.Clone(q.Facets), i, i+1)
@@ -233,7 +236,7 @@ func (q query) Faceted(column string) string {
 	return q.url()
 }
 
-// Only is q where a column has a value, or no more so if it is.
+// Only returns the URL of q with the filter for a column's value toggled.
 func (q query) Only(column, value string) string {
 	f := filter{column, value}
 	if i := slices.Index(q.Is, f); i >= 0 {
@@ -245,51 +248,51 @@ func (q query) Only(column, value string) string {
 	return q.url()
 }
 
-// Untested is q without a test.
+// Untested returns the URL of q without the test f.
 func (q query) Untested(f filter) string {
 	q.Has, q.Page = slices.DeleteFunc(slices.Clone(q.Has), func(other filter) bool { return other == f }), 0
 	return q.url()
 }
 
-// As is q in another format.
+// As returns the URL of q in another format.
 func (q query) As(format string) string {
 	q.Format = format
 	return q.url()
 }
 
-// Seen is q in another view.
+// Seen returns the URL of q in another view.
 func (q query) Seen(view string) string {
 	q.View = view
 	return q.url()
 }
 
-// Mode is q in write mode, or out of it.
+// Mode returns the URL of q with write mode on or off.
 func (q query) Mode(write bool) string {
 	q.Write = write
 	return q.url()
 }
 
-// Cell is where a value can be had by itself.
+// Cell returns the URL that downloads one value.
 func (q query) Cell(row, column int) string {
 	base, form, _ := strings.Cut(q.url(), "?")
 	return fmt.Sprintf("%s/cell?%s&%s=%d&%s=%d", base, form, keyRow, row, keyColumn, column)
 }
 
-// Table is all of a table of the same database.
+// Table returns the URL that shows a whole table of the same database.
 func (q query) Table(name string) string { return tableURL(q.Database, name) }
 
 func tableURL(database, table string) string {
 	return query{Database: database, SQL: "SELECT * FROM " + quoteName(table)}.url()
 }
 
-// rowURL is the row that a foreign key means.
+// rowURL returns the URL of the rows in which column has value.
 func rowURL(database, table, column string, value storage.SQLValue) string {
 	text := fmt.Sprint(value)
 	return query{Database: database, SQL: "SELECT * FROM " + quoteName(table) + " WHERE " + quoteName(column) + " = :value",
 		Params: map[string]string{"value": text}}.url()
 }
 
-// quoteName is a name as SQL has it; plain ones stay as they are.
+// quoteName quotes an SQL identifier if necessary.
 func quoteName(name string) string {
 	plain := name != "" && !(name[0] >= '0' && name[0] <= '9')
 	for _, c := range name {
@@ -312,7 +315,8 @@ var reservedWords = func() map[string]bool {
 	return words
 }()
 
-// argumentOf is a value that was typed: a number if it looks just like one that is printed, else a text.
+// argumentOf converts typed text to a number if that number prints as exactly the same text, and
+// otherwise keeps it as text.
 func argumentOf(text string) storage.SQLValue {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
 		return n
@@ -323,7 +327,8 @@ func argumentOf(text string) storage.SQLValue {
 	return text
 }
 
-// statement is what runs for q: the statement itself, or a selection from what it selects.
+// statement returns the SQL to run for q: the statement itself, or a SELECT around it that filters,
+// sorts and pages.
 func (q query) statement(one string, limit, offset int) storage.SQLStatement {
 	st := storage.SQLStatement{SQL: one, Named: map[string]storage.SQLValue{}}
 	for name, text := range q.Params {
@@ -348,7 +353,7 @@ func (q query) statement(one string, limit, offset int) storage.SQLStatement {
 	return st
 }
 
-// where is the filters of q, whose values become parameters of st.
+// where returns the WHERE clause for q's filters, and adds their values to st's parameters.
 func (q query) where(st *storage.SQLStatement) string {
 	var all []string
 	for i, f := range q.Is {
@@ -368,5 +373,6 @@ func (q query) where(st *storage.SQLStatement) string {
 	return " WHERE " + strings.Join(all, " AND ")
 }
 
-// quoteColumn quotes always: SQLite takes a quoted name that no column has for a text, but the columns are those of the result.
+// quoteColumn always quotes name. SQLite treats an unknown quoted name as a string, but callers
+// pass only existing columns.
 func quoteColumn(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

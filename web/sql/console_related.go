@@ -10,20 +10,21 @@ import (
 	"trivet/storage"
 )
 
-// reference is rows of a table whose foreign key means the row that is shown.
+// reference counts a table's rows whose foreign key points to the displayed row.
 type reference struct {
 	Table, Column string
 	Rows          int64
 	Link          string
 }
 
-// Count is how many there are, as far as they were counted.
+// Count formats the number of rows, up to the counting limit.
 func (r reference) Count() string { return countText(r.Rows) }
 
-// One reports whether the result is one row of a table, which is shown by itself, with what refers to it.
+// One reports whether the result is a single table row, which is shown with the rows that refer to
+// it.
 func (g *grid) One() bool { return len(g.Rows) == 1 && g.First == 1 && !g.More && g.keyAt() >= 0 }
 
-// keyAt is the column of the result that has the primary key of the only table; -1: none has.
+// keyAt returns the index of the result column that holds the table's primary key, or -1.
 func (g *grid) keyAt() int {
 	if g.from == nil || g.from.key() == nil {
 		return -1
@@ -36,9 +37,9 @@ func (g *grid) keyAt() int {
 	return -1
 }
 
-// related adds what the keys of a result are about: the names of the rows that foreign ones mean, and of a row by itself, what refers to
-// it. What takes too long is left out: the keys are there all the same.
-func (a *asked) related(ctx context.Context, g *grid) {
+// related adds the captions of the rows that foreign keys point to and, for a single row, the rows
+// that refer to it. Anything that takes too long is omitted; the keys are still shown.
+func (a *execution) related(ctx context.Context, g *grid) {
 	if g.from == nil {
 		return
 	}
@@ -54,8 +55,8 @@ func (a *asked) related(ctx context.Context, g *grid) {
 	}
 }
 
-// nameKeys has a column of foreign keys say what the rows are called that they mean.
-func (a *asked) nameKeys(ctx context.Context, g *grid, at int, c *column) {
+// nameKeys adds the captions of the referenced rows to a column of foreign keys.
+func (a *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 	keys := make([]storage.SQLValue, len(g.values))
 	for r, row := range g.values {
 		keys[r] = row[at]
@@ -69,8 +70,8 @@ func (a *asked) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 	}
 }
 
-// names are what the rows are called that the keys of a column mean, by the key as text.
-func (a *asked) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
+// names returns the captions of the rows that keys refer to, indexed by the key as text.
+func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
 	to := a.schema.named(c.ToTable)
 	if to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
 		return nil
@@ -86,14 +87,14 @@ func (a *asked) names(ctx context.Context, c *column, keys []storage.SQLValue) m
 		return nil
 	}
 	names := map[string]string{}
-	_, _, _ = a.session.Run(ctx, storage.SQLStatement{ // without an answer the keys stand alone
+	_, _, _ = a.session.Run(ctx, storage.SQLStatement{ // on error, the keys are shown without captions
 		SQL:   fmt.Sprintf("SELECT %s, %s FROM %s WHERE %[1]s IN (SELECT value FROM json_each(:keys))", quoteName(c.ToColumn), quoteName(to.caption().Name), quoteName(to.Name)),
 		Named: map[string]storage.SQLValue{"keys": string(list)}}, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = cut(text(row[1]), nameText) }))
 	return names
 }
 
-// references counts the rows that mean the one with a key.
-func (a *asked) references(ctx context.Context, of *table, key storage.SQLValue) (all []reference) {
+// references counts, for each foreign key to the table, the rows that refer to key.
+func (a *execution) references(ctx context.Context, of *table, key storage.SQLValue) (all []reference) {
 	for _, t := range a.schema.Tables {
 		for _, c := range t.Columns {
 			if !strings.EqualFold(c.ToTable, of.Name) || !strings.EqualFold(c.ToColumn, of.key().Name) {

@@ -18,26 +18,26 @@ type grid struct {
 	Columns []head
 	Rows    [][]cell
 	First   int         // number of the first row, from 1; 0: there is none
-	More    bool        // there are rows behind these
+	More    bool        // more rows follow
 	Total   int64       // of all pages; -1: not known
-	Of      []reference // rows elsewhere that mean the only row there is
-	Source  *table      // whose rows these are, if they may be edited
+	Of      []reference // rows that refer to a single result row
+	Source  *table      // the table that the rows come from, if they can be edited
 	from    *table      // the only table of the statement
 	values  [][]storage.SQLValue
 }
 
-// Last is the number of the last row.
+// Last returns the number of the last row.
 func (g *grid) Last() int { return g.First + len(g.Rows) - 1 }
 
-// TotalText is how many rows there are, as far as they were counted.
+// TotalText formats the number of rows, up to the counting limit.
 func (g *grid) TotalText() string { return countText(g.Total) }
 
-// head is the top of a column.
+// head is a column header.
 type head struct {
 	Name    string
 	Type    string // as declared
-	Numbers bool   // and nothing else but NULL
-	Right   bool   // set to the right
+	Numbers bool   // it holds only numbers and NULLs
+	Right   bool   // right-aligned
 	Sorted  string // ascending, descending or none, as aria-sort has it
 	Faceted bool
 }
@@ -45,18 +45,18 @@ type head struct {
 // cell is a value of a result.
 type cell struct {
 	Text  string
-	More  string // all of a text that is too long for a cell, as far as it is shown
+	More  string // the longer form of a text that is truncated in Text
 	Null  bool
-	File  string // where a BLOB can be had
+	File  string // download URL of a BLOB
 	Right bool
-	Link  string // the row that a key means
-	Name  string // what the table has it called, which a foreign key leads to
+	Link  string // URL of the row that a key refers to
+	Name  string // caption of the row that a foreign key refers to
 
-	Place  string  // on the page, if it can be edited
+	Place  string  // ROW-COLUMN, if it can be edited
 	Editor *editor // if it is being edited
 }
 
-// Class is how the value is set: numbers to the right, and texts that are too long for a line over several.
+// Class returns the cell's CSS class: numbers are right-aligned, and long texts wrap.
 func (c cell) Class() string {
 	switch {
 	case c.Right:
@@ -67,18 +67,18 @@ func (c cell) Class() string {
 	return ""
 }
 
-// What is shown of a text, in octets.
+// Display limits for text, in bytes.
 const (
 	lineText = 60
 	cellText = 160
-	nameText = 60 // of the name of a row
+	nameText = 60 // for a row's caption
 	moreText = 20_000
 )
 
 // errEnough ends a result that has more rows than are shown.
 var errEnough = errors.New("enough rows")
 
-// pageSink keeps rows up to a number.
+// pageSink buffers up to limit rows.
 type pageSink struct {
 	columns []storage.SQLColumn
 	rows    [][]storage.SQLValue
@@ -107,7 +107,7 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 }
 
 // run runs the statement of q and keeps a page of its rows.
-func (a *asked) run(ctx context.Context, limit int) (*pageSink, error) {
+func (a *execution) run(ctx context.Context, limit int) (*pageSink, error) {
 	sink := &pageSink{limit: limit, memory: a.memory}
 	_, _, err := a.session.Run(ctx, a.statement(a.one, limit+1, a.Page*PageRows), sink)
 	if sink.more && errors.Is(err, errEnough) {
@@ -116,8 +116,8 @@ func (a *asked) run(ctx context.Context, limit int) (*pageSink, error) {
 	return sink, err
 }
 
-// grid makes a page of rows.
-func (a *asked) grid(s *pageSink) *grid {
+// grid builds the displayed table from a page of rows.
+func (a *execution) grid(s *pageSink) *grid {
 	g := &grid{More: s.more, Total: -1, values: s.rows}
 	if len(s.rows) > 0 {
 		g.First = a.Page*PageRows + 1
@@ -166,8 +166,9 @@ func numbers(rows [][]storage.SQLValue, column int) bool {
 	return any
 }
 
-// link is the row that a key means: a foreign one, or among other rows the table's own.
-func (a *asked) link(g *grid, name string, v storage.SQLValue) string {
+// link returns the URL of the row that a value identifies: for a foreign key, or for the table's
+// own key if the result has several rows.
+func (a *execution) link(g *grid, name string, v storage.SQLValue) string {
 	if g.from == nil || v == nil {
 		return ""
 	}
@@ -202,7 +203,7 @@ func cellOf(v storage.SQLValue) cell {
 	return cell{Text: fmt.Sprint(v)}
 }
 
-// cut is at most n octets of s, and a sign that there is more.
+// cut truncates s to at most n bytes, and appends an ellipsis if it did.
 func cut(s string, n int) string {
 	if len(s) <= n {
 		return s
@@ -213,8 +214,8 @@ func cut(s string, n int) string {
 	return s[:n] + "…"
 }
 
-// total counts the rows of a result, as far as that is quick.
-func (a *asked) total(ctx context.Context) int64 {
+// total counts the result's rows, up to the counting limit. It returns -1 if that takes too long.
+func (a *execution) total(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	st := a.statement(a.one, 0, 0)
@@ -227,7 +228,7 @@ func (a *asked) total(ctx context.Context) int64 {
 	return total
 }
 
-// facet is the values of a column, the commonest first.
+// facet lists a column's values, the most frequent first.
 type facet struct {
 	Column string
 	Values []facetValue
@@ -237,13 +238,14 @@ type facet struct {
 
 type facetValue struct {
 	cell
-	Pick   string // in a URL
+	Pick   string // encoded for a URL
 	Count  int64
 	Picked bool
 }
 
-// facets reads the facets that q asks for. One that takes too long, or whose column cannot be grouped, takes nothing away from the result.
-func (a *asked) facets(ctx context.Context, from *table) []facet {
+// facets computes the requested facets. A facet that times out or cannot be grouped does not fail
+// the result.
+func (a *execution) facets(ctx context.Context, from *table) []facet {
 	ctx, cancel := context.WithTimeout(ctx, facetTime)
 	defer cancel()
 	var all []facet
@@ -275,7 +277,7 @@ func (a *asked) facets(ctx context.Context, from *table) []facet {
 	return all
 }
 
-// markdown is a result as a table of Markdown.
+// markdown formats the result as a Markdown table.
 func (g *grid) markdown() string {
 	var b strings.Builder
 	line := func(n int, text func(i int) string) {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	maxPanels = 24              // that a dashboard draws; the others are links
+	maxPanels = 24              // charts drawn on a dashboard; further ones are links
 	panelTime = 3 * time.Second // for each
 )
 
@@ -32,10 +32,10 @@ type saved struct {
 	Author string // empty: the visitor
 }
 
-// Link is where it is asked.
+// Link returns the URL that runs the query.
 func (s saved) Link() string { return s.url() }
 
-// savedQueries are the visitor's own and those that others share.
+// savedQueries returns the visitor's own saved queries and those that others share.
 func (c *Console) savedQueries(
 	ctx context.Context, v *web.Visit, database string,
 ) (all []saved, err error) {
@@ -72,8 +72,8 @@ func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		return err
 	}
 	session.Close()
-	asked := parseQuery(database, r.URL.Query())
-	view := asked
+	execution := parseQuery(database, r.URL.Query())
+	view := execution
 	view.SQL, view.Page, view.Write, view.Format = "", 0, false, ""
 	switch team, shares := c.store.(teamStore); {
 	case r.PostFormValue("remove") != "":
@@ -88,8 +88,8 @@ func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	if err != nil {
 		return err
 	}
-	asked.SQL = sql
-	http.Redirect(w, r, asked.url(), http.StatusSeeOther)
+	execution.SQL = sql
+	http.Redirect(w, r, execution.url(), http.StatusSeeOther)
 	return nil
 }
 
@@ -120,7 +120,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 		}
 		next := panel{Saved: s}
 		if len(p.Panels) < maxPanels {
-			one := asked{query: s.query, session: a.session, schema: a.schema, memory: a.memory}
+			one := execution{query: s.query, session: a.session, schema: a.schema, memory: a.memory}
 			if next.Chart, err = one.draw(ctx); err != nil {
 				next.Problem = err.Error()
 			}
@@ -130,8 +130,9 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 	return c.render(w, r, v, p, nil)
 }
 
-// draw runs a statement that may be somebody else's, and so only if it is a plain query.
-func (a *asked) draw(ctx context.Context) (*chart, error) {
+// draw runs a saved statement and returns its chart. The statement may be another user's, so it
+// runs only if it is a plain query.
+func (a *execution) draw(ctx context.Context) (*chart, error) {
 	ctx, cancel := context.WithTimeout(ctx, panelTime)
 	defer cancel()
 	var p page

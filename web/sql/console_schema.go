@@ -9,13 +9,13 @@ import (
 	"trivet/storage"
 )
 
-// schema is what a database is made of, as the side bar and the editor's completion show it.
+// schema lists a database's tables, for the sidebar and the editor's completion.
 type schema struct {
 	Tables []*table
 	Cut    bool // there are more than MaxTables
 }
 
-// MaxTables are shown at most.
+// MaxTables is the largest number of tables that the console lists.
 const MaxTables = 300
 
 type table struct {
@@ -29,8 +29,8 @@ type table struct {
 type column struct {
 	Name, Type, Default string
 	NotNull, Generated  bool
-	Key                 int    // place in the primary key, from 1
-	ToTable, ToColumn   string // what it refers to
+	Key                 int    // position in the primary key, from 1
+	ToTable, ToColumn   string // target of its foreign key
 }
 
 type index struct {
@@ -39,7 +39,7 @@ type index struct {
 	Unique  bool
 }
 
-// column returns the one of a name, or nil.
+// column returns the named column, or nil.
 func (t *table) column(name string) *column {
 	for i := range t.Columns {
 		if strings.EqualFold(t.Columns[i].Name, name) {
@@ -49,7 +49,7 @@ func (t *table) column(name string) *column {
 	return nil
 }
 
-// key is the primary key, if that is one column, or nil.
+// key returns the primary key if it is a single column, or nil.
 func (t *table) key() *column {
 	var found *column
 	for i := range t.Columns {
@@ -63,7 +63,8 @@ func (t *table) key() *column {
 	return found
 }
 
-// caption is the column that says what a row is, for people, or nil: one that is called like that, or the only one besides the key.
+// caption returns the column that best describes a row: one called name, title, label or subject,
+// or the only one besides the key. It returns nil if there is none.
 func (t *table) caption() *column {
 	for _, name := range []string{"name", "title", "label", "subject"} {
 		if c := t.column(name); c != nil {
@@ -76,7 +77,7 @@ func (t *table) caption() *column {
 	return nil
 }
 
-// RowText is how many rows there are, for people.
+// RowText formats the number of rows, or returns "" if it is unknown.
 func (t *table) RowText() string {
 	if t.Rows < 0 {
 		return ""
@@ -101,8 +102,8 @@ const (
 		WHERE l.schema = 'main' AND l.type = 'table' GROUP BY l.name, i.name ORDER BY l.name, i.name`
 )
 
-// readViews adds views and virtual tables. Each is looked at alone: one that refers to a table that
-// is gone has no columns to show, and the others have.
+// readViews adds views and virtual tables. Each is described separately, so that a view of a
+// dropped table does not hide the columns of the others.
 func (s *schema) readViews(ctx context.Context, session storage.SQLSession) error {
 	var views []*table
 	err := each(ctx, session, viewsSQL, func(row []storage.SQLValue) {
@@ -124,7 +125,7 @@ func (s *schema) readViews(ctx context.Context, session storage.SQLSession) erro
 	return err
 }
 
-// readSchema reads what a database is made of.
+// readSchema reads a database's tables, views, foreign keys and indexes.
 func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error) {
 	s := &schema{}
 	byName := map[string]*table{}
@@ -167,7 +168,7 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 	return s, err
 }
 
-// keyOf is the column a foreign key means: the one it names, or the primary key.
+// keyOf returns the column that a foreign key refers to: the named one, or else the primary key.
 func keyOf(t *table, named string) string {
 	if named != "" || t == nil {
 		return named
@@ -180,7 +181,7 @@ func keyOf(t *table, named string) string {
 	return "rowid"
 }
 
-// count counts the rows of the tables, as far as that is quick.
+// count counts the rows of as many tables as countTime allows.
 func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
@@ -195,7 +196,7 @@ func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 	}
 }
 
-// named returns the table of a name, or nil.
+// named returns the table with that name, or nil.
 func (s *schema) named(name string) *table {
 	if i := slices.IndexFunc(s.Tables, func(t *table) bool { return strings.EqualFold(t.Name, name) }); i >= 0 {
 		return s.Tables[i]
@@ -203,7 +204,8 @@ func (s *schema) named(name string) *table {
 	return nil
 }
 
-// table returns the only table that a statement mentions, or nil: whose foreign keys the columns of the result can be.
+// table returns the only table that a statement mentions, or nil. Its foreign keys are then assumed
+// to apply to the result's columns.
 func (s *schema) table(sql string) *table {
 	var found *table
 	for word := range strings.FieldsFuncSeq(strings.ToLower(sql), func(r rune) bool { return strings.ContainsRune(" \t\r\n,;()[]\"`'=<>!+-*/.", r) }) {
@@ -219,7 +221,8 @@ func (s *schema) table(sql string) *table {
 	return found
 }
 
-// Words are the names that the editor completes: "table column column …" for each table.
+// Words returns the names for the editor's completion: for each table, its name and columns,
+// separated by tabs.
 func (s *schema) Words() []string {
 	words := make([]string, len(s.Tables))
 	for i, t := range s.Tables {
@@ -232,7 +235,7 @@ func (s *schema) Words() []string {
 	return words
 }
 
-// each runs a statement of our own and hands its rows to f.
+// each runs an internal statement and calls f for each row.
 func each(ctx context.Context, session storage.SQLSession, sql string, f func(row []storage.SQLValue)) error {
 	_, _, err := session.Run(ctx, storage.SQLStatement{SQL: sql}, rowFunc(f))
 	return err
@@ -254,6 +257,6 @@ func text(v storage.SQLValue) string {
 }
 
 func number(v storage.SQLValue) int64 {
-	n, _ := v.(int64) // anything else counts as nothing
+	n, _ := v.(int64) // 0 for any other type
 	return n
 }

@@ -16,20 +16,20 @@ import (
 	"trivet/web"
 )
 
-// review is how a file of CSV would be read. The node keeps nothing meanwhile: the form sends the
+// review shows how a CSV file would be read. The node stores nothing in between: the form sends the
 // file again, with Token and a reading for each column.
 type review struct {
 	*sheet.Layout
-	Token string // tells one layout from another
+	Token string // hash of the layout
 }
 
-// Readings are those that can be chosen.
+// Readings returns the ways in which a column can be read.
 func (review) Readings() []sheet.Reading { return sheet.Readings() }
 
-// Because is [Because], for the template.
+// Because exposes [Because] to the template.
 func (review) Because(c sheet.Column) web.Phrase { return Because(c) }
 
-// Because says why a column of CSV is read as it is, for the page and the shell alike.
+// Because explains the reading chosen for a CSV column, for both the page and the command line.
 func Because(c sheet.Column) web.Phrase {
 	key := "sql.because-" + string(c.Reason)
 	if c.Line == 0 {
@@ -38,7 +38,7 @@ func Because(c sheet.Column) web.Phrase {
 	return web.NewPhrase(key, c.Line, strconv.Quote(c.Text))
 }
 
-// WhySkipped names a row of CSV that is left out, for the page and the shell alike.
+// WhySkipped explains why a CSV row is skipped, for both the page and the command line.
 func WhySkipped(row sheet.SkippedRow) web.Phrase {
 	if row.Reason == sheet.InvalidRow {
 		return web.NewPhrase("sql.skipped-invalid", row.Problem)
@@ -49,13 +49,14 @@ func WhySkipped(row sheet.SkippedRow) web.Phrase {
 // errReview ends an import that waits for its layout to be confirmed.
 var errReview = errors.New("the layout is not confirmed")
 
-// layout decides how a file of CSV is read. If the form asks for it, guesses are shown first.
+// layout decides how a CSV file is read. If the form asks for a review, guesses must be confirmed
+// first.
 func (p *filesPage) layout(
 	ctx context.Context, s storage.SQLSession, f File,
 ) (*sheet.Layout, error) {
 	o := sheet.Options{Types: map[string]string{}}
 	o.Charset, o.Separator = p.Form.Get("charset"), p.Form.Get("separator")
-	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // what is no number is found out
+	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // 0 means detect
 	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
 		Args: []storage.SQLValue{f.Table}}
@@ -82,7 +83,8 @@ func (p *filesPage) layout(
 	return l, nil
 }
 
-// chosen returns the readings of all columns if the form changed one, so that no other follows it.
+// chosen returns the readings of all columns if the user changed any, so that the others are not
+// guessed again. Otherwise it returns nil.
 func chosen(l *sheet.Layout, form url.Values) map[string]sheet.Reading {
 	all, changed := map[string]sheet.Reading{}, false
 	for i, c := range l.Columns {

@@ -16,28 +16,28 @@ import (
 	"trivet/web"
 )
 
-// asked is a query with the session that answers it.
-type asked struct {
+// execution is a query with the session that runs it.
+type execution struct {
 	query
 	session storage.SQLSession
-	one     string // the statement, without what surrounds it
+	one     string // the first statement, trimmed
 	about   storage.SQLDescription
 	schema  *schema
 	memory  *answerMemory // of the rows that are shown
 }
 
 // close ends the session, which rolls back what is not committed.
-func (a *asked) close() {
+func (a *execution) close() {
 	a.session.Close()
 	a.memory.Release()
 }
 
-// page is what the template of the console gets.
+// page holds the data of the console's template.
 type page struct {
 	query
 	Fields   []field // parameters of the statement
 	Saved    []saved
-	Ready    []NamedQuery // questions that the database comes with
+	Ready    []NamedQuery // the database's built-in queries
 	Schema   *schema
 	Grid     *grid
 	Facets   []facet
@@ -50,7 +50,7 @@ type page struct {
 	Problem  *storage.SQLError
 	Took     time.Duration
 	Fresh    Freshness
-	Owns     bool // tables may be made
+	Owns     bool // the visitor may create tables
 
 	Dashboard bool // the page shows Panels instead of a statement
 	Panels    []panel
@@ -59,31 +59,31 @@ type page struct {
 // field is a parameter of the statement, which the form asks for.
 type field struct{ Name, Value string }
 
-// MayRun reports whether there is something to show.
+// Shown reports whether there is a result to display.
 func (p page) Shown() bool { return p.Grid != nil || p.Plan != nil || p.Chart != nil }
 
-// Milliseconds is how long it took.
+// Milliseconds formats the statement's running time.
 func (p page) Milliseconds() string { return strconv.FormatFloat(p.Took.Seconds()*1000, 'f', 1, 64) }
 
-// Lines is how high the editor is.
+// Lines returns the editor's height in lines.
 func (p page) Lines() int { return min(max(strings.Count(p.SQL, "\n")+2, 3), 16) }
 
-// AskReady is where a question that the database comes with is asked.
+// AskReady returns the URL that runs a built-in query.
 func (p page) AskReady(q NamedQuery) string {
 	return query{Database: p.Database, SQL: q.SQL, Params: q.Params, Consistency: p.Consistency}.url()
 }
 
-// Before and After are the pages beside this one.
+// Before and After return the numbers of the previous and next page.
 func (p page) Before() int { return p.Page - 1 }
 func (p page) After() int  { return p.Page + 1 }
 
-// Tenths is a duration in seconds.
+// Tenths formats d in seconds, with one decimal.
 func (p page) Tenths(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', 1, 64) }
 
-// PageRows is how many rows are on a page, ChartRows how many a chart is drawn of.
+// PageRows returns the number of rows on a page.
 func (p page) PageRows() int { return PageRows }
 
-// Seconds is how long a page may take.
+// Seconds returns a page's time limit.
 func (p page) Seconds() int { return int(ConsoleTime / time.Second) }
 
 func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
@@ -116,16 +116,16 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 }
 
 // ask opens a session for a query.
-func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*asked, error) {
+func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, error) {
 	session, err := c.open(ctx, v, q.Database, q.Consistency)
 	if err != nil {
 		return nil, err
 	}
-	return &asked{query: q, session: session, memory: &answerMemory{}}, nil
+	return &execution{query: q, session: session, memory: &answerMemory{}}, nil
 }
 
-// prepare is the page around a result.
-func (c *Console) prepare(ctx context.Context, v *web.Visit, a *asked) (*page, error) {
+// prepare loads everything on the page except the result.
+func (c *Console) prepare(ctx context.Context, v *web.Visit, a *execution) (*page, error) {
 	p := &page{query: a.query, Fresh: c.fresh(), Ready: c.queries[a.Database]}
 	var err error
 	if a.schema, err = readSchema(ctx, a.session); err != nil {
@@ -138,12 +138,13 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, a *asked) (*page, e
 	if p.Saved, err = c.savedQueries(ctx, v, a.Database); err != nil {
 		return nil, err
 	}
-	d, err := c.shelf(ctx, v, a.Database)
+	d, err := c.databaseEntry(ctx, v, a.Database)
 	p.MayWrite, p.Owns = d.Writes(), d.May == "own"
 	return p, err
 }
 
-// consoleError is an error outside of the statement, as pages of errors know it.
+// consoleError converts an error that is not the user's statement's into a storage error, for the
+// error page.
 func consoleError(err error) error {
 	var typed *storage.Error
 	if errors.As(err, &typed) {
@@ -157,7 +158,7 @@ func consoleError(err error) error {
 	return &storage.Error{Op: "open the database", Kind: kind, Hint: p.Hint, Err: err}
 }
 
-// render shows the page, with what went wrong with the statement.
+// render shows the page, including the statement's error, if any.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p *page, err error) error {
 	status := http.StatusOK
 	if err != nil {
@@ -168,14 +169,14 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 		p.Problem = is
 		_, status = problemOf(err)
 		if status == http.StatusUnauthorized || status == http.StatusNotFound {
-			status = http.StatusBadRequest // the page is there; what the statement names is not
+			status = http.StatusBadRequest // the page exists; only an object in the statement does not
 		}
 	}
 	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js"}})
 }
 
-// describe finds out what the statement is, and which parameters it has.
-func (a *asked) describe(ctx context.Context, p *page) error {
+// describe determines the statement's kind and parameters.
+func (a *execution) describe(ctx context.Context, p *page) error {
 	if strings.TrimSpace(a.SQL) == "" {
 		return nil
 	}
@@ -198,15 +199,15 @@ func (a *asked) describe(ctx context.Context, p *page) error {
 	for rest := a.about.Rest; p.Writes; {
 		next, err := a.session.Describe(ctx, rest)
 		if err != nil || next.Empty {
-			break // what is wrong with it is said when it runs: it may need what comes before
+			break // errors are reported when it runs: it may depend on earlier statements
 		}
 		names, rest = append(names, next.Named...), next.Rest
 	}
 	return a.fields(p, names)
 }
 
-// fields are the parameters that the form asks for.
-func (a *asked) fields(p *page, names []string) error {
+// fields adds a form field for each of the statement's parameters.
+func (a *execution) fields(p *page, names []string) error {
 	for _, name := range names {
 		name = strings.TrimLeft(name, ":@$")
 		if name == keySQL || strings.HasPrefix(name, "_") {
@@ -216,7 +217,7 @@ func (a *asked) fields(p *page, names []string) error {
 			p.Fields = append(p.Fields, field{name, a.Params[name]})
 		}
 	}
-	for name := range a.Params { // of a statement that was there before
+	for name := range a.Params { // drop those left over from a previous statement
 		if !slices.ContainsFunc(p.Fields, func(f field) bool { return f.Name == name }) {
 			delete(a.Params, name)
 		}
@@ -228,8 +229,9 @@ func (a *asked) fields(p *page, names []string) error {
 	return nil
 }
 
-// forgetColumns leaves out of the query what the result does not have: the URL may be of another statement.
-func (a *asked) forgetColumns() {
+// forgetColumns drops sorting, facets and filters on columns that the result lacks, since the URL
+// may come from another statement.
+func (a *execution) forgetColumns() {
 	has := func(name string) bool {
 		return slices.ContainsFunc(a.about.Columns, func(c storage.SQLColumn) bool { return c.Name == name })
 	}
@@ -241,11 +243,11 @@ func (a *asked) forgetColumns() {
 	a.Has = slices.DeleteFunc(a.Has, func(f filter) bool { return !has(f.Column) })
 }
 
-// trimStatement is a statement without the semicolon, so that it can stand in parentheses.
+// trimStatement removes trailing semicolons, so that the statement can be a subquery.
 func trimStatement(sql string) string { return strings.TrimRight(sql, "; \t\r\n") }
 
-// answer runs the statement as the view has it.
-func (a *asked) answer(ctx context.Context, p *page) error {
+// answer runs the statement for the selected view: table, chart or plan.
+func (a *execution) answer(ctx context.Context, p *page) error {
 	p.query = a.query
 	if a.View == "plan" && !a.about.Kind.Explain {
 		var err error
@@ -279,8 +281,9 @@ func (a *asked) answer(ctx context.Context, p *page) error {
 	return nil
 }
 
-// selects reports whether the statement can stand in parentheses: SELECT, VALUES or WITH, and no PRAGMA or EXPLAIN.
-func (a *asked) selects() bool {
+// selects reports whether the statement can be a subquery: SELECT, VALUES or WITH, but not PRAGMA
+// or EXPLAIN.
+func (a *execution) selects() bool {
 	first, _, _ := strings.Cut(strings.ToUpper(strings.TrimLeft(skipComments(a.one), "( \t\r\n")), " ")
 	for _, word := range []string{"SELECT", "VALUES", "WITH"} {
 		if strings.HasPrefix(first, word) {
@@ -290,7 +293,7 @@ func (a *asked) selects() bool {
 	return false
 }
 
-// skipComments is a statement from its first word on.
+// skipComments returns sql without leading white space and comments.
 func skipComments(sql string) string {
 	for {
 		sql = strings.TrimLeft(sql, " \t\r\n")
@@ -312,7 +315,7 @@ func skipComments(sql string) string {
 }
 
 // download sends a whole result as a file, or a page of it in Markdown.
-func (a *asked) download(ctx context.Context, w http.ResponseWriter, language string) error {
+func (a *execution) download(ctx context.Context, w http.ResponseWriter, language string) error {
 	p := &page{}
 	if err := a.describe(ctx, p); err != nil {
 		return consoleProblem(err)
@@ -345,7 +348,7 @@ func (a *asked) download(ctx context.Context, w http.ResponseWriter, language st
 	return consoleProblem(err)
 }
 
-// consoleProblem is what went wrong with a download, as a page of errors says it.
+// consoleProblem converts an SQL error into a storage error, for the error page.
 func consoleProblem(err error) error {
 	is := &storage.SQLError{}
 	if err == nil || !errors.As(err, &is) {
@@ -354,7 +357,7 @@ func consoleProblem(err error) error {
 	return &storage.Error{Op: "run the statement", Kind: storage.KindInvalid, Hint: is.Hint, Err: is}
 }
 
-func (a *asked) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
+func (a *execution) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
 	out, err := run(ctx, a.session, st, a.memory)
 	if err != nil {
 		return err
@@ -363,7 +366,7 @@ func (a *asked) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.
 	return nil
 }
 
-func (a *asked) sendMarkdown(ctx context.Context, w http.ResponseWriter) error {
+func (a *execution) sendMarkdown(ctx context.Context, w http.ResponseWriter) error {
 	sink, err := a.run(ctx, PageRows)
 	if err != nil {
 		return err

@@ -15,10 +15,10 @@ import (
 const (
 	firstFields = 3
 	maxFields   = 100
-	linkPrefix  = "link:" // of a type that refers to the table behind it
+	linkPrefix  = "link:" // followed by the name of the referenced table
 )
 
-// fieldTypes are what the form offers. In SQL, $ stands for the column.
+// fieldTypes lists the column types that the form offers. In SQL, $ stands for the column.
 var fieldTypes = []struct{ Name, SQL string }{
 	{"text", "TEXT"},
 	{"integer", "INTEGER CHECK (typeof($) IN ('integer', 'null'))"},
@@ -28,7 +28,7 @@ var fieldTypes = []struct{ Name, SQL string }{
 	{"json", "TEXT CHECK ($ IS NULL OR json_valid($))"},
 }
 
-// tableForm describes a new table, which gets a primary key "id" besides.
+// tableForm describes a new table, which also gets a primary key "id".
 type tableForm struct {
 	Database, Name string
 	Fields         []tableField
@@ -42,10 +42,10 @@ type tableField struct {
 	Required, Unique bool
 }
 
-// Types are those of fields.
+// Types returns the available column types.
 func (tableForm) Types() any { return fieldTypes }
 
-// Targets are the tables that a field can refer to.
+// Targets returns the tables that a column can refer to.
 func (f tableForm) Targets() []*table {
 	return slices.DeleteFunc(slices.Clone(f.schema.Tables),
 		func(t *table) bool { return t.key() == nil })
@@ -66,7 +66,7 @@ func (f *tableForm) read(form url.Values) {
 	}
 }
 
-// typeOf is a field's type in SQL; empty: there is no such type.
+// typeOf returns a field's type in SQL, or "" if the type is unknown.
 func (f tableForm) typeOf(field tableField) string {
 	for _, t := range fieldTypes {
 		if t.Name == field.Type {
@@ -110,7 +110,7 @@ func (f tableForm) create(ctx context.Context, session storage.SQLSession) error
 		"CREATE TABLE "+quoteColumn(f.Name)+" (\n  "+strings.Join(columns, ",\n  ")+"\n)", ignore)
 }
 
-// newTable shows the form, with a field more if that was asked for, or creates the table.
+// newTable creates a table, or shows the form, with an extra field if one was requested.
 func (c *Console) newTable(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()

@@ -11,23 +11,24 @@ import (
 	"trivet/web"
 )
 
-// change is what statements of write mode would do. They are tried in a transaction that is rolled back, so that what is
-// shown before the commit is what happened, triggers and constraints included.
+// change previews the effect of statements in write mode. They run in a transaction that is rolled
+// back, so the preview includes the effects of triggers and constraints.
 type change struct {
 	Rows       int64
 	Statements int
-	Schema     bool // tables are made, changed or removed
+	Schema     bool // the schema changes
 	Warnings   []string
-	Differs    bool // it was to be committed, but would do something else than was shown
+	Differs    bool // not committed, because the row count differs from the preview
 }
 
-// Count is Rows, for texts.
+// Count returns Rows as an int, for plural forms.
 func (c *change) Count() int { return int(c.Rows) }
 
 // MaxWriteStatements is how many statements write mode runs as one transaction.
 const MaxWriteStatements = 100
 
-// write shows what statements would change, or with the number that was shown before, commits it.
+// write previews the effect of statements, or commits them if the form confirms the previewed row
+// count.
 func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
@@ -49,7 +50,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		return c.render(w, r, v, p, err)
 	}
 	if !p.Writes {
-		http.Redirect(w, r, q.url(), http.StatusSeeOther) // it reads: the URL is all that is needed
+		http.Redirect(w, r, q.url(), http.StatusSeeOther) // a read needs only its URL
 		return nil
 	}
 	expected, err := strconv.ParseInt(r.PostForm.Get("expected"), 10, 64)
@@ -63,7 +64,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 }
 
 // change runs the statements, and commits if they change as many rows as were expected.
-func (a *asked) change(ctx context.Context, expected int64, commit bool) (*change, error) {
+func (a *execution) change(ctx context.Context, expected int64, commit bool) (*change, error) {
 	if _, _, err := a.session.Run(ctx, storage.SQLStatement{SQL: "BEGIN"}, rowFunc(ignore)); err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func (a *asked) change(ctx context.Context, expected int64, commit bool) (*chang
 
 func ignore([]storage.SQLValue) {}
 
-func (a *asked) runAll(ctx context.Context, done *change) error {
+func (a *execution) runAll(ctx context.Context, done *change) error {
 	for rest := a.SQL; ; {
 		about, err := a.session.Describe(ctx, rest)
 		if err != nil || about.Empty {

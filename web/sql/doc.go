@@ -1,10 +1,8 @@
-// Package sql is SQL over HTTP: POST /api/v1/sql, and rqlite's /db/execute and
-// /db/query, for programs that have no PostgreSQL driver; and the console below
-// /sql, for people.
+// Package sql serves SQL over HTTP. Programs without a PostgreSQL driver use POST /api/v1/sql, or
+// rqlite's /db/execute and /db/query. People use the console under /sql.
 //
-// Its mental model is four types. A [Server] finds out who asks, by a token or a
-// password, and opens a session for one request. A [request] is statements with
-// their parameters and how they are to be run. A [Console] shows pages to whoever
-// is logged in. A [query] is what the URL of such a page asks: each link on
-// it is the same query with one thing changed.
+// It has four main types. A [Server] authenticates a request by token or password and opens a
+// session for it. A [request] holds statements, their parameters and options. A [Console] serves
+// pages to logged-in users. A [query] is the state in such a page's URL; each link on the page is
+// the same query with one thing changed.
 package sql

@@ -12,14 +12,13 @@ import (
 	"trivet/storage"
 )
 
-// Limits of those who follow the changes of databases.
+// Limits of change feeds.
 const (
-	// MaxFollowing is how many there are at once; beyond: 503.
+	// MaxFollowing limits concurrent feeds. Further requests get 503.
 	MaxFollowing = 64
-	// followBeat is how often a line is sent that says nothing, so that a
-	// connection that is dead is found out.
+	// followBeat is the interval of keep-alive comments, which detect dead connections.
 	followBeat = 15 * time.Second
-	// followWrite is how long a client may take for what it is sent.
+	// followWrite is the timeout of one write to a client.
 	followWrite = 30 * time.Second
 )
 
@@ -30,11 +29,11 @@ type committed struct {
 	Rows    json.RawMessage `json:"rows"` // of storage/database's RowChange
 }
 
-// unknownRows stands for changes of which no rows are told.
+// unknownRows stands for a commit whose changed rows were not recorded.
 var unknownRows = json.RawMessage(`[{"op":"unknown"}]`)
 
-// follow sends what is committed in a database as server-sent events, from
-// behind ?after=VERSION or the Last-Event-ID on, or from now on.
+// follow streams a database's commits as server-sent events. It starts after the version in
+// Last-Event-ID or ?after=VERSION, or else at the current one.
 func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
 	name := r.PathValue("database")
 	watch := watchOf(r)
@@ -45,7 +44,7 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 	if err != nil {
 		return err
 	}
-	// What is wrong with the version is said before the stream begins.
+	// Check the version first, so that an error can still set the HTTP status.
 	look, cancel := context.WithCancel(r.Context())
 	cancel()
 	first, err := s.databases.DatabaseChanges(look, user, name, after)
@@ -58,12 +57,12 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 	}
 	w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
-	if err := told(w, out, ": from version %d\n\n", after); err != nil {
+	if err := writeEvent(w, out, ": from version %d\n\n", after); err != nil {
 		return nil // the client has gone
 	}
 	for changes := first; ; {
 		for _, c := range changes {
-			if err := tellCommit(w, out, c); err != nil {
+			if err := writeCommit(w, out, c); err != nil {
 				return nil // the client has gone
 			}
 			after = c.Version
@@ -81,18 +80,18 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 			return nil
 		case err != nil:
 			p, _ := problemOf(err)
-			data, _ := json.Marshal(p)                           // texts and numbers
-			_ = told(w, out, "event: error\ndata: %s\n\n", data) // fails only when the client has gone
+			data, _ := json.Marshal(p)                                 // cannot fail for strings and numbers
+			_ = writeEvent(w, out, "event: error\ndata: %s\n\n", data) // fails only when the client has gone
 			return nil
 		case len(changes) == 0:
-			if told(w, out, ":\n\n") != nil {
+			if writeEvent(w, out, ":\n\n") != nil {
 				return nil
 			}
 		}
 	}
 }
 
-// followFrom is the version that a client has seen.
+// followFrom returns the last version that the client has seen.
 func (s *Server) followFrom(r *http.Request, user storage.SQLUser, name string) (uint64, error) {
 	from := r.Header.Get("Last-Event-ID")
 	if from == "" {
@@ -103,12 +102,12 @@ func (s *Server) followFrom(r *http.Request, user storage.SQLUser, name string) 
 	}
 	version, err := strconv.ParseUint(from, 10, 63)
 	if err != nil {
-		return 0, &storage.SQLError{State: "22023", Message: "after is the number of a version"}
+		return 0, &storage.SQLError{State: "22023", Message: "after must be a version number"}
 	}
 	return version, nil
 }
 
-func tellCommit(w http.ResponseWriter, out *http.ResponseController, c storage.DatabaseChange) error {
+func writeCommit(w http.ResponseWriter, out *http.ResponseController, c storage.DatabaseChange) error {
 	event := committed{c.Version, c.At, c.Rows}
 	if event.Rows == nil {
 		event.Rows = unknownRows
@@ -117,10 +116,10 @@ func tellCommit(w http.ResponseWriter, out *http.ResponseController, c storage.D
 	if err != nil {
 		return err
 	}
-	return told(w, out, "id: %d\nevent: commit\ndata: %s\n\n", c.Version, data)
+	return writeEvent(w, out, "id: %d\nevent: commit\ndata: %s\n\n", c.Version, data)
 }
 
-func told(w http.ResponseWriter, out *http.ResponseController, format string, args ...any) error {
+func writeEvent(w http.ResponseWriter, out *http.ResponseController, format string, args ...any) error {
 	if err := out.SetWriteDeadline(time.Now().Add(followWrite)); err != nil {
 		return err
 	}
@@ -130,5 +129,5 @@ func told(w http.ResponseWriter, out *http.ResponseController, format string, ar
 	return out.Flush()
 }
 
-// EndFollowing ends the streams of those who follow, when the node stops.
+// EndFollowing closes all change feeds. Call it when the node stops.
 func (s *Server) EndFollowing() { s.stop() }

@@ -9,21 +9,20 @@ import (
 	"trivet/auth"
 )
 
-// Bounds of the logins that are known.
+// Limits of the login cache.
 const (
 	maxKnown = 4096
-	// knownFor is how long a login by password counts for the requests that follow it.
+	// knownFor is how long a password login is cached.
 	knownFor = time.Minute
 )
 
-// known keeps what clients would have looked up for each request: HTTP has no
-// session, and programs send a password each time. All of it holds as long as
-// accounts, what they log in with, databases and grants stay as they are.
+// known caches password logins, because HTTP has no session and programs send the password with
+// each request. Any change of accounts, credentials, databases or grants clears it.
 type known struct {
-	key []byte // of the hashes
+	key []byte // secret key of the hashes
 
 	mu     sync.Mutex
-	asOf   uint64 // of the catalogue
+	asOf   uint64 // catalogue version of the entries
 	logins map[[sha256.Size]byte]login
 }
 
@@ -36,15 +35,15 @@ func newKnown() *known {
 	return &known{key: auth.NewSecret(), logins: map[[sha256.Size]byte]login{}}
 }
 
-// hash hides a password: it is kept in memory only, and keyed.
+// hash returns the cache key for credentials: a keyed hash, so that no password is stored.
 func (k *known) hash(from netip.Addr, credentials string) [sha256.Size]byte {
 	b := make([]byte, 0, 256)
-	address := from.As16() // an identity says where it comes from
+	address := from.As16() // an identity includes the client's address
 	return sha256.Sum256(append(append(append(b, k.key...), address[:]...), credentials...))
 }
 
-// at forgets what was known of another state of the catalogue, and reports
-// whether asOf is the newest that was seen. The caller holds mu.
+// at clears the cache if asOf is a newer catalogue version, and reports whether asOf is the newest
+// seen. The caller holds mu.
 func (k *known) at(asOf uint64) bool {
 	if k.asOf < asOf {
 		k.asOf = asOf
@@ -53,7 +52,7 @@ func (k *known) at(asOf uint64) bool {
 	return k.asOf == asOf
 }
 
-// login returns who logged in with these credentials lately.
+// login returns the cached identity for a hash of credentials.
 func (k *known) login(asOf uint64, sum [sha256.Size]byte) (auth.Identity, bool) {
 	k.mu.Lock()
 	current := k.at(asOf)
@@ -62,7 +61,7 @@ func (k *known) login(asOf uint64, sum [sha256.Size]byte) (auth.Identity, bool) 
 	return l.user, ok && current && time.Now().Before(l.until)
 }
 
-// remember notes a login that was good as of the catalogue asOf, or later.
+// remember caches a login that was valid at catalogue version asOf or later.
 func (k *known) remember(asOf uint64, sum [sha256.Size]byte, user auth.Identity) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

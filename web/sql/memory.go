@@ -5,13 +5,13 @@ import (
 	"trivet/storage/database"
 )
 
-// What a row takes beside its texts, in bytes.
+// Memory overhead of a row besides its texts, in bytes.
 const (
 	valueMemory = 96 // an interface, what it points to, and a number in the buffer of the answer
 	rowMemory   = 64
 	// objectMemory is for a row that becomes a map.
 	objectMemory = 400
-	// bufferCopies is how often an answer is in memory while its buffer grows.
+	// bufferCopies is the number of copies of a response in memory while its buffer grows.
 	bufferCopies = 3
 )
 
@@ -42,7 +42,7 @@ func escapedSize(text string) int {
 	return size
 }
 
-// objectSize returns what a row takes more as an object with these keys.
+// objectSize returns the extra memory of a row that is written as an object with these keys.
 func objectSize(columns []storage.SQLColumn) int64 {
 	size := objectMemory
 	for _, c := range columns {

@@ -10,12 +10,12 @@ import (
 	"trivet/storage"
 )
 
-// This file reads and writes the JSON that rqlite's clients mostly send and get,
-// in one pass: encoding/json takes longer for a small statement than SQLite does.
-// What it does not know, such as an escape in a text, is left to encoding/json.
+// This file reads and writes the most common JSON of rqlite's clients in one pass, because for a
+// small statement encoding/json takes longer than SQLite does. Anything else, such as a string with
+// an escape, is left to encoding/json.
 
-// plainStatements reads statements whose parameters are plain values. ok is
-// false if there is anything else, or a mistake.
+// plainStatements parses statements whose parameters are simple values. ok is false for any other
+// or invalid input.
 func plainStatements(body []byte) (statements []storage.SQLStatement, ok bool) {
 	p := &plain{in: body}
 	ok = p.list(func() bool {
@@ -42,13 +42,13 @@ func plainStatements(body []byte) (statements []storage.SQLStatement, ok bool) {
 	return statements, ok && p.peek() == 0 && p.at == len(p.in)
 }
 
-// plain reads JSON.
+// plain is a parser for a subset of JSON.
 type plain struct {
 	in []byte
 	at int
 }
 
-// peek returns the next octet that is no white space, 0 at the end.
+// peek skips white space and returns the next byte, or 0 at the end.
 func (p *plain) peek() byte {
 	for ; p.at < len(p.in); p.at++ {
 		switch c := p.in[p.at]; c {
@@ -60,7 +60,7 @@ func (p *plain) peek() byte {
 	return 0
 }
 
-// list reads an array, whose elements each reads.
+// list parses an array, and calls each to parse every element.
 func (p *plain) list(each func() bool) bool {
 	if p.peek() != '[' {
 		return false
@@ -102,7 +102,7 @@ func (p *plain) text() (string, bool) {
 	return "", false
 }
 
-// value reads a parameter that is no BLOB.
+// value parses a string, null, boolean or integer.
 func (p *plain) value() (storage.SQLValue, bool) {
 	switch p.peek() {
 	case '"':
@@ -125,7 +125,7 @@ func (p *plain) word(w string) bool {
 	return true
 }
 
-// integer reads a number that is one, of 18 digits at most.
+// integer parses an integer of at most 18 digits.
 func (p *plain) integer() (storage.SQLValue, bool) {
 	from := p.at
 	negative := p.at < len(p.in) && p.in[p.at] == '-'
@@ -168,7 +168,7 @@ func rqliteAnswer(w http.ResponseWriter, results []rqliteResult) {
 	_, _ = w.Write(b) // fails only when the client has gone away
 }
 
-// The values of header fields that all answers share.
+// Header values shared by all responses.
 var jsonType, noStore = []string{"application/json"}, []string{"no-store"}
 
 func (r *rqliteResult) appendTo(b []byte) []byte {
@@ -255,14 +255,14 @@ func appendValue(b []byte, v any) []byte {
 		}
 		return strconv.AppendFloat(b, v, 'e', -1, 64)
 	}
-	return append(b, "null"...) // there are no others
+	return append(b, "null"...) // unreachable: there are no other types
 }
 
 func appendText(b []byte, s string) []byte {
 	for i := 0; i < len(s); i++ {
 		if c := s[i]; c < ' ' || c == '"' || c == '\\' || c >= utf8.RuneSelf {
 			quoted, err := json.Marshal(s)
-			if err != nil { // of a string there is none
+			if err != nil { // cannot happen for a string
 				quoted = []byte(`""`)
 			}
 			return append(b, quoted...)

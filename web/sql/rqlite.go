@@ -11,7 +11,7 @@ import (
 	"trivet/storage/database"
 )
 
-// What rqlite's clients send and expect (https://rqlite.io/docs/api/).
+// This file implements rqlite's HTTP API (https://rqlite.io/docs/api/).
 
 // rqliteResult is the answer to one statement.
 type rqliteResult struct {
@@ -79,8 +79,8 @@ func rqliteStatement(raw json.RawMessage) (storage.SQLStatement, error) {
 	return withArgs(text, args)
 }
 
-// rqliteShape answers as the options ask: with times (timings), rows as objects (associative), indented (pretty), or
-// as to a write that waits in a queue (queue), which here is done when the answer comes.
+// rqliteShape writes results according to rqlite's options: timings, associative (rows as objects),
+// pretty, and queue. A queued write is already committed when the response is sent.
 func rqliteShape(w http.ResponseWriter, options url.Values, results []rqliteResult, began time.Time) {
 	if !options.Has("timings") && !options.Has("associative") && !options.Has("pretty") && !options.Has("queue") {
 		rqliteAnswer(w, results)
@@ -89,7 +89,7 @@ func rqliteShape(w http.ResponseWriter, options url.Values, results []rqliteResu
 	took := time.Since(began).Seconds()
 	shaped := make([]any, 0, len(results))
 	for _, r := range results {
-		if options.Has("timings") { // of all statements of the request: they may be one transaction
+		if options.Has("timings") { // the whole request's time, since it may be one transaction
 			r.Time = took
 		}
 		if options.Has("associative") {
@@ -171,7 +171,7 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 	return nil
 }
 
-// rqliteLevels are its levels of consistency.
+// rqliteLevels maps rqlite's consistency levels to Trivet's.
 var rqliteLevels = map[string]storage.Consistency{"strong": storage.ConsistencyLinearizable, "linearizable": storage.ConsistencyLinearizable}
 
 func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
@@ -223,7 +223,7 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 	return nil
 }
 
-// rqliteRequest takes statements that read and others, one after the other.
+// rqliteRequest runs a mix of reads and writes in order.
 func (s *Server) rqliteRequest(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
 	statements, err := rqliteStatements(r)
 	if err != nil {
@@ -233,8 +233,8 @@ func (s *Server) rqliteRequest(w http.ResponseWriter, r *http.Request, user stor
 	return s.rqlite(w, r, user, options, statements, rqliteLevels[options.Get("level")])
 }
 
-// rqliteStatus and rqliteNodes tell clients that look for the leader that it is
-// whom they ask: any node takes all statements.
+// rqliteStatus and rqliteNodes tell clients that this node is the leader, because any node accepts
+// all statements.
 func rqliteStatus(w http.ResponseWriter, r *http.Request, _ storage.SQLUser) error {
 	answer(w, http.StatusOK, map[string]any{"store": map[string]any{"leader": map[string]string{"node_id": "1", "addr": r.Host}}})
 	return nil

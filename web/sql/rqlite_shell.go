@@ -8,12 +8,12 @@ import (
 	"trivet/storage"
 )
 
-// What rqlite's own shell asks beyond its other clients.
+// This file supports the additional requests of rqlite's command-line shell.
 
-// shellQuery is that of .tables and .indexes, which write a text in the quotes of a name.
+// shellQuery matches the query of .tables and .indexes, which puts a string in double quotes.
 var shellQuery = regexp.MustCompile(`^(SELECT \w+ FROM sqlite_master WHERE type=)"(\w+)"`)
 
-// ExportBy has .backup and .dump answered as a console exports, and within its limits.
+// ExportBy makes the server answer .backup and .dump with the console's export, within its limits.
 func (s *Server) ExportBy(c *Console) { s.console.Store(c) }
 
 func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
@@ -40,7 +40,7 @@ func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user stora
 	if err != nil {
 		return err
 	}
-	var d shelf
+	var d databaseEntry
 	d.Name = cmp.Or(name, "backup")
 	d.Bytes, _ = size[0][0].(int64)
 	return c.sendExport(w, r, user.AccountID, session, d, File{Format: format})

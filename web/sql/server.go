@@ -18,13 +18,13 @@ import (
 
 // Limits of a request.
 const (
-	MaxBody       = 16 << 20 // octets
+	MaxBody       = 16 << 20 // bytes
 	MaxStatements = 10_000
-	// MaxRunning is how many requests run at once; beyond: 503.
+	// MaxRunning limits concurrent requests. Further ones get 503.
 	MaxRunning = 128
 )
 
-// Databases is what the server needs of storage; [storage.Store] is one.
+// Databases is the part of storage that the server uses. [storage.Store] implements it.
 type Databases interface {
 	OpenSQL(ctx context.Context, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error)
 	AccountByToken(ctx context.Context, secret string) (storage.Account, error)
@@ -33,7 +33,7 @@ type Databases interface {
 	Catalogue() uint64
 }
 
-// Server answers requests.
+// Server serves the HTTP API for SQL.
 type Server struct {
 	databases Databases
 	auth      func() *auth.Authenticator
@@ -48,12 +48,11 @@ type Server struct {
 	connections *auth.Connections
 }
 
-// staleHeader is in the answers of a node that cannot tell what others have
-// acknowledged lately.
+// staleHeader marks the responses of a node that may lack recently acknowledged writes.
 const staleHeader = "Trivet-Possibly-Stale"
 
-// New returns a server. authenticator may return nil while the node is starting;
-// fresh fails while this node may not have what others acknowledged; nil: it always has.
+// New returns a server. authenticator may return nil while the node is starting. fresh, if not nil,
+// returns an error while this node may lack acknowledged writes.
 func New(databases Databases, authenticator func() *auth.Authenticator, fresh func() error) *Server {
 	s := &Server{databases: databases, auth: authenticator, fresh: fresh, known: newKnown(), running: make(chan struct{}, MaxRunning), following: make(chan struct{}, MaxFollowing)}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -63,7 +62,7 @@ func New(databases Databases, authenticator func() *auth.Authenticator, fresh fu
 // SetConnections makes requests end with their tokens. Call it before the server is used.
 func (s *Server) SetConnections(c *auth.Connections) { s.connections = c }
 
-// statementRoutes are those that run statements, by their patterns.
+// statementRoutes maps the patterns that run statements to their handlers.
 var statementRoutes = map[string]func(
 	*Server, http.ResponseWriter, *http.Request, storage.SQLUser,
 ) error{
@@ -74,7 +73,7 @@ var statementRoutes = map[string]func(
 	"POST /db/request": (*Server).rqliteRequest,
 }
 
-// Handlers are the paths that the server answers.
+// Handlers returns the server's handlers, keyed by [http.ServeMux] pattern.
 func (s *Server) Handlers() map[string]http.Handler {
 	handlers := map[string]http.Handler{
 		"GET /db/backup": s.authenticated(s.running, untimed(s.rqliteBackup)),
@@ -92,7 +91,7 @@ func (s *Server) Handlers() map[string]http.Handler {
 	return handlers
 }
 
-// StatementPaths are those of [Server.Handlers] that run statements.
+// StatementPaths returns the paths of those [Server.Handlers] that run statements.
 func StatementPaths() (paths []string) {
 	for pattern := range statementRoutes {
 		_, path, _ := strings.Cut(pattern, " ")
@@ -103,7 +102,7 @@ func StatementPaths() (paths []string) {
 
 type answerer func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error
 
-// authenticated finds out who asks, and answers errors.
+// authenticated wraps answer with a concurrency limit, authentication and error responses.
 func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -113,7 +112,7 @@ func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handle
 			fail(w, &storage.SQLError{State: "53300", Message: "too many requests are running", Hint: "try again later"})
 			return
 		}
-		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // a page elsewhere must not use a password that the browser remembers
+		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // another site must not use a password that the browser remembers
 			fail(w, &storage.SQLError{State: "42501", Message: "requests from pages of other sites are refused"})
 			return
 		}
@@ -172,12 +171,13 @@ func loginError(err error) error {
 
 var errLogin = &storage.SQLError{State: "28000", Message: "log in with 'Authorization: Bearer TOKEN' or Basic", Hint: "make a token with 'trivet database token add ADDRESS'"}
 
-// errStarting: this node does not know yet how to tell who logs in. A client asks again, or another node.
+// errStarting is returned until the node can authenticate users. The client should retry, or try
+// another node.
 var errStarting = &storage.SQLError{State: "57P03", Message: "this node is starting", Hint: "try again later"}
 
-// user finds out who asks. Secrets come over TLS or from this machine only.
+// user authenticates the request. Credentials are accepted only over TLS or from loopback.
 func (s *Server) user(r *http.Request) (auth.Identity, error) {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http made the text of an address
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http always sets a valid address
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSQL}
 	if r.TLS == nil && !auth.Loopback(channel.Remote) {
 		return auth.Identity{}, &storage.SQLError{State: "28000", Message: "from other machines use https"}
@@ -195,7 +195,7 @@ func (s *Server) user(r *http.Request) (auth.Identity, error) {
 	return who, loginError(err)
 }
 
-// basic finds out who asks with a password.
+// basic authenticates the request by its Basic credentials.
 func (s *Server) basic(r *http.Request, channel auth.Channel, from netip.Addr) (auth.Identity, error) {
 	name, password, ok := r.BasicAuth()
 	if !ok {
@@ -217,19 +217,19 @@ func (s *Server) basic(r *http.Request, channel auth.Channel, from netip.Addr) (
 	return who, loginError(err)
 }
 
-// statuses map classes of SQLSTATEs, and some of them, to HTTP.
+// statuses maps SQLSTATEs and their classes to HTTP statuses.
 var statuses = map[string]int{
 	"28": http.StatusUnauthorized, "42501": http.StatusForbidden, "3D": http.StatusNotFound, "40": http.StatusConflict, "23": http.StatusConflict,
-	"53": http.StatusServiceUnavailable, "53100": http.StatusInsufficientStorage, "57": http.StatusServiceUnavailable, "57014": http.StatusGatewayTimeout, // browsers ask again by themselves after a 408
+	"53": http.StatusServiceUnavailable, "53100": http.StatusInsufficientStorage, "57": http.StatusServiceUnavailable, "57014": http.StatusGatewayTimeout, // not 408, which browsers retry automatically
 	"54": http.StatusRequestEntityTooLarge, "55000": http.StatusGone, "XX": http.StatusInternalServerError,
 }
 
-// problem is an error as the client gets it.
+// problem is the JSON form of an error.
 type problem struct {
 	Message string `json:"message"`
 	State   string `json:"sqlstate"`
 	Hint    string `json:"hint,omitempty"`
-	Offset  int    `json:"offset,omitempty"` // of what is wrong in the statement, in octets from 1
+	Offset  int    `json:"offset,omitempty"` // position of the error in the statement, in bytes from 1
 }
 
 func problemOf(err error) (problem, int) {
@@ -263,7 +263,8 @@ func answer(w http.ResponseWriter, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // fails only when the client has gone away
 }
 
-// splitLogin takes the database from a login ADDRESS/DATABASE: rqlite's clients know nothing but user and password.
+// splitLogin splits a login ADDRESS/DATABASE. rqlite's clients can send only a user name and a
+// password.
 func splitLogin(login string) (address, database string) {
 	if i := strings.LastIndexByte(login, '/'); i > strings.LastIndexByte(login, '@') {
 		return login[:i], login[i+1:]
@@ -271,7 +272,8 @@ func splitLogin(login string) (address, database string) {
 	return login, ""
 }
 
-// open opens a session on the database of a name; without one on that of the login, or the only one that the account may use.
+// open opens a session on the named database. Without a name it uses the one in the login, or else
+// the account's only database.
 func (s *Server) open(r *http.Request, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error) {
 	if name == "" {
 		login, _, _ := r.BasicAuth()
@@ -283,7 +285,7 @@ func (s *Server) open(r *http.Request, user storage.SQLUser, name string, consis
 	return s.databases.OpenSQL(r.Context(), user, name, consistency)
 }
 
-// read reads a body of JSON, in which numbers keep their digits.
+// read decodes a JSON body, preserving the digits of numbers.
 func read(r *http.Request, into any) error {
 	body, err := readAll(r)
 	if err != nil {

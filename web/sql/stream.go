@@ -16,19 +16,19 @@ import (
 // flusher is a sink that buffers.
 type flusher interface {
 	storage.SQLSink
-	// end sends what is left, and an error that came after the first row.
+	// end flushes the output, and reports an error that occurred after the first row.
 	end(err error) error
 	begun() bool
 }
 
-// stream sends rows as they come. What goes wrong after the first of them is
-// told in the last line, and by a connection that is cut off.
+// stream sends rows as they are produced. After the first row, an error is reported by aborting the
+// connection and, in NDJSON, in the last line.
 func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, st storage.SQLStatement, kind string, sink flusher) error {
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("Cache-Control", "no-store")
 	st.Alone = true
 	out, _, err := session.Run(ctx, st, metered{sink})
-	if out.Warning != "" { // only of statements without rows, so nothing has been sent
+	if out.Warning != "" { // only statements without rows warn, so nothing has been sent
 		w.Header().Set("Trivet-Warning", out.Warning)
 	}
 	if err != nil && !sink.begun() {
@@ -36,8 +36,8 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 		return err
 	}
 	if end := sink.end(err); end != nil || err != nil {
-		_ = http.NewResponseController(w).Flush() // the error must arrive before the end; without a client it does not matter
-		panic(http.ErrAbortHandler)               // so that a part is never taken for all
+		_ = http.NewResponseController(w).Flush() // deliver the error before aborting
+		panic(http.ErrAbortHandler)               // so that a partial result is never mistaken for a whole one
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (s *ndjsonSink) Columns(columns []storage.SQLColumn) error {
 	}
 	s.names = make([]string, len(columns))
 	seen := map[string]bool{}
-	for i, c := range slices.Backward(columns) { // of columns with one name, the last keeps it
+	for i, c := range slices.Backward(columns) { // among columns with the same name, the last keeps it
 		name := c.Name
 		for seen[c.Name] && taken[name] {
 			name += ":" + strconv.Itoa(i+1)
