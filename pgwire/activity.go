@@ -10,29 +10,30 @@ import (
 	"trivet/pgwire/catalog"
 )
 
-// activityQuery is how much pg_stat_activity shows of a statement, in octets, as PostgreSQL does unless told otherwise.
+// activityQuery is how many bytes of a statement pg_stat_activity shows. It is PostgreSQL's
+// default.
 const activityQuery = 1024
 
-// activity is what others may see of a session (pg_stat_activity). The session's mu guards it.
+// activity holds a session's row of pg_stat_activity. The session's mu guards it.
 type activity struct {
 	user, database, application string
 	client                      net.Addr
-	status                      byte   // of the transaction, as ReadyForQuery says it
-	query                       string // the last one
+	status                      byte   // transaction status, as in ReadyForQuery
+	query                       string // the most recent statement
 	connected, asked, changed   time.Time
-	begun                       time.Time // of the transaction that is open
+	begun                       time.Time // start of the open transaction
 }
 
-// asks notes what the session runs next.
-func (n *session) asks(sql string) {
+// recordQuery records the statement that the session is about to run.
+func (n *session) recordQuery(sql string) {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.shown.application, n.shown.query, n.shown.asked, n.shown.changed = n.settings["application_name"], sql, now, now
 }
 
-// answered notes where the transaction of the session stands, before its client hears that it may go on.
-func (n *session) answered(status byte) {
+// recordIdle records the transaction status. Call it before sending ReadyForQuery.
+func (n *session) recordIdle(status byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if status != 'I' && n.shown.status == 'I' {
@@ -41,7 +42,7 @@ func (n *session) answered(status byte) {
 	n.shown.status, n.shown.changed, n.idle = status, time.Now(), true
 }
 
-// state is what PostgreSQL calls what the session does.
+// state returns the value of the column pg_stat_activity.state.
 func (a activity) state(idle bool) string {
 	switch {
 	case !idle:
@@ -54,12 +55,13 @@ func (a activity) state(idle bool) string {
 	return "idle in transaction"
 }
 
-// sees reports whether the session may know of what the user does: of its own, and administrators of all.
+// sees reports whether the session may see the given user's activity and objects. Users see their
+// own, and administrators everyone's.
 func (n *session) sees(user string) bool {
 	return n.identity.Admin || n.server.cfg.Trusted || user == n.identity.Address
 }
 
-// activities are the rows of pg_stat_activity: the sessions of this node.
+// activities returns the rows of pg_stat_activity, which lists this node's sessions.
 func (e *executor) activities() (rows []catalog.Row, err error) {
 	s := e.n.server
 	s.mu.Lock()
@@ -72,7 +74,7 @@ func (e *executor) activities() (rows []catalog.Row, err error) {
 		n.mu.Lock()
 		a, idle := n.shown, n.idle
 		n.mu.Unlock()
-		if a.connected.IsZero() || !e.n.sees(a.user) { // it has not logged in yet
+		if a.connected.IsZero() || !e.n.sees(a.user) { // a zero time means it has not logged in yet
 			continue
 		}
 		host, port, _ := net.SplitHostPort(a.client.String())
@@ -98,11 +100,11 @@ func stamp(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
-	return t.UTC().Format(time.DateTime) // in whole seconds, as now() is
+	return t.UTC().Format(time.DateTime) // in whole seconds, like now()
 }
 
-// signal ends what another session of this node runs (pg_cancel_backend), or the session itself
-// (pg_terminate_backend). It reports whether there is one.
+// signal cancels the statement of a session on this node (pg_cancel_backend), or ends that session
+// (pg_terminate_backend). It reports whether the session exists.
 func (e *executor) signal(pid int, terminate bool) (bool, error) {
 	s := e.n.server
 	s.mu.Lock()

@@ -10,16 +10,16 @@ import (
 	"trivet/storage"
 )
 
-// An advisory lock is a lease in the replicated state, so it excludes on all nodes and outlives a
-// change of the leader. Its session renews it, and is ended before it could run out.
+// An advisory lock is a lease in the replicated state, so it is exclusive across nodes and survives
+// a change of leader. Its session renews it, and is terminated before the lease could expire.
 const (
 	leaseLife  = 30 * time.Second
 	leaseRenew = leaseLife / 6
-	maxLocks   = 64          // of a session
-	maxPause   = time.Second // between two tries
+	maxLocks   = 64          // per session
+	maxPause   = time.Second // between attempts
 )
 
-// leases are the store's named ones, which certificates are obtained under too.
+// leases is the store's API for named leases, which also guards certificate orders.
 type leases interface {
 	LockCertificates(ctx context.Context, name, holder string, life time.Duration) (
 		storage.CertificateLock, error)
@@ -29,10 +29,10 @@ type leases interface {
 
 var _ leases = (*storage.Store)(nil)
 
-// advisoryLock is one that a session holds.
+// advisoryLock is a lock that a session holds.
 type advisoryLock struct {
-	count       int  // how often it was taken for the session
-	transaction bool // and whether for the transaction
+	count       int  // number of session-level acquisitions
+	transaction bool // also held by the current transaction
 	release     func()
 }
 
@@ -66,15 +66,15 @@ func (e *executor) lockFunctions() map[string]builtin.Function {
 	return all
 }
 
-// maxWait bounds how long a session waits for a lock: two may wait for each other.
+// maxWait limits the wait for a lock, because two sessions may deadlock.
 const maxWait = 10 * time.Minute
 
 func (e *executor) lock(key string, transaction bool) error {
-	patience := maxWait
-	if limit := e.n.patience(false); limit > 0 {
-		patience = min(limit, maxWait)
+	timeLimit := maxWait
+	if limit := e.n.timeLimit(false); limit > 0 {
+		timeLimit = min(limit, maxWait)
 	}
-	late := time.After(patience)
+	late := time.After(timeLimit)
 	for pause := 10 * time.Millisecond; ; pause = min(pause*3/2, maxPause) {
 		if had, err := e.tryLock(key, transaction); had || err != nil {
 			return err
@@ -93,12 +93,12 @@ func (e *executor) lock(key string, transaction bool) error {
 func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 	if e.locks[key] == nil {
 		store, ok := e.n.server.cfg.Databases.(leases)
-		if !ok || e.n.database == storage.MailDatabase { // which all accounts share
+		if !ok || e.n.database == storage.MailDatabase { // all accounts share the mail database
 			return false, pgsql.Unsupported("an advisory lock in this database", "use another")
 		} else if len(e.locks) >= maxLocks {
 			return false, tooMany("advisory locks")
 		}
-		if _, err := e.catalog.Schema(); err != nil { // the grant may be gone
+		if _, err := e.catalog.Schema(); err != nil { // checks that the grant still exists
 			return false, err
 		}
 		asked := time.Now()
@@ -147,13 +147,13 @@ func (n *session) keep(
 	return func() {
 		stop()
 		if err := store.UnlockCertificates(context.Background(), lease); err != nil {
-			n.log.Debug("an advisory lock is left to run out", "error", err)
+			n.log.Debug("cannot release an advisory lock; it will expire", "error", err)
 		}
 	}
 }
 
-// unlock lets go of the session's locks, the transaction's, or both, and releases what nobody
-// holds.
+// unlock drops the session-level holds, the transaction-level holds, or both, and releases each
+// lock that is no longer held.
 func (e *executor) unlock(session, transaction bool) {
 	for key, l := range e.locks {
 		if l.transaction = l.transaction && !transaction; session {

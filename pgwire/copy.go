@@ -22,7 +22,7 @@ import (
 	"trivet/storage/database"
 )
 
-// copying is a COPY statement.
+// copying is a parsed COPY statement.
 type copying struct {
 	table     string // as written, with its quotes
 	columns   []string
@@ -94,7 +94,7 @@ func parseCopy(sql string) (*copying, error) {
 	return c, c.options(tokens[at:])
 }
 
-// copyOptions are the words that begin one.
+// copyOptions lists the keywords that begin a COPY option.
 var copyOptions = []string{"FORMAT", "CSV", "HEADER", "DELIMITER", "NULL", "BINARY", "QUOTE", "ESCAPE", "ENCODING", "FREEZE", "FORCE_QUOTE"}
 
 func (c *copying) options(tokens []syntax.Token) error {
@@ -144,7 +144,7 @@ func (c *copying) options(tokens []syntax.Token) error {
 			i++
 		case "ENCODING":
 			if up := strings.ToUpper(strings.ReplaceAll(value, "-", "")); up != "UTF8" && up != "UNICODE" && up != "SQL_ASCII" {
-				return &storage.SQLError{State: "0A000", Message: "COPY knows the encoding UTF8"}
+				return &storage.SQLError{State: "0A000", Message: "COPY supports only the encoding UTF8"}
 			}
 			i++
 		case "FREEZE":
@@ -217,8 +217,8 @@ func (s *copySink) begin(columns []bind.Column) error {
 	return s.write(row)
 }
 
-// copyBuffers is how often a row is in memory on its way out: as a text, with its escapes, and in
-// the buffer of the connection.
+// copyBuffers is the number of copies of an outgoing row in memory: as text, escaped, and in the
+// connection's buffer.
 const copyBuffers = 4
 
 func (s *copySink) row(row []storage.SQLValue) error {
@@ -257,7 +257,7 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 		return
 	}
 	t := s.columns[column].Type
-	if t.Rigor != types.Strict || s.count == 0 { // SQLite's values and the header go as they are
+	if t.Rigor != types.Strict || s.count == 0 { // SQLite's values and the header are sent unchanged
 		t = types.Type{}
 	}
 	text := t.In(s.n.zone()).Format(v)
@@ -284,7 +284,7 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 	}
 }
 
-// selection is the query for the rows that are copied.
+// selection returns the query that selects the rows to copy.
 func (c *copying) selection() *statement {
 	list := cmp.Or(strings.Join(c.columns, ", "), "*")
 	return newStatement(cmp.Or(c.query, "SELECT "+list+" FROM "+c.table))
@@ -302,14 +302,14 @@ func (n *session) copyOut(ctx context.Context, c *copying) (int64, error) {
 	return out.count, nil
 }
 
-// copyData is what the client sends, as a reader.
+// copyData reads the client's CopyData messages as a stream.
 type copyData struct {
 	n    *session
 	left []byte
 	end  error // io.EOF after CopyDone
 }
 
-// errCopyFail: the client gave up (CopyFail).
+// errCopyFail is returned when the client sends CopyFail.
 var errCopyFail = &storage.SQLError{State: "57014", Message: "COPY from stdin failed: the client gave up"}
 
 func (d *copyData) Read(into []byte) (int, error) {
@@ -330,7 +330,7 @@ func (d *copyData) Read(into []byte) (int, error) {
 			d.end = errCopyFail
 		case *pgproto3.Flush, *pgproto3.Sync:
 		default:
-			return 0, errors.New("another message in the middle of COPY")
+			return 0, errors.New("unexpected message during COPY")
 		}
 	}
 	size := copy(into, d.left)
@@ -371,7 +371,7 @@ func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err erro
 	}
 	data := &copyData{n: n}
 	count, err = c.insertAll(e, insert, columns, data)
-	_, left := io.Copy(io.Discard, data) // the client goes on until it is asked to stop
+	_, left := io.Copy(io.Discard, data) // the client keeps sending until it reads the error
 	return count, cmp.Or(err, left)
 }
 
@@ -423,7 +423,7 @@ func (c *copying) checkHeader(row []storage.SQLValue, columns []bind.Column) err
 	if !c.match || slices.EqualFunc(row, columns, named) {
 		return nil
 	}
-	return &storage.SQLError{State: "22P04", Hint: "name the columns behind the table, in its order",
+	return &storage.SQLError{State: "22P04", Hint: "list the columns after the table name, in the header's order",
 		Message: fmt.Sprintf("the header %.60q does not match the columns", row)}
 }
 
@@ -440,7 +440,7 @@ func textFields(line string, delimiter byte) (fields []string) {
 	return append(fields, line[start:])
 }
 
-// maxCopyLine bounds a row of COPY, in octets.
+// maxCopyLine limits a row of COPY, in bytes.
 const maxCopyLine = 32 << 20
 
 func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
@@ -465,7 +465,7 @@ func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 	}
 }
 
-// copiedValue is the value of a field, by the type of its column. In one without, \x begins a BLOB.
+// copiedValue converts a field to its column's type. In an untyped column, \x begins a BLOB.
 func copiedValue(
 	field storage.SQLValue, t types.Type, zone *time.Location,
 ) (storage.SQLValue, error) {
@@ -474,7 +474,7 @@ func copiedValue(
 	}
 	if !t.Known() {
 		t = types.Declared("BLOB")
-	} else if t.Rigor == types.Strict { // others are copied out as they are stored, in UTC
+	} else if t.Rigor == types.Strict { // other columns are copied out as stored, in UTC
 		t = t.In(zone)
 	}
 	return t.Accept(types.String(field))

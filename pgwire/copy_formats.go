@@ -21,7 +21,7 @@ var (
 	binaryTrailer = []byte{0xff, 0xff}
 )
 
-// format is what CopyInResponse and CopyOutResponse say of all columns.
+// format returns the format code for CopyInResponse and CopyOutResponse.
 func (c *copying) format() byte {
 	if c.binary {
 		return formatBinary
@@ -47,7 +47,7 @@ func (s *copySink) writeBinary(row []storage.SQLValue) (err error) {
 
 var errBinaryCopy = &storage.SQLError{State: "22P04", Message: "this is not the binary format of COPY"}
 
-// binaryRows reads the binary format, with fields of the types that the columns have.
+// binaryRows returns a function that reads one row of the binary format, using the columns' types.
 func binaryRows(r *bufio.Reader, columns []bind.Column) func() ([]storage.SQLValue, error) {
 	began := false
 	return func() ([]storage.SQLValue, error) {
@@ -98,7 +98,7 @@ func endOfBinary(r *bufio.Reader, count int16) error {
 	return &storage.SQLError{State: "22P04", Message: "received copy data after the end marker"}
 }
 
-// quoted writes a field of CSV. A text that would be taken for NULL is quoted.
+// quoted formats a CSV field. A text that would be read as NULL is quoted.
 func (c *copying) quoted(text, column string) string {
 	quote, escape := string(c.quote), string(c.escape)
 	if text != c.null && text != `\.` && !strings.ContainsAny(text, quote+"\r\n"+string(c.delimiter)) && !slices.Contains(c.always, "*") && !slices.Contains(c.always, strings.ToLower(column)) {
@@ -139,7 +139,7 @@ func (c *copying) csvRows(r *bufio.Reader) func() ([]storage.SQLValue, error) {
 			case err != nil:
 				return nil, err
 			case inside && b == c.escape && c.follows(r):
-				b, _ = r.ReadByte() // it was looked at
+				b, _ = r.ReadByte() // cannot fail after Peek
 				field = append(field, b)
 			case b == c.quote:
 				inside, marked = !inside, true
@@ -161,7 +161,7 @@ func (c *copying) csvRows(r *bufio.Reader) func() ([]storage.SQLValue, error) {
 	}
 }
 
-// follows reports whether the next octet is one that the escape makes plain.
+// follows reports whether the next byte is a quote or an escape character.
 func (c *copying) follows(r *bufio.Reader) bool {
 	return followedBy(r, c.quote) || followedBy(r, c.escape)
 }

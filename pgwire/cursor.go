@@ -19,7 +19,7 @@ import (
 // MaxCursors is how many cursors a connection may hold.
 const MaxCursors = 100
 
-// cursor is what DECLARE makes. Its query runs at once, so that it sees no later changes.
+// cursor is the result of DECLARE. Its query runs immediately, so that it sees no later changes.
 type cursor struct {
 	hold    bool // stays when the transaction ends
 	binary  bool
@@ -34,7 +34,7 @@ func (c *cursor) begin(columns []bind.Column) error {
 
 func (c *cursor) row(row []storage.SQLValue) error { return c.rows.put(row) }
 
-// declare takes DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
+// declare runs DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
 func (n *session) declare(ctx context.Context, sql string) error {
 	tokens := syntax.Tokens(sql)
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FOR") })
@@ -72,7 +72,8 @@ func (n *session) declare(ctx context.Context, sql string) error {
 	return nil
 }
 
-// fetch takes FETCH and MOVE [NEXT | FORWARD | count | ALL | FORWARD count | FORWARD ALL] [FROM | IN] name.
+// fetch runs FETCH or MOVE [NEXT | FORWARD | count | ALL | FORWARD count | FORWARD ALL] [FROM | IN]
+// name.
 func (n *session) fetch(ctx context.Context, sql string, out *stream) (int64, error) {
 	tokens := syntax.Tokens(sql)
 	verb := strings.ToUpper(tokens[0].Text)
@@ -128,7 +129,7 @@ func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) 
 	return done, nil
 }
 
-// closeCursor takes CLOSE name and CLOSE ALL.
+// closeCursor runs CLOSE name or CLOSE ALL.
 func (n *session) closeCursor(sql string) error {
 	tokens := syntax.Tokens(sql)
 	if len(tokens) != 2 {
@@ -148,7 +149,7 @@ func (n *session) closeCursor(sql string) error {
 	return nil
 }
 
-// dropCursors closes those that end with the transaction, or all.
+// dropCursors closes the cursors without HOLD, or all cursors.
 func (n *session) dropCursors(all bool) {
 	for name, c := range n.cursors {
 		if all || !c.hold {
@@ -158,7 +159,7 @@ func (n *session) dropCursors(all bool) {
 	}
 }
 
-// prepareSQL takes PREPARE name [(types)] AS statement.
+// prepareSQL runs PREPARE name [(types)] AS statement.
 func (n *session) prepareSQL(ctx context.Context, sql string) error {
 	tokens := syntax.Tokens(sql)
 	if len(tokens) > 1 && tokens[1].Is("TRANSACTION") {
@@ -171,8 +172,8 @@ func (n *session) prepareSQL(ctx context.Context, sql string) error {
 	return n.prepare(ctx, tokens[1].Value(), newStatement(sql[tokens[as].End():]))
 }
 
-// expand returns what EXECUTE name [(values)] runs: the statement with the values in the place of
-// its parameters. Any other statement stays what it is.
+// expand resolves EXECUTE name [(values)] to the prepared statement, with the values substituted
+// for its parameters. It returns any other statement unchanged.
 func (n *session) expand(s *statement) (*statement, error) {
 	if s.verb != "EXECUTE" {
 		return s, nil

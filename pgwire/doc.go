@@ -1,14 +1,12 @@
-// Package pgwire speaks the PostgreSQL protocol, version 3, in front of the
-// users' databases and the mail views.
+// Package pgwire serves the users' databases and the mail views over version 3 of the PostgreSQL
+// protocol.
 //
-// Its mental model is four types. A [Server] accepts connections. A session is
-// one of them: it logs in through package auth, opens a [storage.SQLSession] and
-// answers messages one after the other. A statement is a text with the types
-// that client and server agreed on; a portal is a statement with its parameters.
-// What a statement means is the business of package pgsql and those below it, which the session's
-// executor asks. Package catalog answers queries of the system catalogues, and the session itself
-// SET, SHOW and their like (utility.go).
+// It has four main types. A [Server] accepts connections. A session is one connection: it logs in
+// through package auth, opens a [storage.SQLSession] and answers messages in order. A statement is
+// SQL text with the types that client and server agreed on. A portal is a statement with bound
+// parameters. The session's executor translates statements with package pgsql and its subpackages.
+// Package catalog answers queries of the system catalogues, and the session itself runs SET, SHOW
+// and similar commands (utility.go).
 //
-// See https://www.postgresql.org/docs/current/protocol.html; names in comments
-// are those of its messages.
+// See https://www.postgresql.org/docs/current/protocol.html. Comments use its message names.
 package pgwire

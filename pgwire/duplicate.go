@@ -11,15 +11,15 @@ import (
 	"trivet/storage"
 )
 
-// duplicate adds the constraint and the values to the error of a unique key, of which SQLite names
-// only the columns. A value that cannot be found is ?.
+// duplicate adds the constraint's name and the key's values to a unique violation, for which SQLite
+// names only the columns. An unknown value is shown as "?".
 func (e *executor) duplicate(
 	err error, table string, columns []string, s *statement, args []storage.SQLValue,
 ) error {
 	t, index := e.uniqueIndex(table, columns)
 	values := s.written(columns, args)
 	if t != nil && index.Where == "" && slices.Contains(values, "?") {
-		row, _ := e.findDuplicate(t, columns, s, args) // the error to tell is the client's
+		row, _ := e.findDuplicate(t, columns, s, args) // on failure, still report the original error
 		for i, v := range row {
 			values[i] = t.Column(columns[i]).Type.In(e.Zone()).Format(v)
 		}
@@ -29,7 +29,7 @@ func (e *executor) duplicate(
 			strings.Join(values, ", "))}
 }
 
-// uniqueIndex returns that of some columns with its table, if they can be found.
+// uniqueIndex returns a table and its unique index on columns, or nil if there is none.
 func (e *executor) uniqueIndex(table string, columns []string) (*schema.Table, schema.Index) {
 	s, err := e.Schema()
 	if err != nil {
@@ -45,7 +45,7 @@ func (e *executor) uniqueIndex(table string, columns []string) (*schema.Table, s
 	return nil, schema.Index{}
 }
 
-// written returns the literals and parameters that a statement of one row gives some columns.
+// written returns the literal or parameter values that a single-row statement assigns to columns.
 func (s *statement) written(columns []string, args []storage.SQLValue) []string {
 	values := slices.Repeat([]string{"?"}, len(columns))
 	for i, name := range columns {
@@ -59,14 +59,15 @@ func (s *statement) written(columns []string, args []storage.SQLValue) []string 
 	return values
 }
 
-// firstDuplicate finds the first of some new keys that is in a table, or came before. It takes the
-// columns, the query of the keys, the table, and the last parameter.
+// firstDuplicate finds the first new key that is already in the table or repeats an earlier key.
+// Its arguments are the columns, the query of the keys, the table, and the number of the LIMIT
+// parameter.
 const firstDuplicate = `WITH pg_keys(%[1]s) AS (%[2]s)
 	SELECT %[1]s FROM (SELECT *, row_number() OVER (PARTITION BY %[1]s ORDER BY pg_place) AS pg_rank
 		FROM (SELECT *, row_number() OVER () AS pg_place FROM pg_keys WHERE (%[1]s) = (%[1]s)))
 	WHERE pg_rank > 1 OR (%[1]s) IN (SELECT %[1]s FROM %[3]s) ORDER BY pg_place LIMIT $%[4]d`
 
-// findDuplicate computes the keys of a statement that has failed once more; nil: none is at fault.
+// findDuplicate recomputes the keys of a failed statement and returns the first duplicate, or nil.
 func (e *executor) findDuplicate(
 	t *schema.Table, columns []string, s *statement, args []storage.SQLValue,
 ) (_ []any, err error) {

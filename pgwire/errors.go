@@ -12,8 +12,8 @@ import (
 	"trivet/storage/database"
 )
 
-// moved returns an error with another offset, if it has one.
-func moved(err error, to func(offset int) int) error {
+// mapOffset returns err with its offset mapped by to. An error without an offset is unchanged.
+func mapOffset(err error, to func(offset int) int) error {
 	e, ok := errors.AsType[*storage.SQLError](database.Translated(err))
 	if !ok || e.Offset == 0 {
 		return err
@@ -23,27 +23,27 @@ func moved(err error, to func(offset int) int) error {
 	return &there
 }
 
-// traced has an error of SQLite's point into the client's text. Of a statement that neither could
-// read, whoever came further knows better what is wrong.
+// traced maps the offset of SQLite's error back to the client's text. If both parsers rejected the
+// statement, it returns the error of the one that got further.
 func (t *translation) traced(err error) error {
 	e, ok := errors.AsType[*storage.SQLError](err)
 	switch {
 	case ok && t.unread != nil && e.State == "42601" && e.Offset > 0 && e.Offset < t.unread.Offset:
 		return t.unread
 	case ok && t.Origin != nil:
-		return moved(err, func(offset int) int { return t.Origin(offset-1) + 1 })
+		return mapOffset(err, func(offset int) int { return t.Origin(offset-1) + 1 })
 	}
 	return err
 }
 
-// placed has an error count characters, not bytes.
-func placed(err error, text string) error {
-	return moved(err, func(offset int) int {
+// toCharOffset converts an error's offset from bytes to characters.
+func toCharOffset(err error, text string) error {
+	return mapOffset(err, func(offset int) int {
 		return utf8.RuneCountInString(text[:min(offset-1, len(text))]) + 1
 	})
 }
 
-// violated is an error with what stood against a change, as programs look for it.
+// violated is a constraint error with the fields that clients inspect.
 type violated struct {
 	error
 	table, column, constraint, detail string
@@ -51,7 +51,7 @@ type violated struct {
 
 func (v *violated) Unwrap() error { return v.error }
 
-// violation adds that to the error of a constraint.
+// violation adds the table, column or constraint name to a constraint error.
 func (e *executor) violation(err error, s *statement, args []storage.SQLValue) error {
 	failure, ok := errors.AsType[*storage.SQLError](err)
 	if !ok || !strings.HasPrefix(string(failure.State), "23") {
@@ -81,7 +81,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	}
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
 		Code: string(e.State), Message: e.Message, Hint: e.Hint, Position: int32(e.Offset)}
-	if e == errShape { // JDBC, asyncpg, postgres.js and Rails know it by this
+	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"
 	}
 	if v, ok := errors.AsType[*violated](err); ok {

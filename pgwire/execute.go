@@ -15,19 +15,19 @@ import (
 	"trivet/storage/database"
 )
 
-// sink takes a result: its columns once, and then its rows.
+// sink receives a result: first its columns, then its rows.
 type sink interface {
 	begin(columns []bind.Column) error
 	row(values []storage.SQLValue) error
 }
 
-// result is a [storage.SQLSink] that gives a sink the types of the columns. It waits for the first
-// row, because in SQLite only a value may tell.
+// result is a [storage.SQLSink] that passes typed columns to a sink. It waits for the first row,
+// because in SQLite only a value may reveal a column's type.
 type result struct {
 	s      *statement
 	to     sink
 	names  []storage.SQLColumn
-	narrow []int // the columns to call int4
+	narrow []int // the columns to report as int4
 	count  int64
 }
 
@@ -62,7 +62,7 @@ func (r *result) begin(first []storage.SQLValue) error {
 	return r.to.begin(narrowed(typed(shape, first), r.narrow, first))
 }
 
-// run runs a statement, and returns how it is said to be complete.
+// run runs a statement and returns its command tag.
 func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag string, err error) {
 	if err := e.checkAborted(s); err != nil {
 		return "", err
@@ -82,7 +82,7 @@ func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag stri
 	return tag, err
 }
 
-// retry attempts a statement until it meets the schema that it was translated for.
+// retry runs a statement, translating it again whenever the schema has changed in between.
 func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag string, err error) {
 	defer s.prune()
 	for range attempts {
@@ -94,12 +94,12 @@ func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag st
 			return tag, err
 		}
 		if database.StateOf(err) != database.StateStale {
-			return "", e.violation(placed(err, s.text), s, args)
+			return "", e.violation(toCharOffset(err, s.text), s, args)
 		}
 		e.schema = nil
 	}
 	return "", &storage.SQLError{State: database.StateConflict, Hint: "try again",
-		Message: "the database is changed by others all the time"}
+		Message: "other sessions keep changing the database's schema"}
 }
 
 var errStale = &storage.SQLError{State: database.StateStale}
@@ -148,11 +148,11 @@ func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *resul
 	return tag, s.traced(err)
 }
 
-// request is what the database is asked for a statement.
+// request builds the storage request for a translated statement.
 func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLStatement {
 	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true}
 	if s.tree != nil && s.tree.Locks {
-		in.Lock, in.Patience = true, e.n.patience(s.tree.NoWait)
+		in.Lock, in.Patience = true, e.n.timeLimit(s.tree.NoWait)
 	}
 	if s.schema != nil {
 		in.Schema = &s.schema.Version
@@ -160,7 +160,7 @@ func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLSta
 	return in
 }
 
-// fit returns parameters as the columns that they go into hold them now.
+// fit converts parameters to the current types of their target columns.
 func (s *statement) fit(
 	args []storage.SQLValue, zone *time.Location,
 ) (fitted []storage.SQLValue, err error) {
@@ -175,14 +175,14 @@ func (s *statement) fit(
 	return fitted, err
 }
 
-// exec has the database run a statement in SQLite's words.
+// exec runs a statement that is already in SQLite's dialect.
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
 	done, _, err := e.n.sql.Run(e.ctx, in, to)
 	e.keys.note(done.Kind, err)
 	if done.Warning != "" {
 		e.n.notice("01000", done.Warning)
 	}
-	// A version of the schema that was rolled back may be given to another.
+	// After a rollback, a different schema may reuse the same version number.
 	ends := done.Kind.Transaction != "" || done.Kind.Savepoint == "ROLLBACK"
 	if done.Kind.Needs == database.PrivilegeOwn || e.migrated && ends {
 		e.schema, e.migrated = nil, e.n.sql.Status() != database.TxIdle
@@ -195,7 +195,7 @@ func (e *executor) do(sql string, args ...storage.SQLValue) error {
 	return err
 }
 
-// end ends a transaction that the client has not begun, by how its work went.
+// end finishes an implicit transaction: it commits if err is nil, and otherwise rolls back.
 func (e *executor) end(err error) error {
 	switch {
 	case e.n.sql.Status() == database.TxIdle:
@@ -206,7 +206,7 @@ func (e *executor) end(err error) error {
 	return e.do("COMMIT")
 }
 
-// tag is how a statement is said to be complete.
+// tag returns the statement's command tag for CommandComplete.
 func (s *statement) tag(done storage.SQLOutcome) string {
 	verb := s.verb
 	if s.tree != nil {
@@ -236,11 +236,11 @@ type migration struct {
 	*executor
 	source string
 	args   []storage.SQLValue // of CREATE TABLE … AS
-	own    bool               // it has begun the transaction
+	own    bool               // the migration began the transaction itself
 }
 
 func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) error {
-	e.outdated() // a statement may end without a step that would find out
+	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
 	e.drawn = drawn{}
 	m := &migration{executor: e, source: tree.Source, args: args}
 	err := ddl.Run(m, tree, e.dialect())
@@ -248,7 +248,7 @@ func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) error {
 		return err
 	}
 	if err = e.end(err); database.StateOf(err) == database.StateConflict {
-		return errStale // the client has seen nothing of it
+		return errStale // safe to retry: the client has seen no result
 	}
 	return err
 }
@@ -275,7 +275,7 @@ func (m *migration) Exec(step ddl.Step) (int64, error) {
 	if step.Violation != nil && database.StateOf(err) == database.StateConstraint {
 		err = step.Violation
 	} else if step.SQL != m.source {
-		err = moved(err, func(int) int { return 0 })
+		err = mapOffset(err, func(int) int { return 0 })
 	}
 	return done.Rows, err
 }

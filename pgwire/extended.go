@@ -16,13 +16,13 @@ import (
 	"trivet/storage"
 )
 
-// portal is a statement with parameters (Bind), and what is left of its rows.
+// portal is a statement with bound parameters (Bind), and its remaining rows.
 type portal struct {
 	s       *statement
 	args    []storage.SQLValue
 	columns []bind.Column
 	formats []int16
-	rows    *held // behind what Execute was asked for
+	rows    *held // rows beyond Execute's limit
 	tag     string
 	started bool
 }
@@ -48,7 +48,7 @@ func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
 	return err
 }
 
-// prepare keeps a statement by a name.
+// prepare prepares a statement and stores it under name.
 func (n *session) prepare(ctx context.Context, name string, s *statement) (err error) {
 	switch _, rest, _ := syntax.Cut(s.text); {
 	case len(n.statements) >= MaxPrepared:
@@ -120,7 +120,7 @@ func (n *session) closePortals() {
 	}
 }
 
-// describe says what parameters and columns there are (Describe).
+// describe answers Describe with the parameters and columns of a statement or portal.
 func (n *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	if m.ObjectType == 'P' {
 		return n.describePortal(ctx, m.Name)
@@ -163,7 +163,7 @@ func (n *session) describePortal(ctx context.Context, name string) error {
 	return err
 }
 
-// execute runs a portal, or goes on with it (Execute).
+// execute runs or resumes a portal (Execute).
 func (n *session) execute(ctx context.Context, m *pgproto3.Execute) error {
 	p, err := n.portal(m.Portal)
 	if err != nil {
@@ -197,7 +197,7 @@ func (n *session) execute(ctx context.Context, m *pgproto3.Execute) error {
 
 func (p *portal) suspended() bool { return p.rows != nil && p.rows.rows > 0 }
 
-// resume sends more rows of a portal that was suspended; 0: all.
+// resume sends up to most further rows of a suspended portal, or all if most is 0.
 func (p *portal) resume(out *stream, most int64) error {
 	row := make([]storage.SQLValue, len(p.columns))
 	for p.suspended() && (most == 0 || out.count < most) {

@@ -10,14 +10,14 @@ import (
 	"trivet/storage/database"
 )
 
-// foreignKeys makes PRAGMA foreign_keys last for the session, as it does in SQLite. The database
-// knows it only for one transaction, so each is told again, and single statements get one.
+// foreignKeys makes PRAGMA foreign_keys last for the session, as in SQLite. The database keeps it
+// for only one transaction, so it is set again in each, and single statements are wrapped in one.
 type foreignKeys struct {
 	off     bool
-	rebuilt bool // they have been off, so DROP TABLE cascades nowhere
-	told    bool // the open transaction knows both
-	// orphans is a table whose rows refer to one that a single statement has dropped. The
-	// transaction of that statement stays open until the rebuild replaces the table.
+	rebuilt bool // they were off at some point, so DROP TABLE does not cascade
+	told    bool // off and rebuilt have been applied to the open transaction
+	// orphans names a table whose rows refer to a table that an autocommit statement dropped. That
+	// statement's transaction stays open until the rebuild replaces the table.
 	orphans string
 }
 

@@ -18,29 +18,29 @@ import (
 )
 
 const (
-	// MaxHeld bounds the rows that clients have not asked for yet (cursors, and portals that are read
-	// in pieces), of all sessions of a server together, in octets.
+	// MaxHeld limits the unfetched rows of all cursors and suspended portals of a server, in bytes.
 	MaxHeld = 4 << 30
-	// heldMemory is how much of the rows of one is kept in memory, in octets; what is more goes to a file.
+	// heldMemory is how many bytes of one cursor's or portal's rows stay in memory. The rest goes
+	// to a file.
 	heldMemory = 64 << 10
 )
 
-// held are rows that a client will ask for. The statement behind them is over: a slow client
-// holds neither a transaction nor memory.
+// held buffers rows until the client fetches them. Their statement has finished, so a slow client
+// holds neither a transaction nor much memory.
 type held struct {
 	dir     string
-	all     *atomic.Int64 // octets of all of the server
+	all     *atomic.Int64 // the server's total, in bytes
 	octets  int64
 	rows    int64
 	memory  []byte
-	file    *os.File // without a name; nil: all is in memory
+	file    *os.File // unlinked; nil if all rows are in memory
 	in      *bufio.Reader
 	scratch []byte
 }
 
 func (n *session) newHeld() *held { return &held{dir: n.server.cfg.SpoolDir, all: &n.server.held} }
 
-// put adds a row. The first of take ends that.
+// put appends a row. It must not be called after take.
 func (h *held) put(row []storage.SQLValue) error {
 	size := 0
 	for _, v := range row {
@@ -96,7 +96,7 @@ func (h *held) put(row []storage.SQLValue) error {
 	return nil
 }
 
-// take reads the next row into row; io.EOF: there is none.
+// take reads the next row into row. It returns io.EOF after the last.
 func (h *held) take(row []storage.SQLValue) error {
 	if h.rows == 0 {
 		return io.EOF
@@ -151,7 +151,7 @@ func (h *held) value() (storage.SQLValue, error) {
 	return nil, nil
 }
 
-// Close forgets the rows. It may be called again.
+// Close discards the rows. It may be called more than once.
 func (h *held) Close() {
 	if h == nil {
 		return

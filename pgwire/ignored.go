@@ -9,8 +9,8 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// Programs set many of PostgreSQL's parameters that mean nothing here, so SET accepts any. These
-// are the ones by which a client would expect other rows to be read or changed.
+// Clients set many PostgreSQL parameters that have no effect here, so SET accepts any. This file
+// handles those that a client would expect to change which rows are read or written.
 
 // settingWords are the parameters that SET takes without "=" or "TO".
 var settingWords = map[string]string{
@@ -24,7 +24,7 @@ var (
 	ownSchemas   = syntax.NewKeywords("pg_catalog $user default")
 )
 
-// checkIgnored refuses or warns of a setting that has no effect although it matters.
+// checkIgnored refuses, or warns about, a significant setting that has no effect here.
 func (n *session) checkIgnored(name, value string) error {
 	why := ""
 	switch name {

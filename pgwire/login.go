@@ -17,11 +17,11 @@ import (
 	"trivet/storage"
 )
 
-// serverVersion is what programs take us for, by which they choose their queries
-// of the catalogue.
+// serverVersion is the PostgreSQL version reported to clients, which choose their catalogue queries
+// by it.
 const serverVersion = "15.0"
 
-// login takes the client's first messages, up to the first ReadyForQuery.
+// login handles the client's first messages, up to the first ReadyForQuery.
 func (n *session) login() error {
 	startup, err := n.start()
 	if err != nil {
@@ -57,7 +57,7 @@ func (n *session) login() error {
 	return n.ready()
 }
 
-// start takes what comes before the StartupMessage: SSLRequest, CancelRequest.
+// start handles SSLRequest, GSSEncRequest and CancelRequest, and returns the StartupMessage.
 func (n *session) start() (*pgproto3.StartupMessage, error) {
 	n.back = pgproto3.NewBackend(n.conn, n.conn)
 	n.back.SetMaxBodyLen(maxLoginMessage)
@@ -94,8 +94,8 @@ func (n *session) startTLS() error {
 	if _, err := n.conn.Write([]byte{'S'}); err != nil {
 		return err
 	}
-	// What came in clear behind the request must not be taken for what comes inside TLS
-	// (CVE-2021-23214): the backend has read the request and nothing else, or the handshake fails.
+	// Plaintext sent after the request must not be treated as TLS data (CVE-2021-23214). Only the
+	// request has been read, so any extra bytes make the handshake fail.
 	secure := auth.ServerTLS(n.conn, n.server.cfg.TLS)
 	if err := secure.HandshakeContext(n.server.ctx); err != nil {
 		return fmt.Errorf("TLS: %w", err)
@@ -108,7 +108,7 @@ func (n *session) startTLS() error {
 	return nil
 }
 
-// channel is what package auth is told of the connection.
+// channel describes the connection for package auth.
 func (n *session) channel() auth.Channel {
 	c := auth.Channel{Remote: n.conn.RemoteAddr(), Service: auth.ServiceSQL, User: n.user}
 	if secure, ok := n.conn.(*tls.Conn); ok {
@@ -118,7 +118,7 @@ func (n *session) channel() auth.Channel {
 	return c
 }
 
-// authenticate has the client prove who it is, by SCRAM.
+// authenticate authenticates the client with SCRAM.
 func (n *session) authenticate() error {
 	if n.server.cfg.Trusted {
 		return nil
@@ -201,7 +201,7 @@ func (n *session) exchange(channel auth.Channel) error {
 	return nil
 }
 
-// sqlUser is who storage is asked for.
+// sqlUser returns the session's user as storage expects it.
 func (n *session) sqlUser() storage.SQLUser {
 	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted}
 }
@@ -249,7 +249,7 @@ func (n *session) open() error {
 	return nil
 }
 
-// reported are the settings that clients want to know of (ParameterStatus).
+// reported returns the settings that are sent to the client as ParameterStatus.
 func (n *session) reported() map[string]string {
 	admin := "off"
 	if n.identity.Admin || n.server.cfg.Trusted {

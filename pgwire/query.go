@@ -14,10 +14,10 @@ import (
 	"trivet/storage/database"
 )
 
-// triggerVerbs begin what may follow a semicolon within CREATE TRIGGER.
+// triggerVerbs are the keywords that may follow a semicolon inside CREATE TRIGGER.
 var triggerVerbs = syntax.NewKeywords("SELECT VALUES WITH INSERT REPLACE UPDATE DELETE END")
 
-// simple answers a Query: statements, one after the other.
+// simple answers a Query message by running its statements in order.
 func (n *session) simple(ctx context.Context, sql string) error {
 	first := n.pending == ""
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
@@ -46,8 +46,8 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	return n.in(ctx).end(err)
 }
 
-// oneTransaction reports whether statements sent together are one: none of them begins or ends
-// one, or cannot be part of one.
+// oneTransaction reports whether a batch can run as one transaction, that is, whether it has no
+// transaction control, VACUUM or COPY.
 func oneTransaction(sql string) bool {
 	for ; sql != ""; _, sql, _ = syntax.Cut(sql) {
 		if verb := syntax.Verb(sql); transactionVerbs.Has(verb) || verb == "VACUUM" ||
@@ -65,7 +65,7 @@ func (n *session) script(ctx context.Context, sql string) error {
 		n.settle()
 		tag, err := n.run(ctx, newStatement(first), nil, &stream{n: n})
 		if err != nil {
-			return moved(err, func(offset int) int {
+			return mapOffset(err, func(offset int) int {
 				return offset + utf8.RuneCountInString(sql[:at])
 			})
 		}
@@ -75,12 +75,12 @@ func (n *session) script(ctx context.Context, sql string) error {
 	return nil
 }
 
-// run answers a statement, and returns how it is said to be complete.
+// run runs a statement and returns its command tag.
 func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue, out *stream) (
 	tag string, err error) {
 	ctx, cancel := n.limited(ctx)
 	defer cancel()
-	n.asks(s.text)
+	n.recordQuery(s.text)
 	if s, err = n.expand(s); err != nil {
 		return "", err
 	}
@@ -95,14 +95,14 @@ func (n *session) complete(tag string) { n.send(&pgproto3.CommandComplete{Comman
 // stream is a sink that sends rows as they come.
 type stream struct {
 	n       *session
-	columns []bind.Column // as the client was told
+	columns []bind.Column // as described to the client
 	formats []int16
-	quiet   bool // the client asks for the description by itself (Describe)
+	quiet   bool // omit RowDescription; the client uses Describe
 	count   int64
 	message pgproto3.DataRow
 	scratch []byte
 	most    int64 // rows to send; 0: all
-	keep    *held // the others
+	keep    *held // receives the rows beyond most
 }
 
 func (s *stream) begin(columns []bind.Column) error {
@@ -157,7 +157,7 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 	return s.n.sized(len(b) + 8*len(row))
 }
 
-// largeRow is the size from which a row is neither copied to a buffer, nor its buffer kept.
+// largeRow is the size above which a row is written directly and its buffer is not reused.
 const largeRow = 1 << 20
 
 // encodedSize returns an upper bound of the bytes that a row is sent as.
@@ -168,7 +168,7 @@ func encodedSize(row []storage.SQLValue, columns []bind.Column) (size int) {
 	return size
 }
 
-// writeRow sends a DataRow at once, behind what is buffered.
+// writeRow flushes the buffer and writes a DataRow directly to the connection.
 func (n *session) writeRow(values [][]byte) error {
 	message, size := net.Buffers{nil}, 6
 	for _, v := range values {
@@ -186,7 +186,7 @@ func (n *session) writeRow(values [][]byte) error {
 	return err
 }
 
-// description is RowDescription, or NoData.
+// description returns the RowDescription for columns, or NoData if columns is nil.
 func description(columns []bind.Column, formats []int16) pgproto3.BackendMessage {
 	if columns == nil {
 		return &pgproto3.NoData{}

@@ -7,9 +7,10 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// READ ONLY guards a client against its own mistakes. What it may do at all is up to its grant.
+// READ ONLY protects a client from its own mistakes. Access control is up to its grant.
 
-// setAccess takes READ ONLY or READ WRITE among the modes of this transaction, or else of all.
+// setAccess applies READ ONLY or READ WRITE from modes to the current transaction if this is true,
+// and otherwise to the session's default.
 func (n *session) setAccess(modes []syntax.Token, this bool) error {
 	name := "default_transaction_read_only"
 	if this {
@@ -38,7 +39,7 @@ func (n *session) checkWritable() error {
 	return nil
 }
 
-// checkAccess refuses a statement that writes, where the client has said READ ONLY.
+// checkAccess refuses a write if the client has set READ ONLY.
 func (e *executor) checkAccess(s *statement) error {
 	refusal := e.n.checkWritable()
 	if refusal == nil || transactionVerbs.Has(s.verb) || s.verb == "SELECT" || s.System {

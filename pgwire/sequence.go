@@ -9,9 +9,9 @@ import (
 	"trivet/storage"
 )
 
-// drawn is the last number that a session got of a sequence.
+// drawn is the last sequence value that a session obtained.
 type drawn struct {
-	of       string // the table that counts, or else the sequence; empty: there is no such number
+	of       string // the table with the serial column, or else the sequence; empty: none
 	value    int64
 	inserted bool // the value is last_insert_rowid(), which a replay may change until it is read
 }
@@ -52,7 +52,8 @@ func (e *executor) SetSequence(q schema.Sequence, last int64) error {
 	return err
 }
 
-// The statements that set the count of the sequence or table ?1 to ?2, or without that add one.
+// These statements set the counter of the sequence or table ?1 to ?2, or increment it if ?2 is
+// NULL.
 const (
 	countInNote = "UPDATE " + schema.NotesTable + " SET value = coalesce(?2, value + 1) " +
 		"WHERE (kind, name, part) = ('" + schema.SequenceNote + "', ?1, '') RETURNING value + 0"
@@ -61,7 +62,8 @@ const (
 		RETURNING seq`
 )
 
-// count moves a sequence. Transactions that draw take turns, or all but one would fail at COMMIT.
+// count sets a sequence, or increments it if to is nil. Increments take the write lock, because
+// otherwise all but one concurrent transaction would fail at COMMIT.
 func (e *executor) count(q schema.Sequence, to storage.SQLValue) (int64, error) {
 	if err := e.n.checkWritable(); err != nil {
 		return 0, err
@@ -89,8 +91,8 @@ func (e *executor) number(in storage.SQLStatement) (int64, error) {
 	return n, err
 }
 
-// createCounters has SQLite make its table of counters, which it does only for a serial key. A dump
-// sets them before any column is a key.
+// createCounters makes SQLite create sqlite_sequence, which it does only for an AUTOINCREMENT key.
+// A dump sets sequences before any column is such a key.
 func (e *executor) createCounters() error {
 	s, err := e.Schema()
 	if err != nil {

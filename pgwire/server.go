@@ -18,57 +18,57 @@ import (
 
 // Limits of the server.
 const (
-	// MaxConnections is how many connections there may be at once, unless said otherwise.
+	// MaxConnections is the default limit of concurrent connections.
 	MaxConnections = 500
-	// MaxPerUser is how many one account may have at once, unless said otherwise.
+	// MaxPerUser is the default limit of concurrent connections per account.
 	MaxPerUser = 100
-	// MaxMessage is the longest message of a client that has logged in, in octets.
+	// MaxMessage limits a message from a logged-in client, in bytes.
 	MaxMessage = 64 << 20
-	// maxLoginMessage is the longest before that.
+	// maxLoginMessage limits a message before login, in bytes.
 	maxLoginMessage = 16 << 10
 	// MaxPrepared is how many statements and portals a connection may hold.
 	MaxPrepared = 1000
 	// loginTime is how long a client may take to log in.
 	loginTime = 30 * time.Second
-	// writeTime is how long a client may take to accept what fits into a buffer.
+	// writeTime is the timeout for writing one buffer to a client.
 	writeTime = 30 * time.Second
-	// farewellTime is how long a session that is cut off may take to say why.
+	// farewellTime is how long a terminated session has to send its final error.
 	farewellTime = time.Second
-	// maxPending bounds a CREATE TRIGGER that comes in pieces, in octets.
+	// maxPending limits a CREATE TRIGGER that arrives in pieces, in bytes.
 	maxPending = 256 << 10
-	// flushAt is how much is buffered before it is sent, in octets.
+	// flushAt is the number of buffered bytes that triggers a flush.
 	flushAt = 32 << 10
 )
 
-// Databases is what the server needs of storage; [storage.Store] is one.
+// Databases is the part of storage that the server uses. [storage.Store] implements it.
 type Databases interface {
 	OpenSQL(ctx context.Context, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error)
 	Databases(ctx context.Context, dropped bool) ([]storage.Database, error)
 	Accounts(ctx context.Context) ([]storage.Account, error)
 }
 
-// Config is what a [Server] is made of.
+// Config configures a [Server].
 type Config struct {
 	Databases Databases
 	Auth      *auth.Authenticator
-	TLS       *tls.Config  // nil: no TLS, and only clients of this machine
+	TLS       *tls.Config  // nil: no TLS, so only loopback clients can log in
 	Logger    *slog.Logger // nil: nothing is logged
 	Version   string       // of this release
-	// Trusted lets everybody in as operator: the listener is a socket that only
-	// the operator can open.
+	// Trusted admits every client as the operator, without a login. Use it only for a socket that
+	// no one else can open.
 	Trusted        bool
 	MaxConnections int    // 0: [MaxConnections]; negative: any number
 	MaxPerUser     int    // 0: [MaxPerUser]; negative: any number
 	SpoolDir       string // for rows that clients fetch in pieces; empty: the system's
 }
 
-// Server answers connections.
+// Server serves PostgreSQL protocol connections.
 type Server struct {
 	cfg     Config
 	started time.Time
 	ctx     context.Context
 	stop    context.CancelFunc
-	held    atomic.Int64 // octets of rows that wait for their clients
+	held    atomic.Int64 // bytes of unfetched rows
 
 	mu       sync.Mutex
 	sessions map[uint32]*session
@@ -78,7 +78,7 @@ type Server struct {
 	wait     sync.WaitGroup
 }
 
-// New returns a server that serves nothing yet.
+// New returns a server that is not yet serving.
 func New(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -89,7 +89,7 @@ func New(cfg Config) *Server {
 	if cfg.MaxPerUser == 0 {
 		cfg.MaxPerUser = MaxPerUser
 	}
-	if cfg.TLS != nil { // libpq ties SCRAM to the certificate, which a resumed session does not show
+	if cfg.TLS != nil { // libpq binds SCRAM to the certificate, which a resumed TLS session does not present
 		cfg.TLS = auth.RecordCertificate(cfg.TLS)
 		cfg.TLS.SessionTicketsDisabled = true
 	}
@@ -99,7 +99,7 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// errClosed is what Serve returns after Shutdown.
+// errClosed is returned by Serve after Shutdown.
 var errClosed = errors.New("the server is shut down")
 
 // Serve answers the connections of l until Shutdown.
@@ -152,7 +152,7 @@ func (s *Server) gone(n *session) {
 	}
 }
 
-// admit counts the sessions of a user.
+// admit counts a session against its user's limit, and reports whether it is within it.
 func (s *Server) admit(n *session) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,7 +164,7 @@ func (s *Server) admit(n *session) bool {
 	return true
 }
 
-// cancel ends the statement of the session that knows this secret (CancelRequest).
+// cancel interrupts the statement of the session with that process ID and secret (CancelRequest).
 func (s *Server) cancel(pid uint32, secret []byte) {
 	s.mu.Lock()
 	n := s.sessions[pid]

@@ -23,8 +23,8 @@ type session struct {
 	log     *slog.Logger
 	pid     uint32
 	secret  []byte // of CancelRequest
-	crowded bool   // there are more connections than there may be
-	counted bool   // among those of its user
+	crowded bool   // the connection limit was exceeded
+	counted bool   // counted against its user's limit
 
 	user     string // as the client wrote it
 	identity auth.Identity
@@ -32,8 +32,8 @@ type session struct {
 	database string
 	sql      storage.SQLSession
 	settings map[string]string // by SET and the StartupMessage, lower case
-	began    map[string]string // those of the StartupMessage
-	outside  map[string]string // what SET LOCAL has hidden until the transaction ends; nil: nothing
+	began    map[string]string // the settings from the StartupMessage
+	outside  map[string]string // the settings to restore after SET LOCAL, or nil
 	timeZone timeZone
 
 	constants  map[string]string // current_user and the like
@@ -43,20 +43,20 @@ type session struct {
 	cursors    map[string]*cursor
 	pending    string // the beginning of a CREATE TRIGGER
 	bound      bool   // BindComplete is owed
-	skipping   bool   // an error came in an extended query: until Sync
-	buffered   int    // octets not flushed yet
+	skipping   bool   // an extended query failed; ignore messages until Sync
+	buffered   int    // bytes not flushed yet
 
 	mu       sync.Mutex
-	ctx      context.Context // of what the client asks; nil before it asked anything
+	ctx      context.Context // for the client's requests; nil before the first
 	cancel   context.CancelFunc
 	idle     bool   // waits for the client
-	leaving  string // why the session is to end; empty: it is not
-	stopping bool   // the server is: the session ends once it is not midway
+	leaving  string // the reason why the session must end, or empty
+	stopping bool   // the server is stopping; end as soon as midway is false
 	midway   bool   // in a transaction, or before the Sync of an extended query
 	shown    activity
 }
 
-// errEnd: the client has gone, or was told to.
+// errEnd ends a session whose client has left or was disconnected.
 var errEnd = errors.New("the session is over")
 
 func (n *session) serve() {
@@ -71,13 +71,13 @@ func (n *session) serve() {
 	n.conn.SetDeadline(time.Now().Add(loginTime))
 	if err := n.login(); err != nil {
 		if !errors.Is(err, errEnd) && !errors.Is(err, io.EOF) {
-			n.log.Debug("not logged in", "error", err)
+			n.log.Debug("login failed", "error", err)
 		}
 		return
 	}
 	n.conn.SetDeadline(time.Time{})
 	defer n.executor.unlock(true, true)
-	defer func() { n.sql.Close() }() // SET may have exchanged it
+	defer func() { n.sql.Close() }() // SET may have replaced n.sql
 	defer n.dropCursors(true)
 	defer n.closePortals()
 	n.back.SetMaxBodyLen(MaxMessage)
@@ -155,7 +155,7 @@ func (n *session) answer(ctx context.Context, message pgproto3.FrontendMessage) 
 	return n.ready()
 }
 
-// extended notes an error in an extended query: what follows is left out until Sync.
+// extended reports an error in an extended query, and ignores further messages until Sync.
 func (n *session) extended(err error) error {
 	if err != nil {
 		n.bound = n.bound && !errors.Is(err, errShape)
@@ -166,7 +166,7 @@ func (n *session) extended(err error) error {
 	return nil
 }
 
-// waiting notes that the session waits for its client. It returns why it is to end instead, if it is.
+// waiting marks the session as idle. It returns the reason if the session must end instead.
 func (n *session) waiting() (leaving string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -175,8 +175,8 @@ func (n *session) waiting() (leaving string) {
 	return n.leaving
 }
 
-// working notes that the session no longer waits, and returns a context for what the client asks, which
-// CancelRequest ends. It serves until then: one for each message costs as much as reading it.
+// working marks the session as busy, and returns a context that CancelRequest cancels. The context
+// is reused until then, because creating one per message costs as much as reading the message.
 func (n *session) working() (ctx context.Context, leaving string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -187,7 +187,7 @@ func (n *session) working() (ctx context.Context, leaving string) {
 	return n.ctx, n.leaving
 }
 
-// askToEnd has a session end, at once if it waits for its client.
+// askToEnd makes the session end, immediately if it is idle.
 func (n *session) askToEnd(why string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -199,7 +199,7 @@ func (n *session) askToEnd(why string) {
 
 const whyStopping = "the server is stopping"
 
-// endAfterTransaction has a session end as soon as it waits for its client outside a transaction.
+// endAfterTransaction makes the session end as soon as it is idle outside a transaction.
 func (n *session) endAfterTransaction() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -207,7 +207,8 @@ func (n *session) endAfterTransaction() {
 	n.leaveIfStopping()
 }
 
-// leaveIfStopping is called with n.mu held. It reads midway only of a session that waits.
+// leaveIfStopping ends an idle session if the server is stopping. The caller holds n.mu. It reads
+// midway only while the session is idle.
 func (n *session) leaveIfStopping() {
 	if n.stopping && n.idle && !n.midway {
 		n.leaving = whyStopping
@@ -225,7 +226,7 @@ func (n *session) limited(ctx context.Context) (context.Context, context.CancelF
 	return ctx, func() {}
 }
 
-// interrupt ends what the client has asked, if anything.
+// interrupt cancels the running request, if any.
 func (n *session) interrupt() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -240,8 +241,8 @@ func (n *session) send(m pgproto3.BackendMessage) {
 	n.back.Send(m)
 }
 
-// confirmBind sends the BindComplete that is owed, if any. It waits for the next answer, because
-// only Execute finds out that a statement is outdated, and drivers expect that of Bind.
+// confirmBind sends a pending BindComplete. It is delayed until the next response, because only
+// Execute detects an outdated statement, and drivers expect that error from Bind.
 func (n *session) confirmBind() {
 	if n.bound {
 		n.bound = false
@@ -249,7 +250,7 @@ func (n *session) confirmBind() {
 	}
 }
 
-// sized counts what was buffered, and sends it when it is enough.
+// sized counts buffered bytes, and flushes once they reach flushAt.
 func (n *session) sized(octets int) error {
 	if n.buffered += octets; n.buffered < flushAt {
 		return nil
@@ -264,7 +265,7 @@ func (n *session) flush() error {
 	return n.back.Flush()
 }
 
-// settle ends what was the transaction's, once that has ended.
+// settle releases a finished transaction's cursors, advisory locks and local settings.
 func (n *session) settle() {
 	if n.sql.Status() != 'I' {
 		return
@@ -276,12 +277,12 @@ func (n *session) settle() {
 	}
 }
 
-// ready says that the client may go on (ReadyForQuery).
+// ready sends ReadyForQuery.
 func (n *session) ready() error {
 	n.settle()
 	n.reportZone()
 	status := byte(n.sql.Status())
-	n.answered(status)
+	n.recordIdle(status)
 	n.midway = status != 'I'
 	n.send(&pgproto3.ReadyForQuery{TxStatus: status})
 	return n.flush()
@@ -298,7 +299,7 @@ func (n *session) fatal(code, message string) {
 	n.flush() // the session is over either way
 }
 
-// notice tells the client something that is no error (NoticeResponse).
+// notice sends a warning to the client (NoticeResponse).
 func (n *session) notice(code, message string) {
 	n.send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: code, Message: message})
 }

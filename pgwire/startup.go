@@ -11,9 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// receiveStartup reads one of the messages that have no type, and not a byte more. A client that
-// asks for a later protocol than 3.2, or for options of one, is told what there is
-// (NegotiateProtocolVersion).
+// receiveStartup reads exactly one untyped startup message. If the client requests a protocol later
+// than 3.2, or protocol options, it sends NegotiateProtocolVersion.
 func (n *session) receiveStartup() (pgproto3.FrontendMessage, error) {
 	head := make([]byte, 8)
 	if _, err := io.ReadFull(n.conn, head); err != nil {

@@ -19,45 +19,45 @@ import (
 	"trivet/storage/database"
 )
 
-// Bounds of the translations that a session keeps.
+// Limits of a session's translation cache.
 const (
 	keptTranslations = 128
-	keptText         = 2 << 10  // bytes of one
+	keptText         = 2 << 10  // bytes of one statement
 	keptTree         = 16 << 10 // bytes of a statement whose tree is kept
 )
 
 // attempts bounds how often a statement is tried while others change the schema.
 const attempts = 20
 
-// statement is one of a client.
+// statement is a client's SQL statement.
 type statement struct {
 	text  string
 	verb  string
-	given []types.Type // of the parameters, as far as the client named them
+	given []types.Type // parameter types that the client specified
 	*translation
 	keys []storage.SQLValue // its literals, if the translation is that of a template
 
-	// What the client is told of one that it prepares.
+	// The description of a prepared statement, as sent to the client.
 	prepared bool
-	reads    bool // and changes nothing
+	reads    bool // it is read-only
 	params   []types.Type
-	shape    []bind.Column // as far as the schema says
+	shape    []bind.Column // column types from the schema alone
 	columns  []bind.Column
 	guessed  bool // Describe of a portal, with its parameters, may know the columns better
 }
 
 func newStatement(text string) *statement { return &statement{text: text, verb: syntax.Verb(text)} }
 
-// translation is what a text means on one version of the schema.
+// translation is a statement translated for one version of the schema.
 type translation struct {
 	bind.Plan
-	schema  *schema.Schema // nil: it means the same on all
+	schema  *schema.Schema // nil: independent of the schema
 	dialect pgsql.Dialect
 	zone    *time.Location
-	valid   bool // as a template: SQLite has taken it
+	valid   bool // SQLite has accepted it as a template
 	given   []types.Type
-	tree    *syntax.Tree // nil: it was not read, and goes to SQLite as it is
-	unread  *pgsql.Error // why
+	tree    *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
+	unread  *pgsql.Error // the syntax error if parsing failed
 }
 
 func (t *translation) definition() *syntax.Definition {
@@ -68,12 +68,12 @@ func (t *translation) definition() *syntax.Definition {
 	return d
 }
 
-// executor is the side of a session that translates statements and has them run.
+// executor is the part of a session that translates and runs statements.
 type executor struct {
 	n        *session
-	ctx      context.Context // of the statement, for what the binder and the catalogue call back
-	schema   *schema.Schema  // as it was read last; nil: it is to be read
-	migrated bool            // the open transaction has changed it
+	ctx      context.Context // the current statement's, for callbacks from the binder and the catalogue
+	schema   *schema.Schema  // cached; nil: not loaded
+	migrated bool            // the open transaction has changed the schema
 	known    map[string]*translation
 	catalog  *catalog.Session
 	locks    map[string]*advisoryLock
@@ -81,13 +81,13 @@ type executor struct {
 	keys     foreignKeys
 }
 
-// in returns the executor, at work for a statement.
+// in returns the session's executor, set up to use ctx.
 func (n *session) in(ctx context.Context) *executor {
 	n.executor.ctx = ctx
 	return &n.executor
 }
 
-// Schema returns the schema as it was read last.
+// Schema returns the cached schema, loading it if necessary.
 func (e *executor) Schema() (_ *schema.Schema, err error) {
 	if e.schema == nil {
 		e.schema, err = schema.Open(func(sql string, args ...any) ([][]any, error) {
@@ -97,7 +97,7 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 	return e.schema, err
 }
 
-// outdated looks whether the schema has changed since it was read.
+// outdated reloads the schema and reports whether it has changed.
 func (e *executor) outdated() bool {
 	old := e.schema
 	e.schema = nil
@@ -117,13 +117,13 @@ func (e *executor) current(t *translation) bool {
 		t.zone == e.Zone()
 }
 
-// translate returns what a statement means on the schema as it was read last.
+// translate translates a statement for the cached schema.
 func (e *executor) translate(s *statement) (*translation, error) {
 	if t := e.known[s.text]; e.current(t) && slices.Equal(t.given, s.given) {
 		return t, nil
 	}
 	short := len(s.text) <= keptText
-	if short { // it may be part of a long script, which is not to be kept with it
+	if short { // copy it, so that the cache does not retain a long script around it
 		s.text = strings.Clone(s.text)
 	}
 	t, err := e.read(s)
@@ -175,7 +175,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 var errSeveral = &storage.SQLError{State: "42601",
 	Message: "cannot insert multiple commands into a prepared statement"}
 
-// describe translates a statement on the schema as it is now, and has SQLite prepare it.
+// describe translates a statement for the current schema, and has SQLite prepare it.
 func (e *executor) describe(s *statement) (t *translation, d storage.SQLDescription, err error) {
 	for range attempts {
 		switch t, err = e.translate(s); {
@@ -202,7 +202,7 @@ func (e *executor) describe(s *statement) (t *translation, d storage.SQLDescript
 	return t, d, t.traced(err)
 }
 
-// prepare finds out the parameters and columns of a statement.
+// prepare determines the parameters and columns of a statement.
 func (e *executor) prepare(s *statement) error {
 	if err := e.checkAborted(s); err != nil {
 		return err
@@ -214,7 +214,7 @@ func (e *executor) prepare(s *statement) error {
 	}
 	t, d, err := e.describe(s)
 	if err != nil {
-		return placed(err, s.text)
+		return toCharOffset(err, s.text)
 	}
 	s.translation, s.prepared, s.shape = t, true, t.shapeOf(d.Columns)
 	s.params = make([]types.Type, max(len(s.given), len(t.Params), d.Parameters))
@@ -234,7 +234,7 @@ func (e *executor) prepare(s *statement) error {
 	return nil
 }
 
-// tokenSize is about the memory of a token with its node, its type and its translation.
+// tokenSize approximates the memory of one token with its node, type and translation, in bytes.
 const tokenSize = 160
 
 // treeSize returns the memory that translating a long statement takes, if that is still to be done.
@@ -265,7 +265,8 @@ func (s *statement) prune() {
 	}
 }
 
-// checkAborted has a transaction that has failed say so, before anything else can go wrong.
+// checkAborted returns the error of a failed transaction, so that it takes precedence over other
+// errors.
 func (e *executor) checkAborted(s *statement) error {
 	if e.n.sql.Status() != database.TxFailed || transactionVerbs.Has(s.verb) {
 		return nil
@@ -273,11 +274,11 @@ func (e *executor) checkAborted(s *statement) error {
 	return e.do("SELECT 1")
 }
 
-// errShape has drivers prepare a statement anew.
+// errShape tells drivers to prepare a statement again.
 var errShape = &storage.SQLError{State: "0A000", Message: "cached plan must not change result type",
 	Hint: "the schema has changed: prepare the statement again"}
 
-// renew has a statement translated for the schema as it was read last.
+// renew translates a statement again if it was translated for another schema, dialect or time zone.
 func (e *executor) renew(s *statement) (err error) {
 	if e.current(s.translation) {
 		return nil
@@ -299,7 +300,7 @@ func (e *executor) renew(s *statement) (err error) {
 		return errShape
 	}
 	for i, c := range t.shapeOf(d.Columns) {
-		if c.Width != nil { // what is learnt of it goes into the new schema
+		if c.Width != nil { // record later overflows in the new schema
 			s.columns[i].Width = c.Width
 		}
 	}
@@ -307,7 +308,7 @@ func (e *executor) renew(s *statement) (err error) {
 	return nil
 }
 
-// shapeOf returns the columns of a result by what the binder and SQLite know of them.
+// shapeOf returns a result's columns, with the types from the binder or else from SQLite.
 func (t *translation) shapeOf(columns []storage.SQLColumn) (shape []bind.Column) {
 	for i, c := range columns {
 		column := bind.Column{Name: c.Name}
@@ -322,7 +323,7 @@ func (t *translation) shapeOf(columns []storage.SQLColumn) (shape []bind.Column)
 	return shape
 }
 
-// typed gives columns without a type that of their value in the first row, if there is one.
+// typed gives each untyped column the type of its value in the first row, if there is one.
 func typed(shape []bind.Column, first builtin.Args) []bind.Column {
 	columns := slices.Clone(shape)
 	for i, c := range columns {

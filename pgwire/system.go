@@ -11,7 +11,7 @@ import (
 	"trivet/storage/database"
 )
 
-// This file tells the catalogue what only the server knows.
+// This file supplies the catalogue with the data that only the server has.
 
 func (e *executor) newCatalog() *catalog.Session {
 	return &catalog.Session{
@@ -34,7 +34,7 @@ func (e *executor) newCatalog() *catalog.Session {
 	}
 }
 
-// askCatalog runs a query of the catalogue; without row it only describes it.
+// askCatalog runs a query of the catalogue. If row is nil, it only reports the columns.
 func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 	columns func([]storage.SQLColumn) error, row func([]storage.SQLValue) error) error {
 	if e.n.settings["application_name"] == "pg_dump" {
@@ -57,7 +57,7 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 	}, row)
 }
 
-// lastRow is a [storage.SQLSink] that keeps one.
+// lastRow is a [storage.SQLSink] that keeps only the last row.
 type lastRow []storage.SQLValue
 
 func (*lastRow) Columns([]storage.SQLColumn) error { return nil }
@@ -95,7 +95,7 @@ func (e *executor) functions() map[string]builtin.Function {
 	return all
 }
 
-// databases are those that the session may know of.
+// databases returns the rows of pg_database that the session may see.
 func (e *executor) databases() (rows []catalog.Row, err error) {
 	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
 	granted := func(g storage.DatabaseGrant) bool { return e.n.sees(g.Address) }
@@ -112,7 +112,7 @@ func (e *executor) databases() (rows []catalog.Row, err error) {
 	return rows, err
 }
 
-// roles are the accounts that the session may know of: its own, and for administrators all.
+// roles returns the accounts that the session may see: its own, or all for an administrator.
 func (e *executor) roles() (rows []catalog.Row, err error) {
 	accounts := []storage.Account{{Address: e.n.identity.Address}}
 	if user := e.n.sqlUser(); user.Admin || user.Operator {

@@ -7,9 +7,9 @@ import (
 	"trivet/storage"
 )
 
-// byTemplate translates a query so that those which differ only in the keys that they look up share
-// one translation, and one statement of SQLite's. It returns the keys as parameters. nil: the query
-// is to be translated as it is written, which is also how it gets the position of an error.
+// byTemplate translates a query with its lookup keys replaced by parameters, so that similar
+// queries share one translation and one SQLite statement. It also returns the keys. It returns nil
+// if the query must be translated as written, which also gives errors their position.
 func (e *executor) byTemplate(s *statement) (*translation, []storage.SQLValue) {
 	if s.verb != "SELECT" || len(s.text) > keptText || e.dialect() == pgsql.SQLite {
 		return nil, nil
@@ -37,8 +37,8 @@ func (e *executor) byTemplate(s *statement) (*translation, []storage.SQLValue) {
 	return t, keys
 }
 
-// acceptKeys converts strings for their places, and reports whether they are sure to mean the same
-// there as parameters and as literals.
+// acceptKeys converts string keys to their parameters' types, and reports whether each is certain
+// to mean the same as a parameter as it did as a literal.
 func acceptKeys(keys []storage.SQLValue, params []types.Type) bool {
 	if len(keys) != len(params) {
 		return false

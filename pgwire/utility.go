@@ -27,7 +27,7 @@ func (s *statement) isCommand() bool {
 	return false
 }
 
-// runCommand answers a command, and returns how it is said to be complete.
+// runCommand runs a utility statement and returns its command tag.
 func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (tag string, err error) {
 	if len(s.text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
@@ -59,9 +59,9 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 		err = pgsql.Unsupported(s.verb,
 			"GET /api/v1/databases/NAME/changes tells what is committed")
 	case "LOCK":
-		patience := n.patience(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))
+		timeLimit := n.timeLimit(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))
 		_, err = n.in(ctx).exec(
-			storage.SQLStatement{SQL: "SELECT 1", Lock: true, Patience: patience},
+			storage.SQLStatement{SQL: "SELECT 1", Lock: true, Patience: timeLimit},
 			&storage.SQLRows{})
 		return "LOCK TABLE", err
 	}
@@ -70,7 +70,7 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 
 var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
 
-// discard takes DISCARD. Only ALL gives up settings, locks and cursors.
+// discard runs DISCARD. Only ALL resets settings and releases locks and cursors.
 func (n *session) discard(tokens []syntax.Token) (tag string, err error) {
 	switch {
 	case len(tokens) == 1 && discardable.Has(tokens[0].Text):
@@ -89,19 +89,19 @@ func (n *session) discard(tokens []syntax.Token) (tag string, err error) {
 	return "DISCARD ALL", nil
 }
 
-// moment is how long NOWAIT waits: the leader has to be asked, and may be writing a commit.
-const moment = 500 * time.Millisecond
+// nowaitTimeout is how long NOWAIT waits: the leader must be asked, and may be writing a commit.
+const nowaitTimeout = 500 * time.Millisecond
 
-// patience is how long a statement waits for a lock; 0: it has no limit of its own.
-func (n *session) patience(nowait bool) time.Duration {
+// timeLimit returns how long a statement waits for a lock, or 0 if the session sets no limit.
+func (n *session) timeLimit(nowait bool) time.Duration {
 	if nowait {
-		return moment
+		return nowaitTimeout
 	}
-	limit, _ := timeout(n.settings["lock_timeout"]) // what is no time is no limit
+	limit, _ := timeout(n.settings["lock_timeout"]) // an invalid value means no limit
 	return limit
 }
 
-// columns are those of a command's answer; nil: it has none.
+// columns returns the result columns of a utility statement, or nil.
 func (n *session) columns(s *statement) []bind.Column {
 	tokens := syntax.Tokens(s.text)
 	if s.verb == "SHOW" {
@@ -123,7 +123,7 @@ func (n *session) deallocate(tokens []syntax.Token) {
 	}
 }
 
-// reset takes RESET name; ALL or nothing: all that SET has changed.
+// reset runs RESET name. With ALL or no name, it resets every setting that SET changed.
 func (n *session) reset(tokens []syntax.Token) {
 	for name := range n.settings {
 		if len(tokens) == 0 || tokens[0].Is("ALL") || settingName(tokens) == name {
@@ -136,7 +136,7 @@ func (n *session) reset(tokens []syntax.Token) {
 	}
 }
 
-// defaults are the settings that programs ask for without having set them.
+// defaults holds the settings that clients read without having set them.
 var defaults = map[string]string{
 	"transaction_isolation": "serializable", "default_transaction_isolation": "serializable",
 	"transaction_read_only": "off", "default_transaction_read_only": "off", "search_path": "public",
@@ -166,7 +166,7 @@ func (n *session) setting(name string) (string, bool) {
 	return "", false
 }
 
-// settingName returns the one that some words mean, in lower case.
+// settingName returns the lower-case name of the setting that tokens spell.
 func settingName(tokens []syntax.Token) string {
 	var name strings.Builder
 	for _, t := range tokens {
@@ -175,7 +175,7 @@ func settingName(tokens []syntax.Token) string {
 	return strings.Replace(name.String(), "isolationlevel", "_isolation", 1)
 }
 
-// shown are the columns of SHOW.
+// shown returns the result columns of SHOW name.
 func shown(name string) []bind.Column {
 	if name == "all" {
 		name = "setting"
@@ -199,8 +199,8 @@ func (n *session) show(tokens []syntax.Token, out *stream) error {
 	return err
 }
 
-// set takes SET name = value. What means nothing here is taken as well:
-// programs set what PostgreSQL has.
+// set runs SET name = value. Settings without an effect here are accepted too, because clients set
+// PostgreSQL's parameters.
 func (n *session) set(tokens []syntax.Token) error {
 	local := len(tokens) > 0 && tokens[0].Is("LOCAL")
 	if local || len(tokens) > 0 && tokens[0].Is("SESSION") {
@@ -230,7 +230,7 @@ func (n *session) set(tokens []syntax.Token) error {
 	return n.configure(name.String(), value.String(), local)
 }
 
-// configure changes a setting; a local one until the transaction ends.
+// configure changes a setting. A local change lasts until the transaction ends.
 func (n *session) configure(name, value string, local bool) error {
 	key := strings.ToLower(name)
 	if key == "timezone" {
@@ -302,7 +302,7 @@ func timeout(text string) (time.Duration, error) {
 	unit, known := map[string]time.Duration{"": time.Millisecond, "ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour}[strings.ReplaceAll(text, " ", "")[len(number):]]
 	value, err := strconv.ParseInt(number, 10, 31)
 	if err != nil || !known || value < 0 {
-		return 0, &storage.SQLError{State: "22023", Message: fmt.Sprintf("invalid value for parameter \"statement_timeout\": %.40q", text), Hint: "it is a number of milliseconds, or as 5s"}
+		return 0, &storage.SQLError{State: "22023", Message: fmt.Sprintf("invalid value for parameter \"statement_timeout\": %.40q", text), Hint: "use a number of milliseconds, or a unit as in 5s"}
 	}
 	return time.Duration(value) * unit, nil
 }

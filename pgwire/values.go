@@ -26,13 +26,13 @@ const (
 // jsonbVersion is the byte before a jsonb in the binary format.
 const jsonbVersion = 1
 
-// epoch is where PostgreSQL's binary times begin, in microseconds since 1970.
+// epoch is the origin of PostgreSQL's binary times, in microseconds since 1970.
 const epoch = 946684800e6
 
 var wire = binary.BigEndian
 
-// encode writes a value that is not NULL. One that is not of its column's type is sent as it is in
-// the text format, and refused in the binary one.
+// encode appends a non-NULL value. A value that does not have its column's type is sent unchanged
+// in the text format, and refused in the binary format.
 func encode(into []byte, v storage.SQLValue, t types.Type, format int16) ([]byte, error) {
 	if n, ok := v.(int64); ok && (t.Rigor == types.Strict || format == formatBinary) {
 		if err := t.CheckRange(n); err != nil {
@@ -105,7 +105,7 @@ func appendNumeric(into []byte, text string) ([]byte, bool) {
 	return into, err == nil
 }
 
-// infinity is the binary form of that time; its complement is -infinity.
+// infinity returns the binary form of the type's infinity. Its complement is -infinity.
 func infinity(t types.Type) int64 { return math.MaxInt64 >> (64 - 8*t.Info().Size) }
 
 func binaryTime(v storage.SQLValue, t types.Type) (int64, bool) {
@@ -123,7 +123,7 @@ func binaryTime(v storage.SQLValue, t types.Type) (int64, bool) {
 	return at.UnixMicro() - epoch, ok
 }
 
-// appendField writes a value in the binary format behind its size, as arrays and COPY have it.
+// appendField appends a length-prefixed binary value, as used in arrays and COPY.
 func appendField(into []byte, v storage.SQLValue, t types.Type) (_ []byte, err error) {
 	at := len(into)
 	if into = wire.AppendUint32(into, math.MaxUint32); v == nil {
@@ -166,11 +166,11 @@ func decode(data []byte, t types.Type, format int16) (storage.SQLValue, error) {
 		return decodeBinary(data, t)
 	case t.Rigor == types.Strict, t.Is(types.Bool, types.Float8):
 		return t.Parse(text)
-	case t.IsNumber(): // SQLite's columns hold any
+	case t.IsNumber(): // SQLite's columns can hold any number
 		return types.Of(types.Numeric).Parse(text)
 	case t.Is(types.Bytea) && !strings.HasPrefix(text, `\x`):
 		return []byte(text), nil
-	case t.Is(types.Timestamptz): // whatever else the column holds
+	case t.Is(types.Timestamptz): // the column may hold other values too
 		t.Rigor = types.Lenient
 	}
 	return t.Accept(string(data))
@@ -263,10 +263,10 @@ func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 	return types.ArrayOf(list), nil
 }
 
-// codecs are pgx's, each for one goroutine at a time.
+// codecs pools pgx's type maps, which are not safe for concurrent use.
 var codecs = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
-// decodeByText has pgx read a numeric, or a type that is kept as its text, as inet is.
+// decodeByText uses pgx to decode a numeric, or a type such as inet that is stored as text.
 func decodeByText(data []byte, t types.Type) (storage.SQLValue, error) {
 	m, oid := codecs.Get().(*pgtype.Map), uint32(t.OID)
 	defer codecs.Put(m)

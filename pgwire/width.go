@@ -11,10 +11,11 @@ import (
 	"trivet/storage"
 )
 
-// An INT of a table of SQLite's is written and computed with as an int8. A result calls it int4,
-// which is a number to JavaScript, until it is known to hold more.
+// An INT column of a SQLite-style table is stored and computed as int8. Results report it as int4,
+// which JavaScript drivers return as a number, until it is known to hold a larger value.
 
-// narrowColumns returns the positions of those that may be called int4. It may read the database.
+// narrowColumns returns the positions of the columns that may be reported as int4. It may read the
+// database.
 func narrowColumns(columns []bind.Column, afresh bool) (narrow []int) {
 	for i, c := range columns {
 		if c.Width != nil && c.Type.Is(types.Int8) && !c.Width.Wide(afresh) {
@@ -24,7 +25,7 @@ func narrowColumns(columns []bind.Column, afresh bool) (narrow []int) {
 	return narrow
 }
 
-// narrowed returns columns of which some are int4, unless the first row is against it.
+// narrowed changes the columns listed in narrow to int4, unless the first row's value is too large.
 func narrowed(columns []bind.Column, narrow []int, first builtin.Args) []bind.Column {
 	for i, c := range columns {
 		if c.Width != nil && slices.Contains(narrow, i) && !exceeds(first.At(i), 32) {
@@ -34,25 +35,26 @@ func narrowed(columns []bind.Column, narrow []int, first builtin.Args) []bind.Co
 	return columns
 }
 
-// narrow settles the columns of a statement that is prepared. One with a name is kept for long, and
-// is often read in binary: it gets a fresh look, and if it writes it must not fail afterwards.
+// narrow decides which columns of a prepared statement are int4. A named statement is long-lived
+// and often read in binary, so its columns are checked afresh. If it writes, none is narrowed,
+// because it must not fail after the write.
 func (s *statement) narrow(named bool) {
 	if !named || s.reads {
 		s.columns = narrowed(s.columns, narrowColumns(s.columns, named), nil)
 	}
 }
 
-// exceeds reports whether a value is an integer of more bits.
+// exceeds reports whether v is an integer that does not fit in the given number of bits.
 func exceeds(v storage.SQLValue, bits int) bool {
 	n, _ := v.(int64)
 	return n < -1<<(bits-1) || n >= 1<<(bits-1)
 }
 
-// floatBits are those of the integers that JavaScript's numbers hold exactly.
+// floatBits is the width of the signed integers that JavaScript numbers hold exactly.
 const floatBits = 54
 
-// checkWidth deals with a value that is too large for the int4 that its column was called. The
-// text format has room for it.
+// checkWidth handles a value that is too large for a column reported as int4. The text format can
+// carry it; the binary format fails.
 func (n *session) checkWidth(c bind.Column, v storage.SQLValue, format int16) error {
 	if c.Width == nil || !exceeds(v, 32) {
 		return nil

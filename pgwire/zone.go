@@ -13,18 +13,18 @@ import (
 	"trivet/pgsql/types"
 )
 
-// timeZone is what the setting TimeZone was last found to mean.
+// timeZone caches the location of the setting TimeZone.
 type timeZone struct {
 	name     string
 	location *time.Location
-	reported string // the name that the client knows
+	reported string // the name last sent to the client
 }
 
 var universalZones = syntax.NewKeywords("UTC GMT Etc/UTC Etc/GMT <+00>-00")
 
 func (n *session) zoneName() string { return cmp.Or(n.settings["timezone"], "UTC") }
 
-// zone returns the session's; nil: UTC.
+// zone returns the session's time zone, or nil for UTC.
 func (n *session) zone() *time.Location {
 	z := &n.timeZone
 	if name := n.zoneName(); name != z.name {
@@ -46,8 +46,8 @@ func (n *session) reportZone() {
 	}
 }
 
-// zoneSetting returns the name of the zone that a value of the setting means. Hours and intervals
-// count to the east.
+// zoneSetting returns the zone name for a value of the setting TimeZone. Positive hours and
+// intervals are east of UTC.
 func (n *session) zoneSetting(value string) (string, error) {
 	lower := strings.ToLower(value)
 	hours, err := strconv.ParseFloat(strings.ReplaceAll(value, " ", ""), 64)
@@ -69,8 +69,8 @@ func (n *session) zoneSetting(value string) (string, error) {
 	return value, err
 }
 
-// openZone takes the zone of the StartupMessage. Drivers send their machine's unasked, so one that
-// is not known is no reason to refuse them: they are told that the session is in UTC.
+// openZone applies the time zone from the StartupMessage. Drivers send their machine's zone
+// automatically, so an unknown zone is not an error: the session uses and reports UTC.
 func (n *session) openZone() {
 	name, err := n.zoneSetting(n.settings["timezone"])
 	if err != nil {

@@ -20,44 +20,44 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Bounds of one query.
+// Limits of one query.
 const (
-	maxRows    = 200_000 // that are filled in
+	maxRows    = 200_000 // rows generated
 	maxValue   = 32 << 20
-	maxMissing = 20   // functions
-	maxPattern = 1000 // of LIKE and GLOB, which nothing interrupts
+	maxMissing = 20   // unknown functions
+	maxPattern = 1000 // bytes of a LIKE or GLOB pattern, whose matching cannot be interrupted
 )
 
-// Numbers that are the same in every PostgreSQL.
+// OIDs that are the same in every PostgreSQL installation.
 const (
 	systemOID = 11
 	publicOID = 2200
-	// OwnerOID is that of the role [Owner], to which all objects belong.
+	// OwnerOID is the OID of the role [Owner], which owns all objects.
 	OwnerOID = 10
 	Owner    = "trivet"
 )
 
-// Row is one of a relation, by the names of its columns. Other keys are left out.
+// Row is a row of a relation, keyed by column name. Unknown keys are ignored.
 type Row map[string]any
 
-// Session is who asks.
+// Session provides the context in which one client queries the catalogue.
 type Session struct {
 	Database string
-	AllViews bool          // its tables are views to the client
+	AllViews bool          // report all tables as views
 	MaxTime  time.Duration // of a query
-	// Schema returns that of the database, as it is now.
+	// Schema returns the database's current schema.
 	Schema func() (*schema.Schema, error)
-	// Rows are those that only the server knows, by their relation.
+	// Rows supplies the relations that only the server knows, keyed by name.
 	Rows map[string]func() ([]Row, error)
-	// Functions are those that only the server can answer.
+	// Functions holds the functions that only the server can evaluate.
 	Functions map[string]builtin.Function
 	Sequences Sequences
-	// NewMemory returns what counts the memory of a query; nil: it has no limit.
+	// NewMemory returns the memory meter for a query. If it is nil, memory is unlimited.
 	NewMemory func() Memory
 
 	signatures map[string]builtin.Function
 	deadline   time.Time   // of the query that runs
-	timer      *time.Timer // that ends it then
+	timer      *time.Timer // cancels the query at the deadline
 }
 
 // Memory counts what one query allocates, in Go and in SQLite.
@@ -78,39 +78,40 @@ func (unlimited) Watch(*sqlite.Conn) {}
 func (unlimited) Refused() error     { return nil }
 func (unlimited) Release()           {}
 
-// Extend gives the query that runs more time, for a function that is about to wait so long.
+// Extend extends the running query's deadline, for a function that is about to wait that long.
 func (s *Session) Extend(by time.Duration) {
 	s.deadline = s.deadline.Add(by)
 	s.timer.Reset(time.Until(s.deadline))
 }
 
-// OID returns the number of an object, the same at all times and on all nodes.
+// OID derives an object's OID from its kind and name, so it is stable and equal on all nodes.
 func OID(kind, name string) int64 {
 	h := fnv.New32a()
 	h.Write([]byte(kind + " " + strings.ToLower(name)))
 	return int64(h.Sum32()>>1 | 1<<20)
 }
 
-// catalog is one that was made for a query. Its methods end by [pgsql.Abort].
+// catalog is the in-memory catalogue built for one query. Its methods fail through [pgsql.Abort].
 type catalog struct {
 	*Session
 	conn    *sqlite.Conn
 	wanted  map[string]*relation
-	server  map[string][]Row // of Session.Rows, for functions
+	server  map[string][]Row // cache of Session.Rows, for functions
 	filled  int
 	failure error // of a function
 	memory  Memory
 
-	// What functions say of the database's objects, once the schema was read.
+	// Data about the database's objects, for functions. readSchema fills it in.
 	schema      *schema.Schema
 	sequences   []schema.Sequence
 	oids        map[string]int64
 	names       map[int64]string
-	definitions map[[2]int64]string // of an object, and of an index's keys from 1
-	comments    map[[2]int64]string // of an object, and of its columns from 1
+	definitions map[[2]int64]string // by OID and index key number; 0 is the object itself
+	comments    map[[2]int64]string // by OID and column number; 0 is the object itself
 }
 
-// Query runs a plan. It tells the names of the columns, and then the rows unless row is nil.
+// Query runs a plan. It passes the column names to columns, and then each row to row unless that is
+// nil.
 func (s *Session) Query(ctx context.Context, plan *bind.Plan, args []any,
 	columns func([]string) error, row func([]any) error) (err error) {
 	defer pgsql.Recover(&err)
@@ -164,7 +165,7 @@ func (c *catalog) create(ctx context.Context, names []string) {
 
 var missingFunction = regexp.MustCompile(`no such function: (\w+)`)
 
-// prepare prepares a query. A function that is not here fails only when it is called: most stand
+// prepare prepares a query. An unknown function fails only when it is called, because most appear
 // in queries of relations that are empty.
 func (c *catalog) prepare(sql string) *sqlite.Stmt {
 	for missing := 0; ; missing++ {
@@ -242,8 +243,8 @@ func columnValue(st *sqlite.Stmt, i int) any {
 	return st.ColumnText(i)
 }
 
-// add gives a relation a row, if the query names it. What qualifies a name in information_schema,
-// as table_schema does table_name, need not be said.
+// add inserts a row into a relation, if the query uses that relation. Qualifying columns of
+// information_schema, such as table_schema for table_name, are filled in automatically.
 func (c *catalog) add(name string, row Row) {
 	r := c.wanted[name]
 	if r == nil {
@@ -296,7 +297,7 @@ func (c *catalog) fill() {
 	}
 }
 
-// addType adds one with its array.
+// addType adds a type and its array type.
 func (c *catalog) addType(t types.Info, kind string, namespace int64) {
 	row := Row{"oid": int64(t.OID), "typname": t.Name, "typlen": t.Size, "typcategory": t.Category,
 		"typarray": int64(t.Array), "typtype": kind, "typnamespace": namespace,

@@ -23,7 +23,7 @@ func places(t *schema.Table, columns []string) string {
 	return types.ArrayOf(numbers)
 }
 
-// addConstraints adds those of a table, and its indexes.
+// addConstraints adds a table's constraints and indexes.
 func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Table) {
 	for _, x := range t.Indexes() {
 		if oid := c.addIndex(t, x); x.Constraint != "" {
@@ -102,7 +102,7 @@ func (c *catalog) addConstraint(t *schema.Table, k syntax.Constraint, body strin
 	}
 }
 
-// actions are how pg_constraint writes ON DELETE and ON UPDATE.
+// actions maps ON DELETE and ON UPDATE actions to their codes in pg_constraint.
 var actions = map[string]string{
 	"": "a", "CASCADE": "c", "SET NULL": "n", "SET DEFAULT": "d", "RESTRICT": "r",
 }

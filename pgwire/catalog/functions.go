@@ -14,7 +14,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-// invariants are the functions that have one answer here, whatever they are asked.
+// invariants lists the functions that always return the same value here.
 var invariants = []struct {
 	result string
 	value  any
@@ -93,7 +93,7 @@ func (c *catalog) functions() map[string]builtin.Function {
 	})
 	define("pg_size_pretty", "int8 -> text", prettySize)
 	define("current_schemas", "bool -> name[]", func(a builtin.Args) any {
-		if a.Int(0) != 0 { // with those that are searched without being named
+		if a.Int(0) != 0 { // include the implicitly searched schemas
 			return `["pg_catalog","public"]`
 		}
 		return `["public"]`
@@ -101,7 +101,7 @@ func (c *catalog) functions() map[string]builtin.Function {
 	return all
 }
 
-// prettySize takes the first unit of which there are fewer than 10,240.
+// prettySize implements pg_size_pretty. It uses the first unit in which the size is below 10,240.
 func prettySize(a builtin.Args) any {
 	size, units := types.Float(a[0]), []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
 	for len(units) > 1 && math.Abs(math.Round(size)) >= 10<<10 {
@@ -110,7 +110,7 @@ func prettySize(a builtin.Args) any {
 	return fmt.Sprintf("%.0f %s", math.Round(size), units[0])
 }
 
-// lookup returns what a map has, or NULL.
+// lookup returns the map's value for key, or nil for NULL.
 func lookup[K comparable, V any](m map[K]V, key K) any {
 	if v, ok := m[key]; ok {
 		return v
@@ -142,7 +142,7 @@ func (c *catalog) kind(name string) any {
 	return lookup(c.oids, "type "+unqualified(name))
 }
 
-// columnTypeOf is [columnType] for a name that may be none.
+// columnTypeOf is like [columnType], but returns the zero type for an unknown name.
 func columnTypeOf(name string) types.Type {
 	if types.Named(strings.TrimPrefix(name, "_")).Known() {
 		return columnType(name)
@@ -150,7 +150,7 @@ func columnTypeOf(name string) types.Type {
 	return types.Type{}
 }
 
-// find returns a row of the server's by its name or its number, or nil.
+// find returns a server-supplied row by its name or OID, or nil.
 func (c *catalog) find(relation, column, key string) Row {
 	if c.server[relation] == nil {
 		c.server[relation] = pgsql.Must(c.Rows[relation]())
@@ -163,7 +163,7 @@ func (c *catalog) find(relation, column, key string) Row {
 	return nil
 }
 
-// role is the name of an account, as far as the client may know it.
+// role returns the name of an account, if the client may see it.
 func (c *catalog) role(a builtin.Args) any {
 	if row := c.find("pg_roles", "rolname", a.Text(0)); row != nil {
 		return row["rolname"]
@@ -171,7 +171,7 @@ func (c *catalog) role(a builtin.Args) any {
 	return "unknown (OID=" + a.Text(0) + ")"
 }
 
-// reference is a cast to regclass or its like.
+// reference implements casts to regclass, regtype, regrole and regnamespace.
 func (c *catalog) reference(a builtin.Args) (oid any) {
 	name, state := a.Text(0), "42704"
 	if number, err := strconv.ParseInt(name, 10, 64); err == nil {

@@ -14,7 +14,8 @@ import (
 //go:embed relations.txt
 var relationsText string
 
-// formerColumns are those of earlier versions, which programs still ask for. * leaves them out.
+// formerColumns lists columns of earlier PostgreSQL versions that clients still query. SELECT *
+// omits them.
 var formerColumns = map[string]string{
 	"pg_database": "daticulocale:text", "pg_collation": "colliculocale:text",
 	"pg_attrdef": "adsrc:text", "pg_class": "relhasoids:bool", "pg_attribute": "attcacheoff:int4",
@@ -52,7 +53,7 @@ var relations = sync.OnceValue(func() map[string]*relation {
 	return all
 })
 
-// columnType returns a type by its name in pg_type; one that is not here is a text.
+// columnType returns a type by its name in pg_type. An unknown name gives text.
 func columnType(name string) types.Type {
 	if element, ok := strings.CutPrefix(name, "_"); ok {
 		return columnType(element).Array()
@@ -72,10 +73,11 @@ func (s *Session) Relation(namespace, name string) *schema.Table {
 	return &r.Table
 }
 
-// firstView is the number from which relations are views. In tables, numbers are never NULL.
+// firstView is the lowest OID of a catalogue view. In catalogue tables, numeric columns are never
+// NULL.
 const firstView = 10_000
 
-// create writes the CREATE TABLE.
+// create returns the relation's CREATE TABLE statement.
 func (r *relation) create() string {
 	columns := make([]string, len(r.Columns))
 	for i, c := range r.Columns {

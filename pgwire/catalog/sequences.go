@@ -10,17 +10,18 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Sequences counts for a session.
+// Sequences reads and changes sequences on behalf of a session.
 type Sequences interface {
-	// SetSequence has one go on behind a number.
+	// SetSequence makes q continue after last.
 	SetSequence(q schema.Sequence, last int64) error
-	// NextValue draws a number.
+	// NextValue advances q and returns its new value.
 	NextValue(q schema.Sequence) (int64, error)
-	// LastValue returns the number drawn last, which must be of q unless that is nil.
+	// LastValue returns the session's most recent sequence value, which must come from q unless q
+	// is nil.
 	LastValue(q *schema.Sequence) (int64, error)
 }
 
-// addSequence adds one; t is the table that it counts for, or nil.
+// addSequence adds a sequence. t is the table that owns it, or nil.
 func (c *catalog) addSequence(q schema.Sequence, t *schema.Table) {
 	oid, kind, listed := c.addClass(q.Name, "S", Row{}), types.Of(types.Int8), true
 	if t != nil {
@@ -41,7 +42,7 @@ func (c *catalog) addSequence(q schema.Sequence, t *schema.Table) {
 	}
 }
 
-// sequenceName returns that of a column's; empty: it has none.
+// sequenceName returns the name of a column's sequence, or "".
 func (c *catalog) sequenceName(table, column string) string {
 	c.readSchema()
 	for _, q := range c.sequences {
@@ -59,7 +60,7 @@ func (c *catalog) serialSequence(a builtin.Args) any {
 	return nil
 }
 
-// sequence returns the one whose number is the first argument.
+// sequence returns the sequence whose OID is the first argument.
 func (c *catalog) sequence(a builtin.Args) *schema.Sequence {
 	c.readSchema()
 	for _, q := range c.sequences {

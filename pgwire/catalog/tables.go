@@ -54,7 +54,7 @@ func (c *catalog) readSchema() {
 	c.addNotes(tables)
 }
 
-// oid is [OID] for an object of the database; of two with one hash, the second takes the next.
+// oid returns the [OID] of a database object. After a hash collision, it uses the next free number.
 func (c *catalog) oid(kind, name string) int64 {
 	key := kind + " " + strings.ToLower(name)
 	if c.oids[key] == 0 {
@@ -91,8 +91,8 @@ func (c *catalog) addTable(t *schema.Table) {
 	checks := slices.DeleteFunc(slices.Clone(t.Constraints), func(k *schema.Constraint) bool {
 		return !isCheck(k)
 	})
-	// Programs take relhastriggers for "may have some", and look for foreign keys only then.
-	// They tell tables from indexes by reltype.
+	// Clients read relhastriggers as "may have triggers", and look for foreign keys only if it is
+	// set. They tell tables from indexes by reltype.
 	oid := c.addClass(t.Name, kind, Row{"relam": heapOID, "relnatts": len(t.Columns),
 		"reltype":     c.oid("row", t.Name),
 		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
@@ -134,7 +134,7 @@ func (c *catalog) addTriggers(t *schema.Table, table int64) (found bool) {
 	return found
 }
 
-// place returns the number of a column, from 1; 0: it is none.
+// place returns a column's number, from 1, or 0 if there is no such column.
 func place(t *schema.Table, column string) int64 {
 	return int64(slices.Index(t.Columns, t.Column(column)) + 1)
 }
@@ -177,7 +177,7 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 	c.add("columns", row)
 }
 
-// sizes returns what information_schema says of those of a type.
+// sizes returns the length and precision columns of information_schema for a type.
 func sizes(t types.Type) Row {
 	switch bits := 8 * t.Info().Size; {
 	case t.IsText() && t.Sized:
@@ -199,7 +199,8 @@ func sizes(t types.Type) Row {
 	return Row{}
 }
 
-// defaultOf writes a default as PostgreSQL does: migration tools compare it with what they want.
+// defaultOf formats a column's default as PostgreSQL does, because migration tools compare the
+// text.
 func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName string) string {
 	if t.Marked(column, schema.SerialMark) != nil {
 		name := syntax.Identifier(c.sequenceName(t.Name, column.Name))
