@@ -223,8 +223,8 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 		damaged[i] ^= 0x5a
 	}
 	stolen := ann.Path("stolen")
-	ann.refuses(400, "no SQLite database", "one", "x.sqlite", "hello, this is text")
-	ann.refuses(400, "no SQLite database", "one", "x.sqlite", "")
+	ann.refuses(400, "not a SQLite database", "one", "x.sqlite", "hello, this is text")
+	ann.refuses(400, "not a SQLite database", "one", "x.sqlite", "")
 	ann.refuses(400, "damaged", "one", "x.sqlite", string(damaged))
 	ann.refuses(400, "damaged", "one", "x.sqlite", good[:5000])
 	ann.refuses(400, "must end in", "one", "x.exe", good)
@@ -232,7 +232,7 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	ann.refuses(400, "not authorized", "one", "x.sql",
 		"CREATE TABLE x (a); ATTACH '"+stolen+"' AS s; CREATE TABLE s.t (a);")
 	ann.refuses(400, "line 2", "one", "x.sql", "CREATE TABLE x (a);\nVACUUM INTO '"+stolen+"'")
-	ann.refuses(400, "no SQL in UTF-8", "one", "x.sql", good)
+	ann.refuses(400, "not SQL in UTF-8", "one", "x.sql", good)
 	ann.refuses(400, "its end is missing", "one", "x.sql", "BEGIN; CREATE TABLE x (a);")
 	ann.refuses(400, "wrong number of fields", "one", "x.csv", "a,b\n1,2\n3\n")
 	ann.refuses(507, "over its quota", "small", "x.sqlite",

@@ -2,17 +2,18 @@ package pgsql
 
 import "fmt"
 
-// Dialect says whose meaning counts where SQLite and PostgreSQL read the same words differently.
+// Dialect selects the semantics to use where SQLite and PostgreSQL interpret the same SQL
+// differently.
 type Dialect string
 
 // The dialects, by their names in the setting trivet.dialect.
 const (
-	Mixed      Dialect = "mixed"      // SQLite's, unless a word or a type is PostgreSQL's
+	Mixed      Dialect = "mixed"      // SQLite's, unless a keyword or type is specific to PostgreSQL
 	PostgreSQL Dialect = "postgresql" // PostgreSQL's
 	SQLite     Dialect = "sqlite"     // nothing is translated
 )
 
-// Error is a refusal with an SQLSTATE.
+// Error is an error with an SQLSTATE.
 type Error struct {
 	State   string
 	Message string
@@ -27,15 +28,15 @@ func Errorf(state, format string, args ...any) *Error {
 	return &Error{State: state, Message: fmt.Sprintf(format, args...)}
 }
 
-// ErrCanceled ends a statement that is no longer wanted.
+// ErrCanceled is returned for a statement that was cancelled or timed out.
 var ErrCanceled = Errorf("57014", "the statement was cancelled, or ran into its time limit")
 
-// Unsupported refuses a feature by its name.
+// Unsupported returns the error for a named feature that is not supported.
 func Unsupported(feature, hint string) *Error {
 	return &Error{State: "0A000", Message: feature + " is not supported", Hint: hint}
 }
 
-// abort is what [Abort] panics with.
+// abort is the panic value of [Abort].
 type abort struct{ err error }
 
 // Abort unwinds a recursive descent to the [Recover] at its package's entry, unless err is nil.
@@ -51,7 +52,7 @@ func Must[T any](v T, err error) T {
 	return v
 }
 
-// Recover, deferred, stores the error of an [Abort].
+// Recover stores the error of an [Abort] in err. It must be deferred.
 func Recover(err *error) {
 	switch p := recover().(type) {
 	case nil:

@@ -164,9 +164,9 @@ func TestTransferIsRefused(t *testing.T) {
 	}
 	large := "CREATE TABLE big (a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM " +
 		"n WHERE i < 40) INSERT INTO big SELECT randomblob(200000) FROM n;"
-	f.refused("no SQLite database", "import", "one",
+	f.refused("not a SQLite database", "import", "one",
 		write("x.sqlite", []byte("hello, this is text")))
-	f.refused("no SQLite database", "import", "one", write("y.sqlite", nil))
+	f.refused("not a SQLite database", "import", "one", write("y.sqlite", nil))
 	f.refused("damaged", "import", "one", write("z.sqlite", damaged))
 	f.refused("damaged", "import", "one", write("short.sqlite", data[:5000]))
 	f.refused("--parts", "import", "one", f.File("large.sqlite", large))

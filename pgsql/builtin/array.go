@@ -71,7 +71,7 @@ var arrays = map[string]Function{
 	"zip":         {"any... => json", zip},
 }
 
-// dimension returns n if the array has the dimension that is asked for.
+// dimension returns n if the array has the requested dimension, and otherwise NULL.
 func dimension(a Args, n int) any {
 	if a.Int(1) != 1 || len(a.list(0)) == 0 {
 		return nil
@@ -80,13 +80,13 @@ func dimension(a Args, n int) any {
 }
 
 func equalTo(v any) func(any) bool {
-	if blob, ok := v.([]byte); ok { // or it is copied for each element
+	if blob, ok := v.([]byte); ok { // convert once instead of for each element
 		v = string(blob)
 	}
 	return func(other any) bool { return (v == nil) == (other == nil) && compare(v, other) == 0 }
 }
 
-// shared counts the elements of the second array that the first one has.
+// shared counts the elements of the second array that are also in the first.
 func shared(a Args) (count int) {
 	has := map[string]bool{}
 	for _, v := range a.list(0) {
@@ -116,7 +116,7 @@ func arrayToString(a Args) any {
 	return strings.Join(parts, a.Text(1))
 }
 
-// series returns the values from first to last, in the direction of a sign.
+// series returns the array of values from first to last, ascending or descending according to sign.
 func series(first, last any, sign int, next func(any) any) any {
 	if sign == 0 {
 		return invalid("step size cannot equal zero")
@@ -152,7 +152,7 @@ func timeSeries(a Args) any {
 	})
 }
 
-// zip returns the rows that arrays make side by side.
+// zip combines arrays into rows, by position.
 func zip(a Args) any {
 	lists, longest := make([]Args, len(a)), 0
 	for i := range a {

@@ -12,13 +12,13 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Prefix keeps the names of the functions apart from SQLite's.
+// Prefix precedes each function's name, to avoid clashes with SQLite's functions.
 const Prefix = "pg_"
 
-// Bounds of one call, which nothing interrupts.
+// Limits of one call, which cannot be interrupted.
 const (
 	maxResult = 32 << 20 // bytes
-	maxWork   = 1 << 28  // the product of two sizes, where the work grows with it
+	maxWork   = 1 << 28  // the product of two sizes, for quadratic work
 )
 
 // bound aborts unless a size is within its limit.
@@ -28,9 +28,9 @@ func bound(size, limit int) {
 	}
 }
 
-// Signature is the types of the parameters and of the result: "text int4? -> text". A parameter
-// with ? may be left out, and one with ... repeated. T is one type, the same wherever it stands.
-// With => in place of -> the function is called for NULL too; else it is NULL then.
+// Signature gives the types of a function's parameters and result: "text int4? -> text". A
+// parameter with ? is optional, and one with ... may repeat. T stands for the same type wherever it
+// appears. With ->, a NULL argument gives NULL; with =>, the function is called even then.
 type Signature string
 
 // Parts returns the parameters and the result.
@@ -39,17 +39,17 @@ func (s Signature) Parts() (params []string, result string) {
 	return words[:len(words)-2], words[len(words)-1]
 }
 
-// Takes reports whether there may be so many arguments.
+// Takes reports whether the function accepts count arguments.
 func (s Signature) Takes(count int) bool {
 	most := strings.Count(string(s), " ") - 1
 	repeats := strings.Contains(string(s), "...")
 	return count >= most-strings.Count(string(s), "?") && (count <= most || repeats)
 }
 
-// Args are the arguments of a call. One that was left out is NULL.
+// Args holds the arguments of a call. An omitted argument is NULL.
 type Args []any
 
-// At returns an argument.
+// At returns argument i, or nil if it was omitted.
 func (a Args) At(i int) any {
 	if i < len(a) {
 		return a[i]
@@ -60,7 +60,7 @@ func (a Args) At(i int) any {
 // Text returns an argument as a text.
 func (a Args) Text(i int) string { return types.String(a.At(i)) }
 
-// Int returns an argument as an integer of 32 bits, or the nearest that is one.
+// Int returns argument i as an integer, clamped to 32 bits.
 func (a Args) Int(i int) int { return int(max(min(types.Int(a.At(i)), 1<<31-1), -1<<31)) }
 
 func (a Args) list(i int) []any      { return pgsql.Must(types.Elements(a.At(i))) }
@@ -68,7 +68,8 @@ func (a Args) kind(i int) types.Type { return types.Named(a.Text(i)) }
 func (a Args) span(i int) types.Span { return pgsql.Must(types.ParseSpan(a.Text(i))) }
 func (a Args) float(i int) float64   { return types.Float(a.At(i)) }
 
-// Function is one of SQL. Its body returns a stored value, an int or a bool, or else aborts.
+// Function is an SQL function. Its body returns a stored value, an int or a bool, or fails through
+// [pgsql.Abort].
 type Function struct {
 	Signature Signature
 	Body      func(Args) any
@@ -77,7 +78,7 @@ type Function struct {
 // errNull aborts a function whose result is NULL.
 var errNull = errors.New("NULL")
 
-// Call returns the stored value that the function has for the arguments.
+// Call calls the function and returns its result as a stored value.
 func (f Function) Call(args []any) (result any, err error) {
 	defer func() { // a panic must not unwind through SQLite
 		if p := recover(); p != nil {
@@ -108,7 +109,7 @@ func (f Function) Call(args []any) (result any, err error) {
 	}
 }
 
-// All are the functions by their names, without the prefix.
+// All holds every function, keyed by its name without the prefix.
 var All = func() map[string]Function {
 	all := maps.Clone(numbers)
 	for _, group := range []map[string]Function{
@@ -119,8 +120,8 @@ var All = func() map[string]Function {
 	return all
 }()
 
-// Install gives a connection functions. SQLite keeps only the message of an error, so failed is
-// told the error itself. No call begins once ctx has ended.
+// Install registers functions on a connection. SQLite keeps only the message of an error, so failed
+// receives the error itself. No call begins after ctx has ended.
 func Install(
 	ctx context.Context, conn *sqlite.Conn, functions map[string]Function, pure bool,
 	failed func(error),
@@ -128,7 +129,7 @@ func Install(
 	return InstallMetered(ctx, conn, functions, pure, failed, unmetered{})
 }
 
-// InstallMetered is [Install] for functions whose memory is counted.
+// InstallMetered is like [Install], but counts the functions' memory with meter.
 func InstallMetered(
 	ctx context.Context, conn *sqlite.Conn, functions map[string]Function, pure bool,
 	failed func(error), meter Meter,
@@ -204,7 +205,7 @@ func toSQLite(v any) sqlite.Value {
 	return sqlite.Value{}
 }
 
-// invalid aborts for an argument that makes no sense.
+// invalid aborts with an invalid-parameter error.
 func invalid(format string, args ...any) any {
 	pgsql.Abort(pgsql.Errorf("22023", format, args...))
 	return nil

@@ -9,7 +9,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-// folds are aggregates, of the array of a group's values.
+// folds implements aggregates as functions of the array of a group's values.
 var folds = map[string]Function{
 	"statistic":              {"text any -> float8", statistic},
 	"sorted_mode":            {"any -> any", mode},
@@ -20,7 +20,8 @@ var folds = map[string]Function{
 	}},
 }
 
-// group returns the elements of an array that are not NULL. Without any the function is NULL.
+// group returns the non-NULL elements of an array argument. If there are none, it makes the
+// function return NULL.
 func (a Args) group(i int) []any {
 	values := slices.DeleteFunc(a.list(i), equalTo(nil))
 	if len(values) == 0 {
@@ -37,7 +38,7 @@ func (a Args) fraction(i int) float64 {
 	return f
 }
 
-// number refuses what a column of SQLite's may hold besides numbers.
+// number converts v to a float, and aborts for non-numeric text, which a SQLite column may hold.
 func number(v any) float64 {
 	if text, ok := v.(string); ok {
 		v = pgsql.Must(types.Of(types.Float8).Parse(text))
@@ -45,7 +46,8 @@ func number(v any) float64 {
 	return types.Float(v)
 }
 
-// statistic is the variance or standard deviation that it names, by Welford's method.
+// statistic computes the variance or standard deviation named by its first argument, by Welford's
+// method.
 func statistic(a Args) any {
 	var count, mean, squares float64
 	for _, v := range a.group(1) {

@@ -15,7 +15,7 @@ import (
 
 type object = map[string]any
 
-// document returns an argument that is JSON, with its numbers as they are written.
+// document parses a JSON argument, keeping numbers as they are written.
 func (a Args) document(i int) (v any) {
 	bound(strings.Count(a.Text(i), ","), types.MaxElements)
 	decoder := json.NewDecoder(strings.NewReader(a.Text(i)))
@@ -57,7 +57,7 @@ var documents = map[string]Function{
 	}},
 }
 
-// JSONPath returns SQLite's path for one of PostgreSQL's.
+// JSONPath converts a PostgreSQL JSON path array to SQLite's path syntax.
 func JSONPath(steps []any) string {
 	var b strings.Builder
 	b.WriteString("$")
@@ -73,7 +73,7 @@ func JSONPath(steps []any) string {
 	return b.String()
 }
 
-// keys returns those of an object in the order of jsonb, or the strings of anything else.
+// keys returns an object's keys in jsonb order, or the string elements of any other value.
 func keys(v any) (found []string) {
 	if o, ok := v.(object); ok {
 		return slices.SortedFunc(maps.Keys(o), func(a, b string) int {
@@ -177,7 +177,7 @@ func jsonDelete(a Args) any {
 	return invalid("cannot delete from scalar")
 }
 
-// position reads a step of a path into an array, which counts from the end if it is negative.
+// position parses a path step as an array index. A negative index counts from the end.
 func position(step any, length int) (at int, ok bool) {
 	at, err := strconv.Atoi(types.String(step))
 	if at < 0 {
@@ -205,7 +205,7 @@ func jsonAt(a Args) any {
 	return canonical(v)
 }
 
-// put is jsonb_set. Only the last step of the path can be created.
+// put implements jsonb_set. Only the last step of the path can be created.
 func put(v any, path []any, value any, create bool) any {
 	if len(path) == 0 {
 		return v
@@ -232,7 +232,7 @@ func put(v any, path []any, value any, create bool) any {
 	return v
 }
 
-// jsonValues returns those of an object, in the order of its keys.
+// jsonValues returns an object's values, in the order of its keys.
 func jsonValues(a Args) any {
 	o, ok := a.document(0).(object)
 	if !ok {
@@ -245,7 +245,7 @@ func jsonValues(a Args) any {
 	return canonical(values)
 }
 
-// jsonElements returns those of an array, each as JSON or, if the second argument says so, as text.
+// jsonElements returns an array's elements as JSON, or as text if the second argument is true.
 func jsonElements(a Args) any {
 	list, ok := a.document(0).([]any)
 	if !ok {

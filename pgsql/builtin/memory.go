@@ -32,14 +32,14 @@ func Memory(name string, args []any) (bytes int64) {
 		}
 	}
 	if more := growth[name]; more != nil && All[name].Signature.Takes(len(args)) {
-		var refused error // the call refuses the same arguments, before it grows
+		var refused error // the call rejects the same arguments before it allocates
 		defer pgsql.Recover(&refused)
 		bytes += int64(more(args))
 	}
 	return bytes
 }
 
-// rate is what a function takes for each part of an argument, in bytes.
+// rate gives the bytes that a function needs for each part of an argument.
 type rate struct{ perByte, perElement, perObject, perEscape int }
 
 var (
@@ -65,10 +65,10 @@ func (r rate) of(v any) int64 {
 		types.Escapes(text)*r.perEscape)
 }
 
-// commas returns how many elements a text may have, as far as a function accepts them.
+// commas returns an upper bound of the elements in text, capped at the limit that functions accept.
 func commas(text string) int { return min(strings.Count(text, ","), types.MaxElements) + 1 }
 
-// ownRates are those of the functions whose signatures do not tell.
+// ownRates holds the rates of the functions whose signatures do not imply them.
 var ownRates = map[string][]rate{
 	"jsonb_contains": {scanRate, documentRate}, "jsonb_typeof": {scanRate}, "json_typeof": {scanRate},
 	"array_contains": {setRate, arrayRate}, "array_overlaps": {setRate, arrayRate},
@@ -102,11 +102,11 @@ var paramRates = func() map[string][]rate {
 	return all
 }()
 
-// built returns what it takes to build a result of a size by appending to it.
+// built returns the memory needed to build a result of the given size by appending.
 func built(size int) int { return 3 * min(max(size, 0), maxResult) }
 
-// growth has what functions take beyond their rates, because their result or their state may be
-// much larger than their arguments.
+// growth gives the extra memory of functions whose result or state may be much larger than their
+// arguments.
 var growth = map[string]func(Args) int{
 	"repeat": func(a Args) int { return min(len(a.Text(0))*max(a.Int(1), 0), maxResult) },
 	"lpad":   padding, "rpad": padding,
@@ -134,7 +134,7 @@ var growth = map[string]func(Args) int{
 		if step := a.span(2); step.Months*step.Days >= 0 && (step.Months+step.Days)*step.Micros >= 0 {
 			return seriesSize(float64(span), float64(step.Length()), 0)
 		}
-		return built(maxResult) // parts of a step that cancel each other may never get there
+		return built(maxResult) // a step with opposing parts may never reach the end
 	},
 	"cast": conversion, "assign": conversion,
 	"json_of": func(a Args) int {
@@ -181,7 +181,7 @@ func converted(v any, from, to types.Type) int {
 	return built(from.Array().FormatSize(v)+to.Array().FormatSize(v)) + 2*from.FormatSize(v)
 }
 
-// stepSize is what matching keeps for each instruction of a pattern without groups.
+// stepSize is the matcher's memory for each instruction of a pattern without groups, in bytes.
 const stepSize = 512
 
 func likeState(a Args) int { return min(len(a.Text(1)), maxPattern) * 4 * stepSize }

@@ -33,7 +33,7 @@ func divisor(v any) any {
 	return v
 }
 
-// decimal computes x operator y exactly, with the decimal numbers that they stand for.
+// decimal computes x operator y in exact decimal arithmetic.
 func decimal(a Args) any {
 	number := func(v any) *big.Rat {
 		r := cmp.Or(types.Decimal(v), types.Decimal(types.Float(v)))

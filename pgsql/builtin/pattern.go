@@ -35,8 +35,9 @@ var (
 		"[:alnum:]", `\pL\d`, "[:upper:]", `\p{Lu}`, "[:lower:]", `\p{Ll}`)
 )
 
-// UnicodeClasses rewrites a regular expression whose classes of letters are only ASCII in Go. The
-// functions that match do not call it: indexes hold what they have answered.
+// UnicodeClasses rewrites a regular expression's letter classes, which are ASCII-only in Go, to
+// match Unicode. The matching functions do not call it themselves, because indexes store their
+// earlier results.
 func UnicodeClasses(pattern string) string {
 	if bound(len(pattern), maxPattern); !strings.ContainsAny(pattern, `\:`) {
 		return pattern
@@ -60,13 +61,13 @@ const (
 
 type compiled struct {
 	*regexp.Regexp
-	cost int // of a byte
+	cost int // work per input byte
 }
 
-// recent are patterns that were compiled, by their hash: a statement asks for one in each row.
+// recent caches compiled patterns by hash, because a statement uses the same pattern for each row.
 var recent [32]atomic.Pointer[compiled]
 
-// compile returns a pattern that may be run over so many bytes.
+// compile compiles a pattern, and aborts if matching that many bytes would be too much work.
 func compile(pattern, flags string, bytes int) *compiled {
 	bound(len(pattern), maxPattern)
 	if pattern = "(?s)" + pattern; strings.Contains(flags, "i") {
@@ -79,7 +80,7 @@ func compile(pattern, flags string, bytes int) *compiled {
 		if err != nil {
 			pgsql.Abort(pgsql.Errorf("2201B", "invalid regular expression: %v", err))
 		}
-		bound(repeated(tree), maxProgram) // before it is written out
+		bound(repeated(tree), maxProgram) // before the repeats are expanded
 		size := len(pgsql.Must(resyntax.Compile(tree.Simplify())).Inst)
 		bound(size, maxProgram)
 		// Each step may copy the positions of all groups.

@@ -10,7 +10,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-// ranks give keys that SQLite sorts as PostgreSQL does the values.
+// ranks holds functions that compute sort keys, so that SQLite orders values as PostgreSQL does.
 var ranks = map[string]Function{
 	"enum_rank": {"text text -> int4", enumRank},
 	"enum_label": {"int4 text -> text", func(a Args) any {
@@ -34,7 +34,8 @@ var ranks = map[string]Function{
 
 const labelSeparator = "\x1f"
 
-// Labels writes those of an enum so that no row needs to parse them: an offset is a rank.
+// Labels encodes an enum's labels so that a label's offset is its rank, and no row needs to parse
+// them.
 func Labels(labels []any) string {
 	var b strings.Builder
 	for _, label := range labels {
@@ -94,7 +95,8 @@ func appendRank(key []byte, v any) []byte {
 	return appendNumberRank(append(key, rankNumber), v)
 }
 
-// appendNumberRank writes the float, then the integer: large ones share a float.
+// appendNumberRank appends the float and then the integer, because large integers can share a
+// float.
 func appendNumberRank(key []byte, v any) []byte {
 	const sign = 1 << 63
 	f := types.Float(v)

@@ -8,11 +8,11 @@ import (
 	"trivet/pgsql/types"
 )
 
-// rawJSON is a valid document that is searched in its text. As a tree it would take up to fifty
+// rawJSON is a valid JSON document that is searched as text. As a tree it would need up to fifty
 // times its size.
 type rawJSON string
 
-// raw returns an argument that is JSON.
+// raw validates a JSON argument and returns it unparsed.
 func (a Args) raw(i int) rawJSON {
 	text := a.Text(i)
 	bound(strings.Count(text, ","), types.MaxElements)
@@ -40,7 +40,7 @@ func (r rawJSON) member(key string) (value rawJSON, found bool) {
 	return value, found
 }
 
-// contains is the operator @> below the top of the documents.
+// contains implements the operator @> below the top level of the documents.
 func (r rawJSON) contains(part any) bool {
 	switch part := part.(type) {
 	case object:
@@ -79,7 +79,7 @@ func (r rawJSON) hasElement(wanted any) bool {
 	return false
 }
 
-// kind returns what jsonb_typeof calls the document.
+// kind returns the document's type name, as jsonb_typeof does.
 func (r rawJSON) kind() string {
 	switch r[0] {
 	case '{':

@@ -36,7 +36,7 @@ var texts = map[string]Function{
 	"starts_with": {"text text -> bool", func(a Args) any {
 		return strings.HasPrefix(a.Text(0), a.Text(1))
 	}},
-	"hashtext": {"text -> int4", func(a Args) any { // for keys of locks; not PostgreSQL's numbers
+	"hashtext": {"text -> int4", func(a Args) any { // for lock keys; the values differ from PostgreSQL's
 		return int(int32(crc32.ChecksumIEEE([]byte(a.Text(0)))))
 	}},
 	"substring":  {"text int4 int4? -> text", substring},

@@ -14,8 +14,8 @@ import (
 
 var timestamp = types.Of(types.Timestamp)
 
-// moment returns an argument that is a day, a time of day or both. Only a column of SQLite's can
-// hold something else, and the result is NULL then, as that of SQLite's date functions.
+// moment returns a date, time or timestamp argument. Only a SQLite-style column can hold anything
+// else, and the function then returns NULL, as SQLite's date functions do.
 func (a Args) moment(i int) time.Time {
 	at, ok := timestamp.Moment(a[i])
 	if !ok {
@@ -29,7 +29,7 @@ func (a Args) moment(i int) time.Time {
 	return at
 }
 
-// zone returns an argument that is one; UTC, if it is left out.
+// zone returns a time zone argument, or UTC if it is omitted.
 func (a Args) zone(i int) *time.Location {
 	if i >= len(a) {
 		return time.UTC
@@ -84,7 +84,7 @@ var times = map[string]Function{
 	"to_char": {"timestamptz text text? -> text", toChar},
 }
 
-// foldIntervals is the aggregate sum, avg, min or max.
+// foldIntervals implements sum, avg, min and max of intervals.
 func foldIntervals(a Args) any {
 	var result types.Span
 	how, list, count := a.Text(0), Args(a.list(1)), 0.0
@@ -109,7 +109,7 @@ func foldIntervals(a Args) any {
 
 func (a Args) unit() string { return strings.TrimSuffix(strings.ToLower(a.Text(0)), "s") }
 
-// clockPart returns a field of so many microseconds.
+// clockPart extracts a field, from hour to microsecond, from a duration in microseconds.
 func clockPart(unit string, micros int64) any {
 	switch unit {
 	case "hour":
@@ -187,7 +187,7 @@ func dateTrunc(a Args) any {
 		start = time.Date(0, time.Month(months+1), 1, 0, 0, 0, 0, time.UTC)
 	case fixedUnits[unit] == 0:
 		return invalid("unit %.40q not recognized", unit)
-	case fixedUnits[unit] <= time.Hour: // an hour that the clocks show twice is two hours
+	case fixedUnits[unit] <= time.Hour: // keep the two occurrences of a repeated hour apart
 		return stored(at.Add(start.Sub(wall)))
 	}
 	return stored(types.InZone(start, at.Location()))
@@ -213,7 +213,8 @@ func age(late, early time.Time) types.Span {
 }
 
 var (
-	// charPattern has all of PostgreSQL's, so that none passes for literal text.
+	// charPattern matches all of PostgreSQL's to_char patterns, so that none is taken for literal
+	// text.
 	charPattern = regexp.MustCompile(`(?i)"[^"]*"|(FM|TM)?(YYYY|IYYY|YY|MONTH|MON|MM|DAY|DY|DDD|` +
 		`DD|HH24|HH12|HH|MI|SSSSS?|SS|MS|US|FF[1-6]|[AP]M|[AP]\.M\.|TZ[HM]?|OF|IW|ID|WW|CC|RM|` +
 		`BC|AD|FX|[QDWYIJ])(TH)?`)
@@ -247,7 +248,7 @@ func toChar(a Args) any {
 	})
 }
 
-// inCaseOf has a text in capitals or without any, if its pattern is.
+// inCaseOf converts text to upper or lower case if pattern is entirely in that case.
 func inCaseOf(pattern, text string) string {
 	switch pattern {
 	case strings.ToUpper(pattern):

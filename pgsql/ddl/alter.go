@@ -29,12 +29,13 @@ func (m *migration) alter() {
 	}
 }
 
-// natively has SQLite alter the table.
+// natively runs action as SQLite's own ALTER TABLE.
 func (a alteration) natively(action string) {
 	a.exec("ALTER TABLE " + syntax.QuoteName(a.t.Name) + " " + action)
 }
 
-// constrain is natively for a new constraint, with the state of its violation.
+// constrain adds a constraint natively, and reports a violation by existing rows with the given
+// SQLSTATE.
 func (a alteration) constrain(action, state string) {
 	a.natively(action)
 	a.steps[len(a.steps)-1].Violation = pgsql.Errorf(state, "a row of table %q is against %s",
@@ -104,7 +105,7 @@ func (a alteration) addColumn(action *syntax.Action) {
 	}
 }
 
-// addable reports whether SQLite adds a column to a table with rows.
+// addable reports whether SQLite can add the column to a table that has rows.
 func (a alteration) addable(c *schema.Column) bool {
 	has := func(kind syntax.ConstraintKind) bool { return a.t.Clause(c, kind) != nil }
 	if has(syntax.PrimaryKey) || has(syntax.Unique) || has(syntax.Generated) {
@@ -117,7 +118,7 @@ func (a alteration) addable(c *schema.Column) bool {
 	return !has(syntax.ForeignKey) && value[0] != '(' && !strings.HasPrefix(value, "CURRENT_")
 }
 
-// dropColumn drops the indexes and constraints on it too, as PostgreSQL does.
+// dropColumn drops a column with its indexes and constraints, as PostgreSQL does.
 func (a alteration) dropColumn(c *schema.Column, cascade bool) {
 	if a.t.Strict || cascade {
 		for _, x := range a.t.Indexes() {
@@ -221,7 +222,7 @@ func (a alteration) addConstraint(d *syntax.Constraint) {
 	}
 }
 
-// changeConstraint drops or renames one.
+// changeConstraint drops or renames a constraint.
 func (a alteration) changeConstraint(action *syntax.Action) {
 	c, drops := a.t.Constraint(action.Name), action.Kind == syntax.DropConstraint
 	switch {
@@ -246,7 +247,7 @@ func (a alteration) changeConstraint(action *syntax.Action) {
 	}
 }
 
-// renameIndex renames one, or the key of a constraint.
+// renameIndex renames an index, or the constraint that owns it.
 func (m *migration) renameIndex(from, to string) {
 	if o := m.object(from); o != nil {
 		if tree, d := o.Definition(); d != nil && d.Index != nil {

@@ -18,7 +18,7 @@ var serials = map[string]string{
 
 var bitString = regexp.MustCompile(`(?i)^(bit|varbit|bit varying)(\(\d+\))?$`)
 
-// translate says columns and constraints, which the statement has brought, in SQLite's words.
+// translate rewrites the statement's new columns and constraints in SQLite's dialect.
 func (a alteration) translate(columns []*schema.Column, constraints []*schema.Constraint) {
 	constraints = slices.Clone(constraints)
 	for _, c := range columns {
@@ -41,8 +41,8 @@ func (a alteration) translate(columns []*schema.Column, constraints []*schema.Co
 	}
 }
 
-// value binds a default or what a column is generated of. SQLite wants all but a literal in
-// parentheses.
+// value binds the expression of a default or a generated column. SQLite requires parentheses around
+// anything but a literal.
 func (a alteration) value(c *schema.Constraint) {
 	scope := a.t
 	if c.Kind == syntax.Default {
@@ -94,7 +94,7 @@ func (a alteration) remove(c *schema.Constraint) {
 	a.removeAll(func(other *schema.Constraint) bool { return other == c })
 }
 
-// removeAll reports whether there was any such constraint.
+// removeAll removes the matching constraints, and reports whether there were any.
 func (a alteration) removeAll(is func(*schema.Constraint) bool) bool {
 	before := len(a.t.Constraints)
 	a.t.Constraints = slices.DeleteFunc(a.t.Constraints, is)
@@ -110,7 +110,8 @@ func (a alteration) count(c *schema.Column, mark string) {
 	a.clause(c, syntax.NotNull, mark+c.Type.Info().Name, "NOT NULL")
 }
 
-// settleKey has SQLite count for a serial primary key, and keep NULL out of any.
+// settleKey makes a serial primary key AUTOINCREMENT, and makes the other key columns of a strict
+// table NOT NULL.
 func (a alteration) settleKey() {
 	key := a.t.PrimaryKey()
 	for _, c := range a.t.Columns {
@@ -127,7 +128,7 @@ func (a alteration) settleKey() {
 	}
 }
 
-// uncount makes a plain column of one with a mark.
+// uncount turns a serial or identity column into a plain one, and reports whether it had the mark.
 func (a alteration) uncount(c *schema.Column, mark string) bool {
 	clause := a.t.Marked(c, mark)
 	if clause == nil {

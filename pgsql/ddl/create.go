@@ -36,7 +36,7 @@ func (m *migration) create() {
 	}
 }
 
-// replace creates a view or a trigger in place of the one with its name. A view keeps its triggers.
+// replace replaces the view or trigger of the same name. A view keeps its triggers.
 func (m *migration) replace() {
 	var triggers []schema.Object
 	switch old := m.objectOf(m.Object, m.name()); {
@@ -78,7 +78,7 @@ func (m *migration) bindParts() {
 	}
 }
 
-// object returns what has a name, or nil.
+// object returns the schema object with that name, or nil.
 func (m *migration) object(name string) *schema.Object {
 	for _, o := range pgsql.Must(m.schema().Objects("name = ? COLLATE NOCASE", name)) {
 		return &o
@@ -116,7 +116,8 @@ func (m *migration) createTable() {
 	}
 }
 
-// createTableAs keeps PostgreSQL's types, of which SQLite would keep only the affinities.
+// createTableAs runs CREATE TABLE AS and preserves PostgreSQL's types, of which SQLite would keep
+// only the affinities.
 func (m *migration) createTableAs() {
 	columns := m.parts.Rows(m.Query)
 	if columns == nil || m.object(m.name()) != nil {
@@ -134,14 +135,14 @@ func (m *migration) createTableAs() {
 	m.exec("INSERT INTO " + syntax.QuoteName(t.Name) + " " + m.parts.Text(m.Query))
 }
 
-// foreignType reports whether a type goes on behind its size, which SQLite cannot read.
+// foreignType reports whether a type name continues after its size, which SQLite cannot parse.
 func foreignType(c *syntax.Column) bool {
 	_, rest, _ := strings.Cut(c.Type.Name, ")")
 	return rest != ""
 }
 
-// strictWords reports whether a table is defined for PostgreSQL: with a serial column, or with
-// other words of PostgreSQL's and none that only SQLite has.
+// strictWords reports whether a table is defined in PostgreSQL's dialect: it has a serial column,
+// or other PostgreSQL syntax and nothing specific to SQLite.
 func (m *migration) strictWords() bool {
 	t := &schema.Table{Strict: true}
 	t.Define(m.Table, m.tree)

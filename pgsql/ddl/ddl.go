@@ -12,39 +12,39 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// Database is a session of the client whose statement it is.
+// Database is the client's session, in which the statement runs.
 type Database interface {
-	// Schema returns it as it is now.
+	// Schema returns the current schema.
 	Schema() (*schema.Schema, error)
-	// Begin makes all that follows one transaction, if it is not. The caller of Run ends that.
+	// Begin starts a transaction unless one is open. The caller of Run ends it.
 	Begin() error
-	// Exec runs a step, unless the schema is no longer that which Schema returned last.
+	// Exec runs a step. It fails if the schema has changed since Schema last returned it.
 	Exec(Step) (rows int64, err error)
-	// SetSequence has one go on behind a number.
+	// SetSequence makes q continue after last.
 	SetSequence(q schema.Sequence, last int64) error
-	// Zone returns the session's; nil: UTC.
+	// Zone returns the session's time zone, or nil for UTC.
 	Zone() *time.Location
-	// Warn tells the client of something that is no error.
+	// Warn sends a warning to the client.
 	Warn(message string)
 }
 
-// keySwitch is a [Database] that knows PRAGMA foreign_keys.
+// keySwitch is a [Database] that supports PRAGMA foreign_keys.
 type keySwitch interface {
 	// ForeignKeysOff reports whether DROP TABLE leaves the rows and keys of other tables alone.
 	ForeignKeysOff() bool
 }
 
-// Step is a statement in SQLite's words.
+// Step is one statement in SQLite's dialect.
 type Step struct {
 	SQL  string
-	Args []any // nil: those of the client's statement
-	// Rebuild: foreign keys are not enforced, and nothing follows a table that is renamed.
+	Args []any // nil: use the arguments of the client's statement
+	// Rebuild turns off foreign keys, and keeps references from following a renamed table.
 	Rebuild bool
-	// Violation is the error if a row is against a new constraint, of which SQLite says no more.
+	// Violation replaces SQLite's unspecific error if a row violates a new constraint.
 	Violation error
 }
 
-// migration is the state of one statement. It ends at the first error, by [pgsql.Abort].
+// migration holds the state of one statement. It stops at the first error, through [pgsql.Abort].
 type migration struct {
 	*syntax.Definition
 	db      Database
@@ -54,20 +54,20 @@ type migration struct {
 	steps   []Step // that have not run yet
 }
 
-// alteration is a migration at work on one table.
+// alteration is a migration of one table.
 type alteration struct {
 	*migration
-	t *schema.Table // as it is to be
+	t *schema.Table // the new definition
 }
 
-// Run carries out a tree whose root is a [syntax.Definition].
+// Run executes a tree whose root is a [syntax.Definition].
 func Run(db Database, tree *syntax.Tree, dialect pgsql.Dialect) (err error) {
 	defer pgsql.Recover(&err)
 	m := &migration{Definition: tree.Root.(*syntax.Definition), db: db, dialect: dialect,
 		tree: tree}
 	m.parts = bind.NewParts(tree, bind.Env{Schema: m.schema(), Dialect: dialect, Zone: db.Zone()})
 	m.run()
-	if len(m.steps) == 1 { // it needs no transaction of its own, and shares a commit with others
+	if len(m.steps) == 1 { // a single step needs no transaction, so it can share a commit with others
 		_, err := db.Exec(m.steps[0])
 		return err
 	}
@@ -116,7 +116,7 @@ func (m *migration) unchecked(sql string) {
 	m.steps = append(m.steps, Step{SQL: sql, Rebuild: true})
 }
 
-// flush runs the steps so far, and returns how many rows the last one gave.
+// flush runs the pending steps, and returns the number of rows that the last one returned.
 func (m *migration) flush() (rows int64) {
 	for _, step := range m.steps {
 		pgsql.Abort(m.db.Begin())
@@ -126,7 +126,7 @@ func (m *migration) flush() (rows int64) {
 	return rows
 }
 
-// schema returns it as the steps so far leave it.
+// schema runs the pending steps and returns the resulting schema.
 func (m *migration) schema() *schema.Schema {
 	m.flush()
 	return pgsql.Must(m.db.Schema())
@@ -134,7 +134,7 @@ func (m *migration) schema() *schema.Schema {
 
 func (m *migration) lookup(name string) *schema.Table { return pgsql.Must(m.schema().Table(name)) }
 
-// table returns a copy to change of one that must exist.
+// table returns a modifiable copy of a table, and aborts if it does not exist.
 func (m *migration) table(name string) alteration {
 	found := m.lookup(name)
 	if found == nil {
@@ -146,13 +146,14 @@ func (m *migration) table(name string) alteration {
 	return alteration{m, t}
 }
 
-// mentioning returns the tables or views whose definitions may have a name.
+// mentioning returns the tables or views whose definitions may contain name.
 func (m *migration) mentioning(kind, name string) []schema.Object {
-	name, _, _ = strings.Cut(name, `"`) // which is doubled there
+	name, _, _ = strings.Cut(name, `"`) // a quote is doubled in SQL
 	return pgsql.Must(m.schema().Objects("type = ? AND instr(lower(sql), lower(?))", kind, name))
 }
 
-// conditions are the errors that DO may ignore. Each is found before anything is changed.
+// conditions maps the errors that DO may ignore to their names. Each is detected before anything is
+// changed.
 var conditions = map[string]string{
 	"42710": "duplicate_object", "42701": "duplicate_column", "42704": "undefined_object",
 }

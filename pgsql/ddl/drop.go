@@ -26,12 +26,12 @@ func (m *migration) drop() {
 	}
 }
 
-// dropSchema empties public, which is the database itself and so stays.
+// dropSchema empties the schema public, which is the database itself and so remains.
 func (m *migration) dropSchema(name string) {
 	if !strings.EqualFold(name, "public") {
 		refuseSchema(name)
 	}
-	// Virtual tables have no pages. They go first, and take those with their contents along.
+	// Virtual tables have no root page, so they sort first and drop their shadow tables themselves.
 	all := pgsql.Must(m.schema().Objects(
 		"type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY rootpage"))
 	if len(all) > 0 && !m.Cascade {
@@ -49,7 +49,7 @@ func (m *migration) dropObject(name string) {
 	}
 	step.SQL += syntax.QuoteName(name)
 	switch o := m.objectOf(m.Object, name); {
-	case o == nil: // what belongs to an object of another kind with this name stays
+	case o == nil: // leave an object of another kind with this name alone
 	case m.Object != "TRIGGER":
 		step.Rebuild = m.detach(o)
 	case m.On != nil && !strings.EqualFold(o.Table, m.On.Name):
@@ -61,7 +61,7 @@ func (m *migration) dropObject(name string) {
 	m.steps = append(m.steps, step)
 }
 
-// objectOf returns the table, view, index or trigger of a name, or nil.
+// objectOf returns the table, view, index or trigger with that name, or nil.
 func (m *migration) objectOf(kind, name string) *schema.Object {
 	for _, o := range pgsql.Must(m.schema().Objects("type = lower(?) AND name = ? COLLATE NOCASE",
 		kind, name)) {
@@ -70,9 +70,9 @@ func (m *migration) objectOf(kind, name string) *schema.Object {
 	return nil
 }
 
-// detach removes what depends on a table, a view or an index. It reports whether foreign keys are
-// dealt with; if not, SQLite deletes the rows of a table first, and with them those that refer to
-// them.
+// detach removes the dependents of a table, view or index. It reports whether it has handled
+// foreign keys. If not, SQLite's DROP deletes the table's rows first, which cascades to rows that
+// refer to them.
 func (m *migration) detach(o *schema.Object) (released bool) {
 	t := m.lookup(o.Name)
 	if t != nil && m.Cascade {
@@ -90,7 +90,7 @@ func (m *migration) detach(o *schema.Object) (released bool) {
 	return released
 }
 
-// dropViews drops those that read a table or a view. They may name each other in a circle.
+// dropViews drops the views that read a table or a view. Views may refer to each other in a cycle.
 func (m *migration) dropViews(of *schema.Table, seen map[string]bool) {
 	seen[of.Name] = true
 	for _, o := range m.mentioning("view", of.Name) {

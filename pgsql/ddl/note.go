@@ -26,8 +26,8 @@ func (m *migration) forget(n schema.Note) {
 	}
 }
 
-// comments changes those of the object that the first argument names. The format takes the table
-// of notes and the condition that finds them.
+// comments runs a statement on the comments of the object that the first argument names. format
+// receives the notes table and the condition that selects those comments.
 func (m *migration) comments(format string, args ...any) {
 	if m.lookup(schema.NotesTable) != nil {
 		condition := "kind = '" + schema.CommentNote + "' AND name = ?1"
@@ -56,8 +56,8 @@ func (m *migration) comment() {
 	}
 }
 
-// extensions are those that programs create for what is here without them: random UUIDs, and
-// methods of indexes.
+// extensions lists the accepted extensions. Applications create them for random UUIDs and index
+// methods, which work here without them.
 var extensions = syntax.NewKeywords("plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm")
 
 func (m *migration) createExtension() {
@@ -89,7 +89,7 @@ func (m *migration) newEnum(enum schema.Note) {
 	m.note(enum)
 }
 
-// enumUsers returns the tables with a column of an enum.
+// enumUsers returns the tables that have a column of the named enum.
 func (m *migration) enumUsers(name string) (users []alteration) {
 	for _, o := range m.mentioning("table", schema.EnumMark+name) {
 		if a := m.table(o.Name); a.t.Constraint(schema.EnumMark+name) != nil {

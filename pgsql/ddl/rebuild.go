@@ -10,10 +10,11 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// rebuild makes the table anew as it is to be, with its rows, indexes, triggers and counter. values
-// are the expressions for columns that do not keep theirs.
+// rebuild recreates the table from its new definition, with its rows, indexes, triggers and
+// counter. values holds the expressions for columns whose values change.
 //
-// The old table steps aside unnoticed by foreign keys and views, which so come to mean the new one.
+// The old table is renamed without updating foreign keys and views, so they then refer to the new
+// one.
 func (a alteration) rebuild(values map[*schema.Column]string) {
 	a.settleKey()
 	old, aside := a.lookup(a.t.Name), a.freeName("trivet_rebuilt")
@@ -42,7 +43,7 @@ func (a alteration) rebuild(values map[*schema.Column]string) {
 	a.checkReferences(a.t.Name)
 }
 
-// hasOwnRowid reports whether rows have a number that is none of their columns.
+// hasOwnRowid reports whether the table has a rowid that is not an alias of a column.
 func (a alteration) hasOwnRowid() bool {
 	key := a.t.Key()
 	return (key == nil || !strings.EqualFold(key.Declared, "integer")) &&
@@ -50,8 +51,8 @@ func (a alteration) hasOwnRowid() bool {
 		!strings.Contains(strings.ToUpper(a.t.Options), "ROWID")
 }
 
-// checkReferences is a step, not a look at the schema: it must hold again if the transaction is
-// run again.
+// checkReferences verifies a table's foreign keys. It runs as a step, so that the check is repeated
+// if the transaction is replayed.
 func (m *migration) checkReferences(table string) {
 	m.exec("SELECT 1 FROM pragma_foreign_key_check(?) LIMIT 1", table)
 	if m.flush() > 0 {
@@ -59,7 +60,7 @@ func (m *migration) checkReferences(table string) {
 	}
 }
 
-// referrers returns the other tables with a foreign key to one.
+// referrers returns the other tables that have a foreign key to parent.
 func (m *migration) referrers(parent string) (children []*schema.Table) {
 	for _, o := range pgsql.Must(m.schema().Objects(`type = 'table' AND name <> ?1 COLLATE NOCASE
 		AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(sqlite_schema.name)
@@ -69,7 +70,8 @@ func (m *migration) referrers(parent string) (children []*schema.Table) {
 	return children
 }
 
-// release drops the foreign keys to a column, or without one to all of a table, if cascade allows.
+// release drops the foreign keys to a column of parent, or to the whole table if column is empty.
+// Without cascade it fails if there are any.
 func (m *migration) release(parent *schema.Table, column string, cascade bool) {
 	key := m.lookup(parent.Name).PrimaryKey()
 	refers := func(c *schema.Constraint) bool {
@@ -93,7 +95,7 @@ func (m *migration) release(parent *schema.Table, column string, cascade bool) {
 	}
 }
 
-// lists reports whether the statement is about a table.
+// lists reports whether the statement names table.
 func (m *migration) lists(table string) bool {
 	return slices.ContainsFunc(m.Names, func(n *syntax.Name) bool {
 		return strings.EqualFold(n.Name, table)

@@ -9,7 +9,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-// sequence returns one by its name, or nil.
+// sequence returns the named sequence, or nil.
 func (m *migration) sequence(name string) *schema.Sequence {
 	owners := "instr(lower(?1), lower(name)) = 1"
 	if m.lookup(schema.NotesTable) != nil {
@@ -28,7 +28,7 @@ func (m *migration) sequence(name string) *schema.Sequence {
 	return nil
 }
 
-// forgetSequence deletes the note of one, which is found by its name or by its part.
+// forgetSequence deletes a sequence's note. by is the column to match: name or part.
 func (m *migration) forgetSequence(by, value string) {
 	if m.lookup(schema.NotesTable) != nil {
 		m.exec("DELETE FROM "+schema.NotesTable+" WHERE kind = ? AND "+by+" = ?",
@@ -36,7 +36,7 @@ func (m *migration) forgetSequence(by, value string) {
 	}
 }
 
-// noteSequence records the name of one, and what it counts for.
+// noteSequence records a sequence's name and the table that owns it.
 func (m *migration) noteSequence(q schema.Sequence) {
 	if m.forgetSequence("name", q.Name); q.Table != "" {
 		m.forgetSequence("part", q.Table)
@@ -55,7 +55,8 @@ func (m *migration) createSequence() {
 	}
 }
 
-// renameSequence takes one that is gone too: that of a serial column follows its table's name.
+// renameSequence renames a sequence. It accepts one that already has the new name, because a serial
+// column's sequence follows its table's name.
 func (m *migration) renameSequence(to string) {
 	switch q, other := m.sequence(m.name()), m.sequence(to); {
 	case q != nil && other != nil:
@@ -69,7 +70,8 @@ func (m *migration) renameSequence(to string) {
 	}
 }
 
-// dropSequence takes one that is gone too, as it is with its table or its column's default.
+// dropSequence drops a sequence. It accepts a missing one, because a sequence disappears with its
+// table or its column's default.
 func (m *migration) dropSequence(name string) {
 	if q := m.sequence(name); q != nil && q.Table != "" {
 		if !m.Cascade {
@@ -89,7 +91,8 @@ func drawsNumbers(c *schema.Constraint) bool {
 	return call != nil && strings.EqualFold(call.Name.Name, "nextval")
 }
 
-// adoptSequence has the column with such a default count for the sequence.
+// adoptSequence turns a column with DEFAULT nextval(…) into a serial column that continues that
+// sequence.
 func (a alteration) adoptSequence(c *schema.Constraint) {
 	adopted := schema.Sequence{Table: a.t.Name, Column: c.Owner.Name}
 	for t := range syntax.Scan(c.Expr) {

@@ -1,5 +1,6 @@
-// Package schema is what a database says of itself, in PostgreSQL's terms.
+// Package schema describes a database's schema in PostgreSQL's terms.
 //
-// A [Schema] is one version of it, read table by table when asked, through a [Reader]. All that is
-// known of a [Table] stands in its CREATE TABLE, so it goes wherever the file or a dump goes.
+// A [Schema] is one version of the schema, loaded table by table on demand through a [Reader].
+// Everything known about a [Table] is in its CREATE TABLE statement, so it travels with the file or
+// a dump.
 package schema

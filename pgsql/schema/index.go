@@ -6,20 +6,20 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// ConstraintMark stands in an index that ADD CONSTRAINT … UNIQUE has made.
+// ConstraintMark marks an index that was created by ADD CONSTRAINT … UNIQUE.
 const ConstraintMark = "/* CONSTRAINT */"
 
-// Index is one of a table, or the key of a constraint.
+// Index describes an index, or the key of a constraint.
 type Index struct {
 	Name       string
 	Unique     bool
-	Constraint syntax.ConstraintKind // that it is for; empty: none
+	Constraint syntax.ConstraintKind // the kind of constraint that it implements, or empty
 	Keys       []string              // names of columns, or expressions
 	Descending []bool
 	Where      string
 }
 
-// Indexes returns those of the table, and its keys.
+// Indexes returns the table's indexes, including those of its primary key and unique constraints.
 func (t *Table) Indexes() (indexes []Index) {
 	for _, c := range t.Constraints {
 		if c.Kind == syntax.PrimaryKey || c.Kind == syntax.Unique {

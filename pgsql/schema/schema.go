@@ -8,18 +8,19 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Reader runs a query in SQLite's words.
+// Reader runs a query in SQLite's dialect.
 type Reader func(sql string, args ...any) ([][]any, error)
 
-// Schema is one version of a database's, for one goroutine at a time. What is read of it later may
-// be of a later version: whoever acts on it has the Version checked then.
+// Schema is one version of a database's schema. It is not safe for concurrent use. Tables are
+// loaded lazily and may come from a later version, so callers must have Version checked when they
+// execute a statement.
 type Schema struct {
 	Version int64
 	Read    Reader
 	tables  map[string]*Table
 }
 
-// Open begins to read a schema.
+// Open reads the schema's version. Tables are loaded on demand.
 func Open(read Reader) (*Schema, error) {
 	rows, err := read("PRAGMA schema_version")
 	if err != nil {
@@ -31,7 +32,8 @@ func Open(read Reader) (*Schema, error) {
 // Object is a row of sqlite_schema.
 type Object struct{ Kind, Name, Table, SQL string }
 
-// Definition returns the statement that made the object; nil: only SQLite can read it.
+// Definition parses the statement that created the object. It returns nil if only SQLite can parse
+// it.
 func (o Object) Definition() (*syntax.Tree, *syntax.Definition) {
 	tree, err := syntax.Parse(o.SQL)
 	if err != nil {
@@ -41,7 +43,7 @@ func (o Object) Definition() (*syntax.Tree, *syntax.Definition) {
 	return tree, d
 }
 
-// Objects returns those that meet a condition, in the order in which they were made.
+// Objects returns the objects that meet an SQL condition, in the order of their creation.
 func (s *Schema) Objects(condition string, args ...any) ([]Object, error) {
 	rows, err := s.Read("SELECT type, name, tbl_name, sql FROM sqlite_schema "+
 		"WHERE sql NOT NULL AND "+condition, args...)
@@ -53,7 +55,7 @@ func (s *Schema) Objects(condition string, args ...any) ([]Object, error) {
 	return objects, err
 }
 
-// Table returns a table or a view, which is not to be changed; nil: there is none.
+// Table returns the named table or view, or nil. The caller must not modify it.
 func (s *Schema) Table(name string) (*Table, error) {
 	if t := s.tables[folded(name)]; t != nil {
 		return t, nil
@@ -74,7 +76,7 @@ func (s *Schema) Table(name string) (*Table, error) {
 	return t, nil
 }
 
-// folded returns a name as SQLite compares it: Ä and ä are two tables.
+// folded lower-cases only ASCII letters, as SQLite does: Ä and ä are different tables.
 func folded(name string) string {
 	lower := []byte(name)
 	for i, c := range lower {
@@ -85,7 +87,7 @@ func folded(name string) string {
 	return string(lower)
 }
 
-// Describe returns a table or a view by its definition alone.
+// Describe builds a table or a view from its definition alone, without sampling rows.
 func (s *Schema) Describe(o Object) *Table {
 	t := &Table{Object: o}
 	if tree, d := o.Definition(); d != nil && d.Table != nil {
@@ -94,7 +96,7 @@ func (s *Schema) Describe(o Object) *Table {
 		return t
 	}
 	t.Opaque = true
-	// A view of a table that is gone has no columns; SQLite says so to whoever uses it.
+	// A view of a dropped table has no columns. SQLite reports the error when it is used.
 	rows, _ := s.Read("SELECT name, type, hidden FROM pragma_table_xinfo(?)", o.Name)
 	for _, r := range rows {
 		c := &Column{Name: types.String(r[0]), Hidden: r[2] == int64(1)}
@@ -104,8 +106,8 @@ func (s *Schema) Describe(o Object) *Table {
 	return t
 }
 
-// sample finds the columns whose first rows are not in the stored form of their type. Converting
-// what is compared with those, or put beside them, would lose rows that are found without.
+// sample finds the columns whose first rows are not in their type's stored form. Converting values
+// that are compared with or stored in such a column would miss rows that match without conversion.
 func (s *Schema) sample(t *Table) error {
 	for _, c := range t.Columns {
 		if narrowTypes.Has(c.Declared) {
@@ -135,12 +137,12 @@ func (s *Schema) sample(t *Table) error {
 }
 
 func (s *Schema) hasRows(t *Table) bool {
-	rows, _ := s.Read("SELECT 1 FROM " + syntax.QuoteName(t.Name) + " LIMIT 1") // or it is gone
+	rows, _ := s.Read("SELECT 1 FROM " + syntax.QuoteName(t.Name) + " LIMIT 1") // an error means it was dropped
 	return len(rows) > 0
 }
 
-// Filled reports whether one of some tables has got its first rows since it was read, and these
-// say more of its types. The schema is to be read anew then.
+// Filled reports whether one of tables was empty when it was loaded and now has rows, which reveal
+// more about its types. The caller must then reload the schema.
 func (s *Schema) Filled(tables []*Table) bool {
 	return slices.ContainsFunc(tables, func(t *Table) bool { return t.unsampled && s.hasRows(t) })
 }
@@ -156,7 +158,8 @@ func rigorOf(v any, t types.Type) types.Rigor {
 	return types.Lenient
 }
 
-// NotesTable has what SQLite's schema has no place for. It is made with the first note.
+// NotesTable stores the metadata that SQLite's schema has no place for. It is created with the
+// first note.
 const NotesTable = "trivet_schema"
 
 // Note is a comment, an enum with its labels, a sequence, or the name of an extension.
@@ -167,10 +170,10 @@ const (
 	CommentNote   = "COMMENT" // Part is the column, if any
 	EnumNote      = "TYPE"    // Value is an array
 	ExtensionNote = "EXTENSION"
-	SequenceNote  = "SEQUENCE" // Part is the table that counts for it, or else Value its count
+	SequenceNote  = "SEQUENCE" // Part is the owning table; without one, Value is the counter
 )
 
-// Notes returns those of a kind.
+// Notes returns all notes of a kind.
 func (s *Schema) Notes(kind string) ([]Note, error) {
 	if t, err := s.Table(NotesTable); t == nil {
 		return nil, err
@@ -183,7 +186,7 @@ func (s *Schema) Notes(kind string) ([]Note, error) {
 	return notes, err
 }
 
-// Enum returns one by its name, or nil.
+// Enum returns the note of the named enum, or nil.
 func (s *Schema) Enum(name string) (*Note, error) {
 	notes, err := s.Notes(EnumNote)
 	for _, note := range notes {

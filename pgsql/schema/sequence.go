@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// Sequence counts 1, 2, 3: for one column, in its table's row of sqlite_sequence, or else in its
-// note. That of a column has a note only for a name other than [SequenceName].
+// Sequence is a counter that starts at 1 and increments by 1. A column's sequence is stored in its
+// table's row of sqlite_sequence, and has a note only if its name differs from [SequenceName]. Any
+// other sequence is stored in its note.
 type Sequence struct {
 	Name, Table, Column string
-	Last                int64 // of one without a table
+	Last                int64 // last value of a sequence without a table
 }
 
 // SequenceName returns the name that PostgreSQL gives the sequence of a serial column.
 func SequenceName(table, column string) string { return table + "_" + column + "_seq" }
 
-// Sequences returns those of some tables, and those of none.
+// Sequences returns the sequences of the given tables, and those that belong to no table.
 func (s *Schema) Sequences(tables []*Table) (all []Sequence, err error) {
 	for _, t := range tables {
 		for _, c := range t.Columns {
@@ -29,7 +30,7 @@ func (s *Schema) Sequences(tables []*Table) (all []Sequence, err error) {
 	for _, n := range notes {
 		counts := func(q Sequence) bool { return strings.EqualFold(q.Table, n.Part) }
 		if n.Part == "" {
-			last, _ := strconv.ParseInt(n.Value, 10, 64) // empty: none was drawn
+			last, _ := strconv.ParseInt(n.Value, 10, 64) // empty if it was never used
 			all = append(all, Sequence{Name: n.Name, Last: last})
 		} else if i := slices.IndexFunc(all, counts); i >= 0 {
 			all[i].Name = n.Name

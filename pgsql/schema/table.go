@@ -11,21 +11,22 @@ import (
 	"trivet/pgsql/types"
 )
 
-// Marks in a CREATE TABLE keep what SQLite has no words for.
+// Marks in a CREATE TABLE statement record properties that SQLite cannot express.
 const (
 	// StrictMark begins the body of a table that is [Table.Strict].
 	StrictMark = "/* PostgreSQL */"
-	// SerialMark and IdentityMark, with the type behind them, name the NOT NULL of such a column.
+	// SerialMark and IdentityMark, followed by the type, name the NOT NULL constraint of a serial
+	// or identity column.
 	SerialMark   = "serial:"
 	IdentityMark = "identity:"
-	// EnumMark, with the type behind it, names the CHECK of such a column.
+	// EnumMark, followed by the type, names the CHECK constraint of an enum column.
 	EnumMark = "enum:"
 )
 
 // Table is a table or a view.
 type Table struct {
 	Object
-	Strict      bool // it was defined in PostgreSQL's words, and its types are PostgreSQL's
+	Strict      bool // it was defined in PostgreSQL's dialect, and has PostgreSQL's types
 	Opaque      bool // only its columns are known
 	Columns     []*Column
 	Constraints []*Constraint // with the clauses of the columns
@@ -34,20 +35,20 @@ type Table struct {
 	unsampled   bool
 }
 
-// Column is one of a table.
+// Column is a column of a table.
 type Column struct {
 	Name     string
 	Declared string
 	Type     types.Type
 	Hidden   bool
-	Width    *Width // of an INT in a table of SQLite's; else nil
+	Width    *Width // for an INT in a SQLite-style table; otherwise nil
 }
 
-// Constraint is one of a table, or a clause of a column.
+// Constraint is a table constraint or a column clause.
 type Constraint struct {
 	syntax.Constraint
-	Owner *Column // in whose definition it stands; nil: in none
-	Named bool    // the definition has its name
+	Owner *Column // the column that declares it; nil for a table constraint
+	Named bool    // the definition includes its name
 	SQL   string  // without the name
 	Expr  string  // of CHECK, DEFAULT and AS
 }
@@ -63,7 +64,7 @@ func (t *Table) Define(d *syntax.Table, tree *syntax.Tree) {
 	}
 }
 
-// AddColumn adds one with its clauses.
+// AddColumn adds a column with its clauses.
 func (t *Table) AddColumn(d *syntax.Column, tree *syntax.Tree) *Column {
 	c := &Column{Name: d.Name.Name}
 	t.Columns = append(t.Columns, c)
@@ -90,7 +91,7 @@ var suffixes = map[syntax.ConstraintKind]string{
 	syntax.Check: "check",
 }
 
-// AddConstraint adds one. Without a name it gets that which PostgreSQL would give it.
+// AddConstraint adds a constraint. An unnamed one gets the name that PostgreSQL would give it.
 func (t *Table) AddConstraint(d *syntax.Constraint, owner *Column, tree *syntax.Tree) *Constraint {
 	c := &Constraint{Constraint: *d, Owner: owner, Named: d.Name != "", SQL: tree.Text(d)}
 	if d.X != nil {
@@ -150,19 +151,19 @@ func find[T any](list []*T, is func(*T) bool) *T {
 	return nil
 }
 
-// Column returns one by its name, or nil.
+// Column returns the named column, or nil.
 func (t *Table) Column(name string) *Column {
 	return find(t.Columns, func(c *Column) bool {
 		return c.Name == name || strings.EqualFold(c.Name, name) && folded(c.Name) == folded(name)
 	})
 }
 
-// Constraint returns one by its name, or nil.
+// Constraint returns the named constraint, or nil.
 func (t *Table) Constraint(name string) *Constraint {
 	return find(t.Constraints, func(c *Constraint) bool { return strings.EqualFold(c.Name, name) })
 }
 
-// Clause returns one of a column by its kind, or nil.
+// Clause returns a column's clause of the given kind, or nil.
 func (t *Table) Clause(of *Column, kind syntax.ConstraintKind) *Constraint {
 	return find(t.Constraints, func(c *Constraint) bool { return c.Owner == of && c.Kind == kind })
 }
@@ -182,7 +183,7 @@ func (t *Table) Counter(of *Column) *Constraint {
 	return t.Marked(of, IdentityMark)
 }
 
-// PrimaryKey returns it, or nil.
+// PrimaryKey returns the primary key constraint, or nil.
 func (t *Table) PrimaryKey() *Constraint {
 	return find(t.Constraints, func(c *Constraint) bool { return c.Kind == syntax.PrimaryKey })
 }
@@ -195,19 +196,19 @@ func (t *Table) Key() *Column {
 	return nil
 }
 
-// Required reports whether a column is NOT NULL, as one of the primary key is.
+// Required reports whether a column is NOT NULL or part of the primary key.
 func (t *Table) Required(c *Column) bool {
 	return t.Clause(c, syntax.NotNull) != nil || t.PrimaryKey().Covers(c.Name)
 }
 
-// Stored returns the columns that an INSERT gives values.
+// Stored returns the columns that an INSERT can set.
 func (t *Table) Stored() []*Column {
 	return slices.DeleteFunc(slices.Clone(t.Columns), func(c *Column) bool {
 		return c.Hidden || t.Clause(c, syntax.Generated) != nil
 	})
 }
 
-// Covers reports whether the constraint is about a column.
+// Covers reports whether the constraint includes the column.
 func (c *Constraint) Covers(column string) bool {
 	return c != nil && slices.ContainsFunc(c.Columns, func(name string) bool {
 		return strings.EqualFold(name, column)
@@ -220,7 +221,7 @@ func (t *Table) indexes(text string) bool {
 	})
 }
 
-// Create writes the CREATE TABLE.
+// Create returns the table's CREATE TABLE statement.
 func (t *Table) Create() string {
 	var lines []string
 	for _, c := range t.Columns {
@@ -235,7 +236,7 @@ func (t *Table) Create() string {
 		body + "\n) " + t.Options)
 }
 
-// ColumnSQL writes the definition of a column.
+// ColumnSQL returns the definition of a column.
 func (t *Table) ColumnSQL(c *Column) string {
 	declared := c.Declared
 	if !plainType.MatchString(declared) {
@@ -244,7 +245,7 @@ func (t *Table) ColumnSQL(c *Column) string {
 	return strings.Join(append([]string{syntax.Identifier(c.Name), declared}, t.clauses(c)...), " ")
 }
 
-// plainType is one that SQLite reads without quotes.
+// plainType matches the type names that SQLite accepts without quotes.
 var plainType = regexp.MustCompile(`^[\w ]*(\([\d,]+\))?$`)
 
 func (t *Table) clauses(of *Column) (written []string) {

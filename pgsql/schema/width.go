@@ -7,10 +7,11 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// narrowTypes have 32 bits to PostgreSQL's programs. INTEGER is SQLite's own word for 64.
+// narrowTypes lists the types that PostgreSQL clients take for 32 bits. INTEGER is absent, because
+// it is SQLite's own 64-bit type.
 var narrowTypes = syntax.NewKeywords("INT INT4")
 
-// Width is what is known of a column that is declared with 32 bits, and takes 64.
+// Width tracks whether a column that is declared with 32 bits, but stores 64, holds larger values.
 type Width struct {
 	read           Reader
 	table          *Table
@@ -18,10 +19,11 @@ type Width struct {
 	measured, wide bool
 }
 
-// measuredRows is how many rows are looked at, at each end of a table.
+// measuredRows is the number of rows sampled at each end of a table.
 const measuredRows = 1000
 
-// Wide reports whether the column is known to hold more than 32 bits. It looks once, unless afresh.
+// Wide reports whether the column is known to hold a value of more than 32 bits. It samples the
+// table once, or again if afresh is true.
 func (w *Width) Wide(afresh bool) bool {
 	if w.wide || w.measured && !afresh {
 		return w.wide
@@ -37,7 +39,7 @@ func (w *Width) Wide(afresh bool) bool {
 	rows, err := w.read("SELECT max(n NOT BETWEEN -2147483648 AND 2147483647 IS TRUE) FROM (" +
 		ends + ")")
 	if err != nil || len(rows) == 0 {
-		return true // which is never wrong
+		return true // int8 is always safe
 	}
 	w.measured, w.wide = rows[0][0] != nil, rows[0][0] == int64(1)
 	return w.wide

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// How tightly operators bind. Those that SQLite has keep its order, because it reads them again.
+// Operator precedence. Operators that SQLite has keep its order, because SQLite parses them again.
 const (
 	levelOr = iota + 1
 	levelAnd
@@ -46,14 +46,14 @@ func (p expressions) above(level int) Node {
 	p.deepest = p.depth
 	x := p.operand()
 	for next := p.level(); next > level; next = p.level() {
-		p.reach(p.deepest + 1) // all that was read goes below the operator
+		p.reach(p.deepest + 1) // the operator pushes everything parsed so far one level down
 		x = p.operation(x, next)
 	}
 	p.reach(beside)
 	return x
 }
 
-// level is that of the operator that comes next; 0: there is none.
+// level returns the precedence of the next operator, or 0 if there is none.
 func (p expressions) level() int {
 	switch t := p.peek(0); {
 	case t.Is(","), t.Is(")"):
@@ -69,7 +69,7 @@ func (p expressions) level() int {
 	}
 }
 
-// operation reads an operator behind x, and its other operands.
+// operation parses the operator after x, and its remaining operands.
 func (p expressions) operation(x Node, level int) Node {
 	from := x.Extent().From
 	if p.collation() {
@@ -125,7 +125,7 @@ func (p expressions) subscript(x Node) Node {
 	return &Slice{p.since(x.Extent().From), x, low, high}
 }
 
-// operator reads one, which may be written as OPERATOR(pg_catalog.~).
+// operator parses an operator, which may be written as OPERATOR(pg_catalog.~).
 func (p expressions) operator() string {
 	from := p.at
 	if !p.accept("OPERATOR", "(") {
@@ -241,11 +241,11 @@ var (
 	literalTypes = NewKeywords(`date time timestamp timestamptz interval uuid json jsonb bytea
 		bool boolean numeric`)
 	intervalUnits = NewKeywords("year month day hour minute second")
-	// unreserved are names in PostgreSQL that SQLite reserves.
+	// unreserved lists words that SQLite reserves but PostgreSQL allows as names.
 	unreserved = NewKeywords("index transaction commit")
 )
 
-// named reads what begins with a name: a column, a call, or a literal behind its type.
+// named parses an expression that begins with a name: a column, a call, or a typed literal.
 func (p expressions) named() Node {
 	from, t := p.at, p.peek(0)
 	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) {
@@ -304,7 +304,7 @@ func (p expressions) call(name *Name) *Call {
 
 var trimSides = map[string]string{"BOTH": "trim", "LEADING": "ltrim", "TRAILING": "rtrim"}
 
-// arguments reads those of a call, which the standard separates by keywords for some functions.
+// arguments parses a call's arguments, which the standard separates by keywords for some functions.
 func (p expressions) arguments(c *Call) {
 	name := strings.ToLower(c.Name.Name)
 	switch {
@@ -334,7 +334,7 @@ func (p expressions) arguments(c *Call) {
 var frameWords = NewKeywords(`ROWS RANGE GROUPS BETWEEN AND UNBOUNDED PRECEDING FOLLOWING CURRENT
 	ROW EXCLUDE NO OTHERS GROUP TIES`)
 
-// window reads the name or the definition of one, and returns its expressions and orderings.
+// window parses a window's name or definition, and returns its expressions and orderings.
 func (p expressions) window() (parts []Node) {
 	if !p.accept("(") {
 		p.identifier()

@@ -7,7 +7,7 @@ import (
 	"trivet/pgsql"
 )
 
-// Bounds of a statement. What is beyond them is left to SQLite.
+// Limits of a statement. SQLite is left to judge one that is nested deeper or has more parts.
 const (
 	MaxSize   = 1 << 20
 	maxDepth  = 1000
@@ -15,15 +15,15 @@ const (
 	maxParams = 32766
 )
 
-// ErrTooLong says that a statement is beyond [MaxSize].
+// ErrTooLong is returned for a statement longer than [MaxSize].
 var ErrTooLong = pgsql.Errorf("54000", "the statement is longer than %d bytes", MaxSize)
 
-// parser reads by recursive descent, and ends at the first error by [pgsql.Abort].
+// parser is a recursive descent parser. It stops at the first error, through [pgsql.Abort].
 type parser struct {
 	*Tree
 	at      int
 	depth   int
-	deepest int // of the leaves of the expression that is being read
+	deepest int // greatest leaf depth in the current expression
 	parts   int
 }
 
@@ -34,8 +34,8 @@ type (
 	definitions struct{ queries }
 )
 
-// Parse reads one statement. Its errors have the state 42601, or 0A000 for what is known and
-// refused.
+// Parse parses one statement. Errors have SQLSTATE 42601, 0A000 for a recognised but unsupported
+// feature, or 54000 for [ErrTooLong].
 func Parse(sql string) (tree *Tree, err error) {
 	defer pgsql.Recover(&err)
 	if len(sql) > MaxSize {
@@ -69,7 +69,7 @@ func (p *parser) next() Token {
 	return p.Tokens[p.at-1]
 }
 
-// keyword takes the next token, in capitals.
+// keyword consumes the next token and returns it in upper case.
 func (p *parser) keyword() string { return strings.ToUpper(p.next().Text) }
 
 // sees reports whether these words come next.
@@ -84,7 +84,7 @@ func (p *parser) sees(words ...string) bool {
 
 func (p *parser) seesAny(words ...string) bool { return slices.ContainsFunc(words, p.peek(0).Is) }
 
-// accept takes these words, if they come next.
+// accept consumes these words if they come next, and reports whether it did.
 func (p *parser) accept(words ...string) bool {
 	if !p.sees(words...) {
 		return false
@@ -103,7 +103,7 @@ func (p *parser) expect(words ...string) {
 	}
 }
 
-// acceptNoise is accept for words that SQLite does without.
+// acceptNoise is like accept, and marks the words to be omitted for SQLite.
 func (p *parser) acceptNoise(words ...string) {
 	if from := p.at; p.accept(words...) {
 		p.noise(from)
@@ -127,14 +127,14 @@ func (p *parser) fail() {
 
 func refuse(feature, hint string) { pgsql.Abort(pgsql.Unsupported(feature, hint)) }
 
-// descend counts a level of the tree, and returns the depth to go back to.
+// descend enters a level of the tree, and returns the depth to restore.
 func (p *parser) descend() int {
 	p.depth++
 	p.reach(p.depth)
 	return p.depth - 1
 }
 
-// reach notes that the tree has a leaf at a depth.
+// reach records a leaf at depth, and aborts if that is too deep.
 func (p *parser) reach(depth int) {
 	if p.deepest = max(p.deepest, depth); depth > maxDepth {
 		pgsql.Abort(pgsql.Errorf("42601", "the statement is nested too deeply"))
@@ -161,7 +161,7 @@ func enclosed[T any](p *parser, item func() T) (items []T) {
 	return items
 }
 
-// identifier reads a name without dots. SQLite takes a string for one, too.
+// identifier parses an unqualified name. Like SQLite, it also accepts a string.
 func (p *parser) identifier() string {
 	if kind := p.peek(0).Kind; kind != Word && kind != Quoted && kind != String {
 		p.fail()
@@ -177,7 +177,7 @@ func (p *parser) identifiers() []string {
 	return enclosed(p, p.identifier)
 }
 
-// name reads one with its qualifiers. The schema public is the database itself.
+// name parses a qualified name. The schema public is the database itself, so it is dropped.
 func (p *parser) name() *Name {
 	from, n := p.at, &Name{}
 	if p.peek(1).Is(".") && strings.EqualFold(p.peek(0).Value(), "public") {
@@ -202,12 +202,12 @@ func (p *parser) tableName() *Name {
 	return p.name()
 }
 
-// typeWords go on with the name of a type, wherever it stands.
+// typeWords lists the words that continue a type name in any context.
 var typeWords = [][]string{
 	{"PRECISION"}, {"VARYING"}, {"WITH", "TIME", "ZONE"}, {"WITHOUT", "TIME", "ZONE"},
 }
 
-// typeName reads a type. free: it may have any words, as in SQLite.
+// typeName parses a type. If free is true, the name may consist of any words, as in SQLite.
 func (p *parser) typeName(free bool) TypeName {
 	from := p.at
 	var name strings.Builder
@@ -240,7 +240,7 @@ func (p *parser) seesTypeWord() bool {
 	return p.peek(0).Kind == Word && !Reserved(p.peek(0).Text) && !p.sees("GENERATED")
 }
 
-// bytewise are PostgreSQL's collations that sort as SQLite does without any.
+// bytewise lists the PostgreSQL collations that sort like SQLite's default.
 var bytewise = NewKeywords("default C POSIX ucs_basic")
 
 // collation reads COLLATE name, if it comes next.

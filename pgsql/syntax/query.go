@@ -111,7 +111,7 @@ func (p queries) selection() *Select {
 	return s
 }
 
-// condition appends the expression behind a keyword, if that comes next.
+// condition appends the expression after keyword, if that keyword comes next.
 func (p queries) condition(keyword string, to []Node) []Node {
 	if p.accept(keyword) {
 		return append(to, p.expr())

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// QuoteText writes a string literal.
+// QuoteText returns text as a string literal.
 func QuoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// QuoteName writes a name in quotes.
+// QuoteName returns name as a quoted identifier.
 func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// Identifier writes a name, in quotes only if it needs them.
+// Identifier returns name as an identifier, quoted only if necessary.
 func Identifier(name string) string {
 	plain := run(name, func(c byte) bool { return c >= 'a' && c <= 'z' || c == '_' || isDigit(c) })
 	if name == "" || plain < len(name) || isDigit(name[0]) || Reserved(name) || name == "user" {
@@ -20,7 +20,7 @@ func Identifier(name string) string {
 	return name
 }
 
-// Identifiers writes names with commas between them.
+// Identifiers returns names as a comma-separated list of identifiers.
 func Identifiers(names []string) string {
 	written := make([]string, len(names))
 	for i, name := range names {
@@ -29,10 +29,10 @@ func Identifiers(names []string) string {
 	return strings.Join(written, ", ")
 }
 
-// Keywords is a set of words, whatever their case.
+// Keywords is a case-insensitive set of words.
 type Keywords map[string]bool
 
-// NewKeywords makes a set of words that have spaces between them.
+// NewKeywords returns the set of the space-separated words.
 func NewKeywords(words string) Keywords {
 	set := Keywords{}
 	for word := range strings.FieldsSeq(strings.ToLower(words)) {
@@ -59,7 +59,7 @@ var reserved = NewKeywords(`ADD ALL ALTER AND AS AUTOINCREMENT BETWEEN CASE CHEC
 	ORDER PRIMARY REFERENCES RETURNING SELECT SET TABLE THEN TO TRANSACTION UNION UNIQUE UPDATE
 	USING VALUES WHEN WHERE`)
 
-// Reserved reports whether SQLite takes a word for a name only in quotes.
+// Reserved reports whether SQLite accepts word as a name only in quotes.
 func Reserved(word string) bool { return reserved.Has(word) }
 
 // Unescape resolves the backslashes of an escape string, or of a field of COPY.

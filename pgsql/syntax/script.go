@@ -12,7 +12,7 @@ func Tokens(sql string) (tokens []Token) {
 	return tokens
 }
 
-// Verb returns the first word of sql in capitals; empty: there is no statement.
+// Verb returns the first word of sql in upper case, or "" if there is no statement.
 func Verb(sql string) string {
 	for t := range Scan(sql) {
 		if !t.Is(";") {
@@ -22,8 +22,8 @@ func Verb(sql string) string {
 	return ""
 }
 
-// Cut returns the first statement of sql, with its semicolon, and what follows. open: sql ends
-// within the body of a trigger.
+// Cut returns the first statement of sql, with its semicolon, and the rest. open reports whether
+// sql ends inside the body of a trigger.
 func Cut(sql string) (first, rest string, open bool) {
 	if i := strings.IndexByte(sql, ';'); i < 0 || i == len(sql)-1 && Verb(sql) != "CREATE" {
 		return sql, "", false

@@ -104,7 +104,7 @@ const triggerHint = "write a trigger as SQLite does: CREATE TRIGGER … BEGIN st
 
 var (
 	objects = NewKeywords("TABLE INDEX VIEW TRIGGER TYPE SCHEMA EXTENSION SEQUENCE")
-	// absentObjects are PostgreSQL's, with what to use in their place.
+	// absentObjects maps unsupported PostgreSQL objects to a hint about the alternative.
 	absentObjects = map[string]string{
 		"FUNCTION": triggerHint, "PROCEDURE": triggerHint, "RULE": triggerHint,
 		"CONSTRAINT": triggerHint, "MATERIALIZED": "use a view or a table",
@@ -114,7 +114,7 @@ var (
 	}
 )
 
-// object reads what is created, altered or dropped, up to its name.
+// object parses the kind of object that is created, altered or dropped, up to its name.
 func (p definitions) object(d *Definition) {
 	d.Object = strings.ToUpper(p.peek(0).Text)
 	if hint, absent := absentObjects[d.Object]; absent {
@@ -166,7 +166,7 @@ func (p definitions) create(d *Definition) {
 	}
 }
 
-// sequenceOptions passes over those of a sequence that counts 1, 2, 3, and refuses others.
+// sequenceOptions skips the options of a sequence that counts from 1 by 1, and refuses any others.
 func (p definitions) sequenceOptions() {
 	for !p.atEnd() && !p.sees(")") {
 		plain := true
@@ -191,7 +191,7 @@ func (p definitions) index(unique bool) *Index {
 	p.expect("ON")
 	x := &Index{Unique: unique, On: p.since(p.at - 1)}
 	x.Table = p.tableName()
-	if from := p.at; p.accept("USING") { // the method changes no answer
+	if from := p.at; p.accept("USING") { // the index method does not affect results
 		p.next()
 		p.noise(from)
 	}

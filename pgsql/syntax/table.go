@@ -47,7 +47,7 @@ func (p definitions) column() *Column {
 	return c
 }
 
-// constraint reads a clause of a column, or without one a constraint of the table.
+// constraint parses a column clause, or a table constraint if column is nil.
 func (p definitions) constraint(column []string) *Constraint {
 	p.countPart()
 	c := &Constraint{Columns: column}
@@ -131,7 +131,7 @@ func (p definitions) reference() Reference {
 	}
 }
 
-// referentialAction reads one; NO ACTION is empty.
+// referentialAction parses the action of ON DELETE or ON UPDATE. NO ACTION gives "".
 func (p definitions) referentialAction() string {
 	switch {
 	case p.accept("NO", "ACTION"):
@@ -203,7 +203,7 @@ func (p definitions) tableAction(a *Action) {
 	}
 }
 
-// part reads whether an action is about a column or a constraint.
+// part parses whether an action applies to a column or a constraint, and returns the matching kind.
 func (p definitions) part(column, constraint ActionKind) ActionKind {
 	if !p.accept("COLUMN") && p.accept("CONSTRAINT") {
 		return constraint

@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// endsConditions are the words behind which a literal may name a column, or be part of an
-// expression that must match another.
+// endsConditions lists the tokens after which a literal may name a column, or be part of an
+// expression that must match another, and so must not become a parameter.
 var endsConditions = NewKeywords("( CASE GROUP ORDER LIMIT WINDOW UNION EXCEPT INTERSECT FOR ;")
 
-// Template returns a query with parameters for the integers and strings in its outermost
-// WHERE a = 1 AND b = 'x', and their values. Without values, the query has no template.
+// Template replaces the integers and strings in a query's outermost WHERE a = 1 AND b = 'x' by
+// parameters, and returns their values. If there are no values, the query has no template.
 func Template(sql string) (template string, values []any) {
 	var (
 		out          []byte
@@ -45,7 +45,7 @@ func Template(sql string) (template string, values []any) {
 	return string(out) + sql[done:], values
 }
 
-// plainValue returns that of a decimal integer or a string without escapes, or else nil.
+// plainValue returns the value of a decimal integer or a string without escapes, or else nil.
 func (t Token) plainValue() any {
 	if t.Kind == String && strings.HasPrefix(t.Text, "'") {
 		return t.Value()

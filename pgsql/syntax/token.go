@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Kind is what a token is.
+// Kind is the lexical class of a token.
 type Kind uint8
 
 // The kinds of tokens.
@@ -21,7 +21,7 @@ const (
 	Unclosed              // a quotation without its end
 )
 
-// Token is a word of SQL. Spaces and comments are none.
+// Token is a lexical element of SQL. White space and comments are not tokens.
 type Token struct {
 	Kind Kind
 	Text string
@@ -33,10 +33,10 @@ func (t Token) Is(word string) bool {
 	return len(t.Text) == len(word) && strings.EqualFold(t.Text, word)
 }
 
-// End is the position behind the token.
+// End returns the position after the token.
 func (t Token) End() int { return t.Pos + len(t.Text) }
 
-// Value is what the token stands for, without its quotes and escapes.
+// Value returns the token's text without its quotes and escapes.
 func (t Token) Value() string {
 	if t.Kind != Quoted && t.Kind != String {
 		return t.Text
@@ -73,7 +73,7 @@ func Scan(sql string) iter.Seq[Token] {
 	}
 }
 
-// opensSubscript tells PostgreSQL's a[1] from SQLite's [name].
+// opensSubscript distinguishes PostgreSQL's a[1] from SQLite's [name].
 func opensSubscript(last Token, sql string, at int) bool {
 	operand := last.Kind == Word || last.Kind == Quoted || last.Is(")") || last.Is("]")
 	return operand && last.End() == at || last.Is("ARRAY") || strings.HasPrefix(sql[at:], "[]")
@@ -97,7 +97,7 @@ func skipSpace(s string, at int) int {
 	return at
 }
 
-// operators have several characters; of two that begin alike the longer comes first.
+// operators lists the multi-character operators, each before any that is a prefix of it.
 var operators = strings.Fields(
 	"!~~* !~~ ~~* !~* !~ ~~ ~* <= >= <> != == || ->> -> #>> #> << >> :: @> <@ && ?| ?&")
 
@@ -150,7 +150,7 @@ func scanQuoted(s string, kind Kind, open int, backslashes bool) (Kind, int) {
 	return Unclosed, len(s)
 }
 
-// scanUntil takes a token whose opening is as long as its closer.
+// scanUntil scans a token whose opening delimiter is as long as closer.
 func scanUntil(s string, kind Kind, closer string) (Kind, int) {
 	if i := strings.Index(s[len(closer):], closer); i >= 0 {
 		return kind, i + 2*len(closer)

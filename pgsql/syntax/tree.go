@@ -1,14 +1,14 @@
 package syntax
 
-// Tree is a statement that was read.
+// Tree is a parsed statement.
 type Tree struct {
 	Source string
 	Tokens []Token
 	Root   Node   // nil: the statement has nothing to translate, as PRAGMA and VACUUM
-	Noise  []Span // words of PostgreSQL's that SQLite does without: ONLY, public., CONCURRENTLY
+	Noise  []Span // PostgreSQL words that are omitted for SQLite: ONLY, public., CONCURRENTLY
 	Params int    // the highest number of a parameter
 	Locks  bool   // it has FOR UPDATE or the like
-	NoWait bool   // and that has NOWAIT
+	NoWait bool   // the locking clause has NOWAIT
 }
 
 // Text returns a node as it was written.
@@ -20,7 +20,7 @@ func (t *Tree) Text(n Node) string {
 	return t.Source[t.Tokens[s.From].Pos:t.Tokens[s.To-1].End()]
 }
 
-// Span is the tokens from From up to, but without, To.
+// Span is the half-open range of tokens [From, To).
 type Span struct{ From, To int }
 
 // Extent implements [Node].
@@ -32,7 +32,7 @@ func (s Span) Empty() bool { return s.To <= s.From }
 // Node is a part of a statement.
 type Node interface{ Extent() Span }
 
-// Name is that of a table, column, function or type, with what qualifies it.
+// Name is the possibly qualified name of a table, column, function or type.
 type Name struct {
 	Span
 	Qualifier string // the table of a column, or else a schema
@@ -63,7 +63,7 @@ type (
 		Span
 		Table string
 	}
-	// Unary is an operator before or behind its operand.
+	// Unary is a prefix or postfix operator with its operand.
 	Unary struct {
 		Span
 		Op string
@@ -88,12 +88,12 @@ type (
 		Binary
 		All bool
 	}
-	// Call is that of a function, an aggregate or a window function.
+	// Call is a call of a function, an aggregate or a window function.
 	Call struct {
 		Span
 		Name     *Name
 		Args     []Node
-		Keywords bool // between the arguments, as in EXTRACT(year FROM x)
+		Keywords bool // keywords separate the arguments, as in EXTRACT(year FROM x)
 		Distinct bool
 		Order    []*Ordering
 		Within   *Ordering // of WITHIN GROUP
@@ -106,13 +106,13 @@ type (
 		Type     TypeName
 		Standard bool // CAST, which SQLite has too
 	}
-	// Case is CASE [X] WHEN … THEN … END. The last of Results may be that of ELSE.
+	// Case is CASE [X] WHEN … THEN … END. The last of Results may be the ELSE value.
 	Case struct {
 		Span
 		X              Node
 		Whens, Results []Node
 	}
-	// Row is expressions in parentheses; one alone is that expression.
+	// Row is a parenthesised list of expressions. With one item it is just that expression.
 	Row struct {
 		Span
 		Items []Node
@@ -122,7 +122,7 @@ type (
 		Span
 		Items []Node
 	}
-	// Subquery is a query in parentheses, behind the Keyword EXISTS, ARRAY or none.
+	// Subquery is a query in parentheses. Keyword is the preceding EXISTS or ARRAY, if any.
 	Subquery struct {
 		Span
 		Keyword string
@@ -170,11 +170,11 @@ type (
 		DistinctOn []Node
 		Items      []*Item
 		Sources    []*Source
-		SourcesEnd int    // the token behind FROM and its tables, or where they would be
+		SourcesEnd int    // the token after the FROM clause, or where that clause would be
 		Conditions []Node // WHERE and HAVING
 		Groups     []Node // the expressions of GROUP BY and WINDOW
 	}
-	// Values is VALUES.
+	// Values is a VALUES list.
 	Values struct {
 		Span
 		Rows []*Row
@@ -189,7 +189,7 @@ type (
 	Ordering struct {
 		Span
 		X           Node
-		Desc, Nulls bool // Nulls: it says where they go
+		Desc, Nulls bool // Nulls: it has NULLS FIRST or NULLS LAST
 	}
 	// Source is a table in FROM, with the condition that joins it.
 	Source struct {
@@ -218,7 +218,7 @@ type (
 		Alias      *Name
 		Columns    []*Name // of INSERT
 		Rows       *Query  // of INSERT; nil: DEFAULT VALUES
-		Defaults   Span    // these two words
+		Defaults   Span    // the words DEFAULT VALUES
 		Upsert     bool
 		Constraint *Name // of ON CONFLICT ON CONSTRAINT
 		Keys       []*Ordering
@@ -238,7 +238,7 @@ type (
 		Span
 		Statement Node
 	}
-	// Transaction begins or ends one, or is a ROLLBACK TO.
+	// Transaction is a statement that begins or ends a transaction, or ROLLBACK TO.
 	Transaction struct {
 		Span
 		Verb      string // BEGIN, COMMIT, ROLLBACK

@@ -29,7 +29,7 @@ type Table struct {
 	Options     Span // STRICT, WITHOUT ROWID
 }
 
-// Column is the definition of one.
+// Column is a column definition.
 type Column struct {
 	Span
 	Name        *Name
@@ -37,7 +37,7 @@ type Column struct {
 	Constraints []*Constraint
 }
 
-// ConstraintKind is the keywords that a constraint begins with.
+// ConstraintKind identifies a constraint by its leading keywords.
 type ConstraintKind string
 
 // The kinds of constraints, and of other clauses of a column.
@@ -54,7 +54,7 @@ const (
 	Identity   ConstraintKind = "IDENTITY"
 )
 
-// Constraint is one of a table, or a clause of a column.
+// Constraint is a table constraint or a column clause.
 type Constraint struct {
 	Span          // without CONSTRAINT name
 	Kind          ConstraintKind
@@ -65,7 +65,7 @@ type Constraint struct {
 	Reference
 }
 
-// Reference is what a foreign key refers to.
+// Reference is the target of a foreign key, with its actions.
 type Reference struct {
 	Parent             string
 	ParentColumns      []string
@@ -89,7 +89,7 @@ type Trigger struct {
 	Body  []Node
 }
 
-// ActionKind is what an [Action] does.
+// ActionKind identifies the change that an [Action] makes.
 type ActionKind uint8
 
 // The kinds of actions.

@@ -6,11 +6,13 @@ import (
 	"trivet/pgsql"
 )
 
-// maxWritten bounds the bytes of all replacements: one may repeat those within it.
+// maxWritten limits the total bytes of all replacements, since each may repeat the ones nested in
+// it.
 const maxWritten = 64 * MaxSize
 
-// Writer writes a tree with some of its nodes replaced. They are replaced from the leaves up: once
-// a node is, those within it are out of reach. It aborts when the statement grows beyond bounds.
+// Writer writes a tree with some nodes replaced. Replace nodes from the leaves up: once a node is
+// replaced, changes to the nodes inside it have no effect. It aborts if the statement grows too
+// large.
 type Writer struct {
 	tree    *Tree
 	edits   map[int]edit // by the first token
@@ -22,7 +24,7 @@ type edit struct {
 	text string
 }
 
-// NewWriter returns a writer that leaves out the noise of a tree.
+// NewWriter returns a writer that omits the spans in [Tree.Noise].
 func NewWriter(tree *Tree) *Writer {
 	w := &Writer{tree: tree, edits: map[int]edit{}}
 	for _, span := range tree.Noise {
@@ -31,7 +33,7 @@ func NewWriter(tree *Tree) *Writer {
 	return w
 }
 
-// Replace has a node written as text.
+// Replace makes the writer emit text in place of n.
 func (w *Writer) Replace(n Node, text string) {
 	w.count(text)
 	if s := n.Extent(); !s.Empty() {
@@ -46,13 +48,13 @@ func (w *Writer) count(text string) string {
 	return text
 }
 
-// Wrap has a node written between two texts.
+// Wrap makes the writer emit before and after around n.
 func (w *Writer) Wrap(before string, n Node, after string) { w.Replace(n, before+w.Text(n)+after) }
 
-// Changed reports whether a node is written in another way than it was read.
+// Changed reports whether a node's output differs from its source.
 func (w *Writer) Changed(n Node) bool { return len(w.edits) > 0 && w.Text(n) != w.tree.Text(n) }
 
-// Text writes a node.
+// Text returns a node's text with the replacements applied.
 func (w *Writer) Text(n Node) string {
 	if len(w.edits) == 0 {
 		return w.tree.Text(n)
@@ -60,7 +62,7 @@ func (w *Writer) Text(n Node) string {
 	return w.count(w.write(n.Extent(), func(int, int) {}))
 }
 
-// String writes the whole statement.
+// String returns the whole statement with the replacements applied.
 func (w *Writer) String() string {
 	if len(w.edits) == 0 {
 		return w.tree.Source
@@ -68,7 +70,7 @@ func (w *Writer) String() string {
 	return w.Text(Span{0, len(w.tree.Tokens)})
 }
 
-// Origin returns the position in the source of what String has at a position.
+// Origin maps a position in the output of String to the position in the source.
 func (w *Writer) Origin(position int) int {
 	origin := position
 	if len(w.edits) > 0 {
@@ -81,7 +83,7 @@ func (w *Writer) Origin(position int) int {
 	return origin
 }
 
-// write tells note where each piece is written, and where it was read.
+// write returns the output for s, and calls note with each piece's output and source position.
 func (w *Writer) write(s Span, note func(written, read int)) string {
 	var out []byte
 	tokens, replaced := w.tree.Tokens, false

@@ -10,11 +10,11 @@ import (
 // MaxElements bounds an array, and the rows of generate_series.
 const MaxElements = 1_000_000
 
-// ErrTooManyElements says that an array is beyond [MaxElements].
+// ErrTooManyElements is returned for an array with more than [MaxElements].
 var ErrTooManyElements = pgsql.Errorf("54000", "an array, a series or a document has more than "+
 	"%d elements", MaxElements)
 
-// maxArray bounds the text of an array that is converted, as SQLite does any value.
+// maxArray limits the text of a converted array, as SQLite limits any value.
 const maxArray = 32 << 20
 
 var errLongArray = pgsql.Errorf("54000", "an array is too large to convert")
@@ -36,7 +36,8 @@ func Elements(v any) ([]any, error) {
 	return list, nil
 }
 
-// EachElement is [Elements] without the memory for all of them. It ends at an error of f.
+// EachElement is like [Elements], but calls f for each element instead of collecting them. It stops
+// at the first error from f.
 func EachElement(array string, f func(any) error) error {
 	switch array = strings.TrimSpace(array); {
 	case strings.Count(array, ",") > MaxElements:
@@ -74,7 +75,7 @@ func storedElement(item string) (any, error) {
 	return Of(Numeric).Parse(item)
 }
 
-// literalElements reads what stands between the braces of an array.
+// literalElements parses the text between an array literal's braces.
 func literalElements(text string, f func(any) error) (err error) {
 	var element []byte
 	inside, quoted := false, false
@@ -166,7 +167,7 @@ var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 // appendArray writes an array as PostgreSQL does, unless it is malformed.
 func (t Type) appendArray(into []byte, array string) (_ []byte, ok bool) {
 	element, start, separator := t.Element(), len(into), byte(',')
-	if element.Is(Bytea) { // JSON has them as they are printed
+	if element.Is(Bytea) { // the JSON already holds their printed form
 		element = Of(Text)
 	} else if strings.Count(array, ",")*int(t.Scale) > maxArray {
 		element = element.Unsized()

@@ -25,7 +25,7 @@ func Cast(v any, from, to Type) (any, error) {
 	return to.fit(v)
 }
 
-// Assign is Cast for a value that is put into a column: a text that is too long is refused.
+// Assign is like Cast, for a value that is stored in a column: it refuses a text that is too long.
 func Assign(v any, from, to Type) (any, error) {
 	switch {
 	case v == nil || !to.Sized:
@@ -97,7 +97,7 @@ func (t Type) fit(v any) (any, error) {
 	return v, nil
 }
 
-// Fit returns a stored form as a column of the type holds it, by its size and its rigor.
+// Fit adjusts a stored value to the type's size, as far as its rigor requires.
 func (t Type) Fit(v any) (any, error) {
 	switch {
 	case t.Sized && t.Rigor == Strict:

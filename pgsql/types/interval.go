@@ -45,7 +45,7 @@ var (
 // maxSpanText bounds the text of an interval, and so the sum of its parts.
 const maxSpanText = 256
 
-// ParseSpan reads an interval in PostgreSQL's words or those of ISO 8601.
+// ParseSpan parses an interval in PostgreSQL's or ISO 8601's notation.
 func ParseSpan(text string) (sum Span, err error) {
 	rest, ago := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), " ago")
 	if iso, ok := strings.CutPrefix(rest, "p"); ok {
@@ -92,7 +92,8 @@ func (s Span) Plus(o Span) Span {
 // Negated returns the interval in the other direction.
 func (s Span) Negated() Span { return Span{-s.Months, -s.Days, -s.Micros} }
 
-// Times multiplies an interval. Fractions of months become days, and those of days hours.
+// Times multiplies an interval. Fractions of months become days, and fractions of days become
+// hours.
 func (s Span) Times(factor float64) (Span, error) {
 	months, rest := math.Modf(float64(s.Months) * factor)
 	spilled, spilledRest := math.Modf(math.Round(rest*30e6) / 1e6)
@@ -106,11 +107,12 @@ func (s Span) Times(factor float64) (Span, error) {
 	return Span{int64(months), int64(days), int64(micros)}, nil
 }
 
-// Length is what intervals are compared by: microseconds, with months of 30 days.
+// Length returns the interval in microseconds, counting a month as 30 days. Intervals are compared
+// by it.
 func (s Span) Length() int64 { return (s.Months*30+s.Days)*Day + s.Micros }
 
-// After returns a time moved by the interval. A month after 31 January is the end of February.
-// Months and days are those of the time's zone, so a day may have 23 hours.
+// After returns at moved by the interval. A month after 31 January is the end of February. Months
+// and days are counted in at's time zone, so a day may have 23 hours.
 func (s Span) After(at time.Time) time.Time {
 	zone := at.Location()
 	if s.Months != 0 {
@@ -129,7 +131,7 @@ func (s Span) After(at time.Time) time.Time {
 // String writes the interval in the style "postgres".
 func (s Span) String() string {
 	var parts []string
-	plus := "" // a positive part behind a negative one has its sign
+	plus := "" // a positive part after a negative one gets a sign
 	for i, n := range []int64{s.Months / 12, s.Months % 12, s.Days} {
 		part := fmt.Sprint(n, " ", []string{"year", "mon", "day"}[i])
 		if n != 1 {

@@ -41,7 +41,7 @@ func (t Type) CheckRange(n int64) error {
 	return nil
 }
 
-// Decimal returns the shortest decimal number that a value stands for; nil: it is no number.
+// Decimal returns the shortest decimal number that v represents, or nil if v is not a number.
 func Decimal(v any) *big.Rat {
 	switch v.(type) {
 	case int64, float64:
@@ -60,7 +60,8 @@ func FromDecimal(r *big.Rat) any {
 	return f
 }
 
-// Round rounds a number to so many places, half away from zero, as its decimal digits say.
+// Round rounds a number to the given decimal places, half away from zero, based on its decimal
+// digits.
 func Round(v any, places int) any {
 	r := Decimal(v)
 	if r == nil || places > 308 || places >= 0 && r.IsInt() {
@@ -71,7 +72,7 @@ func Round(v any, places int) any {
 	return FromDecimal(r.Mul(r, unit))
 }
 
-// Float returns a number as a float; what is none is 0.
+// Float converts v to a float. A non-number gives 0.
 func Float(v any) float64 {
 	switch v := v.(type) {
 	case int64:
@@ -83,7 +84,7 @@ func Float(v any) float64 {
 	return f
 }
 
-// Int returns a number as an integer; what is none is 0.
+// Int converts v to an integer. A non-number gives 0.
 func Int(v any) int64 {
 	if n, ok := v.(int64); ok {
 		return n

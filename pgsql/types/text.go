@@ -18,7 +18,7 @@ func (t Type) invalid(text string) error {
 	return pgsql.Errorf(state, "invalid input syntax for type %s: %.60q", t.Unsized(), text)
 }
 
-// Parse reads a value as PostgreSQL writes it, and returns its stored form. Sizes do not count.
+// Parse converts PostgreSQL's text format to the stored form. It ignores the type's size.
 func (t Type) Parse(text string) (any, error) {
 	switch {
 	case t.IsText():
@@ -48,8 +48,8 @@ func (t Type) Parse(text string) (any, error) {
 	return text, nil
 }
 
-// Accept is Parse by the rigor of the type: a column of SQLite's keeps a text that is not of its
-// type, or that would lose something.
+// Accept is like Parse, but honours the type's rigor: a SQLite-style column keeps text that is not
+// of its type, or that conversion would truncate.
 func (t Type) Accept(text string) (any, error) {
 	if t.Rigor == Strict {
 		return t.Parse(text)
@@ -98,7 +98,8 @@ func parseBytea(text string) (any, error) {
 	return raw, nil
 }
 
-// Append writes a value in PostgreSQL's text format; one that is not of the type, as it is.
+// Append appends v in PostgreSQL's text format. A value that is not of the type is appended
+// unchanged.
 func (t Type) Append(into []byte, v any) []byte {
 	switch {
 	case t.Is(Text, Int8, Int4):
@@ -133,7 +134,7 @@ func (t Type) Append(into []byte, v any) []byte {
 	return append(into, String(v)...)
 }
 
-// Format is Append for a string.
+// Format is like Append, but returns a string.
 func (t Type) Format(v any) string {
 	if text, ok := v.(string); ok && (t.IsText() || !t.Known()) {
 		return text

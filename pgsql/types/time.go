@@ -20,7 +20,7 @@ func (t Type) layout() string {
 	return "2006-01-02 15:04:05.999999"
 }
 
-// Stored returns the stored form of what a clock shows.
+// Stored returns the stored form of at's wall clock reading.
 func (t Type) Stored(at time.Time) (any, error) {
 	if !t.Is(Time) && (at.Year() < 1 || at.Year() > 9999) {
 		return nil, pgsql.Errorf("22008", "%s out of range: years go from 1 to 9999", t)
@@ -31,8 +31,8 @@ func (t Type) Stored(at time.Time) (any, error) {
 var timeSyntax = regexp.MustCompile(`^(?:(\d{4})[-/](\d\d?)[-/](\d\d?))?[ T]*` +
 	`(?:(\d\d?):(\d\d)(?::(\d\d)(\.\d+)?)?)? *([-+][\d:]+|[A-Za-z][\w/+-]*)?$`)
 
-// readTime reads a day, a time of day or both, in the zone that they name or else in local.
-// Without a day the year is 0.
+// readTime parses a date, a time of day or both, in the zone that text names or else in local.
+// Without a date, the year is 0.
 func readTime(text string, local *time.Location) (time.Time, bool) {
 	if len(text) >= len(time.DateOnly) && local == time.UTC { // the stored forms, quickly
 		at, err := time.Parse(time.DateTime[:min(len(text), len(time.DateTime))], text)
@@ -68,7 +68,7 @@ func hasClock(text string) bool {
 
 func (t Type) parseTime(text string) (any, error) {
 	if t.IsMoment() && (text == "infinity" || text == "-infinity") {
-		return text, nil // they sort behind and before all digits
+		return text, nil // they sort after and before all digits
 	}
 	at, ok := readTime(text, t.location())
 	if text == "epoch" {
@@ -89,7 +89,7 @@ func (t Type) parseTime(text string) (any, error) {
 // seconds since 1970.
 const lastJulianDay = 5373484.5
 
-// Moment reads what a column of times holds as SQLite's date functions do, in UTC.
+// Moment interprets a time column's value as SQLite's date functions do, in UTC.
 func (t Type) Moment(v any) (time.Time, bool) {
 	switch v := v.(type) {
 	case string:

@@ -11,7 +11,7 @@ import (
 // OID is PostgreSQL's number of a type.
 type OID uint32
 
-// The types that code asks for by name.
+// OIDs of the types that code refers to by name.
 const (
 	Unknown      OID = 0 // only the value tells
 	Bool         OID = 16
@@ -45,12 +45,12 @@ const (
 	RegRole      OID = 4096
 )
 
-// Any is the type of a parameter in a place that has none, which only SQLite has. The number is
-// refcursor's: pgx sends any value for it, which it does not for text, and asyncpg a string, which
-// it does not for 0 or "any".
+// Any is the type of a parameter whose context has no type, which occurs only in SQLite. It uses
+// refcursor's OID: pgx sends any value for it, unlike for text, and asyncpg sends a string, unlike
+// for 0 or "any".
 const Any OID = 1790
 
-// Info is what the catalogue says of a type.
+// Info is a type's entry in the catalogue.
 type Info struct {
 	OID, Array OID
 	Name, SQL  string
@@ -58,7 +58,7 @@ type Info struct {
 	Category   string
 }
 
-// All are the types that there are, besides their arrays.
+// All lists the supported types, without their array types.
 var All = []Info{
 	{Bool, 1000, "bool", "boolean", 1, "B"},
 	{Bytea, 1001, "bytea", "bytea", -1, "U"},
@@ -105,18 +105,18 @@ type Rigor uint8
 
 // The rigors, from the strictest.
 const (
-	Strict   Rigor = iota // as in PostgreSQL: what is not of the type is refused
-	Lenient               // as in SQLite: what is not of the type is kept as it is
-	Verbatim              // the column has a spelling of its own, so no text is converted
-	Counted               // it holds times as numbers, and is computed with as one
+	Strict   Rigor = iota // as in PostgreSQL: a value of another type is refused
+	Lenient               // as in SQLite: a value of another type is kept unchanged
+	Verbatim              // the column uses its own format, so text is not converted
+	Counted               // the column holds times as numbers, and arithmetic treats them so
 )
 
-// Type is that of a column, a parameter or an expression.
+// Type is the type of a column, a parameter or an expression.
 type Type struct {
 	OID   OID
 	Rigor Rigor
 	Sized bool  // it has a Size, as varchar(9), timestamp(3) and numeric(10,2)
-	Size  int32 // of a numeric, 0 says that only the scale is known
+	Size  int32 // for a numeric, 0 means that only the scale is known
 	Scale int32
 
 	zone *time.Location // see [Type.In]
@@ -125,7 +125,7 @@ type Type struct {
 // Of returns a type without a size.
 func Of(oid OID) Type { return Type{OID: oid} }
 
-// OfValue returns the type of a storage class.
+// OfValue returns the type that corresponds to v's storage class.
 func OfValue(v any) Type {
 	switch v.(type) {
 	case int64:
@@ -141,7 +141,7 @@ func OfValue(v any) Type {
 // Is reports whether the type is one of these.
 func (t Type) Is(oids ...OID) bool { return slices.Contains(oids, t.OID) }
 
-// Known reports whether there is a type.
+// Known reports whether the type is neither Unknown nor Any.
 func (t Type) Known() bool { return !t.Is(Unknown, Any) }
 
 // Listed reports whether the type is one of [All], or an array of one.
@@ -153,7 +153,7 @@ func (t Type) IsInteger() bool { return t.Is(Int2, Int4, Int8, ObjectID) }
 // IsNumber reports whether the values are numbers.
 func (t Type) IsNumber() bool { return t.IsInteger() || t.Is(Numeric, Float4, Float8) }
 
-// IsText reports whether the values are any text.
+// IsText reports whether the type is a character string type.
 func (t Type) IsText() bool { return t.Is(Text, Varchar, Char, Name) }
 
 // IsMoment reports whether the values are days or points in time.
@@ -162,10 +162,10 @@ func (t Type) IsMoment() bool { return t.Is(Date, Timestamp, Timestamptz) }
 // IsJSON reports whether the values are documents.
 func (t Type) IsJSON() bool { return t.Is(JSON, JSONB) }
 
-// IsReference reports whether the values are numbers of objects that are printed as their names.
+// IsReference reports whether the values are OIDs that are printed as object names.
 func (t Type) IsReference() bool { return t.Is(RegClass, RegType, RegNamespace, RegRole) }
 
-// IsVector reports whether the values are arrays that count from 0, as the catalogue has some.
+// IsVector reports whether the type is one of the catalogue's zero-based array types.
 func (t Type) IsVector() bool { return t.Is(Int2Vector, OIDVector) }
 
 // IsArray reports whether the values have elements.
@@ -197,7 +197,7 @@ func (t Type) Array() Type {
 // Unsized returns the type without its size.
 func (t Type) Unsized() Type { return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone} }
 
-// Info returns what the catalogue says of the type.
+// Info returns the type's entry in the catalogue.
 func (t Type) Info() Info {
 	info := byOID[t.OID]
 	if t.Known() && info.Array == t.OID {
@@ -206,7 +206,7 @@ func (t Type) Info() Info {
 	return info
 }
 
-// Modifier returns the size as the protocol and the catalogue encode it; -1: there is none.
+// Modifier returns the size as the protocol and the catalogue encode it, or -1 if there is none.
 func (t Type) Modifier() int32 {
 	switch {
 	case t.IsArray():
@@ -270,8 +270,8 @@ func Named(name string) Type {
 	return t
 }
 
-// Declared returns the type of a column of a table in SQLite's words: by its affinity
-// (https://www.sqlite.org/datatype3.html section 3.1), unless it names a type that SQLite lacks.
+// Declared returns the type of a column in a SQLite-style table. It follows the name's affinity
+// (https://www.sqlite.org/datatype3.html section 3.1), unless the name is a type that SQLite lacks.
 func Declared(name string) Type {
 	t, upper := Named(name), strings.ToUpper(name)
 	has := func(parts ...string) bool {

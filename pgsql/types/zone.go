@@ -10,8 +10,8 @@ import (
 	"trivet/pgsql"
 )
 
-// In returns the type as a session in a zone reads, prints and casts it; nil is UTC. The stored
-// form is the same in all zones.
+// In returns the type as a session in zone parses, prints and casts it. A nil zone is UTC. The
+// stored form is the same in all zones.
 func (t Type) In(zone *time.Location) Type {
 	if zone != nil && t.IsZoned() {
 		t.zone = zone
@@ -29,19 +29,19 @@ func (t Type) location() *time.Location {
 	return t.zone
 }
 
-// Wall returns the time in UTC that reads as at does in its zone. It is the reverse of [InZone].
+// Wall returns the UTC time with the same wall clock reading as at. It is the inverse of [InZone].
 func Wall(at time.Time) time.Time {
 	_, offset := at.Zone()
 	return at.UTC().Add(time.Duration(offset) * time.Second)
 }
 
-// Offset writes that of a time's zone, with minutes and seconds only where it has any.
+// Offset formats at's UTC offset, with minutes and seconds only if they are not zero.
 func Offset(at time.Time) string {
 	return strings.TrimSuffix(strings.TrimSuffix(at.Format("-07:00:00"), ":00"), ":00")
 }
 
-// InZone returns the moment at which clocks in a zone show what wall does in UTC. Where they are
-// set forward or back, it is the later of the two that may be meant, as in PostgreSQL.
+// InZone returns the time in zone whose wall clock reading is that of the UTC time wall. Around a
+// clock change it picks the later of the two candidates, as PostgreSQL does.
 func InZone(wall time.Time, zone *time.Location) time.Time {
 	offset := func(at time.Time) time.Duration {
 		_, seconds := at.In(zone).Zone()
@@ -84,8 +84,8 @@ func Zone(name string) (*time.Location, error) {
 var posixZone = regexp.MustCompile(
 	`^(?:[A-Za-z]{3,6}|<[-+\d:]{1,9}>)?([-+]?)([01]?\d)(?::([0-5]\d))?$`)
 
-// NamedZone returns a zone as the setting TimeZone and AT TIME ZONE name it: there an offset counts
-// to the west, as in POSIX. The zone's String is such a name.
+// NamedZone returns a zone as the setting TimeZone and AT TIME ZONE name it, where a positive
+// offset is west of Greenwich, as in POSIX. The zone's String is again such a name.
 func NamedZone(name string) (*time.Location, error) {
 	if found := posixZone.FindStringSubmatch(name); found != nil {
 		west := Int(found[1]+found[2])*3600 + Int(found[1]+found[3])*60

@@ -14,7 +14,7 @@ import (
 	"trivet/format/sheet"
 )
 
-// Inspect works out how a file of CSV is to be read into its table, which may be there already.
+// Inspect determines how to read a CSV file into its table, which may already exist.
 func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.Layout, error) {
 	o.Types = map[string]string{}
 	err := to.ask(ctx, "SELECT name, type FROM pragma_table_info("+quoteText(file.Table)+")",
@@ -31,8 +31,8 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	return sheet.Inspect(in, o)
 }
 
-// fillFromCSV makes a table of a file. An empty cell is NULL. The others stay texts: their types
-// are those of the table that takes them in the end.
+// fillFromCSV creates a table from a CSV file. An empty cell becomes NULL. Other cells stay text,
+// so that the final target table decides their types.
 func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout) (err error) {
 	if l == nil {
 		if l, err = sheet.Inspect(in, sheet.Options{}); err != nil {
@@ -84,7 +84,7 @@ func fillRows(c *sqlite.Conn, in io.Reader, table string, l *sheet.Layout) (err 
 	})
 }
 
-// spreadsheet writes the columns of a table for the spreadsheets of a language.
+// spreadsheet writes a table as CSV for spreadsheets in the file's language.
 func (x *exporter) spreadsheet(out io.Writer, to File, names []string) error {
 	w, err := sheet.NewWriter(out, to.Spreadsheet)
 	if err != nil {
@@ -104,7 +104,7 @@ func (x *exporter) spreadsheet(out io.Writer, to File, names []string) error {
 	return errors.Join(err, w.Flush())
 }
 
-// cellOf is a value that came as bytes, with the name of its type.
+// cellOf converts a value's bytes according to the name of its SQLite type.
 func cellOf(kind string, value []byte) any {
 	switch kind {
 	case "null":

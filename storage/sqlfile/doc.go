@@ -1,4 +1,4 @@
-// Package sqlfile copies databases into files and back: files of SQLite, CSV as spreadsheets save it, and dumps in SQL. A file is
-// somebody else's: nothing in it is trusted. The database is one of this node or one elsewhere, and what holds for
-// everybody's statements holds for those that are made here.
+// Package sqlfile imports and exports databases as SQLite files, CSV as spreadsheets save it, and
+// SQL dumps. Nothing in an imported file is trusted. The database may be on this node or remote,
+// and the package's statements are subject to the same rights and limits as any client's.
 package sqlfile

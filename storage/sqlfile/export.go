@@ -19,8 +19,8 @@ import (
 	"trivet/storage"
 )
 
-// Export copies a database, or of it one table as CSV, into a file that is not there yet, as of one moment. The session is in a
-// transaction after it.
+// Export writes a consistent snapshot of a database, or of one table as CSV, to a file that must
+// not exist yet. It leaves the session in a transaction.
 func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, error) {
 	x := &exporter{ctx: ctx, peer: from, bar: bar}
 	err := from.begin(ctx)
@@ -84,7 +84,8 @@ func (x *exporter) table(to File) (err error) {
 	return errors.Join(err, w.Flush())
 }
 
-// csvField writes a value as COPY does: an empty text in quotation marks, NULL without, a BLOB in hexadecimal digits.
+// csvField formats a value as COPY does: an empty text is quoted, NULL is empty, and a BLOB is
+// hexadecimal.
 func csvField(kind, value []byte) string {
 	text := string(value)
 	switch string(kind) {
@@ -104,7 +105,8 @@ func csvField(kind, value []byte) string {
 // ask implements [asker] on the node.
 func (x *exporter) ask(sql string, f func(row []string)) error { return x.peer.ask(x.ctx, sql, f) }
 
-// values reads all rows of a table: the type of each value and its octets, because a column of SQLite may hold any.
+// values reads all rows of a table. For each value it passes the type's name and the bytes, because
+// a SQLite column may hold any type.
 func (x *exporter) values(table string, names []string, f func(row [][]byte) error) error {
 	var columns []string
 	for _, name := range names {
@@ -114,7 +116,8 @@ func (x *exporter) values(table string, names []string, f func(row [][]byte) err
 	return x.peer.octets(x.ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+quoteName(table), f)
 }
 
-// database copies all of it into a file of SQLite, and makes a dump of that if so wanted.
+// database copies the whole database into a SQLite file, and converts that to a dump for the format
+// sql.
 func (x *exporter) database(to File) (err error) {
 	path, dump := to.Path, to.Format == "sql"
 	if err := x.ask("BEGIN", func([]string) {}); err != nil {
@@ -153,7 +156,7 @@ func (x *exporter) database(to File) (err error) {
 	return nil
 }
 
-// fill copies tables, rows, and what refers to them.
+// fill copies the tables, their rows, and then indexes, triggers and views.
 func (x *exporter) fill(c *sqlite.Conn, schema sqliteSchema) (err error) {
 	defer sqlitex.Save(c)(&err)
 	for _, t := range schema.tables {
@@ -202,7 +205,7 @@ func (x *exporter) copyRows(c *sqlite.Conn, t sqliteTable) error {
 	})
 }
 
-// bindExported binds a value that came as octets, with the name of its type.
+// bindExported binds a value's bytes according to the name of its SQLite type.
 func bindExported(st *sqlite.Stmt, i int, kind string, value []byte) {
 	switch kind {
 	case "null":
@@ -260,7 +263,8 @@ func writeDump(c *sqlite.Conn, schema sqliteSchema, path string) (err error) {
 	return w.Flush()
 }
 
-// writeStatement ends a statement of the schema, whose last line may be a comment.
+// writeStatement writes a schema statement with its semicolon, taking care if its last line is a
+// comment.
 func writeStatement(w io.Writer, sql string) {
 	if strings.Contains(sql[strings.LastIndexByte(sql, '\n')+1:], "--") {
 		sql += "\n"
@@ -268,7 +272,8 @@ func writeStatement(w io.Writer, sql string) {
 	fmt.Fprintf(w, "%s;\n", sql)
 }
 
-// literalOf is SQL that writes the value of a column as SQL. SQLite's quote ends a text at its first NUL.
+// literalOf is an SQL expression that formats a column's value as a literal. SQLite's quote() alone
+// would end a text at its first NUL.
 const literalOf = "iif(typeof(%[1]s) = 'text' AND instr(CAST(%[1]s AS BLOB), x'00'), 'CAST(' || quote(CAST(%[1]s AS BLOB)) || ' AS TEXT)', quote(%[1]s))"
 
 func dumpRows(c *sqlite.Conn, w io.Writer, t sqliteTable) error {

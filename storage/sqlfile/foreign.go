@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// foreignDumps are those of other databases, by what their first lines have.
+// foreignDumps recognises the dumps of other database systems by their first lines.
 var foreignDumps = []struct {
 	sign   *regexp.Regexp
 	advice string
@@ -32,7 +32,8 @@ var (
 	// backticks are how MySQL quotes names; SQLite accepts them too.
 	backticks  = regexp.MustCompile("(?i)\\b(INTO|TABLE|EXISTS)\\s+`")
 	sqliteSign = regexp.MustCompile(`(?im)^\W*(PRAGMA |BEGIN TRANSACTION)`)
-	// mysqlValue is an escape or a binary string, which SQLite takes without an error for other values.
+	// mysqlValue matches an escape or a binary string, which SQLite would silently read as a
+	// different value.
 	mysqlValue = regexp.MustCompile(`\\[0'"bnrtZ\\]|[(,] ?0x[[:xdigit:]]`)
 )
 
@@ -43,7 +44,7 @@ func refuseMySQLValues(dump io.ReaderAt) error {
 	if sqliteSign.Match(head) || !mysqlSign.Match(head) && !backticks.Match(head) {
 		return nil
 	}
-	const overlap = 4 // bytes of the longest match, but one
+	const overlap = 4 // one byte less than the longest match
 	piece := make([]byte, dumpRead+overlap)
 	for at, line := int64(0), 1; ; at += dumpRead {
 		n, err := dump.ReadAt(piece, at)
@@ -76,7 +77,7 @@ func refuseOtherCharset(dump io.ReaderAt) error {
 		case err != nil:
 			return err
 		case r == utf8.RuneError && size == 1:
-			return fmt.Errorf("line %d: this is no SQL in UTF-8; save the file in that charset", line)
+			return fmt.Errorf("line %d: this is not SQL in UTF-8; save the file in that charset", line)
 		case r == '\n':
 			line++
 		}
@@ -85,13 +86,14 @@ func refuseOtherCharset(dump io.ReaderAt) error {
 
 func headOf(dump io.ReaderAt) []byte {
 	head := make([]byte, 16<<10)
-	n, _ := dump.ReadAt(head, 0) // what cannot be read has no sign
+	n, _ := dump.ReadAt(head, 0) // an unreadable file matches no signature
 	return head[:n]
 }
 
 const psqlAdvice = "load it with 'psql -1 -v ON_ERROR_STOP=1 -f FILE', connected to this database"
 
-// explainForeign says whose dump it is that SQLite could not run, and what to do with it.
+// explainForeign adds advice to err if the dump that SQLite could not run is from another database
+// system.
 func explainForeign(dump io.ReaderAt, err error) error {
 	head := headOf(dump)
 	for _, foreign := range foreignDumps {

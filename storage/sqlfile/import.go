@@ -17,19 +17,19 @@ import (
 	"trivet/storage"
 )
 
-// Bounds of what an import sends at once.
+// Limits of an import's batches.
 const (
 	importRows  = 50 // of one INSERT
 	importBytes = 512 << 10
 	partRows    = 20_000 // of one transaction, with --parts
 	partBytes   = 2 << 20
-	partTries   = 20 // how often a part is tried again because others changed the database
+	partTries   = 20 // retries of a part after a conflict with other writers
 )
 
-// importMarks is the table that notes how far an import in parts is.
+// importMarks names the table that records the progress of an import in parts.
 const importMarks = "trivet_import"
 
-// refusalStep is the step of a mark that has the position of a refused row, and the reason.
+// refusalStep is the step number of a mark that records a refused row's position and reason.
 const refusalStep = -1
 
 func digestOf(path string) (string, error) {
@@ -45,22 +45,22 @@ func digestOf(path string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// Progress is told how far a copy is.
+// Progress receives the progress of an import or export.
 type Progress interface {
 	// Begin is called with the number of rows to come.
 	Begin(label string, rows int)
-	// Step is called when n more rows are done with.
+	// Step is called when n more rows have been processed.
 	Step(n int)
 }
 
-// Copied is what an import or an export did.
+// Copied counts the tables and rows of an import or export.
 type Copied struct {
 	Tables int
 	Rows   int64
 }
 
-// Import copies a file into a database: tables, rows, and then what refers to them, so that no trigger of the file runs
-// for what is copied.
+// Import copies a file into a database: first tables, then rows, then indexes, triggers and views,
+// so that the file's triggers do not fire for the copied rows.
 type Import struct {
 	ctx    context.Context
 	peer   Peer
@@ -68,8 +68,8 @@ type Import struct {
 	done   func() // closes source
 	schema sqliteSchema
 	parts  bool
-	append bool        // to a table that is there already
-	target sqliteTable // that table, with the columns that it takes
+	append bool        // the table may already exist
+	target sqliteTable // that table, with the columns to fill
 	digest string
 	bar    Progress
 	file   File
@@ -78,14 +78,14 @@ type Import struct {
 	refusals *refusals // nil: the table keeps each row, or fails the import
 
 	marked    bool  // there are marks of an import in parts
-	step, row int64 // done, by the marks
+	step, row int64 // progress according to the marks
 	queue     []storage.SQLStatement
 	rows      int64 // in queue
 	bytes     int
 	postponed int // bytes in queue when it last broke a foreign key
 }
 
-// Open reads what is in a file besides the rows. Errors do not name the file.
+// Open opens a file for import and reads its schema. Errors do not name the file.
 func Open(ctx context.Context, file File) (in *Import, err error) {
 	in = &Import{file: file, append: file.Format == "csv"}
 	if in.source, in.done, err = file.open(ctx); err != nil {
@@ -110,13 +110,15 @@ func Open(ctx context.Context, file File) (in *Import, err error) {
 // Close closes the file.
 func (in *Import) Close() { in.done() }
 
-// Size is how much there is to copy.
+// Size returns the number of tables and rows to copy.
 func (in *Import) Size() Copied { return Copied{len(in.schema.tables), in.schema.rows()} }
 
-// Unfinished reports whether the database has some of the file, and waits for the rest: the same import in parts goes on there.
+// Unfinished reports whether part of the file has been committed. Repeating the import in parts
+// resumes it.
 func (in *Import) Unfinished() bool { return in.marked }
 
-// Run copies the file in one transaction, or in parts that are committed one by one: for what is too much for one.
+// Run copies the file in one transaction or, for a file too large for that, in separately committed
+// parts.
 func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) error {
 	in.ctx, in.peer, in.parts, in.bar = ctx, to, parts, bar
 	if err := to.begin(ctx); err != nil {
@@ -151,12 +153,13 @@ func (in *Import) begin() []storage.SQLStatement {
 	return []storage.SQLStatement{{SQL: "BEGIN"}, {SQL: "PRAGMA defer_foreign_keys = ON"}}
 }
 
-// rollback ends a transaction that failed, or is over: both are fine, and what went wrong before is told.
+// rollback ends the transaction. It ignores errors, since the transaction may be over already and
+// the caller reports the original error.
 func (in *Import) rollback() {
 	_ = in.peer.send(context.WithoutCancel(in.ctx), []storage.SQLStatement{{SQL: "ROLLBACK"}})
 }
 
-// resume reads how far an import of the same file was.
+// resume loads the progress of an earlier import of the same file.
 func (in *Import) resume() error {
 	err := in.peer.ask(in.ctx, "SELECT 1 FROM sqlite_schema WHERE name = '"+importMarks+"'", func([]string) { in.marked = true })
 	if err != nil || !in.marked {
@@ -170,7 +173,7 @@ func (in *Import) resume() error {
 	})
 	if err == nil && other {
 		return &storage.Error{Op: "import", Kind: storage.KindExists, Hint: "import that file to its end, or DROP TABLE " + importMarks,
-			Err: errors.New("an import of another file was cut in this database")}
+			Err: errors.New("an import of another file was interrupted in this database")}
 	}
 	if err != nil || !in.append {
 		return err
@@ -178,11 +181,11 @@ func (in *Import) resume() error {
 	return in.resumeRefusals()
 }
 
-// copy goes through the steps: the tables, the rows of each, and the rest.
+// copy runs the steps of the import: the tables, the rows of each, and the rest.
 func (in *Import) copy() error {
 	for _, t := range in.schema.tables {
 		there := false
-		if in.append { // who may write, but not make tables, can add to one
+		if in.append { // a user who may write but not create tables can still append
 			if err := in.peer.ask(in.ctx, "SELECT 1 FROM pragma_table_info("+quoteText(t.name)+") LIMIT 1", func([]string) { there = true }); err != nil {
 				return err
 			}
@@ -199,7 +202,7 @@ func (in *Import) copy() error {
 	}
 	for i, t := range in.schema.tables {
 		if in.append {
-			t.keyed = true // rows get numbers of their own
+			t.keyed = true // the target assigns new rowids
 			if err := in.fitToTarget(&t); err != nil {
 				return err
 			}
@@ -212,8 +215,9 @@ func (in *Import) copy() error {
 	return in.finish(int64(len(in.schema.tables) + 1))
 }
 
-// fitToTarget adapts the columns of CSV to the table that takes the rows, which may be the one that they were exported from: generated
-// columns are computed anew, and an empty cell is an empty text where a text must not be NULL.
+// fitToTarget adapts a CSV file's columns to the target table, from which they may have been
+// exported. Generated columns are skipped, and an empty cell becomes an empty string in a NOT NULL
+// text column.
 func (in *Import) fitToTarget(t *sqliteTable) error {
 	t.columns, t.notNull = slices.Clone(t.columns), map[string]bool{}
 	query := `SELECT name, CAST(hidden AS TEXT), iif("notnull" AND (type LIKE '%text%' OR type LIKE '%char%') AND type NOT LIKE '%[]%', 'text', '') FROM pragma_table_xinfo(`
@@ -228,11 +232,12 @@ func (in *Import) fitToTarget(t *sqliteTable) error {
 	})
 }
 
-// finish copies what follows the rows. Each statement is a part of its own: an index may be as large as a transaction can be.
+// finish runs the statements that follow the rows. Each is a separate part, because one index may
+// be as large as a transaction can be.
 func (in *Import) finish(step int64) error {
 	if in.schema.sequence {
 		err := localAsker(in.source)("SELECT name, seq FROM sqlite_sequence", func(row []string) {
-			last, _ := strconv.ParseInt(row[1], 10, 64) // what is no number counts from 1 again
+			last, _ := strconv.ParseInt(row[1], 10, 64) // an invalid counter restarts at 1
 			// The counters of the tables that the database had before stay.
 			in.add(storage.SQLStatement{SQL: "DELETE FROM sqlite_sequence WHERE name = $1", Args: []storage.SQLValue{row[0]}}, 0)
 			in.add(storage.SQLStatement{SQL: "INSERT INTO sqlite_sequence (name, seq) VALUES ($1, $2)", Args: []storage.SQLValue{row[0], last}}, 0)
@@ -254,7 +259,7 @@ func (in *Import) finish(step int64) error {
 	return in.flush(step, int64(len(statements)))
 }
 
-// table copies the rows of a table that are not there yet.
+// table copies those rows of a table that have not been imported yet.
 func (in *Import) table(step int64, t sqliteTable) error {
 	if !t.hasRows() || in.parts && in.step > step {
 		in.already += t.rows
@@ -304,7 +309,7 @@ func (in *Import) table(step int64, t sqliteTable) error {
 	return in.flushRows(step, done)
 }
 
-// maxParameters is the most that one statement of PostgreSQL's protocol has.
+// maxParameters limits the parameters of one statement.
 const maxParameters = 32766
 
 func (in *Import) full() bool {
@@ -336,7 +341,7 @@ func insertOf(t sqliteTable, rows int) string {
 	return b.String()
 }
 
-// appendRow adds the values of a row, and tells about how many octets they are.
+// appendRow appends a row's values and returns their approximate size in bytes.
 func appendRow(to *[]storage.SQLValue, st *sqlite.Stmt) (size int) {
 	for i := range st.ColumnCount() {
 		var value storage.SQLValue
@@ -365,7 +370,8 @@ func (in *Import) add(st storage.SQLStatement, size int) {
 	in.bytes += size + len(st.SQL)
 }
 
-// flushRows is flush for rows. A part whose rows refer to later ones is kept, and grows until it has these too.
+// flushRows flushes queued rows. A part whose rows refer to later rows is kept, and grows until it
+// includes those.
 func (in *Import) flushRows(step, row int64) error {
 	queue, rows, bytes := in.queue, in.rows, in.bytes
 	err := in.flush(step, row)
@@ -376,7 +382,8 @@ func (in *Import) flushRows(step, row int64) error {
 	return err
 }
 
-// flush sends what waits. In parts, it is one transaction, which notes that it was done.
+// flush sends the queued statements. In an import in parts, they form one transaction that also
+// records the progress.
 func (in *Import) flush(step, row int64) error {
 	defer func() { in.queue, in.rows, in.bytes, in.postponed = nil, 0, 0, 0 }()
 	rows := in.rows
@@ -385,7 +392,7 @@ func (in *Import) flush(step, row int64) error {
 		return in.sendQueue()
 	}
 	if in.step > step || in.step == step && in.row >= row && in.step+in.row > 0 {
-		return nil // it was done before
+		return nil // an earlier run committed it
 	}
 	for try := 0; ; try++ {
 		err := in.sendPart(step, row)

@@ -12,19 +12,21 @@ import (
 	"trivet/storage"
 )
 
-// Peer is the database on a node that a file is copied into or from: over PostgreSQL's protocol, or within the node.
+// Peer is the database that is imported into or exported from, either over PostgreSQL's protocol or
+// within the node.
 type Peer interface {
-	// begin has the peer take statements in SQLite's words, as they are.
+	// begin makes the peer run statements in SQLite's dialect, untranslated.
 	begin(ctx context.Context) error
 	// send runs statements one after the other, up to the first that fails.
 	send(ctx context.Context, list []storage.SQLStatement) error
-	// ask runs a query that is ours and hands each row's texts to f.
+	// ask runs an internal query and passes each row to f as text.
 	ask(ctx context.Context, sql string, f func(row []string)) error
-	// octets runs a query whose columns are texts and BLOBs, and hands each row to f until that fails. A row is good until f returns; NULL is nil.
+	// octets runs a query whose columns are texts and BLOBs, and passes each row to f until f
+	// fails. A row is valid until f returns. NULL is nil.
 	octets(ctx context.Context, sql string, f func(row [][]byte) error) error
 }
 
-// SQLState is the SQLSTATE that a peer failed with; empty: it is no error of SQL.
+// SQLState returns the SQLSTATE of a peer's error, or "" if it is not an SQL error.
 func SQLState(err error) string {
 	var remote *pgconn.PgError
 	var local *storage.SQLError
@@ -37,7 +39,7 @@ func SQLState(err error) string {
 	return ""
 }
 
-// Remote is a database over PostgreSQL's protocol.
+// Remote returns a Peer for a connection over PostgreSQL's protocol.
 func Remote(conn *pgconn.PgConn) Peer { return wirePeer{conn} }
 
 type wirePeer struct{ conn *pgconn.PgConn }
@@ -59,7 +61,8 @@ func (p wirePeer) send(ctx context.Context, list []storage.SQLStatement) error {
 	return err
 }
 
-// wireArguments are parameters of the types that their values have: a column of SQLite may hold any.
+// wireArguments encodes parameters with the types of their values, since a SQLite column may hold
+// any type.
 func wireArguments(args []storage.SQLValue) (values [][]byte, types []uint32, formats []int16) {
 	for _, arg := range args {
 		var value []byte
@@ -97,7 +100,7 @@ func (p wirePeer) octets(ctx context.Context, sql string, f func(row [][]byte) e
 	r := p.conn.ExecParams(ctx, sql, nil, nil, nil, []int16{1})
 	for r.NextRow() {
 		if err := f(r.Values()); err != nil {
-			_, _ = r.Close() // what went wrong with the row is told
+			_, _ = r.Close() // report the row's error instead
 			return err
 		}
 	}
@@ -105,7 +108,7 @@ func (p wirePeer) octets(ctx context.Context, sql string, f func(row [][]byte) e
 	return err
 }
 
-// Local is a database of this node, for whoever the session is of.
+// Local returns a Peer for a session on this node, with that session's rights.
 func Local(session storage.SQLSession) Peer { return nodePeer{session} }
 
 type nodePeer struct{ session storage.SQLSession }
@@ -154,7 +157,7 @@ func (p nodePeer) octets(ctx context.Context, sql string, f func(row [][]byte) e
 	return err
 }
 
-// rowSink is a [storage.SQLSink] for who knows the columns.
+// rowSink is a [storage.SQLSink] that ignores the columns.
 type rowSink func(row []storage.SQLValue) error
 
 // Columns implements [storage.SQLSink].

@@ -31,7 +31,7 @@ type refusals struct {
 	tally
 }
 
-// tally is what became of the rows that were sent.
+// tally records the outcome of the rows that were sent.
 type tally struct {
 	sent, repeated int64
 	refused        []refusal // by position
@@ -201,8 +201,8 @@ func (in *Import) noteRefusals() error {
 	return err
 }
 
-// copyAndAccount is copy, and finds out what became of the rows. Those that replace others count as
-// already there.
+// copyAndAccount runs copy and determines the outcome of the rows. Rows that replace others count
+// as already present.
 func (in *Import) copyAndAccount() error {
 	if in.refusals == nil || !in.refusals.replaces {
 		if err := in.copy(); err != nil {

@@ -8,8 +8,8 @@ import (
 	"trivet/storage"
 )
 
-// CheckSize refuses an import that cannot be one transaction of so many bytes, before anything is
-// sent. With 0 only the rows are counted.
+// CheckSize refuses, before anything is sent, an import that cannot fit in one transaction of
+// effectBytes. If that is 0, only the number of rows is checked.
 func (in *Import) CheckSize(effectBytes int64) error {
 	tooMuch := func(format string, args ...any) error {
 		return &storage.SQLError{State: "54000", Message: fmt.Sprintf(format, args...)}
@@ -28,13 +28,13 @@ func (in *Import) CheckSize(effectBytes int64) error {
 	return err
 }
 
-// What a value takes at least, in SQL.
+// SQL expressions for the minimum size of a value.
 const (
 	numberBytes = "iif(%[1]s + 0 <> round(%[1]s), 8, (2 * length(CAST(%[1]s AS INTEGER))) / 5)"
 	valueBytes  = "iif(typeof(%[1]s) IN ('text', 'blob'), octet_length(%[1]s), " + numberBytes + ")"
 )
 
-// leastBytes is a lower bound of what the rows take in a database, without indexes.
+// leastBytes returns a lower bound of the rows' size in a database, without indexes.
 func (in *Import) leastBytes() (total int64, err error) {
 	const perRow = 4
 	for _, t := range in.schema.tables {

@@ -21,23 +21,26 @@ import (
 	"trivet/storage"
 )
 
-// File is a file that a database is copied from, or into.
+// File describes the file of an import or export.
 type File struct {
 	Path   string
 	Format string // sqlite, csv or sql
 	Table  string // of csv
-	// Scratch is the folder for the database that is made of CSV or SQL to import it; empty: the system's for temporary files.
+	// Scratch is the directory for the temporary database into which CSV or SQL is loaded. The
+	// default is the system's temporary directory.
 	Scratch string
-	Most    int64 // octets that this database may have; 0: any number
-	// Layout is how CSV is imported, see [Inspect]; nil: it is guessed.
+	Most    int64 // size limit of the temporary database in bytes; 0: none
+	// Layout describes how to read a CSV file; see [Inspect]. If it is nil, the layout is detected.
 	Layout *sheet.Layout
-	// Spreadsheet is the language for whose spreadsheets CSV is exported; empty: it is exact.
+	// Spreadsheet, if set, exports CSV for spreadsheets in that language. Otherwise values are
+	// exported exactly.
 	Spreadsheet string
-	// Omit is told what cannot be copied; the rest is. If it is nil, that is an error.
+	// Omit is called for each item that cannot be copied, and the rest is copied. If it is nil,
+	// such an item is an error.
 	Omit func(problem string)
 }
 
-// report passes on what a copy of the schema's tables will lack.
+// report calls f.Omit for each table whose content cannot be copied, or fails if Omit is nil.
 func (f File) report(s sqliteSchema) error {
 	for _, t := range s.tables {
 		if !t.contentless() {
@@ -52,7 +55,8 @@ func (f File) report(s sqliteSchema) error {
 	return nil
 }
 
-// open opens what is imported as a database of SQLite, whatever it is. Errors do not name the file.
+// open opens the imported file as a SQLite database, converting it if necessary. Errors do not name
+// the file.
 func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 	switch f.Format {
 	case "csv":
@@ -80,8 +84,8 @@ func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 	return c, func() { c.Close() }, nil
 }
 
-// openSQLite opens a file of somebody else's to read it. Nothing in it is trusted: it is checked as a whole before a row is
-// read, and what is written in its schema reaches nothing outside.
+// openSQLite opens an untrusted SQLite file read-only. The whole file is checked before any row is
+// read, and its schema cannot reach anything outside it.
 func openSQLite(ctx context.Context, path string) (*sqlite.Conn, error) {
 	head := make([]byte, 16)
 	f, err := os.Open(path)
@@ -91,7 +95,7 @@ func openSQLite(ctx context.Context, path string) (*sqlite.Conn, error) {
 	n, err := io.ReadFull(f, head)
 	f.Close()
 	if err != nil || string(head[:n]) != "SQLite format 3\x00" {
-		return nil, errors.New("this is no SQLite database (an encrypted one looks like that, too)")
+		return nil, errors.New("this is not a SQLite database, or it is encrypted")
 	}
 	c, err := sqlite.OpenConn(path, sqlite.OpenReadOnly)
 	if err != nil {
@@ -108,13 +112,14 @@ func openSQLite(ctx context.Context, path string) (*sqlite.Conn, error) {
 	return c, nil
 }
 
-// sourcePragmas are those that SQL from outside may use, and that are used to read its schema. Others do nothing: dumps of some programs have
-// them, and a few reach the whole process.
+// sourcePragmas lists the pragmas that imported SQL and the schema reader may use. Others are
+// ignored: some programs' dumps contain them, and a few affect the whole process.
 var sourcePragmas = []string{"quick_check", "table_list", "table_info", "table_xinfo", "index_list", "index_info", "foreign_key_list", "foreign_keys", "defer_foreign_keys",
 	"user_version", "application_id"}
 
-// confine keeps SQL from outside within its file. The schema may call our functions, which the driver cannot mark as innocuous, so it
-// is trusted: no function here has a side effect, and the node decides by itself which schema it accepts.
+// confine restricts untrusted SQL to its own file. The schema may call the builtin functions, which
+// the driver cannot mark as innocuous, so trusted_schema is on. That is safe because no such
+// function has side effects, and the node validates the schema itself.
 func confine(c *sqlite.Conn) error {
 	if err := errors.Join(setDefensive(c), addFunctions(c),
 		pragmas(c, "trusted_schema=ON", "cell_size_check=ON")); err != nil {
@@ -133,7 +138,7 @@ func confine(c *sqlite.Conn) error {
 	}))
 }
 
-// addFunctions gives a connection those that a schema made over PostgreSQL's protocol may use.
+// addFunctions registers the functions that a schema created over PostgreSQL's protocol may use.
 func addFunctions(c *sqlite.Conn) error {
 	return builtin.Install(context.Background(), c, builtin.All, true, func(error) {})
 }
@@ -159,7 +164,7 @@ func soundSQLite(c *sqlite.Conn) error {
 	return err
 }
 
-// scratchOf makes a database of what is in the file; done removes it.
+// scratchOf loads the file into a temporary database with fill. done removes the database.
 func (f File) scratchOf(ctx context.Context, fill func(c *sqlite.Conn, in *os.File) error) (c *sqlite.Conn, done func(), err error) {
 	in, err := os.Open(f.Path)
 	if err != nil {
@@ -179,7 +184,7 @@ func (f File) scratchOf(ctx context.Context, fill func(c *sqlite.Conn, in *os.Fi
 		os.RemoveAll(dir)
 	}
 	c.SetInterrupt(ctx.Done())
-	settings := []string{"journal_mode=TRUNCATE", "synchronous=OFF"} // what is lost with the machine is made again
+	settings := []string{"journal_mode=TRUNCATE", "synchronous=OFF"} // durability is not needed
 	if f.Most > 0 {
 		settings = append(settings, fmt.Sprintf("page_size=%d", scratchPage), fmt.Sprintf("max_page_count=%d", max(f.Most/scratchPage, 1)))
 	}
@@ -193,10 +198,11 @@ func (f File) scratchOf(ctx context.Context, fill func(c *sqlite.Conn, in *os.Fi
 	return c, done, nil
 }
 
-// scratchPage is the size of a page of such a database, in octets.
+// scratchPage is the page size of the temporary database, in bytes.
 const scratchPage = 4096
 
-// maxDumpStatement is the longest statement of a dump, in octets: an INSERT of the largest value, in hexadecimal digits.
+// maxDumpStatement limits a statement in a dump, in bytes. It fits an INSERT of the largest value
+// in hexadecimal.
 const maxDumpStatement = 65 << 20
 
 var errLongStatement = fmt.Errorf("a statement is longer than %d MiB", maxDumpStatement>>20)
@@ -228,7 +234,8 @@ func runDump(c *sqlite.Conn, from io.Reader) error {
 	return nil
 }
 
-// dump reads statements one by one, so that a long file is neither in memory as a whole nor copied for each of them.
+// dump reads statements one at a time, so that a long file is neither held in memory nor copied for
+// each statement.
 type dump struct {
 	in    io.Reader
 	text  []byte // read, and not run yet
@@ -237,13 +244,13 @@ type dump struct {
 	began int    // the line of the statement that runs
 }
 
-// drop forgets the first octets of the text.
+// drop discards the first n bytes of the text.
 func (d *dump) drop(n int) {
 	d.line += bytes.Count(d.text[:n], []byte("\n"))
 	d.text = d.text[n:]
 }
 
-// skip goes to where the next statement begins, behind comments.
+// skip advances to the next statement, past white space and comments.
 func (d *dump) skip() error {
 	for {
 		d.drop(len(d.text) - len(bytes.TrimLeft(d.text, " \t\r\n\f;\ufeff")))
@@ -268,7 +275,7 @@ func (d *dump) skip() error {
 		}
 		if len(d.text) > dumpRead { // a long comment need not be in memory
 			begin := slices.Clone(d.text[:2])
-			d.drop(len(d.text) - 1) // which may be half of its end
+			d.drop(len(d.text) - 1) // keep the last byte, which may be half of the comment's end
 			d.text = append(begin, d.text...)
 		}
 		if err := d.read(); err != nil {
@@ -277,7 +284,7 @@ func (d *dump) skip() error {
 	}
 }
 
-// next prepares the next statement; nil: there is none.
+// next prepares the next statement. It returns nil at the end.
 func (d *dump) next(c *sqlite.Conn) (*sqlite.Stmt, error) {
 	if err := d.skip(); err != nil || len(d.text) == 0 {
 		return nil, err
@@ -289,10 +296,11 @@ func (d *dump) next(c *sqlite.Conn) (*sqlite.Stmt, error) {
 			return nil, err
 		}
 		if bytes.IndexByte(d.text[:size], 0) >= 0 {
-			return nil, errors.New("this is no SQL in UTF-8")
+			return nil, errors.New("this is not SQL in UTF-8")
 		}
 		st, left, err := c.PrepareTransient(string(d.text[:size]))
-		// SQLite has seen the end of a statement only if it left something: else a text or a comment may go on behind the semicolon.
+		// SQLite has seen the statement's end only if it left input over. Otherwise the semicolon
+		// may be inside a string or a comment.
 		if err == nil && left > 0 || d.ended && size == len(d.text) {
 			if err == nil {
 				d.drop(size - left)
@@ -308,7 +316,8 @@ func (d *dump) next(c *sqlite.Conn) (*sqlite.Stmt, error) {
 	}
 }
 
-// upTo returns how long the text is up to the first semicolon that is not before the octet least, and one octet more.
+// upTo returns the length of the text through the first semicolon at or after byte least, plus one
+// more byte.
 func (d *dump) upTo(least int) (int, error) {
 	for from := least - 1; ; {
 		if from < len(d.text) {
@@ -322,7 +331,7 @@ func (d *dump) upTo(least int) (int, error) {
 		if len(d.text) > maxDumpStatement {
 			return 0, errLongStatement
 		}
-		from = max(from, len(d.text)-1) // the last octet may be a semicolon
+		from = max(from, len(d.text)-1) // the last byte may be a semicolon
 		if err := d.read(); err != nil {
 			return 0, err
 		}
@@ -351,9 +360,9 @@ type sqliteTable struct {
 	name, create string
 	columns      []string // without those that are generated
 	rowid        bool     // its rows have a rowid
-	keyed        bool     // which one of the columns is
+	keyed        bool     // a column is an alias of the rowid
 	rows         int64
-	vectors      map[string]string // functions of sqlite-vec that make a value of a column: an octet string alone is taken for floats
+	vectors      map[string]string // sqlite-vec's constructor for each column; a bare BLOB would be read as floats
 	notNull      map[string]bool   // columns that get an empty text for NULL
 }
 
@@ -375,7 +384,7 @@ func (t sqliteTable) hasRows() bool { return !t.contentless() && !vocabulary.Mat
 // packedVector is a column of sqlite-vec whose vectors are not of floats.
 var packedVector = regexp.MustCompile(`(?i)(\w+)\s+(int8|i8|bit)\s*\[`)
 
-// vectorsOf returns the functions for the columns of a table that is created like that.
+// vectorsOf returns the sqlite-vec constructors for the columns of a CREATE statement.
 func vectorsOf(create string) map[string]string {
 	found := map[string]string{}
 	if !strings.Contains(strings.ToLower(create), "vec0") {
@@ -390,7 +399,7 @@ func vectorsOf(create string) map[string]string {
 	return found
 }
 
-// value is the SQL of a value for a column.
+// value wraps the SQL expression of a value as its column requires.
 func (t sqliteTable) value(column, sql string) string {
 	if f := t.vectors[column]; f != "" {
 		return f + "(" + sql + ")"
@@ -401,7 +410,7 @@ func (t sqliteTable) value(column, sql string) string {
 	return sql
 }
 
-// selection reads the rows in an order that stays.
+// selection returns the query that reads the rows in a stable order.
 func (t sqliteTable) selection() string {
 	list := make([]string, 0, len(t.columns)+1)
 	for _, c := range t.names() {
@@ -414,7 +423,7 @@ func (t sqliteTable) selection() string {
 	return sql + " ORDER BY 1"
 }
 
-// names are the columns that are copied.
+// names returns the columns to copy.
 func (t sqliteTable) names() []string {
 	if t.rowid && !t.keyed {
 		return append([]string{"_rowid_"}, t.columns...)
@@ -422,11 +431,11 @@ func (t sqliteTable) names() []string {
 	return t.columns
 }
 
-// sqliteSchema is what is in a file besides the rows.
+// sqliteSchema holds everything in a file except the rows.
 type sqliteSchema struct {
-	tables   []sqliteTable // those that others refer to first
+	tables   []sqliteTable // referenced tables first
 	keys     []string      // unique indexes that foreign keys refer to, which the rows need
-	tail     []string      // what comes when the rows are there: other indexes, triggers, views, options of FTS5
+	tail     []string      // statements to run after the rows: other indexes, triggers, views, FTS5 options
 	numbers  []string      // statements for user_version and application_id
 	sequence bool          // sqlite_sequence has rows
 }
@@ -438,7 +447,7 @@ func (s sqliteSchema) rows() (n int64) {
 	return n
 }
 
-// asker runs a query that is ours and hands each row's texts to f. It is a local file, or a session on a node.
+// asker runs an internal query, on a local file or in a session, and passes each row to f as text.
 type asker func(sql string, f func(row []string)) error
 
 func localAsker(c *sqlite.Conn) asker {
@@ -454,7 +463,8 @@ func localAsker(c *sqlite.Conn) asker {
 	}
 }
 
-// schemaOf reads the schema. What a virtual table keeps in tables of its own it makes again; sqlite-vec does not call all of its own by that name.
+// schemaOf reads the schema. It omits shadow tables, which a virtual table recreates, including
+// those of sqlite-vec that are not marked as such.
 func schemaOf(ask asker) (s sqliteSchema, err error) {
 	var all []sqliteTable
 	err = ask(`SELECT l.name, m.sql, l.wr, (SELECT group_concat(x.name, char(1)) FROM pragma_table_xinfo(l.name) x WHERE x.hidden = 0),
@@ -480,7 +490,7 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 	if err == nil {
 		err = ask("SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'", func([]string) { s.sequence = true })
 	}
-	if err == nil && s.sequence { // the table outlives the last one that counts in it, and a copy then has none
+	if err == nil && s.sequence { // sqlite_sequence outlives the last AUTOINCREMENT table, and a copy would lack it
 		err = ask("SELECT count(*) FROM sqlite_sequence", func(row []string) { s.sequence = row[0] != "0" })
 	}
 	for _, name := range []string{"user_version", "application_id"} {
@@ -516,7 +526,7 @@ func (s *sqliteSchema) readTail(ask asker) error {
 	return err
 }
 
-// parentsFirst puts tables behind those that they refer to, as far as that is possible.
+// parentsFirst sorts tables after those that they refer to, as far as possible.
 func parentsFirst(ask asker, all []sqliteTable) ([]sqliteTable, error) {
 	parents := map[string][]string{}
 	for _, t := range all {

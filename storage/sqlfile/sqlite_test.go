@@ -54,7 +54,7 @@ func TestDumpIsRefused(t *testing.T) {
 		"SELECT load_extension('" + stolen + "')":                                            "not authorized",
 		"BEGIN; CREATE TABLE t (a);":                                                         "its end is missing",
 		"CREATE TABLE t (a); INSERT INTO t VALUES ('x":                                       "unrecognized token",
-		"CREATE TABLE t (a\x00);":                                                            "no SQL in UTF-8",
+		"CREATE TABLE t (a\x00);":                                                            "not SQL in UTF-8",
 		"PRAGMA writable_schema=ON; INSERT INTO sqlite_schema VALUES ('table','t','t',1,'')": "import the database file itself",
 		"CREATE TABLE t (a);\nINSERT INTO u VALUES (1);\nDROP TABLE t;":                      "line 2: ",
 	} {
