@@ -11,13 +11,14 @@ import (
 	"trivet/web/admin"
 )
 
-// administration does for the web what the control socket does for commands.
+// administration gives the web pages access to the operations that the control socket offers to
+// commands.
 type administration struct {
 	node       *Node
 	operations map[string]control.Operation
 }
 
-// mountAdministration puts the administration on the web.
+// mountAdministration mounts the administration pages.
 func (n *Node) mountAdministration() error {
 	operations := administration{n, n.operations()}
 	if err := n.shell.MountBlockLists(blockLists{operations}); err != nil {
@@ -55,7 +56,7 @@ func (a administration) Operate(
 		return err
 	}
 	if _, forms := out.(*map[string]any); forms && (len(answer) == 0 || answer[0] != '{') {
-		return nil // a list, or nothing: the form shows none
+		return nil // forms display only JSON objects
 	}
 	return json.Unmarshal(answer, out)
 }

@@ -10,10 +10,12 @@ import (
 	"trivet/web"
 )
 
-// blockLists implements [web.BlockLists]. Changes are operations, for the audit log.
+// blockLists implements [web.BlockLists]. It makes changes through operations so that they appear
+// in the audit log.
 type blockLists struct{ administration }
 
-// Offered tests the lists that are on, and asks nothing of the others.
+// Offered returns the suggested block lists. It sends test queries only to the lists that are
+// enabled.
 func (b blockLists) Offered(ctx context.Context) ([]web.OfferedList, error) {
 	settings, err := b.node.spam.Senders.Settings(ctx)
 	var offered []web.OfferedList

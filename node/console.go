@@ -7,7 +7,7 @@ import (
 	"trivet/web/sql"
 )
 
-// mountConsole puts the SQL console on the web.
+// mountConsole mounts the SQL console.
 func (n *Node) mountConsole(api *sql.Server) error {
 	var ready []sql.NamedQuery
 	for _, q := range storage.MailQueries() {
@@ -31,7 +31,7 @@ func (n *Node) mountConsole(api *sql.Server) error {
 	return err
 }
 
-// freshness is how new what this node answers is.
+// freshness reports how up to date this node's copy of the state is.
 func (n *Node) freshness() sql.Freshness {
 	s := n.Raft.Status()
 	return sql.Freshness{

@@ -14,8 +14,8 @@ import (
 	"trivet/web/admin"
 )
 
-// becomeIMAP turns a connection of the control socket into an IMAP session of an account.
-func (n *Node) becomeIMAP(w http.ResponseWriter, r *http.Request) {
+// upgradeToIMAP upgrades a control socket connection to an IMAP session of the requested account.
+func (n *Node) upgradeToIMAP(w http.ResponseWriter, r *http.Request) {
 	server := n.imap.Load()
 	if server == nil {
 		control.Respond(w, nil, &storage.Error{
@@ -39,28 +39,28 @@ func (n *Node) becomeIMAP(w http.ResponseWriter, r *http.Request) {
 	control.AcceptUpgrade(w, control.UpgradeIMAP, func(conn net.Conn) { server.ServeAs(conn, who) })
 }
 
-// becomeSQL turns a connection of the control socket into a session of the operator.
-func (n *Node) becomeSQL(w http.ResponseWriter, _ *http.Request) {
+// upgradeToSQL upgrades a control socket connection to an SQL session with operator rights.
+func (n *Node) upgradeToSQL(w http.ResponseWriter, _ *http.Request) {
 	control.AcceptUpgrade(w, control.UpgradeSQL, n.sqlConns.push)
 }
 
-// controlRoutes is all that the control socket answers.
+// controlRoutes returns the HTTP handler of the control socket.
 func (n *Node) controlRoutes() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", control.Handler(n.operations(), func(operation, subject string, err error) {
 		n.journal.NoteChange(journal.OperatorName, operation, subject, err)
 	}))
 	n.privacy.Route(mux)
-	mux.HandleFunc(control.PathSQL, n.becomeSQL)
+	mux.HandleFunc(control.PathSQL, n.upgradeToSQL)
 	n.calendars.Routes(mux)
-	mux.HandleFunc(control.PathMailboxes, n.becomeIMAP)
+	mux.HandleFunc(control.PathMailboxes, n.upgradeToIMAP)
 	mux.HandleFunc("POST "+backups.PathStream, n.backups.ServeState)
 	mux.HandleFunc("POST "+sites.PathDeploy, n.sites.ServeDeploy)
 	return control.WithProfiles(mux)
 }
 
-// operations are the operations of all parts: what the control socket and the administration pages
-// offer.
+// operations returns the operations of all parts by name. The control socket and the administration
+// pages both use them.
 func (n *Node) operations() map[string]control.Operation {
 	return control.Merge(
 		map[string]control.Operation{

@@ -29,13 +29,15 @@ func (n *Node) davServer() *dav.Server {
 	})
 }
 
-// translate words a text in an account's language; in English if that cannot be read.
+// translate returns the text for key in the account's language, or in English if the preference
+// cannot be read.
 func (n *Node) translate(ctx context.Context, account int64, key string) string {
 	preferences, _ := n.Store.Preferences(ctx, account)
 	return (&web.Visit{Language: preferences[web.PreferenceLanguage]}).T(key)
 }
 
-// remind sends a reminder. It has the user's own words only, so it needs no language.
+// remind sends a calendar reminder by push or mail. It contains only the user's own text, so it
+// needs no translation.
 func (n *Node) remind(ctx context.Context, r groupware.Reminder) error {
 	details := strings.TrimSpace(r.When + "\n" + r.Location)
 	if !r.Mail {

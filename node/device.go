@@ -10,16 +10,17 @@ import (
 	"trivet/storage"
 )
 
-// deviceTimeout bounds the look at the list for a connection.
+// deviceTimeout limits the lookup of a client's address in the device list.
 const deviceTimeout = time.Second
 
-// device is as whom somebody sends without login. If the state cannot be read, nobody does.
+// device returns the account as which a client at remote may send without login. It reports false
+// if there is none or the state cannot be read.
 func (n *Node) device(ctx context.Context, remote netip.Addr) (auth.Identity, bool) {
 	ctx, cancel := context.WithTimeout(ctx, deviceTimeout)
 	defer cancel()
 	a, err := n.Store.DeviceAccount(ctx, remote)
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {
-		n.Log.Warn("whether a device may send is not known", "remote", remote, "error", err)
+		n.Log.Warn("cannot look up the client in the device list", "remote", remote, "error", err)
 	}
 	if err != nil {
 		return auth.Identity{}, false
@@ -36,8 +37,8 @@ func (n *Node) device(ctx context.Context, remote netip.Addr) (auth.Identity, bo
 	return who, err == nil
 }
 
-// deviceListener takes the connections of devices out of those to port 25, for the server that
-// takes mail from users: many printers know no other port.
+// deviceListener diverts the port 25 connections of registered devices to the submission server,
+// because many printers can use no other port.
 type deviceListener struct {
 	net.Listener
 	node    *Node

@@ -18,10 +18,10 @@ import (
 	"trivet/web"
 )
 
-// mountSetup puts the wizard of the first run on the web.
+// mountSetup mounts the setup wizard.
 func (n *Node) mountSetup() error { return n.shell.MountSetup(firstRun{n}, n.zones.Services) }
 
-// firstRun is what the wizard needs of the node.
+// firstRun implements the setup wizard's backend.
 type firstRun struct{ node *Node }
 
 // CheckDomain implements [web.SetupDesk].
@@ -42,7 +42,7 @@ func (f firstRun) CheckDomain(ctx context.Context, domain string) ([]web.SetupRe
 		for _, r := range wanted {
 			if r.Type+" "+r.Name == record.Record {
 				record.Name, record.Type = strings.TrimSuffix(r.Name, "."), r.Type
-				record.Purpose, record.Values = purposeOf(r, domain), append(record.Values, bare(r))
+				record.Purpose, record.Values = purposeOf(r, domain), append(record.Values, plainValue(r))
 			}
 		}
 		records = append(records, record)
@@ -50,7 +50,7 @@ func (f firstRun) CheckDomain(ctx context.Context, domain string) ([]web.SetupRe
 	return records, err
 }
 
-// purposeOf is a record's [web.SetupRecord.Purpose].
+// purposeOf returns the [web.SetupRecord.Purpose] of a DNS record.
 func purposeOf(r zone.Record, domain string) string {
 	switch {
 	case r.Type == "MX":
@@ -67,8 +67,8 @@ func purposeOf(r zone.Record, domain string) string {
 	return ""
 }
 
-// bare is a record's value without the syntax of zone files.
-func bare(r zone.Record) web.SetupValue {
+// plainValue returns a record's value without zone file syntax.
+func plainValue(r zone.Record) web.SetupValue {
 	v := web.SetupValue{Text: r.Value, Todo: r.Todo}
 	switch r.Type {
 	case "TXT":
@@ -98,7 +98,7 @@ func (f firstRun) Trace(ctx context.Context, what string) ([]storage.Traced, err
 	return f.node.Store.Trace(ctx, what)
 }
 
-// SendTest implements [web.SetupDesk]: the message goes the way of any other, signed.
+// SendTest implements [web.SetupDesk]. The test message is signed and delivered like any other.
 func (f firstRun) SendTest(
 	ctx context.Context, from storage.Account, to, subject, text string,
 ) (string, error) {

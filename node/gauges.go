@@ -11,7 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// queueGauges are the figures of the queue by the ends of their names.
+// queueGauges maps the suffix of each trivet_queue_ metric to the function that reads its value.
 func queueGauges() map[string]func(storage.QueueTotals) float64 {
 	return map[string]func(storage.QueueTotals) float64{
 		"due":             func(q storage.QueueTotals) float64 { return float64(q.Due) },
@@ -22,7 +22,7 @@ func queueGauges() map[string]func(storage.QueueTotals) float64 {
 	}
 }
 
-// queueTotals counts the queue for the metrics; nothing when that is not possible now.
+// queueTotals returns the queue's counts, or zeros if they cannot be read.
 func (n *Node) queueTotals() storage.QueueTotals {
 	ctx, cancel := context.WithTimeout(context.Background(), replica.StatusTimeout)
 	defer cancel()
@@ -33,7 +33,7 @@ func (n *Node) queueTotals() storage.QueueTotals {
 	return totals
 }
 
-// gauges are the metrics that are read from the parts of the node at each scrape.
+// gauges returns the metrics that are read from the node's parts at each scrape.
 func (n *Node) gauges() (all []prometheus.Collector) {
 	gauge := func(name, help string, value func() float64) {
 		all = append(all,
@@ -52,7 +52,7 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 		return 1
 	})
 	gauge("trivet_certificate_remaining_ratio",
-		"Share of its life that is left of the certificate for this host's name.",
+		"Remaining fraction of the lifetime of this host's certificate.",
 		func() float64 { return n.certs.Keyring.LifeLeft(n.Now()) })
 	all = append(all, n.cluster.QuorumCollector(), n.calendars.Metrics)
 	for _, kind := range health.Kinds {
@@ -68,7 +68,7 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 	})
 	for state, count := range queueGauges() {
 		gauge("trivet_queue_"+state,
-			"Remote recipients that are "+state+", or, of reports, whose sender is to get one.",
+			"Queued remote recipients in the category "+state+".",
 			func() float64 { return count(n.queueTotals()) })
 	}
 	gauge("trivet_queue_oldest_seconds", "Age of the oldest message in the queue.", func() float64 {
@@ -82,7 +82,7 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 		func() float64 {
 			return float64(n.doctor.SearchStatus().Waiting)
 		})
-	gauge("trivet_search_lag_seconds", "How long the first of them has waited, up to an hour.",
+	gauge("trivet_search_lag_seconds", "How long the oldest unindexed message has waited, up to an hour.",
 		func() float64 { return n.doctor.SearchLag(n.doctor.SearchStatus()).Seconds() })
 	gauge("trivet_raft_applied_index", "Last change applied on this node.", func() float64 {
 		return float64(n.Raft.Status().Applied)
@@ -97,7 +97,7 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 		return float64(n.Raft.Status().LogBytes)
 	})
 	gauge("trivet_backup_last_timestamp_seconds",
-		"When the last good backup was begun, as Unix time; 0: there is none.", func() float64 {
+		"Start of the last successful backup, as Unix time; 0: there is none.", func() float64 {
 			status, err := n.backups.Status(context.Background())
 			if err != nil || status.Last.Backup.Time.IsZero() {
 				return 0
@@ -110,12 +110,12 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 			count, _ := n.Store.QuarantinedDatabases(context.Background())
 			return float64(count)
 		})
-	gauge("trivet_databases_behind", "Databases of which this node gets a new copy.",
+	gauge("trivet_databases_behind", "Databases that this node is copying from another node.",
 		func() float64 { return float64(n.Store.BehindDatabases()) })
 
 	gauge("trivet_spam_signatures_timestamp_seconds",
 		"When the newest signatures of clamd were made, as Unix time; 0: there is no clamd, "+
-			"or it does not say.", n.spam.SignatureTime)
+			"or it reports no date.", n.spam.SignatureTime)
 	gauge("trivet_disk_free_bytes", "Free space on the disk of the data directory.",
 		func() float64 {
 			free, _ := n.Disk.Free(time.Now())

@@ -8,7 +8,7 @@ import (
 	"trivet/web/contacts"
 )
 
-// mountGroupware mounts the calendar and the address book, which needs the webmail.
+// mountGroupware mounts the calendar and contacts pages. The webmail must be mounted first.
 func (n *Node) mountGroupware() error {
 	service := n.calendars.Service
 	return errors.Join(

@@ -9,7 +9,7 @@ import (
 	"trivet/auth"
 )
 
-// guardConfig is what the settings say of those who mean no good.
+// guardConfig returns the rate limits and ban thresholds from the settings.
 func (n *Node) guardConfig() auth.GuardConfig {
 	c := auth.DefaultGuard()
 	s := n.Settings
@@ -21,8 +21,8 @@ func (n *Node) guardConfig() auth.GuardConfig {
 	return c
 }
 
-// guarded is a listener that closes the connections of whom the guard refuses, for protocols that
-// have no words for it.
+// guarded is a listener that closes the connections that the guard refuses. It is used for
+// protocols that send no reply in that case.
 type guarded struct {
 	net.Listener
 	guard *auth.Guard

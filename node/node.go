@@ -46,16 +46,16 @@ import (
 	webmail "trivet/web/mail"
 )
 
-// Node is a replica, the parts that work on it, and the servers in front of them.
+// Node is a running server: a replica, the parts that operate on it, and the protocol servers.
 type Node struct {
 	*replica.Replica
 	parts
 	servers
-	unlock  func() // of the data directory
-	resumed bool   // its ports stayed open, so clients are waiting
+	unlock  func() // unlocks the data directory
+	resumed bool   // the listeners were inherited, so clients may be waiting
 }
 
-// parts are the packages below this one, each after those that it uses.
+// parts holds the components from the subpackages, in dependency order.
 type parts struct {
 	metrics   *metrics.Metrics
 	jobs      *jobs.Runner
@@ -84,7 +84,7 @@ type parts struct {
 	connections *auth.Connections
 }
 
-// servers are made by [Node.Serve].
+// servers holds the servers that [Node.Serve] creates.
 type servers struct {
 	guard    *auth.Guard
 	web      *web.Server
@@ -100,19 +100,19 @@ type servers struct {
 	imap          atomic.Pointer[imap.Server]
 }
 
-// Options say which node is opened, and how.
+// Options configures [Open].
 type Options struct {
 	Dir      datadir.Dir
 	Settings config.Settings
 	Log      *slog.Logger
 	Version  string // of this binary
-	AnyPort  bool   // a port that is taken is replaced by a free one
+	AnyPort  bool   // fall back to a free port if one is in use
 
-	Inherited []net.Listener // of the process before this one
+	Inherited []net.Listener // listeners handed over by the previous process
 }
 
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
-// Until [Node.Serve] only other nodes are answered.
+// Until [Node.Serve] is called, the node answers only other nodes.
 func Open(ctx context.Context, o Options) (n *Node, err error) {
 	unlock, err := o.Dir.Lock()
 	if err != nil {
@@ -135,7 +135,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err := o.Dir.CheckListens(o.Settings.Listen); err != nil {
 		return nil, err
 	}
-	// Before anything that takes time: a taken port is the likeliest mistake.
+	// Listen before the slow steps, because a port in use is the most likely error.
 	err = WaitFor(ctx, o.Log, func() error {
 		opened, err := o.Dir.OpenListeners(rest, o.AnyPort)
 		maps.Copy(open, opened)
@@ -160,7 +160,7 @@ func openOffline(dir datadir.Dir, s config.Settings, log *slog.Logger) (*Node, e
 	return assemble(Options{Dir: dir, Settings: s, Log: log}, nil)
 }
 
-// assemble opens the state, makes the parts and opens the log.
+// assemble opens the state, creates the parts and opens the Raft log.
 func assemble(o Options, open config.Listeners) (n *Node, err error) {
 	n = &Node{unlock: func() {}}
 	n.metrics = metrics.New(o.Version)
@@ -219,7 +219,8 @@ func (n *Node) makeParts() {
 	n.directory.OnRename = n.alerts.FollowRename
 }
 
-// network tells the log how to reach other nodes, and what they may ask of this one.
+// network adds the peer transport and the handlers for other nodes' requests to the Raft
+// configuration.
 func (n *Node) network(c *raft.Config) error {
 	c.Handlers = n.SQLHandlers()
 	maps.Copy(c.Handlers, n.cluster.PeerHandlers())
@@ -239,10 +240,10 @@ func (n *Node) Close() error {
 	return n.Replica.Close()
 }
 
-// errNoLogins is why a node whose log is ready does not do its work yet.
+// errNoLogins reports that the Raft log is ready but the authenticator does not exist yet.
 var errNoLogins = errors.New("the node is starting: nobody can log in yet; try again in a moment")
 
-// ready returns nil when the node does its work: its log is ready, and people can log in.
+// ready returns nil if the Raft log is ready and users can log in, and otherwise the reason.
 func (n *Node) ready() error {
 	if err := n.Raft.Ready(); err != nil {
 		return err

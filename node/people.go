@@ -7,7 +7,8 @@ import (
 	"trivet/web/sso"
 )
 
-// mountPeople puts single sign-on, the provisioning API, the archive and exports on the web.
+// mountPeople mounts the routes of single sign-on, the provisioning API, the archive and account
+// exports.
 func (n *Node) mountPeople() error {
 	n.provision.Mount(n.shell, n.directory.Operations())
 	n.privacy.Mount(n.shell)

@@ -16,30 +16,31 @@ import (
 	"trivet/storage"
 )
 
-// recoveringFile is there from when 'cluster recover' begins until the node may serve again. It has
-// the last change that the state had then.
+// recoveringFile exists from the start of 'cluster recover' until the node may serve again. It
+// contains the applied index at the start.
 const recoveringFile = "recovering"
 
-// heldShown is how many recipients that are held are listed.
+// heldShown is the maximum number of held recipients that a recovery lists.
 const heldShown = 20
 
-// Recovered is what `trivet cluster recover --json` prints.
+// Recovered is the JSON output of `trivet cluster recover`.
 type Recovered struct {
 	Node         string `json:"node"`
 	AppliedIndex uint64 `json:"applied_index"`
 	Held         int    `json:"held"` // recipients whose messages the lost nodes may have sent
 
-	First []storage.QueueEntry `json:"-"` // of those held
+	First []storage.QueueEntry `json:"-"` // the first of the held recipients
 }
 
-// Recover makes the node the only one.
+// Recover turns a stopped node into a single-node cluster, for when the other nodes are permanently
+// lost.
 func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 	s, unlock, err := lockStopped(dir)
 	if err != nil {
 		return r, err
 	}
 	defer unlock()
-	again := dir.Has(recoveringFile) // one was cut short
+	again := dir.Has(recoveringFile) // an earlier recovery was interrupted
 	if !again {
 		if err := beginRecovery(dir); err != nil {
 			return r, err
@@ -55,7 +56,7 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 	return endRecovery(ctx, dir, s, log)
 }
 
-// lockStopped locks the directory of a node that does not run, and reads its settings.
+// lockStopped locks the data directory of a stopped node and reads its settings.
 func lockStopped(dir datadir.Dir) (s config.Settings, unlock func(), err error) {
 	if err := dir.CheckSetUp(); err != nil {
 		return s, nil, err
@@ -71,7 +72,8 @@ func lockStopped(dir datadir.Dir) (s config.Settings, unlock func(), err error) 
 	return s, unlock, nil
 }
 
-// beginRecovery writes down that nobody is to be served before endRecovery has come to its end.
+// beginRecovery creates recoveringFile, which keeps the node from serving until endRecovery
+// completes.
 func beginRecovery(d datadir.Dir) error {
 	store, err := storage.Open(storage.Config{Dir: string(d),
 		Logger: slog.New(slog.DiscardHandler)})
@@ -83,10 +85,11 @@ func beginRecovery(d datadir.Dir) error {
 		datadir.WriteFile(d.Path(recoveringFile), fmt.Appendln(nil, applied)))
 }
 
-// errNotAlone: the node is a member of the cluster as before.
+// errNotAlone reports that the cluster still has other members.
 var errNotAlone = errors.New("the node is not alone")
 
-// endRecovery does what has to come before anybody is served. It can be repeated.
+// endRecovery performs the recovery steps that must precede serving, and removes recoveringFile. It
+// is safe to repeat.
 func endRecovery(
 	ctx context.Context, d datadir.Dir, s config.Settings, log *slog.Logger,
 ) (r Recovered, err error) {
@@ -109,7 +112,7 @@ func endRecovery(
 	if err := raft.Leap(replica.RaftConfig(d, s, log, nil), durable); err != nil {
 		return r, err
 	}
-	if err := d.Stamp(); err != nil { // a copy is safe now
+	if err := d.Stamp(); err != nil { // a copied directory is now safe to use
 		return r, err
 	}
 	return r, forgetRecovery(d)
@@ -119,8 +122,9 @@ func forgetRecovery(d datadir.Dir) error {
 	return errors.Join(os.Remove(d.Path(recoveringFile)), datadir.SyncDir(string(d)))
 }
 
-// recover makes what the lost nodes knew, and what clients know from them, harmless. durable is the
-// last change in the files.
+// recover replaces the cluster's certificate authority, advances the identifiers that clients may
+// have seen from the lost nodes, and holds queued mail. durable is the last index persisted in the
+// state.
 func (n *Node) recover(
 	ctx context.Context, before uint64,
 ) (r Recovered, durable uint64, err error) {
@@ -149,20 +153,20 @@ func (n *Node) recover(
 	return r, durable, err
 }
 
-// finishRecovery goes on with a 'cluster recover' that was cut short, if there was one.
+// finishRecovery completes an interrupted 'cluster recover', if there is one.
 func finishRecovery(ctx context.Context, d datadir.Dir, s config.Settings, log *slog.Logger) error {
 	if !d.Has(recoveringFile) {
 		return nil
 	}
 	r, err := endRecovery(ctx, d, s, log)
 	switch {
-	case errors.Is(err, errNotAlone): // it had not begun
+	case errors.Is(err, errNotAlone): // the membership was never changed
 		return forgetRecovery(d)
 	case err != nil:
 		return fmt.Errorf("finish 'trivet cluster recover': %w", err)
 	}
-	log.Warn("this node is a cluster of its own now, as 'trivet cluster recover' was to make it",
+	log.Warn("completed an interrupted 'trivet cluster recover': this node is a cluster of its own now",
 		"held", r.Held, "hint",
-		"the lost nodes may have sent what is held: see 'trivet queue list --state held'")
+		"the lost nodes may have sent the held mail: see 'trivet queue list --state held'")
 	return nil
 }

@@ -10,38 +10,40 @@ import (
 	"trivet/node/handover"
 )
 
-// handoverTimeout is how long a leader that is about to end waits for its successor.
+// handoverTimeout is how long a stopping leader waits for the leadership transfer.
 const handoverTimeout = 2 * time.Second
 
-// AwaitRestart returns true when an fsync of the state has failed, false when ctx ends. The caller
-// ends the process then, and leaves it to whoever runs the service to start it again: the log is
-// replayed then from where the state was last durable. It must close nothing, because that would
-// write to files that cannot be relied on.
+// AwaitRestart blocks until an fsync of the state fails, and returns true, or until ctx ends, and
+// returns false. On true the caller must exit the process, so that the service manager restarts it
+// and the log is replayed from the last durable state. The caller must close nothing, because
+// closing would write to files that can no longer be trusted.
 func (n *Node) AwaitRestart(ctx context.Context) bool {
 	cause := n.Store.AwaitRestart(ctx)
 	if cause == nil {
 		return false
 	}
 	n.resign(ctx)
-	n.Log.Error("the process ends, to be started again: nothing acknowledged is lost",
+	n.Log.Error("exiting so that the process is restarted: nothing acknowledged is lost",
 		"error", cause)
 	return true
 }
 
-// resign spares the others an election.
+// resign transfers leadership, if this node leads, so that the other nodes need not wait for an
+// election timeout.
 func (n *Node) resign(ctx context.Context) {
 	if !n.Leads() {
 		return
 	}
-	patience, cancel := context.WithTimeout(ctx, handoverTimeout)
+	limited, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
-	if err := n.Raft.Transfer(patience, ""); err != nil {
-		n.Log.Debug("nobody takes over before this node ends", "error", err)
+	if err := n.Raft.Transfer(limited, ""); err != nil {
+		n.Log.Debug("cannot transfer leadership before stopping", "error", err)
 	}
 }
 
-// clientPorts returns the listeners to serve, and those of them that can outlast the process. The
-// cluster's does not: other nodes learn from a refused connection that this one is gone.
+// clientPorts returns the listeners to serve, and those that can be handed over to the next
+// process. The cluster listener is never handed over: other nodes learn from a refused connection
+// that this node is down.
 func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener) {
 	open = maps.Clone(n.Listeners)
 	for name, l := range n.Listeners {
@@ -54,11 +56,11 @@ func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener)
 	return open, ports
 }
 
-// handOver leaves new connections to the next process, and gives the others time to end.
+// handOver leaves new connections to the next process and waits for the existing ones to drain.
 func (n *Node) handOver(ctx context.Context, ports []*handover.Listener) {
 	for _, port := range ports {
 		if err := port.HandOver(); err != nil {
-			n.Log.Warn("a port is closed until the next start", "port", port.Addr(), "error", err)
+			n.Log.Warn("cannot hand over a port; it is closed until the next start", "port", port.Addr(), "error", err)
 		}
 	}
 	n.web.Drain()

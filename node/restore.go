@@ -17,8 +17,8 @@ import (
 // restoreTimeout is how long the first change to a large state may take.
 const restoreTimeout = time.Hour
 
-// Restore makes a cluster of one from a stream of the state, with a new certificate authority. It
-// returns how many queued recipients are held.
+// Restore creates a single-node cluster with a new certificate authority from a state snapshot. It
+// returns the number of queued recipients that it put on hold.
 func Restore(
 	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader,
 ) (held int, err error) {
@@ -39,19 +39,19 @@ func Restore(
 	if err != nil {
 		return 0, err
 	}
-	patience, cancel := context.WithTimeout(ctx, restoreTimeout)
+	limited, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
-	if err = n.WaitReady(patience); err == nil {
-		err = n.cluster.ResetAuthority(patience)
+	if err = n.WaitReady(limited); err == nil {
+		err = n.cluster.ResetAuthority(limited)
 	}
 	if err == nil {
-		held, err = n.Store.StandAlone(patience)
+		held, err = n.Store.StandAlone(limited)
 	}
 	if err == nil {
-		err = n.cluster.EnsureShared(patience)
+		err = n.cluster.EnsureShared(limited)
 	}
-	if err == nil { // the cluster that was backed up may go on where it did
-		err = n.backups.Unschedule(patience)
+	if err == nil { // the original cluster may still use the backup destination
+		err = n.backups.Unschedule(limited)
 	}
 	return held, errors.Join(err, n.Close())
 }

@@ -13,7 +13,7 @@ import (
 	"trivet/node/config"
 )
 
-// service is one listener and who answers it.
+// service pairs a listener with the server that handles it.
 type service struct {
 	name     string
 	listener net.Listener
@@ -21,8 +21,8 @@ type service struct {
 	shutdown func(context.Context) error
 }
 
-// Serve answers the listeners, which it closes, until ctx ends or one fails. onReady is called once
-// the node can do its work.
+// Serve serves the listeners until ctx ends or a listener fails, and then closes them. It calls
+// onReady once the node is ready.
 func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	open, ports := n.clientPorts()
 	if err := n.certs.Load(); err != nil {
@@ -36,7 +36,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	}
 	run := &serving{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
 	first, held := early, []service(nil)
-	if n.resumed && !n.lacksState() { // HTTP that has waited so far is not to get 503 now
+	if n.resumed && !n.lacksState() { // delay HTTP so that waiting clients get no 503
 		first, held = early[:1], early[1:]
 	}
 	run.start(first)
@@ -48,13 +48,13 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	run.wait.Go(func() { n.connections.Run(background) })
 	n.waitForMail(ctx)
 	if ctx.Err() == nil {
-		// so that a node that says it is ready has written what it has to say
+		// Publish this node's details before it reports that it is ready.
 		n.cluster.SettleOnce(ctx)
 	}
 	run.wait.Go(func() { n.cluster.Run(background) })
 	late, err := n.mailServices(open)
 	if err != nil {
-		n.Log.Error("mail is not served", "error", err)
+		n.Log.Error("cannot start the mail services", "error", err)
 		run.failed <- err
 	}
 	run.start(held)
@@ -79,7 +79,8 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	return err
 }
 
-// workers are the loops that run once mail is served, each until its context ends.
+// workers returns the background loops that start with the mail services. Each runs until its
+// context ends.
 func (n *Node) workers() []func(context.Context) {
 	return []func(context.Context){
 		n.integrity.Run,
@@ -105,25 +106,26 @@ func (n *Node) workers() []func(context.Context) {
 	}
 }
 
-// waitForMail waits until mail can be answered: until the node is ready, or not for long, because
-// reads need no majority. A node that has just joined has nothing to read until it has caught up.
+// waitForMail waits until the node is ready, but at most readyTimeout, because reads need no
+// majority. A node that has just joined or has a damaged state has nothing to read, so it waits
+// without limit until it has caught up.
 func (n *Node) waitForMail(ctx context.Context) {
 	if n.lacksState() {
-		n.Log.Info("getting the state from the others; mail is served when that is done")
+		n.Log.Info("fetching the state from other nodes; mail services start afterwards")
 		if n.WaitReady(ctx) != nil {
 			return
 		}
 	}
-	patience, cancel := context.WithTimeout(ctx, readyTimeout)
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	if err := n.WaitReady(patience); err != nil && ctx.Err() == nil {
+	if err := n.WaitReady(limited); err != nil && ctx.Err() == nil {
 		n.Log.Warn("serving before the node is ready", "error", err)
 	}
 }
 
 func (n *Node) lacksState() bool { return n.Dir.Joining() || n.Store.Damaged() != nil }
 
-// serving are the services that run.
+// serving tracks the running services.
 type serving struct {
 	log    *slog.Logger
 	failed chan error // the first error of each service
@@ -141,7 +143,7 @@ func (r *serving) start(services []service) {
 	}
 }
 
-// stop ends all services at once, and cuts off the sessions that have not ended after timeout.
+// stop shuts all services down in parallel and closes the sessions that remain after timeout.
 func (r *serving) stop(services []service, timeout time.Duration) {
 	r.ending.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -159,6 +161,6 @@ func (r *serving) stop(services []service, timeout time.Duration) {
 	r.wait.Wait()
 }
 
-// readyTimeout is how long the mail listeners wait for the log before they answer all the same:
-// reads need no majority.
+// readyTimeout is how long the mail listeners wait for the Raft log before they serve anyway,
+// because reads need no majority.
 const readyTimeout = 5 * time.Second

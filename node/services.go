@@ -22,8 +22,8 @@ import (
 	"trivet/web/sql"
 )
 
-// earlyServices are those that say what the node does, which start at once: the control socket,
-// then HTTP.
+// earlyServices returns the services that start before the node is ready, so that its status can be
+// seen: the control socket first, then HTTP.
 func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	socket, err := control.Listen(n.Dir)
 	if err != nil {
@@ -92,7 +92,7 @@ func (n *Node) mountPages(api *sql.Server) error {
 	)
 }
 
-// mailServices are those that need the state.
+// mailServices returns the services that need the state: SMTP, submission, IMAP, SQL and the proxy.
 func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 	key, err := n.cluster.ReadSharedLoginKey(context.Background())
 	if err != nil {
@@ -139,7 +139,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 			imapServer.Serve, imapServer.Shutdown})
 	}
 	if l := open[config.ListenIMAPS]; l != nil {
-		// the handshake is made, and bounded, by the session
+		// The session performs the TLS handshake, with its own timeout.
 		l = tls.NewListener(guarded{l, n.guard}, n.certs.Keyring.Server())
 		services = append(services, service{config.ListenIMAPS, l, imapServer.Serve,
 			imapServer.Shutdown})

@@ -21,14 +21,15 @@ import (
 // setupTimeout is how long a new node may take to be ready on a slow disk.
 const setupTimeout = time.Minute
 
-// FirstAdmin is the first administrator, and the hash of what opens the wizard; zero: nothing does.
+// FirstAdmin describes the first administrator. Token is the hash of the setup wizard's token; if
+// it is zero, there is no wizard link.
 type FirstAdmin struct {
 	storage.NewAccount
 	Token [sha256.Size]byte
 }
 
-// SetUp makes an empty directory, whose lock the caller holds, the first node of a cluster. It
-// returns the DNS records to publish for the domain.
+// SetUp creates the first node of a cluster in an empty directory, whose lock the caller must hold.
+// It returns the DNS records to publish for the domain.
 func SetUp(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain string, s config.Settings,
 ) (records []zone.Record, err error) {
@@ -39,8 +40,8 @@ func SetUp(
 	return records, err
 }
 
-// firstState makes a cluster of one, writes the first decisions into it, and returns what to
-// publish for the domain.
+// firstState bootstraps a single-node cluster, creates the domain and its administrator, and
+// returns the domain's DNS records.
 func firstState(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain string, s config.Settings,
 ) (records []zone.Record, err error) {
@@ -52,24 +53,24 @@ func firstState(
 	if err != nil {
 		return nil, err
 	}
-	patience, cancel := context.WithTimeout(ctx, setupTimeout)
+	limited, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
-	if err = n.WaitReady(patience); err == nil {
-		err = n.cluster.RaiseLevel(patience)
+	if err = n.WaitReady(limited); err == nil {
+		err = n.cluster.RaiseLevel(limited)
 	}
 	if err == nil {
-		err = n.firstDecisions(patience, admin, domain)
+		err = n.createInitialData(limited, admin, domain)
 	}
 	if err == nil {
 		err = n.certs.Load()
 	}
 	if err == nil {
-		records, err = n.zones.Records(patience, control.Named{Name: domain})
+		records, err = n.zones.Records(limited, control.Named{Name: domain})
 	}
 	return records, errors.Join(err, n.Close())
 }
 
-func (n *Node) firstDecisions(ctx context.Context, admin FirstAdmin, domain string) error {
+func (n *Node) createInitialData(ctx context.Context, admin FirstAdmin, domain string) error {
 	if _, err := n.Store.CreateDomain(ctx, domain); err != nil {
 		return err
 	}

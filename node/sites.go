@@ -18,7 +18,7 @@ import (
 	pages "trivet/web/sites"
 )
 
-// sitePages is the [pages.Backend].
+// sitePages implements [pages.Backend].
 type sitePages struct{ administration }
 
 func (n *Node) mountSites() error {
@@ -52,7 +52,8 @@ func (p sitePages) Catalogue(ctx context.Context) (*storage.SiteCatalogue, error
 
 func (p sitePages) URL(host string) string { return p.node.sites.URL(host) }
 
-// preferMail returns the listeners, of which those of SMTP and IMAP go before sites.
+// preferMail returns a copy of open whose SMTP and IMAP connections take priority over requests to
+// sites.
 func (n *Node) preferMail(open config.Listeners) config.Listeners {
 	open = maps.Clone(open)
 	for _, name := range []string{config.ListenSMTP, config.ListenSubmission,
@@ -64,7 +65,7 @@ func (n *Node) preferMail(open config.Listeners) config.Listeners {
 	return open
 }
 
-// proxyServices are the listeners of the forward proxy.
+// proxyServices returns the services of the forward proxy.
 func (n *Node) proxyServices(open config.Listeners) (services []service) {
 	for _, name := range []string{config.ListenProxy, config.ListenProxyTLS} {
 		if open[name] == nil {

@@ -9,10 +9,10 @@ import (
 	"trivet/smtp"
 )
 
-// settingSRSKey is the name under which the nodes share the secret of rewritten senders.
+// settingSRSKey names the shared secret of the Sender Rewriting Scheme.
 const settingSRSKey = "srs.key"
 
-// smtpConfig is what both SMTP servers have in common.
+// smtpConfig returns the configuration that the inbound and submission servers share.
 func (n *Node) smtpConfig() smtp.Config {
 	return smtp.Config{
 		Hostname:      n.Hostname(),
@@ -34,7 +34,7 @@ func (n *Node) smtpConfig() smtp.Config {
 	}
 }
 
-// submissionServer takes mail from users who log in.
+// submissionServer returns the SMTP server for authenticated users.
 func (n *Node) submissionServer(authenticator *auth.Authenticator) *smtp.Server {
 	c := n.smtpConfig()
 	c.TLS = n.certs.Keyring.Server()
@@ -49,7 +49,7 @@ func (n *Node) submissionServer(authenticator *auth.Authenticator) *smtp.Server 
 // submitter returns the service that sends users' mail, or nil while the node starts.
 func (n *Node) submitter() *submit.Service { return n.submission.Load().Submitter() }
 
-// submissionServices are the two listeners of submission: STARTTLS, and TLS at once.
+// submissionServices returns the submission services for STARTTLS and implicit TLS.
 func (n *Node) submissionServices(open config.Listeners, server *smtp.Server) []service {
 	var services []service
 	if l := open[config.ListenSubmission]; l != nil {

@@ -10,8 +10,8 @@ import (
 	"trivet/node/datadir"
 )
 
-// RecoverSnapshot makes a single node safe whose directory was put back to an earlier state: no
-// number that clients have seen since is used again.
+// RecoverSnapshot makes a single node safe to run after its directory was rolled back to an earlier
+// state. It ensures that no UID or other identifier that clients have seen since is reused.
 func RecoverSnapshot(ctx context.Context, dir datadir.Dir) (Recovered, error) {
 	s, unlock, err := lockStopped(dir)
 	if err != nil {
@@ -21,12 +21,13 @@ func RecoverSnapshot(ctx context.Context, dir datadir.Dir) (Recovered, error) {
 	return recoverAlone(ctx, dir, s)
 }
 
-// adviceForMembers says what to do about a node of a cluster that was put back.
+// adviceForMembers tells the operator what to do about a cluster member that was rolled back.
 const adviceForMembers = "if a majority runs, remove this node and join it again with an empty " +
 	"directory; if all were put back, run 'trivet cluster recover --yes-the-other-nodes-are-lost' " +
 	"on one, and join the others again"
 
-// recoverAlone is a recovery that changes nothing of a node which is not the only one.
+// recoverAlone runs the recovery if the node is the cluster's only member. Otherwise it changes
+// nothing and returns errNotAlone.
 func recoverAlone(ctx context.Context, d datadir.Dir, s config.Settings) (r Recovered, err error) {
 	notAlone := fmt.Errorf("%w: %s", errNotAlone, adviceForMembers)
 	if peers, err := d.Peers(); err != nil || len(peers) > 0 {
@@ -44,8 +45,8 @@ func recoverAlone(ctx context.Context, d datadir.Dir, s config.Settings) (r Reco
 	return r, err
 }
 
-// recoverCopy treats a directory that was copied as one that was put back: the original may have
-// gone on.
+// recoverCopy treats a copied data directory like one that was rolled back, because the original
+// may have run since.
 func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slog.Logger) error {
 	if !d.IsCopy() {
 		return nil
@@ -64,9 +65,10 @@ func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slo
 	return nil
 }
 
-// stamp lets the next start tell the directory from the copies that were made until now.
+// stamp renews the stamp file, so that a later start can tell the directory from copies made before
+// now.
 func stamp(d datadir.Dir, log *slog.Logger) {
 	if err := d.Stamp(); err != nil {
-		log.Warn("a copy of the data directory that is put back may go unnoticed", "error", err)
+		log.Warn("cannot write the stamp file; a restored copy of the data directory may go unnoticed", "error", err)
 	}
 }

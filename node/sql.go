@@ -6,7 +6,7 @@ import (
 	"trivet/pgwire"
 )
 
-// sqlServices are the listener of the databases, and the control socket's.
+// sqlServices returns the SQL services of the control socket and of the sql listener.
 func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authenticator) []service {
 	n.Store.SetSQLBarrier(n.ReadBarrier)
 	n.Store.SetSQLElsewhere(n.AskSQL, n.Raft.FollowsLeader)

@@ -14,7 +14,7 @@ import (
 // verifyTimeout is how long a stopped node may take to replay its log.
 const verifyTimeout = 10 * time.Minute
 
-// VerifyStopped opens the node for as long as the check takes.
+// VerifyStopped checks the state of a node that is not running.
 func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, error) {
 	unlock, err := dir.Lock()
 	if err != nil {
@@ -25,7 +25,7 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	if err := s.ReadFile(dir.SettingsFile()); err != nil {
 		return storage.Verification{}, err
 	}
-	s.DiskReserve = 0 // nothing is accepted
+	s.DiskReserve = 0 // no mail is accepted during the check
 	peers, err := dir.Peers()
 	if err != nil {
 		return storage.Verification{}, err
@@ -37,17 +37,17 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	if err != nil {
 		return storage.Verification{}, err
 	}
-	patience, cancel := context.WithTimeout(ctx, verifyTimeout)
+	limited, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	var found storage.Verification
-	if err = n.WaitReady(patience); err == nil {
+	if err = n.WaitReady(limited); err == nil {
 		found, err = n.Store.Verify(ctx, nil)
 	}
 	return found, errors.Join(err, n.Close())
 }
 
-// verifyState looks at the files alone: without the other nodes there is nobody to say what of the
-// log is committed.
+// verifyState checks the state files without replaying the log, because a cluster member cannot
+// tell on its own which entries are committed.
 func verifyState(ctx context.Context, dir datadir.Dir) (storage.Verification, error) {
 	store, err := storage.Open(storage.Config{
 		Dir:    string(dir),

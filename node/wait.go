@@ -12,16 +12,16 @@ import (
 	"trivet/node/datadir"
 )
 
-// lateTimeout is how long a start waits for what a machine may get later than its services: a
-// volume, an address. After it the process ends, says why, and whatever runs services starts it
-// again.
+// lateTimeout is how long a starting node waits for a volume or network address that may appear
+// late during boot. After that the process exits with the error, and the service manager restarts
+// it.
 const (
 	lateTimeout = time.Minute
 	latePoll    = 200 * time.Millisecond
 )
 
-// WaitFor repeats a step of the start while it fails for want of something that may still come. It
-// is nil when ctx ends.
+// WaitFor retries a startup step, for up to a minute, while it fails because a volume, an address
+// or DNS is not available yet. It returns nil if ctx ends.
 func WaitFor(ctx context.Context, log *slog.Logger, step func() error) error {
 	for began, told := time.Now(), false; ; {
 		err := step()
@@ -30,7 +30,7 @@ func WaitFor(ctx context.Context, log *slog.Logger, step func() error) error {
 		}
 		if !told {
 			told = true
-			log.Warn("waiting for what this machine does not have yet", "error", err, "limit",
+			log.Warn("waiting for a volume, network address or DNS to become available", "error", err, "limit",
 				lateTimeout)
 		}
 		if !clock.Sleep(ctx, latePoll) {
@@ -39,7 +39,7 @@ func WaitFor(ctx context.Context, log *slog.Logger, step func() error) error {
 	}
 }
 
-// isTransient reports whether waiting repairs an error.
+// isTransient reports whether err may go away by waiting.
 func isTransient(err error) bool {
 	var volume *datadir.VolumeError
 	var name *net.DNSError

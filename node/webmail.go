@@ -7,7 +7,7 @@ import (
 	"trivet/web/mail"
 )
 
-// mountWebmail mounts the webmail on the shell of the web.
+// mountWebmail mounts the webmail.
 func (n *Node) mountWebmail() (err error) {
 	if n.imports, err = transfer.NewImportJobs(n.Replica, func() bool {
 		return n.imap.Load() != nil
@@ -28,7 +28,7 @@ func (n *Node) mountWebmail() (err error) {
 	return err
 }
 
-// linkPages is what the pages behind signed links act on.
+// linkPages is the backend of the pages that signed links open.
 type linkPages struct {
 	antispam.Backend
 	outbound.Unsubscriber

@@ -46,7 +46,7 @@ func (c backupCommands) backupCommand() *cobra.Command {
 	return cmd
 }
 
-// backupOptions are the flags of whatever makes backups.
+// backupOptions holds the flags shared by 'backup' and 'backup schedule'.
 type backupOptions struct {
 	recipients []string
 	plain      bool
@@ -56,14 +56,14 @@ type backupOptions struct {
 func (o *backupOptions) flags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&o.recipients, "recipient", nil,
-		"public key (age1…) of who can read the backup, see 'trivet backup key'; "+
-			"may be repeated; none: everybody who can read DEST")
+		"public key (age1…) to encrypt the backup to, see 'trivet backup key'; "+
+			"may be repeated; without it, the backup is not encrypted")
 	flags.BoolVar(&o.plain, "plain", false,
 		"do not encrypt, although earlier backups there are encrypted")
-	flags.Var(&o.rate, "rate", "most bytes to store in a second; 0: unlimited")
+	flags.Var(&o.rate, "rate", "maximum bytes written per second; 0: unlimited")
 }
 
-// openBackups opens a location with the keys of S3 that are in the environment.
+// openBackups opens the repository at location, with S3 credentials from the environment.
 func openBackups(location string, keys backup.Keys) (*backup.Repository, error) {
 	var access *backup.Access
 	if backup.Remote(location) {
@@ -115,7 +115,7 @@ func (c backupCommands) backUp(
 }
 
 func backupText(w io.Writer, b backup.Backup, location string) {
-	fmt.Fprintf(w, "backup\t%s\nstate\t%s, up to change %d\nstored\t%s that were new\n", b.ID,
+	fmt.Fprintf(w, "backup\t%s\nstate\t%s, up to change %d\nstored\t%s of new data\n", b.ID,
 		config.Size(b.Size).Rounded(), b.Applied, config.Size(b.New).Rounded())
 	if len(b.Recipients) == 0 {
 		fmt.Fprintf(w, "read by\teverybody who can read %s: it has all mail and all keys; "+
@@ -127,7 +127,7 @@ func backupText(w io.Writer, b backup.Backup, location string) {
 }
 
 func (c backupCommands) backupListCommand() *cobra.Command {
-	return cli.Command("list DEST", "List the backups in a folder or bucket, the oldest first", 1,
+	return cli.Command("list DEST", "List the backups in a directory or bucket, the oldest first", 1,
 		1,
 		func(cmd *cobra.Command, args []string) error {
 			repository, err := openBackups(args[0], backup.Keys{})
@@ -197,7 +197,7 @@ func (c backupCommands) backupVerifyCommand() *cobra.Command {
 }
 
 var errDamagedBackup = errors.New("backups are damaged: remove the damaged objects and back up " +
-	"again, which stores anew what the state still has")
+	"again, to rewrite those whose data the node still has")
 
 func (c backupCommands) verifyBackups(
 	ctx context.Context, location, at string, quiet bool,
@@ -227,25 +227,25 @@ func (c backupCommands) verifyBackups(
 	return found, err
 }
 
-// keepFlags are how many backups stay.
+// keepFlags adds the retention flags --days, --weeks and --months.
 func keepFlags(cmd *cobra.Command, keep *backup.Keep) {
 	flags := cmd.Flags()
-	flags.IntVar(&keep.Days, "days", keep.Days, "keep the last backup of each of so many days")
-	flags.IntVar(&keep.Weeks, "weeks", keep.Weeks, "keep the last backup of each of so many weeks")
+	flags.IntVar(&keep.Days, "days", keep.Days, "keep the last backup of each of this many days")
+	flags.IntVar(&keep.Weeks, "weeks", keep.Weeks, "keep the last backup of each of this many weeks")
 	flags.IntVar(&keep.Months, "months", keep.Months,
-		"keep the last backup of each of so many months")
+		"keep the last backup of each of this many months")
 }
 
 func checkKeep(cmd *cobra.Command, keep backup.Keep) error {
 	if min(keep.Days, keep.Weeks, keep.Months) < 0 || keep == (backup.Keep{}) {
 		return cli.UsageOf(cmd,
-			errors.New("say how many are kept with --days, --weeks or --months"))
+			errors.New("specify how many backups to keep with --days, --weeks or --months"))
 	}
 	return nil
 }
 
 func (c backupCommands) backupPruneCommand() *cobra.Command {
-	cmd := cli.Command("prune DEST", "Remove old backups, and what only they needed", 1, 1, nil)
+	cmd := cli.Command("prune DEST", "Remove old backups, and the data that no other backup uses", 1, 1, nil)
 	var keep backup.Keep
 	keepFlags(cmd, &keep)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -261,14 +261,14 @@ func (c backupCommands) backupPruneCommand() *cobra.Command {
 			return err
 		}
 		return c.Print(pruned,
-			cli.Line("%d backups are gone, and %d objects that only they needed, %s",
+			cli.Line("removed %d backups and %d unused objects, %s",
 				len(pruned.Backups), pruned.Objects, config.Size(pruned.Octets).Rounded()))
 	}
 	return cmd
 }
 
-// madeKey is what `trivet backup key --json` prints.
-type madeKey struct {
+// generatedKey is the JSON output of `trivet backup key`.
+type generatedKey struct {
 	File      string `json:"file"`
 	Recipient string `json:"recipient"`
 }
@@ -287,17 +287,17 @@ func (c backupCommands) backupKeyCommand() *cobra.Command {
 			}
 			_, err = file.Write(text)
 			if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-				// it could be read, and yet not be on the disk
+				// A failed write may leave a readable file that is not durable.
 				return errors.Join(err, os.Remove(args[0]))
 			}
-			return c.Print(madeKey{args[0], recipient},
+			return c.Print(generatedKey{args[0], recipient},
 				cli.Line("%s\n\nBack up with: trivet backup DEST --recipient %[1]s\n"+
-					"Keep %s where this machine and its backups are not: without it nobody can "+
+					"Keep %s away from this machine and its backups: without it nobody can "+
 					"read them.", recipient, args[0]))
 		})
 }
 
-// readIdentity reads the file of --identity; "" is none.
+// readIdentity reads the secret keys from the --identity file. An empty path yields no keys.
 func readIdentity(path string) (backup.Keys, error) {
 	if path == "" {
 		return backup.Keys{}, nil

@@ -32,11 +32,11 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 	o.flags(cmd)
 	cmd.Flags().Var(&in.Every, "every", "time between two backups, at least 10m")
 	keepFlags(cmd, &in.Keep)
-	off := cmd.Flags().Bool("off", false, "make no more backups")
+	off := cmd.Flags().Bool("off", false, "turn scheduled backups off")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		change := *off || len(args) > 0 || slices.ContainsFunc(scheduleFlags, cmd.Flags().Changed)
 		if *off && len(args) > 0 {
-			return cli.UsageOf(cmd, errors.New("either a DEST or --off"))
+			return cli.UsageOf(cmd, errors.New("give either DEST or --off, not both"))
 		}
 		if change && !*off {
 			if err := c.fillPlan(cmd, &in, strings.Join(args, ""), o); err != nil {
@@ -52,7 +52,7 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 			}
 			for _, id := range tried.Untried {
 				fmt.Fprintf(c.Err,
-					"warning: node %s could not try the place; run this again when it is back\n",
+					"warning: node %s could not test the destination; run this again when it is back\n",
 					id)
 			}
 		}
@@ -67,7 +67,7 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 
 var scheduleFlags = []string{"every", "days", "weeks", "months", "rate", "recipient", "plain"}
 
-// inheritSchedule keeps what the command line leaves out.
+// inheritSchedule fills in the settings that the command line omits from the current schedule.
 func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedule) {
 	p.Where = cmp.Or(p.Where, before.Where)
 	cli.Inherit(cmd, "every", &p.Every, before.Every)
@@ -80,7 +80,8 @@ func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedul
 	}
 }
 
-// fillPlan takes over what the command line says. The node tries the place.
+// fillPlan completes p from the command line and the current schedule. The node tests the
+// destination later.
 func (c backupCommands) fillPlan(
 	cmd *cobra.Command, p *backups.Plan, where string, o backupOptions,
 ) error {
@@ -98,10 +99,10 @@ func (c backupCommands) fillPlan(
 		return err
 	}
 	if time.Duration(p.Every) < backups.LeastBackupInterval {
-		return cli.UsageOf(cmd, fmt.Errorf("--every is at least %v", backups.LeastBackupInterval))
+		return cli.UsageOf(cmd, fmt.Errorf("--every must be at least %v", backups.LeastBackupInterval))
 	}
 	if where == "" {
-		return nil // the node has the keys of the place
+		return nil // the node already has the destination's credentials
 	}
 	if !backup.Remote(where) {
 		var err error

@@ -87,6 +87,6 @@ func (c certificateCommands) certificateImport(cmd *cobra.Command, args []string
 		return err
 	}
 	return c.Print(shown,
-		cli.Line("clients of %s see it, until %s", strings.Join(shown.Names, ", "),
+		cli.Line("imported the certificate for %s, valid until %s", strings.Join(shown.Names, ", "),
 			shown.NotAfter.Format(time.DateOnly)))
 }

@@ -23,7 +23,7 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 	flags := cmd.Flags()
 	agree := flags.Bool("agree", false, "agree to the authority's terms of service: "+
 		"from then on certificates are ordered and renewed")
-	off := flags.Bool("off", false, "order and renew nothing any more")
+	off := flags.Bool("off", false, "stop ordering and renewing certificates")
 	directory := flags.String("directory", certs.LetsEncrypt,
 		"URL of the authority's ACME directory")
 	email := flags.String("email", "",
@@ -33,8 +33,8 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 	names := flags.StringSlice("name", nil,
 		"another name to get a certificate for; may be repeated")
 	profile := flags.String("profile", "",
-		"which of the authority's kinds of certificates, say shortlived; "+
-			"empty: its usual one")
+		"the authority's certificate profile, such as shortlived; "+
+			"empty: its default")
 	root := flags.String("root", "",
 		"PEM file of root certificates for the directory; empty: the system's")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -73,7 +73,7 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 func agreement(agree, off bool) (*bool, error) {
 	switch {
 	case agree && off:
-		return nil, errors.New("--agree and --off are opposites")
+		return nil, errors.New("--agree and --off cannot be combined")
 	case agree || off:
 		return &agree, nil
 	}
@@ -85,7 +85,7 @@ func readRoots(path string) (*string, error) {
 		return &path, nil
 	}
 	data, err := os.ReadFile(path)
-	if err == nil && len(data) == 0 { // it would remove the roots
+	if err == nil && len(data) == 0 { // an empty value would remove the configured roots
 		err = fmt.Errorf("--root: %s is empty; give a file of PEM certificates", path)
 	}
 	roots := string(data)
@@ -106,7 +106,7 @@ func acmeText(w io.Writer, s certs.ACMESettings) {
 		fmt.Fprintf(w, "profile\t%s\n", s.Profile)
 	}
 	if s.Roots != "" {
-		fmt.Fprint(w, "roots\tof its own\n")
+		fmt.Fprint(w, "roots\tcustom\n")
 	}
 }
 
@@ -135,7 +135,7 @@ func (c certificateCommands) certificateObtainCommand() *cobra.Command {
 			return err
 		}
 		if slices.ContainsFunc(results, func(o certs.Obtained) bool { return o.Problem != "" }) {
-			return errors.New("not all certificates were given")
+			return errors.New("some certificates could not be obtained; see above")
 		}
 		return nil
 	}
@@ -155,18 +155,19 @@ func obtainedText(w io.Writer, results []certs.Obtained) {
 	}
 }
 
-// showWaiting prints the records that somebody has to publish, each once, until ctx ends.
+// showWaiting prints each DNS challenge record that the operator must publish, once, until ctx
+// ends.
 func (c certificateCommands) showWaiting(ctx context.Context) {
 	shown := map[certs.ChallengeRecord]bool{}
 	for clock.Sleep(ctx, time.Second/2) {
 		var waiting []certs.ChallengeRecord
 		if c.Ask(ctx, "certificate.waiting", control.Nothing{}, &waiting) != nil {
-			continue // the order itself says what is wrong
+			continue // the order itself reports the error
 		}
 		for _, r := range waiting {
 			if !shown[r] {
 				shown[r] = true
-				fmt.Fprintf(c.Err, "publish this record; the order goes on when the DNS has it:\n"+
+				fmt.Fprintf(c.Err, "publish this record; the order continues once it is in the DNS:\n"+
 					"\n  %s\t60\tIN\tTXT\t%q\n\n", r.Name, r.Value)
 			}
 		}

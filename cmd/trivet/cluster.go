@@ -16,7 +16,7 @@ import (
 type clusterCommands struct{ *cli.Invocation }
 
 func (c clusterCommands) clusterCommand() *cobra.Command {
-	cluster := cli.Group("cluster", "The nodes of this system")
+	cluster := cli.Group("cluster", "Manage the nodes of the cluster")
 	cluster.AddCommand(
 		c.inviteCommand(),
 		c.joinCommand(),
@@ -38,7 +38,7 @@ func (c clusterCommands) skipCommand() *cobra.Command {
 			index, err := strconv.ParseUint(args[0], 10, 64)
 			if err != nil || index == 0 {
 				return config.Usagef(
-					"INDEX is the number of the entry, as 'trivet cluster status' says it, not %q",
+					"INDEX must be the entry number that 'trivet cluster status' shows, not %q",
 					args[0])
 			}
 			var done cluster.SkippedEntry
@@ -48,15 +48,15 @@ func (c clusterCommands) skipCommand() *cobra.Command {
 			}
 			return c.Print(done,
 				cli.Line(
-					"entry %d (%s) is left out on %s; it is kept in %s of their data directories",
+					"entry %d (%s) was skipped on %s; it is kept in %s of their data directories",
 					done.Index, done.What, strings.Join(done.Nodes, ", "), done.File))
 		})
-	skip.Long = `One change that no node can apply, for a fault of Trivet, holds up all that
-come after it: mail waits with its senders. This leaves that one change out, on all nodes
-alike. Nothing before or after it is lost.
+	skip.Long = `If a bug in Trivet keeps every node from applying a log entry, all later entries
+are blocked and mail stays with its senders. This command skips that one entry on all
+nodes. No earlier or later entry is lost.
 
-It is refused unless every node is in contact and is held up by the same entry for the same
-reason. What was left out stays in a file of each node, for whoever fixes the fault.`
+The command is refused unless every node is reachable and is blocked by the same entry for
+the same reason. Each node saves the skipped entry in a file, for debugging.`
 	return skip
 }
 
@@ -69,7 +69,7 @@ func (c clusterCommands) transfer(cmd *cobra.Command, args []string) error {
 	if err := c.Ask(cmd.Context(), "cluster.transfer", to, &done); err != nil {
 		return err
 	}
-	return c.Print(done, cli.Line("%s leads", done.Leader))
+	return c.Print(done, cli.Line("%s is now the leader", done.Leader))
 }
 
 func (c clusterCommands) removeNodeCommand() *cobra.Command {

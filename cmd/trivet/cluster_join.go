@@ -15,7 +15,7 @@ import (
 
 func (c clusterCommands) joinCommand() *cobra.Command {
 	cmd := cli.Command("join TOKEN",
-		"Prepare an empty data directory: a node of the cluster that the token is from", 1, 1, nil)
+		"Set up an empty data directory as a new node of the token's cluster", 1, 1, nil)
 	load := settingFlags(cmd, cluster.JoinSettings())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := cluster.ParseToken(args[0])
@@ -42,11 +42,11 @@ func (c clusterCommands) joinCommand() *cobra.Command {
 func joinedText(w io.Writer, j cluster.Joined, dataFlag string) {
 	fmt.Fprintf(w, "%s is set up as node %s of the cluster\n\nThen run: trivet serve%s\n\n", j.Data,
 		j.Node, dataFlag)
-	fmt.Fprintf(w, "It catches up with the others by itself; 'trivet cluster status%s' tells how "+
-		"far it is.\n", dataFlag)
+	fmt.Fprintf(w, "It catches up with the others by itself; 'trivet cluster status%s' shows its "+
+		"progress.\n", dataFlag)
 }
 
-// How long an invitation is good for.
+// The default and the maximum lifetime of an invitation.
 const (
 	defaultInvitation = time.Hour
 	maxInvitation     = 7 * 24 * time.Hour
@@ -54,14 +54,14 @@ const (
 
 func (c clusterCommands) inviteCommand() *cobra.Command {
 	cmd := cli.Command("invite",
-		"Print the one command that makes another machine a node of this cluster", 0, 0, nil)
+		"Print the command with which another machine joins this cluster", 0, 0, nil)
 	valid := config.Duration(defaultInvitation)
 	cmd.Flags().Var(&valid, "valid", "how long the token is valid, at most 168h")
 	replica := cmd.Flags().Bool("replica", false, "for a node that serves but never votes")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if valid == 0 || time.Duration(valid) > maxInvitation {
 			return cli.UsageOf(cmd,
-				fmt.Errorf("--valid is more than 0 and at most %v", maxInvitation))
+				fmt.Errorf("--valid must be more than 0 and at most %v", maxInvitation))
 		}
 		var made cluster.Invitation
 		if err := c.Ask(cmd.Context(), "cluster.invite", cluster.InvitationRequest{
@@ -76,6 +76,6 @@ func (c clusterCommands) inviteCommand() *cobra.Command {
 }
 
 func invitationText(w io.Writer, i cluster.Invitation) {
-	fmt.Fprintf(w, "On the other machine, once, before %s:\n\n  %s\n",
+	fmt.Fprintf(w, "Run this on the other machine, once, before %s:\n\n  %s\n",
 		i.Expires.Local().Format(time.DateTime), i.Command)
 }

@@ -12,16 +12,16 @@ import (
 	"trivet/node"
 )
 
-// recoveryFlag is long on purpose.
+// recoveryFlag confirms a recovery. It is long so that nobody types it by accident.
 const recoveryFlag = "yes-the-other-nodes-are-lost"
 
 func (c clusterCommands) recoverCommand() *cobra.Command {
 	cmd := cli.Command("recover",
-		"Make this stopped node a cluster of its own, when a majority is lost for good", 0, 0, nil)
+		"Make this stopped node a single-node cluster after the majority is lost", 0, 0, nil)
 	sure := cmd.Flags().Bool(recoveryFlag, false,
 		"confirm that no other node will ever run again with the data it has")
 	snapshot := cmd.Flags().Bool("after-snapshot", false,
-		"a single node was put back to a snapshot: never reuse the UIDs that clients saw since")
+		"a single node was rolled back to a disk snapshot: never reuse the IMAP UIDs that clients saw since")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		recovery := node.Recover
 		if !*sure && *snapshot {
@@ -30,7 +30,7 @@ func (c clusterCommands) recoverCommand() *cobra.Command {
 			return cli.UsageOf(cmd,
 				fmt.Errorf("this makes the node a cluster of its own: what only the others had "+
 					"is lost, and mail is lost or doubled "+
-					"if any of them runs again with the data it has; if that is what you want, "+
+					"if any of them runs again with the data it has; to confirm, "+
 					"add --%s", recoveryFlag))
 		}
 		r, err := recovery(cmd.Context(), c.Dir)
@@ -60,7 +60,8 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 	heldCommands(w, dataFlag)
 }
 
-// heldCommands lists what can be done about mail that is held because it may have been sent.
+// heldCommands prints the commands that list, send or drop mail that is held because it may already
+// have been sent.
 func heldCommands(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "  trivet queue list --state held%s\tlists it\n", dataFlag)
 	fmt.Fprintf(w, "  trivet queue retry --state held%s\tsends it\n", dataFlag)

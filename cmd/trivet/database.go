@@ -19,7 +19,7 @@ import (
 type databaseCommands struct{ *cli.Invocation }
 
 func (c databaseCommands) databaseCommand() *cobra.Command {
-	database := cli.Group("database", "SQL databases of people and programs")
+	database := cli.Group("database", "Manage SQL databases")
 	token := cli.Group("token", "API tokens for SQL over HTTP")
 	token.AddCommand(
 		c.tokenAddCommand(),
@@ -66,7 +66,7 @@ func (c databaseCommands) databaseListCommand() *cobra.Command {
 	var in manage.DatabaseList
 	cmd := cli.Command("list", "List the databases", 0, 0, nil)
 	cmd.Flags().BoolVar(&in.Dropped, "dropped", false,
-		"also those that were dropped within a week, and can be restored")
+		"include databases dropped in the last week, which can be restored")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		databases := []storage.Database{}
 		if err := c.Ask(cmd.Context(), "database.list", in, &databases); err != nil {
@@ -86,7 +86,7 @@ func (c databaseCommands) databaseListCommand() *cobra.Command {
 
 func databaseQuotaOf(d storage.Database) string {
 	if d.Quota == 0 {
-		return "any size"
+		return "unlimited"
 	}
 	return config.Size(d.Quota).Rounded()
 }
@@ -109,20 +109,20 @@ func databaseNotes(d storage.Database) string {
 		notes = append(notes, "quarantined: "+d.Quarantine)
 	}
 	if d.Behind != "" {
-		notes = append(notes, "this node gets a new copy: "+d.Behind)
+		notes = append(notes, "this node is fetching a new copy: "+d.Behind)
 	}
 	return strings.Join(notes, "; ")
 }
 
 func (c databaseCommands) databaseDropCommand() *cobra.Command {
 	cmd := cli.Command("drop NAME", "Drop a database; for a week it can be restored", 1, 1, nil)
-	yes := cmd.Flags().Bool("yes", false, "do not ask")
+	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*yes {
-			fmt.Fprintf(c.Err, "Drop database %s? Type its name to go on: ", args[0])
+			fmt.Fprintf(c.Err, "Drop database %s? Type its name to confirm: ", args[0])
 			var typed string
 			if _, err := fmt.Fscanln(c.In, &typed); err != nil || typed != args[0] {
-				return fmt.Errorf("database %s is not dropped; answer with its name, or give --yes",
+				return fmt.Errorf("database %s was not dropped; type its name to confirm, or give --yes",
 					args[0])
 			}
 		}
@@ -134,14 +134,14 @@ func (c databaseCommands) databaseDropCommand() *cobra.Command {
 func (c databaseCommands) databaseRestoreCommand() *cobra.Command {
 	var in manage.DatabaseRestore
 	cmd := cli.Command("restore NAME", "Restore a dropped or quarantined database", 1, 1, nil)
-	cmd.Flags().StringVar(&in.As, "as", "", "another name for it")
+	cmd.Flags().StringVar(&in.As, "as", "", "restore it under this name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name = args[0]
 		var back storage.Database
 		if err := c.Ask(cmd.Context(), "database.restore", in, &back); err != nil {
 			return err
 		}
-		return c.Print(back, cli.Line("database %s is back", back.Name))
+		return c.Print(back, cli.Line("restored database %s", back.Name))
 	}
 	return cmd
 }
@@ -157,16 +157,16 @@ func (c databaseCommands) databaseGrantCommand() *cobra.Command {
 			in.Privilege = args[2]
 		}
 		if revoke != (in.Privilege == "") {
-			return cli.UsageOf(cmd, fmt.Errorf("say read, write or own, or --revoke"))
+			return cli.UsageOf(cmd, fmt.Errorf("give either a privilege (read, write or own) or --revoke"))
 		}
 		var changed storage.Database
 		if err := c.Ask(cmd.Context(), "database.grant", in, &changed); err != nil {
 			return err
 		}
 		if revoke {
-			return c.Print(changed, cli.Line("%s may not use %s any more", in.Address, in.Name))
+			return c.Print(changed, cli.Line("%s no longer has access to %s", in.Address, in.Name))
 		}
-		return c.Print(changed, cli.Line("%s may %s %s", in.Address, in.Privilege, in.Name))
+		return c.Print(changed, cli.Line("granted %s the %s privilege on %s", in.Address, in.Privilege, in.Name))
 	}
 	return cmd
 }
@@ -182,7 +182,7 @@ func (c databaseCommands) databaseQuotaCommand() *cobra.Command {
 			manage.DatabaseQuota{Name: args[0], Quota: int64(quota)}, &changed); err != nil {
 			return err
 		}
-		return c.Print(changed, cli.Line("database %s has %s and may have %s", changed.Name,
+		return c.Print(changed, cli.Line("database %s uses %s; quota: %s", changed.Name,
 			config.Size(changed.Bytes).Rounded(), databaseQuotaOf(changed)))
 	}
 	return cmd
@@ -190,23 +190,23 @@ func (c databaseCommands) databaseQuotaCommand() *cobra.Command {
 
 func (c databaseCommands) databaseFeed(cmd *cobra.Command, args []string) error {
 	if args[1] != "on" && args[1] != "off" {
-		return cli.UsageOf(cmd, fmt.Errorf("say on or off"))
+		return cli.UsageOf(cmd, fmt.Errorf("the second argument must be on or off"))
 	}
 	var changed storage.Database
 	if err := c.Ask(cmd.Context(), "database.feed",
 		manage.DatabaseFeed{Name: args[0], On: args[1] == "on"}, &changed); err != nil {
 		return err
 	}
-	return c.Print(changed, cli.Line("the changes of %s are %s", changed.Name, map[string]string{
-		"on":  "remembered from now on",
-		"off": "not remembered any more",
+	return c.Print(changed, cli.Line("the change feed of %s is %s", changed.Name, map[string]string{
+		"on":  "enabled",
+		"off": "disabled",
 	}[args[1]]))
 }
 
 func (c databaseCommands) tokenAddCommand() *cobra.Command {
 	var in manage.TokenChange
 	cmd := cli.Command("add ADDRESS", "Create a token for an account, and show it once", 1, 1, nil)
-	cmd.Flags().StringVar(&in.Name, "name", "program", "what it is called")
+	cmd.Flags().StringVar(&in.Name, "name", "program", "name of the token")
 	cmd.Flags().DurationVar(&in.Valid, "valid", 0, "how long it is valid; 0: no expiry")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Address = args[0]
@@ -227,7 +227,7 @@ func (c databaseCommands) tokenList(cmd *cobra.Command, args []string) error {
 	}
 	return c.Print(tokens, func(w io.Writer) {
 		for _, t := range tokens {
-			expires := "for ever"
+			expires := "indefinitely"
 			if t.Expires != nil {
 				expires = "until " + t.Expires.Format(time.DateTime)
 			}

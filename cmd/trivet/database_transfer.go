@@ -23,7 +23,7 @@ import (
 	"trivet/web/sql"
 )
 
-// transferOptions are how import and export were called.
+// transferOptions holds the flags of 'database import' and 'database export'.
 type transferOptions struct {
 	sqlOptions
 	format, table string
@@ -32,11 +32,11 @@ type transferOptions struct {
 	spreadsheet   string
 }
 
-// flags adds what both have.
+// flags adds the flags that import and export share.
 func (o *transferOptions) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.format, "format", "",
-		"sqlite, csv or sql; if not given, by the end of the file's name")
+		"sqlite, csv or sql; default: from the file name extension")
 	f.StringVar(&o.table, "table", "", "table to read or write as CSV")
 	f.StringVar(&o.connect, "connect", "", "HOST:PORT of the sql listener of a remote node")
 	f.StringVar(&o.user, "user", "", "with --connect: account to log in as")
@@ -45,8 +45,8 @@ func (o *transferOptions) flags(cmd *cobra.Command) {
 	f.BoolVar(&o.insecure, "insecure", false, "with --connect: do not check the certificate")
 }
 
-// settle finds out the format and the password.
-func (o *transferOptions) settle(
+// resolve validates the flags, determines the file format and reads the password.
+func (o *transferOptions) resolve(
 	cmd *cobra.Command, c *cli.Invocation, file string,
 ) (password string, err error) {
 	if o.connect != "" && o.user == "" {
@@ -58,17 +58,17 @@ func (o *transferOptions) settle(
 	switch o.format {
 	case "sqlite", "sql":
 		if o.table != "" {
-			return "", cli.UsageOf(cmd, errors.New("--table is for csv"))
+			return "", cli.UsageOf(cmd, errors.New("--table applies only to CSV"))
 		}
 		if at := slices.IndexFunc(csvFlags, cmd.Flags().Changed); at >= 0 {
-			return "", cli.UsageOf(cmd, fmt.Errorf("--%s is for csv", csvFlags[at]))
+			return "", cli.UsageOf(cmd, fmt.Errorf("--%s applies only to CSV", csvFlags[at]))
 		}
 	case "csv":
 		if o.table == "" {
 			return "", cli.UsageOf(cmd, errors.New("csv needs --table"))
 		}
 	default:
-		return "", cli.UsageOf(cmd, errors.New("say --format sqlite, csv or sql"))
+		return "", cli.UsageOf(cmd, errors.New("cannot tell the file format; give --format sqlite, csv or sql"))
 	}
 	return loginPassword(cmd.Context(), c, o.sqlOptions, o.stdin)
 }
@@ -81,10 +81,10 @@ func (c databaseCommands) databaseImportCommand() *cobra.Command {
 	o.flags(cmd)
 	o.csv.flags(cmd)
 	cmd.Flags().BoolVar(&o.parts, "parts", false,
-		"in parts, each committed by itself: for what is too much for one transaction; "+
-			"the same command goes on where it was cut")
+		"commit in parts, for data too large for one transaction; "+
+			"run the same command again to resume")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		password, err := o.settle(cmd, c.Invocation, args[1])
+		password, err := o.resolve(cmd, c.Invocation, args[1])
 		if err != nil {
 			return err
 		}
@@ -142,11 +142,11 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 		fmt.Fprintln(w, "--keep-all-rows imports totals, units and further headers too")
 	}
 	if l.SuspectHeader.Line != 0 {
-		fmt.Fprintf(w, "line %d is taken for data, but may be a second header: %q\n",
+		fmt.Fprintf(w, "line %d is treated as data, but may be a second header: %q\n",
 			l.SuspectHeader.Line, l.SuspectHeader.Text)
 	}
 	if l.Suspect.Line != 0 {
-		fmt.Fprintf(w, "line %d is taken for data, but may be a total: %q\n", l.Suspect.Line,
+		fmt.Fprintf(w, "line %d is treated as data, but may be a total: %q\n", l.Suspect.Line,
 			l.Suspect.Text)
 	}
 }
@@ -160,20 +160,20 @@ func (c databaseCommands) databaseExportCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.spreadsheet, "spreadsheet", "",
 		"for CSV: write it for the spreadsheets of a language, such as en or de")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		password, err := o.settle(cmd, c.Invocation, args[1])
+		password, err := o.resolve(cmd, c.Invocation, args[1])
 		if err != nil {
 			return err
 		}
 		o.database = args[0]
 		if _, err := os.Lstat(args[1]); err == nil {
-			return fmt.Errorf("%s is there already; nothing was written", args[1])
+			return fmt.Errorf("%s already exists; nothing was written", args[1])
 		}
 		return c.exportDatabase(cmd.Context(), o, args[1], password)
 	}
 	return cmd
 }
 
-// exportDatabase writes beside the file, and gives it its name when it is whole.
+// exportDatabase exports to a temporary file next to path and renames it when it is complete.
 func (c databaseCommands) exportDatabase(
 	ctx context.Context, o transferOptions, path, password string,
 ) (err error) {
@@ -218,11 +218,11 @@ func syncFile(path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// csvFlags are those of import and export that no other format takes.
+// csvFlags lists the import and export flags that apply only to CSV.
 var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
 	"keep-all-rows", "skip-invalid"}
 
-// csvOptions overrule what an import guesses.
+// csvOptions holds the flags that override the detected layout of a CSV file.
 type csvOptions struct {
 	sheet.Options
 	dryRun bool
@@ -243,7 +243,7 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 	f.BoolVar(&o.dryRun, "dry-run", false, "for CSV: only show how it would be read")
 }
 
-// readingsFlag collects how columns are read.
+// readingsFlag collects the NAME=KIND values of --column.
 type readingsFlag map[string]sheet.Reading
 
 func (readingsFlag) String() string { return "" }
@@ -262,7 +262,7 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 	fmt.Fprintf(w, "%d rows, column names in line %d, separator %q, charset %s\n",
 		l.Rows, l.HeaderLine, l.Separator, l.Charset)
 	if l.CharsetLine > 0 {
-		fmt.Fprintf(w, "line %d is not UTF-8; --charset takes another charset\n", l.CharsetLine)
+		fmt.Fprintf(w, "line %d is not UTF-8; --charset selects another charset\n", l.CharsetLine)
 	}
 	if l.EmptyRows > 0 {
 		fmt.Fprintf(w, "%d empty rows are skipped\n", l.EmptyRows)
@@ -279,7 +279,8 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 	fmt.Fprintf(w, "--column NAME=KIND reads a column as one of %s\n", sheet.Readings())
 }
 
-// confirmLayout shows what was guessed, and asks whoever is at a terminal.
+// confirmLayout prints the layout if any of it was guessed and, on a terminal, asks for
+// confirmation.
 func (c databaseCommands) confirmLayout(l *sheet.Layout) error {
 	if !l.Guessed() || c.JSON {
 		return nil

@@ -16,7 +16,8 @@ import (
 	"trivet/storage"
 )
 
-// demoSettings are handy ports on loopback; one that is taken is replaced by a free one.
+// demoSettings returns settings with unprivileged loopback ports. The demo replaces a port that is
+// in use with a free one.
 func demoSettings() config.Settings {
 	s := config.Default()
 	s.Listen = config.ListenMap{
@@ -31,23 +32,23 @@ func demoSettings() config.Settings {
 	}
 	s.LogLevel = "warn"
 	s.Hostname = "mail." + config.DemoDomain
-	s.Queue.Connections = 0 // a demo leaves the world alone
+	s.Queue.Connections = 0 // a demo sends no mail to other hosts
 	return s
 }
 
 func (c nodeCommands) demoCommand() *cobra.Command {
 	cmd := cli.Command("demo",
-		"Run a throw-away appliance on loopback with accounts and sample mail",
+		"Run a temporary server on loopback with accounts and sample mail",
 		0, 0, nil)
 	load := settingFlags(cmd, demoSettings(), config.KeyNode)
-	nodes := cmd.Flags().Int("nodes", 1, "how many nodes, each a process of its own")
+	nodes := cmd.Flags().Int("nodes", 1, "number of nodes, each in its own process")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := load("")
 		if err != nil {
 			return err
 		}
 		if *nodes < 1 || *nodes > maxDemoNodes {
-			return cli.UsageOf(cmd, fmt.Errorf("--nodes is from 1 to %d", maxDemoNodes))
+			return cli.UsageOf(cmd, fmt.Errorf("--nodes must be from 1 to %d", maxDemoNodes))
 		}
 		keep := cmd.Flags().Changed("data")
 		if !keep {
@@ -66,21 +67,21 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 	return cmd
 }
 
-// demoAccount is somebody to try things with.
+// demoAccount is a sample account of the demo.
 type demoAccount struct {
 	Address  string `json:"address"`
 	Name     string `json:"name"`
 	Password string `json:"password"`
 }
 
-// demonstration is what `trivet demo --json` prints when it is ready.
+// demonstration is the JSON output of `trivet demo`, printed when the demo is ready.
 type demonstration struct {
 	Listen   map[string]string `json:"listen"`
 	Domain   string            `json:"domain"`
 	Accounts []demoAccount     `json:"accounts"`
 	Messages int               `json:"messages"` // sample mail delivered
 	Data     string            `json:"data"`
-	Kept     bool              `json:"kept"` // whether the data stays
+	Kept     bool              `json:"kept"` // whether the data directory is kept on exit
 	// file of the self-signed certificate, for clients to trust
 	Trust string      `json:"certificate"`
 	PID   int         `json:"pid"`
@@ -132,7 +133,7 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 	})
 }
 
-// prepareDemo sets up the folder as `trivet setup` does.
+// prepareDemo sets up the data directory as `trivet setup` does.
 func (c nodeCommands) prepareDemo(
 	ctx context.Context, s *config.Settings, admin demoAccount,
 ) error {
@@ -170,7 +171,7 @@ func addDemoAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 	return err
 }
 
-// commands are things to try, ready to be copied.
+// commands returns example command lines that the user can paste into a shell.
 func (d demonstration) commands(dir datadir.Dir) []string {
 	ann, bob := d.Accounts[0], d.Accounts[1]
 	var try []string
@@ -211,7 +212,7 @@ func (d demonstration) text(w io.Writer) {
 	}
 	for _, name := range config.ListenNames {
 		if len(d.Nodes) > 0 {
-			break // each has its own
+			break // nodesText has printed each node's listeners
 		}
 		if address, ok := d.Listen[name]; ok {
 			fmt.Fprintf(w, "  %s\t%s\n", name, address)
@@ -223,11 +224,11 @@ func (d demonstration) text(w io.Writer) {
 	}
 	if d.Trust != "" {
 		fmt.Fprintf(w, "\nIts certificate is self-signed. Tell your client to trust %s, "+
-			"or to go on when it warns.\n", d.Trust)
+			"or accept its warning.\n", d.Trust)
 	}
 	if address, ok := d.Listen[config.ListenHTTP]; ok && len(d.Nodes) == 0 {
 		fmt.Fprintf(w,
-			"\nOpen http://%s/ and log in: mail, databases, administration (ann administers).\n",
+			"\nOpen http://%s/ and log in: mail, databases, administration (as ann).\n",
 			address)
 	}
 	fmt.Fprint(w, "\nTry:\n\n")

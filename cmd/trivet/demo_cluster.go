@@ -26,11 +26,12 @@ import (
 )
 
 const (
-	// maxDemoNodes is more than anybody wants to look at.
+	// maxDemoNodes is the upper limit of --nodes.
 	maxDemoNodes = 9
-	// demoNodeVariable makes serve one of several nodes of a demo: it takes free ports where its
-	// own are taken, and ends when its standard input does, in whatever way the demo ended. Its
-	// value is the folder to remove when nobody else is left to do that.
+	// demoNodeVariable names the environment variable that makes serve run as a node of a demo
+	// cluster. Such a node falls back to free ports, and exits when its standard input closes,
+	// however the demo ended. The value is the directory that the node removes if the demo was
+	// killed.
 	demoNodeVariable = "TRIVET_DEMO_NODE"
 	demoTimeout      = 2 * time.Minute
 	demoPoll         = 20 * time.Millisecond
@@ -98,7 +99,7 @@ func (c nodeCommands) demoCluster(
 	return c.presentDemo(ctx, nodes, accounts, keep)
 }
 
-// demoNodeSettings are the settings of one node: each has ports of its own.
+// demoNodeSettings returns the settings of node i, whose ports are offset by i.
 func demoNodeSettings(s config.Settings, i int) config.Settings {
 	listen := config.ListenMap{config.ListenCluster: "127.0.0.1:0"}
 	for name, address := range s.Listen {
@@ -114,7 +115,7 @@ func demoNodeSettings(s config.Settings, i int) config.Settings {
 	return s
 }
 
-// joinDemo makes the data directory one of the cluster of the first node.
+// joinDemo sets up the data directory as a member of the first node's cluster.
 func (c nodeCommands) joinDemo(ctx context.Context, s *config.Settings, first datadir.Dir) error {
 	s.Node = config.NewNodeID()
 	var made cluster.Invitation
@@ -142,9 +143,9 @@ func (c nodeCommands) startDemoNode(s config.Settings, remove string) (*demoNode
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close() // the node has it
+	defer log.Close() // the child process has its own descriptor
 	cmd.Stderr = log
-	cmd.SysProcAttr = ownGroup() // Ctrl-C is for the demo, which ends its nodes
+	cmd.SysProcAttr = ownGroup() // only the demo gets Ctrl-C, and stops its nodes
 	stop, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -161,7 +162,8 @@ func (c nodeCommands) startDemoNode(s config.Settings, remove string) (*demoNode
 	}, nil
 }
 
-// watchDemoNode says how a node ended, unless the demo ends.
+// watchDemoNode waits for a node's process. It reports an exit before the demo ends, and any
+// failure.
 func (c nodeCommands) watchDemoNode(ctx context.Context, n *demoNode) {
 	err := n.process.Wait()
 	if ctx.Err() == nil {
@@ -172,7 +174,7 @@ func (c nodeCommands) watchDemoNode(ctx context.Context, n *demoNode) {
 	}
 }
 
-// waitReady waits until the node is ready and has a vote, with so many others.
+// waitReady waits until the node is ready and the cluster has the given number of voters.
 func (n *demoNode) waitReady(ctx context.Context, voters int) error {
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
@@ -184,7 +186,7 @@ func (n *demoNode) waitReady(ctx context.Context, voters int) error {
 			return nil
 		}
 		if !clock.Sleep(ctx, demoPoll) {
-			log, _ := os.ReadFile(n.Data + ".log") // the folder may be removed in a moment
+			log, _ := os.ReadFile(n.Data + ".log") // read now: the directory is about to be removed
 			return errors.Join(
 				fmt.Errorf("node %s is not ready: %s", n.ID, status.Problem),
 				err,
@@ -204,7 +206,7 @@ func countVoters(s cluster.Status) (count int) {
 	return count
 }
 
-// presentDemo fills the cluster, says what there is, and waits for the end.
+// presentDemo adds the sample data, prints the demo's description and waits until ctx ends.
 func (c nodeCommands) presentDemo(
 	ctx context.Context, nodes []*demoNode, accounts []demoAccount, keep bool,
 ) error {
@@ -259,7 +261,7 @@ func (c nodeCommands) presentDemo(
 	return nil
 }
 
-// nodesText says where the nodes are and how to lose one.
+// nodesText prints the nodes' addresses and the commands to try a failover.
 func (d demonstration) nodesText(w io.Writer) {
 	for _, n := range d.Nodes {
 		role := n.Role
@@ -271,7 +273,7 @@ func (d demonstration) nodesText(w io.Writer) {
 			n.PID)
 	}
 	fmt.Fprint(w,
-		"\nEach node takes and serves all mail. Kill the leader, and look who leads then:\n\n")
+		"\nEach node accepts and serves all mail. Kill the leader, and see which node takes over:\n\n")
 	for _, n := range d.Nodes {
 		if n.Role == raft.RoleLeader {
 			fmt.Fprintf(w, "  kill -9 %d\n", n.PID)
@@ -283,10 +285,10 @@ func (d demonstration) nodesText(w io.Writer) {
 			break
 		}
 	}
-	fmt.Fprintf(w, "\nWhat they log: %s\n", filepath.Join(d.Data, "*.log"))
+	fmt.Fprintf(w, "\nLogs: %s\n", filepath.Join(d.Data, "*.log"))
 }
 
-// lockedWriter is for several who write.
+// lockedWriter serializes concurrent writes.
 type lockedWriter struct {
 	mu sync.Mutex
 	to io.Writer
@@ -298,13 +300,13 @@ func (w *lockedWriter) Write(p []byte) (int, error) {
 	return w.to.Write(p)
 }
 
-// serveDemoNode is serve as one node of a demo.
+// serveDemoNode runs a node of a demo cluster until standard input closes.
 func (c nodeCommands) serveDemoNode(ctx context.Context, s config.Settings, remove string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	parent := os.Getppid()
 	go func() {
-		_, _ = io.Copy(io.Discard, c.In) // that it ends is all that matters
+		_, _ = io.Copy(io.Discard, c.In) // only the end of the input matters
 		cancel()
 	}()
 	err := c.serve(ctx, s, config.NewLogger(c.Err, s), true, func(n *node.Node) error {

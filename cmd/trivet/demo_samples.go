@@ -20,7 +20,7 @@ import (
 	"trivet/storage"
 )
 
-// demoDatabase belongs to the first account of a demo.
+// demoDatabase is the name of the sample database, which the demo's first account owns.
 const demoDatabase = "sample"
 
 const demoTables = `
@@ -38,17 +38,17 @@ INSERT INTO purchase (customer, item, day)
 INSERT INTO review VALUES ('stands level on uneven ground'), ('a pail that does not leak');
 `
 
-// makeDemoDatabase makes a database to try things with.
+// makeDemoDatabase creates and fills the sample database.
 func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) error {
-	patience, cancel := context.WithTimeout(ctx, demoTimeout)
+	retryCtx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
-	for { // until the nodes have agreed that all of them know databases
+	for { // retry until the cluster's feature level supports databases
 		err := c.Ask(ctx, "database.create",
 			manage.NewDatabase{Name: demoDatabase, Owner: owner.Address}, &storage.Database{})
 		if err == nil {
 			break
 		}
-		if storage.KindOf(err) != storage.KindUnavailable || !clock.Sleep(patience, demoPoll) {
+		if storage.KindOf(err) != storage.KindUnavailable || !clock.Sleep(retryCtx, demoPoll) {
 			return err
 		}
 	}
@@ -63,7 +63,7 @@ func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) e
 	return nil
 }
 
-// sqlCommands are things to try with the databases.
+// sqlCommands returns example command lines that query the databases.
 func (d demonstration) sqlCommands(dir datadir.Dir) []string {
 	try := []string{fmt.Sprintf("%s sql --data %s -d %s -c 'SELECT c.name, "+
 		"sum(i.price) FROM purchase p JOIN customer c ON c.id = customer JOIN item i ON i.id = "+
@@ -80,7 +80,7 @@ func (d demonstration) sqlCommands(dir datadir.Dir) []string {
 	return try
 }
 
-// samples are mails of different shapes: plain, HTML, attachments, foreign charsets, a forwarded
+// samples holds the sample messages: plain text, HTML, attachments, other charsets and a forwarded
 // message.
 //
 //go:embed demo/*.eml
@@ -89,8 +89,8 @@ var samples embed.FS
 // samplesTimeout bounds the delivery of all samples.
 const samplesTimeout = 10 * time.Second
 
-// deliverSamples sends the samples through SMTP as anybody else would, and returns how many
-// messages lie in mailboxes then. Without an address there are none.
+// deliverSamples sends the sample messages by SMTP to address and returns the number of deliveries.
+// It sends nothing if address is empty.
 func deliverSamples(ctx context.Context, address string, ann, bob demoAccount) (int, error) {
 	if address == "" {
 		return 0, nil
@@ -121,8 +121,8 @@ func deliverSamples(ctx context.Context, address string, ann, bob demoAccount) (
 	return delivered, client.Quit()
 }
 
-// loopbackFor is where a listener is reached from this machine, also when it listens everywhere;
-// empty when there is none.
+// loopbackFor returns the address at which this machine reaches l, even if l listens on all
+// interfaces. It returns "" for a nil listener.
 func loopbackFor(l net.Listener) string {
 	if l == nil {
 		return ""
@@ -134,7 +134,7 @@ func loopbackFor(l net.Listener) string {
 	return fmt.Sprintf("localhost:%d", tcp.Port)
 }
 
-// deliverSample sends one sample to whom of the two its header names.
+// deliverSample sends one sample to those of the two accounts that its To and Cc fields name.
 func deliverSample(
 	client *gosmtp.Client, name string, ann, bob demoAccount,
 ) (to []string, err error) {

@@ -4,5 +4,6 @@ package main
 
 import "syscall"
 
-// ownGroup keeps the signals of a terminal from a process.
+// ownGroup returns attributes that start a process in its own process group, so that it does not
+// get the terminal's signals.
 func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -12,12 +12,12 @@ import (
 	"trivet/node/transfer"
 )
 
-// exportCommand moves mail out.
+// exportCommand returns `trivet export`.
 func (c mailboxCommands) exportCommand() *cobra.Command {
 	cmd := cli.Group("export", "Write the mail of an account to Maildir or mbox")
 	cmd.AddCommand(
 		c.exportTo("maildir FOLDER",
-			"Write a Maildir++: INBOX in the folder, other mailboxes below it as .Sent, .Work.2026",
+			"Write a Maildir++: INBOX in the directory, other mailboxes below it as .Sent, .Work.2026",
 			migrate.NewMaildir),
 		c.exportTo("mbox FOLDER", "Write an mbox file for each mailbox (mboxrd)",
 			migrate.NewMbox),
@@ -31,7 +31,7 @@ func (c mailboxCommands) exportTo(
 	cmd := cli.Command(use, short, 1, 1, nil)
 	var from transfer.Account
 	flags := cmd.Flags()
-	flags.StringVar(&from.Address, "account", "", "address of the account (needed)")
+	flags.StringVar(&from.Address, "account", "", "address of the account (required)")
 	flags.StringVar(&from.Server, "server", "", "imaps://HOST of the Trivet to export from; "+
 		"empty: the node that runs on the data directory")
 	stdin := flags.Bool("password-stdin", false,

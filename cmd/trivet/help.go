@@ -11,12 +11,14 @@ import (
 	"trivet/node/config"
 )
 
-// examples has command lines, one a line; each belongs to the command that it runs.
+// examples holds one example command line per line. Each is shown in the help of the command that
+// it runs.
 //
 //go:embed examples.txt
 var examples string
 
-// showExamples adds examples to the help of every command, when that is asked for.
+// showExamples makes the help of every command include its examples. They are looked up only when
+// help is requested.
 func showExamples(root *cobra.Command) {
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
@@ -27,7 +29,8 @@ func showExamples(root *cobra.Command) {
 	})
 }
 
-// examplesOf returns the examples of a command. A group has one of each of its first two commands.
+// examplesOf returns the examples of a command. For a group it returns one example for each of the
+// first two subcommands.
 func examplesOf(cmd *cobra.Command) []string {
 	var own, below []string
 	var previous *cobra.Command
@@ -48,11 +51,12 @@ func examplesOf(cmd *cobra.Command) []string {
 	return below
 }
 
-// commonSettings are those that people decide when they make a node.
+// commonSettings lists the settings that operators usually choose when they set up a node.
 var commonSettings = []string{config.KeyNode, "hostname", "cluster-address", config.KeyListen,
 	"tls-cert", "tls-key", "log-level"}
 
-// settingFlags is [config.AddFlags] for a command whose help lists only the common settings.
+// settingFlags adds the node settings as flags, like [config.AddFlags], and hides all but the
+// common settings from the help.
 func settingFlags(
 	cmd *cobra.Command, defaults config.Settings, without ...string,
 ) func(file string) (config.Settings, error) {
@@ -67,7 +71,7 @@ func settingFlags(
 	return load
 }
 
-// settingsTopic is the page of the help that lists every setting of a node.
+// settingsTopic returns the help topic that lists every node setting.
 func settingsTopic() *cobra.Command {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.AddFlags(flags, config.Default())

@@ -32,11 +32,11 @@ func (c mailboxCommands) withholdCommand() *cobra.Command {
 	var change manage.Withholding
 	flags := cmd.Flags()
 	flags.StringVar(&change.Account, "account", "", "address of the account")
-	flags.StringVar(&change.Client, "client", "", "a part of what the client calls itself in ID")
-	flags.BoolVar(&change.Undo, "undo", false, "offer them again")
+	flags.StringVar(&change.Client, "client", "", "part of the name that the client sends in the IMAP ID command")
+	flags.BoolVar(&change.Undo, "undo", false, "enable the capabilities again")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if (change.Account == "") == (change.Client == "") {
-			return cli.UsageOf(cmd, fmt.Errorf("name one of --account and --client"))
+			return cli.UsageOf(cmd, fmt.Errorf("give exactly one of --account and --client"))
 		}
 		for _, name := range args {
 			change.Capabilities = append(change.Capabilities, strings.ToUpper(name))

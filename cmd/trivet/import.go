@@ -24,7 +24,7 @@ import (
 // mailboxCommands are the commands for IMAP, and the import and export of mail.
 type mailboxCommands struct{ *cli.Invocation }
 
-// importCommand moves mail in.
+// importCommand returns `trivet import`.
 func (c mailboxCommands) importCommand() *cobra.Command {
 	cmd := cli.Group("import", "Import mail into an account, from IMAP, Maildir or mbox")
 	cmd.AddCommand(c.importIMAPCommand(), c.importMaildirCommand(), c.importMboxCommand())
@@ -40,25 +40,25 @@ type importOptions struct {
 
 func (o *importOptions) flags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&o.To.Address, "account", "", "address of the account to import into (needed)")
+	flags.StringVar(&o.To.Address, "account", "", "address of the account to import into (required)")
 	flags.StringVar(&o.To.Server, "server", "", "imaps://HOST of the Trivet to import into; "+
 		"empty: the node that runs on the data directory")
 	flags.BoolVar(&o.stdin, "password-stdin", false, "read the passwords from standard input, "+
 		"a line each: of the source, if it has one, then of the Trivet to import into")
-	flags.BoolVar(&o.DryRun, "dry-run", false, "say what would be done, and do nothing")
+	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be imported, and change nothing")
 	flags.BoolVar(&o.Delete, "delete", false,
 		"also delete here the messages and mailboxes that were imported earlier and are gone "+
 			"from the source")
-	flags.StringVar(&o.Into, "into", "", "mailbox to import below; empty: the top")
+	flags.StringVar(&o.Into, "into", "", "mailbox to import below; empty: the top level")
 	flags.StringArrayVar(&o.Exclude, "exclude", nil,
-		"mailbox of the source to leave out, with * for anything; may be repeated")
-	flags.StringVar(&o.Journal, "journal", "", "file that remembers what was imported, "+
+		"source mailbox to exclude, with * as a wildcard; may be repeated")
+	flags.StringVar(&o.Journal, "journal", "", "file that records what was imported, "+
 		"so that the same import can be repeated; empty: one in the data directory")
 	flags.BoolVar(&o.quiet, "quiet", false, "no progress bar")
 }
 
-// importFilesCommand is an import from files: root is where they are. source looks at it, before
-// anything is connected.
+// importFilesCommand returns a command that imports mail from files. source opens the files at root
+// before any connection is made.
 func (c mailboxCommands) importFilesCommand(
 	use, short string, source func(cmd *cobra.Command, root string) (migrate.Source, error),
 ) *cobra.Command {
@@ -128,7 +128,7 @@ func printNotes(w io.Writer, notes []string) {
 	}
 }
 
-// runImport does an import to its end.
+// runImport runs an import and prints its result.
 func (c mailboxCommands) runImport(
 	ctx context.Context, cmd *cobra.Command, src migrate.Source, o *importOptions,
 ) error {
@@ -146,7 +146,7 @@ func (c mailboxCommands) runImport(
 func (c mailboxCommands) importIMAPCommand() *cobra.Command {
 	o := &importOptions{}
 	cmd := cli.Command("imap SERVER", "Import from an IMAP server, imaps://HOST[:PORT]; "+
-		"run it again to bring in what came since", 1, 1, nil)
+		"run it again to import newer mail", 1, 1, nil)
 	o.flags(cmd)
 	user := cmd.Flags().String("user", "", "user name at the source; empty: the account's address")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -199,8 +199,8 @@ func (c mailboxCommands) readServerSecret(o *importOptions) (err error) {
 
 func (c mailboxCommands) importMaildirCommand() *cobra.Command {
 	return c.importFilesCommand("maildir FOLDER",
-		"Import a Maildir with its folders: Maildir++ (.Sent, .Work.2026) or folders within "+
-			"folders", func(cmd *cobra.Command, root string) (migrate.Source, error) {
+		"Import a Maildir with its folders: Maildir++ (.Sent, .Work.2026) or nested "+
+			"directories", func(cmd *cobra.Command, root string) (migrate.Source, error) {
 			src, err := migrate.OpenMaildir(root)
 			if err != nil {
 				return nil, cli.UsageOf(cmd, err)
@@ -211,11 +211,11 @@ func (c mailboxCommands) importMaildirCommand() *cobra.Command {
 
 func (c mailboxCommands) importMboxCommand() *cobra.Command {
 	return c.importFilesCommand("mbox FILE-OR-FOLDER",
-		"Import mbox, .eml, .emlx or MH files: one, a folder, or a ZIP file",
+		"Import mbox, .eml, .emlx or MH files: a file, a directory or a ZIP file",
 		func(cmd *cobra.Command, root string) (migrate.Source, error) {
 			const maxUnpacked = 64 << 30 // bytes
 			files := migrate.Mbox{Root: root, Largest: migrate.MaxMessage}
-			room := transfer.Reserve(cmd.Context(), c.Dir).Room(os.TempDir())
-			return files.Open(cmd.Context(), "", min(room, maxUnpacked))
+			available := transfer.Reserve(cmd.Context(), c.Dir).Room(os.TempDir())
+			return files.Open(cmd.Context(), "", min(available, maxUnpacked))
 		})
 }

@@ -52,5 +52,5 @@ func manFlags(w io.Writer, flags *pflag.FlagSet) {
 
 var roffEscapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "\n", "\n\\&")
 
-// roff keeps text from being taken for a request.
+// roff escapes text so that roff does not interpret it as a request.
 func roff(text string) string { return `\&` + roffEscapes.Replace(text) }

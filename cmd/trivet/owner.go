@@ -37,7 +37,8 @@ func wrapCommand(root *cobra.Command, name string, wrap func(runFunc) runFunc) {
 	cmd.RunE = wrap(cmd.RunE)
 }
 
-// runAsOwner has root run the commands that write the node's files as the owner of these.
+// runAsOwner wraps the commands that write the node's files so that, when root runs them, they
+// switch to the owner of the data directory.
 func (c nodeCommands) runAsOwner(root *cobra.Command) {
 	for _, name := range slices.Concat(installCommands, writeCommands) {
 		wrapCommand(root, name, func(run runFunc) runFunc {
@@ -55,7 +56,7 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 	}
 }
 
-// leaveRoot switches to the owner of the data directory if this process is root's.
+// leaveRoot switches to the owner of the data directory if the process runs as root.
 func (c nodeCommands) leaveRoot(command string, args []string) error {
 	if !owner.Current().IsRoot() || command == "backup" && onlyRootWrites(args[0]) {
 		return nil
@@ -67,7 +68,7 @@ func (c nodeCommands) leaveRoot(command string, args []string) error {
 	}
 	user, err := owner.Of(string(c.Dir))
 	if err != nil || user.IsRoot() {
-		return nil // the command says what is wrong with the directory
+		return nil // the command itself reports a bad directory
 	}
 	if err := user.Become(); err != nil {
 		return fmt.Errorf("switch to %v, the owner of %s: %w; run the command as that user",
@@ -122,8 +123,8 @@ func (c nodeCommands) explainDenial(err error) error {
 		err, user, c.Dir)
 }
 
-// explainStopped adds to the error about a node that does not run the files that keep it from
-// starting.
+// explainStopped extends a "node is not running" error with the files whose ownership keeps the
+// node from starting.
 func (c nodeCommands) explainStopped(err error) error {
 	if errors.Is(err, control.ErrNotRunning) {
 		return errors.Join(err, c.checkOwners())
@@ -131,7 +132,8 @@ func (c nodeCommands) explainStopped(err error) error {
 	return err
 }
 
-// checkOwners names the files of the data directory that its owner cannot use.
+// checkOwners returns an error that lists the files in the data directory that its owner cannot
+// use.
 func (c nodeCommands) checkOwners() error {
 	user, err := owner.Of(string(c.Dir))
 	if err != nil {

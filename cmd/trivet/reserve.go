@@ -9,7 +9,8 @@ import (
 	"trivet/node/transfer"
 )
 
-// spareReserve has exports and imports stop before the running node lacks the space for mail.
+// spareReserve wraps the export and import commands so that they stop before they use the disk
+// space that the running node reserves for mail.
 func (c nodeCommands) spareReserve(root *cobra.Command) {
 	lastArgument := func(_ *cobra.Command, args []string) string { return args[len(args)-1] }
 	for name, target := range map[string]func(*cobra.Command, []string) string{

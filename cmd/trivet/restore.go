@@ -21,7 +21,7 @@ import (
 	"trivet/node/transfer"
 )
 
-// restored is what `trivet restore --json` prints.
+// restored is the JSON output of `trivet restore`.
 type restored struct {
 	Data   string        `json:"data"`
 	Node   string        `json:"node"`
@@ -38,12 +38,12 @@ func (r restored) text(w io.Writer, dataFlag string) {
 		heldCommands(w, dataFlag)
 	}
 	fmt.Fprintf(w,
-		"\nIt makes no backups by itself until 'trivet backup schedule DEST%s' says so.\n",
+		"\nScheduled backups are off until you run 'trivet backup schedule DEST%s'.\n",
 		dataFlag)
 	fmt.Fprintf(w,
 		"The nodes that had this state before must not run any more. Then run: trivet serve%s\n",
 		dataFlag)
-	fmt.Fprintf(w, "Other nodes join with new folders: trivet cluster invite%s\n", dataFlag)
+	fmt.Fprintf(w, "Other nodes join with empty data directories: trivet cluster invite%s\n", dataFlag)
 }
 
 func (c backupCommands) restoreCommand() *cobra.Command {
@@ -74,7 +74,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 			part.Progress = restoreBar{cli.NewProgressBar(c.Err, *quiet || c.JSON)}
 			return keyHint(c.restorePart(cmd.Context(), part))
 		}
-		// A rehearsal must not take the space of the node that serves.
+		// A trial restore must not use up the disk space of a running node.
 		disk := transfer.Reserve(cmd.Context(), defaultDir())
 		var r restored
 		err = disk.Guard(cmd.Context(), string(c.Dir), func(ctx context.Context) (err error) {
@@ -91,12 +91,13 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 
 func keyHint(err error) error {
 	if errors.Is(err, backup.ErrKey) {
-		return fmt.Errorf("%w; give the file that has it with --identity", err)
+		return fmt.Errorf("%w; give the secret key file with --identity", err)
 	}
 	return err
 }
 
-// restore prepares the folder as setup does: at once, or not at all.
+// restore fills an empty data directory from a backup. Like setup, it either succeeds completely or
+// leaves nothing behind.
 func (c backupCommands) restore(
 	ctx context.Context, repository *backup.Repository, at string, flags *pflag.FlagSet, quiet bool,
 	disk reserve.Disk,
@@ -134,8 +135,8 @@ func (c backupCommands) restore(
 	})
 }
 
-// restoredSettings are those of the node that was backed up, with what the flags say. It is another
-// node.
+// restoredSettings returns the settings of the backed-up node, with a new node ID and no cluster
+// address, overridden by the flags.
 func restoredSettings(notes []byte, flags *pflag.FlagSet) (config.Settings, error) {
 	s := config.Default()
 	var beside backups.Metadata
@@ -152,7 +153,7 @@ func restoredSettings(notes []byte, flags *pflag.FlagSet) (config.Settings, erro
 	return s, s.Check()
 }
 
-// restoreBar shows how far a restore is.
+// restoreBar shows the progress of a restore.
 type restoreBar struct{ *cli.ProgressBar }
 
 // Restoring shows on a bar how much of a backup was read.
@@ -165,16 +166,16 @@ func partFlags(cmd *cobra.Command, p *backups.Part) {
 	flags.StringVar(&p.Account, "account", "",
 		"restore only this account's mail, into the running node")
 	flags.StringVar(&p.Into, "into", "",
-		"mailbox to put those of the account below; empty: 'Restored DATE'")
+		"parent mailbox for the restored mailboxes; empty: 'Restored DATE'")
 	flags.StringVar(&p.Database, "database", "",
 		"restore only this database, into the running node")
-	flags.StringVar(&p.As, "as", "", "name that the database gets; empty: the one it had")
+	flags.StringVar(&p.As, "as", "", "name of the restored database; empty: its original name")
 }
 
 func checkPart(cmd *cobra.Command, p *backups.Part) error {
 	switch {
 	case p.Account != "" && p.Database != "":
-		return cli.UsageOf(cmd, errors.New("either --account or --database"))
+		return cli.UsageOf(cmd, errors.New("give either --account or --database, not both"))
 	case p.Into != "" && p.Account == "":
 		return cli.UsageOf(cmd, errors.New("--into needs --account"))
 	case p.As != "" && p.Database == "":

@@ -23,7 +23,7 @@ import (
 	"trivet/node/datadir"
 )
 
-// nodeCommands are the commands that make, run and check a node.
+// nodeCommands are the commands that set up, run and check a node.
 type nodeCommands struct{ *cli.Invocation }
 
 func standardStreams() cli.Streams {
@@ -32,8 +32,8 @@ func standardStreams() cli.Streams {
 
 // run executes one command line and returns the exit status.
 func run(ctx context.Context, release func(), args []string, s cli.Streams) int {
-	// Names, subjects and replies of other systems must not command the terminal. Data that goes to
-	// a file or a pipe stays as it is.
+	// Escape control characters, so that names, subjects and remote replies cannot control the
+	// terminal. Output to a file or a pipe is left unchanged.
 	if s.Err = printable.NewWriter(s.Err); isTerminal(s.Out) {
 		s.Out = printable.NewWriter(s.Out)
 	}

@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// processorsForDisk is how many goroutines may wait for the disk without keeping others from a
-// core: Go counts one that is inside fsync as running, until it notices. On two cores this is worth
-// a third more messages a second.
+// processorsForDisk is added to GOMAXPROCS so that goroutines blocked on the disk do not idle a
+// core: Go counts a goroutine in fsync as running until its monitor notices. On two cores this
+// raises message throughput by a third.
 const processorsForDisk = 2
 
-// tuneRuntime fits Go's runtime to a server, unless the environment says what is wanted.
+// tuneRuntime tunes the Go runtime for a server. GOMAXPROCS and GOGC in the environment take
+// precedence.
 var tuneRuntime = sync.OnceFunc(func() {
 	slackenTimers()
 	if os.Getenv("GOMAXPROCS") == "" {
@@ -27,8 +28,8 @@ var tuneRuntime = sync.OnceFunc(func() {
 	}
 })
 
-// maxHeadroom is how much garbage may gather beside a small heap. At Go's default a node under load
-// would collect dozens of times a second.
+// maxHeadroom is the amount of garbage, in bytes, that may accumulate on a small heap. With Go's
+// default, a node under load would collect dozens of times a second.
 const maxHeadroom = 16 << 20
 
 // paceCollector sets GOGC for the heap that is live, now and after each collection.
@@ -38,8 +39,8 @@ func paceCollector(headroom uint64) {
 	runtime.AddCleanup(new(*byte), paceCollector, headroom)
 }
 
-// gcPercent is below Go's 100 only for a heap of mostly buffers, such as those of the search index:
-// a collection costs by what has pointers.
+// gcPercent returns the GOGC value for a heap. It is below Go's default of 100 only if the heap is
+// mostly pointer-free buffers, such as those of the search index, which are cheap to collect.
 func gcPercent(live, scannable, headroom uint64) int {
 	garbage := max(headroom, min(live, 2*scannable))
 	return int(max(50, min(400, 100*garbage/max(live, 1))))
@@ -56,7 +57,7 @@ func releaseWhenIdle() {
 	for range time.Tick(idlePeriod) {
 		now := readMetric("/gc/heap/allocs:bytes")
 		if now-before < idleBytes && now-released > maxHeadroom {
-			runtime.GC() // pools let go at the second collection
+			runtime.GC() // sync.Pool contents are freed only by the second collection
 			debug.FreeOSMemory()
 			released = now
 		}
@@ -70,7 +71,7 @@ func readMetric(name string) uint64 {
 	return sample[0].Value.Uint64()
 }
 
-// machineMemory is in bytes; 0: not known.
+// machineMemory returns the machine's RAM in bytes, or 0 if it is unknown.
 func machineMemory() (size uint64) {
 	text, _ := os.ReadFile("/proc/meminfo")
 	fmt.Sscanf(string(text), "MemTotal: %d kB", &size)

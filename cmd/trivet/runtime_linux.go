@@ -7,12 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timerSlack is how much later than asked a thread may be woken; Linux has 50 µs. Go's own threads
-// nap for a few microseconds around each system call that blocks, and each nap ends in an
-// interrupt, which is dear in a virtual machine.
+// timerSlack is how late the kernel may wake a thread; the Linux default is 50 µs. The Go runtime
+// sleeps for a few microseconds around each blocking system call, and each sleep ends with an
+// interrupt, which is expensive in a virtual machine.
 const timerSlack = 250 * time.Microsecond
 
-// slackenTimers is worth a tenth of a lone writer's time. Nothing depends on it.
+// slackenTimers sets the timer slack of all threads, which saves a single writer about a tenth of
+// its time. A failure is harmless.
 func slackenTimers() {
 	syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0)
 }

@@ -20,12 +20,12 @@ import (
 )
 
 func (c nodeCommands) serveCommand() *cobra.Command {
-	cmd := cli.Command("serve", "Run this node until a signal", 0, 0, nil)
+	cmd := cli.Command("serve", "Run this node until it gets SIGTERM or SIGINT", 0, 0, nil)
 	load := settingFlags(cmd, config.Default(), config.KeyNode)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		early, _ := load("") // the flags alone; what is wrong with them is told below
+		early, _ := load("") // flags only; the second load reports errors
 		log := config.NewLogger(c.Err, early)
-		inherited, err := handover.Inherit() // first, so that they close if the start fails
+		inherited, err := handover.Inherit() // first, so that the listeners close on failure
 		if err != nil {
 			log.Warn("systemd may keep the ports open if this process fails", "error", err)
 		}
@@ -42,16 +42,16 @@ func (c nodeCommands) serveCommand() *cobra.Command {
 			return c.serveDemoNode(cmd.Context(), s, remove)
 		}
 		return c.serve(cmd.Context(), s, log, false, func(*node.Node) error {
-			return tellManager(log)
+			return notifyReady(log)
 		}, inherited...)
 	}
 	return cmd
 }
 
-// tellManager says to systemd, where that has started the process, that the node does its work.
-func tellManager(log *slog.Logger) error {
+// notifyReady tells systemd, if it started the process, that the node is ready.
+func notifyReady(log *slog.Logger) error {
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
-		log.Warn("systemd cannot be told that the node is ready", "error", err)
+		log.Warn("cannot notify systemd that the node is ready", "error", err)
 	}
 	return nil
 }
@@ -64,21 +64,21 @@ func stopLimit(s config.Settings) time.Duration {
 	return s.DrainTime() + time.Duration(s.ShutdownTimeout) + closeTimeout
 }
 
-// leaveIfStuck ends the process when it has not closed in time, and writes down what it waits for.
-// That is safe: a node is made to be killed, and whatever was acknowledged is on disk.
-func leaveIfStuck(log *slog.Logger, stacks io.Writer, limit time.Duration, closed <-chan struct{}) {
+// exitIfStuck dumps all goroutine stacks and exits if closed is not closed within limit. This is
+// safe: a node survives being killed, and everything acknowledged is on disk.
+func exitIfStuck(log *slog.Logger, stacks io.Writer, limit time.Duration, closed <-chan struct{}) {
 	select {
 	case <-closed:
 	case <-time.After(limit):
-		log.Error("stopping took too long; leaving as after a crash: nothing acknowledged is lost",
+		log.Error("stopping took too long; exiting now: nothing acknowledged is lost",
 			"limit", limit)
-		_ = pprof.Lookup("goroutine").WriteTo(stacks, 1) // for whoever looks for the reason
+		_ = pprof.Lookup("goroutine").WriteTo(stacks, 1) // shows what blocks the shutdown
 		os.Exit(cli.ExitFailed)
 	}
 }
 
-// serve runs the node on the folder until ctx ends. ready is called once it can do its work; its
-// error stops the node.
+// serve runs the node on the data directory until ctx ends. It calls ready once the node is ready;
+// an error from ready stops the node.
 func (c nodeCommands) serve(
 	ctx context.Context, s config.Settings, log *slog.Logger, fallback bool,
 	ready func(*node.Node) error, inherited ...net.Listener,
@@ -108,7 +108,7 @@ func (c nodeCommands) serve(
 	closed := make(chan struct{})
 	defer close(closed)
 	allowForStopping(stopLimit(s))
-	context.AfterFunc(ctx, func() { leaveIfStuck(log, c.Err, stopLimit(s), closed) })
+	context.AfterFunc(ctx, func() { exitIfStuck(log, c.Err, stopLimit(s), closed) })
 	err = n.Serve(ctx, func() {
 		if err := ready(n); err != nil {
 			cancel(err)

@@ -26,7 +26,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 	apply := cli.Command("apply FILE", "Apply a settings file to the cluster; - is standard input",
 		1,
 		1, nil)
-	dryRun := apply.Flags().Bool("dry-run", false, "only say what would be changed")
+	dryRun := apply.Flags().Bool("dry-run", false, "only show what would change")
 	apply.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readSettingsText(cmd.InOrStdin(), args[0])
 		if err != nil {
@@ -48,7 +48,8 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 	return cmd
 }
 
-// readSettingsText reads at most what the control socket takes.
+// readSettingsText reads a settings file, or standard input for "-", up to the size limit of a
+// control request.
 func readSettingsText(stdin io.Reader, name string) ([]byte, error) {
 	from := stdin
 	if name != "-" {
@@ -68,7 +69,7 @@ func appliedText(w io.Writer, a manifest.Applied) {
 	}
 	switch {
 	case len(a.Changes) == 0:
-		fmt.Fprintln(w, "everything is as the text says")
+		fmt.Fprintln(w, "no changes: the settings already match")
 	case a.DryRun:
 		fmt.Fprintln(w, "nothing was changed: run it without --dry-run")
 	}

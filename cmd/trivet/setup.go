@@ -19,7 +19,7 @@ import (
 
 func (c nodeCommands) setupCommand() *cobra.Command {
 	cmd := cli.Command("setup ADMIN@DOMAIN",
-		"Prepare an empty data directory: a first node, its domain and its administrator", 1, 1,
+		"Set up the first node, with a domain and an administrator, in an empty directory", 1, 1,
 		nil)
 	fromStdin := cli.PasswordFlag(cmd)
 	load := settingFlags(cmd, config.Default())
@@ -41,17 +41,17 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 	return cmd
 }
 
-// installation is what `trivet setup --json` prints.
+// installation is the JSON output of `trivet setup`.
 type installation struct {
 	Data     string `json:"data"`
 	Node     string `json:"node"`
 	Hostname string `json:"hostname"`
 	Domain   string `json:"domain"`
 	Address  string `json:"address"`            // of the administrator
-	Password string `json:"password,omitempty"` // when it was made up
-	// of the wizard, good once; empty: no listener
+	Password string `json:"password,omitempty"` // only if it was generated
+	// URL is the single-use link to the setup wizard, or empty without an HTTPS listener.
 	URL      string        `json:"url,omitempty"`
-	LocalURL string        `json:"local_url,omitempty"` // the same from this machine
+	LocalURL string        `json:"local_url,omitempty"` // the same link, over loopback
 	Records  []zone.Record `json:"records"`
 }
 
@@ -64,7 +64,7 @@ func (i installation) text(w io.Writer, dataFlag string) {
 	zone.File(i.Domain, i.Records)(w)
 	fmt.Fprintf(w, "\nThen run: trivet serve%s\n", dataFlag)
 	if i.URL != "" || i.LocalURL != "" {
-		fmt.Fprintf(w, "\nand open in a browser, within a day (it is good once; "+
+		fmt.Fprintf(w, "\nand open in a browser, within a day (the link works once; "+
 			"until there is a certificate, the browser warns):\n\n")
 	}
 	for _, url := range []string{i.URL, i.LocalURL} {
@@ -75,12 +75,12 @@ func (i installation) text(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "\nOnce it runs and the records are published:\n\n")
 	fmt.Fprintf(w, "  trivet certificate acme --agree%s\tcertificates that clients accept, "+
 		"from Let's Encrypt\n", dataFlag)
-	fmt.Fprintf(w, "  trivet domain check %s%s\twhat is still wrong in the DNS\n",
+	fmt.Fprintf(w, "  trivet domain check %s%s\tcheck the DNS records\n",
 		i.Domain, dataFlag)
-	fmt.Fprintf(w, "  trivet doctor%s\twhat else keeps mail from going and coming\n", dataFlag)
+	fmt.Fprintf(w, "  trivet doctor%s\tcheck that mail can be sent and received\n", dataFlag)
 }
 
-// setup prepares the folder.
+// setup creates the first node in the empty data directory.
 func (c nodeCommands) setup(
 	ctx context.Context, admin string, s config.Settings, fromStdin bool,
 ) (installation, error) {
@@ -122,8 +122,8 @@ func (c nodeCommands) setup(
 	return made, nil
 }
 
-// firstRunURLs are where the wizard of a token is: under the node's name, and on this machine
-// itself. Empty: there is no such listener.
+// firstRunURLs returns the setup wizard's links for a token: one with the node's host name and one
+// on loopback. A link is empty if the node has no listener for it.
 func firstRunURLs(s config.Settings, token string) (public, local string) {
 	if _, port, err := net.SplitHostPort(s.Listen[config.ListenHTTPS]); err == nil {
 		host := string(s.Hostname)

@@ -20,17 +20,17 @@ import (
 	"trivet/storage"
 )
 
-// sqlOptions are how 'trivet sql' was called.
+// sqlOptions holds the flags of 'trivet sql'.
 type sqlOptions struct {
 	database     string
 	commands     []string
 	query        string   // one of storage.MailQueries, or "list"
-	set          []string // PARAMETER=VALUE of it
+	set          []string // PARAMETER=VALUE pairs for the query
 	csv, table   bool
-	spreadsheet  string // its language
+	spreadsheet  string // language of the spreadsheet program
 	timing       bool
 	linearizable bool
-	connect      string // HOST:PORT of a listener sql; empty: the node of the data directory
+	connect      string // HOST:PORT of an sql listener; empty: the local node
 	user         string
 	insecure     bool
 }
@@ -40,9 +40,9 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	cmd := cli.Command("sql", "Run SQL on a database", 0, 0, nil)
 	flags := cmd.Flags()
 	flags.StringVarP(&o.database, "database", "d", "",
-		"database; if not given, the only one there is")
+		"database; may be omitted if there is only one")
 	flags.StringArrayVarP(&o.commands, "command", "c", nil,
-		"statements to run, instead of asking for them; may be given several times")
+		"statements to run, instead of reading standard input; may be repeated")
 	flags.StringVar(&o.query, "query", "", "built-in query on mail; list: show them all")
 	flags.StringArrayVar(&o.set, "set", nil,
 		"with --query: PARAMETER=VALUE; may be given several times")
@@ -50,9 +50,9 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	flags.StringVar(&o.spreadsheet, "spreadsheet", "",
 		"print CSV for the spreadsheets of a language, such as en or de")
 	flags.BoolVar(&o.table, "table", false, "print a table even if the output is not a terminal")
-	flags.BoolVar(&o.timing, "timing", false, "say how long each statement took")
+	flags.BoolVar(&o.timing, "timing", false, "print how long each statement took")
 	flags.BoolVar(&o.linearizable, "linearizable", false,
-		"read what was acknowledged anywhere before, not what this node has")
+		"make reads see every write that any node has acknowledged")
 	flags.StringVar(&o.connect, "connect", "", "HOST:PORT of the sql listener of a remote node")
 	flags.StringVar(&o.user, "user", "", "with --connect: account to log in as")
 	flags.BoolVar(&o.insecure, "insecure", false, "with --connect: do not check the certificate")
@@ -71,7 +71,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 		case o.csv && (c.JSON || o.table), c.JSON && o.table:
 			return cli.UsageOf(cmd, errors.New("give one of --csv, --json and --table"))
 		case o.query != "" && len(o.commands) > 0, o.query == "" && len(o.set) > 0:
-			return cli.UsageOf(cmd, errors.New("--set is for --query, which takes no --command"))
+			return cli.UsageOf(cmd, errors.New("--set needs --query, and --query cannot be combined with --command"))
 		}
 		password, err := loginPassword(cmd.Context(), c.Invocation, o, *fromStdin)
 		if err != nil {
@@ -82,8 +82,8 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	return cmd
 }
 
-// loginPassword reads the password for a node elsewhere: the first line of standard input, or what
-// is typed unseen.
+// loginPassword reads the password for a remote node from the first line of standard input, or
+// prompts for it without echo.
 func loginPassword(
 	ctx context.Context, c *cli.Invocation, o sqlOptions, fromStdin bool,
 ) (string, error) {
@@ -98,7 +98,7 @@ func loginPassword(
 		return "", config.Usagef("give the password of %s with --password-stdin", o.user)
 	}
 	if echoing, err := term.GetState(int(file.Fd())); err == nil {
-		// A signal ends the process in the middle of the read.
+		// Restore the echo if a signal ends the process during the read.
 		defer context.AfterFunc(ctx, func() { _ = term.Restore(int(file.Fd()), echoing) })()
 	}
 	fmt.Fprintf(c.Err, "Password of %s: ", o.user)
@@ -110,7 +110,7 @@ func loginPassword(
 	return string(typed), nil
 }
 
-// sql runs what was given, or what is typed.
+// sql runs the statements from the flags or from standard input, interactively on a terminal.
 func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string) error {
 	if o.query == listQueries {
 		return (&sqlShell{cli: c.Invocation}).named(ctx, o.query, nil)
@@ -119,7 +119,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		o.database = storage.MailDatabase
 	}
 	if o.database == "" && o.connect != "" {
-		return config.Usagef("say which database with -d")
+		return config.Usagef("name the database with -d")
 	}
 	if o.database == "" {
 		var databases []storage.Database
@@ -127,7 +127,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 			return err
 		}
 		if len(databases) != 1 {
-			return config.Usagef("there are %d databases besides mail; say which with -d, "+
+			return config.Usagef("there are %d databases besides mail; choose one with -d, "+
 				"or make one with 'trivet database create'", len(databases))
 		}
 		o.database = databases[0].Name
@@ -167,14 +167,14 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 // maxSQLScript bounds what is read from standard input, in bytes.
 const maxSQLScript = 32 << 20
 
-// took says how long something took.
-func (s *sqlShell) took(begun time.Time) {
+// printTiming prints the time since begun if timing is on.
+func (s *sqlShell) printTiming(begun time.Time) {
 	if s.o.timing {
 		fmt.Fprintf(s.cli.Err, "Time: %.3f ms\n", float64(time.Since(begun).Microseconds())/1000)
 	}
 }
 
-// sqlTarget is the database that the flags name.
+// sqlTarget returns the connection target that the flags describe.
 func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTarget {
 	return transfer.SQLTarget{
 		Database:     o.database,
@@ -188,10 +188,10 @@ func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTar
 	}
 }
 
-// listQueries is what --query is given to see what there is.
+// listQueries is the value of --query that lists the built-in queries.
 const listQueries = "list"
 
-// named asks a question about mail that is shipped.
+// named runs the built-in mail query with that name, or lists them all.
 func (s *sqlShell) named(ctx context.Context, name string, set []string) error {
 	if name == listQueries {
 		return s.cli.Print(storage.MailQueries(), func(w io.Writer) {
@@ -213,7 +213,7 @@ func (s *sqlShell) named(ctx context.Context, name string, set []string) error {
 	for _, pair := range set {
 		parameter, value, ok := strings.Cut(pair, "=")
 		if !ok {
-			return config.Usagef("say PARAMETER=VALUE, not %q", pair)
+			return config.Usagef("expected PARAMETER=VALUE, not %q", pair)
 		}
 		values[parameter] = value
 	}

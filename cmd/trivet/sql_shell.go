@@ -56,7 +56,7 @@ func (s *sqlShell) run(ctx context.Context, text string) error {
 		}
 	}
 	err := results.Close()
-	s.took(begun)
+	s.printTiming(begun)
 	if err != nil {
 		return transfer.SQLError(err)
 	}
@@ -191,7 +191,7 @@ func jsonValue(v []byte, oid uint32) ([]byte, error) {
 	}
 	switch {
 	case isNumber(oid), oid == pgtype.JSONOID:
-		if json.Valid(v) { // NaN and Infinity are not
+		if json.Valid(v) { // NaN and Infinity are not valid JSON
 			return v, nil
 		}
 	case oid == pgtype.BoolOID:
@@ -204,7 +204,8 @@ func jsonValue(v []byte, oid uint32) ([]byte, error) {
 	return json.Marshal(string(v))
 }
 
-// tableRows is how many rows a table has at the most before its columns are measured anew.
+// tableRows is the number of rows after which a table is flushed and its column widths are
+// recomputed.
 const tableRows = 1000
 
 func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescription) error {
@@ -283,17 +284,17 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 		return s.run(ctx, string(text))
 	case `\q`:
 		if argument == "" {
-			return nil // it ends here
+			return nil // the interactive loop handles quitting
 		}
 		return s.askMail(ctx, argument, words[2:])
 	case `\?`, `\h`, `\help`:
 		_, err := io.WriteString(s.cli.Out, sqlHelp)
 		return err
 	}
-	return fmt.Errorf(`%s is not known; \? says what there is`, words[0])
+	return fmt.Errorf(`unknown command %s; \? lists the commands`, words[0])
 }
 
-// connect goes to a database, or back to it.
+// connect replaces the session's connection with a new one to the named database.
 func (s *sqlShell) connect(ctx context.Context, name string) error {
 	o := s.o
 	o.database = name
@@ -306,7 +307,8 @@ func (s *sqlShell) connect(ctx context.Context, name string) error {
 	return nil
 }
 
-// askMail asks a question about mail, from whatever database.
+// askMail runs a built-in mail query, on a temporary connection if the session uses another
+// database.
 func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error {
 	if s.o.database == storage.MailDatabase || name == listQueries {
 		return s.named(ctx, name, set)
@@ -321,7 +323,8 @@ func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error
 	return mail.named(ctx, name, set)
 }
 
-// prompt says where one is: with a * in a transaction, with a ! in one that failed.
+// prompt returns the prompt: the database name, with * in a transaction and ! in a failed one. If a
+// statement is begun, it returns the continuation prompt.
 func (s *sqlShell) prompt(begun bool) string {
 	mark := map[byte]string{'T': "*", 'E': "!"}[s.conn.TxStatus()]
 	if begun {
@@ -330,8 +333,8 @@ func (s *sqlShell) prompt(begun bool) string {
 	return s.o.database + mark + "> "
 }
 
-// typed runs what was typed. Ctrl-C ends the statement, not the shell; a connection that is lost is
-// made anew.
+// typed runs a statement entered at the prompt. Ctrl-C cancels the statement, not the shell. A lost
+// connection is reopened.
 func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.Signal) error {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -352,13 +355,13 @@ func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.
 		return fmt.Errorf("the connection is lost: %w", err)
 	}
 	fmt.Fprintln(s.cli.Err,
-		"The connection was lost, and is there again. A transaction that was open is not.")
+		"The connection was lost and has been reopened. Any open transaction has ended.")
 	return nil
 }
 
-// interactive asks for statements until the end.
+// interactive prompts for statements and runs them until the user quits.
 func (s *sqlShell) interactive(ctx context.Context) error {
-	s.cli.Release() // a signal to end ends the shell, as ever; Ctrl-C is for statements
+	s.cli.Release() // SIGTERM ends the shell; Ctrl-C only cancels a statement
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
 	defer signal.Stop(interrupts)
@@ -368,12 +371,12 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 	lines.SetMultiLineMode(true)
 	history := sqlHistory()
 	if f, err := os.Open(history); err == nil {
-		_, _ = lines.ReadHistory(f) // a history that cannot be read is none
+		_, _ = lines.ReadHistory(f) // an unreadable history is ignored
 		f.Close()
 	}
 	defer func() {
 		if f, err := os.OpenFile(history, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600); err == nil {
-			_, _ = lines.WriteHistory(f) // nor is one that cannot be kept worth an error
+			_, _ = lines.WriteHistory(f) // saving the history is best effort
 			f.Close()
 		}
 	}()

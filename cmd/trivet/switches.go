@@ -7,9 +7,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// joinSwitches lets every switch take its value behind a space, too: "--monitor off" becomes
-// "--monitor=off". pflag takes no value from there for a flag that may stand alone, and would take
-// "off" for an argument.
+// joinSwitches rewrites "--monitor off" as "--monitor=off" for every on/off flag. Without the "=",
+// pflag would treat the value of such a flag as a positional argument.
 func joinSwitches(cmd *cobra.Command, args []string) []string {
 	var out []string
 	for i := 0; i < len(args); i++ {
@@ -29,7 +28,7 @@ func joinSwitches(cmd *cobra.Command, args []string) []string {
 		flag, next := cmd.Flag(name), i+1 < len(args)
 		switch {
 		case flag == nil:
-		case flag.NoOptDefVal == "": // the next one is its value, whatever it looks like
+		case flag.NoOptDefVal == "": // the next argument is always the flag's value
 			if !given && next {
 				i++
 				out = append(out, arg)

@@ -16,7 +16,8 @@ import (
 	"trivet/storage"
 )
 
-// throwAway is the node of `trivet site dev`: a demo without samples, from which no mail leaves.
+// throwAway runs the temporary node of `trivet site dev`: a demo without sample data that sends no
+// outgoing mail.
 func (c nodeCommands) throwAway(
 	ctx context.Context, port uint16, accounts []string, work func() error,
 ) error {

@@ -178,7 +178,7 @@ func TestTransferIsRefused(t *testing.T) {
 		write("attach.sql",
 			[]byte("CREATE TABLE x (a);\nATTACH '"+f.Path("stolen")+
 				"' AS s; CREATE TABLE s.t (a);")))
-	f.refused("there already", "export", "one", good)
+	f.refused("already exists", "export", "one", good)
 	if _, err := os.Stat(f.Path("stolen")); err == nil {
 		t.Error("a dump wrote a file")
 	}

@@ -18,17 +18,17 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 		"Try a new release on a copy of the state, then upgrade node by node", 1, 1, nil)
 	var u upgrade.Upgrade
 	flags := cmd.Flags()
-	flags.BoolVar(&u.CheckOnly, "check", false, "only try it; change nothing")
-	flags.StringVar(&u.Backup, "backup", "", "try it on the newest backup there instead")
+	flags.BoolVar(&u.CheckOnly, "check", false, "only test the new release; change nothing")
+	flags.StringVar(&u.Backup, "backup", "", "test on the newest backup at this location instead")
 	flags.StringVar(&u.Identity, "identity", "", "file with the secret key of that backup")
 	flags.StringVar(&u.Work, "work", "",
-		"directory with room for the state twice; empty: the data directory")
+		"directory with space for two copies of the state; empty: the data directory")
 	flags.StringVar(&u.Install, "run", "", "shell command that installs the release on "+
 		"$TRIVET_HOST and restarts node $TRIVET_NODE; empty: you are told when to do that")
 	flags.DurationVar(&u.Patience, "timeout", 15*time.Minute, "how long to wait for each node")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if u.CheckOnly && u.Install != "" {
-			return cli.UsageOf(cmd, errors.New("either --check or --run"))
+			return cli.UsageOf(cmd, errors.New("give either --check or --run, not both"))
 		}
 		u.Binary, u.Dir, u.Progress = args[0], c.Dir, c.Err
 		r, err := u.Run(cmd.Context())
@@ -41,7 +41,7 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 }
 
 func upgradeText(w io.Writer, r upgrade.Result) {
-	fmt.Fprintf(w, "release\t%v\nall is there\t%d messages and files of %s, %d databases\n",
+	fmt.Fprintf(w, "release\t%v\nverified\t%d messages and files of %s, %d databases\n",
 		r.Release, r.Messages, config.Size(r.Bytes).Rounded(), r.Databases)
 	for _, node := range r.Upgraded {
 		fmt.Fprintf(w, "upgraded\t%s\n", node)

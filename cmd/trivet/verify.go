@@ -16,7 +16,7 @@ import (
 )
 
 func (c nodeCommands) verifyCommand() *cobra.Command {
-	cmd := cli.Command("verify", "Check every file and body of this node, running or not, "+
+	cmd := cli.Command("verify", "Check every file and message body of this node, running or not, "+
 		"and print the checksum of its state", 0, 0, nil)
 	compare := cmd.Flags().Bool("compare", false,
 		"have all nodes of the cluster compare their states as well; this one must run")
@@ -26,7 +26,7 @@ func (c nodeCommands) verifyCommand() *cobra.Command {
 	return cmd
 }
 
-// errDamaged makes the exit status tell of problems that were printed.
+// errDamaged makes the command fail after the problems have been printed.
 var errDamaged = errors.New("the state is damaged; see the problems above")
 
 func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationRequest) error {

@@ -13,13 +13,13 @@ import (
 // The linker sets these; see the Makefile.
 var (
 	release  = "0.2.0-dev"
-	revision = "" // of the source; empty when it was not built by make
+	revision = "" // source commit; empty unless built by make
 )
 
-// versionInfo is what `trivet version --json` prints.
+// versionInfo is the JSON output of `trivet version`.
 type versionInfo struct {
 	Version string `json:"version"`
-	// of the source, when it was built from a repository
+	// Revision is the source commit, if the binary was built from a repository.
 	Revision string `json:"revision,omitempty"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`

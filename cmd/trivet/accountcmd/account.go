@@ -46,7 +46,7 @@ func (c accountCommands) accountCommand() *cobra.Command {
 	return account
 }
 
-// accountWithPassword is an account whose password was made up: the one time it is shown.
+// accountWithPassword is an account with its generated password, which is shown only once.
 type accountWithPassword struct {
 	storage.Account
 	Password string `json:"password,omitempty"`
@@ -79,10 +79,10 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 			return err
 		}
 		if account.QuotaMessages < 0 {
-			return cli.UsageOf(cmd, fmt.Errorf("--quota-messages is 0 or more"))
+			return cli.UsageOf(cmd, fmt.Errorf("--quota-messages must be 0 or more"))
 		}
 		if account.Service && (account.Admin || quota != 0 || account.QuotaMessages != 0) {
-			return cli.UsageOf(cmd, fmt.Errorf("--service has no mail, and is no administrator"))
+			return cli.UsageOf(cmd, fmt.Errorf("--service cannot be combined with --admin or a quota"))
 		}
 		account.QuotaBytes = int64(quota)
 		var made accountWithPassword
@@ -92,7 +92,7 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 		if err := c.Ask(cmd.Context(), "account.add", account, &made.Account); err != nil {
 			return err
 		}
-		return c.Print(made, made.text("has an account"))
+		return c.Print(made, made.text("was created"))
 	}
 	return cmd
 }
@@ -119,7 +119,7 @@ func quotaOf(a storage.Account) string {
 func (c accountCommands) accountDisableCommand() *cobra.Command {
 	cmd := cli.Command("disable ADDRESS", "Disable login for an account; it still gets mail", 1, 1,
 		nil)
-	undo := cmd.Flags().Bool("undo", false, "allow it again")
+	undo := cmd.Flags().Bool("undo", false, "enable login again")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
@@ -131,9 +131,9 @@ func (c accountCommands) accountDisableCommand() *cobra.Command {
 			return err
 		}
 		if account.Disabled {
-			return c.Print(account, cli.Line("%s may not log in", account.Address))
+			return c.Print(account, cli.Line("login disabled for %s", account.Address))
 		}
-		return c.Print(account, cli.Line("%s may log in", account.Address))
+		return c.Print(account, cli.Line("login enabled for %s", account.Address))
 	}
 	return cmd
 }
@@ -155,7 +155,7 @@ func (c accountCommands) accountQuotaCommand() *cobra.Command {
 		}
 		if flags.Changed("messages") {
 			if change.Messages = messages; *messages < 0 {
-				return cli.UsageOf(cmd, fmt.Errorf("--messages is 0 or more"))
+				return cli.UsageOf(cmd, fmt.Errorf("--messages must be 0 or more"))
 			}
 		}
 		var account storage.Account
@@ -163,7 +163,7 @@ func (c accountCommands) accountQuotaCommand() *cobra.Command {
 			return err
 		}
 		return c.Print(account,
-			cli.Line("%s has %d messages of %s and may have %s", account.Address,
+			cli.Line("%s has %d messages (%s); quota: %s", account.Address,
 				account.UsedMessages, config.Size(account.UsedBytes).Rounded(), quotaOf(account)))
 	}
 	return cmd
@@ -174,9 +174,9 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 		nil)
 	flags := cmd.Flags()
 	messages := flags.Int64("messages", -1,
-		"messages in an hour; 0: unlimited, -1: as the settings say")
+		"messages in an hour; 0: unlimited, -1: the server's default")
 	recipients := flags.Int64("recipients", -1,
-		"recipients in an hour; 0: unlimited, -1: as the settings say")
+		"recipients in an hour; 0: unlimited, -1: the server's default")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
@@ -185,9 +185,9 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 		in := manage.LimitChange{Address: address}
 		if flags.Changed("messages") || flags.Changed("recipients") {
 			if *messages < -1 || *recipients < -1 {
-				return cli.UsageOf(cmd, fmt.Errorf("a limit is -1, 0 or more"))
+				return cli.UsageOf(cmd, fmt.Errorf("a limit must be -1 (default), 0 (unlimited) or more"))
 			}
-			// A node of an earlier release does not tell what the account has itself.
+			// A node of an earlier release does not report the account's own limits.
 			before := manage.LimitState{Own: storage.SubmissionLimit{Messages: -1, Recipients: -1}}
 			err := c.Ask(cmd.Context(), "account.limit.show", control.Named{Name: address}, &before)
 			if err != nil {

@@ -20,7 +20,7 @@ func (c accountCommands) accountPasswordCommand() *cobra.Command {
 	cmd := cli.Command("password ADDRESS", "Change the password of an account", 1, 1, nil)
 	fromStdin := cli.PasswordFlag(cmd)
 	cram := cmd.Flags().Bool("cram-md5", false,
-		"let it also log in by CRAM-MD5, for old programs: its secret is stored then")
+		"also allow CRAM-MD5 login, for old clients; this stores the CRAM-MD5 secret")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
@@ -48,8 +48,8 @@ func (c accountCommands) accountPasswordCommand() *cobra.Command {
 	return cmd
 }
 
-// verifierLike makes the verifier of a password with the salt that the account has, so that its app
-// passwords go on with SCRAM.
+// verifierLike returns a verifier for password with the account's existing salt, so that the
+// account's app passwords keep working with SCRAM.
 func (c accountCommands) verifierLike(
 	ctx context.Context, address, password string,
 ) (storage.Verifier, error) {

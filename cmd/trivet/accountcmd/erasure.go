@@ -22,7 +22,7 @@ func (c accountCommands) accountExport(cmd *cobra.Command, args []string) error 
 }
 
 func erasureCommand(c *cli.Invocation) *cobra.Command {
-	erasure := cli.Group("erasure", "Follow erased people out of files, log and backups")
+	erasure := cli.Group("erasure", "Track the erasure of deleted accounts")
 	erasure.AddCommand(cli.Declared(c, privacy.ListErasures, printErasures),
 		cli.Declared(c, privacy.Scrub, printErasures))
 	return erasure

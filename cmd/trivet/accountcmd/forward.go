@@ -25,8 +25,8 @@ func (c addressCommands) forwardCommand() *cobra.Command {
 
 func (c addressCommands) forwardAddCommand() *cobra.Command {
 	cmd := cli.Command("add ADDRESS TARGET...",
-		"Forward the mail of an account, in place of where it went before", 2, cli.Unlimited, nil)
-	keep := cmd.Flags().Bool("keep", false, "the account gets it too; if not given, as before")
+		"Forward the mail of an account, replacing any earlier targets", 2, cli.Unlimited, nil)
+	keep := cmd.Flags().Bool("keep", false, "also keep a copy in the account; if not given, unchanged")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		addresses, err := addressArguments(args)
 		if err != nil {
@@ -46,7 +46,7 @@ func (c addressCommands) forwardAddCommand() *cobra.Command {
 func forwardText(f storage.Forward) string {
 	text := strings.Join(f.Targets, ", ")
 	if f.Keep {
-		text += " and stays"
+		text += " (a copy is kept)"
 	}
 	return text
 }
@@ -73,5 +73,5 @@ func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error 
 		return err
 	}
 	return c.Print(control.Removed{Removed: address},
-		cli.Line("mail for %s is not forwarded", address))
+		cli.Line("mail for %s is no longer forwarded", address))
 }

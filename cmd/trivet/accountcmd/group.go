@@ -27,7 +27,7 @@ func (c addressCommands) groupCommand() *cobra.Command {
 	return g
 }
 
-// groupFlags are the flags that groups are made and changed by.
+// groupFlags holds the flags of 'group add' and 'group set'.
 type groupFlags struct {
 	name, owner, senders string
 	sendAs               bool
@@ -45,7 +45,8 @@ func (f *groupFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.sendAs, "send-as", false, "its members may send in its name")
 }
 
-// apply changes what was given on the command line, or all for a new group.
+// apply copies the flags that were given into g. If all is set, as for a new group, it copies the
+// defaults too.
 func (f *groupFlags) apply(cmd *cobra.Command, g *storage.Group, all bool) error {
 	given := func(name string) bool { return all || cmd.Flags().Changed(name) }
 	if given("name") {
@@ -62,7 +63,7 @@ func (f *groupFlags) apply(cmd *cobra.Command, g *storage.Group, all bool) error
 	}
 	if given("senders") {
 		if err := g.Senders.UnmarshalText([]byte(f.senders)); err != nil {
-			return cli.UsageOf(cmd, fmt.Errorf("--senders is anyone, local, members or listed"))
+			return cli.UsageOf(cmd, fmt.Errorf("--senders must be anyone, local, members or listed"))
 		}
 	}
 	if g.Owner == "" {
@@ -71,7 +72,7 @@ func (f *groupFlags) apply(cmd *cobra.Command, g *storage.Group, all bool) error
 	return nil
 }
 
-// addressArguments checks an address here and the recipients that follow it.
+// addressArguments validates a local address followed by recipient addresses.
 func addressArguments(args []string) ([]string, error) {
 	if _, err := cli.NewAddressArgument(args[0]); err != nil {
 		return nil, err
@@ -122,7 +123,7 @@ func (c addressCommands) changeGroup(ctx context.Context, operation string, g st
 	var out storage.Group
 	in := struct {
 		storage.Group
-		Name string `json:"name"` // also if empty: an absent one would stay
+		Name string `json:"name"` // sent even if empty, to clear the name
 	}{g, g.Name}
 	if err := c.Ask(ctx, operation, in, &out); err != nil {
 		return err
@@ -135,8 +136,8 @@ func (c addressCommands) groupSetCommand() *cobra.Command {
 	var f groupFlags
 	cmd := cli.Command("set ADDRESS", "Change a group and its members", 1, 1, nil)
 	f.register(cmd)
-	join := cmd.Flags().StringSlice("join", nil, "addresses that become members")
-	leave := cmd.Flags().StringSlice("leave", nil, "members that leave")
+	join := cmd.Flags().StringSlice("join", nil, "members to add")
+	leave := cmd.Flags().StringSlice("leave", nil, "members to remove")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {

@@ -31,7 +31,7 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 	fmt.Fprintf(w, "%d %s, %d unchanged\n", len(p.Changes), verb, p.Unchanged)
 }
 
-// importCommand ends with the balance of the import, and fails if that has skipped a row.
+// importCommand returns `account import`, which prints its totals and fails if it skipped a row.
 func importCommand(c *cli.Invocation) *cobra.Command {
 	return cli.DeclaredWithCheck(c, manage.ImportAccounts, func(w io.Writer, p manage.Provisioned) {
 		printProvisioned(w, p)
@@ -65,7 +65,7 @@ func apiCommand(c *cli.Invocation) *cobra.Command {
 		cli.Declared(c, provision.RemoveToken, cli.PrintRemoved),
 	)
 	api := cli.Group("api", "The HTTP API for provisioning")
-	api.AddCommand(token, cli.Command("describe", "Print its OpenAPI document", 0, 0,
+	api.AddCommand(token, cli.Command("describe", "Print the API's OpenAPI document", 0, 0,
 		func(*cobra.Command, []string) error {
 			encoder := json.NewEncoder(c.Out)
 			encoder.SetIndent("", "  ")

@@ -24,7 +24,7 @@ func (c addressCommands) vacationCommand() *cobra.Command {
 	return vacation
 }
 
-// moment is a day or a time.
+// moment is a flag value that holds a date or an RFC 3339 time.
 type moment struct{ time.Time }
 
 func (m *moment) Set(s string) error {
@@ -52,9 +52,9 @@ func (c addressCommands) vacationSetCommand() *cobra.Command {
 	days := config.Duration(storage.DefaultVacationEvery)
 	flags := cmd.Flags()
 	subject := flags.String("subject", "", `subject; without it, "Auto: " and that of the message`)
-	flags.Var(&from, "from", "from this day on")
-	flags.Var(&until, "until", "until this day begins")
-	flags.Var(&days, "every", "how long a sender is not answered again; at least 24h")
+	flags.Var(&from, "from", "first day on which replies are sent")
+	flags.Var(&until, "until", "first day on which replies are no longer sent")
+	flags.Var(&days, "every", "minimum time between replies to one sender; at least 24h")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
@@ -74,7 +74,7 @@ func (c addressCommands) vacationSetCommand() *cobra.Command {
 		if err := c.Ask(cmd.Context(), "vacation.set", in, &out); err != nil {
 			return err
 		}
-		return c.Print(out, cli.Line("%s answers", out.Address))
+		return c.Print(out, cli.Line("automatic reply enabled for %s", out.Address))
 	}
 	return cmd
 }
@@ -90,7 +90,7 @@ func (c addressCommands) vacationShow(cmd *cobra.Command, args []string) error {
 	}
 	return c.Print(v, func(w io.Writer) {
 		if v.Text == "" {
-			fmt.Fprintf(w, "%s has no notice\n", address)
+			fmt.Fprintf(w, "%s has no automatic reply\n", address)
 			return
 		}
 		for _, bound := range []struct {
@@ -117,5 +117,5 @@ func (c addressCommands) vacationRemove(cmd *cobra.Command, args []string) error
 		&storage.Vacation{}); err != nil {
 		return err
 	}
-	return c.Print(control.Removed{Removed: address}, cli.Line("%s does not answer", address))
+	return c.Print(control.Removed{Removed: address}, cli.Line("automatic reply disabled for %s", address))
 }

@@ -20,21 +20,21 @@ func Command(c *cli.Invocation) *cobra.Command {
 		cli.Declared(c, alerts.Set, printStatus),
 		cli.Declared(c, alerts.Show, printStatus),
 		cli.Declared(c, alerts.Test, func(w io.Writer, t alerts.Tested) {
-			fmt.Fprintln(w, "sent to", listed(t.Sent...))
+			fmt.Fprintln(w, "sent to", joinOrNone(t.Sent...))
 		}),
 	)
 	return group
 }
 
-func listed(names ...string) string { return cmp.Or(strings.Join(names, ", "), "none") }
+func joinOrNone(names ...string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 
 func printStatus(w io.Writer, s alerts.Status) {
 	fmt.Fprintf(w, "mail\t%s\nweb hook\t%s\npush\t%t\n",
-		listed(s.Mail...), listed(s.Webhook), s.Push)
+		joinOrNone(s.Mail...), joinOrNone(s.Webhook), s.Push)
 	fmt.Fprintf(w, "muted\t%s\ntime server\t%s\nchecked every\t%s\nfiring\t%d\n",
-		listed(s.Mute...), listed(s.NTP), s.Every, len(s.Firing))
+		joinOrNone(s.Mute...), joinOrNone(s.NTP), s.Every, len(s.Firing))
 	if len(s.Unsent) > 0 {
-		fmt.Fprintf(w, "not reached yet\t%s; try 'trivet alert test'\n", listed(s.Unsent...))
+		fmt.Fprintf(w, "not reached yet\t%s; try 'trivet alert test'\n", joinOrNone(s.Unsent...))
 	}
 	for _, a := range s.Firing {
 		fmt.Fprintf(w, "\n%-4s  %s: %s\n      %s\n", a.Status, a.Check, a.Found, a.Advice)

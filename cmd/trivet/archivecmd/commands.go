@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// Commands returns those that stand directly below trivet.
+// Commands returns the package's top-level commands.
 func Commands(c *cli.Invocation) []*cobra.Command {
 	read := func(cmd *cobra.Command, args []string) error {
 		id, err := cli.NumberArgument(args[1])
@@ -51,7 +51,8 @@ func printArchives(w io.Writer, a privacy.Archives) {
 	}
 }
 
-// printFound quotes what strangers wrote: a terminal obeys control characters.
+// printFound prints search results. It quotes senders and subjects, which may contain terminal
+// control characters.
 func printFound(w io.Writer, found storage.ArchiveFound) {
 	fmt.Fprintln(w, "ID\tDATE\tACCOUNTS\tFROM\tSUBJECT")
 	for _, m := range found.Messages {

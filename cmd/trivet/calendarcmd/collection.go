@@ -39,7 +39,7 @@ func table(entries ...calendars.Entry) func(io.Writer) {
 	}
 }
 
-// change asks for an operation, and prints the collection as it is then.
+// change calls an operation on a collection and prints the updated collection.
 func (c commands) change(cmd *cobra.Command, verb string, in calendars.Request) error {
 	var out calendars.Entry
 	if err := c.ask(cmd, verb, in, &out); err != nil {
@@ -52,7 +52,7 @@ func (c commands) change(cmd *cobra.Command, verb string, in calendars.Request) 
 }
 
 func (c commands) list() *cobra.Command {
-	return c.command("list ADDRESS", "List those of an account, with their shares", 1,
+	return c.command("list ADDRESS", "List the collections of an account, with their shares", 1,
 		func(cmd *cobra.Command, in calendars.Request, _ []string) error {
 			var out []calendars.Entry
 			if err := c.ask(cmd, "list", in, &out); err != nil {
@@ -72,7 +72,7 @@ func (c commands) add() *cobra.Command {
 			return c.change(cmd, "add", in)
 		})
 	if c.kind == collection.Events {
-		cmd.Flags().BoolVar(&tasks, "tasks", false, "it holds tasks instead of events")
+		cmd.Flags().BoolVar(&tasks, "tasks", false, "create a task list instead of a calendar")
 	}
 	return cmd
 }
@@ -98,7 +98,7 @@ func (c commands) share() *cobra.Command {
 					return c.change(cmd, "share", in)
 				}
 			}
-			return cli.UsageOf(cmd, errors.New("ACCESS is read, write, manage or none"))
+			return cli.UsageOf(cmd, errors.New("ACCESS must be read, write, manage or none"))
 		})
 }
 
@@ -106,7 +106,7 @@ func (c commands) set() *cobra.Command {
 	flags := map[string]string{
 		collection.PropertyName:     "its new name",
 		collection.PropertyColor:    "as #3366cc",
-		collection.PropertyZone:     "of all-day events and floating times, as Europe/Berlin",
+		collection.PropertyZone:     "time zone of all-day events and floating times, as Europe/Berlin",
 		collection.PropertyResource: "room or resource: accept invitations when free",
 	}
 	cmd := c.command("set ADDRESS NAME", "Change a calendar, or make its account a room", 2,
@@ -136,7 +136,7 @@ func (c commands) publish() *cobra.Command {
 			}
 			return c.Print(out, cli.Line("%s", cmp.Or(out.URL, "the link is revoked")))
 		})
-	cmd.Flags().BoolVar(&off, "revoke", false, "end the link, and make no new one")
+	cmd.Flags().BoolVar(&off, "revoke", false, "revoke the link without creating a new one")
 	return cmd
 }
 
@@ -176,7 +176,7 @@ func (c commands) revert() *cobra.Command {
 	return c.command("revert ADDRESS NAME VERSION", "Restore a version from the history", 3,
 		func(cmd *cobra.Command, in calendars.Request, args []string) (err error) {
 			if in.Version, err = strconv.ParseInt(args[2], 10, 64); err != nil {
-				return cli.UsageOf(cmd, errors.New("VERSION is a number from the history"))
+				return cli.UsageOf(cmd, errors.New("VERSION must be a number from the history"))
 			}
 			return c.change(cmd, "revert", in)
 		})

@@ -9,14 +9,14 @@ import (
 	"trivet/storage/collection"
 )
 
-// commands are those of one subject.
+// commands builds the commands for one kind of collection: calendars or address books.
 type commands struct {
 	*cli.Invocation
 	kind collection.Kind
 	noun string // with its article
 }
 
-// Commands returns those that stand directly below trivet.
+// Commands returns the package's top-level commands.
 func Commands(c *cli.Invocation) []*cobra.Command {
 	events := commands{c, collection.Events, "a calendar"}
 	calendar := events.group("Calendars and task lists")
@@ -33,7 +33,8 @@ func (c commands) group(short string) *cobra.Command {
 	return group
 }
 
-// command makes one whose first argument is an address, and whose second, if any, a name.
+// command returns a command whose first argument is an account's address and whose second, if any,
+// is the name of a collection.
 func (c commands) command(
 	use, short string, arguments int, run func(*cobra.Command, calendars.Request, []string) error,
 ) *cobra.Command {

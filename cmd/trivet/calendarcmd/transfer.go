@@ -71,7 +71,7 @@ func (c commands) printImported(r groupware.Imported) error {
 			fmt.Fprintln(w, line)
 		}
 		if r.Updated > 0 {
-			fmt.Fprintf(w, "%d of the imported changed what was here.\n", r.Updated)
+			fmt.Fprintf(w, "%d of the imported items updated existing ones.\n", r.Updated)
 		}
 	})
 	if err == nil && r.Failed > 0 {

@@ -7,7 +7,7 @@ import (
 	"trivet/storage/directory"
 )
 
-// AddressArgument checks an address before anybody is asked.
+// AddressArgument validates an address argument and returns its canonical form.
 func AddressArgument(address string) (string, error) {
 	local, domain, err := storage.CanonicalAddress(address)
 	if err != nil {
@@ -16,7 +16,8 @@ func AddressArgument(address string) (string, error) {
 	return local + "@" + domain, nil
 }
 
-// NewAddressArgument is addressArgument for one that is to be kept.
+// NewAddressArgument validates an address that is about to be created and returns the form in which
+// it is stored.
 func NewAddressArgument(address string) (string, error) {
 	written, err := storage.WrittenAddress(address)
 	if err != nil {
@@ -25,7 +26,7 @@ func NewAddressArgument(address string) (string, error) {
 	return written, nil
 }
 
-// RecipientArgument checks an address that mail is to go to, here or elsewhere.
+// RecipientArgument validates the address of a local or remote recipient.
 func RecipientArgument(address string) (string, error) {
 	written, err := directory.WrittenRecipient(address)
 	if err != nil {
@@ -34,7 +35,7 @@ func RecipientArgument(address string) (string, error) {
 	return written, nil
 }
 
-// DomainArgument checks a domain before anybody is asked.
+// DomainArgument validates a domain argument and returns its canonical form as a request.
 func DomainArgument(name string) (control.Named, error) {
 	canonical, err := storage.CanonicalDomain(name)
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Group is a command that only has others below it.
+// Group returns a command that only holds subcommands.
 func Group(use, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:                        use,
 		Short:                      short,
 		SuggestionsMinimumDistance: 2,
-		// so that RunE sees a wrong name, and can call it wrong use
+		// Let RunE see an unknown subcommand and report it as a usage error.
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -28,8 +28,8 @@ func Group(use, short string) *cobra.Command {
 	}
 }
 
-// Command is one that does something with between least and most arguments, which use names in
-// their order.
+// Command returns a command that takes between least and most arguments. use must name the
+// arguments in order, because errors quote them.
 func Command(
 	use, short string, least, most int, run func(cmd *cobra.Command, args []string) error,
 ) *cobra.Command {
@@ -49,17 +49,18 @@ func Command(
 	}
 }
 
-// Unlimited is the most arguments of a command that takes any number.
+// Unlimited is the maximum argument count for a command that takes any number.
 const Unlimited = 1 << 20
 
-// Inherit gives a setting the value that it had, unless its flag is on the command line.
+// Inherit sets *setting to before unless flag was given on the command line.
 func Inherit[T any](cmd *cobra.Command, flag string, setting *T, before T) {
 	if !cmd.Flags().Changed(flag) {
 		*setting = before
 	}
 }
 
-// OmitUnset takes the flags that were not given out of a request, so that their values stay.
+// OmitUnset deletes from request the flags that were not given, so that the node keeps their
+// current values.
 func OmitUnset(cmd *cobra.Command, request map[string]any, flags ...string) {
 	for _, name := range flags {
 		if !cmd.Flags().Changed(name) {

@@ -17,15 +17,16 @@ import (
 	"trivet/node/control"
 )
 
-// Declared makes the command of a spec. It sends only what is on the command line.
+// Declared builds a command from the spec of a control operation. The request contains only the
+// fields given on the command line, and text prints the result.
 func Declared[In, Out any](
 	c *Invocation, spec control.Spec[In, Out], text func(io.Writer, Out),
 ) *cobra.Command {
 	return DeclaredWithCheck(c, spec, text, func(Out) error { return nil })
 }
 
-// DeclaredWithCheck is [Declared] for a result that may be a partial failure: once it is printed,
-// check gives the error of the command.
+// DeclaredWithCheck is like [Declared], but the result may be a partial failure: the command prints
+// the result and then returns the error from check.
 func DeclaredWithCheck[In, Out any](
 	c *Invocation, spec control.Spec[In, Out], text func(io.Writer, Out), check func(Out) error,
 ) *cobra.Command {
@@ -58,7 +59,7 @@ func DeclaredWithCheck[In, Out any](
 	return cmd
 }
 
-// PrintRemoved is the text of a command that removes something.
+// PrintRemoved prints what was removed, and the places that referred or still refer to it.
 func PrintRemoved(w io.Writer, r control.Removed) {
 	fmt.Fprintf(w, "%s is removed\n", r.Removed)
 	if r.Mentions == nil {
@@ -71,11 +72,11 @@ func PrintRemoved(w io.Writer, r control.Removed) {
 		fmt.Fprintf(w, "  still: %s\n", place)
 	}
 	if len(r.Mentions.Remaining) > 0 {
-		fmt.Fprintln(w, "Change what still has the name before somebody else gets it.")
+		fmt.Fprintln(w, "Update the remaining references before the name is given to somebody else.")
 	}
 }
 
-// parameter is a field of a request as an argument or a flag.
+// parameter maps a request field to a positional argument or a flag.
 type parameter struct {
 	control.Field
 	argument string
@@ -113,7 +114,7 @@ func (p *parameter) addFlag(flags *pflag.FlagSet) {
 	p.flag = flags.Lookup(name)
 }
 
-// given returns the texts of the parameter at a position, if it is on the command line.
+// given returns the parameter's values on the command line, or nil if it was not given.
 func (p *parameter) given(args []string, position int) []string {
 	switch {
 	case p.flag == nil && p.list():
@@ -188,10 +189,10 @@ func NumberArgument(text string) (int64, error) {
 	return n, nil
 }
 
-// maxFile is what fits into a request, in Base64.
+// maxFile is the size of the largest file that fits into a request once encoded in Base64.
 const maxFile = 750 << 10
 
-// readFile reads standard input for "-".
+// readFile reads a file of at most maxFile bytes, or standard input if path is "-".
 func (c *Invocation) readFile(path string) ([]byte, error) {
 	in := c.In
 	if path != "-" {

@@ -1,3 +1,3 @@
-// Package cli is what all commands share: the streams and common flags of an invocation, arguments,
-// output as text or JSON, passwords, progress and exit statuses. It declares no command itself.
+// Package cli holds the code that all commands share: streams and common flags, argument parsing,
+// text and JSON output, passwords, progress bars and exit statuses. It declares no commands.
 package cli

@@ -13,7 +13,8 @@ import (
 	"trivet/node/transfer"
 )
 
-// Download saves the node's answer as a new file, which gets its name once it is whole.
+// Download posts a request to the node and saves the response as a new file. The file appears at
+// path only when it is complete.
 func (c *Invocation) Download(ctx context.Context, route string, in any, path string) error {
 	return transfer.Reserve(ctx, c.Dir).Guard(ctx, path, func(ctx context.Context) error {
 		return c.download(ctx, route, in, path)
@@ -22,7 +23,7 @@ func (c *Invocation) Download(ctx context.Context, route string, in any, path st
 
 func (c *Invocation) download(ctx context.Context, route string, in any, path string) error {
 	if _, err := os.Lstat(path); err == nil {
-		return fmt.Errorf("%s is there already; nothing was written", path)
+		return fmt.Errorf("%s already exists; nothing was written", path)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), ".trivet-export-*")
 	if err != nil {

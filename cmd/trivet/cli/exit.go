@@ -11,11 +11,11 @@ import (
 const (
 	ExitDone     = 0
 	ExitFailed   = 1
-	ExitUsage    = 2 // nothing was asked of any node
+	ExitUsage    = 2 // invalid command line
 	ExitNoQuorum = 3
 )
 
-// UsageOf returns err as a wrong use of cmd, with the command that explains it.
+// UsageOf wraps err as a usage error that points to the help of cmd.
 func UsageOf(cmd *cobra.Command, err error) error {
 	return config.Usagef("%w; see '%s --help'", err, cmd.CommandPath())
 }

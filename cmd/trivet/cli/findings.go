@@ -10,10 +10,10 @@ import (
 	"trivet/node/health"
 )
 
-// errFindings: something failed that was checked.
-var errFindings = errors.New("not all is well: see above")
+// errFindings makes the command fail after a failed check has been printed.
+var errFindings = errors.New("some checks failed; see above")
 
-// PrintFindings fails when one of them is a failure.
+// PrintFindings prints the results of health checks and returns an error if any of them failed.
 func (c *Invocation) PrintFindings(findings []health.Result) error {
 	if err := c.Print(findings, func(w io.Writer) { findingsText(w, findings) }); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"trivet/node/datadir"
 )
 
-// Streams are what a command reads and writes.
+// Streams holds a command's standard input, output and error.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
@@ -21,17 +21,17 @@ type Invocation struct {
 	Streams
 	Dir  datadir.Dir
 	JSON bool
-	// Release gives signals back to the operating system, so that a second one ends a command that
-	// is busy ending.
+	// Release restores the default signal handling, so that the next signal ends the process at
+	// once.
 	Release func()
 }
 
-// Ask asks the node for an operation that is quick.
+// Ask calls a control operation of the running node, with the timeout for quick operations.
 func (c *Invocation) Ask(ctx context.Context, name string, in, out any) error {
 	return control.NewClient(c.Dir).Ask(ctx, name, in, out)
 }
 
-// Remove asks for something to be removed and prints that it was.
+// Remove calls a removal operation and prints what was removed.
 func (c *Invocation) Remove(cmd *cobra.Command, operation string, in control.Named) error {
 	var out control.Removed
 	if err := c.Ask(cmd.Context(), operation, in, &out); err != nil {

@@ -11,8 +11,8 @@ import (
 	"trivet/storage"
 )
 
-// Print writes v as one JSON object or array with --json, else what text writes. Columns that text
-// separates by tabs are aligned, and control characters are escaped.
+// Print writes v as JSON with --json, and otherwise calls text. In text output, tab-separated
+// columns are aligned and control characters are escaped.
 func (c *Invocation) Print(v any, text func(w io.Writer)) error {
 	if c.JSON {
 		encoder := json.NewEncoder(c.Out)
@@ -24,12 +24,12 @@ func (c *Invocation) Print(v any, text func(w io.Writer)) error {
 	return table.Flush()
 }
 
-// Line is a text that consists of one line.
+// Line returns a text function for [Invocation.Print] that prints one formatted line.
 func Line(format string, args ...any) func(io.Writer) {
 	return func(w io.Writer) { fmt.Fprintf(w, format+"\n", args...) }
 }
 
-// PrintBalance writes the line with which every import ends.
+// PrintBalance prints the totals line that ends every import.
 func PrintBalance[N int | int64](w io.Writer, imported, already, skipped N) {
 	fmt.Fprintf(w, "Found %d: %d imported, %d already here, %d skipped.\n",
 		imported+already+skipped, imported, already, skipped)

@@ -10,7 +10,8 @@ import (
 	"trivet/paging"
 )
 
-// PageLists pages every list below a command, but those that go on --after a row.
+// PageLists adds the paging flags to every list command under parent, except those that page with
+// --after.
 func PageLists(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		if isList(cmd) && cmd.Flags().Lookup("after") == nil {
@@ -24,7 +25,7 @@ func isList(cmd *cobra.Command) bool {
 	return strings.HasSuffix(cmd.Name(), "list") || slices.Contains(otherLists, cmd.CommandPath())
 }
 
-// otherLists are those that are not called so.
+// otherLists holds the list commands whose names do not end in "list".
 var otherLists = []string{"trivet calendar history", "trivet contact history",
 	"trivet imap submitters", "trivet trace"}
 
@@ -34,9 +35,9 @@ func Paged(cmd *cobra.Command) *cobra.Command {
 	var page paging.Request
 	flags := cmd.Flags()
 	flags.StringVar(&page.Search, "search", "", "only rows that contain all these `words`")
-	flags.IntVar(&page.Offset, "offset", 0, "skip so many rows")
+	flags.IntVar(&page.Offset, "offset", 0, "skip this many rows")
 	if flags.Lookup("limit") == nil {
-		flags.IntVar(&page.Limit, "limit", 0, "at most so many rows; 0: all")
+		flags.IntVar(&page.Limit, "limit", 0, "maximum number of rows; 0: all")
 	}
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
 		if page == (paging.Request{}) {
@@ -44,9 +45,9 @@ func Paged(cmd *cobra.Command) *cobra.Command {
 		}
 		switch page.Limit, err = flags.GetInt("limit"); {
 		case page.Offset < 0 || page.Limit < 0:
-			return UsageOf(cmd, errors.New("--offset and --limit are 0 or more"))
+			return UsageOf(cmd, errors.New("--offset and --limit must be 0 or more"))
 		case len(args) > 0 && !isList(cmd):
-			return UsageOf(cmd, errors.New("--search, --offset and --limit go without arguments"))
+			return UsageOf(cmd, errors.New("--search, --offset and --limit cannot be used with arguments"))
 		}
 		cmd.SetContext(paging.With(cmd.Context(), page))
 		return err

@@ -20,10 +20,11 @@ const shortPassword = 8
 // PasswordFlag adds --password-stdin.
 func PasswordFlag(cmd *cobra.Command) *bool {
 	return cmd.Flags().Bool("password-stdin", false,
-		"read the password from standard input; without it one is made up and printed once")
+		"read the password from standard input; without it one is generated and printed once")
 }
 
-// ChoosePassword reads a password or makes one up, which it returns for printing.
+// ChoosePassword reads or generates a password and returns its verifier. made is the password if it
+// was generated, so that the caller can print it.
 func (c *Invocation) ChoosePassword(fromStdin bool) (v storage.Verifier, made string, err error) {
 	password, made, err := c.TakePassword(fromStdin)
 	if err != nil {
@@ -35,7 +36,8 @@ func (c *Invocation) ChoosePassword(fromStdin bool) (v storage.Verifier, made st
 	return v, made, err
 }
 
-// TakePassword reads a password, or makes one up and returns it twice.
+// TakePassword reads a password from standard input or generates one. made is the password if it
+// was generated, and empty otherwise.
 func (c *Invocation) TakePassword(fromStdin bool) (password, made string, err error) {
 	if !fromStdin {
 		made = auth.NewPassword()
@@ -52,7 +54,7 @@ func (c *Invocation) TakePassword(fromStdin bool) (password, made string, err er
 	return password, "", nil
 }
 
-// ReadPassword reads all of in, less the end of its line.
+// ReadPassword reads a one-line password from in and strips the line ending.
 func ReadPassword(in io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(in, auth.MaxPasswordLength+3))
 	if err != nil {
@@ -65,10 +67,10 @@ func ReadPassword(in io.Reader) (string, error) {
 	return password, nil
 }
 
-// maxPasswordLine is the longest password that a server elsewhere may want, in bytes.
+// maxPasswordLine is the maximum length, in bytes, of a password for a remote server.
 const maxPasswordLine = 1024
 
-// ReadPasswordLine reads one line of standard input, and nothing behind it.
+// ReadPasswordLine reads one line from standard input without consuming anything after it.
 func (c *Invocation) ReadPasswordLine() (string, error) {
 	var line []byte
 	one := make([]byte, 1)

@@ -12,7 +12,7 @@ import (
 	"trivet/internal/printable"
 )
 
-// ProgressBar shows on a terminal how far something is. Anywhere else it is silent.
+// ProgressBar shows progress on a terminal. It prints nothing to other outputs.
 type ProgressBar struct {
 	out         io.Writer // nil: silent
 	label       string
@@ -30,7 +30,7 @@ func NewProgressBar(out io.Writer, quiet bool) *ProgressBar {
 	return &ProgressBar{out: out}
 }
 
-// Begin starts with something of a total number of steps.
+// Begin starts a new bar with a label and a total number of steps.
 func (p *ProgressBar) Begin(label string, total int) {
 	p.End()
 	p.label, p.done, p.total, p.started = printable.Escape(label), 0, total, time.Now()
@@ -42,7 +42,7 @@ func (p *ProgressBar) Step(n int) {
 	p.show(p.done == p.total)
 }
 
-// Reach shows how far something is that is counted elsewhere.
+// Reach sets the absolute progress, and starts a new bar if the label has changed.
 func (p *ProgressBar) Reach(label string, done, total int) {
 	if p.label != label {
 		p.Begin(label, total)
@@ -67,7 +67,7 @@ func (p *ProgressBar) show(now bool) {
 		strings.Repeat(" ", barWidth-filled), p.done, p.total, rate)
 }
 
-// End leaves the line.
+// End finishes the current bar with a newline.
 func (p *ProgressBar) End() {
 	if p.out != nil && p.total > 0 {
 		fmt.Fprintln(p.out)

@@ -7,7 +7,7 @@ import (
 	"trivet/cmd/trivet/cli"
 )
 
-// Commands returns those that stand directly below trivet.
+// Commands returns the package's top-level commands.
 func Commands(c *cli.Invocation) []*cobra.Command {
 	return []*cobra.Command{
 		domainCommands{c}.domainCommand(),

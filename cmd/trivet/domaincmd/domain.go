@@ -84,7 +84,7 @@ func (c domainCommands) domainSetCommand() *cobra.Command {
 	return cmd
 }
 
-// domainText says what is special about a domain.
+// domainText describes the settings of a domain that differ from the defaults.
 func domainText(d storage.Domain) string {
 	text := ""
 	if d.AliasOf != "" {
@@ -101,8 +101,8 @@ func domainText(d storage.Domain) string {
 
 func (c domainCommands) domainAdministratorCommand() *cobra.Command {
 	cmd := cli.Command("administrator DOMAIN [ADDRESS]",
-		"Show who administers a domain, or have an account administer it", 1, 2, nil)
-	remove := cmd.Flags().Bool("remove", false, "no longer")
+		"List the administrators of a domain, or add one", 1, 2, nil)
+	remove := cmd.Flags().Bool("remove", false, "remove ADDRESS from the administrators")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := manage.AdministratorChange{Remove: *remove}
 		domain, err := cli.DomainArgument(args[0])
@@ -113,7 +113,7 @@ func (c domainCommands) domainAdministratorCommand() *cobra.Command {
 		if len(args) > 1 {
 			in.Address = args[1]
 		} else if *remove {
-			return config.Usagef("say whom to remove")
+			return config.Usagef("--remove needs the ADDRESS of an administrator")
 		}
 		var out manage.Administrators
 		if err := c.Ask(cmd.Context(), "domain.administrator", in, &out); err != nil {

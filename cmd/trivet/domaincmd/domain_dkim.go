@@ -16,7 +16,7 @@ import (
 func (c domainCommands) dkimCommand() *cobra.Command {
 	dkim := cli.Group("dkim", "DKIM signing keys")
 	dkim.AddCommand(
-		cli.Command("list DOMAIN", "List the keys of a domain, with what to publish of each", 1, 1,
+		cli.Command("list DOMAIN", "List the keys of a domain, with their states", 1, 1,
 			c.dkimList),
 		c.dkimRotateCommand(),
 		c.dkimActivateCommand(),
@@ -53,7 +53,7 @@ func (c domainCommands) dkimList(cmd *cobra.Command, args []string) error {
 
 func (c domainCommands) dkimRotateCommand() *cobra.Command {
 	cmd := cli.Command("rotate DOMAIN",
-		"Make the next key of a domain, to be published and then activated", 1, 1, nil)
+		"Generate the next key of a domain, to be published and then activated", 1, 1, nil)
 	ed := cmd.Flags().Bool("ed25519", false,
 		"an Ed25519 key (RFC 8463) beside the RSA one, for receivers that know it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -69,7 +69,7 @@ func (c domainCommands) dkimRotateCommand() *cobra.Command {
 		return c.Print(key, func(w io.Writer) {
 			fmt.Fprintf(w, "publish this record:\n\n%s. %d IN TXT %s\n\n", key.Name, zone.RecordTTL,
 				zone.QuotedText(key.Record))
-			fmt.Fprintf(w, "when it is there: trivet domain dkim activate %s %s%s\n", key.Domain,
+			fmt.Fprintf(w, "once it is published: trivet domain dkim activate %s %s%s\n", key.Domain,
 				key.Selector, c.Dir.Flag())
 		})
 	}
@@ -78,7 +78,7 @@ func (c domainCommands) dkimRotateCommand() *cobra.Command {
 
 func (c domainCommands) dkimActivateCommand() *cobra.Command {
 	cmd := cli.Command("activate DOMAIN SELECTOR",
-		"Sign with a key whose record is published, and retire the one before", 2, 2, nil)
+		"Sign with a key whose record is published, and retire the previous key", 2, 2, nil)
 	force := cmd.Flags().Bool("force", false, "even if the DNS does not have its record")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in, err := dkimArguments(args)

@@ -10,8 +10,8 @@ import (
 	"trivet/node/zone"
 )
 
-// publishing is what `trivet domain dns --json` prints.
-type publishing struct {
+// domainRecords is the JSON output of `trivet domain dns`.
+type domainRecords struct {
 	Domain  string        `json:"domain"`
 	Records []zone.Record `json:"records"`
 }
@@ -21,7 +21,7 @@ func (c domainCommands) domainDNSCommand() *cobra.Command {
 	asZone := cmd.Flags().Bool("zone", false, "as a zone file, which is the default")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *asZone && c.JSON {
-			return cli.UsageOf(cmd, errors.New("--zone and --json are two ways to print"))
+			return cli.UsageOf(cmd, errors.New("--zone and --json cannot be combined"))
 		}
 		in, err := cli.DomainArgument(args[0])
 		if err != nil {
@@ -31,7 +31,7 @@ func (c domainCommands) domainDNSCommand() *cobra.Command {
 		if err := c.Ask(cmd.Context(), "domain.dns", in, &records); err != nil {
 			return err
 		}
-		return c.Print(publishing{in.Name, records}, zone.File(in.Name, records))
+		return c.Print(domainRecords{in.Name, records}, zone.File(in.Name, records))
 	}
 	return cmd
 }

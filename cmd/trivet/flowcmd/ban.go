@@ -45,7 +45,7 @@ func (c flowCommands) banList(cmd *cobra.Command, _ []string) error {
 	}
 	return c.Print(bans, func(w io.Writer) {
 		for _, b := range bans {
-			until := "for good"
+			until := "permanent"
 			if !b.Expires.IsZero() {
 				until = "until " + b.Expires.Local().Format(time.DateTime)
 			}
@@ -90,5 +90,5 @@ func (c flowCommands) banLift(cmd *cobra.Command, args []string) error {
 	if err := c.Ask(cmd.Context(), "ban.lift", storage.Ban{Network: network}, &out); err != nil {
 		return err
 	}
-	return c.Print(out, cli.Line("%s may connect", out.Removed))
+	return c.Print(out, cli.Line("lifted the ban on %s", out.Removed))
 }

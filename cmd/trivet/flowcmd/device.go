@@ -20,13 +20,14 @@ func (c flowCommands) deviceCommand() *cobra.Command {
 			"Let an address, or a private network, send as an account",
 			2, 2, c.deviceAdd),
 		cli.Command("list", "List the networks of devices", 0, 0, c.deviceList),
-		cli.Command("remove NETWORK", "Have the devices of a network log in again", 1, 1,
+		cli.Command("remove NETWORK", "Require login again from the devices of a network", 1, 1,
 			c.deviceRemove),
 	)
 	return device
 }
 
-// deviceArgument reads an address, which is meant exactly, or a network.
+// deviceArgument parses a network or a single address. Unlike in bans, an IPv6 address does not
+// stand for its /64.
 func deviceArgument(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil && a.Zone() == "" {
 		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil

@@ -21,19 +21,19 @@ func (c flowCommands) queueCommand() *cobra.Command {
 	queue := cli.Group("queue", "Mail that waits to be sent to other systems")
 	queue.AddCommand(
 		c.queueListCommand(),
-		cli.Command("show ID", "Show a message of the queue and what became of each recipient", 1,
+		cli.Command("show ID", "Show a message of the queue and the status of each recipient", 1,
 			1,
 			c.queueShow),
-		c.queueChangeCommand(storage.QueueRetry, "retry", "Try recipients now, held ones too"),
+		c.queueChangeCommand(storage.QueueRetry, "retry", "Retry delivery now, also to held recipients"),
 		c.queueChangeCommand(storage.QueueHold, "hold",
-			"Do not try recipients until 'queue retry'"),
+			"Suspend delivery to recipients until 'queue retry'"),
 		c.queueDropCommand(),
 	)
 	return queue
 }
 
-// queueFilterFlags adds what chooses recipients. The function it returns reads them after the
-// command line was parsed, and says whether any was given.
+// queueFilterFlags adds the flags that select recipients. After parsing, the returned function
+// yields the filter and reports whether any of the flags was given.
 func queueFilterFlags(cmd *cobra.Command) func() (storage.QueueFilter, bool, error) {
 	var f storage.QueueFilter
 	var state string
@@ -87,18 +87,18 @@ func (c flowCommands) changeQueue(
 	in := outbound.QueueChange{Change: change, IDs: ids}
 	switch {
 	case len(ids) > 0 && (given || all), given && all:
-		return cli.UsageOf(cmd, fmt.Errorf("give ids, or what to choose by, or --all"))
+		return cli.UsageOf(cmd, fmt.Errorf("give only one of: IDs, filter flags, --all"))
 	case given || all:
 		in.Filter = &f
 	case len(ids) == 0:
-		return cli.UsageOf(cmd, fmt.Errorf("nothing is chosen"))
+		return cli.UsageOf(cmd, fmt.Errorf("no recipients selected; give IDs, filter flags or --all"))
 	}
 	var out outbound.QueueChanged
-	// However long it takes: there may be very many.
+	// No timeout: the change may affect very many recipients.
 	if err := control.NewClient(c.Dir).Do(cmd.Context(), "queue.change", in, &out); err != nil {
 		return err
 	}
-	return c.Print(out, cli.Line("done for %d recipients", out.Recipients))
+	return c.Print(out, cli.Line("%s %d recipients", queueChangeVerbs[change], out.Recipients))
 }
 
 // QueueTable writes recipients as a table.
@@ -119,7 +119,7 @@ func QueueTable(w io.Writer, now time.Time, entries []storage.QueueEntry) {
 	}
 }
 
-// shortDuration is d to about a hundredth.
+// shortDuration formats d rounded to seconds, minutes or days, depending on its size.
 func shortDuration(d time.Duration) string {
 	switch {
 	case d <= 0:
@@ -139,15 +139,15 @@ func (c flowCommands) queueListCommand() *cobra.Command {
 	cmd := cli.Command("list", "List the recipients in the queue", 0, 0, nil)
 	filter := queueFilterFlags(cmd)
 	limit := cmd.Flags().Int("limit", defaultQueuePage,
-		fmt.Sprintf("at most so many, up to %d", storage.MaxQueuePage))
-	after := cmd.Flags().Int64("after", 0, "those after this id: the next page")
+		fmt.Sprintf("maximum number of rows, up to %d", storage.MaxQueuePage))
+	after := cmd.Flags().Int64("after", 0, "start after this ID, for the next page")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		f, _, err := filter()
 		if err != nil {
 			return err
 		}
 		if *limit < 1 || *limit > storage.MaxQueuePage {
-			return cli.UsageOf(cmd, fmt.Errorf("--limit is 1 to %d", storage.MaxQueuePage))
+			return cli.UsageOf(cmd, fmt.Errorf("--limit must be from 1 to %d", storage.MaxQueuePage))
 		}
 		f.Limit, f.After = *limit, *after
 		out := outbound.QueueList{}
@@ -172,7 +172,7 @@ func queueText(w io.Writer, l outbound.QueueList) {
 }
 
 func (c flowCommands) queueDropCommand() *cobra.Command {
-	cmd := cli.Command("drop [ID...]", "Take recipients out of the queue, and tell the sender", 0,
+	cmd := cli.Command("drop [ID...]", "Remove recipients from the queue, and notify the sender", 0,
 		cli.Unlimited, nil)
 	filter := queueFilterFlags(cmd)
 	all := cmd.Flags().Bool("all", false, "all recipients in the queue")
@@ -194,9 +194,17 @@ func (c flowCommands) queueShow(cmd *cobra.Command, args []string) error {
 	}
 	return c.Print(out, func(w io.Writer) {
 		m := out.Message
-		fmt.Fprintf(w, "message\t%d\ntrace\t%s\nfrom\t<%s>\nsize\t%d bytes\ncame\t%s\n"+
-			"left\t%d recipients\n\n", m.ID, m.TraceID, m.Sender, m.Size,
+		fmt.Fprintf(w, "message\t%d\ntrace\t%s\nfrom\t<%s>\nsize\t%d bytes\nreceived\t%s\n"+
+			"pending\t%d recipients\n\n", m.ID, m.TraceID, m.Sender, m.Size,
 			m.Created.Format(time.RFC3339), m.Pending)
 		QueueTable(w, time.Now(), out.Recipients)
 	})
+}
+
+// queueChangeVerbs holds the verb with which the result of each change is reported.
+var queueChangeVerbs = map[storage.QueueChange]string{
+	storage.QueueRetry: "retrying",
+	storage.QueueHold:  "held",
+	storage.QueueDrop:  "dropped",
+	storage.QueueErase: "dropped",
 }

@@ -28,7 +28,7 @@ func (c flowCommands) reportListCommand() *cobra.Command {
 	cmd := cli.Command("list", "List the reports, the latest first", 0, 0, nil)
 	var in reports.Query
 	cmd.Flags().StringVar(&in.Domain, "domain", "", "on this domain only")
-	cmd.Flags().IntVar(&in.Limit, "limit", 100, "how many, at most 1000")
+	cmd.Flags().IntVar(&in.Limit, "limit", 100, "number of reports, at most 1000")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		reports := []storage.DMARCReport{}
 		if err := c.Ask(cmd.Context(), "report.list", in, &reports); err != nil {
@@ -68,7 +68,7 @@ func (c flowCommands) tlsReportCommand() *cobra.Command {
 	list := cli.Command("list", "List the reports, the latest first", 0, 0, nil)
 	var in reports.Query
 	list.Flags().StringVar(&in.Domain, "domain", "", "on this domain only")
-	list.Flags().IntVar(&in.Limit, "limit", 100, "how many, at most 1000")
+	list.Flags().IntVar(&in.Limit, "limit", 100, "number of reports, at most 1000")
 	list.RunE = func(cmd *cobra.Command, _ []string) error { return c.tlsReportList(cmd, in) }
 	cmd.AddCommand(list,
 		cli.Command("show ID", "Show the failures in a report", 1, 1, c.tlsReportShow))

@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// smarthostPort is where a smarthost takes mail, unless said otherwise (RFC 6409).
+// smarthostPort is the default port of a smarthost (RFC 6409).
 const smarthostPort = 587
 
 func (c flowCommands) routeCommand() *cobra.Command {
@@ -30,10 +30,10 @@ func (c flowCommands) routeSetCommand() *cobra.Command {
 	cmd := cli.Command("set DOMAIN HOST[:PORT]",
 		"Send mail for a domain, or for * all others, through a relay (smarthost)", 2, 2, nil)
 	sender := cmd.Flags().Bool("sender", false,
-		"all that is sent from the domain, wherever to; not what a route of its destination takes")
+		"route mail from the domain instead; a route for the destination takes precedence")
 	user := cmd.Flags().String("user", "", "log in there as this user, with --password-stdin")
 	secure := cmd.Flags().String("tls", "verify",
-		"verify: with a certificate for the host; starttls: with any certificate; none")
+		"verify: require a valid certificate; starttls: accept any certificate; none")
 	fromStdin := cmd.Flags().Bool("password-stdin", false, "read the password from standard input")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := outbound.NewRoute{
@@ -54,7 +54,7 @@ func (c flowCommands) routeSetCommand() *cobra.Command {
 			in.Host, in.Port = host, uint16(n)
 		}
 		if (*user != "") != *fromStdin {
-			return cli.UsageOf(cmd, fmt.Errorf("--user and --password-stdin go together"))
+			return cli.UsageOf(cmd, fmt.Errorf("--user and --password-stdin must be given together"))
 		}
 		if *fromStdin {
 			var err error
@@ -75,7 +75,8 @@ func (c flowCommands) routeSetCommand() *cobra.Command {
 	return cmd
 }
 
-// inheritRoute keeps what the command line leaves out, as long as the host is the same.
+// inheritRoute fills in the settings that the command line omits from the existing route, if that
+// route has the same host.
 func (c flowCommands) inheritRoute(cmd *cobra.Command, r *storage.QueueRoute, hasPort bool) error {
 	var routes []storage.QueueRoute
 	err := c.Ask(cmd.Context(), "route.list", control.Nothing{}, &routes)
@@ -114,7 +115,7 @@ func (c flowCommands) routeList(cmd *cobra.Command, _ []string) error {
 
 func (c flowCommands) routeRemoveCommand() *cobra.Command {
 	cmd := cli.Command("remove DOMAIN", "Remove a route", 1, 1, nil)
-	sender := cmd.Flags().Bool("sender", false, "the route of what is sent from the domain")
+	sender := cmd.Flags().Bool("sender", false, "remove the route for mail from the domain")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var out control.Removed
 		if err := c.Ask(cmd.Context(), "route.remove",

@@ -15,9 +15,9 @@ func (c flowCommands) secondaryCommand() *cobra.Command {
 	secondary := cli.Group("secondary",
 		"Domains hosted elsewhere for which this system is a secondary MX")
 	add := cli.Command("add DOMAIN",
-		"Take mail for a domain while its own servers are down, and pass it on", 1, 1, nil)
+		"Accept mail for a domain while its own servers are down, and relay it", 1, 1, nil)
 	everybody := add.Flags().Bool("everybody", false,
-		"for all recipients; otherwise for those that the first MX takes, while it can be asked")
+		"accept all recipients; by default they are checked with the primary MX if it is up")
 	add.RunE = func(cmd *cobra.Command, args []string) error {
 		in, err := cli.DomainArgument(args[0])
 		if err != nil {
@@ -28,11 +28,11 @@ func (c flowCommands) secondaryCommand() *cobra.Command {
 			storage.Secondary{Domain: in.Name, Everybody: *everybody}, &out); err != nil {
 			return err
 		}
-		return c.Print(out, cli.Line("mail for %s is passed on to its first MX; "+
-			"publish this host as one with a greater preference", out.Domain))
+		return c.Print(out, cli.Line("mail for %s is relayed to its primary MX; "+
+			"publish this host as an MX with a higher preference number", out.Domain))
 	}
 	secondary.AddCommand(add, cli.Command("list", "List these domains", 0, 0, c.secondaryList),
-		cli.Command("remove DOMAIN", "Take no more mail for a domain", 1, 1, c.secondaryRemove))
+		cli.Command("remove DOMAIN", "Stop accepting mail for a domain", 1, 1, c.secondaryRemove))
 	return secondary
 }
 
@@ -43,7 +43,7 @@ func (c flowCommands) secondaryList(cmd *cobra.Command, _ []string) error {
 	}
 	return c.Print(domains, func(w io.Writer) {
 		for _, d := range domains {
-			who := "recipients that the first MX takes"
+			who := "recipients that the primary MX accepts"
 			if d.Everybody {
 				who = "everybody"
 			}

@@ -37,9 +37,9 @@ func (c flowCommands) senderList(cmd *cobra.Command, _ []string) error {
 	})
 }
 
-// senderText says in words what is decided of a domain.
+// senderText formats a domain's DMARC policy override and ARC trust as a table row.
 func senderText(p storage.SenderPolicy) string {
-	policy, trust := "as it publishes", ""
+	policy, trust := "published policy", ""
 	if p.Policy != "" {
 		policy = "policy " + p.Policy
 	}
@@ -57,7 +57,7 @@ func (c flowCommands) senderPolicy(cmd *cobra.Command, args []string) error {
 		policy = ""
 	default:
 		return cli.UsageOf(cmd,
-			fmt.Errorf("%q is none of none, quarantine, reject, default", policy))
+			fmt.Errorf("invalid policy %q; use none, quarantine, reject or default", policy))
 	}
 	return c.changeSender(cmd, reports.SenderChange{Domain: args[0], Policy: &policy})
 }

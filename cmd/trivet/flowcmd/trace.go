@@ -18,15 +18,15 @@ func (c flowCommands) traceCommand() *cobra.Command {
 }
 
 func (c flowCommands) trace(cmd *cobra.Command, args []string) error {
-	ways := []storage.Traced{}
-	if err := c.Ask(cmd.Context(), "trace", control.Named{Name: args[0]}, &ways); err != nil {
+	traces := []storage.Traced{}
+	if err := c.Ask(cmd.Context(), "trace", control.Named{Name: args[0]}, &traces); err != nil {
 		return err
 	}
-	return c.Print(ways, func(w io.Writer) {
-		if len(ways) == 0 {
-			fmt.Fprintf(w, "nothing is remembered of %s\n", args[0])
+	return c.Print(traces, func(w io.Writer) {
+		if len(traces) == 0 {
+			fmt.Fprintf(w, "no trace found for %s\n", args[0])
 		}
-		for i, way := range ways {
+		for i, way := range traces {
 			if i > 0 {
 				fmt.Fprintln(w)
 			}

@@ -26,7 +26,7 @@ func (c siteCommands) grantCommand() *cobra.Command {
 }
 
 func (c siteCommands) tokenCommand() *cobra.Command {
-	add := cli.Command("add NAME LABEL", "Make a token and print it, once", 2, 2, nil)
+	add := cli.Command("add NAME LABEL", "Create a token, and show it once", 2, 2, nil)
 	valid := add.Flags().Duration("valid", 0, "how long it works; by default until it is removed")
 	add.RunE = func(cmd *cobra.Command, args []string) error {
 		token := sites.Token{Name: args[0], Label: args[1], Valid: *valid}

@@ -9,10 +9,10 @@ import (
 
 type siteCommands struct{ *cli.Invocation }
 
-// Commands returns those that stand directly below trivet.
+// Commands returns the package's top-level commands.
 func Commands(in *cli.Invocation, throwAway ThrowAway) []*cobra.Command {
 	c := siteCommands{in}
-	site := cli.Group("site", "Web sites, and other programs behind a name")
+	site := cli.Group("site", "Web sites, applications and reverse proxies")
 	site.AddCommand(
 		c.addCommand(),
 		c.deployCommand(),

@@ -20,7 +20,7 @@ import (
 )
 
 func (c siteCommands) deployCommand() *cobra.Command {
-	cmd := cli.Command("deploy NAME DIR", "Publish a directory or a ZIP, all at once", 2, 2, nil)
+	cmd := cli.Command("deploy NAME DIR", "Publish a directory or a ZIP file atomically", 2, 2, nil)
 	to := cmd.Flags().String("to", storage.Production,
 		"the `ENVIRONMENT`: production, staging or development")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -52,7 +52,7 @@ func (c siteCommands) deploy(
 	return result, err
 }
 
-// pack writes a directory as a ZIP, and a file as it is.
+// pack writes source to w: a directory as a ZIP archive, a file unchanged.
 func pack(w io.Writer, source string) error {
 	file, err := os.Open(source)
 	if err != nil {
@@ -68,7 +68,7 @@ func pack(w io.Writer, source string) error {
 }
 
 func (c siteCommands) promoteCommand() *cobra.Command {
-	return cli.Command("promote NAME FROM TO", "Show one environment's deployment in another", 3, 3,
+	return cli.Command("promote NAME FROM TO", "Promote a deployment to another environment", 3, 3,
 		func(cmd *cobra.Command, args []string) error {
 			return c.switchBy(cmd, "site.promote",
 				sites.Promotion{Name: args[0], From: args[1], To: args[2]})
@@ -78,7 +78,7 @@ func (c siteCommands) promoteCommand() *cobra.Command {
 func (c siteCommands) rollbackCommand() *cobra.Command {
 	var in sites.Rollback
 	cmd := cli.Command("rollback NAME", "Go back to an earlier deployment", 1, 1, nil)
-	cmd.Flags().IntVar(&in.Deployment, "to", 0, "its `NUMBER`; by default the one shown before")
+	cmd.Flags().IntVar(&in.Deployment, "to", 0, "deployment `NUMBER`; by default the previous one")
 	cmd.Flags().StringVar(&in.Environment, "on", storage.Production, "the `ENVIRONMENT`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name = args[0]

@@ -28,8 +28,8 @@ const (
 	watchInterval = 200 * time.Millisecond
 )
 
-// ThrowAway runs a temporary node with some accounts while work runs. The invocation's data
-// directory is that node's by then.
+// ThrowAway starts a temporary node with the given accounts and calls work once it is ready. By
+// then the invocation's data directory is that of the temporary node.
 type ThrowAway func(ctx context.Context, port uint16, accounts []string, work func() error) error
 
 func (c siteCommands) devCommand(throwAway ThrowAway) *cobra.Command {
@@ -104,12 +104,12 @@ func (c siteCommands) reload(ctx context.Context, dir string, resetDatabase bool
 	return c.printResult(result)
 }
 
-// versions are the times and sizes of files, by path.
+// versions maps file paths to modification times and sizes.
 type versions map[string][2]int64
 
 func versionsIn(dir string) versions {
 	all := versions{}
-	// What cannot be read is reported by the deployment.
+	// Errors are ignored: the deployment reports unreadable files.
 	fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || name == "." {
 			return nil

@@ -18,7 +18,7 @@ const followInterval = 500 * time.Millisecond
 func (c siteCommands) logCommand() *cobra.Command {
 	var in sites.LogQuery
 	cmd := cli.Command("log NAME", "Show a site's requests and errors, of all nodes", 1, 1, nil)
-	follow := cmd.Flags().BoolP("follow", "f", false, "go on printing what comes")
+	follow := cmd.Flags().BoolP("follow", "f", false, "keep printing new lines")
 	cmd.Flags().StringVar(&in.Environment, "on", "", "only of this `ENVIRONMENT`")
 	cmd.Flags().BoolVar(&in.Errors, "errors", false, "only warnings and errors")
 	cmd.Flags().IntVar(&in.Limit, "limit", 100, "how many of the last lines")
@@ -33,7 +33,7 @@ func (c siteCommands) logCommand() *cobra.Command {
 	return cmd
 }
 
-// printLog prints the answer to a query, and moves the query on.
+// printLog prints the log entries that match in, and advances in past them.
 func (c siteCommands) printLog(cmd *cobra.Command, in *sites.LogQuery) error {
 	var page sites.LogPage
 	if err := c.Ask(cmd.Context(), "site.log", in, &page); err != nil {
@@ -47,7 +47,7 @@ func (c siteCommands) printLog(cmd *cobra.Command, in *sites.LogQuery) error {
 	in.After, in.Limit = page.After, 2*sitelog.Kept
 	return c.Print(page.Entries, func(w io.Writer) {
 		for _, e := range page.Entries {
-			fmt.Fprintln(w, moment(e.Time), e.Node, e.Environment, e.Level, e.Message())
+			fmt.Fprintln(w, localTime(e.Time), e.Node, e.Environment, e.Level, e.Message())
 		}
 	})
 }

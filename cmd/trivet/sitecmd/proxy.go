@@ -34,7 +34,7 @@ func (c siteCommands) proxyCommand() *cobra.Command {
 func (c siteCommands) proxyOnCommand() *cobra.Command {
 	cmd := cli.Command("on", "Switch the proxy on, or change its settings", 0, 0, nil)
 	file := cmd.Flags().String("rules", "", "a `FILE` in TOML: who may go where, and when")
-	days := cmd.Flags().Int("log-days", 0, "how many days the log keeps, at first 7; 0: no log")
+	days := cmd.Flags().Int("log-days", 0, "days to keep the log, initially 7; 0: no log")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		in := sites.ProxyChange{On: new(true)}
 		if cmd.Flags().Changed("log-days") {
@@ -70,7 +70,7 @@ func (c siteCommands) printProxy(cmd *cobra.Command, operation string, in any) e
 func (c siteCommands) proxyLogCommand() *cobra.Command {
 	var in sites.ProxyLogQuery
 	cmd := cli.Command("log [ADDRESS]", "Show the last requests, of all nodes", 0, 1, nil)
-	cmd.Flags().IntVar(&in.Limit, "limit", 100, "how many")
+	cmd.Flags().IntVar(&in.Limit, "limit", 100, "maximum number of requests")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Address = strings.Join(args, "")
 		var log sites.ProxyLog
@@ -80,7 +80,7 @@ func (c siteCommands) proxyLogCommand() *cobra.Command {
 		c.warnOfSilent(log.Silent)
 		return c.Print(log.Entries, func(w io.Writer) {
 			for _, e := range log.Entries {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s %s\t%d\t%dB\t%s\n", moment(e.Time), e.User, e.Client,
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s %s\t%d\t%dB\t%s\n", localTime(e.Time), e.User, e.Client,
 					e.Method, e.Host, e.Status, e.Bytes, e.Problem)
 			}
 		})

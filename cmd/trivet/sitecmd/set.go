@@ -48,7 +48,8 @@ func (c siteCommands) setCommand() *cobra.Command {
 	return cmd
 }
 
-// changeFlags adds the flags of a change. What it returns completes the change after parsing.
+// changeFlags adds the flags that change an application's settings. After parsing, the returned
+// function completes in with the variable assignments, limits and secrets.
 func (c siteCommands) changeFlags(cmd *cobra.Command, in *apps.Change) func([]string) error {
 	flags := cmd.Flags()
 	secrets := flags.StringArray("secret", nil,
@@ -99,7 +100,7 @@ func (c siteCommands) readSecrets(names []string) (_ map[string]string, err erro
 			value, err = term.ReadPassword(int(file.Fd()))
 			fmt.Fprintln(c.Err)
 		case len(names) > 1:
-			err = config.Usagef("standard input gives one secret; set them one by one")
+			err = config.Usagef("standard input can supply only one secret; set them one by one")
 		default:
 			value, err = io.ReadAll(io.LimitReader(c.In, 2*apps.MaxValue))
 		}
@@ -107,7 +108,7 @@ func (c siteCommands) readSecrets(names []string) (_ map[string]string, err erro
 			return nil, err
 		}
 		if !utf8.Valid(value) {
-			return nil, config.Usagef("a secret is text; encode it in base64")
+			return nil, config.Usagef("a secret must be UTF-8 text; encode binary data in base64")
 		}
 		secrets[name] = strings.TrimSuffix(strings.TrimSuffix(string(value), "\n"), "\r")
 	}

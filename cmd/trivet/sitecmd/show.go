@@ -26,7 +26,7 @@ func (c siteCommands) show(cmd *cobra.Command, args []string) error {
 	return c.printSite(cmd, "site.show", control.Named{Name: args[0]})
 }
 
-// printSite prints the site that an operation answers with.
+// printSite calls an operation and prints the site that it returns.
 func (c siteCommands) printSite(cmd *cobra.Command, operation string, in any) error {
 	var site storage.Site
 	if err := c.Ask(cmd.Context(), operation, in, &site); err != nil {
@@ -38,7 +38,7 @@ func (c siteCommands) printSite(cmd *cobra.Command, operation string, in any) er
 			fmt.Fprintln(w, "\nDEPLOYMENT\tCREATED\tBY\tFILES\tSIZE")
 		}
 		for _, d := range site.Deployments {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%s\n", d.Number, moment(d.Created), d.By, d.Files,
+			fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%s\n", d.Number, localTime(d.Created), d.By, d.Files,
 				config.Size(d.Bytes).Rounded())
 		}
 		fmt.Fprintln(w)
@@ -53,7 +53,7 @@ func environmentTable(w io.Writer, all ...storage.Site) {
 		for _, e := range site.Environments {
 			shown := "-\t-\t-"
 			if r := e.Current(); r.Deployment != 0 {
-				shown = fmt.Sprintf("%d\t%s\t%s", r.Deployment, moment(r.At), r.By)
+				shown = fmt.Sprintf("%d\t%s\t%s", r.Deployment, localTime(r.At), r.By)
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", site.Name, e.Name, strings.Join(e.Hosts, ","), shown)
 		}
@@ -76,4 +76,4 @@ func accessTable(w io.Writer, site storage.Site) {
 	}
 }
 
-func moment(t time.Time) string { return t.Local().Format(time.DateTime) }
+func localTime(t time.Time) string { return t.Local().Format(time.DateTime) }

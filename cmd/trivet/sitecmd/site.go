@@ -16,7 +16,7 @@ import (
 	"trivet/storage"
 )
 
-// setupFlags are those that add and configure share.
+// setupFlags holds the flags that 'site add' and 'site configure' share.
 type setupFlags struct {
 	sites.Setup
 	file string
@@ -26,7 +26,7 @@ func (f *setupFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.Hosts, "host", nil,
 		"a host `NAME`; further ones redirect to the first")
 	cmd.Flags().StringVar(&f.file, "rules", "",
-		"a `FILE` with rules like those of site.toml, which hold for all deployments")
+		"a `FILE` with rules like those of site.toml, which apply to all deployments")
 }
 
 func (f *setupFlags) read(name string) error {
@@ -51,7 +51,7 @@ func (c siteCommands) addCommand() *cobra.Command {
 		case len(in.Hosts) == 0:
 			return cli.UsageOf(cmd, errors.New("--host is missing"))
 		case in.file != "" && *in.Rules != "":
-			return cli.UsageOf(cmd, errors.New("with --rules, proxy and allow go into the file"))
+			return cli.UsageOf(cmd, errors.New("--rules cannot be combined with --proxy or --allow; put them in the rules file"))
 		}
 		if err := in.read(args[0]); err != nil {
 			return err
@@ -79,7 +79,7 @@ func (c siteCommands) configureCommand() *cobra.Command {
 			in.Public = public
 		}
 		if in.file != "" && cmd.Flags().Changed("on") {
-			return cli.UsageOf(cmd, errors.New("rules hold for all environments; leave out --on"))
+			return cli.UsageOf(cmd, errors.New("rules apply to all environments; leave out --on"))
 		}
 		if err := in.read(args[0]); err != nil {
 			return err
@@ -102,7 +102,7 @@ func (c siteCommands) settingsCommand() *cobra.Command {
 	cmd.Flags().StringSliceVar(&in.WebmailNames, "webmail-names", nil,
 		"`NAMES` that show the webmail, besides those of the nodes and their certificates")
 	cmd.Flags().StringSliceVar(&in.TrustedProxies, "trusted-proxies", nil,
-		"`NETWORKS` of proxies in front, whose X-Forwarded-For sites believe")
+		"`NETWORKS` of reverse proxies whose X-Forwarded-For header is trusted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := c.Ask(cmd.Context(), "site.settings", in, &out); err != nil {
 			return err

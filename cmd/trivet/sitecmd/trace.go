@@ -33,7 +33,7 @@ func (c siteCommands) traceCommand() *cobra.Command {
 		}
 		trace, kept := r.Trace(args[1])
 		if !kept {
-			return fmt.Errorf("%s has no trace %q among its last; see 'trivet site log %s'",
+			return fmt.Errorf("%s has no recent trace %q; see 'trivet site log %s'",
 				in.Environment, args[1], in.Name)
 		}
 		return c.Print(trace, func(w io.Writer) { writeTrace(w, trace) })
@@ -50,7 +50,7 @@ func writeReport(w io.Writer, r monitor.Report) {
 	fmt.Fprintf(w, "memory\t%s at most\n\n", config.Size(u.PeakMemory).Rounded())
 	for _, g := range r.Errors {
 		fmt.Fprintf(w, "%d× since %s, last in %s:\n%s\n\n",
-			g.Count, moment(g.First), g.Last.ID, g.Last.Error)
+			g.Count, localTime(g.First), g.Last.ID, g.Last.Error)
 	}
 	for _, t := range r.Traces[:min(len(r.Traces), listedTraces)] {
 		writeSummary(w, t)
@@ -61,7 +61,7 @@ func writeSummary(w io.Writer, t monitor.Trace) {
 	if t.Status != 0 {
 		t.Name += fmt.Sprint(" ", t.Status)
 	}
-	fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", t.ID, moment(t.Start), monitor.Millis(t.Duration), t.Name)
+	fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", t.ID, localTime(t.Start), monitor.Millis(t.Duration), t.Name)
 }
 
 func writeTrace(w io.Writer, t monitor.Trace) {

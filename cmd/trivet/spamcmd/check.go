@@ -29,7 +29,7 @@ func (c spamCommands) checkCommand() *cobra.Command {
 	return cmd
 }
 
-// origin is what the commands that check take of the SMTP transaction.
+// origin holds the flags that describe the SMTP transaction of a checked message.
 type origin struct {
 	ip, from, helo string
 	settings       config.Settings
@@ -37,8 +37,8 @@ type origin struct {
 
 func (s *origin) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.ip, "ip", "", "address of the client")
-	flags.StringVar(&s.from, "mail-from", "", "sender that it gave in MAIL FROM; empty: none")
-	flags.StringVar(&s.helo, "helo", "", "name that it gave in EHLO")
+	flags.StringVar(&s.from, "mail-from", "", "sender address in MAIL FROM; empty: none")
+	flags.StringVar(&s.helo, "helo", "", "the client's name in EHLO")
 	for _, k := range s.settings.Keys() {
 		if k.Name == "resolver" {
 			flags.Var(k.Value, k.Name, k.Usage)
@@ -46,7 +46,7 @@ func (s *origin) addFlags(flags *pflag.FlagSet) {
 	}
 }
 
-// address is the client's, or zero if it was not given.
+// address parses --ip. It returns the zero address if the flag was not given.
 func (s *origin) address() (netip.Addr, error) {
 	if s.ip == "" {
 		return netip.Addr{}, nil
@@ -58,7 +58,7 @@ func (s *origin) address() (netip.Addr, error) {
 	return ip.Unmap(), nil
 }
 
-// open returns what the look-ups go through, and when they are given up.
+// open returns the DNS resolver and a context that limits the time for lookups.
 func (s *origin) open(
 	ctx context.Context,
 ) (*dns.Resolver, context.Context, context.CancelFunc, error) {
@@ -71,12 +71,12 @@ func (c spamCommands) spamCheckCommand() *cobra.Command {
 	cmd := cli.Command("check FILE",
 		"Show the spam verdict on a message, with reasons; - is standard input", 1, 1, nil)
 	account := cmd.Flags().String("account", "",
-		"address of the account that gets it; without it, one that taught nothing")
+		"address of the receiving account; default: an account with no training")
 	var from origin
 	flags := cmd.Flags()
 	flags.StringVar(&from.ip, "ip", "", "address of the client")
-	flags.StringVar(&from.from, "mail-from", "", "sender that it gave in MAIL FROM; empty: none")
-	flags.StringVar(&from.helo, "helo", "", "name that it gave in EHLO")
+	flags.StringVar(&from.from, "mail-from", "", "sender address in MAIL FROM; empty: none")
+	flags.StringVar(&from.helo, "helo", "", "the client's name in EHLO")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if _, err := from.address(); err != nil {
 			return err
@@ -110,7 +110,7 @@ func (c spamCommands) askSpam(
 	return v, err
 }
 
-// verdictText prints a verdict for a person.
+// verdictText prints a verdict and its reasons.
 func verdictText(w io.Writer, v spam.Verdict) {
 	fmt.Fprintf(w, "spam=%s probability=%.3f points=%.1f; to Junk from %.3f\n", v.Action,
 		v.Probability, v.Points, v.Threshold)
@@ -129,7 +129,7 @@ func (c spamCommands) checkMessageCommand() *cobra.Command {
 	var from origin
 	from.addFlags(cmd.Flags())
 	account := cmd.Flags().String("account", "",
-		"address of the account whose filter judges it, too; asks the running node")
+		"also run this account's spam filter; needs the running node")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ip, err := from.address()
 		if err != nil {
@@ -165,7 +165,7 @@ func (c spamCommands) checkMessageCommand() *cobra.Command {
 	return cmd
 }
 
-// copyFile writes what is in a file, or on standard input if that is -, to w.
+// copyFile copies the named file, or standard input for "-", to w.
 func (c spamCommands) copyFile(w io.Writer, name string) error {
 	in := c.In
 	if name != "-" {
@@ -193,7 +193,7 @@ func (c spamCommands) checkSPFCommand() *cobra.Command {
 		}
 		if !ip.IsValid() || from.from == "" && from.helo == "" {
 			return cli.UsageOf(cmd,
-				fmt.Errorf("--ip is missing, or both --mail-from and --helo are"))
+				fmt.Errorf("give --ip and at least one of --mail-from and --helo"))
 		}
 		resolver, ctx, cancel, err := from.open(cmd.Context())
 		defer cancel()
@@ -209,7 +209,7 @@ func (c spamCommands) checkSPFCommand() *cobra.Command {
 		return c.Print(antispam.NewSPFResult(v), func(w io.Writer) {
 			fmt.Fprintf(w, "%s\t%s\n", v.Result, v.Reason)
 			if v.Explanation != "" {
-				fmt.Fprintf(w, "\tthe domain says: %s\n", v.Explanation)
+				fmt.Fprintf(w, "\tthe domain's explanation: %s\n", v.Explanation)
 			}
 		})
 	}

@@ -38,8 +38,8 @@ func (c spamCommands) spamPolicyCommand() *cobra.Command {
 		"1 is never, 0 leaves it to the domain or the server")
 	later := flags.Float64("defer", 0, "defer (4xx) from this probability on")
 	reject := flags.Float64("reject", 0, "reject (5xx) from this probability on")
-	filter := flags.String("filter", "", "on, off, or default: as the domain or the server has it")
-	reset := flags.Bool("reset", false, "forget what was set for this scope")
+	filter := flags.String("filter", "", "on, off, or default: inherit from the domain or the server")
+	reset := flags.Bool("reset", false, "remove the settings of this scope")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return c.spamPolicies(cmd)
@@ -81,7 +81,7 @@ func (c spamCommands) spamPolicies(cmd *cobra.Command) error {
 	})
 }
 
-// spamPolicyText says in words what is set for a scope.
+// spamPolicyText formats the policy of a scope as a table row.
 func spamPolicyText(p storage.SpamPolicy) string {
 	text := p.Scope
 	if p.Mode != "" {

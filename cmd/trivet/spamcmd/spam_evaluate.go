@@ -15,15 +15,15 @@ func (c spamCommands) spamEvaluateCommand() *cobra.Command {
 		"and perhaps DIR/order; no node needs to run", 1, 1, nil)
 	flags := cmd.Flags()
 	var t spam.Trial
-	flags.IntVar(&t.Seeds, "seeds", 4, "shuffles whose mean is taken")
+	flags.IntVar(&t.Seeds, "seeds", 4, "number of shuffled runs to average")
 	flags.BoolVar(&t.Shuffle, "shuffle", false, "measure in random orders instead of by date")
 	flags.BoolVar(&t.Duplicates, "duplicates", false, "keep near-duplicates")
-	flags.Float64Var(&t.Noise, "noise", 0, "share of labels that are taught wrong, 0 to 0.5")
+	flags.Float64Var(&t.Noise, "noise", 0, "share of labels to flip in training, 0 to 0.5")
 	flags.BoolVar(&t.Bogofilter, "bogofilter", false,
 		"measure Debian's bogofilter beside it, on the same messages in the same order")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if t.Noise < 0 || t.Noise > 0.5 || t.Seeds < 1 {
-			return cli.UsageOf(cmd, fmt.Errorf("noise is 0 to 0.5, seeds is 1 and more"))
+			return cli.UsageOf(cmd, fmt.Errorf("--noise must be from 0 to 0.5, and --seeds at least 1"))
 		}
 		t.Dir = args[0]
 		result, err := spam.Evaluate(cmd.Context(), t)
@@ -35,7 +35,7 @@ func (c spamCommands) spamEvaluateCommand() *cobra.Command {
 	return cmd
 }
 
-// trialText prints what was measured.
+// trialText prints the results of an evaluation.
 func trialText(w io.Writer, r spam.TrialResult) {
 	fmt.Fprintf(w, "%d ham and %d spam messages, mean of %d orders, %g of the labels wrong\n",
 		r.Ham, r.Spam, r.Seeds, r.Noise)
@@ -53,7 +53,7 @@ func trialText(w io.Writer, r spam.TrialResult) {
 	row("with near-duplicates, shuffled", &r.AllShuffled)
 	row("bogofilter, immediate feedback", r.BogofilterFeedback)
 	row("bogofilter, 30/70 split", r.BogofilterSplit)
-	fmt.Fprintln(w, "said\tmessages\tmean probability\twere spam")
+	fmt.Fprintln(w, "predicted\tmessages\tmean probability\twere spam")
 	for _, s := range r.Calibrated {
 		fmt.Fprintf(w, "%g to %g\t%d\t%.4f\t%.4f\n", s.From, s.To, s.Messages, s.Said, s.Were)
 	}

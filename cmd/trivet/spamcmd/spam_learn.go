@@ -30,8 +30,8 @@ func (c spamCommands) spamLearnCommand() *cobra.Command {
 		"Train the filter on messages, mbox files or directories; both: DIR/ham, DIR/spam", 2,
 		cli.Unlimited, nil)
 	account := cmd.Flags().String("account", "",
-		"address of the account whose filter learns; without it the server's, which is for all")
-	wait := cmd.Flags().Bool("wait", false, "return when all is learned")
+		"address of the account whose filter to train; default: the server-wide filter")
+	wait := cmd.Flags().Bool("wait", false, "wait until all messages are learned")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		l := &training{
 			Invocation: c.Invocation,
@@ -45,7 +45,7 @@ func (c spamCommands) spamLearnCommand() *cobra.Command {
 		case "both":
 			teach = l.labelled
 		default:
-			return cli.UsageOf(cmd, fmt.Errorf("%q is none of ham, spam and both", args[0]))
+			return cli.UsageOf(cmd, fmt.Errorf("invalid label %q; use ham, spam or both", args[0]))
 		}
 		if err := c.Ask(cmd.Context(), "spam.key", control.Nothing{}, &l.key); err != nil {
 			return err
@@ -70,20 +70,20 @@ func (c spamCommands) spamLearnCommand() *cobra.Command {
 	return cmd
 }
 
-// training reads messages and sends what is found in them.
+// training extracts the features of messages and sends them to the node in batches.
 type training struct {
 	*cli.Invocation
 	ctx context.Context
 	key spam.Key
 	antispam.Lessons
-	unwanted bool // what is read now
+	unwanted bool // whether the current file is spam
 	octets   int
 	out      antispam.LearnResult
 }
 
-// labelled teaches the mail below dir/ham and dir/spam in the order of dir/order, else mixed,
-// always the same: a filter that learns all of one sort first takes the other's words for rarer
-// than they are.
+// labelled trains on the mail in dir/ham and dir/spam, in the order given by dir/order or else in a
+// fixed shuffle. A filter that learns one class first underestimates the word frequencies of the
+// other.
 func (l *training) labelled(dir string) error {
 	samples, ordered, err := spam.Samples(dir)
 	if err != nil {
@@ -103,7 +103,7 @@ func (l *training) labelled(dir string) error {
 	return nil
 }
 
-// tree teaches a file, or all below a folder that are not hidden.
+// tree trains on a file, or on all files under a directory that are not hidden.
 func (l *training) tree(root string) error {
 	return filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
@@ -121,7 +121,7 @@ func (l *training) tree(root string) error {
 	})
 }
 
-// file teaches one message, or those of an mbox.
+// file trains on a single message or on the messages of an mbox file.
 func (l *training) file(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -148,7 +148,7 @@ func (l *training) file(path string) error {
 	return nil
 }
 
-var errTaughtSize = fmt.Errorf("it is larger than %d MiB, so it is no message; "+
+var errTaughtSize = fmt.Errorf("message is larger than %d MiB; "+
 	"name files with one message each, or mbox files", antispam.MaxTrainingFile>>20)
 
 func (l *training) message(raw []byte) error {
@@ -173,7 +173,7 @@ func (l *training) message(raw []byte) error {
 	return nil
 }
 
-// send teaches what has come together, and waits while too much is waiting.
+// send submits the current batch, then waits while the node's training backlog is too long.
 func (l *training) send() error {
 	if len(l.Messages) == 0 {
 		return nil
@@ -192,7 +192,7 @@ func (l *training) send() error {
 	return nil
 }
 
-// pause waits a moment and asks how many lessons wait.
+// pause sleeps briefly and then updates the size of the node's training backlog.
 func (l *training) pause() error {
 	select {
 	case <-l.ctx.Done():

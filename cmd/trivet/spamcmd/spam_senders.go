@@ -16,12 +16,12 @@ import (
 	"trivet/storage"
 )
 
-// listLimit is how much lists show unless they are told.
+// listLimit is the default of --limit.
 const listLimit = 100
 
 func (c spamCommands) greylistCommand() *cobra.Command {
 	cmd := cli.Command("greylist", "List greylisted senders, the latest first", 0, 0, nil)
-	limit := cmd.Flags().Int("limit", listLimit, "how many")
+	limit := cmd.Flags().Int("limit", listLimit, "maximum number of rows")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		found := []storage.GreylistEntry{}
 		if err := c.Ask(cmd.Context(), "spam.greylist", antispam.ListRequest{Limit: *limit},
@@ -47,7 +47,7 @@ func (c spamCommands) reputationCommand() *cobra.Command {
 	cmd := cli.Command("list [TEXT]", "List entries whose name contains TEXT, the latest first", 0,
 		1,
 		nil)
-	limit := cmd.Flags().Int("limit", listLimit, "how many")
+	limit := cmd.Flags().Int("limit", listLimit, "maximum number of rows")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := antispam.ListRequest{Limit: *limit}
 		if len(args) > 0 {
@@ -86,7 +86,7 @@ func choiceText(c storage.SpamChoice) string {
 	return fmt.Sprintf("%s\tchallenge %s\tdigest %s", c.Address, c.Challenge, digest.String())
 }
 
-// changeChoice sends a change and prints what holds then.
+// changeChoice changes an account's challenge or digest setting and prints the resulting settings.
 func (c spamCommands) changeChoice(cmd *cobra.Command, in antispam.ChoiceChange) error {
 	var out storage.SpamChoice
 	if err := c.Ask(cmd.Context(), "spam.choice", in, &out); err != nil {
@@ -117,7 +117,7 @@ func (c spamCommands) challengeCommand() *cobra.Command {
 		})
 }
 
-// choices lists the accounts that chose something.
+// choices lists the accounts that have their own challenge or digest setting.
 func (c spamCommands) choices(cmd *cobra.Command) error {
 	all := []storage.SpamChoice{}
 	if err := c.Ask(cmd.Context(), "spam.choices", control.Nothing{}, &all); err != nil {
@@ -132,8 +132,8 @@ func (c spamCommands) choices(cmd *cobra.Command) error {
 
 func (c spamCommands) digestCommand() *cobra.Command {
 	cmd := cli.Command("digest ADDRESS [on|off]",
-		"Show or set whether an account gets a daily list of what came to Junk", 1, 2, nil)
-	now := cmd.Flags().Bool("now", false, "send one now, of what came since the last")
+		"Show or set whether an account gets a daily list of new mail in Junk", 1, 2, nil)
+	now := cmd.Flags().Bool("now", false, "send a digest now, of the mail since the last one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {
@@ -152,7 +152,7 @@ func (c spamCommands) digestCommand() *cobra.Command {
 		}
 		if in.Digest != nil {
 			return cli.UsageOf(cmd,
-				fmt.Errorf("--now sends one, on and off say whether there is one each day"))
+				fmt.Errorf("--now cannot be combined with on or off"))
 		}
 		var out antispam.Digested
 		if err := c.Ask(cmd.Context(), "spam.digest", control.Named{Name: address},
@@ -167,7 +167,7 @@ func (c spamCommands) digestCommand() *cobra.Command {
 func (c spamCommands) keptCommand() *cobra.Command {
 	kept := cli.Group("kept", "Mail held until its sender answers a challenge")
 	list := cli.Command("list", "List held messages, the newest first", 0, 0, nil)
-	limit := list.Flags().Int("limit", listLimit, "how many")
+	limit := list.Flags().Int("limit", listLimit, "maximum number of rows")
 	list.RunE = func(cmd *cobra.Command, _ []string) error {
 		found := []antispam.KeptShown{}
 		if err := c.Ask(cmd.Context(), "spam.kept", antispam.ListRequest{Limit: *limit},
@@ -204,7 +204,7 @@ func (c spamCommands) keptCommand() *cobra.Command {
 		list,
 		cli.Command("release ID", "Deliver a held message, as if the sender had answered", 1, 1,
 			change("spam.release", "delivered")),
-		cli.Command("drop ID", "Discard a held message", 1, 1, change("spam.drop", "thrown away")),
+		cli.Command("drop ID", "Discard a held message", 1, 1, change("spam.drop", "discarded")),
 	)
 	return kept
 }

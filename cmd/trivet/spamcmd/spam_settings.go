@@ -18,12 +18,13 @@ import (
 	senders "trivet/spam/sender"
 )
 
-// spamSenderCommands are those for what judges mail by who brings it.
+// spamSenderCommands returns the commands for filtering by sender, such as block lists, greylisting
+// and challenges.
 func (c spamCommands) spamSenderCommands() []*cobra.Command {
-	dnsbl := cli.Group("dnsbl", "Block lists in DNS; none is asked unless it is added")
+	dnsbl := cli.Group("dnsbl", "DNS block lists; none is used by default")
 	dnsbl.AddCommand(
 		c.dnsblAddCommand(),
-		cli.Command("list", "List the block lists that are asked", 0, 0, c.dnsblList),
+		cli.Command("list", "List the block lists in use", 0, 0, c.dnsblList),
 		cli.Command("remove ZONE", "Remove a block list", 1, 1, c.dnsblRemove),
 		cli.Command("check ZONE", "Test a block list from this host", 1, 1, c.dnsblCheck),
 	)
@@ -60,17 +61,17 @@ func (c spamCommands) spamSettingsCommand() *cobra.Command {
 	flags.Var(&window, "greylist-window", "time within which the retry must come")
 	flags.Var(&keep, "greylist-keep", "how long a successful retry is remembered")
 	flags.Var(&good, "greylist-good",
-		"networks that are never greylisted, with commas between; none")
+		"comma-separated networks that are never greylisted, or none")
 	flags.Var(&local, "local",
-		"networks whose hosts have no public names, so that these are not asked for; none")
+		"networks whose hosts need no public DNS names, or none")
 	rate := flags.Int("rate", 0,
-		"messages from a network in 10 minutes from which it counts against it; 0: never")
+		"messages per 10 minutes at which a network's spam score rises; 0: never")
 	clamd := flags.String("clamd", "",
 		"where clamd of ClamAV listens: the path of a socket, or HOST:PORT; none")
 	rspamd := flags.String("rspamd", "", "where rspamd listens: http://HOST:PORT; none")
 	from := flags.Float64("challenge-from", 0,
 		"probability from which senders are challenged, 0 to 1")
-	flags.Var(&copies, "challenge-keep", "time for which a copy is kept for the answer")
+	flags.Var(&copies, "challenge-keep", "how long a message is held for its sender's answer")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var in antispam.SettingsChange
 		given := flags.Changed
@@ -178,9 +179,9 @@ func (c spamCommands) dnsblAddCommand() *cobra.Command {
 	domains := cmd.Flags().Bool("domains", false,
 		"it is a list of domains: the sender's, and those of links")
 	points := cmd.Flags().Float64("points", senders.DefaultListPoints,
-		"what an answer is worth, in log-odds")
+		"score of a listing, in log-odds")
 	codes := cmd.Flags().StringSlice("code", nil,
-		"what a certain answer is worth: 127.0.0.2=4, or a network of such, 127.0.1.0/24=1")
+		"score of a return code, as 127.0.0.2=4, or of a range, as 127.0.1.0/24=1")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		l := senders.List{
 			Zone:   strings.ToLower(strings.Trim(args[0], ".")),
@@ -214,7 +215,8 @@ func (c spamCommands) dnsblAddCommand() *cobra.Command {
 	return cmd
 }
 
-// inheritList keeps what the command line leaves out of a list that is there already.
+// inheritList fills in the settings that the command line omits from the existing block list of the
+// same zone.
 func (c spamCommands) inheritList(cmd *cobra.Command, l *senders.List) error {
 	var now senders.Settings
 	err := c.Ask(cmd.Context(), "spam.settings.show", control.Nothing{}, &now)
@@ -243,7 +245,7 @@ func (c spamCommands) dnsblRemove(cmd *cobra.Command, args []string) error {
 		&out); err != nil {
 		return err
 	}
-	return c.Print(control.Removed{Removed: zone}, cli.Line("%s is not asked any more", zone))
+	return c.Print(control.Removed{Removed: zone}, cli.Line("removed block list %s", zone))
 }
 
 func (c spamCommands) dnsblCheck(cmd *cobra.Command, args []string) error {
@@ -254,7 +256,7 @@ func (c spamCommands) dnsblCheck(cmd *cobra.Command, args []string) error {
 	}
 	err := c.Print(out, func(w io.Writer) {
 		if out.OK {
-			fmt.Fprintf(w, "%s answers as it should\n", out.Zone)
+			fmt.Fprintf(w, "%s answers test queries correctly\n", out.Zone)
 			return
 		}
 		fmt.Fprintf(w, "%s: %s\n", out.Zone, out.Problem)
@@ -265,5 +267,5 @@ func (c spamCommands) dnsblCheck(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// errListFails makes the exit status tell of a problem that was printed.
-var errListFails = errors.New("the list does not answer as lists do")
+// errListFails makes the command fail after the problem has been printed.
+var errListFails = errors.New("the block list failed the test queries")

@@ -44,7 +44,7 @@ func spamStatText(s antispam.Stats) string {
 	case s.Ham == 0 || s.Spam == 0:
 		text += "\tneutral: both kinds must be learned first"
 	case s.Address != "" && !s.Mature:
-		text += fmt.Sprintf("\trefuses nothing for its content before %d of each",
+		text += fmt.Sprintf("\trejects nothing by content until %d of each kind are learned",
 			spam.MatureLessons)
 	}
 	return text
@@ -59,7 +59,7 @@ func (c spamCommands) spamForgetCommand() *cobra.Command {
 				&out); err != nil {
 				return err
 			}
-			return c.Print(out, cli.Line("what %s taught is forgotten", out.Removed))
+			return c.Print(out, cli.Line("reset the training of %s", out.Removed))
 		})
 }
 

@@ -13,7 +13,7 @@ import (
 	"trivet/node/sso"
 )
 
-// Commands returns those that stand directly below trivet.
+// Commands returns the package's top-level commands.
 func Commands(c *cli.Invocation) []*cobra.Command {
 	client := cli.Group("client", "Programs that use Trivet as their OpenID provider")
 	client.AddCommand(
@@ -28,7 +28,7 @@ func Commands(c *cli.Invocation) []*cobra.Command {
 		cli.Declared(c, sso.List, printProviders),
 		cli.Declared(c, sso.Remove, cli.PrintRemoved),
 		cli.Declared(c, sso.Unlink, func(w io.Writer, r control.Removed) {
-			fmt.Fprintln(w, r.Removed, "is linked to no identity")
+			fmt.Fprintln(w, r.Removed, "is no longer linked to an external identity")
 		}),
 		cli.Declared(c, sso.Sync, func(w io.Writer, s sso.Synced) {
 			for _, address := range s.Disabled {
