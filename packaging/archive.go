@@ -11,7 +11,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// tree is files by their paths; that of a directory ends with a slash.
+// tree maps paths to files. The path of a directory ends with a slash.
 type tree map[string]file
 
 type file struct {
@@ -38,14 +38,14 @@ func (t tree) tar(prefix string, at time.Time) ([]byte, error) {
 }
 
 func gzipped(data []byte) []byte {
-	var out bytes.Buffer // which takes everything
+	var out bytes.Buffer // writes to it never fail
 	w := gzip.NewWriter(&out)
 	w.Write(data)
 	w.Close()
 	return out.Bytes()
 }
 
-// writeArchives makes those that are unpacked into /usr/local.
+// writeArchives writes the tar archives, which are meant to be unpacked into /usr/local.
 func (r *release) writeArchives() error {
 	for _, arch := range r.archs {
 		name := fmt.Sprintf("trivet-%s-linux-%s", r.version, arch)

@@ -9,12 +9,12 @@ import (
 	oci "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
-// imageUser is who runs in a container, as in other images without a system.
+// imageUser is the UID that runs in the container: the nonroot user of distroless images.
 const imageUser = 65532
 
 var schema = specs.Versioned{SchemaVersion: 2}
 
-// writeImage makes an OCI layout, as a tar file: one tag for all architectures.
+// writeImage writes an OCI image layout as a tar file, with one tag for all architectures.
 func (r *release) writeImage() error {
 	layout := tree{}
 	all := oci.Index{Versioned: schema, MediaType: oci.MediaTypeImageIndex}

@@ -14,12 +14,13 @@ const copyright = "share/doc/trivet/copyright"
 
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|unlicense)`)
 
-// pdfiumFiles are the licences of what go-pdfium embeds as a binary, of which its own says nothing.
+// pdfiumFiles holds the licences of the libraries in go-pdfium's embedded binary, which its own
+// licence does not mention.
 //
 //go:embed pdfium
 var pdfiumFiles embed.FS
 
-// pdfiumChecked is the version of go-pdfium whose binary they were compared with.
+// pdfiumChecked is the version of go-pdfium that pdfiumFiles was checked against.
 const pdfiumChecked = "v1.21.4"
 
 func appendPDFium(terms []byte, version string) ([]byte, error) {
@@ -38,7 +39,7 @@ func appendPDFium(terms []byte, version string) ([]byte, error) {
 	return terms, err
 }
 
-// licences are those of Trivet, of Go and of every module that is built in.
+// licences returns the licence texts of Trivet, Go and every module linked into the binary.
 func (r *release) licences() (text []byte, err error) {
 	const format = `{{with .Module}}{{.Path}} {{.Version}}={{.Dir}}{{else}}Go={{.Root}}{{end}}`
 	var modules []string

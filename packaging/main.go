@@ -1,6 +1,6 @@
-// Command packaging makes what a release consists of: archives, .deb, .rpm and an OCI image, the
-// same bytes from the same commit and Go. `make package` runs it. It is a module of its own, so
-// that its libraries are none of Trivet's.
+// Command packaging builds the files of a release: archives, .deb and .rpm packages and an OCI
+// image. The same commit and Go version give the same bytes. `make package` runs it. It is a
+// separate module, so that its libraries are not dependencies of Trivet.
 package main
 
 import (
@@ -15,9 +15,9 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	version := flag.String("version", "", "of the release; empty: what the source says")
-	archs := flag.String("arch", "amd64,arm64", "processors to build for")
-	out := flag.String("out", "../bin/package", "directory to make, which must not exist")
+	version := flag.String("version", "", "version of the release; empty: the version in the source")
+	archs := flag.String("arch", "amd64,arm64", "architectures to build for")
+	out := flag.String("out", "../bin/package", "output directory, which must not exist")
 	flag.Parse()
 	if err := makeRelease("..", *version, strings.Split(*archs, ","), *out); err != nil {
 		log.Fatal("packaging: ", err)

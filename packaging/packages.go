@@ -15,10 +15,10 @@ import (
 
 const description = "Mail server and replicated SQL databases in one binary"
 
-// family is what differs between the distributions that have a format.
+// family holds the details of the distributions that share a package format.
 type family struct {
 	packager nfpm.Packager
-	useradd  string // the package that has it
+	useradd  string // the dependency that provides useradd
 	zsh      string
 }
 
@@ -55,7 +55,7 @@ func (r *release) writePackage(arch string, f family) (err error) {
 	return r.write(f.packager.ConventionalFileName(info), out.Bytes())
 }
 
-// contents puts the files on the disk, from where nfpm takes them.
+// contents stages the package's files on disk, where nfpm reads them.
 func (r *release) contents(arch string, of family) (all files.Contents, err error) {
 	for path, f := range r.files(arch, "/usr") {
 		switch path {

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// release is a commit on its way into packages.
+// release holds the state of building one commit into packages.
 type release struct {
 	source, work, out string
 	version, revision string
-	time              time.Time // of the commit, and so of every file
+	time              time.Time // commit time, used for every file
 	archs             []string
 
 	binaries  map[string][]byte // by architecture
@@ -23,7 +23,7 @@ type release struct {
 	checksums string
 }
 
-// run returns what a program prints in the source directory.
+// run runs a program in the source directory and returns its standard output.
 func (r *release) run(env []string, program string, args ...string) ([]byte, error) {
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stderr = r.source, os.Stderr
@@ -46,7 +46,7 @@ func (r *release) identify() error {
 	return err
 }
 
-// target is an environment in which nothing of this machine reaches the binary.
+// target returns the environment for a build that does not depend on this machine.
 func target(system, arch string) []string {
 	return []string{"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0",
 		"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false"}
@@ -83,7 +83,8 @@ const (
 	zsh     = "share/zsh/site-functions/_trivet"
 )
 
-// printed are the files that the binary makes of its commands, copied those of the source.
+// printed maps installed paths to the trivet commands that generate them, and copied maps installed
+// paths to source files.
 var (
 	printed = map[string]string{
 		manual: "man",
@@ -103,7 +104,7 @@ var (
 	}
 )
 
-// document gathers what is the same for all architectures.
+// document collects the files that are the same for all architectures.
 func (r *release) document() error {
 	trivet, err := r.build(runtime.GOOS, runtime.GOARCH)
 	if err != nil {
@@ -131,7 +132,7 @@ func (r *release) document() error {
 	return err
 }
 
-// files are all that is installed below a prefix, by their paths there.
+// files returns everything that is installed under prefix, by relative path.
 func (r *release) files(arch, prefix string) tree {
 	t := tree{"bin/trivet": {mode: 0o755, data: r.binaries[arch]}}
 	for path, data := range r.shared {

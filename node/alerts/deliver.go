@@ -9,17 +9,18 @@ import (
 	"trivet/raft"
 )
 
-// longestPause is how many rounds lie between two attempts at most.
+// longestPause is the maximum number of rounds between two attempts to reach a receiver.
 const longestPause = 15
 
-// attempt is how sending to a receiver goes.
+// attempt holds the retry state of one receiver.
 type attempt struct {
 	running  bool
 	failures int // in a row
 	next     time.Time
 }
 
-// serve sends a receiver what it is owed. One that is slow or fails holds up no other.
+// serve sends a receiver its pending alerts, and backs off after a failure. Each receiver is served
+// separately, so a slow one delays no other.
 func (m *Monitor) serve(ctx context.Context, to receiver, round time.Duration, all []raft.Member) {
 	failures, due := m.begin(to)
 	if !due {
@@ -27,7 +28,7 @@ func (m *Monitor) serve(ctx context.Context, to receiver, round time.Duration, a
 	}
 	var outcome attempt
 	if err := m.sendOwed(ctx, to, all); err != nil {
-		m.Log.Warn("an alert cannot be sent; it is tried again", "to", to.name, "error", err)
+		m.Log.Warn("cannot send an alert; will retry", "to", to.name, "error", err)
 		pause := round * time.Duration(min(failures, longestPause))
 		outcome = attempt{failures: failures + 1, next: time.Now().Add(pause)}
 	}
@@ -54,7 +55,7 @@ func (m *Monitor) sendOwed(ctx context.Context, to receiver, members []raft.Memb
 			continue
 		}
 		if err := to.send(ctx, m.message(topic, a)); err != nil {
-			failed = err // it may be this text that is refused
+			failed = err // keep going: the receiver may refuse only this message
 			continue
 		}
 		m.mu.Lock()

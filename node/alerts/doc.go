@@ -1,9 +1,10 @@
-// Package alerts tells the operator of the doctor's symptoms by mail, web hook and push: once when
-// one appears, again if it gets worse, and once when it is over.
+// Package alerts notifies the operator of the problems that package doctor finds, by mail, web hook
+// and push: when a problem appears, when it gets worse, and when it is resolved.
 //
-// The worst troubles stop the log, so only the settings are replicated by it. Each round every node
-// looks for symptoms, and exchanges them and its ledger of alerts with the nodes that it can reach.
-// The first of those by name decides and sends. A ledger is kept in memory, and in a local file
-// when there is room. Each side of a partition has a sender; a message may come twice if its sender
-// dies before anybody has learnt that it went.
+// The worst problems stop the Raft log, so only the alert settings are replicated through it. In
+// each round every node checks for symptoms, and exchanges them and its ledger of alerts with the
+// nodes that it can reach. The reachable node whose name sorts first decides and sends. The ledger
+// is kept in memory, and in a local file if the disk has space. Each side of a network partition
+// has its own sender. A message may arrive twice if its sender dies before another node learns that
+// it was sent.
 package alerts

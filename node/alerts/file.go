@@ -13,7 +13,7 @@ import (
 
 const fileName = "alerts.json"
 
-// ledgerFile keeps a restart from repeating what was told.
+// ledgerFile tracks the saved ledger, which keeps a restarted node from repeating alerts.
 type ledgerFile struct {
 	sync.Mutex
 	saved []byte
@@ -31,7 +31,7 @@ func (m *Monitor) load() {
 	m.learn(stored)
 }
 
-// save writes the ledger if it has changed. On a full disk a later round does.
+// save writes the ledger if it has changed. If the write fails, a later round retries it.
 func (m *Monitor) save() {
 	m.file.Lock()
 	defer m.file.Unlock()

@@ -9,19 +9,21 @@ import (
 )
 
 const (
-	// confirmations is how many rounds in a row must agree before something changes.
+	// confirmations is the number of consecutive rounds that must agree before an alert changes
+	// state.
 	confirmations = 3
-	// resolvedAge is how long the end of an alert is worth telling.
+	// resolvedAge is how long a resolution notice is retried before it is dropped.
 	resolvedAge = 24 * time.Hour
 )
 
-// alert is the last trouble of a topic. Copies share nothing that is changed in place.
+// alert is the latest problem of a topic. Its fields are replaced, never modified in place, so
+// copies are independent.
 type alert struct {
-	Version  int             // grows with each change; of two copies the higher one holds
-	Finding  *health.Finding `json:",omitempty"` // nil: it is over, and that was told
+	Version  int             // incremented on each change; the higher version wins a merge
+	Finding  *health.Finding `json:",omitempty"` // nil: resolved, and nothing is left to send
 	Since    time.Time       `json:",omitzero"`
 	Resolved time.Time       `json:",omitzero"`
-	Told     []string        `json:",omitempty"` // keys of the receivers that know its present state
+	Told     []string        `json:",omitempty"` // keys of the receivers notified of the current state
 }
 
 func (a alert) firing() bool { return a.Finding != nil && a.Resolved.IsZero() }
@@ -30,7 +32,7 @@ func (a alert) owed(to receiver) bool {
 	return a.Finding != nil && !slices.Contains(a.Told, to.key())
 }
 
-// event names the present state of the alert.
+// event returns an identifier of the alert's current state.
 func (a alert) event() string {
 	if a.firing() {
 		return fmt.Sprint(a.Since.UnixMilli(), "/", a.Finding.Status)
@@ -38,7 +40,8 @@ func (a alert) event() string {
 	return fmt.Sprint(a.Since.UnixMilli(), "/resolved")
 }
 
-// after is what a finding, or nil, makes of the alert, and whether that is news.
+// after returns the alert's next state given a finding (nil if all is well), and whether receivers
+// must be notified of it.
 func (a alert) after(f *health.Finding, now time.Time) (next alert, news bool) {
 	switch {
 	case f == nil:
@@ -64,10 +67,11 @@ func (l ledger) merge(other ledger) {
 	}
 }
 
-// streaks count for how many rounds in a row a topic has had news.
+// streaks counts, for each topic, the consecutive rounds that have seen an unconfirmed change.
 type streaks map[health.Topic]int
 
-// observe enters the news that is confirmed, and returns the streaks for the next round.
+// observe records the changes that enough rounds have confirmed, and returns the streaks for the
+// next round.
 func (l ledger) observe(symptoms health.Symptoms, before streaks, now time.Time) streaks {
 	running := streaks{}
 	for topic, f := range symptoms {
@@ -80,7 +84,7 @@ func (l ledger) observe(symptoms health.Symptoms, before streaks, now time.Time)
 	return running
 }
 
-// told notes that a receiver got an alert, unless that has changed meanwhile.
+// told records that a receiver got an alert, unless the alert has changed since it was sent.
 func (l ledger) told(topic health.Topic, sent alert, to receiver) {
 	if a := l[topic]; a.owed(to) && a.event() == sent.event() {
 		a.Told = append(slices.Clip(a.Told), to.key())
@@ -88,7 +92,8 @@ func (l ledger) told(topic health.Topic, sent alert, to receiver) {
 	}
 }
 
-// tidy forgets the alerts that are muted, and those whose end nobody waits for.
+// tidy clears muted alerts, and resolved alerts that have been sent to all receivers or are too old
+// to send.
 func (l ledger) tidy(muted []string, receivers []receiver, now time.Time) {
 	for topic, a := range l {
 		kind, _ := topic.Split()

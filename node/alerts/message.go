@@ -8,15 +8,15 @@ import (
 	"trivet/node/health"
 )
 
-// Message is an alert as it is told, and the body of a web hook.
+// Message is an alert notification. It is also the JSON body of a web hook request.
 type Message struct {
-	ID    string       `json:"id"` // the same if it is sent again
+	ID    string       `json:"id"` // unchanged when the message is resent
 	Topic health.Topic `json:"topic"`
 	State string       `json:"state"` // firing or resolved
 	Host  string       `json:"host"`
 	Since time.Time    `json:"since"`
 	health.Result
-	Text string `json:"text"` // all in words; chat programs show it
+	Text string `json:"text"` // the whole alert as text, which chat programs display
 
 	title, body string
 }
@@ -34,7 +34,7 @@ func (m *Monitor) message(topic health.Topic, a alert) Message {
 	} else {
 		out.State, out.Status, out.Paste = "resolved", health.OK, nil
 		out.title = fmt.Sprintf("Resolved: %s (%s)", f.Check, out.Host)
-		out.body = fmt.Sprintf("This is over. Found on %s: %s", a.Since.Format(time.RFC822), f.Found)
+		out.body = fmt.Sprintf("This problem is resolved. Found on %s: %s", a.Since.Format(time.RFC822), f.Found)
 	}
 	out.Text = strings.TrimSpace(
 		fmt.Sprintf("%s\n\n%s\n\n%s", out.title, out.body, strings.Join(out.Paste, "\n")))

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	slowRounds   = 30          // between two looks for the symptoms that are slow to find
-	settingsPoll = time.Second // how soon a shorter interval counts
+	slowRounds   = 30          // rounds between two runs of the slow checks
+	settingsPoll = time.Second // how soon a changed interval takes effect
 )
 
 // Monitor raises and resolves alerts.
@@ -31,21 +31,21 @@ type Monitor struct {
 	hooks   http.RoundTripper
 	sending sync.WaitGroup
 
-	// These belong to Run.
+	// Only Run uses the following fields.
 	rounds  int
-	leading int // for how many rounds this node has been the sender
+	leading int // consecutive rounds in which this node was the sender
 	slow    health.Symptoms
 	streaks streaks
 
 	mu       sync.Mutex
 	ledger   ledger
-	symptoms health.Symptoms    // of this node; nil while it does not watch
+	symptoms health.Symptoms    // this node's; nil before the first check
 	attempts map[string]attempt // by the key of the receiver
 
 	file ledgerFile
 }
 
-// New returns a monitor that watches once it runs.
+// New returns a monitor. Call [Monitor.Run] to start it.
 func New(
 	r *replica.Replica, d *doctor.Node, mail *outbound.Sender, push *notify.Notifier,
 ) *Monitor {
@@ -53,13 +53,13 @@ func New(
 		hooks: r.Egress().Client().Transport, ledger: ledger{}, attempts: map[string]attempt{}}
 }
 
-// Run watches until ctx ends.
+// Run checks for problems and sends alerts until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	m.load()
 	defer m.sending.Wait()
 	s, last := defaults(), time.Now()
 	for clock.Sleep(ctx, min(s.Every, settingsPoll)) {
-		if current, err := m.settings(ctx); err == nil { // else the state is damaged: tell of that
+		if current, err := m.settings(ctx); err == nil { // if unreadable, keep alerting with the last settings
 			s = current
 		}
 		if time.Since(last) >= s.Every {
@@ -79,7 +79,7 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 	if m.leading++; !first {
 		m.leading, m.streaks = 0, nil
 	}
-	// A new sender waits, so that the last one has finished.
+	// A new sender skips one round, so that the previous sender can finish.
 	if m.leading > 1 && ctx.Err() == nil {
 		m.decide(s, symptoms, members)
 		for _, to := range m.receivers(s) {
@@ -89,7 +89,7 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 	m.save()
 }
 
-// look finds this node's symptoms.
+// look runs this node's checks and stores the symptoms.
 func (m *Monitor) look(ctx context.Context, s settings, members []raft.Member) {
 	if m.rounds%slowRounds == 0 {
 		var err error

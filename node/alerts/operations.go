@@ -14,14 +14,14 @@ import (
 
 // The operations on alerts.
 var (
-	Set  = control.Spec[Change, Status]{Name: "alert.set", Summary: "Say where alerts go"}
+	Set  = control.Spec[Change, Status]{Name: "alert.set", Summary: "Set where alerts are sent"}
 	Show = control.Spec[control.Nothing, Status]{Name: "alert.show",
 		Summary: "Show the alerts that are firing, and where they go"}
 	Test = control.Spec[control.Nothing, Tested]{Name: "alert.test",
 		Summary: "Send a test alert to every receiver"}
 )
 
-// Status is the settings, without the web hook's secret, and what is firing.
+// Status holds the alert settings, without the web hook's secret URL, and the firing alerts.
 type Status struct {
 	Mail    []string  `json:"mail"`
 	Webhook string    `json:"webhook"` // HOST:PORT
@@ -30,15 +30,15 @@ type Status struct {
 	NTP     string    `json:"ntp"`
 	Every   string    `json:"every"`
 	Firing  []Message `json:"firing"`
-	Unsent  []string  `json:"unsent"` // receivers that are owed a message
+	Unsent  []string  `json:"unsent"` // receivers with undelivered messages
 }
 
-// Tested names the receivers that took a test alert.
+// Tested lists the receivers that accepted a test alert.
 type Tested struct {
 	Sent []string `json:"sent"`
 }
 
-// Operations are those of the monitor.
+// Operations returns the control operations for alerts.
 func (m *Monitor) Operations() map[string]control.Operation {
 	return control.Merge(Set.Bind(m.set), Show.Bind(control.Listing(m.status)),
 		Test.Bind(control.Listing(m.test)))
@@ -105,7 +105,7 @@ func (m *Monitor) test(ctx context.Context) (out Tested, failed error) {
 	return out, nil
 }
 
-// Firing counts the alerts of a kind.
+// Firing returns the number of firing alerts of a kind.
 func (m *Monitor) Firing(kind string) (n int) {
 	for topic, a := range m.view().Ledger {
 		if its, _ := topic.Split(); its == kind && a.firing() {

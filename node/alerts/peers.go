@@ -17,13 +17,13 @@ const (
 	exchangeTimeout = 5 * time.Second
 )
 
-// view is what a node knows.
+// view is one node's ledger and symptoms.
 type view struct {
 	Ledger   ledger
-	Symptoms health.Symptoms // nil: it does not watch yet
+	Symptoms health.Symptoms // nil before the node's first check
 }
 
-// learn merges another's ledger into ours, and returns what we know then.
+// learn merges another node's ledger into this node's, and returns the resulting view.
 func (m *Monitor) learn(theirs ledger) view {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -33,14 +33,14 @@ func (m *Monitor) learn(theirs ledger) view {
 
 func (m *Monitor) view() view { return m.learn(nil) }
 
-// PeerHandlers are what other nodes may ask.
+// PeerHandlers returns the handler through which other nodes exchange ledgers.
 func (m *Monitor) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{pathExchange: control.PeerHandler(
 		func(_ *http.Request, theirs ledger) (view, error) { return m.learn(theirs), nil })}
 }
 
-// exchange trades ledgers with the other nodes. It returns the symptoms of all that answer, and
-// whether this node is the first of them.
+// exchange swaps ledgers with the other nodes. It returns the combined symptoms of the nodes that
+// answered, and whether this node's name sorts first among them.
 func (m *Monitor) exchange(ctx context.Context, members []raft.Member) (health.Symptoms, bool) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -48,7 +48,7 @@ func (m *Monitor) exchange(ctx context.Context, members []raft.Member) (health.S
 	var asking sync.WaitGroup
 	for i, peer := range members {
 		if client := m.Raft.Client(); client != nil && peer.ID != m.ID() {
-			asking.Go(func() { // one that is down, or of an older release, has no view
+			asking.Go(func() { // a node that is down or too old leaves its view empty
 				_ = control.AskPeer(ctx, client, m.Raft.PeerURL(peer.ID, pathExchange), own.Ledger,
 					&views[i])
 			})

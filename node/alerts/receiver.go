@@ -17,14 +17,14 @@ import (
 
 const hookTimeout = 15 * time.Second
 
-// receiver is somewhere that alerts go.
+// receiver is a destination for alerts: a mail address, a web hook or push.
 type receiver struct {
 	name string
-	url  string // of a web hook: a secret
+	url  string // the web hook's URL, which is a secret
 	send func(context.Context, Message) error
 }
 
-// key stands for the receiver in a ledger.
+// key returns the hash that identifies the receiver in a ledger.
 func (r receiver) key() string {
 	sum := sha256.Sum256([]byte(r.name + r.url))
 	return hex.EncodeToString(sum[:4])
@@ -46,7 +46,8 @@ func (m *Monitor) receivers(s settings) (all []receiver) {
 	return all
 }
 
-// post uses no [http.Client]: that would turn a redirect into a GET, and name the URL in errors.
+// post sends a message to a web hook. It avoids [http.Client], which would follow a redirect with a
+// GET and put the secret URL into errors.
 func (m *Monitor) post(ctx context.Context, url string, what Message) error {
 	ctx, cancel := context.WithTimeout(ctx, hookTimeout)
 	defer cancel()
@@ -77,7 +78,8 @@ func (m *Monitor) post(ctx context.Context, url string, what Message) error {
 var errNoDevice = errors.New("no administrator has turned notifications on, " +
 	"at /account/notifications")
 
-// pushToAdministrators leaves it to the notifier to try again.
+// pushToAdministrators queues a push notification for every enabled administrator. The notifier
+// handles retries.
 func (m *Monitor) pushToAdministrators(ctx context.Context, what Message) error {
 	accounts, err := m.Store.Accounts(ctx)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"trivet/storage"
 )
 
-// FollowRename has alerts go to the new address of an account, and no longer to an erased one.
+// FollowRename updates the alert recipients when an account is renamed, and removes an erased
+// account's address.
 func (m *Monitor) FollowRename(ctx context.Context, r storage.Renamed) error {
 	s, err := m.settings(ctx)
 	var renamed []string

@@ -23,13 +23,13 @@ const (
 	longestRound  = 10 * time.Minute
 )
 
-// settings are those of the cluster.
+// settings holds the replicated alert settings.
 type settings struct {
 	Mail, Mute   []string
 	Webhook, NTP string
 	Push         bool
 	Every        time.Duration
-	Online       bool // the operator has set alerts up; before that nobody outside is asked
+	Online       bool // set once alerts are configured; until then no outside service is queried
 }
 
 func defaults() settings { return settings{Every: time.Minute} }
@@ -40,14 +40,14 @@ func (m *Monitor) settings(ctx context.Context) (settings, error) {
 	return s, err
 }
 
-// Change is what `alert set` sends; nil: as it is.
+// Change is the request of `alert set`. A nil field keeps its current value.
 type Change struct {
 	Mail    []string `json:"mail" help:"address to send alerts to"`
 	Webhook *string  `json:"webhook" cli:"file" help:"URL to post to; -: standard input"`
 	Push    *bool    `json:"push" help:"notify the devices of all administrators"`
 	Mute    []string `json:"mute" help:"kind of alert not to raise"`
 	NTP     *string  `json:"ntp" help:"time server to compare the clocks with, HOST:PORT"`
-	Every   *string  `json:"every" help:"time between two checks; at first 1m"`
+	Every   *string  `json:"every" help:"time between two checks; initially 1m"`
 }
 
 func (s *settings) apply(in Change) (err error) {
@@ -75,25 +75,26 @@ func (s *settings) apply(in Change) (err error) {
 func (s *settings) check() error {
 	for _, kind := range s.Mute {
 		if !slices.Contains(health.Kinds, kind) {
-			return fmt.Errorf("%q is none of %s", kind, health.Listed(health.Kinds))
+			return fmt.Errorf("unknown alert kind %q; use one of %s", kind, health.Listed(health.Kinds))
 		}
 	}
 	switch _, _, err := net.SplitHostPort(s.NTP); {
 	case s.NTP != "" && err != nil:
-		return errors.New("a time server is HOST:PORT, such as pool.ntp.org:123")
+		return errors.New("the time server must be HOST:PORT, such as pool.ntp.org:123")
 	case len(s.Mail) > maxAddresses:
 		return fmt.Errorf("alerts go to at most %d addresses", maxAddresses)
 	case s.Every < shortestRound || s.Every > longestRound:
-		return fmt.Errorf("the time between two checks is %v to %v", shortestRound, longestRound)
+		return fmt.Errorf("the time between two checks must be from %v to %v", shortestRound, longestRound)
 	case s.Webhook != "" && s.hookAddress() == "":
 		return errNoURL
 	}
 	return nil
 }
 
-var errNoURL = errors.New("a web hook is a URL that begins with https:// or http://")
+var errNoURL = errors.New("a web hook must be a URL that begins with https:// or http://")
 
-// hookAddress is HOST:PORT of the web hook, which is no secret; empty: there is none.
+// hookAddress returns the web hook's HOST:PORT, which is not secret, or "" if there is no valid
+// URL.
 func (s *settings) hookAddress() string {
 	u, err := url.Parse(s.Webhook)
 	if err != nil {

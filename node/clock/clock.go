@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// clockVariable is for tests only: it names a file with a duration, by which the wall clock of this
-// node is wrong; docs/testing.md has more.
+// clockVariable names an environment variable for tests. Its value is the path of a file that
+// contains an offset for this node's wall clock; see docs/testing.md.
 const clockVariable = "TRIVET_CLOCK_FILE"
 
-// New returns the wall clock: what time it is for everything that a node decides or writes down.
-// How long something takes is not its business: that is measured by time.Now and time.Since.
+// New returns the node's wall clock, which supplies the time for everything that the node decides
+// or stores. Measure durations with time.Now and time.Since instead.
 func New() func() time.Time {
 	path := os.Getenv(clockVariable)
 	if path == "" {
@@ -22,7 +22,7 @@ func New() func() time.Time {
 	return c.now
 }
 
-// wrongClock is wrong by what its file says at the moment.
+// wrongClock adds the offset that its file currently contains to the system time.
 type wrongClock struct {
 	path string
 
@@ -35,13 +35,14 @@ func (c *wrongClock) now() time.Time {
 	defer c.mu.Unlock()
 	if text, err := os.ReadFile(c.path); err == nil {
 		if offset, err := time.ParseDuration(strings.TrimSpace(string(text))); err == nil {
-			// else it is being written
+			// A parse error means that the file is being written; keep the old offset then.
 			c.offset = offset
 		}
 	}
-	// without its monotonic part, which no clock's setting moves
+	// Strip the monotonic reading, which setting a real clock would not affect.
 	return time.Now().Round(0).Add(c.offset)
 }
 
-// SecondsOfDay turns Unix time into the number of a day in UTC.
+// SecondsOfDay is the number of seconds in a day. Dividing Unix time by it gives the UTC day
+// number.
 const SecondsOfDay = 24 * 60 * 60

@@ -1,3 +1,3 @@
-// Package clock has the wall clock of a node, which system tests can set wrong, and the loop of
-// periodic work. It imports nothing of Trivet.
+// Package clock provides a node's wall clock, which system tests can skew, and helpers for periodic
+// work. It imports no other Trivet package.
 package clock

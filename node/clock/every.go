@@ -21,7 +21,7 @@ func Every(ctx context.Context, interval time.Duration, steps ...func(context.Co
 	}
 }
 
-// Sleep returns false when ctx ended first.
+// Sleep waits for d and returns true, or returns false as soon as ctx ends.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

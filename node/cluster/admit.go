@@ -16,28 +16,28 @@ import (
 	"trivet/storage"
 )
 
-// What nodes ask of each other beside Raft, on the same port.
+// Paths that are served on the cluster port besides Raft's own.
 const (
-	pathJoin = "/join" // the one thing that needs no certificate
+	pathJoin = "/join" // the only path that needs no client certificate
 )
 
-// joinRequest is what a machine asks that holds a token.
+// joinRequest is sent by a machine that joins the cluster with a token.
 type joinRequest struct {
 	Secret  []byte `json:"secret"`
-	Node    string `json:"node"`    // the name it wants
+	Node    string `json:"node"`    // requested node name
 	Request []byte `json:"request"` // PKCS #10 with its public key
 	Level   int    `json:"level"`   // feature level of its release
 }
 
-// joinAnswer makes it a node.
+// joinAnswer carries the new node's credentials.
 type joinAnswer struct {
 	Certificate []byte `json:"certificate"` // DER
 	Authority   []byte `json:"authority"`   // DER
 	Replica     bool   `json:"replica"`
-	From        string `json:"from"` // IP address the question came from
+	From        string `json:"from"` // IP address from which the request came
 }
 
-// nodeName is what a node may call itself: fit for a certificate and a file name.
+// nodeName matches the node names that are safe in certificates and file names.
 var nodeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 func joinDenied(cause string) error {
@@ -49,16 +49,16 @@ func joinDenied(cause string) error {
 	}
 }
 
-// admit gives a certificate to who holds an invitation. Nothing is written for whoever made up a
-// secret.
+// admit issues a node certificate to the holder of an invitation. A forged secret is refused before
+// anything is written.
 func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) {
 	ctx := r.Context()
 	a, err := m.authority(ctx)
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	if !a.made(in.Secret) {
-		return joinAnswer{}, joinDenied("the token is not of this cluster")
+	if !a.issuedSecret(in.Secret) {
+		return joinAnswer{}, joinDenied("the token was not issued by this cluster")
 	}
 	if in.Level < m.Store.Level() {
 		return joinAnswer{}, &storage.Error{
@@ -82,7 +82,7 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 			Op:   "join",
 			Kind: storage.KindInvalid,
 			Err:  err,
-			Hint: "the name or the key of the node is of no use",
+			Hint: "the node's name or key is invalid",
 		}
 	}
 	replica, err := m.register(ctx, in, sha256.Sum256(request.RawSubjectPublicKeyInfo))
@@ -93,7 +93,7 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	from, _, _ := net.SplitHostPort(r.RemoteAddr) // empty: it has to find out by itself
+	from, _, _ := net.SplitHostPort(r.RemoteAddr) // if empty, the new node determines its own address
 	m.Log.Info("a node joined", "node", in.Node, "from", from)
 	return joinAnswer{
 		Certificate: certificate,
@@ -103,8 +103,8 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 	}, nil
 }
 
-// register uses up the invitation for a new name. The same key may ask again: its answer may have
-// been lost.
+// register redeems the invitation for a node name that has not been used. The same key may repeat
+// the request, because the response may have been lost.
 func (m *Membership) register(
 	ctx context.Context, in joinRequest, key [sha256.Size]byte,
 ) (replica bool, err error) {

@@ -17,25 +17,25 @@ import (
 	"trivet/node/pki"
 )
 
-// How long certificates live.
+// Certificate lifetimes.
 const (
-	// authorityLife is longer than any cluster: when this certificate ends, every node has to join
-	// again.
+	// authorityLife outlasts any cluster, because every node must join again when the authority's
+	// certificate expires.
 	authorityLife = 50 * 365 * 24 * time.Hour
-	// certificateLife is that of a node's certificate, which the node renews by itself after two
-	// thirds of it.
+	// certificateLife is the lifetime of a node's certificate. The node renews it after two thirds
+	// of that time.
 	certificateLife = 90 * 24 * time.Hour
 )
 
 const (
-	// clusterServerName is in every node's certificate, so that the usual verification of a server
-	// works wherever a node is reached. Who the node is says its common name.
+	// clusterServerName is the DNS name in every node's certificate, so that standard TLS server
+	// verification works at any address. The common name identifies the node.
 	clusterServerName = "node.trivet.internal"
 	nodeScheme        = "trivet"
 )
 
-// authority is the cluster's own certificate authority. It is replicated state, so that every node
-// can renew its certificate and take in others: each holds all of the mail anyway.
+// authority is the cluster's certificate authority. Its key is replicated so that every node can
+// renew its own certificate and admit new nodes; every node holds all mail anyway.
 type authority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
@@ -64,7 +64,7 @@ func newAuthority(now time.Time) (authority, error) {
 	return authority{certificate, key}, err
 }
 
-// parseAuthority reads what certificate.Raw and marshalled key were.
+// parseAuthority parses the authority's DER certificate and EC private key.
 func parseAuthority(certificate, key []byte) (authority, error) {
 	c, err := x509.ParseCertificate(certificate)
 	if err != nil {
@@ -77,10 +77,10 @@ func parseAuthority(certificate, key []byte) (authority, error) {
 	return authority{c, k}, nil
 }
 
-// hash is how a token names the authority.
+// hash returns the SHA-256 of the authority's certificate, by which a token identifies it.
 func (a authority) hash() [sha256.Size]byte { return sha256.Sum256(a.certificate.Raw) }
 
-// issue makes a certificate for the holder of a key.
+// issue returns a DER certificate for a node's public key.
 func (a authority) issue(node string, key crypto.PublicKey, now time.Time) ([]byte, error) {
 	template := &x509.Certificate{
 		SerialNumber: pki.NewSerial(),
@@ -103,8 +103,8 @@ func nodeURI(node string) *url.URL {
 	return &url.URL{Scheme: nodeScheme, Host: "node", Path: "/" + node}
 }
 
-// seal authenticates the random part of a secret, so that a made-up token is refused before
-// anything is written for it.
+// seal returns the HMAC of a secret's random part, so that a forged token can be refused before
+// anything is written.
 func (a authority) seal(random []byte) ([]byte, error) {
 	key, err := x509.MarshalECPrivateKey(a.key)
 	if err != nil {
@@ -116,14 +116,15 @@ func (a authority) seal(random []byte) ([]byte, error) {
 	return mac.Sum(nil)[:sealBytes], nil
 }
 
-// credentials are a node's key and certificate with the authority behind it.
+// credentials holds a node's key and certificate, and the issuing authority's certificate.
 type credentials struct {
 	authority   *x509.Certificate
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
 
-// newCredentials checks that the parts belong together.
+// newCredentials parses the certificates, and checks that the node's matches key and is signed by
+// the authority.
 func newCredentials(authority, certificate []byte, key *ecdsa.PrivateKey) (*credentials, error) {
 	ca, err := x509.ParseCertificate(authority)
 	if err != nil {
@@ -134,7 +135,7 @@ func newCredentials(authority, certificate []byte, key *ecdsa.PrivateKey) (*cred
 		return nil, fmt.Errorf("this node's certificate: %w", err)
 	}
 	if public, ok := leaf.PublicKey.(*ecdsa.PublicKey); !ok || !public.Equal(key.Public()) {
-		return nil, errors.New("this node's certificate is not for its key")
+		return nil, errors.New("this node's certificate does not match its key")
 	}
 	if err := leaf.CheckSignatureFrom(ca); err != nil {
 		return nil, fmt.Errorf("this node's certificate is not from its cluster: %w", err)
@@ -148,7 +149,8 @@ func (c *credentials) pool() *x509.CertPool {
 	return pool
 }
 
-// forTLS has the authority in its chain: who joins knows that by its hash.
+// forTLS returns the TLS certificate. The chain includes the authority, which a joining node
+// recognizes by its hash.
 func (c *credentials) forTLS() tls.Certificate {
 	return tls.Certificate{
 		Certificate: [][]byte{c.certificate.Raw, c.authority.Raw},
@@ -157,12 +159,12 @@ func (c *credentials) forTLS() tls.Certificate {
 	}
 }
 
-// renewAt is when two thirds of the certificate's life are over.
+// renewAt returns the time at which two thirds of the certificate's lifetime have passed.
 func (c *credentials) renewAt() time.Time {
 	return c.certificate.NotAfter.Add(-certificateLife / 3)
 }
 
-// nodeOf returns the node whose certificate it is.
+// nodeOf returns the name of the node that a certificate identifies.
 func nodeOf(certificate *x509.Certificate) (string, error) {
 	node := certificate.Subject.CommonName
 	for _, uri := range certificate.URIs {

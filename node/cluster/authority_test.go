@@ -90,7 +90,7 @@ func TestJoinTrustsTheAuthorityOfItsToken(t *testing.T) {
 		t.Errorf("its own: %v, %v", s, c)
 	}
 	if _, c := shake(t, server.serverTLS(), joinTLS(theirs.hash())); c == nil ||
-		!strings.Contains(c.Error(), "not of the cluster") {
+		!strings.Contains(c.Error(), "does not belong to the token's cluster") {
 		t.Errorf("another: %v", c)
 	}
 	// Whoever shows the authority's certificate has to have one from it as well.

@@ -13,20 +13,21 @@ import (
 	"trivet/storage"
 )
 
-// settingHost, with the name of a node behind it, is how the outside reaches that node.
+// settingHost, followed by a node's name, is the setting that stores that node's [Host].
 const settingHost = "cluster.host."
 
-// Host is what a node says of itself to the others, for DNS records and certificates.
+// Host holds the public details that a node publishes to the cluster, for DNS records and
+// certificates.
 type Host struct {
 	Node      string       `json:"node"`
-	Name      string       `json:"name"`      // of the host
-	Addresses []netip.Addr `json:"addresses"` // public ones, as far as it can tell
-	// SHA-256 of the public key of the certificate it shows for its name, hexadecimal
+	Name      string       `json:"name"`      // host name
+	Addresses []netip.Addr `json:"addresses"` // public addresses, as far as the node knows
+	// Key is the hexadecimal SHA-256 of the public key in the certificate served for Name.
 	Key     string `json:"key"`
-	Trusted bool   `json:"trusted"` // others accept that certificate
+	Trusted bool   `json:"trusted"` // whether clients trust that certificate
 }
 
-// Self is this node.
+// Self returns this node's details.
 func (m *Membership) Self() Host {
 	h := Host{
 		Node:      m.ID(),
@@ -37,7 +38,7 @@ func (m *Membership) Self() Host {
 	return h
 }
 
-// publishHost keeps what the others know of this node up to date.
+// publishHost stores this node's details in the state if they have changed.
 func (m *Membership) publishHost(ctx context.Context) error {
 	value, err := json.Marshal(m.Self())
 	if err != nil {
@@ -54,7 +55,7 @@ func (m *Membership) publishHost(ctx context.Context) error {
 	return m.Store.SetSetting(ctx, name, value)
 }
 
-// host is what a node has said of itself; KindNotFound: nothing yet.
+// host returns the details that a node has published, or KindNotFound if it has published none.
 func (m *Membership) host(ctx context.Context, id string) (h Host, err error) {
 	value, err := m.Store.Setting(ctx, settingHost+id)
 	if err == nil {
@@ -63,7 +64,7 @@ func (m *Membership) host(ctx context.Context, id string) (h Host, err error) {
 	return h, err
 }
 
-// hostAddresses are the addresses that the name of a node's host has in the DNS now.
+// hostAddresses resolves a node's host name in the DNS.
 func (m *Membership) hostAddresses(ctx context.Context, id string) []netip.Addr {
 	h, err := m.host(ctx, id)
 	if err != nil {
@@ -71,13 +72,13 @@ func (m *Membership) hostAddresses(ctx context.Context, id string) []netip.Addr 
 	}
 	addresses, err := m.Resolver.LookupNetIP(ctx, "ip", h.Name)
 	if err != nil {
-		m.Log.Debug("a node is not found by its name", "node", id, "name", h.Name, "error", err)
+		m.Log.Debug("cannot resolve a node's host name", "node", id, "name", h.Name, "error", err)
 	}
 	return addresses
 }
 
-// Hosts are all nodes of the cluster, this one first, then by name. A node that has not said who it
-// is yet is left out.
+// Hosts returns the details of all nodes: this node first, the others by name. It omits nodes that
+// have not published theirs yet.
 func (m *Membership) Hosts(ctx context.Context) ([]Host, error) {
 	members, err := m.Raft.Members(ctx)
 	if err != nil {
@@ -104,8 +105,8 @@ func (m *Membership) Hosts(ctx context.Context) ([]Host, error) {
 	return append([]Host{self}, others...), nil
 }
 
-// lookAtHosts says who this node is, and keeps who the others are at hand.
-func (m *Membership) lookAtHosts(ctx context.Context) error {
+// refreshHosts publishes this node's details and caches those of all nodes.
+func (m *Membership) refreshHosts(ctx context.Context) error {
 	if err := m.publishHost(ctx); err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (m *Membership) lookAtHosts(ctx context.Context) error {
 	return err
 }
 
-// HostNames are the names of hosts, each once.
+// HostNames returns the distinct host names of hosts.
 func HostNames(hosts []Host) []string {
 	var names []string
 	for _, h := range hosts {
@@ -127,16 +128,16 @@ func HostNames(hosts []Host) []string {
 	return names
 }
 
-// KnownHosts are the nodes as of the last look; nil before it.
+// KnownHosts returns the cached details of all nodes, or nil before the first refresh.
 func (m *Membership) KnownHosts() *[]Host { return m.lastHosts.Load() }
 
-// AddressLookup is the part of the DNS that has addresses.
+// AddressLookup resolves host names to IP addresses.
 type AddressLookup interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// AddressesOf is where the cluster is: what its nodes say, and what the DNS says of their names,
-// which is all that is known behind a translated address.
+// AddressesOf returns the cluster's IP addresses: those that the nodes report and those that their
+// names resolve to. Behind NAT only the latter are known.
 func AddressesOf(ctx context.Context, dns AddressLookup, hosts []Host) []netip.Addr {
 	var all []netip.Addr
 	for _, h := range hosts {

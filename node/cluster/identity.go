@@ -14,15 +14,15 @@ import (
 	"trivet/node/pki"
 )
 
-// identity is who this node is to the others: its credentials, as they are now. The zero value but
-// node has none yet, and every handshake fails.
+// identity holds this node's name and current credentials. Until it has credentials, every
+// handshake fails.
 type identity struct {
 	node    string
-	now     func() time.Time // by which certificates are judged; nil: time.Now
+	now     func() time.Time // clock for certificate validation; nil: time.Now
 	current atomic.Pointer[credentials]
 }
 
-// load reads the credentials of a data directory; without any it does nothing.
+// load reads the credentials from a data directory. It does nothing if there are none.
 func (i *identity) load(dir datadir.Dir) error {
 	cluster := dir.Cluster()
 	read := func(name, kind string) ([]byte, error) {
@@ -54,15 +54,15 @@ func (i *identity) load(dir datadir.Dir) error {
 		return err
 	}
 	if node, err := nodeOf(c.certificate); err != nil || node != i.node {
-		return fmt.Errorf("the certificate in %s is that of node %q, this is node %s", cluster,
+		return fmt.Errorf("the certificate in %s belongs to node %q, but this is node %s", cluster,
 			node, i.node)
 	}
 	i.current.Store(c)
 	return nil
 }
 
-// save keeps credentials in a data directory. The key is written last: what load sees is whole, or
-// is a new certificate for the key that is there.
+// save writes the credentials to a data directory. The key is written last, so after a crash load
+// finds no key, a complete set, or a new certificate for the existing key.
 func (c *credentials) save(dir datadir.Dir) error {
 	key, err := x509.MarshalECPrivateKey(c.key)
 	if err != nil {
@@ -81,23 +81,23 @@ func (c *credentials) save(dir datadir.Dir) error {
 		{datadir.KeyFile, pki.EncodePEM(pki.PEMKey, key)},
 	} {
 		if err := datadir.WriteFile(cluster.Path(file.name), file.content); err != nil {
-			return fmt.Errorf("keep this node's certificate: %w", err)
+			return fmt.Errorf("save this node's certificate: %w", err)
 		}
 	}
 	return nil
 }
 
-// due reports whether a new certificate is wanted now.
+// due reports whether the certificate is missing or due for renewal.
 func (i *identity) due(now time.Time) bool {
 	c := i.current.Load()
 	return c == nil || now.After(c.renewAt())
 }
 
-// renew has the authority issue a certificate for this node's key, or for a new one.
+// renew issues and saves a new certificate for this node's key, generating a key if there is none.
 func (i *identity) renew(a authority, dir datadir.Dir, now time.Time) error {
 	key, err := pki.NewKey()
 	if c := i.current.Load(); c != nil {
-		key, err = c.key, nil // so that the files belong together whenever the power goes
+		key, err = c.key, nil // reuse the key, so the files match after a power cut
 	}
 	if err != nil {
 		return err
@@ -117,8 +117,9 @@ func (i *identity) renew(a authority, dir datadir.Dir, now time.Time) error {
 	return nil
 }
 
-// serverTLS is for who connects: other nodes, and whoever joins, who has no certificate yet. What
-// package raft decides by itself is left out; nil: this node has no certificate yet.
+// serverTLS returns the TLS configuration for incoming connections, or nil if this node has no
+// certificate yet. A client certificate is optional because a joining node has none. Package raft
+// fills in the remaining fields.
 func (i *identity) serverTLS() *tls.Config {
 	c := i.current.Load()
 	if c == nil {
@@ -134,7 +135,8 @@ func (i *identity) serverTLS() *tls.Config {
 	}
 }
 
-// clientTLS is for connecting to another node.
+// clientTLS returns the TLS configuration for connections to other nodes, or nil if this node has
+// no certificate yet.
 func (i *identity) clientTLS() *tls.Config {
 	c := i.current.Load()
 	if c == nil {
@@ -150,10 +152,10 @@ func (i *identity) clientTLS() *tls.Config {
 	}
 }
 
-// verifyPeer is asked after the chain was verified.
+// verifyPeer checks that an already verified peer certificate identifies a node.
 func (i *identity) verifyPeer(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
-		return nil // who joins: let in to nothing else
+		return nil // a joining node, which may only use /join
 	}
 	_, err := nodeOf(state.PeerCertificates[0])
 	return err

@@ -11,13 +11,13 @@ import (
 	"trivet/storage"
 )
 
-// InvitationRequest is what the command asks the node.
+// InvitationRequest is the request of `trivet cluster invite`.
 type InvitationRequest struct {
 	Valid   time.Duration `json:"valid"`
 	Replica bool          `json:"replica"`
 }
 
-// Invitation is what `trivet cluster invite --json` prints.
+// Invitation is the JSON output of `trivet cluster invite`.
 type Invitation struct {
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
@@ -25,7 +25,7 @@ type Invitation struct {
 	Command string    `json:"command"`
 }
 
-// invite makes a token. Only the hash of its secret is kept.
+// invite creates a join token. Only the hash of its secret is stored.
 func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitation, error) {
 	const op = "invite a node"
 	if m.Listeners[config.ListenCluster] == nil {
@@ -66,7 +66,7 @@ func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitati
 	}, nil
 }
 
-// memberAddresses returns where nodes are, this one first.
+// memberAddresses returns the members' cluster addresses, this node's first.
 func (m *Membership) memberAddresses(ctx context.Context) ([]string, error) {
 	members, err := m.Raft.Members(ctx)
 	if err != nil {
@@ -82,7 +82,8 @@ func (m *Membership) memberAddresses(ctx context.Context) ([]string, error) {
 	return addresses, nil
 }
 
-// address is where the other nodes reach this one, which has a listener for them.
+// address returns the address at which other nodes reach this node. The node must have a cluster
+// listener.
 func (m *Membership) address() string {
 	return m.Settings.AdvertisedAddress(m.Listeners[config.ListenCluster].Addr())
 }

@@ -22,7 +22,7 @@ import (
 	"trivet/storage"
 )
 
-// clusterAsk asks one node.
+// clusterAsk sends one request to the node at address, on a new TLS connection.
 func clusterAsk(ctx context.Context, config *tls.Config, address, path string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, control.PeerTimeout)
 	defer cancel()
@@ -36,12 +36,13 @@ func clusterAsk(ctx context.Context, config *tls.Config, address, path string, i
 		out)
 }
 
-// joinTLS trusts the one authority that a token names, which the node sends in its chain.
+// joinTLS returns a TLS configuration that trusts only the authority with the given hash, which the
+// server sends in its chain.
 func joinTLS(authority [sha256.Size]byte) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		ServerName:         clusterServerName,
-		InsecureSkipVerify: true, // VerifyConnection does it, against the authority of the token
+		InsecureSkipVerify: true, // VerifyConnection checks the chain instead
 		VerifyConnection: func(state tls.ConnectionState) error {
 			for _, c := range state.PeerCertificates {
 				if sha256.Sum256(c.Raw) == authority {
@@ -57,7 +58,7 @@ func joinTLS(authority [sha256.Size]byte) *tls.Config {
 	}
 }
 
-var errOtherCluster = errors.New("whoever answers is not of the cluster that the token is for: " +
+var errOtherCluster = errors.New("the server does not belong to the token's cluster: " +
 	"the hash of its certificate authority differs")
 
 // askToJoin exchanges a token for credentials at the first node that answers.
@@ -96,28 +97,29 @@ func askToJoin(ctx context.Context, t Token, name string) (*credentials, joinAns
 		}
 		failures = append(failures, err)
 	}
-	return nil, joinAnswer{}, fmt.Errorf("no node of the cluster takes this one in: %w",
+	return nil, joinAnswer{}, fmt.Errorf("no node of the cluster admitted this node: %w",
 		errors.Join(failures...))
 }
 
-// defaultClusterListen is where a node listens for the others, unless told otherwise.
+// defaultClusterListen is the default address of the cluster listener.
 const defaultClusterListen = ":7000"
 
-// JoinSettings are the default settings of a node of a cluster.
+// JoinSettings returns the default settings plus a cluster listener.
 func JoinSettings() config.Settings {
 	s := config.Default()
 	s.Listen[config.ListenCluster] = defaultClusterListen
 	return s
 }
 
-// Joined is what `trivet cluster join --json` prints.
+// Joined is the JSON output of `trivet cluster join`.
 type Joined struct {
 	Data    string `json:"data"`
 	Node    string `json:"node"`
 	Replica bool   `json:"replica"`
 }
 
-// Join prepares the folder. The token is used up only by one that can be used.
+// Join sets up an empty data directory as a new member of the token's cluster. It checks the
+// directory and the node name before it redeems the token.
 func Join(ctx context.Context, dir datadir.Dir, t Token, s config.Settings) (Joined, error) {
 	unlock, err := dir.LockEmpty()
 	if err != nil {
@@ -163,7 +165,7 @@ func prepareJoined(dir datadir.Dir, t Token, c *credentials, replica bool) error
 	return nil
 }
 
-// listensEverywhere reports whether an address to listen on says nothing of where that is.
+// listensEverywhere reports whether a listen address has an empty or unspecified host.
 func listensEverywhere(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil || host == "" {

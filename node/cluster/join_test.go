@@ -51,7 +51,7 @@ func TestClusterRefuses(t *testing.T) {
 		wrong := good
 		wrong.authority = sha256.Sum256([]byte("another"))
 		if err := join(t, wrong); err == nil || !strings.Contains(err.Error(),
-			"not of the cluster that the token is for") {
+			"does not belong to the token's cluster") {
 			t.Errorf("%v", err)
 		}
 	})
@@ -77,7 +77,7 @@ func TestClusterRefuses(t *testing.T) {
 		gone.Close()
 		wrong.addresses = []string{gone.Listener.Addr().String()}
 		if err := join(t, wrong); err == nil || !strings.Contains(err.Error(),
-			"no node of the cluster takes this one in") {
+			"no node of the cluster admitted this node") {
 			t.Errorf("%v", err)
 		}
 	})

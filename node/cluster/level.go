@@ -12,14 +12,14 @@ import (
 	"trivet/storage"
 )
 
-// levelFresh is how lately each node must have said which level its release has: one that was put
-// back to an older release says so when it comes back.
+// levelFresh is how recently each node must have reported its release's feature level before the
+// level is raised. An absent node may come back with an older release.
 const levelFresh = 5 * time.Second
 
 var errLevelWaits = errors.New("the feature level is raised once all nodes run this release")
 
-// RaiseLevel raises the feature level of the state as far as every node of the cluster can follow,
-// while this node leads.
+// RaiseLevel raises the state's feature level to the highest that every member supports. It does
+// nothing unless this node is the leader.
 func (m *Membership) RaiseLevel(ctx context.Context) error {
 	before := m.Store.Level()
 	if before >= storage.Level || !m.Leads() {
@@ -46,7 +46,8 @@ func (m *Membership) RaiseLevel(ctx context.Context) error {
 	return nil
 }
 
-// announced is the feature level of a member's release; 0: it has not been heard of lately.
+// announced returns the feature level of a member's release, or 0 if there has been no recent
+// contact.
 func announced(m raft.Member, self string) int {
 	switch {
 	case m.ID == self:
@@ -54,10 +55,10 @@ func announced(m raft.Member, self string) int {
 	case m.LastContact < 0 || m.LastContact > levelFresh:
 		return 0
 	}
-	return max(m.Level, 1) // releases before the second level do not tell
+	return max(m.Level, 1) // level 1 releases do not report their level
 }
 
-// Laggards names the nodes that keep the level from being raised.
+// Laggards describes the nodes that keep the feature level from being raised.
 func (m *Membership) Laggards(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, replica.StatusTimeout)
 	defer cancel()

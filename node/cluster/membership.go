@@ -23,13 +23,13 @@ import (
 	"trivet/storage"
 )
 
-// Membership is this node's place in its cluster, and its view of the other nodes.
+// Membership manages this node's membership in the cluster and reports on the other nodes.
 type Membership struct {
 	*replica.Replica
-	serving func() error // why the node does not serve, or nil
+	serving func() error // returns why the node is not serving, or nil
 
-	// Certificates is set before the node starts. They are made for the names of the members, so
-	// they come later.
+	// Certificates must be set before the node starts. It is not an argument of New because the
+	// certificate manager depends on the membership.
 	Certificates Certificates
 
 	identity  *identity
@@ -37,9 +37,10 @@ type Membership struct {
 	lastHosts atomic.Pointer[[]Host]
 }
 
-// Certificates are those that clients and other mail servers see.
+// Certificates gives access to the certificates that clients and other mail servers see.
 type Certificates interface {
-	// Standing returns the hash of the key that is shown for a name, and whether others trust it.
+	// Standing returns the hash of the public key served for a name, and whether clients trust its
+	// certificate.
 	Standing(name string) (key string, trusted bool)
 	// EnsureSelfSigned keeps the self-signed certificate valid for the names of all nodes.
 	EnsureSelfSigned(ctx context.Context) error
@@ -50,23 +51,23 @@ func New(r *replica.Replica, serving func() error) *Membership {
 	return &Membership{Replica: r, serving: serving, identity: &identity{node: r.ID(), now: r.Now}}
 }
 
-// Names of what all nodes share.
+// Names of replicated settings.
 const (
 	SettingAuthority    = "cluster.ca.cert"
 	settingAuthorityKey = "cluster.ca.key"
-	settingNode         = "cluster.node." // with the node's name behind it
+	settingNode         = "cluster.node." // followed by the node's name
 	settingLoginKey     = "login.key"
 )
 
-// How often a node looks after its place in the cluster.
+// Timing of the membership loop in Run.
 const (
-	membershipUnsettled = 200 * time.Millisecond // while something is left to do
+	membershipUnsettled = 200 * time.Millisecond // interval while work remains
 	membershipSettled   = 10 * time.Second
-	membershipTimeout   = 5 * time.Second // for one look, or one question to another node
+	membershipTimeout   = 5 * time.Second // for one round, or one request to another node
 )
 
-// nodeRecord is what the state knows of a node beside its place in the configuration of Raft. It
-// stays when the node is removed: names are not used again.
+// nodeRecord holds what the state stores about a node in addition to the Raft configuration. It
+// outlives the node's removal, so that names are never reused.
 type nodeRecord struct {
 	Key     []byte `json:"key,omitempty"` // SHA-256 of its public key
 	Replica bool   `json:"replica,omitempty"`
@@ -111,8 +112,8 @@ func (m *Membership) authority(ctx context.Context) (authority, error) {
 	return parseAuthority(certificate, key)
 }
 
-// setAuthority replaces the authority. The certificate is written last: whoever sees it sees its
-// key.
+// setAuthority replaces the authority. The certificate is written last, so a reader that sees it
+// also sees its key.
 func (m *Membership) setAuthority(ctx context.Context, a authority) error {
 	key, err := x509.MarshalECPrivateKey(a.key)
 	if err != nil {
@@ -124,7 +125,8 @@ func (m *Membership) setAuthority(ctx context.Context, a authority) error {
 	return m.Store.SetSetting(ctx, SettingAuthority, a.certificate.Raw)
 }
 
-// EnsureShared makes what all nodes share and only a first node can decide.
+// EnsureShared creates the login key, this node's record and the certificate authority if they do
+// not exist yet.
 func (m *Membership) EnsureShared(ctx context.Context) error {
 	if _, err := m.Store.Setting(ctx,
 		settingLoginKey); storage.KindOf(err) == storage.KindNotFound {
@@ -133,7 +135,7 @@ func (m *Membership) EnsureShared(ctx context.Context) error {
 		}
 	}
 	if err := os.Remove(m.Dir.SecretFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		// of a release that kept it there
+		// Earlier releases kept the login key in this file.
 		return err
 	}
 	if _, err := m.nodeRecord(ctx, m.ID()); storage.KindOf(err) == storage.KindNotFound {
@@ -151,14 +153,14 @@ func (m *Membership) EnsureShared(ctx context.Context) error {
 	return m.setAuthority(ctx, a)
 }
 
-// readLoginKey returns the key behind the salts of users that do not exist: the one all nodes
-// share, or one that is to become that.
+// readLoginKey returns the key from which salts for nonexistent users are derived: the shared key,
+// or a candidate for it if the state has none yet.
 func (m *Membership) readLoginKey(ctx context.Context) ([]byte, error) {
 	key, err := m.Store.Setting(ctx, settingLoginKey)
 	if err == nil || storage.KindOf(err) != storage.KindNotFound {
 		return key, err
 	}
-	key, err = os.ReadFile(m.Dir.SecretFile()) // of a release that kept it there
+	key, err = os.ReadFile(m.Dir.SecretFile()) // where earlier releases kept it
 	if errors.Is(err, fs.ErrNotExist) {
 		return auth.NewSecret(), nil
 	}
@@ -168,7 +170,8 @@ func (m *Membership) readLoginKey(ctx context.Context) ([]byte, error) {
 	return key, nil
 }
 
-// ReadSharedLoginKey is readLoginKey once the state may have come from another node.
+// ReadSharedLoginKey reads the login key again, because the state may have been replaced by another
+// node's. It falls back to this node's candidate.
 func (m *Membership) ReadSharedLoginKey(ctx context.Context) ([]byte, error) {
 	key, err := m.Store.Setting(ctx, settingLoginKey)
 	if storage.KindOf(err) == storage.KindNotFound {
@@ -177,7 +180,7 @@ func (m *Membership) ReadSharedLoginKey(ctx context.Context) ([]byte, error) {
 	return key, err
 }
 
-// renewCertificate gets this node another certificate when it is time.
+// renewCertificate renews this node's cluster certificate if it is due.
 func (m *Membership) renewCertificate(ctx context.Context) error {
 	now := m.Now()
 	if !m.identity.due(now) {
@@ -185,7 +188,7 @@ func (m *Membership) renewCertificate(ctx context.Context) error {
 	}
 	a, err := m.authority(ctx)
 	if storage.KindOf(err) == storage.KindNotFound {
-		return nil // a node that has not caught up yet, or the first one before it has decided
+		return nil // not caught up yet, or no authority was created yet
 	}
 	if err != nil {
 		return err
@@ -198,8 +201,8 @@ func (m *Membership) renewCertificate(ctx context.Context) error {
 	return nil
 }
 
-// Run keeps this node known to the others, where it is now, and its certificate fresh, until ctx
-// ends.
+// Run keeps this node's published details, its list of peers and its certificate up to date until
+// ctx ends.
 func (m *Membership) Run(ctx context.Context) {
 	tick := time.NewTimer(0)
 	defer tick.Stop()
@@ -217,29 +220,29 @@ func (m *Membership) Run(ctx context.Context) {
 	}
 }
 
-// SettleOnce does one round of Run, and says whether everything is as it should be.
+// SettleOnce performs one round of Run, and reports whether no work remains.
 func (m *Membership) SettleOnce(ctx context.Context) bool {
 	look, cancel := context.WithTimeout(ctx, membershipTimeout)
 	defer cancel()
 	if err := m.settle(look); err != nil {
-		m.Log.Debug("not settled in the cluster yet", "error", err)
+		m.Log.Debug("cluster membership is not up to date yet", "error", err)
 		return false
 	}
 	return true
 }
 
-// settle does one round of Run; nil: everything is as it should be.
+// settle performs one round of Run. It returns nil if no work remains.
 func (m *Membership) settle(ctx context.Context) error {
 	if m.Listeners[config.ListenCluster] != nil {
 		if err := m.renewCertificate(ctx); err != nil {
-			m.Log.Warn("this node's certificate is not renewed; it is tried again", "error", err)
+			m.Log.Warn("cannot renew this node's certificate; will retry", "error", err)
 		}
 	}
 	if err := m.Raft.Ready(); err != nil {
 		return err
 	}
 	if m.Leads() {
-		// What a state has not applied yet looks like what nobody has decided.
+		// Catch up first, or a setting that is committed but not yet applied would look missing.
 		if _, err := m.Raft.ReadIndex(ctx); err != nil {
 			return err
 		}
@@ -248,7 +251,7 @@ func (m *Membership) settle(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := m.lookAtHosts(ctx); err != nil {
+	if err := m.refreshHosts(ctx); err != nil {
 		return err
 	}
 	if m.Listeners[config.ListenCluster] == nil {
@@ -276,7 +279,8 @@ func (m *Membership) settle(ctx context.Context) error {
 	return m.RaiseLevel(ctx)
 }
 
-// Configure reads who this node is and, if it listens for other nodes, has the log speak with them.
+// Configure loads the login key and, if the node has a cluster listener, loads its credentials and
+// adds the peer transport to the Raft configuration.
 func (m *Membership) Configure(to *raft.Config) (err error) {
 	if m.loginKey, err = m.readLoginKey(context.Background()); err != nil &&
 		m.Store.Damaged() == nil {
@@ -307,7 +311,8 @@ func (m *Membership) Configure(to *raft.Config) (err error) {
 	return nil
 }
 
-// ResetAuthority makes what was known of other nodes worthless.
+// ResetAuthority replaces the certificate authority, which invalidates the certificates of all
+// nodes, and deletes the local cluster files.
 func (m *Membership) ResetAuthority(ctx context.Context) error {
 	if err := m.RaiseLevel(ctx); err != nil {
 		return err
@@ -322,7 +327,7 @@ func (m *Membership) ResetAuthority(ctx context.Context) error {
 	return errors.Join(os.RemoveAll(string(m.Dir.Cluster())), datadir.SyncDir(string(m.Dir)))
 }
 
-// Operations are the operations on the members of the cluster.
+// Operations returns the control operations for cluster membership.
 func (m *Membership) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"status":           control.Op(m.Status),
@@ -333,12 +338,12 @@ func (m *Membership) Operations() map[string]control.Operation {
 	}
 }
 
-// Created is when this cluster did, or the one that a state was restored or recovered to: its
-// authority is as old.
+// Created returns when the cluster was created, restored or recovered, which is when its authority
+// was generated.
 func (m *Membership) Created(ctx context.Context) time.Time {
 	a, err := m.authority(ctx)
 	if err != nil {
-		return m.Now() // others complain of a state that cannot be read
+		return m.Now() // other checks report an unreadable state
 	}
 	return a.certificate.NotBefore.Add(pki.ClockAllowance)
 }

@@ -10,11 +10,11 @@ import (
 	"trivet/raft"
 )
 
-// lagWarning is how far behind a node may be and still count: it would hold up whoever needs it for
-// a majority.
+// lagWarning is the largest lag at which a node still counts as healthy. A node further behind
+// would delay commits that need it for a majority.
 const lagWarning = 5 * time.Second
 
-// Quorum is what stands between the cluster and an outage.
+// Quorum describes how many more failures the cluster can survive.
 type Quorum struct {
 	Voters int `json:"voters"`
 	// voters that are ready, in contact and caught up
@@ -22,7 +22,7 @@ type Quorum struct {
 	// how many more voters may fail before mail stops
 	FailureTolerance int `json:"failure_tolerance"`
 
-	Missing []string `json:"-"` // nodes that are not healthy, those without a vote too
+	Missing []string `json:"-"` // unhealthy nodes, including non-voters
 }
 
 // QuorumOf counts the voters among members, and those that are healthy.
@@ -43,7 +43,7 @@ func QuorumOf(members []raft.Member) (q Quorum) {
 	return q
 }
 
-// quorumMetrics are the figures of the cluster as the leader sees it: one question for all of them.
+// quorumMetrics exports the leader's view of the quorum, with one query for all its metrics.
 type quorumMetrics struct {
 	members func(context.Context) ([]raft.Member, error)
 }

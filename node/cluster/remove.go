@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// removeNode takes a node out, and bars it from coming back with the certificate that it has.
+// removeNode removes a node from the cluster and bars it from returning with its certificate.
 func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.Removed, error) {
 	const op = "remove a node"
 	members, err := m.Raft.Members(ctx)
@@ -44,8 +44,8 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 				in.Name),
 			Hint: "bring back or remove " + strings.Join(missing, ", ") + " first"}
 	}
-	// First, because a node that removes itself cannot do so afterwards. It counts for nodes that
-	// are no members.
+	// Mark the node as removed first, because a node that removes itself cannot write afterwards.
+	// The mark takes effect only once the node is no longer a member.
 	record, err := m.nodeRecord(ctx, in.Name)
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {
 		return control.Removed{}, err
@@ -60,7 +60,8 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 	return control.Removed{Removed: in.Name}, nil
 }
 
-// withoutMajority names the voters out of contact if, once id is gone, the others are no majority.
+// withoutMajority returns the unreachable voters if the reachable ones would not be a majority
+// after id is removed, and otherwise nil.
 func withoutMajority(members []raft.Member, id string) (missing []string) {
 	voters := 0
 	for _, m := range members {
@@ -77,8 +78,8 @@ func withoutMajority(members []raft.Member, id string) (missing []string) {
 	return missing
 }
 
-// left reports whether a node is gone although nobody said that it was removed: one that led cannot
-// say so, because a node that is removed is cut off at once.
+// left reports whether a removal with an unknown outcome succeeded. A leader that removes itself
+// cannot confirm that, because it is disconnected at once.
 func (m *Membership) left(ctx context.Context, id string, err error) bool {
 	if storage.KindOf(replica.StorageError(err)) != storage.KindUnknown {
 		return false

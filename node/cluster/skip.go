@@ -16,10 +16,10 @@ import (
 	"trivet/storage"
 )
 
-// What nodes ask of each other about an entry of the log that holds them up: ?index=N.
+// Paths of the peer requests about a log entry that cannot be applied. Both take ?index=N.
 const (
-	pathBlocked = "/blocked" // what do you say of it?
-	pathSkip    = "/skip"    // leave it out
+	pathBlocked = "/blocked" // report the node's status for the entry
+	pathSkip    = "/skip"    // skip the entry
 )
 
 const skipTimeout = 10 * time.Second // for each node's answer
@@ -28,13 +28,13 @@ type (
 	EntryRequest struct {
 		Index uint64 `json:"index"`
 	}
-	// SkippedEntry is what `trivet cluster skip --json` prints.
+	// SkippedEntry is the JSON output of `trivet cluster skip`.
 	SkippedEntry struct {
 		storage.Blocked
 		Nodes []string `json:"nodes"`
 		File  string   `json:"file"` // on each node, in its data directory
 	}
-	// blockedNode is what a node says of an entry.
+	// blockedNode is one node's status for a log entry.
 	blockedNode struct {
 		storage.Blocked
 		Applied uint64 `json:"applied"`
@@ -42,8 +42,8 @@ type (
 	}
 )
 
-// skipEntry has all nodes leave out an entry that none of them can apply. Broken off half way it
-// can be repeated.
+// skipEntry makes all nodes skip an entry that none of them can apply. It can be repeated after an
+// interruption.
 func (m *Membership) skipEntry(ctx context.Context, in EntryRequest) (SkippedEntry, error) {
 	done := SkippedEntry{File: fmt.Sprintf("skipped/%d", in.Index)}
 	members, err := m.Raft.Members(ctx)
@@ -51,9 +51,9 @@ func (m *Membership) skipEntry(ctx context.Context, in EntryRequest) (SkippedEnt
 		return done, replica.StorageError(err)
 	}
 	for _, member := range members {
-		said, err := m.askBlocked(ctx, member, in.Index)
+		status, err := m.askBlocked(ctx, member, in.Index)
 		if err == nil {
-			err = said.mayBeSkipped(in.Index, &done.Blocked)
+			err = status.mayBeSkipped(in.Index, &done.Blocked)
 		}
 		if err != nil {
 			return done, &storage.Error{
@@ -71,38 +71,39 @@ func (m *Membership) skipEntry(ctx context.Context, in EntryRequest) (SkippedEnt
 				Op:   fmt.Sprintf("skip entry %d", in.Index),
 				Kind: storage.KindUnknown,
 				Err:  fmt.Errorf("node %s: %w", member.ID, err),
-				Hint: "some nodes have left it out already: repeat the command until it succeeds",
+				Hint: "some nodes have skipped it already: repeat the command until it succeeds",
 			}
 		}
 		done.Nodes = append(done.Nodes, member.ID)
 	}
-	done.Index = in.Index // all had left it out before, if it is not known yet
+	done.Index = in.Index // unset so far if all nodes had already skipped it
 	m.Log.Warn("an entry that no node could apply is left out", "index", done.Index, "kind",
 		done.What, "reason", done.Reason)
 	return done, nil
 }
 
-// mayBeSkipped holds what a node says against what those before it said.
+// mayBeSkipped checks that the node is blocked by the entry for the same reason as the nodes
+// checked before it. The first blocked node sets *agreed.
 func (b blockedNode) mayBeSkipped(index uint64, agreed *storage.Blocked) error {
 	switch {
 	case b.Skipped:
 		return nil // by an earlier attempt
 	case b.Applied >= index:
-		return errors.New("it could apply the entry, so the fault is that of the others: " +
-			"have them get their state from it")
+		return errors.New("it could apply the entry, so the other nodes are at fault: " +
+			"restore their state from this node")
 	case b.Index != index:
 		return fmt.Errorf("it is not held up by this entry; it has applied %d", b.Applied)
 	case agreed.Index == 0:
 		*agreed = b.Blocked
 	case agreed.Reason != b.Reason:
-		return fmt.Errorf("it has another reason than the others: %s", b.Reason)
+		return fmt.Errorf("it is blocked for a different reason than the other nodes: %s", b.Reason)
 	}
 	return nil
 }
 
 func (m *Membership) askBlocked(
 	ctx context.Context, member raft.Member, index uint64,
-) (said blockedNode, err error) {
+) (status blockedNode, err error) {
 	if member.ID == m.ID() {
 		return m.blocked(index), nil
 	}
@@ -110,10 +111,10 @@ func (m *Membership) askBlocked(
 	defer cancel()
 	response, err := m.GetFromPeer(ctx, member.ID, fmt.Sprintf("%s?index=%d", pathBlocked, index))
 	if err != nil {
-		return said, err
+		return status, err
 	}
 	defer response.Body.Close()
-	return said, json.NewDecoder(io.LimitReader(response.Body, control.MaxRequest)).Decode(&said)
+	return status, json.NewDecoder(io.LimitReader(response.Body, control.MaxRequest)).Decode(&status)
 }
 
 func (m *Membership) askSkip(ctx context.Context, member raft.Member, index uint64) error {
@@ -131,9 +132,9 @@ func (m *Membership) askSkip(ctx context.Context, member raft.Member, index uint
 
 func (m *Membership) blocked(index uint64) blockedNode {
 	machine := m.Store.Machine()
-	said := blockedNode{Applied: machine.Applied(), Skipped: machine.Skipped(index)}
-	said.Blocked, _ = machine.Blocked()
-	return said
+	status := blockedNode{Applied: machine.Applied(), Skipped: machine.Skipped(index)}
+	status.Blocked, _ = machine.Blocked()
+	return status
 }
 
 func (m *Membership) serveBlocked(w http.ResponseWriter, r *http.Request) {
@@ -146,7 +147,7 @@ func (m *Membership) serveBlocked(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(m.blocked(index)) // fails only when the other node has gone away
 }
 
-// serveSkip leaves out only what holds up this node, too.
+// serveSkip skips an entry at another node's request, but only if the entry blocks this node too.
 func (m *Membership) serveSkip(w http.ResponseWriter, r *http.Request) {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err == nil {

@@ -11,14 +11,14 @@ import (
 	"trivet/storage"
 )
 
-// Status is what `trivet cluster status --json` prints. Status describes the cluster as this node
-// sees it.
+// Status describes the cluster as this node sees it. It is the JSON output of `trivet cluster
+// status`.
 type Status struct {
 	Node    string `json:"node"`
 	Leader  string `json:"leader"` // empty: none is known
 	Ready   bool   `json:"ready"`
 	Problem string `json:"problem,omitempty"` // why it is not ready
-	// why it accepts none, though it is ready
+	// NoMail says why the node accepts no mail although it is ready.
 	NoMail       string            `json:"no_mail,omitempty"`
 	Term         uint64            `json:"term"`
 	AppliedIndex uint64            `json:"applied_index"`
@@ -49,7 +49,7 @@ type NodeStatus struct {
 	Level        int     `json:"level"` // feature level of its release
 	FreeBytes    uint64  `json:"free_bytes"`
 	ClockSkew    int64   `json:"clock_skew_ms"`
-	Host         string  `json:"host,omitempty"` // its name for the outside
+	Host         string  `json:"host,omitempty"` // public host name
 }
 
 func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, error) {
@@ -75,7 +75,7 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 	defer cancel()
 	members, err := m.Raft.Members(ctx)
 	if errors.Is(problem, raft.ErrRemoved) {
-		members = nil // what it knows of the others is of the time before
+		members = nil // its view of the other nodes is out of date
 	}
 	status.Quorum = QuorumOf(members)
 	for _, member := range members {
@@ -129,7 +129,7 @@ func newNodeStatus(m raft.Member) NodeStatus {
 	return status
 }
 
-// RoundTrip is the shortest time in which a node answers a small question.
+// RoundTrip returns the shortest of several round trip times to a member.
 func (m *Membership) RoundTrip(
 	ctx context.Context, member raft.Member,
 ) (shortest time.Duration, err error) {
@@ -145,4 +145,4 @@ func (m *Membership) RoundTrip(
 	return shortest, nil
 }
 
-const roundTrips = 3 // of which the shortest counts
+const roundTrips = 3 // the shortest counts

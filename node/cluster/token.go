@@ -14,7 +14,8 @@ import (
 	"trivet/node/config"
 )
 
-// Parts of a token. Its secret is random bytes and the seal of the authority on them.
+// Sizes of the parts of a token. The secret consists of random bytes and their HMAC under the
+// authority's key.
 const (
 	tokenPrefix   = "trivet-join-1."
 	randomBytes   = 16
@@ -26,8 +27,8 @@ const (
 	maxToken      = 4096
 )
 
-// Token is what an invitation hands to who joins: where the cluster is, how to know it, and the
-// secret that lets one node in.
+// Token is an invitation to join a cluster. It holds node addresses, the hash of the certificate
+// authority, and a secret that admits one node.
 type Token struct {
 	addresses []string // HOST:PORT of nodes
 	authority [sha256.Size]byte
@@ -35,7 +36,7 @@ type Token struct {
 	expires   time.Time
 }
 
-// newSecret makes a secret that only this authority can have made.
+// newSecret returns a random secret that is authenticated with this authority's key.
 func (a authority) newSecret() (secret [secretBytes]byte, err error) {
 	rand.Read(secret[:randomBytes]) // never fails, see crypto/rand
 	seal, err := a.seal(secret[:randomBytes])
@@ -43,8 +44,8 @@ func (a authority) newSecret() (secret [secretBytes]byte, err error) {
 	return secret, err
 }
 
-// made reports whether this authority made the secret.
-func (a authority) made(secret []byte) bool {
+// issuedSecret reports whether this authority created the secret.
+func (a authority) issuedSecret(secret []byte) bool {
 	if len(secret) != secretBytes {
 		return false
 	}
@@ -52,7 +53,7 @@ func (a authority) made(secret []byte) bool {
 	return err == nil && hmac.Equal(seal, secret[randomBytes:])
 }
 
-// String is one word without characters that mean something to a shell.
+// String encodes the token as one word that needs no quoting in a shell.
 func (t Token) String() string {
 	var b bytes.Buffer
 	b.Write(t.authority[:])
@@ -67,11 +68,11 @@ func (t Token) String() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(b.Bytes())
 }
 
-// ParseToken reads a token that somebody copied.
+// ParseToken decodes a token, ignoring surrounding white space.
 func ParseToken(text string) (Token, error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {
-		return Token{}, config.Usagef("this is not a token: one begins with %q; "+
+		return Token{}, config.Usagef("this is not a token: a token begins with %q; "+
 			"'trivet cluster invite' on a running node prints it", tokenPrefix)
 	}
 	if len(encoded) > maxToken {

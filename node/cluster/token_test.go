@@ -73,18 +73,18 @@ func TestTokenMistakes(t *testing.T) {
 func TestSecretsAreOfTheirAuthority(t *testing.T) {
 	ours, theirs := testAuthority(t), testAuthority(t)
 	secret, err := ours.newSecret()
-	if err != nil || !ours.made(secret[:]) {
+	if err != nil || !ours.issuedSecret(secret[:]) {
 		t.Fatalf("our own: %v", err)
 	}
 	another, _ := ours.newSecret()
 	if another == secret {
 		t.Error("two secrets are the same")
 	}
-	if theirs.made(secret[:]) || ours.made(secret[:secretBytes-1]) || ours.made(nil) {
+	if theirs.issuedSecret(secret[:]) || ours.made(secret[:secretBytes-1]) || ours.made(nil) {
 		t.Error("a secret of somebody else")
 	}
 	secret[0]++
-	if ours.made(secret[:]) {
+	if ours.issuedSecret(secret[:]) {
 		t.Error("a secret that was changed")
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"trivet/node/replica"
 )
 
-// Transferred is what `trivet cluster transfer --json` prints.
+// Transferred is the JSON output of `trivet cluster transfer`.
 type Transferred struct {
 	Leader string `json:"leader"`
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// AdvertisedAddress is where the other nodes reach this one's listener. A name stays a name: it is
-// looked up for each connection.
+// AdvertisedAddress returns the address at which other nodes reach this node's cluster listener. A
+// host name is not resolved here, but for each connection.
 func (s Settings) AdvertisedAddress(listener net.Addr) string {
 	name := string(s.ClusterAddress)
 	if host, _, err := net.SplitHostPort(s.Listen[ListenCluster]); name == "" && err == nil &&
@@ -20,8 +20,8 @@ func (s Settings) AdvertisedAddress(listener net.Addr) string {
 	return clusterAddress(name, listener)
 }
 
-// clusterAddress is where the other nodes reach a listener: what the setting says, else where it
-// listens, else the first address of this machine.
+// clusterAddress returns the configured address if there is one, else the listener's own address,
+// else an address of this machine.
 func clusterAddress(setting string, listener net.Addr) string {
 	host, port, _ := net.SplitHostPort(listener.String())
 	if setting != "" {
@@ -36,13 +36,13 @@ func clusterAddress(setting string, listener net.Addr) string {
 	return net.JoinHostPort(host, port)
 }
 
-// machineAddress is the first address of this machine that others may reach, public ones before
-// private ones, or its name.
+// machineAddress returns this machine's first public address, else its first private one, else its
+// host name.
 func machineAddress() string {
 	if public := PublicAddresses(); len(public) > 0 {
 		return public[0].String()
 	}
-	interfaces, _ := net.InterfaceAddrs() // none: the name is left
+	interfaces, _ := net.InterfaceAddrs() // on error, fall back to the host name
 	for _, a := range interfaces {
 		prefix, err := netip.ParsePrefix(a.String())
 		if ip := prefix.Addr().Unmap(); err == nil && ip.IsGlobalUnicast() {
@@ -55,11 +55,10 @@ func machineAddress() string {
 	return "localhost"
 }
 
-// PublicAddresses are the addresses of this machine that the internet can reach, as far as can be
-// told from here.
+// PublicAddresses returns the publicly routable addresses of this machine's interfaces.
 func PublicAddresses() []netip.Addr {
 	public := []netip.Addr{}
-	interfaces, _ := net.InterfaceAddrs() // none: then none is printed
+	interfaces, _ := net.InterfaceAddrs() // on error the list is empty
 	for _, a := range interfaces {
 		prefix, err := netip.ParsePrefix(strings.TrimSpace(a.String()))
 		if err != nil {

@@ -1,6 +1,6 @@
-// Package config has the settings of one node. Each is a key of node.toml and a flag; flags go
-// before the file, and the file before the defaults.
+// Package config holds the settings of one node. Each setting is a key of node.toml and a flag.
+// Flags override the file, and the file overrides the defaults.
 //
-// It turns settings into listeners, limits, a logger and a resolver. It touches no replicated
-// state.
+// The package turns settings into listeners, limits, a logger and a resolver. It does not touch
+// replicated state.
 package config

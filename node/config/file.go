@@ -14,7 +14,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// ReadFile applies the keys of a node.toml; a file that does not exist has none.
+// ReadFile applies the settings in a node.toml. A missing file is not an error.
 func (s *Settings) ReadFile(path string) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) || path == "" {
@@ -26,10 +26,10 @@ func (s *Settings) ReadFile(path string) error {
 	return s.Read(data, path)
 }
 
-// ByteOrderMark is what some editors of Windows begin a text with.
+// ByteOrderMark is the UTF-8 BOM that some Windows editors put at the start of a file.
 const ByteOrderMark = "\ufeff"
 
-// Read applies the keys of a node.toml that comes from path.
+// Read applies the settings in data, the contents of a node.toml. path is used only in errors.
 func (s *Settings) Read(data []byte, path string) error {
 	var values map[string]any
 	if err := toml.Unmarshal(bytes.TrimPrefix(data, []byte(ByteOrderMark)), &values); err != nil {
@@ -58,7 +58,7 @@ func (s *Settings) closestKey(name string) string {
 	return slices.MinFunc(s.Keys(), func(a, b Key) int { return distance(a) - distance(b) }).Name
 }
 
-// flagForm writes a value of TOML as its flag would be given.
+// flagForm formats a TOML value in the syntax of the corresponding flag.
 func flagForm(value any) string {
 	table, ok := value.(map[string]any)
 	if !ok {
@@ -71,7 +71,7 @@ func flagForm(value any) string {
 	return strings.Join(items, ",")
 }
 
-// File returns the node.toml of s: the node and what is not the default.
+// File returns a node.toml with the listeners and all settings that differ from the defaults.
 func (s Settings) File() ([]byte, error) {
 	standard := Default()
 	values := map[string]any{KeyListen: map[string]string(s.Listen)}

@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// SMTPLimits are the limits of one SMTP listener.
+// SMTPLimits returns the limits of one SMTP listener.
 func (s Settings) SMTPLimits() smtp.Limits {
 	limits := smtp.DefaultLimits()
 	limits.MaxMessageBytes = int64(s.MaxMessageSize)
@@ -22,7 +22,7 @@ func (s Settings) SMTPLimits() smtp.Limits {
 	return limits
 }
 
-// IMAPLimits are the limits of the IMAP server, which switches off with a negative number.
+// IMAPLimits returns the limits of the IMAP server, for which a negative number means unlimited.
 func (s Settings) IMAPLimits() imap.Limits {
 	return imap.Limits{
 		Connections:           OrUnlimited(s.IMAPConnections),
@@ -33,7 +33,7 @@ func (s Settings) IMAPLimits() imap.Limits {
 	}
 }
 
-// SQLLimits bound what a client of the databases can cost.
+// SQLLimits returns the time and size limits for SQL clients.
 func (s Settings) SQLLimits() storage.SQLLimits {
 	return storage.SQLLimits{
 		ReadTime:        time.Duration(s.SQLStatementTime),
@@ -45,7 +45,7 @@ func (s Settings) SQLLimits() storage.SQLLimits {
 	}
 }
 
-// Throttle is how guessing passwords is slowed down.
+// Throttle returns the settings for throttling failed logins.
 func (s Settings) Throttle() auth.Throttle {
 	return auth.Throttle{
 		Off:             !bool(s.LoginThrottle),
@@ -55,13 +55,13 @@ func (s Settings) Throttle() auth.Throttle {
 	}
 }
 
-// Limits of what an account may submit in an hour, unless it has its own.
+// Default hourly sending limits of an account.
 const (
 	defaultSubmissionMessages   = 500
 	defaultSubmissionRecipients = 1000
 )
 
-// SubmissionLimit is what an account may submit in an hour if it has no limits of its own.
+// SubmissionLimit returns the hourly sending limits for accounts that have none of their own.
 func (s Settings) SubmissionLimit() storage.SubmissionLimit {
 	return storage.SubmissionLimit{
 		Messages:   int64(s.SubmissionMessages),
@@ -69,7 +69,7 @@ func (s Settings) SubmissionLimit() storage.SubmissionLimit {
 	}
 }
 
-// NewResolver returns what every DNS look-up of this node, or of a command, goes through.
+// NewResolver returns the DNS resolver that a node or a command uses for all lookups.
 func (s Settings) NewResolver() (*dns.Resolver, error) {
 	servers, err := dns.ParseServers(string(s.Resolver))
 	if err != nil {
@@ -78,7 +78,7 @@ func (s Settings) NewResolver() (*dns.Resolver, error) {
 	return dns.New(dns.Config{Servers: servers, Trusted: bool(s.ResolverValidates)}), nil
 }
 
-// OrUnlimited makes a negative number, which switches a limit off, of 0.
+// OrUnlimited returns n, or -1 (unlimited) if n is 0.
 func OrUnlimited(n Number) int {
 	if n == 0 {
 		return -1

@@ -28,11 +28,12 @@ const (
 	ListenProxyTLS = "proxy-tls"
 )
 
-// ListenNames are all names of the command line contract.
+// ListenNames lists the listener names that --listen accepts.
 var ListenNames = [...]string{ListenSMTP, ListenSubmission, ListenSubmissions, ListenIMAP,
 	ListenIMAPS, ListenHTTP, ListenHTTPS, ListenSQL, ListenCluster, ListenProxy, ListenProxyTLS}
 
-// ListenMap is what --listen says: an address by name. A name left out is not opened.
+// ListenMap is the value of --listen: addresses by listener name. Only the listed listeners are
+// opened.
 type ListenMap map[string]string
 
 // Set implements pflag.Value: name=ADDR,name=ADDR, replacing what was there.
@@ -81,11 +82,11 @@ func (m ListenMap) String() string {
 // Type implements pflag.Value.
 func (*ListenMap) Type() string { return "name=ADDR,..." }
 
-// Listeners are the open ones, by name.
+// Listeners maps names to open listeners.
 type Listeners map[string]net.Listener
 
-// Open opens every address of m that has a server, all or none. With fallback, a port that is taken
-// is replaced by a free one.
+// Open opens all listeners of m, or none if one fails. With fallback, a port in use is replaced by
+// a free one.
 func (m ListenMap) Open(fallback bool) (Listeners, error) {
 	opened := Listeners{}
 	for _, name := range ListenNames {
@@ -107,8 +108,8 @@ func (m ListenMap) Open(fallback bool) (Listeners, error) {
 	return opened, nil
 }
 
-// Adopt names those of some open listeners that m asks for, and closes the others. rest is what is
-// still to be opened.
+// Adopt matches inherited listeners to the addresses in m and closes those that match none. rest
+// holds the listeners that still have to be opened.
 func (m ListenMap) Adopt(inherited []net.Listener) (adopted Listeners, rest ListenMap) {
 	adopted, rest = Listeners{}, maps.Clone(m)
 	for _, l := range inherited {
@@ -144,20 +145,20 @@ func listenHint(name string, err error) string {
 		return "; another program has it: choose another with --listen " + name +
 			"=HOST:PORT, or port 0 for a free one"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return "; this machine has no such address: 'ip address' says which it has, --listen " +
-			name + "=:PORT takes them all"
+		return "; this machine has no such address: 'ip address' lists its addresses, --listen " +
+			name + "=:PORT listens on all of them"
 	}
 	return ""
 }
 
-// Close closes them all.
+// Close closes all listeners.
 func (ls Listeners) Close() {
 	for _, l := range ls {
 		l.Close()
 	}
 }
 
-// Addresses returns where each listener really is.
+// Addresses returns the bound address of each listener.
 func (ls Listeners) Addresses() map[string]string {
 	addresses := make(map[string]string, len(ls))
 	for name, l := range ls {

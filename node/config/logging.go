@@ -6,13 +6,13 @@ import (
 	"log/slog"
 )
 
-// Level is the least level that is logged.
+// Level is the minimum log level.
 type Level string
 
 func (v *Level) Set(s string) error {
 	var parsed slog.Level
 	if err := parsed.UnmarshalText([]byte(s)); err != nil {
-		return fmt.Errorf("%q is none of debug, info, warn and error", s)
+		return fmt.Errorf("invalid log level %q; use debug, info, warn or error", s)
 	}
 	*v = Level(s)
 	return nil
@@ -20,7 +20,7 @@ func (v *Level) Set(s string) error {
 func (v *Level) String() string { return string(*v) }
 func (*Level) Type() string     { return "LEVEL" }
 
-// Format is how log lines look.
+// Format is the log format: text or json.
 type Format string
 
 func (v *Format) Set(s string) error {
@@ -33,7 +33,7 @@ func (v *Format) Set(s string) error {
 func (v *Format) String() string { return string(*v) }
 func (*Format) Type() string     { return "FORMAT" }
 
-// NewLogger returns the log of a node that writes to w.
+// NewLogger returns a logger that writes to w with the configured level and format.
 func NewLogger(w io.Writer, s Settings) *slog.Logger {
 	var least slog.Level
 	_ = least.UnmarshalText([]byte(s.LogLevel)) // Set has checked it

@@ -6,7 +6,7 @@ import (
 	"trivet/smtp/queue"
 )
 
-// QueueSettings are those of sending.
+// QueueSettings holds the settings for outgoing mail.
 type QueueSettings struct {
 	Connections      Number
 	PerDestination   Number
@@ -34,38 +34,38 @@ func defaultQueueSettings() QueueSettings {
 func (q *QueueSettings) keys() []Key {
 	return []Key{
 		{"queue-connections",
-			"most connections to other mail servers at once; 0: this node sends nothing",
+			"maximum concurrent connections to other mail servers; 0: this node sends nothing",
 			&q.Connections},
 		{"queue-connections-per-destination",
-			"most connections to one of them, or for one domain, at once", &q.PerDestination},
-		{"queue-delay", "time after which a sender hears that a message is delayed", &q.Delay},
+			"maximum concurrent connections to one host or domain", &q.PerDestination},
+		{"queue-delay", "time after which the sender is warned that a message is delayed", &q.Delay},
 		{"queue-expire", "time after which a message that cannot be sent is returned", &q.Expire},
 		{"queue-lease",
-			"time after which another node takes over what a node was sending that is gone",
+			"time after which another node takes over the deliveries of a dead node",
 			&q.Lease},
-		{"delivery-port", "port of other mail servers; another than 25 is for tests and for " +
+		{"delivery-port", "port of other mail servers; change it only for tests and for " +
 			"networks that translate it", &q.DeliveryPort},
 		{"deliver-to-private", "send to hosts with private and loopback addresses, " +
-			"which a domain of others could misuse: on or off", &q.DeliverToPrivate},
-		{"queue-ipv6", "send over IPv6 where the other side has both: on, off, or auto: " +
-			"if this node's address has a reverse name that leads back to it", &q.IPv6},
+			"which any remote domain could misuse: on or off", &q.DeliverToPrivate},
+		{"queue-ipv6", "send over IPv6 to dual-stack hosts: on, off, or auto: " +
+			"if this node's address has forward-confirmed reverse DNS", &q.IPv6},
 	}
 }
 
-// leastLease is what a lease must last: shorter ones would expire under load.
+// leastLease is the minimum queue-lease; shorter leases would expire under load.
 const leastLease = 5 * time.Second
 
 func (q *QueueSettings) check() error {
 	if q.PerDestination == 0 {
-		return Usagef("queue-connections-per-destination is more than 0")
+		return Usagef("queue-connections-per-destination must be more than 0")
 	}
 	if time.Duration(q.Lease) < leastLease {
-		return Usagef("queue-lease is at least %v", leastLease)
+		return Usagef("queue-lease must be at least %v", leastLease)
 	}
 	return nil
 }
 
-// Limits are those of the queue.
+// Limits returns the limits of the outbound queue.
 func (q *QueueSettings) Limits() queue.Limits {
 	l := queue.DefaultLimits()
 	l.Workers, l.PerDestination = int(q.Connections), int(q.PerDestination)

@@ -20,8 +20,8 @@ import (
 	"trivet/storage"
 )
 
-// Settings are what belongs to one node; everything else is replicated state. Each is a key of
-// node.toml and a flag of the same name.
+// Settings holds the configuration of one node; all other configuration is replicated state. Each
+// setting is a key of node.toml and a flag of the same name.
 type Settings struct {
 	Node            Text
 	Hostname        Text
@@ -84,23 +84,23 @@ type Settings struct {
 	MaxIsolation         Duration
 }
 
-// The defaults that no room decides.
+// Defaults and bounds that no other package defines.
 const (
 	DefaultDiskReserve = 2 * raft.DefaultSegmentBytes
-	// defaultGreetingDelay is longer than a client that does not listen waits.
+	// defaultGreetingDelay is long enough to catch clients that talk before the SMTP greeting.
 	defaultGreetingDelay = time.Second
 
 	defaultShutdownTimeout = 10 * time.Second
-	// defaultHousekeeping is how often the leader prunes what nobody needs any more.
+	// defaultHousekeeping is how often the leader deletes expired and unreferenced data.
 	defaultHousekeeping = time.Minute
-	// leastDiskTimeout is longer than a disk takes that works.
+	// leastDiskTimeout is longer than a healthy disk takes for a write.
 	leastDiskTimeout = time.Second
-	// Bounds of how long a node waits for its leader.
+	// Bounds of the election timeout.
 	leastHeartbeat = 50 * time.Millisecond
 	mostHeartbeat  = 10 * time.Second
 )
 
-// Default serve everybody on the usual ports.
+// Default returns the default settings, which listen on the standard ports of all interfaces.
 func Default() Settings {
 	limits, guard := smtp.DefaultLimits(), auth.DefaultGuard()
 	return Settings{
@@ -174,11 +174,11 @@ const (
 	keyMonitor = "monitor"
 )
 
-// Keys is the one list of the settings, in the order of the reference.
+// Keys returns all settings, in the order of the reference. Their values point into s.
 func (s *Settings) Keys() []Key {
 	return append([]Key{
 		{KeyNode, "name of this node in its cluster; fixed by setup", &s.Node},
-		{"hostname", "name by which this node calls itself to others", &s.Hostname},
+		{"hostname", "host name in SMTP greetings, Received fields and DNS records", &s.Hostname},
 		{"cluster-address", "HOST or HOST:PORT at which the other nodes reach this one",
 			&s.ClusterAddress},
 		{KeyListen, "listeners to open: smtp, submission, submissions, imap, imaps, http, https, " +
@@ -186,31 +186,31 @@ func (s *Settings) Keys() []Key {
 			"port 0 picks a free one", &s.Listen},
 		{"tls-cert", "PEM file of a certificate and its chain, read again when it changes; " +
 			"without it the cluster's own", &s.TLSCert},
-		{"tls-key", "PEM file of its key", &s.TLSKey},
-		{"log-level", "least level that is logged: debug, info, warn or error", &s.LogLevel},
+		{"tls-key", "PEM file of the certificate's key", &s.TLSKey},
+		{"log-level", "minimum log level: debug, info, warn or error", &s.LogLevel},
 		{"log-format", "text or json", &s.LogFormat},
 		{"disk-reserve", "free disk space below which nothing is accepted; 0: no reserve",
 			&s.DiskReserve},
 		{"shutdown-timeout", "how long sessions may go on after a signal to stop",
 			&s.ShutdownTimeout},
 		{"log-keep",
-			"newest part of the Raft log that a snapshot leaves, for followers that are behind",
+			"amount of Raft log kept after a snapshot, for followers that are behind",
 			&s.LogKeep},
 		{"log-snapshot",
 			"growth of the Raft log at which the state is made durable and the log truncated",
 			&s.LogSnapshot},
 		{"pack-size", "size at which a file of message bodies is sealed and the next one begun",
 			&s.PackSize},
-		{"housekeeping", "how often the leader prunes what nobody needs any more", &s.Housekeeping},
+		{"housekeeping", "how often the leader deletes expired and unreferenced data", &s.Housekeeping},
 		{"scrub-hours", "local hours in which the node may rewrite its files after an erasure",
 			&s.ScrubHours},
 		{"heartbeat", "how long a node waits for its leader before it stands for election, " +
 			"50ms to 10s; the same on all nodes", &s.Heartbeat},
 		{"disk-timeout",
-			"how long a write may hang before the node steps aside and leaves the lead to another",
+			"how long a write may hang before the node steps down as leader",
 			&s.DiskTimeout},
 		{"resolver",
-			"DNS server to ask, as IP or IP:PORT; off: none; left out: those of the system",
+			"DNS server to ask, as IP or IP:PORT; off: none; default: the system's",
 			&s.Resolver},
 		{"resolver-validates",
 			"trust that the DNS server validates DNSSEC although it is not on loopback: on or off",
@@ -220,56 +220,56 @@ func (s *Settings) Keys() []Key {
 		{keyMonitor, "report only: check SPF, DKIM, DMARC and spam without enforcing: on or off",
 			&s.Monitor},
 		{"max-message-size", "largest message accepted by SMTP and IMAP", &s.MaxMessageSize},
-		{"max-recipients", "most recipients of one SMTP transaction; 0: unlimited",
+		{"max-recipients", "maximum recipients per SMTP transaction; 0: unlimited",
 			&s.MaxRecipients},
-		{"smtp-connections", "most SMTP connections at once; 0: unlimited", &s.SMTPConnections},
+		{"smtp-connections", "maximum concurrent SMTP connections; 0: unlimited", &s.SMTPConnections},
 		{"smtp-connections-per-address",
-			"most SMTP connections at once from one address; 0: unlimited",
+			"maximum concurrent SMTP connections from one address; 0: unlimited",
 			&s.SMTPConnectionsPerAddress},
-		{"smtp-errors", "most malformed commands of an SMTP session; 0: unlimited", &s.SMTPErrors},
-		{"smtp-refused-recipients", "most unknown recipients of an SMTP session; 0: unlimited",
+		{"smtp-errors", "maximum bad commands per SMTP session; 0: unlimited", &s.SMTPErrors},
+		{"smtp-refused-recipients", "maximum unknown recipients per SMTP session; 0: unlimited",
 			&s.SMTPRefusedRecipients},
-		{"submission-messages", "most messages an account may send in an hour; 0: unlimited",
+		{"submission-messages", "maximum messages per account and hour; 0: unlimited",
 			&s.SubmissionMessages},
-		{"submission-recipients", "most recipients an account may address in an hour; 0: unlimited",
+		{"submission-recipients", "maximum recipients per account and hour; 0: unlimited",
 			&s.SubmissionRecipients},
 		{"submission-origin", "tell recipients the address and the name of the computer that a " +
 			"user sends from: on or off", &s.SubmissionOrigin},
-		{"imap-connections", "most IMAP connections at once; 0: unlimited", &s.IMAPConnections},
+		{"imap-connections", "maximum concurrent IMAP connections; 0: unlimited", &s.IMAPConnections},
 		{"imap-connections-per-address",
-			"most IMAP connections at once from one address; 0: unlimited",
+			"maximum concurrent IMAP connections from one address; 0: unlimited",
 			&s.IMAPConnectionsPerAddress},
 		{"imap-failed-logins",
 			"failed logins after which an IMAP connection is closed; 0: unlimited",
 			&s.IMAPFailedLogins},
-		{"imap-message-limit", "most messages that one IMAP command processes, at least 1000; 0: " +
+		{"imap-message-limit", "maximum messages per IMAP command, at least 1000; 0: " +
 			"unlimited; the same on all nodes", &s.IMAPMessageLimit},
-		{"sql-connections", "most SQL connections at once; 0: unlimited", &s.SQLConnections},
-		{"sql-connections-per-account", "most SQL connections at once of one account; 0: unlimited",
+		{"sql-connections", "maximum concurrent SQL connections; 0: unlimited", &s.SQLConnections},
+		{"sql-connections-per-account", "maximum SQL connections per account; 0: unlimited",
 			&s.SQLConnectionsPerAccount},
-		{"sql-statement-time", "longest time of an SQL statement, with the sending of its rows",
+		{"sql-statement-time", "time limit of an SQL statement, including sending its rows",
 			&s.SQLStatementTime},
-		{"sql-write-time", "longest time of an SQL statement that writes outside of a " +
-			"transaction: others of its database wait for it", &s.SQLWriteTime},
+		{"sql-write-time", "time limit of an SQL statement that writes outside of a " +
+			"transaction, which blocks the database's other writers", &s.SQLWriteTime},
 		{"sql-transaction-time", "longest time from BEGIN to COMMIT", &s.SQLTransactionTime},
 		{"sql-idle-time", "longest time between two statements of a transaction", &s.SQLIdleTime},
 		{"sql-result-size", "largest result of an SQL statement", &s.SQLResultSize},
-		{"sql-effect-size", "most that one SQL transaction may change, in pages of 4 KiB",
+		{"sql-effect-size", "maximum size of the 4 KiB pages that an SQL transaction changes",
 			&s.SQLEffectSize},
-		{"greeting-delay", "how long an SMTP client from elsewhere must be silent before it is " +
-			"greeted; 0: not at all", &s.GreetingDelay},
-		{"connection-rate", "most connections from one network in a minute, over all protocols " +
-			"of mail; 0: unlimited", &s.ConnectionRate},
+		{"greeting-delay", "how long a remote SMTP client must be silent before it is " +
+			"greeted; 0: no delay", &s.GreetingDelay},
+		{"connection-rate", "maximum connections per network and minute, across the mail " +
+			"protocols; 0: unlimited", &s.ConnectionRate},
 		{"command-rate",
 			"SMTP commands from one network in a minute before they are slowed down; 0: unlimited",
 			&s.CommandRate},
-		{"tarpit", "longest time that an answer to guessing of addresses takes; 0: no time",
+		{"tarpit", "maximum reply delay for clients that guess addresses; 0: no delay",
 			&s.Tarpit},
 		{"ban-offences",
 			"offences of a network in an hour after which it is banned; 0: nobody is banned",
 			&s.BanOffences},
 		{"ban-time", "how long a network is banned; 0: not at all", &s.BanTime},
-		{"login-throttle", "slow down whoever fails to log in: on or off", &s.LoginThrottle},
+		{"login-throttle", "throttle failed logins: on or off", &s.LoginThrottle},
 		{"login-failures",
 			"failed logins of an account from one network before they are slowed down",
 			&s.LoginFailures},
@@ -283,8 +283,8 @@ func (s *Settings) Keys() []Key {
 	}, s.Queue.keys()...)
 }
 
-// AddFlags gives flags one flag for each setting but those left out, and returns what loads them:
-// defaults, then the file if there is one, then the flags given.
+// AddFlags adds a flag for each setting except those named in without. The returned function loads
+// the settings: the defaults, overridden by the file if it exists, then by the flags given.
 func AddFlags(
 	flags *pflag.FlagSet, defaults Settings, without ...string,
 ) func(file string) (Settings, error) {
@@ -322,14 +322,14 @@ func (s *Settings) Override(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// Check says what values mean nothing together or by themselves.
+// Check returns a usage error if a setting is out of range or settings contradict each other.
 func (s *Settings) Check() error {
 	if s.MaxMessageSize == 0 {
-		return Usagef("max-message-size is at least 1")
+		return Usagef("max-message-size must be at least 1")
 	}
 	if n := s.IMAPMessageLimit; n != 0 && (n < imap.LeastMessageLimit ||
 		int64(n) > math.MaxUint32) {
-		return Usagef("imap-message-limit is 0, or %d to %d", imap.LeastMessageLimit,
+		return Usagef("imap-message-limit must be 0, or from %d to %d", imap.LeastMessageLimit,
 			uint32(math.MaxUint32))
 	}
 	if s.Resolver != "" {
@@ -338,33 +338,34 @@ func (s *Settings) Check() error {
 		}
 	}
 	if (s.TLSCert == "") != (s.TLSKey == "") {
-		return Usagef("tls-cert and tls-key go together")
+		return Usagef("tls-cert and tls-key must be set together")
 	}
 	if s.LogKeep == 0 || s.LogSnapshot == 0 || s.PackSize == 0 || s.Housekeeping == 0 {
-		return Usagef("log-keep, log-snapshot, pack-size and housekeeping are more than 0")
+		return Usagef("log-keep, log-snapshot, pack-size and housekeeping must be more than 0")
 	}
 	if time.Duration(s.DiskTimeout) < leastDiskTimeout {
-		return Usagef("disk-timeout is at least %v", leastDiskTimeout)
+		return Usagef("disk-timeout must be at least %v", leastDiskTimeout)
 	}
 	if h := time.Duration(s.Heartbeat); h < leastHeartbeat || h > mostHeartbeat {
-		return Usagef("heartbeat is %v to %v", leastHeartbeat, mostHeartbeat)
+		return Usagef("heartbeat must be from %v to %v", leastHeartbeat, mostHeartbeat)
 	}
 	return s.Queue.check()
 }
 
-// Demonstrates reports whether this is the node of a demo, whose domain cannot exist elsewhere.
+// Demonstrates reports whether the node is a demo, that is, whether its host name is under
+// [DemoDomain].
 func (s Settings) Demonstrates() bool {
 	return strings.HasSuffix(string(s.Hostname), "."+DemoDomain)
 }
 
-// NewNodeID names a node: never the same twice.
+// NewNodeID returns a random node name.
 func NewNodeID() Text {
 	var random [4]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
 	return Text("n-" + hex.EncodeToString(random[:]))
 }
 
-// DemoDomain cannot exist outside (RFC 2606).
+// DemoDomain is the demo's domain. It is reserved, so it cannot exist in the public DNS (RFC 2606).
 const DemoDomain = "demo.example"
 
 // DrainTime is how long a node that has handed its ports over serves its connections as usual,

@@ -9,7 +9,7 @@ import (
 // Size is a number of bytes, written as 25MiB, 1.5G, 500 kB or 1000.
 type Size int64
 
-// units are the suffixes of a size; a bare message means the power of 1024.
+// units lists the size suffixes. A single letter means a power of 1024.
 var units = [...]struct {
 	name  string
 	bytes int64
@@ -58,7 +58,7 @@ func (s Size) String() string {
 // Type implements pflag.Value.
 func (*Size) Type() string { return "SIZE" }
 
-// Rounded writes a size for people.
+// Rounded formats the size for display, with one decimal.
 func (s Size) Rounded() string {
 	for _, u := range units[:4] {
 		if int64(s) >= u.bytes {

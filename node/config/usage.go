@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// usageError is a command line that makes no sense.
+// usageError marks an error in the command line or the settings.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// Usagef returns a wrong use.
+// Usagef formats a usage error, for which a command exits with status 2.
 func Usagef(format string, args ...any) error {
 	return &usageError{fmt.Errorf(format, args...)}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Text is a string that is not empty.
+// Text is a non-empty string of printable ASCII without spaces.
 type Text string
 
 func (v *Text) Set(s string) error {
@@ -57,7 +57,7 @@ func (v *Toggle) String() string {
 }
 func (*Toggle) Type() string { return "on|off" }
 
-// Duration is a time of 0 or more.
+// Duration is a non-negative duration.
 type Duration time.Duration
 
 func (v *Duration) Set(s string) error {
@@ -96,8 +96,7 @@ func (v *Automatic) Set(s string) error {
 	return nil
 }
 
-// PrefersIPv4 reports whether IPv6 without a reverse name does no harm, because mail does not leave
-// over it then.
+// PrefersIPv4 reports whether the setting keeps mail off an IPv6 address that lacks reverse DNS.
 func (v Automatic) PrefersIPv4() bool { return v == "auto" || v == "off" }
 
 func (v *Automatic) String() string { return string(*v) }

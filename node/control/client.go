@@ -15,7 +15,7 @@ import (
 	"trivet/paging"
 )
 
-// Client asks the node that runs on a data directory.
+// Client calls the operations of the node that runs on a data directory.
 type Client struct {
 	dir    datadir.Dir
 	client *http.Client
@@ -29,14 +29,14 @@ func NewClient(dir datadir.Dir) *Client {
 	return &Client{dir: dir, client: &http.Client{Transport: &http.Transport{DialContext: dial}}}
 }
 
-// Ask is [Client.Do] for operations that answer within Timeout.
+// Ask is like [Client.Do], but gives up after [Timeout].
 func (c *Client) Ask(ctx context.Context, name string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	return c.Do(ctx, name, in, out)
 }
 
-// Do asks for an operation and reads its result into out.
+// Do calls an operation and decodes its result into out.
 func (c *Client) Do(ctx context.Context, name string, in, out any) error {
 	response, err := c.Post(ctx, "/"+name+"?"+paging.From(ctx).Query(), in)
 	if err != nil {
@@ -45,7 +45,7 @@ func (c *Client) Do(ctx context.Context, name string, in, out any) error {
 	return ReadResult(response, out)
 }
 
-// Upload is [Client.Do] for a path that takes a stream.
+// Upload is like [Client.Do], but streams body to path.
 func (c *Client) Upload(ctx context.Context, path string, body io.Reader, out any) error {
 	response, err := c.send(ctx, path, body)
 	if err != nil {
@@ -54,14 +54,14 @@ func (c *Client) Upload(ctx context.Context, path string, body io.Reader, out an
 	return ReadResult(response, out)
 }
 
-// ReadResult reads what [Respond] wrote, and closes the body.
+// ReadResult decodes a response written by [Respond] into out, and closes the body.
 func ReadResult(response *http.Response, out any) error {
 	defer response.Body.Close()
 	var answer envelope
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxResponse)).Decode(
 		&answer); err != nil {
 		return fmt.Errorf(
-			"the node stopped while it was asked; whether it was done is not known: %w", err)
+			"the node stopped during the request, so its outcome is unknown: %w", err)
 	}
 	if answer.Error != nil {
 		return answer.Error.error()
@@ -69,7 +69,7 @@ func ReadResult(response *http.Response, out any) error {
 	return json.Unmarshal(answer.Result, out)
 }
 
-// ErrNotRunning: there is no node to ask.
+// ErrNotRunning reports that no node is running on the data directory.
 var ErrNotRunning = errors.New("no node runs")
 
 func (c *Client) unreachable(err error) error {

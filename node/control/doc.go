@@ -1,7 +1,7 @@
-// Package control is the control socket, through which commands ask a running node: HTTP with JSON
-// bodies, one path for each [Operation].
+// Package control implements the control socket, through which commands call a running node. It
+// uses HTTP with JSON bodies and one path for each [Operation].
 //
-// The kind of an error survives the way, so that the exit status is right. A connection can be
-// upgraded to IMAP or PostgreSQL. The package knows no operation by name: the parts of the node
-// bring them.
+// Responses carry the kind of an error, so that a command can choose its exit status. A connection
+// can be upgraded to IMAP or the PostgreSQL protocol. The package defines no operations; the parts
+// of the node supply them.
 package control

@@ -6,8 +6,8 @@ import (
 	"reflect"
 )
 
-// WithLists returns a copy of what is to become JSON that has an empty list wherever there was
-// none: encoding/json writes null for it, over which programs stumble that go through a list.
+// WithLists returns a copy of v in which nil slices are replaced by empty ones. encoding/json would
+// write them as null, which breaks programs that iterate over the list.
 func WithLists(v any) any {
 	if v == nil {
 		return nil
@@ -18,10 +18,10 @@ func WithLists(v any) any {
 	return out.Interface()
 }
 
-// fillLists does it below v, which nobody else has; what it leads to may be shared, so that is
-// copied first.
+// fillLists replaces the nil slices in v. v itself is modified in place; whatever it points to may
+// be shared, and is copied first.
 func fillLists(v reflect.Value) {
-	if v.Kind() != reflect.Struct && !v.CanSet() || writesItself(v.Type()) {
+	if v.Kind() != reflect.Struct && !v.CanSet() || marshalsItself(v.Type()) {
 		return
 	}
 	switch v.Kind() {
@@ -30,7 +30,7 @@ func fillLists(v reflect.Value) {
 			fillLists(v.Field(i))
 		}
 	case reflect.Slice:
-		if v.Type().Elem().Kind() == reflect.Uint8 { // a text in base64
+		if v.Type().Elem().Kind() == reflect.Uint8 { // encoded as a Base64 string
 			return
 		}
 		list := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
@@ -67,8 +67,8 @@ var marshalers = [...]reflect.Type{
 	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler](),
 }
 
-// writesItself reports whether a type says what its JSON is.
-func writesItself(t reflect.Type) bool {
+// marshalsItself reports whether t has its own JSON or text marshaler.
+func marshalsItself(t reflect.Type) bool {
 	for _, m := range marshalers {
 		if t.Implements(m) || reflect.PointerTo(t).Implements(m) {
 			return true

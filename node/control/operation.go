@@ -10,10 +10,11 @@ import (
 	"trivet/storage"
 )
 
-// Operation does one thing for a command on the node that runs here.
+// Operation handles one kind of request. It takes the JSON body and returns a result to encode.
 type Operation func(ctx context.Context, body []byte) (any, error)
 
-// Op makes an operation of a function with typed input. Its lists are paged as the context asks.
+// Op adapts a typed function to an [Operation]. Lists in the result are paged as the context
+// requests.
 func Op[In, Out any](do func(ctx context.Context, in In) (Out, error)) Operation {
 	return func(ctx context.Context, body []byte) (any, error) {
 		var in In
@@ -25,7 +26,7 @@ func Op[In, Out any](do func(ctx context.Context, in In) (Out, error)) Operation
 	}
 }
 
-// PagedOp is [Op] for a function that searches and pages by itself.
+// PagedOp is like [Op] for a function that does its own searching and paging.
 func PagedOp[In, Out any](do func(context.Context, In, paging.Request) (Out, error)) Operation {
 	return func(ctx context.Context, body []byte) (any, error) {
 		page := paging.From(ctx)
@@ -34,18 +35,18 @@ func PagedOp[In, Out any](do func(context.Context, In, paging.Request) (Out, err
 	}
 }
 
-// SubjectOf is the address or the name that an operation is about, if its parameters have one.
+// SubjectOf returns the address, name or domain in a request body, or "" if it has none.
 func SubjectOf(body []byte) string {
 	var in struct {
 		Address, Name, Domain string
 	}
 	if json.Unmarshal(body, &in) != nil {
-		return "" // it is refused for that
+		return "" // the operation itself rejects the body
 	}
 	return cmp.Or(in.Address, in.Name, in.Domain)
 }
 
-// Merge joins sets of operations.
+// Merge combines maps of operations.
 func Merge(sets ...map[string]Operation) map[string]Operation {
 	all := map[string]Operation{}
 	for _, set := range sets {
@@ -57,7 +58,7 @@ func Merge(sets ...map[string]Operation) map[string]Operation {
 // Nothing is the input or result of an operation that has none.
 type Nothing struct{}
 
-// Named is the input of an operation on one thing.
+// Named is the input of an operation that takes a single name.
 type Named struct {
 	Name string `json:"name"` // a domain or an address
 }
@@ -78,7 +79,7 @@ func Listing[T any](
 	return func(ctx context.Context, _ Nothing) (T, error) { return list(ctx) }
 }
 
-// Removed is what a command that removes something prints with --json.
+// Removed is the result of an operation that removes something.
 type Removed struct {
 	Removed string `json:"removed"`
 	// Mentions is nil unless an address or a domain was removed that other places named.
@@ -91,7 +92,7 @@ type Mentions struct {
 	Remaining []string `json:"remaining" help:"places that pass to the next holder of the name"`
 }
 
-// Assign sets a field to an optional input, if that was given.
+// Assign copies *value to *field unless value is nil.
 func Assign[T any](field, value *T) {
 	if value != nil {
 		*field = *value

@@ -12,13 +12,14 @@ import (
 	"trivet/storage"
 )
 
-// Limits of these questions.
+// Limits of requests between nodes.
 const (
-	maxClusterMessage = 64 << 10 // bytes of a question or an answer
+	maxClusterMessage = 64 << 10 // bytes in a request or response
 	PeerTimeout       = 20 * time.Second
 )
 
-// PeerHandler serves one question between nodes, with JSON as on the control socket.
+// PeerHandler returns a handler for one kind of request from other nodes. It uses the JSON format
+// of the control socket.
 func PeerHandler[In, Out any](do func(*http.Request, In) (Out, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var in In
@@ -36,8 +37,8 @@ func PeerHandler[In, Out any](do func(*http.Request, In) (Out, error)) http.Hand
 	})
 }
 
-// AskPeer asks what [PeerHandler] answers. KindUnavailable: nobody does, or a release that does not
-// know the question.
+// AskPeer calls a [PeerHandler] on another node. It returns KindUnavailable if the node cannot be
+// reached or its release lacks the handler.
 func AskPeer(ctx context.Context, client *http.Client, url string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {

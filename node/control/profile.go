@@ -12,7 +12,7 @@ import (
 //	curl --unix-socket DATA/control.sock 'http://trivet/debug/pprof/profile?seconds=10' > cpu.prof
 const profilePrefix = "/debug/pprof/"
 
-// WithProfiles answers the profiler's paths and leaves the others to next.
+// WithProfiles serves the pprof paths and passes all other requests to next.
 func WithProfiles(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch name := strings.TrimPrefix(r.URL.Path, profilePrefix); {

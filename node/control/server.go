@@ -18,23 +18,23 @@ import (
 	"trivet/storage"
 )
 
-// The control socket is HTTP with JSON bodies: POST /NAME asks for the operation of that name.
-// Whoever may open the socket, its owner, may do everything.
+// The control socket speaks HTTP with JSON bodies: POST /NAME calls the operation NAME. Only the
+// socket's owner can open it, and has all rights.
 
 // Limits of the control socket.
 const (
 	MaxRequest  = 1 << 20 // bytes
 	maxResponse = 64 << 20
-	Timeout     = time.Minute // for a request's header, and for what a command waits
-	// maxSocketPath is what the sun_path of every system holds (macOS has the smallest, 104 with
-	// its final NUL).
+	Timeout     = time.Minute // for reading a request header, and for quick operations
+	// maxSocketPath is the longest path that fits sun_path on every system. macOS has the smallest:
+	// 104 bytes including the final NUL.
 	maxSocketPath = 103
 )
 
-// MediaFile is the type of an answer that is a file, and no envelope.
+// MediaFile is the content type of a response that is a raw file instead of a JSON envelope.
 const MediaFile = "application/octet-stream"
 
-// envelope is what comes back: one of the two.
+// envelope is the body of a response: either a result or an error.
 type envelope struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *wireError      `json:"error,omitempty"`
@@ -68,9 +68,8 @@ func (e *wireError) error() error {
 	return err
 }
 
-// Handler serves the operations.
-//
-// done is told of each with what it was about.
+// Handler serves the operations. After each call it passes the operation's name, subject and error
+// to done.
 func Handler(
 	operations map[string]Operation, done func(operation, subject string, err error),
 ) http.Handler {
@@ -90,7 +89,7 @@ func Handler(
 		var result any
 		if err == nil {
 			ctx := paging.With(r.Context(), paging.Parse(r.URL.Query(), ""))
-			result, err = do(ctx, body) // ends when the command goes away
+			result, err = do(ctx, body) // ctx ends when the client disconnects
 			done(name, SubjectOf(body), err)
 		}
 		Respond(w, result, err)
@@ -107,11 +106,11 @@ func Respond(w http.ResponseWriter, result any, err error) {
 		answer.Error = newWireError(err)
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // fails only when the command has gone away
+	_ = json.NewEncoder(w).Encode(answer) // fails only if the client has disconnected
 }
 
-// Listen opens the control socket. The folder is locked, so a socket that is there already is left
-// from a process that was killed.
+// Listen opens the control socket. The caller holds the directory's lock, so an existing socket is
+// left over from a killed process and is removed.
 func Listen(d datadir.Dir) (net.Listener, error) {
 	if err := os.Remove(d.Socket()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -125,7 +124,7 @@ func Listen(d datadir.Dir) (net.Listener, error) {
 		done()
 		return nil, fmt.Errorf("open the control socket: %w", err)
 	}
-	// The folder is closed to others, so nobody comes in before this.
+	// Other users cannot enter the directory, so none can connect before the chmod.
 	if err := os.Chmod(d.Socket(), 0o600); err != nil {
 		l.Close()
 		done()
@@ -134,7 +133,7 @@ func Listen(d datadir.Dir) (net.Listener, error) {
 	return controlListener{l, done}, nil
 }
 
-// controlListener holds the folder open for as long as its path leads through it.
+// controlListener keeps the directory open while the socket's short path refers to it.
 type controlListener struct {
 	net.Listener
 	done func()
@@ -146,8 +145,9 @@ func (l controlListener) Close() error {
 	return err
 }
 
-// shortSocket returns a path of the socket that fits into a socket address: through the open folder
-// where the real one is too long. done gives it up.
+// shortSocket returns a path to the socket that fits into a socket address. If the real path is too
+// long, it opens the directory and goes through /proc/self/fd. The caller must call done when it no
+// longer needs the path.
 func shortSocket(d datadir.Dir) (path string, done func(), err error) {
 	if len(d.Socket()) <= maxSocketPath {
 		return d.Socket(), func() {}, nil

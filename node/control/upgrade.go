@@ -13,11 +13,11 @@ import (
 	"trivet/storage"
 )
 
-// PathMailboxes is where the control socket turns into an IMAP session of an account: whoever may
-// open the socket may do everything.
+// PathMailboxes is the path at which a control connection is upgraded to an IMAP session. No login
+// is needed, because the socket's owner has all rights.
 const PathMailboxes = "/mailboxes"
 
-// Upgrade asks the node for a connection that speaks another protocol than HTTP.
+// Upgrade opens a control connection and upgrades it from HTTP to another protocol.
 func (c *Client) Upgrade(ctx context.Context, path, protocol string) (_ net.Conn, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://control"+path, nil)
 	if err != nil {
@@ -48,8 +48,8 @@ func (c *Client) Upgrade(ctx context.Context, path, protocol string) (_ net.Conn
 	return &bufferedConn{conn, r}, nil
 }
 
-// AcceptUpgrade is the node's side of [Client.Upgrade]. It hands the connection to serve, unless
-// the command has gone away.
+// AcceptUpgrade is the server side of [Client.Upgrade]. It passes the connection to serve, unless
+// the client has disconnected.
 func AcceptUpgrade(w http.ResponseWriter, protocol string, serve func(net.Conn)) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -79,7 +79,7 @@ func ReadRefusal(response *http.Response) error {
 	return answer.Error.error()
 }
 
-// bufferedConn is a connection of which something was read already.
+// bufferedConn is a connection that is read through a buffer which may already hold data.
 type bufferedConn struct {
 	net.Conn
 	r *bufio.Reader
@@ -87,12 +87,12 @@ type bufferedConn struct {
 
 func (c *bufferedConn) Read(p []byte) (int, error) { return c.r.Read(p) }
 
-// UpgradeIMAP is the protocol behind PathMailboxes.
+// UpgradeIMAP is the Upgrade header value for PathMailboxes.
 const UpgradeIMAP = "imap"
 
-// PathSQL is where the control socket turns into PostgreSQL's protocol, for 'trivet sql' of whoever
-// owns the data directory.
+// PathSQL is the path at which a control connection is upgraded to the PostgreSQL protocol, for
+// 'trivet sql'.
 const PathSQL = "/sql"
 
-// UpgradeSQL is what the client asks to upgrade to.
+// UpgradeSQL is the Upgrade header value for PathSQL.
 const UpgradeSQL = "postgresql"

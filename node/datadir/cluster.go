@@ -14,12 +14,12 @@ import (
 	"trivet/raft"
 )
 
-// The files that say where the others are, in DATA/cluster.
+// Files in DATA/cluster that describe the node's membership.
 const (
-	PeersFile   = "peers"   // HOST:PORT in each line
-	JoiningFile = "joining" // there until this node was ready once
-	ReplicaFile = "replica" // there on a node that never votes
-	portFile    = "port"    // that the listener got when it was free to choose
+	PeersFile   = "peers"   // one HOST:PORT per line
+	JoiningFile = "joining" // exists until the node is ready for the first time
+	ReplicaFile = "replica" // exists on a node that never votes
+	portFile    = "port"    // the port that a cluster listener on port 0 got
 )
 
 // Joining reports whether this node has yet to catch up for the first time.
@@ -39,8 +39,8 @@ func (d Dir) EndJoining() error {
 	return errors.Join(os.Remove(d.Cluster().Path(JoiningFile)), SyncDir(string(d.Cluster())))
 }
 
-// Peers returns where the other nodes were when this one last heard of them, or where an operator
-// says that they are now.
+// Peers returns the addresses in the peers file: the last known addresses of the other nodes, or
+// those that an operator has entered.
 func (d Dir) Peers() ([]string, error) {
 	path := d.Cluster().Path(PeersFile)
 	data, err := os.ReadFile(path)
@@ -50,14 +50,14 @@ func (d Dir) Peers() ([]string, error) {
 	addresses := strings.Fields(string(data))
 	for _, address := range addresses {
 		if host, port, err := net.SplitHostPort(address); err != nil || host == "" || port == "" {
-			return nil, fmt.Errorf("%s: %q is not HOST:PORT; it has where another node listens "+
-				"for this one in each line", path, address)
+			return nil, fmt.Errorf("%s: %q is not HOST:PORT; each line must have the cluster "+
+				"address of another node", path, address)
 		}
 	}
 	return addresses, err
 }
 
-// WritePeers keeps where the others are. A node that is alone has no such file.
+// WritePeers saves the addresses of the other members. A node without peers has no peers file.
 func (d Dir) WritePeers(members []raft.Member, self string) error {
 	var lines bytes.Buffer
 	for _, m := range members {
@@ -78,7 +78,7 @@ func (d Dir) WritePeers(members []raft.Member, self string) error {
 	return errors.Join(d.Cluster().Create(), WriteFile(path, lines.Bytes()))
 }
 
-// CheckListens says what is wrong with a member of a cluster that nobody could reach.
+// CheckListens returns an error if the node has peers but no cluster listener.
 func (d Dir) CheckListens(listen config.ListenMap) error {
 	peers, err := d.Peers()
 	if _, ok := listen[config.ListenCluster]; ok || err != nil || len(peers) == 0 {
@@ -88,8 +88,8 @@ func (d Dir) CheckListens(listen config.ListenMap) error {
 		"give --listen a cluster=ADDR, or add it to [listen] in %s", d.SettingsFile())
 }
 
-// OpenListeners opens what m says. Where the cluster's port is free to choose, the one of the last
-// time is preferred: the others know it.
+// OpenListeners opens the listeners of m. If the cluster listener has port 0, it prefers the
+// previous port, which the other nodes know.
 func (d Dir) OpenListeners(m config.ListenMap, fallback bool) (config.Listeners, error) {
 	host, port, err := net.SplitHostPort(m[config.ListenCluster])
 	if err != nil || port != "0" {
@@ -110,7 +110,7 @@ func (d Dir) OpenListeners(m config.ListenMap, fallback bool) (config.Listeners,
 	if err != nil {
 		return nil, err
 	}
-	// a TCP address has one
+	// A TCP address always has a port.
 	_, port, _ = net.SplitHostPort(opened[config.ListenCluster].Addr().String())
 	if err := errors.Join(d.Cluster().Create(), WriteFile(path, []byte(port+"\n"))); err != nil {
 		opened.Close()
@@ -127,5 +127,5 @@ const (
 	KeyFile         = "node.key"
 )
 
-// Cluster is the directory of the node's credentials and peers.
+// Cluster returns the directory of the node's credentials and peers.
 func (d Dir) Cluster() Dir { return Dir(d.Path(clusterName)) }

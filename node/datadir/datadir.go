@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Dir is the folder of one node.
+// Dir is the path of a node's data directory.
 type Dir string
 
 func (d Dir) Path(name string) string { return filepath.Join(string(d), name) }
@@ -20,14 +20,14 @@ func (d Dir) Raft() string            { return d.Path("raft") }
 func (d Dir) Socket() string          { return d.Path("control.sock") }
 func (d Dir) SecretFile() string      { return d.Path("login.key") }
 
-// lockName and partialName may stand in an otherwise empty folder: setup makes them, and a setup
-// that was interrupted leaves them.
+// lockName and partialName are allowed in an otherwise empty directory, because an interrupted
+// setup leaves them behind.
 const (
 	lockName    = "lock"
 	partialName = "setup.partial"
 )
 
-// IsSetUp reports whether a node lives here: node.toml is the last thing setup writes.
+// IsSetUp reports whether the directory has a node.toml, the last file that setup writes.
 func (d Dir) IsSetUp() (bool, error) {
 	_, err := os.Stat(d.SettingsFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -36,7 +36,7 @@ func (d Dir) IsSetUp() (bool, error) {
 	return err == nil, err
 }
 
-// CheckSetUp says what to do first where nothing was set up.
+// CheckSetUp returns an error with the next step if the directory has not been set up.
 func (d Dir) CheckSetUp() error {
 	ok, err := d.IsSetUp()
 	if err != nil {
@@ -47,13 +47,13 @@ func (d Dir) CheckSetUp() error {
 			return err
 		}
 		return fmt.Errorf("nothing is set up in %s; run 'trivet setup ADMIN@DOMAIN%s' first to "+
-			"make a node of its own, "+
-			"or 'trivet cluster join TOKEN%[2]s' to join others", d, d.Flag())
+			"create a new cluster, "+
+			"or 'trivet cluster join TOKEN%[2]s' to join an existing one", d, d.Flag())
 	}
 	return nil
 }
 
-// Flag returns the --data flag that leads here, for hints.
+// Flag returns " --data DIR" for use in hints, or "" if commands use d by default.
 func (d Dir) Flag() string {
 	if d == Default || os.Getenv("TRIVET_DATA") == string(d) {
 		return ""
@@ -64,7 +64,7 @@ func (d Dir) Flag() string {
 	return " --data " + string(d)
 }
 
-// Create makes the folder if need be, for its owner only.
+// Create creates the directory if it does not exist, accessible only to its owner.
 func (d Dir) Create() error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return fmt.Errorf("make the data directory: %w", err)
@@ -72,8 +72,8 @@ func (d Dir) Create() error {
 	return nil
 }
 
-// Lock keeps other processes from the folder until unlock, or until this process ends in whatever
-// way.
+// Lock takes an exclusive lock on the directory. It is released by unlock or when the process
+// exits.
 func (d Dir) Lock() (unlock func(), err error) {
 	file, err := os.OpenFile(d.Path(lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -98,8 +98,8 @@ func writeAt(file *os.File, text string) error {
 	return err
 }
 
-// WriteFile writes a file of the folder so that it is there as a whole or not at all, even after a
-// power cut.
+// WriteFile writes a file atomically and durably: even after a power cut, it is either complete or
+// unchanged.
 func WriteFile(path string, data []byte) error {
 	temporary := path + ".new"
 	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -125,11 +125,11 @@ func SyncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Imports is where journals are, and files that are brought in by the webmail.
+// Imports returns the directory for import journals and for files uploaded through the webmail.
 func (d Dir) Imports() string { return filepath.Join(string(d), "local", "import") }
 
-// SelfSignedFile is where a demo puts its certificate, for clients to trust.
+// SelfSignedFile returns the path at which a demo saves its certificate for clients to trust.
 func (d Dir) SelfSignedFile() string { return d.Path("certificate.pem") }
 
-// Default is used without --data and TRIVET_DATA.
+// Default is the data directory if neither --data nor TRIVET_DATA is given.
 const Default = "/var/lib/trivet"

@@ -1,3 +1,3 @@
-// Package datadir is the data directory: its lock, the names of its files, and how a new one is put
-// in place so that an interrupted setup can be repeated. It opens neither the state nor the log.
+// Package datadir manages a node's data directory: its lock, its file names, and installing a new
+// one so that an interrupted setup can be repeated. It opens neither the state nor the Raft log.
 package datadir

@@ -9,7 +9,7 @@ import (
 	"trivet/node/config"
 )
 
-// checkEmpty says why setup cannot use the folder.
+// checkEmpty returns an error if the directory is already set up or contains other files.
 func (d Dir) checkEmpty() error {
 	if ok, err := d.IsSetUp(); ok || err != nil {
 		return errors.Join(err, fmt.Errorf("%s is set up already; run 'trivet serve%s'",
@@ -30,8 +30,8 @@ func (d Dir) checkEmpty() error {
 	return nil
 }
 
-// claim makes an empty folder this node's own: what will be in it is for nobody else to read. The
-// caller holds the lock.
+// claim checks that the directory is empty and on its volume, and makes it private to its owner.
+// The caller holds the lock.
 func (d Dir) claim() error {
 	if err := errors.Join(d.checkMounted(), d.checkEmpty()); err != nil {
 		return err
@@ -54,11 +54,11 @@ func (d Dir) LockEmpty() (unlock func(), err error) {
 	return unlock, nil
 }
 
-// Install makes the content of an empty data directory in a folder inside of it and puts it in
-// place, node.toml last: whatever interrupts it, it can be asked again.
+// Install calls make to build a node's files in a subdirectory, and then moves them into the empty
+// data directory, node.toml last. It can be repeated after an interruption.
 func (d Dir) Install(s config.Settings, make func(partial Dir) error) error {
 	partial := Dir(d.Path(partialName))
-	if err := os.RemoveAll(string(partial)); err != nil { // of one that was interrupted
+	if err := os.RemoveAll(string(partial)); err != nil { // left by an interrupted setup
 		return err
 	}
 	if err := partial.Create(); err != nil {

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DiskSpace knows how much room a file system has, and asks at most once a second.
+// DiskSpace reports the free space of a file system, cached for one second.
 type DiskSpace struct {
 	Path string
 

@@ -5,11 +5,11 @@ import (
 	"os"
 )
 
-// stampName is a file that contains the time at which it was created. No program that copies files
-// can preserve that time, so a copy contradicts itself.
+// stampName is a file that contains its own creation time. Copying cannot preserve a creation time,
+// so in a copy the two differ.
 const stampName = "stamp"
 
-// Stamp marks the directory as it is now as the original.
+// Stamp writes a new stamp file, which marks the directory as the original.
 func (d Dir) Stamp() error {
 	path := d.Path(stampName)
 	next := path + ".new" // WriteFile fills this file, and renames it
@@ -20,8 +20,8 @@ func (d Dir) Stamp() error {
 	return errors.Join(err, os.RemoveAll(next))
 }
 
-// IsCopy reports whether the files were copied here since the last [Dir.Stamp]. It does not see a
-// snapshot of the file system, nor anything on one that keeps no times of creation.
+// IsCopy reports whether the files were copied here since the last [Dir.Stamp]. It cannot detect a
+// file system snapshot, or any copy if creation times are not recorded.
 func (d Dir) IsCopy() bool {
 	recorded, err := os.ReadFile(d.Path(stampName))
 	return err == nil && len(recorded) > 0 && string(recorded) != birthTime(d.Path(stampName))

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// VolumeError is a folder that belongs on a volume which is not mounted: what is seen there is not
-// what it has.
+// VolumeError reports that a directory belongs on a volume that is not mounted, so its real
+// contents are not visible.
 type VolumeError struct {
 	dir   Dir
 	point string
@@ -24,8 +24,8 @@ func (e *VolumeError) Error() string {
 		e.dir, e.point)
 }
 
-// checkMounted says which volume is missing. Where the machine does not tell what is mounted, none
-// is.
+// checkMounted returns a [VolumeError] if the directory's volume is not mounted. It returns nil if
+// the mount table cannot be read.
 func (d Dir) checkMounted() error {
 	path, err := filepath.Abs(string(d))
 	if err != nil {
@@ -40,7 +40,7 @@ func (d Dir) checkMounted() error {
 	}
 	for _, point := range volumePoints() {
 		if Within(path, point) && !slices.ContainsFunc(mounts, func(m *procfs.MountInfo) bool {
-			return unescaped(m.MountPoint) == point && !ofItself(m, mounts)
+			return unescaped(m.MountPoint) == point && !isSelfBind(m, mounts)
 		}) {
 			return &VolumeError{d, point}
 		}
@@ -48,14 +48,14 @@ func (d Dir) checkMounted() error {
 	return nil
 }
 
-// Within reports whether path is folder, or below it.
+// Within reports whether path is the directory folder or lies under it.
 func Within(path, folder string) bool {
 	return path == folder || strings.HasPrefix(path, folder+"/")
 }
 
-// ofItself reports whether a mount shows the folder that is there without it: so a service gets the
-// right to write to one.
-func ofItself(m *procfs.MountInfo, mounts []*procfs.MountInfo) bool {
+// isSelfBind reports whether m is a bind mount of a directory onto itself, which systemd uses to
+// make it writable for a service.
+func isSelfBind(m *procfs.MountInfo, mounts []*procfs.MountInfo) bool {
 	i := slices.IndexFunc(mounts, func(p *procfs.MountInfo) bool { return p.MountID == m.ParentID })
 	if i < 0 {
 		return false
@@ -65,18 +65,18 @@ func ofItself(m *procfs.MountInfo, mounts []*procfs.MountInfo) bool {
 		below) == m.Root
 }
 
-// mountUnits are the units of systemd that say where volumes belong. Those of /etc/fstab are among
-// them only while systemd runs.
+// mountUnits matches the systemd units that define mount points. The entries of /etc/fstab are
+// units only while systemd runs, so they are read separately.
 const mountUnits = "/etc/systemd/system/*.mount"
 
-// volumePoints are the folders where volumes belong.
+// volumePoints returns the mount points that /etc/fstab and the systemd units define.
 func volumePoints() (points []string) {
 	add := func(point string) {
 		if strings.HasPrefix(point, "/") && point != "/" {
 			points = append(points, filepath.Clean(point))
 		}
 	}
-	table, _ := os.ReadFile("/etc/fstab") // without one there are none
+	table, _ := os.ReadFile("/etc/fstab") // the file may not exist
 	for line := range strings.Lines(string(table)) {
 		if fields := strings.Fields(line); len(fields) > 1 && !strings.HasPrefix(fields[0], "#") {
 			add(unescaped(fields[1]))
@@ -84,7 +84,7 @@ func volumePoints() (points []string) {
 	}
 	units, _ := filepath.Glob(mountUnits) // the pattern is well-formed
 	for _, unit := range units {
-		text, _ := os.ReadFile(unit) // one that was removed meanwhile says nothing
+		text, _ := os.ReadFile(unit) // the unit may have been removed
 		for line := range strings.Lines(string(text)) {
 			if where, is := strings.CutPrefix(strings.TrimSpace(line), "Where="); is {
 				add(where)
@@ -94,7 +94,7 @@ func volumePoints() (points []string) {
 	return points
 }
 
-// unescaped reads a path as fstab(5) and the kernel write it: a space is \040.
+// unescaped decodes the octal escapes of fstab(5) and the kernel, such as \040 for a space.
 func unescaped(path string) string {
 	if plain, err := strconv.Unquote(`"` + path + `"`); err == nil {
 		return plain

@@ -12,7 +12,7 @@ import (
 	"trivet/web"
 )
 
-// quorum answers 'trivet doctor': how many more nodes may fail.
+// quorum reports how many more nodes may fail.
 func (d *checkup) quorum(ctx context.Context) []health.Finding {
 	f := health.Finding{Check: health.Say("quorum"), Status: health.OK}
 	if err := d.node.Raft.Ready(); errors.Is(err, raft.ErrRemoved) {
@@ -51,12 +51,12 @@ func (d *checkup) quorum(ctx context.Context) []health.Finding {
 }
 
 const (
-	// heartbeatTrips is how often a packet must get there and back within the heartbeat, or leaders
-	// are lost whenever the line or a machine is slow for a moment.
+	// heartbeatTrips is the number of round trips that must fit into the election timeout. With
+	// fewer, a brief slowdown of the network or a machine triggers an election.
 	heartbeatTrips = 5
 )
 
-// links looks at how far away the other nodes are.
+// links checks the round trip time to each other node.
 func (d *checkup) links(ctx context.Context) []health.Finding {
 	members, err := d.node.Raft.Members(ctx)
 	if err != nil {
@@ -69,7 +69,7 @@ func (d *checkup) links(ctx context.Context) []health.Finding {
 		}
 		took, err := d.node.cluster.RoundTrip(ctx, m)
 		if err != nil {
-			continue // it does not answer, which is a finding of its own
+			continue // the quorum check reports unreachable nodes
 		}
 		findings = append(findings,
 			linkFinding(m.ID, took, time.Duration(d.node.Settings.Heartbeat)))
@@ -91,7 +91,7 @@ func linkFinding(id string, took, heartbeat time.Duration) health.Finding {
 	return f
 }
 
-// peerClocks compares those of the nodes.
+// peerClocks checks the clock skew of the other nodes.
 func (d *checkup) peerClocks(ctx context.Context) []health.Finding {
 	members, err := d.node.Raft.Members(ctx)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"trivet/node/health"
 )
 
-// phones says what they will stumble over when they sync calendars and contacts. They say little
-// themselves.
+// phones checks for problems that keep phones from syncing calendars and contacts, since phones
+// give few diagnostics themselves.
 func (d *checkup) phones(ctx context.Context) (findings []health.Finding) {
 	check, host := health.Say("dav"), d.node.WebHost()
 	warn := func(found, advice health.Phrase) {

@@ -10,15 +10,16 @@ import (
 	"trivet/web"
 )
 
-// Forwarded and forged mail fails DMARC every day: only a fifth of all, and ten messages, count.
+// Some forwarded and forged mail always fails DMARC, so failures are reported only from a fifth of
+// all messages and at least ten.
 const (
 	dmarcShare   = 0.2
 	dmarcLeast   = 10
 	dmarcWindow  = 3 * 24 * time.Hour
-	dmarcReports = 20_000 // the latest that are read
+	dmarcReports = 20_000 // number of latest reports to read
 )
 
-// dmarc finds the hosted domains of which others report that much mail fails.
+// dmarc finds the hosted domains whose DMARC reports show a high failure rate.
 func (d *checkup) dmarc(ctx context.Context) (findings []health.Finding) {
 	reports, err := d.node.Store.DMARCReports(ctx, "", dmarcReports)
 	if err != nil {

@@ -22,11 +22,11 @@ import (
 	"trivet/web"
 )
 
-// Node is what the doctor examines.
+// Node holds the parts of a node that the checks examine.
 type Node struct {
 	*replica.Replica
 	Sites   *hosting.Server
-	Sandbox func(context.Context) (landlock bool, err error) // tries that of applications
+	Sandbox func(context.Context) (landlock bool, err error) // probes the application sandbox
 	cluster *cluster.Membership
 	certs   *certs.Manager
 	zones   *zone.Zones
@@ -35,7 +35,7 @@ type Node struct {
 	terms   termHistory
 }
 
-// New returns the parts of a node for examination.
+// New returns a Node that examines the given parts.
 func New(
 	r *replica.Replica, members *cluster.Membership, certificates *certs.Manager, zones *zone.Zones,
 	scheduler *backups.Scheduler, filter *antispam.Service,
@@ -50,12 +50,13 @@ func New(
 	}
 }
 
-// Options is what `trivet doctor` is to look at.
+// Options selects the checks of `trivet doctor`.
 type Options struct {
-	Offline      bool   `json:"offline"`       // ask nobody but this machine and the other nodes
-	NoBlocklists bool   `json:"no_blocklists"` // do not ask these
+	Offline      bool   `json:"offline"`       // contact only this machine and the other nodes
+	NoBlocklists bool   `json:"no_blocklists"` // skip blocklist lookups
 	NTP          string `json:"ntp"`           // HOST:PORT of a time server
-	// HOST:PORT of mail servers that should be reached; none: those of well-known domains
+	// Exchange lists the mail servers to test, as HOST:PORT. The default is those of well-known
+	// domains.
 	Exchange []string `json:"exchange"`
 }
 
@@ -66,22 +67,22 @@ type checkup struct {
 	dns   zone.Lookups
 	dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	hosts []cluster.Host
-	ours  []netip.Addr // where the cluster is
+	ours  []netip.Addr // the cluster's IP addresses
 
 	ipv6 config.Automatic // whether mail leaves over IPv6
-	// by way of which all mail leaves; nil: this cluster sends it itself
+	// smarthost is the route that all outgoing mail takes, or nil if mail is delivered directly.
 	smarthost *storage.QueueRoute
 }
 
 const (
-	// doctorTimeout bounds all questions together: some wait for time-outs.
+	// doctorTimeout limits all checks together; some of them wait for timeouts.
 	doctorTimeout = 45 * time.Second
-	// maxParallelQuestions bounds how many are asked at once.
+	// maxParallelQuestions limits how many checks run at once.
 	maxParallelQuestions = 8
 )
 
-// examine answers `trivet doctor`: what concerns this machine first, then the cluster, then the
-// domains.
+// examine runs the checks of `trivet doctor`. The findings cover this machine first, then the
+// cluster, then the domains.
 func (n *Node) examine(ctx context.Context, in Options) ([]health.Finding, error) {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
@@ -113,7 +114,7 @@ func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
 	return d, nil
 }
 
-// question is one thing to look at.
+// question is a single check.
 type question func(ctx context.Context) []health.Finding
 
 func (d *checkup) questions(ctx context.Context) []question {
@@ -124,7 +125,7 @@ func (d *checkup) questions(ctx context.Context) []question {
 		return all
 	}
 	all = append(all, d.resolver, d.validation, d.clock, d.port25)
-	if d.smarthost == nil { // otherwise nobody sees from which address the mail comes
+	if d.smarthost == nil { // behind a smarthost, receivers do not see our addresses
 		for _, h := range d.hosts {
 			all = append(all, func(ctx context.Context) []health.Finding {
 				return d.reverse(ctx, h)
@@ -159,7 +160,7 @@ func failing(check web.Phrase, err error) question {
 	}
 }
 
-// inParallel asks all questions and keeps their order.
+// inParallel runs the checks concurrently and returns their findings in the order of the checks.
 func inParallel(ctx context.Context, questions []question) []health.Finding {
 	answers := make([][]health.Finding, len(questions))
 	slots := make(chan struct{}, maxParallelQuestions)
@@ -175,7 +176,7 @@ func inParallel(ctx context.Context, questions []question) []health.Finding {
 	return slices.Concat(answers...)
 }
 
-// Operations are the operations of the doctor.
+// Operations returns the control operation of `trivet doctor`.
 func (n *Node) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"doctor": health.Op(n.examine),

@@ -9,20 +9,20 @@ import (
 	"trivet/node/health"
 )
 
-// So many elections in so long are more than a rolling restart causes.
+// manyElections within electionWindow is more than a rolling restart causes.
 const (
 	manyElections  = 6
 	electionWindow = 15 * time.Minute
 )
 
-// termHistory remembers when the term of the log was seen to grow.
+// termHistory records when increases of the Raft term were observed.
 type termHistory struct {
 	mu        sync.Mutex
 	term      uint64
 	elections []time.Time
 }
 
-// note takes the present term, and counts the elections of the window.
+// note records the current term and returns the number of elections within electionWindow.
 func (h *termHistory) note(term uint64, now time.Time) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -36,10 +36,10 @@ func (h *termHistory) note(term uint64, now time.Time) int {
 	return len(h.elections)
 }
 
-// elections finds a cluster that keeps changing its leader.
+// elections warns if the cluster keeps changing its leader.
 func (d *checkup) elections(context.Context) []health.Finding {
 	if d.node.Raft.Ready() != nil {
-		return nil // its term may be long past
+		return nil // this node's term may be out of date
 	}
 	n := d.node.terms.note(d.node.Raft.Status().Term, d.node.Now())
 	if n < manyElections {

@@ -25,18 +25,18 @@ const (
 	ntpTimeout  = 4 * time.Second
 )
 
-// wellKnown are domains whose mail servers answer everybody who may send at all.
+// wellKnown lists domains whose mail servers accept connections from any sender.
 var wellKnown = [...]string{"gmail.com", "outlook.com"}
 
-// signedZone is signed, and brokenZone is signed wrongly on purpose: a resolver that validates
-// knows the one and refuses the other.
+// signedZone has valid DNSSEC signatures, and brokenZone has deliberately invalid ones. A
+// validating resolver accepts the first and rejects the second.
 const (
 	signedZone = "ietf.org"
 	brokenZone = "dnssec-failed.org"
 )
 
-// smarthostAnswers looks at the host by way of which all mail leaves, for which port 25 to the
-// outside is not needed.
+// smarthostAnswers checks that the smarthost responds. With a smarthost, outbound port 25 is not
+// needed.
 func (d *checkup) smarthostAnswers(ctx context.Context) []health.Finding {
 	target := net.JoinHostPort(d.smarthost.Host, strconv.Itoa(int(d.smarthost.Port)))
 	port25 := health.Finding{Check: health.Say("port25"), Status: health.OK,
@@ -51,7 +51,8 @@ func (d *checkup) smarthostAnswers(ctx context.Context) []health.Finding {
 	return []health.Finding{port25, f}
 }
 
-// port25 connects to mail servers of others: many providers block that.
+// port25 checks that other mail servers can be reached, since many providers block outbound port
+// 25.
 func (d *checkup) port25(ctx context.Context) []health.Finding {
 	if d.smarthost != nil && len(d.in.Exchange) == 0 {
 		return d.smarthostAnswers(ctx)
@@ -93,7 +94,7 @@ func (d *checkup) port25(ctx context.Context) []health.Finding {
 	return []health.Finding{f}
 }
 
-// greeting is the first line of a mail server.
+// greeting connects to a mail server and returns the first line of its greeting.
 func (d *checkup) greeting(ctx context.Context, target string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -136,7 +137,7 @@ func (d *checkup) connect(ctx context.Context, target string) (net.Conn, error) 
 	return nil, errors.Join(problems...)
 }
 
-// printable is s without what could do something to a terminal.
+// printable replaces every character outside printable ASCII with "?".
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
@@ -146,12 +147,12 @@ func printable(s string) string {
 	}, s)
 }
 
-// reverse looks whether the addresses of a node lead to its name and back. The addresses of a node
-// behind a translated one are those the DNS has of it.
+// reverse checks the forward-confirmed reverse DNS of a node's addresses. For a node behind NAT it
+// uses the addresses that the node's name resolves to.
 func (d *checkup) reverse(ctx context.Context, h cluster.Host) []health.Finding {
 	addresses := h.Addresses
 	if len(addresses) == 0 {
-		// that there is none is a finding of the domain
+		// The domain check reports a name without addresses.
 		addresses, _ = d.dns.LookupNetIP(ctx, "ip", h.Name)
 	}
 	var findings []health.Finding
@@ -171,7 +172,7 @@ func (d *checkup) reverse(ctx context.Context, h cluster.Host) []health.Finding 
 	return findings
 }
 
-// resolver looks whether the DNS answers, and how quickly.
+// resolver checks that the DNS resolver answers, and how quickly.
 func (d *checkup) resolver(ctx context.Context) []health.Finding {
 	f := health.Finding{Check: health.Say("resolver"), Status: health.OK}
 	begun := time.Now()
@@ -188,7 +189,7 @@ func (d *checkup) resolver(ctx context.Context) []health.Finding {
 	return []health.Finding{f}
 }
 
-// validation looks whether the resolver validates DNSSEC, which DANE needs.
+// validation checks that the resolver validates DNSSEC, which DANE needs.
 func (d *checkup) validation(ctx context.Context) []health.Finding {
 	f := health.Finding{
 		Check:  web.Verbatim("DNSSEC"),
@@ -211,7 +212,7 @@ func (d *checkup) validation(ctx context.Context) []health.Finding {
 	return []health.Finding{{Check: f.Check, Status: health.OK, Found: health.Say("dnssec-on")}}
 }
 
-// clock compares it with a time server.
+// clock compares this machine's clock with a time server.
 func (d *checkup) clock(ctx context.Context) []health.Finding {
 	skew, err := d.skew(ctx)
 	if err != nil {
@@ -225,11 +226,11 @@ func (d *checkup) clock(ctx context.Context) []health.Finding {
 	return []health.Finding{clockFinding(health.Say("clock-beside", d.in.NTP), skew)}
 }
 
-// ntpEpoch is where the seconds of NTP begin, 1900, as Unix time (RFC 5905 section 6).
+// ntpEpoch is the NTP epoch, 1900, as Unix time (RFC 5905 section 6).
 const ntpEpoch = -2208988800
 
-// skew is this machine's clock minus a time server's, by one question of SNTP (RFC 5905 section
-// 14).
+// skew returns this machine's time minus a time server's, measured with one SNTP request (RFC 5905
+// section 14).
 func (d *checkup) skew(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, ntpTimeout)
 	defer cancel()
@@ -250,7 +251,7 @@ func (d *checkup) skew(ctx context.Context) (time.Duration, error) {
 	packet := make([]byte, 48)
 	packet[0] = 4<<3 | 3 // version 4, client
 	sent := time.Now()
-	binary.BigEndian.PutUint64(packet[40:], uint64(sent.UnixNano())) // any value: it comes back
+	binary.BigEndian.PutUint64(packet[40:], uint64(sent.UnixNano())) // the server echoes any value
 	echo := binary.BigEndian.Uint64(packet[40:])
 	if _, err := conn.Write(packet); err != nil {
 		return 0, err
@@ -265,7 +266,7 @@ func (d *checkup) skew(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	case n < 48 || packet[0]&7 != 4 || packet[1] == 0 ||
 		binary.BigEndian.Uint64(packet[24:]) != echo:
-		return 0, fmt.Errorf("%s gives no time", d.in.NTP)
+		return 0, fmt.Errorf("%s sent no valid time", d.in.NTP)
 	}
 	theirs := (ntpTime(packet[32:]).Sub(sent) + ntpTime(packet[40:]).Sub(received)) / 2
 	return -theirs, nil
@@ -277,7 +278,7 @@ func ntpTime(b []byte) time.Time {
 	return time.Unix(int64(seconds)+ntpEpoch, int64(uint64(fraction)*1e9>>32))
 }
 
-// lists are blocklists that many ask, with where to be taken off.
+// lists holds widely used blocklists and their delisting pages.
 var lists = [...]struct{ zone, removal string }{
 	{"zen.spamhaus.org", "https://check.spamhaus.org/"},
 	{"bl.spamcop.net", "https://www.spamcop.net/bl.shtml"},
@@ -287,8 +288,8 @@ var lists = [...]struct{ zone, removal string }{
 // maxListed bounds the addresses that blocklists are asked about.
 const maxListed = 8
 
-// blocklists asks them about the public addresses of the nodes (RFC 5782), after making sure that
-// they answer at all.
+// blocklists looks up the nodes' public addresses in each blocklist (RFC 5782), after testing that
+// the list works.
 func (d *checkup) blocklists(ctx context.Context) (findings []health.Finding) {
 	for _, l := range lists {
 		findings = append(findings, d.listings(ctx, l.zone, l.removal)...)

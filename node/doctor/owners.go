@@ -8,7 +8,8 @@ import (
 	"trivet/node/health"
 )
 
-// owners looks for files of other users that this node cannot use, among its own and its backups.
+// owners finds files in the data and backup directories that the node cannot use because another
+// user owns them.
 func (d *checkup) owners(ctx context.Context) (findings []health.Finding) {
 	dirs := []string{string(d.node.Dir)}
 	if s, err := d.node.backups.Status(ctx); err == nil && filepath.IsAbs(s.Schedule.Where) {

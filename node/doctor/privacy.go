@@ -11,7 +11,8 @@ import (
 // scrubWarning is the age of an erasure at which every node has had several nights to scrub.
 const scrubWarning = 7 * 24 * time.Hour
 
-// archives warns long before the disk is full: sealed mail cannot be deleted to make room.
+// archives warns well before archived mail fills the disk, because sealed mail cannot be deleted to
+// free space.
 func (d *checkup) archives(ctx context.Context) []health.Finding {
 	all, err := d.node.Store.Archive.Domains(ctx)
 	if err != nil {
@@ -34,7 +35,7 @@ func (d *checkup) archives(ctx context.Context) []health.Finding {
 	return []health.Finding{f}
 }
 
-// erasures looks for those that still wait for a node.
+// erasures warns of old erasures that a node has not scrubbed yet.
 func (d *checkup) erasures(ctx context.Context) []health.Finding {
 	all, err := d.node.Store.Erasures.List(ctx)
 	if err != nil {

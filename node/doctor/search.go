@@ -9,16 +9,17 @@ import (
 )
 
 const (
-	// searchTimeout bounds the question how far the index is.
+	// searchTimeout limits the query for the status of the search index.
 	searchTimeout = 2 * time.Second
-	// searchLagLongest is what a lag is said to be when the log does not remember any more how long
-	// it is.
+	// searchLagLongest caps the reported lag. It is also reported when the age of the oldest
+	// unindexed message is no longer known.
 	searchLagLongest = time.Hour
-	// searchLagWarning is when the index of an idle node should have come along many times over.
+	// searchLagWarning is the lag that triggers a warning. An idle node catches up in a fraction of
+	// it.
 	searchLagWarning = 10 * time.Minute
 )
 
-// SearchStatus is how far this node's search index is; one that does not say is taken for complete.
+// SearchStatus returns the progress of this node's search index, or a zero status on error.
 func (n *Node) SearchStatus() storage.SearchStatus {
 	ctx, cancel := context.WithTimeout(context.Background(), searchTimeout)
 	defer cancel()
@@ -29,7 +30,7 @@ func (n *Node) SearchStatus() storage.SearchStatus {
 	return st
 }
 
-// SearchLag is how long the oldest message has waited for the index, up to an hour.
+// SearchLag returns how long the oldest unindexed message has waited, capped at an hour.
 func (n *Node) SearchLag(st storage.SearchStatus) time.Duration {
 	switch {
 	case st.Waiting == 0:
@@ -40,8 +41,8 @@ func (n *Node) SearchLag(st storage.SearchStatus) time.Duration {
 	return min(max(n.Now().Sub(st.Since), 0), searchLagLongest)
 }
 
-// searchIndex looks at how far behind the search index of this node is. It costs time only:
-// searches read what waits.
+// searchIndex checks the lag of this node's search index. Lag only makes searches slower, because
+// they scan unindexed messages.
 func (d *checkup) searchIndex(ctx context.Context) []health.Finding {
 	st, err := d.node.Store.SearchStatus(ctx)
 	if err != nil {

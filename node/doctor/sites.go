@@ -63,7 +63,8 @@ func (d *checkup) siteName(ctx context.Context, host string) []health.Finding {
 	return []health.Finding{f}
 }
 
-// siteCertificate leaves the ends of certificates and failed orders to [checkup.certificates].
+// siteCertificate checks that a certificate covers host. [checkup.certificates] reports expiry and
+// failed orders.
 func (d *checkup) siteCertificate(ctx context.Context, host string) health.Finding {
 	f := health.Finding{Check: health.Say("certificate-of", host), Status: health.OK,
 		Found: ofSites("covered")}
@@ -75,7 +76,8 @@ func (d *checkup) siteCertificate(ctx context.Context, host string) health.Findi
 	return f
 }
 
-// upstreams tries, when offline, only those that the node checks by itself anyway.
+// upstreams checks the upstreams of reverse proxies. Offline, it contacts only those that the node
+// health-checks anyway.
 func (d *checkup) upstreams(ctx context.Context) (all []health.Finding) {
 	for host, results := range d.node.Sites.CheckUpstreams(ctx, !d.in.Offline) {
 		for _, h := range results {
@@ -94,7 +96,8 @@ func (d *checkup) upstreams(ctx context.Context) (all []health.Finding) {
 	return all
 }
 
-// outsideBackups names what a restore of sites would lack, and warns if this node lacks it now.
+// outsideBackups lists the site directories that backups do not include, and warns if one is
+// missing on this node.
 func (d *checkup) outsideBackups(ctx context.Context) []health.Finding {
 	all := []health.Finding{
 		{Check: ofSites("backups"), Status: health.OK, Found: ofSites("backed-up")},
@@ -111,7 +114,8 @@ func (d *checkup) outsideBackups(ctx context.Context) []health.Finding {
 	return all
 }
 
-// sandbox never fails: no mail depends on it.
+// sandbox checks the application sandbox. A problem is only a warning, because mail does not depend
+// on it.
 func (d *checkup) sandbox(ctx context.Context) []health.Finding {
 	f := health.Finding{Check: ofSites("sandbox"), Status: health.Warn}
 	switch landlock, err := d.node.Sandbox(ctx); {

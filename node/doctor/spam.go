@@ -12,11 +12,11 @@ import (
 	"trivet/web"
 )
 
-// signaturesOld is the age from which on signatures of viruses are called old: there are new ones
-// every day.
+// signaturesOld is the age at which virus signatures count as outdated. New ones are published
+// daily.
 const signaturesOld = 3 * 24 * time.Hour
 
-// filterLists looks whether the block lists that the spam filter asks answer as lists do.
+// filterLists tests the block lists that the spam filter uses.
 func (d *checkup) filterLists(ctx context.Context) []health.Finding {
 	settings, err := d.node.spam.Senders.Settings(ctx)
 	if err != nil {
@@ -31,7 +31,8 @@ func (d *checkup) filterLists(ctx context.Context) []health.Finding {
 	return inParallel(ctx, questions)
 }
 
-// listFinding asks a list for what every list has, and for what none has (RFC 5782 section 5).
+// listFinding queries a list for the test entries that must and must not be listed (RFC 5782
+// section 5).
 func (d *checkup) listFinding(ctx context.Context, l senders.List) health.Finding {
 	problem := senders.ListTest(ctx, d.dns, l)
 	if problem == "" {
@@ -49,7 +50,7 @@ func (d *checkup) listFinding(ctx context.Context, l senders.List) health.Findin
 	}
 }
 
-// scanners looks at the programs beside this one that judge mail.
+// scanners checks clamd and rspamd, if they are configured.
 func (d *checkup) scanners(ctx context.Context) []health.Finding {
 	settings, err := d.node.spam.Senders.Settings(ctx)
 	if err != nil {
@@ -111,8 +112,8 @@ func rspamdFinding(ctx context.Context, url string) health.Finding {
 	}
 }
 
-// pages looks whether those who are to open a link can: senders who are asked, and readers of
-// digests.
+// pages checks that the links in sender challenges and Junk digests can be opened, if any account
+// uses them.
 func (d *checkup) pages(ctx context.Context) []health.Finding {
 	choices, err := d.node.Store.SpamChoices(ctx)
 	if err != nil {

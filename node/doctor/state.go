@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// diskWarning times the reserve is when a disk is called nearly full.
+	// diskWarning is the multiple of the disk reserve below which a disk counts as nearly full.
 	diskWarning = 16
-	// skewWarning is a difference of clocks that makes records of the nodes hard to compare;
-	// skewFailure one at which codes and certificates fail.
+	// skewWarning is the clock skew that makes the nodes' records hard to compare. At skewFailure,
+	// one-time codes and certificates start to fail.
 	skewWarning = time.Second
 	skewFailure = 30 * time.Second
-	// queueWarning is when a sender is told that a message is late.
+	// queueWarning is the default age at which a sender is told that a message is delayed.
 	queueWarning = 4 * time.Hour
 )
 
-// disk looks at what is left of it on every node.
+// disk checks the free disk space of every node.
 func (d *checkup) disk(ctx context.Context) []health.Finding {
 	members, err := d.node.Raft.Members(ctx)
 	if err != nil {
@@ -46,7 +46,7 @@ func (d *checkup) diskOf(m raft.Member) []health.Finding {
 	}
 	switch reserve := uint64(d.node.Settings.DiskReserve); {
 	case m.FreeBytes == 0 && !m.Full:
-		return nil // it does not say, or does not answer, which is a finding of its own
+		return nil // unknown; the quorum check reports unreachable nodes
 	case m.Full || m.FreeBytes < reserve:
 		f.Status, f.Advice = health.Fail, health.Say("disk-full")
 	case m.FreeBytes < max(reserve, 1<<26)*diskWarning:
@@ -55,7 +55,7 @@ func (d *checkup) diskOf(m raft.Member) []health.Finding {
 	return []health.Finding{f}
 }
 
-// queue looks at how long the oldest message has been waiting.
+// queue checks how long the oldest queued message has been waiting.
 func (d *checkup) queue(ctx context.Context) []health.Finding {
 	totals, err := d.node.Store.QueueTotals(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func (d *checkup) queue(ctx context.Context) []health.Finding {
 	return []health.Finding{f}
 }
 
-// databases looks for those that cannot be used, here or anywhere.
+// databases finds databases that are quarantined, or out of date on this node.
 func (d *checkup) databases(ctx context.Context) []health.Finding {
 	all, err := d.node.Store.Databases(ctx, false)
 	if err != nil {
@@ -110,7 +110,7 @@ func (d *checkup) databases(ctx context.Context) []health.Finding {
 	return findings
 }
 
-// certificates looks at those that the names of the nodes and domains are shown with.
+// certificates checks the certificates served for the names of the nodes and domains.
 func (d *checkup) certificates(ctx context.Context) []health.Finding {
 	list, err := d.node.certs.List(ctx, control.Nothing{})
 	if err != nil {
@@ -169,7 +169,7 @@ func renewalAdvice(l certs.Entry) web.Phrase {
 	return health.Say("renew-self")
 }
 
-// hostCertificate looks at what mail servers see.
+// hostCertificate checks the certificate that other mail servers see.
 func (d *checkup) hostCertificate(ctx context.Context) health.Finding {
 	name := d.node.cluster.Self().Name
 	f := health.Finding{Check: health.Say("certificate-of", name), Status: health.OK}
@@ -215,7 +215,7 @@ func clockFinding(check web.Phrase, skew time.Duration) health.Finding {
 	return f
 }
 
-// domain sums up what `domain check` says.
+// domain summarizes the findings of `domain check`.
 func (d *checkup) domain(ctx context.Context, name string) []health.Finding {
 	findings, err := d.node.zones.Check(ctx, control.Named{Name: name})
 	if err != nil {
@@ -243,7 +243,7 @@ func (d *checkup) domain(ctx context.Context, name string) []health.Finding {
 	return []health.Finding{f}
 }
 
-// backups looks at when the last good one was made.
+// backups checks the age of the last successful backup.
 func (d *checkup) backups(ctx context.Context) []health.Finding {
 	status, err := d.node.backups.Status(ctx)
 	if err != nil {

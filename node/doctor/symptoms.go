@@ -12,7 +12,7 @@ import (
 	"trivet/raft"
 )
 
-// Symptoms looks at what is cheap to know.
+// Symptoms runs the checks that are cheap enough for every alert round.
 func (n *Node) Symptoms(ctx context.Context, members []raft.Member) health.Symptoms {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
@@ -39,7 +39,7 @@ func (n *Node) Symptoms(ctx context.Context, members []raft.Member) health.Sympt
 	return s
 }
 
-// noteMember looks at one node; unready is why this one is not ready.
+// noteMember checks one node. unready is the reason why the local node is not ready, or nil.
 func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error) {
 	if m.InContact() {
 		s.Note(health.About(health.Disk, m.ID), d.diskOf(m)...)
@@ -61,7 +61,8 @@ func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error) {
 	s.Note(health.About(health.Node, m.ID), f)
 }
 
-// SlowSymptoms reads the DMARC reports, and asks block lists and a time server as in allows.
+// SlowSymptoms checks the DMARC reports and, as far as in allows, the block lists and the time
+// server.
 func (n *Node) SlowSymptoms(ctx context.Context, in Options) (health.Symptoms, error) {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
@@ -82,7 +83,7 @@ func (n *Node) SlowSymptoms(ctx context.Context, in Options) (health.Symptoms, e
 			s.Note(topic, d.listings(ctx, l.zone, l.removal)...)
 		}
 		if f := s[topic]; f != nil && f.Status == health.Warn {
-			delete(s, topic) // the list does not say
+			delete(s, topic) // no usable answer from the list
 		}
 	}
 	return s, nil

@@ -21,7 +21,7 @@ type Listener struct {
 	conns []*net.TCPConn
 }
 
-// NewListener takes the place of l.
+// NewListener wraps l. The caller must not use l afterwards.
 func NewListener(l *net.TCPListener) *Listener {
 	return &Listener{TCPListener: l, close: sync.OnceValue(l.Close)}
 }
@@ -42,7 +42,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
-// Close implements [net.Listener]. It is no error after HandOver.
+// Close implements [net.Listener]. It may be called after HandOver.
 func (l *Listener) Close() error { return l.close() }
 
 // HandOver leaves the socket, and all connections not yet accepted, to the next process.

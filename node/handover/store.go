@@ -17,10 +17,11 @@ const (
 	managerTimeout = 5 * time.Second
 )
 
-// Managed reports whether systemd listens to this process.
+// Managed reports whether the process has a systemd notification socket.
 func Managed() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
-// Inherit returns the sockets that the process before this one has left, also with an error.
+// Inherit returns the sockets that the previous process left with systemd. They are valid even if
+// the error is not nil.
 func Inherit() ([]net.Listener, error) {
 	named, err := activation.ListenersWithNames()
 	if len(named[storedName]) == 0 {
@@ -29,10 +30,10 @@ func Inherit() ([]net.Listener, error) {
 	return named[storedName], cmp.Or(notify("FDSTOREREMOVE=1\nFDNAME="+storedName, nil), barrier())
 }
 
-// store leaves a socket to the next process.
+// store puts a socket into systemd's file descriptor store for the next process.
 func store(socket syscall.Conn) error { return notify("FDSTORE=1\nFDNAME="+storedName, socket) }
 
-// barrier returns when systemd has acted on all that it was told.
+// barrier waits until systemd has processed all earlier notifications.
 func barrier() error {
 	closed, token, err := os.Pipe()
 	if err != nil {
@@ -47,7 +48,7 @@ func barrier() error {
 	return err
 }
 
-// notify is sd_pid_notify_with_fds(3), which go-systemd lacks. file may be nil.
+// notify implements sd_pid_notify_with_fds(3), which go-systemd lacks. file may be nil.
 func notify(state string, file syscall.Conn) error {
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{})
 	if err != nil {
@@ -67,7 +68,7 @@ func notify(state string, file syscall.Conn) error {
 	return cmp.Or(unusable, err)
 }
 
-// control lends the descriptor of a file, and fails if that is closed.
+// control calls use with the file's descriptor. It fails if the file is closed.
 func control(file syscall.Conn, use func(fd uintptr)) error {
 	raw, err := file.SyscallConn()
 	if err != nil {

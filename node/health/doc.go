@@ -1,3 +1,3 @@
-// Package health has the form in which checks report: a [Finding] is a status, what was found and
-// what to do, in phrases that pages can translate. It checks nothing itself.
+// Package health defines the results of health checks. A [Finding] has a status, an observation and
+// advice, as phrases that web pages can translate. The package runs no checks itself.
 package health

@@ -8,7 +8,7 @@ import (
 	"trivet/web"
 )
 
-// Status is how it stands with something.
+// Status is the outcome of a check.
 type Status string
 
 const (
@@ -17,17 +17,17 @@ const (
 	Fail Status = "fail" // mail is lost, refused or not found
 )
 
-// Finding is what a check found out.
+// Finding is the result of one check.
 type Finding struct {
-	Check  web.Phrase // what was looked at
+	Check  web.Phrase // what was checked
 	Status Status
-	Found  web.Phrase // how it is
+	Found  web.Phrase // what was observed
 	Advice web.Phrase // what to do
-	Paste  []string   // lines for the zone
+	Paste  []string   // lines to paste into the DNS zone
 }
 
-// Result is a finding as programs and people get it: in English, and with the key of each text,
-// from which the web makes other languages.
+// Result is the JSON form of a [Finding]: English texts, plus the message key of each text for
+// translation.
 type Result struct {
 	Check  string            `json:"check"`
 	Status Status            `json:"status"`
@@ -40,7 +40,7 @@ type Result struct {
 // Phrase is a text that can be translated.
 type Phrase = web.Phrase
 
-// Op makes an operation of what finds something out.
+// Op adapts a function that returns findings to a control operation.
 func Op[In any](look func(context.Context, In) ([]Finding, error)) control.Operation {
 	return control.Op(func(ctx context.Context, in In) ([]Result, error) {
 		found, err := look(ctx, in)
@@ -52,7 +52,7 @@ func Op[In any](look func(context.Context, In) ([]Finding, error)) control.Opera
 	})
 }
 
-// ResultOf words a finding in English, and keeps its phrases for other languages.
+// ResultOf renders a finding in English, and keeps its phrases for translation.
 func ResultOf(f Finding) Result {
 	return Result{
 		Check:  f.Check.String(),
@@ -64,8 +64,9 @@ func ResultOf(f Finding) Result {
 	}
 }
 
-// Say is a text of messages/finding.LANGUAGE.json with what is filled in.
+// Say returns the phrase with the given code in messages/finding.LANGUAGE.json, with args filled
+// in.
 func Say(code string, args ...any) web.Phrase { return web.NewPhrase("finding."+code, args...) }
 
-// Listed joins names for a phrase.
+// Listed joins names with commas.
 func Listed(names []string) string { return strings.Join(names, ", ") }

@@ -16,15 +16,15 @@ const (
 	Search      = "search"
 )
 
-// Kinds are all of them.
+// Kinds lists all kinds of alerts.
 var Kinds = []string{
 	Disk, Backup, Queue, Certificate, Node, Blocklist, DMARC, Clock, Elections, Search,
 }
 
-// Topic is what one alert is about: a kind, or KIND/NODE, or blocklist/ZONE.
+// Topic identifies an alert: KIND, KIND/NODE or blocklist/ZONE.
 type Topic string
 
-// About is the topic of a kind for one node or list.
+// About returns the topic of a kind of alert for one node or block list.
 func About(kind, subject string) Topic { return Topic(kind + "/" + subject) }
 
 // Split returns the kind, and the node or list if there is one.
@@ -33,16 +33,16 @@ func (t Topic) Split() (kind, subject string) {
 	return kind, subject
 }
 
-// Worse reports whether s is worse than other. No status is as good as OK.
+// Worse reports whether s is worse than other. An empty status counts as OK.
 func (s Status) Worse(other Status) bool {
 	return s == Fail && other != Fail || s == Warn && other != Fail && other != Warn
 }
 
-// Symptoms have the worst finding of each topic, or nil where all is well. Of a topic that is
-// absent nothing is known.
+// Symptoms maps each checked topic to its worst finding, or to nil if all is well. An absent topic
+// has not been checked.
 type Symptoms map[Topic]*Finding
 
-// Note records that a topic was looked at, and what was found.
+// Note records that a topic was checked, and keeps its worst finding.
 func (s Symptoms) Note(topic Topic, findings ...Finding) {
 	worst := s[topic]
 	for _, f := range findings {
@@ -53,7 +53,7 @@ func (s Symptoms) Note(topic Topic, findings ...Finding) {
 	s[topic] = worst
 }
 
-// Add notes all of other.
+// Add merges other into s.
 func (s Symptoms) Add(other Symptoms) {
 	for topic, f := range other {
 		if s.Note(topic); f != nil {

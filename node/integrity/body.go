@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-// serveBody answers a node whose own copy of a message is damaged.
+// serveBody sends a message body to a node whose own copy is damaged.
 func (c *Checker) serveBody(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), bodyTimeout)
 	defer cancel()
@@ -24,13 +24,14 @@ func (c *Checker) serveBody(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer body.Close()
-	// so that a part is never taken for all
+	// The length lets the receiver detect a truncated body.
 	w.Header().Set("Content-Length", strconv.FormatInt(body.Size(), 10))
-	// who asked sees that it is too short
+	// On error, the receiver sees a short body.
 	_, _ = io.Copy(w, io.NewSectionReader(body, 0, body.Size()))
 }
 
-// FetchBody is the [storage.Peer] of this node: the first other node that has the message.
+// FetchBody implements [storage.Peer]. It returns a message body from the first other node that has
+// it.
 func (c *Checker) FetchBody(ctx context.Context, messageID int64) (io.ReadCloser, error) {
 	members, err := c.Raft.Members(ctx)
 	if err != nil {

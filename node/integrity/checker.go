@@ -12,7 +12,8 @@ import (
 	"trivet/node/replica"
 )
 
-// Checker verifies this node's state, compares it with the others' and repairs it from theirs.
+// Checker verifies this node's state, compares it with that of the other nodes, and repairs it from
+// their copies.
 type Checker struct {
 	*replica.Replica
 	journal *journal.Journal
@@ -24,18 +25,18 @@ func New(r *replica.Replica, changes *journal.Journal, runner *jobs.Runner) *Che
 	return &Checker{Replica: r, journal: changes, jobs: runner}
 }
 
-// What nodes with a certificate ask of each other, beside Raft.
+// Paths of the peer requests for comparison and repair.
 const (
 	pathBody  = "/body"  // ?message=ID: the bytes of a message
 	pathAudit = "/audit" // ?index=N: the checksum of the state as of an audit
 )
 
-// How long they may take.
+// Limits of those requests.
 const (
 	bodyTimeout  = 30 * time.Second
-	auditTimeout = 10 * time.Minute // a node reads all of its state for it
+	auditTimeout = 10 * time.Minute // an audit reads the node's whole state
 	auditPoll    = 50 * time.Millisecond
-	maxAudit     = 1 << 20 // bytes of an answer
+	maxAudit     = 1 << 20 // bytes in a response
 )
 
 // PeerHandlers answer other nodes that compare or repair their state.
@@ -48,8 +49,8 @@ func (c *Checker) PeerHandlers() map[string]http.Handler {
 	}
 }
 
-// Run prunes the state, and has the nodes compare theirs, while this node leads. It also
-// indexes older mail, apart from the rest because that can take minutes.
+// Run performs housekeeping and periodic state comparisons while this node is the leader. It
+// indexes older mail in a separate goroutine, because that can take minutes.
 func (c *Checker) Run(ctx context.Context) {
 	var indexing sync.WaitGroup
 	defer indexing.Wait()
@@ -58,7 +59,7 @@ func (c *Checker) Run(ctx context.Context) {
 	clock.Every(ctx, time.Duration(c.Settings.Housekeeping),
 		c.AsLeader(0, func(ctx context.Context) {
 			if err := c.Store.Housekeep(ctx); err != nil && ctx.Err() == nil {
-				c.Log.Warn("housekeeping failed; it is tried again", "error", err)
+				c.Log.Warn("housekeeping failed; will retry", "error", err)
 			}
 			if time.Since(compared) > compareEvery {
 				compared = time.Now()
@@ -75,7 +76,7 @@ func (c *Checker) indexOlderMail(ctx context.Context) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	c.Log.Warn("indexing older mail failed; it is tried again", "error", err)
+	c.Log.Warn("indexing older mail failed; will retry", "error", err)
 	select { // so that a lasting failure does not fill the log
 	case <-time.After(time.Duration(c.Settings.Housekeeping)):
 	case <-ctx.Done():

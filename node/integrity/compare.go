@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// serveAudit answers with this node's checksum as of an audit, once it is known.
+// serveAudit waits for this node's checksum at an audit's log index, and responds with it.
 func (c *Checker) serveAudit(w http.ResponseWriter, r *http.Request) {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err != nil {
@@ -28,7 +28,7 @@ func (c *Checker) serveAudit(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(sum) // fails only when the other node has gone away
+	_ = json.NewEncoder(w).Encode(sum) // fails only if the peer has disconnected
 }
 
 func (c *Checker) ownAudit(ctx context.Context, index uint64) (storage.Checksum, error) {
@@ -39,7 +39,7 @@ func (c *Checker) ownAudit(ctx context.Context, index uint64) (storage.Checksum,
 			return sum, nil
 		}
 		if !clock.Sleep(ctx, auditPoll) {
-			return storage.Checksum{}, fmt.Errorf("the state as of %d is not digested: %w",
+			return storage.Checksum{}, fmt.Errorf("no checksum of the state at index %d: %w",
 				index, ctx.Err())
 		}
 	}
@@ -64,7 +64,7 @@ const compareEvery = 6 * time.Hour
 func (c *Checker) reportDifferences(ctx context.Context) {
 	index, compared, err := c.compare(ctx)
 	if err != nil {
-		c.Log.Warn("the states of the nodes are not compared; it is tried again", "error", err)
+		c.Log.Warn("cannot compare the states of the nodes; will retry", "error", err)
 	}
 	for _, comparison := range compared {
 		if len(comparison.Differs) > 0 {
@@ -75,15 +75,15 @@ func (c *Checker) reportDifferences(ctx context.Context) {
 	c.resolveDivergence(ctx, index, compared)
 }
 
-// Comparison is what one node says of its state as of an audit.
+// Comparison is the result of comparing one node's state with this node's at an audit's index.
 type Comparison struct {
 	Node     string   `json:"node"`
 	Checksum string   `json:"checksum,omitempty"`
-	Differs  []string `json:"differs,omitempty"` // tables that are not as on this node
-	Problem  string   `json:"problem,omitempty"` // why it is not known
+	Differs  []string `json:"differs,omitempty"` // tables that differ from this node's
+	Problem  string   `json:"problem,omitempty"` // why the node could not be compared
 }
 
-// compare has all nodes digest their state as of one and the same change.
+// compare makes all nodes checksum their state at the same log index, and compares the results.
 func (c *Checker) compare(ctx context.Context) (index uint64, compared []Comparison, err error) {
 	members, err := c.Raft.Members(ctx)
 	if err != nil || len(members) < 2 {
@@ -96,7 +96,7 @@ func (c *Checker) compare(ctx context.Context) (index uint64, compared []Compari
 	return index, compared, err
 }
 
-// compareAs compares as of an audit.
+// compareAs collects and compares the members' checksums for the audit at index.
 func (c *Checker) compareAs(
 	ctx context.Context, index uint64, members []raft.Member,
 ) ([]Comparison, error) {

@@ -12,13 +12,13 @@ import (
 	"trivet/storage"
 )
 
-// pathDatabase asks a node for its copy of a database, once it has applied a change:
+// pathDatabase returns a node's copy of a database once the node has applied a log index:
 // ?database=ID&applied=INDEX.
 const pathDatabase = "/database"
 
-// How long a node waits for another one's copy of a database, and until it asks again.
+// Timeouts and retry intervals for fetching a database from another node.
 const (
-	copyAnswers     = 2 * time.Second // for the change to be applied there
+	copyAnswers     = 2 * time.Second // wait for the serving node to apply the index
 	copyTimeout     = 10 * time.Minute
 	leastRepairWait = 500 * time.Millisecond
 	mostRepairWait  = 30 * time.Second
@@ -29,7 +29,7 @@ func (c *Checker) serveDatabase(w http.ResponseWriter, r *http.Request) {
 	id, err := strconv.ParseInt(query.Get("database"), 10, 64)
 	applied, err2 := strconv.ParseUint(query.Get("applied"), 10, 64)
 	if err != nil || err2 != nil {
-		http.Error(w, "database and applied are numbers", http.StatusBadRequest)
+		http.Error(w, "database and applied must be numbers", http.StatusBadRequest)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), copyAnswers)
@@ -38,12 +38,12 @@ func (c *Checker) serveDatabase(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	if err := c.Store.SendDatabase(id, w); err != nil { // who asked sees that it is too short
-		c.Log.Warn("a copy of a database is not sent", "database", id, "error", err)
+	if err := c.Store.SendDatabase(id, w); err != nil { // the receiver sees a short body
+		c.Log.Warn("cannot send a database to another node", "database", id, "error", err)
 	}
 }
 
-// databaseCopies are the other nodes' copies of the databases.
+// databaseCopies gives access to the other nodes' copies of the databases.
 type databaseCopies struct{ checker *Checker }
 
 var _ storage.Copies = databaseCopies{}
@@ -75,7 +75,7 @@ func (c databaseCopies) Ask(
 	return response.Body, nil
 }
 
-// RepairDatabases gets other copies of databases of which this node's are behind, until ctx ends.
+// RepairDatabases replaces this node's outdated databases with other nodes' copies, until ctx ends.
 func (c *Checker) RepairDatabases(ctx context.Context) {
 	wait := time.NewTimer(0)
 	defer wait.Stop()

@@ -8,15 +8,14 @@ import (
 	"time"
 )
 
-// pathDivergence asks a node to compare its state with the others' as of an audit, and to get it
-// anew if most of them agree on another: ?index=N.
+// pathDivergence asks a node to compare its state with the others' at an audit's index, and to
+// replace it if a majority agrees on a different checksum: ?index=N.
 const pathDivergence = "/doubt"
 
-// divergenceTimeout is for a node that answers at once and compares afterwards.
+// divergenceTimeout limits a request to pathDivergence.
 const divergenceTimeout = 10 * time.Second
 
-// majority returns the checksum that more than half of the members have. Two of three are; two that
-// differ, or three, are none.
+// majority returns the checksum that more than half of the members have, if there is one.
 func majority(compared []Comparison) (checksum string, ok bool) {
 	votes := map[string]int{}
 	for _, c := range compared {
@@ -30,7 +29,8 @@ func majority(compared []Comparison) (checksum string, ok bool) {
 	return "", false
 }
 
-// resolveDivergence has the nodes whose state is not the majority's look for themselves.
+// resolveDivergence tells each node whose checksum differs from the majority's to check for itself.
+// If this node differs, it abandons its state.
 func (c *Checker) resolveDivergence(ctx context.Context, index uint64, compared []Comparison) {
 	right, ok := majority(compared)
 	if !ok {
@@ -43,7 +43,7 @@ func (c *Checker) resolveDivergence(ctx context.Context, index uint64, compared 
 			c.abandon(index)
 		default:
 			if err := c.reportDivergence(ctx, comparison.Node, index); err != nil {
-				c.Log.Warn("a node whose state differs is not told", "node", comparison.Node,
+				c.Log.Warn("cannot notify a node that its state differs", "node", comparison.Node,
 					"error", err)
 			}
 		}
@@ -60,7 +60,8 @@ func (c *Checker) reportDivergence(ctx context.Context, id string, index uint64)
 	return response.Body.Close()
 }
 
-// serveDivergence takes nobody's word for it: this node asks all others itself.
+// serveDivergence handles a report that this node's state differs. It does not trust the report,
+// but collects the other nodes' checksums itself.
 func (c *Checker) serveDivergence(w http.ResponseWriter, r *http.Request) {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err != nil {

@@ -9,22 +9,22 @@ import (
 	"trivet/storage"
 )
 
-// Verification is what `trivet verify --json` prints.
+// Verification is the JSON output of `trivet verify`.
 type Verification struct {
 	OK bool `json:"ok"`
-	// of the logical state: equal on all nodes at one index
+	// Checksum covers the logical state. It is equal on all nodes at the same index.
 	Checksum     string            `json:"checksum"`
 	AppliedIndex uint64            `json:"applied_index"`
 	Tables       map[string]string `json:"tables"`
 	Messages     int64             `json:"messages"`
 	Octets       int64             `json:"octets"`
-	// bodies that were damaged and came from another node
+	// Repaired counts the damaged message bodies that were fetched from another node.
 	Repaired int64        `json:"repaired"`
 	Problems []string     `json:"problems"`
 	Nodes    []Comparison `json:"nodes,omitempty"` // with --compare
 }
 
-// NewVerification sums up what was found, with differences between nodes as problems.
+// NewVerification summarizes found, and counts differences between nodes as problems.
 func NewVerification(found Verified) Verification {
 	v := Verification{
 		OK:           len(found.Problems) == 0,
@@ -47,22 +47,23 @@ func NewVerification(found Verified) Verification {
 	return v
 }
 
-// Verified is what the running node finds out.
+// Verified is the result of the verify operation.
 type Verified struct {
 	storage.Verification
-	Nodes []Comparison `json:"nodes"` // none on a node that is alone
+	Nodes []Comparison `json:"nodes"` // empty in a single-node cluster
 }
 
-// VerificationRequest is what is asked of it.
+// VerificationRequest is the input of the verify operation.
 type VerificationRequest struct {
-	Compare bool `json:"compare"` // with the other nodes, which is a change of the state
+	Compare bool `json:"compare"` // compare with the other nodes; this writes a log entry
 }
 
-// verify looks at this node. progress may be nil; it is told how many messages were read.
+// verify checks this node's state and, if requested, compares it with the others'. progress, if not
+// nil, receives the number of messages read.
 func (c *Checker) verify(
 	ctx context.Context, in VerificationRequest, progress func(done, total int64),
 ) (Verified, error) {
-	// so that nothing comes behind what is looked at, on a node that does nothing else
+	// Flush first, so that an idle node's state does not change after the check.
 	c.journal.Flush(ctx)
 	found, err := c.Store.Verify(ctx, progress)
 	if err != nil || !in.Compare {
@@ -76,7 +77,7 @@ func (c *Checker) verify(
 // jobVerify is the kind of job that verifies this node.
 const jobVerify = "verify"
 
-// beginVerification is for who does not wait: all bodies are read.
+// beginVerification starts a verification as a background job, because it reads every message body.
 func (c *Checker) beginVerification(
 	_ context.Context, in VerificationRequest,
 ) (control.Nothing, error) {

@@ -1,3 +1,3 @@
-// Package jobs runs what takes longer than a page may wait, one job at a time and at low priority.
-// Jobs live in the memory of one node.
+// Package jobs runs tasks that take too long for a web request, one at a time and at low priority.
+// Jobs exist only in the memory of one node.
 package jobs

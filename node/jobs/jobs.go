@@ -12,23 +12,23 @@ import (
 	"trivet/storage/search"
 )
 
-// Job is something long that this node does for somebody who does not wait for it: the browser. It
-// is in memory only, and can be asked for again when it was cut short.
+// Job is the status of a background task started from the web pages. It is kept in memory only; an
+// interrupted job can be started again.
 type Job struct {
-	Subject string    `json:"subject,omitempty"` // an address or a name that it is about
-	Began   time.Time `json:"began,omitzero"`    // zero: there was none
-	Ended   time.Time `json:"ended,omitzero"`    // zero: it goes on
-	Done    int64     `json:"done"`              // of Of, in whatever it counts
-	Of      int64     `json:"of"`                // 0: not known yet
-	Error   string    `json:"error,omitempty"`   // why it came to nothing
+	Subject string    `json:"subject,omitempty"` // the address or name that the job concerns
+	Began   time.Time `json:"began,omitzero"`    // zero: no such job has run
+	Ended   time.Time `json:"ended,omitzero"`    // zero: still running
+	Done    int64     `json:"done"`              // progress, in the same unit as Of
+	Of      int64     `json:"of"`                // total; 0: not known yet
+	Error   string    `json:"error,omitempty"`   // why the job failed
 	Result  any       `json:"result,omitempty"`
 }
 
-// Runner are those of a node: the last one of each kind. One goes on at a time.
+// Runner runs one job at a time, and remembers the last job of each kind.
 type Runner struct {
 	mu   sync.Mutex
 	last map[string]*Job
-	stop context.CancelCauseFunc // nil: nothing goes on
+	stop context.CancelCauseFunc // nil: no job is running
 	next chan func(context.Context)
 }
 
@@ -37,7 +37,7 @@ func NewRunner() *Runner {
 	return &Runner{last: map[string]*Job{}, next: make(chan func(context.Context), 1)}
 }
 
-// Run does what is asked for until ctx ends, beside the mail, which goes ahead.
+// Run executes jobs until ctx ends. It runs at low priority so that mail goes first.
 func (r *Runner) Run(ctx context.Context) {
 	search.LowerPriority()
 	for {
@@ -50,10 +50,11 @@ func (r *Runner) Run(ctx context.Context) {
 	}
 }
 
-// errStopped: somebody stopped a job.
+// errStopped is the error of a job that a user has stopped.
 var errStopped = errors.New("it was stopped")
 
-// Begin has something done. It may tell how far it is as often as it likes.
+// Begin starts do as a job, or fails if another job is running. do may call reach at any time to
+// report its progress.
 func (r *Runner) Begin(
 	kind, subject string, now func() time.Time, do func(
 		ctx context.Context, reach func(done, of int64),
@@ -71,7 +72,7 @@ func (r *Runner) Begin(
 	stopped, stop := context.WithCancelCause(context.Background())
 	started := &Job{Subject: subject, Began: now()}
 	r.stop, r.last[kind] = stop, started
-	r.next <- func(ctx context.Context) { // there is room: nothing goes on
+	r.next <- func(ctx context.Context) { // never blocks: no job is running
 		defer context.AfterFunc(ctx, func() { stop(ctx.Err()) })()
 		result, err := do(stopped, func(done, of int64) {
 			r.mu.Lock()
@@ -92,7 +93,8 @@ func (r *Runner) Begin(
 	return nil
 }
 
-// withoutCommand is the text of an error for who has no shell.
+// withoutCommand returns the text of err without a hint that suggests a trivet command, since web
+// users have no shell.
 func withoutCommand(err error) string {
 	var typed *storage.Error
 	if !errors.As(err, &typed) || !strings.Contains(typed.Hint, "'trivet ") {
@@ -103,7 +105,7 @@ func withoutCommand(err error) string {
 	return strings.Replace(err.Error(), typed.Error(), short.Error(), 1)
 }
 
-// Operations show the last job of a kind, and stop the one that runs.
+// Operations returns the operations that show the last job of a kind and stop the running job.
 func (r *Runner) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"errand.show": control.Op(func(_ context.Context, in control.Named) (Job, error) {

@@ -23,22 +23,22 @@ func New(r *replica.Replica) *Journal {
 	return &Journal{Replica: r}
 }
 
-// Run writes what is remembered of logins, refusals and changes.
+// Run writes the buffered entries periodically, and once more when ctx ends.
 func (j *Journal) Run(ctx context.Context) {
 	clock.Every(ctx, storage.JournalPause, j.Flush)
 	j.Flush(ctx)
 }
 
-// Flush writes the noted entries now, even if ctx has ended.
+// Flush writes the buffered entries now, even if ctx has ended.
 func (j *Journal) Flush(ctx context.Context) {
-	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), storage.JournalPause)
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), storage.JournalPause)
 	defer cancel()
-	if err := j.Store.WriteJournal(patience); err != nil && ctx.Err() == nil {
-		j.Log.Warn("some logins, refusals or changes are not in the journal", "error", err)
+	if err := j.Store.WriteJournal(limited); err != nil && ctx.Err() == nil {
+		j.Log.Warn("cannot write logins, refusals or changes to the journal", "error", err)
 	}
 }
 
-// NoteLogin remembers a guess at a password.
+// NoteLogin records a login attempt.
 func (j *Journal) NoteLogin(a auth.Attempt) {
 	j.Store.Note(storage.JournalEntry{
 		Kind:    storage.JournalLogin,
@@ -51,7 +51,7 @@ func (j *Journal) NoteLogin(a auth.Attempt) {
 	})
 }
 
-// addressOf is the address of a client without its port.
+// addressOf returns a client's address without its port.
 func addressOf(remote net.Addr) string {
 	if remote == nil {
 		return ""
@@ -62,7 +62,7 @@ func addressOf(remote net.Addr) string {
 	return remote.String()
 }
 
-// NoteRefusal remembers mail that was refused.
+// NoteRefusal records a refusal of mail.
 func (j *Journal) NoteRefusal(r smtp.Refusal) {
 	j.Store.Note(storage.JournalEntry{
 		Kind:    storage.JournalRefusal,
@@ -76,8 +76,8 @@ func (j *Journal) NoteRefusal(r smtp.Refusal) {
 	})
 }
 
-// ReadOnly change nothing: the journal has no entry of them. Others are entered also when all that
-// they were asked for this time is how something stands.
+// ReadOnly lists the operations that change nothing and are not journaled. All other operations are
+// journaled, even when a call only reads a setting.
 var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "account.limit.show",
 	"account.list", "account.salt", "activity.list", "alias.list", "backup.about", "backup.key",
 	"account.show", "api.token.list", "archive.list", "archive.log", "erasure.list",
@@ -96,18 +96,18 @@ var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "a
 	"spam.signs", "directory.totals", "database.totals", "disk.reserve.show",
 	"token.list", "vacation.show", "alert.show"}
 
-// OperatorName is who acts over the control socket.
+// OperatorName is the actor recorded for requests on the control socket.
 const OperatorName = "operator"
 
-// actorKey is where the context of an operation says who asks for it.
+// actorKey is the context key for the actor's name.
 type actorKey struct{}
 
-// WithActor says who asks for what runs under the context; actor tells.
+// WithActor returns a context that names who requests an operation. [Actor] reads the name.
 func WithActor(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, actorKey{}, name)
 }
 
-// Actor is who asked for an operation: see [WithActor]. By default it is the operator.
+// Actor returns the name set by [WithActor], or [OperatorName] if there is none.
 func Actor(ctx context.Context) string {
 	if name, ok := ctx.Value(actorKey{}).(string); ok {
 		return name
@@ -115,8 +115,8 @@ func Actor(ctx context.Context) string {
 	return OperatorName
 }
 
-// NoteChange remembers what somebody changed, over the control socket or the web. What was sent
-// with it is not kept: there are secrets in it.
+// NoteChange records an operation called through the control socket or the web. The request body is
+// not recorded, because it may contain secrets.
 func (j *Journal) NoteChange(by, operation, subject string, err error) {
 	if slices.Contains(ReadOnly, operation) {
 		return
@@ -133,7 +133,7 @@ func (j *Journal) NoteChange(by, operation, subject string, err error) {
 		Outcome: outcome,
 		Text:    subject,
 	}
-	// Whom it concerns may know, but not of a legal hold.
+	// Show the change to the affected account, unless it concerns the archive or a legal hold.
 	if strings.Contains(subject, "@") && !strings.HasPrefix(operation, "archive.") {
 		if a, err := j.Store.AccountByAddress(context.Background(), subject); err == nil {
 			entry.Account = a.ID

@@ -12,7 +12,7 @@ import (
 type (
 	PasswordChange struct {
 		Address string `json:"address"`
-		// the password itself stays with whoever typed it
+		// Only the verifier is sent, not the password.
 		Verifier storage.Verifier `json:"verifier"`
 		CRAM     []byte           `json:"cram,omitempty"`
 	}
@@ -22,8 +22,8 @@ type (
 	}
 	QuotaChange struct {
 		Address  string `json:"address"`
-		Bytes    *int64 `json:"bytes"`    // nil: as it is
-		Messages *int64 `json:"messages"` // nil: as it is
+		Bytes    *int64 `json:"bytes"`    // nil: unchanged
+		Messages *int64 `json:"messages"` // nil: unchanged
 	}
 	AliasChange struct {
 		Address string   `json:"address" cli:"new"`
@@ -38,7 +38,7 @@ func (d *Directory) setDisabled(ctx context.Context, in DisableChange) (storage.
 	return d.Store.AccountByAddress(ctx, in.Address)
 }
 
-// setQuota changes what is given, and says how it stands when nothing is.
+// setQuota changes the quotas that are given, if any, and returns the account.
 func (d *Directory) setQuota(ctx context.Context, in QuotaChange) (storage.Account, error) {
 	if in.Bytes != nil || in.Messages != nil {
 		if err := d.Store.ChangeQuota(ctx, in.Address, in.Bytes, in.Messages); err != nil {
@@ -48,7 +48,7 @@ func (d *Directory) setQuota(ctx context.Context, in QuotaChange) (storage.Accou
 	return d.Store.AccountByAddress(ctx, in.Address)
 }
 
-// accountOperations are the operations on accounts and their passwords.
+// accountOperations returns the operations on accounts and their passwords.
 func (d *Directory) accountOperations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"account.add":      control.Op(d.Store.CreateAccount),
@@ -68,13 +68,13 @@ func (d *Directory) accountOperations() map[string]control.Operation {
 	}
 }
 
-// LimitChange asks for limits, or only how they stand.
+// LimitChange sets an account's hourly sending limits, or only reads them if Change is nil.
 type LimitChange struct {
 	Address string                   `json:"address"`
 	Change  *storage.SubmissionLimit `json:"change,omitempty"`
 }
 
-// LimitState is how they stand; 0: unlimited.
+// LimitState holds an account's effective hourly sending limits (0: unlimited) and its usage.
 type LimitState struct {
 	Address        string    `json:"address"`
 	Messages       int64     `json:"messages"`
@@ -82,7 +82,7 @@ type LimitState struct {
 	UsedMessages   int64     `json:"used_messages"`
 	UsedRecipients int64     `json:"used_recipients"`
 	Until          time.Time `json:"until"` // when counting starts again
-	// Own is what is set for the account itself; -1: as the settings say.
+	// Own holds the account's own limits; -1 means the server's default.
 	Own storage.SubmissionLimit `json:"own"`
 }
 

@@ -7,7 +7,7 @@ import (
 	"trivet/storage"
 )
 
-// BanChange is what the commands send.
+// BanChange is the request of `ban add`.
 type BanChange struct {
 	storage.Ban
 	Force bool `json:"force,omitempty"`

@@ -13,9 +13,9 @@ import (
 	"trivet/storage"
 )
 
-// What creates and changes accounts.
+// Requests and results of the operations that create and change accounts.
 type (
-	// Wanted is an account as it is to be. What is left out stays as it is.
+	// Wanted is the desired state of an account. Omitted fields keep their values.
 	Wanted struct {
 		Address       string  `json:"address" cli:"new" help:"address of the account"`
 		Name          *string `json:"name" help:"display name"`
@@ -24,18 +24,18 @@ type (
 		QuotaBytes    *int64  `json:"quota_bytes" help:"bytes of mail; 0: unlimited"`
 		QuotaMessages *int64  `json:"quota_messages" help:"number of messages; 0: unlimited"`
 
-		line    int   // of the file; 0: there is none
-		problem error // why its row cannot be read
+		line    int   // line in the CSV file; 0: not from a file
+		problem error // why the row could not be parsed
 	}
 	BulkOptions struct {
-		NoPassword bool `json:"no_password" help:"generate none for new accounts: single sign-on"`
-		DryRun     bool `json:"dry_run" help:"only say what would change"`
+		NoPassword bool `json:"no_password" help:"generate no passwords for new accounts, for single sign-on"`
+		DryRun     bool `json:"dry_run" help:"only show what would change"`
 	}
 	AccountRequest struct {
 		Wanted
 		BulkOptions
 	}
-	// Provisioned is what was done, or would be.
+	// Provisioned reports the changes that were made, or that a dry run would make.
 	Provisioned struct {
 		Changes   []Change `json:"changes"`
 		Unchanged int      `json:"unchanged"`
@@ -54,24 +54,25 @@ type (
 
 const (
 	opProvision = "no account was changed"
-	maxProblems = 10_000 // that are listed
+	maxProblems = 10_000 // most problems listed in a result
 )
 
 func (d *Directory) setAccount(ctx context.Context, in AccountRequest) (Provisioned, error) {
 	return d.provision(ctx, []Wanted{in.Wanted}, in.BulkOptions, false)
 }
 
-// plan is the way to the wanted accounts.
+// plan collects the changes that bring accounts to their desired state.
 type plan struct {
 	BulkOptions
 	store   *storage.Store
 	hosted  map[string]bool
-	taken   map[string]string // addresses, and by what
+	taken   map[string]string // what already uses each address
 	changes []storage.AccountChange
 	result  Provisioned
 }
 
-// provision makes all changes at once. An invalid account prevents them, unless it is to be skipped.
+// provision applies all changes atomically. An invalid account fails the whole request unless
+// skipInvalid is set.
 func (d *Directory) provision(
 	ctx context.Context, all []Wanted, o BulkOptions, skipInvalid bool,
 ) (Provisioned, error) {
@@ -134,7 +135,7 @@ func (d *Directory) newPlan(ctx context.Context, o BulkOptions) (*plan, error) {
 	return p, cmp.Or(err, aliasErr, groupErr)
 }
 
-// check returns the canonical address of an account that can be as wanted.
+// check validates w and returns its canonical address.
 func (p *plan) check(w Wanted) (string, error) {
 	if w.problem != nil {
 		return "", w.problem
@@ -196,7 +197,8 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	return nil
 }
 
-// differing returns a wanted value unless it holds already, and notes it in the change.
+// differing returns wanted and records the field in c if the value differs from now. Otherwise it
+// returns nil.
 func differing[T comparable](c *Change, field string, wanted *T, now T) *T {
 	if wanted == nil || *wanted == now {
 		return nil
@@ -216,7 +218,8 @@ func (p *plan) firstVerifier(c *Change, password string) (*storage.Verifier, err
 	return &v, err
 }
 
-// nextVerifier is nil for the password that the account has: its sessions go on then.
+// nextVerifier returns the verifier for password, or nil if the account already has that password,
+// so that its sessions stay valid.
 func (p *plan) nextVerifier(
 	ctx context.Context, c *Change, password string,
 ) (*storage.Verifier, error) {

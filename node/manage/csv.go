@@ -18,7 +18,7 @@ import (
 	"trivet/node/journal"
 )
 
-// ImportRequest is a table of accounts.
+// ImportRequest is the request of `account import`: a CSV file of accounts.
 type ImportRequest struct {
 	CSV []byte `json:"csv" cli:"file" help:"address, name, password, disabled, quota, …"`
 	BulkOptions
@@ -40,7 +40,7 @@ func (d *Directory) importAccounts(ctx context.Context, in ImportRequest) (Provi
 	return done, err
 }
 
-// columns read the cells that are not empty.
+// columns maps each column name to the function that parses a non-empty cell.
 var columns = map[string]func(w *Wanted, cell string) error{
 	"address":  func(w *Wanted, cell string) error { w.Address = cell; return nil },
 	"name":     func(w *Wanted, cell string) error { w.Name = &cell; return nil },
@@ -67,8 +67,8 @@ var columns = map[string]func(w *Wanted, cell string) error{
 	},
 }
 
-// Accounts returns those of the rows that can be read, which are all that an import can change.
-// Unless invalid rows are to be skipped, the first of them is an error too.
+// Accounts returns the rows that can be parsed; an import changes no other accounts. Unless
+// SkipInvalid is set, it also returns an error for the first invalid row.
 func (in ImportRequest) Accounts() (readable []Wanted, err error) {
 	all, err := in.rows()
 	for _, w := range all {
@@ -81,7 +81,7 @@ func (in ImportRequest) Accounts() (readable []Wanted, err error) {
 	return readable, err
 }
 
-// rows reads the table. Errors quote no cell: a shifted one may be a password.
+// rows parses the CSV file. Errors never quote a cell, because a misplaced one may be a password.
 func (in ImportRequest) rows() (all []Wanted, err error) {
 	r, err := sheet.NewReader(bytes.NewReader(in.CSV), sheet.Dialect{HeaderLine: 1})
 	if err != nil {
@@ -96,7 +96,7 @@ func (in ImportRequest) rows() (all []Wanted, err error) {
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
 			return all, nil
-		case isWrong: // an open quotation mark takes lines along
+		case isWrong: // an unclosed quote spans several lines
 			for line := wrong.StartLine; line <= wrong.Line; line++ {
 				all = append(all, Wanted{line: line, problem: wrong})
 			}

@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// What the commands for databases send.
+// Requests and results of the operations on databases and their tokens.
 type (
 	NewDatabase struct {
 		Name  string `json:"name"`
@@ -26,7 +26,7 @@ type (
 	DatabaseGrant struct {
 		Name      string `json:"name"`
 		Address   string `json:"address"`
-		Privilege string `json:"privilege"` // empty: taken away
+		Privilege string `json:"privilege"` // empty: revoke
 	}
 	DatabaseQuota struct {
 		Name  string `json:"name"`
@@ -39,16 +39,16 @@ type (
 	TokenChange struct {
 		Address string        `json:"address"`
 		Name    string        `json:"name"`
-		Valid   time.Duration `json:"valid"` // 0: for ever
+		Valid   time.Duration `json:"valid"` // 0: no expiry
 	}
 	TokenMade struct {
 		Name    string `json:"name"`
 		Address string `json:"address"`
-		Token   string `json:"token"` // the one time it is shown
+		Token   string `json:"token"` // shown only once
 	}
 )
 
-// sqlOperations are what the control socket offers for databases.
+// sqlOperations returns the operations on databases and their tokens.
 func (d *Directory) sqlOperations() map[string]control.Operation {
 	into := map[string]control.Operation{}
 	into["database.create"] = control.Op(d.createDatabase)

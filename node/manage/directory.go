@@ -12,18 +12,19 @@ import (
 // Directory administers domains, accounts, addresses and databases.
 type Directory struct {
 	*replica.Replica
-	// OnRename is the share of higher layers in [Directory.FollowRename]; it may be nil.
+	// OnRename, if not nil, is called by [Directory.FollowRename] so that higher layers can update
+	// their settings.
 	OnRename func(context.Context, storage.Renamed) error
 
 	zones *zone.Zones
 }
 
-// New returns the directory of a replica; zones make the DKIM keys of new domains.
+// New returns the directory of a replica. zones generates the DKIM keys of new domains.
 func New(r *replica.Replica, zones *zone.Zones) *Directory {
 	return &Directory{Replica: r, zones: zones}
 }
 
-// Operations are the operations on the directory and the databases.
+// Operations returns the operations on the directory and the databases.
 func (d *Directory) Operations() map[string]control.Operation {
 	return control.Merge(
 		d.provisioningOperations(),

@@ -13,7 +13,8 @@ import (
 // section 4.5.1).
 var operators = [...]string{"postmaster", "abuse"}
 
-// addDomain hosts a domain, and gives its operators' addresses to the first administrator.
+// addDomain creates a domain with a DKIM key, and points its postmaster@ and abuse@ at the first
+// administrator.
 func (d *Directory) addDomain(ctx context.Context, in control.Named) (storage.Domain, error) {
 	domain, err := d.Store.CreateDomain(ctx, in.Name)
 	if err != nil {
@@ -35,7 +36,7 @@ func (d *Directory) addDomain(ctx context.Context, in control.Named) (storage.Do
 	return domain, d.AddOperators(ctx, domain.Name, accounts[first].Address)
 }
 
-// AddOperators makes the aliases of the operators that are not there yet.
+// AddOperators creates the domain's postmaster@ and abuse@ aliases to target, unless they exist.
 func (d *Directory) AddOperators(ctx context.Context, domain, target string) error {
 	for _, local := range operators {
 		address := local + "@" + domain
@@ -45,9 +46,9 @@ func (d *Directory) AddOperators(ctx context.Context, domain, target string) err
 		_, err := d.Store.CreateDomainAlias(ctx, address, []string{target})
 		if err != nil && storage.KindOf(err) != storage.KindExists {
 			return &storage.Error{
-				Op:   domain + " is hosted, but " + address + " is not made",
+				Op:   domain + " is hosted, but " + address + " could not be created",
 				Kind: storage.KindOf(err),
-				Hint: fmt.Sprintf("make it with 'trivet alias add %s %s'", address, target),
+				Hint: fmt.Sprintf("create it with 'trivet alias add %s %s'", address, target),
 				Err:  err,
 			}
 		}
@@ -55,7 +56,7 @@ func (d *Directory) AddOperators(ctx context.Context, domain, target string) err
 	return nil
 }
 
-// domainOperations are the operations on the settings of domains.
+// domainOperations returns the operations on the settings of domains.
 func (d *Directory) domainOperations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"domain.set":           control.Op(d.setDomain),
@@ -63,7 +64,7 @@ func (d *Directory) domainOperations() map[string]control.Operation {
 	}
 }
 
-// DomainChange is what becomes of addresses that nobody has; nil: as it is.
+// DomainChange changes how a domain resolves addresses. A nil field keeps its value.
 type DomainChange struct {
 	Name      string  `json:"name"`
 	AliasOf   *string `json:"alias_of,omitempty"`
@@ -91,7 +92,7 @@ func (d *Directory) setDomain(ctx context.Context, in DomainChange) (storage.Dom
 	return d.domain(ctx, in.Name)
 }
 
-// domain finds a hosted domain.
+// domain returns the hosted domain with that name.
 func (d *Directory) domain(ctx context.Context, name string) (storage.Domain, error) {
 	domains, err := d.Store.Domains(ctx)
 	if err != nil {
@@ -108,14 +109,14 @@ func (d *Directory) domain(ctx context.Context, name string) (storage.Domain, er
 	return domains[i], nil
 }
 
-// AdministratorChange is what the command sends.
+// AdministratorChange is the request of `domain administrator`.
 type AdministratorChange struct {
 	Domain  string `json:"domain"`
 	Address string `json:"address"`
 	Remove  bool   `json:"remove,omitempty"`
 }
 
-// Administrators is what it prints.
+// Administrators lists the administrators of a domain.
 type Administrators struct {
 	Domain         string   `json:"domain"`
 	Administrators []string `json:"administrators"`

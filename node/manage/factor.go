@@ -7,12 +7,12 @@ import (
 	"trivet/node/control"
 )
 
-// Factors are what an account shows besides its password, as they are printed.
+// Factors lists an account's second factors, without their secrets.
 type Factors struct {
 	Address string   `json:"address"`
 	Factors []Factor `json:"factors"`
-	Codes   int      `json:"recovery_codes"` // that were not used
-	// OpenPassword: the password opens mail and SQL too.
+	Codes   int      `json:"recovery_codes"` // number of unused codes
+	// OpenPassword reports whether the password alone still works for mail and SQL logins.
 	OpenPassword bool `json:"open_password"`
 }
 
@@ -54,7 +54,8 @@ func (d *Directory) listFactors(ctx context.Context, in control.Named) (Factors,
 	return out, err
 }
 
-// removeFactors also ends the sessions: whoever has the lost device may be in one.
+// removeFactors removes an account's second factors. It also ends its web sessions, which whoever
+// has the lost device may be using.
 func (d *Directory) removeFactors(ctx context.Context, in control.Named) (control.Removed, error) {
 	account, err := d.Store.AccountByAddress(ctx, in.Name)
 	if err == nil {

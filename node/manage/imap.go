@@ -10,7 +10,8 @@ import (
 	"trivet/storage"
 )
 
-// Withholding is a change of what is withheld.
+// Withholding disables IMAP capabilities for an account or a client, or with Undo enables them
+// again.
 type Withholding struct {
 	Account      string   `json:"account,omitempty"`
 	Client       string   `json:"client,omitempty"`
@@ -18,7 +19,7 @@ type Withholding struct {
 	Undo         bool     `json:"undo,omitempty"`
 }
 
-// imapOperations are those of the control socket.
+// imapOperations returns the operations on IMAP capabilities and submission servers.
 func (d *Directory) imapOperations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"imap.withheld": control.Op(func(
@@ -43,7 +44,7 @@ func (d *Directory) withheld(ctx context.Context) (now imap.Withheld, err error)
 	return now, err
 }
 
-// withhold changes what is withheld. Sessions that begin later see it.
+// withhold changes the disabled IMAP capabilities. The change affects only new sessions.
 func (d *Directory) withhold(ctx context.Context, in Withholding) (imap.Withheld, error) {
 	now, err := d.withheld(ctx)
 	if err != nil {
@@ -77,13 +78,13 @@ func (d *Directory) withhold(ctx context.Context, in Withholding) (imap.Withheld
 	return now, err
 }
 
-// Submitter is a change of which accounts are those of submission servers.
+// Submitter marks an account as that of a submission server, or with Undo removes the mark.
 type Submitter struct {
 	Account string `json:"account"`
 	Undo    bool   `json:"undo,omitempty"`
 }
 
-// Submitters are the accounts of submission servers.
+// Submitters lists the accounts of submission servers.
 type Submitters struct {
 	Accounts []string `json:"accounts"`
 }

@@ -13,7 +13,7 @@ type Within struct {
 	Domains []string `json:"domain" help:"list only what is in this domain"`
 }
 
-// listOperations are the lists that storage searches and pages.
+// listOperations returns the list operations that the store searches and pages itself.
 func (d *Directory) listOperations() map[string]control.Operation {
 	lists := d.Store.Lists
 	return control.Merge(

@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// AppPassword is one as it goes over the socket and is printed.
+// AppPassword is the request and the result of the operations on an app password.
 type AppPassword struct {
 	Address  string           `json:"address"`
 	Name     string           `json:"name"`
@@ -45,7 +45,7 @@ func (d *Directory) endWebSessions(ctx context.Context, account int64) error {
 	return d.Store.EndWebSessions(ctx, account, 0)
 }
 
-// saltOf returns what a client is told at the beginning of SCRAM: no secret.
+// saltOf returns an account's SCRAM salt and iteration count, which are not secret.
 func (d *Directory) saltOf(ctx context.Context, in control.Named) (storage.Verifier, error) {
 	if _, err := d.Store.AccountByAddress(ctx, in.Name); err != nil {
 		return storage.Verifier{}, err

@@ -8,8 +8,8 @@ import (
 	"trivet/storage"
 )
 
-// patching makes an operation whose input is laid over what an address has now, so that absent
-// keys keep their values.
+// patching returns an operation that decodes the request over an address's current value before it
+// calls set, so that absent keys keep their values.
 func patching[T any](
 	current func(ctx context.Context, address string) (T, error),
 	set func(context.Context, T) (T, error),

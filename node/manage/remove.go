@@ -24,7 +24,7 @@ func (d *Directory) removing(
 	}
 }
 
-// removeAccount also takes the address out of the settings that name accounts.
+// removeAccount removes an account, and deletes its address from the settings that name accounts.
 func (d *Directory) removeAccount(ctx context.Context, address string) error {
 	local, domain, err := storage.CanonicalAddress(address)
 	if err != nil {
@@ -69,8 +69,8 @@ func (d *Directory) mentions(ctx context.Context, name string) (*control.Mention
 	return &out, nil
 }
 
-// deployedMentions lists the live deployments whose site.toml has a name. Deployments never change,
-// so their authors have to deploy again.
+// deployedMentions lists the live deployments whose site.toml mentions name. Deployments are
+// immutable, so their authors must deploy again.
 func (d *Directory) deployedMentions(ctx context.Context, name string) ([]string, error) {
 	catalogue, err := d.Store.Sites.Catalogue(ctx)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// Rename names an account or a domain, before and after.
+// Rename holds the old and the new name of an account or a domain.
 type Rename struct {
 	Name string `json:"name" help:"the current name"`
 	To   string `json:"to" cli:"new" help:"the new name"`
@@ -35,12 +35,13 @@ func afterRename(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &storage.Error{Op: "it is renamed, but not all settings followed", Err: err,
+	return &storage.Error{Op: "the rename succeeded, but some settings were not updated", Err: err,
 		Kind: storage.KindOf(err),
 		Hint: "see 'trivet doctor', 'trivet imap withheld' and 'trivet alert set'"}
 }
 
-// FollowRename has the settings that name addresses follow; without a new name these go.
+// FollowRename updates the settings that contain a renamed address. If there is no new name, it
+// removes the address from them.
 func (d *Directory) FollowRename(ctx context.Context, r storage.Renamed) error {
 	err := d.RenameWithheld(ctx, r)
 	if d.OnRename != nil {
@@ -49,7 +50,8 @@ func (d *Directory) FollowRename(ctx context.Context, r storage.Renamed) error {
 	return err
 }
 
-// RenameWithheld has the disabled IMAP capabilities follow a rename; without a new name they go.
+// RenameWithheld moves an account's disabled IMAP capabilities to its new address, or deletes them
+// if there is none.
 func (d *Directory) RenameWithheld(ctx context.Context, r storage.Renamed) error {
 	now, err := d.withheld(ctx)
 	renamed, changed := map[string][]string{}, false

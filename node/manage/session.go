@@ -10,13 +10,13 @@ import (
 // WebSession is a browser that is logged in.
 type WebSession struct {
 	ID      int64     `json:"id"`
-	Remote  string    `json:"remote"` // address it was last used from
-	Client  string    `json:"client"` // what it called itself
+	Remote  string    `json:"remote"` // IP address of the last use
+	Client  string    `json:"client"` // the browser's description of itself
 	Created time.Time `json:"created"`
 	Used    time.Time `json:"used"`
 }
 
-// SessionEnded names one; an ID of 0 stands for all of the account.
+// SessionEnded identifies the web session to end. An ID of 0 means all sessions of the account.
 type SessionEnded struct {
 	Address string `json:"address"`
 	ID      int64  `json:"id,omitempty"`

@@ -14,7 +14,7 @@ var (
 	ShowAccount = control.Spec[control.Named, storage.Account]{Name: "account.show",
 		Args: "ADDRESS", Summary: "Show an account"}
 	SetAccount = control.Spec[AccountRequest, Provisioned]{Name: "account.set",
-		Args: "ADDRESS", Summary: "Create an account, or change what is given"}
+		Args: "ADDRESS", Summary: "Create an account, or change the given fields"}
 	ImportAccounts = control.Spec[ImportRequest, Provisioned]{Name: "account.import",
 		Args: "FILE", Summary: "Create, change and disable accounts from CSV",
 		Long: true}
@@ -38,7 +38,7 @@ var (
 		Summary: "Rename a domain and its addresses; the old name becomes an alias domain"}
 	RemoveDomain = control.Spec[control.Named, control.Removed]{Name: "domain.remove",
 		Args:    "DOMAIN",
-		Summary: "Stop hosting a domain without accounts; what 'add' made goes with it"}
+		Summary: "Stop hosting a domain without accounts; what 'add' created is removed too"}
 )
 
 func (d *Directory) provisioningOperations() map[string]control.Operation {

@@ -33,7 +33,8 @@ func (d *Directory) vacation(ctx context.Context, address string) (storage.Vacat
 	return v, err
 }
 
-// currentVacation is empty once an absence is over: the next one must not inherit its end.
+// currentVacation returns the automatic reply that a change starts from. It returns the defaults if
+// the last one has expired, so that the next does not inherit its end date.
 func (d *Directory) currentVacation(ctx context.Context, address string) (storage.Vacation, error) {
 	v, err := d.vacation(ctx, address)
 	if v.Text == "" || !v.Until.IsZero() && v.Until.Before(time.Now()) {

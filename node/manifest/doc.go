@@ -1,3 +1,4 @@
-// Package manifest is the replicated settings as one TOML text, for 'trivet settings'. It reads the
-// store, and turns the differences from a text into the same operations that commands use.
+// Package manifest represents the replicated settings as one TOML document, for 'trivet settings'.
+// It exports the document from the store, and applies one by turning the differences into the
+// operations that commands use.
 package manifest

@@ -21,19 +21,19 @@ import (
 type Applier struct {
 	*replica.Replica
 	journal *journal.Journal
-	all     func() map[string]control.Operation // those that the steps name
+	all     func() map[string]control.Operation // the operations that steps call
 
 }
 
-// New returns an applier that makes its changes by the operations that all returns.
+// New returns an applier that makes its changes through the operations that all returns.
 func New(
 	r *replica.Replica, changes *journal.Journal, all func() map[string]control.Operation,
 ) *Applier {
 	return &Applier{Replica: r, journal: changes, all: all}
 }
 
-// settingsText is the replicated settings as text: what 'trivet settings export' writes and 'apply'
-// reads. There is no secret in it, so the accounts that it creates have no password.
+// settingsText is the document that 'trivet settings export' writes and 'apply' reads. It contains
+// no secrets, so the accounts that it creates have no password.
 type settingsText struct {
 	Domains   map[string]settingsDomain   `toml:"domain,omitempty" comment:"Catch-all, alias domain, subaddressing and administrators."`
 	Accounts  map[string]settingsAccount  `toml:"account,omitempty"`
@@ -82,9 +82,9 @@ type (
 	}
 )
 
-// Step is one change that brings the state to the text.
+// Step is one change needed to make the state match the document.
 type Step struct {
-	Change    string          `json:"change"` // for people
+	Change    string          `json:"change"` // human-readable description
 	Operation string          `json:"operation"`
 	Input     json.RawMessage `json:"-"`
 }
@@ -102,7 +102,7 @@ type (
 	}
 )
 
-// Operations export, try and apply the text.
+// Operations returns the operations that export, dry-run and apply the settings.
 func (a *Applier) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"settings.list":  control.Op(a.exportSettings),
@@ -123,7 +123,7 @@ func (a *Applier) exportSettings(ctx context.Context, _ control.Nothing) (Export
 	return Exported{b.String()}, err
 }
 
-// settingsNow reads the settings as they are.
+// settingsNow reads the current settings from the store.
 func (a *Applier) settingsNow(ctx context.Context) (s settingsText, err error) {
 	s = settingsText{
 		map[string]settingsDomain{},
@@ -198,15 +198,14 @@ func (a *Applier) addressesNow(ctx context.Context, s settingsText) error {
 	return err
 }
 
-// trySettings says what applySettings would do.
+// trySettings returns the steps that applySettings would perform.
 func (a *Applier) trySettings(ctx context.Context, in Request) (Applied, error) {
 	steps, err := a.settingsSteps(ctx, in.Text)
 	return Applied{Changes: append([]Step{}, steps...), DryRun: true}, err
 }
 
-// applySettings does what is needed, one operation after the other, those first that others need.
-// It stops at the first that is refused; the text can be applied again. The journal has each of
-// them.
+// applySettings performs the steps in dependency order and journals each one. It stops at the first
+// error; the document can then be applied again.
 func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error) {
 	out := Applied{Changes: []Step{}}
 	steps, err := a.settingsSteps(ctx, in.Text)
@@ -230,7 +229,7 @@ func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error
 	return out, nil
 }
 
-// settingsSteps reads a text, and works out what it takes to get there.
+// settingsSteps parses a document and returns the steps that make the state match it.
 func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error) {
 	var wanted settingsText
 	var keys given
@@ -241,7 +240,7 @@ func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error
 			Op:   "apply settings",
 			Kind: storage.KindInvalid,
 			Err:  settingsProblem(err),
-			Hint: "see 'trivet settings export' for what there is",
+			Hint: "see 'trivet settings export' for the valid sections and keys",
 		}
 	}
 	if err := keys.checkNames(); err != nil {
@@ -255,18 +254,18 @@ func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error
 	return stepsBetween(now, wanted)
 }
 
-// settingsProblem says where a text is wrong.
+// settingsProblem rewrites a TOML error to show its position in the document.
 func settingsProblem(err error) error {
 	switch e := err.(type) {
 	case *toml.DecodeError:
 		row, column := e.Position()
-		what, _, field := strings.Cut(e.Error(), " into struct field") // whose name is one of Go's
+		what, _, field := strings.Cut(e.Error(), " into struct field") // drop the Go field name
 		if field {
 			what += " into " + strings.Join(e.Key(), ".")
 		}
 		return fmt.Errorf("line %d, column %d: %s", row, column, what)
 	case *toml.StrictMissingError:
-		return fmt.Errorf("it says what there is not:\n%s", e.String())
+		return fmt.Errorf("unknown sections or keys:\n%s", e.String())
 	}
 	return err
 }

@@ -9,11 +9,11 @@ import (
 	"trivet/storage/directory"
 )
 
-// given says which keys a text has: by section, then by the name of a table.
+// given records which keys a document contains, by section and table name.
 type given map[string]map[string]any
 
-// complete fills the keys that a text leaves out with what holds now, or with the defaults of the
-// commands for what is new.
+// complete fills in the keys that the document omits with their current values or, for new objects,
+// with the commands' defaults.
 func (wanted *settingsText) complete(now settingsText, text given) {
 	wanted.Domains = merge(wanted.Domains, now.Domains, text.section("domain"),
 		settingsDomain{Delimiter: storage.DefaultDelimiter})
@@ -21,7 +21,7 @@ func (wanted *settingsText) complete(now settingsText, text given) {
 		settingsAccount{})
 	wanted.Groups = merge(wanted.Groups, now.Groups, text.section("group"),
 		settingsGroup{Senders: "members"})
-	// An account that has no forward gets its own mail, and goes on getting it.
+	// An account without a forward receives its own mail, so a new forward keeps a copy.
 	wanted.Forwards = merge(wanted.Forwards, now.Forwards, text.section("forward"),
 		settingsForward{Keep: true})
 	wanted.Spam = merge(wanted.Spam, now.Spam, text.section("spam"), settingsSpam{})
@@ -29,7 +29,7 @@ func (wanted *settingsText) complete(now settingsText, text given) {
 		settingsDatabase{})
 }
 
-// checkNames refuses two spellings of one address or domain, of which only one would count.
+// checkNames rejects two spellings of the same address or domain, since only one would take effect.
 func (g given) checkNames() error {
 	written := map[[2]string]string{}
 	for section, tables := range sorted(g) {
@@ -47,7 +47,8 @@ func (g given) checkNames() error {
 	return nil
 }
 
-// section returns the pairs of a table's name and a key. Keys have no case, as for the decoder.
+// section returns the (table name, key) pairs of a section. Keys are case-insensitive, as they are
+// for the decoder.
 func (g given) section(name string) map[[2]string]bool {
 	pairs := map[[2]string]bool{}
 	for section, tables := range g {
@@ -64,7 +65,8 @@ func (g given) section(name string) map[[2]string]bool {
 	return pairs
 }
 
-// merge returns the tables of wanted under their stored names. T is a struct with tags for TOML.
+// merge returns the tables of wanted under their stored names, with omitted keys taken from now or
+// fresh. T must be a struct with toml tags.
 func merge[T any](wanted, now map[string]T, keys map[[2]string]bool, fresh T) map[string]T {
 	merged := map[string]T{}
 	for written, table := range sorted(wanted) {
@@ -87,7 +89,7 @@ func merge[T any](wanted, now map[string]T, keys map[[2]string]bool, fresh T) ma
 	return merged
 }
 
-// storedName is an address or a domain as the state spells it.
+// storedName returns the canonical form of an address or a domain.
 func storedName(written string) string {
 	if address, err := directory.CanonicalRecipient(written); err == nil {
 		return address

@@ -14,7 +14,7 @@ import (
 	"trivet/storage/directory"
 )
 
-// stepsBetween are the changes from one to the other, in an order in which they work.
+// stepsBetween returns the steps that change now into wanted, in dependency order.
 func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 	step := func(operation string, in any, format string, args ...any) {
 		input, marshalErr := json.Marshal(in)
@@ -37,7 +37,7 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 				AliasOf:   &d.AliasOf,
 				Delimiter: &d.Delimiter,
 				CatchAll:  &d.CatchAll,
-			}, "set what becomes of unknown addresses of %s", name)
+			}, "set the address resolution of %s", name)
 		}
 		for address, remove := range differences(old.Administrators, d.Administrators) {
 			step("domain.administrator", manage.AdministratorChange{
@@ -78,7 +78,7 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 		if sameNames(old, targets) {
 			continue
 		}
-		// before anything is taken away
+		// Validate first, so that the old alias is not removed in vain.
 		if _, err := storage.WrittenAddress(address); err != nil {
 			return nil, err
 		}
@@ -88,15 +88,15 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 			}
 		}
 		if there {
-			step("alias.remove", control.Named{Name: address}, "take the alias %s away", address)
+			step("alias.remove", control.Named{Name: address}, "remove the alias %s", address)
 		}
-		step("alias.add", manage.AliasChange{Address: address, Targets: targets}, "lead %s to %s",
+		step("alias.add", manage.AliasChange{Address: address, Targets: targets}, "point the alias %s to %s",
 			address, strings.Join(targets, ", "))
 	}
 	return append(steps, laterSteps(now, wanted, &err)...), err
 }
 
-// creations are the steps for new domains and accounts, to which all others may refer.
+// creations adds the steps that create domains and accounts, to which all other steps may refer.
 func creations(now, wanted settingsText, step func(string, any, string, ...any)) error {
 	hosted := map[string]bool{}
 	for name := range sorted(wanted.Domains) {
@@ -126,7 +126,8 @@ func creations(now, wanted settingsText, step func(string, any, string, ...any))
 	return nil
 }
 
-// laterSteps are those that need accounts and domains.
+// laterSteps returns the steps for groups, forwards, spam policies and databases, which need the
+// accounts and domains to exist.
 func laterSteps(now, wanted settingsText, err *error) (steps []Step) {
 	step := func(operation string, in any, format string, args ...any) {
 		input, marshalErr := json.Marshal(in)
@@ -197,12 +198,12 @@ func (g settingsGroup) same(h settingsGroup) bool {
 		g.SendAs == h.SendAs && sameNames(g.Members, h.Members) && sameNames(g.Listed, h.Listed)
 }
 
-// sameNames compares lists whose order means nothing.
+// sameNames reports whether two lists are equal, ignoring order.
 func sameNames(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// sorted goes through a map in the order of its keys.
+// sorted iterates over a map in key order.
 func sorted[V any](m map[string]V) func(yield func(string, V) bool) {
 	return func(yield func(string, V) bool) {
 		for _, key := range slices.Sorted(maps.Keys(m)) {
@@ -213,7 +214,7 @@ func sorted[V any](m map[string]V) func(yield func(string, V) bool) {
 	}
 }
 
-// differences are the names that one list lacks (false) and those that it alone has (true).
+// differences yields the names to add (false) and to remove (true) to turn now into wanted.
 func differences(now, wanted []string) func(yield func(string, bool) bool) {
 	return func(yield func(string, bool) bool) {
 		for _, name := range wanted {

@@ -13,17 +13,18 @@ import (
 	"trivet/web/admin"
 )
 
-// activityMinutes is how long a node remembers what it did, for the charts of the administration.
+// activityMinutes is the number of per-minute samples kept for the charts of the administration
+// pages.
 const activityMinutes = 180
 
-// activity is what a node did in each of the last minutes: the growth of its counters.
+// activity holds the increase of the counters in each recent minute.
 type activity struct {
 	mu      sync.Mutex
 	minutes []admin.Sample
-	last    admin.Sample // the counters
+	last    admin.Sample // counter values at the last sample
 }
 
-// WatchActivity looks at the counters each minute until ctx ends.
+// WatchActivity samples the counters every minute until ctx ends.
 func (m *Metrics) WatchActivity(ctx context.Context, now func() time.Time) {
 	sample := func(context.Context) { m.activity.add(m.counters(now())) }
 	sample(ctx)
@@ -49,8 +50,7 @@ func (a *activity) add(now admin.Sample) {
 	a.last = now
 }
 
-// list returns the minutes, the oldest first; the one that is under way, as far as it is, comes
-// last.
+// list returns the samples, oldest first, ending with the current, incomplete minute.
 func (a *activity) list(now admin.Sample) []admin.Sample {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +64,7 @@ func (a *activity) list(now admin.Sample) []admin.Sample {
 	return append(append([]admin.Sample{}, a.minutes...), running)
 }
 
-// counters are the figures that activity is made of.
+// counters returns the current values of the counters that activity tracks.
 func (m *Metrics) counters(at time.Time) admin.Sample {
 	is := func(label string) func(string) bool {
 		return func(value string) bool { return value == label }
@@ -80,7 +80,7 @@ func (m *Metrics) counters(at time.Time) admin.Sample {
 	}
 }
 
-// total adds up the counters of a vector whose only label has one of some values.
+// total sums the counters of a single-label vector whose label value satisfies with.
 func total(c prometheus.Collector, with func(label string) bool) (sum float64) {
 	found := make(chan prometheus.Metric, 64)
 	go func() { defer close(found); c.Collect(found) }()

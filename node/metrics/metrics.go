@@ -14,7 +14,7 @@ import (
 	"trivet/storage"
 )
 
-// Metrics are the figures of a node; docs/reference.md lists them.
+// Metrics holds a node's counters and histograms; docs/reference.md lists them.
 type Metrics struct {
 	smtpSessions prometheus.Gauge
 	smtpRefused  prometheus.Counter
@@ -28,7 +28,7 @@ type Metrics struct {
 	connections  *prometheus.CounterVec    // to other systems, by outcome
 	transactions prometheus.Histogram      // with other systems
 	statements   *prometheus.CounterVec    // of SQL, by SQLSTATE
-	succeeded    func() prometheus.Counter // of statements, found once
+	succeeded    func() prometheus.Counter // the success counter of statements, looked up once
 	sqlSeconds   prometheus.Histogram
 	sqlEffects   prometheus.Counter // bytes
 	Spam         *Spam
@@ -38,8 +38,8 @@ type Metrics struct {
 
 var _ smtp.Metrics = (*Metrics)(nil)
 
-// latencies are the bounds of the histograms, in seconds: from what a fast disk takes to what a
-// client does not wait for.
+// latencies returns the histogram buckets in seconds, from a fast disk write to beyond a client's
+// timeout.
 func latencies() []float64 {
 	return []float64{.0005, .001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 60}
 }
@@ -83,9 +83,9 @@ func New(version string) *Metrics {
 	}, []string{"outcome"})
 	m.queueEnds = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_queue_ended_total",
-		Help: "Recipients in the queue that are done with, by how they ended.",
+		Help: "Recipients in the queue that are finished, by outcome.",
 	}, []string{"end"})
-	m.Ended(queue.EndUntold, 0) // a rule sees no increase in a series that begins at 1
+	m.Ended(queue.EndUntold, 0) // alert rules see no increase in a series that starts at 1
 	m.connections = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_queue_connections_total",
 		Help: "Connections to other mail servers, by outcome.",
@@ -97,7 +97,7 @@ func New(version string) *Metrics {
 	})
 	m.statements = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_sql_statements_total",
-		Help: "SQL statements, by SQLSTATE; 00000 is done.",
+		Help: "SQL statements, by SQLSTATE; 00000 is success.",
 	}, []string{"sqlstate"})
 	m.succeeded = sync.OnceValue(func() prometheus.Counter {
 		return m.statements.WithLabelValues(sqlDone)
@@ -138,7 +138,7 @@ func (m *Metrics) Message(code int, size int64, took time.Duration) {
 	m.smtpSeconds.Observe(took.Seconds())
 }
 
-// Proposal counts a change that went through the log, or did not.
+// Proposal records the duration and the outcome of a write through the Raft log.
 func (m *Metrics) Proposal(took time.Duration, err error) {
 	outcome := "done"
 	if err != nil {
@@ -147,7 +147,7 @@ func (m *Metrics) Proposal(took time.Duration, err error) {
 	m.proposals.WithLabelValues(outcome).Observe(took.Seconds())
 }
 
-// sqlDone is the SQLSTATE of what went well.
+// sqlDone is the SQLSTATE of success.
 const sqlDone = "00000"
 
 // Statement implements [storage.SQLObserver].

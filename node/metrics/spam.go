@@ -10,7 +10,7 @@ import (
 	senders "trivet/spam/sender"
 )
 
-// Spam are the figures of what judges mail.
+// Spam holds the metrics of the spam filter.
 type Spam struct {
 	verdicts *prometheus.CounterVec   // by action
 	lists    *prometheus.CounterVec   // by zone and outcome
@@ -55,7 +55,8 @@ func (m *Spam) SenderMet(outcome senders.SenderOutcome) {
 	m.senders.WithLabelValues(string(outcome)).Inc()
 }
 
-// Review implements [spam.Reviewer]: the last one, which counts what the others left.
+// Review implements [spam.Reviewer]. It must be the last reviewer, because it counts the final
+// verdicts.
 func (m *Spam) Review(_ context.Context, about *spam.Message, verdicts []spam.Verdict) error {
 	if about.Trial {
 		return nil
@@ -66,7 +67,7 @@ func (m *Spam) Review(_ context.Context, about *spam.Message, verdicts []spam.Ve
 	return nil
 }
 
-// Scan has a scanner look at a message, and notes how that went.
+// Scan runs a scanner on a message, and records its duration and outcome.
 func (m *Spam) Scan(
 	ctx context.Context, scanner string, check spam.Check, about *spam.Message,
 ) ([]spam.Reason, error) {
@@ -80,7 +81,7 @@ func (m *Spam) Scan(
 	return reasons, err
 }
 
-// outcomeOf is the label for whether something was done.
+// outcomeOf returns the outcome label for err.
 func outcomeOf(err error) string {
 	if err != nil {
 		return "failed"

@@ -8,7 +8,7 @@ import (
 	"trivet/dns"
 )
 
-// FakeDNS has some answers; whatever else is asked for does not exist.
+// FakeDNS is a resolver with fixed answers. Every other name does not exist.
 type FakeDNS struct {
 	Addresses map[string]string
 	Names     map[string]string

@@ -16,11 +16,11 @@ import (
 	"trivet/storage"
 )
 
-// Timeout bounds each wait of a script.
+// Timeout limits each wait in a test.
 const Timeout = 30 * time.Second
 
-// Open opens the state of a first node, without listeners and without a resolver unless change
-// gives it some. [Start] must follow.
+// Open opens the state of a new single node. It has no listeners and no resolver unless change adds
+// them. Call [Start] next.
 func Open(t *testing.T, change ...func(*config.Settings)) *replica.Replica {
 	t.Helper()
 	c := replica.Config{
@@ -53,7 +53,8 @@ func Start(t *testing.T, r *replica.Replica, network func(*raft.Config) error) {
 	must(t, r.Store.RaiseLevel(ctx, storage.Level))
 }
 
-// Replica is a cluster of one that hosts example.org, with admin@example.org as its postmaster.
+// Replica returns a running single-node cluster that hosts example.org, with admin@example.org as
+// its postmaster.
 func Replica(t *testing.T, change ...func(*config.Settings)) *replica.Replica {
 	t.Helper()
 	r := Open(t, change...)
@@ -71,7 +72,7 @@ var dkimKey = sync.OnceValues(func() (*rsa.PrivateKey, error) {
 	return rsa.GenerateKey(rand.Reader, 2048)
 })
 
-// AddDomain hosts a domain that signs its mail.
+// AddDomain creates a domain with an active DKIM key.
 func AddDomain(t *testing.T, r *replica.Replica, name string) {
 	t.Helper()
 	key, err := dkimKey()

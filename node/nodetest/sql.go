@@ -19,12 +19,12 @@ import (
 type SQLFixture struct {
 	T     *testing.T
 	Store *storage.Store
-	Dir   string // of files
+	Dir   string // directory for the files
 }
 
 func (f *SQLFixture) Path(name string) string { return filepath.Join(f.Dir, name) }
 
-// File makes a database of SQLite.
+// File creates an SQLite file by running sql, and returns its path.
 func (f *SQLFixture) File(name, sql string) string {
 	f.T.Helper()
 	c, err := sqlite.OpenConn(f.Path(name), sqlite.OpenReadWrite|sqlite.OpenCreate)
@@ -37,7 +37,7 @@ func (f *SQLFixture) File(name, sql string) string {
 	return f.Path(name)
 }
 
-// Shown are the rows of a query.
+// Shown runs a query and returns its rows as text.
 func (f *SQLFixture) Shown(database, sql string) string {
 	f.T.Helper()
 	s, err := f.Store.OpenSQL(context.Background(), storage.SQLUser{Operator: true}, database,
@@ -57,7 +57,7 @@ func (f *SQLFixture) Shown(database, sql string) string {
 	return b.String()
 }
 
-// SampleSchema has what is easily lost in a copy of a database.
+// SampleSchema creates the objects and values that a database copy is most likely to lose.
 const SampleSchema = `PRAGMA user_version = 7;
 CREATE TABLE child (id INTEGER PRIMARY KEY AUTOINCREMENT, parent TEXT REFERENCES parent (name),
 	doubled GENERATED ALWAYS AS (id * 2));
@@ -74,7 +74,7 @@ INSERT INTO "odd name" (rowid, a, "b c")
 CREATE TRIGGER t AFTER INSERT ON child BEGIN INSERT INTO "odd name" VALUES ('by trigger', 1); END;
 INSERT INTO words (rowid, body) VALUES (5, 'three legs');`
 
-// SampleQuery reads all that SampleSchema makes.
+// SampleQuery reads back everything that SampleSchema creates.
 const SampleQuery = `SELECT 'p', name, typeof(data), hex(data) FROM parent UNION ALL SELECT
 	'c', id, parent, doubled FROM child UNION ALL SELECT rowid, typeof(a), quote(a),
 	quote("b c") FROM "odd name" UNION ALL SELECT 'w', rowid, body, 0 FROM words WHERE words MATCH

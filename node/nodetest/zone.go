@@ -19,7 +19,8 @@ func TXTZone(t *testing.T, records map[string]string) (address string) {
 	})
 }
 
-// ChangingZone serves what lookup, which is called on other goroutines, says at the time.
+// ChangingZone serves the TXT records that lookup returns at the time of each query. lookup is
+// called from other goroutines.
 func ChangingZone(t *testing.T, lookup func(name string) (text string, ok bool)) (address string) {
 	t.Helper()
 	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -55,7 +56,7 @@ func ChangingZone(t *testing.T, lookup func(name string) (text string, ok bool))
 	return packets.LocalAddr().String()
 }
 
-// pieces are the strings of a TXT record (RFC 1035 section 3.3).
+// pieces splits text into the 255-byte strings of a TXT record (RFC 1035 section 3.3).
 func pieces(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for piece := range slices.Chunk([]byte(text), 255) {

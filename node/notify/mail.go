@@ -14,12 +14,12 @@ import (
 
 const (
 	mailInterval = 2 * time.Second
-	maxArrivals  = 3         // the newest of an interval are announced
+	maxArrivals  = 3         // newest messages announced per poll
 	maxMailAge   = time.Hour // older messages were imported or moved, not delivered
 )
 
-// mailWatcher announces new mail. It polls, which costs deliveries nothing. Followers keep count
-// too, so that a new leader repeats nothing.
+// mailWatcher announces new mail. It polls, so it adds no work to deliveries. Followers track the
+// UIDs too, so that a new leader repeats no notification.
 type mailWatcher struct {
 	replica *replica.Replica
 	notify  func(account int64, what Notification)
@@ -38,7 +38,7 @@ func (w *mailWatcher) poll(ctx context.Context) {
 	for _, inbox := range inboxes {
 		w.next[inbox.ID] = inbox.UIDNext
 		from, since := last[inbox.ID], now.Add(-maxMailAge)
-		if from == 0 { // it has just subscribed
+		if from == 0 { // the account has just subscribed
 			from, since = 1, previous.Truncate(time.Second)
 		}
 		if last != nil && from < inbox.UIDNext && w.replica.Leads() {

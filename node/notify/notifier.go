@@ -19,15 +19,16 @@ import (
 )
 
 const (
-	maxPending    = 10_000 // notifications that wait or are under way
-	maxPerAccount = 20     // of those, so that a slow endpoint harms only its own account
+	maxPending    = 10_000 // queued or being sent
+	maxPerAccount = 20     // so that a slow endpoint harms only its own account
 	maxAttempts   = 3
 	retryPause    = 15 * time.Second
 	sendTimeout   = 15 * time.Second
 	defaultTTL    = 24 * time.Hour
 )
 
-// Notification is what a device shows. Phrases are worded in the account's language.
+// Notification is a message for a device to display. Its phrases are translated into the account's
+// language.
 type Notification struct {
 	Title, Body web.Phrase
 	Path        string        // the page that a tap opens
@@ -51,7 +52,7 @@ type Notifier struct {
 	total   int
 }
 
-// New returns a notifier that sends once it runs.
+// New returns a notifier. It sends nothing until [Notifier.Run] is called.
 func New(r *replica.Replica) *Notifier {
 	return &Notifier{
 		replica:   r,
@@ -105,8 +106,8 @@ func (n *Notifier) Run(ctx context.Context) {
 	}
 }
 
-// deliver sends to every device, and again to those whose service was unavailable. Each round
-// reads the subscriptions anew: somebody may have logged out meanwhile.
+// deliver sends a notification to every device, and retries those whose push service was
+// unavailable. Each attempt rereads the subscriptions, because the user may have logged out.
 func (n *Notifier) deliver(ctx context.Context, j job) (failed error) {
 	settled := map[int64]bool{} // by session
 	for attempt := 1; ; attempt++ {
@@ -160,7 +161,8 @@ func (n *Notifier) send(ctx context.Context, to storage.PushSubscription, what N
 	return sender.Send(ctx, browserOf(to), payload, cmp.Or(what.TTL, defaultTTL))
 }
 
-// payload is what the service worker gets. Texts are cut so that it fits even if all is escaped.
+// payload returns the JSON that the service worker receives. Texts are truncated so that it fits a
+// push message even if every character is escaped.
 func (n Notification) payload(language string) ([]byte, error) {
 	reader := web.Visit{Language: language}
 	return json.Marshal(map[string]string{

@@ -37,8 +37,8 @@ func (n *Notifier) Subscriptions(
 	return n.replica.Store.PushSubscriptions(ctx, account)
 }
 
-// Subscribe implements [web.Pusher]. A first notification proves the way to the device, so that
-// nobody waits for notifications that cannot come.
+// Subscribe implements [web.Pusher]. It first sends a test notification, so that an unreachable
+// device is refused at once.
 func (n *Notifier) Subscribe(ctx context.Context, s storage.PushSubscription) error {
 	err := browserOf(s).Check()
 	if err == nil {

@@ -1,3 +1,4 @@
-// Package outbound is the mail that leaves: it runs smtp/queue on this node, has the operations on
-// the queue and its routes, and signs and queues what the server itself writes.
+// Package outbound handles outgoing mail. It runs smtp/queue on this node, implements the
+// operations on the queue and its routes, and signs and queues the messages that the server itself
+// generates.
 package outbound

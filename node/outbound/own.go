@@ -16,8 +16,8 @@ import (
 	"trivet/storage/queue"
 )
 
-// ReportingDomain is in whose name reports go: this host's own domain, else the first hosted one
-// that signs, because unsigned ones are not believed.
+// ReportingDomain returns the domain from which reports are sent: this host's own domain, else the
+// first hosted domain with a DKIM key, because receivers distrust unsigned reports.
 func (s *Sender) ReportingDomain(ctx context.Context) (string, error) {
 	keys, err := s.signersOf(ctx, s.Hostname())
 	if err != nil {
@@ -28,8 +28,9 @@ func (s *Sender) ReportingDomain(ctx context.Context) (string, error) {
 
 var errNoSigner = errors.New("no hosted domain has a DKIM key to sign reports with")
 
-// signersOf are the keys that sign for a name: those of the hosted domain that it is or is below,
-// else of the domain of this host, else of the first one that has some. There is at least one.
+// signersOf returns the DKIM keys for name: those of the hosted domain that contains it, else those
+// of this host's domain, else those of the first domain that has any. Without an error, it returns
+// at least one key.
 func (s *Sender) signersOf(ctx context.Context, name string) ([]dkim.PrivateKey, error) {
 	domains, err := s.Store.Domains(ctx)
 	if err != nil {
@@ -59,8 +60,8 @@ func (s *Sender) signersOf(ctx context.Context, name string) ([]dkim.PrivateKey,
 	return nil, errNoSigner
 }
 
-// Sign returns the fields that sign a mail of this server itself, or one that it changed after its
-// author's signature.
+// Sign returns the DKIM-Signature fields for a message that this server generated, or modified
+// after its author signed it.
 func (s *Sender) Sign(ctx context.Context, domain string, message []byte) (string, error) {
 	keys, err := s.signersOf(ctx, domain)
 	if err != nil {
@@ -76,8 +77,8 @@ func (s *Sender) Sign(ctx context.Context, domain string, message []byte) (strin
 	return signer.Fields(s.Now())
 }
 
-// QueueOwn delivers a mail of this server itself, to here or to elsewhere. KindNotFound: the address
-// is one here that leads to nobody.
+// QueueOwn delivers or queues a message that this server generated. It returns KindNotFound if to
+// is a local address without recipients.
 func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text string) error {
 	resolved, err := s.Store.Resolve(ctx, to)
 	if err != nil {
@@ -115,8 +116,9 @@ func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text st
 	return err
 }
 
-// SendUrgent sends a text of this server. To other systems it goes past the queue, which needs a
-// quorum and disk space; the caller tries again, under the same id.
+// SendUrgent sends a text message from this server. Remote recipients are contacted directly,
+// because the queue needs a quorum and disk space. After an error the caller retries with the same
+// id.
 func (s *Sender) SendUrgent(ctx context.Context, id, to, subject, text string) error {
 	domain, err := s.ReportingDomain(ctx)
 	if err != nil {
@@ -130,7 +132,7 @@ func (s *Sender) SendUrgent(ctx context.Context, id, to, subject, text string) e
 	switch resolved, err := s.Store.Resolve(ctx, to); {
 	case err != nil:
 		return err
-	case resolved.Full(int64(len(message))): // or it would count as sent while it waits
+	case resolved.Full(int64(len(message))): // a message waiting for quota would count as sent
 		return fmt.Errorf("the mailbox of %s is full", to)
 	case resolved.Local:
 		return s.QueueOwn(ctx, sum, to, message)
@@ -165,11 +167,11 @@ func TextMessage(from, to, subject, text, id string, now time.Time) string {
 	return string(raw)
 }
 
-// DomainPart is what follows the last @ of an address.
+// DomainPart returns the part of an address after the last @.
 func DomainPart(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
 
-// SignOrNot is sign, but that nothing is signed where no domain has a key: a report that is not
-// believed is better than none.
+// SignOrNot is like Sign, but returns no fields and no error if no domain has a key: an unsigned
+// report is better than none.
 func (s *Sender) SignOrNot(ctx context.Context, domain string, message []byte) (string, error) {
 	fields, err := s.Sign(ctx, domain, message)
 	if errors.Is(err, errNoSigner) {

@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// QueueChange is what retry, hold and drop send.
+// QueueChange is the request of `queue retry`, `queue hold` and `queue drop`.
 type QueueChange struct {
 	Change storage.QueueChange  `json:"change"`
 	IDs    []string             `json:"ids,omitempty"` // of messages, or of single recipients
@@ -17,12 +17,12 @@ type QueueChange struct {
 	Within string               `json:"within,omitempty"` // for IDs, as in a filter
 }
 
-// QueueChanged is what they print with --json.
+// QueueChanged is the result of a [QueueChange].
 type QueueChanged struct {
-	Recipients int `json:"recipients"` // to whom it was done
+	Recipients int `json:"recipients"` // number of recipients changed
 }
 
-// changeQueueHere does it, page by page.
+// changeQueueHere applies a change to the selected recipients, a page at a time.
 func (s *Sender) changeQueueHere(ctx context.Context, in QueueChange) (QueueChanged, error) {
 	var out QueueChanged
 	if in.Filter != nil {
@@ -61,7 +61,8 @@ func (s *Sender) changeQueuePages(
 	}
 }
 
-// queueFilterOf chooses by the id of a message or of a recipient: no two of them are the same.
+// queueFilterOf returns the filter for a message ID or a recipient ID. The two kinds of ID never
+// collide.
 func (s *Sender) queueFilterOf(
 	ctx context.Context, id, within string,
 ) (storage.QueueFilter, error) {
@@ -91,11 +92,11 @@ func (s *Sender) queueFilterOf(
 	}
 }
 
-// QueueList is what 'queue list' prints.
+// QueueList is the result of 'queue list'.
 type QueueList struct {
 	Totals     storage.QueueTotals  `json:"totals"`
 	Recipients []storage.QueueEntry `json:"recipients"`
-	Next       int64                `json:"next,omitempty"` // for --after; 0: these are all
+	Next       int64                `json:"next,omitempty"` // value for --after; 0: the last page
 }
 
 func (s *Sender) listQueue(ctx context.Context, f storage.QueueFilter) (QueueList, error) {
@@ -113,7 +114,7 @@ func (s *Sender) listQueue(ctx context.Context, f storage.QueueFilter) (QueueLis
 	return out, nil
 }
 
-// QueueShown is what 'queue show' prints.
+// QueueShown is the result of 'queue show'.
 type QueueShown struct {
 	Message    storage.QueueMessage `json:"message"`
 	Recipients []storage.QueueEntry `json:"recipients"` // at most storage.MaxQueuePage

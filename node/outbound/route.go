@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// NewRoute is what 'route set' sends: the password goes to the node and no further.
+// NewRoute is the request of 'route set'. The password is never returned.
 type NewRoute struct {
 	storage.QueueRoute
 	Password string `json:"password,omitempty"`
@@ -25,7 +25,7 @@ func (s *Sender) setRoute(ctx context.Context, in NewRoute) (storage.QueueRoute,
 	return in.QueueRoute, s.Store.SetRoute(ctx, route)
 }
 
-// storedPassword is that of the route as it was, for the same user at the same host.
+// storedPassword returns the existing route's password if its user and host are unchanged.
 func (s *Sender) storedPassword(ctx context.Context, r storage.QueueRoute) (string, error) {
 	domain := strings.ToLower(r.Domain)
 	before, err := s.Store.RouteFor(ctx, domain)
@@ -38,7 +38,7 @@ func (s *Sender) storedPassword(ctx context.Context, r storage.QueueRoute) (stri
 	return before.Password, err
 }
 
-// OldRoute is what 'route remove' sends.
+// OldRoute is the request of 'route remove'.
 type OldRoute struct {
 	Name   string `json:"name"`
 	Sender bool   `json:"sender,omitempty"`

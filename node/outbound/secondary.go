@@ -43,14 +43,14 @@ func (s *Sender) Secondary(
 	if d.Everybody || q == nil {
 		return true, nil
 	}
-	said := q.Ask(ctx, recipient)
-	if said.Code < 400 { // it takes the mail, or is away: that is what we are here for
+	reply := q.Ask(ctx, recipient)
+	if reply.Code < 400 { // the primary MX accepts the recipient, or is down
 		return true, nil
 	}
-	refusal = &gosmtp.SMTPError{Code: said.Code, EnhancedCode: said.Enhanced,
-		Message: domain + " says: " + said.Text}
-	if said.Enhanced == [3]int{} {
-		refusal.EnhancedCode = gosmtp.EnhancedCode{said.Code / 100, 1, 0}
+	refusal = &gosmtp.SMTPError{Code: reply.Code, EnhancedCode: reply.Enhanced,
+		Message: domain + " says: " + reply.Text}
+	if reply.Enhanced == [3]int{} {
+		refusal.EnhancedCode = gosmtp.EnhancedCode{reply.Code / 100, 1, 0}
 	}
 	return true, refusal
 }

@@ -35,16 +35,16 @@ func New(r *replica.Replica, counters *metrics.Metrics) *Sender {
 	return &Sender{Replica: r, metrics: counters}
 }
 
-// peers is the queue as this node runs it.
+// peers tells the queue which nodes are reachable and which addresses are this node's own.
 type peers struct {
 	sender *Sender
 	nodes  atomic.Pointer[[]string] // in contact
 }
 
-// inContact is how lately a node must have answered to count.
+// inContact is how recently a node must have answered to count as reachable.
 const inContact = 5 * time.Second
 
-// Run sends what is queued until ctx ends.
+// Run delivers queued mail until ctx ends.
 func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 	sender := &peers{sender: s}
 	sender.look(ctx)
@@ -79,14 +79,14 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 	q.Run(ctx)
 }
 
-// welcomeOverIPv6 reports whether others take mail from the address under which this node reaches
-// one of IPv6: many refuse it if that has no reverse name which leads back. The resolver remembers
-// what it is told.
+// welcomeOverIPv6 reports whether mail should go to an IPv6 address. With queue-ipv6 set to auto,
+// the local source address needs forward-confirmed reverse DNS, without which many servers refuse
+// mail. The resolver caches the lookups.
 func (s *Sender) welcomeOverIPv6(ctx context.Context, to netip.AddrPort) bool {
 	if s.Settings.Queue.IPv6 != "auto" {
 		return s.Settings.Queue.IPv6 == "on"
 	}
-	// sends nothing: it finds the way
+	// Dialing UDP sends nothing; it only selects the source address.
 	conn, err := new(net.Dialer).DialContext(ctx, "udp", to.String())
 	if err != nil {
 		return false
@@ -100,13 +100,14 @@ func (s *Sender) welcomeOverIPv6(ctx context.Context, to netip.AddrPort) bool {
 	return status != health.Fail
 }
 
-// languageOf is the language in which an account used the pages last; empty: it never did.
+// languageOf returns the language in which an account last used the web pages, or "" if that is
+// unknown.
 func (s *Sender) languageOf(ctx context.Context, account int64) string {
-	wishes, err := s.Store.Preferences(ctx, account)
+	preferences, err := s.Store.Preferences(ctx, account)
 	if err != nil {
 		return "" // the report is in the language of the message
 	}
-	return wishes[web.PreferenceLanguage]
+	return preferences[web.PreferenceLanguage]
 }
 
 func (p *peers) look(ctx context.Context) {
@@ -127,7 +128,7 @@ func (p *peers) look(ctx context.Context) {
 	p.nodes.Store(&nodes)
 }
 
-// self reports whether an address is where this node takes mail.
+// self reports whether a is this node's own SMTP address.
 func (p *peers) self(a netip.AddrPort) bool {
 	l := p.sender.Listeners[config.ListenSMTP]
 	if l == nil {
@@ -143,14 +144,14 @@ func (p *peers) self(a netip.AddrPort) bool {
 	if a.Addr().IsLoopback() {
 		return true
 	}
-	interfaces, _ := net.InterfaceAddrs() // none: it is found out by the loop of Received fields
+	interfaces, _ := net.InterfaceAddrs() // on error, counting Received fields still stops a loop
 	return slices.ContainsFunc(interfaces, func(i net.Addr) bool {
 		prefix, err := netip.ParsePrefix(i.String())
 		return err == nil && prefix.Addr().Unmap() == a.Addr().Unmap()
 	})
 }
 
-// queueResolver is the resolver with TLSA records as the queue has them.
+// queueResolver adapts the DNS resolver's TLSA records to the queue's type.
 type queueResolver struct{ *dns.Resolver }
 
 func (r queueResolver) LookupTLSA(ctx context.Context, name string) ([]queue.TLSA, error) {
@@ -162,10 +163,10 @@ func (r queueResolver) LookupTLSA(ctx context.Context, name string) ([]queue.TLS
 	return out, err
 }
 
-// Queue is the running queue; nil until it has started.
+// Queue returns the running queue, or nil before it has started.
 func (s *Sender) Queue() *queue.Queue { return s.sending.Load() }
 
-// Operations are the operations on the queue, routes and secondary domains.
+// Operations returns the operations on the queue, routes and secondary domains.
 func (s *Sender) Operations() map[string]control.Operation {
 	return control.Merge(
 		map[string]control.Operation{

@@ -18,26 +18,28 @@ import (
 	pages "trivet/web/release"
 )
 
-// LeaveByLink reports whether members of lists elsewhere can leave by a link: every node has its
-// page, and there is an address to reach it at.
+// LeaveByLink reports whether remote list members can unsubscribe by link. That needs a feature
+// level at which every node serves the page, and an HTTPS listener.
 func (s *Sender) LeaveByLink() bool {
 	return s.Store.Level() >= storage.GroupLinkLevel && s.WebHost() != nil
 }
 
-// maxLeaveLink is the longest link that is given, in bytes: a line of a header has 998.
+// maxLeaveLink is the maximum length of an unsubscribe link, in bytes. A header line is limited to
+// 998.
 const maxLeaveLink = 900
 
-// leaveFields are those by which a member leaves the list whose message has that header (RFC 2369,
-// RFC 8058). They are signed by the list's domain: else mail systems do not offer the link.
+// leaveFields returns the List-Unsubscribe fields (RFC 2369, RFC 8058) for a member of the list
+// that sent the message with this header. They are signed for the list's domain, because mail
+// systems ignore an unsigned link.
 func (s *Sender) leaveFields(ctx context.Context, header []byte, member string) (string, error) {
-	list, _ := message.FindHeader(header, "Delivered-To") // the first one is of this system
+	list, _ := message.FindHeader(header, "Delivered-To") // this server added the first one
 	to, err := s.Store.Resolve(ctx, list)
 	if err != nil {
 		return "", err
 	}
 	i := slices.IndexFunc(to.Groups, func(g storage.Group) bool { return g.Address == list })
 	if i < 0 {
-		return "", nil // it was removed since
+		return "", nil // the list has been removed
 	}
 	links, err := s.Links(ctx)
 	if err != nil {
@@ -54,8 +56,8 @@ func (s *Sender) leaveFields(ctx context.Context, header []byte, member string) 
 	return signatures + fields, err
 }
 
-// signAgain signs a message of this system that has got further fields. Its body is as it was, and
-// so is its hash.
+// signAgain returns new DKIM signatures for a message that this server has signed and then added
+// header fields to. The body is unchanged, so its hash is reused.
 func (s *Sender) signAgain(
 	ctx context.Context, domain, fields string, header []byte,
 ) (string, error) {
@@ -72,7 +74,7 @@ func (s *Sender) signAgain(
 	for _, key := range submit.SigningKeys(known) {
 		signature, err := dkim.SignField("DKIM-Signature", []string{"v=1"}, key,
 			h, dkim.SignedKeys(h), hash, s.Now())
-		if err != nil { // it has too many fields: the link is there all the same
+		if err != nil { // too many fields: send the link unsigned
 			return "", nil
 		}
 		signatures.WriteString(string(signature))
@@ -80,8 +82,8 @@ func (s *Sender) signAgain(
 	return signatures.String(), nil
 }
 
-// signedHash is the hash of the body in a signature that one of the keys made; nil: there is none.
-// Others may have written signatures in our name.
+// signedHash returns the body hash from a signature made by one of the known keys, or nil if there
+// is none. Others may have forged signatures that name our domain.
 func signedHash(h dkim.Header, known []storage.DKIMKey) []byte {
 	for _, f := range h.All("DKIM-Signature") {
 		s, err := dkim.ParseSignature(f)
@@ -115,8 +117,8 @@ func (u Unsubscriber) List(ctx context.Context, m pages.Membership) (string, err
 	return g.Name + " (" + m.List + ")", nil
 }
 
-// Leave implements [pages.Desk]. Whoever asks again after it failed half-way has the owner told
-// once.
+// Leave implements [pages.Desk]. The owner is notified only once, even if the request is repeated
+// after a failure.
 func (u Unsubscriber) Leave(ctx context.Context, m pages.Membership) error {
 	g, err := u.sender.Store.MemberOf(ctx, m.List, m.Member)
 	if err != nil {
@@ -128,7 +130,8 @@ func (u Unsubscriber) Leave(ctx context.Context, m pages.Membership) error {
 	return u.sender.Store.LeaveGroup(ctx, m.List, m.Member)
 }
 
-// tellOwner mails the owner of a list that a member leaves it, in the language of their account.
+// tellOwner notifies a list's owner, in the language of the owner's account, that a member is
+// leaving.
 func (s *Sender) tellOwner(ctx context.Context, g storage.Group, member string) error {
 	owner, err := s.Store.Resolve(ctx, g.Owner)
 	if err != nil {
@@ -159,5 +162,5 @@ func (s *Sender) tellOwner(ctx context.Context, g storage.Group, member string) 
 // Unsubscriber serves the page on which a member leaves a group.
 type Unsubscriber struct{ sender *Sender }
 
-// Unsubscriber returns what the page behind List-Unsubscribe acts on.
+// Unsubscriber returns the backend of the List-Unsubscribe page.
 func (s *Sender) Unsubscriber() Unsubscriber { return Unsubscriber{s} }

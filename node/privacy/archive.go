@@ -12,7 +12,7 @@ import (
 // The operations on archives.
 var (
 	Retain = control.Spec[Retention, Archives]{Name: "archive.retain", Args: "DOMAIN DAYS",
-		Summary: "Seal a copy of all mail of a domain for so many days; 0 archives no more",
+		Summary: "Keep a sealed copy of all mail of a domain for DAYS days; 0 stops archiving",
 		Long:    true}
 	Hold = control.Spec[NewHold, Archives]{Name: "archive.hold", Args: "ADDRESS REASON",
 		Summary: "Keep all mail of an account until the hold is released", Long: true}
@@ -28,7 +28,7 @@ var (
 		Summary: "Show who searched and read an archive"}
 )
 
-// Their inputs and results.
+// Inputs and results of the archive operations.
 type (
 	Retention struct {
 		Domain string `json:"domain"`
@@ -41,7 +41,7 @@ type (
 	Auditor struct {
 		Domain  string `json:"domain"`
 		Address string `json:"address"`
-		Remove  bool   `json:"remove" help:"take the role away"`
+		Remove  bool   `json:"remove" help:"revoke the role"`
 	}
 	Query struct {
 		Domain  string `json:"domain"`
@@ -49,11 +49,11 @@ type (
 		Account string `json:"account" help:"only the mail of this account"`
 		Since   string `json:"since" help:"first day, as 2026-01-31"`
 		Until   string `json:"until" help:"last day"`
-		After   int64  `json:"after" help:"where the page before ended"`
+		After   int64  `json:"after" help:"continue after this ID, for the next page"`
 	}
 	LogPage struct {
 		Domain string `json:"domain"`
-		After  int64  `json:"after" help:"the last id of the page before"`
+		After  int64  `json:"after" help:"the last ID of the previous page"`
 	}
 	ArchivedMessage struct {
 		Domain string `json:"domain"`
@@ -72,7 +72,7 @@ func (s *Service) archives(ctx context.Context) (a Archives, err error) {
 	return a, err
 }
 
-// changed is the result of a change.
+// changed returns err if it is not nil, and otherwise the updated archives.
 func (s *Service) changed(ctx context.Context, err error) (Archives, error) {
 	if err != nil {
 		return Archives{}, err

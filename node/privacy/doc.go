@@ -1,4 +1,4 @@
-// Package privacy has the operations that laws ask for: archives, legal holds, the export of all
-// that there is about a person, and erasure. It follows an erasure where the state cannot see:
-// into this node's log and into the backups.
+// Package privacy implements the operations that laws require: archives, legal holds, the export of
+// all data about a person, and erasure. It also tracks erased data outside the state: in this
+// node's log and in the backups.
 package privacy

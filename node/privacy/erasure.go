@@ -15,20 +15,20 @@ var (
 	Erase = control.Spec[Request, []Status]{Name: "account.erase", Args: "ADDRESS",
 		Summary: "Erase a person: the account, its data and its mentions in logs", Long: true}
 	ListErasures = control.Spec[control.Nothing, []Status]{Name: "erasure.list",
-		Summary: "Say where copies of erased people are left", Long: true}
+		Summary: "Show where copies of erased accounts remain", Long: true}
 	Scrub = control.Spec[control.Nothing, []Status]{Name: "erasure.scrub",
-		Summary: "Rewrite this node's files and cut its log; its writes wait meanwhile",
+		Summary: "Rewrite this node's files and compact its log; writes on it pause meanwhile",
 		Long:    true}
 )
 
 // Request asks for an erasure.
 type Request struct {
 	Account   string `json:"account"` // not "address", which the journal would keep
-	Reference string `json:"reference" help:"your case number; the record has no name"`
+	Reference string `json:"reference" help:"your case number; the erasure record does not name the person"`
 	Removed   bool   `json:"removed" help:"the account was removed before: erase what is left"`
 }
 
-// The stages of an erasure: where the next copies have to go from.
+// The stages of an erasure. Each names the place from which copies must be removed next.
 const (
 	StageArchive = "archive"
 	StageBodies  = "bodies"
@@ -37,16 +37,16 @@ const (
 	StageGone    = "gone"
 )
 
-// Status is how far an erasure has come.
+// Status is the progress of an erasure.
 type Status struct {
 	ID          int64     `json:"id"`
 	Reference   string    `json:"reference"`
 	Erased      time.Time `json:"erased"`
 	Stage       string    `json:"stage"`
 	SealedUntil time.Time `json:"sealed_until,omitzero"`
-	Nodes       []string  `json:"nodes"`   // whose files or log may have copies
-	Backups     []string  `json:"backups"` // likewise
-	// Unchecked says which backups could not be looked at.
+	Nodes       []string  `json:"nodes"`   // nodes whose files or log may still have copies
+	Backups     []string  `json:"backups"` // backups that may still have copies
+	// Unchecked describes the backups that could not be checked.
 	Unchecked string `json:"unchecked,omitempty"`
 }
 

@@ -41,7 +41,7 @@ func (s *Service) Mount(shell *web.Shell) {
 		})
 }
 
-// export is a ZIP file with the rows, files and databases of an account.
+// export returns a writer of a ZIP file with the records, files and databases of an account.
 func (s *Service) export(ctx context.Context, in control.Named) (file, error) {
 	account, err := s.Store.AccountByAddress(ctx, in.Name)
 	if err != nil {
@@ -74,7 +74,8 @@ type exporter struct {
 	zip *zip.Writer
 }
 
-// pathEscaper keeps names that users chose inside the folder that the file is unpacked to.
+// pathEscaper keeps user-chosen names from escaping the directory into which the ZIP file is
+// unpacked.
 var pathEscaper = strings.NewReplacer("%", "%25", `\`, "%5C", "./", "%2E/")
 
 func (e exporter) create(path string) (io.Writer, error) {
@@ -113,7 +114,7 @@ func (e exporter) addDatabases(ctx context.Context, owner storage.Account) error
 	databases, err := e.Store.Databases(ctx, false)
 	for _, d := range databases {
 		owned := d.Owner == owner.Address
-		for _, g := range d.Grants { // as those of its sites
+		for _, g := range d.Grants { // such as the databases of its sites
 			owned = owned || g.Address == owner.Address && g.Privilege == "own"
 		}
 		if err == nil && owned {

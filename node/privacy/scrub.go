@@ -15,7 +15,8 @@ import (
 	"trivet/storage"
 )
 
-// retryRounds of housekeeping pass after a scrub has failed: each attempt holds up writes.
+// retryRounds is the number of housekeeping intervals to wait after a failed scrub, because each
+// attempt blocks writes.
 const retryRounds = 30
 
 // Run scrubs this node within its scrub hours, when it is its turn.
@@ -26,14 +27,14 @@ func (s *Service) Run(ctx context.Context) {
 			return
 		}
 		if err := s.scrubInTurn(ctx); err != nil && ctx.Err() == nil {
-			s.Log.Warn("erased data was not scrubbed; it is tried again", "error", err)
+			s.Log.Warn("cannot scrub erased data; will retry", "error", err)
 			clock.Sleep(ctx, retryRounds*round)
 		}
 	})
 }
 
-// scrubInTurn keeps the cluster writing: one node scrubs at a time, as a follower, and only while
-// all others are well.
+// scrubInTurn scrubs this node if it is next. To keep the cluster writable, nodes scrub one at a
+// time, as followers, and only while all nodes are healthy.
 func (s *Service) scrubInTurn(ctx context.Context) error {
 	waiting, err := s.awaitingScrub(ctx)
 	if err != nil || len(waiting) == 0 {
@@ -56,8 +57,9 @@ func (s *Service) scrubInTurn(ctx context.Context) error {
 	return s.scrubNode(ctx)
 }
 
-// nextToScrub returns the first member that an erasure waits for; empty: not now. If it waited for
-// one that was removed, another scrub of the first ends it.
+// nextToScrub returns the first member that an erasure is waiting for, or "" if any member is
+// unhealthy. If erasures wait only for removed nodes, it returns the first member, whose scrub
+// completes them.
 func nextToScrub(waiting []storage.Erasure, members []raft.Member) string {
 	if len(members) == 0 || slices.ContainsFunc(members, func(m raft.Member) bool {
 		return !m.Ready || m.Full || !m.InContact()
@@ -79,7 +81,7 @@ func (s *Service) awaitingScrub(ctx context.Context) ([]storage.Erasure, error) 
 	return slices.DeleteFunc(all, func(e storage.Erasure) bool { return !e.AwaitsScrub() }), err
 }
 
-// scrub is the operator's, who chooses the time.
+// scrub scrubs this node now, at the operator's request.
 func (s *Service) scrub(ctx context.Context, _ control.Nothing) ([]Status, error) {
 	if err := s.ReadBarrier(ctx); err != nil {
 		return nil, err
@@ -100,7 +102,8 @@ func (s *Service) scrub(ctx context.Context, _ control.Nothing) ([]Status, error
 	return s.erasures(ctx)
 }
 
-// checkScrubbable refuses a scrub that would leave a copy behind, or take the room of new mail.
+// checkScrubbable refuses a scrub that would leave a copy behind or use the disk space reserved for
+// mail.
 func (s *Service) checkScrubbable() error {
 	dir := os.DirFS(string(s.Dir))
 	for _, pattern := range []string{"upgrade-*/state", "upgrade-*/trial", "local/restore"} {
@@ -142,7 +145,7 @@ func (s *Service) scrubNode(ctx context.Context) error {
 	return s.Store.Erasures.NoteScrubbed(ctx, s.ID(), through, members)
 }
 
-// maxPads fill more than the largest segment.
+// maxPads is enough padding entries to fill the largest log segment.
 const maxPads = 80
 
 func (s *Service) cutLog(ctx context.Context, through uint64) error {

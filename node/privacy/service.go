@@ -15,7 +15,7 @@ import (
 	"trivet/node/sites"
 )
 
-// Service is archive, export and erasure on a node.
+// Service provides archiving, export and erasure on a node.
 type Service struct {
 	*replica.Replica
 	journal   *journal.Journal
@@ -25,7 +25,7 @@ type Service struct {
 	scrubbing sync.Mutex
 }
 
-// New returns that of a replica.
+// New returns the service for a replica.
 func New(
 	r *replica.Replica, j *journal.Journal, d *manage.Directory, b *backups.Scheduler,
 	s *sites.Service,
@@ -33,7 +33,7 @@ func New(
 	return &Service{Replica: r, journal: j, directory: d, backups: b, sites: s}
 }
 
-// Operations are those on archives and erasures.
+// Operations returns the operations on archives and erasures.
 func (s *Service) Operations() map[string]control.Operation {
 	return control.Merge(
 		Retain.Bind(s.retain), Hold.Bind(s.hold), Release.Bind(s.release),
@@ -43,19 +43,19 @@ func (s *Service) Operations() map[string]control.Operation {
 	)
 }
 
-// Where the control socket answers with a file.
+// Paths at which the control socket responds with a file.
 const (
-	PathExport  = "/account.export" // of a [control.Named]
-	PathMessage = "/archive.read"   // of an [ArchivedMessage]
+	PathExport  = "/account.export" // takes a [control.Named]
+	PathMessage = "/archive.read"   // takes an [ArchivedMessage]
 )
 
-// Route adds those to the routes of the control socket.
+// Route adds the download paths to the control socket's routes.
 func (s *Service) Route(mux *http.ServeMux) {
 	mux.Handle("POST "+PathExport, download(s, s.export))
 	mux.Handle("POST "+PathMessage, download(s, s.read))
 }
 
-// file writes a download, once it is clear that there is one.
+// file writes the body of a download whose request has been validated.
 type file func(io.Writer) error
 
 func download[In any](s *Service, open func(context.Context, In) (file, error)) http.HandlerFunc {
@@ -74,7 +74,8 @@ func download[In any](s *Service, open func(context.Context, In) (file, error)) 
 	}
 }
 
-// send breaks the connection rather than let a part pass for the whole.
+// send writes a download. On error it aborts the connection, so that the client cannot mistake a
+// partial file for a complete one.
 func (s *Service) send(w http.ResponseWriter, f file) {
 	w.Header().Set("Content-Type", control.MediaFile)
 	if err := f(w); err != nil {

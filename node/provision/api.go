@@ -17,7 +17,7 @@ import (
 	"trivet/web"
 )
 
-// API serves the endpoints, and has the operations on their tokens.
+// API serves the provisioning endpoints and manages their tokens.
 type API struct {
 	*replica.Replica
 	journal *journal.Journal
@@ -26,7 +26,8 @@ type API struct {
 // New returns the API of a replica.
 func New(r *replica.Replica, j *journal.Journal) *API { return &API{r, j} }
 
-// Mount adds the routes to a shell, which sees to TLS. Its sessions count for nothing here.
+// Mount adds the API's routes to a shell, which enforces TLS. Web sessions grant no access to the
+// API.
 func (a *API) Mount(shell *web.Shell, operations map[string]control.Operation) {
 	shell.Mount("GET "+prefix+"openapi.json", web.Access{},
 		a.handler(func(*http.Request) (any, error) { return OpenAPI(), nil }))
@@ -62,7 +63,7 @@ func (a *API) handler(answer func(*http.Request) (any, error)) web.Handler {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(status)
 		}
-		_ = json.NewEncoder(w).Encode(body) // fails only when the client has gone away
+		_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 		return nil
 	}
 }
@@ -81,11 +82,11 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 	if len(body) == 0 {
 		body = []byte("{}")
 	}
-	// The request before may have gone to another node.
+	// Catch up first: the client's previous request may have gone to another node.
 	if err := a.ReadBarrier(ctx); err != nil {
 		return nil, err
 	}
-	token, err := a.token(ctx, secret) // again: it may have been revoked there
+	token, err := a.token(ctx, secret) // again, in case it was revoked on another node
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +98,7 @@ func (a *API) call(r *http.Request, e endpoint, do control.Operation) (result an
 		result, err = do(journal.WithActor(ctx, actor), body)
 	}
 	if removed, ok := result.(control.Removed); ok && token.Domain != "" {
-		result = control.Removed{Removed: removed.Removed} // the places may be in other domains
+		result = control.Removed{Removed: removed.Removed} // the mentions may be in other domains
 	}
 	a.journal.NoteChange(actor, e.name, control.SubjectOf(body), err)
 	return result, err

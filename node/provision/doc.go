@@ -1,4 +1,4 @@
-// Package provision is the HTTP API for accounts, aliases and domains. It does nothing itself: an
-// endpoint is the [control.Spec] of a command, a role, and which names of the request a token must
-// be allowed to touch. Routes and the OpenAPI document are both made from that one list.
+// Package provision implements the HTTP API for accounts, aliases and domains. An endpoint consists
+// of a command's [control.Spec], a role, and the names in the request that a token must be allowed
+// to access. The routes and the OpenAPI document are both generated from the list of endpoints.
 package provision

@@ -44,7 +44,7 @@ func named(in control.Named) []string   { return []string{in.Name} }
 func renamed(in manage.Rename) []string { return []string{in.Name, in.To} }
 
 func imported(in manage.ImportRequest) (names []string) {
-	all, _ := in.Accounts() // the operation meets the same error
+	all, _ := in.Accounts() // the operation reports the same error
 	for _, w := range all {
 		names = append(names, w.Address)
 	}
@@ -54,7 +54,7 @@ func imported(in manage.ImportRequest) (names []string) {
 type endpoint struct {
 	name, args, summary, role string
 	in, out                   reflect.Type
-	// subjects are the addresses and domains that a request is about.
+	// subjects returns the addresses and domains that a request concerns.
 	subjects func(body []byte) ([]string, error)
 	list     bool // its input is a [manage.Within], and its query chooses a page
 }
@@ -83,7 +83,7 @@ func list[T any](s control.Spec[manage.Within, []T]) endpoint {
 	return e
 }
 
-// domainOf is the canonical domain of an address or a domain; empty: it has none.
+// domainOf returns the canonical domain of an address or a domain, or "" if it is invalid.
 func domainOf(name string) string {
 	domain, _ := storage.CanonicalDomain(strings.TrimSpace(name[strings.LastIndex(name, "@")+1:]))
 	return domain

@@ -40,7 +40,7 @@ func (e endpoint) parameters() []object {
 	count := object{"type": "integer", "minimum": 0}
 	return []object{
 		parameter("search", "only rows that contain all these words", object{"type": "string"}),
-		parameter("offset", "skip so many rows", count),
-		parameter("limit", "at most so many rows; 0: all. A short page is the last", count),
+		parameter("offset", "skip this many rows", count),
+		parameter("limit", "maximum number of rows; 0: all. A short page is the last", count),
 	}
 }

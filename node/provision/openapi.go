@@ -11,7 +11,7 @@ import (
 
 type object = map[string]any
 
-// OpenAPI describes the endpoints.
+// OpenAPI returns the API's OpenAPI document.
 func OpenAPI() map[string]any {
 	paths := object{}
 	for _, e := range endpoints {
@@ -55,7 +55,7 @@ const mediaJSON = "application/json"
 
 func content(media string, schema object) object { return object{media: object{"schema": schema}} }
 
-// schema describes a type as encoding/json writes it.
+// schema returns the JSON Schema of t as encoding/json encodes it.
 func schema(t reflect.Type) object {
 	switch t {
 	case reflect.TypeFor[time.Time]():

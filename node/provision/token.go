@@ -19,7 +19,7 @@ var (
 		Args: "NAME", Summary: "Revoke a token"}
 )
 
-// NewToken asks for a token.
+// NewToken is the request of `api token add`.
 type NewToken struct {
 	Name   string   `json:"name"`
 	Roles  []string `json:"roles"`
@@ -27,7 +27,7 @@ type NewToken struct {
 	Days   int64    `json:"days" help:"days until it expires; 0: never"`
 }
 
-// Issued is a token with its secret, the one time that is known.
+// Issued is a new token with its secret, which is shown only once.
 type Issued struct {
 	storage.APIToken
 	Secret string `json:"token"`
@@ -35,7 +35,7 @@ type Issued struct {
 
 const maxDays = 36_600
 
-// Operations are those on tokens.
+// Operations returns the operations on API tokens.
 func (a *API) Operations() map[string]control.Operation {
 	return control.Merge(AddToken.Bind(a.addToken),
 		ListTokens.Bind(control.Listing(a.Store.Identities.Tokens)),

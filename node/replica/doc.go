@@ -1,5 +1,6 @@
-// Package replica joins the state (storage) and the log (raft), which do not know each other.
+// Package replica connects the state (package storage) and the log (package raft), which do not
+// import each other.
 //
-// A [Replica] is what every part of a node starts from: the store, the log, and this node's
-// settings, clock and addresses. It knows none of the parts.
+// Every part of a node is built on a [Replica], which provides the store, the log, and this node's
+// settings, clock and addresses. The package does not depend on any of those parts.
 package replica

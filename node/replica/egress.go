@@ -14,7 +14,8 @@ func (r *Replica) Egress() *egress.Dialer {
 	return &egress.Dialer{Resolver: r.Resolver, Allow: r.Settings.EgressAllow, Own: r.ownAddresses}
 }
 
-// ownAddresses are those of this machine and of the other nodes, as far as they can be found.
+// ownAddresses returns the IP addresses of this machine and of the other nodes, as far as they can
+// be resolved.
 func (r *Replica) ownAddresses(ctx context.Context) []netip.Addr {
 	own := config.PublicAddresses()
 	peers, _ := r.Dir.Peers() // Open has checked the file

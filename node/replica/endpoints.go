@@ -14,17 +14,16 @@ import (
 	pages "trivet/web/release"
 )
 
-// Links signs links with the key that the nodes share, which is made when it is needed for the
-// first time.
+// Links returns the signer of links. Its key is shared by all nodes and is generated on first use.
 func (r *Replica) Links(ctx context.Context) (pages.Links, error) {
 	key, err := SharedSecret(ctx, r.Store, settingLinkKey)
 	return pages.NewLinks(key), err
 }
 
-// errNoPages: nobody could open a link.
+// errNoPages reports that no link can be built because there is no HTTPS listener.
 var errNoPages = errors.New("there is no listener for https, so nobody can be given a link")
 
-// PageURL is where a page of the web is.
+// PageURL returns the public URL of a path on this node's web server.
 func (r *Replica) PageURL(path string) (string, error) {
 	host := r.WebHost()
 	if host == nil {
@@ -36,7 +35,7 @@ func (r *Replica) PageURL(path string) (string, error) {
 // settingLinkKey holds the secret that signs links.
 const settingLinkKey = "spam.link-key"
 
-// Ports are those of the mail listeners that this node has.
+// Ports returns the ports of this node's IMAP, submission and DAV listeners.
 func (r *Replica) Ports() web.Services {
 	return web.Services{
 		IMAPS:       r.port(config.ListenIMAPS),
@@ -47,7 +46,7 @@ func (r *Replica) Ports() web.Services {
 	}
 }
 
-// port is where a listener is; 0: there is none, or no server for it.
+// port returns the port of a listener, or 0 if it is not configured.
 func (r *Replica) port(name string) int {
 	address := r.Settings.Listen[name]
 	if l := r.Listeners[name]; l != nil {
@@ -61,7 +60,8 @@ func (r *Replica) port(name string) int {
 	return port
 }
 
-// WebHost is where a browser is sent for TLS; nil: there is no such listener.
+// WebHost returns a function that yields the host, with its port unless that is 443, for HTTPS
+// URLs. It returns nil if there is no HTTPS listener.
 func (r *Replica) WebHost() func() string {
 	port := r.port(config.ListenHTTPS)
 	if port == 0 {
@@ -75,10 +75,10 @@ func (r *Replica) WebHost() func() string {
 	}
 }
 
-// defaultHTTPS is the port that a URL need not say.
+// defaultHTTPS is the port that an https URL omits.
 const defaultHTTPS = 443
 
-// Hostname is what the node calls itself.
+// Hostname returns the configured host name, else the machine's, else "localhost".
 func (r *Replica) Hostname() string {
 	if r.Settings.Hostname != "" {
 		return string(r.Settings.Hostname)

@@ -14,13 +14,14 @@ import (
 	"trivet/storage"
 )
 
-// FailpointVariable is for tests only; docs/testing.md has its grammar.
+// FailpointVariable names the environment variable that injects faults in tests; docs/testing.md
+// has its grammar.
 const FailpointVariable = "TRIVET_FAILPOINT"
 
-// failpoint is what happens at one site.
+// failpoint is the fault injected at one site.
 type failpoint struct {
 	reached     atomic.Int64
-	first, last int64 // the times at which it acts, counted from 1
+	first, last int64 // range of hits on which it acts, counted from 1
 	act         func() error
 }
 

@@ -10,8 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// stateMachine makes storage's machine the one raft applies to: the two rooms do not know each
-// other.
+// stateMachine adapts [storage.Machine] to the interfaces of package raft.
 type stateMachine struct{ machine *storage.Machine }
 
 var (
@@ -53,22 +52,22 @@ func (s stateMachine) Prepare(
 func (s stateMachine) Damaged() error      { return s.machine.Damaged() }
 func (s stateMachine) Abandon(cause error) { s.machine.Abandon(cause) }
 
-// How long a change is asked for again while the cluster finds a leader.
+// Retry timing for a write while the cluster elects a leader.
 const (
-	// proposeTimeout is several elections, and less than any client waits.
+	// proposeTimeout covers several elections, and is shorter than any client's timeout.
 	proposeTimeout = 5 * time.Second
 	leastRetry     = 10 * time.Millisecond
-	mostRetry      = 50 * time.Millisecond // what waits for a leader adds to its absence
+	mostRetry      = 50 * time.Millisecond // short, because it adds to the failover time
 )
 
-// replicatedLog is raft as the log that storage writes through.
+// replicatedLog implements [storage.Log] with Raft.
 type replicatedLog struct {
 	node     proposer
-	patience time.Duration // no attempt begins after it
+	patience time.Duration // no attempt starts after this long
 	observe  func(took time.Duration, err error)
 }
 
-// proposer is what it needs of a [raft.Node].
+// proposer is the part of [raft.Node] that replicatedLog needs.
 type proposer interface {
 	Propose(ctx context.Context, command []byte) (raft.Result, error)
 	AwaitLeader(ctx context.Context)
@@ -86,21 +85,21 @@ func (l replicatedLog) Propose(ctx context.Context, command []byte) ([]byte, err
 	return result.Value, nil
 }
 
-// propose asks again while leadership moves. The id of the request in the command makes that safe:
-// it is applied once.
+// propose proposes a command, and retries while leadership changes. The request ID in the command
+// ensures that it is applied only once.
 func (l replicatedLog) propose(
 	ctx context.Context, command []byte, deadline time.Time,
 ) (raft.Result, error) {
-	perhapsKept := false
+	maybeCommitted := false
 	for pause := leastRetry; ; pause = min(2*pause, mostRetry) {
 		result, err := l.node.Propose(ctx, command)
 		if err == nil {
 			return result, nil
 		}
-		perhapsKept = perhapsKept || errors.Is(err, raft.ErrUnknown)
+		maybeCommitted = maybeCommitted || errors.Is(err, raft.ErrUnknown)
 		if !leadershipMoved(err) || time.Now().Add(pause).After(deadline) ||
 			!awaitLeader(ctx, l.node, pause) {
-			if perhapsKept && !errors.Is(err, raft.ErrUnknown) { // by an attempt before this one
+			if maybeCommitted && !errors.Is(err, raft.ErrUnknown) { // an earlier attempt may have been committed
 				err = &raft.Error{Op: "propose", Kind: raft.ErrUnknown, Cause: err}
 			}
 			return raft.Result{}, err
@@ -108,7 +107,7 @@ func (l replicatedLog) propose(
 	}
 }
 
-// awaitLeader waits so long, or until somebody else leads; false: ctx ended first.
+// awaitLeader waits for a new leader, but at most d. It returns false if ctx has ended.
 func awaitLeader(ctx context.Context, node proposer, d time.Duration) bool {
 	short, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
@@ -116,8 +115,8 @@ func awaitLeader(ctx context.Context, node proposer, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// leadershipMoved reports whether asking again soon may help: not when a node has a fault, which
-// takes as long as it takes.
+// leadershipMoved reports whether err comes from a leader change, so that a prompt retry may
+// succeed. Faults of a node do not count, since they may last.
 func leadershipMoved(err error) bool {
 	for _, lasting := range []error{raft.ErrDiskFull, raft.ErrClosed, raft.ErrCorrupt,
 		raft.ErrTooLarge, raft.ErrUnavailable} {
@@ -133,14 +132,14 @@ func leadershipMoved(err error) bool {
 const HintDiskFull = "delete something, or make room on the disk of the data directory; " +
 	"the node goes on by itself"
 
-// kindsOfLog maps the kinds of raft's errors to storage's. The first that matches counts: an error
-// may be of several, and whether the outcome is known matters most.
+// kindsOfLog maps raft errors to storage error kinds. The first match wins: an error may match
+// several, and an unknown outcome matters most.
 var kindsOfLog = [...]struct {
 	log     error
 	storage storage.Kind
 	hint    string
 }{
-	{raft.ErrUnknown, storage.KindUnknown, "ask again: what was done already is not done twice"},
+	{raft.ErrUnknown, storage.KindUnknown, "try again: a change that was already applied is not repeated"},
 	{raft.ErrTooLarge, storage.KindTooLarge, ""},
 	{raft.ErrDiskFull, storage.KindDiskFull, HintDiskFull},
 	{raft.ErrNoQuorum, storage.KindNoQuorum, "wait until a majority of the nodes is in contact"},
@@ -151,12 +150,12 @@ var kindsOfLog = [...]struct {
 	{raft.ErrClosed, storage.KindUnavailable, "the node is stopping; try again in a moment"},
 }
 
-// StorageError gives an error of the log the kind and hint of a [storage.Error].
+// StorageError converts a raft error to a [storage.Error] with a matching kind and hint.
 func StorageError(err error) error {
 	for _, k := range kindsOfLog {
 		if errors.Is(err, k.log) {
 			if k.storage == storage.KindUnavailable && storage.IsDiskFull(err) {
-				continue // the fault that keeps this node from serving
+				continue // report the underlying full disk instead
 			}
 			return &storage.Error{Op: "write", Kind: k.storage, Hint: k.hint, Err: err}
 		}

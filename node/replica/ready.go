@@ -10,14 +10,16 @@ import (
 	"trivet/storage"
 )
 
-// How long a node waits for itself.
+// Timing of the waits for readiness.
 const (
 	readyPoll = 5 * time.Millisecond
-	// electionTimeout is how long a new message waits for a leader: some elections.
+	// electionTimeout is how long an incoming message waits for a leader. It covers several
+	// elections.
 	electionTimeout = 2 * time.Second
 )
 
-// WaitReady waits until the log is ready, and returns why it cannot when ctx ends before.
+// WaitReady waits until the Raft log is ready. If ctx ends first, it returns the reason why the log
+// is not ready.
 func (r *Replica) WaitReady(ctx context.Context) error {
 	tick := time.NewTicker(readyPoll)
 	defer tick.Stop()
@@ -34,14 +36,14 @@ func (r *Replica) WaitReady(ctx context.Context) error {
 	}
 }
 
-// Healthy says whether mail can be accepted. It waits for an election, so that senders need not
-// come back for that.
+// Healthy returns nil if mail can be accepted. It waits briefly for an election, so that senders
+// need not retry because of one.
 func (r *Replica) Healthy(ctx context.Context) error {
 	err := r.Raft.Ready()
 	if errors.Is(err, raft.ErrNoQuorum) {
-		patience, cancel := context.WithTimeout(ctx, electionTimeout)
+		limited, cancel := context.WithTimeout(ctx, electionTimeout)
 		defer cancel()
-		if err := r.WaitReady(patience); err != nil {
+		if err := r.WaitReady(limited); err != nil {
 			return err
 		}
 	} else if err != nil {
@@ -50,8 +52,8 @@ func (r *Replica) Healthy(ctx context.Context) error {
 	return r.Room()
 }
 
-// Room says why no mail is accepted though the node does its work, or nil: its disk is full, or
-// those of too many others are.
+// Room returns an error if mail must be refused because the disk of this node, or of too many
+// others, is full.
 func (r *Replica) Room() error {
 	if r.Raft.Room() != nil {
 		return &storage.Error{Op: "accept mail", Kind: storage.KindDiskFull, Hint: HintDiskFull}
@@ -59,14 +61,15 @@ func (r *Replica) Room() error {
 	return nil
 }
 
-// diskLow reports whether the disk will soon be full, whatever is kept free.
+// diskLow reports whether the free space is below twice the disk reserve, or twice its default if
+// that is larger.
 func (r *Replica) diskLow() bool {
 	free, ok := r.Disk.Free(time.Now())
 	return ok && free < 2*uint64(max(r.Settings.DiskReserve, config.DefaultDiskReserve))
 }
 
-// ReadBarrier waits until this node has all that was acknowledged before. Like a change, it waits
-// for an election; a node that has long been cut off refuses at once.
+// ReadBarrier waits until this node has applied every write acknowledged before the call. Like a
+// write, it waits for an election, but it fails at once on a node that has long been cut off.
 func (r *Replica) ReadBarrier(ctx context.Context) error {
 	deadline := time.Now().Add(proposeTimeout)
 	for pause := leastRetry; ; pause = min(2*pause, mostRetry) {
@@ -80,14 +83,14 @@ func (r *Replica) ReadBarrier(ctx context.Context) error {
 	}
 }
 
-// electing reports whether a read may have failed because leadership is moving. A leader that has
-// just been elected, or lost while it was asked, is unavailable.
+// electing reports whether a read may have failed because of a leader change. A leader that was
+// just elected, or deposed during the request, reports ErrUnavailable.
 func (r *Replica) electing(err error) bool {
 	s := r.Raft.Status()
 	return s.Fault == nil && s.Heard >= 0 && s.Heard < proposeTimeout &&
 		(leadershipMoved(err) || errors.Is(err, raft.ErrUnavailable))
 }
 
-// StatusTimeout is how long the others may take to answer before this node says what it knows
-// itself.
+// StatusTimeout is how long a status query waits for other nodes before it falls back to this
+// node's own view.
 const StatusTimeout = 2 * time.Second

@@ -29,20 +29,19 @@ type Replica struct {
 	Disk     *datadir.DiskSpace
 
 	failpoint  func(site string) error
-	servingSQL atomic.Int64 // requests of other nodes under way
+	servingSQL atomic.Int64 // SQL requests from other nodes in progress
 }
 
-// Config says where a replica is. The caller holds the lock of Dir.
+// Config configures a replica. The caller must hold the lock of Dir.
 type Config struct {
 	Dir       datadir.Dir
 	Settings  config.Settings
-	Listeners config.Listeners // those that are open
+	Listeners config.Listeners // the open listeners
 	Log       *slog.Logger
 	Version   string // of this binary
 }
 
-// Open opens the state, which can be read then. Changes need [Replica.OpenLog] and
-// [Replica.Attach].
+// Open opens the state for reading. Writes need [Replica.OpenLog] and [Replica.Attach].
 func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	r = &Replica{Config: c, Now: clock.New(), Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
 	if r.failpoint, err = parseFailpoints(os.Getenv(FailpointVariable)); err != nil {
@@ -70,8 +69,8 @@ func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	return r, err
 }
 
-// OpenLog opens the log, which replays into the state what that lacks. network adds to the
-// configuration how other nodes are reached.
+// OpenLog opens the Raft log, which replays the entries that the state lacks. network adds the peer
+// transport to the configuration.
 func (r *Replica) OpenLog(network func(*raft.Config) error) (err error) {
 	c := RaftConfig(r.Dir, r.Settings, r.Log, r.failpoint)
 	if err := network(&c); err != nil {
@@ -81,7 +80,8 @@ func (r *Replica) OpenLog(network func(*raft.Config) error) (err error) {
 	return err
 }
 
-// Attach sends the changes of the state through the log; observe hears how each went.
+// Attach routes the store's writes through the Raft log. observe is called with the duration and
+// error of each write.
 func (r *Replica) Attach(observe func(took time.Duration, err error)) {
 	r.Store.Attach(replicatedLog{node: r.Raft, patience: proposeTimeout, observe: observe})
 }
@@ -92,7 +92,7 @@ func (r *Replica) Close() error {
 	return errors.Join(r.Raft.Close(), r.Store.Close())
 }
 
-// RaftConfig configures the log of a directory, without a network.
+// RaftConfig returns the Raft configuration for a data directory, without a peer transport.
 func RaftConfig(
 	dir datadir.Dir, s config.Settings, log *slog.Logger, failpoint func(string) error,
 ) raft.Config {
@@ -109,18 +109,18 @@ func RaftConfig(
 
 		DiskTimeout:      time.Duration(s.DiskTimeout),
 		HeartbeatTimeout: time.Duration(s.Heartbeat),
-		LeaseTimeout:     time.Duration(s.Heartbeat) * 4 / 5, // before another one can lead
+		LeaseTimeout:     time.Duration(s.Heartbeat) * 4 / 5, // expires before another node can be elected
 	}
 }
 
-// ID is the name of this node in its cluster.
+// ID returns this node's name in the cluster.
 func (r *Replica) ID() string { return string(r.Settings.Node) }
 
 // Leads reports whether this node is the leader.
 func (r *Replica) Leads() bool { return r.Raft.Status().Role == raft.RoleLeader }
 
-// AsLeader returns a step for [clock.Every] that runs do only on the leader, and at most once in
-// each pause of the wall clock.
+// AsLeader returns a step for [clock.Every] that runs do only on the leader, and at most once per
+// pause of wall clock time.
 func (r *Replica) AsLeader(pause time.Duration, do func(context.Context)) func(context.Context) {
 	var last time.Time
 	return func(ctx context.Context) {
@@ -131,7 +131,8 @@ func (r *Replica) AsLeader(pause time.Duration, do func(context.Context)) func(c
 	}
 }
 
-// GetFromPeer asks another node for something. The caller closes the body.
+// GetFromPeer sends a GET request to another node, and fails unless the status is 200. The caller
+// closes the body.
 func (r *Replica) GetFromPeer(ctx context.Context, id, path string) (*http.Response, error) {
 	client := r.Raft.Client()
 	if client == nil {

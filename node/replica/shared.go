@@ -8,13 +8,13 @@ import (
 	"trivet/storage"
 )
 
-// Secret returns what reads the secret that the nodes have under a name.
+// Secret returns a function that calls [SharedSecret] for name.
 func (r *Replica) Secret(name string) func(context.Context) ([]byte, error) {
 	return func(ctx context.Context) ([]byte, error) { return SharedSecret(ctx, r.Store, name) }
 }
 
-// SharedSecret returns the secret that the nodes have under a name, and makes it when it is needed
-// for the first time. Two nodes that do so at once get the same one.
+// SharedSecret returns the cluster-wide secret with the given name, and generates it on first use.
+// Nodes that do so concurrently get the same secret.
 func SharedSecret(ctx context.Context, store *storage.Store, name string) ([]byte, error) {
 	secret, err := store.Setting(ctx, name)
 	if storage.KindOf(err) != storage.KindNotFound || err == nil {
@@ -26,8 +26,7 @@ func SharedSecret(ctx context.Context, store *storage.Store, name string) ([]byt
 	return store.Setting(ctx, name)
 }
 
-// SaveSetting writes a setting of all nodes as JSON; shared reads it, and leaves value as it is
-// where there is none.
+// SaveSetting stores value as JSON in a replicated setting.
 func (r *Replica) SaveSetting(ctx context.Context, name string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {

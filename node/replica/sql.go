@@ -11,7 +11,8 @@ import (
 	"trivet/storage"
 )
 
-// AskSQL is the [storage.SQLElsewhere] of this node.
+// AskSQL implements [storage.SQLElsewhere]. It forwards an SQL request to the leader and waits
+// until this node has applied the result.
 func (r *Replica) AskSQL(
 	ctx context.Context, path string, body []byte,
 ) (answer []byte, asked bool, err error) {
@@ -39,7 +40,8 @@ func (r *Replica) AskSQL(
 	return answer[8:], true, nil
 }
 
-// serveSQL answers what another node's AskSQL asks: how far this one is, and what became of it.
+// serveSQL handles another node's AskSQL. The response is this node's applied index followed by the
+// result.
 func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 	r.servingSQL.Add(1)
 	defer r.servingSQL.Add(-1)
@@ -55,12 +57,12 @@ func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 	applied := r.Raft.Announce(request.Context(), w.Header())
-	// who asked sees that it is too short
+	// On error, the requester sees a short body.
 	_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, applied), answer...))
 }
 
-// finishSQL waits for the statements that other nodes sent here while this one led: cut off, their
-// outcome would be unknown.
+// finishSQL waits for the statements that other nodes have forwarded to this node, because their
+// outcome would be unknown if they were cut off.
 func (r *Replica) finishSQL() {
 	for began := time.Now(); r.servingSQL.Load() > 0 && time.Since(began) < proposeTimeout; {
 		time.Sleep(mostRetry)

@@ -9,14 +9,14 @@ import (
 	"trivet/storage"
 )
 
-// Policy is what becomes of the people whom a provider vouches for.
+// Policy says which accounts and rights the users of an identity provider get.
 type Policy struct {
 	Domain string   `json:"domain"`
 	Create bool     `json:"create" help:"create accounts at their first login"`
 	Rights []string `json:"right" help:"GROUP=admin, domain-admin, auditor or database:NAME:read"`
 }
 
-// admit returns the account of a person.
+// admit returns the account of a person whom a provider has authenticated.
 func (s *Service) admit(
 	ctx context.Context, at storage.IdentitySource, p Policy, who auth.Person,
 ) (storage.Account, error) {
@@ -34,7 +34,7 @@ func (s *Service) admit(
 	return s.Store.AccountByAddress(ctx, link.Address)
 }
 
-// link finds or creates the account of somebody who logs in for the first time.
+// link finds or creates the account for a person's first login, and links it to their identity.
 func (s *Service) link(
 	ctx context.Context, at storage.IdentitySource, p Policy, who auth.Person,
 ) (string, error) {
@@ -59,7 +59,7 @@ func (s *Service) link(
 		account, err = s.Store.CreateAccount(ctx,
 			storage.NewAccount{Address: address, Name: who.Name, Verifier: auth.NoPassword()})
 		s.journal.NoteChange(at.Kind, "account.add", address, err)
-		if storage.KindOf(err) == storage.KindExists { // a client's other connection was first
+		if storage.KindOf(err) == storage.KindExists { // a concurrent login created it first
 			account, err = s.Store.AccountByAddress(ctx, address)
 		}
 	}
@@ -73,8 +73,8 @@ func (s *Service) link(
 		storage.IdentityLink{Address: address, Kind: at.Kind, Subject: who.Subject})
 }
 
-// refuseFormer refuses an address that an account has given up: the provider may have passed it on
-// to somebody else. Under the former name of a whole domain, everybody is still the same.
+// refuseFormer refuses an account's former address, because the provider may have reassigned it to
+// somebody else. An address in a renamed domain is accepted, since it still names the same person.
 func (s *Service) refuseFormer(ctx context.Context, vouched, current string) error {
 	local, domain, err := storage.CanonicalAddress(vouched)
 	if err == nil {

@@ -14,20 +14,20 @@ var (
 	AddClient = control.Spec[NewClient, Registered]{Name: "sso.client.add",
 		Args: "NAME REDIRECT-URI...", Summary: "Let a program log its users in through Trivet"}
 	ListClients = control.Spec[control.Nothing, Clients]{Name: "sso.client.list",
-		Summary: "List those programs"}
+		Summary: "List the clients"}
 	RemoveClient = control.Spec[control.Named, control.Removed]{Name: "sso.client.remove",
 		Args: "NAME", Summary: "Remove a client and revoke its tokens"}
 	RotateKey = control.Spec[Rotation, Rotated]{Name: "sso.rotate",
 		Summary: "Replace the key that signs the tokens of Trivet's own provider"}
 )
 
-// Their inputs and results.
+// Inputs and results of the client operations.
 type (
 	NewClient struct {
 		Name      string   `json:"name"`
 		Redirects []string `json:"redirect_uris"`
-		Public    bool     `json:"public" help:"it cannot keep a secret, and must use PKCE"`
-		Mail      bool     `json:"mail" help:"it may ask for the scope mail: IMAP and SMTP"`
+		Public    bool     `json:"public" help:"the client cannot keep a secret, and must use PKCE"`
+		Mail      bool     `json:"mail" help:"the client may request the mail scope, for IMAP and SMTP"`
 		Issuer    string   `json:"issuer" help:"https://HOST of this server, for all clients"`
 	}
 	Registered struct {
@@ -64,7 +64,8 @@ func (s *Service) addClient(ctx context.Context, in NewClient) (out Registered, 
 	return out, err
 }
 
-// settleIssuer lets the first client choose the issuer; by default it is this node's name.
+// settleIssuer returns the issuer URL. The first client may choose it; the default is this node's
+// URL.
 func (s *Service) settleIssuer(ctx context.Context, url string) (string, error) {
 	now, err := s.listClients(ctx, control.Nothing{})
 	switch {
@@ -91,7 +92,7 @@ func (s *Service) listClients(ctx context.Context, _ control.Nothing) (c Clients
 }
 
 func (s *Service) rotateKey(ctx context.Context, in Rotation) (out Rotated, err error) {
-	if err = s.ReadBarrier(ctx); err == nil { // or a revoked key might come back
+	if err = s.ReadBarrier(ctx); err == nil { // a stale read could bring back a revoked key
 		out.KeyID, err = s.Issuer.Rotate(ctx, in.Revoke)
 	}
 	return out, err

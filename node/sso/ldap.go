@@ -15,7 +15,7 @@ import (
 	"trivet/storage"
 )
 
-// LDAP is the directory server of a domain.
+// LDAP holds the settings of a domain's LDAP server.
 type LDAP struct {
 	Policy
 	ldap.Settings
@@ -75,7 +75,8 @@ func (s *Service) Password(ctx context.Context, user, password string) (v auth.V
 		s.entitle(ctx, at, settings.Policy, account, entry.Groups)
 }
 
-// entry finds a user by their link, their current address, or the former one that they typed.
+// entry finds a user's LDAP entry by their link, their current address, or the former address that
+// they typed.
 func (s *Service) entry(
 	ctx context.Context, conn *ldap.Conn, user, address string,
 ) (ldap.Entry, error) {
@@ -93,7 +94,7 @@ func (s *Service) entry(
 	return entry, err
 }
 
-// Synced is what a comparison with the directory servers came to.
+// Synced is the result of a synchronization with the LDAP servers.
 type Synced struct {
 	Checked  int      `json:"checked"`
 	Disabled []string `json:"disabled"`
@@ -101,11 +102,12 @@ type Synced struct {
 
 const syncEvery = 15 * time.Minute
 
-// Run has the leader follow the directory servers: sessions and app passwords do not ask them.
+// Run periodically synchronizes accounts with LDAP while this node is the leader. That is needed
+// because sessions and app passwords do not consult LDAP.
 func (s *Service) Run(ctx context.Context) {
 	clock.Every(ctx, time.Minute, s.AsLeader(syncEvery, func(ctx context.Context) {
 		if _, err := s.sync(ctx, control.Nothing{}); err != nil && ctx.Err() == nil {
-			s.Log.Warn("accounts were not compared with LDAP", "error", err)
+			s.Log.Warn("cannot synchronize accounts with LDAP", "error", err)
 		}
 	}))
 }
@@ -133,7 +135,7 @@ func (s *Service) syncDomain(ctx context.Context, at storage.IdentitySource, out
 	if err != nil {
 		return err
 	}
-	var errs []error // of one account, which must not keep the leavers after it enabled
+	var errs []error // one account's error must not keep later ones from being disabled
 	for _, link := range links {
 		account, err := s.Store.AccountByAddress(ctx, link.Address)
 		if err != nil {
@@ -152,7 +154,7 @@ func (s *Service) syncDomain(ctx context.Context, at storage.IdentitySource, out
 	return cmp.Or(errs...)
 }
 
-// groupsOf returns the groups of the linked people who are still there, by address.
+// groupsOf returns, by address, the groups of the linked users who still exist in LDAP.
 func groupsOf(
 	ctx context.Context, settings LDAP, links []storage.IdentityLink,
 ) (map[string][]string, error) {

@@ -14,7 +14,7 @@ import (
 	pages "trivet/web/sso"
 )
 
-// OIDC is the OpenID provider of a domain.
+// OIDC holds the settings of a domain's OpenID provider.
 type OIDC struct {
 	Policy
 	openid.Settings
@@ -25,7 +25,7 @@ func (o OIDC) try(ctx context.Context) error {
 	return err
 }
 
-// provider is one that was discovered.
+// provider is an OpenID provider whose discovery document has been fetched.
 type provider struct {
 	*openid.Provider
 	source storage.IdentitySource
@@ -52,7 +52,8 @@ func (s *Service) provider(ctx context.Context, domain string) (p provider, err 
 	return p, err
 }
 
-// providerOf is that of a user, who need not be named where there is only one.
+// providerOf returns the OpenID provider for a user. user may be empty if there is only one
+// provider.
 func (s *Service) providerOf(ctx context.Context, user string) (provider, error) {
 	_, domain, err := s.locate(ctx, user)
 	if err != nil && user != "" {

@@ -24,11 +24,11 @@ var (
 	Unlink = control.Spec[control.Named, control.Removed]{Name: "sso.unlink", Args: "ADDRESS",
 		Summary: "Let an account be linked to another identity at its next login"}
 	Sync = control.Spec[control.Nothing, Synced]{Name: "sso.sync",
-		Summary: "Update rights from LDAP, and disable the accounts that are gone there",
+		Summary: "Update rights from LDAP, and disable the accounts that it no longer has",
 		Long:    true}
 )
 
-// Providers are all that there are, without their secrets.
+// Providers lists all identity providers, without their secrets.
 type Providers struct {
 	OIDC []OIDC `json:"oidc"`
 	LDAP []LDAP `json:"ldap"`
@@ -40,7 +40,7 @@ type Removal struct {
 	Kind   string `json:"kind"`
 }
 
-// Operations are those on providers and clients.
+// Operations returns the operations on providers and clients.
 func (s *Service) Operations() map[string]control.Operation {
 	return control.Merge(
 		map[string]control.Operation{
@@ -61,7 +61,8 @@ type settings interface {
 	try(context.Context) error
 }
 
-// setter lays a request over the settings that there are, and keeps them if the server answers.
+// setter returns an operation that merges a request into a provider's current settings, and saves
+// them if a test of the server succeeds.
 func setter[S settings](s *Service, kind string) control.Operation {
 	return control.Op(func(ctx context.Context, request json.RawMessage) (p Providers, err error) {
 		at := storage.IdentitySource{Kind: kind}

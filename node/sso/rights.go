@@ -17,13 +17,14 @@ var rule = regexp.MustCompile(
 
 var privileges = []string{"", "read", "write", "own"}
 
-// rights are those that a policy decides about; others are left as they are.
+// rights holds the roles and database privileges that a policy manages. All others are left
+// unchanged.
 type rights struct {
 	roles     map[string]bool
 	databases map[string]int // indexes of privileges
 }
 
-// rightsOf returns what the members of some groups get.
+// rightsOf returns the rights of a member of the given groups.
 func (p Policy) rightsOf(groups []string) (rights, error) {
 	r := rights{map[string]bool{}, map[string]int{}}
 	for _, text := range p.Rights {
@@ -48,7 +49,7 @@ func (p Policy) rightsOf(groups []string) (rights, error) {
 	return r, nil
 }
 
-// entitle gives an account the rights of its groups, and takes those of the others.
+// entitle grants an account the rights of its groups, and revokes the policy's other rights.
 func (s *Service) entitle(
 	ctx context.Context, at storage.IdentitySource, p Policy, a storage.Account, groups []string,
 ) error {

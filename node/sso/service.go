@@ -21,7 +21,7 @@ const (
 	kindLDAP = "ldap"
 )
 
-// Service is single sign-on on a node.
+// Service provides single sign-on on a node.
 type Service struct {
 	*replica.Replica
 	Issuer *issuer.Issuer
@@ -30,7 +30,7 @@ type Service struct {
 	discovered sync.Map // by domain
 }
 
-// New returns that of a replica.
+// New returns the service for a replica.
 func New(r *replica.Replica, j *journal.Journal) *Service {
 	return &Service{Replica: r, Issuer: issuer.New(r.Store, r.Now), journal: j}
 }
@@ -41,8 +41,8 @@ func (s *Service) sources(ctx context.Context, kind string) ([]storage.IdentityS
 		func(source storage.IdentitySource) bool { return source.Kind != kind }), err
 }
 
-// source finds the provider of a domain or, without one, the only provider, and reads its settings.
-// [auth.ErrCredentials]: there is none.
+// source finds the provider of a domain, or the only provider if domain is empty, and decodes its
+// settings. It returns [auth.ErrCredentials] if there is none.
 func (s *Service) source(
 	ctx context.Context, kind, domain string, settings any,
 ) (storage.IdentitySource, error) {
@@ -58,7 +58,8 @@ func (s *Service) source(
 	return storage.IdentitySource{}, auth.ErrCredentials
 }
 
-// stillConfigured checks that the provider which has vouched for a login was not removed.
+// stillConfigured returns a check that the provider which authenticated a login has not been
+// removed.
 func (s *Service) stillConfigured(at storage.IdentitySource) auth.Check {
 	return func(ctx context.Context) (bool, error) {
 		domain, err := s.Store.People.CurrentName(ctx, at.Domain)
@@ -80,7 +81,8 @@ func (s *Service) locate(ctx context.Context, user string) (address, domain stri
 	return address, address[strings.LastIndexByte(address, '@')+1:], err
 }
 
-// has reports whether any domain has a kind of provider. A state that cannot be read has none.
+// has reports whether any domain has a provider of that kind. It reports false if the state cannot
+// be read.
 func (s *Service) has(ctx context.Context, kind string) bool {
 	all, _ := s.sources(ctx, kind)
 	return len(all) > 0
@@ -88,7 +90,7 @@ func (s *Service) has(ctx context.Context, kind string) bool {
 
 // Offers implements [auth.Federation].
 func (s *Service) Offers(ctx context.Context) (passwords, tokens bool) {
-	clients, _ := s.Store.Identities.Clients(ctx) // as in has
+	clients, _ := s.Store.Identities.Clients(ctx) // an unreadable state offers none
 	return s.has(ctx, kindLDAP), s.has(ctx, kindOIDC) ||
 		slices.ContainsFunc(clients, func(c storage.OAuthClient) bool { return c.Mail })
 }

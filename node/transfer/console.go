@@ -22,11 +22,11 @@ type ConsoleFiles struct {
 	folder  string // emptied when the node starts
 }
 
-// Scratch is the folder of the data directory for files on their way.
+// Scratch is the subdirectory of the data directory for temporary import and export files.
 const Scratch = "local/transfer"
 
-// maxScratch bounds the database that is made of an imported dump or CSV, in bytes: a short dump
-// can make a long one.
+// maxScratch limits the temporary database built from an imported dump or CSV file, in bytes. A
+// small dump can produce a large database.
 const maxScratch = 4 * sql.MaxImport
 
 // NewConsoleFiles removes what earlier transfers left behind.
@@ -37,7 +37,7 @@ func NewConsoleFiles(r *replica.Replica) (ConsoleFiles, error) {
 
 // Folder implements [sql.Files].
 func (f ConsoleFiles) Folder(room int64) (string, error) {
-	if roomOf(f.replica) < room {
+	if availableBytes(f.replica) < room {
 		return "", &storage.Error{
 			Op:   "copy the database",
 			Kind: storage.KindDiskFull,
@@ -47,8 +47,8 @@ func (f ConsoleFiles) Folder(room int64) (string, error) {
 	return os.MkdirTemp(f.folder, "")
 }
 
-// roomOf is how much may be written above the reserve, in bytes.
-func roomOf(r *replica.Replica) int64 {
+// availableBytes returns the free disk space above the reserve.
+func availableBytes(r *replica.Replica) int64 {
 	free, known := r.Disk.Free(time.Now())
 	if !known {
 		return maxScratch
@@ -66,7 +66,7 @@ func (f ConsoleFiles) Import(
 		Table:   from.Table,
 		Layout:  from.Layout,
 		Scratch: filepath.Dir(from.Path),
-		Most:    max(min(maxScratch, roomOf(f.replica)), 1),
+		Most:    max(min(maxScratch, availableBytes(f.replica)), 1),
 	})
 	if err != nil {
 		return sql.Copied{}, wrongFile(ctx, err)
@@ -82,7 +82,7 @@ func (f ConsoleFiles) Import(
 	return sql.Copied{Tables: in.Size().Tables, Rows: imported + already, Already: already}, err
 }
 
-// wrongFile is why a file could not be read.
+// wrongFile converts an error from reading an imported file into an error for the user.
 func wrongFile(ctx context.Context, err error) error {
 	var ours *fs.PathError
 	switch {

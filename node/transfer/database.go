@@ -21,15 +21,15 @@ import (
 	"trivet/storage/sqlfile"
 )
 
-// cancelTimeout is how long a statement that was cancelled may take to end, before its connection
-// is given up.
+// cancelTimeout is how long a cancelled statement may take to end before its connection is closed.
 const cancelTimeout = 5 * time.Second
 
 func quoteParameter(s string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s) + "'"
 }
 
-// SQLError says an error of the server in the words of this program.
+// SQLError converts a PostgreSQL protocol error to a [storage.Error], and returns other errors
+// unchanged.
 func SQLError(err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {
@@ -46,18 +46,18 @@ func SQLError(err error) error {
 	return out
 }
 
-// SQLTarget is a database and the way to it.
+// SQLTarget names a database and says how to connect to it.
 type SQLTarget struct {
 	Database       string
-	Dir            datadir.Dir // of the node on this machine, whose operator needs no login; or:
+	Dir            datadir.Dir // the local node, used without login if Connect is empty
 	Connect        string      // HOST:PORT of the sql listener of a node
 	User, Password string
-	Insecure       bool // its certificate is not checked
+	Insecure       bool // do not verify the server's certificate
 	Linearizable   bool
 	Notices        io.Writer
 }
 
-// Open opens a session on the node of the data directory, or on one elsewhere.
+// Open opens a session on the local or the remote node.
 func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	host, port, mode := "127.0.0.1", "5432", "disable"
 	if t.Connect != "" {
@@ -81,7 +81,7 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 		config.RuntimeParams["trivet.consistency"] = string(storage.ConsistencyLinearizable)
 	}
 	config.BuildContextWatcherHandler = func(conn *pgconn.PgConn) ctxwatch.Handler {
-		// the server ends the statement, the connection stays
+		// Cancel the statement on the server and keep the connection.
 		return &pgconn.CancelRequestContextWatcherHandler{Conn: conn, DeadlineDelay: cancelTimeout}
 	}
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
@@ -104,14 +104,14 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	return conn, nil
 }
 
-// Copied is what an import or an export did.
+// Copied is the result of a database import or export.
 type Copied struct {
 	Database string        `json:"database"`
 	Tables   int           `json:"tables"`
 	Rows     int64         `json:"rows"`
-	Layout   *sheet.Layout `json:"layout,omitempty"`  // of CSV that is imported
+	Layout   *sheet.Layout `json:"layout,omitempty"`  // only for a CSV import
 	Omitted  []string      `json:"omitted,omitempty"` // what could not be copied, and why
-	*Balance               // of an import
+	*Balance               // only for an import
 }
 
 // Incomplete returns an error that names what could not be copied, if anything.
@@ -163,8 +163,8 @@ func (t SQLTarget) ImportFile(
 	return Copied{t.Database, in.Size().Tables, b.Imported + b.Already, file.Layout, omitted, b}, nil
 }
 
-// checkSize says at once what would end a transaction after minutes. The limit of a node that does
-// not tell it may be above the default, so that is only a warning.
+// checkSize fails early if an import is too large for one transaction, which would otherwise take
+// minutes to find out. If the node's limit is unknown, exceeding the default is only a warning.
 func (t SQLTarget) checkSize(ctx context.Context, in *sqlfile.Import) error {
 	var limits storage.SQLLimits
 	if t.Connect == "" &&
@@ -180,7 +180,7 @@ func (t SQLTarget) checkSize(ctx context.Context, in *sqlfile.Import) error {
 	return nil
 }
 
-// Inspect works out how a file of CSV would be imported.
+// Inspect determines how a CSV file would be imported.
 func (t SQLTarget) Inspect(
 	ctx context.Context, file sqlfile.File, o sheet.Options,
 ) (*sheet.Layout, error) {
@@ -196,21 +196,21 @@ func (t SQLTarget) Inspect(
 	return layout, nil
 }
 
-// explainImport says what can be done about an error. One that is unfinished goes on when it is
-// done again.
+// explainImport adds the next step to an import error. An unfinished import resumes when it is run
+// again.
 func explainImport(err error, unfinished bool) error {
 	var pg *pgconn.PgError
 	out := SQLError(err)
 	var typed *storage.Error
 	if !errors.As(err, &pg) || !errors.As(out, &typed) {
 		if unfinished {
-			return fmt.Errorf("%w; the same command goes on where this ended", out)
+			return fmt.Errorf("%w; run the same command again to resume", out)
 		}
 		return out
 	}
 	switch {
 	case unfinished:
-		typed.Hint = strings.TrimPrefix(typed.Hint+"; the same command goes on where this ended",
+		typed.Hint = strings.TrimPrefix(typed.Hint+"; run the same command again to resume",
 			"; ")
 	case pg.Code == "54000" || pg.Code == "25P03" || pg.Code == "57014":
 		typed.Hint = "nothing was imported: it is too much for one transaction; give --parts"

@@ -1,4 +1,4 @@
-// Package transfer moves mail and databases into and out of a node, for commands, webmail and the
-// SQL console. It writes as a client does, through sessions of IMAP and SQL, so the same rights and
-// quotas hold.
+// Package transfer imports and exports mail and databases for the commands, the webmail and the SQL
+// console. It works through IMAP and SQL sessions like any client, so the same rights and quotas
+// apply.
 package transfer

@@ -25,27 +25,28 @@ import (
 	"trivet/web/mail"
 )
 
-// Limits of imports that users begin in the webmail.
+// Limits of the imports that users start in the webmail.
 const (
-	maxImports = 4 // that run on a node
-	// of an account in an hour: each is a guess at a password elsewhere
+	maxImports = 4 // concurrent imports per node
+	// maxImportTries limits an account's attempts per hour, because each could be a guess at a
+	// password on another server.
 	maxImportTries    = 20
-	importConnectTime = 30 * time.Second // until the other server has taken the password
+	importConnectTime = 30 * time.Second // to connect and log in
 	maxImportTime     = 24 * time.Hour
-	maxImportMailbox  = 200_000          // messages of a mailbox at the other server
-	maxImportFile     = 1_000_000        // messages of a file
-	maxUnpacked       = 2 * mail.MaxMbox // bytes of what a ZIP file has
+	maxImportMailbox  = 200_000          // messages in one remote mailbox
+	maxImportFile     = 1_000_000        // messages in one file
+	maxUnpacked       = 2 * mail.MaxMbox // unpacked bytes of a ZIP file
 )
 
 // maxExportNotes is how many notes of an account are kept, unless one download has more.
 const maxExportNotes = 100
 
-// ImportJobs does for who is logged in to the webmail what 'trivet import' and 'trivet export' do
-// for operators, in the node that was asked.
+// ImportJobs runs the mail imports and exports of webmail users, as 'trivet import' and 'trivet
+// export' do for operators. Each runs on the node that received the request.
 type ImportJobs struct {
 	replica *replica.Replica
 	serving func() bool    // whether mailboxes can be opened yet
-	wait    sync.WaitGroup // imports that run
+	wait    sync.WaitGroup // running imports
 
 	mu       sync.Mutex
 	closed   bool
@@ -55,23 +56,24 @@ type ImportJobs struct {
 	exportNotes map[int64][]string // by account, the latest first
 }
 
-// accountImport is what is remembered of an account. It is a [migrate.Progress].
+// accountImport holds the import state of one account. It implements [migrate.Progress].
 type accountImport struct {
-	mu    *sync.Mutex // of the import jobs
+	mu    *sync.Mutex // the mutex of ImportJobs
 	stop  context.CancelFunc
 	busy  bool
 	tries []time.Time
-	last  *mail.Moving // nil: none began yet
+	last  *mail.Moving // nil: no import has started
 }
 
 var _ mail.Mover = (*ImportJobs)(nil)
 
-// uploads is what the folders of files that are brought in begin with, among the journals.
+// uploads is the name prefix of the directories for uploaded files, in the directory of import
+// journals.
 const uploads = "upload-"
 
 // NewImportJobs removes uploads that were left behind. Imports are refused until serving is true.
 func NewImportJobs(r *replica.Replica, serving func() bool) (*ImportJobs, error) {
-	// by a node that was killed
+	// A killed node may have left uploads behind.
 	left, err := filepath.Glob(filepath.Join(r.Dir.Imports(), uploads+"*"))
 	for _, dir := range left {
 		err = errors.Join(err, os.RemoveAll(dir))
@@ -80,7 +82,7 @@ func NewImportJobs(r *replica.Replica, serving func() bool) (*ImportJobs, error)
 		exportNotes: map[int64][]string{}}, err
 }
 
-// Run ends the imports when ctx ends.
+// Run waits until ctx ends, then stops all imports and waits for them.
 func (j *ImportJobs) Run(ctx context.Context) {
 	<-ctx.Done()
 	j.mu.Lock()
@@ -94,7 +96,7 @@ func (j *ImportJobs) Run(ctx context.Context) {
 	j.wait.Wait()
 }
 
-// claim has an account be busy, until release.
+// claim marks an account as importing until release is called. It fails if a limit is reached.
 func (j *ImportJobs) claim(account int64) (context.Context, *accountImport, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -153,7 +155,7 @@ func (j *ImportJobs) ImportServer(who storage.Account, from mail.Elsewhere) erro
 	late := time.AfterFunc(importConnectTime, a.stop)
 	if err := src.Open(ctx, from.Password); err != nil {
 		defer j.release(a)
-		return hitchOfLogin(err)
+		return loginFailure(err)
 	}
 	late.Stop()
 	o := &MailImport{
@@ -167,14 +169,14 @@ func (j *ImportJobs) ImportServer(who storage.Account, from mail.Elsewhere) erro
 		if err != nil && src.Exceeded() {
 			err = mail.HitchMuch
 		}
-		_ = src.Close() // the connection is of no use any more
+		_ = src.Close() // the import is over either way
 		return err
 	})
 	return nil
 }
 
-// begin does an import in the background. end is called with its error when it is over, and returns
-// what is to be said.
+// begin runs an import in the background. end is called with the import's error and returns the
+// error to report.
 func (j *ImportJobs) begin(
 	ctx context.Context, a *accountImport, who storage.Account, shown *mail.Moving, o *MailImport,
 	src migrate.Source, end func(error) error,
@@ -197,22 +199,22 @@ func (j *ImportJobs) begin(
 	go func() {
 		defer j.release(a)
 		result, err := o.bring(ctx, j.replica.Dir, src, a)
-		hitch := hitchOf(ctx, end(err))
-		a.over(result, hitch)
-		if hitch == "" && Incomplete(result) != nil {
+		failure := importFailure(ctx, end(err))
+		a.over(result, failure)
+		if failure == "" && Incomplete(result) != nil {
 			note("incomplete")
 		} else {
-			note(cmp.Or(string(hitch), "done"))
+			note(cmp.Or(string(failure), "done"))
 		}
 	}()
 }
 
-// over keeps how an import ended.
-func (a *accountImport) over(result migrate.Imported, hitch mail.Hitch) {
+// over records the outcome of an import.
+func (a *accountImport) over(result migrate.Imported, failure mail.Hitch) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	end := *a.last
-	end.Ended, end.Hitch = true, hitch
+	end.Ended, end.Hitch = true, failure
 	end.Found, end.Came, end.Already = result.Found, result.Messages, result.Already
 	end.Updated = result.Flags
 	end.Skipped = len(result.Skipped) + result.SkippedMore
@@ -238,12 +240,12 @@ func (a *accountImport) End() {}
 func (a *accountImport) change(f func(*mail.Moving)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	next := *a.last // who reads has the one before
+	next := *a.last // copy: readers may hold the previous value
 	f(&next)
 	a.last = &next
 }
 
-// What the journal has of an import, as all nodes know it.
+// Journal entries for an import, through which other nodes learn of it.
 const (
 	importChange = "mail.import"
 	importBegun  = "begun"
@@ -288,7 +290,7 @@ func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, file io.Rea
 	dir := ""
 	defer func() {
 		if err != nil {
-			_ = os.RemoveAll(dir) // what is left goes when the node starts
+			_ = os.RemoveAll(dir) // leftovers are removed at the next start
 			j.release(a)
 		}
 	}()
@@ -304,12 +306,12 @@ func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, file io.Rea
 	}
 	largest := int64(j.replica.Settings.MaxMessageSize)
 	files := migrate.Mbox{Root: path, Into: mailbox, Largest: largest, Most: maxImportFile}
-	src, err := files.Open(ctx, dir, min(maxUnpacked, roomOf(j.replica)/maxImports))
+	src, err := files.Open(ctx, dir, min(maxUnpacked, availableBytes(j.replica)/maxImports))
 	if err != nil {
-		return hitchOf(ctx, err)
+		return importFailure(ctx, err)
 	}
-	// A file has no name that stays the same: what came already is told by its bytes, so there is
-	// nothing to remember.
+	// An upload has no stable name, so its journal is temporary. Messages imported earlier are
+	// recognized by their content.
 	o := &MailImport{
 		To:      Account{Address: who.Address},
 		Journal: filepath.Join(dir, "journal"),
@@ -322,10 +324,10 @@ func (j *ImportJobs) ImportFile(who storage.Account, mailbox string, file io.Rea
 	return nil
 }
 
-// uploadStep is how many bytes are written between two looks at the room on the disk.
+// uploadStep is the number of bytes written between two checks of the free disk space.
 const uploadStep = 16 << 20
 
-// spoolUpload writes a file, and leaves the room that the node needs for itself.
+// spoolUpload writes an upload to path, and fails before it would use the disk reserve.
 func (j *ImportJobs) spoolUpload(ctx context.Context, path string, file io.Reader) error {
 	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -378,8 +380,8 @@ func (j *ImportJobs) ExportNotes(account int64) []string {
 	return j.exportNotes[account]
 }
 
-// dialOutside connects to a mail server on the internet: nobody who has an account here gets to
-// what only this machine can reach.
+// dialOutside connects only to the IMAP ports of public addresses, so that users cannot reach
+// services that only this machine can.
 func (j *ImportJobs) dialOutside(ctx context.Context, network, address string) (net.Conn, error) {
 	if !strings.HasSuffix(address, ":993") && !strings.HasSuffix(address, ":143") {
 		return nil, mail.HitchInside
@@ -387,12 +389,13 @@ func (j *ImportJobs) dialOutside(ctx context.Context, network, address string) (
 	return j.dialResolved(ctx, network, address, queue.IsPublic)
 }
 
-// dialAnywhere connects for an administrator, who may have a server beside this one.
+// dialAnywhere connects to any address. It is for administrators, who may import from a server on
+// the local network.
 func (j *ImportJobs) dialAnywhere(ctx context.Context, network, address string) (net.Conn, error) {
 	return j.dialResolved(ctx, network, address, func(netip.Addr) bool { return true })
 }
 
-// dialResolved connects to the first address of a host that answers, of those that may be.
+// dialResolved resolves a host and connects to the first address that may allows and that answers.
 func (j *ImportJobs) dialResolved(
 	ctx context.Context, network, address string, may func(netip.Addr) bool,
 ) (net.Conn, error) {
@@ -420,16 +423,16 @@ func (j *ImportJobs) dialResolved(
 	return conn, err
 }
 
-// hitchOfLogin says why an import from a server does not begin. The server's own words are not
-// repeated: they may have the password.
-func hitchOfLogin(err error) error {
-	var hitch mail.Hitch
+// loginFailure classifies why an import could not log in to a server. It omits the server's reply,
+// which may contain the password.
+func loginFailure(err error) error {
+	var failure mail.Hitch
 	var no *imap.Error
 	var certificate *tls.CertificateVerificationError
 	var name x509.HostnameError
 	switch {
-	case errors.As(err, &hitch):
-		return hitch
+	case errors.As(err, &failure):
+		return failure
 	case errors.As(err, &certificate), errors.As(err, &name):
 		return mail.HitchCertificate
 	case errors.As(err, &no):
@@ -438,15 +441,15 @@ func hitchOfLogin(err error) error {
 	return mail.HitchUnreachable
 }
 
-// hitchOf says what kept an import from its end; empty: nothing did.
-func hitchOf(ctx context.Context, err error) mail.Hitch {
-	var hitch mail.Hitch
+// importFailure classifies why an import did not complete. It returns "" for a nil error.
+func importFailure(ctx context.Context, err error) mail.Hitch {
+	var failure mail.Hitch
 	var no *migrate.Refused
 	switch {
 	case err == nil:
 		return ""
-	case errors.As(err, &hitch):
-		return hitch
+	case errors.As(err, &failure):
+		return failure
 	case errors.Is(ctx.Err(), context.Canceled):
 		return mail.HitchStopped
 	case ctx.Err() != nil:

@@ -17,18 +17,18 @@ import (
 // MailImport is an import of mail into one account.
 type MailImport struct {
 	To      Account
-	Journal string // file that remembers what was imported; empty: one in the data directory
+	Journal string // file that records what was imported; empty: one in the data directory
 	migrate.Options
 }
 
-// Run imports all of src, with the limits and the advice for an operator.
+// Run imports all of src, with the limits and error hints for an operator.
 func (m *MailImport) Run(
 	ctx context.Context, dir datadir.Dir, src migrate.Source, progress migrate.Progress,
 ) (migrate.Imported, error) {
 	m.Largest = migrate.MaxMessage
 	result, err := m.bring(ctx, dir, src, progress)
 	if err != nil {
-		err = fmt.Errorf("%w; what was imported stays, do the same again to go on", err)
+		err = fmt.Errorf("%w; what was imported stays; run the same command again to resume", err)
 	}
 	return result, err
 }
@@ -41,15 +41,15 @@ func Incomplete(result migrate.Imported) error {
 	return fmt.Errorf("%d messages were not imported", len(result.Skipped)+result.SkippedMore)
 }
 
-// Silent is a progress that nobody watches.
+// Silent is a [migrate.Progress] that reports nothing.
 type Silent struct{}
 
 func (Silent) Begin(string, int) {}
 func (Silent) Step(int)          {}
 func (Silent) End()              {}
 
-// bring does an import into the node of a data directory, or the server of the options. What came
-// before an error stays, and is in the result.
+// bring imports src into the local node or the remote server. Messages imported before an error
+// remain, and are counted in the result.
 func (m *MailImport) bring(
 	ctx context.Context, dir datadir.Dir, src migrate.Source, progress migrate.Progress,
 ) (migrate.Imported, error) {
@@ -61,7 +61,7 @@ func (m *MailImport) bring(
 	return migrate.Import(ctx, d, src, m.journalFile(dir, src), m.Options, progress)
 }
 
-// journalFile is where an import remembers what it did.
+// journalFile returns the path of the file that records the import's progress.
 func (m *MailImport) journalFile(dir datadir.Dir, src migrate.Source) string {
 	if m.Journal != "" {
 		return m.Journal
@@ -71,14 +71,14 @@ func (m *MailImport) journalFile(dir datadir.Dir, src migrate.Source) string {
 	return filepath.Join(dir.Imports(), hex.EncodeToString(sum[:8])+".journal")
 }
 
-// Account is where an import goes to, or an export comes from.
+// Account is the destination of an import or the source of an export.
 type Account struct {
 	Address string
 	Server  string // "imaps://host:port"; empty: the node of the data directory
 	Secret  string
 }
 
-// Open logs in.
+// Open opens an IMAP session as the account.
 func (a Account) Open(ctx context.Context, dir datadir.Dir) (*migrate.Session, error) {
 	if a.Server == "" {
 		conn, err := control.NewClient(dir).Upgrade(ctx,

@@ -9,8 +9,7 @@ import (
 	"trivet/node/datadir"
 )
 
-// Reserve asks the node on dir how much of its disk must stay free. If no node answers, nothing
-// must.
+// Reserve returns the disk reserve of the node that runs on dir, or no reserve if no node answers.
 func Reserve(ctx context.Context, dir datadir.Dir) reserve.Disk {
 	client, disk := control.NewClient(dir), reserve.Disk{Dir: string(dir)}
 	if client.Ask(ctx, "disk.reserve.show", control.Nothing{}, &disk.Bytes) == nil {

@@ -18,8 +18,8 @@ import (
 	"trivet/node/integrity"
 )
 
-// check has this release and the new one open the same backup, whose id it returns, and compares
-// what they find.
+// check makes this release and the new one restore and verify the same backup, and compares the
+// results. It returns the backup's ID.
 func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id string, err error) {
 	self, err := os.Executable()
 	if err == nil && u.Backup == "" {
@@ -43,7 +43,7 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 	return id, nil
 }
 
-// copyState makes a backup that the node does not count as one.
+// copyState backs the state up to the work directory. The node does not record this as a backup.
 func (u *Upgrade) copyState(ctx context.Context, disk reserve.Disk) error {
 	u.Backup = filepath.Join(u.Work, "state")
 	u.say("copying the state to %s", u.Backup)
@@ -56,7 +56,7 @@ func (u *Upgrade) copyState(ctx context.Context, disk reserve.Disk) error {
 		Repository: repository,
 		Progress:   func(backup.Progress, int64) {},
 		Disk:       disk,
-		Copies:     1, // that a release opens
+		Copies:     1, // the trial restore
 		Warn:       u.say,
 		Finished:   func(context.Context, backup.Backup) error { return nil },
 	}
@@ -64,8 +64,8 @@ func (u *Upgrade) copyState(ctx context.Context, disk reserve.Disk) error {
 	return err
 }
 
-// open has a binary restore a backup, which migrates it, and read and recount all of it. An empty
-// id becomes that of the newest.
+// open makes a binary restore a backup, which migrates it, and then verify all of it. If *id is
+// empty, it is set to the ID of the newest backup.
 func (u *Upgrade) open(
 	ctx context.Context, binary string, id *string,
 ) (found integrity.Verification, err error) {
@@ -76,7 +76,7 @@ func (u *Upgrade) open(
 	err = u.ask(ctx, binary, &restored, "restore", u.Backup, "--at="+*id, "--identity="+u.Identity,
 		"--data", dir)
 	if err == nil {
-		err = restored.Backup.Incomplete() // or it would be no way back
+		err = restored.Backup.Incomplete() // an incomplete backup cannot be rolled back to
 	}
 	if err != nil {
 		return found, err
@@ -88,8 +88,8 @@ func (u *Upgrade) open(
 	return found, err
 }
 
-// compare fails unless bodies and databases are the same. Tables of mail.db may differ by a
-// migration; their counters were checked.
+// compare fails unless message counts, sizes and user databases are the same. A migration may
+// change the tables of mail.db, whose counters verify has checked.
 func compare(before, after integrity.Verification) (databases int, err error) {
 	if before.Messages != after.Messages || before.Octets != after.Octets {
 		return 0, fmt.Errorf("it finds %d messages of %d bytes, not %d of %d", after.Messages,
@@ -106,15 +106,15 @@ func compare(before, after integrity.Verification) (databases int, err error) {
 	return databases, nil
 }
 
-// ask runs a command of a binary and reads its JSON, also that of a failure.
+// ask runs a command of a binary and decodes its JSON output, even if the command fails.
 func (u *Upgrade) ask(ctx context.Context, binary string, into any, args ...string) error {
-	var said bytes.Buffer
+	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, binary, append(args, "--json")...)
-	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // whose space a restore spares
-	cmd.Stderr = &said
+	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // so that a restore respects this node's disk reserve
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if malformed := json.Unmarshal(out, into); err == nil {
 		return malformed
 	}
-	return fmt.Errorf("%s: %w: %s", args[0], err, bytes.TrimSpace(said.Bytes()))
+	return fmt.Errorf("%s: %w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
 }

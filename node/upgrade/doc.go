@@ -1,4 +1,4 @@
-// Package upgrade tries a new release on a copy of the state, and leads a cluster through its
-// installation. It runs beside a node, not in one: it speaks to that by the control socket, and to
-// the new release by its command line, which stays. No binary travels between nodes.
+// Package upgrade tests a new release on a copy of the state, and then upgrades a cluster node by
+// node. It runs outside the node: it calls the node through the control socket, and the new release
+// through its command line, which is stable. It does not copy binaries between nodes.
 package upgrade

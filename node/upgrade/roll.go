@@ -34,7 +34,7 @@ func (u *Upgrade) mayBegin(ctx context.Context, to Release) error {
 	return nil
 }
 
-// roll upgrades one node after the other, each when all are healthy.
+// roll upgrades one node at a time, and waits until all nodes are healthy before each.
 func (u *Upgrade) roll(ctx context.Context, to Release) (done []string, err error) {
 	for {
 		s, err := u.await(ctx, u.Patience, to, done)
@@ -55,8 +55,9 @@ func (u *Upgrade) roll(ctx context.Context, to Release) (done []string, err erro
 	}
 }
 
-// pending are the nodes that lack the release. Those without a vote come first, because nothing
-// depends on them; the leader last, because an older node cannot take a newer one's state.
+// pending returns the nodes that do not run the release yet, in upgrade order. Non-voters come
+// first, because nothing depends on them. The leader comes last, because an older node cannot load
+// a newer node's state.
 func pending(s cluster.Status, to Release) (left []cluster.NodeStatus) {
 	for _, role := range []string{raft.RoleLearner, raft.RoleVoter, raft.RoleLeader} {
 		for _, n := range s.Nodes {
@@ -82,11 +83,11 @@ func (u *Upgrade) install(ctx context.Context, n cluster.NodeStatus) error {
 	return cmd.Run()
 }
 
-// await returns when all nodes are healthy, and some of them run the release.
+// await waits until all nodes are healthy and the nodes named in some run the release.
 func (u *Upgrade) await(
-	ctx context.Context, patience time.Duration, to Release, some []string,
+	ctx context.Context, timeout time.Duration, to Release, some []string,
 ) (cluster.Status, error) {
-	for deadline := time.Now().Add(patience); ctx.Err() == nil; time.Sleep(pollEvery) {
+	for deadline := time.Now().Add(timeout); ctx.Err() == nil; time.Sleep(pollEvery) {
 		s, err := u.healthy(ctx)
 		for _, n := range pending(s, to) {
 			if err == nil && slices.Contains(some, n.ID) {
@@ -119,7 +120,7 @@ func (u *Upgrade) healthy(ctx context.Context) (s cluster.Status, err error) {
 	return s, nil
 }
 
-// voters counts them itself, because not every release tells its quorum.
+// voters counts the voting nodes, because older releases do not report their quorum.
 func voters(s cluster.Status) (count int) {
 	for _, n := range s.Nodes {
 		if n.Role != raft.RoleLearner {

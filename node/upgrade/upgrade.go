@@ -15,12 +15,12 @@ import (
 	"trivet/node/transfer"
 )
 
-// Upgrade is what was asked for.
+// Upgrade holds the options of an upgrade.
 type Upgrade struct {
 	Dir       datadir.Dir
 	Binary    string // of the new release
 	CheckOnly bool
-	Backup    string // to try it on; empty: a copy of the running node's state
+	Backup    string // backup to test on; empty: a copy of the running node's state
 	Identity  string // file with the key of Backup
 	Work      string // where copies are made; empty: in Dir
 	Install   string // shell command for each node; empty: the operator does it
@@ -28,7 +28,7 @@ type Upgrade struct {
 	Progress  io.Writer
 }
 
-// Release is what a binary says of itself.
+// Release is the version and feature level that a binary reports.
 type Release struct {
 	Version string `json:"version"`
 	Level   int    `json:"level"`
@@ -36,18 +36,18 @@ type Release struct {
 
 func (r Release) String() string { return fmt.Sprintf("%s (feature level %d)", r.Version, r.Level) }
 
-// Result is what `trivet upgrade --json` prints.
+// Result is the JSON output of `trivet upgrade`.
 type Result struct {
 	Release
 	Messages  int64    `json:"messages"`
 	Bytes     int64    `json:"bytes"`
 	Databases int      `json:"databases"`
 	Upgraded  []string `json:"upgraded"`
-	WayBack   string   `json:"way_back,omitempty"` // a file with the steps
+	WayBack   string   `json:"way_back,omitempty"` // file with the rollback instructions
 }
 
-// Run checks the release, and has it installed unless CheckOnly is set. After an interruption it
-// goes on with the nodes that are left.
+// Run tests the release and, unless CheckOnly is set, installs it on all nodes. After an
+// interruption, a new run continues with the remaining nodes.
 func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	if u.Binary, err = filepath.Abs(u.Binary); err != nil {
 		return r, err
@@ -79,15 +79,15 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	if err := u.handOver(); err != nil {
 		return r, err
 	}
-	u.say("all is there; the way back is in %s", r.WayBack)
+	u.say("the copy is verified; rollback instructions are in %s", r.WayBack)
 	if r.Upgraded, err = u.roll(ctx, r.Release); err != nil {
 		err = fmt.Errorf("%w; run this again to go on, or see %s", err, r.WayBack)
 	}
 	return r, err
 }
 
-// handOver gives the copy that stays in the data directory to the owner of that. An upgrade does not
-// switch to this user, because its command for installing needs root.
+// handOver makes the owner of the data directory the owner of the copy kept there. An upgrade does
+// not switch to that user, because its install command needs root.
 func (u *Upgrade) handOver() error {
 	user, err := owner.Of(string(u.Dir))
 	if err != nil || user.IsRoot() || !owner.Current().IsRoot() ||

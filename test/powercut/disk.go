@@ -15,7 +15,7 @@ import (
 	"trivet/internal/need"
 )
 
-// Disk is a folder on a disk whose power can be cut.
+// Disk is a directory on a simulated disk whose power can be cut.
 type Disk struct {
 	Dir string
 
@@ -24,7 +24,7 @@ type Disk struct {
 	answers *bufio.Scanner
 }
 
-// New mounts an empty disk for the length of a test, which is skipped where that is not possible.
+// New mounts an empty disk for the duration of a test, and skips the test if FUSE is not available.
 func New(t testing.TB) *Disk {
 	t.Helper()
 	d, err := Mount(t)
@@ -35,7 +35,7 @@ func New(t testing.TB) *Disk {
 	return d
 }
 
-// Mount is New for a test that has something to do without the disk, too.
+// Mount is like New, but returns an error instead of skipping the test.
 func Mount(t testing.TB) (*Disk, error) {
 	t.Helper()
 	if _, err := os.Stat("/dev/fuse"); err != nil {
@@ -65,7 +65,7 @@ func Mount(t testing.TB) (*Disk, error) {
 		if err := server.Wait(); err != nil {
 			t.Errorf("the file system: %v", err)
 		}
-		_ = unix.Unmount(d.Dir, unix.MNT_DETACH) // if it has left that to others
+		_ = unix.Unmount(d.Dir, unix.MNT_DETACH) // in case the server has not unmounted it
 	})
 	if mounted := d.answer(); mounted != "ok" {
 		return nil, errors.New(mounted)
@@ -96,8 +96,9 @@ func (d *Disk) must(format string, args ...any) {
 	}
 }
 
-// FailFsync has one fsync fail as Linux has it: it answers EIO, and what it was for counts as written and never is. It is that of a
-// file whose path in Dir matches the pattern of [path.Match], after so many that go well.
+// FailFsync makes one fsync fail the way it does on Linux: it returns EIO, and the dirty pages are
+// marked clean but never written. The failing fsync is that of a file whose path in Dir matches
+// pattern (see [path.Match]); the first after such fsyncs succeed.
 func (d *Disk) FailFsync(pattern string, after int) { d.must("fail %s %d", pattern, after) }
 
 // Failed returns how many fsyncs have failed so far.
@@ -109,8 +110,10 @@ func (d *Disk) Failed() int {
 	return n
 }
 
-// Cut cuts the power: whoever still uses the folder gets EIO. Of what was not fsynced about share is kept, chosen by seed.
+// Cut cuts the power: further operations in the directory fail with EIO. About the fraction share
+// of the unsynced data survives, chosen by seed.
 func (d *Disk) Cut(seed uint64, share float64) { d.must("cut %d %g", seed, share) }
 
-// PowerOn mounts what the disk has kept. Processes that had used it before should have ended.
+// PowerOn remounts the disk with the data that survived. Processes that used it before should have
+// exited.
 func (d *Disk) PowerOn() { d.must("on") }

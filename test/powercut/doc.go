@@ -1,8 +1,9 @@
-// Package powercut is a disk for tests whose power can be cut. It is a file system in user space (FUSE), in memory, that knows
-// of each file what its readers see and what is on the disk: pages get there when the file is fsynced, names when their folder
-// is. After a cut only that is left, and, if a test wants, some of the rest. An fsync can be made to fail as it does on Linux:
-// once, and what it was for is never written.
+// Package powercut provides a simulated disk for power failure tests. It is an in-memory FUSE file
+// system that tracks, for each file, what readers see and what is durable. Pages become durable
+// when their file is fsynced, and names when their directory is. After a power cut only the durable
+// data remains, plus a random part of the rest if the test asks for that. An fsync can be made to
+// fail as it does on Linux: once, and its pages are never written.
 //
-// The file system runs in a process of its own, because one that waits for itself stands still. That process is the test's own
-// program, started again: importing this package is enough.
+// The file system runs in a separate process, because a process that waits on its own FUSE mount
+// can deadlock. That process is the test binary, started again; importing this package is enough.
 package powercut

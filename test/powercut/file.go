@@ -12,7 +12,8 @@ import (
 
 const pageSize = 4096
 
-// file is a file as processes see it and as the disk has it. Sockets are files without content.
+// file holds a file's contents as processes see them (seen) and as they are on disk (kept). Sockets
+// are empty files.
 type file struct {
 	fs.Inode
 	disk    *disk
@@ -67,7 +68,7 @@ func (f *file) Write(_ context.Context, _ fs.FileHandle, data []byte, offset int
 	return uint32(len(data)), 0
 }
 
-// touch notes that the bytes from..to were written.
+// touch marks the pages of the byte range [from, to) as dirty.
 func (f *file) touch(from, to int) {
 	for page := from / pageSize; page*pageSize < to; page++ {
 		f.dirty[page] = true
@@ -80,7 +81,7 @@ func (f *file) resize(size int) {
 	f.seen = resized(f.seen, size)
 }
 
-// resized cuts data off, or fills it up with zeros.
+// resized truncates data to size, or pads it with zeros.
 func resized(data []byte, size int) []byte {
 	if size <= len(data) {
 		return data[:size]
@@ -99,7 +100,7 @@ func (f *file) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) sy
 }
 
 func (f *file) attributes(out *fuse.AttrOut) {
-	out.Ino = f.StableAttr().Ino // by which the kernel finds sockets
+	out.Ino = f.StableAttr().Ino // the kernel finds sockets by inode number
 	out.Mode, out.Nlink, out.Size, out.Blksize = f.mode, 1, uint64(len(f.seen)), pageSize
 	out.Blocks = (out.Size + 511) / 512
 	out.SetTimes(&f.changed, &f.changed, &f.changed)
@@ -135,7 +136,7 @@ func (f *file) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	return 0
 }
 
-// store brings a share of the dirty pages to the disk.
+// store makes the fraction share of the dirty pages durable.
 func (f *file) store(share float64, random *rand.Rand) {
 	f.kept = resized(f.kept, len(f.seen))
 	for page := range f.dirty {

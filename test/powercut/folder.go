@@ -9,13 +9,13 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// folder is a folder. The names that processes see are the children of its inode.
+// folder is a directory. The names that processes see are the children of its inode.
 type folder struct {
 	fs.Inode
 	disk    *disk
 	mode    uint32
 	changed time.Time
-	kept    map[string]fs.InodeEmbedder // the names on the disk
+	kept    map[string]fs.InodeEmbedder // the durable entries
 }
 
 var (
@@ -37,7 +37,7 @@ func newFolder(d *disk, mode uint32) *folder {
 	return &folder{disk: d, mode: mode, changed: time.Now(), kept: map[string]fs.InodeEmbedder{}}
 }
 
-// OnAdd implements fs.NodeOnAdder: a folder begins with what is on the disk.
+// OnAdd implements fs.NodeOnAdder. A directory starts with its durable entries.
 func (d *folder) OnAdd(ctx context.Context) {
 	for name, child := range d.kept {
 		d.AddChild(name, d.inode(ctx, child), true)
@@ -80,7 +80,7 @@ func (d *folder) Setattr(_ context.Context, _ fs.FileHandle, in *fuse.SetAttrIn,
 	return 0
 }
 
-// Statfs implements fs.NodeStatfser: there is always room.
+// Statfs implements fs.NodeStatfser. The disk is never full.
 func (d *folder) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	const blocks = 1 << 40 / pageSize
 	out.Bsize, out.Frsize, out.NameLen = pageSize, pageSize, 255
@@ -135,7 +135,7 @@ func (d *folder) Link(_ context.Context, target fs.InodeEmbedder, _ string, out 
 // Unlink implements fs.NodeUnlinker.
 func (d *folder) Unlink(context.Context, string) syscall.Errno { return d.change() }
 
-// change is a change of names that the library makes when it is allowed.
+// change permits a change of the directory's entries, which the FUSE library then makes.
 func (d *folder) change() syscall.Errno {
 	if errno := d.disk.begin(); errno != 0 {
 		return errno
@@ -176,7 +176,7 @@ func (d *folder) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	return 0
 }
 
-// store brings the names to the disk.
+// store makes the directory's entries durable.
 func (d *folder) store() {
 	clear(d.kept)
 	for name, child := range d.Children() {

@@ -17,7 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mountVariable makes the test's program the file system of the folder that it names.
+// mountVariable names the environment variable that makes the test binary serve the file system.
+// Its value is the mount point.
 const mountVariable = "TRIVET_TEST_POWERCUT"
 
 func init() {
@@ -27,7 +28,8 @@ func init() {
 	}
 }
 
-// serve mounts an empty disk and does what it is told, a line for each order and each answer, until there is no more.
+// serve mounts an empty disk and executes commands until the input ends. Each command and each
+// reply is one line.
 func serve(dir string, orders io.Reader, answers io.Writer) {
 	d := &disk{dir: dir}
 	d.root = newFolder(d, syscall.S_IFDIR|0o700)
@@ -35,7 +37,7 @@ func serve(dir string, orders io.Reader, answers io.Writer) {
 	for lines := bufio.NewScanner(orders); lines.Scan(); {
 		fmt.Fprintln(answers, answerOf(d.obey(lines.Text())))
 	}
-	_ = d.unmount() // whoever gave the orders is gone
+	_ = d.unmount() // the test has ended
 }
 
 func answerOf(err error) string {
@@ -45,20 +47,20 @@ func answerOf(err error) string {
 	return "ok"
 }
 
-// disk is what the files have in common.
+// disk holds the state that all files share.
 type disk struct {
 	dir    string
 	root   *folder
 	server *fuse.Server
 
-	mu      sync.Mutex // of all content, and of what follows
+	mu      sync.Mutex // guards all contents and the fields below
 	off     bool
-	pattern string // of the paths whose next fsyncs fail, as path.Match has it
-	after   int    // how many fsyncs of those go well before
+	pattern string // path.Match pattern of the file whose fsync is to fail
+	after   int    // matching fsyncs that succeed first
 	failed  int
 }
 
-// obey carries out an order of [Disk].
+// obey executes a command sent by [Disk].
 func (d *disk) obey(order string) error {
 	var pattern string
 	var after int
@@ -80,7 +82,7 @@ func (d *disk) obey(order string) error {
 	case order == "on":
 		return errors.Join(d.unmount(), d.mount())
 	}
-	return fmt.Errorf("what is %q?", order)
+	return fmt.Errorf("unknown command %q", order)
 }
 
 func scan(order, format string, into ...any) bool {
@@ -92,7 +94,7 @@ func (d *disk) mount() error {
 	d.mu.Lock()
 	d.off = false
 	d.mu.Unlock()
-	forever := time.Hour // nobody else changes anything
+	forever := time.Hour // all changes go through this mount
 	var err error
 	d.server, err = fs.Mount(d.dir, d.root, &fs.Options{EntryTimeout: &forever, AttrTimeout: &forever,
 		UID: uint32(os.Getuid()), GID: uint32(os.Getgid()),
@@ -101,7 +103,7 @@ func (d *disk) mount() error {
 	return err
 }
 
-// unmount takes the folder away, also from those who still use it.
+// unmount detaches the file system, even if it is still in use.
 func (d *disk) unmount() error {
 	if d.server == nil {
 		return nil
@@ -109,10 +111,10 @@ func (d *disk) unmount() error {
 	if unix.Unmount(d.dir, unix.MNT_DETACH) == nil {
 		return nil
 	}
-	return d.server.Unmount() // by fusermount, which may do it for those who may not
+	return d.server.Unmount() // through fusermount, which needs no privileges
 }
 
-// begin takes the lock for one operation, unless the power is off.
+// begin takes the lock for one operation, or returns EIO if the power is off.
 func (d *disk) begin() syscall.Errno {
 	d.mu.Lock()
 	if d.off {
@@ -122,7 +124,7 @@ func (d *disk) begin() syscall.Errno {
 	return 0
 }
 
-// fails says whether the fsync of a file is the one that is to fail. It requires mu.
+// fails reports whether this fsync of the named file must fail. The caller holds mu.
 func (d *disk) fails(name string) bool {
 	if matches, err := path.Match(d.pattern, name); err != nil || !matches {
 		return false
@@ -135,7 +137,7 @@ func (d *disk) fails(name string) bool {
 	return true
 }
 
-// cut turns the power off. With a share above 0 the disk had got round to some of what nobody had asked it to write.
+// cut turns the power off. If share is above 0, some unsynced data is written first.
 func (d *disk) cut(random *rand.Rand, share float64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -147,7 +149,8 @@ func (d *disk) cut(random *rand.Rand, share float64) {
 	d.root = d.root.survivor(survivors)
 }
 
-// drain brings some of what was not fsynced to the disk: of some folders the names, of some files the share.
+// drain makes some unsynced data durable: the entries of random directories, and the fraction share
+// of the dirty pages of random files.
 func (d *disk) drain(f *folder, random *rand.Rand, share float64) {
 	if random.IntN(2) == 0 {
 		f.store()
@@ -164,7 +167,8 @@ func (d *disk) drain(f *folder, random *rand.Rand, share float64) {
 	}
 }
 
-// survivor is a folder as it is on the disk. Files with several names are in known.
+// survivor returns a copy of the directory with only its durable contents. known maps the nodes
+// already copied, to preserve hard links.
 func (d *folder) survivor(known map[fs.InodeEmbedder]fs.InodeEmbedder) *folder {
 	after := newFolder(d.disk, d.mode)
 	for name, child := range d.kept {
