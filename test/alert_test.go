@@ -111,7 +111,7 @@ func (a *alertee) pushed(n *node) {
 func (a *alertee) mailed(topic string, resolved bool) bool {
 	posts, word, says := a.posted(), "Alert", "Next step: "
 	if resolved {
-		word, says = "Resolved", "This is over."
+		word, says = "Resolved", "This problem is resolved."
 	}
 	i := slices.IndexFunc(posts, func(p alertPost) bool { return p.Topic == topic })
 	return slices.ContainsFunc(a.mailbox.got(), func(m sunk) bool {
@@ -247,7 +247,7 @@ func TestAlertSettings(t *testing.T) {
 	a, n := newAlertee(t), newNode(t)
 	for says, args := range map[string][]string{
 		"no receiver":  {"test"},
-		"none of disk": {"set", "--mute", "disc"},
+		"one of disk":  {"set", "--mute", "disc"},
 		"100ms to":     {"set", "--every", "often"},
 		"egress-allow": {"set", "--webhook", "-"},
 	} {

@@ -80,7 +80,7 @@ func TestSecretsAreOfTheirAuthority(t *testing.T) {
 	if another == secret {
 		t.Error("two secrets are the same")
 	}
-	if theirs.issuedSecret(secret[:]) || ours.made(secret[:secretBytes-1]) || ours.made(nil) {
+	if theirs.issuedSecret(secret[:]) || ours.issuedSecret(secret[:secretBytes-1]) || ours.issuedSecret(nil) {
 		t.Error("a secret of somebody else")
 	}
 	secret[0]++
