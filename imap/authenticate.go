@@ -44,13 +44,13 @@ func (s *session) authenticate(c *command.Call) error {
 	return s.loginFailed(c, err)
 }
 
-// channel is what the session tells auth of the connection.
+// channel describes the connection to package auth.
 func (s *session) channel() auth.Channel {
 	secured, _ := s.stream.conn.(*tls.Conn)
 	return auth.Channel{Remote: s.socket.RemoteAddr(), TLS: secured, Secure: s.secure(), Service: auth.ServiceIMAP}
 }
 
-// initialResponse decodes what stands in the command; "=" is an empty one, which is not none.
+// initialResponse decodes a SASL initial response. "=" means an empty response, as opposed to none.
 func initialResponse(text string) ([]byte, error) {
 	if text == "=" {
 		return []byte{}, nil

@@ -9,10 +9,10 @@ import (
 	"trivet/imap/internal/command"
 )
 
-// always are the capabilities that do not depend on the session. Each of them works.
+// always lists the capabilities advertised in every state.
 var always = []string{"IMAP4rev1", "IMAP4rev2", "LITERAL+", "SASL-IR", "ENABLE", "ID"}
 
-// afterLogin are those that matter once somebody is logged in.
+// afterLogin lists the capabilities advertised only after login.
 var afterLogin = []string{
 	"IDLE", "NAMESPACE", "CHILDREN", "UNSELECT", "UIDPLUS", "MOVE", "CONDSTORE", "QRESYNC", "UIDONLY",
 	"SPECIAL-USE", "CREATE-SPECIAL-USE", "LIST-EXTENDED", "LIST-STATUS",
@@ -34,7 +34,7 @@ func (s *session) capability(c *command.Call) error {
 	return nil
 }
 
-// capabilities is what the session may use in its present state.
+// capabilities returns the capability list for the session's current state.
 func (s *session) capabilities() string {
 	names := slices.Clone(always)
 	if s.state != notAuthenticated {

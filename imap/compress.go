@@ -7,8 +7,8 @@ import (
 	"trivet/imap/internal/command"
 )
 
-// compress answers COMPRESS (RFC 4978). What the client pipelined behind the command in the clear would be taken for compressed;
-// such a client is refused.
+// compress answers COMPRESS (RFC 4978). It refuses a client that pipelined uncompressed data after
+// the command, which would be mistaken for compressed data.
 func (s *session) compress(c *command.Call) error {
 	c.SP()
 	mechanism := c.Word()
@@ -31,8 +31,8 @@ func (s *session) compress(c *command.Call) error {
 	return command.ErrAnswered
 }
 
-// deflate compresses from here on, in both directions. The compressor keeps nothing between two
-// writes, so that a silent session costs the window of what it receives and no more.
+// deflate starts compression in both directions. The compressor keeps no state between writes, so
+// an idle session costs only the decompressor's window.
 func (t *transport) deflate() {
 	t.inflated = inflate.NewReader(plainReader{t})
 	t.deflated = flate.NewStatelessWriter(plainWriter{t})

@@ -14,8 +14,8 @@ import (
 	"trivet/storage"
 )
 
-// Store is what this package needs of the replicated state; [storage.Store] is one. Its methods are
-// called on the sessions' goroutines, at the same time, and may block until ctx ends.
+// Store is the part of [storage.Store] that this package uses. Sessions call its methods
+// concurrently, and they may block until ctx ends.
 type Store interface {
 	Account(ctx context.Context, id int64) (storage.Account, error)
 
@@ -56,15 +56,15 @@ type Store interface {
 	Expunge(ctx context.Context, mailbox int64, uids []storage.Range) ([]uint32, error)
 }
 
-// Authenticator checks who a client is; [auth.Authenticator] is one. It throttles guessing across
-// connections; what a session adds is Limits.AuthFailures and Limits.AuthDelay.
+// Authenticator verifies a client's credentials. [auth.Authenticator] implements it and throttles
+// guessing across connections. Each session also applies Limits.AuthFailures and Limits.AuthDelay.
 type Authenticator interface {
 	Mechanisms(ctx context.Context, c auth.Channel) []string
 	Password(ctx context.Context, c auth.Channel, user, password string) (auth.Identity, error)
 	Start(ctx context.Context, mechanism string, c auth.Channel) (*auth.Exchange, error)
 }
 
-// Config is what a Server is made of. Store and Auth are required.
+// Config configures a Server. Store and Auth are required.
 type Config struct {
 	Store   Store
 	Auth    Authenticator
@@ -76,8 +76,8 @@ type Config struct {
 	Clock   func() time.Time // of internal dates not given, and of URLs that expire; nil: time.Now
 }
 
-// Limits bounds what clients may use. A zero field means its default. The two numbers of connections
-// and AuthFailures are switched off by a negative value.
+// Limits holds the resource limits for clients. A zero field means its default. A negative value
+// disables Connections, ConnectionsPerAddress or AuthFailures.
 type Limits struct {
 	Connections           int // at a time; default 10,000
 	ConnectionsPerAddress int // at a time from one IP address; default 250
@@ -142,19 +142,19 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
-// preAuth are the limits of the syntax before login.
+// preAuth returns the parser's limits before login.
 func (l Limits) preAuth() wire.Limits {
 	return wire.Limits{Line: l.Line, Literal: min(l.Literal, preAuthLiteral), InMemory: 2 * preAuthLiteral,
 		Discard: preAuthDiscard}
 }
 
-// loggedIn are those after it. As much as one message is skipped of a refused one, so that a client
-// with LITERAL+ hears NO instead of losing its connection.
+// loggedIn returns the parser's limits after login. Up to one message's worth of a refused literal
+// is discarded, so that a LITERAL+ client gets NO instead of being disconnected.
 func (l Limits) loggedIn() wire.Limits {
 	return wire.Limits{Line: l.Line, Literal: l.Literal, InMemory: 4 * l.Literal, Discard: l.AppendSize,
 		Literals: edit.MaxAppendMessages + edit.MaxCatenation}
 }
 
-// LeastMessageLimit is the lowest limit of messages that RFC 9738 section 3 would have announced.
-// [Limits].Messages may be lower, for tests; the settings of a node may not.
+// LeastMessageLimit is the lowest MESSAGELIMIT that RFC 9738 section 3 recommends. Tests may set
+// [Limits].Messages lower; a node's settings may not.
 const LeastMessageLimit = 1000

@@ -15,18 +15,18 @@ import (
 	"trivet/imap/wire"
 )
 
-// verb is what the table knows of a command.
+// verb describes an IMAP command in the dispatch table.
 type verb struct {
 	states state
 	run    handler
-	// quiet: no EXPUNGE may be announced while the command runs, since its sequence numbers would
-	// change their meaning (RFC 9051 section 7.5.1).
+	// quiet forbids EXPUNGE responses during the command, which would change the meaning of its
+	// sequence numbers (RFC 9051 section 7.5.1).
 	quiet bool
-	// numbered: it uses sequence numbers.
+	// numbered marks a command that uses sequence numbers.
 	numbered bool
 }
 
-// verbs is the whole command set: a new command is a line here and a file of its own.
+// verbs maps each command name to its handler.
 var verbs = map[string]verb{
 	"CAPABILITY":   {states: anyState, run: (*session).capability},
 	"NOOP":         {states: anyState, run: (*session).noop},
@@ -98,8 +98,8 @@ func (s *session) dispatch(d *wire.Decoder) error {
 	s.commands++
 	c := &command.Call{Decoder: d, Tag: d.Tag()}
 	err := s.perform(c)
-	// Whatever of the command was not read is skipped before it is answered, so that the answer is
-	// to all of it and nothing of it can be taken for the next command.
+	// Skip the unread rest of the command before replying, so that it cannot be mistaken for the
+	// next command.
 	if finish := s.r.Finish(); finish != nil {
 		return finish
 	}
@@ -188,7 +188,7 @@ func (s *session) tagged(c *command.Call, err error) {
 	s.countBad(st)
 }
 
-// countBad gives up on a client that does not speak IMAP.
+// countBad counts BAD responses and disconnects a client that causes too many.
 func (s *session) countBad(st *command.Status) {
 	if st.Word != "BAD" {
 		return
@@ -200,6 +200,6 @@ func (s *session) countBad(st *command.Status) {
 	}
 }
 
-// noop answers NOOP and CHECK (RFC 9051 section 6.1.2, RFC 3501 section 6.4.1): dispatch announces
-// what is new.
+// noop answers NOOP and CHECK (RFC 9051 section 6.1.2, RFC 3501 section 6.4.1). dispatch sends any
+// pending updates.
 func (s *session) noop(c *command.Call) error { return c.End() }

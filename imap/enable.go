@@ -6,7 +6,7 @@ import (
 	"trivet/imap/internal/command"
 )
 
-// features are what ENABLE knows, by capability.
+// features maps the capabilities that ENABLE accepts to their features.
 var features = map[string]command.Feature{
 	"IMAP4REV2":   command.Rev2,
 	"UTF8=ACCEPT": command.UTF8,
@@ -15,7 +15,7 @@ var features = map[string]command.Feature{
 	"UIDONLY":     command.UIDOnly,
 }
 
-// enable answers ENABLE (RFC 9051 section 6.3.1). What it does not know it leaves out.
+// enable answers ENABLE (RFC 9051 section 6.3.1). It ignores unknown capabilities.
 func (s *session) enable(c *command.Call) error {
 	var names []string
 	for {

@@ -13,7 +13,7 @@ import (
 // handler runs a command in a session.
 type handler func(*session, *command.Call) error
 
-// These make a handler of a method of one of the session's parts.
+// These functions adapt a method of one of the session's parts to a handler.
 
 func byFolders(method func(*folder.Folders, *command.Call) error) handler {
 	return func(s *session, c *command.Call) error { return method(s.folders, c) }

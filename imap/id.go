@@ -12,8 +12,8 @@ const (
 	maxIDValue  = 1024
 )
 
-// id answers ID (RFC 2971). What the client says of itself is logged, and changes nothing but which capabilities are
-// withheld from it.
+// id answers ID (RFC 2971). The client's identification is logged and affects only which
+// capabilities are withheld.
 func (s *session) id(c *command.Call) error {
 	fields, err := idArguments(c)
 	if err != nil {

@@ -29,8 +29,8 @@ func (s *session) idle(c *command.Call) error {
 	return err
 }
 
-// meanwhile waits for the client on a goroutine of its own while announce, on this one, tells it what happens. The two share
-// nothing: the reader belongs to that goroutine until it has answered, everything else to this one.
+// meanwhile runs wait on a new goroutine while announce sends updates on this one. Until wait
+// returns, it alone uses the reader, and it uses nothing else.
 func (s *session) meanwhile(announce func(ended <-chan error) (error, error),
 	wait func() error) error {
 	s.stream.flush = nil
@@ -55,8 +55,8 @@ func (s *session) announceIdle(ended <-chan error) (result, err error) {
 	if err := s.W.Flush(); err != nil {
 		return nil, err
 	}
-	// A client may begin to listen only when it has digested the continuation: imaplib2, and so offlineimap, drops what comes
-	// in one piece with it, and would hear of that mail with the next.
+	// Pause before the first update. imaplib2, and so offlineimap, drops data that arrives together
+	// with the continuation request.
 	select {
 	case result := <-ended:
 		return result, nil
@@ -67,14 +67,14 @@ func (s *session) announceIdle(ended <-chan error) (result, err error) {
 	return s.announce(ended, alive.C, func() (expunges, any bool) { return true, true })
 }
 
-// announceBetween tells a client that asked by NOTIFY of changes between its commands.
+// announceBetween sends NOTIFY updates between commands.
 func (s *session) announceBetween(ended <-chan error) (result, err error) {
 	return s.announce(ended, nil, s.notifier.WatchesSelected)
 }
 
-// announce tells of changes until the client says something. watched is asked ahead of each look whether the selected mailbox
-// is to be looked at, and whether its expunges may be told. Changes that were applied before the first wait are found by the
-// first poll, later ones wake the watch.
+// announce sends updates until the client sends something. Before each poll, watched reports
+// whether the selected mailbox is watched and whether its expunges may be sent. The first poll
+// finds earlier changes; later changes wake the watch.
 func (s *session) announce(ended <-chan error, alive <-chan time.Time,
 	watched func() (expunges, any bool)) (result, err error) {
 	for {
@@ -98,7 +98,7 @@ func (s *session) announce(ended <-chan error, alive <-chan time.Time,
 				return nil, err
 			}
 		case <-alive:
-			// Keeps the state of NATs on the way, and finds out about peers that are gone.
+			// Keeps NAT mappings alive and detects dead peers.
 			s.Untagged("OK", "", "Still here")
 		}
 	}

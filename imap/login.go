@@ -12,7 +12,7 @@ import (
 // login answers LOGIN (RFC 9051 section 6.2.3).
 func (s *session) login(c *command.Call) error {
 	if !s.secure() {
-		// Before the arguments are read: a literal is not even asked for.
+		// Refuse before reading the arguments, so that a password literal is never requested.
 		return command.No("PRIVACYREQUIRED", "Start TLS first")
 	}
 	c.SP()
@@ -39,7 +39,7 @@ func (s *session) welcome(c *command.Call, who auth.Identity) error {
 	return nil
 }
 
-// enter makes the session that of an account.
+// enter binds the session to an account.
 func (s *session) enter(who auth.Identity) {
 	s.Who, s.state = who, authenticated
 	s.watchLogin()
@@ -50,8 +50,8 @@ func (s *session) enter(who auth.Identity) {
 	s.withhold()
 }
 
-// loginFailed answers a failed attempt after a while, and ends the connection after some. What is not
-// the client's fault is not held against it.
+// loginFailed answers a failed login after a delay and disconnects after too many. Server-side
+// failures do not count.
 func (s *session) loginFailed(c *command.Call, err error) error {
 	for _, known := range authStatus {
 		if !errors.Is(err, known.err) {
@@ -87,8 +87,8 @@ func (s *session) logout(c *command.Call) error {
 	return nil
 }
 
-// unauthenticate answers UNAUTHENTICATE (RFC 8437): nothing is left of the session but the
-// connection with its TLS and its compression.
+// unauthenticate answers UNAUTHENTICATE (RFC 8437). It resets all session state except TLS and
+// compression.
 func (s *session) unauthenticate(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (s *session) unauthenticate(c *command.Call) error {
 	return nil
 }
 
-// authStatus maps auth's errors, first match.
+// authStatus maps package auth's errors to responses. The first match applies.
 var authStatus = []struct {
 	err, response error
 }{

@@ -46,8 +46,8 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 	return s.selection.Resynchronise(k)
 }
 
-// warnIfOld marks what is read on a node that is not in contact with the others. An untagged NO is a
-// warning: the command succeeds (RFC 9051 section 7.1.2).
+// warnIfOld warns that the data may be stale if this node is out of contact with the cluster. An
+// untagged NO does not fail the command (RFC 9051 section 7.1.2).
 func (s *session) warnIfOld() {
 	if err := s.server.cfg.Current(); err != nil {
 		s.Untagged("NO", "UNAVAILABLE", "What this node shows may be old, and changes have to wait: it is not in contact with the others, or catching up")
@@ -64,8 +64,8 @@ func (s *session) leave(c *command.Call) error {
 	return nil
 }
 
-// close answers CLOSE: what is marked \Deleted goes without a word, unless the mailbox was opened by
-// EXAMINE (RFC 9051 section 6.4.1).
+// close answers CLOSE (RFC 9051 section 6.4.1). It silently expunges \Deleted messages unless the
+// mailbox is read-only.
 func (s *session) close(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (s *session) Announced(last uint32) error {
 	return s.notifier.TellArrived(last)
 }
 
-// deselect leaves the selected state, if that is where the session is.
+// deselect leaves the selected state, if a mailbox is selected.
 func (s *session) deselect() {
 	if s.selection.View == nil {
 		return

@@ -15,7 +15,7 @@ import (
 	"trivet/imap/internal/recent"
 )
 
-// refusalTime is how long a refused connection may take to hear why.
+// refusalTime limits the time to send BYE to a refused connection.
 const refusalTime = time.Second
 
 // ErrServerClosed is returned by Serve after Shutdown.
@@ -40,7 +40,7 @@ type Server struct {
 	claims    *recent.Claims
 }
 
-// NewServer returns a server that serves nothing yet.
+// NewServer returns a Server. Call Serve to start it.
 func NewServer(cfg Config) *Server {
 	if cfg.Current == nil {
 		cfg.Current = func() error { return nil }
@@ -68,15 +68,15 @@ func NewServer(cfg Config) *Server {
 	return srv
 }
 
-// Sessions is the number of open connections.
+// Sessions returns the number of open connections.
 func (srv *Server) Sessions() int {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	return len(srv.sessions)
 }
 
-// Serve accepts connections until l fails or Shutdown is called, which makes it return
-// ErrServerClosed. A connection that is a *tls.Conn counts as secure from its first octet.
+// Serve accepts connections until l fails, or until Shutdown, when it returns ErrServerClosed. A
+// *tls.Conn is treated as implicit TLS.
 func (srv *Server) Serve(l net.Listener) error {
 	if !srv.listen(l) {
 		_ = l.Close()
@@ -93,7 +93,7 @@ func (srv *Server) Serve(l net.Listener) error {
 		case errors.Is(err, net.ErrClosed):
 			return err
 		default:
-			// Out of descriptors, mostly: it passes when somebody leaves.
+			// Usually a temporary shortage of file descriptors.
 			srv.log.Warn("imap accept", "error", err)
 			time.Sleep(50 * time.Millisecond)
 		}
@@ -116,9 +116,9 @@ func (srv *Server) forget(l net.Listener) {
 	delete(srv.listeners, l)
 }
 
-// ServeAs serves one connection on the caller's goroutine, to its end, with somebody logged in from the start: the client is
-// greeted by PREAUTH (RFC 9051 section 7.1.4). The caller has made sure who it is.
-// Imports use such sessions, so they may append messages of 256 MiB even if other clients may not.
+// ServeAs serves one preauthenticated connection (PREAUTH, RFC 9051 section 7.1.4) on the caller's
+// goroutine. The caller must have verified who. Imports use such sessions, so they may append
+// messages of at least 256 MiB regardless of the configured limit.
 func (srv *Server) ServeAs(conn net.Conn, who auth.Identity) {
 	s, limits := newSession(srv, conn), srv.limits
 	limits.AppendSize = max(limits.AppendSize, 256<<20)
@@ -143,14 +143,14 @@ func (srv *Server) start(conn net.Conn) {
 	}()
 }
 
-// refuse tells why, which takes a handshake on a connection that begins with TLS.
+// refuse sends BYE with a reason and closes conn. With implicit TLS, this includes a handshake.
 func refuse(conn net.Conn, why string) {
 	_ = conn.SetDeadline(time.Now().Add(refusalTime))
 	_, _ = conn.Write([]byte("* BYE [UNAVAILABLE] " + why + "\r\n"))
 	_ = conn.Close()
 }
 
-// admit counts a session in, or says why not.
+// admit registers a session, or returns the reason for refusing it.
 func (srv *Server) admit(s *session) string {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
@@ -215,7 +215,7 @@ func (srv *Server) each(f func(*session)) {
 	}
 }
 
-// addressOf is the IP address of a peer, or the zero one, which is then shared by all such peers.
+// addressOf returns a peer's IP address. Peers without one share the zero value.
 func addressOf(addr net.Addr) netip.Addr {
 	ap, err := netip.ParseAddrPort(addr.String())
 	if err != nil {

@@ -23,7 +23,8 @@ import (
 	"trivet/imap/wire"
 )
 
-// state is where a session stands (RFC 9051 section 3), as a bit, so that a command can name several.
+// state is a session's protocol state (RFC 9051 section 3). States are bits so that a command can
+// allow several.
 type state uint8
 
 const (
@@ -85,7 +86,7 @@ func newSession(srv *Server, conn net.Conn) *session {
 	return s
 }
 
-// assemble creates the parts, each on those before it.
+// assemble creates the session's command handlers in dependency order.
 func (s *session) assemble() {
 	store, claims := s.server.cfg.Store, s.server.claims
 	s.folders = folder.New(&s.Client, store, claims)
@@ -97,13 +98,13 @@ func (s *session) assemble() {
 	s.notifier = notify.New(s.selection, store, s.folders, s.fetcher)
 }
 
-// secure reports whether passwords may be sent in the clear.
+// secure reports whether plaintext authentication is allowed.
 func (s *session) secure() bool { return s.tls || s.local }
 
 // interrupt wakes the session if it waits for its client. Called by Shutdown, on its goroutine.
 func (s *session) interrupt() { _ = s.socket.SetReadDeadline(time.Unix(1, 0)) }
 
-// goAhead asks for a synchronising literal; the read that follows flushes it.
+// goAhead sends the continuation request for a synchronizing literal. The next read flushes it.
 func (s *session) goAhead() error {
 	s.W.Raw("+ OK\r\n")
 	return s.W.Err()
@@ -115,7 +116,7 @@ func (s *session) run() {
 	defer s.cancel(nil)
 	defer s.end()
 	defer func() {
-		// One session's defect must not end the others.
+		// A panic in one session must not end the others.
 		if v := recover(); v != nil {
 			s.Log.Error("imap session panicked", "panic", v, "stack", string(debug.Stack()))
 			s.Bye("SERVERBUG", "Internal error")
@@ -155,7 +156,7 @@ func (s *session) handshake() bool {
 	return true
 }
 
-// next waits for a command and runs it. Its error means that there cannot be another.
+// next reads and runs one command. An error ends the session.
 func (s *session) next() error {
 	s.stream.timeout = s.server.limits.Idle
 	if s.state == notAuthenticated {
@@ -175,7 +176,7 @@ func (s *session) next() error {
 	return s.dispatch(d)
 }
 
-// await waits for the first octet of a command. A client that asked to be told is told meanwhile.
+// await waits for the first byte of a command, sending NOTIFY updates meanwhile.
 func (s *session) await() error {
 	if s.notifier.Active() && s.r.Buffered() == 0 {
 		return s.meanwhile(s.announceBetween, s.r.Wait)
@@ -185,7 +186,7 @@ func (s *session) await() error {
 	return s.r.Wait()
 }
 
-// depart says BYE where the client can make sense of it.
+// depart sends BYE with the reason for err, if the client can still receive it.
 func (s *session) depart(err error) {
 	switch ended := s.stream.login.Err(); {
 	case errors.Is(ended, auth.ErrUnavailable):
@@ -205,8 +206,8 @@ func (s *session) depart(err error) {
 	}
 }
 
-// Closing while octets of the client are still on their way makes TCP throw away the BYE that it
-// has not read yet: so the last of them are read first, within these bounds.
+// Closing a socket with unread data resets the connection, which may discard the BYE. The session
+// therefore first drains its input, within these limits.
 const (
 	lingerTime   = time.Second
 	lingerOctets = 1 << 20

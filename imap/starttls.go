@@ -9,8 +9,8 @@ import (
 
 func (s *session) canStartTLS() bool { return s.server.cfg.TLS != nil && !s.tls }
 
-// startTLS answers STARTTLS (RFC 9051 section 6.2.1). What a client, or somebody in between, sent
-// behind the command in the clear is never executed under TLS.
+// startTLS answers STARTTLS (RFC 9051 section 6.2.1). Cleartext pipelined after the command,
+// possibly by an attacker, is never executed.
 func (s *session) startTLS(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
@@ -28,8 +28,8 @@ func (s *session) startTLS(c *command.Call) error {
 	return s.negotiate()
 }
 
-// negotiate replaces the session's stream. A handshake that fails ends the connection without a word:
-// there is no channel for one.
+// negotiate performs the TLS handshake and replaces the session's stream. After a failed handshake
+// no response can be sent, so the connection just closes.
 func (s *session) negotiate() error {
 	conn := auth.ServerTLS(s.socket, s.server.tls)
 	ctx, cancel := context.WithDeadline(s.server.ctx, s.stream.loginBy)

@@ -11,19 +11,18 @@ import (
 	"trivet/auth"
 )
 
-// errEnding says that the server is shutting down and the session was waiting for its client.
+// errEnding interrupts a session that is waiting for its client during shutdown.
 var errEnding = errors.New("imap: the server is shutting down")
 
-// transport is a session's connection with a deadline on every read and write. Before it waits for
-// the client it flushes what the client may be waiting for: that is the one place where responses to
-// pipelined commands are sent, other than a full buffer.
+// transport is a session's connection, with a deadline on every read and write. It flushes pending
+// responses before it blocks on a read, so that responses to pipelined commands are sent together.
 type transport struct {
 	conn    net.Conn // TCP, or TLS over it
 	server  *Server
 	flush   func() error  // nil while another goroutine reads, in IDLE
 	timeout time.Duration // of a read
 	loginBy time.Time     // no read lasts longer; zero once logged in
-	// Of COMPRESS; nil: not compressed.
+	// Set by COMPRESS; nil without compression.
 	inflated io.Reader
 	deflated io.Writer
 
@@ -31,7 +30,7 @@ type transport struct {
 	waiting atomic.Bool      // between commands or in IDLE: Shutdown may interrupt
 }
 
-// Read reads what the client sent, without its compression.
+// Read reads from the client, decompressing if necessary.
 func (t *transport) Read(p []byte) (int, error) {
 	if t.inflated != nil {
 		return t.inflated.Read(p)
@@ -53,8 +52,8 @@ func (t *transport) readPlain(p []byte) (int, error) {
 		if err := t.conn.SetReadDeadline(deadline); err != nil {
 			return 0, err
 		}
-		// Looked at after the deadline is set: Shutdown sets its flag before its own deadline, so
-		// one of the two is seen.
+		// Check after setting the deadline. Shutdown sets its flag before its own deadline, so one
+		// of the two takes effect.
 		if t.waiting.Load() && t.server.ending.Load() {
 			return 0, errEnding
 		}
@@ -68,7 +67,7 @@ func (t *transport) readPlain(p []byte) (int, error) {
 	}
 }
 
-// Write sends, compressed if that was agreed on. Whatever is written can be read by the client at once.
+// Write sends p immediately, compressing if necessary.
 func (t *transport) Write(p []byte) (int, error) {
 	if t.deflated != nil {
 		return t.deflated.Write(p)

@@ -7,16 +7,18 @@ import (
 	"trivet/storage"
 )
 
-// WithheldSetting is the name of the setting that says which capabilities are not offered to whom, as the JSON of [Withheld].
+// WithheldSetting names the setting that holds a [Withheld] as JSON.
 const WithheldSetting = "imap.withheld"
 
-// Withheld are capabilities that are not on offer for some: clients exist that misbehave with what they find.
+// Withheld lists capabilities to hide from certain clients or accounts, as a workaround for clients
+// that mishandle them.
 type Withheld struct {
 	Accounts map[string][]string `json:"accounts,omitempty"` // by address
 	Clients  map[string][]string `json:"clients,omitempty"`  // by a part of what the client calls itself in ID, whatever its case
 }
 
-// withhold works out what is not on offer in this session. A setting that cannot be read withholds nothing.
+// withhold determines the capabilities to hide in this session. It hides none if the setting cannot
+// be read.
 func (s *session) withhold() {
 	if s.state == notAuthenticated {
 		return

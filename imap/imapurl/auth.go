@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// tokenVersion begins a token and says how it was made: by HMAC-SHA256.
+// tokenVersion is the prefix of a token and identifies its algorithm, HMAC-SHA256.
 const tokenVersion = "01"
 
-// Mechanism is the only one.
+// Mechanism is the only supported URLAUTH mechanism.
 const Mechanism = "INTERNAL"
 
 // Authorised is a URL with what authorises it:
@@ -96,7 +96,7 @@ func (u Authorised) Verify(key []byte) bool {
 	return hmac.Equal([]byte(tokenOf(key, u.rump)), []byte(strings.ToLower(u.Token)))
 }
 
-// tokenOf authorises a URL without its token.
+// tokenOf computes the token for a rump URL (one without a token).
 func tokenOf(key []byte, rump string) string {
 	mac := hmac.New(sha256.New, key)
 	_, _ = io.WriteString(mac, rump)

@@ -18,7 +18,7 @@ type URL struct {
 	Partial     wire.Partial
 }
 
-// Parse reads a URL that [IsText].
+// Parse parses a URL without a server part. text must satisfy [IsText].
 func Parse(text string) (u URL, ok bool) {
 	text, ok = strings.CutPrefix(text, "/")
 	if !ok {
@@ -68,7 +68,7 @@ func (u *URL) readPartial(text string) bool {
 	return d.End() == nil
 }
 
-// cutFold is strings.Cut around the last sep, whatever its case.
+// cutFold cuts s around the last case-insensitive occurrence of sep.
 func cutFold(s, sep string) (before, after string, found bool) {
 	i := strings.LastIndex(strings.ToUpper(s), sep)
 	if i < 0 {
@@ -77,7 +77,7 @@ func cutFold(s, sep string) (before, after string, found bool) {
 	return s[:i], s[i+len(sep):], true
 }
 
-// IsText reports whether text has the characters of a URL alone.
+// IsText reports whether text consists only of printable ASCII.
 func IsText(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r >= 0x7f })
 }

@@ -14,7 +14,7 @@ import (
 	"trivet/storage"
 )
 
-// tree has the mailboxes of the account.
+// tree lists the mailboxes of the target account.
 type tree struct {
 	ids     map[string]string // by name; a rename keeps an identity, and none is used twice
 	names   map[string]string // by identity
@@ -31,7 +31,7 @@ var (
 	unquoter = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
 )
 
-// identity is what STATUS is asked for.
+// identity lists the STATUS items that identify a mailbox.
 const identity = "(MAILBOXID UIDVALIDITY)"
 
 // list reads the answers to a LIST or STATUS command into t.
@@ -68,7 +68,7 @@ func isShared(name string) bool {
 	return strings.HasPrefix(name+storage.Delimiter, storage.OthersPrefix)
 }
 
-// parentOf returns the name of the mailbox above one; empty: there is none.
+// parentOf returns the name of a mailbox's parent, or "".
 func parentOf(name string) string { return name[:max(strings.LastIndex(name, storage.Delimiter), 0)] }
 
 func isBelow(name, parent string) bool { return strings.HasPrefix(name, parent+storage.Delimiter) }
@@ -88,7 +88,7 @@ func (d *Session) create(t *tree, name string) error {
 
 var appendLimit = regexp.MustCompile(` APPENDLIMIT=(\d+)`)
 
-// appendLimit returns how many bytes one APPEND may carry. The server hangs up on many more.
+// appendLimit returns the server's APPENDLIMIT. The server disconnects if it is far exceeded.
 func (d *Session) appendLimit() (int64, error) {
 	lines, err := d.do("CAPABILITY")
 	if m := appendLimit.FindStringSubmatch(strings.Join(lines, " ")); m != nil {
@@ -97,7 +97,7 @@ func (d *Session) appendLimit() (int64, error) {
 	return math.MaxInt64, err
 }
 
-// contents has the sizes of the messages of a mailbox, by UID.
+// contents maps the UIDs of a mailbox to message sizes.
 type contents map[uint32]int64
 
 func (c contents) uids() []uint32 { return slices.Sorted(maps.Keys(c)) }

@@ -17,9 +17,9 @@ import (
 
 // appender fills one mailbox.
 //
-// Two sessions take turns. While the server commits the batch of one, the other sends the next, but
-// for the line end that completes its command. So the server parses and commits at the same time,
-// yet the order stays, and only one batch can be in doubt after a crash.
+// Two sessions alternate. While the server commits one batch, the other session sends the next,
+// except for the final line break. The server thus parses and commits in parallel, but order is
+// preserved and only one batch can be in doubt after a crash.
 type appender struct {
 	*copying
 	unread    map[int64][]uint32             // orphans by their sizes
@@ -28,8 +28,9 @@ type appender struct {
 	idle      chan *Session
 }
 
-// newAppender finds the orphans: the messages here that stand for none at the source. They were in
-// a batch whose answer was lost, came by another import, or have a new key at the source.
+// newAppender finds the orphans: target messages that the journal does not link to a source
+// message. They may come from a batch whose response was lost or from another import, or have a new
+// key at the source.
 func (c *copying) newAppender() appender {
 	a := appender{copying: c, idle: make(chan *Session, 2), owners: map[uint32]journalEntry{},
 		unclaimed: map[[sha256.Size]byte][]uint32{}}
@@ -65,7 +66,8 @@ func (c *copying) appendAll(ctx context.Context, fresh []Message) error {
 	return readAhead(ctx, c.source, c.box, fresh, a.stage)
 }
 
-// stage sends those of a batch that are not here yet. It leaves journal and result to commit.
+// stage sends the messages of a batch that the target lacks. commit completes the command and
+// updates the journal and result.
 func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	d := <-a.idle
 	var unsent, sent []loaded
@@ -96,7 +98,7 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	}, nil
 }
 
-// beginBatch is begin for messages that are tried singly if the server refuses them together.
+// beginBatch is like begin but retries the messages one by one if the server refuses the batch.
 func (a appender) beginBatch(d *Session, messages []loaded) (complete func() error) {
 	together := a.begin(d, messages)
 	return func() error {
@@ -132,7 +134,7 @@ func (a appender) adopt(d *Session, octets []byte) (uint32, error) {
 	return same[0], nil
 }
 
-// noteUnsent notes messages that cannot be read, or are here already.
+// noteUnsent records messages that are unreadable or already present.
 func (a appender) noteUnsent(messages []loaded) error {
 	for _, m := range messages {
 		if m.err != nil {
@@ -181,7 +183,7 @@ func refusedBut(err error, codes ...string) bool {
 
 var appendUIDs = regexp.MustCompile(`\[APPENDUID \d+ ([0-9:,]+)\]`)
 
-// begin sends an APPEND without its end. complete has the messages appended, all or none.
+// begin sends an APPEND without the final line break. complete finishes the atomic command.
 func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 	tag, list, size := d.tag(), make([]Message, len(messages)), 0
 	fmt.Fprintf(d.w, "%s APPEND %s", tag, quoteIMAP(a.box.target))

@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// How much is appended at a time: one command of the log, and one wait for the disks. Batches
-// double in length, so that an import shows progress at once.
+// Batch sizes. Each batch costs one log command and one disk sync. Batches start small and double,
+// so that an import shows progress at once.
 const (
 	firstBatch   = 100
 	longestBatch = 500
@@ -77,7 +77,8 @@ func fitting(messages []Message) []Message {
 	return messages
 }
 
-// load may stop early: compressed files have more than their sizes say.
+// load reads messages into memory. It may stop early, because compressed files expand beyond their
+// listed size.
 func load(messages []Message) (batch []loaded) {
 	size := 0
 	for _, m := range messages {

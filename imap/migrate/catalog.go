@@ -34,13 +34,13 @@ type catalog struct {
 	spans   *spanReader
 }
 
-// copyKey is a text in a mailbox.
+// copyKey identifies a message's content within a mailbox.
 type copyKey struct {
 	box    int
 	digest [16]byte
 }
 
-// indexFiles are what programs keep beside their mail; nobody misses them.
+// indexFiles matches the metadata files of mail programs, which are silently ignored.
 var indexFiles = []string{".*", "*.msf", "*.dat", "*.plist", "*.toc", "table_of_contents",
 	"dovecot*", "courier*", "maildir*", "subscriptions", ":list"}
 
@@ -108,7 +108,7 @@ func (c *catalog) folder(dir string) error {
 	return err
 }
 
-// files reads those of one folder; its sequences are let go before the next are read.
+// files reads the files of one directory, so that its MH sequences can be freed before the next.
 func (c *catalog) files(dir string, entries []fs.DirEntry) (err error) {
 	sequences := readSequences(dir)
 	for _, e := range entries {
@@ -140,8 +140,8 @@ func (c *catalog) maildir(dir string) error {
 	return err
 }
 
-// file goes by what is in a file. Its name counts where one message has a "From " line, too, and
-// tells a damaged message from a file that is no mail.
+// file classifies a file by its content. The name only distinguishes a single message with a "From
+// " line from an mbox, and a damaged message from a non-mail file.
 func (c *catalog) file(path string, mh sequences) error {
 	head, err := readFile(path, mailfile.HeadSize)
 	name := filepath.Base(path)
@@ -230,9 +230,8 @@ func readSingle(path string, largest int64) (m mailfile.Message, missing int, er
 	return m, missing, err
 }
 
-// sort puts a message where its labels say, or else into the mailbox of its file. Its key is the
-// digest of its text without the fields that change with its flags, and a number for the second of
-// the same: files have nothing better.
+// sort files a message under its labels, or else in its file's mailbox. Files have no UIDs, so its
+// key is a digest of the text without flag fields, plus a counter for duplicates.
 func (c *catalog) sort(own func() int, m mailfile.Message, in Message) error {
 	if m.Expunged {
 		c.deleted[own()]++
@@ -274,7 +273,7 @@ func (c *catalog) sort(own func() int, m mailfile.Message, in Message) error {
 var changingFields = []string{"X-Mozilla-Status", "X-Mozilla-Status2", "X-Mozilla-Keys",
 	"X-Gmail-Labels", "X-IMAPbase", "X-UID"}
 
-// key returns that of the next message with a text in a mailbox.
+// key returns the key for the next message with this text in a mailbox.
 func (c *catalog) key(box int, text []byte) string {
 	sum := sha256.Sum256(text)
 	key := copyKey{box, [16]byte(sum[:])}
@@ -290,8 +289,8 @@ func (c *catalog) place(name string) int {
 	return c.places[name]
 }
 
-// placeOfFile is place for the mailbox of a file or folder. It shares that with no other file, such
-// as Work and Work.mbox would, unless it is the one that the user chose for all.
+// placeOfFile returns the mailbox for a file or directory. Each gets its own, even if names collide
+// as with Work and Work.mbox, unless the user chose one mailbox for all.
 func (c *catalog) placeOfFile(name, path string) int {
 	if _, known := c.origins[path]; !known {
 		at := c.place(name)
@@ -303,7 +302,7 @@ func (c *catalog) placeOfFile(name, path string) int {
 	return c.origins[path]
 }
 
-// placeOfFolder is placeOfFile for a folder with a file for each message.
+// placeOfFolder is like placeOfFile, for a directory with one file per message.
 func (c *catalog) placeOfFolder(dir string) int {
 	return c.placeOfFile(c.nameOf(dir), appleMailbox(dir))
 }

@@ -72,7 +72,8 @@ func (c *copying) upgradeKeys() error {
 	return c.journal.add(entries...)
 }
 
-// report adds the mailbox to the balance. What an error kept from being tried counts as skipped.
+// report adds the mailbox's counts to the result. Messages not tried because of an error count as
+// skipped.
 func (c *copying) report() {
 	c.count.Source, c.count.Mailbox = c.box.Name, c.box.target
 	c.result.Mailboxes = append(c.result.Mailboxes, c.count)
@@ -89,7 +90,8 @@ func (c *copying) skip(m Message, reason error) {
 	c.progress.Step(1)
 }
 
-// refuse skips the messages of a mailbox that has no target, or the mailbox if it has none.
+// refuse records the messages of a mailbox without a target as skipped, or the mailbox itself if it
+// is empty.
 func (c *copying) refuse(messages []Message, reason error) {
 	c.incomplete = true // it may be the new name of a mailbox that is here
 	for _, m := range messages {
@@ -100,8 +102,8 @@ func (c *copying) refuse(messages []Message, reason error) {
 	}
 }
 
-// checkTarget lists the target's messages. If the mailbox that an earlier run filled is gone, its
-// UIDs in the journal mean nothing, and are forgotten.
+// checkTarget lists the target's messages. If the mailbox that an earlier run filled no longer
+// exists, its journal entries are discarded.
 func (c *copying) checkTarget() (err error) {
 	id, f := c.tree.ids[c.box.target], c.folder
 	if f.imported() && (id == "" || f.target != "" && f.target != id) {
@@ -194,7 +196,7 @@ func (c *copying) appendFresh(ctx context.Context, fresh []Message) error {
 	return c.sweep(cut)
 }
 
-// entryOf returns the entry for a message that is here.
+// entryOf returns the journal entry for an imported message.
 func (c *copying) entryOf(m Message, uid uint32) journalEntry {
 	return c.folder.entry(journalEntry{Key: m.Key, UID: uid, Flags: m.list(), Size: m.Size})
 }

@@ -1,9 +1,8 @@
-// Package migrate brings mail into an account and out of it: from an IMAP server or files of other
-// programs, to a Maildir or an mbox. On the side of the account it is an IMAP client of a Trivet,
-// so that all that holds for mail programs holds for it. An import keeps a journal: it may be cut
-// short, taken up and repeated, and no message comes twice.
+// Package migrate imports mail into an account from an IMAP server or other programs' files, and
+// exports it to a Maildir or mbox. It accesses the account as an IMAP client, so the usual rules
+// for clients apply. An import keeps a journal, so it can be interrupted, resumed and repeated
+// without creating duplicates.
 //
-// Every message that an import finds is imported, already here, or skipped with a reason; [Imported]
-// has that balance. No two mailboxes of a source share a mailbox here, and no two share a file in
-// an export.
+// Every message found is imported, already present, or skipped with a reason; [Imported] has the
+// counts. Source mailboxes are never merged into one target, nor mailboxes into one export file.
 package migrate

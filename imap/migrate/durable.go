@@ -21,7 +21,7 @@ func syncDir(path string) error {
 	return errors.Join(syncFile(dir), dir.Close())
 }
 
-// makeDirs is os.MkdirAll, and makes each new directory durable.
+// makeDirs is like os.MkdirAll but also syncs each new directory.
 func makeDirs(path string) error {
 	path = filepath.Clean(path)
 	parent := filepath.Dir(path)

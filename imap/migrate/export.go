@@ -17,7 +17,7 @@ import (
 	"trivet/storage"
 )
 
-// Target takes in messages.
+// Target is the destination of an export.
 type Target interface {
 	begin(mailbox string, to *notes) error
 	// add records in m what the format cannot keep.
@@ -26,7 +26,7 @@ type Target interface {
 	end(complete bool) error
 }
 
-// outgoing is what a message carries besides its octets.
+// outgoing holds the metadata of an exported message.
 type outgoing struct {
 	uid  uint32
 	size int64
@@ -34,7 +34,7 @@ type outgoing struct {
 	State
 }
 
-// Exported is what an export did.
+// Exported is the result of an export.
 type Exported struct {
 	Mailboxes []Count `json:"mailboxes"`
 	Messages  int     `json:"messages"`
@@ -53,7 +53,7 @@ func Export(ctx context.Context, d *Session, to Target, only []string, progress 
 	return ex.result, err
 }
 
-// exporting is an export that runs.
+// exporting holds the state of a running export.
 type exporting struct {
 	session  *Session
 	target   Target
@@ -138,7 +138,7 @@ func (ex *exporting) checkDeleted(name string, missing []uint32) error {
 // escapedDot stands for a dot that would have a meaning in a file name. No mailbox name has a %.
 const escapedDot = "%2E"
 
-// fileName shortens a name that file systems do not take, and keeps it apart from others.
+// fileName shortens a name that is too long for file systems, keeping it unique.
 func fileName(name, mailbox string, to *notes) string {
 	const longest = 245 // bytes; file systems allow 255, and an extension may follow
 	if len(name) <= longest {

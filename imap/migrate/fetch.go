@@ -130,7 +130,7 @@ func (f *fetching) try(ctx context.Context, set imap.NumSet, octets int64) (fail
 	return failure, errors.New("its UIDVALIDITY changed during the import")
 }
 
-// fetch takes an answer only once more has followed it: the last may have been cut short.
+// fetch accepts a response only after more data follows it, because the last may be truncated.
 func (f *fetching) fetch(set imap.NumSet) error {
 	cmd := f.client.Fetch(set, f.options)
 	var last *imapclient.FetchMessageBuffer

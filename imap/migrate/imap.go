@@ -24,7 +24,8 @@ import (
 	"trivet/storage"
 )
 
-// IMAP is what an account has at an IMAP server. Nobody vouches for that server: whatever it sends is bounded.
+// IMAP is a [Source] that reads an account on an IMAP server. The server is untrusted, so the size
+// of all its responses is limited.
 type IMAP struct {
 	Server Server
 	User   string
@@ -39,7 +40,8 @@ type IMAP struct {
 	hangUps  int    // since the server last sent a message
 	bodies   map[uint32][]byte
 	failures map[uint32]error // why other bodies of the batch are missing
-	// shown has the mailbox in which each message was first seen, if there is one that shows all: Gmail has there alone what was archived.
+	// shown maps each message to the first mailbox that had it. It is set if the source has an
+	// all-mail view, which on Gmail is the only place for archived messages.
 	shown map[[sha256.Size]byte]*Mailbox
 }
 
@@ -106,10 +108,10 @@ func requestTLS(conn net.Conn) error {
 		strings.TrimSpace(line)))
 }
 
-// MaxMailbox is how many messages a mailbox of a source may have: an import has a list of them in memory.
+// MaxMailbox limits the messages in a source mailbox, which an import lists in memory.
 const MaxMailbox = 10 << 20
 
-// What a source may send, in octets.
+// Limits on the data that a source may send, in bytes.
 const (
 	sourceTalk   = 4 << 20 // greeting, login and the names of mailboxes
 	sourceLine   = 256     // for each message of a mailbox: its UID, flags, date and size
@@ -118,10 +120,11 @@ const (
 	sourceSilent = 10 * time.Minute
 )
 
-// ErrTooMuch is the end of an import from a server that sends without end.
+// ErrTooMuch ends an import from a server that sends far more than was requested.
 var ErrTooMuch = errors.New("the source sends more than it was asked for")
 
-// sourceConn is the connection to a source. It ends when more comes than was granted, or nothing for sourceSilent.
+// sourceConn is the connection to a source. Reads fail once the byte allowance is used up, or after
+// sourceSilent without data.
 type sourceConn struct {
 	net.Conn
 	left atomic.Int64
@@ -149,7 +152,7 @@ func (s *IMAP) Exceeded() bool { return s.conn.left.Load() < 0 }
 
 func (s *IMAP) Close() error { return s.client.Close() }
 
-// attrImportant is that of a mailbox whose messages others have, too (RFC 8457).
+// attrImportant marks a mailbox whose messages are also in other mailboxes (RFC 8457).
 const attrImportant imap.MailboxAttr = "\\Important"
 
 // sourceUses are the attributes of mailboxes that have a counterpart here.

@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// Options say what an import does.
+// Options configures an import.
 type Options struct {
 	DryRun  bool     // only say what would be done
 	Delete  bool     // delete what was imported earlier and is gone from the source
@@ -19,11 +19,12 @@ type Options struct {
 	Largest int64    // octets of a message; larger ones are skipped
 }
 
-// MaxMessage is what a message may have, in octets: what is larger is no mail.
+// MaxMessage is the maximum size of an imported message, in bytes.
 const MaxMessage = 256 << 20
 
-// Import brings in what a source has and the journal does not know, and ends the session. What came before an error stays, and is in the
-// result: the same again goes on there.
+// Import copies the source's messages that are not in the journal, and closes the session. Messages
+// imported before an error are kept and counted in the result, and repeating the call resumes the
+// import.
 func Import(ctx context.Context, d *Session, src Source, journal string, o Options, progress Progress) (Imported, error) {
 	defer d.conn.Close()
 	im := &importing{options: o, source: src, session: d, progress: progress,
@@ -43,7 +44,7 @@ func Import(ctx context.Context, d *Session, src Source, journal string, o Optio
 	return im.result, err
 }
 
-// importing is an import that runs.
+// importing holds the state of a running import.
 type importing struct {
 	options  Options
 	source   Source
@@ -77,7 +78,7 @@ func (im *importing) run(ctx context.Context) (err error) {
 	im.plan(boxes)
 	for i := range boxes {
 		box := &boxes[i]
-		// What an excluded mailbox holds must be known, or it would come from one that shows all.
+		// Load excluded mailboxes too, or their messages would be imported from an all-mail view.
 		if box.target != "" || boxes[len(boxes)-1].All {
 			err = im.mailbox(ctx, box)
 		}

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 )
 
-// journal remembers what an import has done, a line of JSON for each message, so that the same import can be taken up after
-// it was cut short, and repeated for what came since.
+// journal records an import's progress, one JSON line per message, so that the import can be
+// resumed or repeated for new mail.
 type journal struct {
 	file    *os.File
 	w       *bufio.Writer
@@ -34,7 +34,7 @@ type folder struct {
 	gone []string // keys of entries whose messages this run did not find at the source
 }
 
-// journalEntry is what became of a message or, without a key, of its mailbox.
+// journalEntry records the outcome for a message or, if Key is empty, for its mailbox.
 type journalEntry struct {
 	Mailbox  string `json:"m,omitempty"` // of the source
 	Validity string `json:"v,omitempty"`
@@ -65,7 +65,8 @@ func (f *folder) imported() bool {
 	return false
 }
 
-// openJournal reads what there is. A last line that was cut short is left out. With readOnly nothing is written.
+// openJournal reads an existing journal, ignoring a truncated last line. If readOnly is set, new
+// entries are discarded.
 func openJournal(path string, readOnly bool) (*journal, error) {
 	j := &journal{folders: map[folderKey]*folder{}, latest: map[string]*folder{}}
 	if err := j.read(path); err != nil {

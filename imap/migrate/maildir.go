@@ -21,7 +21,7 @@ import (
 	"trivet/storage"
 )
 
-// maildir is a Maildir.
+// maildir is a [Source] that reads a Maildir.
 type maildir struct{ root string }
 
 // OpenMaildir reads a Maildir with its folders: Maildir++ (.Sent, .Work.2026) or folders within
@@ -85,7 +85,8 @@ func (s maildir) Mailboxes(context.Context) ([]Mailbox, error) {
 	return s.appendMailboxes(nil, s.root), nil
 }
 
-// errLink is why a link is skipped: the operator who imports may read more than its owner.
+// errLink is the reason for skipping a link, which could point to files that the operator may read
+// but the mail's owner may not.
 var errLink = errors.New("it is a symbolic link or a special file; replace it with a copy")
 
 var errStray = errors.New("it is mail outside of cur and new; use 'trivet import mbox'")

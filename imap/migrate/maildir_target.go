@@ -15,8 +15,8 @@ import (
 	"trivet/storage"
 )
 
-// maildirTarget writes a Maildir++. Messages that are there already, by UID and UIDVALIDITY of the export's names, are written again under
-// the same name, so that an export can be repeated.
+// maildirTarget writes a Maildir++. File names are derived from the message's date, UID and size,
+// so repeating an export overwrites files instead of duplicating them.
 type maildirTarget struct {
 	root, dir string
 	keywords  map[rune]string     // of the mailbox, by the letters a to z, as Dovecot has them
@@ -74,7 +74,7 @@ func (t *maildirTarget) add(m *outgoing, octets io.Reader) error {
 	return err
 }
 
-// letters are the flags as they stand in a file name, in the order of the alphabet.
+// letters returns the flag letters for a file name, sorted.
 func (t *maildirTarget) letters(f *State) string {
 	var letters []rune
 	for _, name := range append(f.Flags.Names(nil), f.Keywords...) {
@@ -88,7 +88,8 @@ func (t *maildirTarget) letters(f *State) string {
 	return string(letters)
 }
 
-// letter returns that of a flag or keyword, and assigns one if need be; 0: none is left.
+// letter returns the letter for a flag or keyword, assigning one if necessary. It returns 0 if none
+// is left.
 func (t *maildirTarget) letter(name string) rune {
 	for _, known := range []map[rune]string{maildirLetters, t.keywords} {
 		for letter, flag := range known {

@@ -20,10 +20,10 @@ import (
 // Mbox is a file of mail, or a folder of such files: mbox, .eml, .emlx, MH, Maildir.
 type Mbox struct {
 	Root string
-	// Into is the mailbox for what is directly in Root; other mailboxes are below it, but for those
-	// that labels name. Empty: files and folders name their mailboxes.
+	// Into is the mailbox for mail directly in Root and the parent of other mailboxes, except those
+	// named by labels. If it is empty, mailboxes are named after files and directories.
 	Into string
-	// Largest is what a message may have, in bytes; of larger ones only their size is read.
+	// Largest is the maximum message size in bytes. Larger messages are not read.
 	Largest int64
 	Most    int // messages that it may have, fewer with many keywords or mailboxes; 0: any
 }
@@ -138,7 +138,8 @@ type MboxMessage struct {
 	Octets []byte
 }
 
-// SplitMbox is [mailfile.Split] for who wants the mail alone: without what was deleted.
+// SplitMbox is like [mailfile.Split] but skips deleted messages and passes only the date and
+// content.
 func SplitMbox(r *bufio.Reader, largest int64, f func(MboxMessage) error) error {
 	return mailfile.Split(r, largest, func(m mailfile.Message) error {
 		if m.Expunged {

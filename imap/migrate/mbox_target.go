@@ -16,11 +16,11 @@ import (
 	"trivet/storage"
 )
 
-// mboxWriter writes an mbox in the form mboxrd: lines that look like the start of a message get a ">" ahead, as do those
-// that have one already, so that nothing is lost. Flags stand in Status, X-Status and X-Keywords.
+// mboxWriter writes the mboxrd format: a line that starts with "From ", after any number of ">",
+// gets another ">". Flags are stored in Status, X-Status and X-Keywords.
 type mboxWriter struct{ w *bufio.Writer }
 
-// mboxStream is an exportTarget for one mailbox.
+// mboxStream is a [Target] that writes one mailbox to a stream.
 type mboxStream struct{ mboxWriter }
 
 // NewMboxStream writes one mailbox as an mbox.

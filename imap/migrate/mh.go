@@ -9,19 +9,19 @@ import (
 	"strings"
 )
 
-// maxIndexFile is how much is read of a file with the flags of a folder, in bytes.
+// maxIndexFile limits the size of a folder's flag file, in bytes.
 const maxIndexFile = 16 << 20
 
 // sequences are the named sets of messages of an MH folder, as ascending ranges of their numbers.
 type sequences map[string][][2]int
 
-// mhNumber is the number that a file has as its name, or 0.
+// mhNumber returns a file name as an MH message number, or 0.
 func mhNumber(name string) int {
 	n, _ := strconv.Atoi(name)
 	return n
 }
 
-// readSequences returns nil for a folder that has no file of them.
+// readSequences reads a directory's .mh_sequences, or returns nil if there is none.
 func readSequences(dir string) sequences {
 	text, err := readFile(filepath.Join(dir, ".mh_sequences"), maxIndexFile)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"trivet/storage"
 )
 
-// nameSet has the names that are taken, each with the last number that was put behind it.
+// nameSet maps each used name to its last numeric suffix.
 type nameSet map[string]int
 
 // claim takes a name, and reports whether it was free.
@@ -95,7 +95,8 @@ func (im *importing) nameHere(name string) string {
 	return validName(im.belowInto(name))
 }
 
-// preferredName is nameHere, but Sent, Drafts and the like go to the mailbox with that use.
+// preferredName is like nameHere but maps Sent, Drafts and the like to the mailbox with that
+// special use.
 func (im *importing) preferredName(box *Mailbox) string {
 	return im.nameHere(cmp.Or(im.tree.uses[box.Use], box.Name))
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Imported is what an import did, or would do. Found is always
-// Messages + Already + len(Skipped) + SkippedMore.
+// Imported is the result of an import or a dry run. Found always equals Messages + Already +
+// len(Skipped) + SkippedMore.
 type Imported struct {
 	DryRun    bool    `json:"dry_run"`
 	Mailboxes []Count `json:"mailboxes"`
@@ -18,7 +18,7 @@ type Imported struct {
 	Flags    int      `json:"flags"`    // messages whose flags were brought up to date
 	Expunged int      `json:"expunged"` // with [Options].Delete
 	Skipped  []string `json:"skipped"`  // what could not be imported, with the reason: the first maxListed
-	// SkippedMore is how many more could not.
+	// SkippedMore counts the skipped items beyond those listed.
 	SkippedMore int     `json:"skipped_more,omitempty"`
 	Omitted     Omitted `json:"omitted,omitzero"`
 	// Notes name what was dropped, renamed or left out on purpose, with the reason.
@@ -36,7 +36,7 @@ type Omitted struct {
 	Labels int `json:"labels"`
 }
 
-// Count is what happened to a mailbox.
+// Count holds the results for one mailbox.
 type Count struct {
 	Source   string `json:"source"`
 	Mailbox  string `json:"mailbox"`

@@ -14,8 +14,9 @@ import (
 	"time"
 )
 
-// Session is a plain IMAP client for our own server: it may rely on LITERAL+, MULTIAPPEND, UIDPLUS and on items coming in the order
-// in which they were asked for. What other servers say is read by go-imap's client.
+// Session is a minimal IMAP client for a Trivet server. It relies on LITERAL+, MULTIAPPEND,
+// UIDPLUS, and FETCH items arriving in the requested order. Other servers are read with go-imap's
+// client.
 type Session struct {
 	// Another opens a second session of the same account, which makes imports faster; may be nil.
 	Another func() (*Session, error)
@@ -26,10 +27,10 @@ type Session struct {
 	tags int
 }
 
-// sessionTime bounds the wait for an answer, or for the next octets of it.
+// sessionTime is the timeout for each read and write.
 const sessionTime = 5 * time.Minute
 
-// patientConn gives each read and write dialogTime.
+// patientConn applies sessionTime to each read and write.
 type patientConn struct{ net.Conn }
 
 func (c patientConn) Read(p []byte) (int, error) {
@@ -77,7 +78,7 @@ func (d *Session) line() (string, error) {
 	return strings.TrimRight(line, "\r\n"), nil
 }
 
-// Refused is a NO or BAD.
+// Refused is the error for a NO or BAD response.
 type Refused struct{ command, Answer string }
 
 func (e *Refused) Error() string { return e.command + ": " + e.Answer }
@@ -87,8 +88,8 @@ func (d *Session) tag() string {
 	return "x" + strconv.Itoa(d.tags)
 }
 
-// do gives a command and returns its untagged responses, and the tagged one as the last. Literals are put in place of
-// their announcements.
+// do sends a command and returns its untagged responses followed by the tagged one, with literals
+// inlined.
 func (d *Session) do(command string) ([]string, error) {
 	tag := d.tag()
 	fmt.Fprintf(d.w, "%s %s\r\n", tag, command)
@@ -147,7 +148,7 @@ func literalSize(line string) (int64, bool) {
 	return n, err == nil && n >= 0 && n <= maxLiteral
 }
 
-// maxLiteral is more than any message has.
+// maxLiteral exceeds the size of any message.
 const maxLiteral = 1 << 31
 
 // quoteIMAP writes a string that may hold anything but NUL and line ends.
@@ -155,7 +156,7 @@ func quoteIMAP(s string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`
 }
 
-// Server is the address of a server with how to speak to it.
+// Server is an IMAP server's address and TLS mode.
 type Server struct {
 	address string
 	Host    string
@@ -202,7 +203,7 @@ func (s Server) dial(ctx context.Context) (net.Conn, error) {
 	return (&tls.Dialer{NetDialer: dialer, Config: &tls.Config{ServerName: s.Host, MinVersion: tls.VersionTLS12}}).DialContext(ctx, "tcp", s.address)
 }
 
-// LogIn opens a session of an account, of a Trivet elsewhere.
+// LogIn opens a session for an account on a remote Trivet server.
 func (s Server) LogIn(ctx context.Context, account, secret string) (*Session, error) {
 	conn, err := s.dial(ctx)
 	if err != nil {

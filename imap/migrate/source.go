@@ -11,7 +11,7 @@ import (
 	"trivet/storage"
 )
 
-// Progress is told how far an import is.
+// Progress receives progress updates during an import or export.
 type Progress interface {
 	// Begin is called for each mailbox, with the number of messages to come.
 	Begin(mailbox string, messages int)
@@ -20,7 +20,7 @@ type Progress interface {
 	End()
 }
 
-// State is what a message carries besides its octets.
+// State holds a message's flags and keywords.
 type State struct {
 	Flags    storage.Flags
 	Keywords []string // sorted
@@ -77,7 +77,7 @@ type Message struct {
 	Date time.Time
 	State
 	Open func() (io.ReadCloser, error) // its octets; Size of them
-	// Elsewhere: another mailbox of the source shows it too, and it comes from there.
+	// Elsewhere is set if the message is imported from another source mailbox that also has it.
 	Elsewhere bool
 
 	oldKey string // that earlier releases gave it, if that differs
@@ -114,10 +114,10 @@ type Mailbox struct {
 	target   string   // the mailbox here that it is imported into
 }
 
-// unreadable is the error of [Source.Load] for a mailbox that failed alone: the import goes on.
+// unreadable wraps an error from [Source.Load] that affects only one mailbox. The import continues.
 type unreadable struct{ error }
 
-// Source is where mail comes from.
+// Source is the origin of an import.
 type Source interface {
 	// Mailboxes lists the names.
 	Mailboxes(ctx context.Context) ([]Mailbox, error)

@@ -6,13 +6,13 @@ import (
 	"trivet/storage/message"
 )
 
-// BaseSubject takes from a subject what replies and forwards add to it (RFC 5256 section 2.1).
+// BaseSubject strips reply and forward markers from a subject (RFC 5256 section 2.1).
 func BaseSubject(subject string) string {
 	base, _ := SplitSubject(subject)
 	return base
 }
 
-// SplitSubject also tells whether anything was taken off that marks a reply or a forward.
+// SplitSubject returns the base subject and reports whether it removed a reply or forward marker.
 func SplitSubject(subject string) (base string, reply bool) {
 	// Step 1: decoded, and white space is single spaces.
 	s := strings.Join(strings.Fields(message.DecodeHeader(subject)), " ")

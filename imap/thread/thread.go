@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Message is a message in a thread, or the place of one that is not there.
+// Message is a node in a thread: a message, or a placeholder for a missing one.
 type Message struct {
 	Number     uint32 // 0: the message is not there
 	Sent       int64
@@ -18,7 +18,8 @@ type Message struct {
 	parent *Message
 }
 
-// BySubject is ORDEREDSUBJECT: messages of one base subject, the first above all others.
+// BySubject implements ORDEREDSUBJECT: messages with the same base subject become children of the
+// earliest.
 func BySubject(messages []*Message) []*Message {
 	slices.SortStableFunc(messages, bySent)
 	bySubject := map[string]*Message{}
@@ -34,8 +35,7 @@ func BySubject(messages []*Message) []*Message {
 	return roots
 }
 
-// bySent orders by the date sent, then by sequence number; a message that is not there by that of
-// its first child.
+// bySent compares by sent date and then sequence number. A placeholder compares as its first child.
 func bySent(a, b *Message) int {
 	a, b = a.first(), b.first()
 	return cmp.Or(cmp.Compare(a.Sent, b.Sent), cmp.Compare(a.Number, b.Number))
@@ -48,7 +48,7 @@ func (c *Message) first() *Message {
 	return c
 }
 
-// ByReferences is REFERENCES.
+// ByReferences implements the REFERENCES algorithm.
 func ByReferences(messages []*Message) []*Message {
 	roots := prune(linkReferences(messages), true)
 	sortThreads(roots)
@@ -57,7 +57,7 @@ func ByReferences(messages []*Message) []*Message {
 	return roots
 }
 
-// linkReferences gives every message its parent (step 1) and returns what has none (step 2).
+// linkReferences links messages to their parents (step 1) and returns the roots (step 2).
 func linkReferences(messages []*Message) []*Message {
 	byID := map[string]*Message{}
 	for _, m := range messages {
@@ -113,8 +113,7 @@ func (c *Message) leave() {
 	c.parent = nil
 }
 
-// prune takes out messages that are not there (step 3); as a root one stays that has several
-// children.
+// prune removes placeholders (step 3), except a root with several children.
 func prune(list []*Message, roots bool) []*Message {
 	out := make([]*Message, 0, len(list))
 	for _, c := range list {
@@ -175,8 +174,8 @@ func gather(roots []*Message) []*Message {
 	return out
 }
 
-// join puts thread c to the thread known, of the same subject. If neither can be above the other it
-// returns a new one above both.
+// join merges thread c into known, which has the same subject. If neither can be the parent, it
+// returns a new placeholder above both.
 func join(known, c *Message) *Message {
 	switch {
 	case known.Number == 0 && c.Number == 0:

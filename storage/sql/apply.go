@@ -12,7 +12,7 @@ type (
 		Name  string `cbor:"1,keyasint"`
 		Owner string `cbor:"2,keyasint"` // address
 		Quota int64  `cbor:"3,keyasint"` // bytes; 0: none
-		Image []byte `cbor:"4,keyasint"` // the first content of the file
+		Image []byte `cbor:"4,keyasint"` // initial content of the file
 	}
 	dropDatabase struct {
 		Name string `cbor:"1,keyasint"`
@@ -24,18 +24,18 @@ type (
 	grantDatabase struct {
 		Name      string `cbor:"1,keyasint"`
 		Address   string `cbor:"2,keyasint"`
-		Privilege uint8  `cbor:"3,keyasint"` // 0: taken away
+		Privilege uint8  `cbor:"3,keyasint"` // 0 revokes the grant
 	}
 	setDatabaseQuota struct {
 		Name  string `cbor:"1,keyasint"`
 		Quota int64  `cbor:"2,keyasint"`
 	}
 	purgeDatabases struct {
-		Before int64 `cbor:"1,keyasint"` // dropped until then, Unix milliseconds
+		Before int64 `cbor:"1,keyasint"` // purge those dropped earlier; Unix milliseconds
 	}
 )
 
-// liveDatabase finds a database by its name.
+// liveDatabase returns the ID of a database that is not dropped.
 func liveDatabase(t *engine.Tx, op, name string) (id int64, err error) {
 	found, err := t.DB.Row("SELECT id FROM database WHERE name = ? AND dropped = 0",
 		func(st *sqlite.Stmt) { id = st.ColumnInt64(0) }, name)
@@ -75,7 +75,7 @@ func insertDatabase(t *engine.Tx, b createDatabase, owner int64) (int64, error) 
 		return 0, engine.Fail(op, engine.KindExists, "choose another name")
 	}
 	if len(b.Image) != database.ImageBytes {
-		return 0, engine.Fail(op, engine.KindInvalid, "the first content is no page")
+		return 0, engine.Fail(op, engine.KindInvalid, "the initial content must be one page")
 	}
 	id := t.NewID()
 	t.ChangeDatabase(engine.DatabaseChange{ID: id, Image: b.Image})
@@ -106,7 +106,7 @@ func applyRestoreDatabase(t *engine.Tx, b restoreDatabase) (any, error) {
 	n, err := t.DB.Exec("UPDATE database SET dropped = 0, name = ? WHERE id = ? AND dropped <> 0",
 		b.Name, b.ID)
 	if err == nil && n == 0 {
-		err = engine.Fail(op, engine.KindNotFound, "it is gone for good")
+		err = engine.Fail(op, engine.KindNotFound, "it has been deleted permanently")
 	}
 	return nil, err
 }
@@ -144,14 +144,14 @@ func applySetDatabaseQuota(t *engine.Tx, b setDatabaseQuota) (any, error) {
 	return nil, err
 }
 
-// selectPurgeable spares the databases of owners under a legal hold, from level 7 also of those by
-// a grant. It takes a time, the level and the privilege of owners.
+// selectPurgeable selects dropped databases, except those of owners under a legal hold (from level
+// 7, including owners by grant). Its parameters are a time, the level and PrivilegeOwn.
 const selectPurgeable = `SELECT id FROM database WHERE dropped <> 0 AND dropped < ?
 	AND NOT EXISTS (SELECT 1 FROM legal_hold WHERE account_id = owner_id)
 	AND NOT EXISTS (SELECT 1 FROM database_grant JOIN legal_hold USING (account_id)
 	WHERE ? >= 7 AND database_id = id AND privilege = ?) ORDER BY id`
 
-// applyPurgeDatabases removes what was dropped long ago.
+// applyPurgeDatabases permanently deletes databases dropped before b.Before.
 func applyPurgeDatabases(t *engine.Tx, b purgeDatabases) (any, error) {
 	var ids []int64
 	err := t.DB.Rows(selectPurgeable,

@@ -6,10 +6,10 @@ import (
 	"trivet/storage/database"
 )
 
-// SetSQLBackground is [database.Engine.SetBackground].
+// SetSQLBackground calls [database.Engine.SetBackground].
 func (s *Store) SetSQLBackground(turn database.Turn) { s.executor.SetBackground(turn) }
 
-// SQLBackground is [database.Engine.Background].
+// SQLBackground calls [database.Engine.Background].
 func (s *Store) SQLBackground(ctx context.Context) context.Context {
 	return s.executor.Background(ctx)
 }

@@ -40,7 +40,7 @@ func (s *Store) CreateDatabase(
 	}
 	if count[0] >= MaxDatabases {
 		return Database{},
-			engine.Fail(op, engine.KindTooLarge, "there are as many databases as there may be")
+			engine.Fail(op, engine.KindTooLarge, "the maximum number of databases is reached")
 	}
 	image, err := database.Image()
 	if err != nil {
@@ -53,14 +53,14 @@ func (s *Store) CreateDatabase(
 	return s.DatabaseByName(ctx, name)
 }
 
-// DropDatabase drops a database. It can be had back for a week.
+// DropDatabase drops a database. It can be restored for [DropKeeps].
 func (s *Store) DropDatabase(ctx context.Context, name string) error {
 	return s.engine.Decide(ctx, kindDropDatabase, dropDatabase{name})
 }
 
-// RestoreDatabase brings back the one that was dropped last under a name, as another one if as is
-// not empty. One that is quarantined comes back as it was before the change that no node could
-// take.
+// RestoreDatabase restores the most recently dropped database with a name, renaming it to as unless
+// that is empty. For a quarantined database, it ends the quarantine with the content from before
+// the failed change.
 func (s *Store) RestoreDatabase(ctx context.Context, name, as string) (Database, error) {
 	if as == "" {
 		as = name
@@ -87,7 +87,7 @@ func (s *Store) RestoreDatabase(ctx context.Context, name, as string) (Database,
 	}
 	if last == nil {
 		return Database{}, engine.Fail("restore database "+engine.Quote(name), engine.KindNotFound,
-			"'trivet database list --dropped' shows what can be had back")
+			"'trivet database list --dropped' shows the databases that can be restored")
 	}
 	if err := s.engine.Decide(ctx, kindRestoreDatabase, restoreDatabase{last.ID, as}); err != nil {
 		return Database{}, err
@@ -95,7 +95,7 @@ func (s *Store) RestoreDatabase(ctx context.Context, name, as string) (Database,
 	return s.DatabaseByName(ctx, as)
 }
 
-// GrantDatabase lets an account use a database; with an empty privilege no more.
+// GrantDatabase sets an account's privilege on a database. An empty privilege revokes it.
 func (s *Store) GrantDatabase(
 	ctx context.Context, name, address, privilege string,
 ) (Database, error) {
@@ -144,12 +144,12 @@ func (s *Store) DatabaseByName(ctx context.Context, name string) (Database, erro
 	return all[0], nil
 }
 
-// Databases lists the databases by name; dropped: those that can be had back, too.
+// Databases lists the databases by name, including restorable ones if dropped is set.
 func (s *Store) Databases(ctx context.Context, dropped bool) ([]Database, error) {
 	return s.ListDatabases(ctx, States{Live: true, Dropped: dropped}, paging.Request{})
 }
 
-// keepDatabases decides what may go: databases dropped long ago, parts of effects.
+// keepDatabases purges long-dropped databases and expired parts of effects.
 func (s *Store) keepDatabases(ctx context.Context, _ bool) error {
 	dropped := s.engine.Now().Add(-DropKeeps).UnixMilli()
 	parts := s.engine.Now().Add(-engine.TransactionWindow).UnixMilli()
@@ -173,6 +173,6 @@ func (s *Store) keepDatabases(ctx context.Context, _ bool) error {
 	return engine.ReadError("prune databases", err)
 }
 
-// Catalogue grows whenever accounts, what they log in with, databases or grants change, after the
-// change can be read.
+// Catalogue returns a counter that increases after each change to accounts, credentials, databases
+// or grants becomes readable.
 func (s *Store) Catalogue() uint64 { return s.catalogue.Load() }

@@ -1,7 +1,8 @@
-// Package sql is the users' databases as a part of the state: catalogue, grants, tokens, sessions,
-// the change feed and quarantine; and the read-only views of the database "mail".
+// Package sql stores the users' databases in the replicated state, with their catalogue, grants,
+// tokens, sessions, change feed and quarantine. It also provides the read-only views of the
+// database "mail".
 //
-// Package database executes statements, this one proposes their effects, and the engine writes them
-// into the files. It writes its own tables and the engine's list of databases; the views read those
-// of all parts.
+// Package database executes statements, this package proposes their effects (changed pages), and
+// the engine writes them to the files. The package writes its own tables and the engine's list of
+// databases; the views read the tables of all parts.
 package sql

@@ -9,7 +9,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// The layouts of changes of a users' database, and of their parts, that leave fewer pages in use.
+// The layouts that mark a database change, or one of its parts, as freeing pages.
 const (
 	freeingChange = 3
 	freeingPart   = 2
@@ -26,18 +26,18 @@ type (
 	changeDatabase struct {
 		ID      int64  `cbor:"1,keyasint"`
 		Base    uint64 `cbor:"2,keyasint"` // the version that the effect was computed on
-		Pages   uint32 `cbor:"3,keyasint"` // the size of the file then
+		Pages   uint32 `cbor:"3,keyasint"` // size of the file after the change
 		Effect  []byte `cbor:"4,keyasint,omitempty"`
-		Parts   int    `cbor:"5,keyasint,omitempty"` // or so many of them, under Key
+		Parts   int    `cbor:"5,keyasint,omitempty"` // number of parts stored under Key, instead of Effect
 		Key     []byte `cbor:"6,keyasint,omitempty"`
 		Changes []byte `cbor:"7,keyasint,omitempty"` // rows, for a feed
-		frees   bool   // fewer pages are in use afterwards; the layout says so
+		frees   bool   // the change frees pages; encoded in the layout
 	}
 	putEffectPart struct {
 		Key   []byte `cbor:"1,keyasint"`
 		N     int    `cbor:"2,keyasint"`
 		Data  []byte `cbor:"3,keyasint"`
-		frees bool   // as the change that it is of
+		frees bool   // copied from the change
 	}
 	dropParts struct {
 		Before int64 `cbor:"1,keyasint"` // Unix milliseconds
@@ -45,7 +45,7 @@ type (
 )
 
 // applyChangeDatabase applies an effect if the database still has the version that it was computed
-// on. The answer is the version then, or 0 when it has another.
+// on. It returns the new version, or 0 on a conflict.
 func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 	const op = "change a database"
 	var version uint64
@@ -71,11 +71,11 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 		return nil, err
 	}
 	effect, err := database.DecodeEffect(packed)
-	// releases below it took some of what this refuses
+	// Older releases accepted some effects that Check refuses.
 	if err == nil && t.Level >= quarantineLevel {
 		err = effect.Check()
 	}
-	if err != nil { // the command alone says so, on every node
+	if err != nil { // deterministic: depends only on the command
 		return uint64(0), setQuarantine(t, b.ID, err.Error())
 	}
 	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect})
@@ -84,10 +84,10 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 		b.Pages, t.Index, b.ID); err != nil {
 		return nil, err
 	}
-	return version + 1, tellChange(t, b.ID, version+1, b.Changes)
+	return version + 1, recordChange(t, b.ID, version+1, b.Changes)
 }
 
-// whole puts an effect together that came in parts.
+// whole returns the effect, reassembling it if it was sent in parts.
 func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
 	if b.Parts == 0 {
 		return b.Effect, nil
@@ -102,7 +102,7 @@ func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
 		}, b.Key)
 	if err == nil && n != b.Parts {
 		err = engine.Fail("change a database", engine.KindUnavailable,
-			"parts of the change were given up; try again")
+			"parts of the change have expired; try again")
 	}
 	return effect, err
 }
@@ -114,17 +114,17 @@ func applyPutEffectPart(t *engine.Tx, b putEffectPart) (any, error) {
 	return nil, err
 }
 
-// applyDropParts forgets parts. Before that the files that contain them are made durable: from then
-// on nobody can apply them again.
+// applyDropParts deletes old parts of effects. It first syncs the database files, because the
+// effects cannot be replayed afterwards.
 func applyDropParts(t *engine.Tx, b dropParts) (any, error) {
 	t.ChangeDatabase(engine.DatabaseChange{Synced: true})
 	_, err := t.DB.Exec("DELETE FROM database_part WHERE at < ?", b.Before)
 	return nil, err
 }
 
-// Replay implements [engine.Replayer]: it applies what a power cut has taken from the file of the
-// database. A change that was not taken then, because the database was quarantined, would fit as
-// well.
+// Replay implements [engine.Replayer]. It reapplies a change that a power cut removed from the
+// database file. It checks the recorded result, because a change refused during a quarantine could
+// also match the file's version.
 func (b changeDatabase) Replay(r engine.Replay) error {
 	if known, err := r.DB.Row("SELECT 1 FROM database WHERE id = ?", nil, b.ID); !known {
 		return err
@@ -147,7 +147,7 @@ func (b changeDatabase) Replay(r engine.Replay) error {
 	return r.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect})
 }
 
-// Layout implements [engine.Layered]: older releases know nothing of rows.
+// Layout implements [engine.Layered]. Layout 2 adds the changed rows for the feed.
 func (b changeDatabase) Layout() uint8 {
 	switch {
 	case b.frees:

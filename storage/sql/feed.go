@@ -13,22 +13,21 @@ import (
 
 // Bounds of a change feed.
 const (
-	// FeedCommits is how many transactions of a database are remembered.
+	// FeedCommits is the number of transactions kept for each database.
 	FeedCommits = 10_000
-	// FeedBytes bounds their rows, compressed.
+	// FeedBytes limits the compressed size of their rows.
 	FeedBytes = 64 << 20
-	// feedForget bounds the transactions that one command forgets.
+	// feedForget limits the transactions that one command deletes.
 	feedForget = 16
-	// feedPoll is how often somebody who waits looks whether something was applied.
+	// feedPoll is how often a waiting reader checks for new changes.
 	feedPoll = 50 * time.Millisecond
 	// maxFeedPage bounds the transactions that are read at once.
 	maxFeedPage = 100
-	// feedCatchUp is how long a node may take to learn whether there is a version that it does not
-	// have.
+	// feedCatchUp limits how long a node waits to catch up when asked for a version that it lacks.
 	feedCatchUp = 5 * time.Second
 )
 
-// errNoVersion: the file has not been changed that often, here.
+// errNoVersion means that the requested version is newer than the database.
 var errNoVersion = &SQLError{State: "55000",
 	Message: "there is no such version: the database was restored",
 	Hint:    "read the database anew, and follow from its version then"}
@@ -38,7 +37,7 @@ type setDatabaseFeed struct {
 	On   bool   `cbor:"2,keyasint"`
 }
 
-// SetDatabaseFeed has the rows that change in a database remembered from now on, or no longer.
+// SetDatabaseFeed enables or disables the change feed of a database.
 func (s *Store) SetDatabaseFeed(ctx context.Context, name string, on bool) (Database, error) {
 	if err := s.engine.Decide(ctx, kindSetDatabaseFeed, setDatabaseFeed{name, on}); err != nil {
 		return Database{}, err
@@ -62,8 +61,8 @@ func applySetDatabaseFeed(t *engine.Tx, b setDatabaseFeed) (any, error) {
 	return nil, err
 }
 
-// tellChange remembers the rows of a version, and forgets those of old ones.
-func tellChange(t *engine.Tx, id int64, version uint64, data []byte) error {
+// recordChange adds a version's changed rows to the feed and trims old versions.
+func recordChange(t *engine.Tx, id int64, version uint64, data []byte) error {
 	on, err := t.DB.Row("SELECT 1 FROM database WHERE id = ? AND feed <> 0", nil, id)
 	if err != nil || !on {
 		return err
@@ -95,9 +94,9 @@ type DatabaseChange struct {
 	Rows    []byte // an array of [Database.RowChange] as JSON; nil: not known
 }
 
-// DatabaseChanges returns the transactions of a database behind a version, at most 100. It waits
-// for one until ctx ends, and then returns none. The state of an error is 55000 when versions are
-// asked for that are not remembered, or not any more.
+// DatabaseChanges returns up to 100 transactions after a version. It waits for one until ctx ends,
+// and then returns none. It fails with SQLSTATE 55000 if the feed does not have the requested
+// versions.
 func (s *Store) DatabaseChanges(
 	ctx context.Context, user SQLUser, name string, after uint64,
 ) ([]DatabaseChange, error) {
@@ -109,7 +108,7 @@ func (s *Store) DatabaseChanges(
 			seen = applied
 			found, err := s.databaseChanges(context.WithoutCancel(ctx), user, name, after)
 			if errors.Is(err, errNoVersion) && !s.feedCaughtUp(ctx) {
-				found, err = nil, nil // another node told of what has not come here yet
+				found, err = nil, nil // the version may exist on another node
 			} else if errors.Is(err, errNoVersion) {
 				found, err = s.databaseChanges(context.WithoutCancel(ctx), user, name, after)
 			}
@@ -125,8 +124,8 @@ func (s *Store) DatabaseChanges(
 	}
 }
 
-// feedCaughtUp waits until this node has all that was acknowledged anywhere. It reports false if
-// that is not known: there is no leader, or this node is far behind.
+// feedCaughtUp waits until this node has applied all acknowledged writes. It returns false if there
+// is no leader or the node is too far behind.
 func (s *Store) feedCaughtUp(ctx context.Context) bool {
 	if s.barrier == nil {
 		return true
@@ -202,7 +201,7 @@ func (s *Store) databaseChanges(
 	return found, engine.ReadError(op, err)
 }
 
-// DatabaseVersion returns how often a database was changed, for whoever may read it.
+// DatabaseVersion returns the version of a database that user may read.
 func (s *Store) DatabaseVersion(
 	ctx context.Context, user SQLUser, name string,
 ) (version uint64, err error) {

@@ -14,9 +14,9 @@ import (
 	"trivet/storage/engine"
 )
 
-// SQLElsewhere asks the leader for something, by a path that its [Store.ServeSQL] knows, and
-// returns once this node has applied what the other had then. asked is false if nothing was asked,
-// because this node leads or because nobody can be reached.
+// SQLElsewhere sends a request to the leader's [Store.ServeSQL] and returns once this node has
+// applied as much as the leader had. asked is false if no request was sent, because this node leads
+// or the leader is unreachable.
 type SQLElsewhere func(ctx context.Context, path string, body []byte) (answer []byte,
 	asked bool, err error)
 
@@ -27,24 +27,24 @@ const (
 	SQLRelease = "/sql/release"
 )
 
-// Bounds of what is asked, in bytes.
+// Limits on forwarded requests, in bytes.
 const (
 	// MaxSQLAsked bounds jobs that are sent together.
 	MaxSQLAsked = 32 << 20
 	// MaxSQLAnswer bounds an answer.
 	MaxSQLAnswer = 64 << 20
-	// maxSQLRows is what the rows in one may take: their encoding is not longer.
+	// maxSQLRows limits the rows in one answer so that their encoding fits MaxSQLAnswer.
 	maxSQLRows = 48 << 20
-	// sqlElsewhereLevel is the level from which all nodes know what is asked, and sqlAnswersLevel
-	// that from which they compare the answers of a job.
+	// Forwarding needs feature level sqlElsewhereLevel. Jobs whose earlier answers must be compared
+	// need sqlAnswersLevel.
 	sqlElsewhereLevel = 3
 	sqlAnswersLevel   = 4
-	// sqlTranslatedLevel is that from which they have what statements are translated into.
+	// Jobs with translated statements need sqlTranslatedLevel.
 	sqlTranslatedLevel = 7
 )
 
-// SetSQLElsewhere says how the leader is asked, and how to find out whether another one does;
-// without it, everything is run on this node.
+// SetSQLElsewhere sets the functions that forward requests to the leader and that report whether
+// this node is a follower. Without them, all statements run locally.
 func (s *Store) SetSQLElsewhere(ask SQLElsewhere, follows func() bool) {
 	s.elsewhere, s.follows = ask, follows
 }
@@ -55,7 +55,7 @@ type askedJobs struct {
 	Jobs     []database.Job `cbor:"2,keyasint"`
 }
 
-// The encoding of what nodes ask: values keep their type, and text may be any bytes.
+// The encoding of forwarded requests preserves value types and allows invalid UTF-8 in text.
 var (
 	askEncoding = mustAskEncoding()
 	askDecoding = mustAskDecoding()
@@ -78,7 +78,7 @@ func mustAskDecoding() cbor.DecMode {
 	return m
 }
 
-// askable reports whether there is a node to ask.
+// askable reports whether requests can be forwarded to a leader.
 func (h *host) askable() bool {
 	return h.store.elsewhere != nil && h.store.follows() &&
 		h.store.engine.Level() >= sqlElsewhereLevel
@@ -109,16 +109,16 @@ func (h *host) RunElsewhere(
 	}
 	if err := askDecoding.Unmarshal(raw, &answers); err != nil {
 		return nil, true, &SQLError{State: database.StateUnknown,
-			Message: "the leader gave an answer that makes no sense", Err: err}
+			Message: "the leader sent a malformed response", Err: err}
 	}
 	return answers, true, nil
 }
 
-// held is a [Database.Database.Hold] of another node.
+// held identifies a [database.Database.Hold] taken for another node.
 type held struct {
 	ID  int64  `cbor:"1,keyasint"` // of the database
 	Key uint64 `cbor:"2,keyasint"`
-	// Most is how long it lasts at the most.
+	// Most is the maximum duration of the hold.
 	Most time.Duration `cbor:"3,keyasint"`
 }
 
@@ -138,12 +138,12 @@ func (h *host) HoldElsewhere(ctx context.Context, most time.Duration) (release f
 		return nil, asked
 	}
 	return func() {
-		// Without this answer the other node lets go by itself, a moment later.
+		// If this request fails, the hold soon expires by itself.
 		go func() { _, _, _ = h.store.elsewhere(context.WithoutCancel(ctx), SQLRelease, body) }()
 	}, true
 }
 
-// holds are those that other nodes have on this one.
+// holds tracks the holds that other nodes have taken on this node.
 type holds struct {
 	mu  sync.Mutex
 	all map[held]func()
@@ -168,7 +168,7 @@ func (h *holds) release(key held) {
 	}
 }
 
-// ServeSQL answers what the store of another node asks.
+// ServeSQL handles a request forwarded by another node.
 func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte, error) {
 	if path == SQLRun {
 		return s.serveJobs(ctx, body)
@@ -176,7 +176,7 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 	var key held
 	if err := askDecoding.Unmarshal(body, &key); err != nil {
 		return nil, engine.Fail("run SQL for another node", engine.KindInvalid,
-			"the request makes no sense")
+			"the request is malformed")
 	}
 	if path == SQLRelease {
 		s.holds.release(key)
@@ -195,7 +195,7 @@ func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 	var in askedJobs
 	if err := askDecoding.Unmarshal(body, &in); err != nil {
 		return nil, engine.Fail("run SQL for another node", engine.KindInvalid,
-			"the request makes no sense")
+			"the request is malformed")
 	}
 	if s.engine.Machine().BehindCopies()[in.Database].Reason != "" {
 		refused := database.Answer{Err: &SQLError{State: database.StateUnavailable,

@@ -13,8 +13,8 @@ import (
 	"trivet/storage/engine"
 )
 
-// Hold keeps statements from running on databases until release is called, or for a moment only.
-// One that others hold is left out: there is a next time.
+// Hold briefly blocks statements on the given databases, until release is called or the hold times
+// out. It skips a database that is already held.
 func (s sessions) Hold(ids []int64) (release func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), database.HoldTime)
 	defer cancel()
@@ -37,16 +37,16 @@ type host struct {
 	store *Store
 	id    int64
 	mu    sync.Mutex
-	asOf  uint64 // of the catalogue, for quota and feed
+	asOf  uint64 // catalogue generation of quota and feed
 	quota int64
 	feed  bool
 }
 
-// SetSQLBarrier says how a session waits until this node has all that was acknowledged before;
-// without it, linearizable reads are refused.
+// SetSQLBarrier sets the function that waits until this node has applied all acknowledged writes.
+// Without it, linearizable reads are refused.
 func (s *Store) SetSQLBarrier(f func(ctx context.Context) error) { s.barrier = f }
 
-// host returns the sessions' side of a database.
+// host returns the host of a database, creating it on first use.
 func (s *Store) host(id int64) *host {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +62,7 @@ func (s *Store) host(id int64) *host {
 // sessions implements [engine.Sessions].
 type sessions struct{ *Store }
 
-// Replaced has sessions look at the files that a restore brought.
+// Replaced makes sessions reopen the database files after a restore.
 func (s sessions) Replaced() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,7 +98,7 @@ func (h *host) Feed() bool {
 	return h.feed
 }
 
-// look reads what the catalogue says, when that has changed. The caller holds mu.
+// look reloads quota and feed if the catalogue has changed. The caller holds mu.
 func (h *host) look() {
 	asOf := h.store.catalogue.Load() + 1
 	if h.asOf == asOf {

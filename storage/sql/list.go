@@ -12,7 +12,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// States say which databases are listed.
+// States selects which databases are listed.
 type States struct{ Live, Dropped bool }
 
 // ListDatabases returns a page of the databases, by name.
@@ -22,7 +22,7 @@ func (s *Store) ListDatabases(
 	return s.databasesWhere(ctx, page, "iif(d.dropped = 0, ?, ?)", which.Live, which.Dropped)
 }
 
-// searchedText is what a search finds a database by.
+// searchedText is the SQL expression that a database search matches against.
 const searchedText = `concat_ws(' ', d.name, a.address, d.quarantine,
 	(SELECT group_concat(address, ' ') FROM database_grant JOIN account ON id = account_id
 	WHERE database_id = d.id))`
@@ -77,7 +77,7 @@ type Totals struct {
 	Quarantined []string `json:"quarantined"`
 }
 
-// DatabaseTotals counts without listing.
+// DatabaseTotals returns the number and size of the databases that are not dropped.
 func (s *Store) DatabaseTotals(ctx context.Context) (t Totals, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(`SELECT count(*), sum(pages) * 4096,

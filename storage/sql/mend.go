@@ -11,12 +11,12 @@ import (
 	"trivet/storage/engine"
 )
 
-// Copies are the other nodes of a cluster, for whoever looks for a copy of a database.
+// Copies gives access to other nodes' copies of databases.
 type Copies interface {
-	// Others lists them, and says whether this node leads.
+	// Others lists the other nodes and reports whether this node leads.
 	Others(ctx context.Context) (others []CopyHolder, leads bool, err error)
-	// Ask returns what [engine.Engine.SendDatabase] says there, once that node has applied a
-	// command.
+	// Ask returns the output of [engine.Engine.SendDatabase] on node, once that node has applied
+	// the given log index.
 	Ask(ctx context.Context, node string, id int64, applied uint64) (io.ReadCloser, error)
 }
 
@@ -26,12 +26,12 @@ type CopyHolder struct {
 	Votes bool
 }
 
-// Behind wakes whoever calls [Store.MendDatabases].
+// Behind returns a channel that signals when [Store.MendDatabases] may have work.
 func (s *Store) Behind() <-chan struct{} { return s.behind.Changed() }
 
-// MendDatabases sees to the databases of which this node's copy could not take a change: it gets
-// another node's. If none has one, and this node leads, the database is quarantined. settled is
-// false if some are left.
+// MendDatabases replaces each local database copy that failed to apply a change with another node's
+// copy. If no node has one and this node leads, it quarantines the database. settled is false if
+// any copy is still behind.
 func (s *Store) MendDatabases(ctx context.Context, from Copies) (settled bool) {
 	settled = true
 	for id := range s.engine.Machine().BehindCopies() {
@@ -70,7 +70,7 @@ func (s *Store) mendDatabase(ctx context.Context, from Copies, id int64) (whole 
 			best = engine.BehindCopy{Version: head.Version, Index: head.Index, Pages: head.Pages}
 		}
 	}
-	// A node whose copy is what the database is now finds that out by itself.
+	// A node that already has the latest version detects that itself.
 	if unheard != nil || !leads || best.Index == known.Changed || known.Quarantined &&
 		best.Index == 0 {
 		return false, unheard
@@ -85,7 +85,7 @@ func (s *Store) mendDatabase(ctx context.Context, from Copies, id int64) (whole 
 			Was: best.Index, Version: best.Version, Pages: best.Pages, Reason: reason})
 }
 
-// askForCopy asks one node, and takes its copy if that is whole.
+// askForCopy requests a database from one node and installs the copy if it is current.
 func (s *Store) askForCopy(ctx context.Context, from Copies, node string, id int64,
 	applied uint64) (head engine.CopyHead, err error) {
 	answer, err := from.Ask(ctx, node, id, applied)

@@ -7,12 +7,12 @@ import (
 	"trivet/storage/database"
 )
 
-// SQLObserver is told of statements, for figures. It must be quick.
+// SQLObserver receives events for metrics. Its methods must be fast.
 type SQLObserver interface {
-	// Statement is told of each statement, or list of them in one transaction: how it ended, empty
-	// when well, and how long it took.
+	// Statement is called for each statement or transaction with its SQLSTATE, which is empty on
+	// success, and its duration.
 	Statement(state string, took time.Duration)
-	// Effect is told how many bytes of a database's file a transaction changed.
+	// Effect is called with the size in bytes of each transaction's changes.
 	Effect(octets int)
 }
 
@@ -52,7 +52,7 @@ func (o observed) Transaction(ctx context.Context, statements []SQLStatement) (S
 func (o observed) Each(ctx context.Context, statements []SQLStatement) ([]SQLResult, []error) {
 	began := time.Now()
 	done, errs := o.SQLSession.Each(ctx, statements)
-	// they share entries of the log, and so their time
+	// The statements share log entries, so divide the time evenly.
 	each := time.Since(began) / time.Duration(max(len(errs), 1))
 	for _, err := range errs {
 		o.note(time.Now().Add(-each), err)

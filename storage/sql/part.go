@@ -18,7 +18,7 @@ import (
 
 const catalogueChanged engine.Topic = "catalogue" // databases, grants, tokens
 
-// Config is what a [Store] needs; the other parts are for the mail views.
+// Config configures a [Store]. The other stores are used by the mail views.
 type Config struct {
 	Limits   SQLLimits
 	Observer SQLObserver // may be nil
@@ -62,7 +62,7 @@ type Store struct {
 	holds     holds // of other nodes
 }
 
-// New registers this part of the state.
+// New registers this package's schema and commands with e and returns the Store.
 func New(e *engine.Engine, cfg Config) *Store {
 	s := &Store{
 		engine:    e,
@@ -92,13 +92,13 @@ func New(e *engine.Engine, cfg Config) *Store {
 	return s
 }
 
-// eraseDatabases has the next purge take the dropped databases of an erased account. Others may be
-// in use, so somebody has to decide about them.
+// eraseDatabases marks an erased account's dropped databases for the next purge. It refuses the
+// erasure while the account owns a live database, which may still be in use.
 func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 	err := t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
 		"it owns databases; drop them first, see 'trivet database list'"),
 		"SELECT 1 FROM database WHERE owner_id = ? AND dropped = 0", e.Account)
-	if err == nil && t.Level >= 7 { // those of its removed sites have only a grant
+	if err == nil && t.Level >= 7 { // databases of removed sites are owned only by a grant
 		_, err = t.DB.Exec(`UPDATE database SET owner_id = ?1 WHERE dropped AND owner_id = 0
 			AND id IN (SELECT database_id FROM database_grant WHERE privilege = ?2
 			GROUP BY 1 HAVING count(*) = 1 AND min(account_id) = ?1)`,
@@ -110,7 +110,7 @@ func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 	return err
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
 var kindCreateDatabase = engine.Declare(&commands, 128, applyCreateDatabase).

@@ -12,18 +12,18 @@ import (
 
 const (
 
-	// quarantineLevel is the level from which all nodes know them.
+	// quarantineLevel is the first feature level that supports quarantines.
 	quarantineLevel = 5
 )
 
 type (
-	// quarantineDatabase says that no node could take the last change of a database, and sets it
-	// back to the newest copy that there is.
+	// quarantineDatabase records that no node could apply a database's last change, and resets the
+	// database to the newest surviving copy.
 	quarantineDatabase struct {
 		ID int64 `cbor:"1,keyasint"`
-		// the command that changed it last, when this was decided
+		// Changed is the database's last command at the time of the decision.
 		Changed uint64 `cbor:"2,keyasint"`
-		// the one that the copy contains last; 0: there is none that can be read
+		// Was is the last command in the surviving copy, or 0 if no copy is readable.
 		Was     uint64 `cbor:"3,keyasint"`
 		Version uint64 `cbor:"4,keyasint"` // of the copy
 		Pages   uint32 `cbor:"5,keyasint"`
@@ -49,7 +49,7 @@ func applyQuarantineDatabase(t *engine.Tx, b quarantineDatabase) (any, error) {
 	if _, err := t.DB.Exec(set, b.Version, b.Pages, b.Was, b.ID); err != nil {
 		return nil, err
 	}
-	// Nobody may follow from a version that never was.
+	// The feed must not offer the discarded versions.
 	_, err = t.DB.Exec("DELETE FROM database_change WHERE database_id = ?", b.ID)
 	return nil, err
 }
@@ -66,7 +66,7 @@ func applyReleaseDatabase(t *engine.Tx, b releaseDatabase) (any, error) {
 	return nil, err
 }
 
-// problemOf says why a database cannot be used on this node now; nil: it can.
+// problemOf returns the reason why a database is unusable on this node, or nil.
 func (s *Store) problemOf(c *engine.Conn, id int64) (problem, err error) {
 	_, err = c.Row("SELECT name, quarantine FROM database WHERE id = ?", func(st *sqlite.Stmt) {
 		name, reason := st.ColumnText(0), st.ColumnText(1)
@@ -100,7 +100,7 @@ func (s *Store) releaseDatabase(ctx context.Context, d Database) (Database, erro
 	return s.DatabaseByName(ctx, d.Name)
 }
 
-// QuarantinedDatabases counts the databases that nobody may use until they are restored.
+// QuarantinedDatabases counts the quarantined databases.
 func (s *Store) QuarantinedDatabases(ctx context.Context) (count int, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		const sql = "SELECT count(*) FROM database WHERE quarantine <> '' AND dropped = 0"
@@ -110,5 +110,5 @@ func (s *Store) QuarantinedDatabases(ctx context.Context) (count int, err error)
 	return count, engine.ReadError("count databases", err)
 }
 
-// BehindDatabases counts the databases of which this node gets a new copy.
+// BehindDatabases counts the databases for which this node needs a new copy.
 func (s *Store) BehindDatabases() int { return len(s.engine.Machine().BehindCopies()) }

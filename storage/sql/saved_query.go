@@ -18,7 +18,7 @@ const (
 	MaxSavedQuerySQL = 64 << 10
 )
 
-// SavedQuery is SQL that somebody keeps under a name.
+// SavedQuery is a named SQL query.
 type SavedQuery struct{ Name, SQL string }
 
 // QueryOptions say how a saved query is shown, and to whom.
@@ -96,14 +96,14 @@ func (s *Store) SavedQueries(
 	return list, engine.ReadError("list saved queries", err)
 }
 
-// SaveQuery keeps SQL under a name, in place of what had it.
+// SaveQuery stores a query under a name, replacing any with that name.
 func (s *Store) SaveQuery(ctx context.Context, account int64, database, name, sql string) error {
 	return s.SaveTeamQuery(ctx, database,
 		TeamQuery{SavedQuery: SavedQuery{name, sql}, Account: account})
 }
 
-// SaveTeamQuery is SaveQuery with options. While older nodes are in the cluster, a query that is
-// not shared is saved as they would save it, without its view.
+// SaveTeamQuery is like SaveQuery, with options. While the cluster has older nodes, an unshared
+// query is saved without its View.
 func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery) error {
 	if !s.engine.Allows(kindSaveQuery, 2) {
 		q.View = ""
@@ -124,7 +124,7 @@ func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery)
 		saveQuery{q.Account, database, name, sql, q.View, q.Shared})
 }
 
-// RemoveSavedQuery forgets the SQL of a name.
+// RemoveSavedQuery deletes a saved query.
 func (s *Store) RemoveSavedQuery(ctx context.Context, account int64, database, name string) error {
 	return s.engine.Decide(ctx, kindRemoveSavedQuery, removeSavedQuery{account, database, name})
 }

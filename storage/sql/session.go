@@ -12,7 +12,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// What the protocols in front of the databases use of package database.
+// Aliases of package database's types, for the protocol front ends.
 type (
 	// SQLStatement is SQL with its parameters.
 	SQLStatement = database.Statement
@@ -22,47 +22,47 @@ type (
 	SQLColumn = database.Column
 	// SQLSink takes rows as they come.
 	SQLSink = database.Sink
-	// SQLRows is a sink that keeps them.
+	// SQLRows is a sink that collects rows.
 	SQLRows = database.Rows
 	// SQLOutcome is how a statement ended.
 	SQLOutcome = database.Outcome
-	// SQLResult is what became of a list of statements.
+	// SQLResult is the result of a list of statements.
 	SQLResult = database.JobResult
-	// SQLDescription is what is known of a statement before it runs.
+	// SQLDescription describes a statement before it runs.
 	SQLDescription = database.Description
 	// SQLError carries an SQLSTATE.
 	SQLError = database.Error
-	// SQLLimits bound what one client can cost.
+	// SQLLimits limits the resources of one client.
 	SQLLimits = database.Limits
 	// Privilege is what an account may do with a database.
 	Privilege = database.Privilege
-	// SQLStatus is where a session stands: I, T or E.
+	// SQLStatus is a session's transaction status: idle (I), in a transaction (T) or failed (E).
 	SQLStatus = database.TxStatus
 )
 
-// SQLSession is one client's conversation with a database, for one goroutine at a time.
+// SQLSession is one client's session with a database. It is not safe for concurrent use.
 type SQLSession interface {
 	Describe(ctx context.Context, sql string) (SQLDescription, error)
 	// Run runs the first statement of in.SQL and returns what follows it.
 	Run(ctx context.Context, in SQLStatement, sink SQLSink) (out SQLOutcome, rest string, err error)
 	// Transaction runs statements as one transaction.
 	Transaction(ctx context.Context, statements []SQLStatement) (SQLResult, error)
-	// Peek returns the first row of a statement that only reads, or nil: what a column holds is
-	// known only then.
+	// Peek returns the first row of a read-only statement, or nil. It is used to infer column
+	// types.
 	Peek(ctx context.Context, sql string, args []SQLValue) []SQLValue
-	// Inspect runs a query about the schema, which is no part of a transaction's answers.
+	// Inspect runs a schema query whose result is not recorded in the transaction.
 	Inspect(ctx context.Context, in SQLStatement) ([][]SQLValue, error)
 	// Each runs statements one after the other, each in a transaction of its own.
 	Each(ctx context.Context, statements []SQLStatement) ([]SQLResult, []error)
 	Status() SQLStatus
-	// SetAbortOnError has an error spoil the transaction, as in PostgreSQL.
+	// SetAbortOnError makes an error abort the transaction, as in PostgreSQL.
 	SetAbortOnError()
-	// Fail spoils the transaction that is open, if that is how errors are taken.
+	// Fail aborts the open transaction if SetAbortOnError was called.
 	Fail()
 	Close()
 }
 
-// Consistency says how new what a session reads must be.
+// Consistency specifies how fresh a session's reads must be.
 type Consistency string
 
 // The consistencies.
@@ -75,7 +75,7 @@ const (
 	ConsistencyLinearizable Consistency = "linearizable"
 )
 
-// Database is a database of the users'.
+// Database describes a user's database.
 type Database struct {
 	ID      int64  `json:"id"`
 	Name    string `json:"name"`
@@ -83,14 +83,14 @@ type Database struct {
 	Quota   int64  `json:"quota_bytes"` // 0: no limit
 	Bytes   int64  `json:"bytes"`       // of its file
 	Version uint64 `json:"version"`     // how often it was changed
-	// the rows that change are remembered, for who follows it
+	// Feed reports whether the change feed is enabled.
 	Feed    bool            `json:"feed"`
 	Created time.Time       `json:"created"`
 	Dropped *time.Time      `json:"dropped,omitempty"`
 	Grants  []DatabaseGrant `json:"grants"`
-	// Quarantine is why nobody may use it until it is restored; empty: everybody may.
+	// Quarantine is the reason why the database is quarantined, if it is.
 	Quarantine string `json:"quarantine,omitempty"`
-	// Behind is why the node that was asked gets a new copy of it; empty: it has one.
+	// Behind is the reason why the answering node needs a new copy, if it does.
 	Behind string `json:"behind,omitempty"`
 }
 
@@ -108,17 +108,17 @@ const (
 	MaxDatabases = 10_000
 	// MailDatabase is the name of the views over mail.
 	MailDatabase = "mail"
-	// effectPart is how much of an effect goes into one command.
+	// effectPart is the maximum size of an effect in one command, in bytes.
 	effectPart = 256 << 10
 )
 
 var databaseName = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,62}$`)
 
-// reservedDatabases mean something else to somebody.
+// reservedDatabases lists names with a special meaning to Trivet or PostgreSQL clients.
 var reservedDatabases = []string{MailDatabase, "postgres", "template0", "template1",
 	"information_schema", "pg_catalog"}
 
-// DefaultSQLLimits returns the limits that hold unless said otherwise.
+// DefaultSQLLimits returns the default limits.
 func DefaultSQLLimits() SQLLimits {
 	return SQLLimits{ReadTime: database.DefaultReadTime, WriteTime: database.DefaultWriteTime,
 		TransactionTime: database.DefaultTransactionTime,
@@ -136,7 +136,7 @@ var sqlStates = map[engine.Kind]database.State{
 	engine.KindDenied: database.StateDenied,
 }
 
-// SQLErrorOf makes an [SQLError] of any error, nil of nil.
+// SQLErrorOf converts an error to an [SQLError]. It returns nil and database.ErrVersion unchanged.
 func SQLErrorOf(err error) error {
 	var is *SQLError
 	if err == nil || errors.As(err, &is) || errors.Is(err, database.ErrVersion) {
@@ -155,16 +155,16 @@ func SQLErrorOf(err error) error {
 	return e
 }
 
-// SQLUser is who opens a session.
+// SQLUser identifies the user of a session.
 type SQLUser struct {
 	AccountID int64
 	Admin     bool
-	// Operator is whoever may open the control socket: everything is theirs.
+	// Operator is set for a client of the control socket, who has all privileges.
 	Operator bool
 }
 
-// OpenSQL opens a session on a database by its name. KindNotFound: there is none, or none that the
-// user may know of.
+// OpenSQL opens a session on the named database. It fails with KindNotFound if the database does
+// not exist or the user has no access to it.
 func (s *Store) OpenSQL(
 	ctx context.Context, user SQLUser, name string, consistency Consistency,
 ) (SQLSession, error) {
@@ -259,9 +259,8 @@ func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a sql
 	return a, engine.ReadError("open database", err)
 }
 
-// databaseOf finds a database by its name among those that a user may use, or for no name the one
-// that there is of them. Others are not looked at: the time it takes shall not tell which names
-// they have.
+// databaseOf finds the named database among those that user may use. An empty name selects the
+// user's only database. Other databases are not examined, so timing does not reveal their names.
 func databaseOf(c *engine.Conn, user SQLUser, name string) (id int64, may Privilege, err error) {
 	which := "d.name = ?1"
 	if name == "" {
@@ -304,8 +303,8 @@ func privilege(c *engine.Conn, user SQLUser, id int64) (may Privilege, err error
 	return may, err
 }
 
-// accessCheck remembers the answer while the catalogue stays as it is, at first what was found as
-// of asOf.
+// accessCheck returns a function that rechecks a user's privilege whenever the catalogue changes.
+// found is the result at generation asOf.
 func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database.Access {
 	id, known := found.id, found.may
 	return func(ctx context.Context) (Privilege, error) {
@@ -335,7 +334,7 @@ func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database
 	}
 }
 
-// sqlAsk is who wants to open which database, sqlAnswer what becomes of it.
+// sqlAsk and sqlAnswer are the key and value of the access cache.
 type (
 	sqlAsk struct {
 		user SQLUser
@@ -344,6 +343,6 @@ type (
 	sqlAnswer struct {
 		id      int64
 		may     Privilege
-		problem error // why nobody can use it here now
+		problem error // why the database is unusable on this node
 	}
 )

@@ -16,7 +16,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// Token is what a program shows instead of a password.
+// Token describes an access token, which programs use instead of a password.
 type Token struct {
 	Name    string     `json:"name"`
 	Address string     `json:"address"` // of the account
@@ -42,7 +42,7 @@ type (
 	}
 )
 
-// AddToken makes a token of an account and returns it: the one time it is known.
+// AddToken creates a token for an account and returns its secret, which cannot be retrieved later.
 func (s *Store) AddToken(
 	ctx context.Context, address, name string, valid time.Duration,
 ) (secret string, err error) {
@@ -106,7 +106,8 @@ func (s *Store) Tokens(ctx context.Context, address string) ([]Token, error) {
 var errNoToken = engine.Fail("log in", engine.KindDenied,
 	"make a token with 'trivet database token add ADDRESS'")
 
-// AccountByToken returns whose token this is. KindDenied: nobody's, or no longer.
+// AccountByToken returns a token's account. It fails with KindDenied if the token is unknown or
+// expired, or the account is disabled.
 func (s *Store) AccountByToken(ctx context.Context, secret string) (directory.Account, error) {
 	known, err := s.validToken(ctx, secret)
 	return known.account, err
@@ -135,7 +136,7 @@ func (s *Store) validToken(ctx context.Context, secret string) (knownToken, erro
 	return known, nil
 }
 
-// tokenAccount finds whose token has this hash.
+// tokenAccount returns the token with the given hash, and its account.
 func (s *Store) tokenAccount(ctx context.Context, hash []byte) (known knownToken, err error) {
 	var id int64
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {

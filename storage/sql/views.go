@@ -14,22 +14,21 @@ import (
 	"trivet/storage/engine"
 )
 
-// The database named mail is views over mail. Its tables are Go code of this package on a
-// connection that has no file (see [Database.Table]): what SQL can reach is what that code hands
-// out, and every walk through rows here begins with the account that asks. So no text of SQL can
-// come to the rows of others or to a secret: there is no table behind it that has them.
+// The database "mail" consists of virtual tables, implemented in Go on a connection without a file
+// (see [database.Table]). Every scan starts from the requesting account, and no real table is
+// reachable, so no SQL can read other accounts' rows or secrets.
 //
-// Rows are read a page at a time, each in a short read of mail.db.
+// Rows are read a page at a time, each page in a short read of mail.db.
 
-// viewPage is how many rows one read of mail.db brings, at the most.
+// viewPage is the maximum number of rows in one read of mail.db.
 const viewPage = 256
 
-// viewer is who looks at the views.
+// viewer is the account on whose behalf the views are read.
 type viewer struct {
 	store *Store
 	all   bool  // an administrator: the rows of all accounts
 	id    int64 // of the account; 0: the operator
-	// address of the account, and those that stand for it and nobody else.
+	// address is the account's address; others are the aliases that lead only to it.
 	address string
 	others  []string
 	// since is the id below which rows that name the address are about an earlier holder.
@@ -39,7 +38,7 @@ type viewer struct {
 	work      work
 }
 
-// statement is what a viewer keeps until the running statement ends.
+// statement holds a viewer's state for the running statement.
 type statement struct {
 	audited map[string][]int64       // the accounts whose data it has read, by operation
 	scans   map[string]*repeatedScan // by view and plan
@@ -68,7 +67,7 @@ type viewColumn struct {
 	text       string
 }
 
-// argument marks a column that is given to the view as to a function.
+// argument marks a column that is a parameter of a table-valued function.
 const argument = -1
 
 // Types that the columns of views are declared with. Times are text, UTC: "2026-05-01 09:30:00", as
@@ -123,7 +122,7 @@ func rowID(a, b, c int64) int64 {
 // pages returns the next rows of a view, or none at the end. They are valid until the next call.
 type pages func(ctx context.Context) ([]record, error)
 
-// viewQuery is what is asked of a view, by the names of its columns.
+// viewQuery is a scan request that can look up columns by name.
 type viewQuery struct {
 	database.TableQuery
 	columns []viewColumn
@@ -158,21 +157,21 @@ func (q viewQuery) needsOnly(names []string) bool {
 	return true
 }
 
-// text returns what a column must be, if it must be one text.
+// text returns the string that a column is constrained to equal, if any.
 func (q viewQuery) text(name string) (string, bool) {
 	v, _ := q.Equal(q.column(name))
 	s, ok := v.(string)
 	return s, ok
 }
 
-// number returns what a column must be, if it must be one integer.
+// number returns the integer that a column is constrained to equal, if any.
 func (q viewQuery) number(name string) (int64, bool) {
 	v, _ := q.Equal(q.column(name))
 	n, ok := v.(int64)
 	return n, ok
 }
 
-// between returns the bounds of a column of integers; what is no integer bounds nothing.
+// between narrows low and high by a column's integer constraints.
 func (q viewQuery) between(name string, low, high int64) (int64, int64) {
 	at := q.column(name)
 	for _, c := range q.Constraints {
@@ -190,7 +189,7 @@ func (q viewQuery) between(name string, low, high int64) (int64, int64) {
 	return low, high
 }
 
-// viewTime is how a time is written, and the shorter ways in which it is compared.
+// viewTime is the format of times in views. viewTimes adds the prefixes accepted in comparisons.
 const viewTime = "2006-01-02 15:04:05"
 
 var viewTimes = [...]string{viewTime, "2006-01-02 15:04", "2006-01-02", "2006-01"}
@@ -198,8 +197,8 @@ var viewTimes = [...]string{viewTime, "2006-01-02 15:04", "2006-01-02", "2006-01
 // earliest and latest are the bounds of a column of times without constraints.
 var earliest, latest = time.Unix(-1<<40, 0), time.Unix(1<<40, 0)
 
-// times returns the bounds of a column of times. What is no time bounds nothing. Times are compared
-// as text: a shorter one is the beginning of what it names.
+// times returns the bounds from a column's time constraints, ignoring other values. Times compare
+// as text, so a prefix means the start of its period.
 func (q viewQuery) times(name string) (low, high time.Time) {
 	at := q.column(name)
 	low, high = earliest, latest
@@ -232,7 +231,7 @@ func readViewTime(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// shown is a time as the views have it; one that is not known is NULL.
+// shown formats a time for the views. The zero time is NULL.
 func shown(t time.Time) any {
 	if t.IsZero() {
 		return nil
@@ -247,7 +246,7 @@ func shownMillis(ms int64) any {
 	return shown(engine.Millis(ms))
 }
 
-// orNull is a text, or NULL for none.
+// orNull returns s as valid UTF-8, or NULL if it is empty.
 func orNull(s string) any {
 	if s == "" {
 		return nil
@@ -283,7 +282,7 @@ func (r *viewRows) Value(column int) (SQLValue, error) {
 
 func (r *viewRows) RowID() int64 { return r.page[r.at].id }
 
-// table is the view as package database takes it.
+// table converts the view to a database.Table.
 func (t *viewTable) table(v *viewer) database.Table {
 	out := database.Table{Name: t.name, Done: v.endStatement}
 	for _, c := range t.columns {
@@ -299,7 +298,7 @@ func (t *viewTable) table(v *viewer) database.Table {
 	return out
 }
 
-// once gives rows that are read in one go.
+// once returns rows as a single page.
 func once(rows []record) pages {
 	return func(context.Context) ([]record, error) {
 		out := rows
@@ -308,8 +307,8 @@ func once(rows []record) pages {
 	}
 }
 
-// byID goes through a table of mail.db by its key, a page at a time: sql takes the id to go on
-// behind, and gives the id of each row first.
+// byID pages through a table of mail.db by ID. sql takes the last ID seen and the page size, and
+// returns the ID as its first column.
 func (v *viewer) byID(sql string, args []any, row func(st *sqlite.Stmt) viewRow) pages {
 	after := int64(0)
 	return func(ctx context.Context) (page []record, err error) {
@@ -367,7 +366,7 @@ func (s *Store) openViews(
 	return viewSession{session, views, v}, nil
 }
 
-// look reads who the account is.
+// look loads the viewer's address and aliases.
 func (v *viewer) look(ctx context.Context) error {
 	a, err := v.store.directory.Account(ctx, v.id)
 	if err != nil {
@@ -390,7 +389,7 @@ func (v *viewer) look(ctx context.Context) error {
 	return engine.ReadError("open the views", err)
 }
 
-// access looks again at who asks, whenever the directory has changed.
+// access returns a function that rechecks the viewer's account whenever the directory changes.
 func (v *viewer) access(user SQLUser) database.Access {
 	asOf := v.store.catalogue.Load() + 1
 	return func(ctx context.Context) (Privilege, error) {
@@ -414,7 +413,7 @@ func (v *viewer) access(user SQLUser) database.Access {
 	}
 }
 
-// owner is the account that rows are narrowed to: 0, all.
+// owner returns the account to which rows are restricted, or 0 for all.
 func (v *viewer) owner() int64 {
 	if v.all {
 		return 0
@@ -422,9 +421,9 @@ func (v *viewer) owner() int64 {
 	return v.id
 }
 
-// readable is where a viewer's mailboxes m come from: they are theirs, or their owner lets them
-// look them up and read them (l and r, RFC 4314 section 4). No others are looked at, so that the
-// time a statement takes tells nothing of them. The parameters are numbered from ?3.
+// readable returns a FROM clause for the mailboxes m that the viewer owns or has the rights l and r
+// on (RFC 4314 section 4). It touches no other mailboxes, so timing reveals nothing about them. Its
+// parameters start at ?3.
 func (v *viewer) readable() (from string, args []any) {
 	if v.all {
 		return "mailbox m", nil

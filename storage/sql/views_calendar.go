@@ -13,7 +13,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// collections returns those of some kinds that the viewer may read, and that a query may be about.
+// collections returns the readable collections of the given kinds that may match q.
 func (v *viewer) collections(
 	ctx context.Context, q viewQuery, kinds ...collection.Kind,
 ) (found []collection.Collection, err error) {
@@ -31,7 +31,7 @@ func (v *viewer) collections(
 	return found, nil
 }
 
-// listCollections returns those that the viewer may read by their owner's address, and all under "".
+// listCollections returns the readable collections by owner address, and all of them under "".
 func (v *viewer) listCollections(ctx context.Context) (_ map[string][]collection.Collection, err error) {
 	var all []collection.Collection
 	if v.all {
@@ -59,7 +59,7 @@ func objectColumns(in string, more ...viewColumn) []viewColumn {
 	}, more...)
 }
 
-// objects goes through the objects of a kind; rows gives what follows the objectColumns.
+// objects scans the objects of a kind. rows supplies the columns after objectColumns.
 func (v *viewer) objects(
 	ctx context.Context, q viewQuery, kind collection.Kind, which collection.Query,
 	rows func(collection.Collection, collection.Object) []viewRow,
@@ -97,7 +97,7 @@ func (v *viewer) objects(
 	}, err
 }
 
-// shownObject is an object as the viewer may see it.
+// shownObject parses a calendar object and hides what the viewer may not see.
 func shownObject(c collection.Collection, o collection.Object) *calendar.Calendar {
 	object, err := calendar.Parse(o.Data)
 	switch {
@@ -149,7 +149,7 @@ var (
 	}
 )
 
-// eventRow has the eventColumns.
+// eventRow returns the values of eventColumns.
 func eventRow(e calendar.Event) viewRow {
 	return viewRow{e.ID, orNull(e.Text("SUMMARY")), shownTime(e.Start()), shownTime(e.End()),
 		e.Start().Date, orNull(e.Text("LOCATION")), orNull(e.Text("DESCRIPTION")),
@@ -221,7 +221,7 @@ var viewTask = viewTable{name: "task", text: "Tasks.",
 			lowerOrNull(cmp.Or(e.Status(), calendar.NeedsAction))}}
 	})}
 
-// maxViewedInstances is how many instances of one series a query gets.
+// maxViewedInstances limits the instances of one recurring event in a query.
 const maxViewedInstances = 20_000
 
 var viewOccurrence = viewTable{name: "occurrence",
@@ -285,7 +285,7 @@ func contactRows(_ collection.Collection, o collection.Object) (rows []viewRow) 
 	return rows
 }
 
-// The questions about calendars that are shipped.
+// The built-in calendar queries.
 var (
 	queryAgenda = MailQuery{"agenda", "What is on this week",
 		[]MailQueryParameter{{"days", "how many days ahead", "7"}},

@@ -62,11 +62,11 @@ type viewedItem struct {
 	root   *message.Part
 }
 
-// judged reports whether the viewer may see the spam verdict: it tells of the habits of the
-// mailbox's owner, which a right to read does not cover.
+// judged reports whether the viewer may see the spam verdict. It reveals the owner's habits, which
+// the right to read does not cover.
 func (it *viewedItem) judged() bool { return it.v.all || it.in.owner == it.v.id }
 
-// envelope needs mailbox.FieldEnvelope.
+// envelope returns the parsed envelope. The item must have mailbox.FieldEnvelope.
 func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
 	if it.parsed != nil {
 		return it.parsed, nil
@@ -86,7 +86,7 @@ func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
 	return it.parsed, err
 }
 
-// structure needs mailbox.FieldStructure.
+// structure returns the MIME structure. The item must have mailbox.FieldStructure.
 func (it *viewedItem) structure() (_ *message.Part, err error) {
 	if it.root == nil {
 		it.root, err = message.ReadStructure(it.Structure)
@@ -94,7 +94,7 @@ func (it *viewedItem) structure() (_ *message.Part, err error) {
 	return it.root, err
 }
 
-// attachments needs mailbox.FieldStructure.
+// attachments returns the attached parts. The item must have mailbox.FieldStructure.
 func (it *viewedItem) attachments() (files []*message.Part, _ error) {
 	root, err := it.structure()
 	if err != nil {
@@ -139,7 +139,7 @@ func exceptNotFound(err error) error {
 	return err
 }
 
-// viewItemColumns are those that every view of messages begins with.
+// viewItemColumns lists the leading columns of every view of messages.
 var viewItemColumns = []viewColumn{
 	{"account", kindText, 0.1, "address of the account that has it"},
 	{"mailbox_id", kindInteger, 0.01, "mailbox.id"},

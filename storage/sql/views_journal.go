@@ -11,7 +11,8 @@ import (
 	"trivet/storage/journal"
 )
 
-// journalEntries goes through the entries of a kind: an account's own, an administrator's all.
+// journalEntries scans the entries of a kind: all for an administrator, otherwise the account's
+// own.
 func (v *viewer) journalEntries(
 	kind journal.JournalKind, q viewQuery, row func(journal.JournalEntry, int64, int64) viewRow,
 ) pages {
@@ -39,8 +40,8 @@ func (v *viewer) journalEntries(
 	})
 }
 
-// firstOfJournal returns an id that all entries since a moment are behind. Ids grow with time,
-// about: clocks of nodes differ, so a day is left for that.
+// firstOfJournal returns an ID below all entries written since the given time. IDs grow roughly
+// with time; it allows a day for clock differences between nodes.
 func (s *Store) firstOfJournal(since time.Time) (id int64) {
 	ms := since.Add(-24 * time.Hour).UnixMilli()
 	err := s.engine.Read(context.Background(), func(c *engine.Conn) error {
@@ -69,7 +70,7 @@ func (s *Store) firstOfJournal(since time.Time) (id int64) {
 		return nil
 	})
 	if err != nil {
-		return 0 // the whole of it is looked at, or the error comes again
+		return 0 // fall back to a full scan
 	}
 	return id
 }

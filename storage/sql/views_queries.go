@@ -8,7 +8,7 @@ import (
 	"trivet/storage/engine"
 )
 
-// MailQuery is a question about mail that many have, in SQL on the database mail.
+// MailQuery is a built-in query on the database "mail".
 type MailQuery struct {
 	Name       string               `json:"name"`
 	Title      string               `json:"title"`
@@ -16,21 +16,21 @@ type MailQuery struct {
 	SQL        string               `json:"sql"` // with :name where a parameter goes
 }
 
-// MailQueryParameter is what a question is about.
+// MailQueryParameter is a parameter of a [MailQuery].
 type MailQueryParameter struct {
 	Name    string `json:"name"`
 	Text    string `json:"text"`
 	Default string `json:"default"`
 }
 
-// Parameters that several questions have.
+// Parameters shared by several queries.
 var (
 	paramDays  = MailQueryParameter{"days", "how many days back", "30"}
 	paramLimit = MailQueryParameter{"limit", "how many rows", "20"}
 	paramFrom  = MailQueryParameter{"from", "part of a name or address", ""}
 )
 
-// MailQueries lists the questions that are shipped.
+// MailQueries lists the built-in queries.
 func MailQueries() []MailQuery {
 	since := func(column string) string {
 		return column + " >= datetime('now', '-' || CAST(:days AS INTEGER) || ' days')"
@@ -104,7 +104,7 @@ JOIN spam_reason r ON r.mailbox_id = m.mailbox_id AND r.uid = m.uid WHERE b.spec
 	}
 }
 
-// FindMailQuery returns the question of a name. KindNotFound: there is none.
+// FindMailQuery returns the named built-in query, or an error of KindNotFound.
 func FindMailQuery(name string) (MailQuery, error) {
 	all := MailQueries()
 	if i := slices.IndexFunc(all, func(q MailQuery) bool { return q.Name == name }); i >= 0 {
@@ -118,9 +118,9 @@ func FindMailQuery(name string) (MailQuery, error) {
 		"there are "+strings.Join(names, ", "))
 }
 
-// With returns the SQL with values for the parameters; those left out have their defaults. Values
-// stand in it as texts between quotation marks, so that what they are cannot be taken for SQL.
-// KindInvalid: there is no such parameter.
+// With returns the SQL with its parameters replaced by values or their defaults. Values are
+// inserted as quoted strings, so they cannot inject SQL. It fails with KindInvalid for an unknown
+// parameter.
 func (q MailQuery) With(values map[string]string) (string, error) {
 	for name := range values {
 		if !slices.ContainsFunc(q.Parameters,
@@ -140,6 +140,6 @@ func (q MailQuery) With(values map[string]string) (string, error) {
 		}
 		pairs = append(pairs, ":"+p.Name, "'"+strings.ReplaceAll(value, "'", "''")+"'")
 	}
-	// in one pass: values are not looked at again
+	// Replace in one pass, so that inserted values are not expanded again.
 	return strings.NewReplacer(pairs...).Replace(q.SQL), nil
 }

@@ -64,7 +64,7 @@ var viewHelp = viewTable{name: "help", text: "What the views and their columns m
 		return once(appendRecords(nil, rows, 0, 0)), nil
 	}}
 
-// MailView says what one of the views over mail is.
+// MailView describes a view of the database "mail".
 type MailView struct {
 	Name    string           `json:"name"`
 	Text    string           `json:"text"`
@@ -94,7 +94,7 @@ func MailViews() []MailView {
 	return append(all, threadView)
 }
 
-// viewsOfMail are the views that are Go code.
+// viewsOfMail returns the views implemented in Go.
 func viewsOfMail() []*viewTable {
 	return []*viewTable{&viewAccount, &viewMailbox, &viewMessage, &viewRecipient, &viewHeader,
 		&viewAttachment, &viewBody, &viewSearch, &viewSpamReason,
@@ -102,7 +102,7 @@ func viewsOfMail() []*viewTable {
 		&viewCalendar, &viewCalendarEvent, &viewOccurrence, &viewAttendee, &viewTask, &viewContact}
 }
 
-// threadView is made of another in SQL.
+// threadView describes the view "thread", which mailViewStatements defines in SQL.
 var threadView = MailView{Name: "thread", Text: "Conversations.", Columns: []MailViewColumn{
 	{"account", "text", ""},
 	{"thread", "text", "message id of the first message"},

@@ -12,8 +12,7 @@ import (
 	"trivet/storage/queue"
 )
 
-// trails goes through the ways of messages that a viewer may know of, in the order in which they
-// began for each of the viewer's addresses.
+// trails scans the delivery traces that the viewer may see, oldest first for each of its addresses.
 func (v *viewer) trails(
 	q viewQuery, rows func(ctx context.Context, t *queue.TrailRow) ([]viewRow, error),
 ) pages {
@@ -84,11 +83,11 @@ func (v *viewer) trailPage(
 			return true
 		}, args...)
 	})
-	return found, engine.ReadError("read the ways of messages", err)
+	return found, engine.ReadError("read delivery traces", err)
 }
 
-// submitted reports whether the viewer sent a message through us: who logged in stands at the end
-// of how it came, where nobody else can write.
+// submitted reports whether the viewer submitted the message. The login is at the end of Via, which
+// a client cannot forge.
 func (v *viewer) submitted(t *queue.TrailRow) bool {
 	return v.all || v.address != "" && strings.HasSuffix(t.Via, " "+v.address)
 }
@@ -110,7 +109,7 @@ func (v *viewer) recipients(ctx context.Context, t *queue.TrailRow) (n queue.Nam
 	if slices.Contains(delivered, v.address) && !slices.ContainsFunc(n.Delivered, isViewer) {
 		n.Delivered = append(n.Delivered, v.address)
 	}
-	return n, engine.ReadError("read the ways of messages", err)
+	return n, engine.ReadError("read delivery traces", err)
 }
 
 func lines(text string) []string {
@@ -158,7 +157,7 @@ var viewDelivery = viewTable{name: "delivery", text: "The ways of messages throu
 			}), nil
 	}}
 
-// lastEvent fills in what happened last to a recipient elsewhere.
+// lastEvent fills row with the latest event for a remote recipient.
 func (v *viewer) lastEvent(ctx context.Context, trail int64, address string, row viewRow) error {
 	err := v.store.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row(`SELECT kind, reply, at FROM event WHERE trail = ? AND address = ?
@@ -168,7 +167,7 @@ func (v *viewer) lastEvent(ctx context.Context, trail int64, address string, row
 		}, trail, address, int64(queue.EventReported))
 		return err
 	})
-	return engine.ReadError("read the ways of messages", err)
+	return engine.ReadError("read delivery traces", err)
 }
 
 var viewEvent = viewTable{name: "event", text: "What happened to messages that go to other " +
@@ -200,7 +199,7 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 					return err
 				})
 				if err != nil {
-					return nil, engine.ReadError("read the ways of messages", err)
+					return nil, engine.ReadError("read delivery traces", err)
 				}
 				for _, e := range steps {
 					if !v.all && !slices.Contains(known.Queued, e.Address) {

@@ -2,7 +2,7 @@ package sql
 
 import "trivet/storage/engine"
 
-// What the parts above this one do to the catalogue within their own commands.
+// These functions let other packages change the catalogue within their own commands.
 
 // CatalogueChanged is the topic of databases, grants and tokens.
 const CatalogueChanged = catalogueChanged
