@@ -5,10 +5,10 @@ import (
 	"io"
 )
 
-// errDeflate says that what a client sends is not deflated data (RFC 1951).
+// errDeflate reports invalid DEFLATE data (RFC 1951).
 var errDeflate = errors.New("imap: the compressed data is damaged")
 
-// NewReader returns a reader of what src has compressed.
+// NewReader returns a reader that decompresses src.
 func NewReader(src io.Reader) io.Reader { return &inflater{src: src} }
 
 // inflater is the state of one stream.
@@ -38,7 +38,7 @@ const (
 	windowSize    = 32 << 10
 )
 
-// Read gives out what was decoded; it reads from the source only while there is nothing to give.
+// Read returns decoded data. It blocks on the source only if no decoded data is pending.
 func (f *inflater) Read(p []byte) (int, error) {
 	for f.err == nil && f.pending < min(len(p), windowSize-258) && (f.pending == 0 || f.pos < f.n || f.match > 0) {
 		f.err = f.step()
@@ -276,7 +276,7 @@ func (f *inflater) symbol() error {
 	if extra, err = f.take(uint(offsetExtra[sym])); err != nil {
 		return err
 	}
-	// A distance beyond what was sent gives zeros: nothing of anybody else is in the window.
+	// A distance before the start of the stream yields zeros, never another session's data.
 	f.match, f.dist = length, int(offsetBase[sym])+int(extra)
 	return nil
 }
@@ -290,8 +290,8 @@ type huffman struct {
 	symbol [288]uint16
 }
 
-// build makes the code of given lengths, and reports whether there is one. An incomplete one, as of a block with a single
-// distance, is one too; what it has no symbol for fails when it comes.
+// build constructs the code for the given lengths and reports whether they are valid. It allows an
+// incomplete code; an unassigned bit sequence fails when it is decoded.
 func (h *huffman) build(lengths []byte) bool {
 	h.count = [maxCode + 1]uint16{}
 	for _, n := range lengths {
@@ -315,7 +315,7 @@ func (h *huffman) build(lengths []byte) bool {
 	return true
 }
 
-// decode reads one symbol, bit by bit: what clients send is little.
+// decode reads one symbol bit by bit, which is fast enough for the little that clients send.
 func (h *huffman) decode(f *inflater) (int, error) {
 	code, first, index := 0, 0, 0
 	for n := 1; n <= maxCode; n++ {

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// mark notes that messages are being appended from a UID on, or with 0 that all is done.
+// mark records in the journal that appending starts at UID first, or with 0 that it has finished.
 func (c *copying) mark(first uint32) error {
 	return c.journal.add(c.folder.entry(journalEntry{UID: first}))
 }
 
-// sweep ends a mailbox. If an earlier run was cut short, behind cut, its last command may have been carried out after this run
-// had looked at what is there, and its messages were appended once more: such a one is not in the journal, and
-// is octet for octet one that is. It is expunged.
+// sweep finishes a mailbox. If an earlier run was interrupted while appending from UID cut, its
+// last command may have committed after this run listed the mailbox, creating duplicates. sweep
+// expunges the messages that are not in the journal but are identical to one that is.
 func (c *copying) sweep(cut uint32) error {
 	if c.folder.appending == 0 {
 		return nil
@@ -29,7 +29,7 @@ func (c *copying) sweep(cut uint32) error {
 	return c.mark(0)
 }
 
-// twice finds messages, from a UID on, that are not in the journal but are like one that is.
+// twice returns the UIDs, from first on, of unjournaled duplicates of journaled messages.
 func (c *copying) twice(first uint32) (uids []uint32, err error) {
 	present, err := c.session.open("SELECT", c.box.target)
 	if err != nil {

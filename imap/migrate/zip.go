@@ -24,11 +24,11 @@ const (
 	blockSize       = 4096     // bytes that a file or a folder takes on a disk at least
 )
 
-// ErrNoRoom is the error of a ZIP file that would take more room than there is for it.
+// ErrNoRoom means that unpacking a ZIP file would exceed the available space.
 var ErrNoRoom = errors.New("the ZIP file is too large: unpack it, and import the folder")
 
-// Open looks at Root, which may also be a ZIP file. That is unpacked below scratch (empty: the
-// system's folder for temporary files), into at most room bytes, until the source is closed.
+// Open returns a source for Root. A ZIP file is unpacked into a temporary directory under scratch
+// (by default the system's), using at most room bytes until the source is closed.
 func (s Mbox) Open(ctx context.Context, scratch string, room int64) (Source, error) {
 	if info, err := os.Stat(s.Root); err != nil || info.IsDir() {
 		return s, err
@@ -48,7 +48,7 @@ func (s Mbox) Open(ctx context.Context, scratch string, room int64) (Source, err
 	return u, nil
 }
 
-// unpacked is what a ZIP file had.
+// unpacked is a source for the extracted contents of a ZIP file.
 type unpacked struct {
 	Mbox
 	name, dir string
@@ -116,7 +116,8 @@ func unzip(ctx context.Context, path, dir string, room int64) (damaged []string,
 	return damaged, os.MkdirAll(dir, 0o700) // also if it had nothing
 }
 
-// fitsInto goes by the sizes in the directory: archive/zip fails on an entry that has more.
+// fitsInto reports whether the declared sizes fit in room. archive/zip rejects an entry that
+// exceeds its declared size.
 func fitsInto(archive *zip.Reader, room int64) bool {
 	for _, entry := range archive.File {
 		room -= int64(min(entry.UncompressedSize64, math.MaxInt64/2))
@@ -127,7 +128,7 @@ func fitsInto(archive *zip.Reader, room int64) bool {
 	return true
 }
 
-// entryName also reads names as Windows writes them.
+// entryName returns an entry's name, also decoding the forms that Windows writes.
 func entryName(entry *zip.File) string {
 	name := entry.Name
 	if !utf8.ValidString(name) {

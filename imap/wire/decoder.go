@@ -24,7 +24,7 @@ func NewDecoder(line []byte) *Decoder {
 	return &Decoder{line: line, maxDepth: DefaultDepth}
 }
 
-// Err is the first error, a *SyntaxError, a *TooBigError or one of the connection.
+// Err returns the first error: a *SyntaxError, a *TooBigError or a connection error.
 func (d *Decoder) Err() error { return d.err }
 
 // Fail records a syntax error unless there is an error already.
@@ -34,8 +34,8 @@ func (d *Decoder) Fail(text string) {
 	}
 }
 
-// End expects the end of the command. Of a command without syntax errors it returns a *NameError
-// if a mailbox name was none.
+// End checks that the command has ended and returns the first error. If the syntax is valid but a
+// mailbox name is not, it returns a *NameError.
 func (d *Decoder) End() error {
 	if d.err == nil && !d.AtEnd() {
 		d.Fail("Unexpected characters after the command")
@@ -43,8 +43,8 @@ func (d *Decoder) End() error {
 	return d.Names()
 }
 
-// Names is Err, or else the *NameError of a mailbox name read so far: for commands that look the
-// mailbox up before they read on.
+// Names returns Err or, failing that, the *NameError for a mailbox name read so far. It is for
+// commands that look up a mailbox before they finish parsing.
 func (d *Decoder) Names() error {
 	if d.err == nil {
 		return d.name
@@ -139,7 +139,7 @@ var (
 	textChars    = printable().except(`"`).and(" ")
 )
 
-// run consumes octets of a class; what names it in the error for an empty run.
+// run consumes one or more bytes of class c. what names the token in the error if there are none.
 func (d *Decoder) run(c *class, what string) []byte {
 	d.resume()
 	if d.err != nil {
@@ -212,7 +212,7 @@ func (d *Decoder) atString() bool {
 	return ok
 }
 
-// Octets is AString for text in any charset: octets over 127 of a quoted string need not be UTF-8.
+// Octets is like AString but allows quoted strings that are not valid UTF-8.
 func (d *Decoder) Octets() string {
 	if d.Peek() == '"' {
 		return d.quoted()

@@ -16,7 +16,7 @@ const (
 	DefaultDiscard  = 1 << 20   // octets of a refused command read and thrown away
 )
 
-// Limits bounds what one command may make the server hold. A zero field means its default.
+// Limits bounds the memory that one command can use. A zero field means its default.
 type Limits struct {
 	Line     int   // octets of all lines of a command, literals not counted
 	Literal  int64 // octets of a literal that is kept in memory (streamed ones bring their own limit)
@@ -36,14 +36,14 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
-// ErrFlood says that a refused command is too long to be skipped: the connection must be closed,
-// since the next octets are not commands.
+// ErrFlood means that a refused command is too long to skip. The connection must be closed, because
+// the following bytes are not commands.
 var ErrFlood = errors.New("wire: refused input is too long to skip; close the connection")
 
 // ErrNotUTF7 says that a mailbox name is not in modified UTF-7 (RFC 3501 section 5.1.3).
 var ErrNotUTF7 = errors.New("wire: mailbox name is not modified UTF-7")
 
-// SyntaxError is a command the grammar does not know: the answer is BAD with Text.
+// SyntaxError reports a malformed command. The response is BAD with Text.
 type SyntaxError struct {
 	Text string // for the client; holds no octets of the command
 	Pos  int    // offset in the line where decoding stopped
@@ -51,7 +51,7 @@ type SyntaxError struct {
 
 func (e *SyntaxError) Error() string { return fmt.Sprintf("%s (at octet %d)", e.Text, e.Pos) }
 
-// NameError is a mailbox name that no mailbox can have: the command is well-formed, the answer NO.
+// NameError reports an invalid mailbox name in a well-formed command. The response is NO.
 type NameError struct {
 	Text string // for the client
 }

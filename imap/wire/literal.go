@@ -53,7 +53,7 @@ func (d *Decoder) Stream(limit int64) *Literal {
 	return &Literal{Size: size, Binary: binary, r: d.r}
 }
 
-// accept tells the client to send the literal that ends the current line.
+// accept checks the limits and, if required, asks the client to send the pending literal.
 func (d *Decoder) accept(size, limit int64) bool {
 	r := d.r
 	if size > limit {
@@ -76,7 +76,7 @@ func (d *Decoder) accept(size, limit int64) bool {
 	return true
 }
 
-// resume goes on with the line after a literal, if one was being read. Every token begins here.
+// resume reads the line that follows a literal, if one was being read. Every token calls it first.
 func (d *Decoder) resume() {
 	if d.tooLong {
 		d.Fail("Command line is too long")

@@ -15,7 +15,7 @@ const (
 	keptTail   = 64      // and of its end: the announcement of a literal
 )
 
-// announced is the literal a line ends with.
+// announced describes the literal announced at the end of a line.
 type announced struct {
 	present bool
 	size    int64
@@ -49,8 +49,8 @@ func NewReader(src io.Reader, limits Limits, cont func() error) *Reader {
 	return &Reader{src: bufio.NewReaderSize(src, readBuffer), limits: limits.withDefaults(), cont: cont}
 }
 
-// Reset goes on with another source, as after STARTTLS. What was buffered of the old one is
-// dropped and its length returned: octets sent in the clear ahead of TLS must never be executed.
+// Reset switches to a new source, as after STARTTLS. It discards buffered input, which must never
+// be executed under TLS, and returns its length.
 func (r *Reader) Reset(src io.Reader) int {
 	n := r.src.Buffered()
 	r.src.Reset(src)
@@ -60,11 +60,11 @@ func (r *Reader) Reset(src io.Reader) int {
 // SetLimits applies from the next command on.
 func (r *Reader) SetLimits(l Limits) { r.limits = l.withDefaults() }
 
-// Buffered is the number of octets that can be read without waiting: while it is positive the
-// client has pipelined and responses need not be flushed.
+// Buffered returns the number of bytes available without blocking. If it is positive, the client is
+// pipelining and responses need not be flushed yet.
 func (r *Reader) Buffered() int { return r.src.Buffered() }
 
-// Wait blocks until one octet of the next command is there; it consumes nothing.
+// Wait blocks until input is available, without consuming it.
 func (r *Reader) Wait() error {
 	_, err := r.src.Peek(1)
 	return err
@@ -160,8 +160,8 @@ func (r *Reader) nextLine() {
 	}
 }
 
-// readLine fills line up to the next LF. Of a line over the limit only the head octets at its start
-// and those at its end are kept; head is 0 for a line within the limit.
+// readLine reads up to the next LF into line. For an overlong line it keeps only the first head
+// bytes and the tail; head is 0 otherwise.
 func (r *Reader) readLine() (head int, err error) {
 	r.line, r.seam = r.line[:0], 0
 	skipped := int64(0)
@@ -182,7 +182,7 @@ func (r *Reader) readLine() (head int, err error) {
 			return head, r.readError(err)
 		}
 	}
-	// A bare LF ends a line too, for people who type; RFC 9051 section 2.2 says CRLF.
+	// Accept a bare LF for interactive use, although RFC 9051 section 2.2 requires CRLF.
 	r.line = bytes.TrimSuffix(r.line[:len(r.line)-1], []byte{'\r'})
 	if head == 0 && len(r.line) > r.lineLeft {
 		head = max(1, min(keptHead, r.lineLeft))
@@ -191,7 +191,7 @@ func (r *Reader) readLine() (head int, err error) {
 	return head, nil
 }
 
-// cut takes out what is between the head and the tail that are kept, and returns how much that was.
+// cut removes the middle of an overlong line and returns the number of bytes removed.
 func (r *Reader) cut(head int) int {
 	n := len(r.line) - head - keptTail
 	if n <= 0 {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// SectionKind says what of a part is wanted.
+// SectionKind selects the portion of a message part.
 type SectionKind uint8
 
 // The kinds of RFC 9051 section 6.4.5.1.
@@ -23,7 +23,7 @@ const (
 	maxHeaderFields = 512 // names in HEADER.FIELDS
 )
 
-// Section is what stands between the brackets of BODY[…].
+// Section is the specifier inside the brackets of BODY[…].
 type Section struct {
 	Part   []int // empty for the message itself
 	Kind   SectionKind

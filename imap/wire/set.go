@@ -94,9 +94,8 @@ func (p *setParser) number() (uint32, bool) {
 	return uint32(n), err == nil && n != 0
 }
 
-// Resolve puts largest in the place of "*" and returns the ranges in ascending order, disjoint and
-// not adjacent. With largest 0 (nothing is in use) every range that has a "*" is dropped. "n:*" with
-// n over largest means largest (RFC 9051 section 9, seq-range).
+// Resolve replaces "*" with largest and returns sorted, merged ranges. If largest is 0, ranges with
+// "*" are dropped. "n:*" includes largest even if n is greater (RFC 9051 section 9, seq-range).
 func (s Set) Resolve(largest uint32) []Range {
 	out := make([]Range, 0, len(s.Ranges))
 	for _, r := range s.Ranges {

@@ -124,9 +124,9 @@ func decodeShift(out *strings.Builder, coded string) bool {
 	return true
 }
 
-// Mailbox reads a mailbox name and returns it in UTF-8. Without utf8Names it is modified UTF-7, or
-// UTF-8 as it stands if it has octets over 127, which no UTF-7 has. INBOX is upper case whatever
-// case it was written in. What is neither comes out at End as a *NameError.
+// Mailbox reads a mailbox name and returns it in UTF-8. Unless utf8Names is set, it decodes
+// modified UTF-7, but accepts raw UTF-8 if the name has non-ASCII bytes. INBOX is normalized to
+// upper case. An invalid name makes End return a *NameError.
 func (d *Decoder) Mailbox(utf8Names bool) string { return d.mailboxName(d.Octets(), utf8Names) }
 
 // MailboxPattern reads the pattern of LIST and LSUB in UTF-8.

@@ -28,16 +28,16 @@ type Writer struct {
 	err   error
 }
 
-// NewWriter writes to dst. A write to dst that stalls must fail by itself: dst sets deadlines.
+// NewWriter returns a Writer for dst, which must enforce its own write deadlines.
 func NewWriter(dst io.Writer) *Writer { return &Writer{dst: dst} }
 
-// Reset goes on with another destination, as after STARTTLS. The buffer must have been flushed.
+// Reset switches to a new destination, as after STARTTLS. The buffer must have been flushed.
 func (w *Writer) Reset(dst io.Writer) { w.dst = dst }
 
-// Err is the first error of the destination.
+// Err returns the first write error.
 func (w *Writer) Err() error { return w.err }
 
-// Buffered is the number of octets not yet written.
+// Buffered returns the number of bytes not yet flushed.
 func (w *Writer) Buffered() int { return len(w.buf) }
 
 // Flush writes what was collected.
@@ -69,7 +69,7 @@ func (w *Writer) Byte(c byte) {
 	w.buf = append(w.buf, c)
 }
 
-// Raw appends text that is already in the grammar.
+// Raw appends s without quoting.
 func (w *Writer) Raw(s string) {
 	if w.array != nil && len(w.buf)+len(s) <= writeBuffer {
 		w.buf = append(w.buf, s...)
@@ -213,7 +213,7 @@ func (w *Writer) Ranges(ranges []Range) {
 	}
 }
 
-// Fail makes the connection fail: what was announced, a literal's octets mostly, cannot be delivered.
+// Fail marks the connection as failed, for example when an announced literal cannot be completed.
 func (w *Writer) Fail(err error) {
 	if w.err == nil {
 		w.err = err

@@ -5,7 +5,7 @@ import (
 	"trivet/storage"
 )
 
-// Call is one command while it runs. The embedded Decoder stands at its arguments, before the space.
+// Call is a running command. The embedded Decoder is positioned at the space before its arguments.
 type Call struct {
 	*wire.Decoder
 	Tag  string
@@ -13,8 +13,8 @@ type Call struct {
 	UID  bool   // numbers are UIDs, and so are those in responses
 	Code string // response code of the tagged OK; may be empty
 	Text string // its text; empty: "NAME completed"
-	// Limit is the response code that says that not all messages were processed (RFC 9738); empty: they were
+	// Limit is the MESSAGELIMIT response code (RFC 9738), set if not all messages were processed.
 	Limit string
-	// Owner is whose mailbox is appended to, read once for all messages; nil: not yet
+	// Owner caches the owner of the mailbox being appended to.
 	Owner *storage.Account
 }

@@ -9,8 +9,8 @@ import (
 	"trivet/imap/wire"
 )
 
-// Client is what every command of a session knows: who is logged in, what they have enabled and
-// where responses go. It gives no access to the connection or to the login.
+// Client is the session state shared by all commands: the user, the enabled extensions and the
+// response writer. It gives no access to the connection or the login.
 type Client struct {
 	W        *wire.Writer
 	Log      *slog.Logger
@@ -31,7 +31,7 @@ func (s *Client) Storage() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(s.Ctx, s.StorageTimeout)
 }
 
-// Bye ends the session after what is being done.
+// Bye sends BYE and ends the session after the current command.
 func (s *Client) Bye(code, text string) {
 	s.Leaving = true
 	s.Untagged("BYE", code, text)

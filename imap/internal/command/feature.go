@@ -33,6 +33,5 @@ func (s *Client) ByUID() bool { return s.Enabled&UIDOnly != 0 }
 // section 3.3).
 func (s *Client) Vanishes() bool { return s.Enabled&(Qresync|UIDOnly) != 0 }
 
-// Can reports whether a capability is on offer: none is withheld but from accounts and clients that
-// were found to misbehave with it.
+// Can reports whether a capability is offered to this client, that is, not withheld.
 func (s *Client) Can(name string) bool { return !s.Withheld[strings.ToUpper(name)] }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// MessageLimit is the response code without a UID: no message was processed, or none can be named.
+// MessageLimit returns the MESSAGELIMIT response code without a UID.
 func (s *Client) MessageLimit() string {
 	return "MESSAGELIMIT " + strconv.Itoa(s.MaxMessages)
 }
@@ -16,8 +16,8 @@ func (s *Client) OverLimit(n int) bool {
 	return most > 0 && n > most
 }
 
-// TellLimit puts MESSAGELIMIT into the tagged OK. Where that has another code already it goes ahead, into an untagged NO, as
-// section 3.1 has it with EXPUNGEISSUED.
+// TellLimit adds MESSAGELIMIT to the tagged OK or, if that already has a code, sends it in an
+// untagged NO (RFC 9738 section 3.1).
 func (s *Client) TellLimit(c *Call) {
 	if c.Limit == "" {
 		return

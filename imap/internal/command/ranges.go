@@ -43,7 +43,7 @@ func ReadPartialRange(d *wire.Decoder) PartialRange {
 	return p
 }
 
-// Size is how many results the range has room for.
+// Size returns the number of positions in the range.
 func (p PartialRange) Size() int { return int(int64(p.hi) - int64(p.lo) + 1) }
 
 // Bounds returns the indexes, end excluded, of the range among n results.
@@ -55,7 +55,7 @@ func (p PartialRange) Bounds(n int) (lo, hi int) {
 	return lo, hi
 }
 
-// Of returns the part of ascending ranges.
+// Of returns the numbers at the range's positions within ascending ranges.
 func (p PartialRange) Of(numbers []wire.Range) []wire.Range {
 	lo, hi := p.Bounds(Count(numbers))
 	var out []wire.Range

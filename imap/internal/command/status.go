@@ -11,7 +11,7 @@ import (
 // ErrAnswered says that a handler has written the tagged response itself.
 var ErrAnswered = errors.New("imap: answered")
 
-// Status is how a command ended other than well: it becomes the tagged response.
+// Status is an error that becomes a command's tagged response.
 type Status struct {
 	Word string // NO or BAD
 	Code string // response code (RFC 9051 section 7.1, RFC 5530); may be empty
@@ -50,8 +50,8 @@ var storageStatus = map[storage.Kind]Status{
 	storage.KindDenied:      {"NO", "NOPERM", "Not permitted"},
 }
 
-// Answer turns a handler's error into a response. ok is false for what is neither the client's
-// doing nor storage's: it is logged, and answered as a defect.
+// Answer converts a handler's error into a response. ok is false for an unexpected error, which is
+// logged and reported as a server bug.
 func Answer(err error) (st *Status, ok bool) {
 	var syntax *wire.SyntaxError
 	var name *wire.NameError
@@ -86,8 +86,8 @@ func IsBad(err error) bool {
 	return st.Word == "BAD"
 }
 
-// TryCreate is err, or TRYCREATE if it says that the mailbox to put a message into does not exist
-// (RFC 9051 section 6.3.12).
+// TryCreate turns a missing destination mailbox into NO [TRYCREATE] (RFC 9051 section 6.3.12) and
+// returns other errors unchanged.
 func TryCreate(err error) error {
 	if err != nil && storage.KindOf(err) == storage.KindNotFound {
 		return No("TRYCREATE", "No such mailbox")

@@ -13,10 +13,10 @@ import (
 // MaxAppendMessages bounds the messages of one APPEND.
 const MaxAppendMessages = storage.MaxAppend
 
-// Append answers APPEND (RFC 9051 section 6.3.12), with several messages (RFC 3502), put together from parts (RFC 4469),
-// binary (RFC 3516) or with UTF-8 in their headers (RFC 6855). A literal is asked for only once the mailbox, the size and
-// the quota are known to be good, and goes to storage as it comes: byte for byte, with at most storage's spool in
-// memory. All messages are appended or none is. A message with the same Message-ID as another is another message.
+// Append answers APPEND (RFC 9051 section 6.3.12), including MULTIAPPEND (RFC 3502), CATENATE (RFC
+// 4469), BINARY (RFC 3516) and UTF8 (RFC 6855). It requests a literal only after checking the
+// mailbox, size and quota, and streams it unchanged to storage. The append is atomic. Messages with
+// the same Message-ID are not deduplicated.
 func (s *Editor) Append(c *command.Call) error {
 	c.SP()
 	box, err := s.destination(c)
@@ -47,7 +47,7 @@ func (s *Editor) Append(c *command.Call) error {
 	return nil
 }
 
-// appendUID is the response code of RFC 4315.
+// appendUID returns the APPENDUID response code (RFC 4315).
 func appendUID(done []storage.Appended) string {
 	uids := make([]uint32, len(done))
 	for i, a := range done {
@@ -72,8 +72,8 @@ func (s *Editor) destination(c *command.Call) (folder.Mailbox, error) {
 	return box, command.TryCreate(err)
 }
 
-// receiveAll reads messages to the end of the command, of which there may be most. What it returns must be closed, also with
-// an error.
+// receiveAll reads up to most messages, to the end of the command. The caller must close them, even
+// after an error.
 func (s *Editor) receiveAll(c *command.Call, box folder.Mailbox, most int) ([]storage.NewMessage, error) {
 	var messages []storage.NewMessage
 	left := s.AppendSize
@@ -142,7 +142,7 @@ func (s *Editor) receive(c *command.Call, box folder.Mailbox, left int64) (*stor
 	if literal == nil {
 		return nil, c.Err()
 	}
-	// No time limit but that of the literal's own reads: a large message may take long to arrive.
+	// Only the per-read timeouts apply, because a large message may take long to arrive.
 	content, err := s.store.Prepare(s.Ctx, literal)
 	if err == nil && wrapped {
 		c.Expect(')')
@@ -150,7 +150,8 @@ func (s *Editor) receive(c *command.Call, box folder.Mailbox, left int64) (*stor
 	return content, err
 }
 
-// fits refuses a message over quota before its octets are on their way. Apply decides in the end.
+// fits refuses a message that would exceed the quota before the client sends it. Apply makes the
+// final check.
 func (s *Editor) fits(c *command.Call, box folder.Mailbox, size int64) error {
 	if size == 0 {
 		return command.No("", "The message is empty") // to RFC 3502 section 6.3.11 a cancelled one
@@ -170,7 +171,7 @@ func (s *Editor) fits(c *command.Call, box folder.Mailbox, size int64) error {
 	return nil
 }
 
-// Replace answers REPLACE and UID REPLACE (RFC 8508): a message comes, another goes, in one step.
+// Replace answers REPLACE and UID REPLACE (RFC 8508), which atomically replace a message.
 func (s *Editor) Replace(c *command.Call) error {
 	c.SP()
 	set := c.Set()
@@ -208,7 +209,7 @@ func (s *Editor) Replace(c *command.Call) error {
 	return s.TellModSeq(c)
 }
 
-// changed notes that this session has changed a mailbox, so that the next poll looks.
+// changed marks the view as dirty if this session changed the selected mailbox.
 func (s *Editor) changed(mailbox int64) {
 	if s.IsSelected(mailbox) {
 		s.View.Dirty = true

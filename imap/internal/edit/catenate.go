@@ -28,7 +28,7 @@ func (s *Editor) catenate(c *command.Call, box folder.Mailbox, left int64) (*sto
 	return content, s.fits(c, box, content.Size())
 }
 
-// catenation is the octets of all parts, one after the other. Each part is decoded when the one before it was read.
+// catenation reads the parts of a CATENATE in sequence, parsing each when the previous one ends.
 type catenation struct {
 	editor *Editor
 	call   *command.Call
@@ -70,7 +70,7 @@ func (r *catenation) Read(p []byte) (int, error) {
 	}
 }
 
-// next begins the next part, or says that there is none.
+// next starts the next part, or returns io.EOF.
 func (r *catenation) next() error {
 	c := r.call
 	if r.ended {
@@ -103,7 +103,7 @@ func (r *catenation) next() error {
 	return c.Err()
 }
 
-// open makes a part of what an IMAP URL names.
+// open starts a part with the content that an IMAP URL names.
 func (r *catenation) open(text string) error {
 	refused := command.No("BADURL "+strconv.Quote(text), "That URL is not to be had") // RFC 4469 section 4
 	if !imapurl.IsText(text) {

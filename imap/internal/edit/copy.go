@@ -21,8 +21,8 @@ func (s *Editor) Copy(c *command.Call) error {
 	return err
 }
 
-// transfer reads the arguments of COPY and MOVE and does it. Messages that are gone are left out: the
-// client could not know (RFC 2180 section 4.4).
+// transfer parses the arguments of COPY or MOVE and calls do. It skips messages that were expunged
+// without the client's knowledge (RFC 2180 section 4.4).
 func (s *Editor) transfer(c *command.Call, do transfer) (storage.Copied, error) {
 	c.SP()
 	set := c.Set()
@@ -56,7 +56,7 @@ func (s *Editor) transfer(c *command.Call, do transfer) (storage.Copied, error) 
 	return done, command.TryCreate(err)
 }
 
-// copyUID is the response code of RFC 4315. Both lists ascend, so their ranges run in step.
+// copyUID returns the COPYUID response code (RFC 4315). Both UID lists ascend, so they correspond.
 func copyUID(done storage.Copied) string {
 	b := append([]byte("COPYUID "), strconv.FormatUint(uint64(done.UIDValidity), 10)...)
 	b = append(b, ' ')
@@ -65,8 +65,8 @@ func copyUID(done storage.Copied) string {
 	return string(wire.AppendRanges(b, wire.Compact(done.Dest)))
 }
 
-// Move answers MOVE and UID MOVE (RFC 9051 section 6.4.8, RFC 6851). A client that repeats a MOVE
-// because it did not hear the answer moves what is still there: nothing, and that is OK.
+// Move answers MOVE and UID MOVE (RFC 9051 section 6.4.8, RFC 6851). Repeating a completed MOVE
+// succeeds and moves nothing.
 func (s *Editor) Move(c *command.Call) error {
 	done, err := s.transfer(c, s.store.Move)
 	if err == nil && len(done.Source) > 0 {

@@ -5,7 +5,7 @@ import (
 	"trivet/storage"
 )
 
-// permitted returns those of the flags that rights allow to set.
+// permitted returns the flags and keywords that r allows setting.
 func permitted(r storage.Rights, flags storage.Flags, keywords []string) (storage.Flags, []string) {
 	if !r.Has(storage.RightSeen) {
 		flags &^= storage.FlagSeen
@@ -20,8 +20,8 @@ func permitted(r storage.Rights, flags storage.Flags, keywords []string) (storag
 	return flags, keywords
 }
 
-// permittedChange narrows a change to what rights allow. It is refused when nothing is left of it, or when it would
-// replace flags of which some may not be touched (RFC 4314 section 4).
+// permittedChange restricts a change to what r allows. It fails if nothing is left, or if replacing
+// flags would affect some that r does not cover (RFC 4314 section 4).
 func permittedChange(r storage.Rights, change storage.FlagChange) (storage.FlagChange, error) {
 	const all = storage.RightSeen + storage.RightMark + storage.RightWrite
 	if r.Has(all) {

@@ -32,7 +32,7 @@ func (s *Editor) StoreFlags(c *command.Call) error {
 	if st.change, err = permittedChange(s.View.Rights, st.change); err != nil || len(numbers) == 0 {
 		return err
 	}
-	// What others did before is told first: once our own change is on top of it, it no longer shows.
+	// Report other sessions' changes first, because this STORE would hide them.
 	if err := s.Poll(false); err != nil {
 		return err
 	}
@@ -56,7 +56,8 @@ func (s *Editor) StoreFlags(c *command.Call) error {
 	})
 }
 
-// modifiedCode tells which messages had changed since UNCHANGEDSINCE (RFC 7162 section 3.1.3).
+// modifiedCode sets the MODIFIED code for messages changed since UNCHANGEDSINCE (RFC 7162 section
+// 3.1.3).
 func (s *Editor) modifiedCode(c *command.Call, uids []uint32) {
 	if len(uids) == 0 {
 		return
@@ -102,8 +103,8 @@ func (s *Editor) storeArguments(c *command.Call) (storing, error) {
 	return st, c.End()
 }
 
-// storeResponse tells what became of a message: its flags unless the client asked for silence, its
-// modification sequence if it knows what that is (RFC 7162 section 3.1.3).
+// storeResponse writes a message's FETCH response: its flags unless silent, and its modification
+// sequence if CONDSTORE is enabled (RFC 7162 section 3.1.3).
 func (s *Editor) storeResponse(c *command.Call, n uint32, it *storage.Item, silent bool) {
 	s.KeywordsKnown(it.Keywords)
 	s.FetchHead(n, it.UID)

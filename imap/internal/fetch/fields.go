@@ -11,12 +11,12 @@ import (
 	"trivet/storage/message"
 )
 
-// excerpter is a [Store] that keeps the header fields by which clients list a mailbox.
+// excerpter is a [Store] that caches the header fields that clients fetch for message lists.
 type excerpter interface {
 	Excerpts(kind string) *storage.Excerpts
 }
 
-// excerpts returns where the fields are kept, if they are all that a FETCH needs of a body.
+// excerpts returns the cache for f's header fields, if f needs nothing else of the body.
 func (s *Fetcher) excerpts(f *Request) *storage.Excerpts {
 	store, keeps := s.store.(excerpter)
 	var section *wire.Section
@@ -39,7 +39,7 @@ func namesFields(s wire.Section) bool {
 	return s.Kind == wire.SectionFields || s.Kind == wire.SectionFieldsNot
 }
 
-// fetchKept answers for the first of items as far as their fields are kept, and returns the rest.
+// fetchKept answers for the leading items whose fields are cached, and returns the rest.
 func (s *Fetcher) fetchKept(f *Request, v *selection.View, items []storage.Item) []storage.Item {
 	for ; f.excerpts != nil && len(items) > 0; items = items[1:] {
 		fields, known := f.excerpts.Get(items[0].MessageID)

@@ -7,7 +7,7 @@ import (
 	"trivet/imap/wire"
 )
 
-// fetchModifiers are what may stand behind the items of FETCH.
+// fetchModifiers holds the optional modifiers of a FETCH.
 type fetchModifiers struct {
 	since    uint64 // CHANGEDSINCE (RFC 7162 section 3.1.4)
 	changed  bool   // it was given
@@ -45,7 +45,7 @@ func (s *Fetcher) fetchModifiers(c *command.Call) fetchModifiers {
 	return m
 }
 
-// impliedItems adds what RFC 7162 section 3.1.4 has in every response.
+// impliedItems adds the items that RFC 7162 section 3.1.4 requires in every response.
 func (s *Fetcher) impliedItems(f *Request) {
 	modseq := fetchItem{kind: itemModSeq, name: itemNames[itemModSeq]}
 	has := slices.ContainsFunc(f.items, func(it fetchItem) bool { return it.kind == itemModSeq })
@@ -82,8 +82,8 @@ func (s *Fetcher) modifiedNumbers(m fetchModifiers, set wire.Set,
 	return numbers, nil
 }
 
-// lazyModifier reads " (LAZY)" behind PREVIEW: previews are stored, none is ever worked out on request
-// (RFC 8970 section 3.1).
+// lazyModifier parses and ignores " (LAZY)" after PREVIEW, since previews are always stored (RFC
+// 8970 section 3.1).
 func lazyModifier(c *command.Call) {
 	if !c.Ahead(" (") {
 		return

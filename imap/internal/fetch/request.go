@@ -9,7 +9,7 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// itemKind is what one FETCH item wants.
+// itemKind is the type of a FETCH item.
 type itemKind uint8
 
 const (
@@ -103,9 +103,8 @@ func (s *Fetcher) Fetch(c *command.Call) error {
 	return f.failure
 }
 
-// markSeen sets \Seen on the messages that lack it, as one command of the log, before they are sent:
-// the writer is never held by a slow client. Without a quorum mail can still be read; what cannot be
-// recorded is that it was.
+// markSeen sets \Seen with one log command before the messages are sent, so that a slow client
+// never blocks the writer. Without a quorum, the FETCH proceeds without setting the flag.
 func (s *Fetcher) markSeen(f *Request, numbers []wire.Range) error {
 	err := s.Each(numbers, 0, func(_ uint32, it *storage.Item) error {
 		if it.Flags&storage.FlagSeen == 0 {
@@ -172,7 +171,7 @@ var itemNames = map[itemKind]string{
 	itemEnvelope: "ENVELOPE", itemBodyStructure: "BODYSTRUCTURE", itemBody: "BODY",
 }
 
-// fetchWords are the items by the word they begin with.
+// fetchWords maps the first word of a FETCH item to the item.
 var fetchWords = map[string]fetchItem{
 	"UID":           {kind: itemUID},
 	"FLAGS":         {kind: itemFlags},
@@ -222,7 +221,7 @@ func fetchItemOf(c *command.Call) fetchItem {
 	return it
 }
 
-// add takes in an item and what it needs.
+// add adds an item to the request, with the fields that it needs.
 func (f *Request) add(c *command.Call, it fetchItem) {
 	if len(f.items) == maxFetchItems {
 		c.Fail("Too many FETCH items")

@@ -13,7 +13,7 @@ import (
 	"trivet/storage/message"
 )
 
-// maxHeaderRead bounds what of a header is searched for fields, in octets. HEADER itself has no bound.
+// maxHeaderRead limits the header bytes searched for HEADER.FIELDS. HEADER itself is unlimited.
 const maxHeaderRead = 2 << 20
 
 // source is one message while its FETCH response is written.
@@ -29,8 +29,8 @@ type source struct {
 	rest  *readAhead
 }
 
-// fetchOne writes the FETCH response of one message. All that can fail without harm is done before
-// its first octet; a failure in the middle of a literal leaves nothing but to close the connection.
+// fetchOne writes one message's FETCH response. It does all fallible preparation before writing,
+// because a failure inside a literal forces the connection to close.
 func (s *Fetcher) fetchOne(f *Request, n uint32, it *storage.Item, body *storage.Body) error {
 	src := source{item: it, body: body}
 	defer src.close()
@@ -80,8 +80,7 @@ func (src *source) close() {
 	}
 }
 
-// FetchAll writes the responses of messages. Bodies are read some together, and never many before
-// they are written.
+// FetchAll writes the FETCH responses for messages, reading their bodies in small batches.
 func (s *Fetcher) FetchAll(f *Request, v *selection.View, numbers []wire.Range) error {
 	walk := s.Walk(f.descending)
 	if !f.body {
@@ -178,7 +177,7 @@ func (s *Fetcher) fetchItem(f *Request, it *fetchItem, src *source) {
 // write appends octets; the Writer remembers its error.
 func (s *Fetcher) write(p []byte) { _, _ = s.W.Write(p) }
 
-// Specifiers are message's names for the kinds of sections.
+// Specifiers maps section kinds to those of package message.
 var Specifiers = map[wire.SectionKind]message.Specifier{
 	wire.SectionAll: message.Whole, wire.SectionHeader: message.Header, wire.SectionFields: message.Header,
 	wire.SectionFieldsNot: message.Header, wire.SectionText: message.Text, wire.SectionMIME: message.MIME,
@@ -213,8 +212,8 @@ func (s *Fetcher) fetchSection(f *Request, it *fetchItem, src *source) {
 	}
 }
 
-// WithoutNUL writes what goes into a literal, which has no NUL (RFC 9051 section 4.3). What takes its
-// place, so that all lengths stay as they are, is what Dovecot takes. BINARY has the octets as they came.
+// WithoutNUL replaces NUL bytes, which a literal cannot contain (RFC 9051 section 4.3), with the
+// same byte as Dovecot does, preserving the length. BINARY does not use it.
 type WithoutNUL struct{ W io.Writer }
 
 const inPlaceOfNUL = 0x80
@@ -226,8 +225,8 @@ func (n WithoutNUL) Write(p []byte) (int, error) {
 	return n.W.Write(p)
 }
 
-// fetchBinary writes BINARY[…] or BINARY.SIZE[…] (RFC 3516). The size comes before the octets, so a
-// body is decoded twice rather than kept.
+// fetchBinary writes BINARY[…] or BINARY.SIZE[…] (RFC 3516). The size must be sent first, so the
+// part is decoded twice instead of being buffered.
 func (s *Fetcher) fetchBinary(f *Request, it *fetchItem, src *source) {
 	decoded, ok, err := src.decoded(it.section.Part)
 	size := int64(0)

@@ -41,7 +41,7 @@ func (s *Folders) GetACL(c *command.Call) error {
 	return nil
 }
 
-// administered reads the name of a mailbox whose rights one may see and set.
+// administered parses a mailbox name and checks that the user has the right to administer it.
 func (s *Folders) administered(c *command.Call) (string, Mailbox, error) {
 	c.SP()
 	name := c.Mailbox(s.UTF8())
@@ -59,7 +59,7 @@ func (s *Folders) ownerOf(ctx context.Context, box Mailbox) (string, error) {
 	return s.Who.Address, nil
 }
 
-// identifier reads whom rights are for. A user name without a domain is one of the client's own domain.
+// identifier parses an ACL identifier. A name without a domain gets the user's own domain.
 func (s *Folders) identifier(c *command.Call) string {
 	c.SP()
 	id := c.AString()
@@ -121,7 +121,8 @@ func (s *Folders) setRights(box Mailbox, id string, change byte, rights storage.
 	return err
 }
 
-// ListRights answers LISTRIGHTS: nothing but what an owner has is always granted, and every right can be by itself.
+// ListRights answers LISTRIGHTS. Only the owner has required rights, and each right can be granted
+// separately.
 func (s *Folders) ListRights(c *command.Call) error {
 	name, box, err := s.administered(c)
 	if err != nil {

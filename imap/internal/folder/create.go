@@ -19,7 +19,7 @@ func (s *Folders) Create(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	// The delimiter at the end says that names below are to follow; every name may have some.
+	// A trailing delimiter announces children, which any mailbox may have.
 	name := strings.TrimSuffix(given, storage.Delimiter)
 	if use == useImpossible {
 		return command.No("USEATTR", "That special use is not possible") // RFC 6154 section 3
@@ -51,8 +51,8 @@ func (s *Folders) Create(c *command.Call) error {
 	return nil
 }
 
-// inheritRights gives a mailbox that was made with somebody else the rights of the one above it, without which whoever
-// made it could not use it (RFC 4314 section 3.1 leaves that to the server).
+// inheritRights copies the parent's ACL to a mailbox created in another account, so that its
+// creator can use it (RFC 4314 section 3.1 leaves this to the server).
 func (s *Folders) inheritRights(ctx context.Context, above, box int64) error {
 	grants, err := s.store.Grants(ctx, above)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Folders) inheritRights(ctx context.Context, above, box int64) error {
 	return nil
 }
 
-// useTaken tells a special use that another mailbox has from a name that is taken.
+// useTaken distinguishes a special use that is taken from a name that is taken.
 func (s *Folders) useTaken(ctx context.Context, name string, use storage.SpecialUse,
 	err error) error {
 	if use == storage.UseNone || storage.KindOf(err) != storage.KindExists {
@@ -84,8 +84,8 @@ var specialUses = map[string]storage.SpecialUse{
 	`\SENT`: storage.UseSent, `\TRASH`: storage.UseTrash,
 }
 
-// useImpossible stands for \All and \Flagged, which would be virtual mailboxes, for attributes that
-// nobody knows, and for several at once.
+// useImpossible stands for an unsupported USE: \All, \Flagged, an unknown attribute, or several at
+// once.
 const useImpossible storage.SpecialUse = "impossible"
 
 func createUse(c *command.Call) storage.SpecialUse {

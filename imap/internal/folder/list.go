@@ -179,11 +179,11 @@ func (l *listing) selects(names *Names, name string) bool {
 	case l.specialUse && box.SpecialUse == storage.UseNone:
 		return false
 	}
-	// A name that is no mailbox any more shows the way to those below it (RFC 9051 section 6.3.9.3).
+	// List a nonexistent name if it leads to children (RFC 9051 section 6.3.9.3).
 	return exists || l.subscribed || names.superior[name] && !l.specialUse && !l.reaches(names, name)
 }
 
-// reaches reports whether all that is below a name is in the answer anyway.
+// reaches reports whether the patterns match all descendants of name.
 func (l *listing) reaches(names *Names, name string) bool {
 	for other := range names.Boxes {
 		if strings.HasPrefix(other, name+storage.Delimiter) && !matchAny(l.patterns, other) {
@@ -193,8 +193,8 @@ func (l *listing) reaches(names *Names, name string) bool {
 	return true
 }
 
-// leadsOn reports whether something below a name is selected and not told itself: what does not
-// match the options is in the answer for that alone (RFC 5258 section 3.5).
+// leadsOn reports whether name has a descendant that meets the selection options but not the
+// patterns, which makes name itself be listed (RFC 5258 section 3.5).
 func (l *listing) leadsOn(names *Names, name string) bool {
 	return names.anyBelow(name, func(other string) bool {
 		return l.selects(names, other) && !matchAny(l.patterns, other)

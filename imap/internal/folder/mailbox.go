@@ -27,8 +27,8 @@ func (m Mailbox) FullName() string {
 	return othersPrefix + m.Owner + storage.Delimiter + m.Name
 }
 
-// Find looks a mailbox up by the name the client uses, one's own or somebody else's, and holds the rights
-// against what is needed. Of what one may not even see it says that it does not exist (RFC 4314 section 6).
+// Find looks up an own or shared mailbox by its client-visible name and checks for the rights in
+// need. It reports a mailbox that the user may not see as nonexistent (RFC 4314 section 6).
 func (s *Folders) Find(ctx context.Context, name string, need storage.Rights) (Mailbox, error) {
 	return s.FindFor(ctx, s.Who.AccountID, s.Who.Address, name, need)
 }
@@ -65,14 +65,15 @@ func (s *Folders) Lookup(name string, need storage.Rights) (Mailbox, error) {
 	return s.Find(ctx, name, need)
 }
 
-// place is where a name that does not exist yet would be: whose account, under which name there.
+// place is the account and local name for a mailbox to be created.
 type place struct {
 	account int64
 	name    string
 	above   Mailbox // the mailbox above it, when it is somebody else's
 }
 
-// placeOf finds the place for a new name. With somebody else it must be below a mailbox in which one may create.
+// placeOf resolves a new mailbox name. In another account, it requires the create right on a
+// parent.
 func (s *Folders) placeOf(ctx context.Context, name string) (place, error) {
 	rest, others := strings.CutPrefix(name+storage.Delimiter, othersPrefix)
 	if !others {

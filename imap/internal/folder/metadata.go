@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// Annotations (RFC 5464). Those of the server, mailbox "", are of the account.
+// Annotations (RFC 5464). Server annotations (mailbox "") are stored per account.
 
 // metadataOptions are those of GETMETADATA.
 type metadataOptions struct {
@@ -134,7 +134,7 @@ func (s *Folders) metadataResponse(name string, account, mailbox int64, entries 
 	return long, nil
 }
 
-// covers reports whether asking for an entry gives another one as well.
+// covers reports whether a request for entry also returns other.
 func (o metadataOptions) covers(entry, other string) bool {
 	rest, below := strings.CutPrefix(other, entry+"/")
 	return other == entry || below && strings.Count(rest, "/") < o.depth
@@ -176,7 +176,8 @@ func (s *Folders) SetMetadata(c *command.Call) error {
 	return metadataError(s.store.Annotate(ctx, account, s.Who.AccountID, entries), entries)
 }
 
-// metadataRights are what RFC 5464 section 3.3 asks for: to change what all see one must be allowed to write.
+// metadataRights returns the rights needed to set entries. Shared entries need the write right (RFC
+// 5464 section 3.3).
 func metadataRights(entries []storage.Annotation) storage.Rights {
 	for _, a := range entries {
 		if !strings.HasPrefix(strings.ToLower(a.Entry), "/private/") {

@@ -51,8 +51,8 @@ func (s *Folders) Names() (*Names, error) {
 	return n, nil
 }
 
-// add takes in a name. A superior name that neither exists nor is subscribed can still be an answer:
-// of LSUB, or with RECURSIVEMATCH.
+// add adds a name and its parents. LSUB and RECURSIVEMATCH can return a parent that neither exists
+// nor is subscribed.
 func (n *Names) add(name string) {
 	n.Sorted = append(n.Sorted, name)
 	for i := strings.LastIndex(name, storage.Delimiter); i > 0; i = strings.LastIndex(name[:i], storage.Delimiter) {
@@ -71,7 +71,7 @@ func (n *Names) anyBelow(name string, f func(string) bool) bool {
 	})
 }
 
-// ChildrenAttribute is the attribute of RFC 3348.
+// ChildrenAttribute returns \HasChildren or \HasNoChildren (RFC 3348).
 func (n *Names) ChildrenAttribute(name string) string {
 	if n.superior[name] {
 		return `\HasChildren`

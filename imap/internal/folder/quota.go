@@ -9,7 +9,7 @@ import (
 
 // Quotas (RFC 9208): each account is a quota root, named by its address, with STORAGE and MESSAGE.
 
-// GetQuota answers GETQUOTA. One sees one's own.
+// GetQuota answers GETQUOTA. A user may query only their own quota root.
 func (s *Folders) GetQuota(c *command.Call) error {
 	c.SP()
 	root := c.AString()
@@ -45,7 +45,8 @@ func (s *Folders) GetQuotaRoot(c *command.Call) error {
 	return s.quotaResponse(s.Who.AccountID)
 }
 
-// quotaResponse writes the limits that there are, storage in units of 1024 octets (RFC 9208 section 5.1).
+// quotaResponse writes an account's limits, with STORAGE in units of 1024 bytes (RFC 9208 section
+// 5.1).
 func (s *Folders) quotaResponse(account int64) error {
 	ctx, cancel := s.Storage()
 	defer cancel()

@@ -35,7 +35,8 @@ func count64(value func(*Folders, *storage.Mailbox) int64) func(context.Context,
 	return func(_ context.Context, s *Folders, m *storage.Mailbox) error { return s.counted(value(s, m), nil) }
 }
 
-// counted writes a number; what could not be counted is 0, since the response has begun.
+// counted writes n and returns err. It writes a number even after an error, because the response
+// has begun.
 func (s *Folders) counted(n int64, err error) error {
 	s.W.Number(n)
 	return err

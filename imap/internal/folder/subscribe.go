@@ -45,7 +45,7 @@ func (s *Folders) Lsub(c *command.Call) error {
 		case names.Subscribed[name]:
 			s.lsubResponse("()", name)
 		case strings.Contains(pattern, "%") && names.anyBelow(name, subscribed):
-			// "%" must show the way to what it does not reach.
+			// With "%", list the parent of a subscribed name that the pattern does not reach.
 			s.lsubResponse(`(\Noselect)`, name)
 		}
 	}

@@ -1,3 +1,3 @@
-// Package notify answers the IMAP command NOTIFY (RFC 5465): a client is told of what happens in
-// mailboxes that are not selected, and at once of what happens in the one that is.
+// Package notify implements IMAP NOTIFY (RFC 5465), which reports events in unselected mailboxes,
+// and events in the selected mailbox as they happen.
 package notify

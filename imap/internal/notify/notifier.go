@@ -30,7 +30,7 @@ func New(selected *selection.Selection, store Store, folders *folder.Folders, fe
 	return &Notifier{Selection: selected, store: store, folders: folders, fetcher: fetcher}
 }
 
-// Notified is ready when NOTIFY has something to tell; nil, and so never, without NOTIFY.
+// Notified returns a channel that signals pending events. It is nil if NOTIFY is not active.
 func (s *Notifier) Notified() <-chan struct{} {
 	if s.notify == nil {
 		return nil
@@ -38,7 +38,7 @@ func (s *Notifier) Notified() <-chan struct{} {
 	return s.notify.watch.C
 }
 
-// TellArrived tells of new messages what NOTIFY asked for (RFC 5465 section 5.1).
+// TellArrived sends the FETCH items that NOTIFY requested for new messages (RFC 5465 section 5.1).
 func (s *Notifier) TellArrived(last uint32) error {
 	group := s.notify.selected()
 	if group == nil || group.fetch == nil {

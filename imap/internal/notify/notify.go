@@ -28,14 +28,14 @@ var notifyEventNames = map[string]notifyEvents{
 	"MAILBOXNAME": eventMailboxName, "SUBSCRIPTIONCHANGE": eventSubscriptionChange,
 }
 
-// notifyGroup is a filter of mailboxes with what is wanted of them.
+// notifyGroup is a mailbox filter with the requested events.
 type notifyGroup struct {
 	source folder.Source
 	events notifyEvents
 	fetch  *fetch.Request // of new messages in the selected mailbox
 }
 
-// notification is what a session asked for, and what its client knows.
+// notification holds a session's NOTIFY request and the state last reported to the client.
 type notification struct {
 	groups []notifyGroup
 	watch  *storage.Watch
@@ -88,7 +88,7 @@ func (s *Notifier) Notify(c *command.Call) error {
 	return nil
 }
 
-// notifyItems are what the client is told of a mailbox in which something happened.
+// notifyItems lists the STATUS items reported for a changed mailbox.
 var notifyItems = []string{"MESSAGES", "UIDNEXT", "UIDVALIDITY", "UNSEEN", "HIGHESTMODSEQ"}
 
 // Stop ends all notifications.
@@ -142,7 +142,8 @@ func (s *Notifier) notifyEvent(c *command.Call, g *notifyGroup) (unknown bool) {
 	return !known
 }
 
-// eventsOf returns what is wanted of a mailbox that is not selected: the first group that has it decides (RFC 5465 section 3.1).
+// eventsOf returns the events requested for an unselected mailbox. The first matching group applies
+// (RFC 5465 section 3.1).
 func (n *notification) eventsOf(names *folder.Names, name string) notifyEvents {
 	for _, g := range n.groups {
 		if !strings.HasPrefix(g.source.Kind, "SELECTED") && g.source.Includes(names, name, false) {
@@ -171,7 +172,7 @@ func (n *notification) remember(names *folder.Names) {
 	}
 }
 
-// TellChanges tells what happened since the client was told last.
+// TellChanges reports the events since its last call.
 func (s *Notifier) TellChanges() error {
 	n := s.notify
 	names, err := s.folders.Names()
@@ -201,7 +202,7 @@ func (s *Notifier) TellChanges() error {
 	return nil
 }
 
-// happened reports whether one of the events is between two states of a mailbox.
+// happened reports whether any of events occurred between two states of a mailbox.
 func happened(events notifyEvents, old, now *storage.Mailbox) bool {
 	arrived := now.UIDNext - old.UIDNext
 	return events&eventMessageNew != 0 && arrived > 0 ||
@@ -209,7 +210,7 @@ func happened(events notifyEvents, old, now *storage.Mailbox) bool {
 		events&eventFlagChange != 0 && now.HighestModSeq != old.HighestModSeq
 }
 
-// notifyName tells of a mailbox that is new, or that had another name (RFC 5465 section 5.4).
+// notifyName reports a created or renamed mailbox (RFC 5465 section 5.4).
 func (s *Notifier) notifyName(names *folder.Names, name, old string) {
 	s.W.Raw("* LIST (" + names.ChildrenAttribute(name) + ")")
 	s.ListName(name)
@@ -245,7 +246,7 @@ func (s *Notifier) notifyGone(now *folder.Names) {
 	}
 }
 
-// notifySubscriptions tells of names that are subscribed to, or no longer (RFC 5465 section 5.5).
+// notifySubscriptions reports subscription changes (RFC 5465 section 5.5).
 func (s *Notifier) notifySubscriptions(now *folder.Names) {
 	n := s.notify
 	for _, name := range now.Sorted {

@@ -54,8 +54,7 @@ func New(
 	}
 }
 
-// First is the lowest UID of a mailbox that no session was told of, if the state says so of those
-// from uid on.
+// First returns a mailbox's lowest unclaimed UID, given uid, the lowest in the replicated state.
 func (a *Claims) First(mailbox int64, uid uint32) uint32 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -119,7 +118,7 @@ func (a *Claims) take(mailbox int64, next uint32) {
 	a.next[mailbox] = next
 }
 
-// claimed forgets what the state knows by now, and reports whether more has arrived.
+// claimed drops the local record of a stored claim, unless more messages have arrived since.
 func (a *Claims) claimed(mailbox int64, next uint32) (more bool) {
 	defer a.lock(mailbox)()
 	a.mu.Lock()
@@ -130,8 +129,8 @@ func (a *Claims) claimed(mailbox int64, next uint32) (more bool) {
 	return more
 }
 
-// claim makes the messages of a mailbox below next recent nowhere else, and returns the first that
-// were so nowhere before.
+// claim claims a mailbox's messages below next for the whole cluster and returns the first UID that
+// was still unclaimed.
 func (a *Claims) claim(mailbox int64, next uint32) (uint32, error) {
 	ctx, cancel := context.WithTimeout(a.ctx, recentTime)
 	defer cancel()

@@ -16,8 +16,8 @@ const (
 	maxContextOctets = 16 << 20 // of memory for what all of them have found
 )
 
-// searchContext is a search that is kept up to date (RFC 5267 section 4.3): what of a change
-// matters to it is looked at message by message, as the changes come.
+// searchContext is a search whose results are kept up to date (RFC 5267 section 4.3). Only changed
+// messages are re-evaluated.
 type searchContext struct {
 	tag   string
 	uid   bool
@@ -25,21 +25,20 @@ type searchContext struct {
 	found []hit // in the requested order
 }
 
-// hit is a message that a search has found. It never changes its place: what messages are sorted by
-// stays as it is.
+// hit is a matching message. Its position is stable because sort keys are immutable.
 type hit struct {
 	uid uint32
 	key string // what SORT compares; empty for SEARCH, whose order is that of the mailbox
 }
 
-// hitOctets is what a hit takes of memory besides its key.
+// hitOctets is the size of a hit without its key.
 const hitOctets = 24
 
 func compareHits(a, b hit) int {
 	return cmp.Or(strings.Compare(a.key, b.key), cmp.Compare(a.uid, b.uid))
 }
 
-// placed are messages that come or go together at a place of the results, counted from 1.
+// placed is a run of messages added or removed at a 1-based position in the results.
 type placed struct {
 	at   int
 	uids []uint32
@@ -50,7 +49,7 @@ func (s *Searcher) keepsContext(tag string) bool {
 	return slices.ContainsFunc(s.contexts, func(x *searchContext) bool { return x.tag == tag })
 }
 
-// keepContext begins to keep the search up to date, or says that it is not done.
+// keepContext starts updating a search, or tells the client that it cannot.
 func (s *Searcher) keepContext(c *command.Call, q *searching, found result) {
 	v := s.View
 	x := &searchContext{tag: c.Tag, uid: c.UID, query: q, found: make([]hit, len(found.numbers))}
@@ -71,7 +70,7 @@ func (s *Searcher) keepContext(c *command.Call, q *searching, found result) {
 	s.contexts = append(s.contexts, x)
 }
 
-// octets is about what the results take of memory.
+// octets returns the approximate memory used by the results.
 func (x *searchContext) octets() int {
 	n := len(x.found) * hitOctets
 	for i := range x.found {
@@ -102,16 +101,15 @@ func (s *Searcher) CancelUpdate(c *command.Call) error {
 	return nil
 }
 
-// addition is what is to be told of a search once the client knows the messages.
+// addition holds new matches, to be reported once the client knows the messages.
 type addition struct {
 	context *searchContext
 	added   []hit
 }
 
-// UpdateContexts tells what changes took from the searches that are kept up to date, ahead of the
-// EXPUNGE responses, so that sequence numbers in it are as the client knows them, and keeps what
-// they added for [Searcher.AnnounceAdditions]. A search that cannot be updated ends, and the
-// client is told.
+// UpdateContexts reports messages that no longer match an updating search. It runs before the
+// EXPUNGE responses, while the client's sequence numbers are valid, and saves new matches for
+// [Searcher.AnnounceAdditions]. A search that cannot be updated is ended, and the client is told.
 func (s *Searcher) UpdateContexts(changed, gone []uint32) {
 	s.contexts = slices.DeleteFunc(s.contexts, func(x *searchContext) bool {
 		added, removed, err := s.reconsider(x, changed)
@@ -130,7 +128,7 @@ func (s *Searcher) UpdateContexts(changed, gone []uint32) {
 	})
 }
 
-// AnnounceAdditions tells what came to searches, behind the EXISTS of the messages.
+// AnnounceAdditions reports new matches, after the EXISTS response for their messages.
 func (s *Searcher) AnnounceAdditions() {
 	for _, a := range s.additions {
 		s.contextUpdate(a.context, "ADDTO", a.context.add(a.added))
@@ -141,7 +139,7 @@ func (s *Searcher) AnnounceAdditions() {
 // DropContexts ends the searches that are kept up to date, when their mailbox is deselected.
 func (s *Searcher) DropContexts() { s.contexts = nil }
 
-// reconsider looks at changed messages again.
+// reconsider re-evaluates a search on changed messages.
 func (s *Searcher) reconsider(x *searchContext, changed []uint32) (
 	added []hit, removed []uint32, err error,
 ) {
@@ -171,7 +169,7 @@ func (s *Searcher) reconsider(x *searchContext, changed []uint32) (
 	return added, removed, err
 }
 
-// remove takes messages out of the results, those of them that are in it, and returns from where.
+// remove deletes messages from the results and returns their former positions.
 func (x *searchContext) remove(uids []uint32) (from []placed) {
 	slices.Sort(uids)
 	kept := x.found[:0]
@@ -190,7 +188,7 @@ func (x *searchContext) remove(uids []uint32) (from []placed) {
 	return from
 }
 
-// add puts messages into the results and returns where to.
+// add inserts hits into the results and returns their positions.
 func (x *searchContext) add(hits []hit) (to []placed) {
 	slices.SortFunc(hits, compareHits)
 	merged := make([]hit, 0, len(x.found)+len(hits))

@@ -17,7 +17,7 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// searchTarget is what a search is looking at. Keys that only IMAP has read it.
+// searchTarget holds the view and message being matched, for IMAP-specific search keys.
 type searchTarget struct {
 	view *selection.View
 	item *storage.Item
@@ -190,7 +190,7 @@ func (p *searchParser) age() time.Time {
 
 func (p *searchParser) younger() filter.Filter { return filter.Since{Time: p.age()} }
 
-// older includes a message of exactly that age.
+// older parses OLDER, which includes a message of exactly the given age.
 func (p *searchParser) older() filter.Filter {
 	return filter.Before{Time: p.age().Add(time.Nanosecond)}
 }
@@ -263,8 +263,8 @@ func (p *searchParser) header() filter.Filter {
 	return filter.Text{In: filter.Header, Field: p.AString(), Value: p.needle()}
 }
 
-// needle reads a string to look for. What is not UTF-8, where it should be, is Latin-1:
-// programs on JavaMail send that without saying so. It is read as Windows-1252, as it is in messages.
+// needle reads a search string. Invalid UTF-8 is decoded as Windows-1252, because JavaMail clients
+// send Latin-1 without declaring it.
 func (p *searchParser) needle() string {
 	p.SP()
 	text, decode := p.Octets(), p.decode
@@ -300,7 +300,7 @@ func (p *searchParser) set(uid bool) filter.Filter {
 	case set.Saved: // as it was, also if this very search replaces it
 		set, uid = wire.Set{Ranges: slices.Clone(p.view.Saved)}, true
 	case !uid:
-		// As they are now, also for a search that is kept up to date (RFC 5267 section 4.3).
+		// Fix the messages now, even for an updating search (RFC 5267 section 4.3).
 		set, uid = wire.Set{Ranges: p.view.UIDsNumbered(set)}, true
 	}
 	// "*" differs between the views searched, and changes for a search that is kept up to date.
@@ -323,8 +323,8 @@ func (p *searchParser) operand() filter.Filter {
 	return p.key()
 }
 
-// uidBeyond reads UIDAFTER and UIDBEFORE (RFC 9738 section 3.2): a UID or, for what they are there for, "$", of which they
-// take the nearest. They are no keys where no limit is set.
+// uidBeyond parses UIDAFTER and UIDBEFORE (RFC 9738 section 3.2). The argument is a UID or "$",
+// meaning the nearest end of the saved result. The keys exist only if a message limit is set.
 func uidBeyond(after bool) searchKey {
 	return func(p *searchParser) filter.Filter {
 		if p.selection.MaxMessages == 0 {

@@ -49,8 +49,8 @@ func (p *searchProgram) matches(ctx context.Context, v *selection.View, it *stor
 // fewToRead is how many messages are read rather than asking the index about them.
 const fewToRead = 50
 
-// narrowByIndex leaves out messages of which the index knows that they do not match. It only saves reading: what it cannot say,
-// or what goes wrong with it, is decided by the messages.
+// narrowByIndex drops the messages that the search index rules out. It is only an optimization: if
+// the index cannot help or fails, the messages are read.
 func (s *Searcher) narrowByIndex(v *selection.View, q storage.SearchQuery, numbers []wire.Range) []wire.Range {
 	if !q.Narrows() || command.Count(numbers) <= fewToRead {
 		return numbers

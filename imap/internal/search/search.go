@@ -25,7 +25,7 @@ type searching struct {
 	limited  *command.Call // it may look at so many messages only (RFC 9738); nil: at all
 }
 
-// result is what a search found.
+// result holds the matches of a search.
 type result struct {
 	numbers []uint32 // sequence numbers, ascending, or as SORT has them
 	modseqs []uint64 // of these, when the search looked at modification sequences
@@ -46,7 +46,7 @@ func (s *Searcher) Search(c *command.Call) error {
 	return s.answerSearch(c, q)
 }
 
-// answerSearch runs a search of the selected mailbox and tells what it found.
+// answerSearch searches the selected mailbox and writes the result.
 func (s *Searcher) answerSearch(c *command.Call, q *searching) error {
 	if q.options["SAVE"] {
 		s.View.Saved = nil // what stays if the search fails (RFC 5182 section 2.1)
@@ -175,7 +175,8 @@ func (s *Searcher) matching(v *selection.View, q *searching) (result, error) {
 	return found, err
 }
 
-// highestOf is the highest modification sequence of what is returned (RFC 7162 section 3.1.5), or 0.
+// highestOf returns the highest modification sequence of the returned messages (RFC 7162 section
+// 3.1.5), or 0.
 func (q *searching) highestOf(found result) uint64 {
 	if len(found.modseqs) == 0 {
 		return 0
@@ -193,8 +194,8 @@ func (q *searching) highestOf(found result) uint64 {
 	return highest
 }
 
-// save keeps the result for "$": all of it, unless only its ends were asked for (RFC 5182 section 2.4), or a part
-// of it (RFC 9394 section 3.2).
+// save stores the result for "$", limited to MIN and MAX (RFC 5182 section 2.4) or the PARTIAL
+// range (RFC 9394 section 3.2) if only those were requested.
 func (s *Searcher) save(q *searching, found []uint32) {
 	switch {
 	case q.options["PARTIAL"]:
@@ -300,14 +301,14 @@ func (s *Searcher) partialResult(q *searching, found []uint32) {
 	s.W.Byte(')')
 }
 
-// progress is how far a command that may take long has come (RFC 9585).
+// progress tracks a long-running command (RFC 9585).
 type progress struct {
 	tag        string
 	done, goal int
 	next       time.Time // when the client is told
 }
 
-// progressEvery is how often a client that waits hears of it.
+// progressEvery is the interval between INPROGRESS responses.
 const progressEvery = 5 * time.Second
 
 func (s *Searcher) newProgress(c *command.Call) progress {

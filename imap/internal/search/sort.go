@@ -14,7 +14,8 @@ import (
 	"trivet/storage/message"
 )
 
-// envelopeText is what it takes to read subjects and names: raw ones are in the body's charset.
+// envelopeText lists the fields needed to decode subjects and names. Raw headers use the body's
+// charset.
 const envelopeText = storage.FieldEnvelope | storage.FieldStructure
 
 // sortKey is one criterion of SORT (RFC 5256 section 3, RFC 5957).
@@ -65,7 +66,7 @@ func (it *sortItem) header() *message.Envelope {
 	return it.envelope
 }
 
-// sent is the Date field, or what stands for one that is missing (RFC 5256 section 2.2).
+// sent returns the Date field, or the internal date if it is missing (RFC 5256 section 2.2).
 func (it *sortItem) sent() int64 {
 	if it.SentDate.IsZero() {
 		return it.InternalDate.Unix()
@@ -73,7 +74,7 @@ func (it *sortItem) sent() int64 {
 	return it.SentDate.Unix()
 }
 
-// firstMailbox is what FROM, TO and CC compare: the local part of the first address.
+// firstMailbox returns the sort key for FROM, TO and CC: the local part of the first address.
 func firstMailbox(list []message.Address) string {
 	if len(list) == 0 {
 		return ""
@@ -81,7 +82,7 @@ func firstMailbox(list []message.Address) string {
 	return message.Collate(list[0].Mailbox)
 }
 
-// displayName is what DISPLAYFROM and DISPLAYTO compare: the first address as people read it (RFC 5957 section 3).
+// displayName returns the sort key for DISPLAYFROM and DISPLAYTO (RFC 5957 section 3).
 func displayName(list []message.Address) string {
 	if len(list) == 0 {
 		return ""
@@ -135,7 +136,7 @@ func sortKeys(c *command.Call) []sortKey {
 	return keys
 }
 
-// sorted is a message with what it is sorted by.
+// sorted is a message with its sort key.
 type sorted struct {
 	n   uint32
 	key string
@@ -148,8 +149,7 @@ func sortFields(keys []sortKey) (fields storage.Fields) {
 	return fields
 }
 
-// sortNumbers puts sequence numbers into order, and returns their keys. Messages that went meanwhile
-// are left out.
+// sortNumbers sorts sequence numbers and returns them with their keys. It omits expunged messages.
 func (s *Searcher) sortNumbers(v *selection.View, order []sortKey, numbers []uint32) (
 	in []uint32, keys []string, err error,
 ) {
@@ -162,7 +162,7 @@ func (s *Searcher) sortNumbers(v *selection.View, order []sortKey, numbers []uin
 	if err != nil {
 		return nil, nil, err
 	}
-	// By sequence number in the end (RFC 5256 section 3).
+	// Break ties by sequence number (RFC 5256 section 3).
 	slices.SortFunc(rows, func(a, b sorted) int {
 		return cmp.Or(strings.Compare(a.key, b.key), cmp.Compare(a.n, b.n))
 	})
@@ -173,8 +173,7 @@ func (s *Searcher) sortNumbers(v *selection.View, order []sortKey, numbers []uin
 	return numbers[:len(rows)], keys, nil
 }
 
-// sortKeyOf joins what a message is sorted by into one string, whose octets compare as the keys do, one
-// after the other.
+// sortKeyOf encodes a message's sort keys as one string whose byte order is the sort order.
 func sortKeyOf(it *storage.Item, order []sortKey) string {
 	var b []byte
 	item := sortItem{Item: it}

@@ -47,7 +47,7 @@ func (s *Searcher) Thread(c *command.Call) error {
 	return nil
 }
 
-// threadable reads what threads are made of.
+// threadable reads the message data that the threading algorithms need.
 func (s *Searcher) threadable(numbers []uint32) ([]*thread.Message, error) {
 	const fields = storage.FieldEnvelope | mailbox.FieldThreadID | storage.FieldSentDate
 	out := make([]*thread.Message, 0, len(numbers))
@@ -84,7 +84,7 @@ func (s *Searcher) threadResponse(c *command.Call, roots []*thread.Message) {
 	s.W.CRLF()
 }
 
-// threadMembers writes a message and what is below it: one child behind it, several in parentheses.
+// threadMembers writes a message and its descendants. Multiple children are parenthesized.
 func (s *Searcher) threadMembers(c *command.Call, m *thread.Message) {
 	for first := true; ; first = false {
 		if m.Number != 0 {

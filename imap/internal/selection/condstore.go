@@ -45,10 +45,11 @@ func (s *Selection) Vanished(uids []wire.Range, earlier bool) {
 	s.W.CRLF()
 }
 
-// HighestModSeq is the response code of RFC 7162 section 3.1.2.1. It never claims more than the client was told.
+// HighestModSeq returns the HIGHESTMODSEQ response code (RFC 7162 section 3.1.2.1). modseq must not
+// exceed what the client has been told.
 func HighestModSeq(modseq uint64) string { return "HIGHESTMODSEQ " + strconv.FormatUint(modseq, 10) }
 
-// known is what a client with QRESYNC says it knows of the mailbox it selects.
+// known holds the client's cached state from a QRESYNC parameter.
 type known struct {
 	given       bool
 	uidValidity uint32
@@ -105,9 +106,8 @@ func qresyncParameter(c *command.Call) known {
 	return k
 }
 
-// Resynchronise tells what happened since the client last knew, behind the responses of SELECT (RFC
-// 7162 section 3.2.5). The view may be older than the changes: what came in between is told by the
-// next poll.
+// Resynchronise reports the changes since the client's cached state, after the responses to SELECT
+// (RFC 7162 section 3.2.5). The next poll reports anything newer than the view.
 func (s *Selection) Resynchronise(k known) error {
 	v := s.View
 	if !k.given || k.uidValidity != v.Mailbox.UIDValidity || k.modseq >= v.modseq {
@@ -138,8 +138,8 @@ func (s *Selection) ChangesSince(v *View, modseq uint64) (storage.Changes, error
 	return s.store.Changes(ctx, v.Mailbox.ID, modseq)
 }
 
-// VanishedWithin returns which UIDs in ranges are told to have vanished. Where it is forgotten who was expunged, those are all that
-// nothing has (RFC 7162 section 3.2.5.1).
+// VanishedWithin returns the UIDs in ranges to report as vanished. If the expunge records are
+// incomplete, it returns all unused UIDs (RFC 7162 section 3.2.5.1).
 func (v *View) VanishedWithin(ch *storage.Changes, ranges []wire.Range) []wire.Range {
 	if ch.Forgotten {
 		return v.missingWithin(ranges)

@@ -1,7 +1,7 @@
-// Package selection keeps an IMAP client's picture of its selected mailbox.
+// Package selection tracks an IMAP client's view of its selected mailbox.
 //
-// A [View] is the mailbox as the client was told it is: UIDs in the order of sequence numbers.
-// Storage moves on by itself; [Selection.Poll] tells the client at the moments the protocol allows,
-// which is the only way sequence numbers change. [Selection.Each] reads messages a batch at a time,
-// so nothing of the database is held while a client is written to.
+// A [View] holds the UIDs, in sequence-number order, as last reported to the client.
+// [Selection.Poll] reports changes when the protocol allows, and is the only way that sequence
+// numbers change. [Selection.Each] reads messages in batches, so no database connection is held
+// while writing to a client.
 package selection

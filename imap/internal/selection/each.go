@@ -32,7 +32,7 @@ func (s *Selection) EachOf(v *View, numbers []wire.Range, fields storage.Fields,
 // batches is eachBatch or eachBatchDown.
 type batches func(v *View, numbers []wire.Range, fields storage.Fields, f func(items []storage.Item) error) error
 
-// Walk is the order in which the messages of a command are read.
+// Walk returns the batch iterator for ascending or descending order.
 func (s *Selection) Walk(descending bool) batches {
 	if descending {
 		return s.eachBatchDown
@@ -78,7 +78,7 @@ func (s *Selection) eachBatch(v *View, numbers []wire.Range, fields storage.Fiel
 	return nil
 }
 
-// batchOf is how many rows are read at a time.
+// batchOf returns the number of rows to read at once for fields.
 func batchOf(fields storage.Fields) int {
 	if fields != 0 {
 		return largeRowBatch
@@ -94,7 +94,7 @@ func (s *Selection) items(last []storage.Item, v *View, uids []storage.Range,
 	return s.store.AppendItems(ctx, last, v.Mailbox.ID, uids, fields, batchOf(fields))
 }
 
-// behind returns what of ascending ranges is behind a UID.
+// behind returns the part of ascending ranges after uid.
 func behind(uids []storage.Range, uid uint32) []storage.Range {
 	for len(uids) > 0 && uids[0].Last <= uid {
 		uids = uids[1:]
@@ -112,8 +112,8 @@ func (s *Selection) OpenItem(it *storage.Item) (*storage.Body, error) {
 	return s.store.OpenItem(ctx, it)
 }
 
-// eachBatchDown is eachBatch from the last message to the first, which is the order in which a command that reaches the limit
-// has to work (RFC 9738 section 3.1).
+// eachBatchDown is like eachBatch in descending order, which a command that reaches the message
+// limit must use (RFC 9738 section 3.1).
 func (s *Selection) eachBatchDown(v *View, numbers []wire.Range, fields storage.Fields,
 	f func(items []storage.Item) error) error {
 	var items []storage.Item

@@ -9,7 +9,7 @@ import (
 // settableFlags are the system flags, all of which are kept.
 const settableFlags = `\Answered \Flagged \Deleted \Seen \Draft`
 
-// commonKeywords are announced in every mailbox (RFC 9051 section 2.3.2); others as they turn up.
+// commonKeywords returns the keywords announced for every mailbox (RFC 9051 section 2.3.2).
 func commonKeywords() map[string]bool {
 	return map[string]bool{"$Forwarded": true, "$Junk": true, "$NotJunk": true, "$Phishing": true, "$MDNSent": true}
 }
@@ -44,5 +44,5 @@ func (s *Selection) KeywordsKnown(keywords string) {
 	}
 }
 
-// maxKeywordsAnnounced bounds what a mailbox of ever new keywords makes a session keep and repeat.
+// maxKeywordsAnnounced limits the keywords that a session stores and repeats in FLAGS.
 const maxKeywordsAnnounced = 200

@@ -9,8 +9,8 @@ import (
 	"trivet/storage"
 )
 
-// Limit is what of ascending ranges one command may process: all, or the last messages, down to the limit. Then the
-// tagged response will say down to which UID it came, and the client repeats the command for the rest (RFC 9738 section 3.1).
+// Limit restricts numbers to the last MaxMessages. The tagged response then reports the lowest UID
+// processed, and the client repeats the command for the rest (RFC 9738 section 3.1).
 func (s *Selection) Limit(c *command.Call, numbers []wire.Range) []wire.Range {
 	if !s.OverLimit(command.Count(numbers)) {
 		return numbers
@@ -20,15 +20,14 @@ func (s *Selection) Limit(c *command.Call, numbers []wire.Range) []wire.Range {
 	return numbers
 }
 
-// limitedTo notes that a command processes no message below a UID, although it names some.
+// limitedTo records that a command skipped the messages below uid.
 func (s *Selection) limitedTo(c *command.Call, uid uint32) {
 	c.Limit = fmt.Sprintf("%s %d", s.MessageLimit(), uid)
 	// Section 4.2: so that an operator sees which clients do not know the limit.
 	s.Log.Debug("imap message limit", "command", c.Name, "account", s.Who.Address, "client", s.Program)
 }
 
-// LimitSearch is like Limit for the messages that a search looks at, which are what its sets of numbers leave of the mailbox: it counts
-// those, not what it finds.
+// LimitSearch is like Limit for a search. It counts the messages examined, not the matches.
 func (s *Selection) LimitSearch(c *command.Call, v *View, numbers []uint32) []uint32 {
 	if !s.OverLimit(len(numbers)) {
 		return numbers

@@ -19,8 +19,8 @@ func (v *View) stale() bool {
 	return v.Dirty
 }
 
-// Poll tells the client what happened in its mailbox. Without expunge, sequence numbers stay what
-// they are: the messages that went are kept in mind for later.
+// Poll reports changes in the selected mailbox. If expunge is false, it defers EXPUNGE responses so
+// that sequence numbers stay valid.
 func (s *Selection) Poll(expunge bool) error {
 	v := s.View
 	var changed []storage.Change
@@ -78,7 +78,7 @@ func uidsChanged(changes []storage.Change) []uint32 {
 	return uids
 }
 
-// merge takes changes into the view and returns those of messages the client knows.
+// merge applies changes to the view and returns those to messages that the client already knows.
 func (v *View) merge(ch storage.Changes) (changed []storage.Change, arrived bool) {
 	for _, uid := range ch.Expunged {
 		if v.Sequence(uid) == 0 {
@@ -102,8 +102,8 @@ func (v *View) merge(ch storage.Changes) (changed []storage.Change, arrived bool
 	return changed, arrived
 }
 
-// pollFailed: a mailbox that was deleted under the session cannot stay selected, and the client has
-// no other way to hear of it (RFC 2180 section 3.3). Any other failure can wait for the next poll.
+// pollFailed handles a poll error. If the mailbox was deleted, it ends the session, the only way to
+// tell the client (RFC 2180 section 3.3). Other errors are left for the next poll.
 func (s *Selection) pollFailed(err error) error {
 	if storage.KindOf(err) == storage.KindNotFound {
 		s.Bye("", "The selected mailbox was deleted")
@@ -136,8 +136,8 @@ func (s *Selection) expungeResponses() {
 	v.UIDs, v.gone = without(v.UIDs, v.gone), nil
 }
 
-// without returns the UIDs that are not among those gone; both ascend. It is
-// another list: other sessions look at the first one.
+// without returns the ascending uids minus the ascending gone. It allocates a new slice because
+// other sessions share uids.
 func without(uids, gone []uint32) []uint32 {
 	left := make([]uint32, 0, len(uids))
 	for _, uid := range uids {

@@ -19,7 +19,7 @@ func (s *Selection) claimRecent(v *View) {
 	v.addRecent(first, next)
 }
 
-// arrivedRecent is claimRecent for what arrived behind the UID that was the last one.
+// arrivedRecent is like claimRecent, for messages that arrived after UID last.
 func (s *Selection) arrivedRecent(last uint32) {
 	if s.Rev2() {
 		return
@@ -47,8 +47,8 @@ func (s *Selection) unclaimed(mailbox int64, first uint32) func() uint32 {
 	}
 }
 
-// ClaimArrived claims what arrived while the mailbox was selected, when the client leaves it in
-// order.
+// ClaimArrived claims the messages that arrived during the selection, when the client deselects or
+// logs out.
 func (s *Selection) ClaimArrived() {
 	if s.View != nil {
 		s.claims.ClaimArrivals(s.View.Mailbox.ID)
@@ -66,5 +66,5 @@ func (v *View) addRecent(first, next uint32) {
 	}
 }
 
-// recentCount is how many messages of the view are \Recent.
+// recentCount returns the number of \Recent messages in the view.
 func (v *View) recentCount() int { return command.Count(v.numbered(v.Recent)) }

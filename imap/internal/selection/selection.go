@@ -110,7 +110,7 @@ func (s *Selection) selectResponses(firstUnseen uint32) {
 	}
 }
 
-// Writable refuses changes to a mailbox that was opened by EXAMINE, or that one has no right to.
+// Writable returns an error if the mailbox is read-only or the user lacks the rights in need.
 func (s *Selection) Writable(need storage.Rights) error {
 	if s.View.ReadOnly {
 		return command.No("CANNOT", "The mailbox is open read-only")
@@ -121,7 +121,7 @@ func (s *Selection) Writable(need storage.Rights) error {
 	return nil
 }
 
-// permanentFlags are the flags that somebody with rights may change (RFC 4314 section 4).
+// permanentFlags returns the flags that r allows changing (RFC 4314 section 4).
 func permanentFlags(r storage.Rights) string {
 	var names []string
 	if r.Has(storage.RightWrite) {

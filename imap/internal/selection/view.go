@@ -28,7 +28,7 @@ type View struct {
 	lastKeywords string          // of the message looked at last: most have the same
 }
 
-// LastUID is the largest UID the client can know of, or 0.
+// LastUID returns the largest UID in the view, or 0.
 func (v *View) LastUID() uint32 {
 	if len(v.UIDs) == 0 {
 		return 0
@@ -36,7 +36,7 @@ func (v *View) LastUID() uint32 {
 	return v.UIDs[len(v.UIDs)-1]
 }
 
-// isTold reports whether the client knows a change from its cause.
+// isTold reports whether the client already knows of a change because it caused it.
 func (v *View) isTold(c *storage.Change) bool {
 	return slices.Contains(v.told, c.ModSeq) && !slices.Contains(v.news, c.UID)
 }
@@ -57,8 +57,8 @@ func (v *View) sequenceNear(uid, guess uint32) uint32 {
 	return v.Sequence(uid)
 }
 
-// Messages resolves what a command addresses into ascending ranges of sequence numbers. UIDs of no
-// message are nobody's mistake (RFC 9051 section 6.4.9), sequence numbers of none are.
+// Messages resolves a set into ascending ranges of sequence numbers. It ignores unused UIDs (RFC
+// 9051 section 6.4.9) but fails on an invalid sequence number.
 func (v *View) Messages(set wire.Set, uid bool) ([]wire.Range, error) {
 	switch {
 	case set.Saved:

@@ -14,13 +14,13 @@ import (
 	"trivet/storage/message"
 )
 
-// octets are what a URL names. Whoever has them closes the body.
+// octets is the content that a URL names. The caller must close Body.
 type octets struct {
 	*io.SectionReader
 	Body *storage.Body
 }
 
-// Locate finds the octets that a URL names, with the rights of who is logged in.
+// Locate opens the content that a URL names, with the logged-in user's rights.
 func (s *Resolver) Locate(u imapurl.URL) (octets, error) {
 	ctx, cancel := s.Storage()
 	defer cancel()

@@ -19,7 +19,7 @@ import (
 // maxURLs bounds the URLs of one command.
 const maxURLs = 100
 
-// urlList reads URLs to the end of the command, each with what is behind it.
+// urlList parses URLs to the end of the command, calling behind after each.
 func urlList(c *command.Call, behind func()) ([]string, error) {
 	var urls []string
 	for c.SP() {
@@ -82,7 +82,7 @@ func (s *Resolver) GenURLAuth(c *command.Call) error {
 	return nil
 }
 
-// authorise adds its token to a URL, which has to be of who is logged in.
+// authorise appends a token to a URL, which must belong to the logged-in user.
 func (s *Resolver) authorise(text string) (string, error) {
 	u, ok := imapurl.ParseAuthorised(text)
 	switch {
@@ -109,7 +109,7 @@ func (s *Resolver) authorise(text string) (string, error) {
 	return u.Sign(key), err
 }
 
-// isMissing reports whether an error says that there is no such thing, or none for who asks.
+// isMissing reports whether err means that an object does not exist or is hidden from the user.
 func isMissing(err error) bool {
 	var st *command.Status
 	if err == nil || errors.As(err, &st) {
@@ -119,7 +119,7 @@ func isMissing(err error) bool {
 	return kind == storage.KindNotFound || kind == storage.KindInvalid
 }
 
-// URLFetch answers URLFETCH. What is not to be had is NIL, whatever the reason.
+// URLFetch answers URLFETCH. It returns NIL for an unavailable URL without giving the reason.
 func (s *Resolver) URLFetch(c *command.Call) error {
 	if s.keys == nil {
 		return errNoKeys
@@ -159,8 +159,7 @@ func (s *Resolver) URLFetch(c *command.Call) error {
 	return nil
 }
 
-// fetchURL finds what an authorised URL names, if it is still so and whoever is logged in may use
-// it.
+// fetchURL opens the content of an authorised URL, if the URL is valid and the user may use it.
 func (s *Resolver) fetchURL(text string) (octets, error) {
 	refused := command.No("", "That URL is not to be had")
 	u, ok := imapurl.ParseAuthorised(text)
@@ -190,8 +189,8 @@ func (s *Resolver) fetchURL(text string) (octets, error) {
 	return s.octetsOf(ctx, box, u.URL)
 }
 
-// authority finds the mailbox of a URL as its owner may read it now, and the key that its token is
-// made with.
+// authority returns a URL's mailbox, checked against its owner's current rights, and its signing
+// key.
 func (s *Resolver) authority(ctx context.Context,
 	u imapurl.Authorised) (box folder.Mailbox, key []byte, err error) {
 	store := s.keys
@@ -208,7 +207,7 @@ func (s *Resolver) authority(ctx context.Context,
 	return box, key, err
 }
 
-// mayUse reports whether a URL is for who is logged in.
+// mayUse reports whether the URL's access identifier admits the logged-in user.
 func (s *Resolver) mayUse(ctx context.Context, u imapurl.Authorised) (bool, error) {
 	switch u.Access {
 	case "user":
@@ -249,8 +248,7 @@ func (s *Resolver) ResetKey(c *command.Call) error {
 	return err
 }
 
-// TellMechanisms tells whoever has authorised URLs to a mailbox how that is done, when it is
-// selected.
+// TellMechanisms sends URLMECH on SELECT if the user has a URLAUTH key for the mailbox.
 func (s *Resolver) TellMechanisms(mailbox int64) {
 	if s.keys == nil {
 		return
