@@ -124,7 +124,7 @@ func (s *session) perform(c *command.Call) error {
 	}
 	if s.selection.View != nil && s.selection.View == selected && s.Condstore() && enabled&command.Condstore == 0 {
 		// RFC 7162 section 3.1
-		s.Untagged("OK", selection.HighestModSeq(selected.Known), "Modification sequences are told from here on")
+		s.Untagged("OK", selection.HighestModSeq(selected.Known), "CONDSTORE enabled")
 	}
 	if s.selection.View != nil && !s.Leaving {
 		if polled := s.selection.Poll(!v.quiet); err == nil {

@@ -36,7 +36,7 @@ func UIDRequired() error { return &Status{"BAD", "UIDREQUIRED", "Use UIDs, as yo
 
 // storageStatus maps the kinds of storage's errors.
 var storageStatus = map[storage.Kind]Status{
-	storage.KindInternal:    {"NO", "SERVERBUG", "Internal error; the server's log has it"},
+	storage.KindInternal:    {"NO", "SERVERBUG", "Internal error; see the server's log"},
 	storage.KindNotFound:    {"NO", "NONEXISTENT", "No such mailbox"},
 	storage.KindExists:      {"NO", "ALREADYEXISTS", "The mailbox exists already"},
 	storage.KindInvalid:     {"NO", "CANNOT", "That is not possible"},

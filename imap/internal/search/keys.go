@@ -274,7 +274,7 @@ func (p *searchParser) needle() string {
 	if decode != nil {
 		decoded, err := decode(text)
 		if err != nil {
-			p.err = command.No("BADCHARSET (US-ASCII UTF-8)", "The text is not of that charset")
+			p.err = command.No("BADCHARSET (US-ASCII UTF-8)", "The search text is not valid in the given charset")
 		}
 		text = decoded
 	}

@@ -87,7 +87,7 @@ func (s *Resolver) authorise(text string) (string, error) {
 	u, ok := imapurl.ParseAuthorised(text)
 	switch {
 	case !ok:
-		return "", command.Bad("That is no URL of a message with URLAUTH= and who may read it")
+		return "", command.Bad("Expected a message URL that ends in URLAUTH= and an access identifier")
 	case u.Token != "":
 		return "", command.Bad("The URL is authorised already")
 	case !strings.EqualFold(u.Owner, s.Who.Address):
