@@ -8,41 +8,51 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"trivet/hosting/sitelog"
 	"trivet/node/datadir"
+	"trivet/node/replica"
 	"trivet/storage"
 )
 
+// logs holds this node's logs of the sites.
+type logs struct {
+	*replica.Replica
+	open sync.Map // *sitelog.Log by the site's id
+}
+
 // LogOf returns this node's log of a site.
-func (s *Service) LogOf(site int64) *sitelog.Log {
-	log, known := s.logs.Load(site)
+func (s *Service) LogOf(site int64) *sitelog.Log { return s.logs.of(site) }
+
+func (s *logs) of(site int64) *sitelog.Log {
+	log, known := s.open.Load(site)
 	if !known {
 		var saved sitelog.Snapshot
-		if text, err := os.ReadFile(s.logFile(site)); err == nil {
+		if text, err := os.ReadFile(s.file(site)); err == nil {
 			_ = json.Unmarshal(text, &saved) // a damaged log starts empty
 		}
-		log, _ = s.logs.LoadOrStore(site, sitelog.Restore(saved))
+		log, _ = s.open.LoadOrStore(site, sitelog.Restore(saved))
 	}
 	return log.(*sitelog.Log)
 }
 
-func (s *Service) logFile(site int64) string {
+func (s *logs) file(site int64) string {
 	return s.Dir.Path(fmt.Sprintf("local/site-%d.json", site))
 }
 
-// saveLogs writes the logs to disk so that they survive a restart, and deletes those of removed
+// save writes the logs to disk so that they survive a restart, and deletes those of removed
 // sites.
-func (s *Service) saveLogs(ctx context.Context) {
+func (s *logs) save(ctx context.Context) {
 	all, err := s.Store.Sites.Catalogue(ctx)
 	if err != nil {
 		return
 	}
-	for id, log := range s.logs.Range {
-		file := s.logFile(id.(int64))
+	for id, log := range s.open.Range {
+		file := s.file(id.(int64))
 		if !slices.ContainsFunc(all.Sites, func(site *storage.Site) bool { return site.ID == id }) {
-			s.logs.Delete(id)
+			s.open.Delete(id)
 			os.Remove(file)
 			continue
 		}
@@ -61,7 +71,7 @@ func (s *Service) ClearLogs() error {
 	if s.Runtime != nil {
 		s.Runtime.ClearTraces()
 	}
-	for _, log := range s.logs.Range {
+	for _, log := range s.logs.open.Range {
 		log.(*sitelog.Log).Clear()
 	}
 	files, err := fs.Glob(os.DirFS(string(s.Dir)), "local/site-*.json")

@@ -53,7 +53,7 @@ type Service struct {
 	forwarder  *forwarder
 	uploads    chan struct{}
 	uploaders  sync.Map // a slot for each uploader
-	logs       sync.Map // *sitelog.Log by the site's id
+	logs       logs
 	catchingUp singleflight.Group
 }
 
@@ -63,6 +63,7 @@ func New(r *replica.Replica, parts Parts) *Service {
 	s.upstreams = upstreams{r, func(ctx context.Context, host string) bool {
 		return s.isNode(host) || s.Server.IsSite(ctx, host)
 	}}
+	s.logs.Replica = r
 	s.forms = forms{r, parts.Spam, parts.Outbound}
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
 		Connections: parts.Connections,
@@ -97,7 +98,7 @@ func (s *Service) Operations() map[string]control.Operation {
 // Run checks upstreams, saves logs and refreshes proxy lists until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	loops.Go(func() { clock.Every(ctx, saveInterval, s.saveLogs) })
+	loops.Go(func() { clock.Every(ctx, saveInterval, s.logs.save) })
 	loops.Go(func() {
 		s.forwarder.upkeep(ctx)
 		clock.Every(ctx, upkeepInterval, s.forwarder.upkeep)
@@ -105,7 +106,7 @@ func (s *Service) Run(ctx context.Context) {
 	clock.Every(ctx, healthInterval,
 		func(ctx context.Context) { s.Server.CheckUpstreams(ctx, false) })
 	loops.Wait()
-	s.saveLogs(context.WithoutCancel(ctx))
+	s.logs.save(context.WithoutCancel(ctx))
 }
 
 // LoginKey implements [hosting.Node].
