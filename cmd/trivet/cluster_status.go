@@ -36,7 +36,7 @@ func statusText(w io.Writer, s cluster.Status) {
 	fmt.Fprintf(w, "node\t%s (%s)\nleader\t%s\nterm\t%d\nlevel\t%d\napplied\t%d of %d\n", s.Node,
 		ready, leader, s.Term, s.Level, s.AppliedIndex, s.CommitIndex)
 	if q := s.Quorum; q.Voters > 1 {
-		fmt.Fprintf(w, "quorum\t%d of %d voting nodes are well; %d more may fail\n", q.Healthy,
+		fmt.Fprintf(w, "quorum\t%d of %d voting nodes are healthy; %d more may fail\n", q.Healthy,
 			q.Voters, q.FailureTolerance)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Listen)) {

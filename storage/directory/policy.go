@@ -101,5 +101,5 @@ func OrNotFound(err error, op, address string) error {
 		return err
 	}
 	return engine.Fail(op, engine.KindNotFound,
-		"the target "+address+" is no account, alias or group here")
+		address+" does not exist here")
 }

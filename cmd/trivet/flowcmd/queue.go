@@ -98,7 +98,11 @@ func (c flowCommands) changeQueue(
 	if err := control.NewClient(c.Dir).Do(cmd.Context(), "queue.change", in, &out); err != nil {
 		return err
 	}
-	return c.Print(out, cli.Line("%s %d recipients", queueChangeVerbs[change], out.Recipients))
+	noun := "recipients"
+	if out.Recipients == 1 {
+		noun = "recipient"
+	}
+	return c.Print(out, cli.Line("%s %d %s", queueChangeVerbs[change], out.Recipients, noun))
 }
 
 // QueueTable writes recipients as a table.
