@@ -21,6 +21,7 @@ import (
 
 	"trivet/internal/postgres"
 	"trivet/pgsql"
+	"trivet/pgsql/schema"
 	"trivet/pgwire"
 	"trivet/storage/storagetest"
 )
@@ -31,18 +32,27 @@ var record = flag.Bool("record", false, "rewrite the answers in testdata from a 
 // answers with those recorded from PostgreSQL. testdata/README.md describes the format.
 func TestRecorded(t *testing.T) {
 	paths := pgsql.Must(filepath.Glob("testdata/*.txt"))
+	paths = append(paths, pgsql.Must(filepath.Glob("testdata/postgresql/*.txt"))...)
 	if len(paths) == 0 {
 		t.Fatal("testdata has no scripts")
 	}
 	for _, path := range paths {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
+		name, exact := strings.CutPrefix(strings.TrimPrefix(path, "testdata/"), "postgresql/")
+		if exact {
+			name = "postgresql-" + name
+		}
+		t.Run(strings.TrimSuffix(name, ".txt"), func(t *testing.T) {
 			t.Parallel()
 			if *record {
 				recordScript(t, path)
 			}
 			conn := connect(t, startTrivet(t))
+			if exact {
+				pgsql.Must(conn.Exec(t.Context(), schema.DeclareDialect(pgsql.PostgreSQL)).ReadAll())
+			}
 			for _, s := range readScript(path) {
 				got := s.run(conn)
+				got.exact = exact
 				if err := s.check(got); err != nil {
 					t.Errorf("%s:%d: %v\n%sPostgreSQL:\n%sTrivet:\n%s", path, s.line, err, s.sql,
 						s.recorded, got)
@@ -188,6 +198,7 @@ type answer struct {
 	params, columns []string // their types
 	rows            [][]string
 	outcome         string // the command tag unless it only counts rows, or "ERROR SQLSTATE text"
+	exact           bool   // its values must have the same text as PostgreSQL's
 }
 
 func failure(err error) answer {
@@ -241,7 +252,8 @@ func (a answer) equal(want answer) bool {
 	}
 	sameRow := func(got, row []string) bool {
 		for i, column := range want.columns {
-			if !sameValue(got[i], row[i], column) {
+			if a.exact && column != "float8" && got[i] != row[i] ||
+				!sameValue(got[i], row[i], column) {
 				return false
 			}
 		}

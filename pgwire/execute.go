@@ -177,7 +177,8 @@ func (s *statement) fit(
 
 // exec runs a statement that is already in SQLite's dialect.
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
-	done, _, err := e.n.sql.Run(e.ctx, in, to)
+	done, _, err := e.n.sql.Run(e.ctx, e.inTransaction(in), to)
+	e.applyReport(done.Report)
 	e.keys.note(done.Kind, err)
 	if done.Warning != "" {
 		e.n.notice("01000", done.Warning)

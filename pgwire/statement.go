@@ -79,6 +79,7 @@ type executor struct {
 	locks    map[string]*advisoryLock
 	drawn    drawn
 	keys     foreignKeys
+	tx       transaction
 }
 
 // in returns the session's executor, set up to use ctx.
@@ -108,7 +109,11 @@ func (e *executor) outdated() bool {
 	return err == nil && e.schema != old
 }
 
+// dialect returns the database's dialect, or else the one that the session has set.
 func (e *executor) dialect() pgsql.Dialect {
+	if s, err := e.Schema(); err == nil && s.Dialect != pgsql.Mixed {
+		return s.Dialect
+	}
 	return cmp.Or(pgsql.Dialect(e.n.settings["trivet.dialect"]), pgsql.Mixed)
 }
 

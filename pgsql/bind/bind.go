@@ -153,6 +153,10 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 // strict reports whether syntax common to both dialects has PostgreSQL's meaning.
 func (b *binder) strict() bool { return b.Dialect == pgsql.PostgreSQL }
 
+// exact reports whether the database has the dialect postgresql. Unlike the setting of that name,
+// it allows no difference from PostgreSQL, and may store values in other forms.
+func (b *binder) exact() bool { return b.Schema.IsPostgreSQL() }
+
 // onStrictTables reports whether an expression without a typed operand, such as count(*), has
 // PostgreSQL's meaning. It does if the statement has so far named only strict tables.
 func (b *binder) onStrictTables() bool { return b.strict() || b.strictTables && !b.lenientTables }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -16,6 +17,9 @@ type Reader func(sql string, args ...any) ([][]any, error)
 // execute a statement.
 type Schema struct {
 	Version int64
+	// Dialect is the one that the database was created with or converted to. It is
+	// [pgsql.Mixed] for the dialect "auto".
+	Dialect pgsql.Dialect
 	Read    Reader
 	tables  map[string]*Table
 }
@@ -26,7 +30,9 @@ func Open(read Reader) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{Version: types.Int(rows[0][0]), Read: read, tables: map[string]*Table{}}, nil
+	s := &Schema{Version: types.Int(rows[0][0]), Read: read, tables: map[string]*Table{}}
+	s.Dialect, err = s.readDialect()
+	return s, err
 }
 
 // Object is a row of sqlite_schema.

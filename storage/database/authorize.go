@@ -6,6 +6,9 @@ import (
 	"strings"
 	"sync"
 
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql/builtin"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
@@ -48,6 +51,7 @@ type StatementKind struct {
 	restricts   bool      // the statement is [RestrictDrops]
 	drops       string    // the table of DROP TABLE
 	checks      bool      // PRAGMA integrity_check or quick_check
+	callsWriter bool      // it calls a function that may change the database
 }
 
 // authorizer decides what the statements of a connection may do. SQLite calls it while preparing
@@ -139,6 +143,10 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 	case lib.SQLITE_FUNCTION:
 		if slices.Contains(forbiddenFunctions, strings.ToLower(second)) {
 			return fail(StateDenied, "", "permission denied for function %s", second)
+		}
+		if name, ok := strings.CutPrefix(second, builtin.Prefix); ok && contextual[name].Kind >= sqlfunc.Writing {
+			r.seen.callsWriter = true
+			return r.need(PrivilegeWrite)
 		}
 		return nil
 	case lib.SQLITE_INSERT, lib.SQLITE_UPDATE, lib.SQLITE_DELETE:

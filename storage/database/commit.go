@@ -464,7 +464,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
 		return Outcome{}, fail(StateInTransaction, "", "transaction control statements are not allowed here")
 	}
-	if err := st.fill(in); err != nil {
+	if err := st.fill(in, may); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
 	w.authorizer.vacuum = verb(in.SQL) == "VACUUM"

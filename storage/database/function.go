@@ -10,17 +10,23 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 )
 
-// functionNames numbers the functions of package builtin, because SQLite cannot hold a Go value.
-var functionNames = slices.Sorted(maps.Keys(builtin.All))
+// functionNames numbers the functions, because SQLite cannot hold a Go value.
+var functionNames = slices.Concat(slices.Sorted(maps.Keys(builtin.All)),
+	slices.Sorted(maps.Keys(contextual)))
 
-// addFunctions registers PostgreSQL's functions. They are pure, so a schema may use them.
+// addFunctions registers PostgreSQL's functions. They reach nothing outside the database, so a
+// schema may use them.
 func (c *conn) addFunctions() error {
-	const flags = lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | lib.SQLITE_INNOCUOUS
 	for i, name := range functionNames {
+		flags := int32(lib.SQLITE_UTF8 | lib.SQLITE_INNOCUOUS)
+		if contextual[name].Kind == sqlfunc.Stable {
+			flags |= lib.SQLITE_DETERMINISTIC
+		}
 		text, err := libc.CString(builtin.Prefix + name)
 		if err != nil {
 			return err
@@ -63,9 +69,14 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 		return c.heap.refused
 	}
 	var value Value
-	denied := c.heap.during(c.running, builtin.Memory(name, args), func() {
-		value, err = builtin.All[name].Call(args)
-	})
+	var denied error
+	if f, ok := contextual[name]; ok {
+		value, err = c.callContextual(name, f, args)
+	} else {
+		denied = c.heap.during(c.running, builtin.Memory(name, args), func() {
+			value, err = builtin.All[name].Call(args)
+		})
+	}
 	if err = cmp.Or(denied, err); err != nil {
 		return err
 	}

@@ -37,6 +37,8 @@ type conn struct {
 	changed  rowCounts       // by the running DROP TABLE
 	cause    error           // the error of a virtual table or a function
 
+	invocation invocation // the running statement, for functions
+
 	kept  map[string]*stmt // cached prepared statements, by text
 	order []string         // keys of kept, least recently used first
 }
@@ -294,7 +296,7 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 	if c.authorizer != nil {
 		st.info, st.internal = c.authorizer.seen, c.authorizer.internal
 	}
-	st.info.ReadOnly = lib.Xsqlite3_stmt_readonly(c.tls, p) != 0
+	st.info.ReadOnly = lib.Xsqlite3_stmt_readonly(c.tls, p) != 0 && !st.info.callsWriter
 	st.info.Explain = lib.Xsqlite3_stmt_isexplain(c.tls, p) != 0
 	if !st.info.ReadOnly && !st.info.Explain && st.info.Transaction == "" && st.info.Savepoint == "" && st.info.Needs < PrivilegeWrite {
 		st.info.Needs = PrivilegeOwn // VACUUM, which reaches the authorizer only when it runs

@@ -74,7 +74,7 @@ func (r *rerun) add(in Statement, out Outcome, seen *answer, took time.Duration)
 	for i, v := range args {
 		args[i] = kept(v)
 	}
-	in.SQL, in.Args, in.Named = out.Text, args, named
+	in.SQL, in.Args, in.Named, in.Context = out.Text, args, named, in.Context.Clone()
 	r.statements = append(r.statements, in)
 	r.answers = append(r.answers, seen.sum(out))
 }

@@ -204,7 +204,7 @@ func (c *conn) read(ctx context.Context, in Statement, sink Sink) error {
 	if !st.info.ReadOnly || st.info.Transaction != "" || st.info.Savepoint != "" {
 		return nil
 	}
-	if err := st.fill(in); err != nil {
+	if err := st.fill(in, PrivilegeRead); err != nil {
 		return err
 	}
 	_, err = st.run(ctx, sink, 0)
@@ -295,7 +295,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	if st.info.ForeignKeys == "OFF" || st.info.restricts {
 		return out, "", false, errPragmaAlone
 	}
-	if err := st.fill(in); err != nil {
+	if err := st.fill(in, may); err != nil {
 		return out, "", false, clientError(ctx, err)
 	}
 	ctx, cancel := s.db.withTimeout(ctx, s.db.engine.Limits.ReadTime)
@@ -582,7 +582,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	if err := st.permitted(s.tx.may); err != nil {
 		return out, "", err
 	}
-	if err := st.fill(in); err != nil {
+	if err := st.fill(in, s.tx.may); err != nil {
 		return out, "", clientError(ctx, err)
 	}
 	most := min(s.db.engine.Limits.ReadTime, time.Until(s.tx.until))

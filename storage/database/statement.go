@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/sqlfunc"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
@@ -29,6 +31,8 @@ type Statement struct {
 	// Patience limits the wait for that lock, after which the statement fails with [StateLocked]. 0
 	// sets no limit of its own.
 	Patience time.Duration `cbor:"-"`
+	// Context is the session's state for the functions that need it. It may be nil.
+	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 }
 
 // Complete reports whether text ends with a complete statement. Semicolons in strings, comments and
@@ -79,9 +83,14 @@ func (s *stmt) parameters() (count int, names []string) {
 	return count, names
 }
 
-// fill binds the client's parameters.
-func (s *stmt) fill(in Statement) error {
+// fill readies a client's statement for execution with the given privilege.
+func (s *stmt) fill(in Statement, may Privilege) error {
 	s.schema = in.Schema
+	s.c.invocation = invocation{c: s.c, context: in.Context, may: may}
+	return s.bindParameters(in)
+}
+
+func (s *stmt) bindParameters(in Statement) error {
 	for i, p := range s.params {
 		var value Value
 		switch {
@@ -192,7 +201,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	if err == nil && s.width() > 0 { // known only now, because the schema may have changed
 		err = s.rows(row, sink, mostBytes, &out)
 	}
-	if err != nil {
+	if out.Report = s.c.invocation.report; err != nil {
 		return out, clientError(ctx, err)
 	}
 	if !s.info.ReadOnly && lib.Xsqlite3_total_changes64(s.c.tls, s.c.db) != before {

@@ -1,5 +1,7 @@
 package database
 
+import "trivet/internal/sqlfunc"
+
 // Value is the value of a column or a parameter: nil, int64, float64, string or []byte. A parameter
 // may also be a bool.
 type Value = any
@@ -20,13 +22,14 @@ type Sink interface {
 
 // Outcome is the result of a statement, apart from its rows.
 type Outcome struct {
-	Kind         StatementKind `cbor:"1,keyasint"`
-	Rows         int64         `cbor:"2,keyasint,omitempty"` // rows returned
-	Changed      int64         `cbor:"3,keyasint,omitempty"` // rows inserted, updated or deleted, without those of triggers
-	LastInsertID int64         `cbor:"4,keyasint,omitempty"` // rowid of the last row this session inserted
-	Version      uint64        `cbor:"5,keyasint,omitempty"`
-	Warning      string        `cbor:"6,keyasint,omitempty"` // describes a side effect that the client may not expect
-	Text         string        `cbor:"-"`                    // of the statement
+	Kind         StatementKind   `cbor:"1,keyasint"`
+	Rows         int64           `cbor:"2,keyasint,omitempty"` // rows returned
+	Changed      int64           `cbor:"3,keyasint,omitempty"` // rows inserted, updated or deleted, without those of triggers
+	LastInsertID int64           `cbor:"4,keyasint,omitempty"` // rowid of the last row this session inserted
+	Version      uint64          `cbor:"5,keyasint,omitempty"`
+	Warning      string          `cbor:"6,keyasint,omitempty"` // describes a side effect that the client may not expect
+	Report       *sqlfunc.Report `cbor:"7,keyasint,omitempty"` // the effects of functions on the session; may be nil
+	Text         string          `cbor:"-"`                    // of the statement
 }
 
 // Rows is a sink that buffers the rows.

@@ -40,7 +40,7 @@ const (
 	sqlElsewhereLevel = 3
 	sqlAnswersLevel   = 4
 	// Jobs with translated statements need sqlTranslatedLevel.
-	sqlTranslatedLevel = 7
+	sqlTranslatedLevel = 8
 )
 
 // SetSQLElsewhere sets the functions that forward requests to the leader and that report whether

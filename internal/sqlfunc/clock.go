@@ -1,0 +1,3 @@
+package sqlfunc
+
+var clock = map[string]Function{}

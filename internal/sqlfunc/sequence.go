@@ -1,0 +1,3 @@
+package sqlfunc
+
+var sequences = map[string]Function{}
