@@ -59,6 +59,8 @@ func appendInt(into []byte, n int64, t types.Type) []byte {
 
 func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits bool) {
 	switch {
+	case t.Is(types.Char) && t.IsExact():
+		return t.Append(into, v), true
 	case t.IsText():
 	case t.IsInteger(), t.IsReference():
 		n, ok := v.(int64)

@@ -135,7 +135,8 @@ var arrows = map[string][]string{
 
 	"pgsql":            {},
 	"pgsql/syntax":     {"pgsql"},
-	"pgsql/types":      {"pgsql"},
+	"internal/decimal": {"pgsql"},
+	"pgsql/types":      {"pgsql", "internal/decimal"},
 	"pgsql/builtin":    {"pgsql", "pgsql/syntax", "pgsql/types"},
 	"pgsql/schema":     {"pgsql", "pgsql/syntax", "pgsql/types"},
 	"internal/sqlfunc": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema"},
@@ -150,7 +151,7 @@ var arrows = map[string][]string{
 		"storage/database"},
 
 	"storage/message":  {},
-	"storage/database": {"storage/message", "pgsql", "pgsql/builtin", "internal/sqlfunc"},
+	"storage/database": {"storage/message", "pgsql", "pgsql/types", "pgsql/builtin", "internal/sqlfunc"},
 	"storage/search":   {"storage/message"},
 	"storage/sqlfile":  {"format/sheet", "storage", "pgsql/builtin"},
 	"raft":             {},

@@ -1,3 +1,31 @@
 package sqlfunc
 
-var clock = map[string]Function{}
+import (
+	"cmp"
+	"time"
+
+	"trivet/pgsql"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/types"
+)
+
+var clock = map[string]Function{
+	"now": {"-> timestamptz", Stable, func(c Connection, _ builtin.Args) any {
+		return storedTime(c.Context().Began)
+	}},
+	"statement_timestamp": {"-> timestamptz", Stable, func(c Connection, _ builtin.Args) any {
+		return storedTime(c.Context().Received)
+	}},
+	"clock_timestamp": {"-> timestamptz", Volatile, func(c Connection, _ builtin.Args) any {
+		// The session's node may have a clock that is ahead of this one.
+		return storedTime(max(time.Now().UnixMicro(), c.Context().Received))
+	}},
+	// SQL that is stored in the schema gets the time zone from the session that runs it.
+	"session_zone": {"-> text", Stable, func(c Connection, _ builtin.Args) any {
+		return cmp.Or(c.Context().Settings["timezone"], "UTC")
+	}},
+}
+
+func storedTime(micros int64) any {
+	return pgsql.Must(types.Of(types.Timestamptz).Stored(time.UnixMicro(micros).UTC()))
+}

@@ -190,6 +190,9 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
 		"current_timestamp":
+		if b.exact() && !b.plan.System {
+			return b.yield(c, call("now"), zoned), true
+		}
 		return b.yield(c, Now, zoned), true
 	case "extract", "date_part":
 		return b.extract(c), true

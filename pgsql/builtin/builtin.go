@@ -120,7 +120,7 @@ var All = func() map[string]Function {
 	return all
 }()
 
-// Install registers functions on a connection. SQLite keeps only the message of an error, so failed
+// Install registers functions and [types.Collations]. SQLite keeps only the message of an error, so failed
 // receives the error itself. No call begins after ctx has ended.
 func Install(
 	ctx context.Context, conn *sqlite.Conn, functions map[string]Function, pure bool,
@@ -134,6 +134,11 @@ func InstallMetered(
 	ctx context.Context, conn *sqlite.Conn, functions map[string]Function, pure bool,
 	failed func(error), meter Meter,
 ) error {
+	for name, order := range types.Collations {
+		if err := conn.SetCollation(name, order); err != nil {
+			return err
+		}
+	}
 	for name, f := range functions {
 		impl := &sqlite.FunctionImpl{NArgs: -1, Deterministic: pure, AllowIndirect: true}
 		impl.Scalar = func(_ sqlite.Context, values []sqlite.Value) (sqlite.Value, error) {

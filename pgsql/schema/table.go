@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -27,6 +28,7 @@ const (
 type Table struct {
 	Object
 	Strict      bool // it was defined in PostgreSQL's dialect, and has PostgreSQL's types
+	Exact       bool // it is in a database of the dialect postgresql; see [types.Type.Exact]
 	Opaque      bool // only its columns are known
 	Columns     []*Column
 	Constraints []*Constraint // with the clauses of the columns
@@ -70,11 +72,15 @@ func (t *Table) AddColumn(d *syntax.Column, tree *syntax.Tree) *Column {
 	t.Columns = append(t.Columns, c)
 	t.Declare(c, d.Type.Name)
 	for _, clause := range d.Constraints {
-		t.AddConstraint(clause, c, tree)
+		if tree.Text(clause) != "COLLATE "+c.Type.Collation() { // that is a part of the type
+			t.AddConstraint(clause, c, tree)
+		}
 	}
 	if mark := t.Counter(c); mark != nil && t.Strict {
 		_, name, _ := strings.Cut(mark.Name, ":")
-		c.Type = types.Named(name)
+		if c.Type = types.Named(name); t.Exact {
+			c.Type = c.Type.Exact()
+		}
 	}
 	return c
 }
@@ -83,6 +89,9 @@ func (t *Table) AddColumn(d *syntax.Column, tree *syntax.Tree) *Column {
 func (t *Table) Declare(c *Column, name string) {
 	if c.Declared, c.Type = name, types.Named(name); !t.Strict || !c.Type.Known() {
 		c.Type = types.Declared(name)
+	}
+	if t.Exact {
+		c.Type = cmp.Or(types.NamedExactly(name), c.Type.Exact())
 	}
 }
 
@@ -239,8 +248,14 @@ func (t *Table) Create() string {
 // ColumnSQL returns the definition of a column.
 func (t *Table) ColumnSQL(c *Column) string {
 	declared := c.Declared
+	if t.Exact {
+		declared = cmp.Or(c.Type.Declaration(), declared)
+	}
 	if !plainType.MatchString(declared) {
 		declared = syntax.QuoteName(declared)
+	}
+	if collation := c.Type.Collation(); collation != "" {
+		declared += " COLLATE " + collation
 	}
 	return strings.Join(append([]string{syntax.Identifier(c.Name), declared}, t.clauses(c)...), " ")
 }

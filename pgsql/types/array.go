@@ -129,7 +129,11 @@ func (b *ArrayBuilder) Add(v any) {
 	case nil:
 		b.text.WriteString("null")
 	case int64, float64:
-		b.text.WriteString(String(v))
+		if text := String(v); strings.HasSuffix(text, "Infinity") {
+			b.text.WriteString(JSONString(text))
+		} else {
+			b.text.WriteString(text)
+		}
 	case string:
 		b.text.WriteString(JSONString(v))
 	default:
@@ -220,6 +224,8 @@ func (t Type) FormatSize(v any) int {
 		return momentGrowth
 	case t.Is(Bytea):
 		return size + len(text) + elementGrowth
+	case t.exact && t.Is(Char):
+		return size + int(t.Size)
 	case !t.IsArray():
 		return size + momentGrowth
 	}
@@ -228,6 +234,8 @@ func (t Type) FormatSize(v any) int {
 	if element.Is(Numeric) {
 		each += int(t.Scale)
 		size += exponentGrowth * (strings.Count(text, "e") + strings.Count(text, "E"))
+	} else if element.Is(Char) {
+		each += int(t.Size)
 	} else if element.IsMoment() || element.Is(Time, Interval) {
 		each = momentGrowth
 	}

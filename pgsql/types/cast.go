@@ -45,6 +45,13 @@ func (t Type) tooLong(text string) bool {
 }
 
 func convert(v any, from, to Type) (any, error) {
+	if to.exact {
+		return convertExact(v, from, to)
+	}
+	return convertLoosely(v, from, to)
+}
+
+func convertLoosely(v any, from, to Type) (any, error) {
 	text, isText := v.(string)
 	switch {
 	case to.IsText() && from.Is(Bool) && from.Holds(v):
@@ -83,6 +90,10 @@ func convert(v any, from, to Type) (any, error) {
 func (t Type) fit(v any) (any, error) {
 	switch {
 	case !t.Sized:
+	case t.exact && t.Is(Numeric):
+		return t.fitNumeric(v)
+	case t.exact && t.Is(Char):
+		return strings.TrimRight(String(v), " "), nil
 	case t.Is(Numeric):
 		v = Round(v, int(t.Scale))
 		if t.Size > 0 && math.Abs(Float(v)) >= math.Pow10(int(t.Size-t.Scale)) {

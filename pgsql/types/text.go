@@ -21,6 +21,8 @@ func (t Type) invalid(text string) error {
 // Parse converts PostgreSQL's text format to the stored form. It ignores the type's size.
 func (t Type) Parse(text string) (any, error) {
 	switch {
+	case t.exact:
+		return t.parseExact(text)
 	case t.IsText():
 	case t.IsNumber():
 		return t.parseNumber(text)
@@ -103,6 +105,10 @@ func parseBytea(text string) (any, error) {
 func (t Type) Append(into []byte, v any) []byte {
 	switch {
 	case t.Is(Text, Int8, Int4):
+	case t.exact && t.Is(Float4) && Float(v)-Float(v) == 0: // it is finite
+		return appendReal(into, Float(v))
+	case t.exact && t.Is(Char):
+		return append(into, t.padded(String(v))...)
 	case t.Is(Numeric):
 		return t.appendNumeric(into, v)
 	case t.Is(Bool) && (v == int64(0) || v == int64(1)):
@@ -136,7 +142,7 @@ func (t Type) Append(into []byte, v any) []byte {
 
 // Format is like Append, but returns a string.
 func (t Type) Format(v any) string {
-	if text, ok := v.(string); ok && (t.IsText() || !t.Known()) {
+	if text, ok := v.(string); ok && (t.IsText() && !(t.exact && t.Is(Char)) || !t.Known()) {
 		return text
 	}
 	return string(t.Append(nil, v))

@@ -96,6 +96,9 @@ var byOID, byName = func() (map[OID]Info, map[string]OID) {
 	for _, t := range All {
 		oids[t.OID], oids[t.Array], names[t.Name], names[t.SQL] = t, t, t.OID, t.OID
 	}
+	for _, t := range Additional {
+		oids[t.OID], oids[t.Array] = t, t
+	}
 	names["char"], names["double"] = Char, Float8
 	return oids, names
 }()
@@ -119,7 +122,8 @@ type Type struct {
 	Size  int32 // for a numeric, 0 means that only the scale is known
 	Scale int32
 
-	zone *time.Location // see [Type.In]
+	zone  *time.Location // see [Type.In]
+	exact bool           // see [Type.Exact]
 }
 
 // Of returns a type without a size.
@@ -145,7 +149,10 @@ func (t Type) Is(oids ...OID) bool { return slices.Contains(oids, t.OID) }
 func (t Type) Known() bool { return !t.Is(Unknown, Any) }
 
 // Listed reports whether the type is one of [All], or an array of one.
-func (t Type) Listed() bool { return byOID[t.OID].OID != Unknown }
+func (t Type) Listed() bool {
+	info := byOID[t.OID]
+	return info.OID != Unknown && (t.exact || !slices.Contains(Additional, info))
+}
 
 // IsInteger reports whether the values are whole numbers.
 func (t Type) IsInteger() bool { return t.Is(Int2, Int4, Int8, ObjectID) }
@@ -195,7 +202,9 @@ func (t Type) Array() Type {
 }
 
 // Unsized returns the type without its size.
-func (t Type) Unsized() Type { return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone} }
+func (t Type) Unsized() Type {
+	return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone, exact: t.exact}
+}
 
 // Info returns the type's entry in the catalogue.
 func (t Type) Info() Info {
@@ -306,7 +315,7 @@ func (t Type) Holds(v any) bool {
 	case float64:
 		return !t.Is(Bytea, Bool) && !t.IsInteger()
 	case string:
-		return !t.Is(Bytea, Bool) && !t.IsNumber()
+		return !t.Is(Bytea, Bool) && (!t.IsNumber() || t.exact && !t.IsInteger())
 	case []byte:
 		return t.Is(Bytea)
 	}

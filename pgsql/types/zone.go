@@ -1,6 +1,7 @@
 package types
 
 import (
+	_ "embed"
 	"regexp"
 	"strings"
 	"sync"
@@ -99,3 +100,9 @@ func NamedZone(name string) (*time.Location, error) {
 func unknownZone(name string) error {
 	return pgsql.Errorf("22023", "time zone %.60q not recognized", name)
 }
+
+//go:embed zones.txt
+var zoneNames string
+
+// ZoneNames returns the names of the IANA time zones, in order.
+func ZoneNames() []string { return strings.Fields(zoneNames) }

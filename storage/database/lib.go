@@ -2,6 +2,7 @@ package database
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"syscall"
 	"unsafe"
@@ -84,7 +85,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 	for _, option := range []int32{lib.SQLITE_DBCONFIG_DQS_DDL, lib.SQLITE_DBCONFIG_DQS_DML} {
 		c.configure(option, 0)
 	}
-	if err := c.addFunctions(); err != nil {
+	if err := errors.Join(c.addFunctions(), c.addCollations()); err != nil {
 		c.close()
 		return nil, err
 	}
