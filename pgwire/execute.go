@@ -218,7 +218,7 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 	switch verb {
 	case "INSERT", "REPLACE":
 		return "INSERT 0 " + strconv.FormatInt(done.Changed, 10)
-	case "UPDATE", "DELETE":
+	case "UPDATE", "DELETE", "MERGE":
 		return verb + " " + strconv.FormatInt(done.Changed, 10)
 	case "SELECT", "VALUES", "WITH", "(", "PRAGMA", "EXPLAIN":
 		return "SELECT " + strconv.FormatInt(done.Rows, 10)

@@ -147,7 +147,7 @@ func (e *executor) translate(s *statement) (*translation, error) {
 var (
 	transactionVerbs = syntax.NewKeywords("BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE")
 	// dataVerbs begin the statements whose meaning or columns depend on the schema.
-	dataVerbs = syntax.NewKeywords("SELECT VALUES WITH ( INSERT REPLACE UPDATE DELETE EXPLAIN")
+	dataVerbs = syntax.NewKeywords("SELECT VALUES WITH ( INSERT REPLACE UPDATE DELETE MERGE EXPLAIN")
 )
 
 func (e *executor) read(s *statement) (t *translation, err error) {
@@ -161,7 +161,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 	if e.dialect() == pgsql.SQLite {
 		return t, nil
 	}
-	if t.tree, err = syntax.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {
+	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {
 		return t, nil
 	}
 	if err != nil || t.definition() != nil {

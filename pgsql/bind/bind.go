@@ -73,6 +73,7 @@ type binder struct {
 	views   map[*schema.Table][]column
 	nesting int // depth of the enclosing views
 	work    int
+	renames int // number of CTEs renamed so far
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
 	inLike                      bool // the operands of LIKE are being bound

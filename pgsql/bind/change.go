@@ -13,6 +13,9 @@ import (
 
 // change binds INSERT, UPDATE or DELETE, and returns the columns of RETURNING.
 func (b *binder) change(n *syntax.Change) []column {
+	if n.Verb == "MERGE" {
+		b.check(n, pgsql.Unsupported("MERGE in this place", "send it as a statement of its own"))
+	}
 	defer b.leave(b.enter())
 	b.with(n.With)
 	t := b.userTable(n.Table)

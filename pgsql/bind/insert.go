@@ -25,11 +25,10 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	}
 	b.serials(n, t, to.columns)
 	enclosed := b.convertRows(n.Rows, b.query(n.Rows, to), to.columns)
-	last, selects := n.Rows.Terms[len(n.Rows.Terms)-1].(*syntax.Select)
 	more, values := b.omitted(t, to.columns)
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
-	} else if !enclosed && selects && n.Upsert && last.SourcesEnd == n.Rows.To && !b.stored {
+	} else if !enclosed && n.Upsert && endsWithTable(n.Rows) && !b.stored {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
 	all := slices.Concat(to.columns, more)
@@ -44,6 +43,17 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 				syntax.Identifiers(keys) + " FROM pg_new"
 		}
 	}
+}
+
+// endsWithTable reports whether the translation of a query may end with its FROM clause.
+func endsWithTable(q *syntax.Query) bool {
+	switch last := q.Terms[len(q.Terms)-1].(type) {
+	case *syntax.Select:
+		return last.SourcesEnd == q.To
+	case *syntax.Subquery:
+		return last.To == q.To
+	}
+	return false
 }
 
 // serials records that the serial key is generated, and refuses to generate any other serial

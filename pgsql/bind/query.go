@@ -20,8 +20,7 @@ type destination struct {
 	client  bool
 	table   *schema.Table // of INSERT
 	columns []*schema.Column
-	common  *relation // the CTE that the query defines, and may refer to
-	names   []string  // the CTE's column names
+	common  *common // the CTE that the query defines, and may refer to
 }
 
 // term is one bound operand of a compound query. Its expressions can still be rewritten.
@@ -30,16 +29,6 @@ type term struct {
 	scope *scope
 	rows  [][]column // one, except for VALUES; nil if the columns are unknown
 	items []column   // one for each item of the SELECT list
-}
-
-func (b *binder) with(tables []*syntax.CommonTable) {
-	for _, t := range tables {
-		b.scope.common = append(b.scope.common, &relation{name: t.Name})
-	}
-	for i, t := range tables {
-		r := b.scope.common[i]
-		r.columns = renamed(b.query(t.Query, destination{common: r, names: t.Columns}), t.Columns)
-	}
 }
 
 // query binds a query and returns its columns, or nil if they are unknown.
@@ -51,7 +40,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	for i, n := range q.Terms {
 		terms[i] = b.term(n)
 		if rows = append(rows, terms[i].rows...); i == 0 && to.common != nil {
-			to.common.columns = widened(renamed(rows[0], to.names))
+			to.common.columns, to.common.stage = widened(b.headed(to.common, rows[0])), recursing
 		}
 	}
 	columns := b.results(rows, to)
@@ -278,13 +267,31 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 		b.quoteReserved(name)
 	}
 	// In SQLite, only an explicit alias hides a table's column.
-	if expand || c.ranked() || named && (c.source != "" || b.strict() && c.column) &&
-		c.constant == nil {
+	if expand || c.ranked() || named && c.constant == nil &&
+		(c.source != "" || c.column && (b.strict() || b.onlyResultIsClear(name.Name))) {
 		b.Replace(key, b.sql(c.value))
 	}
 	v := c.value
 	v.node = key
 	return v
+}
+
+// onlyResultIsClear reports whether a name belongs to several tables, but to one result column.
+func (b *binder) onlyResultIsClear(name string) bool {
+	count := func(columns []column) (n int) {
+		b.spend(len(columns))
+		for _, c := range columns {
+			if !c.merged && strings.EqualFold(c.name, name) {
+				n++
+			}
+		}
+		return n
+	}
+	inTables := 0
+	for _, r := range b.scope.relations {
+		inTables += count(r.columns)
+	}
+	return inTables > 1 && count(b.scope.results) == 1
 }
 
 // ordering makes a key sort as its type does in PostgreSQL.

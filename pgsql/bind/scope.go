@@ -10,7 +10,7 @@ import (
 // scope holds the names that one SELECT or WITH introduces.
 type scope struct {
 	outer     *scope
-	common    []*relation // CTEs
+	common    []*common
 	relations []*relation
 	results   []column // SQLite accepts their names in all clauses
 	listing   bool     // the SELECT list is being bound
@@ -140,3 +140,10 @@ func (r *relation) reference(c column) string {
 	}
 	return syntax.QuoteName(r.name) + "." + syntax.QuoteName(c.name)
 }
+
+// standard reports whether names and the structure of the statement follow PostgreSQL's rules. They
+// do for the SQL of users in a database of the dialect postgresql, but not for its translation.
+func (b *binder) standard() bool { return b.tree.PostgreSQL }
+
+// same reports whether two names are equal.
+func (b *binder) same(x, y string) bool { return x == y || !b.standard() && strings.EqualFold(x, y) }

@@ -60,7 +60,12 @@ func (b *binder) relation(s *syntax.Source) *relation {
 	}
 	switch n := s.Table.(type) {
 	case *syntax.Name:
-		r.name, r.columns = cmp.Or(r.name, n.Name), b.table(n)
+		r.name = cmp.Or(r.name, n.Name)
+		if c := b.commonTable(n); c != nil {
+			r.columns = b.refer(s, c)
+		} else {
+			r.columns = b.table(n)
+		}
 	case *syntax.Subquery:
 		if r.columns = b.query(n.Query, destination{}); s.Lateral && r.columns != nil {
 			r.columns = b.lateral(s, n.Query, renamed(r.columns, s.Columns))
@@ -112,15 +117,8 @@ func renamed(columns []column, names []string) []column {
 	return columns
 }
 
-// table resolves a name in FROM and returns its columns.
+// table returns the columns of a table or view, or nil if it is unknown.
 func (b *binder) table(n *syntax.Name) []column {
-	for s := b.scope; s != nil && n.Qualifier == ""; s = s.outer {
-		for _, r := range s.common {
-			if b.spend(1); strings.EqualFold(r.name, n.Name) {
-				return r.columns
-			}
-		}
-	}
 	if t := b.userTable(n); t != nil {
 		return b.columnsOf(t)
 	}

@@ -28,3 +28,11 @@ func (s *Schema) readDialect() (pgsql.Dialect, error) {
 // PostgreSQL's meaning or is refused. The setting trivet.dialect does not affect this. s may be
 // nil.
 func (s *Schema) IsPostgreSQL() bool { return s != nil && s.Dialect == pgsql.PostgreSQL }
+
+// Parse parses a user's statement as the database's dialect requires. s may be nil.
+func (s *Schema) Parse(sql string) (*syntax.Tree, error) {
+	if s.IsPostgreSQL() {
+		return syntax.ParsePostgreSQL(sql)
+	}
+	return syntax.Parse(sql)
+}

@@ -295,7 +295,7 @@ func (p expressions) call(name *Name) *Call {
 		c.Clauses = append(c.Clauses, p.expr())
 		p.expect(")")
 	}
-	if p.accept("OVER") {
+	if c.Over = p.accept("OVER"); c.Over {
 		c.Clauses = append(c.Clauses, p.window()...)
 	}
 	c.Span = p.since(name.From)

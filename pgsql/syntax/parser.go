@@ -36,13 +36,19 @@ type (
 
 // Parse parses one statement. Errors have SQLSTATE 42601, 0A000 for a recognised but unsupported
 // feature, or 54000 for [ErrTooLong].
-func Parse(sql string) (tree *Tree, err error) {
+func Parse(sql string) (tree *Tree, err error) { return parse(sql, false) }
+
+// ParsePostgreSQL is like [Parse] for a database of the dialect postgresql. It folds unquoted names
+// to lower case.
+func ParsePostgreSQL(sql string) (*Tree, error) { return parse(sql, true) }
+
+func parse(sql string, postgres bool) (tree *Tree, err error) {
 	defer pgsql.Recover(&err)
 	if len(sql) > MaxSize {
 		return nil, ErrTooLong
 	}
 	tokens := slices.AppendSeq(make([]Token, 0, min(len(sql)/3, 256)), Scan(sql))
-	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens}}
+	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres}}
 	for p.accept(";") {
 	}
 	p.Root = definitions{queries{expressions{p}}}.statement()
@@ -166,7 +172,24 @@ func (p *parser) identifier() string {
 	if kind := p.peek(0).Kind; kind != Word && kind != Quoted && kind != String {
 		p.fail()
 	}
+	if p.PostgreSQL {
+		return p.next().Folded()
+	}
 	return p.next().Value()
+}
+
+// Folded returns the name that a token stands for in PostgreSQL, which converts the ASCII letters
+// of an unquoted name to lower case.
+func (t Token) Folded() string {
+	if t.Kind != Word {
+		return t.Value()
+	}
+	return strings.Map(func(r rune) rune {
+		if r >= 'A' && r <= 'Z' {
+			return r | 0x20
+		}
+		return r
+	}, t.Text)
 }
 
 // identifiers reads names in parentheses, if there are any.

@@ -1,5 +1,7 @@
 package syntax
 
+import "strings"
+
 // seesSubquery reports whether the parenthesis that comes next encloses a query.
 func (p queries) seesSubquery() bool {
 	const most = 32 // each costs a look ahead
@@ -28,9 +30,6 @@ var continuesQuery = NewKeywords("UNION EXCEPT INTERSECT ORDER LIMIT")
 func (p queries) subquery() *Subquery {
 	from := p.at
 	p.expect("(")
-	if p.seesAny("INSERT", "UPDATE", "DELETE") {
-		refuse(p.keyword()+" within WITH", "send the statements one by one, in a transaction")
-	}
 	q := p.query()
 	p.expect(")")
 	return &Subquery{Span: p.since(from), Query: q}
@@ -46,21 +45,42 @@ func (p queries) with() []*CommonTable {
 	if !p.accept("WITH") {
 		return nil
 	}
-	p.accept("RECURSIVE")
+	defer p.ascend(p.descend())
+	recursive := p.accept("RECURSIVE")
 	return list(p.parser, func() *CommonTable {
-		c := &CommonTable{Name: p.identifier(), Columns: p.identifiers()}
+		from := p.at
+		c := &CommonTable{Name: p.identifier(), Columns: p.identifiers(), Recursive: recursive}
+		c.Head = p.since(from)
 		p.expect("AS")
 		p.accept("NOT")
 		p.accept("MATERIALIZED")
-		c.Query = p.subquery().Query
+		p.expect("(")
+		switch body := p.manipulation().(type) {
+		case *Query:
+			c.Query = body
+		case *Change:
+			p.needsPostgreSQL(body.Verb+" within WITH", "send the statements one by one")
+			c.Change = body
+		}
+		p.expect(")")
+		c.Span = p.since(from)
 		return c
 	})
+}
+
+// needsPostgreSQL refuses a feature that only databases of the dialect postgresql have.
+func (p queries) needsPostgreSQL(feature, alternative string) {
+	if !p.PostgreSQL {
+		refuse(feature, alternative+", or convert the database to the dialect postgresql")
+	}
 }
 
 func (p queries) queryBody(from int, with []*CommonTable) *Query {
 	q := &Query{With: with, Terms: []Node{p.term()}}
 	for p.acceptAny("UNION", "EXCEPT", "INTERSECT") {
-		p.accept("ALL")
+		if operator := p.Tokens[p.at-1]; p.accept("ALL") && p.PostgreSQL && !operator.Is("UNION") {
+			refuse(operator.Text+" ALL", "number equal rows with row_number(), and omit ALL")
+		}
 		p.acceptNoise("DISTINCT")
 		q.Terms = append(q.Terms, p.term())
 	}
@@ -89,6 +109,7 @@ func (p queries) selection() *Select {
 	if p.expect("SELECT"); p.accept("DISTINCT", "ON") {
 		s.DistinctOn = p.row().Items
 	}
+	s.Distinct = p.sees("DISTINCT")
 	p.acceptAny("DISTINCT", "ALL")
 	if !p.sees("FROM") {
 		s.Items = list(p.parser, p.item)
@@ -99,9 +120,13 @@ func (p queries) selection() *Select {
 	s.SourcesEnd = p.at
 	s.Conditions = p.condition("WHERE", nil)
 	if p.accept("GROUP", "BY") {
-		s.Groups = list(p.parser, p.expr)
+		s.GroupBy = list(p.parser, p.groupKey)
+		s.Groups = s.GroupBy
 	}
-	s.Conditions = p.condition("HAVING", s.Conditions)
+	if p.accept("HAVING") {
+		s.Having = p.expr()
+		s.Conditions = append(s.Conditions, s.Having)
+	}
 	for more := p.accept("WINDOW"); more; more = p.accept(",") {
 		p.identifier()
 		p.expect("AS")
@@ -109,6 +134,13 @@ func (p queries) selection() *Select {
 	}
 	s.Span = p.since(from)
 	return s
+}
+
+func (p queries) groupKey() Node {
+	if p.PostgreSQL && (p.sees("GROUPING", "SETS") || p.sees("ROLLUP", "(") || p.sees("CUBE", "(")) {
+		refuse("a grouping set", "combine one query for each grouping with UNION ALL")
+	}
+	return p.expr()
 }
 
 // condition appends the expression after keyword, if that keyword comes next.
@@ -143,7 +175,7 @@ func (p queries) sources() []*Source {
 	defer p.ascend(p.descend())
 	all := []*Source{p.source()}
 	for {
-		natural := p.accept("NATURAL")
+		from, natural := p.at, p.accept("NATURAL")
 		left, right := p.seesAny("LEFT", "FULL"), p.seesAny("RIGHT", "FULL")
 		for joinWords.Has(p.peek(0).Text) {
 			p.at++
@@ -152,12 +184,13 @@ func (p queries) sources() []*Source {
 			return all
 		}
 		p.descend()
-		s := p.source()
+		join, s := p.since(from), p.source()
 		if s.Natural, s.Left, s.Right = natural, left, right; p.accept("USING") {
 			s.Using = p.identifiers()
 		} else if !p.sees("ON", "CONFLICT") && p.accept("ON") {
 			s.On = p.expr()
 		}
+		s.Join, s.Condition = join, p.since(s.To)
 		all = append(all, s)
 	}
 }
@@ -179,7 +212,7 @@ func (p queries) source() *Source {
 	if s.Alias = p.alias(); s.Alias != nil {
 		s.Columns = p.identifiers()
 	}
-	s.Span = p.since(from)
+	s.Span, s.Condition = p.since(from), p.since(p.at)
 	p.indexedBy()
 	return s
 }
@@ -236,11 +269,11 @@ func (p queries) locking() {
 	}
 }
 
-// manipulation reads a query, or an INSERT, UPDATE or DELETE.
+// manipulation reads a query, or an INSERT, UPDATE, DELETE or MERGE.
 func (p queries) manipulation() Node {
 	from := p.at
 	with := p.with()
-	if !p.seesAny("INSERT", "REPLACE", "UPDATE", "DELETE") {
+	if !p.seesAny("INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE") {
 		return p.queryBody(from, with)
 	}
 	c := &Change{With: with, Verb: p.keyword()}
@@ -250,12 +283,15 @@ func (p queries) manipulation() Node {
 	p.acceptAny("INTO", "FROM")
 	c.Table, c.Alias = p.tableName(), p.alias()
 	p.indexedBy()
-	if c.Verb == "UPDATE" || c.Verb == "DELETE" {
+	switch c.Verb {
+	case "UPDATE", "DELETE":
 		p.modification(c)
-	} else {
+	case "MERGE":
+		p.merge(c)
+	default:
 		p.insertion(c)
 	}
-	if p.accept("RETURNING") {
+	if c.Verb != "MERGE" && p.accept("RETURNING") {
 		c.Returning = list(p.parser, p.item)
 	}
 	c.Span = p.since(from)
@@ -273,17 +309,77 @@ func (p queries) modification(c *Change) {
 	if c.Conditions = p.condition("WHERE", nil); using {
 		c.Using = p.since(from)
 	}
+	c.Filter = p.since(from)
+}
+
+func (p queries) merge(c *Change) {
+	p.needsPostgreSQL("MERGE", "use INSERT … ON CONFLICT")
+	p.expect("USING")
+	c.Sources = p.sources()
+	p.expect("ON")
+	c.Conditions = []Node{p.expr()}
+	for c.Whens == nil || p.sees("WHEN") {
+		c.Whens = append(c.Whens, p.when())
+	}
+}
+
+func (p queries) when() *When {
+	p.expect("WHEN")
+	w := &When{Matched: !p.accept("NOT")}
+	if p.expect("MATCHED"); p.accept("AND") {
+		w.And = p.expr()
+	}
+	p.expect("THEN")
+	switch from := p.at + 1; {
+	case p.accept("DO", "NOTHING"):
+		w.Verb = "NOTHING"
+	case w.Matched && p.accept("DELETE"):
+		w.Verb = "DELETE"
+	case w.Matched:
+		p.expect("UPDATE", "SET")
+		list(p.parser, p.assignment)
+		w.Verb, w.Clause = "UPDATE", p.since(from)
+	default:
+		p.expect("INSERT")
+		p.identifiers()
+		p.overriding()
+		if w.Verb, w.Clause = "INSERT", p.since(from); !p.accept("DEFAULT", "VALUES") {
+			p.expect("VALUES")
+			w.Values = p.row()
+		}
+	}
+	return w
+}
+
+// overriding reads OVERRIDING … VALUE, if it comes next, and returns the word in between.
+func (p queries) overriding() (whose string) {
+	if from := p.at; p.accept("OVERRIDING", "SYSTEM", "VALUE") ||
+		p.PostgreSQL && p.accept("OVERRIDING", "USER", "VALUE") {
+		p.noise(from)
+		return strings.ToUpper(p.Tokens[from+1].Text)
+	}
+	return ""
+}
+
+// unenclosed omits the parentheses around a whole query.
+func (p queries) unenclosed(q *Query) *Query {
+	inner, ok := q.Terms[0].(*Subquery)
+	if !ok || inner.Span != q.Span {
+		return q
+	}
+	p.Noise = append(p.Noise, Span{q.From, q.From + 1}, Span{q.To - 1, q.To})
+	return p.unenclosed(inner.Query)
 }
 
 func (p queries) insertion(c *Change) {
 	if c.Verb = "INSERT"; p.sees("(") && !p.seesSubquery() {
 		c.Columns = enclosed(p.parser, p.name)
 	}
-	p.acceptNoise("OVERRIDING", "SYSTEM", "VALUE")
+	c.Overriding = p.overriding()
 	if from := p.at; p.accept("DEFAULT", "VALUES") {
 		c.Defaults = p.since(from)
 	} else {
-		c.Rows = p.query()
+		c.Rows = p.unenclosed(p.query())
 	}
 	for p.accept("ON", "CONFLICT") {
 		if c.Upsert = true; p.accept("ON", "CONSTRAINT") {

@@ -8,7 +8,7 @@ import (
 func (p definitions) statement() Node {
 	from := p.at
 	switch verb := strings.ToUpper(p.peek(0).Text); verb {
-	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE":
+	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE":
 		return p.manipulation()
 	case "EXPLAIN":
 		p.at++
@@ -30,8 +30,6 @@ func (p definitions) statement() Node {
 		return c
 	case "GRANT", "REVOKE":
 		refuse(verb, "use 'trivet database grant'")
-	case "MERGE":
-		refuse(verb, "use INSERT … ON CONFLICT")
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ type Tree struct {
 	Params int    // the highest number of a parameter
 	Locks  bool   // it has FOR UPDATE or the like
 	NoWait bool   // the locking clause has NOWAIT
+
+	PostgreSQL bool // it comes from [ParsePostgreSQL]
 }
 
 // Text returns a node as it was written.
@@ -98,6 +100,7 @@ type (
 		Order    []*Ordering
 		Within   *Ordering // of WITHIN GROUP
 		Clauses  []Node    // the expressions of FILTER and OVER
+		Over     bool      // it calls a window function
 	}
 	// Cast is X::Type, Type 'X' or CAST(X AS Type).
 	Cast struct {
@@ -160,19 +163,26 @@ type (
 	}
 	// CommonTable is an entry of WITH.
 	CommonTable struct {
-		Name    string
-		Columns []string
-		Query   *Query
+		Span
+		Head      Span // the name and the columns
+		Name      string
+		Columns   []string
+		Query     *Query
+		Change    *Change // instead of Query
+		Recursive bool    // the clause begins with WITH RECURSIVE
 	}
 	// Select is SELECT up to its WINDOW clause.
 	Select struct {
 		Span
+		Distinct   bool // without ON
 		DistinctOn []Node
 		Items      []*Item
 		Sources    []*Source
 		SourcesEnd int    // the token after the FROM clause, or where that clause would be
 		Conditions []Node // WHERE and HAVING
 		Groups     []Node // the expressions of GROUP BY and WINDOW
+		GroupBy    []Node // the first of Groups
+		Having     Node   // the last of Conditions, or nil
 	}
 	// Values is a VALUES list.
 	Values struct {
@@ -204,12 +214,14 @@ type (
 		Left, Right bool // the sides whose rows an outer join keeps
 		Using       []string
 		On          Node
+		Join        Span // the comma or the words before the table
+		Condition   Span // ON or USING; if there is none, it is empty and follows the table
 	}
 )
 
 // Other statements.
 type (
-	// Change is INSERT, UPDATE or DELETE.
+	// Change is INSERT, UPDATE, DELETE or MERGE.
 	Change struct {
 		Span
 		Verb       string
@@ -227,6 +239,17 @@ type (
 		Using      Span      // from USING to the end of WHERE
 		Conditions []Node
 		Returning  []*Item
+		Overriding string  // SYSTEM or USER, of OVERRIDING … VALUE
+		Filter     Span    // of UPDATE and DELETE: FROM or USING, and WHERE
+		Whens      []*When // of MERGE, whose ON is the first of Conditions
+	}
+	// When is a WHEN clause of MERGE.
+	When struct {
+		Matched bool
+		And     Node   // nil if there is no further condition
+		Verb    string // INSERT, UPDATE, DELETE or NOTHING
+		Clause  Span   // SET with the assignments, or what stands between INSERT and VALUES
+		Values  *Row   // nil: DEFAULT VALUES
 	}
 	// Assignment is column = X or (columns) = X.
 	Assignment struct {

@@ -1,0 +1,116 @@
+package bind
+
+import (
+	"fmt"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// In SQLite, a CTE hides a table of its name throughout its WITH clause. In PostgreSQL it does so
+// only after its definition, unless the clause is RECURSIVE. So CTEs get other names where needed.
+
+// common is a CTE in scope.
+type common struct {
+	*syntax.CommonTable
+	scope   *scope
+	stage   stage
+	columns []column // nil if unknown
+	alias   string   // its name in SQLite, if that differs
+}
+
+// stage says how much of a CTE is bound.
+type stage uint8
+
+const (
+	unbound   stage = iota
+	starting        // its first term is being bound
+	recursing       // its other terms are being bound
+	bound
+)
+
+func (b *binder) with(tables []*syntax.CommonTable) {
+	b.declare(tables)
+	for _, c := range b.scope.common {
+		if c.Change != nil {
+			b.check(c, pgsql.Unsupported(c.Change.Verb+" in a nested or stored WITH clause",
+				"move it into the WITH clause at the beginning of a statement"))
+		}
+		b.define(c)
+	}
+}
+
+// declare brings CTEs into scope.
+func (b *binder) declare(tables []*syntax.CommonTable) {
+	taken := map[string]bool{}
+	for _, t := range tables {
+		c := &common{CommonTable: t, scope: b.scope}
+		if b.scope.common = append(b.scope.common, c); !b.standard() {
+			continue
+		}
+		if b.rename(c); taken[t.Name] {
+			b.check(t, pgsql.Errorf("42712", "WITH query name %q specified more than once", t.Name))
+		}
+		taken[t.Name] = true
+	}
+}
+
+func (b *binder) rename(c *common) {
+	if c.alias == "" {
+		b.renames++
+		c.alias = syntax.QuoteName(fmt.Sprint("pg_with", b.renames))
+		b.Replace(syntax.Span{From: c.From, To: c.From + 1}, c.alias)
+	}
+}
+
+// define binds a CTE, unless that has begun.
+func (b *binder) define(c *common) {
+	if c.stage != unbound {
+		return
+	}
+	defer b.leave(b.scope)
+	b.scope, c.stage = c.scope, starting
+	c.columns = b.headed(c, b.query(c.Query, destination{common: c}))
+	c.stage = bound
+}
+
+// headed returns the columns of a CTE's query under the names that the CTE gives them.
+func (b *binder) headed(c *common, columns []column) []column {
+	return renamed(columns, c.Columns)
+}
+
+// commonTable returns the CTE that a name in FROM refers to, or nil.
+func (b *binder) commonTable(n *syntax.Name) *common {
+	qualified := n.Qualifier != "" || b.standard() && n.To-n.From > 1
+	for s := b.scope; s != nil && !qualified; s = s.outer {
+		for _, c := range s.common {
+			if b.spend(1); b.same(c.Name, n.Name) && b.isVisible(c) {
+				return c
+			}
+		}
+	}
+	return nil
+}
+
+// isVisible reports whether a CTE can be referred to from the place that is being bound.
+func (b *binder) isVisible(c *common) bool {
+	if b.standard() {
+		return c.Recursive || c.stage == bound
+	}
+	// SQLite's rule applies, except where it would report a circular reference.
+	if c.stage != starting || c.Recursive || pgsql.Must(b.Schema.Table(c.Name)) == nil {
+		return true
+	}
+	b.rename(c)
+	return false
+}
+
+// refer binds a reference to a CTE, and returns its columns.
+func (b *binder) refer(s *syntax.Source, c *common) []column {
+	if c.alias != "" && s.Alias == nil && s.Columns == nil {
+		b.Replace(s.Table, c.alias+" AS "+syntax.QuoteName(c.Name))
+	} else if c.alias != "" {
+		b.Replace(s.Table, c.alias)
+	}
+	return c.columns
+}
