@@ -21,7 +21,6 @@ import (
 
 	"trivet/internal/postgres"
 	"trivet/pgsql"
-	"trivet/pgsql/schema"
 	"trivet/pgwire"
 	"trivet/storage/storagetest"
 )
@@ -46,10 +45,11 @@ func TestRecorded(t *testing.T) {
 			if *record {
 				recordScript(t, path)
 			}
-			conn := connect(t, startTrivet(t))
+			dialect := "auto"
 			if exact {
-				pgsql.Must(conn.Exec(t.Context(), schema.DeclareDialect(pgsql.PostgreSQL)).ReadAll())
+				dialect = "postgresql"
 			}
+			conn := connect(t, startTrivetIn(t, dialect))
 			for _, s := range readScript(path) {
 				got := s.run(conn)
 				got.exact = exact
@@ -75,10 +75,12 @@ func recordScript(t *testing.T, path string) {
 }
 
 // startTrivet serves an empty database in this process, and returns its connection string.
-func startTrivet(t *testing.T) string {
+func startTrivet(t *testing.T) string { return startTrivetIn(t, "auto") }
+
+func startTrivetIn(t *testing.T, dialect string) string {
 	store := storagetest.NewFixture(t)
 	owner := store.AddAccount("ann@example.org")
-	pgsql.Must(store.CreateDatabase(t.Context(), "test", owner.Address, 0))
+	pgsql.Must(store.CreateDatabaseIn(t.Context(), dialect, "test", owner.Address, 0))
 	listener := pgsql.Must(net.Listen("tcp", "127.0.0.1:0"))
 	server := pgwire.New(pgwire.Config{Databases: store.Store, Trusted: true})
 	go server.Serve(listener)

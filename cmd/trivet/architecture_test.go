@@ -139,6 +139,7 @@ var arrows = map[string][]string{
 	"pgsql/types":      {"pgsql", "internal/decimal"},
 	"pgsql/builtin":    {"pgsql", "pgsql/syntax", "pgsql/types"},
 	"pgsql/schema":     {"pgsql", "pgsql/syntax", "pgsql/types"},
+	"internal/dialect": {"pgsql", "pgsql/syntax", "pgsql/schema"},
 	"internal/sqlfunc": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema"},
 	"pgsql/bind": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"internal/sqlfunc"},
@@ -270,7 +271,7 @@ func mayImport(name string) (allowed []string, known bool) {
 	if name == "storage" || behindStorage(name) { // they check the names that users give
 		allowed = append(slices.Clip(allowed), "internal/printable")
 	}
-	return allowed, known
+	return append(slices.Clip(allowed), "internal/dialect"), known
 }
 
 // behindStorage reports whether a package is the engine or a part of the state. Collections are

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/dialect"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"
@@ -49,15 +50,30 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 	cmd.Flags().StringVar(&in.Owner, "owner", "",
 		"account that owns it; the first administrator if not given")
 	cmd.Flags().Var(&quota, "quota", "maximum size in bytes; 0: unlimited")
+	cmd.Flags().StringVar(&in.Dialect, "dialect", dialect.Auto,
+		"its SQL: postgresql, sqlite, or auto, which guesses for each table")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := dialect.Check(in.Dialect); err != nil {
+			return cli.UsageOf(cmd, err)
+		}
 		in.Name, in.Quota = args[0], int64(quota)
 		var made storage.Database
 		if err := c.Ask(cmd.Context(), "database.create", in, &made); err != nil {
 			return err
 		}
-		return c.Print(made,
-			cli.Line("database %s belongs to %s; open it with 'trivet sql%s -d %[1]s'",
-				made.Name, made.Owner, c.Dir.Flag()))
+		if made.Dialect == "" && in.Dialect != dialect.Auto { // an older node ignores the dialect
+			return fmt.Errorf("database %s was created with the dialect auto, because the node runs "+
+				"an older release; upgrade it, and run 'trivet database convert'", made.Name)
+		}
+		return c.Print(made, func(w io.Writer) {
+			fmt.Fprintf(w, "database %s belongs to %s; open it with 'trivet sql%s -d %[1]s'\n",
+				made.Name, made.Owner, c.Dir.Flag())
+			if !cmd.Flags().Changed("dialect") {
+				fmt.Fprintf(w, "its dialect is guessed for each table; choose one with "+
+					"'trivet database convert%s %s --dialect postgresql' (or sqlite)\n",
+					c.Dir.Flag(), made.Name)
+			}
+		})
 	}
 	return cmd
 }
@@ -73,9 +89,9 @@ func (c databaseCommands) databaseListCommand() *cobra.Command {
 			return err
 		}
 		return c.Print(databases, func(w io.Writer) {
-			fmt.Fprintln(w, "NAME\tOWNER\tSIZE\tQUOTA\tGRANTS\tNOTES")
+			fmt.Fprintln(w, "NAME\tOWNER\tDIALECT\tSIZE\tQUOTA\tGRANTS\tNOTES")
 			for _, d := range databases {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", d.Name, d.Owner,
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", d.Name, d.Owner, d.Dialect,
 					config.Size(d.Bytes).Rounded(), databaseQuotaOf(d), grantsOf(d),
 					databaseNotes(d))
 			}

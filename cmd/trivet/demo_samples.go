@@ -12,6 +12,7 @@ import (
 
 	gosmtp "github.com/emersion/go-smtp"
 
+	"trivet/internal/dialect"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -43,8 +44,8 @@ func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) e
 	retryCtx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	for { // retry until the cluster's feature level supports databases
-		err := c.Ask(ctx, "database.create",
-			manage.NewDatabase{Name: demoDatabase, Owner: owner.Address}, &storage.Database{})
+		in := manage.NewDatabase{Name: demoDatabase, Owner: owner.Address, Dialect: dialect.SQLite}
+		err := c.Ask(ctx, "database.create", in, &storage.Database{})
 		if err == nil {
 			break
 		}
@@ -69,7 +70,8 @@ func (d demonstration) sqlCommands(dir datadir.Dir) []string {
 		"sum(i.price) FROM purchase p JOIN customer c ON c.id = customer JOIN item i ON i.id = "+
 		"item GROUP BY 1'",
 		os.Args[0], dir, demoDatabase), fmt.Sprintf("%s sql --data %s --query writers",
-		os.Args[0], dir)}
+		os.Args[0], dir),
+		fmt.Sprintf("%s database create --data %s shop --dialect postgresql", os.Args[0], dir)}
 	if address, ok := d.Listen[config.ListenSQL]; ok {
 		if host, port, err := net.SplitHostPort(address); err == nil {
 			try = append(try,

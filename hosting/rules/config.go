@@ -14,6 +14,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"trivet/egress"
+	"trivet/internal/dialect"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 // Config is a parsed site.toml.
 type Config struct {
 	Fallback string  `toml:"fallback"` // the page for paths without a file
+	Dialect  string  `toml:"dialect"`  // of the environments' databases; empty: any
 	Rules    []*Rule `toml:"rule"`
 	Forms    []*Form `toml:"form"`
 }
@@ -63,6 +65,9 @@ type Rule struct {
 func Parse(text []byte) (*Config, error) {
 	c := &Config{}
 	if err := Decode(text, c); err != nil {
+		return nil, err
+	}
+	if err := dialect.Check(c.Dialect); err != nil {
 		return nil, err
 	}
 	if len(c.Rules) > maxRules {

@@ -14,6 +14,8 @@ type (
 		Name  string `json:"name"`
 		Owner string `json:"owner"` // empty: the first administrator
 		Quota int64  `json:"quota_bytes"`
+
+		Dialect string `json:"dialect,omitempty"` // postgresql, sqlite or auto; empty: auto
 	}
 	DatabaseList struct {
 		Dropped     bool `json:"dropped"`
@@ -107,5 +109,5 @@ func (d *Directory) createDatabase(ctx context.Context, in NewDatabase) (storage
 			}
 		}
 	}
-	return d.Store.CreateDatabase(ctx, in.Name, in.Owner, in.Quota)
+	return d.Store.CreateDatabaseIn(ctx, in.Dialect, in.Name, in.Owner, in.Quota)
 }

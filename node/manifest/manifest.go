@@ -79,6 +79,8 @@ type (
 		Owner  string            `toml:"owner"`
 		Quota  int64             `toml:"quota_bytes"`
 		Grants map[string]string `toml:"grants"`
+
+		Dialect string `toml:"dialect"`
 	}
 )
 
@@ -189,7 +191,7 @@ func (a *Applier) addressesNow(ctx context.Context, s settingsText) error {
 	}
 	databases, err := a.Store.Databases(ctx, false)
 	for _, d := range databases {
-		text := settingsDatabase{d.Owner, d.Quota, map[string]string{}}
+		text := settingsDatabase{d.Owner, d.Quota, map[string]string{}, d.Dialect}
 		for _, g := range d.Grants {
 			text.Grants[g.Address] = g.Privilege
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/dialect"
 	"trivet/node/antispam"
 	"trivet/node/control"
 	"trivet/node/manage"
@@ -22,6 +23,9 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 			err = marshalErr
 		}
 		steps = append(steps, Step{fmt.Sprintf(format, args...), operation, input})
+	}
+	if err := checkDialects(now, wanted); err != nil {
+		return nil, err
 	}
 	if err := creations(now, wanted, step); err != nil {
 		return nil, err
@@ -174,8 +178,8 @@ func laterSteps(now, wanted settingsText, err *error) (steps []Step) {
 	for name, d := range sorted(wanted.Databases) {
 		old, there := now.Databases[name]
 		if !there {
-			step("database.create", manage.NewDatabase{Name: name, Owner: d.Owner, Quota: d.Quota},
-				"create the database %s", name)
+			in := manage.NewDatabase{Name: name, Owner: d.Owner, Quota: d.Quota, Dialect: d.Dialect}
+			step("database.create", in, "create the database %s", name)
 		} else if d.Quota != old.Quota {
 			step("database.quota", manage.DatabaseQuota{Name: name, Quota: d.Quota},
 				"set the quota of the database %s to %d bytes", name, d.Quota)
@@ -191,6 +195,21 @@ func laterSteps(now, wanted settingsText, err *error) (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// checkDialects refuses an unknown dialect, and a change of one: a conversion rewrites data, which
+// applying settings never does.
+func checkDialects(now, wanted settingsText) error {
+	for name, d := range sorted(wanted.Databases) {
+		if err := dialect.Check(d.Dialect); err != nil {
+			return fmt.Errorf("database %s: %w", name, err)
+		}
+		if old, there := now.Databases[name]; there && d.Dialect != old.Dialect {
+			return fmt.Errorf("database %s has the dialect %s; change it with 'trivet database "+
+				"convert %[1]s --dialect %[3]s'", name, old.Dialect, d.Dialect)
+		}
+	}
+	return nil
 }
 
 func (g settingsGroup) same(h settingsGroup) bool {

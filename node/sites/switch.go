@@ -90,6 +90,9 @@ func (s *Service) switchTo(
 	if err != nil {
 		return nil, err
 	}
+	if err := s.requireDialect(ctx, to); err != nil {
+		return nil, err
+	}
 	if result.Notes, err = s.prepare(ctx, to); err != nil {
 		return nil, err
 	}
@@ -159,4 +162,25 @@ func (s *Service) URL(host string) string {
 		}
 	}
 	return scheme + "://" + host + "/"
+}
+
+// requireDialect creates the environment's database in the dialect that the deployment names, if it
+// names one. It fails if the database exists with another.
+func (s *Service) requireDialect(ctx context.Context, to Switch) error {
+	wanted := to.Deployment.Config.Dialect
+	if wanted == "" {
+		return nil
+	}
+	name, err := s.Store.Sites.DatabaseIn(ctx, wanted, to.Site, to.Environment.Name)
+	if err != nil {
+		return err
+	}
+	d, err := s.Store.DatabaseByName(ctx, name)
+	if err != nil || d.Dialect == wanted {
+		return err
+	}
+	return &storage.Error{Op: "switch", Kind: storage.KindInvalid,
+		Err: fmt.Errorf("site.toml has the dialect %s, but the database %s has %s", wanted, name,
+			d.Dialect),
+		Hint: "change site.toml, or run 'trivet database convert " + name + " --dialect " + wanted + "'"}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"trivet/internal/dialect"
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql/builtin"
 
@@ -50,6 +51,7 @@ type StatementKind struct {
 	deferKeys   string    // ON or OFF, of PRAGMA defer_foreign_keys
 	restricts   bool      // the statement is [RestrictDrops]
 	drops       string    // the table of DROP TABLE
+	setsDialect bool      // it creates or drops the view that records the dialect
 	checks      bool      // PRAGMA integrity_check or quick_check
 	callsWriter bool      // it calls a function that may change the database
 }
@@ -155,6 +157,8 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 	case lib.SQLITE_DROP_TABLE:
 		r.seen.drops = first
 		delete(r.untouched, first)
+	case lib.SQLITE_CREATE_VIEW, lib.SQLITE_DROP_VIEW:
+		r.seen.setsDialect = strings.EqualFold(first, dialect.View)
 	case lib.SQLITE_ALTER_TABLE:
 		delete(r.untouched, second)
 	case lib.SQLITE_TRANSACTION:

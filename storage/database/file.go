@@ -32,7 +32,11 @@ var ErrVersion = errors.New("the effect was computed on another version of the d
 const ImageBytes = pageSize
 
 // Image returns the content of a new database: one page.
-func Image() ([]byte, error) {
+func Image() ([]byte, error) { return ImageAfter(nil) }
+
+// ImageAfter is like [Image] for a database in which statements have run. They must not need a
+// second page, as a table does.
+func ImageAfter(statements []string) ([]byte, error) {
 	o := newOverlay(NewBudget(0))
 	c, err := openOverlay(o)
 	if err != nil {
@@ -41,7 +45,8 @@ func Image() ([]byte, error) {
 	defer o.unregister()
 	defer c.close()
 	o.rebase(emptySource{}, 16, false)
-	for _, sql := range []string{"PRAGMA page_size=4096", "PRAGMA journal_mode=MEMORY", "PRAGMA encoding='UTF-8'", "PRAGMA user_version=1", "PRAGMA user_version=0"} {
+	pragmas := []string{"PRAGMA page_size=4096", "PRAGMA journal_mode=MEMORY", "PRAGMA encoding='UTF-8'", "PRAGMA user_version=1", "PRAGMA user_version=0"}
+	for _, sql := range append(pragmas, statements...) {
 		if err := c.exec(sql); err != nil {
 			return nil, fmt.Errorf("create an empty database: %w", err)
 		}

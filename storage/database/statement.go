@@ -50,6 +50,9 @@ func Complete(text string) bool {
 
 var errSeveral = fail(StateSyntax, "send them one by one", "there is more than one statement")
 
+var errSetsDialect = fail(StateDenied, "use 'trivet database convert'",
+	"permission denied: the view trivet_dialect records the database's dialect")
+
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 
 // parameter is a numbered or a named parameter of a statement.
@@ -85,6 +88,9 @@ func (s *stmt) parameters() (count int, names []string) {
 
 // fill readies a client's statement for execution with the given privilege.
 func (s *stmt) fill(in Statement, may Privilege) error {
+	if s.info.setsDialect && !s.info.Explain && !in.Rebuild {
+		return errSetsDialect
+	}
 	s.schema = in.Schema
 	s.c.invocation = invocation{c: s.c, context: in.Context, may: may}
 	return s.bindParameters(in)

@@ -22,12 +22,19 @@ type addSiteDatabase struct {
 // Database returns the name of an environment's database, creating it on first use. No account owns
 // it; the site's owners are granted full access.
 func (s *Store) Database(ctx context.Context, site *Site, environment string) (string, error) {
+	return s.DatabaseIn(ctx, "", site, environment)
+}
+
+// DatabaseIn is like [Store.Database], and gives a new database a dialect.
+func (s *Store) DatabaseIn(
+	ctx context.Context, dialect string, site *Site, environment string,
+) (string, error) {
 	if e := site.Environment(environment); e != nil && e.Database != "" {
 		return e.Database, nil
 	}
-	image, err := database.Image()
+	image, err := sql.Image(s.engine, "create a database", dialect)
 	if err != nil {
-		return "", engine.ReadError("create a database", err)
+		return "", err
 	}
 	name := "site_" + site.Name + "_" + environment
 	_, err = s.engine.Propose(ctx, kindAddDatabase, nil,

@@ -12,9 +12,16 @@ import (
 	"trivet/storage/engine"
 )
 
-// CreateDatabase makes an empty database for an account.
+// CreateDatabase makes an empty database of the dialect auto for an account.
 func (s *Store) CreateDatabase(
 	ctx context.Context, name, owner string, quota int64,
+) (Database, error) {
+	return s.CreateDatabaseIn(ctx, "", name, owner, quota)
+}
+
+// CreateDatabaseIn is like [Store.CreateDatabase] for the dialect postgresql, sqlite or auto.
+func (s *Store) CreateDatabaseIn(
+	ctx context.Context, dialect, name, owner string, quota int64,
 ) (Database, error) {
 	op := "create database " + engine.Quote(name)
 	if !databaseName.MatchString(name) {
@@ -42,9 +49,9 @@ func (s *Store) CreateDatabase(
 		return Database{},
 			engine.Fail(op, engine.KindTooLarge, "the maximum number of databases is reached")
 	}
-	image, err := database.Image()
+	image, err := Image(s.engine, op, dialect)
 	if err != nil {
-		return Database{}, engine.ReadError(op, err)
+		return Database{}, err
 	}
 	if err := s.engine.Decide(ctx, kindCreateDatabase,
 		createDatabase{name, owner, quota, image}); err != nil {

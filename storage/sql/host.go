@@ -52,10 +52,15 @@ func (s *Store) host(id int64) *host {
 	defer s.mu.Unlock()
 	h := s.open[id]
 	if h == nil {
-		h = &host{store: s, id: id}
-		h.Database = s.executor.Database(s.engine.DatabasePath(id), h)
+		h = s.newHost(id)
 		s.open[id] = h
 	}
+	return h
+}
+
+func (s *Store) newHost(id int64) *host {
+	h := &host{store: s, id: id}
+	h.Database = s.executor.Database(s.engine.DatabasePath(id), h)
 	return h
 }
 

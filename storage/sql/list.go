@@ -34,10 +34,10 @@ func (s *Store) databasesWhere(
 	if err != nil {
 		return nil, engine.Fail("list databases", engine.KindInvalid, err.Error())
 	}
-	all := []Database{}
+	all, changed := []Database{}, []uint64{}
 	err = s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		err := c.Rows(`SELECT d.id, d.name, ifnull(a.address, ''), d.quota, d.pages * 4096,
-			d.version, d.created, d.dropped, d.feed <> 0, d.quarantine FROM database d
+			d.version, d.created, d.dropped, d.feed <> 0, d.quarantine, d.changed FROM database d
 			LEFT JOIN account a ON a.id = d.owner_id WHERE `+where+` AND `+found+`
 			ORDER BY d.name, d.dropped LIMIT ? OFFSET ?`, func(st *sqlite.Stmt) bool {
 			d := Database{ID: st.ColumnInt64(0), Name: st.ColumnText(1), Owner: st.ColumnText(2),
@@ -50,7 +50,7 @@ func (s *Store) databasesWhere(
 				gone := time.UnixMilli(at).UTC()
 				d.Dropped = &gone
 			}
-			all = append(all, d)
+			all, changed = append(all, d), append(changed, uint64(st.ColumnInt64(10)))
 			return true
 		}, slices.Concat(args, words, page.Bounds())...)
 		for i := 0; err == nil && i < len(all); i++ {
@@ -58,6 +58,11 @@ func (s *Store) databasesWhere(
 		}
 		return err
 	})
+	for i, d := range all {
+		if err == nil && d.Behind == "" { // one unreadable file must not hide the other databases
+			all[i].Dialect, _ = s.dialectOf(ctx, d.ID, changed[i])
+		}
+	}
 	return all, engine.ReadError("list databases", err)
 }
 

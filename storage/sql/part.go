@@ -56,6 +56,9 @@ type Store struct {
 	access            engine.Memo[sqlAsk, sqlAnswer]
 	tokens            engine.Memo[[sha256.Size]byte, knownToken]
 
+	dialects   dialects
+	translator Translator
+
 	barrier   func(ctx context.Context) error
 	elsewhere SQLElsewhere
 	follows   func() bool

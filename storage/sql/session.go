@@ -83,6 +83,8 @@ type Database struct {
 	Quota   int64  `json:"quota_bytes"` // 0: no limit
 	Bytes   int64  `json:"bytes"`       // of its file
 	Version uint64 `json:"version"`     // how often it was changed
+	// Dialect is postgresql, sqlite or auto. It is empty while this node cannot read the file.
+	Dialect string `json:"dialect"`
 	// Feed reports whether the change feed is enabled.
 	Feed    bool            `json:"feed"`
 	Created time.Time       `json:"created"`
@@ -161,6 +163,8 @@ type SQLUser struct {
 	Admin     bool
 	// Operator is set for a client of the control socket, who has all privileges.
 	Operator bool
+	// Untranslated makes the session take SQLite's SQL, even in a database of the dialect postgresql.
+	Untranslated bool
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does
@@ -169,10 +173,13 @@ func (s *Store) OpenSQL(
 	ctx context.Context, user SQLUser, name string, consistency Consistency,
 ) (SQLSession, error) {
 	session, err := s.openSQL(ctx, user, name, consistency)
-	if err != nil || s.observer == nil {
-		return session, err
+	if err != nil {
+		return nil, err
 	}
-	return observed{session, s.observer}, nil
+	if s.observer != nil {
+		session = observed{session, s.observer}
+	}
+	return s.translated(ctx, session, user, name)
 }
 
 func (s *Store) openSQL(
@@ -253,6 +260,12 @@ func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a sql
 		if a.id, a.may, err = databaseOf(c, user, name); err == nil &&
 			a.may != database.PrivilegeNone {
 			a.problem, err = s.problemOf(c, a.id)
+		}
+		if err == nil {
+			_, err = c.Row(`SELECT d.name, ifnull(a.address, d.name) FROM database d
+				LEFT JOIN account a ON a.id = ? WHERE d.id = ?`, func(st *sqlite.Stmt) {
+				a.name, a.login = st.ColumnText(0), st.ColumnText(1)
+			}, user.AccountID, a.id)
 		}
 		return err
 	})
@@ -342,6 +355,8 @@ type (
 	}
 	sqlAnswer struct {
 		id      int64
+		name    string
+		login   string // the user's address, or else the name of the database
 		may     Privilege
 		problem error // why the database is unusable on this node
 	}

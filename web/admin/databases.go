@@ -12,7 +12,8 @@ import (
 var databaseActions = map[string]action{
 	"database-create": {op: "database.create", input: func(_ *call, f form) (any, error) {
 		quota, err := f.octets("quota")
-		return object{"name": f.text("name"), "owner": f.text("owner"), "quota_bytes": quota}, err
+		return object{"name": f.text("name"), "owner": f.text("owner"), "quota_bytes": quota,
+			"dialect": f.text("dialect")}, err
 	}},
 	"database-drop":    {op: "database.drop", subject: by("name"), input: named("name"), sure: "admin.sure-database", gone: "/admin/databases"},
 	"database-restore": {op: "database.restore", input: texts("name", "as")},

@@ -1,0 +1,46 @@
+package dialect
+
+import (
+	"fmt"
+	"slices"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+)
+
+// The dialects of a database, as commands and JSON name them.
+const (
+	PostgreSQL = string(pgsql.PostgreSQL)
+	SQLite     = string(pgsql.SQLite)
+	Auto       = "auto"
+)
+
+// Level is the feature level from which a database can have another dialect than [Auto].
+const Level = 8
+
+// View is the name of the view that records a dialect other than [Auto].
+const View = schema.DialectView
+
+// Query returns the definition of the [View], if there is one, in SQLite's SQL.
+const Query = "SELECT sql FROM sqlite_schema WHERE name = '" + View + "'"
+
+// Check returns an error unless name is a dialect or empty.
+func Check(name string) error {
+	if !slices.Contains([]string{PostgreSQL, SQLite, Auto, ""}, name) {
+		return fmt.Errorf("the dialect is postgresql, sqlite or auto, not %.40q", name)
+	}
+	return nil
+}
+
+// Declaration returns the statement that creates the [View].
+func Declaration(name string) string { return schema.DeclareDialect(pgsql.Dialect(name)) }
+
+// Declared returns the dialect that a statement declares, or [Auto] if it is no [Declaration].
+func Declared(sql string) string {
+	for _, name := range []string{PostgreSQL, SQLite} {
+		if sql == Declaration(name) {
+			return name
+		}
+	}
+	return Auto
+}

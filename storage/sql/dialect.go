@@ -1,0 +1,100 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"trivet/internal/dialect"
+	"trivet/storage/database"
+	"trivet/storage/engine"
+)
+
+// Image returns the initial content of a database with a dialect. An empty name stands for auto.
+func Image(e *engine.Engine, op, name string) ([]byte, error) {
+	var statements []string
+	if err := CheckDialect(e.Level(), op, name); err != nil {
+		return nil, err
+	} else if name != "" && name != dialect.Auto {
+		statements = append(statements, dialect.Declaration(name))
+	}
+	image, err := database.ImageAfter(statements)
+	return image, engine.ReadError(op, err)
+}
+
+// CheckDialect returns an error unless a database can have the dialect at a feature level.
+func CheckDialect(level int, op, name string) error {
+	if err := dialect.Check(name); err != nil {
+		return engine.Fail(op, engine.KindInvalid, err.Error())
+	}
+	if name != "" && name != dialect.Auto && level < dialect.Level {
+		return &engine.Error{Op: op, Kind: engine.KindUnavailable, Hint: "upgrade all nodes",
+			Err: fmt.Errorf("the dialect %s needs feature level %d, the cluster has %d", name,
+				dialect.Level, level)}
+	}
+	return nil
+}
+
+// dialects caches the dialect of each database, which only its file records.
+type dialects struct{ known sync.Map } // of knownDialect, by the database's id
+
+type knownDialect struct {
+	name string
+	asOf uint64 // a log index
+}
+
+// dialectOf returns the dialect that a database has had at log index since, or later.
+func (s *Store) dialectOf(ctx context.Context, id int64, since uint64) (string, error) {
+	if s.engine.Level() < dialect.Level {
+		return dialect.Auto, nil
+	}
+	if known, ok := s.dialects.known.Load(id); ok && known.(knownDialect).asOf >= since {
+		return known.(knownDialect).name, nil
+	}
+	now := knownDialect{name: dialect.Auto, asOf: s.engine.Machine().Applied()}
+	s.mu.Lock()
+	h := s.open[id]
+	s.mu.Unlock()
+	if h == nil { // a list of all databases must not leave each of them open
+		h = s.newHost(id)
+		defer h.Close()
+	}
+	reader := func(context.Context) (Privilege, error) { return database.PrivilegeRead, nil }
+	rows, err := h.NewSession(reader).Inspect(ctx, SQLStatement{SQL: dialect.Query})
+	if err != nil {
+		return "", err
+	}
+	if len(rows) > 0 {
+		now.name = dialect.Declared(fmt.Sprint(rows[0][0]))
+	}
+	s.dialects.known.Store(id, now)
+	return now.name, nil
+}
+
+// Translator wraps the session of a database with the dialect postgresql in one that takes
+// PostgreSQL's SQL. login names the user in that SQL.
+type Translator func(session SQLSession, user SQLUser, login, database string) SQLSession
+
+// SetSQLTranslator makes [Store.OpenSQL] use t. Call it before any session is opened.
+func (s *Store) SetSQLTranslator(t Translator) { s.translator = t }
+
+// translated returns session, wrapped by the translator if its database needs that.
+func (s *Store) translated(
+	ctx context.Context, session SQLSession, user SQLUser, name string,
+) (SQLSession, error) {
+	if s.translator == nil || user.Untranslated || name == MailDatabase {
+		return session, nil
+	}
+	found, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
+	if err == nil {
+		name, err = s.dialectOf(ctx, found.id, s.engine.Machine().Applied())
+	}
+	if err != nil {
+		session.Close()
+		return nil, err
+	}
+	if name != dialect.PostgreSQL {
+		return session, nil
+	}
+	return s.translator(session, user, found.login, found.name), nil
+}

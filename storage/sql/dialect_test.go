@@ -1,0 +1,55 @@
+package sql_test
+
+import (
+	"testing"
+
+	"trivet/internal/dialect"
+	"trivet/storage"
+	"trivet/storage/database"
+	"trivet/storage/storagetest"
+)
+
+func TestDatabaseHasTheDialectOfItsCreation(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	ann := f.AddAccount("ann@example.org")
+	for _, name := range []string{dialect.Auto, dialect.PostgreSQL, dialect.SQLite} {
+		if d, err := f.CreateDatabaseIn(t.Context(), name, name, ann.Address, 0); d.Dialect != name {
+			t.Errorf("created in %s: %+v, %v", name, d, err)
+		}
+		f.MustSQL(ann, name, "CREATE TABLE t (n integer)")
+	}
+	all, err := f.Databases(t.Context(), false)
+	f.Must(err)
+	for _, d := range all {
+		if d.Dialect != d.Name {
+			t.Errorf("database %s is listed with the dialect %q", d.Name, d.Dialect)
+		}
+	}
+	_, err = f.CreateDatabaseIn(t.Context(), "mysql", "other", ann.Address, 0)
+	if storage.KindOf(err) != storage.KindInvalid {
+		t.Errorf("an unknown dialect: %v", err)
+	}
+	for name, sql := range map[string]string{
+		dialect.Auto:       dialect.Declaration(dialect.PostgreSQL),
+		dialect.SQLite:     "DROP VIEW main.TRIVET_DIALECT",
+		dialect.PostgreSQL: "BEGIN; DROP VIEW IF EXISTS trivet_dialect",
+	} {
+		if _, err := f.SQL(ann, name, sql); database.StateOf(err) != database.StateDenied {
+			t.Errorf("%s: %v", sql, err)
+		}
+	}
+}
+
+func TestDialectNeedsItsFeatureLevel(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	ann := f.AddAccount("ann@example.org")
+	f.SetLevel(dialect.Level - 1)
+	_, err := f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "shop", ann.Address, 0)
+	if storage.KindOf(err) != storage.KindUnavailable {
+		t.Errorf("postgresql: %v", err)
+	}
+	d, err := f.CreateDatabaseIn(t.Context(), dialect.Auto, "shop", ann.Address, 0)
+	if err != nil || d.Dialect != dialect.Auto {
+		t.Errorf("auto: %+v, %v", d, err)
+	}
+}
