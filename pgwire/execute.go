@@ -157,6 +157,8 @@ func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLSta
 	if s.schema != nil {
 		in.Schema = &s.schema.Version
 	}
+	in.Appends = s.verb == "INSERT" && e.n.sql.Status() == database.TxOpen && !e.readCommitted() &&
+		s.appends()
 	return in
 }
 

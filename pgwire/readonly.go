@@ -9,9 +9,12 @@ import (
 
 // READ ONLY protects a client from its own mistakes. Access control is up to its grant.
 
-// setAccess applies READ ONLY or READ WRITE from modes to the current transaction if this is true,
-// and otherwise to the session's default.
+// setAccess applies the isolation level and READ ONLY or READ WRITE from modes to the current
+// transaction if this is true, and otherwise to the session's default.
 func (n *session) setAccess(modes []syntax.Token, this bool) error {
+	if err := n.setIsolation(modes, this); err != nil {
+		return err
+	}
 	name := "default_transaction_read_only"
 	if this {
 		name = "transaction_read_only"
@@ -42,7 +45,8 @@ func (n *session) checkWritable() error {
 // checkAccess refuses a write if the client has set READ ONLY.
 func (e *executor) checkAccess(s *statement) error {
 	refusal := e.n.checkWritable()
-	if refusal == nil || transactionVerbs.Has(s.verb) || s.verb == "SELECT" || s.System {
+	if refusal == nil || transactionVerbs.Has(s.verb) || s.System || s.readOnly ||
+		s.verb == "SELECT" && !s.schema.IsPostgreSQL() { // only there do functions write
 		return nil
 	} else if s.definition() != nil {
 		return refusal
@@ -52,6 +56,7 @@ func (e *executor) checkAccess(s *statement) error {
 	case err != nil && e.outdated():
 		return errStale
 	case err != nil, d.Empty, d.Kind.ReadOnly, d.Kind.Explain:
+		s.readOnly = err == nil && s.schema != nil
 		return s.traced(err)
 	}
 	return refusal

@@ -51,13 +51,14 @@ func newStatement(text string) *statement { return &statement{text: text, verb: 
 // translation is a statement translated for one version of the schema.
 type translation struct {
 	bind.Plan
-	schema  *schema.Schema // nil: independent of the schema
-	dialect pgsql.Dialect
-	zone    *time.Location
-	valid   bool // SQLite has accepted it as a template
-	given   []types.Type
-	tree    *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
-	unread  *pgsql.Error // the syntax error if parsing failed
+	schema   *schema.Schema // nil: independent of the schema
+	dialect  pgsql.Dialect
+	zone     *time.Location
+	readOnly bool // SQLite has found it to be
+	valid    bool // SQLite has accepted it as a template
+	given    []types.Type
+	tree     *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
+	unread   *pgsql.Error // the syntax error if parsing failed
 }
 
 func (t *translation) definition() *syntax.Definition {

@@ -1,9 +1,15 @@
 package pgwire
 
 import (
+	"cmp"
+	"slices"
+	"strings"
 	"time"
 
 	"trivet/internal/sqlfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -11,15 +17,167 @@ import (
 // transaction is the state that a session keeps for its current or next transaction.
 type transaction struct {
 	context sqlfunc.Context
+	started bool // it has run a statement, so its isolation level is fixed
 }
 
 // inTransaction adds the state of the session and its transaction to a statement.
 func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c := &e.tx.context
 	c.Received, c.Settings = time.Now().UnixMicro(), e.n.settings
-	if e.n.sql.Status() == database.TxIdle {
+	if e.tx.started = e.n.sql.Status() != database.TxIdle; !e.tx.started {
 		c.Began = c.Received
 	}
-	in.Context = c
+	if in.Context, in.ReadCommitted = c, e.readCommitted(); in.ReadCommitted && in.Patience == 0 {
+		in.Patience = e.n.timeLimit(false)
+	}
 	return in
+}
+
+// isolationLevels maps each isolation level to whether it is served as READ COMMITTED. The others
+// are serializable.
+var isolationLevels = map[string]bool{
+	"read uncommitted": true, "read committed": true, "repeatable read": false, "serializable": false,
+}
+
+// isolation returns the isolation level of the current or next transaction in a postgresql
+// database.
+func (n *session) isolation() string {
+	return strings.ToLower(cmp.Or(n.settings["transaction_isolation"],
+		n.settings["default_transaction_isolation"], "read committed"))
+}
+
+// showIsolation corrects the defaults of the isolation settings for a postgresql database.
+func (n *session) showIsolation(all map[string]string) {
+	if s, _ := n.executor.Schema(); s.IsPostgreSQL() {
+		const byDefault = "default_transaction_isolation"
+		all["transaction_isolation"] = n.isolation()
+		all[byDefault] = cmp.Or(n.settings[byDefault], "read committed")
+	}
+}
+
+func (e *executor) readCommitted() bool {
+	s, _ := e.Schema() // after an error the statement fails too
+	return s.IsPostgreSQL() && isolationLevels[e.n.isolation()]
+}
+
+// checkIsolation refuses a bad value of an isolation setting in a postgresql database.
+func (e *executor) checkIsolation(name, level string) error {
+	if s, _ := e.Schema(); !s.IsPostgreSQL() || !strings.HasSuffix(name, "transaction_isolation") {
+		return nil
+	}
+	level = strings.ToLower(level)
+	if _, known := isolationLevels[level]; !known {
+		return pgsql.Errorf("22023", "invalid value for parameter %q: %.40q", name, level)
+	}
+	if name == "transaction_isolation" && level != e.n.isolation() && e.tx.started &&
+		e.n.sql.Status() != database.TxIdle {
+		return pgsql.Errorf("25001", "SET TRANSACTION ISOLATION LEVEL must be called before any query")
+	}
+	return nil
+}
+
+// setIsolation applies the ISOLATION LEVEL in modes, if there is one, to the current transaction if
+// this is true, and otherwise to the session's default. Other databases than postgresql ones are
+// always serializable.
+func (n *session) setIsolation(modes []syntax.Token, this bool) error {
+	at := slices.IndexFunc(modes, func(t syntax.Token) bool { return t.Is("LEVEL") })
+	if s, _ := n.executor.Schema(); !s.IsPostgreSQL() || at < 0 || at+1 == len(modes) {
+		return nil
+	}
+	level := strings.ToLower(modes[at+1].Text)
+	if level != "serializable" && at+2 < len(modes) {
+		level += " " + strings.ToLower(modes[at+2].Text)
+	}
+	if this {
+		return n.configure("transaction_isolation", level, true)
+	}
+	return n.configure("default_transaction_isolation", level, false)
+}
+
+// generators are the functions that a statement may call and still read nothing.
+var generators = syntax.NewKeywords("VALUES now nextval gen_random_uuid cast")
+
+// appends reports whether a statement inserts one row of plain values and returns something of it,
+// such as its key. See [database.Statement.Appends].
+func (s *statement) appends() bool {
+	if s.verb != "INSERT" || s.tree == nil || len(s.Tables) != 1 {
+		return false
+	}
+	t := s.Tables[0]
+	c, ok := s.tree.Root.(*syntax.Change)
+	if !ok || c.Returning == nil || c.Upsert || s.tree.Tokens[1].Is("OR") || t.Opaque ||
+		slices.ContainsFunc(t.Dependents, func(o schema.Object) bool { return o.Kind == "trigger" }) ||
+		strings.Contains(strings.ToUpper(t.SQL), "ON CONFLICT") {
+		return false
+	}
+	from := c.Returning[0].From
+	if c.Rows != nil {
+		values, ok := c.Rows.Terms[0].(*syntax.Values)
+		if !ok || len(c.Rows.Terms) > 1 || len(values.Rows) > 1 {
+			return false
+		}
+		from = c.Rows.From
+	}
+	for i, token := range s.tree.Tokens[from:] {
+		last := s.tree.Tokens[from+i-1]
+		if token.Is("SELECT") || token.Is("IN") ||
+			token.Is("(") && last.Kind != syntax.Symbol && !generators.Has(last.Text) {
+			return false
+		}
+	}
+	return true
+}
+
+// lockTables runs LOCK, of which tokens has all but the verb. In a READ COMMITTED transaction a
+// mode that conflicts with writers excludes all other writers of the tables. A serializable one
+// takes the write lock of the database.
+func (e *executor) lockTables(tokens []syntax.Token) error {
+	in := storage.SQLStatement{SQL: "SELECT 1", Lock: true,
+		Patience: e.n.timeLimit(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))}
+	if e.readCommitted() {
+		if e.n.sql.Status() == database.TxIdle {
+			return pgsql.Errorf("25P01", "LOCK TABLE can only be used in transaction blocks")
+		}
+		names, weak := lockedTables(tokens)
+		for _, name := range names {
+			t, err := e.table(name)
+			if err != nil {
+				return err
+			} else if !weak {
+				in.SQL += ", pg_lock_table(" + syntax.QuoteText(t.Name) + ")"
+			}
+		}
+	}
+	_, err := e.exec(in, &storage.SQLRows{})
+	return err
+}
+
+// lockedTables returns the tables of LOCK, and whether its mode allows others to write.
+func lockedTables(tokens []syntax.Token) (names []string, weak bool) {
+	end := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("IN") || t.Is("NOWAIT") })
+	if end < 0 {
+		end = len(tokens)
+	}
+	listed := slices.DeleteFunc(slices.Clone(tokens[:end]),
+		func(t syntax.Token) bool { return t.Is("*") || t.Is(";") })
+	for i, t := range listed {
+		if i+1 == len(listed) || listed[i+1].Is(",") {
+			names = append(names, t.Value())
+		}
+	}
+	return names, end+2 < len(tokens) &&
+		(tokens[end+1].Is("ROW") || tokens[end+2].Is("UPDATE") || tokens[end+2].Is("SHARE"))
+}
+
+// table returns a table that must exist.
+func (e *executor) table(name string) (t *schema.Table, err error) {
+	e.outdated()
+	s, err := e.Schema()
+	if err == nil {
+		t, err = s.Table(name)
+	}
+	if err == nil && t == nil {
+		err = pgsql.Errorf("42P01", "relation %q does not exist", name)
+	}
+	return t, err
 }

@@ -29,7 +29,7 @@ func (s *statement) isCommand() bool {
 
 // runCommand runs a utility statement and returns its command tag.
 func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (tag string, err error) {
-	if len(s.text) > syntax.MaxSize {
+	if n.in(ctx); len(s.text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
 	switch tokens := syntax.Tokens(s.text)[1:]; s.verb {
@@ -59,11 +59,7 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 		err = pgsql.Unsupported(s.verb,
 			"GET /api/v1/databases/NAME/changes tells what is committed")
 	case "LOCK":
-		timeLimit := n.timeLimit(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))
-		_, err = n.in(ctx).exec(
-			storage.SQLStatement{SQL: "SELECT 1", Lock: true, Patience: timeLimit},
-			&storage.SQLRows{})
-		return "LOCK TABLE", err
+		return "LOCK TABLE", n.in(ctx).lockTables(tokens)
 	}
 	return s.verb, err
 }
@@ -94,7 +90,9 @@ const nowaitTimeout = 500 * time.Millisecond
 
 // timeLimit returns how long a statement waits for a lock, or 0 if the session sets no limit.
 func (n *session) timeLimit(nowait bool) time.Duration {
-	if nowait {
+	if nowait && n.executor.readCommitted() {
+		return time.Nanosecond // row locks are known without asking
+	} else if nowait {
 		return nowaitTimeout
 	}
 	limit, _ := timeout(n.settings["lock_timeout"]) // an invalid value means no limit
@@ -149,6 +147,7 @@ var defaults = map[string]string{
 func (n *session) allSettings() map[string]string {
 	all := maps.Clone(defaults)
 	maps.Copy(all, n.settings)
+	n.showIsolation(all)
 	for name, value := range n.reported() {
 		delete(all, strings.ToLower(name))
 		all[name] = value
@@ -246,6 +245,9 @@ func (n *session) configure(name, value string, local bool) error {
 		return tooMany("settings")
 	}
 	if err := n.checkIgnored(key, value); err != nil {
+		return err
+	}
+	if err := n.executor.checkIsolation(key, value); err != nil {
 		return err
 	}
 	if key == "trivet.consistency" {

@@ -35,6 +35,7 @@ type term struct {
 func (b *binder) query(q *syntax.Query, to destination) []column {
 	defer b.leave(b.enter())
 	b.with(q.With)
+	b.passLocks(q)
 	terms := make([]term, len(q.Terms))
 	var rows [][]column
 	for i, n := range q.Terms {
@@ -53,6 +54,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		b.finish(t, q)
 	}
 	b.intersectFirst(q.Terms)
+	b.lockRows(q, terms, columns)
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
 			enum: c.enum}

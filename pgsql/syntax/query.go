@@ -85,9 +85,9 @@ func (p queries) queryBody(from int, with []*CommonTable) *Query {
 		q.Terms = append(q.Terms, p.term())
 	}
 	q.Order = p.orderBy()
-	p.locking()
+	p.locking(q)
 	p.paging(q)
-	p.locking()
+	p.locking(q)
 	q.Span = p.since(from)
 	return q
 }
@@ -254,17 +254,25 @@ func (p queries) paging(q *Query) {
 }
 
 // locking reads FOR UPDATE and its like.
-func (p queries) locking() {
+func (p queries) locking(q *Query) {
 	for from := p.at; p.accept("FOR"); from = p.at {
-		p.accept("NO")
-		if p.accept("KEY"); !p.accept("SHARE") {
+		l := Locking{Strength: 4}
+		switch {
+		case p.accept("KEY", "SHARE"):
+			l.Strength = 1
+		case p.accept("SHARE"):
+			l.Strength = 2
+		case p.accept("NO", "KEY", "UPDATE"):
+			l.Strength = 3
+		default:
 			p.expect("UPDATE")
 		}
 		if p.accept("OF") {
-			list(p.parser, p.name)
+			l.Of = list(p.parser, p.name)
 		}
 		p.Locks, p.NoWait = true, p.accept("NOWAIT") || p.NoWait
-		p.accept("SKIP", "LOCKED")
+		l.SkipLocked = p.accept("SKIP", "LOCKED")
+		q.Locking = append(q.Locking, l)
 		p.noise(from)
 	}
 }

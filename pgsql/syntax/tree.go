@@ -160,6 +160,13 @@ type (
 		Paging        Span // LIMIT, OFFSET and FETCH
 		Limit, Offset Node
 		PlainPaging   bool // as SQLite writes it
+		Locking       []Locking
+	}
+	// Locking is FOR UPDATE or the like.
+	Locking struct {
+		Strength   int     // from 1 for KEY SHARE, over SHARE and NO KEY UPDATE, to 4 for UPDATE
+		Of         []*Name // nil: all tables
+		SkipLocked bool
 	}
 	// CommonTable is an entry of WITH.
 	CommonTable struct {

@@ -42,18 +42,19 @@ func ParsePrivilege(name string) (Privilege, bool) {
 
 // StatementKind classifies a prepared statement.
 type StatementKind struct {
-	ReadOnly    bool      `cbor:"1,keyasint,omitempty"`
-	Explain     bool      `cbor:"2,keyasint,omitempty"`
-	Needs       Privilege `cbor:"3,keyasint,omitempty"`
-	Transaction string    `cbor:"4,keyasint,omitempty"` // BEGIN, COMMIT or ROLLBACK
-	Savepoint   string    `cbor:"5,keyasint,omitempty"` // BEGIN, RELEASE or ROLLBACK
-	ForeignKeys string    `cbor:"-"`                    // ON or OFF, of PRAGMA foreign_keys
-	deferKeys   string    // ON or OFF, of PRAGMA defer_foreign_keys
-	restricts   bool      // the statement is [RestrictDrops]
-	drops       string    // the table of DROP TABLE
-	setsDialect bool      // it creates or drops the view that records the dialect
-	checks      bool      // PRAGMA integrity_check or quick_check
-	callsWriter bool      // it calls a function that may change the database
+	ReadOnly      bool      `cbor:"1,keyasint,omitempty"`
+	Explain       bool      `cbor:"2,keyasint,omitempty"`
+	Needs         Privilege `cbor:"3,keyasint,omitempty"`
+	Transaction   string    `cbor:"4,keyasint,omitempty"` // BEGIN, COMMIT or ROLLBACK
+	Savepoint     string    `cbor:"5,keyasint,omitempty"` // BEGIN, RELEASE or ROLLBACK
+	ForeignKeys   string    `cbor:"-"`                    // ON or OFF, of PRAGMA foreign_keys
+	deferKeys     string    // ON or OFF, of PRAGMA defer_foreign_keys
+	restricts     bool      // the statement is [RestrictDrops]
+	drops         string    // the table of DROP TABLE
+	setsDialect   bool      // it creates or drops the view that records the dialect
+	checks        bool      // PRAGMA integrity_check or quick_check
+	savepointName string
+	callsWriter   bool // it calls a function that may change the database
 }
 
 // authorizer decides what the statements of a connection may do. SQLite calls it while preparing
@@ -65,6 +66,8 @@ type authorizer struct {
 	internal bool   // the statement is Trivet's own, and is not checked
 	// untouched are the tables that no statement has changed since foreign keys were turned off.
 	untouched map[string]bool
+	reads     map[string]bool // if not nil, it collects the tables that are read
+	volatile  bool            // a function was seen whose result may change from call to call
 }
 
 // authorizers maps each sqlite3 pointer to its authorizer, because a C callback cannot carry a Go
@@ -141,8 +144,13 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 		if slices.Contains(hiddenTables, strings.ToLower(first)) {
 			return fail(StateDenied, "", "permission denied for table %s", first)
 		}
+		if r.reads != nil {
+			r.reads[first] = true
+		}
 		return r.need(PrivilegeRead)
 	case lib.SQLITE_FUNCTION:
+		r.volatile = r.volatile || strings.HasPrefix(second, "random") ||
+			contextual[strings.TrimPrefix(second, builtin.Prefix)].Kind > sqlfunc.Stable
 		if slices.Contains(forbiddenFunctions, strings.ToLower(second)) {
 			return fail(StateDenied, "", "permission denied for function %s", second)
 		}
@@ -165,7 +173,7 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 		r.seen.Transaction = first
 		return nil
 	case lib.SQLITE_SAVEPOINT:
-		r.seen.Savepoint = first
+		r.seen.Savepoint, r.seen.savepointName = first, second
 		return nil
 	case lib.SQLITE_PRAGMA:
 		return r.pragma(strings.ToLower(first), second)

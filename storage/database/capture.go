@@ -40,9 +40,13 @@ func (w *workspace) capture() error {
 	defer libc.Xfree(w.tls, name)
 	pointers := libc.Xcalloc(w.tls, 1, 8)
 	defer libc.Xfree(w.tls, pointers)
+	defer w.installHook()
+	lib.Xsqlite3_preupdate_hook(w.tls, w.db, 0, 0) // the extension takes any hook for its own
 	if rc := lib.Xsqlite3session_create(w.tls, w.db, name, pointers); rc != lib.SQLITE_OK {
 		return w.failure(rc)
 	}
+	db := at[lib.Tsqlite3](w.db)
+	w.feed, w.feedArg = db.FxPreUpdateCallback, db.FpPreUpdateArg
 	w.session = *at[uintptr](pointers)
 	*at[int32](pointers) = 1
 	if rc := lib.Xsqlite3session_object_config(w.tls, w.session, lib.SQLITE_SESSION_OBJCONFIG_ROWID, pointers); rc != lib.SQLITE_OK {
@@ -63,14 +67,16 @@ func (w *workspace) limitCapture() {
 
 func (w *workspace) endCapture() {
 	if w.session != 0 {
+		lib.Xsqlite3_preupdate_hook(w.tls, w.db, w.feed, w.feedArg)
 		lib.Xsqlite3session_delete(w.tls, w.session)
-		w.session = 0
+		w.session, w.feed, w.feedArg = 0, 0, 0
+		w.installHook()
 	}
 }
 
-// captured returns the transaction's changed rows as zstd-compressed JSON. It returns nil if
-// capturing is off or there are too many.
-func (w *workspace) captured() ([]byte, error) {
+// captured returns the transaction's changed rows, or nil if capturing is off or there are too
+// many.
+func (w *workspace) captured() ([]RowChange, error) {
 	if w.session == 0 {
 		return nil, nil
 	}
@@ -94,8 +100,16 @@ func (w *workspace) captured() ([]byte, error) {
 		return nil, nil
 	}
 	changes, err := w.rowsOf(size, data)
-	if err != nil || len(changes) == 0 || w.heap.refused != nil {
+	if err != nil || w.heap.refused != nil {
 		return nil, err
+	}
+	return changes, nil
+}
+
+// packChanges returns changed rows as zstd-compressed JSON, or nil if they are nil or too many.
+func packChanges(changes []RowChange) ([]byte, error) {
+	if changes == nil {
+		return nil, nil
 	}
 	plain, err := json.Marshal(changes)
 	if err != nil {
@@ -115,6 +129,7 @@ func (w *workspace) captured() ([]byte, error) {
 // capturedTable holds the column names of a table in a changeset.
 type capturedTable struct {
 	columns []string // nil if the table is omitted from the feed
+	hidden  bool     // its changes are no reason to read the database again
 }
 
 // rowsOf reads a changeset.
@@ -140,6 +155,9 @@ func (w *workspace) rowsOf(size int32, data uintptr) (changes []RowChange, err e
 			tables[name] = t
 		}
 		if t.columns == nil {
+			if t.hidden && changes == nil {
+				changes = []RowChange{}
+			}
 			continue
 		}
 		c := RowChange{Table: name}
@@ -157,6 +175,9 @@ func (w *workspace) rowsOf(size int32, data uintptr) (changes []RowChange, err e
 
 // capturedTable looks up a table's column names. Shadow tables of virtual tables are omitted.
 func (w *workspace) capturedTable(name string, width int) (t capturedTable, err error) {
+	if strings.HasPrefix(name, "trivet_") && w.locksRows() {
+		return capturedTable{hidden: true}, nil
+	}
 	shadow := false
 	if _, err := w.row("SELECT type = 'shadow' FROM pragma_table_list WHERE schema = 'main' AND name = ?", func(st *stmt) { shadow = st.int(0) != 0 }, name); err != nil || shadow || strings.HasPrefix(name, "sqlite_") {
 		return t, err

@@ -16,6 +16,8 @@ type Job struct {
 	Answers []uint64 `cbor:"4,keyasint,omitempty"`
 	// Background marks a job from [Engine.Background] for the leader. Older releases ignore it.
 	Background bool `cbor:"5,keyasint,omitempty"`
+	// Step is set if the job is a part of a transaction on the leader.
+	Step *step `cbor:"20,keyasint,omitempty"`
 }
 
 // JobResult holds the outcome and the rows of each statement of a [Job].
@@ -52,7 +54,7 @@ const (
 	attempts = 20
 	// gatherTime limits how long a batch waits for more jobs.
 	gatherTime = 5 * time.Millisecond
-	// committerIdleTime is how long an idle committer keeps its connections.
+	// committerIdleTime is how long an idle committer keeps running.
 	committerIdleTime = time.Minute
 )
 
@@ -65,6 +67,14 @@ func (d *Database) Do(ctx context.Context, in Job) (JobResult, error) {
 		return JobResult{}, err
 	}
 	<-j.done // ignore ctx: the caller must learn whether the job was committed
+	return d.resultOf(j)
+}
+
+// resultOf returns the result of a finished job. One that needs a lock is executed again.
+func (d *Database) resultOf(j *job) (JobResult, error) {
+	if j.err != nil && StateOf(j.err) == stateContended {
+		return d.doWaiting(j.ctx, j.Job)
+	}
 	return j.result, j.err
 }
 
@@ -79,9 +89,8 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 		for i, j := range queued {
 			if j.done != nil {
 				<-j.done
-				results[first+i] = j.result
 			}
-			errs[first+i] = j.err
+			results[first+i], errs[first+i] = d.resultOf(j)
 		}
 		first += len(queued)
 		queued = queued[:0]
@@ -123,14 +132,6 @@ func (d *Database) enqueue(j *job) error {
 
 // commit is the goroutine that executes a database's jobs. It exits when it is idle.
 func (d *Database) commit() {
-	var w *workspace
-	release := func() {
-		if w != nil {
-			w.done()
-			w = nil
-		}
-	}
-	defer release()
 	rest := time.NewTimer(committerIdleTime)
 	defer rest.Stop()
 	var last pace
@@ -145,9 +146,7 @@ func (d *Database) commit() {
 			began, batch := time.Now(), d.collect(j)
 			size := len(batch)
 			if batch := d.forward(batch); len(batch) > 0 {
-				d.gate <- struct{}{}
-				w = d.runBatch(w, batch)
-				<-d.gate
+				d.runBatch(batch)
 			}
 			last = last.next(size+len(d.jobs), time.Since(began))
 			rest.Reset(committerIdleTime)
@@ -225,52 +224,29 @@ func (j *job) finish(err error) {
 	close(j.done)
 }
 
-// runBatch executes jobs in order and completes them. It returns the workspace for the next batch,
-// or nil.
-func (d *Database) runBatch(w *workspace, batch []*job) *workspace {
+// runBatch executes jobs in order and completes them.
+func (d *Database) runBatch(batch []*job) {
 	if last := batch[len(batch)-1]; last.alone() && len(batch) > 1 {
-		w = d.runBatch(w, batch[:len(batch)-1])
+		d.runBatch(batch[:len(batch)-1])
 		batch = batch[len(batch)-1:]
 	}
 	var err error
 	for attempt := range attempts {
-		if w != nil && w.stale() {
-			w.done()
-			w = nil
-		}
-		if w == nil {
-			if w, err = d.workspace(); err != nil {
-				break
-			}
-		}
-		if batch, err = w.attempt(batch); len(batch) == 0 || !errors.Is(err, ErrVersion) {
+		if batch, err = d.writer.attempt(batch); len(batch) == 0 || !errors.Is(err, ErrVersion) {
 			break
 		}
-		w.done() // it has seen an unreplicated commit, so it is closed
-		w = nil
 		time.Sleep(time.Duration(attempt) * 2 * time.Millisecond)
 	}
 	if errors.Is(err, ErrVersion) {
 		err = fail(StateConflict, "try again", "too many conflicts with concurrent changes of the database")
 	}
-	if StateOf(err) == StateFull && len(batch) > 1 { // retry separately, so that a job that frees space is not refused with the others
-		if w != nil {
-			w.done()
-		}
-		w = nil
-		for _, j := range batch {
-			w = d.runBatch(w, []*job{j})
-		}
-		return w
-	}
 	for _, j := range batch {
-		j.finish(err)
+		if StateOf(err) == StateFull && len(batch) > 1 {
+			d.runBatch([]*job{j}) // so that a job that frees space is not refused with the others
+		} else {
+			j.finish(err)
+		}
 	}
-	if w != nil && !w.idle() {
-		w.done()
-		return nil
-	}
-	return w
 }
 
 // idle releases the resources of the last transaction, and reports whether the workspace can be
@@ -288,15 +264,12 @@ func (w *workspace) stale() bool {
 
 // attempt executes the jobs and replicates their changes. It completes the jobs that are finished,
 // and returns the others with the error.
-func (w *workspace) attempt(batch []*job) ([]*job, error) {
-	if err := w.rebase(); err != nil {
-		return batch, clientError(context.Background(), err)
-	}
-	batch, err := w.runJobs(batch)
+func (wr *writer) attempt(batch []*job) ([]*job, error) {
+	batch, committed, err := wr.runJobs(batch)
 	if err != nil {
-		return batch, clientError(context.Background(), w.explain(err))
+		return batch, err
 	}
-	version, err := w.replicate(context.WithoutCancel(batch[0].ctx))
+	version, err := committed.wait()
 	if err != nil {
 		return batch, err
 	}
@@ -310,6 +283,24 @@ func (w *workspace) attempt(batch []*job) ([]*job, error) {
 		close(j.done)
 	}
 	return nil, nil
+}
+
+// runJobs takes the turn and executes the jobs. It returns those that are not yet completed.
+func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) {
+	ctx := context.WithoutCancel(batch[0].ctx)
+	_ = wr.turn.acquire(ctx, nil) // fails only when the context ends
+	defer wr.leave()
+	if err := wr.enter(nil); err != nil {
+		return batch, committed, err
+	}
+	if in := batch[0].Statements; len(in) > 0 && in[0].ReadCommitted {
+		wr.startLocking()
+	}
+	if batch, err = wr.w.runJobs(batch); err != nil {
+		return batch, committed, clientError(ctx, wr.w.explain(err))
+	}
+	committed, err = wr.seal(ctx)
+	return batch, committed, err
 }
 
 // runJobs executes the jobs in one transaction on the overlay. If a job's error ends that
@@ -396,11 +387,14 @@ func (j *job) run(w *workspace) {
 	for i := 0; err == nil && i < len(j.Statements); i++ {
 		rows := Rows{most: max(left, 1)}
 		var out Outcome
-		if j.Answers != nil {
-			out, err = w.sameAnswer(ctx, &j.Job, i)
-		} else {
-			out, err = w.statement(ctx, j.Statements[i], j.Privilege, &rows)
-		}
+		err = w.unlessLocked(j, i, func() (err error) {
+			if j.Answers != nil {
+				out, err = w.sameAnswer(ctx, &j.Job, i)
+			} else {
+				out, err = w.statement(ctx, j.Statements[i], j.Privilege, &rows)
+			}
+			return err
+		})
 		if err == nil && out.Kind.ForeignKeys == "OFF" && i == len(j.Statements)-1 && j.Answers == nil {
 			err = errPragmaAlone
 		}
@@ -423,6 +417,33 @@ func (j *job) run(w *workspace) {
 	if w.calm++; j.failed {
 		w.calm = 0
 	}
+}
+
+var errContended = fail(stateContended, "", "the statement must wait for a lock")
+
+// unlessLocked calls run, which executes statement i of a job, and returns errContended if that
+// needs a lock of an open transaction.
+func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
+	locks := &w.writer.locks
+	if w.rows.Forget(); locks.Empty() {
+		defer w.rows.Forget()
+		return run()
+	} else if j.alone() { // VACUUM may change rowids
+		return errContended
+	}
+	describe, err := w.change(j.Statements[i], j.Privilege)
+	if err != nil {
+		return clientError(j.ctx, err)
+	}
+	err, st := run(), describe()
+	if err != nil {
+		return err
+	}
+	claims, err := w.rows.Claims(st, locks.Covers)
+	if _, locked := locks.Conflict(claims...); locked {
+		return errContended
+	}
+	return clientError(j.ctx, err)
 }
 
 // keepRows reserves memory for the job's result, replacing the reservation of an earlier attempt.
@@ -497,10 +518,14 @@ func (s *stmt) permitted(may Privilege) error {
 // check enforces the row limit and the foreign keys at the end of a job.
 func (w *workspace) check(ctx context.Context, changesBefore int64) error {
 	if most := w.d.engine.Limits.RowsChanged; w.changes()-changesBefore > most {
-		return fail(StateTooLong, "change fewer rows in one transaction", "more than %d rows were changed", most)
+		return tooManyRows(most)
 	}
 	if w.unresolved() {
 		return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")
 	}
 	return w.checkKeys(ctx)
+}
+
+func tooManyRows(most int64) error {
+	return fail(StateTooLong, "change fewer rows in one transaction", "more than %d rows were changed", most)
 }

@@ -8,6 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -77,7 +80,7 @@ type Database struct {
 	jobs             chan *job
 	wanted           int // queue length at which gathered is closed; 0 if the committer is not waiting
 	gathered         chan struct{}
-	gate             chan struct{} // the write lock: full while a batch runs or a transaction holds it
+	writer           writer
 	newest           atomic.Uint64 // the last version that this node has produced
 	committer        sync.WaitGroup
 	committerRunning bool // the committer goroutine is running
@@ -90,12 +93,19 @@ const (
 
 // Database returns the database whose file is at path.
 func (e *Engine) Database(path string, host Host) *Database {
-	return &Database{engine: e, path: path, host: host, jobs: make(chan *job, jobsWaiting),
-		gate: make(chan struct{}, 1), turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
+	d := &Database{engine: e, path: path, host: host, jobs: make(chan *job, jobsWaiting),
+		turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
+	d.writer.d, d.writer.open = d, map[uint64]*sharedTx{}
+	return d
 }
 
 // Replaced closes the idle connections after the database's file was replaced.
 func (d *Database) Replaced() {
+	d.closeIdle()
+	go d.writer.tidy() // the holder of the turn may be waiting for the caller
+}
+
+func (d *Database) closeIdle() {
 	d.mu.Lock()
 	d.generation++
 	readers, spaces := d.readers, d.spaces
@@ -123,7 +133,8 @@ func (d *Database) Close() {
 	}
 	d.mu.Unlock()
 	d.committer.Wait()
-	d.Replaced()
+	d.closeIdle()
+	d.writer.tidy()
 }
 
 // reader is a read-only connection for client statements.
@@ -325,8 +336,15 @@ func (w *workspace) rebase() error {
 	if err := w.snap.refresh(); err != nil {
 		return err
 	}
-	w.over.rebase(w.snap, int(w.d.engine.Limits.EffectBytes/pageSize), w.snap.version != w.expect)
+	moved := w.snap.version != w.expect
 	w.expect = w.snap.version
+	return w.placeOn(w.snap, moved)
+}
+
+// placeOn empties the overlay and places it on base. moved is true if that differs from what the
+// connection saw last.
+func (w *workspace) placeOn(base source, moved bool) error {
+	w.over.rebase(base, int(w.d.engine.Limits.EffectBytes/pageSize), moved)
 	if err := w.resetKeys(); err != nil {
 		return err
 	}
@@ -347,39 +365,37 @@ func (w *workspace) rebase() error {
 	return nil
 }
 
-// replicate proposes the workspace's changes after its COMMIT. After an error the workspace is
-// tainted, because its connection has seen a commit that did not happen.
-func (w *workspace) replicate(ctx context.Context) (version uint64, err error) {
-	version = w.snap.version
-	effect, err := w.over.effect()
-	if err != nil {
-		w.tainted = true
-		return 0, err
+// commit checks the foreign keys, and commits the open transaction on the overlay.
+func (w *workspace) commit(ctx context.Context) error {
+	ctx, cancel := w.d.withTimeout(ctx, w.d.engine.Limits.ReadTime)
+	defer cancel()
+	if err := w.checkKeys(ctx); err != nil {
+		return err
 	}
-	if effect == nil {
-		return version, nil
-	}
-	encoded, err := effect.Encode()
-	if err != nil {
-		w.tainted = true
-		return 0, err
-	}
-	changes, err := w.captured()
-	if err == nil {
-		err = w.snap.end() // an open read transaction would keep the WAL from being reset
-	}
-	if err != nil {
-		w.tainted = true
-		return 0, err
-	}
-	if err := w.d.host.Propose(ctx, version, encoded, changes, w.over.frees()); err != nil {
-		w.tainted = true
-		return 0, err
-	}
-	w.expect = version + 1
-	w.d.newest.Store(version + 1)
-	return version + 1, nil
+	return clientError(ctx, w.explain(w.execInternal("COMMIT")))
 }
+
+// replicate proposes a private workspace's changes after its COMMIT. After an error the workspace
+// is tainted, because its connection has seen a commit that did not happen.
+func (w *workspace) replicate(ctx context.Context) error {
+	rows, err := w.captured()
+	if err == nil {
+		w.expect, err = w.d.replicate(ctx, w.snap.version, w.over, rows)
+	}
+	w.tainted = err != nil
+	return err
+}
+
+// locksRows reports whether the database has the dialect whose transactions lock rows.
+func (w *workspace) locksRows() (locks bool) {
+	// An error means that the database has no dialect of its own.
+	_, _ = w.rowInternal("SELECT name FROM "+schema.DialectView,
+		func(st *stmt) { locks = st.text(0) == string(pgsql.PostgreSQL) })
+	return locks
+}
+
+var errBudget = fail(StateMemory, "try again later",
+	"the open transactions of this node exceed their memory limit")
 
 // explain replaces SQLite's error by the overlay's reason for failing, if there is one.
 func (w *workspace) explain(err error) error {
@@ -393,7 +409,7 @@ func (w *workspace) explain(err error) error {
 	case s.primary() == lib.SQLITE_FULL && w.over.full && w.over.over:
 		return fail(StateTooLong, "change less in one transaction", "the transaction changes more than %d MiB", w.d.engine.Limits.EffectBytes>>20)
 	case s.primary() == lib.SQLITE_FULL && w.over.full:
-		return fail(StateMemory, "try again later", "the open transactions of this node exceed their memory limit")
+		return errBudget
 	case s.primary() == lib.SQLITE_FULL && w.quota == maxPages:
 		return fail(StateFull, "delete something, or keep part of it in another database", "the database would exceed %d GiB, the maximum size of a database", MaxBytes>>30)
 	case s.primary() == lib.SQLITE_FULL:

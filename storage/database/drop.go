@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -41,22 +40,17 @@ func (counts rowCounts) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// countRow is SQLite's pre-update hook, which also sees the actions of foreign keys and triggers.
-func countRow(_ *libc.TLS, handle, _ uintptr, operation int32, _, table uintptr, _, _ int64) {
-	conns.of(handle).changed[rowEvent{libc.GoString(table), rowVerbs[operation]}]++
-}
-
 // dropTable executes DROP TABLE. SQLite first deletes the table's rows, which triggers the ON
 // DELETE actions of other tables. dropTable reports those as a warning, or fails after
 // [RestrictDrops].
 func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome, error) {
-	w.endCapture() // capture uses the same hook, and the feed has no rows for schema changes
+	w.endCapture() // the feed has no rows for schema changes
 	counts := rowCounts{}
 	w.changed = counts
-	lib.Xsqlite3_preupdate_hook(w.tls, w.db, cFunction(countRow), w.handle)
+	w.installHook()
 	out, err := st.run(ctx, sink, 0)
-	lib.Xsqlite3_preupdate_hook(w.tls, w.db, 0, 0)
 	w.changed = nil
+	w.installHook()
 	maps.DeleteFunc(counts, func(event rowEvent, _ int64) bool {
 		return event.table == st.info.drops || strings.HasPrefix(event.table, "sqlite_")
 	})

@@ -47,7 +47,9 @@ const (
 	StateUnsupported   State = "0A000"
 	StateNoDatabase    State = "3D000"
 	StateInternal      State = "XX000"
-	StateDamaged       State = "XX001"
+	// stateContended never reaches a client: the statement must run again in another way.
+	stateContended State = "40T02"
+	StateDamaged   State = "XX001"
 )
 
 // Error is the type of the errors that this package returns for clients.

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -8,13 +9,14 @@ import (
 )
 
 // Autocommit statements are forwarded to the leader, because two nodes that execute on the same
-// version would conflict constantly. An explicit transaction runs on the client's node. After it
+// version would conflict constantly. A serializable transaction runs on the client's node. After it
 // has lost a conflict, its retry briefly holds the leader's write lock.
 
 // Answer is the result of a [Job] that another node executed.
 type Answer struct {
-	Result JobResult `cbor:"1,keyasint"`
-	Err    *Error    `cbor:"2,keyasint,omitempty"`
+	Result JobResult   `cbor:"1,keyasint"`
+	Err    *Error      `cbor:"2,keyasint,omitempty"`
+	Step   *stepResult `cbor:"3,keyasint,omitempty"`
 }
 
 // refusesPragma reports whether the job failed on a pragma, which this node may support although a
@@ -35,6 +37,9 @@ const (
 
 // Here executes jobs on this node, even if it is not the leader, and returns their results.
 func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
+	if len(jobs) == 1 && jobs[0].Step != nil {
+		return []Answer{d.serveStep(ctx, jobs[0])}
+	}
 	queued, memory := make([]*job, len(jobs)), &Reservation{}
 	defer memory.Release()
 	for i, in := range jobs {
@@ -108,16 +113,14 @@ func (d *Database) forward(batch []*job) (here []*job) {
 // lock ends when release is called, or after the given duration. Hold fails if it cannot get the
 // lock within five seconds.
 func (d *Database) Hold(ctx context.Context, most time.Duration) (release func(), err error) {
-	timeout := time.NewTimer(holdTimeout)
-	defer timeout.Stop()
-	select {
-	case d.gate <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-timeout.C:
-		return nil, fail(StateConflict, "", "timed out waiting for the write lock of the database")
+	waiting, cancel := context.WithTimeout(ctx, holdTimeout)
+	defer cancel()
+	if d.writer.turn.acquire(waiting, nil) != nil {
+		return nil, cmp.Or(ctx.Err(),
+			error(fail(StateConflict, "", "timed out waiting for the write lock of the database")))
 	}
-	open := sync.OnceFunc(func() { <-d.gate })
+	d.writer.pause()
+	open := sync.OnceFunc(d.writer.leave)
 	timer := time.AfterFunc(min(most, MaxHold), open)
 	return func() { timer.Stop(); open() }, nil
 }

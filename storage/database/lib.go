@@ -35,11 +35,14 @@ type conn struct {
 	running  context.Context // of the running statement, or nil
 	slicer   slicer          // of that statement
 	handle   uintptr         // in conns
-	changed  rowCounts       // by the running DROP TABLE
 	cause    error           // the error of a virtual table or a function
 
 	invocation invocation // the running statement, for functions
 
+	rowHook
+	writer *writer // nil unless this is its connection
+
+	plain map[string]*stmt // the cache of [conn.Query]
 	kept  map[string]*stmt // cached prepared statements, by text
 	order []string         // keys of kept, least recently used first
 }
@@ -78,7 +81,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 		c.close()
 		return nil, err
 	}
-	c.handle = conns.add(c)
+	c.handle, c.invocation.c = conns.add(c), c
 	lib.Xsqlite3_progress_handler(tls, c.db, progressSteps, cFunction(progress), c.handle)
 	lib.Xsqlite3_extended_result_codes(tls, c.db, 1)
 	lib.Xsqlite3_busy_timeout(tls, c.db, busyTimeout)
@@ -105,6 +108,7 @@ func (c *conn) close() error {
 	for _, st := range c.kept {
 		st.finalize()
 	}
+	c.dropPlain()
 	rc := lib.Xsqlite3_close(c.tls, c.db)
 	conns.drop(c.handle)
 	c.dropTables()

@@ -10,7 +10,11 @@ import (
 )
 
 // contextual holds the functions that use the connection, by their names without the prefix.
-var contextual = maps.Clone(sqlfunc.All)
+var contextual = func() map[string]sqlfunc.Function {
+	all := maps.Clone(sqlfunc.All)
+	maps.Copy(all, lockFunctions())
+	return all
+}()
 
 // invocation is the client's statement that a connection is running. It implements
 // [sqlfunc.Connection].

@@ -144,6 +144,23 @@ func (o *overlay) truncate(size int64) {
 	}
 }
 
+// absorb moves the pages of upper, which lies on o, into o.
+func (o *overlay) absorb(upper *overlay) {
+	if upper.count < o.count {
+		o.truncate(int64(upper.count) * pageSize)
+	}
+	for number, page := range upper.pages {
+		if old := o.pages[number]; old != nil {
+			sparePages.Put((*[pageSize]byte)(old))
+		} else {
+			o.held, upper.held = o.held+pageSize, upper.held-pageSize
+		}
+		o.pages[number] = page
+	}
+	o.count = upper.count
+	clear(upper.pages)
+}
+
 // effect returns the differences from the base, or nil if there are none.
 func (o *overlay) effect() (*Effect, error) {
 	e := &Effect{Pages: o.count}

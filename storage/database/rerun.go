@@ -3,9 +3,7 @@ package database
 import (
 	"context"
 	"encoding/binary"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -66,16 +64,8 @@ func (r *rerun) add(in Statement, out Outcome, seen *answer, took time.Duration)
 		r.giveUp()
 		return
 	}
-	named := maps.Clone(in.Named)
-	for name, v := range named {
-		named[name] = kept(v)
-	}
-	args := slices.Clone(in.Args)
-	for i, v := range args {
-		args[i] = kept(v)
-	}
-	in.SQL, in.Args, in.Named, in.Context = out.Text, args, named, in.Context.Clone()
-	r.statements = append(r.statements, in)
+	in.SQL = out.Text
+	r.statements = append(r.statements, in.clone())
 	r.answers = append(r.answers, seen.sum(out))
 }
 
@@ -90,23 +80,27 @@ func kept(v Value) Value {
 	return v
 }
 
-// tryLock takes the write lock for a COMMIT. It fails if another writer holds the lock or is known
-// to have committed since the transaction began. The commit would then conflict, so the transaction
-// is rerun at once and shares a log entry with the other writers.
-func (t *transaction) tryLock() (ok bool, open func()) {
-	d := t.w.d
-	if t.rerun.abandoned || t.unlock != nil || !t.w.writing() {
-		return true, func() {}
+// tryLock takes the turn for a COMMIT. It fails if another writer has it or is known to have
+// committed since the transaction began. The commit would then conflict, so the transaction is
+// rerun at once and shares a log entry with the other writers.
+func (t *transaction) tryLock(ctx context.Context) (release func(), err error) {
+	d, release := t.w.d, func() {}
+	switch {
+	case !t.w.writing():
+		return release, nil
+	case d.newest.Load() > t.w.snap.version && !t.rerun.abandoned:
+		return nil, ErrVersion
+	case t.w.locksRows():
+		return release, t.excludeOthers(ctx)
+	case t.rerun.abandoned || t.unlock != nil:
+		return release, nil
+	case !d.writer.turn.tryAcquire(nil):
+		return nil, ErrVersion
+	case !d.writer.isQuiet():
+		d.writer.leave()
+		return nil, ErrVersion
 	}
-	if d.newest.Load() > t.w.snap.version {
-		return false, nil
-	}
-	select {
-	case d.gate <- struct{}{}:
-		return true, func() { <-d.gate }
-	default:
-		return false, nil
-	}
+	return d.writer.leave, nil
 }
 
 // writing reports whether the open transaction has changed anything.

@@ -27,16 +27,23 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 			return nil, err
 		}
 	}
+	rows := Rows{most: s.db.engine.Limits.EffectBytes}
+	if c := s.lockingClient(); c != nil {
+		_, err := c.run(ctx, stepInspect, in, &rows)
+		s.checkOpen(err)
+		return rows.Data, err
+	}
 	ctx, cancel := s.db.withTimeout(ctx, s.db.engine.Limits.ReadTime)
 	defer cancel()
-	rows := Rows{most: s.db.engine.Limits.EffectBytes}
-	err := s.borrow(ctx, func(c *conn) error {
-		if err := c.refreshSchema(); err != nil {
-			return err
-		}
-		return c.read(ctx, in, &rows)
-	})
+	err := s.borrow(ctx, func(c *conn) error { return c.inspect(ctx, in, &rows) })
 	return rows.Data, clientError(ctx, err)
+}
+
+func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
+	if err := c.refreshSchema(); err != nil {
+		return err
+	}
+	return c.read(ctx, in, sink)
 }
 
 // schemaVersion returns the schema version that the connection last read, without reading the file.
@@ -79,7 +86,7 @@ func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) 
 
 // Translated reports whether the job may need features of level 5 or later.
 func (j Job) Translated() bool {
-	return slices.ContainsFunc(j.Statements, func(in Statement) bool {
+	return j.Step != nil || slices.ContainsFunc(j.Statements, func(in Statement) bool {
 		return in.Rebuild || strings.Contains(in.SQL, builtin.Prefix)
 	})
 }

@@ -35,17 +35,19 @@ type Session struct {
 
 // transaction is an explicit transaction, begun by the client.
 type transaction struct {
-	w       *workspace // nil until the first statement
-	begun   time.Time  // time of the first statement
-	may     Privilege
-	until   time.Time
-	changes int64
-	lastID  int64 // the session's, at the start
-	rerun   rerun
-	idle    *time.Timer
-	unlock  func() // releases the write lock; nil if it is not held
-	failed  bool
-	ended   *Error // why the server has rolled it back, or nil
+	started, readCommitted bool        // the first statement has run, and has set the isolation level
+	shared                 *stepClient // its part on the writer, or nil
+	w                      *workspace  // of a serializable one; nil until it is needed
+	begun                  time.Time   // time of the first statement
+	may                    Privilege
+	until                  time.Time
+	changes                int64
+	lastID                 int64 // the session's, at the start
+	rerun                  rerun
+	idle                   *time.Timer
+	unlock                 func() // releases the write lock; nil if it is not held
+	failed                 bool
+	ended                  *Error // why the server has rolled it back, or nil
 }
 
 // NewSession returns a session.
@@ -95,7 +97,8 @@ func (t *transaction) release() {
 	if t.idle != nil {
 		t.idle.Stop()
 	}
-	if t.unlock != nil {
+	t.shared.close()
+	if t.shared = nil; t.unlock != nil {
 		defer t.unlock()
 		t.unlock = nil
 	}
@@ -131,26 +134,49 @@ type Description struct {
 func (s *Session) Describe(ctx context.Context, sql string) (d Description, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err = s.borrow(ctx, func(c *conn) error {
-		// A cached statement may have outdated columns.
-		c.forget(sql)
-		if err := c.refreshSchema(); err != nil {
-			return clientError(ctx, err)
+	if c := s.lockingClient(); c != nil && c.redefined {
+		r, err := c.run(ctx, stepDescribe, Statement{SQL: sql}, &Rows{})
+		if s.checkOpen(err); err != nil {
+			return d, err
 		}
-		st, rest, kept, err := c.clientStatement(sql)
-		if err != nil {
-			return clientError(ctx, err)
-		}
-		d.Rest, d.Schema = rest, c.schemaVersion()
-		if d.Empty = st == nil; d.Empty {
-			return nil
-		}
-		defer st.free(kept)
-		d.Kind, d.Columns = st.info, st.describe()
-		d.Parameters, d.Named = st.parameters()
-		return nil
-	})
+		return *r.Description, nil
+	}
+	err = s.borrow(ctx, func(c *conn) error { return c.describe(ctx, sql, &d) })
 	return d, err
+}
+
+func (c *conn) describe(ctx context.Context, sql string, d *Description) error {
+	c.forget(sql) // a cached statement may have outdated columns
+	if err := c.refreshSchema(); err != nil {
+		return clientError(ctx, err)
+	}
+	st, rest, kept, err := c.clientStatement(sql)
+	if err != nil {
+		return clientError(ctx, err)
+	}
+	d.Rest, d.Schema = rest, c.schemaVersion()
+	if d.Empty = st == nil; d.Empty {
+		return nil
+	}
+	defer st.free(kept)
+	d.Kind, d.Columns = st.info, st.describe()
+	d.Parameters, d.Named = st.parameters()
+	return nil
+}
+
+// lockingClient returns the handle of a READ COMMITTED transaction that has written, or nil.
+func (s *Session) lockingClient() *stepClient {
+	if s.tx == nil || !s.tx.readCommitted {
+		return nil
+	}
+	return s.tx.shared
+}
+
+// checkOpen aborts the transaction if a step that failed with err has ended it on the writer.
+func (s *Session) checkOpen(err error) {
+	if c := s.lockingClient(); c != nil && !c.open {
+		s.abort(cmp.Or(err, error(errWriterLost)))
+	}
 }
 
 // SetAbortOnError makes any error abort the transaction, as in PostgreSQL.
@@ -241,7 +267,11 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	if s.tx != nil {
 		return s.runInside(ctx, in, sink)
 	}
-	may, err := s.admit(ctx)
+	admit := s.admit
+	if !in.readsLocally() {
+		admit = s.access
+	}
+	may, err := admit(ctx)
 	if err != nil {
 		return out, "", err
 	}
@@ -424,38 +454,55 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 	if t.failed || t.ended != nil {
 		return s.runAborted(in)
 	}
-	if in.Lock && t.unlock == nil && t.may >= PrivilegeWrite {
-		if err := s.lockForUpdate(ctx, in.Patience); err == errLocked {
-			t.failed = s.abortOnError
-			s.startIdleTimer()
-			return out, "", err
-		} else if err != nil {
-			s.abort(err)
-			return out, "", err
-		}
+	if !t.started {
+		t.started, t.readCommitted = true, in.ReadCommitted
 	}
-	if t.w == nil && s.db.tables == nil {
-		if err := s.enter(ctx); err != nil {
-			s.abort(err)
-			return out, "", err
-		}
-	}
-	if t.w != nil {
-		out, rest, err = s.statement(ctx, in, sink)
-	} else {
+	switch {
+	case s.db.tables != nil:
 		out, rest, err = s.runOnViews(ctx, in, sink)
+	case t.readCommitted:
+		out, rest, err = s.runCommitted(ctx, in, sink)
+		s.checkOpen(err)
+	default:
+		out, rest, err = s.runSerializable(ctx, in, sink)
 	}
-	if err == nil && s.tx == t && t.w != nil { // the transaction is still open
-		if err = t.check(); err != nil {
-			s.abort(err)
-			return out, rest, err
-		}
-	}
-	if err != nil && s.tx == t && StateOf(err) != StateStale {
+	if err != nil && s.tx == t && t.ended == nil && StateOf(err) != StateStale {
 		s.afterError(err)
 	}
 	if s.tx == t && t.ended == nil {
 		s.startIdleTimer()
+	}
+	return out, rest, err
+}
+
+// runSerializable executes a statement of a serializable transaction.
+func (s *Session) runSerializable(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
+	t := s.tx
+	if t.w == nil {
+		if out, done, err := s.runAppending(ctx, in, sink); done {
+			return out, "", err
+		}
+		t.shared.close()
+		t.shared = nil
+	}
+	if in.Lock && t.unlock == nil && t.may >= PrivilegeWrite {
+		if err = s.lockForUpdate(ctx, in.Patience); err == errLocked {
+			return out, "", err
+		}
+	}
+	if err == nil && t.w == nil {
+		if err = s.enter(ctx); err == nil {
+			err = s.appendAgain(ctx)
+		}
+	}
+	if err == nil {
+		if out, rest, err = s.statement(ctx, in, sink); err != nil || s.tx != t {
+			return out, rest, err
+		}
+		err = t.check()
+	}
+	if err != nil {
+		s.abort(err)
 	}
 	return out, rest, err
 }
@@ -488,14 +535,16 @@ func (s *Session) enter(ctx context.Context) error {
 	if err := w.execInternal("BEGIN"); err != nil {
 		return clientError(ctx, err)
 	}
-	s.tx.changes, s.tx.lastID = w.changes(), s.lastID
+	if s.tx.changes = w.changes(); len(s.tx.rerun.statements) == 0 {
+		s.tx.lastID = s.lastID
+	}
 	w.setLastID(s.lastID)
 	return nil
 }
 
 func (t *transaction) check() error {
 	if most := t.w.d.engine.Limits.RowsChanged; t.w.changes()-t.changes > most {
-		return fail(StateTooLong, "change fewer rows in one transaction", "more than %d rows were changed", most)
+		return tooManyRows(most)
 	}
 	return nil
 }
@@ -622,7 +671,7 @@ func (s *Session) finish(ctx context.Context, how string) error {
 		err = s.commitByRerun(context.WithoutCancel(ctx), t)
 	}
 	s.lost = 0
-	if StateOf(err) == StateConflict {
+	if StateOf(err) == StateConflict && !t.readCommitted {
 		s.lost = took
 	}
 	return err
@@ -633,19 +682,19 @@ var errSerialization = fail(StateConflict, "begin the transaction again", "could
 // commit replicates the transaction's changes. It returns [ErrVersion] if another writer has
 // committed first or is about to.
 func (t *transaction) commit(ctx context.Context) error {
-	first, open := t.tryLock()
-	if !first {
-		return ErrVersion
+	switch {
+	case t.shared != nil:
+		return t.commitShared(ctx)
+	case t.w == nil:
+		return nil
 	}
-	defer open()
-	checking, cancel := t.w.d.withTimeout(ctx, t.w.d.engine.Limits.ReadTime)
-	defer cancel()
-	if err := t.w.checkKeys(checking); err != nil {
+	release, err := t.tryLock(ctx)
+	if err != nil {
 		return err
 	}
-	if err := t.w.execInternal("COMMIT"); err != nil {
-		return clientError(ctx, t.w.explain(err))
+	defer release()
+	if err := t.w.commit(ctx); err != nil {
+		return err
 	}
-	_, err := t.w.replicate(context.WithoutCancel(ctx))
-	return err
+	return t.w.replicate(context.WithoutCancel(ctx))
 }

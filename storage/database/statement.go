@@ -3,6 +3,8 @@ package database
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,11 +30,29 @@ type Statement struct {
 	Rebuild bool `cbor:"5,keyasint,omitempty"`
 	// Lock makes the transaction take the database's write lock first.
 	Lock bool `cbor:"-"`
-	// Patience limits the wait for that lock, after which the statement fails with [StateLocked]. 0
+	// Patience limits the wait for any lock, after which the statement fails with [StateLocked]. 0
 	// sets no limit of its own.
 	Patience time.Duration `cbor:"-"`
+	// ReadCommitted, on the first statement of a transaction, makes it READ COMMITTED and not
+	// serializable. It is for databases of the dialect postgresql only.
+	ReadCommitted bool `cbor:"20,keyasint,omitempty"`
+	// Appends promises that the statement inserts one row and reads nothing else. A serializable
+	// transaction can then keep the generated values, whatever others commit first.
+	Appends bool `cbor:"-"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
+}
+
+// clone returns a copy that does not share memory which the caller may reuse.
+func (in Statement) clone() Statement {
+	in.Args, in.Named, in.Context = slices.Clone(in.Args), maps.Clone(in.Named), in.Context.Clone()
+	for name, v := range in.Named {
+		in.Named[name] = kept(v)
+	}
+	for i, v := range in.Args {
+		in.Args[i] = kept(v)
+	}
+	return in
 }
 
 // Complete reports whether text ends with a complete statement. Semicolons in strings, comments and

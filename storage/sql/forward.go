@@ -10,6 +10,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"trivet/internal/dialect"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )
@@ -82,6 +83,22 @@ func mustAskDecoding() cbor.DecMode {
 func (h *host) askable() bool {
 	return h.store.elsewhere != nil && h.store.follows() &&
 		h.store.engine.Level() >= sqlElsewhereLevel
+}
+
+// defaultBarrier returns the barrier of a session that has asked for no consistency. Applications
+// written for PostgreSQL expect each connection to see what any other has committed, so in a
+// database of that dialect a follower first catches up with the leader.
+func (h *host) defaultBarrier() func(context.Context) error {
+	name := ""
+	return func(ctx context.Context) (err error) {
+		if name == "" && h.askable() {
+			name, err = h.store.dialectOf(ctx, h.id, h.store.engine.Machine().Applied())
+		}
+		if err != nil || name != dialect.PostgreSQL {
+			return err
+		}
+		return h.CatchUp(ctx)
+	}
 }
 
 // RunElsewhere implements [Database.Host].

@@ -209,7 +209,9 @@ func (s *Store) openSQL(
 			"'trivet database list' shows those there are; its owner can grant access")
 	}
 	session := s.host(found.id).NewSession(s.accessCheck(user, found, asOf))
-	session.Before = before
+	if session.Before = before; consistency == "" {
+		session.Before = s.host(found.id).defaultBarrier()
+	}
 	return session, nil
 }
 

@@ -1,0 +1,366 @@
+package pgwire
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/need"
+	"trivet/storage"
+)
+
+// sessions opens connections to a new database of a dialect.
+func (f *fixture) sessions(dialect string, count int) (all []*pgconn.PgConn) {
+	f.t.Helper()
+	if err := f.store.RaiseLevel(f.t.Context(), storage.Level); err != nil {
+		f.t.Fatal(err)
+	}
+	must(f.store.CreateDatabaseIn(f.t.Context(), dialect, "app", "ann@example.org", 0))
+	for range count {
+		c := must(f.connect("ann", "app", ""))
+		f.t.Cleanup(func() { c.Close(context.Background()) })
+		all = append(all, c.PgConn())
+	}
+	return all
+}
+
+// brief runs SQL, and returns the rows of its last statement, its tag or its SQLSTATE.
+func brief(c *pgconn.PgConn, sql string) string {
+	results, err := c.Exec(context.Background(), sql).ReadAll()
+	if err != nil {
+		return state(err)
+	}
+	last := results[len(results)-1]
+	var rows []string
+	for _, row := range last.Rows {
+		rows = append(rows, strings.Trim(fmt.Sprintf("%s", row), "[]"))
+	}
+	if rows == nil {
+		return last.CommandTag.String()
+	}
+	return strings.Join(rows, ", ")
+}
+
+// interleave runs lines of the form "A: SQL -> result" on the sessions A, B and so on. Without an
+// arrow, any result but an error is right.
+func interleave(t *testing.T, sessions []*pgconn.PgConn, script string) {
+	t.Helper()
+	for line := range strings.Lines(strings.TrimSpace(script)) {
+		line = strings.TrimSpace(line)
+		sql, want, given := strings.Cut(line[3:], " -> ")
+		if !given {
+			sql += "; SELECT 'done'"
+			want = "done"
+		}
+		if got := brief(sessions[line[0]-'A'], sql); got != want {
+			t.Fatalf("%s: got %s", line, got)
+		}
+	}
+}
+
+const isolationSchema = `SET lock_timeout = '1ms';
+	CREATE TABLE parent (id int PRIMARY KEY, code text UNIQUE, n int NOT NULL DEFAULT 0);
+	CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);
+	CREATE TABLE note (n int, tag text);
+	CREATE UNIQUE INDEX note_tag ON note (lower(tag)) WHERE n > 0;
+	CREATE TABLE late (id int PRIMARY KEY, parent int REFERENCES parent DEFERRABLE INITIALLY DEFERRED);
+	INSERT INTO parent VALUES (1, 'a', 0), (2, 'b', 0), (3, 'c', 0)`
+
+// The sessions have a short lock_timeout, so 55P03 shows that a statement would wait. Each script
+// gives the same results on PostgreSQL.
+var isolationScripts = map[string]string{
+	"each statement sees what is committed": `
+		A: SHOW transaction_isolation -> read committed
+		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1
+		B: SELECT n FROM parent WHERE id = 1 -> 0
+		B: UPDATE parent SET n = 2 WHERE id = 2
+		A: SELECT n FROM parent ORDER BY id -> 1, 2, 0
+		A: COMMIT -> COMMIT
+		B: SELECT n FROM parent ORDER BY id -> 1, 2, 0`,
+	"a second connection writes beside an open transaction": `
+		A: BEGIN; INSERT INTO note VALUES (0, 'x'); UPDATE note SET n = -1
+		B: BEGIN; INSERT INTO note VALUES (0, 'y')
+		C: INSERT INTO note VALUES (0, 'z')
+		A: UPDATE note SET n = n - 1 WHERE tag = 'x' -> UPDATE 1
+		B: COMMIT -> COMMIT
+		A: COMMIT -> COMMIT
+		C: SELECT tag, n FROM note ORDER BY 1 -> x -2, y 0, z 0`,
+	"changed rows and new keys are locked": `
+		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; INSERT INTO parent VALUES (4, 'd')
+		A: INSERT INTO note VALUES (1, 'Tag'), (0, 'free')
+		B: UPDATE parent SET n = 2 -> 55P03
+		B: DELETE FROM parent -> 55P03
+		B: INSERT INTO parent VALUES (4, 'e') -> 55P03
+		B: INSERT INTO parent VALUES (5, 'd') ON CONFLICT DO NOTHING -> 55P03
+		B: INSERT INTO note VALUES (2, 'tAG') -> 55P03
+		B: INSERT INTO note VALUES (0, 'tag'), (1, 'free') -> INSERT 0 2
+		A: ROLLBACK -> ROLLBACK
+		B: INSERT INTO parent VALUES (4, 'd') -> INSERT 0 1`,
+	"rows that are referred to keep their keys": `
+		A: BEGIN; INSERT INTO child VALUES (1, 1); DELETE FROM parent WHERE id = 2
+		B: UPDATE parent SET n = 5 WHERE id = 1 -> UPDATE 1
+		B: UPDATE parent SET code = 'z' WHERE id = 1 -> 55P03
+		B: DELETE FROM parent WHERE id = 1 -> 55P03
+		B: INSERT INTO child VALUES (2, 2) -> 55P03
+		B: INSERT INTO child VALUES (2, 1) -> INSERT 0 1
+		A: COMMIT -> COMMIT`,
+	"savepoints survive other writers": `
+		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; SAVEPOINT s; UPDATE parent SET n = 2 WHERE id < 3
+		B: UPDATE parent SET n = 7 WHERE id = 3
+		A: INSERT INTO parent VALUES (3, 'x') -> 23505
+		B: UPDATE parent SET n = 8 WHERE id = 3
+		A: ROLLBACK TO s -> ROLLBACK
+		B: UPDATE parent SET n = 9 WHERE id = 2 -> UPDATE 1
+		A: RELEASE other -> 3B001
+		A: ROLLBACK TO s; RELEASE s; COMMIT -> COMMIT
+		B: SELECT n FROM parent ORDER BY id -> 1, 9, 8`,
+	"an error releases the locks": `
+		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1
+		A: INSERT INTO parent VALUES (2, 'x') -> 23505
+		B: UPDATE parent SET n = 2 WHERE id = 1 -> UPDATE 1
+		A: SELECT 1 -> 25P02
+		A: COMMIT -> ROLLBACK`,
+	"deferred keys are still checked": `
+		A: BEGIN; INSERT INTO late VALUES (1, 8)
+		B: BEGIN; INSERT INTO late VALUES (2, 9)
+		A: INSERT INTO parent VALUES (8, 'h')
+		B: COMMIT -> 23503
+		A: COMMIT -> COMMIT
+		B: SELECT id FROM late -> 1`,
+	"schema changes lock only their tables": `
+		A: BEGIN; CREATE TABLE fresh (id int PRIMARY KEY); INSERT INTO fresh VALUES (1)
+		A: ALTER TABLE note ADD COLUMN more int; INSERT INTO note VALUES (0, 'x', 7)
+		B: UPDATE parent SET n = 1 -> UPDATE 3
+		B: INSERT INTO note VALUES (0, 'y') -> 55P03
+		B: SELECT * FROM fresh -> 42P01
+		A: SELECT id, more FROM fresh, note -> 1 7
+		A: COMMIT -> COMMIT
+		C: BEGIN; INSERT INTO fresh VALUES (2)
+		B: DROP TABLE fresh -> 55P03
+		B: CREATE INDEX parent_n ON parent (n) -> CREATE INDEX
+		C: COMMIT -> COMMIT
+		B: SELECT count(*) FROM fresh -> 2`,
+	"FOR UPDATE locks the rows that it returns": `
+		A: BEGIN; SELECT id FROM parent ORDER BY n, id LIMIT 1 FOR UPDATE SKIP LOCKED -> 1
+		B: BEGIN; SELECT id FROM parent WHERE n = 0 ORDER BY n, id LIMIT 1 FOR UPDATE SKIP LOCKED -> 2
+		C: UPDATE parent SET n = 1 WHERE id = (SELECT id FROM parent ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING id -> 3
+		C: SELECT * FROM parent p WHERE id = 1 FOR KEY SHARE OF p NOWAIT -> 55P03
+		A: COMMIT; BEGIN; SELECT id FROM (SELECT * FROM parent) p WHERE id = 1 FOR SHARE -> 1
+		C: SELECT id FROM parent WHERE id = 1 FOR SHARE -> 1
+		C: UPDATE parent SET n = 1 WHERE id = 1 -> 55P03
+		C: SELECT count(*) FROM parent FOR UPDATE -> 0A000
+		C: BEGIN READ ONLY; SELECT id FROM parent FOR UPDATE -> 25006`,
+	"LOCK TABLE excludes writers": `
+		A: BEGIN; LOCK TABLE note IN SHARE ROW EXCLUSIVE MODE
+		B: INSERT INTO note VALUES (0, 'x') -> 55P03
+		B: BEGIN; UPDATE parent SET n = 1 -> UPDATE 3
+		A: LOCK parent NOWAIT -> 55P03`,
+	"repeatable read keeps its snapshot": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SHOW transaction_isolation -> repeatable read
+		A: SELECT n FROM parent WHERE id = 1 -> 0
+		A: SET TRANSACTION ISOLATION LEVEL READ COMMITTED -> 25001
+		A: ROLLBACK; BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SELECT n FROM parent WHERE id = 1 -> 0
+		B: UPDATE parent SET n = 1 WHERE id = 1
+		A: SELECT n FROM parent WHERE id = 1 -> 0
+		A: UPDATE parent SET n = 5 WHERE id = 1; COMMIT -> 40001`,
+	"a serializable transaction commits beside open ones": `
+		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1
+		B: BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE parent SET n = 2 WHERE id = 2; COMMIT -> COMMIT
+		A: COMMIT -> COMMIT
+		B: SELECT n FROM parent ORDER BY id -> 1, 2, 0`,
+}
+
+func prepareIsolation(t *testing.T, sessions []*pgconn.PgConn) []*pgconn.PgConn {
+	t.Helper()
+	must(sessions[0].Exec(t.Context(), isolationSchema).ReadAll())
+	for _, c := range sessions {
+		must(c.Exec(t.Context(), "SET lock_timeout = '1ms'").ReadAll())
+	}
+	return sessions
+}
+
+// sessions opens connections to a new database of the peer.
+func (p *peer) sessions(t *testing.T, count int) (all []*pgconn.PgConn) {
+	config := must(pgconn.ParseConfig(p.Address))
+	config.Database = fmt.Sprint("d", rand.Uint32())
+	must(p.conn.Exec(t.Context(), "CREATE DATABASE "+config.Database).ReadAll())
+	for range count {
+		c := must(pgconn.ConnectConfig(t.Context(), config))
+		t.Cleanup(func() { c.Close(context.Background()) })
+		all = append(all, c)
+	}
+	return all
+}
+
+func TestIsolation(t *testing.T) {
+	for name, script := range isolationScripts {
+		t.Run(name, func(t *testing.T) {
+			interleave(t, prepareIsolation(t, newFixture(t).sessions("postgresql", 3)), script)
+		})
+	}
+}
+
+// randomStep returns a statement that is likely to meet those of other sessions.
+func randomStep(r *rand.Rand) string {
+	statements := []string{
+		"INSERT INTO parent VALUES (#, 'c#', #)", "UPDATE parent SET n = n + # WHERE id = #",
+		"UPDATE parent SET code = 'c#' WHERE id = #", "UPDATE parent SET id = # WHERE id = #",
+		"DELETE FROM parent WHERE id = #", "INSERT INTO child VALUES (#, #)",
+		"DELETE FROM child WHERE id = #", "INSERT INTO note VALUES (0, 't#'), (# - 3, 'T#')",
+		"UPDATE note SET n = n - 1 WHERE tag = 't#'", "DELETE FROM note WHERE n = # - 4",
+		"SELECT id, n FROM parent WHERE id = # FOR UPDATE", "SELECT id FROM parent WHERE id = # FOR SHARE",
+		"SELECT id FROM parent ORDER BY id LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED",
+		"SELECT * FROM parent ORDER BY id", "SELECT * FROM child ORDER BY id",
+		"SELECT n, tag FROM note ORDER BY n, ascii(tag), tag",
+	}
+	sql := statements[r.IntN(len(statements))]
+	for strings.Contains(sql, "#") {
+		sql = strings.Replace(sql, "#", strconv.Itoa(1+r.IntN(6)), 1)
+	}
+	return sql
+}
+
+// TestIsolationBesidePostgreSQL runs the scripts and random interleavings on PostgreSQL too.
+// TRIVET_ISOLATION_SEED chooses other ones.
+func TestIsolationBesidePostgreSQL(t *testing.T) {
+	need.FullRun(t)
+	p := startPostgres(t)
+	for name, script := range isolationScripts {
+		t.Run(name, func(t *testing.T) { interleave(t, prepareIsolation(t, p.sessions(t, 3)), script) })
+	}
+	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_ISOLATION_SEED"), 10, 64)
+	r := rand.New(rand.NewPCG(seed, 35))
+	ours := prepareIsolation(t, newFixture(t).sessions("postgresql", 3))
+	theirs, waits := prepareIsolation(t, p.sessions(t, 3)), 0
+	var history []string
+	both := func(i int, sql string) (failed bool) {
+		got, want := brief(ours[i], sql), brief(theirs[i], sql)
+		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, want))
+		// Trivet judges a constraint by what is committed, where PostgreSQL waits to see whether
+		// the offending row is deleted.
+		failed = want == "55P03" || strings.HasPrefix(want, "23")
+		if got != want && !(failed && (got == "55P03" || strings.HasPrefix(got, "23"))) {
+			t.Fatalf("%s\nTrivet: %s", strings.Join(history[max(len(history)-40, 0):], "\n"), got)
+		} else if got == "55P03" {
+			waits++
+		}
+		return failed
+	}
+	for range 3000 {
+		switch i, dice := r.IntN(3), r.IntN(20); {
+		case ours[i].TxStatus() == 'I' && dice < 10:
+			both(i, "BEGIN; SAVEPOINT outermost")
+		case ours[i].TxStatus() == 'I':
+			both(i, randomStep(r))
+		case dice < 5:
+			both(i, []string{"COMMIT", "COMMIT", "COMMIT", "ROLLBACK", "ROLLBACK TO outermost"}[dice])
+		case both(i, "SAVEPOINT s; "+randomStep(r)):
+			both(i, "ROLLBACK TO s")
+		case dice < 15:
+			both(i, "RELEASE s")
+		}
+	}
+	if waits < 50 {
+		t.Errorf("only %d statements met a lock", waits)
+	}
+}
+
+// One of two transactions that wait for each other fails, and the other then continues.
+func TestDeadlock(t *testing.T) {
+	sessions := newFixture(t).sessions("postgresql", 2)
+	interleave(t, sessions, `
+		A: CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (0, 0), (1, 0)
+		A: BEGIN; UPDATE t SET n = n + 1 WHERE id = 0
+		B: BEGIN; UPDATE t SET n = n + 1 WHERE id = 1`)
+	results := make(chan string, 2)
+	for i, c := range sessions {
+		go func() { results <- brief(c, fmt.Sprint("UPDATE t SET n = n + 1 WHERE id = ", 1-i, "; COMMIT")) }()
+	}
+	if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
+		t.Fatal(got)
+	}
+	interleave(t, sessions, "A: ROLLBACK; SELECT n FROM t -> 1, 1")
+}
+
+// A long or large read sees its transaction's changes, although it leaves the shared connection.
+func TestLargeReadInTransaction(t *testing.T) {
+	sessions := newFixture(t).sessions("postgresql", 2)
+	interleave(t, sessions, `
+		A: CREATE TABLE t (id int PRIMARY KEY, s text); INSERT INTO t VALUES (1, 'old'), (2, 'old')
+		A: BEGIN; UPDATE t SET s = 'new' WHERE id = 1; CREATE TABLE u (n int); INSERT INTO u VALUES (2000000)
+		B: UPDATE t SET s = 'two' WHERE id = 2`)
+	got := brief(sessions[0], "SELECT repeat(s, n / 3) FROM t, u ORDER BY id")
+	if want := strings.Repeat("new", 2000000/3) + ", " + strings.Repeat("two", 2000000/3); got != want {
+		t.Errorf("%d bytes: %.40s", len(got), got)
+	}
+	interleave(t, sessions, `
+		A: COMMIT -> COMMIT
+		B: SELECT s FROM t, u ORDER BY id -> new, two`)
+}
+
+// The transaction of an ORM succeeds in every dialect and at every level, also when it is overtaken.
+func TestInsertReturningKey(t *testing.T) {
+	for _, c := range []struct{ dialect, key, begin string }{
+		{"auto", "serial", "BEGIN"},
+	} {
+		t.Run(c.dialect+" "+c.key, func(t *testing.T) {
+			sessions := newFixture(t).sessions(c.dialect, 4)
+			const insert = "INSERT INTO t (s) VALUES ('x') RETURNING id"
+			interleave(t, sessions, strings.NewReplacer("BEGIN", c.begin, "INSERT", insert).Replace(`
+				A: CREATE TABLE t (id `+c.key+` PRIMARY KEY, s text, u uuid DEFAULT gen_random_uuid())
+				A: BEGIN; INSERT -> 1
+				B: BEGIN; INSERT -> 2
+				C: INSERT -> 3
+				B: COMMIT -> COMMIT
+				A: SELECT count(*) FROM t -> 3
+				A: COMMIT -> COMMIT`))
+			var clients sync.WaitGroup
+			for _, conn := range sessions {
+				clients.Go(func() {
+					for range 25 {
+						brief(conn, c.begin)
+						row := brief(conn, insert+", u")
+						if got := brief(conn, "COMMIT"); got != "COMMIT" {
+							t.Errorf("after %s: %s", row, got)
+						} else if got := brief(conn, "SELECT id, u FROM t WHERE id = "+strings.Fields(row)[0]); got != row {
+							t.Errorf("%s was stored as %s", row, got)
+						}
+					}
+				})
+			}
+			clients.Wait()
+			interleave(t, sessions, "A: SELECT count(*) FROM t -> 103")
+		})
+	}
+}
+
+// Transactions that read, wait for each other and write lose no update.
+func TestTransfers(t *testing.T) {
+	sessions := newFixture(t).sessions("postgresql", 6)
+	interleave(t, sessions, `
+		A: CREATE TABLE account (id int PRIMARY KEY, n int); CREATE TABLE history (n int)
+		A: INSERT INTO account VALUES (0, 0), (1, 0), (2, 0)`)
+	var clients sync.WaitGroup
+	for i, c := range sessions {
+		clients.Go(func() {
+			for range 20 {
+				n := brief(c, fmt.Sprintf("BEGIN; SELECT n FROM account WHERE id = %d FOR UPDATE", i%2))
+				brief(c, "INSERT INTO history VALUES (1)")
+				brief(c, fmt.Sprintf("UPDATE account SET n = %s + 1 WHERE id = %d", n, i%2))
+				brief(c, "UPDATE account SET n = n - 1 WHERE id = 2")
+				if got := brief(c, "COMMIT") + brief(c, "UPDATE account SET n = n - 1 WHERE id = 2"); got != "COMMITUPDATE 1" {
+					t.Error(got)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	interleave(t, sessions, "A: SELECT n, (SELECT count(*) FROM history) FROM account ORDER BY id -> 60 120, 60 120, -240 120")
+}

@@ -1,0 +1,240 @@
+package database
+
+import (
+	"context"
+
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/types"
+	"trivet/storage/internal/writeset"
+)
+
+// This file connects a workspace to package writeset.
+
+// rowHook holds the users of a connection's pre-update hook, of which SQLite has only one.
+type rowHook struct {
+	feed, feedArg uintptr        // the hook of SQLite's session extension, or 0
+	changed       rowCounts      // by the running DROP TABLE, or nil
+	rows          *writeset.Conn // nil except on the writer
+	recording     bool           // rows is told of changes
+	table         string         // the last one, to save allocating its name
+}
+
+// installHook sets the pre-update hook. Without one, SQLite can empty a table without visiting its
+// rows.
+func (c *conn) installHook() {
+	if c.recording || c.changed != nil {
+		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cFunction(noteRow), c.handle)
+	} else {
+		lib.Xsqlite3_preupdate_hook(c.tls, c.db, c.feed, c.feedArg)
+	}
+}
+
+// noteRow is the pre-update hook. It also sees the actions of foreign keys and triggers.
+func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr, oldID, newID int64) {
+	c := conns.of(handle)
+	if c.feed != 0 {
+		type hook = func(*libc.TLS, uintptr, uintptr, int32, uintptr, uintptr, int64, int64)
+		goFunction[hook](c.feed)(tls, c.feedArg, db, op, schema, table, oldID, newID)
+	}
+	if name := libc.GoBytes(table, int(libc.Xstrlen(tls, table))); string(name) != c.table {
+		c.table = string(name)
+	}
+	if c.changed != nil {
+		c.changed[rowEvent{c.table, rowVerbs[op]}]++
+	}
+	if c.recording && op != lib.SQLITE_INSERT {
+		c.rows.Touch(c.table, oldID, false)
+	}
+	if c.recording && (op == lib.SQLITE_INSERT || op == lib.SQLITE_UPDATE && newID != oldID) {
+		c.rows.Touch(c.table, newID, true)
+	}
+}
+
+// share makes the workspace the one of a writer.
+func (w *workspace) share(wr *writer) {
+	w.writer, w.rows = wr, writeset.NewConn(w)
+	w.recordRows(wr.locking)
+}
+
+// recordRows starts or stops telling w.rows of changes.
+func (w *workspace) recordRows(on bool) {
+	if w.recording != on {
+		w.recording = on
+		w.installHook()
+	}
+}
+
+// startLocking makes the writer record rows from now on. Statements are prepared again, because
+// those prepared without a hook may not call it.
+func (wr *writer) startLocking() {
+	if w := wr.w; !wr.locking {
+		wr.locking = true
+		w.recordRows(true)
+		lib.Xsqlite3_set_authorizer(w.tls, w.db, cFunction(authorize), w.db) // expires them
+	}
+}
+
+// plainStatements limits the cache of [conn.Query].
+const plainStatements = 256
+
+// Query implements [writeset.Database]. It changes SQLite's flags directly, because the functions
+// for that expire all prepared statements.
+func (c *conn) Query(sql string, row func([]Value), args ...Value) error {
+	db, authorizer, cause := at[lib.Tsqlite3](c.db), *c.authorizer, c.cause
+	const enforcing = lib.SQLITE_ForeignKeys | lib.SQLITE_EnableTrigger
+	enforced, lastID, changes := db.Fflags&enforcing, db.FlastRowid, db.FnChange
+	db.Fflags = db.Fflags&^enforcing | lib.SQLITE_IgnoreChecks
+	defer func() {
+		db.Fflags = db.Fflags&^lib.SQLITE_IgnoreChecks | enforced
+		db.FlastRowid, db.FnChange, *c.authorizer, c.cause = lastID, changes, authorizer, cause
+	}()
+	st, err := c.plainStatement(sql)
+	if err != nil {
+		return err
+	}
+	defer st.free(true)
+	if err := st.bindAll(args); err != nil {
+		return err
+	}
+	for {
+		if more, err := st.step(); !more {
+			return err
+		}
+		values := make([]Value, st.width())
+		for i := range values {
+			values[i] = st.value(i)
+		}
+		if row != nil {
+			row(values)
+		}
+	}
+}
+
+// plainStatement returns a statement from a cache that clients' statements cannot get into.
+func (c *conn) plainStatement(sql string) (*stmt, error) {
+	if st := c.plain[sql]; st != nil {
+		return st, nil
+	}
+	if c.plain == nil || len(c.plain) >= plainStatements {
+		c.dropPlain()
+	}
+	st, _, err := c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
+	if err == nil {
+		c.plain[sql] = st
+	}
+	return st, err
+}
+
+func (c *conn) dropPlain() {
+	for _, st := range c.plain {
+		st.finalize()
+	}
+	c.plain = map[string]*stmt{}
+}
+
+// SchemaStamp implements [writeset.Database]. A rollback may bring an earlier schema version back,
+// but then SQLite counts another generation.
+func (c *conn) SchemaStamp() int64 {
+	main := at[lib.TDb](at[lib.Tsqlite3](c.db).FaDb)
+	return int64(at[lib.TSchema](main.FpSchema).FiGeneration)<<32 | int64(uint32(c.schemaVersion()))
+}
+
+// Violations implements [writeset.Database].
+func (c *conn) Violations() [2]int64 {
+	db := at[lib.Tsqlite3](c.db)
+	return [2]int64{db.FnDeferredCons, db.FnDeferredImmCons}
+}
+
+// SetViolations implements [writeset.Database].
+func (c *conn) SetViolations(counts [2]int64) {
+	db := at[lib.Tsqlite3](c.db)
+	db.FnDeferredCons, db.FnDeferredImmCons = counts[0], counts[1]
+}
+
+// lockFunctions implement FOR UPDATE and LOCK TABLE. They do nothing on a private workspace, whose
+// transaction is serializable anyway.
+func lockFunctions() map[string]sqlfunc.Function {
+	return map[string]sqlfunc.Function{
+		"lock_row": lockFunction("text int8 int4 => bool", func(c *conn, a builtin.Args) bool {
+			c.rows.LockRow(a.Text(0), types.Int(a[1]), lockMode(a))
+			return true
+		}),
+		"row_is_free": lockFunction("text int8 int4 => bool", func(c *conn, a builtin.Args) bool {
+			if !c.writer.locks.Covers(a.Text(0)) {
+				return true
+			}
+			claim := pgsql.Must(c.rows.RowClaim(a.Text(0), types.Int(a[1]), lockMode(a)))
+			_, locked := c.writer.locks.Conflict(claim)
+			return !locked
+		}),
+		"lock_table": lockFunction("text => bool", func(c *conn, a builtin.Args) bool {
+			c.rows.LockTable(a.Text(0))
+			return true
+		}),
+	}
+}
+
+func lockFunction(s builtin.Signature, body func(*conn, builtin.Args) bool) sqlfunc.Function {
+	return sqlfunc.Function{Signature: s, Kind: sqlfunc.Writing,
+		Body: func(on sqlfunc.Connection, a builtin.Args) any {
+			c := on.(*invocation).c
+			return !c.recording || a[len(a)/2] == nil || body(c, a)
+		}}
+}
+
+func lockMode(a builtin.Args) writeset.Mode {
+	return writeset.Mode(min(max(a.Int(2), int(writeset.KeyShare)), int(writeset.Update)))
+}
+
+// change describes a statement that is about to run on the writer. Once it has run, done returns
+// the description for package writeset.
+func (w *workspace) change(in Statement, may Privilege) (done func() writeset.Statement, err error) {
+	if err := w.refreshSchema(); err != nil {
+		return nil, err
+	}
+	st := writeset.Statement{Replay: func() writeset.Replay { return replayOf(in, may) }}
+	if in.redefines() {
+		if st.Before, err = w.rows.Schema(); err != nil {
+			return nil, err
+		}
+		w.forget(in.SQL) // so that the authorizer sees it
+		w.authorizer.reads = map[string]bool{}
+	}
+	w.authorizer.volatile = false
+	version := w.schemaVersion()
+	return func() writeset.Statement {
+		for table := range w.authorizer.reads {
+			st.Reads = append(st.Reads, table)
+		}
+		w.authorizer.reads = nil
+		st.Redefined = w.schemaVersion() != version || in.Rebuild || verb(in.SQL) == "PRAGMA"
+		return st
+	}, nil
+}
+
+// redefines reports whether the statement is known to change the schema or the connection.
+func (in Statement) redefines() bool {
+	switch verb(in.SQL) {
+	case "CREATE", "ALTER", "DROP", "PRAGMA":
+		return true
+	}
+	return in.Rebuild
+}
+
+// replayOf returns a function that runs a statement again, on whichever schema version.
+func replayOf(in Statement, may Privilege) writeset.Replay {
+	in = in.clone()
+	in.Schema = nil
+	return func(on writeset.Database) error {
+		w := on.(*workspace)
+		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.ReadTime)
+		defer cancel()
+		_, err := w.statement(ctx, in, may, rowFunc(nil))
+		return err
+	}
+}

@@ -1,0 +1,288 @@
+package database
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+)
+
+// stepClient is a session's handle of a [sharedTx], which is on the node that was the leader at
+// its first step.
+type stepClient struct {
+	d         *Database
+	id        uint64
+	may       Privilege
+	appending bool
+	lastID    int64
+	until     time.Time // the end of the transaction's time limit
+
+	begun, open bool
+	redefined   bool               // the transaction has changed the schema
+	stopLease   context.CancelFunc // nil unless the transaction is on another node
+}
+
+func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
+	return &stepClient{d: d, id: rand.Uint64(), may: may, lastID: lastID, until: until}
+}
+
+// run executes a statement, and waits for the locks that it needs.
+func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink Sink) (
+	r stepResult, err error,
+) {
+	for began := time.Now(); ; {
+		s := step{Kind: kind, Timeout: min(c.d.engine.Limits.ReadTime, time.Until(c.until))}
+		if deadline, ok := ctx.Deadline(); ok { // ctx does not reach another node
+			s.Timeout = min(s.Timeout, time.Until(deadline)+time.Second)
+		}
+		if in.Patience > 0 {
+			s.Patience = max(in.Patience-time.Since(began), 1)
+		}
+		if time.Until(c.until) <= 0 {
+			s.Patience = 1
+		}
+		if r, err = c.send(ctx, s, in, sink); !r.Blocked {
+			break
+		}
+	}
+	if r.Outcome.Text = in.SQL; err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
+		c.lastID, c.redefined = r.Outcome.LastInsertID, c.redefined || r.Redefined
+	}
+	return r, err
+}
+
+// send sends one step.
+func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) (
+	r stepResult, err error,
+) {
+	s.Transaction, s.First, s.Appending = c.id, !c.begun, c.appending
+	j := Job{Statements: []Statement{in}, Privilege: c.may, LastID: c.lastID, Step: &s}
+	asked := false
+	if s.First || c.stopLease != nil {
+		r, asked, err = c.ask(ctx, j, sink)
+	}
+	switch {
+	case asked && s.First:
+		c.keepLease()
+	case !asked && c.stopLease != nil:
+		err = errWriterLost
+	case !asked:
+		r, err = c.d.writer.step(ctx, &j, sink)
+	}
+	if c.begun, c.open = true, r.Open; !c.open && c.stopLease != nil {
+		c.stopLease()
+	}
+	return r, err
+}
+
+// ask sends a step to the leader, unless asked is false.
+func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, asked bool, err error) {
+	answers, asked, err := c.d.host.RunElsewhere(ctx, []Job{j})
+	switch {
+	case !asked:
+		return r, false, nil
+	case err != nil && j.Step.Kind == stepCommit:
+		return r, true, err
+	case err != nil:
+		go c.notify(stepRollBack) // or else its lease expires
+		if ctx.Err() != nil {
+			return r, true, canceled(ctx)
+		}
+		return r, true, errWriterLost
+	case len(answers) != 1 || answers[0].Step == nil:
+		return r, true, errWriterLost
+	case answers[0].Err != nil:
+		return *answers[0].Step, true, answers[0].Err
+	}
+	return *answers[0].Step, true, answers[0].Result.Rows[0].send(sink)
+}
+
+// notify sends the leader a step whose result does not matter. It is safe for concurrent use.
+func (c *stepClient) notify(kind stepKind) {
+	ctx, cancel := context.WithTimeout(context.Background(), leaseTime/2)
+	defer cancel()
+	_, _, _ = c.d.host.RunElsewhere(ctx,
+		[]Job{{Statements: make([]Statement, 1), Step: &step{Transaction: c.id, Kind: kind}}})
+}
+
+// CatchUp waits until this node has all that the leader has acknowledged. It is quicker than a
+// linearizable read, because the leader does not confirm its office with a majority. If the leader
+// cannot be reached, it returns without an error, so that reads continue.
+func (d *Database) CatchUp(ctx context.Context) error {
+	_, _, err := d.host.RunElsewhere(ctx,
+		[]Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
+	if err != nil && ctx.Err() != nil {
+		return canceled(ctx)
+	}
+	return nil
+}
+
+// keepLease renews the transaction's lease until stopLease is called.
+func (c *stepClient) keepLease() {
+	ctx, stop := context.WithCancel(context.Background())
+	var renew func()
+	renew = func() {
+		if ctx.Err() == nil {
+			time.AfterFunc(leaseTime/4, renew)
+			c.notify(stepRenew)
+		}
+	}
+	first := time.AfterFunc(leaseTime/4, renew)
+	c.stopLease = func() { stop(); first.Stop() }
+}
+
+// commit commits the transaction.
+func (c *stepClient) commit(ctx context.Context) error {
+	_, err := c.send(context.WithoutCancel(ctx), step{Kind: stepCommit}, Statement{}, nil)
+	return err
+}
+
+// close rolls the transaction back if it is open. c may be nil.
+func (c *stepClient) close() {
+	if c != nil && c.open {
+		ctx, cancel := context.WithTimeout(context.Background(), leaseTime/2)
+		defer cancel()
+		// After an error the transaction has ended, or its lease expires.
+		_, _ = c.send(ctx, step{Kind: stepRollBack}, Statement{}, nil)
+	}
+}
+
+// doWaiting executes a job that needs the locks of open transactions. It becomes a transaction
+// itself, so that other jobs need not wait with it.
+func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err error) {
+	if j.Answers != nil {
+		return result, errSerialization
+	} else if (&job{Job: j}).alone() {
+		return result, errLockTimeout
+	}
+	c := d.newStepClient(j.Privilege, j.LastID, time.Now().Add(d.engine.Limits.TransactionTime))
+	defer c.close()
+	for _, in := range j.Statements {
+		rows := Rows{most: d.engine.Limits.ReturnBytes}
+		r, err := c.run(ctx, stepRun, in, &rows)
+		if err != nil {
+			return JobResult{}, err
+		}
+		result.Outcomes, result.Rows = append(result.Outcomes, r.Outcome), append(result.Rows, rows)
+	}
+	if err := c.commit(ctx); err != nil {
+		return JobResult{}, err
+	}
+	return result, nil
+}
+
+// runCommitted executes a statement of a READ COMMITTED transaction. Until its first write, each
+// statement reads the newest version of the local file.
+func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
+	out Outcome, rest string, err error,
+) {
+	t := s.tx
+	if how := ending(in.SQL); how != "" {
+		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
+	}
+	if t.shared == nil {
+		if s.Before != nil && in.readsLocally() {
+			if err := s.Before(ctx); err != nil {
+				return out, "", err
+			}
+		}
+		out, rest, writes, err := s.runReading(ctx, in, t.may, sink)
+		if err != nil || !writes {
+			return out, rest, err
+		}
+		t.shared = s.db.newStepClient(t.may, s.lastID, t.until)
+	}
+	r, err := t.shared.run(ctx, stepRun, in, sink)
+	s.lastID = t.shared.lastID
+	return r.Outcome, "", err
+}
+
+// readsLocally reports whether the statement's result may depend on this node's copy.
+func (in Statement) readsLocally() bool {
+	switch verb(in.SQL) {
+	case "BEGIN", "INSERT", "UPDATE", "DELETE":
+		return !in.ReadCommitted
+	}
+	return true
+}
+
+// ending returns COMMIT or ROLLBACK if sql ends a transaction that way, and otherwise "".
+func ending(sql string) string {
+	switch word := verb(sql); {
+	case word == "COMMIT", word == "END":
+		return "COMMIT"
+	case word == "ROLLBACK" && !toSavepoint.MatchString(comments.ReplaceAllString(sql, " ")):
+		return word
+	}
+	return ""
+}
+
+// runAppending executes a statement of a serializable transaction on the writer, if the
+// transaction has so far only appended rows. Otherwise done is false.
+func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
+	out Outcome, done bool, err error,
+) {
+	t := s.tx
+	if how := ending(in.SQL); how != "" && t.shared != nil {
+		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, true, s.finish(ctx, how)
+	}
+	if !in.Appends || s.lost > 0 || t.unlock != nil || len(t.rerun.statements) >= rerunStatements/2 ||
+		t.rerun.size+sizeOf(in.Args)+int64(len(in.SQL)) > rerunBytes/2 {
+		return out, false, nil
+	}
+	if t.shared == nil {
+		t.shared = s.db.newStepClient(t.may, s.lastID, t.until)
+		t.shared.appending, t.begun, t.lastID = true, time.Now(), s.lastID
+	}
+	r, err := t.shared.run(ctx, stepRun, in, sink)
+	if state := StateOf(err); state == stateContended || state == StateConflict {
+		return out, false, nil
+	}
+	if r.Inserted != nil {
+		t.rerun.add(*r.Inserted, Outcome{Text: r.Inserted.SQL, Changed: 1}, newAnswer(nil), 0)
+		s.lastID = t.shared.lastID
+	}
+	return r.Outcome, true, err
+}
+
+// commitShared commits a transaction that is on the writer. It returns [ErrVersion] if an
+// appending one is no longer there.
+func (t *transaction) commitShared(ctx context.Context) error {
+	err := t.shared.commit(ctx)
+	if state := StateOf(err); t.shared.appending && (state == stateContended || state == StateConflict) {
+		return ErrVersion
+	}
+	return err
+}
+
+// appendAgain inserts the rows that the transaction has appended on its private workspace.
+func (s *Session) appendAgain(ctx context.Context) error {
+	t, lastID := s.tx, s.lastID
+	if t.rerun.abandoned {
+		return errSerialization
+	}
+	for _, in := range t.rerun.statements {
+		if _, err := t.w.statement(ctx, in, t.may, rowFunc(nil)); err != nil {
+			return cmp.Or(ctx.Err(), error(errSerialization))
+		}
+	}
+	t.w.setLastID(lastID)
+	return nil
+}
+
+// excludeOthers makes sure that a private workspace can commit without disregarding row locks and
+// counters, which only the leader knows. It returns [ErrVersion] if the transaction must instead be
+// executed again there.
+func (t *transaction) excludeOthers(ctx context.Context) error {
+	if t.unlock != nil {
+		t.unlock()
+		t.unlock = nil
+	}
+	t.shared = t.w.d.newStepClient(t.may, 0, t.until)
+	_, err := t.shared.send(ctx, step{Kind: stepExclude}, Statement{}, nil)
+	if err != nil && !errors.Is(err, context.Canceled) {
+		return ErrVersion
+	}
+	return err
+}

@@ -1,0 +1,193 @@
+package writeset
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/pgsql/syntax"
+)
+
+// table holds the statements that save, restore and lock the rows of one table.
+type table struct {
+	name string
+	// opaque is true if the rows cannot be addressed by rowid, or the table does not exist.
+	opaque bool
+	keyed  bool // the rowid is the primary key, and so must be preserved
+
+	selectRow, deleteRow string // take the rowid
+	insertValues         string // takes the result of selectRow
+	insertRow            string // takes the rowid too, and returns the one that the row got
+
+	// selectKeys takes a rowid. It returns a 1, the row's key in each of indexes or NULL, and the
+	// rowid of the row that it refers to in each of parents or NULL.
+	selectKeys string
+	indexes    []string
+	parents    []string
+}
+
+// table returns the description of a table in the connection's current schema.
+func (c *Conn) table(name string) (*table, error) {
+	if t := c.tables[name]; t != nil && c.stamp == c.db.SchemaStamp() {
+		return t, nil
+	}
+	t, err := c.describe(name)
+	if err != nil {
+		return nil, fmt.Errorf("describe the table %q: %w", name, err)
+	}
+	if stamp := c.db.SchemaStamp(); stamp != c.stamp || c.tables == nil {
+		c.tables, c.stamp = map[string]*table{}, stamp
+	}
+	c.tables[name] = t
+	return t, nil
+}
+
+// hasRowid is a condition on the table with the given name.
+func hasRowid(name string) string {
+	return "EXISTS (SELECT 1 FROM pragma_table_list(" + name + ") WHERE type = 'table' AND NOT wr)" +
+		" AND NOT EXISTS (SELECT 1 FROM pragma_table_xinfo(" + name + ") " +
+		"WHERE lower(name) = '_rowid_')"
+}
+
+func (c *Conn) describe(name string) (*table, error) {
+	t, quoted := &table{name: name}, syntax.QuoteName(name)
+	rows, err := c.all("SELECT name, pk AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) "+
+		"WHERE origin = 'pk') FROM pragma_table_xinfo(?1) WHERE hidden = 0 AND "+hasRowid("?1"),
+		name)
+	if t.opaque = len(rows) == 0; t.opaque {
+		return t, err
+	}
+	var columns []string
+	for _, r := range rows {
+		columns = append(columns, syntax.QuoteName(r[0].(string)))
+		t.keyed = t.keyed || r[1] == int64(1)
+	}
+	list, marks := strings.Join(columns, ", "), "?"+strings.Repeat(", ?", len(columns)-1)
+	from := " FROM " + quoted + " WHERE _rowid_ = ?"
+	t.selectRow, t.deleteRow = "SELECT "+list+from, "DELETE"+from
+	t.insertValues = "INSERT INTO " + quoted + " (" + list + ") VALUES (" + marks + ")"
+	if !t.keyed {
+		t.insertRow = fmt.Sprintf("INSERT INTO %[1]s (%[2]s, _rowid_) VALUES (%[3]s, (SELECT ?%[4]d "+
+			"WHERE NOT EXISTS (SELECT 1 FROM %[1]s WHERE _rowid_ = ?%[4]d))) RETURNING _rowid_",
+			quoted, list, marks, len(columns)+1)
+	}
+	keys, err := c.uniqueKeys(t)
+	if err != nil {
+		return nil, err
+	}
+	parents, err := c.references(t)
+	t.selectKeys = "SELECT " + strings.Join(slices.Concat([]string{"1"}, keys, parents), ", ") + from
+	return t, err
+}
+
+// uniqueKeys fills t.indexes, and returns an expression for a row's key in each.
+func (c *Conn) uniqueKeys(t *table) (keys []string, err error) {
+	if t.keyed {
+		t.indexes, keys = []string{""}, []string{"quote(_rowid_)"}
+	}
+	indexes, err := c.all(`SELECT name, ifnull((SELECT sql FROM sqlite_schema s
+		WHERE s.name = i.name), '') FROM pragma_index_list(?) i WHERE "unique" ORDER BY name`, t.name)
+	for _, index := range indexes {
+		name := index[0].(string)
+		columns, err := c.all("SELECT name, coll FROM pragma_index_xinfo(?) WHERE key", name)
+		if err != nil {
+			return nil, err
+		}
+		t.indexes, keys = append(t.indexes, name), append(keys, keyOf(columns, index[1].(string)))
+	}
+	return keys, err
+}
+
+// normalForms map collations to expressions that give equal values the same text.
+var normalForms = map[string]string{
+	"NOCASE": "lower(%s)", "RTRIM": "rtrim(%s, ' ')",
+	"PG_NUMERIC": "iif(instr(%[1]s, '.'), rtrim(rtrim(%[1]s, '0'), '.'), %[1]s)",
+	"PG_CITEXT":  "pg_lower(%s)",
+}
+
+// keyOf returns an expression for a row's key in an index, which is NULL if the row cannot conflict
+// with another. columns has the name, or nil, and the collation of each part.
+func keyOf(columns [][]any, definition string) string {
+	expressions, condition := splitIndex(definition)
+	var parts []string
+	for i, column := range columns {
+		part := ""
+		if name, plain := column[0].(string); plain {
+			part = syntax.QuoteName(name)
+		} else {
+			part = "(" + expressions[i] + ")"
+		}
+		condition += " AND " + part + " NOT NULL"
+		form := cmp.Or(normalForms[strings.ToUpper(column[1].(string))], "%s")
+		parts = append(parts, "quote("+fmt.Sprintf(form, part)+")")
+	}
+	return "CASE WHEN " + condition + " THEN " + strings.Join(parts, " || ',' || ") + " END"
+}
+
+// splitIndex returns the keys and the condition of CREATE INDEX.
+func splitIndex(definition string) (keys []string, condition string) {
+	depth, from, to := 0, 0, 0
+	for t := range syntax.Scan(definition) {
+		if t.Is(")") {
+			depth--
+		}
+		switch {
+		case depth == 0 && t.Is("WHERE"):
+			return keys, "(" + definition[t.End():] + "\n)"
+		case depth == 0 && t.Is(")"), depth == 1 && t.Is(","):
+			keys, from = append(keys, definition[from:to]), t.End()
+		case depth == 0:
+			from = t.End()
+		case depth > 1 || !t.Is("ASC") && !t.Is("DESC"):
+			to = t.End()
+		}
+		if t.Is("(") {
+			depth++
+		}
+	}
+	return keys, "true"
+}
+
+// references fills t.parents, and returns an expression for the rowid of each parent row.
+func (c *Conn) references(t *table) (rowids []string, err error) {
+	columns, err := c.all(`SELECT seq, "table", "from", coalesce("to", (SELECT name
+		FROM pragma_table_info(k."table") WHERE pk = seq + 1), '_rowid_')
+		FROM pragma_foreign_key_list(?) k WHERE `+hasRowid(`k."table"`)+" ORDER BY id, seq", t.name)
+	for _, column := range columns {
+		parent := column[1].(string)
+		equal := "pg_parent." + syntax.QuoteName(column[3].(string)) + " = " +
+			syntax.QuoteName(t.name) + "." + syntax.QuoteName(column[2].(string)) + ")"
+		if last := len(rowids) - 1; column[0] != int64(0) {
+			rowids[last] = strings.TrimSuffix(rowids[last], ")") + " AND " + equal
+			continue
+		}
+		t.parents = append(t.parents, parent)
+		rowids = append(rowids,
+			"(SELECT _rowid_ FROM "+syntax.QuoteName(parent)+" pg_parent WHERE "+equal)
+	}
+	return rowids, err
+}
+
+// Schema is a digest of sqlite_schema: the table of each definition, by its text.
+type Schema map[string]string
+
+// Schema returns the connection's current schema, to find out later what a statement has changed.
+func (c *Conn) Schema() (Schema, error) {
+	s := Schema{}
+	return s, c.db.Query("SELECT sql, tbl_name FROM sqlite_schema WHERE sql NOT NULL",
+		func(r []any) { s[r[0].(string)] = r[1].(string) })
+}
+
+// changedTables returns the tables whose definitions, indexes or triggers differ from before.
+func (c *Conn) changedTables(before Schema) (tables []string, err error) {
+	now, err := c.Schema()
+	for _, pair := range [][2]Schema{{before, now}, {now, before}} {
+		for definition, table := range pair[0] {
+			if _, same := pair[1][definition]; !same {
+				tables = append(tables, table)
+			}
+		}
+	}
+	return tables, err
+}
