@@ -260,7 +260,8 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 	if t.Rigor != types.Strict || s.count == 0 { // SQLite's values and the header are sent unchanged
 		t = types.Type{}
 	}
-	text := t.In(s.n.zone()).Format(v)
+	v, t = s.n.styled(v, t)
+	text := t.Format(v)
 	if s.c.csv {
 		s.buffer.WriteString(s.c.quoted(text, s.columns[column].Name))
 		return

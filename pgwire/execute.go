@@ -182,6 +182,7 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 	done, _, err := e.n.sql.Run(e.ctx, e.inTransaction(in), to)
 	e.applyReport(done.Report)
 	e.keys.note(done.Kind, err)
+	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
 	if done.Warning != "" {
 		e.n.notice("01000", done.Warning)
 	}

@@ -9,8 +9,9 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// Clients set many PostgreSQL parameters that have no effect here, so SET accepts any. This file
-// handles those that a client would expect to change which rows are read or written.
+// Clients set many PostgreSQL parameters that have no effect here, so outside the dialect
+// postgresql SET accepts any. This file handles those that a client would expect to change which
+// rows are read or written.
 
 // settingWords are the parameters that SET takes without "=" or "TO".
 var settingWords = map[string]string{
@@ -45,6 +46,10 @@ func (n *session) checkIgnored(name, value string) error {
 	case "client_encoding":
 		if !ownEncodings.Has(value) {
 			why = "all text is taken as UTF-8"
+		}
+	case "intervalstyle":
+		if value == "sql_standard" || value == "postgres_verbose" {
+			why = "intervals are printed in the styles postgres and iso_8601"
 		}
 	case "standard_conforming_strings":
 		if !truths.Has(value) && !strings.EqualFold(value, "default") {

@@ -203,16 +203,17 @@ func (n *session) exchange(channel auth.Channel) error {
 
 // sqlUser returns the session's user as storage expects it.
 func (n *session) sqlUser() storage.SQLUser {
-	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted}
+	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted,
+		Untranslated: true}
 }
 
 // open opens the database.
 func (n *session) open() error {
 	consistency := storage.Consistency(n.settings["trivet.consistency"])
-	for option := range strings.FieldsSeq(n.settings["options"]) { // -c trivet.consistency=linearizable
+	for _, option := range splitOptions(n.settings["options"]) { // -c trivet.consistency=linearizable
 		option = strings.TrimPrefix(strings.TrimPrefix(option, "-c"), "--")
 		if name, value, ok := strings.Cut(option, "="); ok {
-			n.settings[strings.ToLower(name)] = value
+			n.settings[strings.ToLower(strings.ReplaceAll(name, "-", "_"))] = value
 			if strings.EqualFold(name, "trivet.consistency") {
 				consistency = storage.Consistency(value)
 			}
@@ -228,18 +229,11 @@ func (n *session) open() error {
 	if err != nil {
 		return err
 	}
-	sql.SetAbortOnError()
-	n.sql = sql
-	n.executor = executor{n: n, locks: map[string]*advisoryLock{}}
-	n.executor.catalog = n.executor.newCatalog()
-	n.constants = map[string]string{
-		"current_user": n.user, "session_user": n.user, "current_role": n.user, "user": n.user,
-		"current_database": n.database, "current_catalog": n.database, "current_schema": "public",
-		"version": "PostgreSQL " + serverVersion + " (Trivet " + n.server.cfg.Version + ", SQLite)",
+	n.attach(sql)
+	if err := n.establish(n.server.ctx); err != nil {
+		sql.Close()
+		return err
 	}
-	n.openZone()
-	n.began = maps.Clone(n.settings)
-	n.statements, n.portals, n.cursors = map[string]*statement{}, map[string]*portal{}, map[string]*cursor{}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.shown = activity{user: n.user, database: n.database, application: n.settings["application_name"], client: n.conn.RemoteAddr(), status: 'I', connected: time.Now()}
@@ -249,23 +243,52 @@ func (n *session) open() error {
 	return nil
 }
 
+// attach gives a new session its database.
+func (n *session) attach(sql storage.SQLSession) {
+	sql.SetAbortOnError()
+	n.sql = sql
+	n.executor = executor{n: n, locks: map[string]*advisoryLock{}}
+	n.executor.catalog = n.executor.newCatalog()
+	n.executor.tx.context.Process = int64(n.pid)
+	n.constants = map[string]string{
+		"current_user": n.user, "session_user": n.user, "current_role": n.user, "user": n.user,
+		"current_database": n.database, "current_catalog": n.database, "current_schema": "public",
+		"version": "PostgreSQL " + serverVersion + " (Trivet " + n.server.cfg.Version + ", SQLite)",
+	}
+	n.statements, n.portals, n.cursors = map[string]*statement{}, map[string]*portal{}, map[string]*cursor{}
+}
+
+// establish settles the dialect and the initial settings of an attached session.
+func (n *session) establish(ctx context.Context) error {
+	if err := n.adoptDialect(ctx); err != nil {
+		return err
+	}
+	n.openZone()
+	n.began = maps.Clone(n.settings)
+	return nil
+}
+
 // reported returns the settings that are sent to the client as ParameterStatus.
 func (n *session) reported() map[string]string {
 	admin := "off"
 	if n.identity.Admin || n.server.cfg.Trusted {
 		admin = "on"
 	}
-	return map[string]string{
-		"server_version": serverVersion, "server_encoding": "UTF8", "client_encoding": "UTF8", "DateStyle": "ISO, MDY",
-		"IntervalStyle": "postgres", "TimeZone": n.zoneName(),
+	all := map[string]string{
+		"server_version": serverVersion, "server_encoding": "UTF8", "TimeZone": n.zoneName(),
 		"integer_datetimes": "on", "standard_conforming_strings": "on",
-		"is_superuser": admin, "session_authorization": n.user, "application_name": n.settings["application_name"],
+		"is_superuser": admin, "session_authorization": n.user,
 		"trivet_version": n.server.cfg.Version,
 	}
+	for _, name := range announced {
+		all[name] = n.announcedValue(name)
+	}
+	return all
 }
 
 func (n *session) parameters() {
 	all := n.reported()
+	n.told = all
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		n.send(&pgproto3.ParameterStatus{Name: name, Value: all[name]})
 	}

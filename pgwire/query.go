@@ -23,7 +23,7 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
 	sql, n.pending = n.pending+sql, ""
 	_, rest, open := syntax.Cut(sql)
-	switch {
+	switch open = open && !n.exact(); {
 	case open && stray:
 		return &storage.SQLError{State: "42601", Hint: "end its body with END;",
 			Message: "an earlier CREATE TRIGGER is not complete, so nothing since then has run"}
@@ -36,7 +36,7 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	case syntax.Verb(sql) == "":
 		n.send(&pgproto3.EmptyQueryResponse{})
 		return nil
-	case syntax.Verb(rest) == "" || n.sql.Status() != 'I' || !oneTransaction(sql):
+	case n.exact() || syntax.Verb(rest) == "" || n.sql.Status() != 'I' || !oneTransaction(sql):
 		return n.script(ctx, sql)
 	}
 	if err := n.in(ctx).do("BEGIN"); err != nil {
@@ -61,9 +61,14 @@ func oneTransaction(sql string) bool {
 // script runs the statements of a Query.
 func (n *session) script(ctx context.Context, sql string) error {
 	for at := 0; syntax.Verb(sql[at:]) != ""; {
-		first, _, _ := syntax.Cut(sql[at:])
-		n.settle()
-		tag, err := n.run(ctx, newStatement(first), nil, &stream{n: n})
+		first, rest, _ := syntax.Cut(sql[at:])
+		s := newStatement(first)
+		if n.settle(); syntax.Verb(rest) != "" && n.mayBegin(s) {
+			if err := n.beginImplicit(ctx); err != nil {
+				return err
+			}
+		}
+		tag, err := n.run(ctx, s, nil, &stream{n: n})
 		if err != nil {
 			return mapOffset(err, func(offset int) int {
 				return offset + utf8.RuneCountInString(sql[:at])
@@ -84,6 +89,11 @@ func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue
 	if s, err = n.expand(s); err != nil {
 		return "", err
 	}
+	if n.block.implicit && transactionVerbs.Has(s.verb) {
+		if done, err := n.controlBlock(s); done {
+			return "BEGIN", err
+		}
+	}
 	if s.isCommand() {
 		return n.runCommand(ctx, s, out)
 	}
@@ -103,9 +113,13 @@ type stream struct {
 	scratch []byte
 	most    int64 // rows to send; 0: all
 	keep    *held // receives the rows beyond most
+	local   sink  // if set, receives the result instead of the connection
 }
 
 func (s *stream) begin(columns []bind.Column) error {
+	if s.local != nil {
+		return s.local.begin(columns)
+	}
 	if len(s.columns) != len(columns) {
 		s.columns = columns
 	}
@@ -116,6 +130,9 @@ func (s *stream) begin(columns []bind.Column) error {
 }
 
 func (s *stream) row(row []storage.SQLValue) (err error) {
+	if s.local != nil {
+		return s.local.row(row)
+	}
 	if s.most > 0 && s.count >= s.most {
 		return s.keep.put(row)
 	}
@@ -129,7 +146,7 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 	if cap(s.scratch) <= size { // never nil: an empty value is not NULL
 		s.scratch = make([]byte, 0, size+1)
 	}
-	values, b, zone := s.message.Values[:0], s.scratch[:0], s.n.zone()
+	values, b := s.message.Values[:0], s.scratch[:0]
 	for i, v := range row {
 		from := len(b)
 		if v == nil {
@@ -141,7 +158,7 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 			return err
 		}
 		if format == formatText {
-			t = t.In(zone)
+			v, t = s.n.styled(v, t)
 		}
 		if b, err = encode(b, v, t, format); err != nil {
 			return err

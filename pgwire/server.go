@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	mathrand "math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -70,6 +71,8 @@ type Server struct {
 	stop    context.CancelFunc
 	held    atomic.Int64 // bytes of unfetched rows
 
+	notifications notifications
+
 	mu       sync.Mutex
 	sessions map[uint32]*session
 	users    map[string]int
@@ -95,6 +98,8 @@ func New(cfg Config) *Server {
 	}
 	s := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
 		users: map[string]int{}}
+	s.notifications.listeners, s.notifications.pruning = map[string]map[*session]bool{}, map[string]bool{}
+	s.next = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
 }

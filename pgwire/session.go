@@ -1,17 +1,20 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"trivet/auth"
+	"trivet/internal/pgsetting"
 	"trivet/storage"
 )
 
@@ -35,6 +38,12 @@ type session struct {
 	began    map[string]string // the settings from the StartupMessage
 	outside  map[string]string // the settings to restore after SET LOCAL, or nil
 	timeZone timeZone
+	told     map[string]string // the settings that were last sent as ParameterStatus
+	changed  bool              // settings may differ from told
+	idling   *time.Timer       // see limitIdling; may be nil
+	block    block
+	listener listener
+	local    *local // set instead of conn and back
 
 	constants  map[string]string // current_user and the like
 	executor   executor
@@ -50,6 +59,7 @@ type session struct {
 	ctx      context.Context // for the client's requests; nil before the first
 	cancel   context.CancelFunc
 	idle     bool   // waits for the client
+	woken    bool   // the wait was interrupted to deliver notifications
 	leaving  string // the reason why the session must end, or empty
 	stopping bool   // the server is stopping; end as soon as midway is false
 	midway   bool   // in a transaction, or before the Sync of an extended query
@@ -76,10 +86,7 @@ func (n *session) serve() {
 		return
 	}
 	n.conn.SetDeadline(time.Time{})
-	defer n.executor.unlock(true, true)
-	defer func() { n.sql.Close() }() // SET may have replaced n.sql
-	defer n.dropCursors(true)
-	defer n.closePortals()
+	defer n.release()
 	n.back.SetMaxBodyLen(MaxMessage)
 	for {
 		if err := n.next(); err != nil {
@@ -91,13 +98,27 @@ func (n *session) serve() {
 	}
 }
 
+// release frees what a session holds when it ends.
+func (n *session) release() {
+	defer n.executor.unlock(true, true)
+	defer func() { n.sql.Close() }() // SET may have replaced n.sql
+	defer n.dropCursors(true)
+	defer n.closePortals()
+	if n.idling != nil {
+		n.idling.Stop()
+	}
+	if n.listener.watching {
+		n.server.watch(n, false)
+	}
+}
+
 // next takes one message of the client and answers it.
 func (n *session) next() error {
 	if why := n.waiting(); why != "" {
 		n.fatal("57P01", why)
 		return errEnd
 	}
-	message, err := n.back.Receive()
+	message, err := n.receive()
 	ctx, why := n.working()
 	if why != "" && (err != nil || n.watch.Err() != nil) {
 		n.conn.SetDeadline(time.Now().Add(time.Second))
@@ -106,6 +127,11 @@ func (n *session) next() error {
 	}
 	if err != nil {
 		return err
+	}
+	if n.block.waiting != nil {
+		if err := n.runPostponed(ctx, message); err != nil {
+			return err
+		}
 	}
 	if n.skipping {
 		if _, sync := message.(*pgproto3.Sync); !sync {
@@ -118,12 +144,29 @@ func (n *session) next() error {
 	return n.answer(ctx, message)
 }
 
+// receive waits for a message, and meanwhile delivers notifications.
+func (n *session) receive() (pgproto3.FrontendMessage, error) {
+	for {
+		message, err := n.back.Receive()
+		if !n.wasWoken() || !errors.Is(err, os.ErrDeadlineExceeded) {
+			if n.idling != nil {
+				n.idling.Stop()
+			}
+			return message, err
+		}
+		if err := cmp.Or(n.deliver(), n.flush()); err != nil {
+			return nil, err
+		}
+	}
+}
+
 func (n *session) answer(ctx context.Context, message pgproto3.FrontendMessage) error {
 	switch m := message.(type) {
 	case *pgproto3.Query:
 		if err := n.simple(ctx, m.String); err != nil {
 			n.fail(err)
 		}
+		n.endImplicit(ctx)
 		return n.ready()
 	case *pgproto3.Parse:
 		return n.extended(n.parse(ctx, m))
@@ -132,6 +175,9 @@ func (n *session) answer(ctx context.Context, message pgproto3.FrontendMessage) 
 	case *pgproto3.Describe:
 		return n.extended(n.describe(ctx, m))
 	case *pgproto3.Execute:
+		if n.postpone(m) {
+			return nil
+		}
 		return n.extended(n.execute(ctx, m))
 	case *pgproto3.Close:
 		if m.ObjectType == 'S' {
@@ -145,6 +191,7 @@ func (n *session) answer(ctx context.Context, message pgproto3.FrontendMessage) 
 		return n.flush()
 	case *pgproto3.Sync:
 		n.skipping = false
+		n.endImplicit(ctx)
 		return n.ready()
 	case *pgproto3.Terminate:
 		return errEnd
@@ -237,8 +284,15 @@ func (n *session) interrupt() {
 
 // send buffers a message.
 func (n *session) send(m pgproto3.BackendMessage) {
-	n.confirmBind()
-	n.back.Send(m)
+	notice, _ := m.(*pgproto3.NoticeResponse)
+	switch {
+	case notice != nil && n.exact() && pgsetting.Hides(n.settings, notice.Severity):
+	case n.local != nil:
+		n.local.receive(m)
+	default:
+		n.confirmBind()
+		n.back.Send(m)
+	}
 }
 
 // confirmBind sends a pending BindComplete. It is delayed until the next response, because only
@@ -259,6 +313,9 @@ func (n *session) sized(octets int) error {
 }
 
 func (n *session) flush() error {
+	if n.local != nil {
+		return nil
+	}
 	n.confirmBind()
 	n.buffered = 0
 	n.conn.SetWriteDeadline(time.Now().Add(writeTime))
@@ -273,17 +330,23 @@ func (n *session) settle() {
 	n.dropCursors(false)
 	n.executor.unlock(false, true)
 	if n.outside != nil {
-		n.settings, n.outside = n.outside, nil
+		n.settings, n.outside, n.changed = n.outside, nil, true
 	}
 }
 
 // ready sends ReadyForQuery.
 func (n *session) ready() error {
 	n.settle()
-	n.reportZone()
+	n.announce()
 	status := byte(n.sql.Status())
-	n.recordIdle(status)
+	if status == 'I' {
+		if err := n.deliver(); err != nil {
+			return err
+		}
+	}
 	n.midway = status != 'I'
+	n.recordIdle(status)
+	n.limitIdling(status)
 	n.send(&pgproto3.ReadyForQuery{TxStatus: status})
 	return n.flush()
 }

@@ -74,6 +74,8 @@ type executor struct {
 	n        *session
 	ctx      context.Context // the current statement's, for callbacks from the binder and the catalogue
 	schema   *schema.Schema  // cached; nil: not loaded
+	declared pgsql.Dialect   // of the last schema that was loaded
+	owns     bool            // the user is known to own the database
 	migrated bool            // the open transaction has changed the schema
 	known    map[string]*translation
 	catalog  *catalog.Session
@@ -95,6 +97,9 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 		e.schema, err = schema.Open(func(sql string, args ...any) ([][]any, error) {
 			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args})
 		})
+		if err == nil {
+			e.declared = e.schema.Dialect
+		}
 	}
 	return e.schema, err
 }
@@ -112,7 +117,9 @@ func (e *executor) outdated() bool {
 
 // dialect returns the database's dialect, or else the one that the session has set.
 func (e *executor) dialect() pgsql.Dialect {
-	if s, err := e.Schema(); err == nil && s.Dialect != pgsql.Mixed {
+	if s, err := e.Schema(); err == nil && s.IsPostgreSQL() && e.untranslated() {
+		return pgsql.SQLite
+	} else if err == nil && s.Dialect != pgsql.Mixed {
 		return s.Dialect
 	}
 	return cmp.Or(pgsql.Dialect(e.n.settings["trivet.dialect"]), pgsql.Mixed)
@@ -160,10 +167,13 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		}
 	}
 	if e.dialect() == pgsql.SQLite {
-		return t, nil
+		return e.passOn(s, t)
 	}
 	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {
-		return t, nil
+		return t, e.refuseSQLite(t)
+	}
+	if err == nil {
+		err = e.refuseSQLite(t)
 	}
 	if err != nil || t.definition() != nil {
 		return t, err

@@ -3,6 +3,7 @@ package pgwire
 import (
 	"slices"
 
+	"trivet/internal/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -83,8 +84,10 @@ func (e *executor) functions() map[string]builtin.Function {
 		return pgsql.Must(e.signal(a.Int(0), true))
 	})
 	define("current_setting", "text bool? -> text", func(a builtin.Args) any {
-		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 {
+		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 && !e.n.exact() {
 			return value
+		} else if a.Int(1) == 0 {
+			pgsql.Abort(pgsetting.Unknown(a.Text(0)))
 		}
 		return nil
 	})

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,8 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgproto3"
-
+	"trivet/internal/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
@@ -32,13 +32,21 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 	if n.in(ctx); len(s.text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
+	if n.exact() {
+		if err := n.in(ctx).checkAborted(s); err != nil {
+			return "", err
+		}
+	}
 	switch tokens := syntax.Tokens(s.text)[1:]; s.verb {
 	case "SHOW":
 		err = n.show(tokens, out)
 	case "SET":
+		if n.exact() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
+			return "SET CONSTRAINTS", n.setConstraints(ctx, tokens)
+		}
 		err = n.set(tokens)
 	case "RESET":
-		n.reset(tokens)
+		err = n.reset(tokens)
 	case "COPY":
 		count, err := n.copy(ctx, s.text)
 		return "COPY " + strconv.FormatInt(count, 10), err
@@ -55,9 +63,8 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 		return n.discard(tokens)
 	case "DEALLOCATE":
 		n.deallocate(tokens)
-	case "LISTEN", "NOTIFY":
-		err = pgsql.Unsupported(s.verb,
-			"GET /api/v1/databases/NAME/changes tells what is committed")
+	case "LISTEN", "UNLISTEN", "NOTIFY":
+		err = n.runChannelCommand(ctx, s.verb, tokens)
 	case "LOCK":
 		return "LOCK TABLE", n.in(ctx).lockTables(tokens)
 	}
@@ -77,7 +84,7 @@ func (n *session) discard(tokens []syntax.Token) (tag string, err error) {
 	clear(n.statements)
 	n.closePortals()
 	n.dropCursors(true)
-	n.reset(nil)
+	n.settings, n.changed, n.listener.channels = n.began, true, nil
 	n.executor.unlock(true, false)
 	if n.sql.Status() == 'I' {
 		n.executor.keys = foreignKeys{}
@@ -121,17 +128,18 @@ func (n *session) deallocate(tokens []syntax.Token) {
 	}
 }
 
-// reset runs RESET name. With ALL or no name, it resets every setting that SET changed.
-func (n *session) reset(tokens []syntax.Token) {
-	for name := range n.settings {
-		if len(tokens) == 0 || tokens[0].Is("ALL") || settingName(tokens) == name {
-			if began, ok := n.began[name]; ok {
-				n.settings[name] = began
-			} else {
-				delete(n.settings, name)
-			}
-		}
+// reset runs RESET name or RESET ALL.
+func (n *session) reset(tokens []syntax.Token) error {
+	named := settingName(tokens)
+	named = cmp.Or(spelledSettings[named], named)
+	all := named == "all" || named == ""
+	if _, known := n.setting(named); n.exact() && !all && !known && !pgsetting.Custom(named) {
+		return pgsetting.Unknown(named)
 	}
+	selected := func(name string) bool { return name == named || all && !(n.exact() && lasting.Has(name)) }
+	n.settings, n.outside = n.withDefault(n.settings, selected), n.withDefault(n.outside, selected)
+	n.changed = true
+	return nil
 }
 
 // defaults holds the settings that clients read without having set them.
@@ -146,8 +154,16 @@ var defaults = map[string]string{
 
 func (n *session) allSettings() map[string]string {
 	all := maps.Clone(defaults)
+	if n.exact() {
+		for name := range pgsetting.Defaults() {
+			all[name], _ = pgsetting.Value(n.settings, name)
+		}
+	}
 	maps.Copy(all, n.settings)
 	n.showIsolation(all)
+	if declared := n.executor.declared; declared == pgsql.PostgreSQL || declared == pgsql.SQLite {
+		all["trivet.dialect"] = string(declared)
+	}
 	for name, value := range n.reported() {
 		delete(all, strings.ToLower(name))
 		all[name] = value
@@ -213,6 +229,8 @@ func (n *session) set(tokens []syntax.Token) error {
 	if len(tokens) > 2 && tokens[0].Is("TIME") && tokens[1].Is("ZONE") {
 		name.WriteString("timezone")
 		into, tokens = &value, tokens[2:]
+	} else if n.exact() {
+		return n.setExactly(tokens, local)
 	} else if len(tokens) == 2 && settingWords[strings.ToUpper(tokens[0].Text)] != "" {
 		return n.checkIgnored(settingWords[strings.ToUpper(tokens[0].Text)], tokens[1].Value())
 	}
@@ -230,21 +248,20 @@ func (n *session) set(tokens []syntax.Token) error {
 }
 
 // configure changes a setting. A local change lasts until the transaction ends.
-func (n *session) configure(name, value string, local bool) error {
+func (n *session) configure(name, value string, local bool) (err error) {
 	key := strings.ToLower(name)
 	if key == "timezone" {
-		var err error
 		if value, err = n.zoneSetting(value); err != nil {
 			return err
 		}
 	}
-	if key == "" || value == "" || len(key) > 64 || len(value) > 1024 {
+	if !n.exact() && (key == "" || value == "" || len(key) > 64 || len(value) > 1024) {
 		return nil // SET CONSTRAINTS …
 	}
-	if _, known := defaults[key]; !known && n.settings[key] == "" && len(n.settings) > 256 {
+	if _, known := defaults[key]; !known && n.settings[key] == "" && len(n.settings) > pgsetting.MaxCount {
 		return tooMany("settings")
 	}
-	if err := n.checkIgnored(key, value); err != nil {
+	if value, err = n.checked(key, value); err != nil {
 		return err
 	}
 	if err := n.executor.checkIsolation(key, value); err != nil {
@@ -272,15 +289,12 @@ func (n *session) configure(name, value string, local bool) error {
 			return nil
 		}
 		if n.outside == nil {
-			n.outside = maps.Clone(n.settings)
+			n.outside = n.settings
 		}
 	} else if n.outside != nil {
-		n.outside[key] = value
+		n.outside = with(n.outside, key, value)
 	}
-	n.settings[key] = value
-	if key == "application_name" {
-		n.send(&pgproto3.ParameterStatus{Name: "application_name", Value: value})
-	}
+	n.settings, n.changed = with(n.settings, key, value), true
 	return nil
 }
 
@@ -295,16 +309,14 @@ func checkSetting(name, value string) (err error) {
 	return err
 }
 
-// timeout reads statement_timeout: milliseconds, or a number with ms, s, min or h; 0: none.
+// timeout reads statement_timeout: milliseconds, or a number with a unit; 0: none.
 func timeout(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	number := strings.TrimRight(strings.ReplaceAll(text, " ", ""), "hinms")
-	unit, known := map[string]time.Duration{"": time.Millisecond, "ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour}[strings.ReplaceAll(text, " ", "")[len(number):]]
-	value, err := strconv.ParseInt(number, 10, 31)
-	if err != nil || !known || value < 0 {
+	limit, ok := pgsetting.Duration(text)
+	if !ok {
 		return 0, &storage.SQLError{State: "22023", Message: fmt.Sprintf("invalid value for parameter \"statement_timeout\": %.40q", text), Hint: "use a number of milliseconds, or a unit as in 5s"}
 	}
-	return time.Duration(value) * unit, nil
+	return limit, nil
 }

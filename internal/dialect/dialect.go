@@ -3,6 +3,7 @@ package dialect
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -44,3 +45,17 @@ func Declared(sql string) string {
 	}
 	return Auto
 }
+
+// Translating is a session of a database with the dialect postgresql. Its method Inspect still
+// takes SQLite's SQL.
+type Translating interface{ TranslatesPostgreSQL() }
+
+// Translates reports whether a session is [Translating].
+func Translates(session any) bool {
+	_, ok := session.(Translating)
+	return ok
+}
+
+// TypeName returns the type of a column from its declaration in SQLite. A postgresql database
+// declares numeric and other types with a prefix that makes SQLite keep their text.
+func TypeName(declared string) string { return strings.TrimPrefix(declared, "text_") }

@@ -9,6 +9,7 @@ package sqlfunc
 import (
 	"maps"
 
+	"trivet/internal/pgsetting"
 	"trivet/pgsql/builtin"
 )
 
@@ -23,6 +24,8 @@ type Context struct {
 	// Drawn has the last value that the session got from each sequence, by its id. Id 0 stands for
 	// any sequence.
 	Drawn map[int64]int64 `cbor:"4,keyasint,omitempty"`
+	// Process is the process ID that the session's client knows.
+	Process int64 `cbor:"20,keyasint,omitempty"`
 }
 
 // Clone returns a copy that later changes of the session do not affect. c may be nil.
@@ -38,6 +41,9 @@ func (c *Context) Clone() *Context {
 // Report holds the effects of a statement on its session.
 type Report struct {
 	Drawn map[int64]int64 `cbor:"1,keyasint,omitempty"` // changes of [Context.Drawn]
+
+	Settings []pgsetting.Change `cbor:"20,keyasint,omitempty"` // by set_config
+	Notified bool               `cbor:"21,keyasint,omitempty"` // by pg_notify
 }
 
 // Connection is the database connection that runs the calling statement.

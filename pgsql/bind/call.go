@@ -76,6 +76,9 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 }
 
 func (b *binder) call(n *syntax.Call) value {
+	if v, ok := b.onSession(n); ok {
+		return v
+	}
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
 		b.withinGroup, b.extreme, b.statistic,

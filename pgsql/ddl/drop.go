@@ -3,6 +3,7 @@ package ddl
 import (
 	"strings"
 
+	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
@@ -33,7 +34,8 @@ func (m *migration) dropSchema(name string) {
 	}
 	// Virtual tables have no root page, so they sort first and drop their shadow tables themselves.
 	all := pgsql.Must(m.schema().Objects(
-		"type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY rootpage"))
+		"type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' AND name NOT IN (?, ?) "+
+			"ORDER BY rootpage", schema.DialectView, sqlfunc.NotificationTable))
 	if len(all) > 0 && !m.Cascade {
 		fail("2BP01", "the schema public is not empty; use CASCADE")
 	}

@@ -10,7 +10,12 @@ type Value = any
 type Column struct {
 	Name     string `cbor:"1,keyasint"`
 	Declared string `cbor:"2,keyasint,omitempty"` // the type as written in its table; empty for an expression
+	// PostgreSQL means that Declared is the column's type in a database of that dialect.
+	PostgreSQL bool `cbor:"-"`
 }
+
+// IsJSON reports whether the column's values are certain to be JSON texts.
+func (c Column) IsJSON() bool { return c.PostgreSQL && (c.Declared == "json" || c.Declared == "jsonb") }
 
 // Sink receives the rows of a result. An error from it aborts the statement.
 type Sink interface {

@@ -1,0 +1,122 @@
+package pgwire
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"trivet/internal/dialect"
+	"trivet/internal/pgsetting"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// This file applies the dialect that a database was created with.
+
+// exact reports whether the database had the dialect postgresql when its schema was last read.
+func (n *session) exact() bool { return n.executor.declared == pgsql.PostgreSQL }
+
+// adoptDialect reads the dialect of a new session's database, and checks the settings of the
+// StartupMessage against it.
+func (n *session) adoptDialect(ctx context.Context) error {
+	// Unlike reading the schema, this needs no quorum in a linearizable session.
+	_, err := n.sql.Describe(ctx, "SELECT 1 FROM "+dialect.View)
+	if n.database == storage.MailDatabase || err != nil {
+		return nil
+	}
+	if _, err := n.in(ctx).Schema(); err != nil {
+		return err
+	}
+	if err := n.checkDialect(n.settings["trivet.dialect"]); err != nil || !n.exact() {
+		return err
+	}
+	if err := n.provideNotifications(ctx); err != nil { // reading must work without a quorum
+		n.log.Debug("cannot create the table of notifications", "error", err)
+	}
+	return n.adoptSettings()
+}
+
+// checkDialect refuses a value of trivet.dialect that contradicts the database's dialect.
+func (n *session) checkDialect(value string) error {
+	declared := string(n.executor.declared)
+	if value == "" || value == declared || declared == "" || declared == string(pgsql.Mixed) {
+		return nil
+	}
+	return &pgsql.Error{State: "55P02", Hint: "use a database of that dialect",
+		Message: "trivet.dialect cannot be changed: the database has the dialect " + declared}
+}
+
+// untranslated reports whether the session works on the stored forms of a postgresql database.
+func (e *executor) untranslated() bool { return e.n.settings[pgsetting.Untranslated] == "on" }
+
+// refuseSQLite returns the error for a parsed statement that a postgresql database does not take.
+func (e *executor) refuseSQLite(t *translation) error {
+	if !e.n.exact() {
+		return nil
+	} else if t.unread != nil {
+		return t.unread
+	}
+	return dialect.RefuseSQLite(t.tree)
+}
+
+// passOn returns the translation of a statement in the dialect sqlite: the statement itself. In a
+// database of that dialect, drivers must still be able to begin transactions and read the
+// catalogue.
+func (e *executor) passOn(s *statement, t *translation) (*translation, error) {
+	if e.n.exact() {
+		return t, e.requireOwner(s)
+	}
+	if e.declared != pgsql.SQLite || !transactionVerbs.Has(s.verb) && !asksAboutServer(s) {
+		return t, nil
+	}
+	tree, err := syntax.Parse(s.text)
+	if err != nil || tree.Root == nil {
+		return t, nil
+	}
+	env := bind.Env{Schema: t.schema, Dialect: pgsql.Mixed, Zone: t.zone, Constants: e.n.constants,
+		System: e.catalog}
+	if plan, err := bind.Statement(tree, env, s.given); err == nil && len(plan.Tables) == 0 {
+		t.tree, t.Plan = tree, *plan
+	}
+	return t, nil
+}
+
+var serverWords = syntax.NewKeywords(`information_schema version current_setting set_config
+	current_schema current_schemas current_database current_catalog current_user session_user`)
+
+// asksAboutServer reports whether a query has a name of PostgreSQL's catalogue.
+func asksAboutServer(s *statement) bool {
+	if s.verb != "SELECT" && s.verb != "WITH" {
+		return false
+	}
+	for t := range syntax.Scan(s.text) {
+		if t.Kind == syntax.Word && (serverWords.Has(t.Text) || strings.HasPrefix(t.Text, "pg_")) {
+			return true
+		}
+	}
+	return false
+}
+
+// requireOwner lets only owners write stored forms, which bypasses the checks of types.
+func (e *executor) requireOwner(s *statement) error {
+	if e.owns || e.n.identity.Admin || e.n.server.cfg.Trusted {
+		return nil
+	}
+	d, err := e.n.sql.Describe(e.ctx, s.text)
+	if err != nil || d.Kind.Needs <= database.PrivilegeRead || s.verb == "PRAGMA" {
+		return err
+	}
+	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
+	owner := storage.DatabaseGrant{Address: e.n.identity.Address, Privilege: "own"}
+	e.owns = slices.ContainsFunc(all, func(d storage.Database) bool {
+		return d.Name == e.n.database && (d.Owner == owner.Address || slices.Contains(d.Grants, owner))
+	})
+	if err == nil && !e.owns {
+		err = pgsql.Errorf("42501", "permission denied: only an owner may write with %s",
+			pgsetting.Untranslated)
+	}
+	return err
+}

@@ -1,0 +1,348 @@
+package pgwire
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"trivet/auth"
+	"trivet/internal/dialect"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// local is a session without a connection, through which HTTP, the console and applications use a
+// postgresql database. It implements [storage.SQLSession].
+type local struct {
+	n        *session
+	opened   bool
+	warnings []string // of the running statement
+}
+
+// Translate wraps the session of a database with the dialect postgresql in one that takes
+// PostgreSQL's SQL, as a connection does. Its parameters may also be written as ? or :name. Its
+// results have int64, float64, bool, []byte, or else PostgreSQL's text, with times as in ISO 8601.
+// The server must not be trusted.
+func (s *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login, name string) storage.SQLSession {
+	s.mu.Lock()
+	s.next++
+	n := &session{server: s, pid: s.next, log: s.cfg.Logger, user: login, database: name,
+		identity: auth.Identity{AccountID: user.AccountID, Admin: user.Admin, Address: login},
+		settings: map[string]string{}}
+	s.mu.Unlock()
+	n.local = &local{n: n}
+	n.attach(raw)
+	return n.local
+}
+
+// TranslatesPostgreSQL implements [dialect.Translating].
+func (*local) TranslatesPostgreSQL() {}
+
+// receive takes the messages that a client would get, apart from results.
+func (l *local) receive(m pgproto3.BackendMessage) {
+	const most = 100
+	if notice, ok := m.(*pgproto3.NoticeResponse); ok && notice.Severity == "WARNING" && len(l.warnings) < most {
+		l.warnings = append(l.warnings, notice.Message)
+	}
+}
+
+// first returns the first statement of sql with numbered parameters, and the rest.
+func (l *local) first(ctx context.Context, sql string) (_ dialect.Numbered, rest string, err error) {
+	if !l.opened {
+		err = l.n.establish(ctx)
+		l.opened = err == nil
+	}
+	sql, rest, _ = syntax.Cut(sql)
+	return dialect.Number(sql), rest, err
+}
+
+// Describe implements [storage.SQLSession].
+func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescription, err error) {
+	text, rest, err := l.first(ctx, sql)
+	s := newStatement(text.SQL)
+	switch {
+	case err != nil, s.verb == "":
+		d.Empty = err == nil
+	case s.isCommand():
+		d.Kind.ReadOnly, d.Columns = s.verb == "SHOW", localColumns(l.n.columns(s))
+	default:
+		var t *translation
+		if t, d, err = l.n.in(ctx).describe(s); err != nil {
+			err = toCharOffset(err, s.text)
+			break
+		}
+		d.Columns = localColumns(t.shapeOf(d.Columns))
+		if d.Kind.ReadOnly = d.Kind.ReadOnly || t.System; t.definition() != nil {
+			d.Kind.Needs = database.PrivilegeOwn
+		}
+	}
+	d.Rest, d.Parameters, d.Named = rest, text.Positional, text.Names
+	return d, localError(err, text)
+}
+
+// Run implements [storage.SQLSession].
+func (l *local) Run(
+	ctx context.Context, in storage.SQLStatement, to storage.SQLSink,
+) (out storage.SQLOutcome, rest string, err error) {
+	text, rest, err := l.first(ctx, in.SQL)
+	s := newStatement(text.SQL)
+	switch {
+	case err != nil, s.verb == "":
+	case in.Alone && syntax.Verb(rest) != "":
+		err = &storage.SQLError{State: "42601", Message: "there is more than one statement",
+			Hint: "send them one by one"}
+	default:
+		out, err = l.run(ctx, s, text, in, to)
+	}
+	if err != nil {
+		l.n.sql.Fail()
+	}
+	l.n.settle()
+	out.Text, out.Warning, l.warnings = in.SQL[:len(in.SQL)-len(rest)], strings.Join(l.warnings, "; "), nil
+	return out, rest, localError(err, text)
+}
+
+var changingTags = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
+
+func (l *local) run(
+	ctx context.Context, s *statement, text dialect.Numbered, in storage.SQLStatement, to storage.SQLSink,
+) (out storage.SQLOutcome, err error) {
+	if s.verb == "COPY" {
+		return out, pgsql.Unsupported("COPY without a connection", "use INSERT or SELECT")
+	}
+	var args []storage.SQLValue
+	if text.Positional+len(text.Names) > 0 && !s.isCommand() && (s.verb != "CREATE" || len(in.Args) > 0) {
+		if args, err = l.bind(ctx, s, text, in); err != nil {
+			return out, err
+		}
+	}
+	rows := &localRows{n: l.n, to: to}
+	tag, err := l.n.run(ctx, s, args, &stream{n: l.n, local: rows})
+	if out.Rows = rows.count; changingTags.Has(syntax.Verb(tag)) {
+		out.Changed, _ = strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64)
+	}
+	switch {
+	case s.verb == "SAVEPOINT", s.verb == "RELEASE":
+		out.Kind.Savepoint = s.verb
+	case transactionVerbs.Has(s.verb):
+		out.Kind.Transaction = cmp.Or(tag, s.verb)
+	}
+	if tag == "ROLLBACK" && (s.verb == "COMMIT" || s.verb == "END") && err == nil {
+		err = pgsql.Errorf("25P02", "the transaction was rolled back, because a statement has failed")
+	}
+	return out, err
+}
+
+// bind prepares a statement, and converts the arguments to its parameters' types as if they had
+// come as text.
+func (l *local) bind(
+	ctx context.Context, s *statement, text dialect.Numbered, in storage.SQLStatement,
+) (args []storage.SQLValue, err error) {
+	if len(in.Args) < text.Positional {
+		return nil, pgsql.Errorf("22023", "no value is given for parameter %d", len(in.Args)+1)
+	}
+	args = append(args, in.Args[:text.Positional]...)
+	for _, name := range text.Names {
+		value, given := in.Named[name]
+		if !given {
+			return nil, pgsql.Errorf("22023", "no value is given for parameter %q", name)
+		}
+		args = append(args, value)
+	}
+	if l.n.executor.untranslated() {
+		s.params = make([]types.Type, len(args))
+		return args, nil
+	}
+	s.given = make([]types.Type, len(args))
+	for i, arg := range args {
+		if _, binary := arg.([]byte); binary {
+			s.given[i] = types.Of(types.Bytea)
+		}
+	}
+	err = l.n.in(ctx).prepare(s)
+	for i := 0; err == nil && i < len(args); i++ {
+		switch v := args[i].(type) {
+		case nil, []byte:
+		case float64:
+			args[i], err = decode(strconv.AppendFloat(nil, v, 'f', -1, 64), s.params[i].In(l.n.zone()), formatText)
+		default:
+			args[i], err = decode(fmt.Append([]byte{}, v), s.params[i].In(l.n.zone()), formatText)
+		}
+	}
+	return args, err
+}
+
+// localError returns an error with its offset in bytes of the client's text.
+func localError(err error, text dialect.Numbered) error {
+	return mapOffset(database.Translated(err), func(offset int) int {
+		for position := range text.SQL {
+			if offset--; offset == 0 {
+				return text.Origin(position) + 1
+			}
+		}
+		return text.Origin(len(text.SQL)) + 1
+	})
+}
+
+// localAttempts bounds how often a transaction is tried that conflicts with others.
+const localAttempts = 5
+
+// Transaction implements [storage.SQLSession].
+func (l *local) Transaction(ctx context.Context, all []storage.SQLStatement) (result storage.SQLResult, err error) {
+	if l.Status() != database.TxIdle {
+		return result, &storage.SQLError{State: database.StateInTransaction, Message: "a transaction is open"}
+	}
+	for _, in := range all {
+		if transactionVerbs.Has(syntax.Verb(in.SQL)) {
+			return result, &storage.SQLError{State: database.StateInTransaction,
+				Message: "the statements are one transaction already", Hint: "leave out BEGIN and COMMIT"}
+		}
+	}
+	for range localAttempts {
+		result, err = l.attempt(ctx, all)
+		if state := database.StateOf(err); state != database.StateConflict && state != "40P01" {
+			break
+		}
+	}
+	return result, err
+}
+
+func (l *local) attempt(ctx context.Context, all []storage.SQLStatement) (result storage.SQLResult, err error) {
+	if len(all) > 1 {
+		if _, _, err := l.Run(ctx, storage.SQLStatement{SQL: "BEGIN"}, &storage.SQLRows{}); err != nil {
+			return result, err
+		}
+	}
+	result.Outcomes, result.Rows = make([]storage.SQLOutcome, len(all)), make([]storage.SQLRows, len(all))
+	left := int64(maxKept)
+	for i := 0; err == nil && i < len(all); i++ {
+		in := all[i]
+		in.Alone = true
+		result.Outcomes[i], _, err = l.Run(ctx, in, keptRows{&result.Rows[i], left})
+		left -= result.Rows[i].Size()
+	}
+	err = l.n.in(context.WithoutCancel(ctx)).end(err)
+	if l.n.settle(); err != nil {
+		return storage.SQLResult{}, err
+	}
+	return result, nil
+}
+
+// maxKept limits the rows that the statements of a transaction return, in bytes.
+const maxKept = 64 << 20
+
+// keptRows is a sink that buffers rows up to a size.
+type keptRows struct {
+	*storage.SQLRows
+	most int64
+}
+
+// Row implements [storage.SQLSink].
+func (k keptRows) Row(row []storage.SQLValue) error {
+	if k.Size() > k.most {
+		return &storage.SQLError{State: database.StateTooLong, Hint: "return fewer rows or columns",
+			Message: "the returned rows exceed 64 MiB"}
+	}
+	return k.SQLRows.Row(row)
+}
+
+// Each implements [storage.SQLSession].
+func (l *local) Each(ctx context.Context, all []storage.SQLStatement) ([]storage.SQLResult, []error) {
+	results, errs := make([]storage.SQLResult, len(all)), make([]error, len(all))
+	kept := int64(0)
+	for i := range all {
+		if kept > maxKept {
+			errs[i] = &storage.SQLError{State: database.StateTooLong,
+				Message: "it has not run: the rows of earlier statements exceed 64 MiB"}
+		} else if results[i], errs[i] = l.Transaction(ctx, all[i:i+1]); errs[i] == nil {
+			kept += results[i].Rows[0].Size()
+		}
+	}
+	return results, errs
+}
+
+// Peek implements [storage.SQLSession]. It finds no row, since the columns have types anyway.
+func (*local) Peek(context.Context, string, []storage.SQLValue) []storage.SQLValue { return nil }
+
+// Inspect implements [storage.SQLSession]. Its query is in SQLite's SQL.
+func (l *local) Inspect(ctx context.Context, in storage.SQLStatement) ([][]storage.SQLValue, error) {
+	return l.n.sql.Inspect(ctx, in)
+}
+
+// Status implements [storage.SQLSession].
+func (l *local) Status() database.TxStatus { return l.n.sql.Status() }
+
+// SetAbortOnError implements [storage.SQLSession]. An error always aborts the transaction.
+func (*local) SetAbortOnError() {}
+
+// Fail implements [storage.SQLSession].
+func (l *local) Fail() { l.n.sql.Fail() }
+
+// Close implements [storage.SQLSession].
+func (l *local) Close() { l.n.release() }
+
+// localRows is a sink that converts stored values for a [storage.SQLSink].
+type localRows struct {
+	n       *session
+	to      storage.SQLSink
+	columns []bind.Column
+	values  []storage.SQLValue
+	count   int64
+}
+
+func localColumns(columns []bind.Column) (converted []storage.SQLColumn) {
+	for _, c := range columns {
+		converted = append(converted,
+			storage.SQLColumn{Name: c.Name, Declared: c.Type.String(), PostgreSQL: true})
+	}
+	return converted
+}
+
+func (r *localRows) begin(columns []bind.Column) error {
+	r.columns, r.values = columns, make([]storage.SQLValue, len(columns))
+	return r.to.Columns(localColumns(columns))
+}
+
+func (r *localRows) row(row []storage.SQLValue) error {
+	for i, v := range row {
+		if r.values[i] = v; v != nil && !r.n.executor.untranslated() {
+			r.values[i] = r.convert(v, r.columns[i].Type)
+		}
+	}
+	r.count++
+	return r.to.Row(r.values)
+}
+
+func (r *localRows) convert(v storage.SQLValue, t types.Type) storage.SQLValue {
+	switch {
+	case t.IsInteger():
+		return v
+	case t.Is(types.Bool):
+		return types.Int(v) != 0
+	case t.Is(types.Bytea):
+		return []byte(types.String(v))
+	}
+	shown, as := r.n.styled(v, t)
+	text := as.Format(shown)
+	if t.Is(types.Float4, types.Float8) {
+		if f, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(f) && !math.IsInf(f, 0) {
+			return f
+		}
+	} else if t.Is(types.Timestamp, types.Timestamptz) && len(text) > len(time.DateOnly) {
+		text = strings.Replace(text, " ", "T", 1)
+		if sign := text[len(text)-3]; sign == '+' || sign == '-' {
+			text += ":00"
+		}
+	}
+	return text
+}

@@ -1,0 +1,174 @@
+package pgwire
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql/types"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+const (
+	// notificationPoll is how often a database with listeners is checked for new notifications.
+	notificationPoll = 20 * time.Millisecond
+	// notificationLife is how long a notification is kept at least. A listener reads none while it
+	// is in a transaction.
+	notificationLife = 2 * database.DefaultTransactionTime
+)
+
+// notifications is the server's background work for LISTEN and NOTIFY, by database.
+type notifications struct {
+	mu        sync.Mutex
+	listeners map[string]map[*session]bool // a database's entry lasts as long as its goroutine
+	pruning   map[string]bool
+}
+
+// openOwn opens a session for the server's own statements.
+func (s *Server) openOwn(ctx context.Context, name string, c storage.Consistency) (storage.SQLSession, error) {
+	return s.cfg.Databases.OpenSQL(ctx, storage.SQLUser{Operator: true, Untranslated: true}, name, c)
+}
+
+// provideNotifications creates the table of notifications, which the session's user may not.
+func (n *session) provideNotifications(ctx context.Context) error {
+	const table = sqlfunc.NotificationTable
+	if _, err := n.sql.Describe(ctx, "SELECT 1 FROM "+table); database.StateOf(err) != "42P01" {
+		return err
+	}
+	own, err := n.server.openOwn(ctx, n.database, storage.ConsistencySession)
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	_, err = own.Transaction(ctx, []storage.SQLStatement{
+		{SQL: "CREATE TABLE IF NOT EXISTS " + table +
+			" (channel TEXT, payload TEXT, process INTEGER, began INTEGER)"},
+		// VACUUM renumbers the rows of a table without an index.
+		{SQL: "CREATE INDEX IF NOT EXISTS " + table + "_order ON " + table + " (process) WHERE 0"},
+	})
+	n.executor.schema = nil
+	return err
+}
+
+// lastNotification returns the rowid of a database's newest notification, or 0.
+func (s *Server) lastNotification(ctx context.Context, name string, c storage.Consistency) (int64, error) {
+	own, err := s.openOwn(ctx, name, c)
+	if err != nil {
+		return 0, err
+	}
+	defer own.Close()
+	rows, err := own.Inspect(ctx,
+		storage.SQLStatement{SQL: "SELECT ifnull(max(rowid), 0) FROM " + sqlfunc.NotificationTable})
+	if err != nil {
+		return 0, err
+	}
+	return types.Int(rows[0][0]), nil
+}
+
+// watch starts or stops waking a session when its database has new notifications.
+func (s *Server) watch(n *session, on bool) {
+	all := &s.notifications
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if !on {
+		delete(all.listeners[n.database], n)
+		return
+	}
+	if all.listeners[n.database] == nil {
+		all.listeners[n.database] = map[*session]bool{}
+		go s.wakeListeners(n.database)
+	}
+	all.listeners[n.database][n] = true
+}
+
+// wakeListeners runs while a database has listeners.
+func (s *Server) wakeListeners(name string) {
+	tick := time.NewTicker(notificationPoll)
+	defer tick.Stop()
+	for range tick.C {
+		listeners := s.listenersOf(name)
+		if listeners == nil {
+			return
+		}
+		last, _ := s.lastNotification(s.ctx, name, storage.ConsistencyLocal) // on an error, try again
+		for _, n := range listeners {
+			if n.listener.read.Load() < last {
+				n.wake()
+			}
+		}
+	}
+}
+
+// listenersOf returns the listeners of a database. If there are none, it forgets the database.
+func (s *Server) listenersOf(name string) []*session {
+	all := &s.notifications
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if len(all.listeners[name]) == 0 {
+		delete(all.listeners, name)
+	}
+	return slices.Collect(maps.Keys(all.listeners[name]))
+}
+
+// pruneNotifications makes sure that a database's notifications are deleted when they are old.
+func (s *Server) pruneNotifications(name string) {
+	all := &s.notifications
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	_, running := all.pruning[name]
+	if all.pruning[name] = true; !running {
+		go func() {
+			for s.pruneAgain(name) {
+				if err := s.prune(name); err != nil && s.ctx.Err() == nil {
+					s.cfg.Logger.Warn("cannot delete old notifications", "database", name, "error", err)
+				}
+			}
+		}()
+	}
+}
+
+// pruneAgain reports whether there were notifications since it was last called. If not, it forgets
+// the database.
+func (s *Server) pruneAgain(name string) bool {
+	all := &s.notifications
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	again := all.pruning[name]
+	if all.pruning[name] = false; !again {
+		delete(all.pruning, name)
+	}
+	return again
+}
+
+// deleteNotifications deletes some rows before a rowid. The newest row always stays, so that rowids
+// keep growing.
+const deleteNotifications = "DELETE FROM " + sqlfunc.NotificationTable + " WHERE rowid IN (SELECT " +
+	"rowid FROM " + sqlfunc.NotificationTable + " WHERE rowid < ? ORDER BY rowid LIMIT 1000)"
+
+// prune waits for notificationLife, and deletes the notifications that existed before.
+func (s *Server) prune(name string) error {
+	last, err := s.lastNotification(s.ctx, name, storage.ConsistencyLocal)
+	if err != nil {
+		return err
+	}
+	own, err := s.openOwn(s.ctx, name, storage.ConsistencySession)
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	select {
+	case <-time.After(notificationLife):
+	case <-s.ctx.Done():
+		return nil
+	}
+	for {
+		in := storage.SQLStatement{SQL: deleteNotifications, Args: []storage.SQLValue{last}}
+		if done, _, err := own.Run(s.ctx, in, &storage.SQLRows{}); err != nil || done.Changed == 0 {
+			return err
+		}
+	}
+}

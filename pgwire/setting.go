@@ -1,0 +1,223 @@
+package pgwire
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"trivet/internal/pgsetting"
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+	"trivet/storage"
+)
+
+// This file has what is particular to the settings of a postgresql database. A session never
+// modifies its maps of settings, but replaces them, so that a rollback can return to earlier ones.
+
+// with returns a copy of a map with one entry changed.
+func with[V any](m map[string]V, key string, value V) map[string]V {
+	changed := make(map[string]V, len(m)+1)
+	maps.Copy(changed, m)
+	changed[key] = value
+	return changed
+}
+
+// startupWords are the entries of a StartupMessage that are not settings.
+var startupWords = syntax.NewKeywords("user database options")
+
+// adoptSettings checks the settings of the StartupMessage, and adds those that describe the session.
+func (n *session) adoptSettings() (err error) {
+	checked := map[string]string{"session_authorization": n.user,
+		"is_superuser": n.reported()["is_superuser"], "trivet_version": n.server.cfg.Version}
+	for name, value := range n.settings {
+		switch {
+		case startupWords.Has(name), strings.HasPrefix(name, "_pq_."):
+		case name == "timezone":
+			checked[name], err = n.zoneSetting(value)
+		default:
+			checked[name], err = pgsetting.Check(name, value, n.user)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	n.settings = checked
+	return nil
+}
+
+// splitOptions returns the words of the startup parameter "options", in which a backslash escapes
+// a space.
+func splitOptions(options string) []string {
+	words := strings.Fields(strings.NewReplacer(`\\`, `\`, `\ `, "\x00").Replace(options))
+	for i, word := range words {
+		words[i] = strings.ReplaceAll(word, "\x00", " ")
+	}
+	return words
+}
+
+// spelledSettings are the forms of SET without "=" or "TO".
+var spelledSettings = map[string]string{
+	"role": "role", "authorization": "session_authorization", "schema": "search_path",
+	"names": "client_encoding", "xmloption": "xmloption", "sessionauthorization": "session_authorization",
+}
+
+// setExactly runs SET name = value.
+func (n *session) setExactly(tokens []syntax.Token, local bool) error {
+	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("=") || t.Is("TO") })
+	var name string
+	if at > 0 {
+		name, tokens = settingName(tokens[:at]), tokens[at+1:]
+	} else if last := len(tokens) - 1; last > 0 {
+		name, tokens = spelledSettings[settingName(tokens[:last])], tokens[last:]
+	}
+	if name == "" || len(tokens) == 0 {
+		return pgsql.Errorf("42601", "write SET name = value")
+	}
+	if len(tokens) == 1 && tokens[0].Is("DEFAULT") {
+		value, _ := pgsetting.Value(n.began, name)
+		return n.configure(name, value, local)
+	}
+	var value strings.Builder
+	for _, t := range tokens {
+		switch {
+		case t.Is(",") && name != "search_path" && name != "datestyle":
+			return pgsql.Errorf("22023", "SET %s takes only one argument", name)
+		case t.Is(","):
+			value.WriteString(", ")
+		case t.Kind == syntax.Word:
+			value.WriteString(strings.ToLower(t.Text))
+		case name == "search_path":
+			value.WriteString(syntax.Identifier(t.Value()))
+		default:
+			value.WriteString(t.Value())
+		}
+	}
+	return n.configure(name, value.String(), local)
+}
+
+// checked returns the value to store for a setting, or an error if the session refuses it.
+func (n *session) checked(name, value string) (string, error) {
+	if name == "trivet.dialect" {
+		return value, n.checkDialect(value)
+	} else if n.exact() {
+		return pgsetting.Check(name, value, n.user)
+	} else if name == "intervalstyle" {
+		value = strings.ToLower(value)
+	}
+	return value, n.checkIgnored(name, value)
+}
+
+// lasting are the settings that RESET ALL leaves alone.
+var lasting = syntax.NewKeywords("role transaction_isolation transaction_read_only transaction_deferrable")
+
+// withDefault returns settings in which those that reset selects have their initial values.
+func (n *session) withDefault(settings map[string]string, reset func(string) bool) map[string]string {
+	settings = maps.Clone(settings)
+	for name := range settings {
+		switch began, ok := n.began[name]; {
+		case !reset(name):
+		case ok:
+			settings[name] = began
+		case n.exact() && pgsetting.Custom(name):
+			settings[name] = ""
+		default:
+			delete(settings, name)
+		}
+	}
+	return settings
+}
+
+// applySettings applies the calls of set_config in a statement that has succeeded.
+func (n *session) applySettings(r *sqlfunc.Report) error {
+	for _, c := range r.Settings {
+		if c.Local && n.sql.Status() == 'I' { // its transaction has ended with the statement
+			if _, set := n.settings[c.Name]; set || !pgsetting.Custom(c.Name) {
+				continue
+			}
+			c.Value, c.Local = "", false
+		}
+		if err := n.configure(c.Name, c.Value, c.Local); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// styled returns a value and the type with which to send it as text.
+func (n *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, types.Type) {
+	if n.exact() || !t.Is(types.Bytea) && (!t.IsArray() || !t.Element().Is(types.Bytea)) {
+		v, t = pgsetting.Restyle(v, t, n.settings)
+	}
+	return v, t.In(n.zone())
+}
+
+// announced are the settings whose changes a client is told of, besides the time zone.
+var announced = []string{"application_name", "client_encoding", "DateStyle", "IntervalStyle"}
+
+// announcedValue returns the value of one of the announced settings.
+func (n *session) announcedValue(name string) string {
+	settings, key := n.settings, strings.ToLower(name)
+	if !n.exact() && key != "application_name" && settings[key] != "iso_8601" {
+		settings = nil // it is ignored
+	}
+	value, _ := pgsetting.Value(settings, key)
+	return value
+}
+
+// announce tells the client of changed settings (ParameterStatus).
+func (n *session) announce() {
+	if n.reportZone(); !n.changed {
+		return
+	}
+	n.changed = false
+	for _, name := range announced {
+		if value := n.announcedValue(name); value != n.told[name] {
+			n.told[name] = value
+			n.send(&pgproto3.ParameterStatus{Name: name, Value: value})
+		}
+	}
+}
+
+// limitIdling ends the session unless its client sends a message within idle_session_timeout or
+// idle_in_transaction_session_timeout.
+func (n *session) limitIdling(status byte) {
+	name := "idle_in_transaction_session_timeout"
+	if status == 'I' {
+		name = "idle_session_timeout"
+	}
+	if value := n.settings[name]; n.exact() && value != "" && value != "0" {
+		limit, _ := pgsetting.Duration(value) // it was checked when it was set
+		n.idling = time.AfterFunc(limit, func() { n.askToEnd("terminating connection due to " + name) })
+	}
+}
+
+// deferredViolation finds a table that violates a deferrable foreign key.
+const deferredViolation = `SELECT name FROM sqlite_schema t WHERE type = 'table' AND CASE
+	WHEN sql LIKE '%DEFERRABLE%' THEN EXISTS (SELECT 1 FROM pragma_foreign_key_check(t.name)) END
+	LIMIT 1`
+
+// setConstraints runs SET CONSTRAINTS. IMMEDIATE checks the foreign keys now. Both modes apply to
+// all keys, and later violations of a deferred one are reported by COMMIT.
+func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) error {
+	e, mode := n.in(ctx), tokens[len(tokens)-1]
+	switch {
+	case len(tokens) < 3 || !mode.Is("IMMEDIATE") && !mode.Is("DEFERRED"):
+		return pgsql.Errorf("42601", "write SET CONSTRAINTS ALL DEFERRED, or IMMEDIATE")
+	case n.sql.Status() == 'I':
+		n.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
+		return nil
+	case mode.Is("DEFERRED"):
+		return nil
+	}
+	row := lastRow{nil}
+	if _, err := e.exec(storage.SQLStatement{SQL: deferredViolation}, &row); err != nil || row[0] == nil {
+		return err
+	}
+	return pgsql.Errorf("23503", "a row of table %q violates a foreign key constraint", row[0])
+}
