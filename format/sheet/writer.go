@@ -3,6 +3,7 @@ package sheet
 import (
 	"bufio"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -51,6 +52,10 @@ func (w *Writer) Write(row []any) error {
 			cells[i] = strconv.FormatInt(v, 10)
 		case float64:
 			cells[i] = strings.Replace(strconv.FormatFloat(v, 'f', -1, 64), ".", w.mark, 1)
+		case json.Number:
+			cells[i] = strings.Replace(string(v), ".", w.mark, 1)
+		case bool:
+			cells[i] = strconv.FormatBool(v)
 		case []byte:
 			cells[i] = `\x` + hex.EncodeToString(v)
 		case string:

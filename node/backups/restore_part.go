@@ -142,8 +142,12 @@ func (p *Part) copyDatabase(
 	ctx context.Context, old storage.Database, path string,
 ) (transfer.Copied, error) {
 	client, name := control.NewClient(p.Dir), cmp.Or(p.As, old.Name)
-	in := manage.NewDatabase{Name: name, Owner: old.Owner, Quota: old.Quota, Dialect: old.Dialect}
-	err := client.Ask(ctx, "database.create", in, &storage.Database{})
+	dialect, err := sqlfile.DialectOf(path)
+	if err != nil {
+		return transfer.Copied{}, err
+	}
+	in := manage.NewDatabase{Name: name, Owner: old.Owner, Quota: old.Quota, Dialect: dialect}
+	err = client.Ask(ctx, "database.create", in, &storage.Database{})
 	if storage.KindOf(err) == storage.KindExists {
 		err = fmt.Errorf("%w; give it another name with --as", err)
 	}

@@ -60,14 +60,20 @@ func availableBytes(r *replica.Replica) int64 {
 func (f ConsoleFiles) Import(
 	ctx context.Context, session storage.SQLSession, from sql.File,
 ) (sql.Copied, error) {
-	in, err := sqlfile.Open(ctx, sqlfile.File{
+	file := sqlfile.File{
 		Path:    from.Path,
 		Format:  from.Format,
 		Table:   from.Table,
 		Layout:  from.Layout,
 		Scratch: filepath.Dir(from.Path),
 		Most:    max(min(maxScratch, availableBytes(f.replica)), 1),
-	})
+	}
+	if script, err := sqlfile.IsScript(ctx, sqlfile.Local(session), file); err != nil {
+		return sql.Copied{}, err
+	} else if script {
+		return runConsoleScript(ctx, session, file, from.Parts)
+	}
+	in, err := sqlfile.Open(ctx, file)
 	if err != nil {
 		return sql.Copied{}, wrongFile(ctx, err)
 	}
@@ -80,6 +86,19 @@ func (f ConsoleFiles) Import(
 	err = in.Run(ctx, sqlfile.Local(session), from.Parts, Silent{})
 	imported, already, _ := in.Balance()
 	return sql.Copied{Tables: in.Size().Tables, Rows: imported + already, Already: already}, err
+}
+
+func runConsoleScript(
+	ctx context.Context, session storage.SQLSession, file sqlfile.File, parts bool,
+) (sql.Copied, error) {
+	if parts {
+		return sql.Copied{}, errScriptInParts
+	}
+	done, err := sqlfile.RunScript(ctx, sqlfile.Local(session), file)
+	if cause, ok := errors.AsType[*storage.SQLError](err); ok { // its message must name the line
+		err = &storage.SQLError{State: cause.State, Message: err.Error(), Hint: cause.Hint}
+	}
+	return sql.Copied{Tables: done.Tables, Rows: done.Rows}, err
 }
 
 // wrongFile converts an error from reading an imported file into an error for the user.

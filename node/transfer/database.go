@@ -135,6 +135,16 @@ type Balance struct {
 func (t SQLTarget) ImportFile(
 	ctx context.Context, file sqlfile.File, parts bool, progress migrate.Progress,
 ) (Copied, error) {
+	conn, err := t.Open(ctx)
+	if err != nil {
+		return Copied{}, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	if script, err := sqlfile.IsScript(ctx, sqlfile.Remote(conn), file); err != nil {
+		return Copied{}, SQLError(err)
+	} else if script {
+		return t.runScript(ctx, conn, file, parts)
+	}
 	var omitted []string
 	file.Omit = func(problem string) { omitted = append(omitted, problem) }
 	in, err := sqlfile.Open(ctx, file)
@@ -148,11 +158,6 @@ func (t SQLTarget) ImportFile(
 				fmt.Errorf("%s: %w; nothing was imported: give --parts", file.Path, err)
 		}
 	}
-	conn, err := t.Open(ctx)
-	if err != nil {
-		return Copied{}, err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
 	defer progress.End()
 	if err := in.Run(ctx, sqlfile.Remote(conn), parts, progress); err != nil {
 		return Copied{}, explainImport(err, in.Unfinished())
@@ -161,6 +166,23 @@ func (t SQLTarget) ImportFile(
 	b.Imported, b.Already, b.Skipped = in.Balance()
 	b.Found = b.Imported + b.Already + b.Skipped
 	return Copied{t.Database, in.Size().Tables, b.Imported + b.Already, file.Layout, omitted, b}, nil
+}
+
+// errScriptInParts refuses to import PostgreSQL's SQL in parts.
+var errScriptInParts = &storage.Error{Op: "import", Kind: storage.KindInvalid,
+	Err: errors.New("PostgreSQL's SQL is not imported in parts"), Hint: "run a large file with 'psql -f'"}
+
+func (t SQLTarget) runScript(ctx context.Context, conn *pgconn.PgConn, file sqlfile.File, parts bool) (Copied, error) {
+	if parts {
+		return Copied{}, errScriptInParts
+	}
+	done, err := sqlfile.RunScript(ctx, sqlfile.Remote(conn), file)
+	if failed, ok := errors.AsType[*sqlfile.ScriptError](err); ok {
+		err = fmt.Errorf("%s:%d: %w; nothing was imported", file.Path, failed.Line, SQLError(failed.Err))
+		return Copied{}, err
+	}
+	return Copied{Database: t.Database, Tables: done.Tables, Rows: done.Rows,
+		Balance: &Balance{Found: done.Rows, Imported: done.Rows}}, SQLError(err)
 }
 
 // checkSize fails early if an import is too large for one transaction, which would otherwise take

@@ -2,6 +2,7 @@ package sqlfile
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -12,13 +13,18 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
+	"trivet/internal/dialect"
 )
 
 // Inspect determines how to read a CSV file into its table, which may already exist.
 func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.Layout, error) {
 	o.Types = map[string]string{}
-	err := to.ask(ctx, "SELECT name, type FROM pragma_table_info("+quoteText(file.Table)+")",
-		func(row []string) { o.Types[strings.ToLower(row[0])] = row[1] })
+	to, _, err := prepare(ctx, to, true)
+	if err != nil {
+		return nil, err
+	}
+	err = to.ask(ctx, "SELECT name, type FROM pragma_table_info("+quoteText(file.Table)+")",
+		func(row []string) { o.Types[strings.ToLower(row[0])] = dialect.TypeName(row[1]) })
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +120,11 @@ func cellOf(kind string, value []byte) any {
 		return n
 	case "real":
 		return realOf(value)
+	case "numeric":
+		if json.Valid(value) {
+			return json.Number(value)
+		}
+		return string(value) // NaN or infinite
 	case "text":
 		return string(value)
 	}

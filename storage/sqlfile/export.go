@@ -22,11 +22,11 @@ import (
 // Export writes a consistent snapshot of a database, or of one table as CSV, to a file that must
 // not exist yet. It leaves the session in a transaction.
 func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, error) {
-	x := &exporter{ctx: ctx, peer: from, bar: bar}
-	err := from.begin(ctx)
+	from, _, err := prepare(ctx, from, to.Format == "csv")
 	if err != nil {
 		return Copied{}, err
 	}
+	x := &exporter{ctx: ctx, peer: from, bar: bar}
 	if to.Format == "csv" {
 		err = x.table(to)
 	} else {
@@ -42,6 +42,7 @@ type exporter struct {
 	bar    Progress
 	tables int
 	rows   int64
+	texts  map[string]string // by column, PostgreSQL's SQL for its two results in values; may be nil
 }
 
 // table writes one table, or view, as CSV.
@@ -51,9 +52,15 @@ func (x *exporter) table(to File) (err error) {
 		return err
 	}
 	var names, quoted []string
-	err = x.ask("SELECT name FROM pragma_table_xinfo("+quoteText(table)+") WHERE hidden <> 1 ORDER BY cid", func(row []string) {
-		names, quoted = append(names, row[0]), append(quoted, csvField([]byte("text"), []byte(row[0])))
-	})
+	if p, translates := x.peer.(translatingPeer); translates {
+		names, err = x.readColumns(p, table)
+	} else {
+		err = x.ask("SELECT name FROM pragma_table_xinfo("+quoteText(table)+") WHERE hidden <> 1 ORDER BY cid",
+			func(row []string) { names = append(names, row[0]) })
+	}
+	for _, name := range names {
+		quoted = append(quoted, csvField([]byte("text"), []byte(name)))
+	}
 	if err == nil && len(names) == 0 {
 		err = &storage.Error{Op: "export", Kind: storage.KindNotFound, Err: fmt.Errorf("there is no table %s", table)}
 	}
@@ -110,6 +117,10 @@ func (x *exporter) ask(sql string, f func(row []string)) error { return x.peer.a
 func (x *exporter) values(table string, names []string, f func(row [][]byte) error) error {
 	var columns []string
 	for _, name := range names {
+		if x.texts != nil {
+			columns = append(columns, x.texts[name])
+			continue
+		}
 		q := quoteName(name)
 		columns = append(columns, "typeof("+q+")", "CASE typeof("+q+") WHEN 'real' THEN CAST(format('%!.17g', "+q+") AS BLOB) ELSE CAST("+q+" AS BLOB) END")
 	}

@@ -120,8 +120,12 @@ func (in *Import) Unfinished() bool { return in.marked }
 // Run copies the file in one transaction or, for a file too large for that, in separately committed
 // parts.
 func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) error {
+	to, postgreSQL, err := prepare(ctx, to, in.append)
+	if err != nil {
+		return err
+	}
 	in.ctx, in.peer, in.parts, in.bar = ctx, to, parts, bar
-	if err := to.begin(ctx); err != nil {
+	if err := in.fitDialect(postgreSQL); err != nil {
 		return err
 	}
 	bar.Begin("rows", int(in.schema.rows()))
@@ -134,7 +138,7 @@ func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) er
 		}
 		return in.copyAndAccount()
 	}
-	err := in.peer.send(ctx, in.begin())
+	err = in.peer.send(ctx, in.begin())
 	if err == nil {
 		err = in.copyAndAccount()
 	}
@@ -150,7 +154,8 @@ func (in *Import) begin() []storage.SQLStatement {
 	if in.refusals != nil && in.refusals.keysByRow {
 		return []storage.SQLStatement{{SQL: "BEGIN"}}
 	}
-	return []storage.SQLStatement{{SQL: "BEGIN"}, {SQL: "PRAGMA defer_foreign_keys = ON"}}
+	return append([]storage.SQLStatement{{SQL: "BEGIN"}},
+		in.inSQLite(storage.SQLStatement{SQL: "PRAGMA defer_foreign_keys = ON"})...)
 }
 
 // rollback ends the transaction. It ignores errors, since the transaction may be over already and
@@ -220,14 +225,14 @@ func (in *Import) copy() error {
 // text column.
 func (in *Import) fitToTarget(t *sqliteTable) error {
 	t.columns, t.notNull = slices.Clone(t.columns), map[string]bool{}
-	query := `SELECT name, CAST(hidden AS TEXT), iif("notnull" AND (type LIKE '%text%' OR type LIKE '%char%') AND type NOT LIKE '%[]%', 'text', '') FROM pragma_table_xinfo(`
+	query := `SELECT name, CAST(hidden AS TEXT), iif("notnull" AND (type LIKE '%text%' OR type LIKE '%char%') AND type NOT LIKE '%[]%' AND type NOT GLOB 'text_*', 'text', '') FROM pragma_table_xinfo(`
 	return in.peer.ask(in.ctx, query+quoteText(t.name)+")", func(row []string) {
 		switch i := slices.IndexFunc(t.columns, func(c string) bool { return strings.EqualFold(c, row[0]) }); {
 		case i < 0:
 		case (row[1] == "2" || row[1] == "3") && len(t.columns) > 1:
 			t.columns = slices.Delete(t.columns, i, i+1)
 		default:
-			t.notNull[t.columns[i]] = row[2] != ""
+			t.columns[i], t.notNull[row[0]] = row[0], row[2] != ""
 		}
 	})
 }
@@ -254,7 +259,7 @@ func (in *Import) finish(step int64) error {
 		}
 	}
 	if in.parts {
-		in.add(storage.SQLStatement{SQL: "DROP TABLE " + importMarks}, 0)
+		in.queue = append(in.queue, in.inSQLite(storage.SQLStatement{SQL: "DROP TABLE " + importMarks})...)
 	}
 	return in.flush(step, int64(len(statements)))
 }
@@ -410,13 +415,14 @@ func (in *Import) flush(step, row int64) error {
 
 // sendPart commits the queue together with its marks.
 func (in *Import) sendPart(step, row int64) error {
-	head := in.begin()
+	var head []storage.SQLStatement
 	if !in.marked {
 		head = append(head, storage.SQLStatement{
 			SQL: "CREATE TABLE " + importMarks + " (source TEXT, step INTEGER, row INTEGER)"})
 	}
 	head = append(head, storage.SQLStatement{SQL: "DELETE FROM " + importMarks + " WHERE step >= 0"},
 		mark(in.digest, step, row))
+	head = append(in.begin(), in.inSQLite(head...)...)
 	commit := []storage.SQLStatement{{SQL: "COMMIT"}}
 	if in.refusals == nil {
 		return in.peer.send(in.ctx, slices.Concat(head, in.queue, commit))
@@ -431,7 +437,7 @@ func (in *Import) sendPart(step, row int64) error {
 		for _, r := range in.refusals.refused[len(before.refused):] {
 			marks = append(marks, mark(r.problem, refusalStep, r.position))
 		}
-		err = in.peer.send(in.ctx, append(marks, commit...))
+		err = in.peer.send(in.ctx, append(in.inSQLite(marks...), commit...))
 	}
 	if err != nil {
 		in.refusals.tally = before

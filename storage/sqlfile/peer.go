@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"trivet/internal/dialect"
 	"trivet/storage"
 )
 
@@ -17,6 +18,12 @@ import (
 type Peer interface {
 	// begin makes the peer run statements in SQLite's dialect, untranslated.
 	begin(ctx context.Context) error
+	// isPostgreSQL reports whether the database has the dialect postgresql.
+	isPostgreSQL(ctx context.Context) (bool, error)
+	// inferring returns the peer, but with texts as parameters of whatever type a statement needs.
+	inferring() Peer
+	// change runs a statement and returns how many rows it has changed.
+	change(ctx context.Context, st storage.SQLStatement) (int64, error)
 	// send runs statements one after the other, up to the first that fails.
 	send(ctx context.Context, list []storage.SQLStatement) error
 	// ask runs an internal query and passes each row to f as text.
@@ -40,9 +47,25 @@ func SQLState(err error) string {
 }
 
 // Remote returns a Peer for a connection over PostgreSQL's protocol.
-func Remote(conn *pgconn.PgConn) Peer { return wirePeer{conn} }
+func Remote(conn *pgconn.PgConn) Peer { return wirePeer{conn, pgtype.TextOID} }
 
-type wirePeer struct{ conn *pgconn.PgConn }
+type wirePeer struct {
+	conn *pgconn.PgConn
+	text uint32 // the type of parameters that are texts
+}
+
+func (p wirePeer) isPostgreSQL(ctx context.Context) (is bool, err error) {
+	err = p.ask(ctx, "SHOW trivet.dialect", func(row []string) { is = row[0] == dialect.PostgreSQL })
+	return is, err
+}
+
+func (p wirePeer) inferring() Peer { return wirePeer{conn: p.conn} }
+
+func (p wirePeer) change(ctx context.Context, st storage.SQLStatement) (int64, error) {
+	values, types, formats := p.arguments(st.Args)
+	tag, err := p.conn.ExecParams(ctx, st.SQL, values, types, formats, nil).Close()
+	return tag.RowsAffected(), err
+}
 
 func (p wirePeer) begin(ctx context.Context) error {
 	return p.conn.Exec(ctx, "SET trivet.dialect = sqlite").Close()
@@ -54,19 +77,19 @@ func (p wirePeer) send(ctx context.Context, list []storage.SQLStatement) error {
 	}
 	batch := &pgconn.Batch{}
 	for _, st := range list {
-		values, types, formats := wireArguments(st.Args)
+		values, types, formats := p.arguments(st.Args)
 		batch.ExecParams(st.SQL, values, types, formats, nil)
 	}
 	_, err := p.conn.ExecBatch(ctx, batch).ReadAll()
 	return err
 }
 
-// wireArguments encodes parameters with the types of their values, since a SQLite column may hold
+// arguments encodes parameters with the types of their values, since a SQLite column may hold
 // any type.
-func wireArguments(args []storage.SQLValue) (values [][]byte, types []uint32, formats []int16) {
+func (p wirePeer) arguments(args []storage.SQLValue) (values [][]byte, types []uint32, formats []int16) {
 	for _, arg := range args {
 		var value []byte
-		oid, format := uint32(pgtype.TextOID), int16(0)
+		oid, format := p.text, int16(0)
 		switch v := arg.(type) {
 		case int64:
 			oid, value = pgtype.Int8OID, strconv.AppendInt(nil, v, 10)
@@ -115,9 +138,20 @@ type nodePeer struct{ session storage.SQLSession }
 
 func (nodePeer) begin(context.Context) error { return nil }
 
+func (p nodePeer) isPostgreSQL(context.Context) (bool, error) {
+	return dialect.Translates(p.session), nil
+}
+
+func (p nodePeer) inferring() Peer { return p }
+
+func (p nodePeer) change(ctx context.Context, st storage.SQLStatement) (int64, error) {
+	out, _, err := p.session.Run(ctx, st, rowSink(func([]storage.SQLValue) error { return nil }))
+	return out.Changed, err
+}
+
 func (p nodePeer) send(ctx context.Context, list []storage.SQLStatement) error {
 	for _, st := range list {
-		if _, _, err := p.session.Run(ctx, st, rowSink(func([]storage.SQLValue) error { return nil })); err != nil {
+		if _, err := p.change(ctx, st); err != nil {
 			return err
 		}
 	}

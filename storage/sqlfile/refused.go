@@ -60,7 +60,8 @@ func (in *Import) expectRefusals() error {
 			isView = isView || row[0] == "view"
 			r.ignores = r.ignores || ignoreClause.MatchString(row[1])
 			r.replaces = r.replaces || replaceClause.MatchString(row[1])
-			r.drops = r.drops || dropClause.MatchString(row[1])
+			r.drops = r.drops || dropClause.MatchString(row[1]) ||
+				in.translates() && row[0] == "trigger" // its function may return NULL
 		})
 	r.drops = r.drops && !isView // SQLite does not count the rows that a view takes
 	if r.skipInvalid || r.ignores || r.replaces || r.drops {
@@ -114,7 +115,7 @@ func (in *Import) insert(st storage.SQLStatement) error {
 	isInvalid, isDropped := r.skipInvalid && isAboutARow(err), err == nil && r.drops && kept < rows
 	// A single dropped row is not rolled back: its trigger may have stored it elsewhere.
 	if isInvalid || isDropped && rows > 1 {
-		if undo := in.exec("ROLLBACK TO trivet_rows", "RELEASE trivet_rows"); undo != nil {
+		if undo := in.exec("ROLLBACK TO imported_rows", "RELEASE imported_rows"); undo != nil {
 			return errors.Join(err, undo)
 		}
 		if rows > 1 {
@@ -123,7 +124,7 @@ func (in *Import) insert(st storage.SQLStatement) error {
 		return r.refuse(messageOf(err))
 	}
 	if err == nil {
-		err = in.exec("RELEASE trivet_rows")
+		err = in.exec("RELEASE imported_rows")
 	}
 	if err == nil && isDropped {
 		return r.refuse("RAISE(IGNORE) or ON CONFLICT IGNORE leaves it out")
@@ -143,11 +144,14 @@ func (in *Import) insertEach(rows iter.Seq[[]storage.SQLValue]) error {
 
 // tryInsert opens a savepoint, runs an INSERT and returns how many of its rows the table kept.
 func (in *Import) tryInsert(st storage.SQLStatement, rows int64) (int64, error) {
-	err := in.peer.send(in.ctx, []storage.SQLStatement{{SQL: "SAVEPOINT trivet_rows"}, st})
+	if err := in.exec("SAVEPOINT imported_rows"); err != nil {
+		return rows, err
+	}
+	kept, err := in.peer.change(in.ctx, st)
 	if err != nil || !in.refusals.ignores && !in.refusals.drops {
 		return rows, err
 	}
-	return in.askNumber("SELECT changes()")
+	return kept, nil
 }
 
 // refuse records the problem of the next row.

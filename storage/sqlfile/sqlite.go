@@ -17,6 +17,7 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
+	"trivet/internal/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/storage"
 )
@@ -405,7 +406,7 @@ func (t sqliteTable) value(column, sql string) string {
 		return f + "(" + sql + ")"
 	}
 	if t.notNull[column] {
-		return "ifnull(" + sql + ", '')"
+		return "coalesce(" + sql + ", '')"
 	}
 	return sql
 }
@@ -470,8 +471,9 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 	err = ask(`SELECT l.name, m.sql, l.wr, (SELECT group_concat(x.name, char(1)) FROM pragma_table_xinfo(l.name) x WHERE x.hidden = 0),
 		iif(EXISTS (SELECT 1 FROM pragma_table_info(l.name) WHERE pk) AND NOT EXISTS (SELECT 1 FROM pragma_index_list(l.name) WHERE origin = 'pk'), 'keyed', '') FROM pragma_table_list l
 		JOIN sqlite_schema m ON m.name = l.name AND m.type = 'table' WHERE l.schema = 'main' AND l.type IN ('table', 'virtual') AND l.name NOT LIKE 'sqlite\_%' ESCAPE '\'
+		AND l.name <> '`+sqlfunc.NotificationTable+`'
 		AND NOT EXISTS (SELECT 1 FROM pragma_table_list v WHERE v.schema = 'main' AND v.type = 'virtual' AND l.name = v.name || '_vector_chunks' || substr(l.name, -2))
-		ORDER BY m.rowid`, func(row []string) {
+		ORDER BY l.name NOT GLOB 'trivet_*', m.rowid`, func(row []string) {
 		t := sqliteTable{name: row[0], create: row[1], columns: strings.Split(row[3], "\x01"), rowid: row[2] == "0", keyed: row[4] != "", vectors: vectorsOf(row[1])}
 		t.rowid = t.rowid && !slices.ContainsFunc(t.columns, func(c string) bool { return strings.EqualFold(c, "_rowid_") })
 		all = append(all, t)
@@ -509,7 +511,7 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 func (s *sqliteSchema) readTail(ask asker) error {
 	err := ask(`SELECT m.sql, iif(m.sql LIKE 'CREATE UNIQUE %' AND EXISTS (SELECT 1 FROM pragma_index_info(m.name) i, sqlite_schema c, pragma_foreign_key_list(c.name) k
 		WHERE c.type = 'table' AND k."table" = m.tbl_name COLLATE NOCASE AND k."to" = i.name COLLATE NOCASE), 'key', '')
-		FROM sqlite_schema m WHERE m.type <> 'table' AND m.sql IS NOT NULL ORDER BY CASE m.type WHEN 'index' THEN 1 WHEN 'view' THEN 2 ELSE 3 END, m.rowid`, func(row []string) {
+		FROM sqlite_schema m WHERE m.type <> 'table' AND m.sql IS NOT NULL AND m.tbl_name <> '`+sqlfunc.NotificationTable+`' ORDER BY CASE m.type WHEN 'index' THEN 1 WHEN 'view' THEN 2 ELSE 3 END, m.rowid`, func(row []string) {
 		if row[1] != "" {
 			s.keys = append(s.keys, row[0])
 		} else {

@@ -1,0 +1,138 @@
+package sqlfile
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/dialect"
+	"trivet/internal/pgsetting"
+	"trivet/storage"
+)
+
+// A database of the dialect postgresql is copied whole in its stored forms, which only another
+// such database can take. CSV goes in and out through the translation, like any statement.
+
+// stored and translated switch a session of such a database between SQLite's SQL and PostgreSQL's.
+var (
+	stored     = storage.SQLStatement{SQL: "SET " + pgsetting.Untranslated + " = on"}
+	translated = storage.SQLStatement{SQL: "SET " + pgsetting.Untranslated + " = off"}
+)
+
+// prepare readies a peer for a copy. If csv is set and the database has the dialect postgresql,
+// it returns a [translatingPeer]. Otherwise the peer takes SQLite's SQL.
+func prepare(ctx context.Context, p Peer, csv bool) (_ Peer, postgreSQL bool, err error) {
+	if postgreSQL, err = p.isPostgreSQL(ctx); err != nil {
+		return nil, false, err
+	} else if !postgreSQL {
+		return p, false, p.begin(ctx)
+	}
+	// An export needs one snapshot, and an import defers foreign keys.
+	steps := []storage.SQLStatement{{SQL: "SET default_transaction_isolation = serializable"}}
+	if csv {
+		return translatingPeer{p.inferring()}, true, p.send(ctx, steps)
+	}
+	return p, true, p.send(ctx, append(steps, stored))
+}
+
+// translatingPeer takes statements in PostgreSQL's SQL, and questions in SQLite's.
+type translatingPeer struct{ Peer }
+
+func (p translatingPeer) ask(ctx context.Context, sql string, f func(row []string)) error {
+	if err := p.send(ctx, []storage.SQLStatement{stored}); err != nil {
+		return err
+	}
+	if err := p.Peer.ask(ctx, sql, f); err != nil {
+		return err
+	}
+	return p.send(ctx, []storage.SQLStatement{translated})
+}
+
+func (in *Import) translates() bool {
+	_, is := in.peer.(translatingPeer)
+	return is
+}
+
+// inSQLite returns statements that are in SQLite's SQL in a form that the peer takes.
+func (in *Import) inSQLite(list ...storage.SQLStatement) []storage.SQLStatement {
+	if !in.translates() || len(list) == 0 {
+		return list
+	}
+	return slices.Concat([]storage.SQLStatement{stored}, list, []storage.SQLStatement{translated})
+}
+
+// fitDialect checks that the database can take the file, and leaves out the file's own dialect.
+func (in *Import) fitDialect(postgreSQL bool) error {
+	declares := func(sql string) bool { return dialect.Declared(sql) != dialect.Auto }
+	fromPostgreSQL := slices.Contains(in.schema.tail, dialect.Declaration(dialect.PostgreSQL))
+	in.schema.tail = slices.DeleteFunc(in.schema.tail, declares)
+	refusal := &storage.Error{Op: "import", Kind: storage.KindInvalid}
+	switch {
+	case in.translates():
+		return in.typeForPostgreSQL(&in.schema.tables[0])
+	case fromPostgreSQL == postgreSQL:
+		return nil
+	case postgreSQL:
+		refusal.Err = errors.New("the file has SQLite's tables, and the database has the dialect postgresql")
+		refusal.Hint = "import it into a database of the dialect auto, and run 'trivet database convert'"
+	default:
+		refusal.Err = errors.New("the file is a copy of a database of the dialect postgresql")
+		refusal.Hint = "import it into one made by 'trivet database create NAME --dialect postgresql'"
+	}
+	return refusal
+}
+
+// csvTypes maps the types of a CSV file's columns to PostgreSQL's.
+var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "REAL": "numeric", "INTEGER": "bigint"}
+
+// typeForPostgreSQL gives the table of a CSV file PostgreSQL's types.
+func (in *Import) typeForPostgreSQL(t *sqliteTable) error {
+	var columns []string
+	err := localAsker(in.source)("SELECT name, type FROM pragma_table_info("+quoteText(t.name)+")",
+		func(row []string) { columns = append(columns, quoteName(row[0])+" "+csvTypes[row[1]]) })
+	t.create = "CREATE TABLE " + quoteName(t.name) + " (" + strings.Join(columns, ", ") + ")"
+	return err
+}
+
+// DialectOf returns the dialect of the database in a SQLite file that Trivet has written.
+func DialectOf(path string) (name string, err error) {
+	c, err := sqlite.OpenConn(path, sqlite.OpenReadOnly)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	return dialectOf(c)
+}
+
+func dialectOf(c *sqlite.Conn) (string, error) {
+	name := dialect.Auto
+	err := localAsker(c)(dialect.Query, func(row []string) { name = dialect.Declared(row[0]) })
+	return name, err
+}
+
+// columnsQuery lists the columns of a relation in a postgresql database, with their types. The
+// name of the relation follows.
+const columnsQuery = `SELECT a.attname, format_type(a.atttypid, NULL) FROM pg_attribute a
+	JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+	WHERE n.nspname = 'public' AND a.attnum > 0 AND NOT a.attisdropped AND c.relname = `
+
+// numberTypes are the types whose values a spreadsheet gets as numbers.
+var numberTypes = []string{"smallint", "integer", "bigint", "numeric", "real", "double precision"}
+
+// readColumns returns the columns of a table in a postgresql database, and makes [exporter.values]
+// read them as PostgreSQL's text.
+func (x *exporter) readColumns(p translatingPeer, table string) (names []string, err error) {
+	x.texts = map[string]string{}
+	err = p.Peer.ask(x.ctx, columnsQuery+quoteText(table)+" ORDER BY a.attnum", func(row []string) {
+		kind, q := "text", quoteName(row[0])
+		if slices.Contains(numberTypes, row[1]) {
+			kind = "numeric"
+		}
+		names = append(names, row[0])
+		x.texts[row[0]] = "CASE WHEN " + q + " IS NULL THEN 'null' ELSE '" + kind + "' END, " + q + "::text"
+	})
+	return names, err
+}
