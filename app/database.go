@@ -36,14 +36,24 @@ type Result struct {
 		Duration  float64 `json:"duration"` // milliseconds
 	} `json:"meta"`
 
-	event *event
-	size  *int64 // total bytes of all results of the call
+	documents map[int]bool // the columns whose texts are JSON
+	event     *event
+	size      *int64 // total bytes of all results of the call
 }
 
 // Column adds a column, or returns an error if a limit is exceeded.
 func (r *Result) Column(name string) error {
 	r.Columns = append(r.Columns, name)
 	return r.count(name)
+}
+
+// DocumentColumn is like Column for one whose texts are JSON, which the application gets parsed.
+func (r *Result) DocumentColumn(name string) error {
+	if r.documents == nil {
+		r.documents = map[int]bool{}
+	}
+	r.documents[len(r.Columns)] = true
+	return r.Column(name)
 }
 
 // Row adds a copy of a row, or returns an error if a limit is exceeded.
@@ -54,6 +64,9 @@ func (r *Result) Row(row []any) error {
 	values := make([]any, len(row))
 	for i, value := range row {
 		values[i] = encodeValue(value)
+		if text, ok := value.(string); ok && r.documents[i] {
+			values[i] = document{text}
+		}
 	}
 	r.Rows = append(r.Rows, values)
 	return nil
@@ -81,6 +94,11 @@ type wrapped struct{ kind, text string }
 
 func (w wrapped) MarshalJSON() ([]byte, error) {
 	return []byte(`{"` + w.kind + `":"` + w.text + `"}`), nil
+}
+
+// document is a value that database.js parses.
+type document struct {
+	JSON string `json:"json"`
 }
 
 // encodeValue wraps values that JSON cannot represent exactly, in the form that database.js

@@ -40,6 +40,7 @@ import (
 	"trivet/node/sso"
 	"trivet/node/transfer"
 	"trivet/node/zone"
+	"trivet/pgwire"
 	"trivet/raft"
 	"trivet/smtp"
 	"trivet/web"
@@ -86,13 +87,14 @@ type parts struct {
 
 // servers holds the servers that [Node.Serve] creates.
 type servers struct {
-	guard    *auth.Guard
-	web      *web.Server
-	shell    *web.Shell
-	mail     *mail.Service
-	webmail  *webmail.Room
-	imports  *transfer.ImportJobs
-	sqlConns *connQueue // of 'trivet sql'
+	guard      *auth.Guard
+	web        *web.Server
+	shell      *web.Shell
+	mail       *mail.Service
+	webmail    *webmail.Room
+	imports    *transfer.ImportJobs
+	sqlConns   *connQueue // of 'trivet sql'
+	translator *pgwire.Server
 
 	// These are nil until the state can be read.
 	authenticator atomic.Pointer[auth.Authenticator]
@@ -189,6 +191,7 @@ func (n *Node) makeParts() {
 	n.connections = auth.NewConnections(auth.ConnectionsConfig{Store: r.Store, Logger: r.Log,
 		Now: r.Now, MaxIsolation: time.Duration(r.Settings.MaxIsolation),
 		InContact: func() bool { return r.Raft.InContact() }}) // the log is not open yet
+	n.translateSQL()
 	n.jobs = jobs.NewRunner()
 	n.journal = journal.New(r)
 	n.notifier = notify.New(r)

@@ -1,10 +1,21 @@
 package node
 
 import (
+	"context"
+	"errors"
+
 	"trivet/auth"
 	"trivet/node/config"
 	"trivet/pgwire"
 )
+
+// translateSQL makes HTTP, the console and applications speak PostgreSQL's SQL with the databases
+// of that dialect.
+func (n *Node) translateSQL() {
+	n.translator = pgwire.New(pgwire.Config{Databases: n.Store, Logger: n.Log, Version: n.Version,
+		SpoolDir: n.Dir.Path("local/spool")})
+	n.Store.SetSQLTranslator(n.translator.Translate)
+}
 
 // sqlServices returns the SQL services of the control socket and of the sql listener.
 func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authenticator) []service {
@@ -17,7 +28,10 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 		Trusted:   true,
 		SpoolDir:  n.Dir.Path("local/spool"),
 	})
-	services := []service{{"control sql", n.sqlConns, own.Serve, own.Shutdown}}
+	stop := func(ctx context.Context) error {
+		return errors.Join(own.Shutdown(ctx), n.translator.Shutdown(ctx))
+	}
+	services := []service{{"control sql", n.sqlConns, own.Serve, stop}}
 	if l := open[config.ListenSQL]; l != nil {
 		server := pgwire.New(pgwire.Config{
 			Databases:      n.Store,

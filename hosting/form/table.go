@@ -1,6 +1,7 @@
 package form
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"trivet/hosting/rules"
+	"trivet/internal/dialect"
 	"trivet/storage"
 )
 
@@ -30,7 +32,18 @@ const (
 	insertFile = `INSERT INTO "%[1]s_file" SELECT max(_rowid_), ?, ?, ?, ? FROM "%[1]s"`
 )
 
+// inPostgreSQL replaces what a database of the dialect postgresql does not take.
+var inPostgreSQL = map[string]string{
+	createTable: `CREATE TABLE IF NOT EXISTS "%s" (_id bigserial PRIMARY KEY)`,
+	createFiles: strings.NewReplacer("INTEGER", "bigint", "BLOB", "bytea").Replace(createFiles),
+	insertFile: `INSERT INTO "%[1]s_file"
+		VALUES (currval(pg_get_serial_sequence('"%[1]s"', '_id')), ?, ?, ?, ?)`,
+}
+
 func (t Table) statement(format string, args ...storage.SQLValue) storage.SQLStatement {
+	if dialect.Translates(t.Session) {
+		format = cmp.Or(inPostgreSQL[format], format)
+	}
 	return storage.SQLStatement{SQL: fmt.Sprintf(format, t.Name), Args: args}
 }
 
@@ -93,7 +106,10 @@ func (t Table) insert(
 	ctx context.Context, s *Submission, at time.Time, spam bool, mark storage.SQLValue,
 ) error {
 	names := []string{"_received", "_spam", "_unsent"}
-	values := []storage.SQLValue{at.UTC().Format(time.RFC3339), spam, mark}
+	values := []storage.SQLValue{at.UTC().Format(time.RFC3339), int64(0), mark}
+	if spam {
+		values[1] = int64(1)
+	}
 	set := func(name, value string) { names, values = append(names, name), append(values, value) }
 	other := map[string]string{}
 	for _, f := range s.Fields {

@@ -47,7 +47,7 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 		}
 		defer e.readers.Release(1)
 	}
-	session, err := e.openSQL(ctx, storage.ConsistencySession)
+	session, err := e.openSQL(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 
 // Batch implements [app.Database].
 func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*app.Result) error {
-	session, err := e.openSQL(ctx, storage.ConsistencySession)
+	session, err := e.openSQL(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,11 @@ type sink struct{ *app.Result }
 
 func (s sink) Columns(columns []storage.SQLColumn) error {
 	for _, c := range columns {
-		if err := s.Column(c.Name); err != nil {
+		add := s.Column
+		if c.IsJSON() {
+			add = s.DocumentColumn
+		}
+		if err := add(c.Name); err != nil {
 			return err
 		}
 	}

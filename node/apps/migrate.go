@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/hosting"
+	"trivet/internal/dialect"
 	"trivet/node/journal"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -31,7 +32,7 @@ const (
 const (
 	createRecord = `CREATE TABLE IF NOT EXISTS _migrations (name TEXT PRIMARY KEY,
 		sha256 TEXT NOT NULL, deployment INTEGER NOT NULL, applied TEXT NOT NULL)`
-	addRecord = `INSERT INTO _migrations VALUES (?, ?, ?, datetime('now'))`
+	addRecord = `INSERT INTO _migrations VALUES (?, ?, ?, CURRENT_TIMESTAMP)`
 )
 
 var number = regexp.MustCompile(`\d+`)
@@ -91,9 +92,7 @@ func (e *environment) applied(
 	}
 	defer session.Close()
 	query := func(sql string) ([][]any, error) {
-		var rows storage.SQLRows
-		_, _, err := session.Run(ctx, storage.SQLStatement{SQL: sql}, &rows)
-		return rows.Data, err
+		return session.Inspect(ctx, storage.SQLStatement{SQL: sql})
 	}
 	rows, err := query("SELECT name, type FROM sqlite_schema WHERE name = '_migrations'")
 	if len(rows) > 0 { // the application can write to it
@@ -132,15 +131,18 @@ func (e *environment) migrationsKept(ctx context.Context, to sites.Switch) []str
 func (e *environment) migrate(ctx context.Context, d *hosting.Deployment) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, migrationTime)
 	defer cancel()
-	p, err := e.plan(ctx, d)
-	if err != nil || len(p.notes) == 0 {
-		return nil, err
+	if names, _ := migrationsOf(d); len(names) == 0 {
+		return nil, nil
 	}
-	session, err := e.openSQL(ctx, storage.ConsistencySession)
+	session, err := e.openSQL(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	defer session.Close()
+	p, err := e.plan(ctx, d, dialect.Translates(session))
+	if err != nil || len(p.notes) == 0 {
+		return nil, err
+	}
 	apps := e.service.store.Apps
 	if err := apps.Announce(ctx, e.key, d.Number, journal.Actor(ctx)); err != nil {
 		return nil, err
@@ -187,6 +189,7 @@ type plan struct {
 	statements []storage.SQLStatement
 	places     []string
 	notes      []string
+	postgreSQL bool // the database has that dialect
 }
 
 func (p *plan) add(place, sql string, args ...any) {
@@ -194,11 +197,9 @@ func (p *plan) add(place, sql string, args ...any) {
 	p.places = append(p.places, MigrationFolder+place)
 }
 
-func (e *environment) plan(ctx context.Context, d *hosting.Deployment) (p plan, err error) {
+func (e *environment) plan(ctx context.Context, d *hosting.Deployment, postgreSQL bool) (p plan, err error) {
 	names, size := migrationsOf(d)
-	if len(names) == 0 {
-		return p, nil
-	}
+	p.postgreSQL = postgreSQL
 	if size > maxMigrations {
 		return p, notDeployed(fmt.Errorf("the migrations exceed %d MiB; "+
 			"load data with 'trivet database import'", maxMigrations>>20))
@@ -228,6 +229,12 @@ func (p *plan) addMigration(ctx context.Context, name, script, done string, depl
 		p.add(name, addRecord, name, hash, int64(deployment))
 	}
 	p.notes = append(p.notes, fmt.Sprintf("migration %q has run", name))
+	if p.postgreSQL {
+		for line, statement := range postgreSQLStatements(upSection(script)) {
+			p.add(fmt.Sprint(name, ":", line), statement)
+		}
+		return nil
+	}
 	p.add(name, database.RestrictDrops) // which also ends the PRAGMA foreign_keys of the last file
 	first := len(p.statements)
 	for line, statement := range statementsOf(ctx, upSection(script)) {

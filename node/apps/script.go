@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage/database"
 )
 
@@ -19,6 +20,19 @@ var (
 
 // statementsOf yields the statements of a script with their line numbers, until ctx ends.
 func statementsOf(ctx context.Context, script string) iter.Seq2[int, string] {
+	return split(script, func(script string) int { return statementEnd(ctx, script) })
+}
+
+// postgreSQLStatements is like statementsOf for PostgreSQL's SQL, which has other quotes.
+func postgreSQLStatements(script string) iter.Seq2[int, string] {
+	return split(script, func(script string) int {
+		first, _, _ := syntax.Cut(script)
+		return len(first)
+	})
+}
+
+// split yields the statements of a script. end returns the length of a script's first statement.
+func split(script string, end func(string) int) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		line := 1
 		take := func(n int) (taken string) {
@@ -28,7 +42,7 @@ func statementsOf(ctx context.Context, script string) iter.Seq2[int, string] {
 		}
 		for {
 			take(len(blank.FindString(script)))
-			if first := line; script == "" || !yield(first, take(statementEnd(ctx, script))) {
+			if first := line; script == "" || !yield(first, take(end(script))) {
 				return
 			}
 		}

@@ -133,11 +133,11 @@ func (s forms) submit(
 	return nil
 }
 
-// forVisitor converts a constraint violation, which the visitor can correct, to
+// forVisitor converts an invalid value or a constraint violation, which the visitor can correct, to
 // [hosting.ErrConstraint].
 func forVisitor(err error) error {
 	if e, is := errors.AsType[*storage.SQLError](err); is &&
-		strings.HasPrefix(string(e.State), "23") { // the class of violated constraints
+		(strings.HasPrefix(string(e.State), "22") || strings.HasPrefix(string(e.State), "23")) {
 		return hosting.ErrConstraint
 	}
 	return err

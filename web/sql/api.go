@@ -165,11 +165,29 @@ func resultOf(out storage.SQLOutcome, rows *storage.SQLRows) result {
 	}
 	for _, row := range rows.Data {
 		for i, v := range row {
-			row[i] = jsonValue(v)
+			row[i] = typedValue(v, rows.Names[i])
 		}
 		r.Rows = append(r.Rows, row)
 	}
 	return r
+}
+
+// typedValue is like jsonValue, but does not quote PostgreSQL's numeric and JSON.
+func typedValue(v storage.SQLValue, c storage.SQLColumn) any {
+	if text, ok := v.(string); ok && c.IsJSON() {
+		return json.RawMessage(text)
+	}
+	return jsonValue(exactNumber(v, c))
+}
+
+// exactNumber returns a finite value of PostgreSQL's type numeric as a [json.Number], and any other
+// value unchanged.
+func exactNumber(v storage.SQLValue, c storage.SQLColumn) any {
+	text, ok := v.(string)
+	if ok && c.PostgreSQL && strings.HasPrefix(c.Declared, "numeric") && json.Valid([]byte(text)) {
+		return json.Number(text)
+	}
+	return v
 }
 
 // jsonValue converts a value for JSON. A BLOB becomes base64, and a non-finite number a string.

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -180,6 +181,10 @@ func float(v storage.SQLValue) float64 {
 	switch v := v.(type) {
 	case int64:
 		return float64(v)
+	case json.Number:
+		if f, err := v.Float64(); err == nil {
+			return f
+		}
 	case float64:
 		if !math.IsInf(v, 0) {
 			return v

@@ -218,7 +218,7 @@ func (c *rowChange) where() string {
 	}
 	var all []string
 	for name := range match {
-		all = append(all, quoteColumn(c.column(name).Name)+" IS "+c.bind(picked(match.Get(name))))
+		all = append(all, quoteColumn(c.column(name).Name)+" IS NOT DISTINCT FROM "+c.bind(picked(match.Get(name))))
 	}
 	return " WHERE " + strings.Join(all, " AND ")
 }

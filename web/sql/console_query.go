@@ -29,6 +29,7 @@ type query struct {
 	Y           []string          // the columns of the series
 	Consistency storage.Consistency
 	Write       bool
+	postgreSQL  bool   // the database has that dialect
 	Format      string // csv, spreadsheet, json, ndjson, md; empty: a page
 }
 
@@ -40,13 +41,17 @@ type filter struct{ Column, Value string }
 var tests = [...]string{"<=", ">=", "!=", "<", ">", "="}
 
 // condition returns the test as SQL that uses parameter, and the value to bind.
-func (f filter) condition(parameter string) (sql string, value storage.SQLValue) {
+func (f filter) condition(parameter string, postgreSQL bool) (sql string, value storage.SQLValue) {
 	for _, operator := range tests {
 		if operand, is := strings.CutPrefix(f.Value, operator); is {
 			return quoteColumn(f.Column) + " " + operator + " " + parameter, argumentOf(strings.TrimSpace(operand))
 		}
 	}
-	return quoteColumn(f.Column) + " LIKE " + parameter + ` ESCAPE '\'`, "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(f.Value) + "%"
+	like := quoteColumn(f.Column) + " LIKE "
+	if postgreSQL {
+		like = quoteColumn(f.Column) + "::text ILIKE "
+	}
+	return like + parameter + ` ESCAPE '\'`, "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(f.Value) + "%"
 }
 
 // URL keys that are not statement parameters.
@@ -292,11 +297,11 @@ func rowURL(database, table, column string, value storage.SQLValue) string {
 		Params: map[string]string{"value": text}}.url()
 }
 
-// quoteName quotes an SQL identifier if necessary.
+// quoteName quotes an SQL identifier if either dialect needs that.
 func quoteName(name string) string {
 	plain := name != "" && !(name[0] >= '0' && name[0] <= '9')
 	for _, c := range name {
-		plain = plain && (c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z')
+		plain = plain && (c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z')
 	}
 	if plain && !reservedWords[strings.ToUpper(name)] {
 		return name
@@ -304,12 +309,15 @@ func quoteName(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// reservedWords cannot be names without quotes (https://www.sqlite.org/lang_keywords.html: those that the parser refuses).
+// reservedWords cannot be names without quotes (https://www.sqlite.org/lang_keywords.html: those that the parser refuses),
+// or are reserved in PostgreSQL.
 var reservedWords = func() map[string]bool {
 	words := map[string]bool{}
 	for word := range strings.FieldsSeq(`ADD ALL ALTER AND AS AUTOINCREMENT BETWEEN CASE CHECK COLLATE COMMIT CONSTRAINT CREATE DEFAULT DEFERRABLE
 		DELETE DISTINCT DROP ELSE ESCAPE EXISTS FOREIGN FROM GROUP HAVING IN INDEX INSERT INTERSECT INTO IS ISNULL JOIN LIMIT NOT NOTHING NOTNULL
-		NULL ON OR ORDER PRIMARY REFERENCES RETURNING SELECT SET TABLE THEN TO TRANSACTION UNION UNIQUE UPDATE USING VALUES WHEN WHERE`) {
+		NULL ON OR ORDER PRIMARY REFERENCES RETURNING SELECT SET TABLE THEN TO TRANSACTION UNION UNIQUE UPDATE USING VALUES WHEN WHERE
+		ANY ARRAY ASC BOTH CAST COLUMN CROSS DESC DO END EXCEPT FALSE FETCH FOR FULL GRANT INNER LATERAL LEADING LEFT LIKE NATURAL OFFSET
+		ONLY OUTER RIGHT SOME TRAILING TRUE USER WINDOW WITH`) {
 		words[word] = true
 	}
 	return words
@@ -338,7 +346,7 @@ func (q query) statement(one string, limit, offset int) storage.SQLStatement {
 		return st
 	}
 	var b strings.Builder
-	b.WriteString("SELECT * FROM (\n" + one + "\n)")
+	b.WriteString("SELECT * FROM (\n" + one + "\n) AS q")
 	b.WriteString(q.where(&st))
 	if q.Sort != "" {
 		b.WriteString(" ORDER BY " + quoteColumn(q.Sort))
@@ -359,11 +367,11 @@ func (q query) where(st *storage.SQLStatement) string {
 	for i, f := range q.Is {
 		name := fmt.Sprintf("_is%d", i)
 		st.Named[name] = picked(f.Value)
-		all = append(all, quoteColumn(f.Column)+" IS :"+name)
+		all = append(all, quoteColumn(f.Column)+" IS NOT DISTINCT FROM :"+name)
 	}
 	for i, f := range q.Has {
 		name := fmt.Sprintf("_has%d", i)
-		condition, value := f.condition(":" + name)
+		condition, value := f.condition(":"+name, q.postgreSQL)
 		st.Named[name] = value
 		all = append(all, condition)
 	}

@@ -2,9 +2,7 @@ package sql
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"trivet/storage"
@@ -76,20 +74,21 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 	if to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
 		return nil
 	}
-	list, err := json.Marshal(slices.DeleteFunc(slices.Clone(keys), func(v storage.SQLValue) bool {
-		switch v.(type) {
+	var st storage.SQLStatement
+	for _, key := range keys {
+		switch key.(type) {
 		case int64, string:
-			return false
+			st.Args = append(st.Args, key)
 		}
-		return true
-	}))
-	if err != nil {
+	}
+	if st.Args == nil {
 		return nil
 	}
+	st.SQL = fmt.Sprintf("SELECT %s, %s FROM %s WHERE %[1]s IN (?%[4]s)", quoteName(c.ToColumn),
+		quoteName(to.caption().Name), quoteName(to.Name), strings.Repeat(", ?", len(st.Args)-1))
 	names := map[string]string{}
-	_, _, _ = a.session.Run(ctx, storage.SQLStatement{ // on error, the keys are shown without captions
-		SQL:   fmt.Sprintf("SELECT %s, %s FROM %s WHERE %[1]s IN (SELECT value FROM json_each(:keys))", quoteName(c.ToColumn), quoteName(to.caption().Name), quoteName(to.Name)),
-		Named: map[string]storage.SQLValue{"keys": string(list)}}, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = cut(text(row[1]), nameText) }))
+	// On an error, the keys are shown without captions.
+	_, _, _ = a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = cut(text(row[1]), nameText) }))
 	return names
 }
 
@@ -101,7 +100,7 @@ func (a *execution) references(ctx context.Context, of *table, key storage.SQLVa
 				continue
 			}
 			r := reference{Table: t.Name, Column: c.Name, Link: rowURL(a.Database, t.Name, c.Name, key)}
-			st := storage.SQLStatement{SQL: fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s WHERE %s = :key LIMIT %d)", quoteName(t.Name), quoteName(c.Name), CountedRows+1),
+			st := storage.SQLStatement{SQL: fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s WHERE %s = :key LIMIT %d) AS q", quoteName(t.Name), quoteName(c.Name), CountedRows+1),
 				Named: map[string]storage.SQLValue{"key": key}}
 			if _, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { r.Rows = number(row[0]) })); err != nil {
 				return all

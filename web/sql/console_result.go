@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -102,7 +103,11 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 	if err := s.memory.keep(s.columns, row); err != nil {
 		return err
 	}
-	s.rows = append(s.rows, slices.Clone(row))
+	row = slices.Clone(row)
+	for i, v := range row {
+		row[i] = exactNumber(v, s.columns[i])
+	}
+	s.rows = append(s.rows, row)
 	return nil
 }
 
@@ -156,7 +161,7 @@ func numbers(rows [][]storage.SQLValue, column int) bool {
 	any := false
 	for _, row := range rows {
 		switch row[column].(type) {
-		case int64, float64:
+		case int64, float64, json.Number:
 			any = true
 		case nil:
 		default:
@@ -219,7 +224,7 @@ func (a *execution) total(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	st := a.statement(a.one, 0, 0)
-	st.SQL = fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM (\n%s\n) LIMIT %d)", st.SQL, CountedRows+1)
+	st.SQL = fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM (\n%s\n) AS q LIMIT %d) AS q", st.SQL, CountedRows+1)
 	total := int64(-1)
 	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { total = number(row[0]) }))
 	if err != nil {
@@ -255,7 +260,7 @@ func (a *execution) facets(ctx context.Context, from *table) []facet {
 		base := a.query
 		base.Sort = ""
 		st := base.statement(a.one, 0, 0)
-		st.SQL = fmt.Sprintf("SELECT %s, count(*) FROM (\n%s\n) GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", quoteColumn(name), st.SQL, FacetValues+1)
+		st.SQL = fmt.Sprintf("SELECT %s, count(*) FROM (\n%s\n) AS q GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", quoteColumn(name), st.SQL, FacetValues+1)
 		_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 			if _, blob := row[0].([]byte); blob || len(f.Values) == FacetValues {
 				f.More = true

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/dialect"
 	"trivet/storage"
 )
 
@@ -94,8 +95,8 @@ func countText(n int64) string {
 
 const (
 	tablesSQL = `SELECT l.name, l.type, x.name, x.type, x."notnull", x.pk, x.hidden, x.dflt_value FROM pragma_table_list l, pragma_table_xinfo(l.name) x
-		WHERE l.schema = 'main' AND l.type = 'table' AND l.name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY l.name, x.cid`
-	viewsSQL = "SELECT name, type FROM pragma_table_list WHERE schema = 'main' AND type IN ('view', 'virtual')"
+		WHERE l.schema = 'main' AND l.type = 'table' AND l.name NOT LIKE 'sqlite\_%' ESCAPE '\' AND l.name NOT LIKE 'trivet\_%' ESCAPE '\' ORDER BY l.name, x.cid`
+	viewsSQL = `SELECT name, type FROM pragma_table_list WHERE schema = 'main' AND type IN ('view', 'virtual') AND name NOT LIKE 'trivet\_%' ESCAPE '\'`
 	keysSQL  = `SELECT l.name, f."from", f."table", f."to" FROM pragma_table_list l, pragma_foreign_key_list(l.name) f
 		WHERE l.schema = 'main' AND l.type = 'table' ORDER BY l.name, f.id`
 	indexesSQL = `SELECT l.name, i.name, i."unique", group_concat(ifnull(c.name, 'expression'), ', ') FROM pragma_table_list l, pragma_index_list(l.name) i, pragma_index_info(i.name) c
@@ -106,7 +107,7 @@ const (
 // dropped table does not hide the columns of the others.
 func (s *schema) readViews(ctx context.Context, session storage.SQLSession) error {
 	var views []*table
-	err := each(ctx, session, viewsSQL, func(row []storage.SQLValue) {
+	err := inspectEach(ctx, session, viewsSQL, func(row []storage.SQLValue) {
 		views = append(views, &table{Name: text(row[0]), Kind: text(row[1]), Rows: -1})
 	})
 	for _, t := range views {
@@ -129,7 +130,7 @@ func (s *schema) readViews(ctx context.Context, session storage.SQLSession) erro
 func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error) {
 	s := &schema{}
 	byName := map[string]*table{}
-	err := each(ctx, session, tablesSQL, func(row []storage.SQLValue) {
+	err := inspectEach(ctx, session, tablesSQL, func(row []storage.SQLValue) {
 		name := text(row[0])
 		t := byName[name]
 		if t == nil {
@@ -147,10 +148,13 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 	if err == nil {
 		err = s.readViews(ctx, session)
 	}
+	if err == nil && dialect.Translates(session) {
+		err = s.readCatalogue(ctx, session)
+	}
 	if err != nil {
 		return nil, err
 	}
-	err = each(ctx, session, keysSQL, func(row []storage.SQLValue) {
+	err = inspectEach(ctx, session, keysSQL, func(row []storage.SQLValue) {
 		if t := byName[text(row[0])]; t != nil {
 			if i := slices.IndexFunc(t.Columns, func(c column) bool { return strings.EqualFold(c.Name, text(row[1])) }); i >= 0 {
 				t.Columns[i].ToTable, t.Columns[i].ToColumn = text(row[2]), keyOf(byName[text(row[2])], text(row[3]))
@@ -160,12 +164,38 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 	if err != nil {
 		return nil, err
 	}
-	err = each(ctx, session, indexesSQL, func(row []storage.SQLValue) {
+	err = inspectEach(ctx, session, indexesSQL, func(row []storage.SQLValue) {
 		if t := byName[text(row[0])]; t != nil {
 			t.Indexes = append(t.Indexes, index{text(row[1]), text(row[3]), number(row[2]) != 0})
 		}
 	})
 	return s, err
+}
+
+const catalogueSQL = `SELECT c.relname, a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull,
+		a.attgenerated <> '' OR a.attidentity = 'a', coalesce(pg_get_expr(d.adbin, d.adrelid), '')
+	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid
+	LEFT JOIN pg_attrdef d ON d.adrelid = c.oid AND d.adnum = a.attnum
+	WHERE n.nspname = 'public' AND c.relkind IN ('r', 'v', 'm') AND a.attnum > 0 AND NOT a.attisdropped
+	ORDER BY c.relname, a.attnum`
+
+// readCatalogue replaces the stored forms of a postgresql database by what its users see.
+func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) error {
+	columns := map[string][]column{}
+	err := each(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
+		columns[text(row[0])] = append(columns[text(row[0])], column{Name: text(row[1]), Type: text(row[2]),
+			NotNull: row[3] == true, Generated: row[4] == true, Default: text(row[5])})
+	})
+	s.Tables = slices.DeleteFunc(s.Tables, func(t *table) bool { return columns[t.Name] == nil })
+	for _, t := range s.Tables {
+		for i, c := range columns[t.Name] {
+			if stored := t.column(c.Name); stored != nil {
+				columns[t.Name][i].Key = stored.Key
+			}
+		}
+		t.Columns = columns[t.Name]
+	}
+	return err
 }
 
 // keyOf returns the column that a foreign key refers to: the named one, or else the primary key.
@@ -189,7 +219,7 @@ func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 		if t.Kind != "table" {
 			continue
 		}
-		sql := fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d)", quoteName(t.Name), CountedRows+1)
+		sql := fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d) AS q", quoteName(t.Name), CountedRows+1)
 		if each(ctx, session, sql, func(row []storage.SQLValue) { t.Rows = number(row[0]) }) != nil {
 			return
 		}
@@ -238,6 +268,15 @@ func (s *schema) Words() []string {
 // each runs an internal statement and calls f for each row.
 func each(ctx context.Context, session storage.SQLSession, sql string, f func(row []storage.SQLValue)) error {
 	_, _, err := session.Run(ctx, storage.SQLStatement{SQL: sql}, rowFunc(f))
+	return err
+}
+
+// inspectEach is like each for a query about the schema, which is in SQLite's SQL in any database.
+func inspectEach(ctx context.Context, session storage.SQLSession, sql string, f func(row []storage.SQLValue)) error {
+	rows, err := session.Inspect(ctx, storage.SQLStatement{SQL: sql})
+	for _, row := range rows {
+		f(row)
+	}
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"trivet/format/sheet"
+	"trivet/internal/dialect"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -60,11 +61,12 @@ func (p *filesPage) layout(
 	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
 		Args: []storage.SQLValue{f.Table}}
-	_, _, err := s.Run(ctx, types, rowFunc(func(row []storage.SQLValue) {
-		o.Types[strings.ToLower(text(row[0]))] = text(row[1])
-	}))
+	rows, err := s.Inspect(ctx, types)
 	if err != nil {
 		return nil, err
+	}
+	for _, row := range rows {
+		o.Types[strings.ToLower(text(row[0]))] = dialect.TypeName(text(row[1]))
 	}
 	l, err := inspect(ctx, f.Path, o)
 	if err != nil || !p.Form.Has("review") {
@@ -116,12 +118,14 @@ type sheetSink struct {
 	to       io.Writer
 	language string
 	out      *sheet.Writer
+	columns  []storage.SQLColumn
 }
 
 func (s *sheetSink) begun() bool { return s.out != nil }
 
 // Columns implements [storage.SQLSink].
 func (s *sheetSink) Columns(columns []storage.SQLColumn) (err error) {
+	s.columns = columns
 	names := make([]string, len(columns))
 	for i, c := range columns {
 		names[i] = c.Name
@@ -133,7 +137,13 @@ func (s *sheetSink) Columns(columns []storage.SQLColumn) (err error) {
 }
 
 // Row implements [storage.SQLSink].
-func (s *sheetSink) Row(row []storage.SQLValue) error { return s.out.Write(row) }
+func (s *sheetSink) Row(row []storage.SQLValue) error {
+	cells := make([]any, len(row))
+	for i, v := range row {
+		cells[i] = exactNumber(v, s.columns[i])
+	}
+	return s.out.Write(cells)
+}
 
 func (s *sheetSink) end(error) error {
 	if !s.begun() {

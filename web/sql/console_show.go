@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/dialect"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -121,6 +122,7 @@ func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, e
 	if err != nil {
 		return nil, err
 	}
+	q.postgreSQL = dialect.Translates(session)
 	return &execution{query: q, session: session, memory: &answerMemory{}}, nil
 }
 

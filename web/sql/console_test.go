@@ -306,7 +306,7 @@ func TestQueryURL(t *testing.T) {
 }
 
 func TestQuoteName(t *testing.T) {
-	for name, want := range map[string]string{"item": "item", "Item_2": "Item_2", "2nd": `"2nd"`, "select": `"select"`, `a"b`: `"a""b"`, "": `""`, "größe": `"größe"`} {
+	for name, want := range map[string]string{"item": "item", "item_2": "item_2", "Item": `"Item"`, "user": `"user"`, "2nd": `"2nd"`, "select": `"select"`, `a"b`: `"a""b"`, "": `""`, "größe": `"größe"`} {
 		if got := quoteName(name); got != want {
 			t.Errorf("%q: %s", name, got)
 		}

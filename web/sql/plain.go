@@ -240,7 +240,7 @@ func appendRow(b []byte, row []any) []byte {
 	return append(b, ']')
 }
 
-// appendValue appends what [jsonValue] returned.
+// appendValue appends what [typedValue] returned.
 func appendValue(b []byte, v any) []byte {
 	switch v := v.(type) {
 	case nil:
@@ -249,6 +249,12 @@ func appendValue(b []byte, v any) []byte {
 		return strconv.AppendInt(b, v, 10)
 	case string:
 		return appendText(b, v)
+	case bool:
+		return strconv.AppendBool(b, v)
+	case json.Number:
+		return append(b, v...)
+	case json.RawMessage:
+		return append(b, v...)
 	case float64:
 		if size := math.Abs(v); v == 0 || size >= 1e-6 && size < 1e21 {
 			return strconv.AppendFloat(b, v, 'f', -1, 64)

@@ -145,9 +145,9 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 	}
 	options := r.URL.Query()
 	if database.PrepareRebuild(statements) || options.Has("transaction") {
-		return s.rqlite(w, r, user, options, statements, storage.ConsistencySession)
+		return s.rqlite(w, r, user, options, statements, "")
 	}
-	session, err := s.open(r, user, options.Get("db"), storage.ConsistencySession)
+	session, err := s.open(r, user, options.Get("db"), "")
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user stora
 		return &storage.SQLError{State: "0A000", Message: "this backup is not supported",
 			Hint: "ask for a whole database other than mail, uncompressed, with fmt=sql or without"}
 	}
-	session, err := s.open(r, user, name, storage.ConsistencySession)
+	session, err := s.open(r, user, name, "")
 	if err != nil {
 		return err
 	}

@@ -83,6 +83,7 @@ func (s *csvSink) end(error) error {
 type ndjsonSink struct {
 	out   *json.Encoder
 	names []string
+	types []storage.SQLColumn
 	start bool
 }
 
@@ -94,7 +95,7 @@ func (s *ndjsonSink) Columns(columns []storage.SQLColumn) error {
 	for _, c := range columns {
 		taken[c.Name] = true
 	}
-	s.names = make([]string, len(columns))
+	s.names, s.types = make([]string, len(columns)), columns
 	seen := map[string]bool{}
 	for i, c := range slices.Backward(columns) { // among columns with the same name, the last keeps it
 		name := c.Name
@@ -111,7 +112,7 @@ func (s *ndjsonSink) Row(row []storage.SQLValue) error {
 	s.start = true
 	object := make(map[string]any, len(row))
 	for i, v := range row {
-		object[s.names[i]] = jsonValue(v)
+		object[s.names[i]] = typedValue(v, s.types[i])
 	}
 	return s.out.Encode(object)
 }

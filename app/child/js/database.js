@@ -14,6 +14,7 @@ function encodeValue(value, index) {
 
 function decodeValue(value) {
   if (value === null || typeof value !== 'object') return value
+  if (value.json) return JSON.parse(value.json)
   if (value.integer) return BigInt(value.integer)
   return value.real ? Number(value.real) : Uint8Array.fromBase64(value.blob)
 }
