@@ -293,7 +293,7 @@ func (c *copying) selection() *statement {
 
 func (n *session) copyOut(ctx context.Context, c *copying) (int64, error) {
 	out := &copySink{n: n, c: c}
-	if _, err := n.in(ctx).run(c.selection(), nil, out); err != nil {
+	if err := n.in(ctx).runDumped(c.selection(), out); err != nil {
 		return 0, err
 	}
 	if c.binary {

@@ -64,7 +64,7 @@ func (n *session) declare(ctx context.Context, sql string) error {
 		return tooMany("cursors")
 	}
 	c.rows = n.newHeld()
-	if _, err := n.in(ctx).run(newStatement(sql[tokens[at].End():]), nil, c); err != nil {
+	if err := n.in(ctx).runDumped(newStatement(sql[tokens[at].End():]), c); err != nil {
 		c.rows.Close()
 		return err
 	}

@@ -119,6 +119,8 @@ func (e *executor) outdated() bool {
 func (e *executor) dialect() pgsql.Dialect {
 	if s, err := e.Schema(); err == nil && s.IsPostgreSQL() && e.untranslated() {
 		return pgsql.SQLite
+	} else if err == nil && s.Dialect == pgsql.SQLite && e.n.dumping() {
+		return pgsql.Mixed
 	} else if err == nil && s.Dialect != pgsql.Mixed {
 		return s.Dialect
 	}

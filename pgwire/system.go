@@ -31,6 +31,11 @@ func (e *executor) newCatalog() *catalog.Session {
 		},
 		Functions: e.functions(),
 		Sequences: e,
+		Dumping:   e.n.dumping,
+		Read: func(sql string, args []any, row func([]any) error) error {
+			_, err := e.exec(storage.SQLStatement{SQL: sql, Args: args}, rowFunc(row))
+			return err
+		},
 		NewMemory: func() catalog.Memory { return &database.Reservation{} },
 	}
 }
@@ -38,9 +43,8 @@ func (e *executor) newCatalog() *catalog.Session {
 // askCatalog runs a query of the catalogue. If row is nil, it only reports the columns.
 func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 	columns func([]storage.SQLColumn) error, row func([]storage.SQLValue) error) error {
-	if e.n.settings["application_name"] == "pg_dump" {
-		return pgsql.Unsupported("pg_dump",
-			"copy the database with trivet database export, or as a file or SQL in the console")
+	if err := e.beginDump(); err != nil {
+		return err
 	}
 	if t.Arguments != "" && row != nil {
 		var last lastRow
@@ -57,6 +61,12 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 		return columns(described)
 	}, row)
 }
+
+// rowFunc is a [storage.SQLSink] that passes each row to a function.
+type rowFunc func([]storage.SQLValue) error
+
+func (rowFunc) Columns([]storage.SQLColumn) error  { return nil }
+func (f rowFunc) Row(row []storage.SQLValue) error { return f(row) }
 
 // lastRow is a [storage.SQLSink] that keeps only the last row.
 type lastRow []storage.SQLValue

@@ -66,6 +66,9 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 	case "LISTEN", "UNLISTEN", "NOTIFY":
 		err = n.runChannelCommand(ctx, s.verb, tokens)
 	case "LOCK":
+		if onlyReads(tokens) {
+			return "LOCK TABLE", n.in(ctx).lockToRead(tokens)
+		}
 		return "LOCK TABLE", n.in(ctx).lockTables(tokens)
 	}
 	return s.verb, err

@@ -147,8 +147,11 @@ var arrows = map[string][]string{
 	"pgsql/ddl": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/schema", "pgsql/bind",
 		"internal/sqlfunc"},
 	"pgwire/catalog": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
+		"pgsql/bind", "internal/portable"},
+	"internal/portable": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"pgsql/bind"},
 	"pgwire": {"internal/pgsetting", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
+		"internal/portable",
 		"pgsql/bind", "pgsql/ddl", "pgwire/catalog", "internal/sqlfunc", "auth", "storage",
 		"storage/database"},
 

@@ -171,6 +171,9 @@ func (b *binder) subscript(n *syntax.Subscript) value {
 		return b.member(n, x, index, "->")
 	}
 	place := b.sql(b.coerce(index, integer))
+	if x.Is(types.Name) { // its characters, from 0
+		return b.yield(n, "substr("+b.sql(x)+", ("+place+") + 1, 1)", text)
+	}
 	if x.IsVector() {
 		place = "(" + place + ") + 1"
 	}

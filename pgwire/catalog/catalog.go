@@ -1,28 +1,22 @@
 package catalog
 
 import (
-	"cmp"
-	"context"
 	"hash/fnv"
 	"maps"
-	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"zombiezen.com/go/sqlite"
-	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/pgsql"
-	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
-	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
 // Limits of one query.
 const (
-	maxRows    = 200_000 // rows generated
 	maxValue   = 32 << 20
 	maxMissing = 20   // unknown functions
 	maxPattern = 1000 // bytes of a LIKE or GLOB pattern, whose matching cannot be interrupted
@@ -54,7 +48,14 @@ type Session struct {
 	Sequences Sequences
 	// NewMemory returns the memory meter for a query. If it is nil, memory is unlimited.
 	NewMemory func() Memory
+	// Dumping, if set, reports whether the client is pg_dump, which needs definitions that
+	// PostgreSQL can restore.
+	Dumping func() bool
+	// Read, if set, runs a query in SQLite's dialect on the database. With it, a query may also use
+	// the database's tables and functions.
+	Read func(sql string, args []any, row func([]any) error) error
 
+	seen       seen
 	signatures map[string]builtin.Function
 	deadline   time.Time   // of the query that runs
 	timer      *time.Timer // cancels the query at the deadline
@@ -91,194 +92,71 @@ func OID(kind, name string) int64 {
 	return int64(h.Sum32()>>1 | 1<<20)
 }
 
-// catalog is the in-memory catalogue built for one query. Its methods fail through [pgsql.Abort].
+// catalog describes one version of a database's schema. It does not change once it is built. The
+// methods that build it fail through [pgsql.Abort].
 type catalog struct {
-	*Session
-	conn    *sqlite.Conn
-	wanted  map[string]*relation
-	server  map[string][]Row // cache of Session.Rows, for functions
-	filled  int
-	failure error // of a function
-	memory  Memory
-
-	// Data about the database's objects, for functions. readSchema fills it in.
-	schema      *schema.Schema
+	source
+	exact       bool               // the database has the dialect postgresql
+	rows        map[string]*rowSet // by relation
+	size        int64              // of the rows, in bytes
 	sequences   []schema.Sequence
 	oids        map[string]int64
 	names       map[int64]string
 	definitions map[[2]int64]string // by OID and index key number; 0 is the object itself
 	comments    map[[2]int64]string // by OID and column number; 0 is the object itself
+	functions   map[string][]int64  // OIDs by lower-case name
+	refusals    map[int64]error     // why a view has no definition that PostgreSQL accepts
+
+	// These are set only while the catalogue is built.
+	schema   *schema.Schema
+	texts    printer
+	memory   Memory
+	mentions []mention
 }
 
-// Query runs a plan. It passes the column names to columns, and then each row to row unless that is
-// nil.
-func (s *Session) Query(ctx context.Context, plan *bind.Plan, args []any,
-	columns func([]string) error, row func([]any) error) (err error) {
-	defer pgsql.Recover(&err)
-	c := &catalog{Session: s, wanted: map[string]*relation{}, server: map[string][]Row{}}
-	c.conn = pgsql.Must(sqlite.OpenConn(":memory:", sqlite.OpenReadWrite|sqlite.OpenCreate))
-	defer c.conn.Close()
-	if c.memory = (unlimited{}); s.NewMemory != nil {
-		c.memory = s.NewMemory()
-	}
-	c.memory.Watch(c.conn)
-	defer c.memory.Release()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	s.deadline, s.timer = time.Now().Add(s.MaxTime), time.AfterFunc(s.MaxTime, cancel)
-	defer s.timer.Stop()
-	c.create(ctx, plan.Relations)
-	st := c.prepare(plan.SQL)
-	defer st.Finalize()
-	names := make([]string, st.ColumnCount())
-	for i := range names {
-		names[i] = st.ColumnName(i)
-	}
-	if err := columns(names); err != nil || row == nil {
-		return err
-	}
-	c.fill()
-	c.conn.SetInterrupt(ctx.Done())
-	return c.run(st, args, row)
+// build returns the catalogue of a schema.
+func build(from source, s *schema.Schema, memory Memory) *catalog {
+	c := &catalog{source: from, exact: s.IsPostgreSQL(),
+		schema: s, memory: memory, rows: map[string]*rowSet{},
+		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
+		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},
+		functions: map[string][]int64{}}
+	c.texts = c.newPrinter()
+	c.addBuiltIn()
+	c.addObjects()
+	c.addDependencies()
+	memory.Give(c.size)
+	c.schema, c.texts, c.memory, c.mentions = nil, nil, nil, nil
+	return c
 }
 
-func (c *catalog) exec(sql string, args ...any) {
-	pgsql.Abort(sqlitex.Execute(c.conn, sql, &sqlitex.ExecOptions{Args: args}))
-}
-
-func (c *catalog) create(ctx context.Context, names []string) {
-	c.conn.Limit(sqlite.LimitLength, maxValue)
-	c.conn.Limit(sqlite.LimitLikePatternLength, maxPattern)
-	failed := func(err error) { c.failure = cmp.Or(c.failure, err) }
-	pgsql.Abort(builtin.InstallMetered(ctx, c.conn, builtin.All, true, failed, c.memory))
-	pgsql.Abort(builtin.InstallMetered(ctx, c.conn, c.functions(), false, failed, c.memory))
-	c.exec("ATTACH ':memory:' AS pg_catalog")
-	c.exec("ATTACH ':memory:' AS information_schema")
-	c.exec("BEGIN")
-	for _, name := range names {
-		if c.wanted[name] == nil {
-			c.wanted[name] = relations()[name]
-			c.exec(c.wanted[name].create())
-		}
-	}
-}
-
-var missingFunction = regexp.MustCompile(`no such function: (\w+)`)
-
-// prepare prepares a query. An unknown function fails only when it is called, because most appear
-// in queries of relations that are empty.
-func (c *catalog) prepare(sql string) *sqlite.Stmt {
-	for missing := 0; ; missing++ {
-		st, _, err := c.conn.PrepareTransient(sql)
-		if err == nil {
-			return st
-		}
-		found := missingFunction.FindStringSubmatch(err.Error())
-		if found == nil || missing == maxMissing {
-			pgsql.Abort(cmp.Or(c.memory.Refused(), unsupported(err)))
-		}
-		refuse := func(sqlite.Context, []sqlite.Value) (sqlite.Value, error) {
-			c.failure = pgsql.Errorf("42883", "%s", found[0])
-			return sqlite.Value{}, c.failure
-		}
-		pgsql.Abort(c.conn.CreateFunction(found[1],
-			&sqlite.FunctionImpl{NArgs: -1, Scalar: refuse}))
-	}
-}
-
-func unsupported(err error) error {
-	if sqlite.ErrCode(err) == sqlite.ResultInterrupt {
-		return pgsql.ErrCanceled
-	}
-	refusal := pgsql.Unsupported("this query of the system catalogues",
-		"the tables are in sqlite_schema as well")
-	refusal.Message += ": " + strings.TrimPrefix(err.Error(), "sqlite: ")
-	return refusal
-}
-
-func (c *catalog) run(st *sqlite.Stmt, args builtin.Args, emit func([]any) error) error {
-	for i := 1; i <= st.BindParamCount(); i++ {
-		number := types.Int(strings.TrimLeft(st.BindParamName(i), "$?"))
-		switch v := args.At(int(max(number, 1)) - 1).(type) {
-		case int64:
-			st.BindInt64(i, v)
-		case float64:
-			st.BindFloat(i, v)
-		case string:
-			st.BindText(i, v)
-		case []byte:
-			st.BindBytes(i, v)
-		}
-	}
-	for row := make([]any, st.ColumnCount()); ; {
-		more, err := st.Step()
-		if err != nil {
-			return cmp.Or(c.failure, c.memory.Refused(), unsupported(err))
-		} else if !more || c.failure != nil {
-			return c.failure
-		}
-		var copied int64
-		for i := range row {
-			if kind := st.ColumnType(i); kind == sqlite.TypeText || kind == sqlite.TypeBlob {
-				pgsql.Abort(c.memory.Take(int64(st.ColumnLen(i))))
-				copied += int64(st.ColumnLen(i))
-			}
-			row[i] = columnValue(st, i)
-		}
-		pgsql.Abort(c.memory.Refused()) // a value that SQLite could not allocate looks empty
-		pgsql.Abort(emit(row))
-		c.memory.Give(copied)
-	}
-}
-
-func columnValue(st *sqlite.Stmt, i int) any {
-	switch st.ColumnType(i) {
-	case sqlite.TypeInteger:
-		return st.ColumnInt64(i)
-	case sqlite.TypeFloat:
-		return st.ColumnFloat(i)
-	case sqlite.TypeNull:
-		return nil
-	}
-	return st.ColumnText(i)
-}
-
-// add inserts a row into a relation, if the query uses that relation. Qualifying columns of
-// information_schema, such as table_schema for table_name, are filled in automatically.
+// add adds a row to a relation. Qualifying columns of information_schema, such as table_schema for
+// table_name, are filled in automatically.
 func (c *catalog) add(name string, row Row) {
-	r := c.wanted[name]
-	if r == nil {
-		return
+	r := relations()[name]
+	if c.rows[name] == nil {
+		c.rows[name] = &rowSet{}
 	}
-	if c.filled++; c.filled > maxRows {
-		pgsql.Abort(pgsql.Errorf("54000", "the schema is too large for the system catalogues"))
-	}
-	var columns []string
-	var values []any
-	for _, column := range r.Columns {
-		v, given := row[column.Name]
-		if of, ok := strings.CutSuffix(column.Name, "_catalog"); ok && row[of+"_name"] != nil {
-			v, given = c.Database, true
-		} else if of, ok := strings.CutSuffix(column.Name, "_schema"); ok && !given {
-			v, given = "public", row[of+"_name"] != nil
-		}
-		if given {
-			columns, values = append(columns, column.Name), append(values, v)
-		}
-	}
-	c.exec("INSERT INTO "+name+" ("+syntax.Identifiers(columns)+") VALUES (?"+
-		strings.Repeat(", ?", len(values)-1)+")", values...)
+	values := r.values(row, c.database)
+	pgsql.Abort(c.memory.Take(sizeOf(values)))
+	c.size += sizeOf(values)
+	c.rows[name].rows = append(c.rows[name].rows, values)
 }
 
 var namespaces = map[string]int64{
 	"public": publicOID, "pg_catalog": systemOID, "information_schema": 13000,
 }
 
-func (c *catalog) fill() {
-	for name, oid := range namespaces {
-		c.add("pg_namespace", Row{"oid": oid, "nspname": name, "nspowner": OwnerOID})
+// addBuiltIn adds the objects that every database has.
+func (c *catalog) addBuiltIn() {
+	for _, name := range slices.Sorted(maps.Keys(namespaces)) {
+		row := Row{"oid": namespaces[name], "nspname": name, "nspowner": OwnerOID}
+		if name == "public" && c.dumping {
+			c.describePublic(row)
+		}
+		c.add("pg_namespace", row)
 	}
-	c.add("schemata", Row{"catalog_name": c.Database, "schema_name": "public",
+	c.add("schemata", Row{"catalog_name": c.database, "schema_name": "public",
 		"schema_owner": Owner})
 	c.add("pg_am", Row{"oid": heapOID, "amname": "heap", "amtype": "t"})
 	c.add("pg_am", Row{"oid": btreeOID, "amname": "btree", "amtype": "i"})
@@ -286,27 +164,26 @@ func (c *catalog) fill() {
 	for _, t := range types.All {
 		c.addType(t, "b", systemOID)
 	}
-	for name := range c.wanted {
-		if c.Rows[name] == nil {
-			c.readSchema()
-			continue
-		}
-		for _, row := range pgsql.Must(c.Rows[name]()) {
-			c.add(name, row)
-		}
+}
+
+// storageOf returns the usual value of typstorage and attstorage for a type.
+func storageOf(t types.Info) string {
+	if t.Size < 0 {
+		return "x"
 	}
+	return "p"
 }
 
 // addType adds a type and its array type.
 func (c *catalog) addType(t types.Info, kind string, namespace int64) {
 	row := Row{"oid": int64(t.OID), "typname": t.Name, "typlen": t.Size, "typcategory": t.Category,
 		"typarray": int64(t.Array), "typtype": kind, "typnamespace": namespace,
-		"typowner":     OwnerOID,
-		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typstorage": "p", "typalign": "i",
+		"typowner": c.owner(), "typstorage": storageOf(t),
+		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typalign": "i",
 		"typinput": t.Name + "in", "typoutput": t.Name + "out", "typreceive": t.Name + "recv"}
 	c.add("pg_type", row)
 	maps.Copy(row, Row{"oid": int64(t.Array), "typname": "_" + t.Name, "typlen": -1, "typtype": "b",
 		"typcategory": "A", "typarray": 0, "typelem": int64(t.OID), "typinput": "array_in",
-		"typoutput": "array_out", "typreceive": "array_recv"})
+		"typstorage": "x", "typoutput": "array_out", "typreceive": "array_recv"})
 	c.add("pg_type", row)
 }

@@ -26,6 +26,9 @@ func places(t *schema.Table, columns []string) string {
 // addConstraints adds a table's constraints and indexes.
 func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Table) {
 	for _, x := range t.Indexes() {
+		if c.dumping && x.Constraint != "" && c.find("class", x.Name) != 0 {
+			x.Name = t.Name + "_" + x.Name // only SQLite lets the keys of two tables share a name
+		}
 		if oid := c.addIndex(t, x); x.Constraint != "" {
 			k := syntax.Constraint{Kind: x.Constraint, Name: x.Name, Columns: x.Keys}
 			c.addConstraint(t, k, "("+syntax.Identifiers(x.Keys)+")", Row{"conindid": oid})
@@ -33,8 +36,9 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 	}
 	for _, k := range t.Constraints {
 		if isCheck(k) {
-			c.addConstraint(t, k.Constraint, "("+k.Expr+")", Row{"conbin": k.Expr})
-			c.add("check_constraints", Row{"constraint_name": k.Name, "check_clause": k.Expr})
+			test := c.texts.Expression(t, k)
+			c.addConstraint(t, k.Constraint, "("+test+")", Row{"conbin": test})
+			c.add("check_constraints", Row{"constraint_name": k.Name, "check_clause": test})
 		} else if k.Kind == syntax.ForeignKey {
 			c.addForeignKey(t, k.Constraint,
 				cmp.Or(tables[strings.ToLower(k.Parent)], &schema.Table{}))
@@ -44,39 +48,62 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 
 func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	oid := c.addClass(x.Name, "i", Row{"relam": btreeOID, "relnatts": len(x.Keys)})
-	keys, options := slices.Clone(x.Keys), make([]int64, len(x.Keys))
+	keys, definition := c.texts.Index(t, x)
+	options := make([]int64, len(keys))
 	zeros := types.ArrayOf(options)
 	row := Row{"indexrelid": oid, "indrelid": c.oid("class", t.Name), "indnatts": len(keys),
-		"indnkeyatts": len(keys), "indisunique": x.Unique, "indkey": places(t, keys),
+		"indnkeyatts": len(keys), "indisunique": x.Unique, "indkey": places(t, x.Keys),
 		"indisprimary": x.Constraint == syntax.PrimaryKey, "indimmediate": true, "indisvalid": true,
 		"indisready": true, "indislive": true, "indcollation": zeros, "indclass": zeros}
 	for i, key := range x.Keys {
 		attribute := Row{"attrelid": oid, "attnum": i + 1, "attname": "expr", "atttypmod": -1,
-			"atttypid": int64(types.Text)}
+			"atttypid": int64(types.Text), "attstattarget": -1}
 		if column := t.Column(key); column != nil {
-			keys[i], attribute["attname"] = syntax.Identifier(key), key
+			attribute["attname"] = key
 			attribute["atttypid"] = int64(cmp.Or(column.Type.OID, types.Text))
 		} else {
-			row["indexprs"] = key
+			row["indexprs"] = keys[i]
 		}
 		c.add("pg_attribute", attribute)
 		if c.definitions[[2]int64{oid, int64(i + 1)}] = keys[i]; x.Descending[i] {
-			keys[i], options[i] = keys[i]+" DESC", 3
+			options[i] = 3
 		}
 	}
-	definition := "INDEX " + syntax.Identifier(x.Name) + " ON public." + syntax.Identifier(t.Name) +
-		" USING btree (" + strings.Join(keys, ", ") + ")"
+	if x.Where != "" {
+		row["indpred"] = predicate(definition)
+	}
+	definition = "INDEX " + syntax.Identifier(x.Name) + " ON public." + syntax.Identifier(t.Name) +
+		" " + definition
 	if x.Unique {
 		definition = "UNIQUE " + definition
 	}
-	if definition = "CREATE " + definition; x.Where != "" {
-		definition, row["indpred"] = definition+" WHERE "+x.Where, x.Where
-	}
+	definition = "CREATE " + definition
 	c.definitions[[2]int64{oid}], row["indoption"] = definition, types.ArrayOf(options)
 	c.add("pg_index", row)
 	c.add("pg_indexes", Row{"schemaname": "public", "tablename": t.Name, "indexname": x.Name,
 		"indexdef": definition})
 	return oid
+}
+
+// predicate returns the condition of a partial index.
+func predicate(definition string) string {
+	for t := range syntax.Scan(definition) {
+		if t.Is("WHERE") {
+			return strings.TrimSpace(definition[t.End():])
+		}
+	}
+	return ""
+}
+
+// spelled returns the names of columns as the table's definition has them. SQLite ignores the case.
+func spelled(t *schema.Table, columns []string) string {
+	names := slices.Clone(columns)
+	for i, name := range names {
+		if column := t.Column(name); column != nil {
+			names[i] = column.Name
+		}
+	}
+	return syntax.Identifiers(names)
 }
 
 func (c *catalog) addConstraint(t *schema.Table, k syntax.Constraint, body string, row Row) {
@@ -111,8 +138,8 @@ func (c *catalog) addForeignKey(t *schema.Table, k syntax.Constraint, parent *sc
 	if key := parent.PrimaryKey(); k.ParentColumns == nil && key != nil {
 		k.ParentColumns = key.Columns
 	}
-	body := "(" + syntax.Identifiers(k.Columns) + ") REFERENCES " + syntax.Identifier(k.Parent) +
-		"(" + syntax.Identifiers(k.ParentColumns) + ")"
+	body := "(" + spelled(t, k.Columns) + ") REFERENCES " +
+		syntax.Identifier(cmp.Or(parent.Name, k.Parent)) + "(" + spelled(parent, k.ParentColumns) + ")"
 	if k.OnUpdate != "" {
 		body += " ON UPDATE " + k.OnUpdate
 	}

@@ -35,7 +35,7 @@ var invariants = []struct {
 	{"text", nil, `shobj_description pg_get_partkeydef pg_get_ruledef inet_server_addr
 		inet_client_addr pg_last_wal_receive_lsn pg_last_wal_replay_lsn pg_get_function_result
 		pg_get_function_arguments pg_get_function_identity_arguments
-		pg_last_xact_replay_timestamp pg_get_functiondef`},
+		pg_last_xact_replay_timestamp pg_get_functiondef pg_get_function_sqlbody`},
 	// SQLite does not count pages by table.
 	{"int8", nil, `pg_total_relation_size pg_relation_size pg_table_size pg_tablespace_size
 		pg_sequence_last_value inet_server_port inet_client_port`},
@@ -44,13 +44,14 @@ var invariants = []struct {
 // Signature implements [bind.System].
 func (s *Session) Signature(name string) builtin.Signature {
 	if s.signatures == nil {
-		s.signatures = (&catalog{Session: s}).functions()
+		s.signatures = (&query{Session: s}).functions()
 	}
 	return s.signatures[name].Signature
 }
 
-func (c *catalog) functions() map[string]builtin.Function {
-	all := maps.Clone(c.Functions)
+func (c *query) functions() map[string]builtin.Function {
+	all := map[string]builtin.Function{}
+	maps.Copy(all, c.Functions)
 	define := func(names string, signature builtin.Signature, body func(builtin.Args) any) {
 		for name := range strings.FieldsSeq(names) {
 			all[name] = builtin.Function{Signature: signature, Body: body}
@@ -70,8 +71,10 @@ func (c *catalog) functions() map[string]builtin.Function {
 	define("format_type", "oid int4 => text", c.formatType)
 	define("pg_get_expr", "text oid bool? -> text", func(a builtin.Args) any { return a[0] })
 	define("pg_get_indexdef", "oid int4? bool? -> text", c.definition)
-	define("pg_get_viewdef pg_get_constraintdef pg_get_triggerdef", "regclass any? -> text",
+	define("pg_get_constraintdef pg_get_triggerdef", "regclass any? -> text",
 		func(a builtin.Args) any { return c.definition(a[:1]) })
+	define("pg_get_viewdef", "regclass any? -> text", c.viewDefinition)
+	define("acldefault", "any oid -> text[]", c.defaultACL)
 	define("col_description", "oid int4 -> text", c.comment)
 	define("obj_description", "oid name? -> text", func(a builtin.Args) any {
 		return c.comment(a[:1])
@@ -126,20 +129,18 @@ func unqualified(name string) (last string) {
 	return strings.ToLower(last)
 }
 
-func (c *catalog) class(name string) any {
+func (c *query) class(name string) any {
 	if r := relations()[unqualified(name)]; r != nil && r.namespace == "pg_catalog" {
 		return r.oid
 	}
-	c.readSchema()
-	return lookup(c.oids, "class "+unqualified(name))
+	return lookup(c.catalog().oids, "class "+unqualified(name))
 }
 
-func (c *catalog) kind(name string) any {
+func (c *query) kind(name string) any {
 	if t := cmp.Or(types.Named(name), columnTypeOf(unqualified(name))); t.Known() {
 		return int64(t.OID)
 	}
-	c.readSchema()
-	return lookup(c.oids, "type "+unqualified(name))
+	return lookup(c.catalog().oids, "type "+unqualified(name))
 }
 
 // columnTypeOf is like [columnType], but returns the zero type for an unknown name.
@@ -151,11 +152,8 @@ func columnTypeOf(name string) types.Type {
 }
 
 // find returns a server-supplied row by its name or OID, or nil.
-func (c *catalog) find(relation, column, key string) Row {
-	if c.server[relation] == nil {
-		c.server[relation] = pgsql.Must(c.Rows[relation]())
-	}
-	for _, row := range c.server[relation] {
+func (c *query) find(relation, column, key string) Row {
+	for _, row := range c.serverRows(relation) {
 		if row[column] == key || fmt.Sprint(row["oid"]) == key {
 			return row
 		}
@@ -164,7 +162,7 @@ func (c *catalog) find(relation, column, key string) Row {
 }
 
 // role returns the name of an account, if the client may see it.
-func (c *catalog) role(a builtin.Args) any {
+func (c *query) role(a builtin.Args) any {
 	if row := c.find("pg_roles", "rolname", a.Text(0)); row != nil {
 		return row["rolname"]
 	}
@@ -172,7 +170,7 @@ func (c *catalog) role(a builtin.Args) any {
 }
 
 // reference implements casts to regclass, regtype, regrole and regnamespace.
-func (c *catalog) reference(a builtin.Args) (oid any) {
+func (c *query) reference(a builtin.Args) (oid any) {
 	name, state := a.Text(0), "42704"
 	if number, err := strconv.ParseInt(name, 10, 64); err == nil {
 		return number
@@ -193,7 +191,7 @@ func (c *catalog) reference(a builtin.Args) (oid any) {
 	return oid
 }
 
-func (c *catalog) referenceName(a builtin.Args) any {
+func (c *query) referenceName(a builtin.Args) any {
 	oid := types.Int(a[0])
 	switch a.Text(1) {
 	case "regtype":
@@ -211,18 +209,16 @@ func (c *catalog) referenceName(a builtin.Args) any {
 			return name
 		}
 	}
-	c.readSchema()
-	return cmp.Or(c.names[oid], a.Text(0))
+	return cmp.Or(c.catalog().names[oid], a.Text(0))
 }
 
-func (c *catalog) formatType(a builtin.Args) any {
+func (c *query) formatType(a builtin.Args) any {
 	t := types.Of(types.OID(a.Int(0)))
 	switch {
 	case a[0] == nil:
 		return nil
 	case !t.Listed():
-		c.readSchema()
-		return cmp.Or(c.names[int64(t.OID)], "-")
+		return cmp.Or(c.catalog().names[int64(t.OID)], "-")
 	case a.At(1) != nil:
 		t = types.Modified(t.OID, int32(a.Int(1)))
 	}
@@ -231,12 +227,20 @@ func (c *catalog) formatType(a builtin.Args) any {
 
 func part(a builtin.Args) [2]int64 { return [2]int64{types.Int(a[0]), types.Int(a.At(1))} }
 
-func (c *catalog) definition(a builtin.Args) any {
-	c.readSchema()
-	return lookup(c.definitions, part(a))
+func (c *query) definition(a builtin.Args) any {
+	pgsql.Abort(c.catalog().refusals[types.Int(a[0])])
+	return lookup(c.catalog().definitions, part(a))
 }
 
-func (c *catalog) comment(a builtin.Args) any {
-	c.readSchema()
-	return lookup(c.comments, part(a))
+// viewDefinition implements pg_get_viewdef. pg_dump removes the last character, a semicolon.
+func (c *query) viewDefinition(a builtin.Args) any {
+	definition := c.definition(a[:1])
+	if definition != nil && (c.dumping() || c.catalog().exact) {
+		return " " + types.String(definition) + ";"
+	}
+	return definition
+}
+
+func (c *query) comment(a builtin.Args) any {
+	return lookup(c.catalog().comments, part(a))
 }

@@ -27,8 +27,12 @@ func (c *catalog) addSequence(q schema.Sequence, t *schema.Table) {
 	if t != nil {
 		column := t.Column(q.Column)
 		kind, listed = column.Type, t.Marked(column, schema.IdentityMark) == nil
-		c.add("pg_depend", Row{"classid": classOID, "objid": oid, "refclassid": classOID,
-			"refobjid": c.oid("class", t.Name), "refobjsubid": place(t, q.Column), "deptype": "a"})
+		dependency := Row{"classid": classOID, "objid": oid, "refclassid": classOID,
+			"refobjid": c.oid("class", t.Name), "refobjsubid": place(t, q.Column), "deptype": "a"}
+		if !listed {
+			dependency["deptype"] = "i"
+		}
+		c.add("pg_depend", dependency)
 	}
 	most := int64(1)<<(8*kind.Info().Size-1) - 1
 	c.add("pg_sequence", Row{"seqrelid": oid, "seqtypid": int64(kind.OID), "seqstart": 1,
@@ -44,7 +48,6 @@ func (c *catalog) addSequence(q schema.Sequence, t *schema.Table) {
 
 // sequenceName returns the name of a column's sequence, or "".
 func (c *catalog) sequenceName(table, column string) string {
-	c.readSchema()
 	for _, q := range c.sequences {
 		if strings.EqualFold(q.Table, table) && strings.EqualFold(q.Column, column) {
 			return q.Name
@@ -53,26 +56,25 @@ func (c *catalog) sequenceName(table, column string) string {
 	return ""
 }
 
-func (c *catalog) serialSequence(a builtin.Args) any {
-	if name := c.sequenceName(unqualified(a.Text(0)), a.Text(1)); name != "" {
+func (c *query) serialSequence(a builtin.Args) any {
+	if name := c.catalog().sequenceName(unqualified(a.Text(0)), a.Text(1)); name != "" {
 		return "public." + syntax.Identifier(name)
 	}
 	return nil
 }
 
 // sequence returns the sequence whose OID is the first argument.
-func (c *catalog) sequence(a builtin.Args) *schema.Sequence {
-	c.readSchema()
-	for _, q := range c.sequences {
-		if c.oid("class", q.Name) == types.Int(a[0]) {
+func (c *query) sequence(a builtin.Args) *schema.Sequence {
+	for _, q := range c.catalog().sequences {
+		if c.catalog().find("class", q.Name) == types.Int(a[0]) {
 			return &q
 		}
 	}
-	pgsql.Abort(pgsql.Errorf("42809", "%s is not a sequence", c.names[types.Int(a[0])]))
+	pgsql.Abort(pgsql.Errorf("42809", "%s is not a sequence", c.catalog().names[types.Int(a[0])]))
 	return nil
 }
 
-func (c *catalog) setval(a builtin.Args) any {
+func (c *query) setval(a builtin.Args) any {
 	last := types.Int(a[1])
 	if a.At(2) == int64(0) {
 		last--

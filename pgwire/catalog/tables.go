@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/portable"
 	"trivet/pgsql"
-	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -20,20 +20,13 @@ const (
 	classOID = 1259 // of pg_class
 )
 
-// readSchema adds the objects of the database, once.
-func (c *catalog) readSchema() {
-	if c.schema != nil {
-		return
-	}
-	c.schema = pgsql.Must(c.Schema())
-	c.oids, c.names = map[string]int64{}, map[int64]string{}
-	c.definitions, c.comments = map[[2]int64]string{}, map[[2]int64]string{}
-	objects := pgsql.Must(c.schema.Objects(`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name <> ? AND
-		name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
-		ORDER BY type IN ('index', 'trigger')`, schema.NotesTable))
+// addObjects adds the objects of the database.
+func (c *catalog) addObjects() {
 	tables := map[string]*schema.Table{}
-	for _, o := range objects {
-		if t := tables[strings.ToLower(o.Table)]; t != nil {
+	for _, o := range c.objects {
+		if o.Name == schema.NotesTable || o.Name == schema.DialectView {
+			continue
+		} else if t := tables[strings.ToLower(o.Table)]; t != nil {
 			t.Dependents = append(t.Dependents, o)
 		} else if o.Kind == "table" || o.Kind == "view" {
 			tables[strings.ToLower(o.Name)] = c.schema.Describe(o)
@@ -42,6 +35,10 @@ func (c *catalog) readSchema() {
 	var sorted []*schema.Table
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		sorted = append(sorted, tables[name])
+		c.oid("class", tables[name].Name)
+	}
+	if c.dumping {
+		portable.CountRowids(sorted)
 	}
 	c.sequences = pgsql.Must(c.schema.Sequences(sorted))
 	for _, t := range sorted {
@@ -67,10 +64,13 @@ func (c *catalog) oid(kind, name string) int64 {
 	return c.oids[key]
 }
 
+// find returns the OID of a database object, or 0 if there is none.
+func (c *catalog) find(kind, name string) int64 { return c.oids[kind+" "+strings.ToLower(name)] }
+
 func (c *catalog) addClass(name, kind string, row Row) int64 {
 	oid := c.oid("class", name)
 	maps.Copy(row, Row{"oid": oid, "relname": name, "relkind": kind, "relnamespace": publicOID,
-		"relowner": OwnerOID, "reltuples": -1, "relpersistence": "p", "relispopulated": true,
+		"relowner": c.owner(), "reltuples": -1, "relpersistence": "p", "relispopulated": true,
 		"relreplident": "d"})
 	c.add("pg_class", row)
 	return oid
@@ -84,7 +84,7 @@ func yesNo(yes bool) string {
 }
 
 func (c *catalog) addTable(t *schema.Table) {
-	view, kind, tableType := t.Kind == "view" || c.AllViews, "r", "BASE TABLE"
+	view, kind, tableType := t.Kind == "view" || c.allViews, "r", "BASE TABLE"
 	if view {
 		kind, tableType = "v", "VIEW"
 	}
@@ -95,7 +95,7 @@ func (c *catalog) addTable(t *schema.Table) {
 	// set. They tell tables from indexes by reltype.
 	oid := c.addClass(t.Name, kind, Row{"relam": heapOID, "relnatts": len(t.Columns),
 		"reltype":     c.oid("row", t.Name),
-		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
+		"relhasrules": t.Kind == "view", "relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
 	row := Row{"table_name": t.Name, "table_type": tableType, "is_insertable_into": yesNo(!view),
 		"is_typed": "NO", "schemaname": "public", "tablename": t.Name, "tableowner": Owner,
 		"hasindexes": t.Indexes() != nil, "hastriggers": c.addTriggers(t, oid)}
@@ -104,22 +104,33 @@ func (c *catalog) addTable(t *schema.Table) {
 	} else {
 		c.add("pg_tables", row)
 	}
-	for i, bound := range bind.Columns(c.schema, t) {
+	for i, kind := range c.texts.Types(t) {
 		if !t.Columns[i].Hidden {
-			c.addColumn(t, t.Columns[i], bound.Type)
+			c.addColumn(t, t.Columns[i], kind)
 		}
 	}
 }
 
 func (c *catalog) addView(t *schema.Table, oid int64) {
-	query := t.SQL
-	if tree, d := t.Definition(); d != nil && d.Query != nil {
-		query = tree.Text(d.Query)
+	query, err := c.texts.View(t)
+	if err != nil {
+		c.refusals[oid] = err
 	}
 	c.definitions[[2]int64{oid}] = query
+	c.addRule(t, oid, query)
 	c.add("views", Row{"table_name": t.Name, "view_definition": query, "is_updatable": "NO"})
 	c.add("pg_views", Row{"schemaname": "public", "viewname": t.Name, "viewowner": Owner,
 		"definition": query})
+}
+
+// addRule adds the rule that PostgreSQL implements a view with. It has the view's dependencies.
+func (c *catalog) addRule(t *schema.Table, view int64, query string) {
+	rule := object{"pg_rewrite", c.oid("rule", t.Name)}
+	c.add("pg_rewrite", Row{"oid": rule.oid, "rulename": "_RETURN", "ev_class": view,
+		"ev_type": "1", "ev_enabled": "O", "is_instead": true})
+	c.add("pg_depend", Row{"classid": relations()[rule.relation].oid, "objid": rule.oid,
+		"refclassid": classOID, "refobjid": view, "deptype": "i"})
+	c.mention(rule, query)
 }
 
 func (c *catalog) addTriggers(t *schema.Table, table int64) (found bool) {
@@ -145,7 +156,7 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 	row := sizes(kind)
 	maps.Copy(row, Row{"attrelid": table, "attname": column.Name, "attnum": at, "attlen": info.Size,
 		"atttypid": int64(kind.OID), "atttypmod": kind.Modifier(), "attnotnull": t.Required(column),
-		"attstattarget": -1, "attislocal": true, "attstorage": "x", "attalign": "i",
+		"attstattarget": -1, "attislocal": true, "attstorage": storageOf(info), "attalign": "i",
 		"table_name": t.Name, "column_name": column.Name, "ordinal_position": at,
 		"is_nullable": yesNo(!t.Required(column)), "data_type": info.SQL, "udt_name": info.Name,
 		"udt_schema": "pg_catalog", "is_identity": "NO", "is_generated": "NEVER",
@@ -153,14 +164,14 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 	if enum := t.Marked(column, schema.EnumMark); enum != nil {
 		name := strings.TrimPrefix(enum.Name, schema.EnumMark)
 		info.SQL = syntax.Identifier(name)
-		maps.Copy(row, Row{"atttypid": c.oid("type", name), "data_type": "USER-DEFINED",
+		maps.Copy(row, Row{"atttypid": c.oid("type", name), "attstorage": "p", "attlen": 4, "data_type": "USER-DEFINED",
 			"udt_name": name, "udt_schema": "public"})
 	} else if kind.IsArray() {
 		row["data_type"], row["attndims"] = "ARRAY", 1
 	}
 	value := c.defaultOf(t, column, info.SQL)
 	if generated := t.Clause(column, syntax.Generated); generated != nil {
-		value = generated.Expr
+		value = c.texts.Expression(t, generated)
 		row["attgenerated"], row["is_generated"], row["generation_expression"] = "s", "ALWAYS",
 			value
 	} else if t.Marked(column, schema.IdentityMark) != nil {
@@ -170,8 +181,10 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 		row["column_default"] = value
 	}
 	if row["atthasdef"] = value != ""; value != "" {
-		c.add("pg_attrdef", Row{"oid": c.oid("default", t.Name+"."+column.Name), "adrelid": table,
-			"adnum": at, "adbin": value, "adsrc": value})
+		oid := c.oid("default", t.Name+"."+column.Name)
+		c.add("pg_attrdef", Row{"oid": oid, "adrelid": table, "adnum": at, "adbin": value,
+			"adsrc": value})
+		c.mention(object{"pg_attrdef", oid}, value)
 	}
 	c.add("pg_attribute", row)
 	c.add("columns", row)
@@ -199,36 +212,17 @@ func sizes(t types.Type) Row {
 	return Row{}
 }
 
-// defaultOf formats a column's default as PostgreSQL does, because migration tools compare the
-// text.
 func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName string) string {
 	if t.Marked(column, schema.SerialMark) != nil {
 		name := syntax.Identifier(c.sequenceName(t.Name, column.Name))
 		return "nextval(" + syntax.QuoteText(name) + "::regclass)"
 	}
-	clause := t.Clause(column, syntax.Default)
-	if clause == nil || strings.EqualFold(clause.Expr, "NULL") {
-		return ""
-	}
-	switch literal, _ := clause.X.(*syntax.Literal); {
-	case clause.Expr == "("+bind.RandomUUID+")":
-		return "gen_random_uuid()"
-	case !t.Strict:
-	case clause.Expr == bind.Now:
-		return "now()"
-	case literal != nil && literal.Kind == syntax.String:
-		return syntax.QuoteText(column.Type.Format(literal.Value())) + "::" + typeName
-	case column.Type.Is(types.Bool):
-		if truth, err := strconv.ParseBool(clause.Expr); err == nil {
-			return strconv.FormatBool(truth)
-		}
-	}
-	return clause.Expr
+	return c.texts.Default(t, column, typeName)
 }
 
 func (c *catalog) addNotes(tables map[string]*schema.Table) {
 	for _, n := range pgsql.Must(c.schema.Notes(schema.CommentNote)) {
-		oid, at := c.oids["class "+strings.ToLower(n.Name)], int64(0)
+		oid, at := c.find("class", n.Name), int64(0)
 		if t := tables[strings.ToLower(n.Name)]; t != nil {
 			at = place(t, n.Part)
 		}
@@ -250,6 +244,6 @@ func (c *catalog) addNotes(tables map[string]*schema.Table) {
 	}
 	for _, n := range pgsql.Must(c.schema.Notes(schema.ExtensionNote)) {
 		c.add("pg_extension", Row{"oid": c.oid("extension", n.Name), "extname": n.Name,
-			"extowner": OwnerOID, "extnamespace": publicOID, "extversion": "1.0"})
+			"extowner": c.owner(), "extnamespace": publicOID, "extversion": "1.0"})
 	}
 }

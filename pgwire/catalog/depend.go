@@ -1,0 +1,85 @@
+package catalog
+
+import (
+	"strings"
+
+	"trivet/pgsql/syntax"
+)
+
+// object identifies a row of a catalogue relation.
+type object struct {
+	relation string
+	oid      int64
+}
+
+// depend records that an object needs another. pg_dump orders its output by these records.
+func (c *catalog) depend(o, on object) {
+	if on.oid != 0 && on != o {
+		c.add("pg_depend", Row{"classid": relations()[o.relation].oid, "objid": o.oid,
+			"refclassid": relations()[on.relation].oid, "refobjid": on.oid, "deptype": "n"})
+	}
+}
+
+// mention is SQL in the definition of an object.
+type mention struct {
+	by  object
+	sql string
+}
+
+// mention notes that an object depends on all that sql names. The names are resolved when every
+// object is known.
+func (c *catalog) mention(by object, sql string) {
+	c.mentions = append(c.mentions, mention{by, sql})
+}
+
+func (c *catalog) addDependencies() {
+	for _, m := range c.mentions {
+		seen := map[object]bool{}
+		for _, on := range c.named(syntax.Tokens(m.sql)) {
+			if !seen[on] {
+				seen[on] = true
+				c.depend(m.by, on)
+			}
+		}
+	}
+}
+
+var endsFrom = syntax.NewKeywords(`SELECT WHERE GROUP HAVING WINDOW ORDER LIMIT OFFSET UNION EXCEPT
+	INTERSECT VALUES`)
+
+// named returns the relations, sequences, types and functions that the tokens of a query or an
+// expression name. An object that does not exist has the OID 0.
+func (c *catalog) named(tokens []syntax.Token) (found []object) {
+	inFrom := []bool{false} // for each open parenthesis
+	var last syntax.Token
+	for i, t := range tokens {
+		top := &inFrom[len(inFrom)-1]
+		source := *top && (last.Is("FROM") || last.Is("JOIN") || last.Is(",") || last.Is("("))
+		calls := i+1 < len(tokens) && tokens[i+1].Is("(")
+		switch name := t.Value(); {
+		case t.Is("ONLY"), strings.EqualFold(name, "public"), t.Is(".") && source:
+			continue
+		case t.Is("("):
+			inFrom = append(inFrom, source)
+		case t.Is(")") && len(inFrom) > 1:
+			inFrom = inFrom[:len(inFrom)-1]
+		case t.Is("FROM") && !last.Is("DISTINCT"):
+			*top = true
+		case t.Kind == syntax.Word && endsFrom.Has(name):
+			*top = false
+		case t.Kind == syntax.String && i > 1 && tokens[i-2].Is("nextval"):
+			found = append(found, object{"pg_class", c.find("class", unqualified(name))})
+		case t.Kind != syntax.Word && t.Kind != syntax.Quoted:
+		case calls:
+			for _, oid := range c.functions[strings.ToLower(name)] {
+				found = append(found, object{"pg_proc", oid})
+			}
+		case source:
+			found = append(found, object{"pg_class", c.find("class", name)})
+		case last.Is("::"), last.Is("AS"):
+			found = append(found, object{"pg_type", c.find("type", name)})
+		}
+		last = t
+	}
+	return found
+}

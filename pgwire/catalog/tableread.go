@@ -1,0 +1,69 @@
+package catalog
+
+import (
+	"fmt"
+	"hash/maphash"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// read is the state of a cursor on a table of the database.
+type read struct {
+	size     int64   // of the rows, in bytes
+	complete bool    // the rows are those of the whole table
+	ids      []int64 // of the rows; nil until they are needed
+}
+
+// readTable returns the rows of a database's table in which a column has the value args[0], or more
+// of them.
+func (c *cursor) readTable(column int, args []sqlite.Value) (rows [][]any, err error) {
+	defer pgsql.Recover(&err)
+	if c.read.complete {
+		return c.rows, nil
+	}
+	names := make([]string, len(c.table.Columns))
+	for i, column := range c.table.Columns {
+		names[i] = column.Name
+	}
+	sql := "SELECT " + syntax.Identifiers(names) + " FROM " + syntax.QuoteName(c.table.Name)
+	var key []any
+	switch {
+	case column == fullScan:
+	case args[0].Type() == sqlite.TypeInteger && isNumeric(c.table.Columns[column].Type):
+		key = []any{args[0].Int64()}
+	case args[0].Type() == sqlite.TypeText:
+		key = []any{args[0].Text()}
+	}
+	if key != nil {
+		sql += " WHERE " + syntax.QuoteName(names[column]) + " = ?"
+	}
+	c.query.memory.Give(c.read.size)
+	c.read = read{complete: key == nil}
+	err = c.query.Read(sql, key, func(row []any) error {
+		if err := c.query.memory.Take(sizeOf(row)); err != nil {
+			return err
+		}
+		rows, c.read.size = append(rows, kept(row)), c.read.size+sizeOf(row)
+		return nil
+	})
+	return rows, err
+}
+
+var rowSeed = maphash.MakeSeed()
+
+// identify returns a number for rows[at] that is the same in every lookup that finds the row. Equal
+// rows are always found together, so they are numbered consecutively.
+func (r *read) identify(rows [][]any, at int) int64 {
+	if r.ids == nil {
+		count := map[uint64]uint64{}
+		for _, row := range rows {
+			hash := maphash.String(rowSeed, fmt.Sprintf("%#v", row))
+			r.ids = append(r.ids, int64(hash+count[hash]))
+			count[hash]++
+		}
+	}
+	return r.ids[at]
+}

@@ -1,0 +1,278 @@
+package catalog
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// rowSet holds the rows of a relation. It is safe for concurrent use once it is filled.
+type rowSet struct {
+	rows [][]any
+
+	mu      sync.Mutex
+	indexes map[int]map[any][]int32 // positions of the rows, by column and value
+}
+
+// index returns the index of a column, and builds it if necessary.
+func (s *rowSet) index(column int) map[any][]int32 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.indexes[column] == nil {
+		index := map[any][]int32{}
+		for i, row := range s.rows {
+			if _, blob := row[column].([]byte); !blob {
+				index[row[column]] = append(index[row[column]], int32(i))
+			}
+		}
+		if s.indexes == nil {
+			s.indexes = map[int]map[any][]int32{}
+		}
+		s.indexes[column] = index
+	}
+	return s.indexes[column]
+}
+
+// sizeOf returns the approximate memory of a row, in bytes.
+func sizeOf(row []any) int64 {
+	size := 24 + 16*len(row)
+	for _, v := range row {
+		switch v := v.(type) {
+		case string:
+			size += len(v)
+		case []byte:
+			size += len(v)
+		}
+	}
+	return int64(size)
+}
+
+// createTables creates a virtual table for each relation of a plan. Unless fill is set, they are
+// empty.
+func (c *query) createTables(plan *bind.Plan, fill bool) {
+	if plan.Relations == nil && plan.Tables == nil {
+		return
+	}
+	pgsql.Abort(c.conn.SetModule("rows", &sqlite.Module{Connect: c.connect,
+		UseConnectAsCreate: true}))
+	attached := map[string]bool{"main": true}
+	create := func(namespace string, t *schema.Table, rows func() *rowSet) {
+		if !attached[namespace] {
+			attached[namespace] = true
+			c.exec("ATTACH ':memory:' AS " + namespace)
+		}
+		if key := namespace + "." + t.Name; c.tables[key] == nil {
+			c.tables[key] = &virtualTable{query: c, table: t, set: &rowSet{}}
+			if fill {
+				c.tables[key].set = rows()
+			}
+			c.exec("CREATE VIRTUAL TABLE " + namespace + "." + syntax.QuoteName(t.Name) +
+				" USING rows")
+		}
+	}
+	for _, name := range plan.Relations {
+		if r := relations()[name]; r != nil {
+			create(r.namespace, &r.Table, func() *rowSet { return c.rowsOf(r) })
+		} else {
+			create("main", counterTable(name), func() *rowSet { return c.counterOf(name) })
+		}
+	}
+	for _, t := range plan.Tables {
+		create("main", t, func() *rowSet { return nil })
+	}
+}
+
+// rowsOf returns the rows of a catalogue relation.
+func (c *query) rowsOf(r *relation) *rowSet {
+	if c.Rows[r.Name] == nil {
+		if set := c.catalog().rows[r.Name]; set != nil {
+			return set
+		}
+	}
+	set := &rowSet{}
+	for _, row := range c.serverRows(r.Name) {
+		values := r.values(row, c.Database)
+		pgsql.Abort(c.memory.Take(sizeOf(values)))
+		set.rows = append(set.rows, values)
+	}
+	return set
+}
+
+// serverRows returns the rows that the session supplies for a relation.
+func (c *query) serverRows(name string) []Row {
+	if c.server[name] == nil && c.Rows[name] != nil {
+		if c.server[name] = pgsql.Must(c.Rows[name]()); name == "pg_roles" && c.dumping() {
+			c.server[name] = append(c.server[name],
+				Row{"oid": databaseOwnerOID, "rolname": databaseOwner})
+		}
+	}
+	return c.server[name]
+}
+
+func (c *query) connect(
+	_ *sqlite.Conn, o *sqlite.VTableConnectOptions,
+) (sqlite.VTable, *sqlite.VTableConfig, error) {
+	v := c.tables[o.DatabaseName+"."+o.VTableName]
+	if v == nil {
+		return nil, nil, pgsql.Errorf("42P01", "no such table: %s", o.VTableName)
+	}
+	columns := make([]string, len(v.table.Columns))
+	for i, column := range v.table.Columns {
+		switch columns[i] = syntax.QuoteName(column.Name); {
+		case isNumeric(column.Type), column.Type.IsReference():
+			columns[i] += " NUMERIC"
+		case column.Type.Known() && !column.Type.Is(types.Bytea):
+			columns[i] += " TEXT"
+		}
+		if column.Hidden {
+			columns[i] += " HIDDEN"
+		}
+	}
+	return v, &sqlite.VTableConfig{
+		Declaration: "CREATE TABLE x (" + strings.Join(columns, ", ") + ")"}, nil
+}
+
+// virtualTable shows a query the rows of a catalogue relation, or of a table of the database.
+type virtualTable struct {
+	query *query
+	table *schema.Table
+	set   *rowSet // nil for a table of the database
+}
+
+// fullScan is the number of the plan that reads all rows. Any other is the column to look up.
+const fullScan = -1
+
+// BestIndex chooses the equality that leaves the fewest rows. SQLite tests every condition again.
+func (v *virtualTable) BestIndex(in *sqlite.IndexInputs) (*sqlite.IndexOutputs, error) {
+	out := &sqlite.IndexOutputs{ID: sqlite.IndexID{Num: fullScan},
+		EstimatedRows: v.estimate(fullScan)}
+	for i, k := range in.Constraints {
+		if !k.Usable || k.Op != sqlite.IndexConstraintEq || k.Column < 0 ||
+			k.Collation != "BINARY" || v.estimate(k.Column) >= out.EstimatedRows {
+			continue
+		}
+		out.ID.Num, out.EstimatedRows = int32(k.Column), v.estimate(k.Column)
+		out.ConstraintUsage = make([]sqlite.IndexConstraintUsage, i+1)
+		out.ConstraintUsage[i].ArgvIndex = 1
+	}
+	out.EstimatedCost = float64(out.EstimatedRows)
+	return out, nil
+}
+
+// estimate returns the expected number of rows of a plan, and at least 1.
+func (v *virtualTable) estimate(column int) int64 {
+	switch {
+	case v.set != nil && column == fullScan:
+		return int64(len(v.set.rows)) + 1
+	case v.set != nil:
+		return int64(len(v.set.rows)/max(len(v.set.index(column)), 1)) + 1
+	case column == fullScan:
+		return 1_000_000
+	case v.table.Columns[column] == v.table.Key():
+		return 10
+	}
+	return 10_000
+}
+
+func (v *virtualTable) Open() (sqlite.VTableCursor, error) { return &cursor{virtualTable: v}, nil }
+func (*virtualTable) Disconnect() error                    { return nil }
+func (*virtualTable) Destroy() error                       { return nil }
+
+// cursor visits rows[at:], or the rows at positions[at:] if indexed is set.
+type cursor struct {
+	*virtualTable
+	rows      [][]any
+	positions []int32
+	indexed   bool
+	at        int
+	read      read
+}
+
+func (c *cursor) Filter(plan sqlite.IndexID, args []sqlite.Value) (err error) {
+	column := int(plan.Num)
+	c.at, c.indexed = 0, false
+	if c.set == nil {
+		c.rows, err = c.readTable(column, args)
+		c.query.fail(err)
+		return err
+	}
+	if c.rows = c.set.rows; column == fullScan {
+		return nil
+	}
+	// A value of another storage class may be equal after conversion, so it uses no index.
+	t := c.table.Columns[column].Type
+	switch kind, numbers := args[0].Type(), isNumeric(t) || t.IsReference(); {
+	case kind == sqlite.TypeNull:
+		c.rows = nil
+	case kind == sqlite.TypeInteger && numbers && !t.Is(types.Float4, types.Float8):
+		c.positions, c.indexed = c.set.index(column)[args[0].Int64()], true
+	case kind == sqlite.TypeText && !numbers:
+		c.positions, c.indexed = c.set.index(column)[args[0].Text()], true
+	}
+	return nil
+}
+
+func (c *cursor) position() int {
+	if c.indexed {
+		return int(c.positions[c.at])
+	}
+	return c.at
+}
+
+func (c *cursor) EOF() bool {
+	if c.indexed {
+		return c.at >= len(c.positions)
+	}
+	return c.at >= len(c.rows)
+}
+
+func (c *cursor) Next() error {
+	c.at++
+	return nil
+}
+
+func (c *cursor) Column(i int, _ bool) (sqlite.Value, error) {
+	switch v := c.rows[c.position()][i].(type) {
+	case int64:
+		return sqlite.IntegerValue(v), nil
+	case float64:
+		return sqlite.FloatValue(v), nil
+	case string:
+		return sqlite.TextValue(v), nil
+	case []byte:
+		return sqlite.BlobValue(v), nil
+	}
+	return sqlite.Value{}, nil
+}
+
+// RowID identifies a row across the lookups that SQLite makes for OR and for RIGHT JOIN.
+func (c *cursor) RowID() (int64, error) {
+	if c.set == nil {
+		return c.read.identify(c.rows, c.at), nil
+	}
+	return int64(c.position()), nil
+}
+
+func (c *cursor) Close() error {
+	c.query.memory.Give(c.read.size)
+	return nil
+}
+
+// kept returns a copy of a row that the database may reuse.
+func kept(row []any) []any {
+	row = slices.Clone(row)
+	for i, v := range row {
+		if blob, ok := v.([]byte); ok {
+			row[i] = slices.Clone(blob)
+		}
+	}
+	return row
+}
