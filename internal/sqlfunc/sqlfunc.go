@@ -58,6 +58,17 @@ type Connection interface {
 	// one.
 	Counter(id int64) (Counter, error)
 	SetCounter(id int64, c Counter) error
+	// Combine makes the statements that run starts act as one. Foreign keys are checked after the
+	// last, and the calling statement reports the number of changed rows that run returns.
+	Combine(o Observer, run func() (changed int64, err error)) error
+}
+
+// Observer is told of changes to rows, including those by triggers and foreign keys. It must not
+// use the connection.
+type Observer interface {
+	Watches(table string) bool
+	// Changing is called before a row changes. old is nil if the id is that of a new row.
+	Changing(table string, id int64, old []any) error
 }
 
 // CounterTable stores the state of each sequence, in the columns id (the INTEGER PRIMARY KEY), last
@@ -100,7 +111,7 @@ func (f Function) Call(c Connection, args []any) (any, error) {
 // All holds every function, keyed by its name without [builtin.Prefix].
 var All = func() map[string]Function {
 	all := map[string]Function{}
-	for _, group := range []map[string]Function{clock, settings, sequences} {
+	for _, group := range []map[string]Function{steps, clock, settings, sequences} {
 		maps.Copy(all, group)
 	}
 	return all

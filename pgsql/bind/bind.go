@@ -73,7 +73,10 @@ type binder struct {
 	views   map[*schema.Table][]column
 	nesting int // depth of the enclosing views
 	work    int
-	renames int // number of CTEs renamed so far
+	renames int           // number of CTEs renamed so far
+	script  *script       // set while a statement is split into steps
+	merging bool          // the statement stands for a MERGE
+	oneRow  *syntax.Query // the last query that cannot have several rows
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
 	inLike                      bool // the operands of LIKE are being bound
@@ -97,7 +100,12 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 // declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
+	merge := asMerge(tree.Root)
+	if merge != nil {
+		tree = expandMerge(tree, merge)
+	}
 	b := newBinder(tree, env)
+	b.merging = merge != nil
 	copy(b.plan.Params, given)
 	b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
 	switch _, reads := tree.Root.(*syntax.Query); {
@@ -117,6 +125,9 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 }
 
 func (b *binder) statement(n syntax.Node) []column {
+	if b.standard() && !b.stored && needsSteps(n) {
+		return b.inSteps(n)
+	}
 	switch n := n.(type) {
 	case *syntax.Query:
 		return b.query(n, destination{client: true})

@@ -19,11 +19,14 @@ func (b *binder) change(n *syntax.Change) []column {
 	defer b.leave(b.enter())
 	b.with(n.With)
 	t := b.userTable(n.Table)
-	if t == nil {
+	if b.checkTable(n.Table, t); t == nil {
 		t = &schema.Table{}
 	}
 	b.plan.Written = map[string]syntax.Node{}
-	target := &relation{name: n.Table.Name, columns: b.columnsOf(t)}
+	target := &relation{name: n.Table.Name, columns: b.columnsOf(t), table: t}
+	if b.standard() {
+		b.checkTargets(n, target)
+	}
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
@@ -32,30 +35,61 @@ func (b *binder) change(n *syntax.Change) []column {
 			b.Wrap("AS ", n.Alias, "")
 		}
 	}
-	if b.scope.relations = []*relation{target}; n.Upsert {
-		b.scope.relations = []*relation{target, {name: "excluded", columns: target.columns}}
-		b.conflictTarget(n, t)
+	b.scope.relations = []*relation{target}
+	conditions := n.Conditions
+	if n.Upsert {
+		conditions = b.conflict(n, target)
 	}
-	b.sources(n.Sources)
-	named := len(b.plan.Tables)
-	for _, a := range n.Set {
-		b.assignment(a, t)
+	b.scope.qualifies = true
+	f := &filter{target: target}
+	if b.standard() && n.Verb != "INSERT" {
+		f, conditions = b.filter(n, target), nil
+	} else {
+		b.sources(n.Sources)
 	}
-	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && mayRead(b.plan.Tables[named:], t) {
-		// SQLite computes all rows before the first write only if there is a FROM.
-		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
-	}
-	for _, condition := range n.Conditions {
-		b.condition(condition)
+	b.inClause("UPDATE", func() { b.assignments(n, t) })
+	for _, condition := range conditions {
+		b.predicate(condition, "WHERE")
 	}
 	if n.Verb == "UPDATE" && n.Sources == nil && n.With == nil {
 		b.plan.Keys = func(keys []string) string { return b.updatedKeys(n, target.name, keys) }
+	}
+	if b.standard() {
+		b.writeFilter(n, f)
+		return b.standardReturning(n, target, f)
 	}
 	if !n.Using.Empty() {
 		rest := b.Text(syntax.Span{From: n.Using.From + 1, To: n.Using.To})
 		b.Replace(n.Using, "WHERE EXISTS (SELECT 1 FROM "+rest+")")
 	}
 	return b.returning(n, target)
+}
+
+// assignments binds the SET list.
+func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
+	named := len(b.plan.Tables)
+	for _, a := range n.Set {
+		b.assignment(a, t)
+	}
+	reads := mayRead(b.plan.Tables[named:], t) || b.standard() && b.renames > 0 // a CTE may, too
+	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && reads {
+		// SQLite computes all rows before the first write only if there is a FROM.
+		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
+	}
+}
+
+// conflict binds the target of ON CONFLICT, and brings the excluded row into scope. It returns the
+// conditions that remain to be bound.
+func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
+	b.conflictTarget(n, target.table)
+	conditions := n.Conditions
+	if b.standard() && conditions != nil &&
+		(n.Set == nil || conditions[0].Extent().From < n.Set[0].Columns[0].From) {
+		b.predicate(conditions[0], "WHERE") // that of a partial index
+		conditions = conditions[1:]
+	}
+	b.scope.relations = []*relation{target, {name: "excluded", columns: target.columns}}
+	return conditions
 }
 
 // mayRead reports whether tables include t, or a view that could read it.
@@ -98,6 +132,7 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 	if sub, ok := a.X.(*syntax.Subquery); ok && len(a.Columns) > 1 {
 		to := b.into(t, a.Columns)
 		b.convertRows(sub.Query, b.query(sub.Query, to), to.columns)
+		b.single(sub)
 		return
 	}
 	values := []value{b.expr(a.X)}

@@ -54,6 +54,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		b.ordering(n, b.expr(n.X))
 	}
 	v.node = n
+	b.note(v)
 	return v
 }
 
@@ -137,6 +138,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 		b.Replace(n, overRows(b.Text(n.Query), "json_group_array(pg_value)"))
 		return value{Type: v.Array(), name: "array"}
 	}
+	b.single(n)
 	return v
 }
 

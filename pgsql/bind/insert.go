@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,10 +22,17 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	}
 	to := b.into(t, n.Columns)
 	if n.Columns == nil {
-		to.columns = leading(n, t)
+		to.columns, to.leading = leading(n, t), b.standard()
 	}
 	b.serials(n, t, to.columns)
-	enclosed := b.convertRows(n.Rows, b.query(n.Rows, to), to.columns)
+	given := b.query(n.Rows, to)
+	if to.leading && given != nil && len(given) < len(to.columns) {
+		to.columns = to.columns[:len(given)]
+	} else if b.standard() && given != nil && len(given) != len(to.columns) {
+		b.check(n.Rows, pgsql.Errorf("42601", "INSERT has %d expressions for %d target columns",
+			len(given), len(to.columns)))
+	}
+	enclosed := b.convertRows(n.Rows, given, to.columns)
 	more, values := b.omitted(t, to.columns)
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
@@ -32,8 +40,8 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
 	all := slices.Concat(to.columns, more)
-	if n.Columns == nil && len(to.columns) < len(t.Stored()) {
-		b.Wrap("", n.Table, " ("+columnList(all)+")")
+	if n.Columns == nil && (b.standard() || len(to.columns) < len(t.Stored())) {
+		b.Wrap("", cmp.Or(n.Alias, n.Table), " ("+columnList(all)+")")
 	} else if more != nil {
 		b.Wrap("", n.Columns[len(n.Columns)-1], ", "+columnList(more))
 	}

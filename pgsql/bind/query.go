@@ -20,6 +20,7 @@ type destination struct {
 	client  bool
 	table   *schema.Table // of INSERT
 	columns []*schema.Column
+	leading bool    // the rows may leave out the last of the columns
 	common  *common // the CTE that the query defines, and may refer to
 }
 
@@ -55,6 +56,10 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	}
 	b.intersectFirst(q.Terms)
 	b.lockRows(q, terms, columns)
+	if s, ok := q.Terms[0].(*syntax.Select); ok && len(terms) == 1 && b.scope.set == "" &&
+		(s.Sources == nil || b.scope.aggregated && !b.scope.hasKeys) {
+		b.oneRow = q
+	}
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
 			enum: c.enum}
@@ -100,6 +105,7 @@ func (b *binder) term(n syntax.Node) term {
 	case *syntax.Subquery:
 		t.rows = [][]column{b.query(n.Query, destination{})}
 	case *syntax.Values:
+		b.scope.listing, b.scope.clause = b.standard() && len(n.Rows) == 1, "VALUES"
 		for _, row := range n.Rows {
 			columns := make([]column, len(row.Items))
 			for i, item := range row.Items {
@@ -113,13 +119,18 @@ func (b *binder) term(n syntax.Node) term {
 		if b.listsSets(n.Items) {
 			b.sets++
 		}
+		b.scope.qualifies = true
 		b.sources(n.Sources)
+		b.scope.outputs, b.scope.hasKeys = true, n.GroupBy != nil
 		b.scope.results, t.items = b.items(n.Items)
-		t.rows = [][]column{b.scope.results}
-		for _, condition := range n.Conditions {
-			b.condition(condition)
+		if t.rows = [][]column{b.scope.results}; b.standard() {
+			b.standardClauses(n)
+		} else {
+			for _, condition := range n.Conditions {
+				b.condition(condition)
+			}
+			b.exprs(n.Groups)
 		}
-		b.exprs(n.Groups)
 		b.checkSets(n)
 	}
 	return t
@@ -133,6 +144,9 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 	known, sets := true, b.listsSets(items)
 	for _, item := range items {
 		c := column{value: b.expr(item.X)}
+		if b.standard() {
+			c.origin, c.folds = b.sql(c.value), b.scope.foldsIn(item)
+		}
 		if b.quoteReserved(item.Alias); item.Alias != nil {
 			if c.name = item.Alias.Name; b.strict() && !item.Alias.Quoted {
 				c.name = strings.ToLower(c.name)
@@ -157,6 +171,9 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 
 // star returns the columns of *, and expands it where SQLite would produce other columns.
 func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
+	if b.standard() {
+		return b.standardStar(n)
+	}
 	var list []string
 	for _, r := range b.scope.relations {
 		if n.Table != "" && !strings.EqualFold(r.name, n.Table) {
@@ -185,6 +202,9 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 // type.
 func (b *binder) results(rows [][]column, to destination) []column {
 	if slices.ContainsFunc(rows, func(row []column) bool { return len(row) != len(rows[0]) }) {
+		if b.standard() && !slices.ContainsFunc(rows, func(row []column) bool { return row == nil }) {
+			pgsql.Abort(pgsql.Errorf("42601", "the rows of a UNION or VALUES differ in their length"))
+		}
 		return nil
 	}
 	columns, values := slices.Clone(rows[0]), make([]value, len(rows))
@@ -194,7 +214,7 @@ func (b *binder) results(rows [][]column, to destination) []column {
 				b.Replace(values[j].node, values[j].member.printed())
 			}
 		}
-		if len(to.columns) == len(columns) {
+		if len(to.columns) == len(columns) || to.leading && len(to.columns) > len(columns) {
 			b.store(values, to.table, to.columns[i])
 			columns[i].starred = slices.ContainsFunc(values, func(v value) bool {
 				return v.node == nil
@@ -231,8 +251,16 @@ func (b *binder) result(key syntax.Node, columns []column) *column {
 func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 	s, _ := q.Terms[0].(*syntax.Select)
 	single := len(terms) == 1 && s != nil
+	if single && b.standard() {
+		b.standardOrder(q, s, columns)
+		return
+	}
 	for _, key := range q.Order {
-		if c := b.result(key.X, columns); single {
+		c := b.result(key.X, columns)
+		if b.standard() {
+			c = b.compoundKey(key.X, columns)
+		}
+		if single {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
 		} else if c != nil && c.ranked() {
 			b.check(key, pgsql.Unsupported("sorting a UNION by a column of this type",
@@ -315,7 +343,9 @@ func (b *binder) paging(q *syntax.Query) {
 		if n == nil {
 			return otherwise
 		}
-		if b.coerce(b.expr(n), b.shared(types.Int8)).isParam() {
+		if v := b.coerce(b.expr(n), b.shared(types.Int8)); b.standard() {
+			b.rowCount(n, map[string]string{"-1": "LIMIT", "0": "OFFSET"}[otherwise])
+		} else if v.isParam() {
 			b.Wrap("coalesce(", n, ", "+otherwise+")")
 		}
 		return b.Text(n)
@@ -331,10 +361,16 @@ func (b *binder) finish(t term, q *syntax.Query) {
 	case *syntax.Subquery:
 		b.Wrap("SELECT * FROM ", n, "")
 	case *syntax.Values:
-		if len(q.Order) > 0 || !q.Paging.Empty() {
+		if row := n.Rows[0]; t.scope.set != "" {
+			b.Replace(n, "SELECT "+b.Text(syntax.Span{From: row.From + 1, To: row.To - 1})+" FROM "+
+				each(t.scope.arrays, t.scope.set)+" WHERE true")
+		} else if len(q.Order) > 0 || !q.Paging.Empty() {
 			b.Wrap("SELECT * FROM (", n, ")")
 		}
 	case *syntax.Select:
+		if b.checkGroups(n, t.scope); b.checks() {
+			b.aggregateAll(n, t)
+		}
 		b.label(n.Items, t.items)
 		head := syntax.Span{From: n.From, To: n.SourcesEnd}
 		switch {

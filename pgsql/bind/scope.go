@@ -1,8 +1,10 @@
 package bind
 
 import (
+	"cmp"
 	"strings"
 
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -17,13 +19,20 @@ type scope struct {
 	folds     bool     // it has an aggregate or a window function
 	arrays    []string // SQL of the arrays that set-returning functions in the list expand
 	set       string   // name of the json_each table that expands them
+
+	// These apply to PostgreSQL's rules.
+	grouping
+	first     int     // the relations before this one cannot be referred to at present
+	star      []match // the columns of *
+	qualifies bool    // the translation may put a table's name before its columns
 }
 
 // relation is a table, view or subquery in scope.
 type relation struct {
 	name     string
-	columns  []column // nil if unknown
-	optional bool     // on the nullable side of an outer join
+	columns  []column      // nil if unknown
+	optional bool          // on the nullable side of an outer join
+	table    *schema.Table // the table or view, under PostgreSQL's rules
 }
 
 // column is a column of a relation or of a result.
@@ -34,6 +43,12 @@ type column struct {
 	starred bool   // it comes from * in an INSERT, so there was no expression to convert
 	hidden  bool   // omitted from *
 	merged  bool   // joined by USING, so omitted from * but not from table.*
+
+	// These apply to PostgreSQL's rules.
+	stored string    // its name in SQLite, if that differs
+	owner  *relation // the table that supplies a column of USING
+	origin string    // the SQL of a result column
+	folds  bool      // a result column contains an aggregate
 }
 
 // enter opens a scope, and returns the enclosing one.
@@ -47,7 +62,7 @@ func (b *binder) leave(outer *scope) { b.scope = outer }
 func (b *binder) find(columns []column, name string) *column {
 	b.spend(len(columns) + 1)
 	for i := range columns {
-		if strings.EqualFold(columns[i].name, name) {
+		if b.same(columns[i].name, name) {
 			return &columns[i]
 		}
 	}
@@ -56,6 +71,10 @@ func (b *binder) find(columns []column, name string) *column {
 
 // resolve finds a column. certain is false if a table with unknown columns might have it.
 func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) {
+	if b.standard() {
+		m, certain := b.lookup(n)
+		return m.relation, m.column, certain
+	}
 	for s, certain := b.scope, true; ; s = s.outer {
 		if s == nil || !certain {
 			return nil, nil, certain
@@ -85,6 +104,9 @@ var keywordTypes = map[string]types.OID{
 var eachColumns = syntax.NewKeywords("key value type atom id parent fullkey path json root")
 
 func (b *binder) column(n *syntax.Name) value {
+	if b.standard() {
+		return b.standardColumn(n)
+	}
 	r, c, certain := b.resolve(n)
 	switch {
 	case c == nil:
@@ -138,7 +160,7 @@ func (r *relation) reference(c column) string {
 	case r.name == "":
 		return syntax.QuoteName(c.name)
 	}
-	return syntax.QuoteName(r.name) + "." + syntax.QuoteName(c.name)
+	return syntax.QuoteName(r.name) + "." + syntax.QuoteName(cmp.Or(c.stored, c.name))
 }
 
 // standard reports whether names and the structure of the statement follow PostgreSQL's rules. They

@@ -14,6 +14,10 @@ import (
 
 // sources brings the tables of FROM into scope, and then binds the join conditions.
 func (b *binder) sources(sources []*syntax.Source) {
+	if b.standard() {
+		b.scope.star = b.joins(sources)
+		return
+	}
 	for _, s := range sources {
 		before := len(b.scope.relations)
 		b.spend(before)
@@ -58,13 +62,17 @@ func (b *binder) relation(s *syntax.Source) *relation {
 	if s.Lateral {
 		b.sets++
 	}
+	table := s.Table
 	switch n := s.Table.(type) {
+	case nil:
+		r.columns = b.namedJoin(s)
+		table = syntax.Span{From: s.From, To: s.Nested[len(s.Nested)-1].Condition.To + 1}
 	case *syntax.Name:
 		r.name = cmp.Or(r.name, n.Name)
 		if c := b.commonTable(n); c != nil {
 			r.columns = b.refer(s, c)
 		} else {
-			r.columns = b.table(n)
+			r.columns, r.table = b.described(n)
 		}
 	case *syntax.Subquery:
 		if r.columns = b.query(n.Query, destination{}); s.Lateral && r.columns != nil {
@@ -79,11 +87,13 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		for _, arg := range b.exprs(n.Args) {
 			b.coerce(arg, types.Type{})
 		}
-		if r.columns = b.table(n.Name); b.plan.System && len(n.Args) == 0 {
+		if r.columns, _ = b.described(n.Name); b.plan.System && len(n.Args) == 0 {
 			b.Replace(n, b.Text(n.Name))
 		}
 	}
-	if r.columns = renamed(r.columns, s.Columns); s.Columns != nil {
+	if b.standard() {
+		b.nameColumns(s, r, table)
+	} else if r.columns = renamed(r.columns, s.Columns); s.Columns != nil {
 		var names []string
 		for _, c := range r.columns {
 			names = append(names, c.name)
@@ -117,18 +127,29 @@ func renamed(columns []column, names []string) []column {
 	return columns
 }
 
-// table returns the columns of a table or view, or nil if it is unknown.
-func (b *binder) table(n *syntax.Name) []column {
+// described returns a table or view with its columns, or nil if it is unknown.
+func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 	if t := b.userTable(n); t != nil {
-		return b.columnsOf(t)
+		b.checkTable(n, t)
+		return b.columnsOf(t), t
 	}
 	if b.System != nil {
 		if t := b.System.Relation(n.Qualifier, n.Name); t != nil {
 			b.plan.System, b.plan.Relations = true, append(b.plan.Relations, t.Name)
-			return b.columnsOf(t)
+			return b.columnsOf(t), t
 		}
 	}
-	return nil
+	b.checkTable(n, nil)
+	return nil, nil
+}
+
+// checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
+func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
+	missing := t == nil || t.Name != n.Name && strings.EqualFold(t.Name, n.Name)
+	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") && !b.tree.Tokens[n.From-1].Is("INTO")
+	if b.standard() && missing && !isCall {
+		b.check(n, pgsql.Errorf("42P01", "relation %q does not exist", n.Name))
+	}
 }
 
 // lookupWork is the cost of a schema lookup.

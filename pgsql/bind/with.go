@@ -70,13 +70,24 @@ func (b *binder) define(c *common) {
 	}
 	defer b.leave(b.scope)
 	b.scope, c.stage = c.scope, starting
-	c.columns = b.headed(c, b.query(c.Query, destination{common: c}))
+	if b.script != nil && c.scope == b.script.scope {
+		b.definePart(c)
+	} else {
+		c.columns = b.headed(c, b.query(c.Query, destination{common: c}))
+	}
 	c.stage = bound
 }
 
 // headed returns the columns of a CTE's query under the names that the CTE gives them.
 func (b *binder) headed(c *common, columns []column) []column {
-	return renamed(columns, c.Columns)
+	if !b.standard() || columns == nil {
+		return renamed(columns, c.Columns)
+	}
+	b.checkAliases(c, columns, c.Columns)
+	columns = renamed(columns, c.Columns)
+	names, _ := storeApart(columns)
+	b.Replace(c.Head, c.alias+"("+syntax.Identifiers(names)+")")
+	return columns
 }
 
 // commonTable returns the CTE that a name in FROM refers to, or nil.
@@ -107,10 +118,24 @@ func (b *binder) isVisible(c *common) bool {
 
 // refer binds a reference to a CTE, and returns its columns.
 func (b *binder) refer(s *syntax.Source, c *common) []column {
+	if b.standard() {
+		b.define(c)
+		b.checkReference(s, c)
+	}
 	if c.alias != "" && s.Alias == nil && s.Columns == nil {
 		b.Replace(s.Table, c.alias+" AS "+syntax.QuoteName(c.Name))
 	} else if c.alias != "" {
 		b.Replace(s.Table, c.alias)
 	}
 	return c.columns
+}
+
+func (b *binder) checkReference(s *syntax.Source, c *common) {
+	switch {
+	case c.stage == starting:
+		b.check(s, pgsql.Errorf("42P19",
+			"recursive reference to query %q must follow UNION in that query", c.Name))
+	case c.Change != nil && c.Change.Returning == nil:
+		b.check(s, pgsql.Errorf("0A000", "WITH query %q does not have a RETURNING clause", c.Name))
+	}
 }

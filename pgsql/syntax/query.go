@@ -175,7 +175,8 @@ func (p queries) sources() []*Source {
 	defer p.ascend(p.descend())
 	all := []*Source{p.source()}
 	for {
-		from, natural := p.at, p.accept("NATURAL")
+		from := p.at
+		natural := p.accept("NATURAL")
 		left, right := p.seesAny("LEFT", "FULL"), p.seesAny("RIGHT", "FULL")
 		for joinWords.Has(p.peek(0).Text) {
 			p.at++

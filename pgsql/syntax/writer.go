@@ -109,3 +109,20 @@ func merges(before []byte, after string) bool {
 	sticky := func(c byte) bool { return isNameByte(c) || strings.IndexByte(`'"-`, c) >= 0 }
 	return len(before) > 0 && after != "" && sticky(before[len(before)-1]) && sticky(after[0])
 }
+
+// PrependWith returns a statement with further definitions at the beginning of its WITH clause. It
+// omits RECURSIVE, which SQLite does not need.
+func PrependWith(definitions, sql string) string {
+	rest := ""
+	for t := range Scan(sql) {
+		if t.Is("WITH") && rest == "" || t.Is("RECURSIVE") && rest != "" {
+			rest = sql[t.End():]
+			continue
+		}
+		break
+	}
+	if rest == "" {
+		return "WITH " + definitions + " " + sql
+	}
+	return "WITH " + definitions + "," + rest
+}

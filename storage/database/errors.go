@@ -116,6 +116,7 @@ var messages = [...]struct {
 	{"unsafe use of", StateDenied}, {"string or blob too big", StateTooLong},
 	{"integer overflow", "22003"}, {"malformed JSON", "22P02"}, {"ambiguous column name", "42702"},
 	{"duplicate column name", "42701"}, {"no such collation", "42704"},
+	{"ON CONFLICT clause does not match", "42P10"},
 }
 
 // clientError converts the error of a statement to an [Error].

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"unsafe"
 
+	"trivet/internal/sqlfunc"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
@@ -37,7 +39,8 @@ type conn struct {
 	handle   uintptr         // in conns
 	cause    error           // the error of a virtual table or a function
 
-	invocation invocation // the running statement, for functions
+	invocation invocation   // the running statement, for functions
+	combining  *combination // the innermost call of Combine, or nil
 
 	rowHook
 	writer *writer // nil unless this is its connection
@@ -380,7 +383,13 @@ func (s *stmt) bindBytes(i int32, data *byte, size int, bind func(*libc.TLS, uin
 	return bind(s.c.tls, s.p, i, memory, int32(size), cFunction(lib.Xsqlite3_free))
 }
 
-func (s *stmt) width() int { return int(lib.Xsqlite3_column_count(s.c.tls, s.p)) }
+func (s *stmt) width() int {
+	count := int(lib.Xsqlite3_column_count(s.c.tls, s.p))
+	if count == 1 && s.info.callsWriter && s.columnName(0) == sqlfunc.NoColumn {
+		return 0
+	}
+	return count
+}
 
 func (s *stmt) columnName(i int) string {
 	return libc.GoString(lib.Xsqlite3_column_name(s.c.tls, s.p, int32(i)))

@@ -27,7 +27,7 @@ type rowHook struct {
 // installHook sets the pre-update hook. Without one, SQLite can empty a table without visiting its
 // rows.
 func (c *conn) installHook() {
-	if c.recording || c.changed != nil {
+	if c.recording || c.changed != nil || c.combining != nil {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cFunction(noteRow), c.handle)
 	} else {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, c.feed, c.feedArg)
@@ -44,7 +44,7 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 	if name := libc.GoBytes(table, int(libc.Xstrlen(tls, table))); string(name) != c.table {
 		c.table = string(name)
 	}
-	if c.changed != nil {
+	if c.observeRow(op, oldID, newID); c.changed != nil {
 		c.changed[rowEvent{c.table, rowVerbs[op]}]++
 	}
 	if c.recording && op != lib.SQLITE_INSERT {

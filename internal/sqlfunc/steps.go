@@ -1,0 +1,226 @@
+package sqlfunc
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"trivet/pgsql"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// Step is one of the SQLite statements that together make a statement with several writes.
+//
+// In PostgreSQL, all parts of a statement see the tables as they were before it. So when a step
+// reads a table that earlier ones have changed, a CTE of the same name hides the table, and shows
+// the changed rows as they were.
+type Step struct {
+	SQL   string
+	With  string   `json:",omitempty"` // the definitions of CTEs that SQL needs
+	Reads []string `json:",omitempty"` // the tables that it queries
+	// Name and Columns are those of the CTE that gives later steps its rows.
+	Name    string   `json:",omitempty"`
+	Columns []string `json:",omitempty"`
+	// Table is the one that it changes. The CTE pg_written has the ids of the rows that earlier
+	// steps have marked there.
+	Table  string `json:",omitempty"`
+	Marks  bool   `json:",omitempty"` // a further, last column has the id of each row written
+	Once   bool   `json:",omitempty"` // marking a row again is an error
+	Counts bool   `json:",omitempty"` // its changed rows are those of the statement
+	Result bool   `json:",omitempty"` // its rows are those of the statement
+}
+
+// NoColumn names the only column of a query that calls a [Writing] function and returns no row. The
+// client is told that the statement has no columns.
+const NoColumn = "pg_no_column"
+
+var steps = map[string]Function{
+	// steps(list, parameters) runs a JSON list of steps, and returns the rows for json_each.
+	"steps": {"text bytea -> text", Writing, runSteps},
+	// pack(packed, values...) appends values to the parameters for steps.
+	"pack": {"bytea any... => bytea", Stable, func(_ Connection, a builtin.Args) any {
+		packed, _ := a[0].([]byte)
+		return append(packed, pgsql.Must(cbor.Marshal(a[1:]))...)
+	}},
+}
+
+var unpacker = pgsql.Must(cbor.DecOptions{IntDec: cbor.IntDecConvertSignedOrFail,
+	UTF8: cbor.UTF8DecodeInvalid}.DecMode())
+
+func unpack(argument any) (values []any) {
+	for packed, _ := argument.([]byte); len(packed) > 0; {
+		var more []any
+		packed = pgsql.Must(unpacker.UnmarshalFirst(packed, &more))
+		values = append(values, more...)
+	}
+	return values
+}
+
+// maxCarried limits the bytes of the rows that steps keep for later ones and for the result.
+const maxCarried = 30 << 20
+
+// execution is the state of one call of steps.
+type execution struct {
+	Connection
+	params  []any
+	pending []Step                    // the steps after the current one
+	named   []namedRows               // the rows of earlier steps
+	before  map[string]*history       // by table
+	marked  map[string]map[int64]bool // by table
+	carried int
+}
+
+type namedRows struct {
+	Step
+	*rowList
+}
+
+// history has the rows of a table that the statement has changed.
+type history struct {
+	changed map[int64]bool
+	old     rowList // those that existed before, with their ids
+}
+
+func runSteps(c Connection, a builtin.Args) any {
+	x := &execution{Connection: c, params: unpack(a[1]), before: map[string]*history{},
+		marked: map[string]map[int64]bool{}}
+	pgsql.Abort(json.Unmarshal([]byte(a.Text(0)), &x.pending))
+	result := &rowList{}
+	pgsql.Abort(c.Combine(x, func() (changed int64, err error) {
+		for len(x.pending) > 0 && err == nil {
+			step, rows, count := x.pending[0], &rowList{}, int64(0)
+			if x.pending = x.pending[1:]; step.Result {
+				result = rows
+			}
+			if count, err = x.run(step, rows); step.Counts {
+				changed += count
+			}
+		}
+		return changed, err
+	}))
+	return result.String()
+}
+
+func (x *execution) run(step Step, rows *rowList) (changed int64, err error) {
+	sql, args, err := x.statement(step)
+	if err != nil {
+		return 0, err
+	}
+	marks := step.Once || slices.ContainsFunc(x.pending, func(s Step) bool { return s.Table == step.Table })
+	if x.marked[step.Table] == nil {
+		x.marked[step.Table] = map[int64]bool{}
+	}
+	changed, err = x.Query(sql, args, func(row []any) error {
+		if step.Marks {
+			id := types.Int(row[len(row)-1])
+			if row = row[:len(row)-1]; step.Once && x.marked[step.Table][id] {
+				return errTwice
+			} else if marks {
+				x.marked[step.Table][id] = true
+			}
+		}
+		if step.Name == "" && !step.Result {
+			return nil
+		}
+		return x.carry(rows, row)
+	})
+	if step.Name != "" {
+		x.named = append(x.named, namedRows{step, rows})
+	}
+	return changed, err
+}
+
+var errTwice = &pgsql.Error{State: "21000",
+	Message: "ON CONFLICT DO UPDATE command cannot affect row a second time",
+	Hint:    "remove the rows with duplicate keys from the statement"}
+
+func (x *execution) carry(to *rowList, row []any) error {
+	if x.carried += to.add(row); x.carried > maxCarried {
+		return &pgsql.Error{State: "54000", Hint: "return fewer columns, or change fewer rows at a time",
+			Message: fmt.Sprintf("the parts of the statement exchange more than %d MiB", maxCarried>>20)}
+	}
+	return nil
+}
+
+// Watches implements [Observer].
+func (x *execution) Watches(table string) bool {
+	return slices.ContainsFunc(x.pending, func(s Step) bool { return slices.Contains(s.Reads, table) })
+}
+
+// Changing implements [Observer].
+func (x *execution) Changing(table string, id int64, old []any) error {
+	h := x.before[table]
+	if h == nil {
+		h = &history{changed: map[int64]bool{}}
+		x.before[table] = h
+	}
+	if h.changed[id] {
+		return nil
+	}
+	if h.changed[id] = true; old == nil {
+		return nil
+	}
+	return x.carry(&h.old, append(old, id))
+}
+
+// statement returns a step's SQL with the definitions that it needs, and its parameters.
+func (x *execution) statement(step Step) (sql string, args []any, err error) {
+	args = slices.Clone(x.params)
+	from := func(list string) string {
+		args = append(args, list)
+		return " FROM json_each(?" + strconv.Itoa(len(args)) + ")"
+	}
+	var with []string
+	mentions := func(name string) bool { return strings.Contains(step.SQL, name) || strings.Contains(step.With, name) }
+	if mentions("pg_written") {
+		with = append(with, "pg_written AS (SELECT value"+from(idList(x.marked[step.Table]))+")")
+	}
+	for _, n := range x.named {
+		if mentions(n.Name) {
+			with = append(with, fmt.Sprintf("%s(%s) AS MATERIALIZED (SELECT %s%s)", n.Name,
+				syntax.Identifiers(n.Columns), n.cells(len(n.Columns)), from(n.String())))
+		}
+	}
+	for _, table := range step.Reads {
+		if h := x.before[table]; h != nil && err == nil {
+			var definition string
+			definition, err = x.snapshot(table, h, from)
+			with = append(with, definition)
+		}
+	}
+	if step.With != "" {
+		with = append(with, step.With)
+	}
+	if with == nil {
+		return step.SQL, args, nil
+	}
+	return syntax.PrependWith(strings.Join(with, ", "), step.SQL), args, err
+}
+
+// snapshot returns the definition of a CTE that shows a table as it was before the statement. from
+// returns the FROM clause for a JSON list.
+func (x *execution) snapshot(table string, h *history, from func(string) string) (string, error) {
+	var names []string
+	_, err := x.Query("SELECT name FROM pragma_table_xinfo(?)", []any{table}, func(row []any) error {
+		names = append(names, types.String(row[0]))
+		return nil
+	})
+	sql := fmt.Sprintf("%s(%s) AS NOT MATERIALIZED (SELECT %[2]s FROM main.%[1]s "+
+		"WHERE _rowid_ NOT IN (SELECT value%[3]s)", syntax.QuoteName(table),
+		syntax.Identifiers(append(names, "_rowid_")), from(idList(h.changed)))
+	if h.old.text != nil {
+		sql += " UNION ALL SELECT " + h.old.cells(len(names)+1) + from(h.old.String())
+	}
+	return sql + ")", err
+}
+
+func idList(ids map[int64]bool) string {
+	return string(pgsql.Must(json.Marshal(append([]int64{}, slices.Sorted(maps.Keys(ids))...))))
+}

@@ -1,0 +1,191 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// This file binds the FROM, USING and WHERE of UPDATE and DELETE by PostgreSQL's rules.
+
+// filter selects the rows that an UPDATE or DELETE changes.
+type filter struct {
+	target  *relation
+	tables  string // of FROM or USING
+	where   string
+	carried []string // the columns of the tables, if RETURNING needs them
+	star    []match
+}
+
+// filter binds the clauses that select the rows.
+//
+// SQLite's RETURNING sees only the changed table. If it needs others, the join is computed first,
+// as the CTE pg_joined, in which RETURNING looks up each row.
+func (b *binder) filter(n *syntax.Change, target *relation) *filter {
+	f := &filter{target: target, where: "true"}
+	b.scope.first = len(b.scope.relations)
+	f.star = b.joins(n.Sources)
+	if b.scope.first = 0; n.Sources != nil {
+		f.tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
+	}
+	for _, condition := range n.Conditions {
+		b.predicate(condition, "WHERE")
+		f.where = "(" + b.Text(condition) + ")"
+	}
+	if b.script != nil && target.hasRowIDs() {
+		f.where += " AND " + target.rowID() + " NOT IN pg_written"
+	}
+	if !b.returnsJoined(n) {
+		return f
+	}
+	if !target.hasRowIDs() || assignsKey(n, target) {
+		b.check(n.Returning[0], pgsql.Unsupported("RETURNING of other tables' columns in this statement",
+			"change a table, and leave its primary key as it is"))
+	}
+	for _, r := range b.scope.relations[1:] {
+		for i, c := range r.columns {
+			r.columns[i].sql = fmt.Sprint("pg_joined.c", len(f.carried))
+			f.carried = append(f.carried, fmt.Sprint(r.reference(c), " AS c", len(f.carried)))
+		}
+	}
+	return f
+}
+
+func (r *relation) hasRowIDs() bool { return r.table != nil && r.table.Kind == "table" }
+func (r *relation) rowID() string   { return syntax.QuoteName(r.name) + "." + rowID }
+
+func assignsKey(n *syntax.Change, target *relation) bool {
+	key := target.table.Key()
+	return key != nil && key.Type.IsInteger() && slices.ContainsFunc(n.Set, func(a syntax.Assignment) bool {
+		return slices.ContainsFunc(a.Columns, func(c *syntax.Name) bool { return c.Name == key.Name })
+	})
+}
+
+// returnsJoined reports whether RETURNING may refer to a table of FROM or USING.
+func (b *binder) returnsJoined(n *syntax.Change) bool {
+	if n.Returning == nil || n.Sources == nil {
+		return false
+	}
+	names := map[string]bool{"*": true}
+	for _, r := range b.scope.relations[1:] {
+		names[r.name] = true
+		for _, c := range r.columns {
+			names[c.name] = true
+		}
+	}
+	for i := n.Returning[0].From; i < n.To; i++ {
+		if names[b.tree.Tokens[i].Folded()] && !b.tree.Tokens[i-1].Is(".") {
+			return true
+		}
+	}
+	return false
+}
+
+// matching returns a query for the ids of the selected rows, and further columns.
+func (f *filter) matching(more ...string) string {
+	t := f.target
+	tables := "main." + syntax.QuoteName(t.table.Name) + " AS " + syntax.QuoteName(t.name)
+	if f.tables != "" {
+		tables += ", " + f.tables
+	}
+	return "SELECT " + strings.Join(append([]string{t.rowID() + " AS pg_row"}, more...), ", ") +
+		" FROM " + tables + " WHERE " + f.where
+}
+
+// joined returns the definition of pg_joined, or "" if it is not needed.
+func (f *filter) joined() string {
+	if f.carried == nil {
+		return ""
+	}
+	return "pg_joined AS MATERIALIZED (" + f.matching(f.carried...) + " GROUP BY 1)"
+}
+
+// clauses returns the filter's SQL for a statement.
+func (f *filter) clauses(verb string) string {
+	switch id := f.target.rowID(); {
+	case f.carried != nil && verb == "UPDATE":
+		return " FROM pg_joined WHERE " + id + " = pg_joined.pg_row"
+	case f.carried != nil:
+		return " WHERE " + id + " IN (SELECT pg_row FROM pg_joined)"
+	case f.tables == "":
+		return " WHERE " + f.where
+	case verb == "UPDATE":
+		return " FROM " + f.tables + " WHERE " + f.where
+	case f.target.hasRowIDs():
+		return " WHERE " + id + " IN (" + f.matching() + ")"
+	}
+	return " WHERE EXISTS (SELECT 1 FROM " + f.tables + " WHERE " + f.where + ")"
+}
+
+// writeFilter replaces the clauses that select the rows, after all else is bound.
+func (b *binder) writeFilter(n *syntax.Change, f *filter) {
+	if b.script != nil {
+		b.script.filters[n] = f
+	}
+	if n.Verb == "INSERT" || n.Filter.Empty() && b.script == nil {
+		return
+	}
+	head := syntax.Span{From: n.From, To: n.Filter.From}
+	sql := b.Text(head) + f.clauses(n.Verb)
+	if joined := f.joined(); joined != "" {
+		sql = syntax.PrependWith(joined, sql)
+	}
+	b.Replace(syntax.Span{From: n.From, To: n.Filter.To}, sql)
+}
+
+// standardReturning binds RETURNING.
+func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter) (columns []column) {
+	own := &relation{name: n.Table.Name} // SQLite does not accept the alias here
+	if target.table != nil {
+		own.name = cmp.Or(target.table.Name, own.name)
+	}
+	target.columns = slices.Clone(target.columns)
+	for i, c := range target.columns {
+		target.columns[i].sql = own.reference(c)
+	}
+	s := b.scope
+	if s.star = target.members(); f.carried == nil {
+		s.relations = []*relation{target}
+	} else {
+		s.star = append(s.star, f.star...)
+	}
+	for _, r := range s.relations[1:] {
+		for i, c := range r.columns {
+			r.columns[i].sql = "(SELECT " + c.sql + " FROM pg_joined WHERE pg_row = " + own.rowID() + ")"
+		}
+	}
+	var byItem []column
+	b.inClause("RETURNING", func() { columns, byItem = b.items(n.Returning) })
+	columns = b.results([][]column{columns}, destination{client: true})
+	b.label(n.Returning, byItem)
+	return columns
+}
+
+// checkTargets refuses the columns of an INSERT or UPDATE that are unknown or repeated.
+func (b *binder) checkTargets(n *syntax.Change, target *relation) {
+	assigned := []*syntax.Name(nil)
+	for _, a := range n.Set {
+		assigned = append(assigned, a.Columns...)
+	}
+	for state, names := range []([]*syntax.Name){n.Columns, assigned} {
+		seen := map[string]bool{}
+		for _, name := range names {
+			if target.columns != nil && (name.Qualifier != "" || b.find(target.columns, name.Name) == nil) {
+				b.check(name, pgsql.Errorf("42703", "column %q of relation %q does not exist",
+					cmp.Or(name.Qualifier, name.Name), n.Table.Name))
+			} else if seen[name.Name] {
+				b.check(name, pgsql.Errorf([]string{"42701", "42601"}[state],
+					"column %q specified more than once", name.Name))
+			}
+			seen[name.Name] = true
+		}
+	}
+	if n.Upsert && n.Set != nil && n.Keys == nil && n.Constraint == nil {
+		b.check(n.Set[0].Columns[0], pgsql.Errorf("42601",
+			"ON CONFLICT DO UPDATE requires inference specification or constraint name"))
+	}
+}

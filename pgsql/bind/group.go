@@ -1,0 +1,240 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// SQLite lets a grouped query use any column, and takes its value from some row of the group.
+// PostgreSQL refuses that. This file records what a query computes for each group, and checks it.
+
+// grouping is the part of a scope that concerns GROUP BY and aggregates.
+type grouping struct {
+	clause                 string // the clause being bound if it sees single rows, such as WHERE
+	outputs                bool   // a clause that sees groups is being bound
+	hasKeys                bool   // the query has GROUP BY
+	aggregated             bool
+	lastUse, lastAggregate int             // the tokens of the latest column and aggregate
+	uses                   []columnUse     // of columns in the outputs, outside of aggregates
+	compounds              []compound      // the expressions around them
+	keys                   map[string]bool // the normal forms of the keys
+}
+
+type columnUse struct {
+	at        int // the token
+	name, sql string
+	owner     *relation
+}
+
+type compound struct {
+	syntax.Span
+	sql string
+}
+
+func (s *scope) use(at int, r *relation, c *column) {
+	if s.lastUse = at; s.outputs {
+		s.uses = append(s.uses, columnUse{at, c.name, r.reference(*c), cmp.Or(c.owner, r)})
+	}
+}
+
+func within(token int, n syntax.Node) bool { return n.Extent().From <= token && token < n.Extent().To }
+
+// foldsIn reports whether a node that has just been bound contains an aggregate of the scope.
+func (s *scope) foldsIn(n syntax.Node) bool { return s.aggregated && within(s.lastAggregate, n) }
+
+// usesSince returns the index of the first use within a node that has just been bound.
+func (s *scope) usesSince(n syntax.Node) int {
+	i := len(s.uses)
+	for i > 0 && within(s.uses[i-1].at, n) {
+		i--
+	}
+	return i
+}
+
+// checks reports whether the binder reports the errors that SQLite misses. The catalogue is exempt,
+// because its keys and some of its types are not declared.
+func (b *binder) checks() bool { return b.standard() && !b.plan.System }
+
+var standardAggregates = syntax.NewKeywords(`array_agg avg bit_and bit_or bit_xor bool_and bool_or
+	corr count covar_pop covar_samp every json_agg json_object_agg jsonb_agg jsonb_object_agg max
+	min regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy
+	stddev stddev_pop stddev_samp string_agg sum var_pop var_samp variance`)
+
+// note records an expression that has just been bound.
+func (b *binder) note(v value) {
+	if !b.checks() {
+		return
+	}
+	s := b.scope
+	switch c, isCall := v.node.(*syntax.Call); {
+	case isCall && c.Over && s.clause != "":
+		b.check(c, pgsql.Errorf("42P20", "window functions are not allowed in %s", s.clause))
+	case isCall && !c.Over && (c.Within != nil || standardAggregates.Has(c.Name.Name)):
+		b.noteAggregate(c)
+	case s.hasKeys && s.usesSince(v.node) < len(s.uses):
+		if _, isName := v.node.(*syntax.Name); !isName {
+			s.compounds = append(s.compounds, compound{v.node.Extent(), b.sql(v)})
+		}
+	}
+}
+
+// noteAggregate assigns an aggregate to the innermost query whose columns it uses.
+func (b *binder) noteAggregate(c *syntax.Call) {
+	owner := b.scope
+	for s := owner; s != nil && !within(owner.lastUse, c); s = s.outer {
+		if s.usesSince(c) < len(s.uses) {
+			owner = s
+			break
+		}
+	}
+	if owner.clause != "" {
+		b.check(c, pgsql.Errorf("42803", "aggregate functions are not allowed in %s", owner.clause))
+	} else if owner.foldsIn(c) {
+		b.check(c, pgsql.Errorf("42803", "aggregate function calls cannot be nested"))
+	}
+	owner.uses = owner.uses[:owner.usesSince(c)]
+	owner.aggregated, owner.lastAggregate = true, c.From
+}
+
+// inClause binds a clause that sees single rows.
+func (b *binder) inClause(name string, bind func()) {
+	s := b.scope
+	clause, outputs := s.clause, s.outputs
+	s.clause, s.outputs = name, false
+	bind()
+	s.clause, s.outputs = clause, outputs
+}
+
+// predicate binds the condition of a clause.
+func (b *binder) predicate(n syntax.Node, clause string) {
+	bind := func() {
+		v := b.coerce(b.expr(n), b.shared(types.Bool))
+		if b.checks() && v.Known() && !v.isBool() {
+			b.check(n, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
+				clause, v.Unsized()))
+		}
+	}
+	if clause == "HAVING" {
+		bind()
+	} else {
+		b.inClause(clause, bind)
+	}
+}
+
+// standardClauses binds the clauses of a SELECT that follow FROM.
+func (b *binder) standardClauses(n *syntax.Select) {
+	for _, condition := range n.Conditions {
+		if condition == n.Having {
+			b.predicate(condition, "HAVING")
+		} else {
+			b.predicate(condition, "WHERE")
+		}
+	}
+	b.scope.keys = map[string]bool{}
+	for _, key := range n.GroupBy {
+		b.inClause("GROUP BY", func() { b.scope.keys[b.normalForm(b.groupKey(key))] = true })
+	}
+	b.exprs(n.Groups[len(n.GroupBy):])
+}
+
+// groupKey binds a key of GROUP BY, and returns the SQL of its expression. A name is first that of
+// a table's column, and only then that of a result.
+func (b *binder) groupKey(key syntax.Node) string {
+	if name, ok := key.(*syntax.Name); ok {
+		if m, certain := b.lookup(name); m.scope == b.scope || !certain {
+			return b.sql(b.expr(key))
+		}
+	}
+	c := b.position(key, b.scope.results, "GROUP BY")
+	if c == nil {
+		return b.sql(b.expr(key))
+	} else if c.folds {
+		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))
+	}
+	return c.origin
+}
+
+// normalForm returns a text that is the same for different spellings of a translated expression.
+func (b *binder) normalForm(sql string) string {
+	b.spend(len(sql))
+	var form strings.Builder
+	var last syntax.Token
+	for t := range syntax.Scan(sql) {
+		if !t.Is("(") && !t.Is(")") && !t.Is("COLLATE") && !last.Is("COLLATE") {
+			form.WriteString(strings.Replace(t.Folded(), "!=", "<>", 1) + " ")
+		}
+		last = t
+	}
+	return form.String()
+}
+
+// checkGroups refuses a column that has no single value in a group.
+func (b *binder) checkGroups(n *syntax.Select, s *scope) {
+	if !b.checks() || !s.hasKeys && !s.aggregated && n.Having == nil {
+		return
+	}
+	var covered []syntax.Span
+	for _, c := range s.compounds {
+		if s.keys[b.normalForm(c.sql)] {
+			covered = append(covered, c.Span)
+		}
+	}
+	for _, u := range s.uses {
+		b.spend(len(covered))
+		covers := func(c syntax.Span) bool { return within(u.at, c) }
+		if !s.keys[b.normalForm(u.sql)] && !slices.ContainsFunc(covered, covers) &&
+			!b.groupedByKey(s, u.owner) {
+			b.check(syntax.Span{From: u.at}, pgsql.Errorf("42803", "column %q must appear in the "+
+				"GROUP BY clause or be used in an aggregate function", u.owner.name+"."+u.name))
+		}
+	}
+}
+
+// groupedByKey reports whether GROUP BY has a table's primary key, which decides its other columns.
+func (b *binder) groupedByKey(s *scope, r *relation) bool {
+	var key *schema.Constraint
+	if r.table != nil {
+		key = r.table.PrimaryKey()
+	}
+	return key != nil && !slices.ContainsFunc(key.Columns, func(name string) bool {
+		return !s.keys[b.normalForm(r.reference(column{value: value{name: name}}))]
+	})
+}
+
+// aggregateAll makes a query with HAVING form one group. SQLite does so only for an aggregate in
+// the list.
+func (b *binder) aggregateAll(n *syntax.Select, t term) {
+	folds := func(c column) bool { return c.folds }
+	if n.Having != nil && n.GroupBy == nil && n.Items != nil && !slices.ContainsFunc(t.items, folds) {
+		b.Wrap("iif(count(*) >= 0, ", n.Items[0].X, ", NULL)")
+	}
+}
+
+// single makes a subquery that stands for a value fail if it has several rows.
+func (b *binder) single(n *syntax.Subquery) {
+	if b.checks() && n.Keyword == "" && !b.isSet(n) && !b.hasOneRow(n.Query) {
+		b.Wrap("(SELECT * FROM (SELECT * FROM ", n,
+			" LIMIT 2) GROUP BY NULL HAVING "+call("only_row", "count(*)")+")")
+	}
+}
+
+// isSet reports whether a subquery is the operand of IN, ANY or ALL.
+func (b *binder) isSet(n *syntax.Subquery) bool {
+	tokens, from, to := b.tree.Tokens, n.From-1, n.To
+	for from > 0 && to < len(tokens) && tokens[from].Is("(") && tokens[to].Is(")") {
+		from, to = from-1, to+1
+	}
+	return from >= 0 && slices.ContainsFunc([]string{"IN", "ANY", "SOME", "ALL"}, tokens[from].Is)
+}
+
+// hasOneRow reports whether the query that has just been bound cannot have several rows.
+func (b *binder) hasOneRow(q *syntax.Query) bool {
+	limit, _ := q.Limit.(*syntax.Literal)
+	return limit != nil && limit.Text == "1" || b.oneRow == q
+}

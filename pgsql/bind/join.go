@@ -1,0 +1,192 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// This file binds FROM by PostgreSQL's rules, in which a comma binds less tightly than JOIN.
+
+// joins brings the tables of FROM into scope, and returns the columns of *.
+func (b *binder) joins(sources []*syntax.Source) (star []match) {
+	for len(sources) > 0 {
+		n := 1
+		for n < len(sources) && !b.tree.Tokens[sources[n].Join.From].Is(",") {
+			n++
+		}
+		tree, follows := sources[:n], len(b.scope.relations) > 0
+		star, sources = append(star, b.joinTree(tree)...), sources[n:]
+		if follows && slices.ContainsFunc(tree, func(s *syntax.Source) bool { return s.Right }) {
+			b.Wrap("(", through(tree[0], tree[n-1].Condition), ")")
+		}
+	}
+	return star
+}
+
+// joinTree binds tables that have JOIN between them. Their conditions see no other table of FROM.
+func (b *binder) joinTree(sources []*syntax.Source) (star []match) {
+	scope, first := b.scope, len(b.scope.relations)
+	for _, s := range sources {
+		before := len(scope.relations)
+		right := b.joined(s)
+		for i := first; i < len(scope.relations); i++ {
+			r := scope.relations[i]
+			r.optional = r.optional || s.Left && i >= before || s.Right && i < before
+		}
+		if s.Natural || s.Using != nil {
+			star = b.joinUsing(s, star, right)
+		} else {
+			star = append(star, right...)
+		}
+		if s.On != nil {
+			outer := scope.first
+			scope.first = first
+			b.predicate(s.On, "JOIN/ON")
+			scope.first = outer
+		}
+	}
+	return star
+}
+
+// joined brings one operand of a join into scope, and returns its columns.
+func (b *binder) joined(s *syntax.Source) []match {
+	if s.Table == nil && s.Alias == nil {
+		return b.joins(s.Nested)
+	}
+	scope, first := b.scope, b.scope.first
+	if _, call := s.Table.(*syntax.Call); !call && !s.Lateral {
+		scope.first = len(scope.relations)
+	}
+	r := b.relation(s)
+	scope.first = first
+	b.spend(copyWork*len(r.columns) + len(scope.relations))
+	for _, other := range scope.relations {
+		if other.name == r.name && r.name != "" {
+			b.check(s, pgsql.Errorf("42712", "table name %q specified more than once", r.name))
+		} else if strings.EqualFold(other.name, r.name) && r.name != "" {
+			b.check(s, pgsql.Unsupported("naming tables so that they differ only in case",
+				"give one another alias"))
+		}
+	}
+	scope.relations = append(scope.relations, r)
+	return r.members()
+}
+
+// namedJoin binds (a JOIN b) AS name as a subquery, and returns its columns.
+func (b *binder) namedJoin(s *syntax.Source) []column {
+	defer b.leave(b.enter())
+	inner := through(s.Nested[0], s.Nested[len(s.Nested)-1].Condition)
+	b.scope.star = b.joins(s.Nested)
+	tables, open := b.Text(inner), syntax.Span{From: s.From, To: s.From + 1}
+	columns := b.standardStar(&syntax.Star{Span: open})
+	if columns == nil {
+		b.check(s, pgsql.Errorf("42P01", "a table of the join %q does not exist", s.Alias.Name))
+	}
+	b.Replace(syntax.Span{From: s.From, To: inner.To + 1},
+		"(SELECT "+b.Text(open)+" FROM "+tables+")")
+	return columns
+}
+
+// nameColumns gives a table in FROM its name and its columns' names, so that SQLite can tell them
+// apart. table is its text before the alias.
+func (b *binder) nameColumns(s *syntax.Source, r *relation, table syntax.Node) {
+	b.checkAliases(s, r.columns, s.Columns)
+	r.columns = renamed(r.columns, s.Columns)
+	list := "*"
+	if r.table != nil && s.Columns == nil {
+		return
+	} else if r.table != nil { // it may have dropped columns
+		list = columnList(r.table.Columns)
+	}
+	rows := "SELECT " + list + " FROM " + b.Text(table)
+	if r.name == "" {
+		r.name = b.newSet()
+		b.Wrap("", s, " AS "+r.name)
+	}
+	_, isTable := s.Table.(*syntax.Name) // a CTE has its own list of names
+	if names, changed := storeApart(r.columns); s.Columns != nil || changed && !isTable {
+		r.table = nil
+		b.Replace(s, fmt.Sprintf("(WITH pg_rows(%s) AS (%s) SELECT * FROM pg_rows) AS %s",
+			syntax.Identifiers(names), rows, syntax.QuoteName(r.name)))
+	}
+}
+
+// joinUsing rewrites USING or NATURAL to ON, and returns the columns of the join.
+func (b *binder) joinUsing(s *syntax.Source, left, right []match) []match {
+	if slices.ContainsFunc(slices.Concat(left, right), func(m match) bool { return m.column == nil }) {
+		return []match{{}} // SQLite decides
+	}
+	names, tests, merged := s.Using, []string{"true"}, &relation{columns: []column{}}
+	if s.Natural {
+		names = b.commonNames(left, right)
+		b.Replace(syntax.Span{From: s.Join.From, To: s.Join.From + 1}, "")
+	}
+	for _, name := range names {
+		x, y := b.joinColumn(s, left, name), b.joinColumn(s, right, name)
+		tests = append(tests, x.relation.reference(*x.column)+" = "+y.relation.reference(*y.column))
+		merged.columns = append(merged.columns, b.mergeColumns(s, x, y))
+		x.merged, y.merged = true, true
+	}
+	if on := " ON " + strings.Join(tests, " AND "); s.Natural {
+		b.Wrap("", s, on)
+	} else {
+		b.Replace(s.Condition, on)
+	}
+	b.scope.relations = append(b.scope.relations, merged)
+	return slices.DeleteFunc(slices.Concat(merged.members(), left, right),
+		func(m match) bool { return m.merged })
+}
+
+func (b *binder) commonNames(left, right []match) (names []string) {
+	for _, x := range left {
+		b.spend(len(right))
+		if slices.ContainsFunc(right, func(y match) bool { return y.name == x.name }) {
+			names = append(names, x.name)
+		}
+	}
+	return names
+}
+
+// joinColumn returns the column that USING names on one side of a join.
+func (b *binder) joinColumn(s *syntax.Source, side []match, name string) match {
+	b.spend(len(side))
+	named := func(m match) bool { return m.name == name }
+	switch i := slices.IndexFunc(side, named); {
+	case i < 0:
+		b.check(s, pgsql.Errorf("42703", "column %q of USING does not exist on both sides", name))
+	case slices.ContainsFunc(side[i+1:], named):
+		b.check(s, pgsql.Errorf("42702", "common column name %q appears more than once", name))
+	case side[i].merged:
+		b.check(s, pgsql.Errorf("42701", "column name %q appears more than once in USING", name))
+	}
+	return side[slices.IndexFunc(side, named)]
+}
+
+// mergeColumns returns the column that USING makes of two.
+func (b *binder) mergeColumns(s *syntax.Source, x, y match) column {
+	c := column{value: value{Type: x.Type, name: x.name, enum: x.enum},
+		sql: x.relation.reference(*x.column), owner: x.relation}
+	switch other := y.relation.reference(*y.column); {
+	case s.Left && s.Right:
+		c.sql, c.owner = "coalesce("+c.sql+", "+other+")", nil
+	case s.Right:
+		c.sql, c.owner = other, y.relation
+	}
+	switch alike := x.IsInteger() && y.IsInteger() || x.IsText() && y.IsText(); {
+	case x.OID == y.OID, !x.Known(), !y.Known(), b.plan.System:
+	case alike:
+		c.Type = x.Unsized()
+		c.OID = wider(x.Type, y.Type).OID
+	case wider(x.Type, y.Type).Is(types.Unknown):
+		b.check(s, pgsql.Errorf("42804", "JOIN/USING types %s and %s cannot be matched",
+			x.Unsized(), y.Unsized()))
+	default:
+		b.check(s, pgsql.Unsupported("USING with columns of different types", "write ON"))
+	}
+	return c
+}

@@ -1,0 +1,106 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// merge is a MERGE, as the texts of its parts.
+type merge struct {
+	*syntax.Change
+	tree               *syntax.Tree
+	target, source, on string
+	name               string // of the target within the statement
+}
+
+// expandMerge rewrites MERGE to a WITH clause with one write for each WHEN. Its main query fails if
+// two rows of the source would change the same row.
+func expandMerge(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
+	m := merge{Change: n, tree: tree, target: tree.Text(n.Table), name: n.Table.Name,
+		source: tree.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition)),
+		on:     "(" + tree.Text(n.Conditions[0]) + ")"}
+	if n.Alias != nil {
+		m.target, m.name = m.target+" AS "+tree.Text(n.Alias), n.Alias.Name
+	}
+	var with, inserts []string
+	for _, t := range n.With {
+		with = append(with, tree.Text(t))
+	}
+	changes := []string{"false"}
+	for i, w := range n.Whens { // the last runs first, and the inserts must see the old rows
+		switch write := fmt.Sprintf("pg_when%d AS (%s)", i, m.write(i)); {
+		case w.Verb == "INSERT":
+			inserts = append(inserts, write)
+		case w.Verb != "NOTHING":
+			with, changes = append(with, write), append(changes, m.applies(i))
+		}
+	}
+	with = append(append(with, inserts...), // one write is needed even if all clauses DO NOTHING
+		"pg_none AS (DELETE FROM "+tree.Text(n.Table)+" WHERE false)")
+	return pgsql.Must(syntax.ParsePostgreSQL(fmt.Sprintf("WITH %s SELECT (SELECT 1 FROM "+
+		"(SELECT 1 FROM %s, %s WHERE %s AND (%s) GROUP BY %s.ctid HAVING count(*) > 1) AS twice, "+
+		"(VALUES (1), (2)) AS two)", strings.Join(with, ", "), m.target, m.source, m.on,
+		strings.Join(changes, " OR "), syntax.QuoteName(m.name))))
+}
+
+// applies returns the condition under which WHEN clause i is the first of its kind to apply.
+func (m merge) applies(i int) string {
+	tests := []string{"true"}
+	for j, w := range m.Whens[:i+1] {
+		switch {
+		case w.Matched != m.Whens[i].Matched:
+		case w.And == nil && j < i:
+			pgsql.Abort(pgsql.Errorf("42601",
+				"unreachable WHEN clause specified after unconditional WHEN clause"))
+		case j < i:
+			tests = append(tests, "NOT coalesce(("+m.tree.Text(w.And)+") AND true, false)")
+		case w.And != nil:
+			tests = append(tests, "("+m.tree.Text(w.And)+")")
+		}
+	}
+	return strings.Join(tests, " AND ")
+}
+
+// write returns the statement of WHEN clause i.
+func (m merge) write(i int) string {
+	w, applies := m.Whens[i], m.applies(i)
+	rows := m.source + " WHERE " + m.on + " AND " + applies
+	switch w.Verb {
+	case "NOTHING":
+		return ""
+	case "UPDATE":
+		return "UPDATE " + m.target + " " + m.tree.Text(w.Clause) + " FROM " + rows
+	case "DELETE":
+		return "DELETE FROM " + m.target + " USING " + rows
+	}
+	values := "DEFAULT"
+	if w.Values != nil {
+		values = m.tree.Text(syntax.Span{From: w.Values.From + 1, To: w.Values.To - 1})
+	}
+	return fmt.Sprintf("INSERT INTO %s %s SELECT %s FROM %s WHERE NOT EXISTS (SELECT 1 FROM %s "+
+		"WHERE %s) AND %s", m.tree.Text(m.Table), m.tree.Text(w.Clause), values, m.source, m.target,
+		m.on, applies)
+}
+
+// maxWhens limits the clauses of a MERGE, each of which repeats the conditions of the earlier ones.
+const maxWhens = 32
+
+// asMerge returns a statement if it is a MERGE, and otherwise nil.
+func asMerge(root syntax.Node) *syntax.Change {
+	n, _ := root.(*syntax.Change)
+	if n == nil || n.Verb != "MERGE" {
+		return nil
+	}
+	if len(n.Whens) > maxWhens {
+		pgsql.Abort(pgsql.Errorf("54001", "a MERGE has at most %d WHEN clauses", maxWhens))
+	}
+	if slices.ContainsFunc(n.With, func(t *syntax.CommonTable) bool { return t.Change != nil || t.Recursive }) {
+		pgsql.Abort(pgsql.Unsupported("a recursive or writing WITH clause before MERGE",
+			"use a statement of its own"))
+	}
+	return n
+}

@@ -1,0 +1,186 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// This file resolves names by PostgreSQL's rules. SQLite's are looser: they ignore case, and accept
+// result columns and later tables. So the translation qualifies each name with its table.
+
+// rowID is the name of a row's key in SQLite that a table is least likely to use for a column.
+const rowID = "_rowid_"
+
+// match is a column that a name may refer to.
+type match struct {
+	scope    *scope
+	relation *relation
+	*column
+}
+
+// lookup finds a column. certain is false if a table with unknown columns might have it.
+func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
+	certain = true
+	for s := b.scope; s != nil && certain; s = s.outer {
+		named := false
+		b.spend(len(s.relations))
+		for _, r := range s.relations[s.first:] {
+			if n.Qualifier == "" || r.name == n.Qualifier {
+				named, certain = n.Qualifier != "", certain && r.columns != nil
+				found = b.better(n, found, match{scope: s, relation: r})
+			}
+		}
+		if found.column != nil || named {
+			break
+		}
+	}
+	return found, certain || found.column != nil
+}
+
+// better returns the match for a name after a further relation is considered.
+func (b *binder) better(n *syntax.Name, found, next match) match {
+	columns := next.relation.columns
+	b.spend(len(columns))
+	for i := range columns {
+		switch c := &columns[i]; {
+		case c.name != n.Name, c.merged && n.Qualifier == "", c.hidden && found.column != nil:
+		case found.column != nil && !found.hidden:
+			b.check(n, pgsql.Errorf("42702", "column reference %q is ambiguous", n.Name))
+		default:
+			found, found.column = next, c
+		}
+	}
+	if t := next.relation.table; n.Name == "ctid" && found.column == nil && t != nil && t.Kind == "table" {
+		found, found.column = next, &column{value: value{Type: bigint, name: n.Name}, stored: rowID}
+	}
+	return found
+}
+
+// standardColumn binds a name by PostgreSQL's rules.
+func (b *binder) standardColumn(n *syntax.Name) value {
+	m, certain := b.lookup(n)
+	if m.column == nil {
+		v := b.word(n, certain)
+		if certain && (v.column || n.Name == "rowid") {
+			b.checkUnknown(n)
+		}
+		return v
+	}
+	sql := m.relation.reference(*m.column)
+	if s := m.scope; s == b.scope && !s.qualifies && m.sql == "" && m.stored == "" {
+		b.quoteReserved(n)
+	} else {
+		b.Replace(n, sql)
+	}
+	m.scope.use(n.From, m.relation, m.column)
+	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum,
+		required: m.required && !m.relation.optional}
+}
+
+// checkUnknown refuses a name that is no column, unless it stands for the row of a table. Names in
+// the catalogue, and those of windows, are left to SQLite.
+func (b *binder) checkUnknown(n *syntax.Name) {
+	switch {
+	case b.plan.System:
+	case n.Qualifier != "" && b.visible(n.Qualifier) == nil:
+		b.check(n, missingTable(n.Qualifier))
+	case n.Qualifier != "":
+		b.check(n, pgsql.Errorf("42703", "column %s.%s does not exist", n.Qualifier, n.Name))
+	case b.visible(n.Name) == nil && !b.namesWindow(n):
+		b.check(n, pgsql.Errorf("42703", "column %q does not exist", n.Name))
+	}
+}
+
+func missingTable(name string) error {
+	return pgsql.Errorf("42P01", "missing FROM-clause entry for table %q", name)
+}
+
+// namesWindow reports whether n is the name in OVER (name …) or WINDOW w AS (name …).
+func (b *binder) namesWindow(n *syntax.Name) bool {
+	t := b.tree.Tokens
+	return n.From > 1 && t[n.From-1].Is("(") && (t[n.From-2].Is("OVER") || t[n.From-2].Is("AS"))
+}
+
+// visible returns the relation of a name, or nil.
+func (b *binder) visible(name string) *relation {
+	for s := b.scope; s != nil; s = s.outer {
+		b.spend(len(s.relations))
+		for _, r := range s.relations[s.first:] {
+			if r.name == name {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// standardStar returns the columns of *, and lists them in its place. SQLite would order them
+// differently, include dropped ones, and let a view grow with its table.
+func (b *binder) standardStar(n *syntax.Star) (columns []column) {
+	members := b.scope.star
+	if n.Table != "" {
+		r := b.visible(n.Table)
+		if r == nil {
+			b.check(n, missingTable(n.Table))
+		}
+		members = r.members()
+	} else if members == nil {
+		b.check(n, pgsql.Errorf("42601", "SELECT * with no tables specified is not valid"))
+	}
+	var list []string
+	for _, m := range members {
+		if m.column == nil {
+			return nil
+		}
+		b.spend(copyWork + len(m.relation.name) + len(m.name))
+		if slices.Contains(b.scope.relations, m.relation) {
+			b.scope.use(n.From, m.relation, m.column)
+		}
+		sql := m.relation.reference(*m.column)
+		list = append(list, sql+" AS "+syntax.QuoteName(m.name))
+		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name,
+			column: true, width: m.width, enum: m.enum, required: m.required && !m.relation.optional}})
+	}
+	b.Replace(n, strings.Join(list, ", "))
+	return columns
+}
+
+// members returns the columns of relation.*, or one without a column if they are unknown.
+func (r *relation) members() (all []match) {
+	if r.columns == nil {
+		return []match{{relation: r}}
+	}
+	for i := range r.columns {
+		if !r.columns[i].hidden {
+			all = append(all, match{relation: r, column: &r.columns[i]})
+		}
+	}
+	return all
+}
+
+// storeApart gives other names in SQLite to the columns whose names it cannot tell apart. It
+// returns the names of all columns there, and whether it has changed any.
+func storeApart(columns []column) (names []string, changed bool) {
+	taken := map[string]bool{"": true, "true": true, "false": true}
+	for i, c := range columns {
+		name := c.name
+		if columns[i].stored = ""; taken[strings.ToLower(name)] {
+			name, changed = fmt.Sprint("pg_column", i+1), true
+			columns[i].stored = name
+		}
+		names, taken[strings.ToLower(name)] = append(names, name), true
+	}
+	return names, changed
+}
+
+// checkAliases refuses more names than there are columns.
+func (b *binder) checkAliases(n syntax.Node, columns []column, names []string) {
+	if columns != nil && len(names) > len(columns) {
+		b.check(n, pgsql.Errorf("42P10", "%d columns are available but %d are specified",
+			len(columns), len(names)))
+	}
+}

@@ -1,0 +1,102 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+)
+
+// position returns the result column that a key names or numbers, or nil if the key is another
+// expression. It replaces the key by the column's number.
+func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
+	at := -1
+	switch key := key.(type) {
+	case *syntax.Name:
+		b.spend(len(columns))
+		for i, c := range columns {
+			if key.Qualifier != "" || c.name != key.Name {
+				continue
+			} else if at < 0 {
+				at = i
+			} else if b.normalForm(c.origin) != b.normalForm(columns[at].origin) {
+				b.check(key, pgsql.Errorf("42702", "%s %q is ambiguous", clause, key.Name))
+			}
+		}
+	case *syntax.Literal:
+		n, err := strconv.Atoi(key.Text)
+		if err != nil {
+			b.check(key, pgsql.Errorf("42601", "non-integer constant in %s", clause))
+		} else if columns != nil && (n < 1 || n > len(columns)) {
+			b.check(key, pgsql.Errorf("42P10", "%s position %d is not in select list", clause, n))
+		}
+		at = n - 1
+	}
+	if at < 0 || columns == nil {
+		return nil
+	}
+	b.Replace(key, strconv.Itoa(at+1))
+	return &columns[at]
+}
+
+// standardOrder binds the ORDER BY and DISTINCT ON of a single SELECT by PostgreSQL's rules.
+func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []column) {
+	var sorted, distinct []string
+	for _, key := range q.Order {
+		v, sql := b.standardKey(key.X, columns, "ORDER BY", s.DistinctOn != nil)
+		form := b.normalForm(sql)
+		listed := func(c column) bool { return b.normalForm(c.origin) == form }
+		if s.Distinct && b.checks() && columns != nil && !slices.ContainsFunc(columns, listed) {
+			b.check(key, pgsql.Errorf("42P10",
+				"for SELECT DISTINCT, ORDER BY expressions must appear in select list"))
+		}
+		b.ordering(key, v)
+		sorted = append(sorted, form)
+	}
+	for _, key := range s.DistinctOn {
+		_, sql := b.standardKey(key, columns, "DISTINCT ON", true)
+		distinct = append(distinct, b.normalForm(sql))
+	}
+	b.spend(len(sorted) * len(distinct))
+	other := slices.IndexFunc(sorted, func(form string) bool { return !slices.Contains(distinct, form) })
+	late := func(form string) bool { return !slices.Contains(sorted[:other], form) }
+	if other >= 0 && slices.ContainsFunc(distinct, late) {
+		b.check(s.DistinctOn[0], pgsql.Errorf("42P10",
+			"SELECT DISTINCT ON expressions must match initial ORDER BY expressions"))
+	}
+}
+
+// standardKey binds a sort key, and returns it with the SQL of its expression. If expand is set,
+// the key must not remain a column's number.
+func (b *binder) standardKey(
+	key syntax.Node, columns []column, clause string, expand bool,
+) (value, string) {
+	c := b.position(key, columns, clause)
+	if c == nil {
+		v := b.expr(key)
+		return v, b.sql(v)
+	}
+	if expand || c.ranked() {
+		b.Replace(key, c.origin)
+	}
+	v := c.value
+	v.node = key
+	return v, c.origin
+}
+
+// compoundKey returns the column that a key after UNION, EXCEPT or INTERSECT refers to.
+func (b *binder) compoundKey(key syntax.Node, columns []column) *column {
+	c := b.position(key, columns, "ORDER BY")
+	if name, ok := key.(*syntax.Name); ok && c == nil && columns != nil {
+		b.checkUnknown(name)
+	}
+	return c
+}
+
+// rowCount makes LIMIT or OFFSET take NULL as no limit, and refuse a negative number.
+func (b *binder) rowCount(n syntax.Node, clause string) {
+	if number, ok := n.(*syntax.Literal); !ok || number.Kind != syntax.Number {
+		b.Replace(n, call("row_count", b.Text(n), literal(clause)))
+	}
+}
