@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"trivet/internal/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
@@ -22,7 +23,13 @@ var clock = map[string]Function{
 	}},
 	// SQL that is stored in the schema gets the time zone from the session that runs it.
 	"session_zone": {"-> text", Stable, func(c Connection, _ builtin.Args) any {
-		return cmp.Or(c.Context().Settings["timezone"], "UTC")
+		zone, _ := Setting(c, "timezone")
+		return cmp.Or(zone, "UTC")
+	}},
+	// styled prints a value of the named type as IntervalStyle and bytea_output say.
+	"styled": {"any text -> text", Stable, func(c Connection, a builtin.Args) any {
+		v, t := pgsetting.Restyle(a[0], types.NamedExactly(a.Text(1)), c.Context().Settings)
+		return t.Format(v)
 	}},
 }
 

@@ -79,6 +79,7 @@ type binder struct {
 	oneRow  *syntax.Query // the last query that cannot have several rows
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
+	wasTyped                    bool // an expression has been bound while [binder.typed] was true
 	inLike                      bool // the operands of LIKE are being bound
 }
 
@@ -108,6 +109,12 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	b.merging = merge != nil
 	copy(b.plan.Params, given)
 	b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
+	if b.plan.System && b.wasTyped { // the catalogue was named only later
+		b = newBinder(tree, env)
+		b.plan.System = true
+		copy(b.plan.Params, given)
+		b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
+	}
 	switch _, reads := tree.Root.(*syntax.Query); {
 	case b.plan.System && (b.plan.Tables != nil || !reads):
 		return setval(tree, env), nil
@@ -119,6 +126,9 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 		if t.Is(types.Unknown) || t.Is(types.Any) && b.strict() {
 			b.plan.Params[i] = text
 		}
+	}
+	if b.typed() {
+		b.plan.useExactForms()
 	}
 	b.plan.SQL = b.String()
 	return b.plan, nil

@@ -3,6 +3,7 @@ package bind
 import (
 	"strings"
 
+	"trivet/internal/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -64,6 +65,9 @@ func (c invocation) arg(i int) value {
 
 func (b *binder) invocation(n *syntax.Call) invocation {
 	c := invocation{n, strings.ToLower(n.Name.Name), b.exprs(n.Args)}
+	if c.name == "trim" && b.typed() {
+		c.name = "btrim"
+	}
 	b.exprs(n.Clauses)
 	b.scope.folds = b.scope.folds || n.Clauses != nil || aggregates.Has(c.name)
 	for _, key := range n.Order {
@@ -81,7 +85,7 @@ func (b *binder) call(n *syntax.Call) value {
 	}
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
-		b.withinGroup, b.extreme, b.statistic,
+		b.catalogued, b.withinGroup, b.extreme, b.statistic,
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {
@@ -107,6 +111,10 @@ var (
 
 // bySignature binds a call that needs only argument types and perhaps another name.
 func (b *binder) bySignature(c invocation) types.Type {
+	if b.typed() && b.Constants[c.name] == "" && (b.System == nil || b.System.Signature(c.name) == "") &&
+		!strings.Contains(c.name, "_advisory_") {
+		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
+	}
 	if other, ok := synonyms[c.name]; ok {
 		c.name = other
 		b.Replace(c.Name, other)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -27,6 +28,10 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Binary:
 		v = b.binary(n)
 	case *syntax.Among:
+		if b.typed() {
+			v = b.typedAmong(n)
+			break
+		}
 		values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
 		v = b.derived(types.Bool, values...)
 		b.checkPrecedence(n, values[0])
@@ -51,9 +56,10 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		b.Replace(n, "("+b.sql(b.expr(n.X))+" ->> "+literal(strings.ToLower(n.Name))+")")
 		v.Type, v.name = integer, n.Name
 	case *syntax.Ordering:
-		b.ordering(n, b.expr(n.X))
+		b.ordering(n, b.frameKey(n, b.expr(n.X)))
 	}
 	v.node = n
+	v = b.finished(v)
 	b.note(v)
 	return v
 }
@@ -61,12 +67,12 @@ func (b *binder) expr(n syntax.Node) (v value) {
 func (b *binder) exprs(nodes []syntax.Node) []value {
 	values := make([]value, len(nodes))
 	for i, n := range nodes {
-		values[i] = b.expr(n)
+		values[i] = b.frameOffset(b.expr(n))
 	}
 	return values
 }
 
-func (b *binder) condition(n syntax.Node) { b.coerce(b.expr(n), b.shared(types.Bool)) }
+func (b *binder) condition(n syntax.Node) { b.truth(b.expr(n), "a condition") }
 
 func (b *binder) literal(n *syntax.Literal) value {
 	if n.Text != b.tree.Text(n) || n.Kind == syntax.String && n.Text[0] != '\'' {
@@ -78,8 +84,14 @@ func (b *binder) literal(n *syntax.Literal) value {
 	case syntax.String:
 		return value{open: true, constant: n.Value()}
 	case syntax.Blob:
+		if b.typed() {
+			b.check(n, pgsql.Unsupported("a bit string", `write a bytea as '\x…'`))
+		}
 		return value{Type: b.shared(types.Bytea), neutral: true}
 	case syntax.Number:
+		if b.typed() {
+			return b.typedNumber(n, n.Text)
+		}
 		number, err := numeric.Parse(n.Text)
 		if err != nil { // 0xff, 1_000
 			return value{}
@@ -116,6 +128,12 @@ func (b *binder) choice(n *syntax.Case) value {
 		}
 	}
 	v := value{enum: enumOf(results)}
+	if b.typed() {
+		v.name = "case"
+		if last := results[len(results)-1]; len(results) > len(n.Whens) && last.column {
+			v.name = last.name
+		}
+	}
 	untyped := !slices.ContainsFunc(results, func(v value) bool { return !v.open })
 	if v.Type = b.unify(results); untyped && b.onStrictTables() {
 		v.Rigor = types.Strict
@@ -152,6 +170,9 @@ func overRows(query, result string) string {
 const maxArguments = 100
 
 func (b *binder) array(n *syntax.Array) value {
+	if b.typed() {
+		return b.typedArray(n, types.Type{})
+	}
 	elements := b.exprs(n.Items)
 	t := b.unify(elements)
 	if t.IsArray() {
@@ -168,6 +189,9 @@ func (b *binder) array(n *syntax.Array) value {
 }
 
 func (b *binder) subscript(n *syntax.Subscript) value {
+	if b.typed() {
+		return b.typedSubscript(n)
+	}
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.IsJSON() {
 		return b.member(n, x, index, "->")
@@ -202,6 +226,9 @@ var affinities = []types.OID{types.Unknown, types.Int2, types.Int4, types.Int8, 
 	types.Float8, types.Numeric, types.Text, types.Varchar, types.Char}
 
 func (b *binder) cast(n *syntax.Cast) value {
+	if to := types.Named(n.Type.Name); b.typed() && !to.IsReference() && !to.Is(types.RegProc) {
+		return b.typedCast(n)
+	}
 	v, to := b.expr(n.X), types.Named(n.Type.Name)
 	enum := ""
 	if b.isEnum(n.Type.Name, to) {
@@ -239,6 +266,9 @@ func (b *binder) isEnum(name string, t types.Type) bool {
 
 // convert casts a value, using plain SQLite expressions where they give the same result.
 func (b *binder) convert(v value, to types.Type) value {
+	if b.typed() && !to.IsReference() && !to.Is(types.RegProc) {
+		return b.converted(v, to, pgfunc.Explicit)
+	}
 	if to.Is(types.Numeric) {
 		v = b.number(v)
 	}

@@ -190,9 +190,6 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
 		"current_timestamp":
-		if b.exact() && !b.plan.System {
-			return b.yield(c, call("now"), zoned), true
-		}
 		return b.yield(c, Now, zoned), true
 	case "extract", "date_part":
 		return b.extract(c), true
@@ -214,9 +211,6 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 			return b.yield(c, call("age", today, b.sql(c.args[0])), interval), true
 		}
 	case "to_char":
-		if x := c.arg(0); x.IsNumber() || x.Is(types.Interval) {
-			b.check(c, pgsql.Unsupported("to_char of a number or an interval", "use printf()"))
-		}
 		return b.inZone(c, c.name, c.arg(0).IsZoned() || c.arg(0).open), true
 	}
 	return value{}, false

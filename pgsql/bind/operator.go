@@ -23,6 +23,9 @@ func (b *binder) undefined(n *syntax.Binary, x, y value) value {
 }
 
 func (b *binder) unary(n *syntax.Unary) value {
+	if b.typed() {
+		return b.typedUnary(n)
+	}
 	x := b.expr(n.X)
 	switch {
 	case n.Op == "NOT":
@@ -52,6 +55,11 @@ func (b *binder) unary(n *syntax.Unary) value {
 }
 
 func (b *binder) binary(n *syntax.Binary) value {
+	if b.typed() {
+		return b.typedBinary(n)
+	} else if borrowed.Has(n.Op) {
+		return b.operator(n, b.expr(n.X), b.expr(n.Y))
+	}
 	outside := b.inLike
 	b.inLike = n.Op == "LIKE" || outside && n.Op == "||"
 	x, y, truth := b.expr(n.X), b.expr(n.Y), b.shared(types.Bool)
@@ -99,7 +107,7 @@ func (b *binder) binary(n *syntax.Binary) value {
 // precedence. x is the left operand of n.
 func (b *binder) checkPrecedence(n syntax.Node, x value) {
 	inner, ok := x.node.(*syntax.Binary)
-	if ok && x.isStrict() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
+	if ok && x.isStrict() && !b.standard() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
 		b.check(n, pgsql.Unsupported(inner.Op+" before IN, LIKE or BETWEEN without parentheses",
 			"write a = (b IN (…))"))
 	}
@@ -130,6 +138,10 @@ func (b *binder) compareBy(values []value, order bool) {
 			}
 			b.compareBy(fields, order)
 		}
+		return
+	}
+	if b.typed() {
+		b.typedCompare(values, order)
 		return
 	}
 	if slices.ContainsFunc(values, value.computed) && !b.stored {
@@ -221,6 +233,9 @@ func (b *binder) listed(n syntax.Node) ([]syntax.Node, bool) {
 
 // quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
 func (b *binder) quantified(n *syntax.Quantified) value {
+	if b.typed() {
+		return b.typedQuantified(n)
+	}
 	x, in := b.expr(n.X), ""
 	if n.Op == "=" && !n.All {
 		in = " IN ("
@@ -240,12 +255,17 @@ func (b *binder) quantified(n *syntax.Quantified) value {
 	if test == "" {
 		test = "(" + b.sql(x) + ") " + n.Op + " pg_value"
 	}
+	return b.yield(n, quantify(rows, test, n.All), boolean)
+}
+
+// quantify returns the SQL that tests any or all rows of a query, whose column is pg_value.
+func quantify(rows, test string, all bool) string {
 	// NULL is encoded as 0.5, between false and true.
 	fold := "coalesce(max(coalesce(" + test + ", 0.5)), 0)"
-	if n.All {
+	if all {
 		fold = "coalesce(min(coalesce(" + test + ", 0.5)), 1)"
 	}
-	return b.yield(n, overRows(rows, "nullif("+fold+", 0.5)"), boolean)
+	return overRows(rows, "nullif("+fold+", 0.5)")
 }
 
 // candidates returns a query for the values that ANY or ALL compares with x.

@@ -10,7 +10,8 @@ import (
 
 // ranked reports whether the stored form of v sorts differently from its value.
 func (v value) ranked() bool {
-	return v.enum != "" || v.Is(types.Interval) || v.isStrict() && (v.IsArray() || v.Is(types.JSONB))
+	return v.enum != "" || !v.IsExact() &&
+		(v.Is(types.Interval) || v.isStrict() && (v.IsArray() || v.Is(types.JSONB)))
 }
 
 // rank returns a function that produces the SQL of the sort key for values of like's type.

@@ -124,6 +124,9 @@ func (b *binder) column(n *syntax.Name) value {
 
 // word binds a name that is not a known column.
 func (b *binder) word(n *syntax.Name, certain bool) value {
+	if v, ok := b.clockWord(n); ok {
+		return v
+	}
 	word := strings.ToLower(n.Name)
 	if oid, ok := keywordTypes[word]; ok && !n.Quoted {
 		if oid == types.Date && b.zoneOf(zoned, date) != nil && b.forPostgreSQL() {

@@ -20,6 +20,9 @@ var setFunctions = syntax.NewKeywords(`unnest generate_series generate_subscript
 
 // arrays returns the columns of a set-returning function, each with the SQL of its array.
 func (b *binder) arrays(c invocation) (columns []column) {
+	if columns = b.cataloguedArrays(c); columns != nil {
+		return columns
+	}
 	add := func(sql string, t types.Type, name string) {
 		columns = append(columns, column{value: value{Type: t, name: name}, sql: sql})
 	}
@@ -99,7 +102,7 @@ func field(table string, i int) string { return fmt.Sprintf("(%s.value ->> %d)",
 
 // setInList binds a set-returning function in a SELECT list.
 func (b *binder) setInList(c invocation) (value, bool) {
-	if !setFunctions.Has(c.name) {
+	if !b.returnsRows(c.name) {
 		return value{}, false
 	}
 	s, columns := b.scope, b.arrays(c)
@@ -109,7 +112,7 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	s.set = cmp.Or(s.set, b.newSet())
 	var pairs []string
 	for _, column := range columns {
-		pairs = append(pairs, literal(column.name), field(s.set, len(s.arrays)))
+		pairs = append(pairs, literal(column.name), b.element(field(s.set, len(s.arrays)), column.Type))
 		s.arrays = append(s.arrays, column.sql)
 	}
 	if len(columns) > 1 {
@@ -140,7 +143,7 @@ func (b *binder) listsSets(items []*syntax.Item) bool {
 	return slices.ContainsFunc(items, func(item *syntax.Item) bool {
 		b.spend(item.To - item.From)
 		return slices.ContainsFunc(b.tree.Tokens[item.From:item.To], func(t syntax.Token) bool {
-			return t.Kind == syntax.Word && setFunctions.Has(t.Text)
+			return t.Kind == syntax.Word && b.returnsRows(t.Text)
 		})
 	})
 }
@@ -148,7 +151,9 @@ func (b *binder) listsSets(items []*syntax.Item) bool {
 // setInFrom binds a PostgreSQL function in FROM.
 func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (columns []column) {
 	table := b.newSet()
-	if setFunctions.Has(n.Name.Name) {
+	if recordFunctions.Has(n.Name.Name) {
+		columns = b.records(s, n)
+	} else if b.returnsRows(n.Name.Name) {
 		columns = b.arrays(b.invocation(n))
 	} else {
 		v := b.expr(n)
@@ -157,7 +162,7 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 	var arrays []string
 	for i, c := range columns {
 		arrays = append(arrays, c.sql)
-		columns[i].sql, columns[i].name = field(table, i), cmp.Or(c.name, name)
+		columns[i].sql, columns[i].name = b.element(field(table, i), c.Type), cmp.Or(c.name, name)
 	}
 	whole := columns[0] // the table's name also refers to its column
 	whole.name, whole.hidden = name, true

@@ -110,7 +110,8 @@ func (b *binder) isFunction(name string) bool {
 	if name == "jsonb_each" && !b.onStrictTables() { // SQLite has one too
 		return false
 	}
-	known := setFunctions.Has(name) || builtin.All[name].Body != nil || b.Constants[name] != "" ||
+	known := b.returnsRows(name) || recordFunctions.Has(name) || b.standard() ||
+		builtin.All[name].Body != nil || b.Constants[name] != "" ||
 		b.System != nil && b.System.Signature(name) != ""
 	return known && pgsql.Must(b.Schema.Table(name)) == nil
 }

@@ -1,12 +1,15 @@
 package bind
 
 import (
+	"cmp"
 	"encoding/hex"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"trivet/internal/pgfunc"
+	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -67,7 +70,8 @@ func (b *binder) derived(oid types.OID, from ...value) value {
 
 // rewrite wraps v in a function. For a subquery it applies the function to each row.
 func (b *binder) rewrite(v value, function func(sql string) string) {
-	if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" {
+	if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" &&
+		(!b.typed() || b.isSet(sub)) {
 		b.Replace(sub, overRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
 	} else {
 		b.Replace(v.node, function(b.sql(v)))
@@ -125,6 +129,9 @@ func (b *binder) coerce(v value, to types.Type) value {
 	}
 	if !v.open {
 		return v
+	}
+	if b.typed() && !to.IsReference() {
+		return b.typedCoerce(v, to)
 	}
 	v.open, v.Type = false, to.Unsized()
 	written, isText := v.constant.(string)
@@ -241,6 +248,9 @@ func (b *binder) common(values ...value) types.Type {
 
 // unify coerces values to their common type, and returns that type.
 func (b *binder) unify(values []value) types.Type {
+	if b.typed() {
+		return b.typedUnify(values)
+	}
 	if slices.ContainsFunc(values, value.IsNumber) || slices.ContainsFunc(values, value.isBool) {
 		for i, v := range values {
 			if v.member != nil {
@@ -279,6 +289,10 @@ func (b *binder) assign(v value, to types.Type) {
 	if v.open && !v.isParam() && v.constant == nil {
 		return
 	}
+	if b.typed() {
+		b.typedAssign(v, to)
+		return
+	}
 	if to.Is(types.Numeric) && to.Sized && v.constant != nil {
 		v = b.number(v)
 	}
@@ -310,6 +324,12 @@ func (b *binder) assign(v value, to types.Type) {
 func Assignment(sql string, from, to types.Type, zone *time.Location) string {
 	if from.IsZoned() == to.IsZoned() {
 		zone = nil
+	}
+	if to.IsExact() {
+		if pgfunc.CastContext(from, to) > pgfunc.Assignment {
+			pgsql.Abort(errAssignment(from, to))
+		}
+		return pgfunc.CastSQL(sql, from, to, pgfunc.Assignment, literal(cmp.Or(zone, time.UTC).String()))
 	}
 	return callIn(zone, "assign", sql, literal(from.String()), literal(to.String()))
 }

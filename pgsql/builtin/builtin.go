@@ -113,7 +113,7 @@ func (f Function) Call(args []any) (result any, err error) {
 var All = func() map[string]Function {
 	all := maps.Clone(numbers)
 	for _, group := range []map[string]Function{
-		texts, patterns, times, arrays, documents, ranks, folds, rowChecks,
+		texts, patterns, times, arrays, documents, ranks, folds, rowChecks, exact,
 	} {
 		maps.Copy(all, group)
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"trivet/internal/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -31,7 +32,11 @@ func Memory(name string, args []any) (bytes int64) {
 			bytes += params[min(i, len(params)-1)].of(v)
 		}
 	}
-	if more := growth[name]; more != nil && All[name].Signature.Takes(len(args)) {
+	more := growth[name]
+	if extra := pgfunc.Bodies[name].Extra; extra != nil {
+		more = func(a Args) int { return extra(pgfunc.Args(a)) }
+	}
+	if more != nil && All[name].Signature.Takes(len(args)) {
 		var refused error // the call rejects the same arguments before it allocates
 		defer pgsql.Recover(&refused)
 		bytes += int64(more(args))
@@ -91,7 +96,9 @@ var paramRates = func() map[string][]rate {
 		params, _ := f.Signature.Parts()
 		for _, param := range params {
 			r := textRate
-			if strings.HasPrefix(param, "json") {
+			if exact[name].Body != nil {
+				r = exactRate(param)
+			} else if strings.HasPrefix(param, "json") {
 				r = documentRate
 			} else if strings.Contains(param, "[]") {
 				r = arrayRate
@@ -186,4 +193,4 @@ const stepSize = 512
 
 func likeState(a Args) int { return min(len(a.Text(1)), maxPattern) * 4 * stepSize }
 
-func matchState(pattern, flags string) int { return compile(pattern, flags, 0).cost * stepSize }
+func matchState(pattern, flags string) int { return compile(pattern, flags, 0).Memory() }

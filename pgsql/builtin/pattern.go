@@ -1,13 +1,10 @@
 package builtin
 
 import (
-	"hash/crc32"
 	"regexp"
-	resyntax "regexp/syntax"
 	"strings"
-	"sync/atomic"
 
-	"trivet/pgsql"
+	"trivet/internal/pgfunc"
 	"trivet/pgsql/types"
 )
 
@@ -53,62 +50,16 @@ func UnicodeClasses(pattern string) string {
 	})
 }
 
-// Bounds of a regular expression.
-const (
-	maxPattern = 4000   // bytes
-	maxProgram = 20_000 // instructions
-)
-
-type compiled struct {
-	*regexp.Regexp
-	cost int // work per input byte
-}
-
-// recent caches compiled patterns by hash, because a statement uses the same pattern for each row.
-var recent [32]atomic.Pointer[compiled]
+// maxPattern limits the bytes of a regular expression.
+const maxPattern = 4000
 
 // compile compiles a pattern, and aborts if matching that many bytes would be too much work.
-func compile(pattern, flags string, bytes int) *compiled {
+func compile(pattern, flags string, bytes int) *pgfunc.Pattern {
 	bound(len(pattern), maxPattern)
 	if pattern = "(?s)" + pattern; strings.Contains(flags, "i") {
 		pattern = "(?i)" + pattern
 	}
-	slot := &recent[crc32.ChecksumIEEE([]byte(pattern))%uint32(len(recent))]
-	c := slot.Load()
-	if c == nil || c.String() != pattern {
-		tree, err := resyntax.Parse(pattern, resyntax.Perl)
-		if err != nil {
-			pgsql.Abort(pgsql.Errorf("2201B", "invalid regular expression: %v", err))
-		}
-		bound(repeated(tree), maxProgram) // before the repeats are expanded
-		size := len(pgsql.Must(resyntax.Compile(tree.Simplify())).Inst)
-		bound(size, maxProgram)
-		// Each step may copy the positions of all groups.
-		c = &compiled{pgsql.Must(regexp.Compile(pattern)), size * (1 + tree.MaxCap()/16)}
-		slot.Store(c)
-	}
-	bound(c.cost*bytes, maxWork)
-	return c
-}
-
-// repeated returns a lower bound of the instructions that a pattern has with its repeats expanded.
-func repeated(tree *resyntax.Regexp) (size int) {
-	switch tree.Op {
-	case resyntax.OpLiteral:
-		return len(tree.Rune)
-	case resyntax.OpEmptyMatch, resyntax.OpNoMatch:
-		return 0
-	}
-	if len(tree.Sub) == 0 || tree.Op == resyntax.OpCapture {
-		size = 1
-	}
-	for _, sub := range tree.Sub {
-		size += repeated(sub)
-	}
-	if tree.Op == resyntax.OpRepeat {
-		return size * max(tree.Min, tree.Max)
-	}
-	return size
+	return pgfunc.Compile(pattern, bytes)
 }
 
 func like(a Args, flags string) bool {
@@ -140,7 +91,7 @@ func regexpReplace(a Args) any {
 	text, most := a.Text(0), 1
 	pattern := compile(a.Text(1), a.Text(3), len(text))
 	if strings.Contains(a.Text(3), "g") { // each match may have to look at all of the text
-		most = min(maxWork/(len(text)+1)/(1+pattern.cost/16), types.MaxElements) + 2
+		most = min(maxWork/(len(text)+1)/(1+pattern.Cost/16), types.MaxElements) + 2
 	}
 	bound(len(a.Text(2)), maxPattern)
 	bound(len(text)*strings.Count(a.Text(2), `\`), maxResult)

@@ -101,6 +101,7 @@ func (m *migration) createTable() {
 	}
 	a := alteration{m, &schema.Table{Object: schema.Object{Name: m.name()},
 		Strict: m.strictWords()}}
+	a.t.Exact = m.schema().IsPostgreSQL()
 	a.t.Define(m.Table, m.tree)
 	written := a.t.Create()
 	a.translate(a.t.Columns, a.t.Constraints)
@@ -125,11 +126,13 @@ func (m *migration) createTableAs() {
 		return
 	}
 	t := &schema.Table{Object: schema.Object{Name: m.name()}, Strict: true}
+	t.Exact = m.schema().IsPostgreSQL()
 	for _, c := range columns {
 		if c.Type.Modifier() < 0 {
 			c.Type = c.Type.Unsized()
 		}
-		t.Columns = append(t.Columns, &schema.Column{Name: c.Name, Declared: c.Type.String()})
+		t.Columns = append(t.Columns, &schema.Column{Name: c.Name, Declared: c.Type.String(),
+			Type: c.Type})
 	}
 	m.steps = append(m.steps, Step{SQL: t.Create(), Args: []any{}})
 	m.exec("INSERT INTO " + syntax.QuoteName(t.Name) + " " + m.parts.Text(m.Query))

@@ -95,7 +95,7 @@ func folded(name string) string {
 
 // Describe builds a table or a view from its definition alone, without sampling rows.
 func (s *Schema) Describe(o Object) *Table {
-	t := &Table{Object: o}
+	t := &Table{Object: o, Exact: s.IsPostgreSQL()}
 	if tree, d := o.Definition(); d != nil && d.Table != nil {
 		t.Strict = strings.HasPrefix(tree.Text(d.Table), "( "+StrictMark)
 		t.Define(d.Table, tree)

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,6 +13,7 @@ const (
 	levelNot
 	levelEqual
 	levelLess
+	levelAmong // only in PostgreSQL
 	levelOther
 	levelAdd
 	levelMultiply
@@ -26,8 +28,9 @@ var levels = func() map[string]int {
 	for level, operators := range map[int]string{
 		levelOr: "OR", levelAnd: "AND", levelLess: "< <= > >=",
 		levelEqual: "= == <> != IS IN BETWEEN LIKE ILIKE GLOB MATCH REGEXP ISNULL NOTNULL",
-		levelOther: "& | << >> ~ ~* !~ !~* ~~ ~~* !~~ !~~* @> <@ && ? ?| ?&",
-		levelAdd:   "+ -", levelMultiply: "* / %", levelConcat: "|| -> ->> #> #>> ^",
+		levelOther: "~<~ ~<=~ ~>~ ~>=~ <<= >>= #- ^@ " +
+			"& | << >> ~ ~* !~ !~* ~~ ~~* !~~ !~~* @> <@ && ? ?| ?&",
+		levelAdd: "+ -", levelMultiply: "* / %", levelConcat: "|| -> ->> #> #>> ^",
 		levelZone: "COLLATE", levelSuffix: ":: [ .",
 	} {
 		for operator := range strings.FieldsSeq(operators) {
@@ -36,6 +39,14 @@ var levels = func() map[string]int {
 	}
 	return levels
 }()
+
+// postgresLevels gives the operators whose precedence differs in PostgreSQL. The translation for a
+// database of that dialect has parentheses where they are needed.
+var postgresLevels = map[string]int{
+	"=": levelLess, "<>": levelLess, "!=": levelLess, "IN": levelAmong, "BETWEEN": levelAmong,
+	"LIKE": levelAmong, "ILIKE": levelAmong, "OVERLAPS": levelAmong, "||": levelOther,
+	"->": levelOther, "->>": levelOther, "#>": levelOther, "#>>": levelOther, "#": levelOther,
+}
 
 func (p expressions) expr() Node { return p.above(0) }
 
@@ -58,6 +69,10 @@ func (p expressions) level() int {
 	switch t := p.peek(0); {
 	case t.Is(","), t.Is(")"):
 		return 0
+	case p.PostgreSQL && (t.Is("NOT") && !p.peek(1).Is("NULL") || p.sees("SIMILAR", "TO")):
+		return levelAmong
+	case p.PostgreSQL && postgresLevels[strings.ToUpper(t.Text)] > 0:
+		return postgresLevels[strings.ToUpper(t.Text)]
 	case t.Is("NOT"), p.sees("SIMILAR", "TO"):
 		return levelEqual
 	case p.sees("AT", "TIME", "ZONE"):
@@ -92,6 +107,9 @@ func (p expressions) operation(x Node, level int) Node {
 	case "ISNULL", "NOTNULL", "NULL":
 		return &Unary{p.since(from), "ISNULL", x}
 	case "BETWEEN":
+		if p.PostgreSQL {
+			p.acceptAny("SYMMETRIC", "ASYMMETRIC")
+		}
 		low := p.above(levelNot)
 		p.expect("AND")
 		bounds := []Node{low, p.above(level)}
@@ -104,8 +122,19 @@ func (p expressions) operation(x Node, level int) Node {
 		return &Among{p.since(from), x, set, false}
 	case "IS":
 		not = p.accept("NOT") != p.accept("DISTINCT", "FROM")
+		if p.PostgreSQL && p.accept("UNKNOWN") {
+			null := &Literal{p.since(p.at - 1), Token{Kind: Word, Text: "NULL"}}
+			return &Binary{Span: p.since(from), Op: op, Not: not, X: x, Y: null}
+		}
 	case "SIMILAR":
-		refuse("SIMILAR TO", "use LIKE, or ~ with a regular expression")
+		p.expect("TO")
+	case "OVERLAPS":
+		first, _ := x.(*Row)
+		if first == nil {
+			p.fail()
+		}
+		args := slices.Concat(first.Items, p.row().Items)
+		return &Call{Span: p.since(from), Name: &Name{Name: "overlaps"}, Args: args, Keywords: true}
 	}
 	return p.binary(Binary{Span: Span{From: from}, Op: op, Not: not, X: x}, level)
 }
@@ -146,7 +175,7 @@ func (p expressions) binary(b Binary, level int) Node {
 		b.To = p.at
 		return &Quantified{b, all}
 	}
-	if b.Y = p.above(level); level == levelEqual && p.accept("ESCAPE") {
+	if b.Y = p.above(level); (level == levelEqual || level == levelAmong) && p.accept("ESCAPE") {
 		b.Escape = p.above(level)
 	}
 	b.To = p.at
@@ -163,6 +192,9 @@ func (p expressions) operand() Node {
 		return p.param()
 	case p.accept("*"):
 		return &Star{Span: p.since(from)}
+	case p.PostgreSQL && p.acceptAny("~", "@"):
+		x := p.above(levelOther)
+		return &Unary{p.since(from), t.Text, x}
 	case p.acceptAny("-", "+", "~", "~~"):
 		x := p.above(levelSign)
 		return &Unary{p.since(from), t.Text, x}
@@ -252,7 +284,13 @@ func (p expressions) named() Node {
 		p.fail()
 	}
 	zoned := p.peek(2).Is("TIME") && p.peek(3).Is("ZONE") && !p.peek(1).Is("AT")
-	if (p.peek(1).Kind == String || zoned) && literalTypes.Has(t.Text) {
+	switch text := p.peek(1); {
+	case text.Kind == String && text.Pos == t.End() && (t.Text == "N" || p.PostgreSQL && t.Is("n")):
+		p.at += 2
+		national := TypeName{Name: "bpchar"}
+		return &Cast{Span: p.since(from), X: &Literal{p.since(from + 1), text}, Type: national}
+	case (text.Kind == String || zoned) && literalTypes.Has(t.Text),
+		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.sees("double", "precision")):
 		return p.typedLiteral()
 	}
 	name := p.name()
@@ -273,7 +311,12 @@ func (p expressions) typedLiteral() Node {
 	}
 	text := p.next()
 	if strings.EqualFold(to.Name, "interval") && intervalUnits.Has(p.peek(0).Text) {
-		text.Text = QuoteText(text.Value() + " " + p.next().Text)
+		unit := p.next().Text
+		if !p.PostgreSQL || !p.accept("TO") {
+			text.Text = QuoteText(text.Value() + " " + unit)
+		} else if last := p.next(); !last.Is("second") && !(last.Is("month") && strings.Contains(text.Text, "-")) {
+			refuse("this range of an interval's fields", "write the units into the text")
+		}
 	}
 	return &Cast{Span: p.since(from), X: &Literal{p.since(to.To), text}, Type: to}
 }
@@ -312,7 +355,7 @@ func (p expressions) arguments(c *Call) {
 		field := Token{Kind: String, Text: QuoteText(p.identifier())}
 		c.Args = []Node{&Literal{p.since(p.at - 1), field}}
 	case name == "position":
-		c.Args = []Node{p.above(levelEqual)}
+		c.Args = []Node{p.above(levelAmong)}
 	case name == "trim" && p.seesAny("BOTH", "LEADING", "TRAILING"):
 		c.Name.Name, c.Keywords = trimSides[p.keyword()], true
 		p.accept("FROM")
@@ -320,10 +363,12 @@ func (p expressions) arguments(c *Call) {
 	default:
 		c.Args = list(p.parser, p.expr)
 	}
-	if p.sees("FOR") {
+	if p.sees("FOR") && p.PostgreSQL {
+		c.Args = append(c.Args, &Literal{Span{p.at, p.at + 1}, Token{Kind: Number, Text: "1"}})
+	} else if p.sees("FOR") {
 		c.Name.Name = "left"
 	}
-	for p.acceptAny("FROM", "FOR", "IN") {
+	for p.acceptAny("PLACING", "FROM", "FOR", "IN") {
 		c.Args, c.Keywords = append(c.Args, p.expr()), true
 		if name == "trim" {
 			c.Args[0], c.Args[1] = c.Args[1], c.Args[0]
@@ -374,4 +419,18 @@ func (p expressions) ordering() *Ordering {
 	o.Nulls = p.accept("NULLS", "FIRST") || p.accept("NULLS", "LAST")
 	o.Span = p.since(from)
 	return o
+}
+
+// columnList parses the names that an alias gives to columns, and their types if it has any.
+func (p expressions) columnList(s *Source) {
+	if !p.sees("(") {
+		return
+	}
+	s.Columns = enclosed(p.parser, func() string {
+		name := p.identifier()
+		if _, isCall := s.Table.(*Call); isCall && !p.seesAny(",", ")") {
+			s.ColumnTypes = append(s.ColumnTypes, p.typeName(false).Name)
+		}
+		return name
+	})
 }

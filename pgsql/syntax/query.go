@@ -211,7 +211,7 @@ func (p queries) source() *Source {
 		s.Table = name
 	}
 	if s.Alias = p.alias(); s.Alias != nil {
-		s.Columns = p.identifiers()
+		p.columnList(s)
 	}
 	s.Span, s.Condition = p.since(from), p.since(p.at)
 	p.indexedBy()

@@ -217,6 +217,7 @@ type (
 		Ordinality  bool
 		Alias       *Name
 		Columns     []string
+		ColumnTypes []string // of a function that returns records
 		Natural     bool
 		Left, Right bool // the sides whose rows an outer join keeps
 		Using       []string

@@ -7,10 +7,11 @@ import (
 	"syscall"
 	"unsafe"
 
-	"trivet/internal/sqlfunc"
-
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/pgfunc"
+	"trivet/internal/sqlfunc"
 )
 
 // This file is a thin layer over SQLite's C interface, for what the Go drivers lack: read-only
@@ -32,12 +33,13 @@ type conn struct {
 	authorizer *authorizer // nil allows every statement
 	heap       heap
 
-	module   uintptr         // the virtual table module, or 0
-	tableSet uintptr         // its handle in tableSets
-	running  context.Context // of the running statement, or nil
-	slicer   slicer          // of that statement
-	handle   uintptr         // in conns
-	cause    error           // the error of a virtual table or a function
+	module   uintptr                   // the virtual table module, or 0
+	tableSet uintptr                   // its handle in tableSets
+	running  context.Context           // of the running statement, or nil
+	slicer   slicer                    // of that statement
+	handle   uintptr                   // in conns
+	groups   map[uintptr]*pgfunc.Group // the aggregates that are being computed
+	cause    error                     // the error of a virtual table or a function
 
 	invocation invocation   // the running statement, for functions
 	combining  *combination // the innermost call of Combine, or nil
@@ -79,6 +81,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 	defer libc.Xfree(tls, pointer)
 	rc := lib.Xsqlite3_open_v2(tls, name, pointer, flags|lib.SQLITE_OPEN_NOMUTEX, vfsName)
 	c := &conn{tls: tls, db: *at[uintptr](pointer), kept: map[string]*stmt{}}
+	c.groups = map[uintptr]*pgfunc.Group{}
 	if rc != lib.SQLITE_OK {
 		err := c.failure(rc)
 		c.close()
@@ -91,7 +94,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 	for _, option := range []int32{lib.SQLITE_DBCONFIG_DQS_DDL, lib.SQLITE_DBCONFIG_DQS_DML} {
 		c.configure(option, 0)
 	}
-	if err := errors.Join(c.addFunctions(), c.addCollations()); err != nil {
+	if err := errors.Join(c.addFunctions(), c.addCollations(), c.addAggregates()); err != nil {
 		c.close()
 		return nil, err
 	}

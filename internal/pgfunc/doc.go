@@ -1,0 +1,22 @@
+// Package pgfunc is the catalogue of PostgreSQL's functions, operators and aggregates for values in
+// their exact stored forms (see types.Type.Exact).
+//
+// Each entry has a signature with PostgreSQL's types, and either SQL that SQLite can evaluate or a
+// body in Go. [Resolve] chooses among the entries of a name by PostgreSQL's rules. Package builtin
+// registers the bodies on every connection, under names made of their signatures. Schemas store
+// those names, so an entry's first name and its parameters must never change.
+//
+// A signature reads "name alias(type, type=default, type...) result", and several may share an
+// entry if semicolons separate them. Besides PostgreSQL's types, a parameter may be:
+//
+//	T, T[]    any type, the same wherever it occurs
+//	any       any type, unconverted
+//	scalar    any type but an array, cast to text
+//	printed   any type, converted by its output function
+//	encoded   any type or a whole row, converted to JSON
+//	document  the same, but NULL becomes null
+//	zone      not written by the caller: the session's time zone
+//	type      not written by the caller: the name of T
+//
+// A client may call a body with any arguments, so each limits its own work.
+package pgfunc

@@ -1,0 +1,229 @@
+package pgfunc
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// Functions whose names begin with pg_ and have no types are those of package builtin.
+var texts = []entry{
+	inline("||(text, text) text; ||(text, scalar) text; ||(scalar, text) text", "($1 || $2)"),
+	inline("length char_length character_length(text) int4; length octet_length(bytea) int4",
+		"length($1)"),
+	inline("octet_length(text) int4; octet_length(bpchar) int4", "octet_length($1)"),
+	inline("bit_length(text) int4; bit_length(bytea) int4", "(octet_length($1) * 8)"),
+	inline("lower(text) text", "pg_lower($1)"),
+	inline("upper(text) text", "pg_upper($1)"),
+	inline("initcap(text) text", "pg_initcap($1)"),
+	inline("reverse(text) text", "pg_reverse($1)"),
+	inline("left(text, int4) text", "pg_left($*)"),
+	inline("right(text, int4) text", "pg_right($*)"),
+	inline("lpad(text, int4, text=' ') text", "pg_lpad($1, $2, $3)"),
+	inline("rpad(text, int4, text=' ') text", "pg_rpad($1, $2, $3)"),
+	inline("repeat(text, int4) text", "pg_repeat($*)"),
+	inline("substr substring(text, int4) text; substr substring(text, int4, int4) text",
+		"pg_substring($*)"),
+	inline("split_part(text, text, int4) text", "pg_split_part($*)"),
+	inline("translate(text, text, text) text", "pg_translate($*)"),
+	inline("starts_with ^@(text, text) bool", "pg_starts_with($*)"),
+	inline("btrim trim(text, text=' ') text", "trim($1, $2)"),
+	inline("ltrim(text, text=' ') text", "ltrim($1, $2)"),
+	inline("rtrim(text, text=' ') text", "rtrim($1, $2)"),
+	inline("strpos(text, text) int4", "instr($1, $2)"),
+	inline("position(text, text) int4; position(bytea, bytea) int4", "instr($2, $1)"),
+	inline("concat(printed...) text", "concat($*)"),
+	inline("~<~(text, text) bool", "($1 < $2)"), inline("~<=~(text, text) bool", "($1 <= $2)"),
+	inline("~>~(text, text) bool", "($1 > $2)"), inline("~>=~(text, text) bool", "($1 >= $2)"),
+	inline("quote_ident(text) text", "pg_quote_ident($1)"),
+	inline("quote_literal(scalar) text", "pg_quote_literal_text($1)"),
+	inline("quote_nullable(scalar) text", "coalesce(pg_quote_literal_text($1), 'NULL')"),
+	inline("parse_ident(text) text[]", "pg_parse_ident($1)"),
+	inline("hashtext(text) int4", "pg_hashtext($1)"),
+	inline("to_hex(int8) text", "pg_to_hex_int8_int4($1, 64)"),
+	inline("to_hex(int4) text", "pg_to_hex_int8_int4($1, 32)"),
+	define(":to_hex(int8, int4) text", func(a Args) any {
+		return strconv.FormatUint(uint64(a.int64(0))&(1<<uint(a.int(1))-1), 16)
+	}),
+	define(":quote_literal(text) text", func(a Args) any { return quoteLiteral(a.text(0)) }).
+		needs(func(a Args) int { return built(2 * len(a.text(0))) }),
+	define("replace(text, text, text) text", func(a Args) any {
+		if bound(replacedSize(a), maxResult); a.text(1) == "" {
+			return a[0]
+		}
+		return strings.ReplaceAll(a.text(0), a.text(1), a.text(2))
+	}).needs(func(a Args) int { return min(replacedSize(a), maxResult) }),
+	define("concat_ws(text, printed...) text", func(a Args) any {
+		if a[0] == nil {
+			return nil
+		}
+		return join(a[1:], a.text(0))
+	}).withNulls().needs(func(a Args) int { return built(len(a) * len(a.text(0))) }),
+	define("ascii(text) int4", func(a Args) any {
+		r, _ := utf8.DecodeRuneInString(a.text(0) + "\x00")
+		return int(r)
+	}),
+	define("chr(int4) text", func(a Args) any {
+		if a.int(0) < 0 {
+			fail("22023", "character number must be positive")
+		} else if a.int(0) == 0 || !utf8.ValidRune(rune(a.int(0))) {
+			fail("54000", "%d is not the number of a character that text can have", a.int(0))
+		}
+		return string(rune(a.int(0)))
+	}),
+	define("overlay(text, text, int4) text; overlay(text, text, int4, int4) text", overlay),
+	define("format(text) text; format(text, printed...) text", format).withNulls().
+		needs(func(a Args) int { return built(formatSize(a)) }),
+	define("normalize(text, text='NFC') text", normalize).
+		needs(func(a Args) int { return built(4 * len(a.text(0))) }),
+	define("unaccent(text) text", unaccent).
+		needs(func(a Args) int { return built(4 * len(a.text(0))) }),
+}
+
+func replacedSize(a Args) int {
+	return len(a.text(0)) + strings.Count(a.text(0), a.text(1))*len(a.text(2))
+}
+
+// join joins the values that are not NULL.
+func join(values []any, separator string) string {
+	var b strings.Builder
+	before := ""
+	for _, v := range values {
+		if v != nil {
+			b.WriteString(before + types.String(v))
+			before = separator
+			bound(b.Len(), maxResult)
+		}
+	}
+	return b.String()
+}
+
+func quoteLiteral(text string) string {
+	if strings.Contains(text, `\`) {
+		return "E" + syntax.QuoteText(strings.ReplaceAll(text, `\`, `\\`))
+	}
+	return syntax.QuoteText(text)
+}
+
+// offsetOf returns the position in bytes after the first n characters.
+func offsetOf(text string, n int) int {
+	for at := range text {
+		if n--; n < 0 {
+			return at
+		}
+	}
+	return len(text)
+}
+
+func overlay(a Args) any {
+	text, start, length := a.text(0), a.int(2)-1, utf8.RuneCountInString(a.text(1))
+	if len(a) > 3 {
+		length = a.int(3)
+	}
+	if start < 0 {
+		fail("22011", "negative substring length not allowed")
+	}
+	return text[:offsetOf(text, start)] + a.text(1) + text[offsetOf(text, start+length):]
+}
+
+var specifier = regexp.MustCompile(`^%(?:(\d{1,6})\$)?(-?)(\d{0,6}|\*)([sIL])`)
+
+func formatSize(a Args) int {
+	longest := 0
+	for i := range a[1:] {
+		longest = max(longest, 2*len(a.text(i+1)), min(a.int(i+1), 1e6))
+	}
+	return len(a.text(0)) + strings.Count(a.text(0), "%")*longest
+}
+
+func format(a Args) any {
+	if a[0] == nil {
+		return nil
+	}
+	var b strings.Builder
+	at := 0
+	next := func() any {
+		if at++; at < 1 || at >= len(a) {
+			fail("22023", "too few arguments for format()")
+		}
+		return a[at]
+	}
+	for rest := a.text(0); ; bound(b.Len(), maxResult) {
+		before, _, more := strings.Cut(rest, "%")
+		if b.WriteString(before); !more {
+			return b.String()
+		} else if rest = rest[len(before):]; strings.HasPrefix(rest, "%%") {
+			b.WriteByte('%')
+			rest = rest[2:]
+			continue
+		}
+		found := specifier.FindStringSubmatch(rest[:min(len(rest), 20)])
+		if found == nil {
+			fail("22023", "format() knows %%s, %%I and %%L, but not %.9q", rest)
+		}
+		width := int(types.Int(found[3]))
+		if found[3] == "*" {
+			width = Args{next()}.int(0)
+		}
+		if found[1] != "" {
+			at = int(types.Int(found[1])) - 1
+		}
+		b.WriteString(aligned(formatted(next(), found[4]), width, found[2] == "-"))
+		rest = rest[len(found[0]):]
+	}
+}
+
+func formatted(v any, verb string) string {
+	switch {
+	case verb == "s":
+		return types.String(v)
+	case verb == "L" && v == nil:
+		return "NULL"
+	case verb == "L":
+		return quoteLiteral(types.String(v))
+	case v == nil:
+		fail("22004", "null values cannot be formatted as an SQL identifier")
+	}
+	return syntax.Identifier(types.String(v))
+}
+
+func aligned(text string, width int, left bool) string {
+	bound(max(width, -width), 1e6)
+	fill := strings.Repeat(" ", max(max(width, -width)-utf8.RuneCountInString(text), 0))
+	if left || width < 0 {
+		return text + fill
+	}
+	return fill + text
+}
+
+func normalize(a Args) any {
+	form, ok := map[string]norm.Form{"NFC": norm.NFC, "NFD": norm.NFD, "NFKC": norm.NFKC,
+		"NFKD": norm.NFKD}[strings.ToUpper(a.text(1))]
+	if !ok {
+		fail("22023", "invalid normalization form: %.20s", a.text(1))
+	}
+	return form.String(a.text(0))
+}
+
+var plainLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "AE", "œ", "oe", "Œ", "OE", "ø",
+	"o", "Ø", "O", "đ", "d", "Đ", "D", "ð", "d", "Ð", "D", "ł", "l", "Ł", "L", "þ", "th", "Þ", "TH",
+	"ı", "i", "ё", "е", "Ё", "Е", "’", "'", "‘", "'", "“", `"`, "”", `"`, "–", "-", "—", "-")
+
+// unaccent removes the marks from Latin and Greek letters.
+func unaccent(a Args) any {
+	return strings.Map(func(r rune) rune {
+		if r >= 0x300 && r <= 0x362 { // a combining mark
+			return -1
+		} else if r >= utf8.RuneSelf && unicode.In(r, unicode.Latin, unicode.Greek) {
+			r, _ = utf8.DecodeRuneInString(norm.NFD.String(string(r)))
+		}
+		return r
+	}, plainLetters.Replace(a.text(0)))
+}

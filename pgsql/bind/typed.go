@@ -1,0 +1,360 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"trivet/internal/pgfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// In a database of the dialect postgresql, every expression has one of PostgreSQL's types and that
+// type's exact stored form. This file converts between those types.
+
+// typed reports whether expressions follow PostgreSQL's rules for types. The catalogue is exempt,
+// because it stores its values as other databases do.
+func (b *binder) typed() bool { return b.standard() && !b.plan.System }
+
+// finished completes the SQL of an expression that has just been bound.
+func (b *binder) finished(v value) value {
+	if b.standard() && needsParentheses(v) { // SQLite's precedence differs
+		b.Wrap("(", v.node, ")")
+	}
+	if !b.typed() {
+		return v
+	}
+	b.wasTyped, v.Type = true, v.Exact()
+	if _, enclosed := v.node.(*syntax.Row); !enclosed && v.constant == nil {
+		b.collate(v)
+	}
+	return v
+}
+
+func needsParentheses(v value) bool {
+	switch n := v.node.(type) {
+	case *syntax.Binary:
+		return n.Op != "AND" && n.Op != "OR" && v.isBool()
+	case *syntax.Unary:
+		return n.Op == "ISNULL"
+	case *syntax.Among, *syntax.Quantified:
+		return true
+	}
+	return false
+}
+
+// collate makes SQLite compare a value as its type requires.
+func (b *binder) collate(v value) {
+	if sub, ok := v.node.(*syntax.Subquery); v.Known() && !(ok && b.isSet(sub)) {
+		if sql := b.sql(v); collated(sql, v.Type) != sql {
+			b.Replace(v.node, collated(sql, v.Type))
+		}
+	}
+}
+
+// collated adds a type's collation to an expression. SQLite passes a collation up from operands, so
+// one that has no place in the result must be overridden.
+func collated(sql string, t types.Type) string {
+	name := t.Collation()
+	if name == "" && !t.IsNumber() && !t.Is(types.Bool) && strings.Contains(sql, " COLLATE pg_") {
+		name = "BINARY"
+	}
+	if name == "" || strings.HasSuffix(sql, " COLLATE "+name) {
+		return sql
+	}
+	return sql + " COLLATE " + name
+}
+
+// zoneSQL returns the SQL of the session's time zone.
+func (b *binder) zoneSQL() string {
+	if b.stored && b.typed() {
+		return call("session_zone")
+	} else if b.Zone == nil || b.stored {
+		return pgfunc.UTC
+	}
+	return literal(b.Zone.String())
+}
+
+// folded replaces an expression by a constant.
+func (b *binder) folded(n syntax.Node, constant any, t types.Type) value {
+	b.Replace(n, collated(literal(constant), t.Exact()))
+	return value{Type: t.Exact(), node: n, constant: constant}
+}
+
+func (b *binder) typedNumber(n syntax.Node, written string) value {
+	if whole, err := strconv.ParseInt(written, 10, 64); err == nil && integer.CheckRange(whole) == nil {
+		return b.folded(n, whole, integer)
+	} else if err == nil {
+		return b.folded(n, whole, bigint)
+	}
+	constant, err := numeric.Exact().Parse(written)
+	b.check(n, err)
+	return b.folded(n, constant, numeric)
+}
+
+// days gives the dates that are words, as days from today.
+var days = map[string]string{"yesterday": "-1", "today": "0", "tomorrow": "1"}
+
+// typedCoerce gives an open value a type.
+func (b *binder) typedCoerce(v value, to types.Type) value {
+	if !to.Known() {
+		to = text
+	}
+	v.open, v.Type = false, to.Unsized().Exact()
+	written, isText := v.constant.(string)
+	switch word := strings.ToLower(written); {
+	case v.isParam() && b.plan.Params[v.param-1].Known():
+		v.Type = b.plan.Params[v.param-1].Exact()
+	case v.isParam():
+		b.plan.Params[v.param-1] = v.Type
+	case !isText:
+		return v
+	case word == "now" && (to.IsMoment() || to.Is(types.Time)):
+		b.Replace(v.node, call("now"))
+		return b.converted(value{Type: zoned, node: v.node}, v.Type, pgfunc.Explicit)
+	case days[word] != "" && to.IsMoment():
+		today, _ := b.operation("current_date")
+		sql, _ := b.operation("+", operand{today, date}, operand{days[word], integer})
+		b.Replace(v.node, sql)
+		return b.converted(value{Type: date, node: v.node}, v.Type, pgfunc.Explicit)
+	default:
+		constant, err := v.In(b.Zone).Parse(written)
+		b.check(v.node, err)
+		name := v.name
+		v = b.folded(v.node, constant, v.Type)
+		v.name = name
+	}
+	b.collate(v)
+	return v
+}
+
+// converted converts a value whose cast to a type is allowed.
+func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value {
+	if to = to.Exact(); v.open {
+		v = b.coerce(v, to)
+	}
+	cast := func(sql string) string { return pgfunc.CastSQL(sql, v.Type, to, context, b.zoneSQL()) }
+	switch {
+	case !v.Known(), cast("x") == "x" && v.Collation() == to.Collation():
+	case v.constant != nil && (!b.stored || v.IsZoned() == to.IsZoned()) &&
+		!(v.Is(types.Interval, types.Bytea) && to.IsText()): // settings decide these
+		convert := types.Cast
+		if context == pgfunc.Assignment {
+			convert = types.Assign
+		}
+		constant, err := convert(v.constant, v.In(b.Zone), to.In(b.Zone))
+		b.check(v.node, err)
+		v.constant = b.folded(v.node, constant, to).constant
+	case v.node == nil:
+		pgsql.Abort(pgsql.Unsupported("converting a column of * or of a row from "+
+			v.Unsized().String()+" to "+to.String(), "list the columns, and cast that one"))
+	default:
+		b.rewrite(v, func(sql string) string { return collated(cast(sql), to) })
+		v.constant, v.column = nil, false
+	}
+	v.Type = to
+	return v
+}
+
+func typesOf(values []value) []types.Type {
+	all := make([]types.Type, len(values))
+	for i, v := range values {
+		all[i] = v.Type
+	}
+	return all
+}
+
+// typedUnify converts values to their common type, which has a size only if all of them have it.
+func (b *binder) typedUnify(values []value) types.Type {
+	t, ok := pgfunc.Common(typesOf(values))
+	if i := slices.IndexFunc(values, value.Known); !ok {
+		other := slices.IndexFunc(values, func(v value) bool { return v.Known() && v.OID != values[i].OID })
+		pgsql.Abort(pgsql.Errorf("42804", "types %s and %s cannot be matched", values[i].Unsized(),
+			values[other].Unsized()))
+	} else if i >= 0 && !slices.ContainsFunc(values, func(v value) bool { return v.Type != values[i].Type }) {
+		return values[i].Type
+	}
+	for i, v := range values {
+		values[i] = b.converted(v, t, pgfunc.Implicit)
+	}
+	return t
+}
+
+// typedAssign converts a value for a column or a variable.
+func (b *binder) typedAssign(v value, to types.Type) {
+	if !to.Known() {
+		b.coerce(v, text)
+		return
+	}
+	if v = b.coerce(v, to); pgfunc.CastContext(v.Type, to) > pgfunc.Assignment {
+		b.check(v.node, errAssignment(v.Type, to))
+	}
+	if v = b.converted(v, to, pgfunc.Assignment); v.constant != nil {
+		b.Replace(v.node, literal(v.constant)) // SQLite takes no COLLATE in a constant default
+	}
+}
+
+func errAssignment(from, to types.Type) error {
+	err := pgsql.Errorf("42804", "the target is of type %s but the expression is of type %s",
+		to.Unsized(), from.Unsized())
+	err.Hint = "rewrite or cast the expression"
+	return err
+}
+
+// absentTypes lists types of PostgreSQL that have no exact form here.
+var absentTypes = syntax.NewKeywords(`bit varbit money xml timetz time interval numeric decimal
+	point line lseg box path polygon circle int4range int8range numrange tsrange tstzrange daterange
+	jsonpath macaddr8 record`)
+
+func (b *binder) typedCast(n *syntax.Cast) value {
+	element, isArray := strings.CutSuffix(n.Type.Name, "[]")
+	to, enum := types.NamedExactly(n.Type.Name), ""
+	if stem, _, _ := strings.Cut(strings.ReplaceAll(element, "(", " "), " "); to.Known() {
+	} else if b.isEnum(element, to) && isArray {
+		to = text.Array()
+	} else if b.isEnum(element, to) {
+		to, enum = text, element
+	} else if absentTypes.Has(stem) {
+		b.check(n.Type, pgsql.Unsupported("the type "+n.Type.Name, "use another type"))
+	} else {
+		b.check(n.Type, pgsql.Errorf("42704", "type %q does not exist", n.Type.Name))
+	}
+	var v value
+	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
+		v = b.typedArray(list, to.Element())
+	} else if v = b.coerce(b.expr(n.X), to); pgfunc.CastContext(v.Type, to) == pgfunc.Never {
+		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
+	}
+	if v = b.converted(v, to, pgfunc.Explicit); enum != "" && v.enum != enum {
+		b.checkLabel(v, enum)
+	}
+	if b.Replace(n, b.sql(v)); n.Standard && v.constant == nil {
+		b.Wrap("(", n, ")")
+	}
+	if _, chained := n.X.(*syntax.Cast); v.name == "" || v.name == "case" || chained && v.name == castName(n.X) {
+		v.name = castName(n)
+	}
+	return value{Type: to, name: v.name, constant: v.constant, enum: enum}
+}
+
+// castName returns the name of a result column that is a cast of something without a name.
+func castName(n syntax.Node) string {
+	name := strings.TrimSuffix(n.(*syntax.Cast).Type.Name, "[]")
+	if t := types.NamedExactly(name); t.Known() {
+		return t.Info().Name
+	}
+	return name
+}
+
+// checkLabel refuses a text that is not a label of an enum.
+func (b *binder) checkLabel(v value, enum string) {
+	labels := b.labels(enum)
+	if label, ok := v.constant.(string); ok {
+		if !slices.Contains(pgsql.Must(types.Elements(pgsql.Must(b.Schema.Enum(enum)).Value)), any(label)) {
+			b.check(v.node, pgsql.Errorf("22P02", "invalid input value for enum %s: %.60q", enum, label))
+		}
+	} else if !b.stored {
+		b.Replace(v.node, call("enum_label", call("enum_rank", b.sql(v), labels), labels))
+	}
+}
+
+// typedArray binds ARRAY[…]. If element is known, each item is cast to it.
+func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
+	items := b.exprs(n.Items)
+	if slices.ContainsFunc(items, value.IsArray) {
+		b.check(n, pgsql.Unsupported("an array of several dimensions", "use jsonb"))
+	} else if len(items) == 0 && !element.Known() {
+		b.check(n, pgsql.Errorf("42P18", "cannot determine type of empty array"))
+	} else if !element.Known() {
+		element = b.unify(items)
+	}
+	constants := make([]any, 0, len(items))
+	for i, item := range items {
+		item = b.converted(b.converted(item, element, pgfunc.Explicit), element.Unsized(), pgfunc.Implicit)
+		if items[i] = item; item.constant != nil {
+			constants = append(constants, item.constant)
+		}
+	}
+	v := value{Type: element.Unsized().Array().Exact(), node: n}
+	if sqls := b.sqls(items); len(constants) == len(items) {
+		v = b.folded(n, types.ArrayOf(constants), v.Type)
+	} else if len(items) <= maxArguments {
+		b.Replace(n, call("array_any", sqls...))
+	} else {
+		b.Replace(n, overRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
+	}
+	v.name = "array"
+	return v
+}
+
+func (b *binder) typedSubscript(n *syntax.Subscript) value {
+	x, index := b.expr(n.X), b.expr(n.Index)
+	if x.Is(types.JSONB) {
+		v := b.overloaded(n, "->", x, index)
+		v.name = x.name
+		return v
+	} else if !x.IsArray() {
+		b.check(n, pgsql.Errorf("42804", "cannot subscript type %s", x.Unsized()))
+	}
+	b.typedAssign(index, integer)
+	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
+	return value{Type: x.Element(), name: x.name}
+}
+
+// SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or
+// microseconds if it is a time, and so do the offsets.
+
+func isFrameEdge(t syntax.Token) bool { return t.Is("PRECEDING") || t.Is("FOLLOWING") }
+
+// frameKey converts the key of a window if a RANGE frame with an offset follows it.
+func (b *binder) frameKey(key *syntax.Ordering, v value) value {
+	rest, measured := b.tree.Tokens[key.To:], false
+	for i := 1; i < len(rest) && rest[0].Is("RANGE") && !rest[i].Is(")") && !measured; i++ {
+		measured = rest[i].Is("(") || isFrameEdge(rest[i]) && !rest[i-1].Is("UNBOUNDED")
+	}
+	switch {
+	case !measured || !b.typed() || v.IsInteger():
+		return v
+	case v.IsNumber():
+		return b.converted(v, float, pgfunc.Explicit)
+	case v.IsZoned() && b.zoneSQL() != pgfunc.UTC, !v.IsMoment():
+		b.check(key, pgsql.Unsupported("RANGE with an offset for this key", "order by a timestamp"))
+	}
+	b.Replace(v.node, call("interval_length", call("timestamp_diff", b.sql(v), "'1970-01-01'")))
+	return value{Type: bigint, node: v.node}
+}
+
+// frameOffset converts a value if it is the offset of a frame.
+func (b *binder) frameOffset(v value) value {
+	if rest := b.tree.Tokens[v.node.Extent().To:]; !b.typed() || len(rest) == 0 || !isFrameEdge(rest[0]) {
+		return v
+	}
+	if written, ok := v.constant.(string); ok && v.open && strings.ContainsFunc(written, isLetter) {
+		v = b.coerce(v, interval)
+	}
+	switch v = b.coerce(v, bigint); {
+	case v.Is(types.Numeric):
+		return b.converted(v, float, pgfunc.Explicit)
+	case v.Is(types.Interval):
+		span, err := types.ParseSpan(types.String(v.constant))
+		if err != nil || span.Months != 0 {
+			b.check(v.node, pgsql.Unsupported("this offset of a frame", "give a constant number of days"))
+		}
+		return b.folded(v.node, span.Length(), bigint)
+	}
+	return v
+}
+
+func isLetter(r rune) bool { return r|0x20 >= 'a' && r|0x20 <= 'z' }
+
+// useExactForms marks the types that the client sees.
+func (p *Plan) useExactForms() {
+	for i, t := range p.Params {
+		p.Params[i] = t.Exact()
+	}
+	for i, c := range p.Columns {
+		p.Columns[i].Type = c.Type.Exact()
+	}
+}

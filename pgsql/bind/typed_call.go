@@ -1,0 +1,399 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/internal/pgfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// This file binds calls of the functions and operators in package pgfunc.
+
+// operand is the SQL of a value with its type.
+type operand struct {
+	sql string
+	types.Type
+}
+
+// operation returns the SQL and the type of a function or operator applied to operands.
+func (b *binder) operation(name string, operands ...operand) (string, types.Type) {
+	given, sqls := make([]types.Type, len(operands)), make([]string, len(operands))
+	for i, x := range operands {
+		given[i] = x.Type
+	}
+	m := pgsql.Must(pgfunc.Resolve(name, given))
+	for i, x := range operands {
+		if sqls[i] = x.sql; m.Param(i).Type.Known() {
+			sqls[i] = pgfunc.CastSQL(x.sql, x.Type, m.Param(i).Type, pgfunc.Implicit, b.zoneSQL())
+		}
+	}
+	return m.Expand(sqls, b.zoneSQL()), m.Result(0).Type
+}
+
+// overloaded replaces a node by a scalar function or an operator.
+func (b *binder) overloaded(n syntax.Node, name string, args ...value) value {
+	m := b.overload(n, name, args)
+	return b.resultOf(n, m, m.Expand(b.sqls(args), b.zoneSQL()))
+}
+
+func (b *binder) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
+	t := m.Result(0).Type
+	if !b.typed() { // the other databases store a numeric as a number
+		if t = types.Of(t.OID); t.Is(types.Numeric) {
+			sql = "CAST(" + sql + " AS NUMERIC)"
+		}
+	}
+	return b.yield(n, sql, t)
+}
+
+// overload chooses the overload for some arguments, and converts them to its parameters.
+func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match {
+	m, err := pgfunc.Resolve(name, typesOf(args))
+	b.check(n, err)
+	for i, arg := range args {
+		args[i] = b.argument(arg, m.Param(i))
+	}
+	return m
+}
+
+func (b *binder) argument(v value, p pgfunc.Param) value {
+	if !b.typed() {
+		return b.coerce(v, types.Of(cmp.Or(p.Type.OID, types.Text)))
+	}
+	if fields, absent := b.rowOf(v); fields != nil {
+		v = b.rowArgument(v, p, fields, absent)
+	}
+	switch v = b.coerce(v, p.Type); p.Word {
+	case "any":
+	case "scalar":
+		return b.converted(v, text, pgfunc.Explicit)
+	case "printed":
+		b.Replace(v.node, collated(pgfunc.PrintSQL(b.sql(v), v.Type, b.zoneSQL()), text))
+	case "document":
+		b.Replace(v.node, collated(pgfunc.DocumentSQL(b.sql(v), v.Type, b.zoneSQL()), text))
+	case "encoded":
+		b.Replace(v.node, pgfunc.EncodedSQL(b.sql(v), v.Type, b.zoneSQL()))
+	default:
+		return b.converted(v, p.Type, pgfunc.Implicit)
+	}
+	return v
+}
+
+// rowOf returns the fields of a value that is a whole row, or nil. absent is the SQL that tests
+// whether an outer join has supplied no row, or "".
+func (b *binder) rowOf(v value) (fields []column, absent string) {
+	var r *relation
+	switch n := v.node.(type) {
+	case *syntax.Star:
+		r = b.visible(n.Table)
+	case *syntax.Name:
+		if !v.Known() && n.Qualifier == "" {
+			r = b.visible(n.Name)
+		}
+	case *syntax.Row:
+		if v.fields == nil && b.tree.Tokens[n.From].Is("ROW") {
+			v.fields = []value{v}
+		}
+		for i, field := range v.fields {
+			if field = b.coerce(field, text); field.node != nil {
+				field.name = fmt.Sprint("f", i+1)
+				fields = append(fields, column{value: field, sql: b.sql(field)})
+			}
+		}
+	}
+	if r == nil {
+		return fields, ""
+	}
+	var tests []string
+	for _, c := range r.columns {
+		if b.spend(copyWork); !c.hidden {
+			c.sql = r.reference(c)
+			fields, tests = append(fields, c), append(tests, c.sql+" ISNULL")
+		}
+	}
+	if r.optional {
+		absent = strings.Join(tests, " AND ")
+	}
+	return fields, absent
+}
+
+// rowArgument converts a row to JSON, which only the functions of JSON and count can use.
+func (b *binder) rowArgument(v value, p pgfunc.Param, fields []column, absent string) value {
+	if p.Word != "document" && p.Word != "encoded" && p.Word != "any" {
+		b.check(v.node, pgsql.Unsupported("a whole row in this place", "use to_jsonb(row)"))
+	}
+	var pairs []string
+	for _, c := range fields {
+		pairs = append(pairs, literal(types.JSONString(c.name)),
+			pgfunc.DocumentSQL(c.sql, c.Type, b.zoneSQL()))
+	}
+	if b.Replace(v.node, pgfunc.RowSQL(pairs)); absent != "" {
+		b.Wrap("iif("+absent+", NULL, ", v.node, ")")
+	}
+	return value{Type: types.Of(types.JSON).Exact(), node: v.node, fields: []value{v}}
+}
+
+// borrowed lists what the other databases take from package pgfunc. They refused all of it before.
+var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512 digest hmac
+	gen_random_bytes uuid_generate_v1 uuid_generate_v1mc uuid_generate_v3 uuid_generate_v5 uuid_nil
+	uuid_ns_dns uuid_ns_url uuid_ns_oid uuid_ns_x500 convert_from convert_to get_byte set_byte to_hex
+	overlay bit_length quote_nullable normalize unaccent regexp_match regexp_split_to_array
+	regexp_count regexp_substr regexp_instr cbrt gcd lcm div width_bucket num_nulls num_nonnulls
+	date_bin isfinite justify_days justify_hours justify_interval make_timestamp make_timestamptz
+	make_interval array_prepend array_ndims array_dims array_fill trim_array jsonb_strip_nulls
+	json_strip_nulls jsonb_extract_path jsonb_extract_path_text json_extract_path
+	json_extract_path_text jsonb_exists jsonb_exists_any jsonb_exists_all
+	~<~ ~<=~ ~>~ ~>=~ ^@ #- SIMILAR`)
+
+func (c invocation) isBorrowed() bool {
+	x := c.arg(0)
+	return borrowed.Has(c.name) || c.name == "to_timestamp" && len(c.args) == 2 ||
+		c.name == "to_char" && (x.IsNumber() || x.Is(types.Interval))
+}
+
+// catalogued binds the functions of package pgfunc, and the forms that look like calls.
+func (b *binder) catalogued(c invocation) (value, bool) {
+	if !b.typed() && !c.isBorrowed() || pgfunc.Has(c.name, pgfunc.Set) {
+		return value{}, false
+	}
+	switch to := types.NamedExactly(c.name); {
+	case c.Within != nil:
+		return b.orderedSet(c), true
+	case choosers.Has(c.name) && len(c.args) > 0:
+		return b.chosen(c), true
+	case pgfunc.Has(c.name, pgfunc.Aggregate), pgfunc.Has(c.name, pgfunc.Window):
+		return b.aggregated(c), true
+	case c.Over || c.Clauses != nil || c.Distinct || c.Order != nil:
+		if pgfunc.Exists(c.name) {
+			b.check(c, pgsql.Errorf("42809", "%s is not an aggregate or window function", c.name))
+		}
+	case clockWords.Has(c.name) && len(c.args) == 1 && c.args[0].constant != nil:
+		v := b.overloaded(c, c.name)
+		to, v.node = v.Type, c
+		to.Sized, to.Size = true, int32(min(max(types.Int(c.args[0].constant), 0), 6))
+		return b.converted(v, to, pgfunc.Explicit), true
+	case pgfunc.Exists(c.name):
+		return b.overloaded(c, c.name, c.args...), true
+	case to.Known() && to.Info().Name == c.name && len(c.args) == 1 && !to.IsReference() &&
+		pgfunc.CastContext(c.args[0].Type, to) != pgfunc.Never:
+		return b.yield(c, "("+b.sql(b.converted(c.args[0], to, pgfunc.Explicit))+")", to), true
+	}
+	return value{}, false
+}
+
+// clockWords are the functions that are written without parentheses.
+var clockWords = syntax.NewKeywords("current_timestamp current_date localtimestamp localtime")
+
+// clockWord binds a name that may be one of clockWords.
+func (b *binder) clockWord(n *syntax.Name) (value, bool) {
+	if !b.typed() || n.Quoted || n.Qualifier != "" {
+		return value{}, false
+	} else if n.Name == "current_time" {
+		b.check(n, pgsql.Unsupported("the type time with time zone", "use localtime"))
+	} else if !clockWords.Has(n.Name) {
+		return value{}, false
+	}
+	return value{Type: b.overloaded(n, n.Name).Type, name: n.Name}, true
+}
+
+// choosers return one of their arguments.
+var choosers = syntax.NewKeywords("coalesce nullif greatest least")
+
+func (b *binder) chosen(c invocation) value {
+	v := value{enum: enumOf(c.args)}
+	if c.name == "nullif" && len(c.args) == 2 {
+		x := b.coerce(c.args[0], b.comparedAs(c.args, false))
+		if v.Type = b.comparedAs([]value{x, c.args[1]}, false); x.IsInteger() && v.IsInteger() ||
+			x.Is(types.Float4) || x.IsMoment() {
+			v.Type = x.Type // these have operators that compare them with their kin
+		}
+		first := b.sql(b.converted(x, v.Type, pgfunc.Implicit))
+		b.compare([]value{{Type: v.Type, node: x.node}, c.args[1]})
+		if b.Replace(c, "nullif("+strings.Join(b.sqls(c.args), ", ")+")"); b.sql(x) != first {
+			b.Replace(c, "iif("+b.Text(c)+" ISNULL, NULL, "+first+")")
+		}
+		return v
+	}
+	v.Type = b.unify(c.args)
+	switch sqls := b.sqls(c.args); {
+	case len(sqls) == 1:
+		b.Replace(c, "("+sqls[0]+")")
+	case c.name == "greatest", c.name == "least":
+		b.Replace(c, b.ofLabels(c, v.enum, func() string {
+			t := map[bool]types.Type{true: v.Type, false: integer}[v.enum == ""]
+			return call("extreme_text_text_any", append([]string{literal(c.name), pgfunc.TypeName(t)},
+				b.sqls(c.args)...)...)
+		}))
+	}
+	return v
+}
+
+// ofLabels returns the SQL of a call that picks one of its arguments by their order. The labels of
+// an enum are replaced by their ranks meanwhile.
+func (b *binder) ofLabels(c invocation, enum string, sql func() string) string {
+	if enum == "" {
+		return sql()
+	}
+	for _, arg := range c.args {
+		b.Replace(arg.node, b.rank(value{enum: enum})(b.sql(arg)))
+	}
+	return call("enum_label", sql(), b.labels(enum))
+}
+
+// aggregated binds an aggregate or a window function.
+func (b *binder) aggregated(c invocation) value {
+	if star, ok := c.arg(0).node.(*syntax.Star); ok && star.Table == "" && len(c.args) == 1 {
+		c.args = nil
+	}
+	x, extreme := c.arg(0), c.name == "min" || c.name == "max"
+	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB) {
+		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
+	}
+	b.scope.folds = true
+	key, m := b.sql(x), b.overload(c, c.name, c.args)
+	switch {
+	case c.name == "string_agg" && c.Distinct && m.Result(0).Type.IsText():
+		return b.joinDistinct(c)
+	case c.name == "array_agg" && x.Is(types.Bytea):
+		b.argument(x, pgfunc.Param{Word: "printed"})
+	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray()): // they begin a line
+		b.Wrap("iif("+b.sql(x)+" = 'null', '', char(10, 32)) || ", x.node, "")
+	}
+	if strings.HasSuffix(c.name, "_agg") && x.Known() {
+		b.sortDistinct(c, key)
+	}
+	sql := func() string {
+		return m.ExpandCall(c.Over, func(name string) string {
+			b.Replace(c.Name, name)
+			return b.Text(c)
+		})
+	}
+	v := value{Type: m.Result(0).Type}
+	if extreme && v.Is(types.Varchar, types.Name) {
+		v.Type = text
+	}
+	if m.Results[0].Word == "T" {
+		v.enum = x.enum
+	}
+	b.Replace(c, b.ofLabels(c, map[bool]string{true: x.enum}[extreme], sql))
+	return v
+}
+
+// orderedSet binds an aggregate with WITHIN GROUP.
+func (b *binder) orderedSet(c invocation) value {
+	x := b.coerce(b.expr(c.Within.X), text)
+	if c.name == "percentile_cont" && x.IsNumber() {
+		x = b.converted(x, float, pgfunc.Implicit)
+	}
+	element := b.sql(x)
+	b.scope.folds = true
+	b.ordering(c.Within, x)
+	order := b.Text(c.Within)
+	args := append(slices.Clone(c.args), value{Type: x.Array()})
+	m, err := pgfunc.Resolve(":"+c.name, typesOf(args))
+	b.check(c, err)
+	for i, arg := range c.args {
+		b.argument(arg, m.Param(i))
+	}
+	sqls := b.sqls(c.args)
+	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+order)
+	v := b.resultOf(c, m, m.Expand(append(sqls, b.Text(c)), b.zoneSQL()))
+	v.enum = x.enum
+	return v
+}
+
+// rowFunctions lists the set-returning functions that only package pgfunc has.
+var rowFunctions = syntax.NewKeywords(`json_each_text json_object_keys regexp_matches
+	regexp_split_to_table string_to_table`)
+
+// returnsRows reports whether a name is that of a set-returning function.
+func (b *binder) returnsRows(name string) bool {
+	return setFunctions.Has(name) || rowFunctions.Has(name) ||
+		b.standard() && strings.EqualFold(name, "json_each")
+}
+
+// cataloguedArrays is like [binder.arrays] for the functions of package pgfunc, and otherwise nil.
+func (b *binder) cataloguedArrays(c invocation) (columns []column) {
+	if !pgfunc.Has(c.name, pgfunc.Set) || !b.typed() && setFunctions.Has(c.name) ||
+		c.name == "unnest" && len(c.args) > 1 {
+		return nil
+	}
+	m := b.overload(c, c.name, c.args)
+	for i, sql := range m.Arrays(b.sqls(c.args), b.zoneSQL()) {
+		result := m.Result(i)
+		columns = append(columns, column{value: value{Type: result.Type, name: result.Column}, sql: sql})
+	}
+	return columns
+}
+
+var recordFunctions = syntax.NewKeywords(`json_to_record json_to_recordset jsonb_to_record
+	jsonb_to_recordset json_populate_record json_populate_recordset jsonb_populate_record
+	jsonb_populate_recordset`)
+
+// records returns the columns of a function in FROM that makes rows of JSON objects.
+func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
+	name, arguments := strings.ToLower(n.Name.Name), 1
+	if strings.Contains(name, "populate") {
+		columns, arguments = b.rowType(n), 2
+	}
+	for i, declared := range s.ColumnTypes {
+		t := types.NamedExactly(declared)
+		if !t.Known() && !b.isEnum(declared, t) {
+			b.check(s, pgsql.Errorf("42704", "type %q does not exist", declared))
+		}
+		columns = append(columns, column{value: value{Type: cmp.Or(t, text), name: s.Columns[i]}})
+	}
+	if columns == nil || len(n.Args) != arguments {
+		b.check(n, pgsql.Errorf("42601", "%s needs a document, and columns with their types", name))
+	}
+	kind := types.Of(types.Named(name[:strings.Index(name, "_")]).OID)
+	x := b.coerce(b.expr(n.Args[arguments-1]), kind)
+	if b.typed() && x.OID != kind.OID {
+		b.check(n, pgfunc.Mismatch("42883", "does not exist", name, false, []types.Type{x.Type}))
+	}
+	objects := b.sql(x)
+	if !strings.HasSuffix(name, "set") {
+		objects = "'[' || coalesce(" + objects + ", '{}') || ']'"
+	}
+	for i, c := range columns {
+		if columns[i].Type = types.Modified(c.OID, c.Modifier()); !b.typed() && c.Is(types.Numeric) {
+			c.Type = float
+		}
+		if b.typed() {
+			columns[i].Type = c.Exact()
+		}
+		columns[i].sql = pgfunc.FieldSQL(objects, literal(c.name), c.Type, b.zoneSQL())
+	}
+	return columns
+}
+
+// rowType returns the columns of the table in the first argument of a call, NULL::table.
+func (b *binder) rowType(n *syntax.Call) (columns []column) {
+	var cast *syntax.Cast
+	if len(n.Args) > 0 {
+		cast, _ = n.Args[0].(*syntax.Cast)
+	}
+	if cast != nil && strings.EqualFold(b.tree.Text(cast.X), "NULL") {
+		if t := pgsql.Must(b.Schema.Table(cast.Type.Name)); t != nil {
+			for _, c := range b.columnsOf(t) {
+				columns = append(columns, column{value: value{Type: c.Type, name: c.name, enum: c.enum}})
+			}
+			return columns
+		}
+	}
+	b.check(n, pgsql.Unsupported("this first argument of "+n.Name.Name, "write NULL::table"))
+	return nil
+}
+
+// element converts the SQL of an array's element to the stored form of its type.
+func (b *binder) element(sql string, t types.Type) string {
+	if !b.typed() {
+		return sql
+	}
+	return collated(pgfunc.ElementSQL(sql, t), t.Exact())
+}

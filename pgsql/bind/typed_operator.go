@@ -1,0 +1,255 @@
+package bind
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/internal/pgfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// This file binds operators by PostgreSQL's rules for types.
+
+// truth requires a boolean.
+func (b *binder) truth(v value, user string) {
+	if v = b.coerce(v, b.shared(types.Bool)); b.typed() && v.Known() && !v.isBool() {
+		b.check(v.node, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
+			user, v.Unsized()))
+	}
+}
+
+func (b *binder) typedUnary(n *syntax.Unary) value {
+	if number, ok := n.X.(*syntax.Literal); ok && number.Kind == syntax.Number && n.Op == "-" {
+		return b.typedNumber(n, "-"+number.Text)
+	}
+	switch x := b.expr(n.X); n.Op {
+	case "NOT":
+		b.truth(x, n.Op)
+	case "ISNULL":
+	case "COLLATE":
+		if b.Text(syntax.Span{From: n.X.Extent().To, To: n.To}) != "" {
+			b.check(n, pgsql.Errorf("42704", `collation %s does not exist; text sorts as in "C"`,
+				b.tree.Tokens[n.To-1].Text))
+		}
+		x = b.coerce(x, text)
+		return value{Type: x.Type, name: x.name}
+	default:
+		return b.overloaded(n, n.Op, x)
+	}
+	return value{Type: boolean}
+}
+
+var (
+	comparisons = syntax.NewKeywords("= <> != < <= > >=")
+	orders      = syntax.NewKeywords("< <= > >=")
+	// operatorNames gives the names in package pgfunc of operators that are words.
+	operatorNames = map[string]string{"LIKE": "~~", "ILIKE": "~~*", "SIMILAR": ":similar"}
+)
+
+func (b *binder) typedBinary(n *syntax.Binary) value {
+	x, y := b.expr(n.X), b.expr(n.Y)
+	switch word := b.tree.Tokens[n.To-1]; {
+	case n.Op == "AND", n.Op == "OR":
+		b.truth(x, n.Op)
+		b.truth(y, n.Op)
+	case n.Op == "IS" && y.open && b.sql(y) == "NULL":
+		b.nullTest(n, x)
+	case n.Op == "IS" && b.tree.Tokens[n.To-2].Text != "FROM" && (word.Is("TRUE") || word.Is("FALSE")):
+		b.truth(x, "IS "+word.Text)
+	case n.Op == "IS", comparisons.Has(n.Op):
+		bounds := b.localBounds(n.Op, x, y) + b.localBounds(mirrored.Replace(n.Op), y, x)
+		b.compareBy([]value{x, y}, orders.Has(n.Op))
+		if bounds != "" {
+			b.Wrap("", n, bounds)
+		}
+	default:
+		return b.operator(n, x, y)
+	}
+	return value{Type: boolean}
+}
+
+// nullTest binds IS [NOT] NULL, which for a row tests all its fields.
+func (b *binder) nullTest(n *syntax.Binary, x value) {
+	fields, _ := b.rowOf(x)
+	if fields == nil {
+		return
+	}
+	tests := make([]string, len(fields))
+	for i, field := range fields {
+		if tests[i] = field.sql + " ISNULL"; n.Not {
+			tests[i] = field.sql + " NOTNULL"
+		}
+	}
+	b.Replace(n, strings.Join(tests, " AND "))
+}
+
+// operator binds an operator of package pgfunc.
+func (b *binder) operator(n *syntax.Binary, x, y value) value {
+	args := []value{x, y}
+	if n.Escape != nil {
+		args = append(args, b.expr(n.Escape))
+	}
+	name, negated := operatorName(n)
+	bounds := b.prefixBounds(x, y)
+	v := b.overloaded(n, name, args...)
+	if negated {
+		b.Wrap("(NOT ", n, ")")
+	} else if name == "~~" && n.Escape == nil {
+		b.Wrap("", n, bounds)
+	}
+	return v
+}
+
+func operatorName(n *syntax.Binary) (name string, negated bool) {
+	name, negated = strings.CutPrefix(n.Op, "!")
+	if other, ok := operatorNames[name]; ok {
+		name = other
+	}
+	return name, negated || n.Not
+}
+
+// prefixBounds returns conditions that follow from column LIKE 'abc%', and that can use an index.
+func (b *binder) prefixBounds(x, y value) string {
+	pattern, _ := y.constant.(string)
+	prefix := pattern[:strings.IndexAny(pattern+"%", `%_\`)]
+	if !x.column || !x.Is(types.Text, types.Varchar) || prefix == "" || b.stored {
+		return ""
+	}
+	return " AND " + b.sql(x) + " >= " + literal(prefix) + " AND " + b.sql(x) + " < " +
+		literal(prefix) + " || CAST(x'ff' AS TEXT)"
+}
+
+var mirrored = strings.NewReplacer("<", ">", ">", "<")
+
+// localBounds returns conditions that follow from "column op instant", and that can use an index on
+// a column without a time zone. The comparison itself converts the column.
+func (b *binder) localBounds(op string, column, instant value) (sql string) {
+	if !column.column || !column.Is(types.Date, types.Timestamp) || !instant.Is(types.Timestamptz) ||
+		instant.column || strings.Contains(b.sql(instant), "random") ||
+		column.Is(types.Timestamp) && b.zoneSQL() == pgfunc.UTC {
+		return ""
+	}
+	bound := func(direction string) string {
+		return call("local_bound_timestamptz_text_int4", b.sql(instant), b.zoneSQL(), direction)
+	}
+	if op == "=" || op == ">" || op == ">=" {
+		sql += " AND " + b.sql(column) + " >= " +
+			pgfunc.CastSQL(bound("-1"), timestamp, column.Unsized(), pgfunc.Explicit, pgfunc.UTC)
+	}
+	if op == "=" || op == "<" || op == "<=" {
+		sql += " AND " + b.sql(column) + " <= " + bound("1")
+	}
+	return sql
+}
+
+func (b *binder) typedAmong(n *syntax.Among) value {
+	values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
+	if !n.Between {
+		if len(values) == 1 {
+			b.check(n, pgsql.Errorf("42601", "IN needs at least one value"))
+		}
+		b.compare(values)
+		return value{Type: boolean}
+	}
+	after := b.tree.Tokens[n.X.Extent().To:]
+	negated := after[0].Is("NOT")
+	bounds := b.localBounds(">=", values[0], values[1]) + b.localBounds("<=", values[0], values[2])
+	b.compareBy(values, true)
+	x, low, high := b.sql(values[0]), b.sql(values[1]), b.sql(values[2])
+	sql := x + " BETWEEN " + low + " AND " + high
+	if after[1].Is("SYMMETRIC") || negated && after[2].Is("SYMMETRIC") {
+		sql, bounds = sql+" OR "+x+" BETWEEN "+high+" AND "+low, ""
+	}
+	if b.Replace(n, sql+bounds); negated {
+		b.Wrap("NOT (", n, ")")
+	}
+	return value{Type: boolean}
+}
+
+// comparedAs returns the type in which values are compared.
+func (b *binder) comparedAs(values []value, order bool) types.Type {
+	t, ok := pgfunc.Compared(typesOf(values))
+	if common, _ := pgfunc.Common(typesOf(values)); common.Is(types.Float4) && len(values) > 2 && !order {
+		t = common // the items of IN get a common type first
+	}
+	if !ok {
+		other := max(slices.IndexFunc(values, func(v value) bool {
+			return v.Known() && v.OID != values[0].OID
+		}), 1)
+		op := map[bool]string{false: "=", true: "<"}[order]
+		pgsql.Abort(pgfunc.Mismatch("42883", "does not exist", op, true,
+			[]types.Type{values[0].Type, values[other].Type}))
+	}
+	return t
+}
+
+func (b *binder) typedCompare(values []value, order bool) {
+	t, enum := b.comparedAs(values, order), value{enum: enumOf(values)}
+	for _, v := range values {
+		if v.open && enum.enum != "" && (v.isParam() || v.constant != nil) {
+			v = b.coerce(v, t)
+			b.checkLabel(v, enum.enum)
+		}
+		if !v.Is(types.Char) || !t.Is(types.Char) { // the collation ignores the padding
+			v = b.converted(v, t, pgfunc.Implicit)
+		}
+		if order && enum.enum != "" && v.node != nil {
+			b.rewrite(v, b.rank(enum))
+		}
+	}
+}
+
+// typedQuantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
+func (b *binder) typedQuantified(n *syntax.Quantified) value {
+	x, set, order := b.expr(n.X), b.expr(n.Y), orders.Has(n.Op)
+	element, rows := operand{"pg_value", set.Type}, ""
+	if _, ok := n.Y.(*syntax.Subquery); !ok {
+		x, set = b.arrayOperands(n, x, set)
+		element.Type = set.Element()
+		rows = "SELECT " + pgfunc.ElementSQL("value", element.Type) + " FROM json_each(coalesce(" +
+			b.sql(set) + ", '[null]'))"
+	} else {
+		if comparisons.Has(n.Op) {
+			b.compareBy([]value{x, set}, order)
+		}
+		rows = "SELECT * FROM " + b.sql(set)
+	}
+	if list, ok := set.constant.(string); ok && (n.Op == "=") != n.All && !order { // a CHECK may have no subquery
+		rows = elementList(list, element.Type)
+	}
+	test := b.sql(x) + " " + n.Op + " pg_value"
+	switch {
+	case !comparisons.Has(n.Op):
+		name, negated := operatorName(&n.Binary)
+		x = b.coerce(x, text)
+		if test, _ = b.operation(name, operand{b.sql(x), x.Type}, element); negated {
+			test = "NOT " + test
+		}
+	case n.Op == "=" && !n.All:
+		return b.yield(n, b.sql(x)+" IN ("+rows+")", boolean)
+	case n.Op != "=" && n.All && !order:
+		return b.yield(n, b.sql(x)+" NOT IN ("+rows+")", boolean)
+	}
+	return b.yield(n, quantify(rows, test, n.All), boolean)
+}
+
+// arrayOperands converts the operands of ANY or ALL, of which the second is an array.
+func (b *binder) arrayOperands(n *syntax.Quantified, x, array value) (value, value) {
+	if b.sets++; array.Known() && !array.IsArray() {
+		b.check(n, pgsql.Errorf("42809", "op ANY/ALL (array) requires array on right side"))
+	} else if !comparisons.Has(n.Op) {
+		return x, b.coerce(array, text.Array())
+	}
+	t := b.comparedAs([]value{x, {Type: array.Element()}}, false)
+	return b.converted(x, t, pgfunc.Implicit), b.converted(array, t.Array(), pgfunc.Implicit)
+}
+
+func elementList(array string, t types.Type) string {
+	var items []string
+	for _, v := range pgsql.Must(types.Elements(array)) {
+		items = append(items, pgfunc.ElementSQL(literal(v), t))
+	}
+	return strings.Join(items, ", ")
+}
