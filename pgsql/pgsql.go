@@ -18,6 +18,7 @@ type Error struct {
 	State   string
 	Message string
 	Hint    string // what to do next; may be empty
+	Detail  string // may be empty
 	Offset  int    // in the statement, in bytes from 1; 0: not known
 }
 

@@ -54,7 +54,7 @@ func (v *violated) Unwrap() error { return v.error }
 // violation adds the table, column or constraint name to a constraint error.
 func (e *executor) violation(err error, s *statement, args []storage.SQLValue) error {
 	failure, ok := errors.AsType[*storage.SQLError](err)
-	if !ok || !strings.HasPrefix(string(failure.State), "23") {
+	if !ok || !strings.HasPrefix(string(failure.State), "23") || failure.Detail != "" || s.Call != nil {
 		return err
 	}
 	kind, what, _ := strings.Cut(failure.Message, " constraint failed: ")
@@ -80,7 +80,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 		e = &storage.SQLError{State: "XX000", Message: err.Error()}
 	}
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
-		Code: string(e.State), Message: e.Message, Hint: e.Hint, Position: int32(e.Offset)}
+		Code: string(e.State), Message: e.Message, Hint: e.Hint, Detail: e.Detail, Position: int32(e.Offset)}
 	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"
 	}

@@ -117,6 +117,10 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 		return "", errStale
 	case err != nil:
 		return "", err
+	case s.Call != nil:
+		return e.call(s, args, out)
+	case d != nil && d.Verb == "DO" && d.Routine:
+		return d.Verb, e.doBlock(s.tree)
 	case d != nil && d.Verb == "COMMENT":
 		return d.Verb, e.migrate(s.tree, args)
 	case d != nil:
@@ -181,6 +185,7 @@ func (s *statement) fit(
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
 	done, _, err := e.n.sql.Run(e.ctx, e.inTransaction(in), to)
 	e.applyReport(done.Report)
+	e.raiseNotices(done.Report, err)
 	e.keys.note(done.Kind, err)
 	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
 	if done.Warning != "" {

@@ -1,9 +1,16 @@
 package pgwire
 
 import (
+	"cmp"
+	"errors"
 	"maps"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"trivet/internal/sqlfunc"
+	"trivet/storage"
 )
 
 // applyReport applies the effects that a statement's functions had on the session.
@@ -15,4 +22,32 @@ func (e *executor) applyReport(r *sqlfunc.Report) {
 		e.tx.context.Drawn = map[int64]int64{}
 	}
 	maps.Copy(e.tx.context.Drawn, r.Drawn)
+}
+
+// raiseNotices sends the notices of a statement, which are in its report or else in its error.
+func (e *executor) raiseNotices(r *sqlfunc.Report, err error) {
+	var notices []sqlfunc.Notice
+	if failure, ok := errors.AsType[*storage.SQLError](err); ok {
+		notices = failure.Notices
+	}
+	if r != nil {
+		notices = slices.Concat(notices, r.Notices)
+	}
+	for _, notice := range notices {
+		e.n.raise(notice)
+	}
+}
+
+// severities lists the values of client_min_messages in rising order. INFO is always sent.
+var severities = []string{"DEBUG", "LOG", "NOTICE", "WARNING", "ERROR", "INFO"}
+
+// raise sends a message of RAISE, unless client_min_messages hides it.
+func (n *session) raise(m sqlfunc.Notice) {
+	least := strings.ToUpper(strings.TrimRight(cmp.Or(n.settings["client_min_messages"], "notice"), "12345"))
+	if slices.Index(severities, m.Severity) < slices.Index(severities, least) {
+		return
+	}
+	n.send(&pgproto3.NoticeResponse{Severity: m.Severity, SeverityUnlocalized: m.Severity, Code: m.State,
+		Message: m.Message, Detail: m.Detail, Hint: m.Hint})
+	_ = n.sized(100 + len(m.Message) + len(m.Detail) + len(m.Hint)) // the next write fails too
 }

@@ -83,6 +83,8 @@ type executor struct {
 	drawn    drawn
 	keys     foreignKeys
 	tx       transaction
+
+	procedure *procedure // the running DO or CALL, or nil
 }
 
 // in returns the session's executor, set up to use ctx.
@@ -157,7 +159,7 @@ func (e *executor) translate(s *statement) (*translation, error) {
 var (
 	transactionVerbs = syntax.NewKeywords("BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE")
 	// dataVerbs begin the statements whose meaning or columns depend on the schema.
-	dataVerbs = syntax.NewKeywords("SELECT VALUES WITH ( INSERT REPLACE UPDATE DELETE MERGE EXPLAIN")
+	dataVerbs = syntax.NewKeywords("SELECT VALUES WITH ( INSERT REPLACE UPDATE DELETE MERGE CALL EXPLAIN")
 )
 
 func (e *executor) read(s *statement) (t *translation, err error) {
@@ -201,6 +203,8 @@ func (e *executor) describe(s *statement) (t *translation, d storage.SQLDescript
 			return t, d, err
 		case t.definition() != nil:
 			return t, storage.SQLDescription{Parameters: t.tree.Params}, nil
+		case t.Call != nil:
+			return t, storage.SQLDescription{Columns: t.callColumns()}, nil
 		case t.schema.Filled(t.Tables):
 			e.schema = nil
 			continue

@@ -44,6 +44,9 @@ type Report struct {
 
 	Settings []pgsetting.Change `cbor:"20,keyasint,omitempty"` // by set_config
 	Notified bool               `cbor:"21,keyasint,omitempty"` // by pg_notify
+
+	Notices     []Notice `cbor:"9,keyasint,omitempty"`
+	noticeBytes int
 }
 
 // Connection is the database connection that runs the calling statement.

@@ -3,6 +3,7 @@ package bind
 import (
 	"time"
 
+	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -17,6 +18,9 @@ type Env struct {
 	Zone      *time.Location    // the session's time zone; nil means UTC
 	Constants map[string]string // values such as current_user
 	System    System            // nil if there is no system catalogue
+	// Variable, if set, returns the number and the type of the parameter that a name in a function
+	// stands for, or 0. isColumn says whether a column has that name too.
+	Variable func(n *syntax.Name, isColumn bool) (number int, t types.Type)
 }
 
 // System describes the system catalogue, which is a separate database.
@@ -39,6 +43,8 @@ type Plan struct {
 	Relations []string // the catalogue tables that it reads
 	Arguments string   // if set, a query on the user's database whose row supplies the parameters of SQL
 
+	// Call is set if the statement only calls a routine that a session should run itself.
+	Call *routine.Call
 	// Counts is the table whose serial key is generated for each row, or "".
 	Counts string
 	// Written maps lower-case column names to the literals and parameters that a single-row INSERT
@@ -116,6 +122,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 		b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
 	}
 	switch _, reads := tree.Root.(*syntax.Query); {
+	case b.plan.Call != nil:
 	case b.plan.System && (b.plan.Tables != nil || !reads):
 		return setval(tree, env), nil
 	case b.plan.System && !b.strict():
@@ -143,6 +150,8 @@ func (b *binder) statement(n syntax.Node) []column {
 		return b.query(n, destination{client: true})
 	case *syntax.Change:
 		return b.change(n)
+	case *syntax.Call:
+		return b.procedure(n)
 	case *syntax.Explain:
 		b.statement(n.Statement)
 	case *syntax.Transaction:

@@ -85,7 +85,7 @@ func (b *binder) call(n *syntax.Call) value {
 	}
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
-		b.catalogued, b.withinGroup, b.extreme, b.statistic,
+		b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {

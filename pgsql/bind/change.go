@@ -56,7 +56,9 @@ func (b *binder) change(n *syntax.Change) []column {
 	}
 	if b.standard() {
 		b.writeFilter(n, f)
-		return b.standardReturning(n, target, f)
+		columns := b.standardReturning(n, target, f)
+		b.firing(n, t)
+		return columns
 	}
 	if !n.Using.Empty() {
 		rest := b.Text(syntax.Span{From: n.Using.From + 1, To: n.Using.To})

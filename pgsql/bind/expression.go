@@ -18,7 +18,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Param:
 		v = b.param(n)
 	case *syntax.Name:
-		v = b.column(n)
+		v = b.variable(n)
 	case *syntax.Row:
 		if v.fields = b.exprs(n.Items); len(n.Items) == 1 {
 			v = v.fields[0]

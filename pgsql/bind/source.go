@@ -80,7 +80,10 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			return r
 		}
 	case *syntax.Call:
-		if r.name = cmp.Or(r.name, n.Name.Name); b.isFunction(n.Name.Name) {
+		if r.name = cmp.Or(r.name, n.Name.Name); b.routines(n) != nil {
+			r.columns = b.routineInFrom(s, n, r.name)
+			return r
+		} else if b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
 			return r
 		}

@@ -66,7 +66,7 @@ func Run(db Database, tree *syntax.Tree, dialect pgsql.Dialect) (err error) {
 	m := &migration{Definition: tree.Root.(*syntax.Definition), db: db, dialect: dialect,
 		tree: tree}
 	m.parts = bind.NewParts(tree, bind.Env{Schema: m.schema(), Dialect: dialect, Zone: db.Zone()})
-	m.run()
+	m.runWithTriggers()
 	if len(m.steps) == 1 { // a single step needs no transaction, so it can share a commit with others
 		_, err := db.Exec(m.steps[0])
 		return err
@@ -76,6 +76,10 @@ func Run(db Database, tree *syntax.Tree, dialect pgsql.Dialect) (err error) {
 }
 
 func (m *migration) run() {
+	if m.Routine {
+		m.changeRoutine()
+		return
+	}
 	for _, name := range m.Names {
 		if m.Object != "COLUMN" && name.Qualifier != "" &&
 			!strings.EqualFold(name.Qualifier, "main") {

@@ -21,7 +21,9 @@ type Schema struct {
 	// [pgsql.Mixed] for the dialect "auto".
 	Dialect pgsql.Dialect
 	Read    Reader
-	tables  map[string]*Table
+	// Routines caches the functions and procedures for package routine.
+	Routines any
+	tables   map[string]*Table
 }
 
 // Open reads the schema's version. Tables are loaded on demand.

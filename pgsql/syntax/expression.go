@@ -361,7 +361,9 @@ func (p expressions) arguments(c *Call) {
 		p.accept("FROM")
 		fallthrough
 	default:
-		c.Args = list(p.parser, p.expr)
+		for p.argument(c); p.accept(","); {
+			p.argument(c)
+		}
 	}
 	if p.sees("FOR") && p.PostgreSQL {
 		c.Args = append(c.Args, &Literal{Span{p.at, p.at + 1}, Token{Kind: Number, Text: "1"}})

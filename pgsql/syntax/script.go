@@ -23,7 +23,7 @@ func Verb(sql string) string {
 }
 
 // Cut returns the first statement of sql, with its semicolon, and the rest. open reports whether
-// sql ends inside the body of a trigger.
+// sql ends inside the body of a trigger, or within BEGIN ATOMIC.
 func Cut(sql string) (first, rest string, open bool) {
 	if i := strings.IndexByte(sql, ';'); i < 0 || i == len(sql)-1 && Verb(sql) != "CREATE" {
 		return sql, "", false
@@ -40,9 +40,9 @@ func Cut(sql string) (first, rest string, open bool) {
 			creates = t.Is("CREATE")
 		case creates && (count <= 2 || count == 3 && last.Is("REPLACE")) && t.Is("TRIGGER"):
 			trigger = true
-		case trigger && t.Is("BEGIN"):
+		case trigger && t.Is("BEGIN"), creates && last.Is("BEGIN") && t.Is("ATOMIC"):
 			open = true
-		case t.Is("END") && last.Is(";"), last.Is("EXECUTE") && t.Is("FUNCTION"):
+		case t.Is("END") && (last.Is(";") || last.Is("ATOMIC")), last.Is("EXECUTE") && t.Is("FUNCTION"):
 			open = false
 		}
 		last = t

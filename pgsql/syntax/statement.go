@@ -21,6 +21,10 @@ func (p definitions) statement() Node {
 		if !p.peek(1).Is("VIRTUAL") {
 			return p.definition()
 		}
+	case "CALL":
+		p.needsPostgreSQL(verb, "send the statements one by one")
+		p.at++
+		return p.call(p.name())
 	case "EXECUTE":
 		p.at++
 		c := &Call{Name: p.name()}
@@ -65,6 +69,10 @@ func (p definitions) skipRest() {
 func (p definitions) definition() *Definition {
 	from := p.at
 	d := &Definition{Verb: p.keyword()}
+	if p.PostgreSQL && p.routine(d) {
+		d.Span = p.since(from)
+		return d
+	}
 	switch d.Verb {
 	case "CREATE":
 		p.create(d)
@@ -98,7 +106,8 @@ func (p definitions) definition() *Definition {
 
 func (p definitions) cascade() bool { return !p.accept("RESTRICT") && p.accept("CASCADE") }
 
-const triggerHint = "write a trigger as SQLite does: CREATE TRIGGER … BEGIN statements; END"
+const triggerHint = "write a trigger as SQLite does: CREATE TRIGGER … BEGIN statements; END, " +
+	"or convert the database to the dialect postgresql"
 
 var (
 	objects = NewKeywords("TABLE INDEX VIEW TRIGGER TYPE SCHEMA EXTENSION SEQUENCE")

@@ -95,7 +95,8 @@ type (
 		Span
 		Name     *Name
 		Args     []Node
-		Keywords bool // keywords separate the arguments, as in EXTRACT(year FROM x)
+		Names    []string // of the arguments, or "" for a positional one; nil if none is named
+		Keywords bool     // keywords separate the arguments, as in EXTRACT(year FROM x)
 		Distinct bool
 		Order    []*Ordering
 		Within   *Ordering // of WITHIN GROUP

@@ -9,6 +9,7 @@ type Definition struct {
 	Optional bool // IF EXISTS, IF NOT EXISTS
 	Replace  bool // OR REPLACE
 	Cascade  bool
+	Routine  bool // it concerns functions or their triggers, and only Verb and Object are set
 	Restart  bool // RESTART IDENTITY
 
 	On      *Name // the table of DROP TRIGGER; nil: it is not named

@@ -11,6 +11,7 @@ import (
 // combination is a running call of Combine.
 type combination struct {
 	observer sqlfunc.Observer
+	caller   *stmt
 	outer    *combination
 	err      error
 }
@@ -20,7 +21,7 @@ type combination struct {
 func (v *invocation) Combine(observer sqlfunc.Observer, run func() (int64, error)) error {
 	c := v.c
 	db := at[lib.Tsqlite3](c.db)
-	k := &combination{observer: observer, outer: c.combining}
+	k := &combination{observer: observer, caller: c.nesting.current, outer: c.combining}
 	deferred, violations := db.Fflags&lib.SQLITE_DeferFKs, db.FnDeferredImmCons
 	c.combining = k
 	db.Fflags |= lib.SQLITE_DeferFKs

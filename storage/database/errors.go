@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/sqlfunc"
 )
 
 // State is an SQLSTATE of five characters, as PostgreSQL uses them
@@ -59,6 +61,10 @@ type Error struct {
 	Hint    string `cbor:"3,keyasint,omitempty"` // what to do next; may be empty
 	Offset  int    `cbor:"4,keyasint,omitempty"` // byte position of the error in the statement, from 1; 0 if unknown
 	Err     error  `cbor:"-"`                    // the cause; may be nil
+
+	Detail string `cbor:"5,keyasint,omitempty"`
+	// Notices are the messages that functions raised before the error.
+	Notices []sqlfunc.Notice `cbor:"6,keyasint,omitempty"`
 }
 
 func (e *Error) Error() string {

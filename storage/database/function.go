@@ -89,7 +89,8 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 // Translated converts a pgsql.Error to an [Error]. It returns other errors unchanged.
 func Translated(err error) error {
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
-		return &Error{State: State(e.State), Message: e.Message, Hint: e.Hint, Offset: e.Offset}
+		return &Error{State: State(e.State), Message: e.Message, Hint: e.Hint, Offset: e.Offset,
+			Detail: e.Detail}
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/internal/pgfunc"
+	"trivet/internal/plpgsql"
 	"trivet/internal/sqlfunc"
 )
 
@@ -43,6 +44,7 @@ type conn struct {
 
 	invocation invocation   // the running statement, for functions
 	combining  *combination // the innermost call of Combine, or nil
+	nesting    nesting
 
 	rowHook
 	writer *writer // nil unless this is its connection
@@ -111,6 +113,7 @@ func (c *conn) close() error {
 	if c.tls == nil { // already closed
 		return nil
 	}
+	c.nesting.clear()
 	for _, st := range c.kept {
 		st.finalize()
 	}
@@ -267,7 +270,8 @@ type stmt struct {
 	info     StatementKind // as recorded by the authorizer
 	internal bool          // prepared without the authorizer, so clients must not reuse it
 	params   []parameter
-	schema   *int64 // [Statement.Schema] of the current execution
+	schema   *int64          // [Statement.Schema] of the current execution
+	firing   *plpgsql.Firing // its triggers; nil until one fires
 
 	columns  []Column // result columns, valid until SQLite prepares the statement again
 	prepared int32
@@ -318,12 +322,18 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 // source returns the text that the statement was prepared from.
 func (s *stmt) source() string { return libc.GoString(lib.Xsqlite3_sql(s.c.tls, s.p)) }
 
-func (s *stmt) finalize() { lib.Xsqlite3_finalize(s.c.tls, s.p) }
+func (s *stmt) finalize() {
+	s.dropFiring()
+	lib.Xsqlite3_finalize(s.c.tls, s.p)
+}
 
-func (s *stmt) reset() { lib.Xsqlite3_reset(s.c.tls, s.p) }
+func (s *stmt) reset() {
+	s.dropFiring()
+	lib.Xsqlite3_reset(s.c.tls, s.p)
+}
 
-// step advances to the next row.
-func (s *stmt) step() (row bool, err error) {
+// advance makes SQLite advance to the next row. See [stmt.step].
+func (s *stmt) advance() (row bool, err error) {
 	switch rc := lib.Xsqlite3_step(s.c.tls, s.p); rc {
 	case lib.SQLITE_ROW:
 		return true, nil

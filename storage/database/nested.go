@@ -6,6 +6,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/plpgsql"
 	"trivet/internal/sqlfunc"
 )
 
@@ -13,16 +14,19 @@ import (
 var contextual = func() map[string]sqlfunc.Function {
 	all := maps.Clone(sqlfunc.All)
 	maps.Copy(all, lockFunctions())
+	maps.Copy(all, plpgsql.Functions)
+	all[blockFunction] = sqlfunc.Function{Signature: "-> bool", Kind: sqlfunc.Writing, Body: runBlock}
 	return all
 }()
 
 // invocation is the client's statement that a connection is running. It implements
 // [sqlfunc.Connection].
 type invocation struct {
-	c       *conn
-	context *sqlfunc.Context // nil until needed, if the client sent none
-	report  *sqlfunc.Report  // nil until needed
-	may     Privilege
+	c         *conn
+	context   *sqlfunc.Context // nil until needed, if the client sent none
+	report    *sqlfunc.Report  // nil until needed
+	may       Privilege
+	refreshed bool // the connection has checked the schema's version
 }
 
 // Context implements [sqlfunc.Connection].
@@ -42,22 +46,98 @@ func (v *invocation) Report() *sqlfunc.Report {
 	return v.report
 }
 
+// nesting is a connection's state for the statements that functions run.
+type nesting struct {
+	outermost, current *stmt // of those that are within a step
+	// idle caches nested statements by their text. One that is running is not in it, so a recursive
+	// call prepares its own.
+	idle  map[string]*stmt
+	stamp int64 // of idle
+	host  routineHost
+}
+
+// Limits of [nesting.idle].
+const (
+	idleStatements = 256
+	idleText       = 16 << 10 // bytes of one statement
+)
+
+func (n *nesting) clear() {
+	for _, st := range n.idle {
+		st.finalize()
+	}
+	n.idle = map[string]*stmt{}
+}
+
+// step advances to the next row. At the end of the statement it fires the remaining triggers.
+func (s *stmt) step() (row bool, err error) {
+	n := &s.c.nesting
+	outer := n.current
+	if n.current = s; outer == nil {
+		n.outermost = s
+	}
+	if row, err = s.advance(); s.firing != nil && !row {
+		row, err = s.finishFiring(outer, err)
+	}
+	n.current = outer
+	if r := s.c.invocation.report; err != nil && outer == nil && r != nil && r.Notices != nil {
+		noticed := *asError(s.c.context(), err)
+		noticed.Notices, r.Notices, err = r.Notices, nil, &noticed
+	}
+	return row, err
+}
+
+// nestedStatement returns a prepared statement for sql, which the caller must pass to putBack.
+func (c *conn) nestedStatement(sql string) (*stmt, error) {
+	n := &c.nesting
+	if stamp := c.SchemaStamp(); stamp != n.stamp || n.idle == nil || len(n.idle) >= idleStatements {
+		n.clear()
+		n.stamp = stamp
+	}
+	if st := n.idle[sql]; st != nil {
+		delete(n.idle, sql)
+		return st, nil
+	}
+	if c.authorizer != nil { // a client may run it later
+		defer func(was bool) { c.authorizer.internal = was }(c.authorizer.internal)
+		c.authorizer.internal = false
+	}
+	st, _, err := c.prepare(sql, 0)
+	if e, ok := err.(*sqliteError); ok {
+		e.offset = -1 // the client has not written this text
+	}
+	return st, err
+}
+
+func (c *conn) putBack(sql string, st *stmt) {
+	keep := c.nesting.idle[sql] == nil && c.nesting.stamp == c.SchemaStamp() &&
+		len(sql) <= idleText
+	if st.free(keep); keep {
+		c.nesting.idle[sql] = st
+	}
+}
+
 // Query implements [sqlfunc.Connection].
 func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64, error) {
 	c := v.c
-	st, _, err := c.prepare(sql, 0)
+	st, err := c.nestedStatement(sql)
 	if err != nil || st == nil {
-		return 0, clientError(c.running, err)
+		return 0, clientError(c.context(), err)
 	}
-	defer st.finalize()
+	defer c.putBack(sql, st)
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
 		return 0, fail("2D000", "", "a function cannot begin or end a transaction")
 	}
-	if err := st.permitted(v.may); err != nil {
+	if !st.info.ReadOnly && c.nesting.outermost.info.ReadOnly {
+		return 0, fail(StateReadOnly, "declare it VOLATILE, and create the views that call it again",
+			"a function that was taken to only read has tried to write")
+	}
+	// Trivet's own statements have no privilege, but may evaluate the function of an index.
+	if err := st.permitted(max(v.may, PrivilegeRead)); err != nil {
 		return 0, err
 	}
 	if err := st.bindParameters(Statement{Args: args}); err != nil {
-		return 0, clientError(c.running, err)
+		return 0, clientError(c.context(), err)
 	}
 	before := c.changes()
 	more, err := st.step()
@@ -65,7 +145,7 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 		err = st.rows(more, rowFunc(row), 0, &Outcome{})
 	}
 	if err != nil || st.info.ReadOnly || c.changes() == before {
-		return 0, clientError(c.running, err)
+		return 0, clientError(c.context(), err)
 	}
 	return lib.Xsqlite3_changes64(c.tls, c.db), nil
 }

@@ -1,0 +1,143 @@
+package routine
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// VoidOID is the type of a function that returns nothing, and RecordOID that of several columns as
+// one value.
+const (
+	VoidOID   types.OID = 2278
+	RecordOID types.OID = 2249
+)
+
+// Type is the type of a parameter, a variable or a result.
+type Type struct {
+	types.Type
+	Enum   string  // the name of its enum, if any
+	Fields []Field // the columns of a row
+}
+
+// Field is a column of a row.
+type Field struct {
+	Name string
+	Type types.Type
+	Enum string
+}
+
+// IsRow reports whether a value consists of fields.
+func (t Type) IsRow() bool { return t.Is(RecordOID) }
+
+// RowOf returns the type of a table's rows.
+func RowOf(t *schema.Table) Type {
+	row := Type{Type: types.Of(RecordOID)}
+	for _, c := range t.Columns {
+		f := Field{Name: c.Name, Type: c.Type}
+		if mark := t.Marked(c, schema.EnumMark); mark != nil {
+			f.Enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
+		}
+		row.Fields = append(row.Fields, f)
+	}
+	return row
+}
+
+// TypeNamed resolves the name of a type, which may be table.column%TYPE or table%ROWTYPE. It fails
+// through [pgsql.Abort].
+func TypeNamed(s *schema.Schema, name string) Type {
+	t, _ := resolve(s, name)
+	return t
+}
+
+// TypeName returns the canonical name of a type, without a size.
+func TypeName(s *schema.Schema, name string) string {
+	_, canonical := resolve(s, name)
+	return canonical
+}
+
+func resolve(s *schema.Schema, written string) (t Type, canonical string) {
+	c := NewCursor(written)
+	if c.Accept("public", ".") || c.Accept("pg_catalog", ".") {
+		written = written[c.Peek(0).Pos:]
+	}
+	if t := builtinType(written); t.Known() {
+		return Type{Type: t}, t.Unsized().String()
+	}
+	name := c.Name()
+	if c.Accept(".") {
+		return columnType(s, name, c)
+	}
+	canonical = syntax.Identifier(name)
+	switch array := c.Sees("["); {
+	case name == Void:
+		t.Type = types.Of(VoidOID)
+	case name == Record, name == TriggerRow:
+		t.Type = types.Of(RecordOID)
+	case strings.HasPrefix(name, "any") || name == "refcursor" || name == "event_trigger":
+		pgsql.Abort(pgsql.Unsupported("the type "+canonical, "define the function for each type"))
+	case array:
+		if t, _ = resolve(s, canonical); t.IsRow() {
+			pgsql.Abort(pgsql.Unsupported("an array of rows", "use jsonb"))
+		}
+		return Type{Type: t.Array()}, canonical + "[]"
+	default:
+		t = userType(s, name)
+	}
+	return t, canonical
+}
+
+func builtinType(name string) types.Type {
+	return types.NamedExactly(strings.Join(strings.Fields(name), " "))
+}
+
+func userType(s *schema.Schema, name string) Type {
+	if enum := pgsql.Must(s.Enum(name)); enum != nil {
+		return Type{Type: builtinType("text"), Enum: enum.Name}
+	}
+	t := pgsql.Must(s.Table(name))
+	if t == nil {
+		pgsql.Abort(pgsql.Errorf("42704", "type %q does not exist", name))
+	}
+	return RowOf(t)
+}
+
+// columnType resolves the rest of table.column%TYPE.
+func columnType(s *schema.Schema, table string, c *Cursor) (Type, string) {
+	column := c.Name()
+	if !c.Accept("%", "TYPE") {
+		pgsql.Abort(pgsql.Errorf("3F000", "schema %q does not exist", table))
+	}
+	t := pgsql.Must(s.Table(table))
+	if t == nil {
+		pgsql.Abort(pgsql.Errorf("42P01", "relation %q does not exist", table))
+	}
+	for _, f := range RowOf(t).Fields {
+		if f.Name == column && f.Enum != "" {
+			return Type{Type: f.Type, Enum: f.Enum}, syntax.Identifier(f.Enum)
+		} else if f.Name == column {
+			return Type{Type: f.Type}, f.Type.Unsized().String()
+		}
+	}
+	pgsql.Abort(pgsql.Errorf("42703", "column %q of relation %q does not exist", column, table))
+	return Type{}, ""
+}
+
+// Result returns the type of the routine's result, or of each of its rows.
+func (r *Routine) Result(s *schema.Schema) Type {
+	result := TypeNamed(s, r.Returns)
+	if r.Returns != Record {
+		return result
+	}
+	for i, p := range r.Outputs() {
+		t := TypeNamed(s, p.Type)
+		name := cmp.Or(p.Name, "column"+strconv.Itoa(i+1))
+		result.Fields = append(result.Fields, Field{name, t.Type, t.Enum})
+	}
+	return result
+}

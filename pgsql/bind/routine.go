@@ -1,0 +1,355 @@
+package bind
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"trivet/internal/pgfunc"
+	"trivet/internal/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// This file binds the calls of users' functions and procedures, and the variables in their bodies.
+
+// variable binds a name as a variable of the routine that the statement is in, or else as a column.
+func (b *binder) variable(n *syntax.Name) value {
+	if b.Variable == nil {
+		return b.column(n)
+	}
+	m, _ := b.lookup(n)
+	number, t := b.Variable(n, m.column != nil)
+	if number == 0 {
+		return b.column(n)
+	}
+	b.plan.Params = append(b.plan.Params, make([]types.Type, max(number-len(b.plan.Params), 0))...)
+	b.plan.Params[number-1] = t
+	b.Replace(n, "$"+strconv.Itoa(number))
+	v := b.param(&syntax.Param{Span: n.Span, Number: number})
+	v.name = n.Name
+	return v
+}
+
+// firing adds the calls that fire the triggers of its table to a statement that is bound.
+func (b *binder) firing(n *syntax.Change, t *schema.Table) {
+	if routine.Triggers(t) != nil {
+		b.Replace(n, routine.Rewrite(b.Schema, t, b.Text(n)))
+	}
+}
+
+// overload is a routine with the arguments of a call.
+type overload struct {
+	*routine.Routine
+	params []routine.Param // those that take an argument
+	args   []*value        // by parameter; nil for its default
+	rest   []value         // the arguments for a VARIADIC parameter
+	cost   int             // of the conversions
+}
+
+// The costs of converting an argument. Any number of exact matches counts more than preferred types.
+const (
+	toPreferred = 1000
+	toOther     = toPreferred + 1
+)
+
+// conversionCost returns the cost of passing v for a parameter, or false if that needs a cast.
+func conversionCost(v value, to routine.Type) (cost int, possible bool) {
+	from, target := v.Type, to.Type
+	if from.IsArray() && to.IsArray() {
+		from, target = from.Element(), to.Element()
+	}
+	if cost = toOther; to.Enum == "" && target.Is(types.Text, types.Float8, types.Timestamptz) {
+		cost = toPreferred
+	}
+	switch {
+	case v.open && to.IsText() && to.Enum == "":
+		return cost - toPreferred, true
+	case v.open, !v.Known():
+		return cost, true
+	case to.IsRow():
+		return cost, v.IsText() || v.Is(routine.RecordOID)
+	case from.OID == target.OID:
+		return 0, v.enum == to.Enum || v.IsArray()
+	}
+	return cost, v.enum == "" && to.Enum == "" &&
+		(pgfunc.CastContext(from, target) == pgfunc.Implicit || to.IsReference() && v.IsText())
+}
+
+// fit assigns the arguments of a call to the parameters of r, or returns nil.
+func (b *binder) fit(r *routine.Routine, c invocation) *overload {
+	o := &overload{Routine: r, params: r.Inputs()}
+	if r.Procedure {
+		o.params = r.Params
+	}
+	o.args = make([]*value, len(o.params))
+	for i := range c.args {
+		at := i
+		if c.Names != nil && c.Names[i] != "" {
+			at = slices.IndexFunc(o.params, func(p routine.Param) bool { return p.Name == c.Names[i] })
+		} else if last := len(o.params) - 1; i > last && last >= 0 && o.params[last].Mode == "VARIADIC" {
+			at = last
+		}
+		if at < 0 || at >= len(o.params) || o.args[at] != nil && o.rest == nil {
+			return nil
+		}
+		t := b.typeOf(o.params[at])
+		if o.args[at] = &c.args[i]; o.params[at].Mode == "VARIADIC" {
+			t.Type, o.rest = t.Element(), append(o.rest, c.args[i])
+		}
+		cost, possible := conversionCost(c.args[i], t)
+		if o.cost += cost; !possible {
+			return nil
+		}
+	}
+	for i, p := range o.params {
+		if o.args[i] == nil && p.Default == "" {
+			return nil
+		}
+	}
+	return o
+}
+
+func (b *binder) typeOf(p routine.Param) routine.Type {
+	b.spend(copyWork)
+	return routine.TypeNamed(b.Schema, p.Type)
+}
+
+// routines returns the routines that a call may mean.
+func (b *binder) routines(n *syntax.Call) []*routine.Routine {
+	if !b.standard() || n.Name.Qualifier != "" && n.Name.Qualifier != "pg_temp" {
+		return nil
+	}
+	return routine.Of(b.Schema).Named(n.Name.Name)
+}
+
+// choose returns the routine that fits a call best, or nil.
+func (b *binder) choose(c invocation) (best *overload) {
+	tied := false
+	for _, r := range b.routines(c.Call) {
+		switch o := b.fit(r, c); {
+		case o == nil:
+		case best == nil || o.cost < best.cost:
+			best, tied = o, false
+		case o.cost == best.cost:
+			tied = true
+		}
+	}
+	if tied {
+		b.check(c, &pgsql.Error{State: "42725", Message: "function " + c.String() + " is not unique",
+			Hint: "add explicit type casts"})
+	}
+	return best
+}
+
+// String returns the function's name with the types of its arguments.
+func (c invocation) String() string {
+	names := make([]string, len(c.args))
+	for i, v := range c.args {
+		if names[i] = cmp.Or(v.enum, v.Unsized().String()); v.open || !v.Known() {
+			names[i] = "unknown"
+		}
+	}
+	return c.Name.Name + "(" + strings.Join(names, ", ") + ")"
+}
+
+// mustChoose is like choose, but fails unless the call means a routine of the right kind.
+func (b *binder) mustChoose(c invocation, procedure bool) *overload {
+	kind := (&routine.Routine{Procedure: procedure}).Kind()
+	o := b.choose(c)
+	switch {
+	case o == nil:
+		b.check(c, pgsql.Errorf("42883", "%s %s does not exist", kind, c))
+	case o.Procedure != procedure:
+		b.check(c, pgsql.Errorf("42809", "%s is not a %s", c, kind))
+	case o.Returns == routine.TriggerRow:
+		b.check(c, pgsql.Errorf("0A000", "trigger functions can only be called as triggers"))
+	case c.Clauses != nil || c.Order != nil || c.Distinct || c.Over:
+		b.check(c, pgsql.Errorf("42809", "%s is not an aggregate function", c))
+	}
+	return o
+}
+
+// invoke returns the SQL that calls a routine. If a session has to run it, and the statement does
+// nothing else, it also describes the call in the plan.
+func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
+	described := &routine.Call{Routine: o.Routine, Form: form}
+	var args, casts []string
+	input := int64(1)
+	for i, p := range o.params {
+		v, t := o.args[i], b.typeOf(p)
+		if p.IsOutput() && v != nil {
+			described.Targets = append(described.Targets, b.tree.Text(v.node))
+		}
+		switch {
+		case !p.IsInput():
+			b.coerce(*v, t.Type)
+			continue
+		case v == nil:
+			described.Omitted |= input
+		case p.Mode == "VARIADIC":
+			var elements []string
+			for _, v := range o.rest {
+				elements = append(elements, b.sql(b.convert(v, t.Element())))
+			}
+			args = append(args, call("array_any", elements...))
+			casts = append(casts, "ARRAY["+b.tree.Text(through(o.rest[0].node, v.node))+"]::"+p.Type)
+		case t.IsRow():
+			args, casts = append(args, b.sql(b.coerce(*v, text))), append(casts, b.tree.Text(v.node))
+		default:
+			args = append(args, b.sql(b.convert(*v, t.Type)))
+			casts = append(casts, "("+b.tree.Text(v.node)+")::"+p.Type)
+		}
+		input <<= 1
+	}
+	effects, function := routine.Of(b.Schema).Effects(o.Routine), routine.CallReading
+	if o.Procedure || effects.Session && b.System != nil && b.isOnlyCall(c.Call) {
+		described.Arguments, b.plan.Call = "SELECT "+strings.Join(append(casts, "NULL"), ", "), described
+	}
+	if effects.Writes {
+		function = routine.CallWriting
+	} else if o.Volatility == "IMMUTABLE" {
+		function = routine.CallImmutable
+	}
+	return call(function, append([]string{literal(o.Key()), literal(described.Omitted), literal(int64(form))},
+		args...)...)
+}
+
+// isOnlyCall reports whether the statement is SELECT n, or SELECT * FROM n.
+func (b *binder) isOnlyCall(n *syntax.Call) bool {
+	q, ok := b.tree.Root.(*syntax.Query)
+	if !ok {
+		return false
+	}
+	s, ok := q.Terms[0].(*syntax.Select)
+	if !ok || s.Span != q.Span || s.SourcesEnd != s.To || len(s.Items) != 1 || len(s.Sources) > 1 {
+		return false
+	}
+	if _, star := s.Items[0].X.(*syntax.Star); star && s.Sources != nil {
+		return s.Sources[0].Table == syntax.Node(n) && !s.Sources[0].Ordinality
+	}
+	return s.Sources == nil && s.Items[0].X == syntax.Node(n)
+}
+
+// meansRoutine reports whether a call is of a user's function. One of PostgreSQL's comes first,
+// unless only the user's fits exactly.
+func (b *binder) meansRoutine(c invocation) bool {
+	if b.routines(c.Call) == nil || !pgfunc.Exists(c.name) {
+		return b.routines(c.Call) != nil
+	}
+	_, err := pgfunc.Resolve(c.name, typesOf(c.args))
+	o := b.choose(c)
+	return o != nil && (err != nil || o.cost < toPreferred)
+}
+
+// routineCall binds a call of a user's function in an expression.
+func (b *binder) routineCall(c invocation) (value, bool) {
+	if c.name == "pg_trigger_depth" && b.standard() {
+		return b.yield(c, call(routine.Depth), integer), true
+	}
+	if !b.meansRoutine(c) {
+		if c.Names != nil {
+			return b.namedInterval(c), true
+		}
+		return value{}, false
+	}
+	o := b.mustChoose(c, false)
+	t := o.Result(b.Schema)
+	if !o.Set {
+		b.Replace(c, b.invoke(c, o, routine.AsValue))
+	} else if s := b.scope; s.listing {
+		s.set = cmp.Or(s.set, b.newSet())
+		s.arrays = append(s.arrays, b.invoke(c, o, routine.AsArray))
+		b.Replace(c, decoded(field(s.set, len(s.arrays)-1), t.Type))
+	} else {
+		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
+	}
+	return value{Type: t.Type, enum: t.Enum, name: c.name}, true
+}
+
+// namedInterval binds a call with named arguments, which only make_interval takes of PostgreSQL's
+// functions here.
+func (b *binder) namedInterval(c invocation) value {
+	names := []string{"years", "months", "weeks", "days", "hours", "mins", "secs"}
+	operands := slices.Repeat([]operand{{"0", integer}}, len(names))
+	for i, v := range c.args {
+		at := i
+		if c.Names[i] != "" {
+			at = slices.Index(names, c.Names[i])
+		}
+		if c.name != "make_interval" || at < 0 || at >= len(names) {
+			b.check(c, pgsql.Errorf("42883", "function %s does not exist with these names of arguments", c))
+		} else if names[at] == "secs" {
+			v = b.coerce(v, float)
+		}
+		v = b.coerce(v, integer)
+		operands[at] = operand{b.sql(v), v.Type}
+	}
+	sql, t := b.operation(c.name, operands...)
+	return b.yield(c, sql, t)
+}
+
+// decoded returns the SQL for a value that a routine has returned within JSON.
+func decoded(sql string, t types.Type) string {
+	if t.Is(types.Bytea) {
+		return "unhex(substr(" + sql + ", 3))"
+	}
+	return sql
+}
+
+// routineRows returns the SQL of a table with the rows of a routine, and its columns. A single column
+// gets the given name unless it is an output parameter.
+func (b *binder) routineRows(c invocation, o *overload, name string) (sql, table string, columns []column) {
+	table = b.newSet()
+	t := o.Result(b.Schema)
+	fields := t.Fields
+	if !t.IsRow() {
+		if outputs := o.Outputs(); outputs != nil {
+			name = cmp.Or(outputs[0].Name, name)
+		}
+		fields = []routine.Field{{Name: name, Type: t.Type, Enum: t.Enum}}
+	}
+	for i, f := range fields {
+		columns = append(columns, column{value: value{Type: f.Type, name: f.Name, enum: f.Enum},
+			sql: decoded(field(table, i), f.Type)})
+	}
+	return "json_each(" + b.invoke(c, o, routine.AsRows) + ") AS " + table, table, columns
+}
+
+// routineInFrom binds a user's function in FROM. name is its alias.
+func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) []column {
+	c := b.invocation(n)
+	o := b.mustChoose(c, false)
+	sql, table, columns := b.routineRows(c, o, name)
+	b.Replace(s, sql)
+	whole := columns[0] // the name of a table with one column also refers to that
+	whole.name, whole.hidden = name, true
+	if s.Ordinality {
+		columns = append(columns, column{value: value{Type: bigint, name: "ordinality"},
+			sql: fmt.Sprintf("(%s.key + 1)", table)})
+	}
+	if columns = renamed(columns, s.Columns); o.Returns != routine.Record && !o.Result(b.Schema).IsRow() {
+		columns = append(columns, whole)
+	}
+	return columns
+}
+
+// procedure binds CALL, and returns the procedure's outputs.
+func (b *binder) procedure(n *syntax.Call) []column {
+	c := b.invocation(n)
+	o := b.mustChoose(c, true)
+	sql, _, columns := b.routineRows(c, o, "")
+	var list []string
+	for _, c := range columns {
+		list = append(list, c.sql)
+	}
+	b.Replace(syntax.Span{To: n.To}, "SELECT "+strings.Join(list, ", ")+" FROM "+sql)
+	if o.Outputs() == nil {
+		return nil
+	}
+	return columns
+}

@@ -1,0 +1,417 @@
+package ddl
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"trivet/internal/plpgsql"
+	"trivet/internal/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// routineChange is a statement about functions, procedures or triggers. It is parsed as it runs.
+type routineChange struct {
+	*migration
+	*routine.Cursor
+}
+
+func (m *migration) changeRoutine() {
+	tokens := m.tree.Tokens[m.From+1 : m.To]
+	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens}}
+	m.Replace = c.Accept("OR", "REPLACE")
+	if c.Accept("ON"); c.Sees("CONSTRAINT") {
+		c.Fail(pgsql.Unsupported("a constraint trigger", "use an AFTER trigger"))
+	}
+	c.Expect(m.Object)
+	switch {
+	case m.Object == "TABLE":
+		c.switchTriggers()
+	case m.Object == "TRIGGER":
+		c.changeTrigger()
+	case m.Verb == "CREATE":
+		c.createRoutine()
+	case m.Verb == "DROP":
+		c.dropRoutines()
+	default:
+		c.alterRoutine()
+	}
+	if !c.Done() {
+		c.Unexpected()
+	}
+}
+
+func (c routineChange) routines() *routine.Set { return routine.Of(c.schema()) }
+
+// store replaces old, which may be nil, by r.
+func (c routineChange) store(old, r *routine.Routine) {
+	if old != nil {
+		c.exec(old.Remove())
+	}
+	c.execAll(r.Store())
+}
+
+func (c routineChange) invalid(format string, args ...any) {
+	c.Fail(pgsql.Errorf("42P13", format, args...))
+}
+
+// typeName parses a type up to one of the words, and returns its canonical name.
+func (c routineChange) typeName(until ...string) string {
+	written := c.Until(append(until, ",")...)
+	if written == "" {
+		c.Unexpected()
+	}
+	return routine.TypeName(c.schema(), written)
+}
+
+// typeContinuations are the words that can follow the first one of a type.
+var typeContinuations = syntax.NewKeywords("PRECISION VARYING WITH WITHOUT ARRAY DEFAULT")
+
+func (c routineChange) param() (p routine.Param) {
+	mode := func() {
+		if c.Accept("IN", "OUT") {
+			p.Mode = "INOUT"
+		} else if c.SeesAny("IN", "OUT", "INOUT", "VARIADIC") {
+			p.Mode = strings.ToUpper(c.Next().Text)
+		}
+	}
+	mode()
+	if next := c.Peek(1); next.Kind == syntax.Quoted || next.Kind == syntax.Word && !typeContinuations.Has(next.Text) {
+		p.Name = c.Name()
+		mode()
+	}
+	p.Mode, p.Type = cmp.Or(p.Mode, "IN"), c.typeName("DEFAULT", "=")
+	if c.Accept("DEFAULT") || c.Accept("=") {
+		p.Default = c.Until(",")
+	}
+	return p
+}
+
+func (c routineChange) params() (params []routine.Param) {
+	for c.Expect("("); !c.Accept(")"); {
+		if params != nil {
+			c.Expect(",")
+		}
+		if params = append(params, c.param()); len(params) > routine.MaxParams {
+			c.Fail(pgsql.Errorf("54023", "functions cannot have more than %d parameters", routine.MaxParams))
+		}
+	}
+	return params
+}
+
+var routineOptions = strings.Fields(`AS LANGUAGE IMMUTABLE STABLE VOLATILE STRICT CALLED RETURNS
+	SECURITY EXTERNAL LEAKPROOF NOT PARALLEL COST ROWS SET RETURN BEGIN WINDOW SUPPORT TRANSFORM`)
+
+func (c routineChange) createRoutine() {
+	r := &routine.Routine{Procedure: c.Object == "PROCEDURE", Volatility: "VOLATILE"}
+	r.Name, r.Params = c.ObjectName(), c.params()
+	c.result(r)
+	var body syntax.Token
+	for !c.Done() {
+		switch from := c.At; {
+		case c.Accept("AS"):
+			body = c.Peek(0)
+			if r.Body = c.Text(); c.Sees(",") {
+				c.Fail(pgsql.Unsupported("a function in a library", "write it in SQL or PL/pgSQL"))
+			}
+		case c.Accept("LANGUAGE"):
+			r.Language = strings.ToLower(c.Next().Value())
+		case c.Sees("RETURN"), c.Sees("BEGIN", "ATOMIC") && c.Tokens[len(c.Tokens)-1].Is("END"):
+			body, c.At = c.Peek(0), len(c.Tokens)
+			r.Body, r.Inline, r.Language = c.Since(from), true, cmp.Or(r.Language, "sql")
+		default:
+			c.option(r)
+		}
+	}
+	c.checkRoutine(r, body)
+	old := c.routines().Find(r.Key())
+	if old != nil {
+		c.checkReplacement(old, r)
+		r.Comment = old.Comment
+	}
+	if c.store(old, r); old != nil && old.Volatility == "IMMUTABLE" && old.Body != r.Body {
+		for _, o := range c.callers(r) {
+			if o.Kind == "index" {
+				c.exec("REINDEX " + syntax.QuoteName(o.Name))
+			}
+		}
+	}
+}
+
+// result parses RETURNS, or derives the result from the output parameters.
+func (c routineChange) result(r *routine.Routine) {
+	if c.Accept("RETURNS", "TABLE") {
+		for _, p := range c.params() {
+			p.Mode, r.Set = "TABLE", true
+			r.Params = append(r.Params, p)
+		}
+	} else if !c.Sees("RETURNS", "NULL") && c.Accept("RETURNS") {
+		r.Set = c.Accept("SETOF")
+		r.Returns = c.typeName(routineOptions...)
+	}
+	implied := r.Returns
+	switch outputs := r.Outputs(); {
+	case len(outputs) > 1, r.Procedure && outputs != nil:
+		implied = routine.Record
+	case outputs != nil:
+		implied = outputs[0].Type
+	case r.Procedure:
+		implied = routine.Void
+	case r.Returns == "":
+		c.invalid("function result type must be specified")
+	case r.Returns == routine.Record:
+		c.Fail(pgsql.Unsupported("RETURNS record without OUT parameters", "use RETURNS TABLE"))
+	}
+	if r.Returns = cmp.Or(r.Returns, implied); r.Returns != implied {
+		c.invalid("function result type must be %s because of OUT parameters", implied)
+	}
+}
+
+// option parses an option that both CREATE and ALTER take.
+func (c routineChange) option(r *routine.Routine) {
+	switch c.Accept("EXTERNAL"); {
+	case c.SeesAny("IMMUTABLE", "STABLE", "VOLATILE"):
+		r.Volatility = strings.ToUpper(c.Next().Text)
+	case c.Accept("STRICT"), c.Accept("RETURNS", "NULL", "ON", "NULL", "INPUT"):
+		r.Strict = true
+	case c.Accept("CALLED", "ON", "NULL", "INPUT"):
+		r.Strict = false
+	case c.Accept("SECURITY"):
+		r.Definer = c.OneOf("DEFINER", "INVOKER") == "DEFINER"
+	case c.Accept("LEAKPROOF"):
+		r.Leakproof = true
+	case c.Accept("NOT", "LEAKPROOF"):
+		r.Leakproof = false
+	case c.Accept("PARALLEL"):
+		r.Parallel = c.OneOf("SAFE", "RESTRICTED", "UNSAFE")
+	case c.Peek(1).Kind == syntax.Number && c.Accept("COST"):
+		r.Cost = c.Next().Text
+	case c.Peek(1).Kind == syntax.Number && c.Accept("ROWS"):
+		r.Rows = c.Next().Text
+	case c.Accept("RESET", "search_path"), c.Accept("RESET", "ALL"):
+		r.SearchPath = nil
+	case c.Accept("SET", "search_path", "FROM", "CURRENT"):
+		r.SearchPath = []string{"$user", "public"}
+	case c.Accept("SET", "search_path"):
+		c.OneOf("TO", "=")
+		for r.SearchPath = nil; r.SearchPath == nil || c.Accept(","); {
+			r.SearchPath = append(r.SearchPath, c.Next().Folded())
+		}
+	case c.SeesAny("SET", "WINDOW", "SUPPORT", "TRANSFORM"):
+		c.Fail(pgsql.Unsupported("this option of a function", "only search_path can be set"))
+	default:
+		c.Unexpected()
+	}
+}
+
+// checkRoutine checks a new routine. body is the first token of its body.
+func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
+	switch {
+	case r.Language == "" || body.Kind == syntax.End:
+		fail("42P13", "a function needs a language and a body")
+	case r.Language != "sql" && r.Language != "plpgsql":
+		refuse("the language "+syntax.QuoteName(r.Language), "write the function in SQL or PL/pgSQL")
+	case r.Returns == routine.TriggerRow && (r.Language == "sql" || r.Params != nil || r.Set):
+		fail("42P13", "a trigger function must be written in PL/pgSQL, and have no parameters")
+	case r.Inline && r.Language != "sql":
+		fail("42P13", "inline SQL function body only valid for language SQL")
+	}
+	for i, p := range r.Params {
+		clashes := func(other routine.Param) bool {
+			return other.Name == p.Name && (other.IsInput() == p.IsInput() || r.Language != "sql")
+		}
+		switch t := routine.TypeNamed(c.schema(), p.Type); {
+		case p.Name != "" && slices.ContainsFunc(r.Params[:i], clashes):
+			fail("42P13", "parameter name %q used more than once", p.Name)
+		case p.Mode == "VARIADIC" && !t.IsArray():
+			fail("42P13", "VARIADIC parameter must be an array")
+		case p.Default != "" && !p.IsInput():
+			fail("42P13", "only input parameters can have default values")
+		case t.IsRow() && (p.IsOutput() || t.Fields == nil):
+			refuse("a parameter of the type "+p.Type+" here", "use one for each column")
+		}
+	}
+	inputs := r.Inputs()
+	for i := 1; i < len(inputs); i++ {
+		if inputs[i-1].Default != "" && inputs[i].Default == "" {
+			fail("42P13", "input parameters after one with a default value must also have defaults")
+		}
+	}
+	err := plpgsql.Check(r)
+	if e, ok := errors.AsType[*pgsql.Error](err); ok {
+		err = routine.InBody(e, body)
+	}
+	pgsql.Abort(err)
+}
+
+func (c routineChange) checkReplacement(old, r *routine.Routine) {
+	refusal := &pgsql.Error{State: "42P13", Hint: "drop " + old.Key() + " first"}
+	switch {
+	case !c.Replace:
+		fail("42723", "function %q already exists with same argument types", r.Name)
+	case old.Procedure != r.Procedure:
+		fail("42809", "cannot change routine kind")
+	case old.ResultText() != r.ResultText(), old.Returns == routine.Record &&
+		!slices.Equal(old.Result(c.schema()).Fields, r.Result(c.schema()).Fields):
+		refusal.Message = "cannot change return type of existing function"
+	}
+	for i, p := range old.Inputs() {
+		if now := r.Inputs()[i]; p.Name != "" && p.Name != now.Name {
+			refusal.Message = "cannot change name of input parameter " + syntax.QuoteName(p.Name)
+		} else if p.Default != "" && now.Default == "" {
+			refusal.Message = "cannot remove parameter defaults from existing function"
+		}
+	}
+	if refusal.Message != "" {
+		pgsql.Abort(refusal)
+	}
+}
+
+// existing parses the name and the optional parameters of a routine. It returns nil if there is no
+// such routine and that is allowed.
+func (c routineChange) existing() (found *routine.Routine) {
+	wanted := &routine.Routine{Name: c.ObjectName()}
+	named := c.routines().Named(wanted.Name)
+	switch from := c.At; {
+	case c.Sees("(") && named == nil && c.Optional: // the types may not exist either
+		c.Next()
+		c.Until()
+		c.Expect(")")
+	case c.Sees("("):
+		wanted.Params = c.params()
+		found = c.routines().Find(wanted.Key())
+	case len(named) > 1:
+		c.At = from - 1
+		c.Fail(&pgsql.Error{State: "42725", Hint: "add the types of its arguments",
+			Message: "function name " + syntax.QuoteName(wanted.Name) + " is not unique"})
+	case named != nil:
+		found = named[0]
+	}
+	switch kind := strings.ToLower(c.Object); {
+	case found == nil && !c.Optional:
+		fail("42883", "%s %s does not exist", kind, wanted.Key())
+	case found != nil && kind != "routine" && kind != found.Kind():
+		fail("42809", "%s is not a %s", found.Key(), kind)
+	}
+	return found
+}
+
+// alterRoutine runs ALTER and COMMENT.
+func (c routineChange) alterRoutine() {
+	old := c.existing()
+	r := *old
+	switch {
+	case c.Verb == "COMMENT":
+		r.Comment = c.commentText()
+	case c.Accept("OWNER", "TO"), c.Accept("SET", "SCHEMA") && c.Sees("public"):
+		c.Name()
+	case c.Accept("RENAME", "TO"):
+		r.Name = c.Name()
+		c.renameRoutine(old, &r)
+	default:
+		for c.option(&r); !c.Done() && !c.Accept("RESTRICT"); {
+			c.option(&r)
+		}
+	}
+	c.store(old, &r)
+}
+
+func (c routineChange) commentText() string {
+	if c.Expect("IS"); c.Accept("NULL") {
+		return ""
+	}
+	return c.Text()
+}
+
+func (c routineChange) renameRoutine(old, r *routine.Routine) {
+	if c.routines().Find(r.Key()) != nil {
+		fail("42723", "function %s already exists", r.Key())
+	}
+	for _, d := range c.dependents(old) {
+		if d.trigger == nil {
+			refuse("renaming a function that "+d.description+" uses", "drop that first")
+		}
+		c.editTriggers(d.table, d.trigger.Name, func(g *routine.Trigger) { g.Function = r.Name })
+	}
+}
+
+func (c routineChange) dropRoutines() {
+	c.Optional = c.Accept("IF", "EXISTS")
+	found := []*routine.Routine{c.existing()}
+	for c.Accept(",") {
+		found = append(found, c.existing())
+	}
+	cascade := !c.Accept("RESTRICT") && c.Accept("CASCADE")
+	for _, r := range found {
+		if r == nil || c.routines().Find(r.Key()) == nil {
+			continue
+		}
+		for _, d := range c.dependents(r) {
+			if !cascade {
+				pgsql.Abort(&pgsql.Error{State: "2BP01", Detail: d.description + " depends on it",
+					Message: "cannot drop function " + r.Key() + " because other objects depend on it",
+					Hint:    "Use DROP ... CASCADE to drop the dependent objects too."})
+			}
+			c.db.Warn("drop cascades to " + d.description)
+			pgsql.Abort(c.db.Begin())
+			pgsql.Abort(Run(c.db, pgsql.Must(c.schema().Parse(d.drop)), c.dialect))
+		}
+		c.exec(r.Remove())
+	}
+}
+
+// dependent is an object that needs a routine.
+type dependent struct {
+	description string
+	drop        string // the statement that removes it
+	table       string
+	trigger     *routine.Trigger
+}
+
+// callers returns the objects whose translations call r.
+func (c routineChange) callers(r *routine.Routine) []schema.Object {
+	return pgsql.Must(c.schema().Objects("instr(sql, ?)", "("+syntax.QuoteText(r.Key())+", "))
+}
+
+func (c routineChange) dependents(r *routine.Routine) (all []dependent) {
+	for _, o := range c.callers(r) {
+		if o.Kind == "view" || o.Kind == "index" {
+			all = append(all, dependent{description: o.Kind + " " + o.Name,
+				drop: "DROP " + o.Kind + " IF EXISTS " + syntax.QuoteName(o.Name) + " CASCADE"})
+		}
+	}
+	for _, o := range pgsql.Must(c.schema().Objects(
+		"type IN ('table', 'trigger') AND instr(lower(sql), lower(?)) GROUP BY tbl_name", r.Name)) {
+		all = append(all, c.dependentParts(c.lookup(o.Table), r)...)
+	}
+	return all
+}
+
+// dependentParts returns the triggers, constraints and columns of a table that need r.
+func (c routineChange) dependentParts(t *schema.Table, r *routine.Routine) (all []dependent) {
+	add := func(part, name, drop string) {
+		all = append(all, dependent{description: part + " " + name + " of table " + t.Name, table: t.Name,
+			drop: "ALTER TABLE " + syntax.QuoteName(t.Name) + " " + strings.Replace(drop, "?", syntax.QuoteName(name), 1)})
+	}
+	for _, g := range routine.Triggers(t) {
+		if g.Function == r.Name && r.Params == nil {
+			all = append(all, dependent{"trigger " + g.Name + " on table " + t.Name,
+				"DROP TRIGGER " + syntax.QuoteName(g.Name) + " ON " + syntax.QuoteName(t.Name), t.Name, g})
+		}
+	}
+	for _, k := range t.Constraints {
+		switch {
+		case !strings.Contains(k.Expr, "("+syntax.QuoteText(r.Key())+", "):
+		case k.Kind == syntax.Check:
+			add("constraint", k.Name, "DROP CONSTRAINT IF EXISTS ?")
+		case k.Kind == syntax.Generated:
+			add("column", k.Owner.Name, "DROP COLUMN IF EXISTS ? CASCADE")
+		default:
+			add("default value for column", k.Owner.Name, "ALTER COLUMN ? DROP DEFAULT")
+		}
+	}
+	return all
+}

@@ -1,0 +1,241 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/internal/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+func (c routineChange) changeTrigger() {
+	if c.Verb == "CREATE" {
+		c.createTrigger()
+		return
+	}
+	c.Optional = c.Verb == "DROP" && c.Accept("IF", "EXISTS")
+	name := c.Name()
+	c.Expect("ON")
+	table := c.ObjectName()
+	switch {
+	case c.Verb == "COMMENT":
+		comment := c.commentText()
+		c.editTriggers(table, name, func(g *routine.Trigger) { g.Comment = comment })
+	case c.Verb == "ALTER":
+		c.Expect("RENAME", "TO")
+		to := c.Name()
+		c.checkFree(c.triggerTable(table), to)
+		c.editTriggers(table, name, func(g *routine.Trigger) { g.Name = to })
+	default:
+		if !c.Accept("CASCADE") {
+			c.Accept("RESTRICT")
+		}
+		if !c.Optional || c.lookup(table) != nil {
+			c.editTriggers(table, name, func(g *routine.Trigger) { g.Events = nil })
+		}
+	}
+}
+
+func (c routineChange) triggerTable(name string) *schema.Table {
+	t := c.lookup(name)
+	if t == nil {
+		fail("42P01", "relation %q does not exist", name)
+	}
+	return t
+}
+
+func (c routineChange) checkFree(t *schema.Table, name string) {
+	if slices.ContainsFunc(routine.Triggers(t), func(g *routine.Trigger) bool { return g.Name == name }) {
+		fail("42710", "trigger %q for relation %q already exists", name, t.Name)
+	}
+}
+
+// editTriggers changes the named trigger, or all if name is empty. One without events is dropped.
+func (c routineChange) editTriggers(table, name string, edit func(*routine.Trigger)) {
+	t, found := c.triggerTable(table), false
+	triggers := routine.Triggers(t)
+	for _, g := range triggers {
+		if name == "" || g.Name == name {
+			edit(g)
+			found = true
+		}
+	}
+	if found {
+		c.execAll(routine.Install(t, slices.DeleteFunc(triggers, func(g *routine.Trigger) bool {
+			return g.Events == nil
+		})))
+	} else if name != "" && !c.Optional {
+		fail("42704", "trigger %q for table %q does not exist", name, table)
+	}
+}
+
+// switchTriggers runs ALTER TABLE … ENABLE or DISABLE TRIGGER.
+func (c routineChange) switchTriggers() {
+	optional := c.Accept("IF", "EXISTS")
+	c.Accept("ONLY")
+	table := c.ObjectName()
+	for more := true; more; more = c.Accept(",") {
+		state, name := "D", ""
+		if c.OneOf("ENABLE", "DISABLE") == "ENABLE" {
+			if state = "O"; c.SeesAny("ALWAYS", "REPLICA") {
+				state = strings.ToUpper(c.Next().Text[:1])
+			}
+		}
+		c.Expect("TRIGGER")
+		if all := c.Accept("ALL"); all && state == "D" {
+			c.db.Warn("foreign keys stay in force")
+		} else if !all && !c.Accept("USER") {
+			name = c.Name()
+		}
+		if !optional || c.lookup(table) != nil {
+			c.editTriggers(table, name, func(g *routine.Trigger) { g.Enabled = state })
+		}
+	}
+}
+
+var triggerEvents = []string{"INSERT", "DELETE", "UPDATE", "TRUNCATE"}
+
+func (c routineChange) createTrigger() {
+	g := &routine.Trigger{Name: c.Name(), Timing: routine.InsteadOf, Enabled: "O"}
+	if !c.Accept("INSTEAD", "OF") {
+		g.Timing = c.OneOf(routine.Before, routine.After)
+	}
+	for g.Events == nil || c.Accept("OR") {
+		g.Events = append(g.Events, c.OneOf(triggerEvents...))
+		for more := c.Peek(-1).Is("UPDATE") && c.Accept("OF"); more; more = c.Accept(",") {
+			g.Columns = append(g.Columns, c.Name())
+		}
+	}
+	g.Events = slices.DeleteFunc(slices.Clone(triggerEvents), func(e string) bool {
+		return !slices.Contains(g.Events, e)
+	})
+	c.Expect("ON")
+	t := c.triggerTable(c.ObjectName())
+	if c.Sees("REFERENCING") {
+		c.Fail(pgsql.Unsupported("a transition table", "use a trigger FOR EACH ROW"))
+	}
+	if c.Accept("FOR") {
+		c.Accept("EACH")
+		g.Row = c.OneOf("ROW", "STATEMENT") == "ROW"
+	}
+	if c.Accept("WHEN", "(") {
+		g.When = c.Until()
+		c.Expect(")")
+	}
+	c.triggerAction(g)
+	c.checkTrigger(t, g)
+	if !c.Replace {
+		c.checkFree(t, g.Name)
+	}
+	others := slices.DeleteFunc(routine.Triggers(t), func(old *routine.Trigger) bool { return old.Name == g.Name })
+	c.execAll(routine.Install(t, append(others, g)))
+}
+
+func (c routineChange) triggerAction(g *routine.Trigger) {
+	c.Expect("EXECUTE")
+	c.OneOf("FUNCTION", "PROCEDURE")
+	g.Function = c.ObjectName()
+	for c.Expect("("); !c.Accept(")"); {
+		if g.Args != nil {
+			c.Expect(",")
+		}
+		g.Args = append(g.Args, c.Next().Folded())
+	}
+}
+
+func (c routineChange) checkTrigger(t *schema.Table, g *routine.Trigger) {
+	switch r, instead := g.Routine(c.schema()), g.Timing == routine.InsteadOf; {
+	case instead && t.Kind != "view", t.Kind == "view" && !instead && g.Row:
+		fail("42809", "%q is a %s, which cannot have this trigger", t.Name, t.Kind)
+	case instead && (!g.Row || g.When != "" || g.Columns != nil):
+		fail("0A000", "INSTEAD OF triggers must be FOR EACH ROW, without WHEN and a column list")
+	case g.Row && slices.Contains(g.Events, "TRUNCATE"):
+		fail("0A000", "TRUNCATE FOR EACH ROW triggers are not supported")
+	case r == nil:
+		fail("42883", "function %s() does not exist", g.Function)
+	case r.Returns != routine.TriggerRow:
+		fail("42P17", "function %s must return type trigger", g.Function)
+	}
+	if g.When != "" {
+		pgsql.Must(c.schema().Parse("SELECT " + g.When))
+	}
+	for when := routine.NewCursor(g.When); !when.Done(); when.At++ {
+		if when.SeesAny("NEW", "OLD") && !g.Row || when.Sees("OLD") && slices.Contains(g.Events, "INSERT") ||
+			when.Sees("NEW") && slices.Contains(g.Events, "DELETE") {
+			fail("42P17", "the WHEN condition of this trigger cannot refer to %s", when.Peek(0).Text)
+		}
+	}
+	for _, name := range g.Mentioned() {
+		if t.Column(name) == nil {
+			fail("42703", "column %q of relation %q does not exist", name, t.Name)
+		}
+	}
+}
+
+// runWithTriggers runs a statement without the triggers of the tables that it changes, and then
+// installs them again. It fires those of TRUNCATE.
+func (m *migration) runWithTriggers() {
+	var before []*schema.Table
+	if m.tree.PostgreSQL && (m.Verb == "ALTER" || m.Verb == "TRUNCATE" || m.Replace) {
+		for _, n := range m.Names {
+			if t := m.lookup(n.Name); t != nil && routine.Triggers(t) != nil {
+				pgsql.Abort(m.db.Begin())
+				before = append(before, t)
+			}
+		}
+	}
+	m.fireTruncate(before, routine.Before)
+	for _, t := range before {
+		m.execAll(routine.Install(t, nil))
+	}
+	m.run()
+	for _, t := range before {
+		m.adaptTriggers(t)
+	}
+	m.fireTruncate(before, routine.After)
+}
+
+func (m *migration) fireTruncate(tables []*schema.Table, timing string) {
+	for _, t := range tables {
+		if m.Verb == "TRUNCATE" {
+			m.execAll([]string{routine.FireTruncate(t, timing)})
+		}
+	}
+}
+
+// execAll runs statements at once.
+func (m *migration) execAll(statements []string) {
+	for _, sql := range statements {
+		m.exec(sql)
+	}
+	m.flush()
+}
+
+// adaptTriggers makes triggers follow the changes of their table, which was old.
+func (m *migration) adaptTriggers(old *schema.Table) {
+	name, triggers := old.Name, routine.Triggers(old)
+	c := &routine.Cursor{Source: m.tree.Source, Tokens: m.tree.Tokens}
+	if c.Until("RENAME"); c.Accept("RENAME", "TO") {
+		name = c.Name()
+	} else if c.Accept("RENAME") && !c.Sees("CONSTRAINT") {
+		c.Accept("COLUMN")
+		from := c.Name()
+		c.Expect("TO")
+		to := c.Name()
+		for _, g := range triggers {
+			g.RenameColumn(from, to)
+		}
+	}
+	t, cascades := m.lookup(name), slices.ContainsFunc(c.Tokens, func(t syntax.Token) bool { return t.Is("CASCADE") })
+	triggers = slices.DeleteFunc(triggers, func(g *routine.Trigger) bool {
+		i := slices.IndexFunc(g.Mentioned(), func(name string) bool { return t.Column(name) == nil })
+		if i >= 0 && !cascades {
+			fail("2BP01", "trigger %q depends on column %q; drop it first, or use CASCADE", g.Name,
+				g.Mentioned()[i])
+		}
+		return i >= 0
+	})
+	m.execAll(routine.Install(t, triggers))
+}

@@ -1,0 +1,186 @@
+package pgwire
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"trivet/internal/plpgsql"
+	"trivet/internal/routine"
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// DO, CALL, and a function that needs DDL or the catalogue and is called by itself, are interpreted
+// in the session. All other functions run on the connection of the statement that calls them.
+
+// procedure is the [plpgsql.Host] of such a statement.
+type procedure struct {
+	e           *executor
+	interpreter *plpgsql.Interpreter
+	own         bool // the statement began the transaction itself
+	until       time.Time
+	memory      database.Reservation
+}
+
+// interpret calls f within a transaction.
+func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
+	if e.procedure != nil {
+		return f(e.procedure.interpreter)
+	}
+	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle,
+		until: time.Now().Add(database.DefaultTransactionTime)}
+	p.interpreter, e.procedure = plpgsql.New(p), p
+	defer func() { e.procedure = nil }()
+	defer p.memory.Release()
+	if !p.own {
+		return f(p.interpreter)
+	}
+	if err := e.do("BEGIN"); err != nil {
+		return err
+	}
+	return e.end(f(p.interpreter))
+}
+
+// doBlock runs DO [LANGUAGE plpgsql] body [LANGUAGE plpgsql].
+func (e *executor) doBlock(tree *syntax.Tree) (err error) {
+	defer pgsql.Recover(&err)
+	c := &routine.Cursor{Source: tree.Source, Tokens: tree.Tokens[:tree.Root.Extent().To],
+		At: tree.Root.Extent().From + 1}
+	var body syntax.Token
+	for !c.Done() || body.Kind == syntax.End {
+		if !c.Accept("LANGUAGE") {
+			body = c.Peek(0)
+			c.Text()
+		} else if !strings.EqualFold(c.Next().Value(), "plpgsql") {
+			return pgsql.Unsupported("DO in this language", "use PL/pgSQL")
+		}
+	}
+	e.outdated()
+	err = e.interpret(func(in *plpgsql.Interpreter) error { return in.Do(body.Value()) })
+	if failure, ok := err.(*pgsql.Error); ok {
+		return routine.InBody(failure, body)
+	}
+	return err
+}
+
+// call runs a statement whose plan has a [routine.Call].
+func (e *executor) call(s *statement, args []storage.SQLValue, out *result) (tag string, err error) {
+	if e.outdated() {
+		return "", errStale
+	}
+	var rows [][]any
+	err = e.interpret(func(in *plpgsql.Interpreter) (err error) {
+		rows, err = in.Call(s.Call, args, s.Params)
+		return err
+	})
+	if err != nil || s.Columns == nil {
+		return "CALL", err
+	}
+	out.names = s.callColumns()
+	for _, row := range rows {
+		if err := out.Row(row); err != nil {
+			return "", err
+		}
+	}
+	return s.tag(storage.SQLOutcome{Rows: out.count}), nil
+}
+
+func (t *translation) callColumns() (columns []storage.SQLColumn) {
+	for _, c := range t.Columns {
+		columns = append(columns, storage.SQLColumn{Name: c.Name})
+	}
+	return columns
+}
+
+// Env implements [plpgsql.Host].
+func (p *procedure) Env() (bind.Env, error) {
+	s, err := p.e.Schema()
+	return bind.Env{Schema: s, Dialect: pgsql.PostgreSQL, Zone: p.e.Zone(), Constants: p.e.n.constants,
+		System: p.e.catalog}, err
+}
+
+// rowSink is a sink that calls a function.
+type rowSink func([]storage.SQLValue) error
+
+func (rowSink) begin([]bind.Column) error             { return nil }
+func (f rowSink) row(values []storage.SQLValue) error { return f(values) }
+
+// Run implements [plpgsql.Host].
+func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {
+	s, ok := in.Prepared.(*statement)
+	if !ok {
+		s = newStatement(in.Text)
+		s.given, s.params, in.Prepared = in.Params, in.Params, s
+	}
+	if !strings.Contains(in.Text, "$") {
+		args = nil
+	}
+	var tag string
+	err := p.Err()
+	if err == nil && s.isCommand() {
+		_, err = p.e.n.runCommand(p.e.ctx, s, &stream{n: p.e.n})
+	} else if err == nil {
+		tag, err = p.e.run(s, args, rowSink(row))
+	}
+	count, _ := strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64) // DDL has none
+	return count, mapOffset(err, func(int) int { return 0 })
+}
+
+// Undoable implements [plpgsql.Host].
+func (p *procedure) Undoable(f func() error) error {
+	if err := p.e.do("SAVEPOINT trivet_block"); err != nil {
+		return err
+	}
+	err := f()
+	if err != nil && p.e.do("ROLLBACK TO trivet_block") != nil {
+		return err // the transaction is lost, which the next statement reports
+	}
+	return cmp.Or(p.e.do("RELEASE trivet_block"), err)
+}
+
+// End implements [plpgsql.Host].
+func (p *procedure) End(verb string) error {
+	if !p.own {
+		return plpgsql.ErrTermination
+	}
+	if err := p.e.do(verb); err != nil {
+		return err
+	}
+	p.e.n.settle()
+	p.until = time.Now().Add(database.DefaultTransactionTime)
+	return p.e.do("BEGIN")
+}
+
+// Explain implements [plpgsql.Host].
+func (p *procedure) Explain(err error) *pgsql.Error {
+	if e, ok := err.(*pgsql.Error); ok {
+		return e
+	}
+	r := errorResponse("ERROR", err)
+	return &pgsql.Error{State: r.Code, Message: r.Message, Hint: r.Hint, Detail: r.Detail}
+}
+
+// Notify implements [plpgsql.Host].
+func (p *procedure) Notify(notice sqlfunc.Notice) { p.e.n.raise(notice) }
+
+// Reserve implements [plpgsql.Host].
+func (p *procedure) Reserve(bytes int64) error { return p.memory.Take(bytes) }
+
+// Err implements [plpgsql.Host].
+func (p *procedure) Err() error {
+	if cause, ok := errors.AsType[*storage.SQLError](context.Cause(p.e.ctx)); ok {
+		return cause
+	}
+	if p.e.ctx.Err() != nil || time.Now().After(p.until) {
+		return pgsql.ErrCanceled
+	}
+	return nil
+}
