@@ -22,9 +22,13 @@ import (
 // Export writes a consistent snapshot of a database, or of one table as CSV, to a file that must
 // not exist yet. It leaves the session in a transaction.
 func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, error) {
-	from, _, err := prepare(ctx, from, to.Format == "csv")
+	from, postgreSQL, err := prepare(ctx, from, to.Format == "csv")
 	if err != nil {
 		return Copied{}, err
+	} else if postgreSQL && to.Format == "sql" {
+		return Copied{}, &storage.Error{Op: "export", Kind: storage.KindInvalid,
+			Err:  errors.New("the format sql is SQLite's, and the database has the dialect postgresql"),
+			Hint: "use pg_dump for SQL that PostgreSQL restores, or the format sqlite for a copy"}
 	}
 	x := &exporter{ctx: ctx, peer: from, bar: bar}
 	if to.Format == "csv" {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"trivet/format/sheet"
+	"trivet/internal/dialect"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -108,6 +109,7 @@ func (c *copies) begin(account int64) (done func(), err error) {
 type filesPage struct {
 	databaseEntry
 	Tables  []string
+	PGDump  bool // the database has the dialect postgresql, whose SQL only pg_dump writes
 	Limit   int64
 	Copied  *Copied            // what was imported
 	Skipped []sheet.SkippedRow // rows that were skipped
@@ -170,7 +172,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 }
 
 func (c *Console) renderFiles(w http.ResponseWriter, r *http.Request, v *web.Visit, session storage.SQLSession, p *filesPage, status int) error {
-	p.Limit = c.maxImport
+	p.Limit, p.PGDump = c.maxImport, dialect.Translates(session)
 	err := each(r.Context(), session, `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'view', 'virtual') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
 		func(row []storage.SQLValue) { p.Tables = append(p.Tables, text(row[0])) })
 	if err != nil {
