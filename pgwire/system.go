@@ -46,6 +46,9 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 	if err := e.beginDump(); err != nil {
 		return err
 	}
+	if t.Tables != nil && row != nil && (e.outdated() || t.schema != e.schema) {
+		return errStale
+	}
 	if t.Arguments != "" && row != nil {
 		var last lastRow
 		if _, err := e.exec(storage.SQLStatement{SQL: t.Arguments}, &last); err != nil {

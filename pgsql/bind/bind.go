@@ -123,7 +123,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	}
 	switch _, reads := tree.Root.(*syntax.Query); {
 	case b.plan.Call != nil:
-	case b.plan.System && (b.plan.Tables != nil || !reads):
+	case b.plan.System && (!reads || b.plan.Tables != nil && !onlyReads(tree)):
 		return setval(tree, env), nil
 	case b.plan.System && !b.strict():
 		env.Dialect = pgsql.PostgreSQL

@@ -7,11 +7,19 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// setval binds SELECT setval(sequence, max(id)) FROM table, the only statement that may use both
-// the catalogue and the database, by splitting it in two.
+// onlyReads reports whether a query neither changes nor locks the tables that it names, so that the
+// catalogue can read them for it.
+func onlyReads(tree *syntax.Tree) bool {
+	call := onlyCall(tree.Root)
+	return !tree.Locks && !needsSteps(tree.Root) &&
+		(call == nil || !strings.EqualFold(call.Name.Name, "setval"))
+}
+
+// setval binds SELECT setval(sequence, max(id)) FROM table, the only change that may use both the
+// catalogue and the database, by splitting it in two.
 func setval(tree *syntax.Tree, env Env) *Plan {
-	apart := pgsql.Unsupported("using the system catalogues or their functions together with a "+
-		"table, or in a change,", "use a separate statement for each")
+	apart := pgsql.Unsupported("using the system catalogues or their functions in a change, "+
+		"or with FOR UPDATE,", "use a separate statement for each")
 	call := onlyCall(tree.Root)
 	if call == nil || !strings.EqualFold(call.Name.Name, "setval") || len(call.Args) < 2 ||
 		strings.Count(strings.ToLower(tree.Source), "setval") > 1 || tree.Params > 0 {

@@ -132,7 +132,7 @@ func (c *query) prepare(sql string) *sqlite.Stmt {
 		}
 		found := missingFunction.FindStringSubmatch(err.Error())
 		if found == nil || missing == maxMissing {
-			pgsql.Abort(cmp.Or(c.memory.Refused(), unsupported(err)))
+			pgsql.Abort(cmp.Or(c.failure, c.memory.Refused(), unsupported(err)))
 		}
 		refuse := func(sqlite.Context, []sqlite.Value) (sqlite.Value, error) {
 			c.failure = pgsql.Errorf("42883", "%s", found[0])

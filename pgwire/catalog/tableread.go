@@ -17,6 +17,19 @@ type read struct {
 	ids      []int64 // of the rows; nil until they are needed
 }
 
+// checkColumns refuses the columns of a database's table that only the database can compare. Bit i
+// of used stands for column i, and the last bit for all later ones.
+func (v *virtualTable) checkColumns(used uint64) error {
+	for i, c := range v.table.Columns {
+		collated := c.Type.Collation() != "" || v.table.Clause(c, syntax.Collate) != nil
+		if v.set == nil && collated && used>>min(i, 63)&1 != 0 {
+			return pgsql.Unsupported(fmt.Sprintf("using column %q of type %s together with the "+
+				"system catalogues or their functions", c.Name, c.Type), "use a separate statement")
+		}
+	}
+	return nil
+}
+
 // readTable returns the rows of a database's table in which a column has the value args[0], or more
 // of them.
 func (c *cursor) readTable(column int, args []sqlite.Value) (rows [][]any, err error) {

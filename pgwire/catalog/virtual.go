@@ -152,6 +152,10 @@ const fullScan = -1
 
 // BestIndex chooses the equality that leaves the fewest rows. SQLite tests every condition again.
 func (v *virtualTable) BestIndex(in *sqlite.IndexInputs) (*sqlite.IndexOutputs, error) {
+	if err := v.checkColumns(in.ColumnsUsed); err != nil {
+		v.query.fail(err)
+		return nil, err
+	}
 	out := &sqlite.IndexOutputs{ID: sqlite.IndexID{Num: fullScan},
 		EstimatedRows: v.estimate(fullScan)}
 	for i, k := range in.Constraints {

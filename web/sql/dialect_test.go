@@ -66,6 +66,8 @@ func TestConsoleInPostgreSQL(t *testing.T) {
 		"_is.ok", "false", "_has.price", ".5")
 	ann.has(page, "Acme", "_is.ok=false", "numeric")
 	ann.lacks(page, "trivet_", "text_numeric", "_seq<", ">10<")
+	ann.has(ann.get("/sql/shop/files", http.StatusOK), "use pg_dump", "<option>Maker<")
+	ann.lacks(ann.get("/sql/shop/files", http.StatusOK), "format=sql\"", "trivet_")
 	ann.has(ann.get("/sql/shop", http.StatusOK, "sql", all, "_view", "plan"), "SCAN")
 	ann.has(ann.get("/sql/shop", http.StatusBadRequest, "sql", "PRAGMA table_list"), "syntax error")
 	ann.post("/sql/shop", http.StatusOK, "sql", `DELETE FROM "user" WHERE ok; COMMENT ON TABLE "user" IS $$a;b$$`,
