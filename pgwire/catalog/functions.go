@@ -33,9 +33,8 @@ var invariants = []struct {
 	{"int4[]", "[]", "pg_blocking_pids"},
 	{"text", "", "pg_tablespace_location"},
 	{"text", nil, `shobj_description pg_get_partkeydef pg_get_ruledef inet_server_addr
-		inet_client_addr pg_last_wal_receive_lsn pg_last_wal_replay_lsn pg_get_function_result
-		pg_get_function_arguments pg_get_function_identity_arguments
-		pg_last_xact_replay_timestamp pg_get_functiondef pg_get_function_sqlbody`},
+		inet_client_addr pg_last_wal_receive_lsn pg_last_wal_replay_lsn
+		pg_last_xact_replay_timestamp`},
 	// SQLite does not count pages by table.
 	{"int8", nil, `pg_total_relation_size pg_relation_size pg_table_size pg_tablespace_size
 		pg_sequence_last_value inet_server_port inet_client_port`},
@@ -71,8 +70,9 @@ func (c *query) functions() map[string]builtin.Function {
 	define("format_type", "oid int4 => text", c.formatType)
 	define("pg_get_expr", "text oid bool? -> text", func(a builtin.Args) any { return a[0] })
 	define("pg_get_indexdef", "oid int4? bool? -> text", c.definition)
-	define("pg_get_constraintdef pg_get_triggerdef", "regclass any? -> text",
+	define("pg_get_constraintdef", "regclass any? -> text",
 		func(a builtin.Args) any { return c.definition(a[:1]) })
+	c.routineFunctions(define)
 	define("pg_get_viewdef", "regclass any? -> text", c.viewDefinition)
 	define("acldefault", "any oid -> text[]", c.defaultACL)
 	define("col_description", "oid int4 -> text", c.comment)

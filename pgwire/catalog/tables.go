@@ -24,7 +24,8 @@ const (
 func (c *catalog) addObjects() {
 	tables := map[string]*schema.Table{}
 	for _, o := range c.objects {
-		if o.Name == schema.NotesTable || o.Name == schema.DialectView {
+		if o.Name == schema.NotesTable || o.Name == schema.DialectView ||
+			c.exact && o.Kind != "trigger" && strings.HasPrefix(o.Name, "trivet_") {
 			continue
 		} else if t := tables[strings.ToLower(o.Table)]; t != nil {
 			t.Dependents = append(t.Dependents, o)
@@ -41,6 +42,7 @@ func (c *catalog) addObjects() {
 		portable.CountRowids(sorted)
 	}
 	c.sequences = pgsql.Must(c.schema.Sequences(sorted))
+	c.addRoutines()
 	for _, t := range sorted {
 		c.addTable(t)
 		c.addConstraints(t, tables)
@@ -134,6 +136,9 @@ func (c *catalog) addRule(t *schema.Table, view int64, query string) {
 }
 
 func (c *catalog) addTriggers(t *schema.Table, table int64) (found bool) {
+	if c.exact {
+		return c.addFunctionTriggers(t, table)
+	}
 	for _, o := range t.Dependents {
 		if o.Kind == "trigger" {
 			oid := c.oid("trigger", o.Name)
