@@ -75,7 +75,7 @@ func ask(c *pgconn.PgConn, sql string, args [][]byte, format int16) (o outcome) 
 		row := make([]any, len(values))
 		for i, v := range values {
 			if v != nil && format == formatBinary {
-				row[i] = o.columns[i].Format(must(decodeBinary(v, o.columns[i])))
+				row[i] = o.columns[i].Exact().Format(must(decodeBinary(v, o.columns[i].Exact())))
 			} else if v != nil {
 				row[i] = string(v)
 			}
@@ -96,8 +96,11 @@ const (
 // tally counts the accepted differences by their reasons.
 type tally map[string]int
 
+// noDifference accepts none.
+var noDifference tally
+
 func (y tally) accept(reason string, applies bool) bool {
-	if applies {
+	if applies = applies && y != nil; applies {
 		y[reason]++
 	}
 	return applies
@@ -276,6 +279,26 @@ func TestBesidePostgreSQL(t *testing.T) {
 	accepted.dumps(t, p)
 	for reason, count := range accepted {
 		t.Logf("%5d × %s", count, reason)
+	}
+}
+
+// TestExactlyBesidePostgreSQL gives the generated statements to a database of the dialect
+// postgresql, where no difference is accepted.
+func TestExactlyBesidePostgreSQL(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	ours, theirs := newFixtureIn(t, "postgresql").open("").PgConn(), startPostgres(t).conn
+	both := func(sql string) {
+		must(ours.Exec(t.Context(), sql).ReadAll())
+		must(theirs.Exec(t.Context(), sql).ReadAll())
+	}
+	for _, sql := range lines("testdata/postgresql/queries.sql")[:4] { // the tables and their rows
+		both(sql)
+	}
+	count := int(max(types.Int(os.Getenv("TRIVET_PG_STATEMENTS")), 1500))
+	for i, zone := range []string{"UTC", "Europe/Berlin", "America/St_Johns"} {
+		both("SET TIME ZONE '" + zone + "'")
+		noDifference.random(t, ours, theirs, uint64(5+i), count/3)
 	}
 }
 

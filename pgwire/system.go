@@ -27,7 +27,7 @@ func (e *executor) newCatalog() *catalog.Session {
 			"pg_database": e.databases, "pg_roles": e.roles, "pg_authid": e.roles,
 			"pg_user":     e.roles,
 			"pg_settings": e.settings, "pg_show_all_settings": e.settings,
-			"pg_stat_activity": e.activities,
+			"pg_stat_activity": e.activities, "pg_timezone_names": catalog.TimeZones,
 		},
 		Functions: e.functions(),
 		Sequences: e,

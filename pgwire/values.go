@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"trivet/internal/decimal"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 	"trivet/storage"
@@ -76,7 +78,11 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 	case t.Is(types.Float4):
 		return wire.AppendUint32(into, math.Float32bits(float32(types.Float(v)))), t.Holds(v)
 	case t.Is(types.Numeric):
-		return appendNumeric(into, t.Format(v))
+		number, err := decimal.Parse(t.Format(v))
+		if err == nil {
+			into, err = number.AppendBinary(into)
+		}
+		return into, err == nil
 	case t.IsMoment(), t.Is(types.Time):
 		n, ok := binaryTime(v, t)
 		return appendInt(into, n, t), ok
@@ -87,6 +93,11 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 	case t.Is(types.UUID):
 		raw, err := hex.DecodeString(strings.ReplaceAll(types.String(v), "-", ""))
 		return append(into, raw...), err == nil && len(raw) == 16
+	case t.Is(types.Inet, types.CIDR):
+		return appendNetwork(into, types.String(v), t)
+	case t.Is(types.MacAddr):
+		raw, err := net.ParseMAC(types.String(v))
+		return append(into, raw...), err == nil
 	case t.Is(types.JSONB):
 		into = append(into, jsonbVersion)
 	case t.Is(types.Byte):
@@ -97,14 +108,17 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 	return append(into, types.String(v)...), true
 }
 
-func appendNumeric(into []byte, text string) ([]byte, bool) {
-	var number pgtype.Numeric
-	if number.Scan(text) != nil {
-		return nil, false
+func appendNetwork(into []byte, text string, t types.Type) ([]byte, bool) {
+	network, err := types.Network(text)
+	address := network.Addr().AsSlice()
+	head := []byte{2, byte(network.Bits()), 0, byte(len(address))} // family, length, cidr, bytes
+	if network.Addr().Is6() {
+		head[0]++
 	}
-	plan := pgtype.NumericCodec{}.PlanEncode(nil, pgtype.NumericOID, formatBinary, number)
-	into, err := plan.Encode(number, into)
-	return into, err == nil
+	if t.Is(types.CIDR) {
+		head[2]++
+	}
+	return append(append(into, head...), address...), err == nil
 }
 
 // infinity returns the binary form of the type's infinity. Its complement is -infinity.
@@ -193,7 +207,7 @@ func readInt(data []byte) int64 {
 
 func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 	switch size := int(t.Info().Size); {
-	case !t.Known(), t.IsText(), t.Is(types.JSON, types.Byte):
+	case !t.Known(), t.IsText(), t.Is(types.JSON, types.Byte, types.CIText):
 		return t.Accept(string(data))
 	case size > 0 && len(data) != size, t.Is(types.JSONB) &&
 		(len(data) == 0 || data[0] != jsonbVersion):
@@ -209,6 +223,12 @@ func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 	case t.Is(types.Float4):
 		return t.Parse(strconv.FormatFloat(float64(math.Float32frombits(wire.Uint32(data))), 'g',
 			-1, 32))
+	case t.Is(types.Numeric):
+		number, err := decimal.ParseBinary(data)
+		if err != nil {
+			return nil, err
+		}
+		return t.Parse(number.String())
 	case t.Is(types.UUID):
 		return t.Parse(hex.EncodeToString(data))
 	case t.Is(types.Interval):
@@ -268,7 +288,7 @@ func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 // codecs pools pgx's type maps, which are not safe for concurrent use.
 var codecs = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
-// decodeByText uses pgx to decode a numeric, or a type such as inet that is stored as text.
+// decodeByText uses pgx to decode a type such as inet that is stored as text.
 func decodeByText(data []byte, t types.Type) (storage.SQLValue, error) {
 	m, oid := codecs.Get().(*pgtype.Map), uint32(t.OID)
 	defer codecs.Put(m)

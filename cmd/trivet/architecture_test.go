@@ -155,7 +155,7 @@ var arrows = map[string][]string{
 		"pgsql/bind", "internal/portable", "internal/routine"},
 	"internal/portable": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"pgsql/bind"},
-	"pgwire": {"internal/pgsetting", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
+	"pgwire": {"internal/decimal", "internal/pgsetting", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"internal/portable",
 		"pgsql/bind", "pgsql/ddl", "pgwire/catalog", "internal/sqlfunc", "auth", "storage",
 		"storage/database", "internal/routine", "internal/plpgsql"},

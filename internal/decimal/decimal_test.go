@@ -17,6 +17,7 @@ func FuzzParse(f *testing.F) {
 		if Compare(a, b) != -Compare(b, a) {
 			t.Errorf("the order of %q and %q depends on which comes first", a, b)
 		}
+		_, _ = ParseBinary([]byte(a))
 		x, badX := Parse(a)
 		y, badY := Parse(b)
 		if badX != nil || badY != nil {
@@ -24,6 +25,10 @@ func FuzzParse(f *testing.F) {
 		}
 		if again, err := Parse(x.String()); err != nil || again.String() != x.String() {
 			t.Errorf("%q is printed as %s, and that is read as %v, %v", a, x, again, err)
+		}
+		data, _ := x.AppendBinary(nil)
+		if again, err := ParseBinary(data); err != nil || again.String() != x.String() {
+			t.Errorf("%s is sent as %x, and that is read as %v, %v", x, data, again, err)
 		}
 		exactX, finiteX := new(big.Rat).SetString(x.String())
 		exactY, finiteY := new(big.Rat).SetString(y.String())

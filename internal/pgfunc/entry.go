@@ -84,7 +84,7 @@ var (
 
 func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
-		patterns, times, formats, arrays, documents(), networks, ordered, aggregates()) {
+		patterns, times, formats, arrays, documents(), networks, similarities, ordered, aggregates()) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
 		}

@@ -128,7 +128,7 @@ var changers = []entry{
 		}
 		return normal.array(append(x.asList(), y.asList()...))
 	}),
-	changing("-(jsonb, text) jsonb", func(a Args) document { return without(a, a[1:]) }),
+	changing("jsonb_delete -(jsonb, text) jsonb", func(a Args) document { return without(a, a[1:]) }),
 	changing("-(jsonb, text[]) jsonb", func(a Args) document { return without(a, a.list(1)) }),
 	changing("-(jsonb, int4) jsonb", func(a Args) document {
 		return edit{}.apply(a.document(0).expect('['), a[1:])

@@ -16,7 +16,6 @@ var networks = []entry{
 	inline("<<(inet, inet) bool", "pg_gtgt_inet_inet($2, $1)"),
 	define("&&(inet, inet) bool", func(a Args) any { return a.network(0).Overlaps(a.network(1)) }),
 	define("host(inet) text", func(a Args) any { return a.network(0).Addr().String() }),
-	inline("abbrev(inet) text", "$1"),
 	define("masklen(inet) int4", func(a Args) any { return a.network(0).Bits() }),
 	define("family(inet) int4", func(a Args) any { return 6 - 2*count(a.network(0).Addr().Is4()) }),
 	inline("inet_same_family(inet, inet) bool", "(pg_family_inet($1) = pg_family_inet($2))"),

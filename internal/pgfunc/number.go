@@ -108,7 +108,7 @@ var floatFunctions = map[string]func(float64) float64{
 
 // tidy removes the error of converting degrees from results such as sind(30).
 func tidy(x float64) float64 {
-	if half := math.Round(2*x) / 2; math.Abs(x-half) < 4e-16*max(1, math.Abs(x)) {
+	if half := math.Round(2*x) / 2; math.Abs(x-half) < 1e-15*max(1, math.Abs(x)) {
 		return half + 0
 	}
 	return x

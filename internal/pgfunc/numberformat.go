@@ -78,7 +78,7 @@ func (f numberFormat) cells(x decimal.Number) string {
 	} else if first := strings.Index(f.whole, "0"); first >= 0 {
 		whole = strings.Repeat("0", max(len(f.whole)-first-len(whole), 0)) + whole
 	}
-	return aligned(whole, len(f.whole), false) + strings.Repeat(".", count(f.has("."))) +
+	return aligned(whole, len(f.whole), false) + strings.Repeat(".", count(f.has(".") && f.places != "")) +
 		aligned(places, len(f.places), true)
 }
 
@@ -175,8 +175,9 @@ func readNumber(text, format string) any {
 		}
 		rest = rest[offsetOf(rest, 1):]
 	}
-	if strings.HasPrefix(strings.TrimLeft(text, " $"), "-") || f.has("PR") && strings.Contains(text, "<") ||
-		strings.HasPrefix(rest, "-") {
+	signed := f.has("S") || f.has("MI") || f.has("SG")
+	if strings.HasPrefix(strings.TrimLeft(text, " $"), "-") || signed && strings.Contains(text, "-") ||
+		f.has("PR") && strings.Contains(text, "<") {
 		number = "-" + number
 	}
 	return pgsql.Must(decimal.Parse(number))

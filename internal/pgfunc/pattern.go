@@ -83,7 +83,11 @@ var patterns = []entry{
 // searching defines a function of a text and a regular expression, whose flags are an argument.
 func searching(signature string, flags int, call func(Args, *Pattern) any) entry {
 	many := !strings.Contains(signature, "_like(") && !strings.Contains(signature, "_match(")
+	global := strings.Contains(signature, "_matches(") || strings.Contains(signature, "_replace(")
 	return define(signature, func(a Args) any {
+		if !global && strings.Contains(a.text(flags), "g") {
+			fail("22023", `this function does not support the "global" option`)
+		}
 		return call(a, a.pattern(flags, len(a.text(0))))
 	}).needs(func(a Args) int {
 		p, size := a.pattern(flags, 0), len(a.text(0))
@@ -268,7 +272,9 @@ var groupReference = regexp.MustCompile(`\\[1-9&\\]|\$`)
 
 // replace replaces match n, counting from 1, or all matches if n is 0.
 func (p *Pattern) replace(text, replacement string, n int) string {
-	bound(len(replacement), maxResult/8)
+	if bound(len(replacement), maxResult/8); n < 0 {
+		fail("22023", `invalid value for parameter "n": %d`, n)
+	}
 	bound(len(text)*strings.Count(replacement, `\`), maxResult)
 	template := groupReference.ReplaceAllStringFunc(replacement, func(s string) string {
 		if other, ok := map[string]string{"$": "$$", `\\`: `\`, `\&`: "${0}"}[s]; ok {

@@ -45,8 +45,16 @@ var texts = []entry{
 	inline("quote_ident(text) text", "pg_quote_ident($1)"),
 	inline("quote_literal(scalar) text", "pg_quote_literal_text($1)"),
 	inline("quote_nullable(scalar) text", "coalesce(pg_quote_literal_text($1), 'NULL')"),
-	inline("parse_ident(text) text[]", "pg_parse_ident($1)"),
-	inline("hashtext(text) int4", "pg_hashtext($1)"),
+	define("parse_ident(text) text[]", func(a Args) any {
+		bound(len(a.text(0)), maxFormat)
+		var names []string
+		for t := range syntax.Scan(a.text(0)) {
+			if !t.Is(".") {
+				names = append(names, t.Folded())
+			}
+		}
+		return names
+	}),
 	inline("to_hex(int8) text", "pg_to_hex_int8_int4($1, 64)"),
 	inline("to_hex(int4) text", "pg_to_hex_int8_int4($1, 32)"),
 	define(":to_hex(int8, int4) text", func(a Args) any {

@@ -64,7 +64,9 @@ var times = []entry{
 		return justifyDays(justifyHours(types.Span{Micros: a.span(0).Length()}))
 	}),
 	inline(forEach("timestamp timestamptz time", "overlaps(?, ?, ?, ?) bool"),
-		"(min($1, $2) = min($3, $4) OR min($1, $2) < max($3, $4) AND min($3, $4) < max($1, $2))"),
+		overlaps),
+	inline("overlaps(timestamp, interval, timestamp, interval) bool", overlapping("timestamp")),
+	inline("overlaps(timestamptz, interval, timestamptz, interval) bool", overlapping("timestamptz")),
 
 	define("extract(text, timestamp) numeric; extract(text, timestamptz, zone) numeric", extract),
 	define("extract(text, date) numeric", func(a Args) any {
@@ -116,13 +118,15 @@ var times = []entry{
 	define("make_timestamp(int4, int4, int4, int4, int4, float8) timestamp", func(a Args) any {
 		return makeDate(a).Add(makeClock(a[3:]))
 	}),
-	define("make_timestamptz(int4, int4, int4, int4, int4, float8, text=$z) timestamptz",
+	inline("make_timestamptz(int4, int4, int4, int4, int4, float8) timestamptz",
+		"pg_from_zone($z, pg_make_timestamp_int4_int4_int4_int4_int4_float8($*))"),
+	define("make_timestamptz(int4, int4, int4, int4, int4, float8, text) timestamptz",
 		func(a Args) any {
-			zone, err := types.Zone(a.text(6))
-			if err != nil {
-				zone = pgsql.Must(types.AbbreviatedZone(a.text(6)))
+			name := a.text(6)
+			if i := strings.IndexAny(name, "+-"); i == 0 { // here + is east of Greenwich
+				name = map[byte]string{'+': "-", '-': "+"}[name[0]] + name[1:]
 			}
-			return types.InZone(makeDate(a).Add(makeClock(a[3:])), zone)
+			return types.InZone(makeDate(a).Add(makeClock(a[3:])), pgsql.Must(types.AbbreviatedZone(name)))
 		}),
 	define("make_interval(int4=0, int4=0, int4=0, int4=0, int4=0, int4=0, float8=0) interval",
 		func(a Args) any {
@@ -133,6 +137,17 @@ var times = []entry{
 	inline("generate_series(timestamp, timestamp, interval) timestamp", "pg_time_series($*)").as(Set),
 	inline("generate_series(timestamptz, timestamptz, interval) timestamptz",
 		"pg_time_series($*, $z)").as(Set),
+}
+
+const overlaps = "(min($1, $2) = min($3, $4) OR " +
+	"min($1, $2) < max($3, $4) AND min($3, $4) < max($1, $2))"
+
+// overlapping returns the SQL of OVERLAPS for periods that are given by their lengths.
+func overlapping(kind string) string {
+	plus := map[string]string{"timestamp": "pg_plus_timestamp_interval(%s)",
+		"timestamptz": "pg_plus_timestamptz_interval_zone(%s, $z)"}[kind] + " COLLATE BINARY"
+	return strings.NewReplacer("$2", fmt.Sprintf(plus, "$1, $2"), "$4", fmt.Sprintf(plus, "$3, $4")).
+		Replace(overlaps)
 }
 
 func asFloat(sql string) string {

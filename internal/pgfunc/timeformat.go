@@ -3,6 +3,7 @@ package pgfunc
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -206,8 +207,8 @@ func readTime(text, format string) timeReading {
 		case key != "":
 			adjacent := i+1 < len(parts) && digits[strings.ToUpper(parts[i+1][2])] > 0
 			r.rest = strings.TrimLeft(r.rest, " ")
-			r.fields[cmp.Or(sameField[key], key)] = r.field(key, adjacent && part[1]+part[3] == "")
-			r.rest = strings.TrimLeft(r.rest[min(len(part[3]), len(r.rest)):], " ")
+			r.set(cmp.Or(sameField[key], key), r.field(key, adjacent && part[1]+part[3] == ""))
+			r.rest = r.rest[min(len(part[3]), len(r.rest)):]
 		case len(part[0]) > 1 || !isSeparator(part[0][0]):
 			r.rest = r.rest[offsetOf(r.rest, len([]rune(literal))):]
 		case isSeparator(r.rest[0]) && !(i+1 < len(parts) && parts[i+1][2] == "TZH"):
@@ -215,6 +216,16 @@ func readTime(text, format string) timeReading {
 		}
 	}
 	return r
+}
+
+func (r *timeReading) set(key string, value int) {
+	if old := r.fields[key]; old != 0 && old != value {
+		fail("22007", "conflicting values for %q field in formatting string", key)
+	}
+	r.fields[key] = value
+	if f := r.fields; f["IYYY"]+f["IW"]+f["ID"]+f["IDDD"] > 0 && f["YYYY"]+f["MM"]+f["DD"]+f["DDD"] > 0 {
+		fail("22007", "invalid combination of date conventions")
+	}
 }
 
 // field reads the value of a key. A number has its full width only if another follows at once.
@@ -240,6 +251,9 @@ func (r *timeReading) field(key string, fixed bool) int {
 	switch field := sameField[key]; {
 	case field == "US":
 		n, _ = strconv.Atoi((rest[:length] + "00000")[:6]) // they are digits
+		if unit := int(math.Pow10(6 - digits[key])); strings.HasPrefix(key, "FF") {
+			n = (n + unit/2) / unit * unit
+		}
 	case (field == "YYYY" || field == "IYYY") && length < 4: // the year closest to 2020
 		n += map[bool]int{true: 2000, false: 1000 + 900*count(n < 100)}[n < 70 || n >= 100 && n < 520]
 	}
@@ -318,7 +332,7 @@ func (r timeReading) clock() time.Duration {
 // zone returns the offset that was read, or nil.
 func (r timeReading) zone() *time.Location {
 	hours, ok := r.fields["TZH"]
-	if !ok {
+	if !ok && r.fields["TZM"] == 0 {
 		return nil
 	}
 	return time.FixedZone("", cmp.Or(r.fields["sign"], 1)*(hours*60+r.fields["TZM"])*60)

@@ -51,8 +51,9 @@ var synonyms = map[string]string{
 // invocation is a call with its arguments bound.
 type invocation struct {
 	*syntax.Call
-	name string // in lower case
-	args []value
+	name  string // in lower case
+	args  []value
+	field string // the one column of its rows that is wanted, or ""
 }
 
 // arg returns argument i, or an untyped value if there is none.
@@ -64,7 +65,7 @@ func (c invocation) arg(i int) value {
 }
 
 func (b *binder) invocation(n *syntax.Call) invocation {
-	c := invocation{n, strings.ToLower(n.Name.Name), b.exprs(n.Args)}
+	c := invocation{Call: n, name: strings.ToLower(n.Name.Name), args: b.exprs(n.Args)}
 	if c.name == "trim" && b.typed() {
 		c.name = "btrim"
 	}

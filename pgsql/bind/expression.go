@@ -53,6 +53,10 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Slice:
 		v = b.slice(n)
 	case *syntax.Field: // only the catalogue has records, and their fields are integers
+		if b.typed() {
+			v = b.typedField(n)
+			break
+		}
 		b.Replace(n, "("+b.sql(b.expr(n.X))+" ->> "+literal(strings.ToLower(n.Name))+")")
 		v.Type, v.name = integer, n.Name
 	case *syntax.Ordering:
@@ -153,6 +157,9 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	case "EXISTS":
 		return value{Type: b.shared(types.Bool), name: "exists"}
 	case "ARRAY":
+		if b.typed() && (v.IsArray() || v.Is(types.Bytea)) {
+			b.check(n, pgsql.Unsupported("ARRAY() of arrays or of bytea", "use jsonb_agg()"))
+		}
 		b.Replace(n, overRows(b.Text(n.Query), "json_group_array(pg_value)"))
 		return value{Type: v.Array(), name: "array"}
 	}
@@ -176,7 +183,7 @@ func (b *binder) array(n *syntax.Array) value {
 	elements := b.exprs(n.Items)
 	t := b.unify(elements)
 	if t.IsArray() {
-		b.check(n, pgsql.Unsupported("an array of several dimensions", "use jsonb"))
+		b.check(n, errDimensions)
 	}
 	if len(elements) <= maxArguments {
 		b.Replace(n, "json_array("+strings.Join(b.sqls(elements), ", ")+")")
@@ -209,6 +216,11 @@ func (b *binder) subscript(n *syntax.Subscript) value {
 
 func (b *binder) slice(n *syntax.Slice) value {
 	x, bounds := b.expr(n.X), []string{"0", strconv.Itoa(types.MaxElements)}
+	if _, nested := n.X.(*syntax.Slice); b.typed() && nested {
+		b.check(n, errDimensions)
+	} else if b.typed() && !x.IsArray() {
+		b.check(n, pgsql.Errorf("42804", "cannot slice type %s", x.Unsized()))
+	}
 	for i, bound := range []syntax.Node{n.Low, n.High} {
 		if bound != nil {
 			bounds[i] = b.sql(b.coerce(b.expr(bound), integer))

@@ -141,6 +141,9 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 			b.scope.use(n.From, m.relation, m.column)
 		}
 		sql := m.relation.reference(*m.column)
+		if b.typed() {
+			sql = collated(sql, m.Type.Exact())
+		}
 		list = append(list, sql+" AS "+syntax.QuoteName(m.name))
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name,
 			column: true, width: m.width, enum: m.enum, required: m.required && !m.relation.optional}})

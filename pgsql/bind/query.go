@@ -46,6 +46,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		}
 	}
 	columns := b.results(rows, to)
+	b.checkRecursion(to.common, columns)
 	if len(terms) == 1 {
 		b.scope = terms[0].scope
 	}

@@ -106,6 +106,12 @@ func (b *binder) setInList(c invocation) (value, bool) {
 		return value{}, false
 	}
 	s, columns := b.scope, b.arrays(c)
+	if c.field != "" {
+		columns = slices.DeleteFunc(columns, func(k column) bool { return k.name != c.field })
+	}
+	if b.typed() && (len(columns) != 1 || c.Over) {
+		b.check(c, pgsql.Unsupported("this use of "+c.name+"()", "move it into FROM"))
+	}
 	if !s.listing {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}

@@ -109,8 +109,7 @@ func (b *binder) typedCoerce(v value, to types.Type) value {
 		v.Type = b.plan.Params[v.param-1].Exact()
 	case v.isParam():
 		b.plan.Params[v.param-1] = v.Type
-	case !isText:
-		return v
+	case !isText: // NULL
 	case word == "now" && (to.IsMoment() || to.Is(types.Time)):
 		b.Replace(v.node, call("now"))
 		return b.converted(value{Type: zoned, node: v.node}, v.Type, pgfunc.Explicit)
@@ -221,6 +220,9 @@ func (b *binder) typedCast(n *syntax.Cast) value {
 	} else {
 		b.check(n.Type, pgsql.Errorf("42704", "type %q does not exist", n.Type.Name))
 	}
+	if b.tree.Text(n.Type) == `"char"` {
+		to = types.Of(types.Byte).Exact()
+	}
 	var v value
 	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
 		v = b.typedArray(list, to.Element())
@@ -260,11 +262,13 @@ func (b *binder) checkLabel(v value, enum string) {
 	}
 }
 
+var errDimensions = pgsql.Unsupported("an array of several dimensions", "use jsonb")
+
 // typedArray binds ARRAY[…]. If element is known, each item is cast to it.
 func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
 	items := b.exprs(n.Items)
 	if slices.ContainsFunc(items, value.IsArray) {
-		b.check(n, pgsql.Unsupported("an array of several dimensions", "use jsonb"))
+		b.check(n, errDimensions)
 	} else if len(items) == 0 && !element.Known() {
 		b.check(n, pgsql.Errorf("42P18", "cannot determine type of empty array"))
 	} else if !element.Known() {
@@ -292,7 +296,8 @@ func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
 func (b *binder) typedSubscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.Is(types.JSONB) {
-		v := b.overloaded(n, "->", x, index)
+		v := b.overloaded(n, map[bool]string{true: "->", false: "jsonb_extract_path"}[index.IsInteger()],
+			x, index)
 		v.name = x.name
 		return v
 	} else if !x.IsArray() {
@@ -301,6 +306,29 @@ func (b *binder) typedSubscript(n *syntax.Subscript) value {
 	b.typedAssign(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
 	return value{Type: x.Element(), name: x.name}
+}
+
+// typedField binds (x).name, where x is a table or a function that returns rows.
+func (b *binder) typedField(n *syntax.Field) value {
+	x := n.X
+	if row, ok := x.(*syntax.Row); ok && len(row.Items) == 1 {
+		x = row.Items[0]
+	}
+	var v value
+	switch x := x.(type) {
+	case *syntax.Name:
+		b.Replace(n, syntax.QuoteName(x.Name)+"."+syntax.QuoteName(n.Name))
+		return b.column(&syntax.Name{Span: n.Span, Qualifier: x.Name, Name: n.Name, Quoted: true})
+	case *syntax.Call:
+		c := b.invocation(x)
+		c.field = n.Name
+		v, _ = b.setInList(c)
+	}
+	if !v.Known() {
+		b.check(n, pgsql.Errorf("42809", "column notation .%s applied to a value without it", n.Name))
+	}
+	b.Replace(n, b.Text(x))
+	return value{Type: v.Type, name: n.Name}
 }
 
 // SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or

@@ -148,22 +148,31 @@ var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512
 	make_interval array_prepend array_ndims array_dims array_fill trim_array jsonb_strip_nulls
 	json_strip_nulls jsonb_extract_path jsonb_extract_path_text json_extract_path
 	json_extract_path_text jsonb_exists jsonb_exists_any jsonb_exists_all
-	~<~ ~<=~ ~>~ ~>=~ ^@ #- SIMILAR`)
+	hashtextextended levenshtein similarity ~<~ ~<=~ ~>~ ~>=~ ^@ #- SIMILAR`)
 
-func (c invocation) isBorrowed() bool {
+func (b *binder) borrows(c invocation) bool {
 	x := c.arg(0)
-	return borrowed.Has(c.name) || c.name == "to_timestamp" && len(c.args) == 2 ||
+	return borrowed.Has(c.name) || c.name == "hashtext" && b.standard() ||
+		c.name == "to_timestamp" && len(c.args) == 2 ||
 		c.name == "to_char" && (x.IsNumber() || x.Is(types.Interval))
 }
 
 // catalogued binds the functions of package pgfunc, and the forms that look like calls.
 func (b *binder) catalogued(c invocation) (value, bool) {
-	if !b.typed() && !c.isBorrowed() || pgfunc.Has(c.name, pgfunc.Set) {
+	if !b.typed() && !b.borrows(c) || pgfunc.Has(c.name, pgfunc.Set) {
 		return value{}, false
 	}
 	switch to := types.NamedExactly(c.name); {
+	case c.Names != nil && pgfunc.Exists(c.name):
+		b.check(c, pgsql.Unsupported("naming the arguments of "+c.name, "give them in order"))
 	case c.Within != nil:
 		return b.orderedSet(c), true
+	case c.name == "pg_typeof" && len(c.args) == 1:
+		x := c.args[0]
+		name := literal(cmp.Or(x.enum, x.Unsized().String(), "unknown"))
+		return b.yield(c, "iif("+b.sql(x)+" ISNULL, "+name+", "+name+")", text), true
+	case c.name == "enum_range" && len(c.args) == 1 && c.args[0].enum != "":
+		return b.yield(c, literal(pgsql.Must(b.Schema.Enum(c.args[0].enum)).Value), text.Array()), true
 	case choosers.Has(c.name) && len(c.args) > 0:
 		return b.chosen(c), true
 	case pgfunc.Has(c.name, pgfunc.Aggregate), pgfunc.Has(c.name, pgfunc.Window):
@@ -245,6 +254,9 @@ func (b *binder) ofLabels(c invocation, enum string, sql func() string) string {
 	return call("enum_label", sql(), b.labels(enum))
 }
 
+// encoders accept an array of rows, because they convert each to JSON anyway.
+var encoders = syntax.NewKeywords("array_to_json to_json to_jsonb")
+
 // aggregated binds an aggregate or a window function.
 func (b *binder) aggregated(c invocation) value {
 	if star, ok := c.arg(0).node.(*syntax.Star); ok && star.Table == "" && len(c.args) == 1 {
@@ -254,11 +266,18 @@ func (b *binder) aggregated(c invocation) value {
 	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB) {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
 	}
+	if fields, absent := b.rowOf(x); fields != nil && c.name == "array_agg" && c.From > 1 &&
+		encoders.Has(b.tree.Tokens[c.From-2].Text) {
+		c.args[0] = b.rowArgument(x, pgfunc.Param{Word: "encoded"}, fields, absent)
+		c.args[0].node, c.args[0].fields = x.node.Extent(), nil
+	}
 	b.scope.folds = true
 	key, m := b.sql(x), b.overload(c, c.name, c.args)
 	switch {
 	case c.name == "string_agg" && c.Distinct && m.Result(0).Type.IsText():
 		return b.joinDistinct(c)
+	case c.name == "array_agg" && x.IsArray():
+		b.check(c, errDimensions)
 	case c.name == "array_agg" && x.Is(types.Bytea):
 		b.argument(x, pgfunc.Param{Word: "printed"})
 	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray()): // they begin a line
@@ -276,6 +295,8 @@ func (b *binder) aggregated(c invocation) value {
 	v := value{Type: m.Result(0).Type}
 	if extreme && v.Is(types.Varchar, types.Name) {
 		v.Type = text
+	} else if extreme && v.Is(types.CIDR) {
+		v.OID = types.Inet
 	}
 	if m.Results[0].Word == "T" {
 		v.enum = x.enum
@@ -294,6 +315,9 @@ func (b *binder) orderedSet(c invocation) value {
 	b.scope.folds = true
 	b.ordering(c.Within, x)
 	order := b.Text(c.Within)
+	if len(c.args) == 1 && !strings.HasPrefix(types.String(c.args[0].constant), "{") {
+		c.args[0] = b.coerce(c.args[0], float)
+	}
 	args := append(slices.Clone(c.args), value{Type: x.Array()})
 	m, err := pgfunc.Resolve(":"+c.name, typesOf(args))
 	b.check(c, err)

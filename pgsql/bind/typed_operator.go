@@ -216,10 +216,13 @@ func (b *binder) typedQuantified(n *syntax.Quantified) value {
 		}
 		rows = "SELECT * FROM " + b.sql(set)
 	}
-	if list, ok := set.constant.(string); ok && (n.Op == "=") != n.All && !order { // a CHECK may have no subquery
-		rows = elementList(list, element.Type)
+	test, list := b.sql(x)+" "+n.Op+" pg_value", rows
+	if array, ok := set.constant.(string); ok { // a CHECK may have no subquery
+		list = elementList(array, element.Type)
 	}
-	test := b.sql(x) + " " + n.Op + " pg_value"
+	if rank := b.rank(x); order && x.enum != "" && set.IsArray() {
+		test = rank(b.sql(x)) + " " + n.Op + " " + rank("pg_value")
+	}
 	switch {
 	case !comparisons.Has(n.Op):
 		name, negated := operatorName(&n.Binary)
@@ -228,9 +231,9 @@ func (b *binder) typedQuantified(n *syntax.Quantified) value {
 			test = "NOT " + test
 		}
 	case n.Op == "=" && !n.All:
-		return b.yield(n, b.sql(x)+" IN ("+rows+")", boolean)
+		return b.yield(n, b.sql(x)+" IN ("+list+")", boolean)
 	case n.Op != "=" && n.All && !order:
-		return b.yield(n, b.sql(x)+" NOT IN ("+rows+")", boolean)
+		return b.yield(n, b.sql(x)+" NOT IN ("+list+")", boolean)
 	}
 	return b.yield(n, quantify(rows, test, n.All), boolean)
 }

@@ -16,6 +16,7 @@ type common struct {
 	scope   *scope
 	stage   stage
 	columns []column // nil if unknown
+	recurs  bool     // it refers to itself
 	alias   string   // its name in SQLite, if that differs
 }
 
@@ -78,6 +79,17 @@ func (b *binder) define(c *common) {
 	c.stage = bound
 }
 
+// checkRecursion refuses a recursive CTE whose later terms change the type of a column, since they
+// were bound for the first term's types.
+func (b *binder) checkRecursion(c *common, columns []column) {
+	for i := 0; c != nil && c.recurs && b.typed() && i < min(len(columns), len(c.columns)); i++ {
+		if first := c.columns[i]; first.Known() && first.OID != columns[i].OID {
+			b.check(c, pgsql.Errorf("42804", "recursive query %q column %d has type %s in non-recursive "+
+				"term but type %s overall", c.Name, i+1, first.Type, columns[i].Type))
+		}
+	}
+}
+
 // headed returns the columns of a CTE's query under the names that the CTE gives them.
 func (b *binder) headed(c *common, columns []column) []column {
 	if !b.standard() || columns == nil {
@@ -118,6 +130,7 @@ func (b *binder) isVisible(c *common) bool {
 
 // refer binds a reference to a CTE, and returns its columns.
 func (b *binder) refer(s *syntax.Source, c *common) []column {
+	c.recurs = c.recurs || c.stage == recursing
 	if b.standard() {
 		b.define(c)
 		b.checkReference(s, c)

@@ -14,7 +14,7 @@ import (
 var abbreviations = map[string]int{
 	"GMT": 0, "UT": 0, "UTC": 0, "Z": 0, "ZULU": 0, "WET": 0, "WEST": 60, "BST": 60, "CET": 60,
 	"MET": 60, "CEST": 120, "MEST": 120, "EET": 120, "SAST": 120, "IST": 120, "EEST": 180,
-	"MSK": 180, "HKT": 480, "SGT": 480, "AWST": 480, "JST": 540, "KST": 540, "ACST": 570,
+	"HKT": 480, "SGT": 480, "AWST": 480, "JST": 540, "KST": 540, "ACST": 570,
 	"AEST": 600, "AEDT": 660, "NZST": 720, "NZDT": 780, "NST": -210, "BRT": -180, "ADT": -180,
 	"AST": -240, "EDT": -240, "EST": -300, "CDT": -300, "CST": -360, "MDT": -360, "MST": -420,
 	"PDT": -420, "PST": -480, "AKDT": -480, "AKST": -540, "HST": -600,
@@ -25,6 +25,9 @@ var abbreviations = map[string]int{
 func AbbreviatedZone(name string) (*time.Location, error) {
 	if minutes, ok := abbreviations[strings.ToUpper(name)]; ok {
 		return time.FixedZone(name, 60*minutes), nil
+	}
+	if strings.EqualFold(name, "MSK") { // its offset has changed over the years
+		name = "Europe/Moscow"
 	}
 	zone, err := NamedZone(name)
 	if err != nil {
@@ -61,7 +64,7 @@ func (t Type) parseAnyTime(text string) (any, error) {
 		if len(text) > maxTimeText || strings.HasSuffix(rest, " bc") {
 			return nil, pgsql.Errorf("22008", "%s out of range: years go from 1 to 9999", t)
 		} else if last := len(rest) - 1; last >= 0 && rest[last] <= '9' || t.Is(Time) {
-			if v, err := t.parseTime(text); err == nil {
+			if v, err := t.parseTime(text); err == nil && !(t.Is(Time) && strings.HasPrefix(rest, "23:59")) {
 				return v, nil
 			}
 		}
@@ -100,7 +103,7 @@ func (t Type) parseWritten(text, rest string) (any, error) {
 	switch {
 	case !valid || int(at.Month()) != month || at.Day() != day:
 		return nil, pgsql.Errorf("22008", "date/time field value out of range: %.60q", text)
-	case t.Is(Time) && since == 24*time.Hour:
+	case t.Is(Time) && since.Round(time.Microsecond) == 24*time.Hour:
 		return nil, pgsql.Unsupported("the time 24:00", "use 23:59:59.999999")
 	case t.Is(Date):
 		return t.Stored(at)
@@ -168,4 +171,32 @@ func readDate(fields []string) (year, month, day int, ok bool) {
 		year = 1970 + (year+30)%100
 	}
 	return year, month, int(Int(numbers[0])), true
+}
+
+var (
+	isoSpan = regexp.MustCompile(`^p([-+]?[\d.]+[ymwd])*(t([-+]?[\d.]+[hms])*)?$`)
+	// spanSynonyms spells units as [ParseSpan] knows them.
+	spanSynonyms = strings.NewReplacer("msecs", "ms", "msec", "ms", "usecs", "us", "usec", "us")
+	spanUnit     = regexp.MustCompile(`\d+:[\d:.]*|[\d.]+ *([a-z]*)`)
+)
+
+// parseAnySpan is like [ParseSpan], but refuses texts that it would read differently from PostgreSQL.
+func parseAnySpan(text string) (any, error) {
+	lower := spanSynonyms.Replace(strings.ToLower(strings.TrimSpace(text)))
+	span, err := ParseSpan(lower)
+	if err != nil {
+		return nil, err
+	} else if lower[0] == 'p' && !isoSpan.MatchString(lower) {
+		return nil, Of(Interval).invalid(text)
+	}
+	seen := map[Span]bool{}
+	for _, found := range spanUnit.FindAllStringSubmatch(lower, -1) {
+		if unit := spanUnits[found[1]]; found[1] != "" && lower[0] != 'p' {
+			if seen[unit] {
+				return nil, Of(Interval).invalid(text)
+			}
+			seen[unit] = true
+		}
+	}
+	return span.String(), nil
 }

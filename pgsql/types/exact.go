@@ -71,6 +71,8 @@ func NamedExactly(name string) Type {
 		}
 	}
 	switch t := Named(name); {
+	case name == "interval(6)":
+		return Of(Interval).Exact()
 	case name == "char", name == "character":
 		return Named("char(1)").Exact()
 	case t.Is(Float8) && floatBits.MatchString(name):
@@ -109,6 +111,8 @@ func (t Type) parseExact(text string) (v any, err error) {
 		return t.parseAddress(text)
 	case t.IsMoment(), t.Is(Time):
 		return t.parseAnyTime(text)
+	case t.Is(Interval):
+		return parseAnySpan(text)
 	case t.IsArray() && !strings.HasPrefix(strings.TrimSpace(text), "{"):
 		return nil, pgsql.Errorf("22P02", "malformed array literal: %.60q", text)
 	case t.IsArray():

@@ -164,6 +164,11 @@ func (c *catalog) addBuiltIn() {
 	for _, t := range types.All {
 		c.addType(t, "b", systemOID)
 	}
+	for _, t := range types.Additional {
+		if c.exact {
+			c.addType(t, "b", systemOID)
+		}
+	}
 }
 
 // storageOf returns the usual value of typstorage and attstorage for a type.
