@@ -98,6 +98,11 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 	case t.Is(types.MacAddr):
 		raw, err := net.ParseMAC(types.String(v))
 		return append(into, raw...), err == nil
+	case t.Is(types.TSVector, types.TSQuery):
+		into, err := appendSearch(into, types.String(v), t)
+		return into, err == nil
+	case t.Is(types.RegConfig): // it has no number
+		return into, false
 	case t.Is(types.JSONB):
 		into = append(into, jsonbVersion)
 	case t.Is(types.Byte):
@@ -229,6 +234,8 @@ func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 			return nil, err
 		}
 		return t.Parse(number.String())
+	case t.Is(types.TSVector, types.TSQuery):
+		return decodeSearch(data, t)
 	case t.Is(types.UUID):
 		return t.Parse(hex.EncodeToString(data))
 	case t.Is(types.Interval):

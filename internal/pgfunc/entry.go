@@ -84,7 +84,8 @@ var (
 
 func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
-		patterns, times, formats, arrays, documents(), networks, similarities, ordered, aggregates()) {
+		patterns, times, formats, arrays, documents(), networks, similarities, ordered, aggregates(),
+		searches(), passwords, nestedArrays) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
 		}

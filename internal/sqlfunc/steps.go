@@ -113,7 +113,9 @@ func (x *execution) run(step Step, rows *rowList) (changed int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	marks := step.Once || slices.ContainsFunc(x.pending, func(s Step) bool { return s.Table == step.Table })
+	marks := step.Once || slices.ContainsFunc(x.pending, func(s Step) bool {
+		return s.Table == step.Table
+	})
 	if x.marked[step.Table] == nil {
 		x.marked[step.Table] = map[int64]bool{}
 	}
@@ -151,7 +153,9 @@ func (x *execution) carry(to *rowList, row []any) error {
 
 // Watches implements [Observer].
 func (x *execution) Watches(table string) bool {
-	return slices.ContainsFunc(x.pending, func(s Step) bool { return slices.Contains(s.Reads, table) })
+	return slices.ContainsFunc(x.pending, func(s Step) bool {
+		return slices.Contains(s.Reads, table)
+	})
 }
 
 // Changing implements [Observer].
@@ -178,7 +182,9 @@ func (x *execution) statement(step Step) (sql string, args []any, err error) {
 		return " FROM json_each(?" + strconv.Itoa(len(args)) + ")"
 	}
 	var with []string
-	mentions := func(name string) bool { return strings.Contains(step.SQL, name) || strings.Contains(step.With, name) }
+	mentions := func(name string) bool {
+		return strings.Contains(step.SQL, name) || strings.Contains(step.With, name)
+	}
 	if mentions("pg_written") {
 		with = append(with, "pg_written AS (SELECT value"+from(idList(x.marked[step.Table]))+")")
 	}

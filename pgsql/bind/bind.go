@@ -107,12 +107,9 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 // declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
-	merge := asMerge(tree.Root)
-	if merge != nil {
-		tree = expandMerge(tree, merge)
-	}
+	tree, merging := expanded(tree)
 	b := newBinder(tree, env)
-	b.merging = merge != nil
+	b.merging = merging
 	copy(b.plan.Params, given)
 	b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
 	if b.plan.System && b.wasTyped { // the catalogue was named only later
@@ -142,7 +139,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 }
 
 func (b *binder) statement(n syntax.Node) []column {
-	if b.standard() && !b.stored && needsSteps(n) {
+	if b.standard() && !b.stored && (needsSteps(n) || b.merging) {
 		return b.inSteps(n)
 	}
 	switch n := n.(type) {

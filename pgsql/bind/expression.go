@@ -238,6 +238,9 @@ var affinities = []types.OID{types.Unknown, types.Int2, types.Int4, types.Int8, 
 	types.Float8, types.Numeric, types.Text, types.Varchar, types.Char}
 
 func (b *binder) cast(n *syntax.Cast) value {
+	if v, ok := b.nestedArray(n); ok {
+		return v
+	}
 	if to := types.Named(n.Type.Name); b.typed() && !to.IsReference() && !to.Is(types.RegProc) {
 		return b.typedCast(n)
 	}

@@ -60,9 +60,10 @@ func (r *relation) rowID() string   { return syntax.QuoteName(r.name) + "." + ro
 
 func assignsKey(n *syntax.Change, target *relation) bool {
 	key := target.table.Key()
-	return key != nil && key.Type.IsInteger() && slices.ContainsFunc(n.Set, func(a syntax.Assignment) bool {
-		return slices.ContainsFunc(a.Columns, func(c *syntax.Name) bool { return c.Name == key.Name })
-	})
+	return key != nil && key.Type.IsInteger() &&
+		slices.ContainsFunc(n.Set, func(a syntax.Assignment) bool {
+			return slices.ContainsFunc(a.Columns, func(c *syntax.Name) bool { return c.Name == key.Name })
+		})
 }
 
 // returnsJoined reports whether RETURNING may refer to a table of FROM or USING.
@@ -174,7 +175,7 @@ func (b *binder) checkTargets(n *syntax.Change, target *relation) {
 	for state, names := range []([]*syntax.Name){n.Columns, assigned} {
 		seen := map[string]bool{}
 		for _, name := range names {
-			if target.columns != nil && (name.Qualifier != "" || b.find(target.columns, name.Name) == nil) {
+			if name.Qualifier != "" || b.find(target.columns, name.Name) == nil {
 				b.check(name, pgsql.Errorf("42703", "column %q of relation %q does not exist",
 					cmp.Or(name.Qualifier, name.Name), n.Table.Name))
 			} else if seen[name.Name] {

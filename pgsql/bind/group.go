@@ -43,7 +43,9 @@ func (s *scope) use(at int, r *relation, c *column) {
 	}
 }
 
-func within(token int, n syntax.Node) bool { return n.Extent().From <= token && token < n.Extent().To }
+func within(token int, n syntax.Node) bool {
+	return n.Extent().From <= token && token < n.Extent().To
+}
 
 // foldsIn reports whether a node that has just been bound contains an aggregate of the scope.
 func (s *scope) foldsIn(n syntax.Node) bool { return s.aggregated && within(s.lastAggregate, n) }
@@ -146,14 +148,14 @@ func (b *binder) standardClauses(n *syntax.Select) {
 // groupKey binds a key of GROUP BY, and returns the SQL of its expression. A name is first that of
 // a table's column, and only then that of a result.
 func (b *binder) groupKey(key syntax.Node) string {
-	if name, ok := key.(*syntax.Name); ok {
+	if name, ok := unparenthesized(key).(*syntax.Name); ok {
 		if m, certain := b.lookup(name); m.scope == b.scope || !certain {
 			return b.sql(b.expr(key))
 		}
 	}
 	c := b.position(key, b.scope.results, "GROUP BY")
 	if c == nil {
-		return b.sql(b.expr(key))
+		return b.sql(b.keyExpression(key))
 	} else if c.folds {
 		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))
 	}

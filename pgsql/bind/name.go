@@ -54,7 +54,7 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 			found, found.column = next, c
 		}
 	}
-	if t := next.relation.table; n.Name == "ctid" && found.column == nil && t != nil && t.Kind == "table" {
+	if n.Name == "ctid" && found.column == nil && next.relation.hasRowIDs() {
 		found, found.column = next, &column{value: value{Type: bigint, name: n.Name}, stored: rowID}
 	}
 	return found
@@ -64,6 +64,9 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 func (b *binder) standardColumn(n *syntax.Name) value {
 	m, certain := b.lookup(n)
 	if m.column == nil {
+		if v, ok := b.wholeRow(n); ok {
+			return v
+		}
 		v := b.word(n, certain)
 		if certain && (v.column || n.Name == "rowid") {
 			b.checkUnknown(n)

@@ -12,7 +12,7 @@ import (
 // expression. It replaces the key by the column's number.
 func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
 	at := -1
-	switch key := key.(type) {
+	switch key := unparenthesized(key).(type) {
 	case *syntax.Name:
 		b.spend(len(columns))
 		for i, c := range columns {
@@ -32,12 +32,43 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 			b.check(key, pgsql.Errorf("42P10", "%s position %d is not in select list", clause, n))
 		}
 		at = n - 1
+	default:
+		at = b.listedAt(key, columns)
 	}
 	if at < 0 || columns == nil {
 		return nil
 	}
 	b.Replace(key, strconv.Itoa(at+1))
 	return &columns[at]
+}
+
+func unparenthesized(n syntax.Node) syntax.Node {
+	if row, ok := n.(*syntax.Row); ok && len(row.Items) == 1 {
+		return unparenthesized(row.Items[0])
+	}
+	return n
+}
+
+// listedAt returns the index of the result column that is spelled like a key, or -1.
+func (b *binder) listedAt(key syntax.Node, columns []column) int {
+	tokens := func(n syntax.Node) []syntax.Token {
+		return b.tree.Tokens[n.Extent().From:n.Extent().To]
+	}
+	same := func(s, t syntax.Token) bool { return s.Kind == t.Kind && s.Folded() == t.Folded() }
+	return slices.IndexFunc(columns, func(c column) bool {
+		b.spend(len(tokens(key)))
+		return c.node != nil && slices.EqualFunc(tokens(c.node), tokens(key), same)
+	})
+}
+
+// keyExpression binds a key that is no result column. SQLite must not take a constant for a
+// position.
+func (b *binder) keyExpression(key syntax.Node) value {
+	v := b.expr(key)
+	if _, whole := v.constant.(int64); whole {
+		b.Wrap("(0 + ", key, ")")
+	}
+	return v
 }
 
 // standardOrder binds the ORDER BY and DISTINCT ON of a single SELECT by PostgreSQL's rules.
@@ -59,7 +90,9 @@ func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []colu
 		distinct = append(distinct, b.normalForm(sql))
 	}
 	b.spend(len(sorted) * len(distinct))
-	other := slices.IndexFunc(sorted, func(form string) bool { return !slices.Contains(distinct, form) })
+	other := slices.IndexFunc(sorted, func(form string) bool {
+		return !slices.Contains(distinct, form)
+	})
 	late := func(form string) bool { return !slices.Contains(sorted[:other], form) }
 	if other >= 0 && slices.ContainsFunc(distinct, late) {
 		b.check(s.DistinctOn[0], pgsql.Errorf("42P10",
@@ -74,7 +107,7 @@ func (b *binder) standardKey(
 ) (value, string) {
 	c := b.position(key, columns, clause)
 	if c == nil {
-		v := b.expr(key)
+		v := b.keyExpression(key)
 		return v, b.sql(v)
 	}
 	if expand || c.ranked() {
@@ -95,8 +128,11 @@ func (b *binder) compoundKey(key syntax.Node, columns []column) *column {
 }
 
 // rowCount makes LIMIT or OFFSET take NULL as no limit, and refuse a negative number.
-func (b *binder) rowCount(n syntax.Node, clause string) {
-	if number, ok := n.(*syntax.Literal); !ok || number.Kind != syntax.Number {
-		b.Replace(n, call("row_count", b.Text(n), literal(clause)))
+func (b *binder) rowCount(v value, clause string) {
+	if b.typed() {
+		b.typedAssign(v, bigint)
+	}
+	if n, whole := v.constant.(int64); !whole || n < 0 {
+		b.Replace(v.node, call("row_count", b.sql(v), literal(clause)))
 	}
 }

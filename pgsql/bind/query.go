@@ -55,6 +55,9 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	for _, t := range terms {
 		b.finish(t, q)
 	}
+	if b.standard() && to.common != nil && to.common.Recursive {
+		b.unenclose(q.Terms)
+	}
 	b.intersectFirst(q.Terms)
 	b.lockRows(q, terms, columns)
 	if s, ok := q.Terms[0].(*syntax.Select); ok && len(terms) == 1 && b.scope.set == "" &&
@@ -345,7 +348,7 @@ func (b *binder) paging(q *syntax.Query) {
 			return otherwise
 		}
 		if v := b.coerce(b.expr(n), b.shared(types.Int8)); b.standard() {
-			b.rowCount(n, map[string]string{"-1": "LIMIT", "0": "OFFSET"}[otherwise])
+			b.rowCount(v, map[string]string{"-1": "LIMIT", "0": "OFFSET"}[otherwise])
 		} else if v.isParam() {
 			b.Wrap("coalesce(", n, ", "+otherwise+")")
 		}

@@ -136,6 +136,9 @@ func (b *binder) checkSets(n *syntax.Select) {
 	s := b.scope
 	grouped := func(key syntax.Node) bool {
 		c := b.result(key, s.results)
+		if i := b.listedAt(key, s.results); b.standard() && i >= 0 {
+			c = &s.results[i]
+		}
 		return c != nil && c.node != nil && strings.Contains(b.sql(c.value), s.set)
 	}
 	if s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped) {

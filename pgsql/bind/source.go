@@ -150,7 +150,8 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 	missing := t == nil || t.Name != n.Name && strings.EqualFold(t.Name, n.Name)
-	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") && !b.tree.Tokens[n.From-1].Is("INTO")
+	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
+		!b.tree.Tokens[n.From-1].Is("INTO")
 	if b.standard() && missing && !isCall {
 		b.check(n, pgsql.Errorf("42P01", "relation %q does not exist", n.Name))
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/routine"
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -203,7 +204,8 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			step.Reads, with = b.throughViews(reads, with)
 		}
 		step.With = strings.Join(with, ", ")
-		switch step.Counts = p.change != nil && (p.common == nil || b.merging); {
+		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, counted))
+		switch {
 		case p.change == nil || p.target == nil || p.target.Kind != "table":
 			steps = append(steps, step)
 		case s.postpones(p, s.order[i+1:]):
@@ -232,10 +234,13 @@ func recording(p *part, step sqlfunc.Step) sqlfunc.Step {
 // postpones reports whether a DELETE is to take effect after all other steps. PostgreSQL runs the
 // actions of foreign keys at the end of the statement, and SQLite with each deleted row.
 func (s *script) postpones(p *part, later []*part) bool {
-	if p.change.Verb != "DELETE" || p.change.With != nil || s.filters[p.change].carried != nil {
+	if p.change.Verb != "DELETE" || p.change.With != nil || s.filters[p.change].carried != nil ||
+		routine.Triggers(p.target) != nil {
 		return false
 	}
-	refills := func(other *part) bool { return other.target == p.target && other.change.Verb != "DELETE" }
+	refills := func(other *part) bool {
+		return other.target == p.target && other.change.Verb != "DELETE"
+	}
 	mayRefer := func(other *part) bool {
 		return other.target != nil && slices.ContainsFunc(other.target.Constraints,
 			func(c *schema.Constraint) bool { return c.Kind == syntax.ForeignKey })
@@ -245,11 +250,14 @@ func (s *script) postpones(p *part, later []*part) bool {
 
 // postponed splits the step of a DELETE into those that select and return its rows, and the one
 // that deletes them.
-func (b *binder) postponed(p *part, step sqlfunc.Step, f *filter) (now []sqlfunc.Step, later sqlfunc.Step) {
+func (b *binder) postponed(
+	p *part, step sqlfunc.Step, f *filter,
+) (now []sqlfunc.Step, later sqlfunc.Step) {
 	ids := syntax.QuoteName(b.newSet())
 	rows := " FROM main." + syntax.QuoteName(p.target.Name) + " WHERE " + rowID + " IN " + ids
 	now = []sqlfunc.Step{{With: step.With, Reads: step.Reads, Name: ids, Columns: []string{"id"},
-		SQL: "SELECT DISTINCT pg_row, pg_row FROM (" + f.matching() + ")", Table: p.target.Name, Marks: true}}
+		SQL:   "SELECT DISTINCT pg_row, pg_row FROM (" + f.matching() + ")",
+		Table: p.target.Name, Marks: true}}
 	later = sqlfunc.Step{SQL: "DELETE" + rows, Counts: step.Counts}
 	if items := p.change.Returning; items != nil {
 		step.SQL, step.Counts = "SELECT "+b.Text(through(items[0], items[len(items)-1]))+rows, false

@@ -152,3 +152,16 @@ func (b *binder) checkReference(s *syntax.Source, c *common) {
 		b.check(s, pgsql.Errorf("0A000", "WITH query %q does not have a RETURNING clause", c.Name))
 	}
 }
+
+// unenclose removes the parentheses around the plain terms of a recursive CTE, because SQLite allows
+// no recursion within a subquery.
+func (b *binder) unenclose(terms []syntax.Node) {
+	for _, term := range terms {
+		if sub, ok := term.(*syntax.Subquery); ok {
+			s, selects := sub.Query.Terms[0].(*syntax.Select)
+			if selects && s.Span == sub.Query.Span && s.DistinctOn == nil {
+				b.Replace(sub, b.Text(s))
+			}
+		}
+	}
+}

@@ -28,7 +28,7 @@ var levels = func() map[string]int {
 	for level, operators := range map[int]string{
 		levelOr: "OR", levelAnd: "AND", levelLess: "< <= > >=",
 		levelEqual: "= == <> != IS IN BETWEEN LIKE ILIKE GLOB MATCH REGEXP ISNULL NOTNULL",
-		levelOther: "~<~ ~<=~ ~>~ ~>=~ <<= >>= #- ^@ " +
+		levelOther: "@@ @@@ <-> ~<~ ~<=~ ~>~ ~>=~ <<= >>= #- ^@ " +
 			"& | << >> ~ ~* !~ !~* ~~ ~~* !~~ !~~* @> <@ && ? ?| ?&",
 		levelAdd: "+ -", levelMultiply: "* / %", levelConcat: "|| -> ->> #> #>> ^",
 		levelZone: "COLLATE", levelSuffix: ":: [ .",
@@ -192,7 +192,7 @@ func (p expressions) operand() Node {
 		return p.param()
 	case p.accept("*"):
 		return &Star{Span: p.since(from)}
-	case p.PostgreSQL && p.acceptAny("~", "@"):
+	case p.PostgreSQL && p.acceptAny("~", "@", "!!"):
 		x := p.above(levelOther)
 		return &Unary{p.since(from), t.Text, x}
 	case p.acceptAny("-", "+", "~", "~~"):

@@ -1,6 +1,9 @@
 package syntax
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // seesSubquery reports whether the parenthesis that comes next encloses a query.
 func (p queries) seesSubquery() bool {
@@ -120,7 +123,7 @@ func (p queries) selection() *Select {
 	s.SourcesEnd = p.at
 	s.Conditions = p.condition("WHERE", nil)
 	if p.accept("GROUP", "BY") {
-		s.GroupBy = list(p.parser, p.groupKey)
+		s.GroupBy = slices.Concat(list(p.parser, p.groupKeys)...)
 		s.Groups = s.GroupBy
 	}
 	if p.accept("HAVING") {
@@ -136,11 +139,18 @@ func (p queries) selection() *Select {
 	return s
 }
 
-func (p queries) groupKey() Node {
-	if p.PostgreSQL && (p.sees("GROUPING", "SETS") || p.sees("ROLLUP", "(") || p.sees("CUBE", "(")) {
+// groupKeys reads an item of GROUP BY, which in PostgreSQL may be several keys in parentheses.
+func (p queries) groupKeys() []Node {
+	if p.PostgreSQL && (p.sees("GROUPING", "SETS") || p.sees("ROLLUP", "(") || p.sees("CUBE", "(") ||
+		p.sees("(", ")")) {
 		refuse("a grouping set", "combine one query for each grouping with UNION ALL")
 	}
-	return p.expr()
+	key := p.expr()
+	if row, ok := key.(*Row); ok && p.PostgreSQL && len(row.Items) > 1 {
+		p.Noise = append(p.Noise, Span{row.From, row.Items[0].Extent().From}, Span{row.To - 1, row.To})
+		return row.Items
+	}
+	return []Node{key}
 }
 
 // condition appends the expression after keyword, if that keyword comes next.
@@ -245,6 +255,9 @@ func (p queries) paging(q *Query) {
 			} else {
 				q.Limit = p.expr()
 				p.acceptAny("ROW", "ROWS")
+			}
+			if p.PostgreSQL && p.sees("WITH", "TIES") {
+				refuse("FETCH … WITH TIES", "select by rank() in a subquery")
 			}
 			p.expect("ONLY")
 		default:

@@ -99,7 +99,7 @@ func skipSpace(s string, at int) int {
 
 // operators lists the multi-character operators, each before any that is a prefix of it.
 var operators = strings.Fields(
-	"~<=~ ~>=~ ~<~ ~>~ <<= >>= #- ^@ " +
+	"@@@ @@ <-> !! ~<=~ ~>=~ ~<~ ~>~ <<= >>= #- ^@ " +
 		"!~~* !~~ ~~* !~* !~ ~~ ~* <= >= <> != == || ->> -> #>> #> << >> :: @> <@ && ?| ?&")
 
 func scanOne(s string) (Kind, int) {

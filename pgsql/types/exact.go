@@ -26,6 +26,9 @@ var Additional = []Info{
 	{CIDR, 651, "cidr", "cidr", -1, "I"},
 	{MacAddr, 1040, "macaddr", "macaddr", 6, "U"},
 	{Inet, 1041, "inet", "inet", -1, "I"},
+	{TSVector, 3643, "tsvector", "tsvector", -1, "U"},
+	{TSQuery, 3645, "tsquery", "tsquery", -1, "U"},
+	{RegConfig, 3735, "regconfig", "regconfig", 4, "N"},
 	{CIText, 16001, "citext", "citext", -1, "S"},
 }
 
@@ -105,6 +108,8 @@ func (t Type) parseExact(text string) (v any, err error) {
 		return t.parseFloat(text)
 	case t.Is(Bool):
 		return parseBoolPrefix(text)
+	case t.Is(TSVector, TSQuery, RegConfig):
+		return t.normalSearch(text), checkEncoding(text)
 	case t.Is(JSONB):
 		return normalJSON(text)
 	case t.Is(Inet, CIDR, MacAddr):

@@ -1,13 +1,58 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
+
+// Some statements are rewritten, still in PostgreSQL's dialect, to queries with writes in WITH.
+
+// counted begins the names of the CTEs whose changed rows count as those of the statement.
+const counted = "pg_counted"
+
+// expanded returns the statement to bind in place of tree, and whether it stands for a MERGE.
+func expanded(tree *syntax.Tree) (_ *syntax.Tree, merges bool) {
+	switch n, ok := tree.Root.(*syntax.Change); {
+	case !ok || !tree.PostgreSQL:
+	case n.Verb == "MERGE":
+		return expandMerge(tree, n), true
+	case n.Sources == nil && returnsOwnTable(tree, n):
+		return expandReturning(tree, n), false
+	}
+	return tree, false
+}
+
+// returnsOwnTable reports whether a subquery in RETURNING may read the table that is changed.
+func returnsOwnTable(tree *syntax.Tree, n *syntax.Change) bool {
+	if n.Returning == nil {
+		return false
+	}
+	for i, tokens := n.Returning[0].From, tree.Tokens; i+1 < n.To; i++ {
+		if (tokens[i].Is("FROM") || tokens[i].Is("JOIN")) && tokens[i+1].Folded() == n.Table.Name {
+			return true
+		}
+	}
+	return false
+}
+
+// expandReturning moves RETURNING into a query of its own, where subqueries see the old rows.
+func expandReturning(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
+	with, from, list := "WITH ", n.From, through(n.Returning[0], n)
+	if n.With != nil {
+		from = n.With[len(n.With)-1].To
+		with = tree.Text(syntax.Span{From: n.From, To: from}) + ", "
+	}
+	return pgsql.Must(syntax.ParsePostgreSQL(fmt.Sprintf("%s%s AS (%s *) SELECT %s FROM %[2]s AS %[5]s",
+		with, counted, tree.Text(syntax.Span{From: from, To: list.From}), tree.Text(list),
+		syntax.QuoteName(cmp.Or(n.Alias, n.Table).Name))))
+}
+
+// maxWhens limits the clauses of a MERGE, each of which repeats the conditions of the earlier ones.
+const maxWhens = 32
 
 // merge is a MERGE, as the texts of its parts.
 type merge struct {
@@ -20,27 +65,33 @@ type merge struct {
 // expandMerge rewrites MERGE to a WITH clause with one write for each WHEN. Its main query fails if
 // two rows of the source would change the same row.
 func expandMerge(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
+	if len(n.Whens) > maxWhens {
+		pgsql.Abort(pgsql.Errorf("54001", "a MERGE has at most %d WHEN clauses", maxWhens))
+	} else if needsSteps(n) || n.With != nil && n.With[0].Recursive {
+		pgsql.Abort(pgsql.Unsupported("a recursive or writing WITH clause before MERGE",
+			"use a statement of its own"))
+	}
 	m := merge{Change: n, tree: tree, target: tree.Text(n.Table), name: n.Table.Name,
 		source: tree.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition)),
 		on:     "(" + tree.Text(n.Conditions[0]) + ")"}
 	if n.Alias != nil {
 		m.target, m.name = m.target+" AS "+tree.Text(n.Alias), n.Alias.Name
 	}
-	var with, inserts []string
+	var inserts []string
+	with := []string{"pg_none AS (SELECT 1)"} // all clauses may DO NOTHING
 	for _, t := range n.With {
 		with = append(with, tree.Text(t))
 	}
 	changes := []string{"false"}
 	for i, w := range n.Whens { // the last runs first, and the inserts must see the old rows
-		switch write := fmt.Sprintf("pg_when%d AS (%s)", i, m.write(i)); {
+		switch write := fmt.Sprintf("%s%d AS (%s)", counted, i, m.write(i)); {
 		case w.Verb == "INSERT":
 			inserts = append(inserts, write)
 		case w.Verb != "NOTHING":
 			with, changes = append(with, write), append(changes, m.applies(i))
 		}
 	}
-	with = append(append(with, inserts...), // one write is needed even if all clauses DO NOTHING
-		"pg_none AS (DELETE FROM "+tree.Text(n.Table)+" WHERE false)")
+	with = append(with, inserts...)
 	return pgsql.Must(syntax.ParsePostgreSQL(fmt.Sprintf("WITH %s SELECT (SELECT 1 FROM "+
 		"(SELECT 1 FROM %s, %s WHERE %s AND (%s) GROUP BY %s.ctid HAVING count(*) > 1) AS twice, "+
 		"(VALUES (1), (2)) AS two)", strings.Join(with, ", "), m.target, m.source, m.on,
@@ -84,23 +135,4 @@ func (m merge) write(i int) string {
 	return fmt.Sprintf("INSERT INTO %s %s SELECT %s FROM %s WHERE NOT EXISTS (SELECT 1 FROM %s "+
 		"WHERE %s) AND %s", m.tree.Text(m.Table), m.tree.Text(w.Clause), values, m.source, m.target,
 		m.on, applies)
-}
-
-// maxWhens limits the clauses of a MERGE, each of which repeats the conditions of the earlier ones.
-const maxWhens = 32
-
-// asMerge returns a statement if it is a MERGE, and otherwise nil.
-func asMerge(root syntax.Node) *syntax.Change {
-	n, _ := root.(*syntax.Change)
-	if n == nil || n.Verb != "MERGE" {
-		return nil
-	}
-	if len(n.Whens) > maxWhens {
-		pgsql.Abort(pgsql.Errorf("54001", "a MERGE has at most %d WHEN clauses", maxWhens))
-	}
-	if slices.ContainsFunc(n.With, func(t *syntax.CommonTable) bool { return t.Change != nil || t.Recursive }) {
-		pgsql.Abort(pgsql.Unsupported("a recursive or writing WITH clause before MERGE",
-			"use a statement of its own"))
-	}
-	return n
 }

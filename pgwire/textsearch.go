@@ -1,0 +1,26 @@
+package pgwire
+
+import (
+	"trivet/internal/textsearch"
+	"trivet/pgsql"
+	"trivet/pgsql/types"
+	"trivet/storage"
+)
+
+// appendSearch appends the binary form of a tsvector or a tsquery.
+func appendSearch(into []byte, text string, t types.Type) (_ []byte, err error) {
+	defer pgsql.Recover(&err)
+	if t.Is(types.TSVector) {
+		return textsearch.ParseVector(text).Append(into), nil
+	}
+	return textsearch.ParseQuery(text).Append(into), nil
+}
+
+// decodeSearch is the reverse of appendSearch.
+func decodeSearch(data []byte, t types.Type) (_ storage.SQLValue, err error) {
+	defer pgsql.Recover(&err)
+	if t.Is(types.TSVector) {
+		return textsearch.DecodeVector(data).String(), nil
+	}
+	return textsearch.DecodeQuery(data).String(), nil
+}
