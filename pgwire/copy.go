@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -182,6 +181,9 @@ func (c *copying) options(tokens []syntax.Token) error {
 
 func (n *session) copy(ctx context.Context, sql string) (rows int64, err error) {
 	c, err := parseCopy(sql)
+	if err == nil {
+		err = c.omitGenerated(n.in(ctx))
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -339,25 +341,10 @@ func (d *copyData) Read(into []byte) (int, error) {
 	return size, nil
 }
 
-// insertion prepares the INSERT of one row, and returns it with the columns.
-func (c *copying) insertion(e *executor) (*statement, []bind.Column, error) {
-	selection := c.selection()
-	if err := e.prepare(selection); err != nil {
-		return nil, nil, err
-	}
-	var names, params []string
-	for i, column := range selection.shape {
-		names, params = append(names, column.Name), append(params, "$"+strconv.Itoa(i+1))
-	}
-	insert := newStatement("INSERT INTO " + c.table + " (" + syntax.Identifiers(names) +
-		") VALUES (" + strings.Join(params, ", ") + ")")
-	return insert, selection.shape, e.prepare(insert)
-}
-
 // copyIn inserts rows, in one transaction.
 func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err error) {
 	e := n.in(ctx)
-	insert, columns, err := c.insertion(e)
+	rows, err := c.newBatch(e)
 	if err == nil && n.sql.Status() == 'I' {
 		err = e.do("BEGIN")
 		defer func() { err = e.end(err) }()
@@ -366,18 +353,18 @@ func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err erro
 		return 0, err
 	}
 	n.send(&pgproto3.CopyInResponse{OverallFormat: c.format(),
-		ColumnFormatCodes: c.formats(len(columns))})
+		ColumnFormatCodes: c.formats(len(rows.columns))})
 	if err := n.flush(); err != nil {
 		return 0, err
 	}
 	data := &copyData{n: n}
-	count, err = c.insertAll(e, insert, columns, data)
+	count, err = c.insertAll(rows, data)
 	_, left := io.Copy(io.Discard, data) // the client keeps sending until it reads the error
 	return count, cmp.Or(err, left)
 }
 
-func (c *copying) insertAll(e *executor, insert *statement, columns []bind.Column, data io.Reader) (
-	count int64, err error) {
+func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error) {
+	columns := rows.columns
 	in := bufio.NewReaderSize(data, 64<<10)
 	next := c.textRows(in)
 	switch {
@@ -389,7 +376,7 @@ func (c *copying) insertAll(e *executor, insert *statement, columns []bind.Colum
 	for line := int64(1); ; line++ {
 		row, err := next()
 		if errors.Is(err, io.EOF) {
-			return count, nil
+			return count, rows.flush()
 		}
 		if err != nil {
 			return count, fmt.Errorf("row %d: %w", line, err)
@@ -404,13 +391,12 @@ func (c *copying) insertAll(e *executor, insert *statement, columns []bind.Colum
 			return count, &storage.SQLError{State: "22P04", Message: fmt.Sprintf("row %d has %d columns, not %d", line, len(row), len(columns))}
 		}
 		for i := 0; !c.binary && err == nil && i < len(row); i++ {
-			row[i], err = copiedValue(row[i], columns[i].Type, e.Zone())
-		}
-		if err == nil {
-			_, err = e.run(insert, row, nil)
+			row[i], err = copiedValue(row[i], columns[i].Type, rows.e.Zone())
 		}
 		if err != nil {
 			return count, fmt.Errorf("row %d: %w", line, err)
+		} else if err := rows.add(line, row); err != nil {
+			return count, err
 		}
 		count++
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"trivet/pgsql/bind"
-	"trivet/pgsql/ddl"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/storage"
@@ -121,10 +120,8 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 		return e.call(s, args, out)
 	case d != nil && d.Verb == "DO" && d.Routine:
 		return d.Verb, e.doBlock(s.tree)
-	case d != nil && d.Verb == "COMMENT":
-		return d.Verb, e.migrate(s.tree, args)
 	case d != nil:
-		return strings.TrimSpace(d.Verb + " " + d.Object), e.migrate(s.tree, args)
+		return e.migrate(s.tree, args)
 	case s.System:
 		err := e.askCatalog(s.translation, args, out.Columns, out.Row)
 		return "SELECT " + strconv.FormatInt(out.count, 10), err
@@ -188,6 +185,8 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 	e.raiseNotices(done.Report, err)
 	e.keys.note(done.Kind, err)
 	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
+	e.history.note(in, done.Kind)
+	e.temporary.written = e.temporary.written || !done.Kind.ReadOnly
 	if done.Warning != "" {
 		e.n.notice("01000", done.Warning)
 	}
@@ -239,55 +238,3 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 	}
 	return cmp.Or(done.Kind.Transaction, verb)
 }
-
-// migration is the [ddl.Database] of one statement.
-type migration struct {
-	*executor
-	source string
-	args   []storage.SQLValue // of CREATE TABLE … AS
-	own    bool               // the migration began the transaction itself
-}
-
-func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) error {
-	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
-	e.drawn = drawn{}
-	m := &migration{executor: e, source: tree.Source, args: args}
-	err := ddl.Run(m, tree, e.dialect())
-	if !m.own {
-		return err
-	}
-	if err = e.end(err); database.StateOf(err) == database.StateConflict {
-		return errStale // safe to retry: the client has seen no result
-	}
-	return err
-}
-
-// Begin implements [ddl.Database].
-func (m *migration) Begin() error {
-	if m.n.sql.Status() != database.TxIdle {
-		return nil
-	}
-	m.own = true
-	return m.do("BEGIN")
-}
-
-// Exec implements [ddl.Database].
-func (m *migration) Exec(step ddl.Step) (int64, error) {
-	in := storage.SQLStatement{SQL: step.SQL, Args: step.Args, Rebuild: step.Rebuild}
-	if in.Args == nil {
-		in.Args = m.args
-	}
-	if m.schema != nil && step.SQL != m.source {
-		in.Schema = &m.schema.Version
-	}
-	done, err := m.exec(in, &storage.SQLRows{})
-	if step.Violation != nil && database.StateOf(err) == database.StateConstraint {
-		err = step.Violation
-	} else if step.SQL != m.source {
-		err = mapOffset(err, func(int) int { return 0 })
-	}
-	return done.Rows, err
-}
-
-// Warn implements [ddl.Database].
-func (m *migration) Warn(message string) { m.n.notice("01000", message) }

@@ -70,6 +70,7 @@ type Server struct {
 	ctx     context.Context
 	stop    context.CancelFunc
 	held    atomic.Int64 // bytes of unfetched rows
+	swept   sync.Map     // when each database was last searched for abandoned temporary objects
 
 	notifications notifications
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -75,6 +76,7 @@ func (n *session) serve() {
 	defer func() { n.watch.Release() }()
 	defer func() {
 		if p := recover(); p != nil {
+			println(fmt.Sprint(p), n.shown.query)
 			n.log.Error("a session failed; only its connection is closed", "panic", p)
 		}
 	}()
@@ -88,6 +90,7 @@ func (n *session) serve() {
 	n.conn.SetDeadline(time.Time{})
 	defer n.release()
 	n.back.SetMaxBodyLen(MaxMessage)
+	n.sweep()
 	for {
 		if err := n.next(); err != nil {
 			if !errors.Is(err, errEnd) && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -100,6 +103,7 @@ func (n *session) serve() {
 
 // release frees what a session holds when it ends.
 func (n *session) release() {
+	n.dropTemporary()
 	defer n.executor.unlock(true, true)
 	defer func() { n.sql.Close() }() // SET may have replaced n.sql
 	defer n.dropCursors(true)
@@ -328,6 +332,7 @@ func (n *session) settle() {
 		return
 	}
 	n.dropCursors(false)
+	n.settleTemporary()
 	n.executor.unlock(false, true)
 	if n.outside != nil {
 		n.settings, n.outside, n.changed = n.outside, nil, true

@@ -85,6 +85,8 @@ type executor struct {
 	tx       transaction
 
 	procedure *procedure // the running DO or CALL, or nil
+	history   history
+	temporary temporary
 }
 
 // in returns the session's executor, set up to use ctx.
@@ -101,6 +103,7 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 		})
 		if err == nil {
 			e.declared = e.schema.Dialect
+			e.schema.Temporary = e.temporary.prefix
 		}
 	}
 	return e.schema, err

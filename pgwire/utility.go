@@ -60,7 +60,7 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 	case "PREPARE":
 		err = n.prepareSQL(ctx, s.text)
 	case "DISCARD":
-		return n.discard(tokens)
+		return n.discard(ctx, tokens)
 	case "DEALLOCATE":
 		n.deallocate(tokens)
 	case "LISTEN", "UNLISTEN", "NOTIFY":
@@ -77,10 +77,10 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
 
 // discard runs DISCARD. Only ALL resets settings and releases locks and cursors.
-func (n *session) discard(tokens []syntax.Token) (tag string, err error) {
+func (n *session) discard(ctx context.Context, tokens []syntax.Token) (tag string, err error) {
 	switch {
 	case len(tokens) == 1 && discardable.Has(tokens[0].Text):
-		return "DISCARD " + strings.ToUpper(tokens[0].Text), nil
+		return "DISCARD " + strings.ToUpper(tokens[0].Text), n.in(ctx).forget(tokens[0])
 	case len(tokens) != 1 || !tokens[0].Is("ALL"):
 		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
 	}
@@ -92,7 +92,7 @@ func (n *session) discard(tokens []syntax.Token) (tag string, err error) {
 	if n.sql.Status() == 'I' {
 		n.executor.keys = foreignKeys{}
 	}
-	return "DISCARD ALL", nil
+	return "DISCARD ALL", n.in(ctx).forget(tokens[0])
 }
 
 // nowaitTimeout is how long NOWAIT waits: the leader must be asked, and may be writing a commit.

@@ -28,6 +28,7 @@ var debianPackages = map[string]string{
 	"named-checkzone":       "bind9-utils",
 	"node":                  "nodejs",
 	"offlineimap":           "offlineimap3",
+	"pgbench":               "postgresql",
 	"pg_virtualenv":         "postgresql",
 	"promtool":              "prometheus",
 	"psql":                  "postgresql-client",

@@ -180,6 +180,11 @@ func Rewrite(s *schema.Schema, t *schema.Table, sql string) string {
 	return w.String()
 }
 
+// ChangesNewRows reports whether triggers may change the rows that are inserted into t.
+func ChangesNewRows(t *schema.Table) bool {
+	return slices.ContainsFunc(Triggers(t), firing("INSERT", Before, true))
+}
+
 // once returns a true condition that SQLite evaluates before it looks for rows, even if there are none.
 func once(sql string) string { return "max(" + sql + ", 1)" }
 
@@ -229,7 +234,8 @@ func (w rewriter) insertion(begin string) {
 		given = append(given, value)
 	}
 	for _, c := range t.Stored() {
-		columns, values = append(columns, syntax.QuoteName(c.Name)), append(values, newValue(t, c))
+		columns = append(columns, syntax.QuoteName(c.Name))
+		values = append(values, t.RequireKey(c, newValue(t, c)))
 	}
 	queue := fmt.Sprintf("CASE WHEN %s THEN (WITH pg_given(%s) AS (%s) SELECT count(%s) FROM pg_given) END",
 		begin, strings.Join(names, ", "), rows, holding(Queue, given))

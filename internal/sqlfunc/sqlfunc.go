@@ -26,6 +26,8 @@ type Context struct {
 	Drawn map[int64]int64 `cbor:"4,keyasint,omitempty"`
 	// Process is the process ID that the session's client knows.
 	Process int64 `cbor:"20,keyasint,omitempty"`
+	// Temporary is the prefix of the session's temporary objects, or empty if it has none.
+	Temporary string `cbor:"35,keyasint,omitempty"`
 }
 
 // Clone returns a copy that later changes of the session do not affect. c may be nil.

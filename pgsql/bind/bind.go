@@ -84,6 +84,11 @@ type binder struct {
 	merging bool          // the statement stands for a MERGE
 	oneRow  *syntax.Query // the last query that cannot have several rows
 
+	defining   bool // it binds a definition, whose references are recorded
+	references []Reference
+	changing   *schema.Table // the table of the current change
+	overriding string        // that change's OVERRIDING clause
+
 	strictTables, lenientTables bool // tables of each kind have been named so far
 	wasTyped                    bool // an expression has been bound while [binder.typed] was true
 	inLike                      bool // the operands of LIKE are being bound

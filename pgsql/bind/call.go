@@ -81,6 +81,9 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 }
 
 func (b *binder) call(n *syntax.Call) value {
+	if v, ok := b.onSequences(n); ok {
+		return v
+	}
 	if v, ok := b.onSession(n); ok {
 		return v
 	}

@@ -22,6 +22,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	if b.checkTable(n.Table, t); t == nil {
 		t = &schema.Table{}
 	}
+	b.target(n, t)
 	b.plan.Written = map[string]syntax.Node{}
 	target := &relation{name: n.Table.Name, columns: b.columnsOf(t), table: t}
 	if b.standard() {
@@ -70,6 +71,7 @@ func (b *binder) change(n *syntax.Change) []column {
 // assignments binds the SET list.
 func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 	named := len(b.plan.Tables)
+	b.overriding = ""
 	for _, a := range n.Set {
 		b.assignment(a, t)
 	}
@@ -127,6 +129,7 @@ func (b *binder) store(values []value, t *schema.Table, c *schema.Column) {
 				b.plan.Written[strings.ToLower(c.Name)] = v.node
 			}
 		}
+		b.guard(v, t, c)
 	}
 }
 
@@ -175,11 +178,11 @@ func (b *binder) conflictTarget(n *syntax.Change, t *schema.Table) {
 	for _, key := range n.Keys {
 		b.expr(key.X)
 	}
-	if n.Constraint == nil {
+	if b.conflictOnNulls(n, t) || n.Constraint == nil {
 		return
 	}
 	for _, x := range t.Indexes() {
-		if strings.EqualFold(x.Name, n.Constraint.Name) {
+		if strings.EqualFold(schema.Visible(x.Name), n.Constraint.Name) {
 			words := syntax.Span{From: n.Constraint.From - 2, To: n.Constraint.To}
 			b.Replace(words, "("+syntax.Identifiers(x.Keys)+")")
 			return

@@ -1,8 +1,10 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
+	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -19,7 +21,7 @@ type Parts struct {
 // session, because it is stored in the schema.
 func NewParts(tree *syntax.Tree, env Env) Parts {
 	b := newBinder(tree, env)
-	b.stored = true
+	b.stored, b.defining = true, tree.PostgreSQL
 	return Parts{b.Writer, b}
 }
 
@@ -27,7 +29,7 @@ func NewParts(tree *syntax.Tree, env Env) Parts {
 func (p Parts) within(t *schema.Table, names ...string) {
 	p.b.scope = &scope{}
 	for _, name := range names {
-		r := &relation{name: name, columns: p.b.columnsOf(t)}
+		r := &relation{name: name, columns: p.b.columnsOf(t), table: t}
 		p.b.scope.relations = append(p.b.scope.relations, r)
 	}
 }
@@ -46,6 +48,37 @@ func (p Parts) Using(x syntax.Node, t *schema.Table) types.Type {
 	p.b.stored = false
 	defer func() { p.b.stored = true }()
 	return p.Expr(x, t, types.Type{})
+}
+
+// Value is like Expr for an expression that is assigned now, not stored in the schema.
+func (p Parts) Value(x syntax.Node, t *schema.Table, to types.Type) {
+	p.b.stored = false
+	p.Expr(x, t, to)
+}
+
+// Result binds a query of a postgresql database and returns its columns. stored says whether it is
+// that of a view.
+func (p Parts) Result(q *syntax.Query, stored bool) (columns []*schema.Column) {
+	p.b.stored = stored
+	for _, c := range p.b.query(q, destination{}) {
+		if !c.Known() {
+			c.Type = text
+		} else if c.Modifier() < 0 {
+			c.Type = c.Unsized()
+		}
+		columns = append(columns, &schema.Column{Name: cmp.Or(c.name, "?column?"), Type: c.Exact(),
+			ColumnInfo: schema.ColumnInfo{Enum: c.enum}})
+	}
+	return columns
+}
+
+// References returns the references in what has been bound, inner ones first.
+func (p Parts) References() []Reference {
+	if p.b.plan.System {
+		pgsql.Abort(pgsql.Unsupported("using the system catalogues in a definition",
+			"query them in a statement of its own"))
+	}
+	return p.b.references
 }
 
 // Rows binds the query of CREATE TABLE … AS. It returns the columns if the new table is strict,
@@ -75,6 +108,7 @@ func (p Parts) Trigger(trigger *syntax.Trigger, t *schema.Table) {
 // Columns returns the columns of a table or view, as SELECT * would.
 func Columns(s *schema.Schema, t *schema.Table) []Column {
 	b := newBinder(&syntax.Tree{}, Env{Schema: s})
+	b.defining = true
 	return resultColumns(b.columnsOf(t), false)
 }
 

@@ -241,6 +241,9 @@ func (b *binder) cast(n *syntax.Cast) value {
 	if v, ok := b.nestedArray(n); ok {
 		return v
 	}
+	if v, ok := b.domainCast(n); ok {
+		return v
+	}
 	if to := types.Named(n.Type.Name); b.typed() && !to.IsReference() && !to.Is(types.RegProc) {
 		return b.typedCast(n)
 	}

@@ -24,6 +24,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	if n.Columns == nil {
 		to.columns, to.leading = leading(n, t), b.standard()
 	}
+	b.defaultKeys(n, t, to.columns)
 	b.serials(n, t, to.columns)
 	given := b.query(n.Rows, to)
 	if to.leading && given != nil && len(given) < len(to.columns) {
@@ -114,6 +115,9 @@ func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
 // omitted returns the unlisted columns whose default depends on the session's time zone, and the
 // SQL list of their values.
 func (b *binder) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
+	if t.Slots > 0 {
+		return b.supplied(t, given)
+	}
 	var columns []*schema.Column
 	var values []string
 	for _, k := range t.Constraints {
@@ -129,6 +133,8 @@ func (b *binder) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Col
 // defaultOf returns the SQL for a column's default. c may be nil.
 func (b *binder) defaultOf(t *schema.Table, c *schema.Column) string {
 	switch clause := t.Clause(c, syntax.Default); {
+	case t.Slots > 0 && c != nil:
+		return b.suppliedDefault(t, c)
 	case clause == nil:
 		return "NULL"
 	case c.Type.Is(types.Date, types.Time, types.Timestamp) && (t.Strict || b.strict()):
@@ -151,6 +157,9 @@ func (b *binder) convertRows(q *syntax.Query, from []column, to []*schema.Column
 			values[i], found = Assignment(names[i], c.Type, to[i].Type, zone), true
 		case to[i].Type.Is(types.Numeric) && to[i].Type.Sized:
 			values[i], found = call("round", names[i], fmt.Sprint(to[i].Type.Scale)), true
+		}
+		if c.starred && isRowID(to[i]) {
+			values[i], found = requireKey(values[i], b.changing, to[i]), true
 		}
 	}
 	if found {

@@ -131,6 +131,8 @@ func (b *binder) joinUsing(s *syntax.Source, left, right []match) []match {
 		tests = append(tests, x.relation.reference(*x.column)+" = "+y.relation.reference(*y.column))
 		merged.columns = append(merged.columns, b.mergeColumns(s, x, y))
 		x.merged, y.merged = true, true
+		b.recordColumn(syntax.Span{}, x)
+		b.recordColumn(syntax.Span{}, y)
 	}
 	if on := " ON " + strings.Join(tests, " AND "); s.Natural {
 		b.Wrap("", s, on)

@@ -80,6 +80,7 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 		b.Replace(n, sql)
 	}
 	m.scope.use(n.From, m.relation, m.column)
+	b.recordColumn(n.Span, m)
 	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum,
 		required: m.required && !m.relation.optional}
 }
@@ -151,6 +152,7 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name,
 			column: true, width: m.width, enum: m.enum, required: m.required && !m.relation.optional}})
 	}
+	b.recordStar(n, members)
 	b.Replace(n, strings.Join(list, ", "))
 	return columns
 }

@@ -150,6 +150,7 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 		c := column{value: b.expr(item.X)}
 		if b.standard() {
 			c.origin, c.folds = b.sql(c.value), b.scope.foldsIn(item)
+			b.recordItem(item, c.name)
 		}
 		if b.quoteReserved(item.Alias); item.Alias != nil {
 			if c.name = item.Alias.Name; b.strict() && !item.Alias.Quoted {

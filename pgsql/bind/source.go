@@ -73,6 +73,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			r.columns = b.refer(s, c)
 		} else {
 			r.columns, r.table = b.described(n)
+			b.readTable(n, s.Alias, r.table)
 		}
 	case *syntax.Subquery:
 		if r.columns = b.query(n.Query, destination{}); s.Lateral && r.columns != nil {
@@ -149,7 +150,7 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
-	missing := t == nil || t.Name != n.Name && strings.EqualFold(t.Name, n.Name)
+	missing := t == nil || schema.Visible(t.Name) != n.Name
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
 	if b.standard() && missing && !isCall {
@@ -161,11 +162,11 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 const lookupWork = maxWork / 20_000
 
 func (b *binder) userTable(n *syntax.Name) *schema.Table {
-	if n.Qualifier != "" && !strings.EqualFold(n.Qualifier, "main") {
+	if n.Qualifier != "" && !strings.EqualFold(n.Qualifier, "main") && n.Qualifier != "pg_temp" {
 		return nil
 	}
 	b.spend(lookupWork)
-	t := pgsql.Must(b.Schema.Table(n.Name))
+	t := pgsql.Must(b.findTable(n))
 	if t != nil {
 		b.plan.Tables = append(b.plan.Tables, t)
 	}
@@ -175,6 +176,8 @@ func (b *binder) userTable(n *syntax.Name) *schema.Table {
 func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
 		return known
+	} else if t.RelKind() == "v" && t.Source != "" {
+		return b.viewColumns(t)
 	}
 	b.strictTables = b.strictTables || t.Strict
 	b.lenientTables = b.lenientTables || !t.Strict && t.Kind != "view"
@@ -182,12 +185,12 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	for _, c := range t.Columns {
 		b.spend(len(t.Constraints) + 1)
 		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
-		if mark := t.Marked(c, schema.EnumMark); mark != nil {
+		if mark := t.Marked(c, schema.EnumMark); mark != nil && !c.Type.IsArray() {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
 		}
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}
-	if t.Kind == "view" && columns != nil {
+	if t.RelKind() == "v" && columns != nil {
 		b.views[t] = nil // ends the recursion for a circular view, which SQLite rejects
 		// A view that cannot be bound has no column types, and runs as stored.
 		results, tables, _ := b.viewResults(t)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
@@ -101,7 +102,7 @@ func (a alteration) addColumn(action *syntax.Action) {
 	case a.addable(c):
 		a.natively("ADD COLUMN " + sql)
 	default:
-		a.rebuild(nil)
+		a.save(nil)
 	}
 }
 
@@ -137,11 +138,17 @@ func (a alteration) dropColumn(c *schema.Column, cascade bool) {
 		}) {
 			a.uncount(c, schema.SerialMark)
 			a.release(a.t, c.Name, cascade)
-			a.rebuild(nil)
+			a.save(nil)
 		}
 	}
 	a.comments("DELETE FROM %s WHERE %s AND part = ?2", a.t.Name, c.Name)
-	a.natively("DROP COLUMN " + syntax.QuoteName(c.Name))
+	if !a.large() {
+		a.natively("DROP COLUMN " + syntax.QuoteName(c.Name))
+		return
+	}
+	a.removeAll(func(k *schema.Constraint) bool { return k.Owner == c })
+	a.t.Columns = slices.DeleteFunc(a.t.Columns, func(other *schema.Column) bool { return other == c })
+	a.save(nil)
 }
 
 func (a alteration) setType(c *schema.Column, action *syntax.Action) {
@@ -163,7 +170,11 @@ func (a alteration) setType(c *schema.Column, action *syntax.Action) {
 	if !a.t.Strict { // its times are in UTC
 		zone = nil
 	}
-	a.rebuild(map[*schema.Column]string{c: bind.Assignment(value, from, c.Type, zone)})
+	if action.Using == nil && action.Constraint == nil && a.t.Strict && reshape.Widens(old, c.Type) {
+		a.save(nil)
+		return
+	}
+	a.save(map[string]string{c.Name: bind.Assignment(value, from, c.Type, zone)})
 	for _, child := range a.referrers(a.t.Name) {
 		a.checkReferences(child.Name)
 	}
@@ -187,11 +198,11 @@ func (a alteration) changeClause(c *schema.Column, action *syntax.Action) {
 	case sets:
 		a.remove(old)
 		a.translate(nil, []*schema.Constraint{a.t.AddConstraint(action.Constraint, c, a.tree)})
-		a.rebuild(nil)
+		a.save(nil)
 	case old != nil, kind == syntax.Default && a.uncount(c, schema.SerialMark),
 		kind == syntax.Identity && a.uncount(c, schema.IdentityMark):
 		a.remove(old)
-		a.rebuild(nil)
+		a.save(nil)
 	}
 }
 
@@ -211,14 +222,14 @@ func (a alteration) addConstraint(d *syntax.Constraint) {
 	case syntax.Check:
 		a.constrain("ADD CONSTRAINT "+syntax.Identifier(c.Name)+" "+c.SQL, "23514")
 	case syntax.Unique:
-		a.exec("CREATE UNIQUE INDEX " + syntax.Identifier(a.freeName(c.Name)) + " " +
+		a.createIndex("CREATE UNIQUE INDEX " + syntax.Identifier(a.freeName(c.Name)) + " " +
 			schema.ConstraintMark + " ON " + syntax.Identifier(a.t.Name) +
 			c.SQL[len(syntax.Unique):])
 	case syntax.ForeignKey:
 		a.table(c.Parent)
 		fallthrough
 	default:
-		a.rebuild(nil)
+		a.save(nil)
 	}
 }
 
@@ -236,14 +247,14 @@ func (a alteration) changeConstraint(action *syntax.Action) {
 		a.renameIndex(action.Name, action.NewName)
 	case !drops:
 		c.Name, c.Named = action.NewName, true
-		a.rebuild(nil)
+		a.save(nil)
 	case c.Named && (c.Kind == syntax.Check || c.Kind == syntax.NotNull):
 		a.natively("DROP CONSTRAINT " + syntax.QuoteName(c.Name))
 	default:
 		if a.remove(c); c.Kind == syntax.PrimaryKey {
 			a.release(a.t, c.Columns[0], action.Cascade)
 		}
-		a.rebuild(nil)
+		a.save(nil)
 	}
 }
 

@@ -28,7 +28,9 @@ func (m *migration) create() {
 		refuseSchema(m.name())
 	case m.Object != "SCHEMA":
 		m.bindParts()
-		if m.Replace && m.Object != "INDEX" {
+		if m.Object == "INDEX" {
+			m.createIndex(m.parts.String())
+		} else if m.Replace {
 			m.replace()
 		} else {
 			m.exec(m.parts.String())

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgddl"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
@@ -78,6 +79,9 @@ func Run(db Database, tree *syntax.Tree, dialect pgsql.Dialect) (err error) {
 func (m *migration) run() {
 	if m.Routine {
 		m.changeRoutine()
+		return
+	} else if m.Outline {
+		pgsql.Abort(pgddl.Run(m.session(), m.tree.Source))
 		return
 	}
 	for _, name := range m.Names {
@@ -179,4 +183,15 @@ func (m *migration) block() {
 		}
 		pgsql.Abort(err)
 	}
+}
+
+// session returns the database with the methods that more than single statements need. It runs the
+// pending steps first.
+func (m *migration) session() pgddl.Session {
+	m.flush()
+	s, ok := m.db.(pgddl.Session)
+	if !ok {
+		refuse("this statement in this place", "send it by itself")
+	}
+	return s
 }

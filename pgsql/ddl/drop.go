@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"slices"
 	"strings"
 
 	"trivet/internal/sqlfunc"
@@ -134,9 +135,15 @@ func (m *migration) empty(t *schema.Table, seen map[string]bool) {
 			err.Hint = "truncate " + syntax.QuoteName(child.Name) + " at the same time, or use CASCADE"
 			pgsql.Abort(err)
 		}
-		m.empty(child, seen)
+		m.empty(m.table(child.Name).t, seen)
 	}
-	m.exec("DELETE FROM " + syntax.QuoteName(t.Name))
+	if triggers := slices.ContainsFunc(t.Dependents, func(o schema.Object) bool {
+		return o.Kind == "trigger"
+	}); m.large() && !triggers {
+		m.unchecked("DELETE FROM " + syntax.QuoteName(t.Name)) // this frees pages without writing them
+	} else {
+		m.exec("DELETE FROM " + syntax.QuoteName(t.Name))
+	}
 	if key := t.PrimaryKey(); m.Restart && key != nil && key.Autoincrement {
 		m.exec("DELETE FROM sqlite_sequence WHERE name = ?", t.Name)
 	}

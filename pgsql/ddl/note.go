@@ -12,9 +12,7 @@ import (
 )
 
 func (m *migration) note(n schema.Note) {
-	m.exec("CREATE TABLE IF NOT EXISTS " + schema.NotesTable + " (kind TEXT, " +
-		"name TEXT COLLATE NOCASE, part TEXT COLLATE NOCASE, value TEXT, " +
-		"PRIMARY KEY (kind, name, part))")
+	m.exec(schema.CreateNotes)
 	m.exec("REPLACE INTO "+schema.NotesTable+" VALUES (?, ?, ?, ?)", n.Kind, n.Name, n.Part,
 		n.Value)
 }
@@ -119,7 +117,7 @@ func (m *migration) alterEnum(action *syntax.Action) {
 				c.Name, c.SQL = schema.EnumMark+enum.Name, enumCheck(c.Owner, enum)
 			}
 		}
-		a.rebuild(nil)
+		a.save(nil)
 	}
 }
 

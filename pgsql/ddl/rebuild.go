@@ -1,54 +1,43 @@
 package ddl
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
+	"trivet/internal/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
-// rebuild recreates the table from its new definition, with its rows, indexes, triggers and
-// counter. values holds the expressions for columns whose values change.
-//
-// The old table is renamed without updating foreign keys and views, so they then refer to the new
-// one.
-func (a alteration) rebuild(values map[*schema.Column]string) {
+// save gives the table its new definition. values holds the expressions for the columns whose
+// values change.
+func (a alteration) save(values map[string]string) {
 	a.settleKey()
-	old, aside := a.lookup(a.t.Name), a.freeName("trivet_rebuilt")
-	var columns, sources []string
-	if a.hasOwnRowid() && old.Column("rowid") == nil {
-		columns, sources = []string{"rowid"}, []string{"rowid"}
-	}
-	for _, c := range a.t.Stored() {
-		if old.Column(c.Name) != nil {
-			columns = append(columns, c.Name)
-			sources = append(sources, cmp.Or(values[c], syntax.QuoteName(c.Name)))
-		}
-	}
-	name := syntax.QuoteName(a.t.Name)
-	a.unchecked("ALTER TABLE " + name + " RENAME TO " + aside)
-	a.exec(a.t.Create())
-	if a.lookup("sqlite_sequence") != nil {
-		a.exec("UPDATE sqlite_sequence SET name = ? WHERE name = ?", a.t.Name, aside)
-	}
-	a.unchecked("INSERT OR ABORT INTO " + name + " (" + syntax.Identifiers(columns) + ") SELECT " +
-		strings.Join(sources, ", ") + " FROM " + aside + " AS " + name)
-	a.unchecked("DROP TABLE " + aside)
-	for _, o := range old.Dependents {
-		a.exec(o.SQL)
-	}
+	old := a.lookup(a.t.Name)
+	a.t.SQL, a.t.Dependents = a.t.Create(), old.Dependents
+	reshape.Change{Old: old, New: a.t, Values: values}.Apply(a.session())
 	a.checkReferences(a.t.Name)
 }
 
-// hasOwnRowid reports whether the table has a rowid that is not an alias of a column.
-func (a alteration) hasOwnRowid() bool {
-	key := a.t.Key()
-	return (key == nil || !strings.EqualFold(key.Declared, "integer")) &&
-		a.t.Column("rowid") == nil &&
-		!strings.Contains(strings.ToUpper(a.t.Options), "ROWID")
+// large reports whether the statement has already exceeded the limits of a transaction.
+func (m *migration) large() bool {
+	db, ok := m.db.(reshape.Database)
+	return ok && db.Large()
+}
+
+// createIndex runs CREATE INDEX.
+func (m *migration) createIndex(sql string) {
+	if !m.large() {
+		m.exec(sql)
+		return
+	}
+	tree := pgsql.Must(syntax.Parse(sql))
+	d := tree.Root.(*syntax.Definition)
+	t := m.table(d.Index.Table.Name).t
+	t.Dependents = append(slices.Clip(t.Dependents),
+		schema.Object{Kind: "index", Name: d.Names[0].Name, Table: t.Name, SQL: tree.Text(d)})
+	reshape.Change{Old: m.lookup(t.Name), New: t}.Apply(m.session())
 }
 
 // checkReferences verifies a table's foreign keys. It runs as a step, so that the check is repeated
@@ -90,7 +79,7 @@ func (m *migration) release(parent *schema.Table, column string, cascade bool) {
 				fail("2BP01", "a foreign key of table %q depends on table %q; drop it first, "+
 					"or use CASCADE", child.Name, parent.Name)
 			}
-			a.rebuild(nil)
+			a.save(nil)
 		}
 	}
 }

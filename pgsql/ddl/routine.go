@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgddl"
 	"trivet/internal/plpgsql"
 	"trivet/internal/routine"
 	"trivet/pgsql"
@@ -409,8 +410,11 @@ func (c routineChange) dependentParts(t *schema.Table, r *routine.Routine) (all 
 			add("constraint", k.Name, "DROP CONSTRAINT IF EXISTS ?")
 		case k.Kind == syntax.Generated:
 			add("column", k.Owner.Name, "DROP COLUMN IF EXISTS ? CASCADE")
-		default:
-			add("default value for column", k.Owner.Name, "ALTER COLUMN ? DROP DEFAULT")
+		}
+	}
+	for _, column := range t.Columns {
+		if pgddl.DefaultCalls(c.session(), column, "("+syntax.QuoteText(r.Key())+", ") {
+			add("default value for column", column.Name, "ALTER COLUMN ? DROP DEFAULT")
 		}
 	}
 	return all

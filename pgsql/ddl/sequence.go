@@ -80,7 +80,7 @@ func (m *migration) dropSequence(name string) {
 		}
 		a := m.table(q.Table)
 		a.uncount(a.column(q.Column), schema.SerialMark)
-		a.rebuild(nil)
+		a.save(nil)
 	}
 	m.forgetSequence("name", name)
 }

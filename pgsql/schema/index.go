@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"strings"
 
 	"trivet/pgsql/syntax"
@@ -17,14 +18,17 @@ type Index struct {
 	Keys       []string              // names of columns, or expressions
 	Descending []bool
 	Where      string
+	// In a postgresql database, Keys and Where are in PostgreSQL's dialect, and these are set.
+	IndexInfo
+	Source string // what follows the table's name in CREATE INDEX
 }
 
 // Indexes returns the table's indexes, including those of its primary key and unique constraints.
 func (t *Table) Indexes() (indexes []Index) {
 	for _, c := range t.Constraints {
 		if c.Kind == syntax.PrimaryKey || c.Kind == syntax.Unique {
-			indexes = append(indexes,
-				Index{c.Name, true, c.Kind, c.Columns, make([]bool, len(c.Columns)), ""})
+			indexes = append(indexes, Index{Name: c.Name, Unique: true, Constraint: c.Kind,
+				Keys: c.Columns, Descending: make([]bool, len(c.Columns))})
 		}
 	}
 	for _, o := range t.Dependents {
@@ -39,6 +43,14 @@ func indexOf(o Object, d *syntax.Index, tree *syntax.Tree) Index {
 	x := Index{Name: o.Name, Unique: d.Unique}
 	if strings.Contains(o.SQL, ConstraintMark) {
 		x.Constraint = syntax.Unique
+	}
+	if readComment(o.SQL, &x.IndexInfo) {
+		for _, key := range x.Parts {
+			x.Keys = append(x.Keys, cmp.Or(key.Column, key.Expr))
+			x.Descending = append(x.Descending, key.Desc)
+		}
+		x.Where, x.Source = x.Predicate, x.IndexInfo.String()
+		return x
 	}
 	if d.Where != nil {
 		x.Where = tree.Text(d.Where)

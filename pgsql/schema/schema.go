@@ -24,6 +24,8 @@ type Schema struct {
 	// Routines caches the functions and procedures for package routine.
 	Routines any
 	tables   map[string]*Table
+	// Temporary is the prefix of the session's temporary objects, or empty if it has none.
+	Temporary string
 }
 
 // Open reads the schema's version. Tables are loaded on demand.
@@ -101,6 +103,7 @@ func (s *Schema) Describe(o Object) *Table {
 	if tree, d := o.Definition(); d != nil && d.Table != nil {
 		t.Strict = strings.HasPrefix(tree.Text(d.Table), "( "+StrictMark)
 		t.Define(d.Table, tree)
+		t.readInfo()
 		return t
 	}
 	t.Opaque = true
@@ -111,6 +114,7 @@ func (s *Schema) Describe(o Object) *Table {
 		t.Declare(c, types.String(r[1]))
 		t.Columns = append(t.Columns, c)
 	}
+	t.readInfo()
 	return t
 }
 
@@ -169,6 +173,11 @@ func rigorOf(v any, t types.Type) types.Rigor {
 // NotesTable stores the metadata that SQLite's schema has no place for. It is created with the
 // first note.
 const NotesTable = "trivet_schema"
+
+// CreateNotes creates the [NotesTable] if there is none.
+const CreateNotes = "CREATE TABLE IF NOT EXISTS " + NotesTable + " (kind TEXT, " +
+	"name TEXT COLLATE NOCASE, part TEXT COLLATE NOCASE, value TEXT, " +
+	"PRIMARY KEY (kind, name, part))"
 
 // Note is a comment, an enum with its labels, a sequence, or the name of an extension.
 type Note struct{ Kind, Name, Part, Value string }

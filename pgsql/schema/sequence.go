@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"trivet/pgsql/syntax"
 )
 
 // Sequence is a counter that starts at 1 and increments by 1. A column's sequence is stored in its
@@ -37,4 +39,25 @@ func (s *Schema) Sequences(tables []*Table) (all []Sequence, err error) {
 		}
 	}
 	return all, err
+}
+
+// SequenceOptions describes a sequence of a postgresql database. It is stored as a view of its row
+// in the table of counters.
+type SequenceOptions struct {
+	ID                                int64  // of that row
+	Type                              string // int2, int4 or int8
+	Start, Increment, Min, Max, Cache int64
+	Cycle                             bool `json:",omitempty"`
+}
+
+// Counting returns the options of the sequence that the object represents, or nil.
+func (o Object) Counting() *SequenceOptions {
+	var info Info
+	readComment(o.SQL, &info)
+	return info.Sequence
+}
+
+// Nextval returns the default of a column that draws from the sequence with this stored name.
+func Nextval(sequence string) string {
+	return "nextval(" + syntax.QuoteText(syntax.Identifier(Visible(sequence))) + "::regclass)"
 }

@@ -34,7 +34,8 @@ type Table struct {
 	Constraints []*Constraint // with the clauses of the columns
 	Options     string
 	Dependents  []Object // indexes and triggers
-	unsampled   bool
+	Info
+	unsampled bool
 }
 
 // Column is a column of a table.
@@ -44,6 +45,7 @@ type Column struct {
 	Type     types.Type
 	Hidden   bool
 	Width    *Width // for an INT in a SQLite-style table; otherwise nil
+	ColumnInfo
 }
 
 // Constraint is a table constraint or a column clause.
@@ -53,6 +55,7 @@ type Constraint struct {
 	Named bool    // the definition includes its name
 	SQL   string  // without the name
 	Expr  string  // of CHECK, DEFAULT and AS
+	ConstraintInfo
 }
 
 // Define gives the table the columns and constraints of a CREATE TABLE.
@@ -234,11 +237,12 @@ func (t *Table) indexes(text string) bool {
 func (t *Table) Create() string {
 	var lines []string
 	for _, c := range t.Columns {
-		lines = append(lines, t.ColumnSQL(c))
+		lines = append(withDropped(lines, c.Position-1), t.ColumnSQL(c))
 	}
+	lines = withDropped(lines, t.Slots)
 	mark := ""
 	if t.Strict {
-		mark = " " + StrictMark
+		mark = " " + StrictMark + t.infoComment()
 	}
 	body := strings.Join(append(lines, t.clauses(nil)...), ",\n  ")
 	return strings.TrimSpace("CREATE TABLE " + syntax.Identifier(t.Name) + " (" + mark + "\n  " +

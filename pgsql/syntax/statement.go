@@ -6,6 +6,9 @@ import (
 )
 
 func (p definitions) statement() Node {
+	if d := p.outline(); d != nil {
+		return d
+	}
 	from := p.at
 	switch verb := strings.ToUpper(p.peek(0).Text); verb {
 	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE":
@@ -106,16 +109,17 @@ func (p definitions) definition() *Definition {
 
 func (p definitions) cascade() bool { return !p.accept("RESTRICT") && p.accept("CASCADE") }
 
-const triggerHint = "write a trigger as SQLite does: CREATE TRIGGER … BEGIN statements; END, " +
-	"or convert the database to the dialect postgresql"
+const orConvert = ", or convert the database to the dialect postgresql"
+
+const triggerHint = "write a trigger as SQLite does: CREATE TRIGGER … BEGIN statements; END" + orConvert
 
 var (
 	objects = NewKeywords("TABLE INDEX VIEW TRIGGER TYPE SCHEMA EXTENSION SEQUENCE")
 	// absentObjects maps unsupported PostgreSQL objects to a hint about the alternative.
 	absentObjects = map[string]string{
 		"FUNCTION": triggerHint, "PROCEDURE": triggerHint, "RULE": triggerHint,
-		"CONSTRAINT": triggerHint, "MATERIALIZED": "use a view or a table",
-		"DOMAIN": "use its type with a CHECK", "DATABASE": "use 'trivet database'",
+		"CONSTRAINT": triggerHint, "MATERIALIZED": "use a view or a table" + orConvert,
+		"DOMAIN": "use its type with a CHECK" + orConvert, "DATABASE": "use 'trivet database'",
 		"ROLE": "use 'trivet account'", "USER": "use 'trivet account'",
 		"POLICY": "grants are for whole databases",
 	}
@@ -144,7 +148,7 @@ func (p definitions) create(d *Definition) {
 	p.acceptNoise("OR", "REPLACE")
 	p.acceptNoise("UNLOGGED")
 	if p.seesAny("TEMP", "TEMPORARY") {
-		refuse("a temporary table, view or trigger", "use a WITH clause, or an ordinary table")
+		refuse("a temporary table, view or trigger", "use a WITH clause, or an ordinary table"+orConvert)
 	}
 	unique := p.accept("UNIQUE")
 	if p.object(d); d.Object != "INDEX" || !p.sees("ON") {
@@ -155,6 +159,7 @@ func (p definitions) create(d *Definition) {
 		d.Table = p.table()
 	case d.Object == "TABLE", d.Object == "VIEW":
 		p.identifiers()
+		p.storage()
 		p.expect("AS")
 		d.Query = p.query()
 	case d.Object == "INDEX":
@@ -189,7 +194,7 @@ func (p definitions) sequenceOptions() {
 			plain = false
 		}
 		if !plain {
-			refuse("a sequence that does not count on from 1 by 1", "move it with setval()")
+			refuse("a sequence that does not count on from 1 by 1", "move it with setval()"+orConvert)
 		}
 	}
 }
@@ -212,7 +217,7 @@ func (p definitions) index(unique bool) *Index {
 		p.row()
 		p.noise(from)
 	}
-	if p.accept("WHERE") {
+	if p.storage(); p.accept("WHERE") {
 		x.Where = p.expr()
 	}
 	return x

@@ -18,9 +18,11 @@ func (p definitions) table() *Table {
 	if p.seesAny("PARTITION", "INHERITS") {
 		refuse(p.keyword(), "use one table")
 	}
+	p.storage()
+	from = p.at
 	for p.acceptAny("STRICT", "WITHOUT", "ROWID", ",") {
 	}
-	t.Options = p.since(t.To)
+	t.Options = p.since(from)
 	return t
 }
 
@@ -84,6 +86,7 @@ func (p definitions) constraint(column []string) *Constraint {
 		p.next()
 	}
 	c.Autoincrement = p.accept("AUTOINCREMENT") || c.Autoincrement
+	p.storage()
 	p.acceptNoise("NOT", "VALID")
 	c.Span = p.since(from)
 	return c
@@ -160,6 +163,9 @@ func (p definitions) action(object string) *Action {
 	switch {
 	case p.accept("OWNER", "TO"), p.accept("VALIDATE", "CONSTRAINT"):
 		p.name()
+	case p.sees("SET", "("), p.sees("RESET", "("): // storage parameters
+		for !p.next().Is(")") {
+		}
 	case object == "SEQUENCE" && !p.sees("RENAME"):
 		p.sequenceOptions()
 	case p.accept("RENAME", "TO"):

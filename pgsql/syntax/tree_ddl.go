@@ -11,6 +11,7 @@ type Definition struct {
 	Cascade  bool
 	Routine  bool // it concerns functions or their triggers, and only Verb and Object are set
 	Restart  bool // RESTART IDENTITY
+	Outline  bool // only Verb, Object and the names of tables have been read
 
 	On      *Name // the table of DROP TRIGGER; nil: it is not named
 	Table   *Table

@@ -38,7 +38,7 @@ func (s *Session) load(memory Memory) *catalog {
 	current := pgsql.Must(s.Schema())
 	if s.seen.schema != current {
 		s.seen = seen{schema: current, objects: pgsql.Must(current.Objects(
-			`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND
+			`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT GLOB 'trivet_temp_*' AND
 			name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 			ORDER BY type IN ('index', 'trigger')`))}
 	}

@@ -29,7 +29,7 @@ func (c *catalog) addObjects() {
 			continue
 		} else if t := tables[strings.ToLower(o.Table)]; t != nil {
 			t.Dependents = append(t.Dependents, o)
-		} else if o.Kind == "table" || o.Kind == "view" {
+		} else if o.Kind == "table" || o.Kind == "view" && o.Counting() == nil {
 			tables[strings.ToLower(o.Name)] = c.schema.Describe(o)
 		}
 	}

@@ -54,6 +54,8 @@ type StatementKind struct {
 	setsDialect   bool      // it creates or drops the view that records the dialect
 	checks        bool      // PRAGMA integrity_check or quick_check
 	savepointName string
+	temporary     bool // it defines temporary objects
+	permanent     bool // it needs the owner's privilege for anything else
 	callsWriter   bool // it calls a function that may change the database
 }
 
@@ -132,7 +134,7 @@ var forbiddenFunctions = []string{"load_extension", "fts3_tokenizer", "sqlite_lo
 var hiddenTables = []string{"sqlite_dbpage", "dbstat", "sqlite_stmt", "sqlite_dbdata", "sqlite_dbptr", "bytecode", "tables_used"}
 
 func (r *authorizer) need(p Privilege) *Error {
-	r.seen.Needs = max(r.seen.Needs, p)
+	r.seen.Needs, r.seen.permanent = max(r.seen.Needs, p), r.seen.permanent || p == PrivilegeOwn
 	return nil
 }
 
@@ -190,6 +192,10 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 			return fail(StateDenied, "the allowed modules are "+strings.Join(modules, ", "), "virtual tables of module %s are not allowed", second)
 		}
 		return r.need(PrivilegeOwn)
+	}
+	if definesTemporary(action, first, second) {
+		r.seen.Needs, r.seen.temporary = PrivilegeOwn, true
+		return nil
 	}
 	return r.need(PrivilegeOwn) // any other action changes the schema, or is unknown
 }

@@ -241,8 +241,8 @@ func (d *Database) runBatch(batch []*job) {
 		err = fail(StateConflict, "try again", "too many conflicts with concurrent changes of the database")
 	}
 	for _, j := range batch {
-		if StateOf(err) == StateFull && len(batch) > 1 {
-			d.runBatch([]*job{j}) // so that a job that frees space is not refused with the others
+		if state := StateOf(err); (state == StateFull || state == StateTooLong) && len(batch) > 1 {
+			d.runBatch([]*job{j}) // so that a small job, or one that frees space, is not refused with the others
 		} else {
 			j.finish(err)
 		}
@@ -329,6 +329,8 @@ again:
 			}
 			if len(batch) == 1 {
 				return batch, nil
+			} else if i > 0 && StateOf(j.err) == StateTooLong {
+				return batch, j.err // the others may have used up the limit
 			}
 			close(j.done)
 			batch = append(append([]*job{}, batch[:i]...), batch[i+1:]...)
@@ -509,7 +511,7 @@ func causeOf(err error) error {
 
 // permitted returns an error if the statement needs more than the given privilege.
 func (s *stmt) permitted(may Privilege) error {
-	if s.info.Needs > may {
+	if s.privilege() > may {
 		return fail(StateDenied, "ask the owner of the database for a grant", "permission denied: the statement needs the privilege %q, you have %q", s.info.Needs, may)
 	}
 	return nil

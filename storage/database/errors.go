@@ -74,6 +74,9 @@ func (e *Error) Error() string {
 	return e.Message
 }
 
+// SQLState returns the state as a string.
+func (e *Error) SQLState() string { return string(e.State) }
+
 func (e *Error) Unwrap() error { return e.Err }
 
 // StateOf returns the state of err: that of the outermost [Error] in its chain.

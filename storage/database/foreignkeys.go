@@ -87,6 +87,9 @@ func (k foreignKeys) suspendsFor(sql string) bool {
 
 // execute runs a client's statement.
 func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64) (Outcome, error) {
+	if st.edits != nil {
+		return w.redefine(ctx, st)
+	}
 	if err := w.applyPragma(st.info); err != nil {
 		return Outcome{}, err
 	}
@@ -98,6 +101,8 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 	out, err := st.run(ctx, sink, most)
 	if err != nil && w.keys.mode >= keysOff && st.isFinalRename(err) {
 		return w.renameInPlace(ctx, st, sink)
+	} else if err == nil && st.info.Needs == PrivilegeOwn && w.inTransaction() {
+		err = w.flush()
 	}
 	return out, err
 }

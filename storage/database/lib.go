@@ -13,6 +13,7 @@ import (
 	"trivet/internal/pgfunc"
 	"trivet/internal/plpgsql"
 	"trivet/internal/sqlfunc"
+	"trivet/pgsql/schema"
 )
 
 // This file is a thin layer over SQLite's C interface, for what the Go drivers lack: read-only
@@ -272,6 +273,7 @@ type stmt struct {
 	params   []parameter
 	schema   *int64          // [Statement.Schema] of the current execution
 	firing   *plpgsql.Firing // its triggers; nil until one fires
+	edits    []schema.Edit   // [Statement.Edits] of the current execution
 
 	columns  []Column // result columns, valid until SQLite prepares the statement again
 	prepared int32

@@ -28,7 +28,7 @@ const (
 	DefaultIdleTime        = time.Minute
 	DefaultResultBytes     = 1 << 30
 	DefaultReturnBytes     = 16 << 20
-	DefaultRowsChanged     = 1_000_000
+	DefaultRowsChanged     = 10_000_000
 	DefaultEffectBytes     = 64 << 20
 	// DefaultBudget limits the bytes of changed pages that all transactions of a node hold in
 	// memory.

@@ -88,12 +88,14 @@ func (h *routineHost) Env() (_ bind.Env, err error) {
 		}
 		v.refreshed = true
 	}
-	if stamp := h.c.SchemaStamp(); h.env.Schema == nil || stamp != h.stamp {
+	if stamp := h.c.SchemaStamp(); h.env.Schema == nil || stamp != h.stamp ||
+		h.env.Schema.Temporary != v.Context().Temporary {
 		h.env.Dialect, h.stamp = pgsql.PostgreSQL, stamp
 		if h.env.Schema, err = schema.Open(h.read); err != nil {
 			h.env.Schema = nil
 			return h.env, err
 		}
+		h.env.Schema.Temporary = v.Context().Temporary
 	}
 	settings := v.Context().Settings
 	if name := settings["timezone"]; name != h.zone {

@@ -211,8 +211,11 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 		for table := range w.authorizer.reads {
 			st.Reads = append(st.Reads, table)
 		}
+		for _, e := range in.Edits {
+			st.Reads = append(st.Reads, e.Table)
+		}
 		w.authorizer.reads = nil
-		st.Redefined = w.schemaVersion() != version || in.Rebuild || verb(in.SQL) == "PRAGMA"
+		st.Redefined = w.schemaVersion() != version || in.Edits != nil || in.Rebuild || verb(in.SQL) == "PRAGMA"
 		return st
 	}, nil
 }

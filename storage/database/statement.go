@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/internal/sqlfunc"
+	"trivet/pgsql/schema"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -41,6 +42,8 @@ type Statement struct {
 	Appends bool `cbor:"-"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
+	// Edits, if set, are made in place of executing SQL; see [Redefinition].
+	Edits []schema.Edit `cbor:"20,keyasint,omitempty"`
 }
 
 // clone returns a copy that does not share memory which the caller may reuse.
@@ -111,7 +114,7 @@ func (s *stmt) fill(in Statement, may Privilege) error {
 	if s.info.setsDialect && !s.info.Explain && !in.Rebuild {
 		return errSetsDialect
 	}
-	s.schema = in.Schema
+	s.schema, s.edits = in.Schema, in.Edits
 	s.c.invocation = invocation{c: s.c, context: in.Context, may: may}
 	return s.bindParameters(in)
 }

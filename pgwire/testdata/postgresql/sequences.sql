@@ -26,7 +26,7 @@ DROP SEQUENCE "Turn"
 INSERT INTO line DEFAULT VALUES
 INSERT INTO line VALUES (99, 0)
 SELECT lastval() -- differs: only the number of the last INSERT is known
-INSERT INTO line VALUES (nextval('"Turn"')) -- differs: nextval is refused together with a table
+INSERT INTO line VALUES (nextval('"Turn"'))
 CREATE TABLE second (id int PRIMARY KEY DEFAULT nextval('"Turn"'))
   -- differs: a sequence for several tables is refused
 CREATE SEQUENCE dice MAXVALUE 6 CYCLE -- differs: sequences count on from 1 by 1, others are refused

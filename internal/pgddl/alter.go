@@ -1,0 +1,274 @@
+package pgddl
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// action is one change of ALTER TABLE.
+type action func(*table)
+
+// readAlterRelation reads ALTER of a table, view or sequence. ALTER TABLE accepts any of them.
+func readAlterRelation(r *reader, kind, name string, optional bool) statement {
+	kinds, change := kindCodes[kind], readRelationChange(r, kind)
+	if kind == "TABLE" {
+		kinds = "rvmS"
+	}
+	return func(m *migration) {
+		switch {
+		case m.find(name) != nil:
+			change(m, m.relation(name, kinds))
+		case kind == "TABLE" && r.tokens[len(r.tokens)-3].Is("RENAME") && m.tableOfIndex(name) != nil:
+			m.edit(m.tableOfIndex(name)).renameIndex(name, r.tokens[len(r.tokens)-1].Folded())
+		default:
+			m.skip(optional, "42P01", "relation %q does not exist", name)
+		}
+	}
+}
+
+func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) {
+	switch {
+	case r.accept("RENAME", "TO"):
+		to := r.identifier()
+		return func(m *migration, t *schema.Table) { m.renameRelation(t, to) }
+	case r.accept("RENAME"):
+		rename := (*table).renameColumn
+		if !r.accept("COLUMN") && r.accept("CONSTRAINT") {
+			rename = (*table).renameConstraint
+		}
+		from := r.identifier()
+		r.expect("TO")
+		to := r.identifier()
+		return func(m *migration, t *schema.Table) { rename(m.edit(requireTable(t)), from, to) }
+	case r.accept("SET", "SCHEMA"):
+		requirePublic(r.identifier())
+		return func(*migration, *schema.Table) {}
+	case r.sees("OWNER", "TO") && r.peek(3).Kind == syntax.End:
+		r.at += 2
+		owner := r.identifier()
+		return func(m *migration, _ *schema.Table) { m.setOwner(owner) }
+	case kind == "SEQUENCE" && !r.sees("SET"):
+		options := readSequenceOptions(r)
+		return func(m *migration, t *schema.Table) { m.alterSequence(t, options) }
+	}
+	return readActions(r)
+}
+
+// readActions reads a list of actions. As in PostgreSQL, those that drop something run first.
+func readActions(r *reader) func(*migration, *schema.Table) {
+	var drops, others []action
+	for more := true; more; more = r.accept(",") {
+		if first, a := r.sees("DROP"), readTableAction(r); a != nil && first {
+			drops = append(drops, a)
+		} else if a != nil {
+			others = append(others, a)
+		}
+	}
+	if len(drops)+len(others) > maxParts {
+		fail("54011", "a statement can have at most %d changes", maxParts)
+	}
+	return func(m *migration, stored *schema.Table) {
+		if drops == nil && others == nil {
+			return
+		}
+		t := m.edit(requireTable(stored))
+		for _, a := range append(drops, others...) {
+			a(t)
+		}
+		t.save()
+	}
+}
+
+func requireTable(t *schema.Table) *schema.Table {
+	if t.Kind == "view" {
+		refuse("this change of the "+describe(t), "drop it and create it anew")
+	}
+	return t
+}
+
+// readTableAction returns nil for an action that affects only how PostgreSQL stores the table.
+func readTableAction(r *reader) action {
+	switch {
+	case r.accept("ADD"):
+		return readAddition(r)
+	case r.accept("DROP", "CONSTRAINT"):
+		optional, name, cascade := r.accept("IF", "EXISTS"), r.partName(), r.cascade()
+		return func(t *table) { t.dropConstraint(name, optional, cascade) }
+	case r.accept("DROP"):
+		r.accept("COLUMN")
+		optional, name, cascade := r.accept("IF", "EXISTS"), r.identifier(), r.cascade()
+		return func(t *table) {
+			if c := t.has(name); c != nil {
+				t.dropColumn(c, cascade)
+			} else {
+				t.m.skip(optional, "42703", "column %q of relation %q does not exist", name, t.visible())
+			}
+		}
+	case r.accept("VALIDATE", "CONSTRAINT"):
+		name := r.partName()
+		return func(t *table) { t.validate(name) }
+	case r.accept("ALTER", "CONSTRAINT"):
+		name, changed := r.partName(), &constraint{}
+		changed.readAttributes(r)
+		return func(t *table) {
+			c := t.constraintOf(name, syntax.ForeignKey)
+			c.Deferrable, c.Deferred = changed.Deferrable, changed.Deferred
+		}
+	case r.accept("ALTER"):
+		r.accept("COLUMN")
+		name, change := r.identifier(), readColumnChange(r)
+		return func(t *table) { change(t, t.column(name)) }
+	case r.accept("OWNER", "TO"):
+		owner := r.identifier()
+		return func(t *table) { t.m.setOwner(owner) }
+	}
+	readStorageAction(r)
+	return nil
+}
+
+func readStorageAction(r *reader) {
+	switch {
+	case r.sees("SET", "TABLESPACE"):
+		r.next()
+		r.storage()
+	case r.seesAny("SET", "RESET", "CLUSTER", "REPLICA"), r.sees("DISABLE", "ROW"), r.sees("NO", "FORCE"):
+		r.until()
+	case r.seesAny("ENABLE", "DISABLE", "FORCE", "ATTACH", "DETACH", "INHERIT", "OF"):
+		refuse("ALTER TABLE … "+strings.ToUpper(r.until()),
+			"there are no policies, rules, partitions or inheritance; triggers need a statement of their own")
+	default:
+		r.fail()
+	}
+}
+
+func readAddition(r *reader) action {
+	if seesConstraint(r) {
+		c := readConstraint(r, nil)
+		return func(t *table) { t.addConstraint(c) }
+	}
+	r.accept("COLUMN")
+	optional, d := r.accept("IF", "NOT", "EXISTS"), readColumn(r)
+	return func(t *table) {
+		if t.has(d.name) == nil {
+			t.extend(d)
+		} else {
+			t.m.skip(optional, "42701", "column %q of relation %q already exists", d.name, t.visible())
+		}
+	}
+}
+
+func (t *table) renameConstraint(from, to string) {
+	from, to = truncated(from), truncated(to)
+	c := t.Constraint(from)
+	switch {
+	case !t.hasConstraint(from):
+		fail("42704", "constraint %q for table %q does not exist", from, t.visible())
+	case t.hasConstraint(to):
+		fail("42710", "constraint %q for relation %q already exists", to, t.visible())
+	case c == nil || c.Kind == syntax.PrimaryKey:
+		t.renameIndex(from, to)
+	default:
+		c.Name = to
+		t.relabel()
+	}
+	t.m.updateComments("UPDATE %s SET part = ?3 WHERE %s AND part = ?2", t.Name, constraintPart+from,
+		constraintPart+to)
+}
+
+// renameColumn has SQLite rename the column in triggers and in other tables' keys, and renames it
+// in the sources itself.
+func (t *table) renameColumn(from, to string) {
+	c := t.column(from)
+	if t.has(to) != nil || schema.Internal(to) {
+		fail("42701", "column %q of relation %q already exists", to, t.visible())
+	}
+	views := t.m.renamedIn(t.Name, from, to)
+	for _, source := range t.sources() {
+		if t.mentions(*source, from) {
+			b := t.m.bindStored(*source, t.Table, types.Type{})
+			*source = b.renamed(t.visible(), from, to)[len(selectWord):]
+		}
+	}
+	rename := func(names []string) {
+		if i := slices.Index(names, from); i >= 0 {
+			names[i] = to
+		}
+	}
+	for _, k := range t.Constraints {
+		if rename(k.Columns); k.Parent == t.Name {
+			rename(k.ParentColumns)
+		}
+	}
+	for _, x := range t.indexes {
+		rename(x.Include)
+		for i, k := range x.Parts {
+			if k.Column == from {
+				x.Parts[i].Column = to
+			}
+		}
+	}
+	c.Name = to
+	t.m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME COLUMN " + syntax.QuoteName(from) +
+		" TO " + syntax.QuoteName(to))
+	t.relabel()
+	t.m.updateComments("UPDATE %s SET part = ?3 WHERE %s AND part = ?2", t.Name, from, to)
+	t.m.replaceSources(views)
+	t.checkViews()
+}
+
+func (m *migration) renameRelation(t *schema.Table, to string) {
+	name := m.claim(creation{name: to, temporary: prefixOf(t.Name) != ""})
+	views := m.renamedIn(t.Name, "", to)
+	if t.Kind == "table" {
+		m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME TO " + syntax.QuoteName(name))
+		m.edit(m.stored(name)).relabel()
+	} else {
+		m.redefine(schema.Edit{Name: t.Name, NewName: name, Table: name,
+			SQL: "CREATE VIEW " + syntax.Identifier(name) + t.SQL[syntax.Tokens(t.SQL)[2].End():]})
+	}
+	m.updateComments("UPDATE %s SET name = ?2 WHERE %s", t.Name, name)
+	if m.replaceSources(views); t.Sequence != nil {
+		m.rewrite(t.Name, renameSequence(schema.Visible(t.Name), to), func(c *schema.Column) {
+			if i := slices.Index(c.Sequences, t.Name); i >= 0 {
+				c.Sequences[i] = name
+			}
+		})
+	}
+}
+
+// rewrite applies an edit to all sources that may mention a name, and rename to all such columns.
+func (m *migration) rewrite(name string, edit func(string) string, rename func(*schema.Column)) {
+	for _, d := range m.domains() {
+		before := d.Note()
+		d.Default = edit(d.Default)
+		for i, check := range d.Checks {
+			d.Checks[i].Source = edit(check.Source)
+		}
+		if d.Note() != before {
+			m.note(d.Note())
+		}
+	}
+	views := map[string]string{}
+	for _, stored := range m.mentioning(name) {
+		if prefixOf(name) != "" && prefixOf(stored.Name) == "" {
+			continue
+		} else if affects(edit, stored.Source) {
+			views[stored.Name] = edit(stored.Source)
+		}
+		if stored.Slots > 0 {
+			t := m.edit(m.stored(stored.Name))
+			for _, source := range t.sources() {
+				*source = edit(*source)
+			}
+			for _, c := range t.Columns {
+				rename(c)
+			}
+			t.relabel()
+		}
+	}
+	m.replaceSources(views)
+}

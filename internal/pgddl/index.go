@@ -1,0 +1,265 @@
+package pgddl
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// searchMethods are the index methods for searches that a B-tree cannot serve. Such an index is
+// recorded but stays empty, so those searches scan the table.
+var searchMethods = []string{"gin", "gist", "spgist", "brin"}
+
+func readIndex(r *reader, unique bool) statement {
+	r.accept("CONCURRENTLY")
+	x, optional := &index{unique: unique}, r.accept("IF", "NOT", "EXISTS")
+	if optional || !r.sees("ON") {
+		x.name = r.partName()
+	}
+	r.expect("ON")
+	name := r.tableName()
+	if x.Method = "btree"; r.accept("USING") {
+		x.Method = r.identifier()
+	}
+	if x.Method != "btree" && x.Method != "hash" && !slices.Contains(searchMethods, x.Method) {
+		fail("42704", "access method %q does not exist", x.Method)
+	} else if unique && x.Method != "btree" {
+		fail("0A000", "access method %q does not support unique indexes", x.Method)
+	}
+	if x.Parts = enclosed(r, func() schema.IndexKey { return readIndexKey(r) }); r.accept("INCLUDE") {
+		x.Include = enclosed(r, r.identifier)
+	}
+	if x.NullsNotDistinct, x.Options = readNulls(r), r.storage(); r.accept("WHERE") {
+		x.Predicate = r.until()
+	}
+	return func(m *migration) {
+		t := m.edit(m.relation(name, "rm"))
+		if x.name != "" && t.hasRelation(x.name) {
+			m.skip(optional, "42P07", "relation %q already exists", x.name)
+			return
+		}
+		t.addIndex(x)
+		t.save()
+	}
+}
+
+func readIndexKey(r *reader) (k schema.IndexKey) {
+	from := r.at
+	if r.peek(1).Is(".") {
+		r.at += 2
+	}
+	switch {
+	case r.sees("("):
+		r.skipTerm()
+		k.Expr = r.since(from)
+		if r.at == from+3 && r.tokens[from+1].Kind != syntax.String && r.tokens[from+1].Kind != syntax.Number {
+			k = schema.IndexKey{Column: r.tokens[from+1].Folded()}
+		}
+	case r.peek(1).Is("("):
+		r.next()
+		r.skipTerm()
+		k.Expr = r.since(from)
+	default:
+		k.Column = r.identifier()
+	}
+	from = r.at
+	if r.collation(); !r.atEnd() && !r.seesAny(",", ")", "ASC", "DESC", "NULLS") {
+		readOperatorClass(r)
+	}
+	if k.Desc = !r.accept("ASC") && r.accept("DESC"); r.accept("NULLS") && !r.accept("FIRST") {
+		r.expect("LAST")
+	}
+	k.Options = r.since(from)
+	return k
+}
+
+// readOperatorClass reads an operator class. Those of PostgreSQL agree on which values are equal.
+func readOperatorClass(r *reader) {
+	r.accept("pg_catalog", ".")
+	if name := r.name(); !strings.HasSuffix(name, "_ops") {
+		fail("42704", "operator class %q does not exist", name)
+	} else if r.sees("(") {
+		r.skipTerm()
+	}
+}
+
+// hasRelation reports whether a name is taken in the table's schema, also by its unsaved parts.
+func (t *table) hasRelation(name string) bool {
+	if key := t.PrimaryKey(); t.index(name) != nil || key != nil && key.Name == name {
+		return true
+	}
+	stored := prefixOf(t.Name) + name
+	dropped := t.old != nil && slices.ContainsFunc(t.old.Dependents, func(o schema.Object) bool { return o.Name == stored })
+	return !dropped && t.m.taken(stored)
+}
+
+func (t *table) index(name string) *index {
+	if i := slices.IndexFunc(t.indexes, func(x *index) bool { return x.name == name }); i >= 0 {
+		return t.indexes[i]
+	}
+	return nil
+}
+
+func (t *table) addIndex(x *index) {
+	var words []string
+	for _, k := range x.Parts {
+		word := "expr"
+		if k.Column != "" {
+			word = t.column(k.Column).Name
+		} else if tokens := syntax.Tokens(strings.TrimLeft(k.Expr, "( ")); len(tokens) > 1 &&
+			(tokens[1].Is("(") || tokens[1].Is("::")) {
+			word = tokens[0].Folded()
+		}
+		words = append(words, word)
+	}
+	for _, name := range x.Include {
+		words = append(words, t.column(name).Name)
+	}
+	if label := map[bool]string{true: "key", false: "idx"}[x.constraint]; x.name == "" {
+		x.name = chooseName(t.Name, strings.Join(words, "_"), label, t.hasRelation)
+	} else if t.hasRelation(x.name) || schema.Internal(x.name) {
+		fail("42P07", "relation %q already exists", x.name)
+	}
+	t.indexes = append(t.indexes, x)
+}
+
+// columns returns the keys of an index on plain columns of all rows, and otherwise nil.
+func (x *index) columns() (names []string) {
+	for _, k := range x.Parts {
+		if k.Column == "" || x.Predicate != "" {
+			return nil
+		}
+		names = append(names, k.Column)
+	}
+	return names
+}
+
+func (x *index) sources() []*string {
+	all := []*string{&x.Predicate}
+	for i := range x.Parts {
+		all = append(all, &x.Parts[i].Expr)
+	}
+	return all
+}
+
+// covers reports whether an index uses a column.
+func (t *table) covers(x *index, column string) bool {
+	return slices.Contains(x.Include, column) ||
+		slices.ContainsFunc(x.Parts, func(k schema.IndexKey) bool { return k.Column == column }) ||
+		slices.ContainsFunc(x.sources(), func(source *string) bool { return t.mentions(*source, column) })
+}
+
+func (t *table) renderIndex(x *index) schema.Object {
+	var keys []string
+	for _, k := range x.Parts {
+		keys = append(keys, t.renderKey(k, x.NullsNotDistinct && x.unique))
+	}
+	where := ""
+	if x.Predicate != "" {
+		where = " WHERE " + requireImmutable(t.m.bindStored(x.Predicate, t.Table, boolean).sql, "index predicate")
+	}
+	if slices.Contains(searchMethods, x.Method) {
+		keys, where = []string{"(0)"}, " WHERE 0"
+	}
+	o := schema.Object{Kind: "index", Name: prefixOf(t.Name) + x.name, Table: t.Name}
+	o.SQL = "INDEX " + syntax.Identifier(o.Name) + " "
+	if x.unique {
+		o.SQL = "UNIQUE " + o.SQL
+	}
+	if x.constraint {
+		o.SQL += schema.ConstraintMark + " "
+	}
+	o.SQL = "CREATE " + o.SQL + x.Comment() + " ON " + syntax.Identifier(t.Name) + " (" +
+		strings.Join(keys, ", ") + ")" + where
+	return o
+}
+
+// renderKey returns SQLite's key for one of an index, or two keys if NULLs are to be equal.
+func (t *table) renderKey(k schema.IndexKey, equalNulls bool) string {
+	sql, kind := syntax.Identifier(k.Column), types.Type{}
+	if k.Column == "" {
+		b := t.m.bindStored(k.Expr, t.Table, types.Type{})
+		sql, kind = "("+requireImmutable(b.sql, "index expression")+")", b.kind
+	} else {
+		kind = t.column(k.Column).Type
+	}
+	if equalNulls {
+		return schema.EqualNulls(sql, kind)
+	} else if k.Desc {
+		return sql + " DESC"
+	}
+	return sql
+}
+
+// tableOfIndex returns the table that has an index or a primary key with this name, or nil.
+func (m *migration) tableOfIndex(name string) (found *schema.Table) {
+	for _, t := range m.mentioning(name) {
+		if (found == nil || prefixOf(t.Name) != "") && slices.ContainsFunc(t.Indexes(), func(x schema.Index) bool {
+			return schema.Visible(x.Name) == name
+		}) {
+			found = t
+		}
+	}
+	return found
+}
+
+// editIndex returns the table of an index. It is nil if there is none, and that is optional.
+func (m *migration) editIndex(name string, optional bool, state string) *table {
+	if t := m.tableOfIndex(name); t != nil {
+		return m.edit(t)
+	} else if m.find(name) != nil {
+		fail("42809", "%q is not an index", name)
+	}
+	m.skip(optional, state, "index %q does not exist", name)
+	return nil
+}
+
+func (m *migration) dropIndex(name string, optional, cascade bool) {
+	t := m.editIndex(name, optional, "42704")
+	if t == nil {
+		return
+	} else if t.index(name) == nil || t.index(name).constraint {
+		err := pgsql.Errorf("2BP01", "cannot drop index %s because a constraint on %s requires it", name,
+			describe(t.Table))
+		err.Hint = "drop the constraint instead"
+		pgsql.Abort(err)
+	}
+	t.indexes = slices.DeleteFunc(t.indexes, func(x *index) bool { return x.name == name })
+	t.releaseKeys("index "+name, cascade)
+	m.updateComments("DELETE FROM %s WHERE %s", prefixOf(t.Name)+name)
+	t.save()
+}
+
+func readAlterIndex(r *reader, name string, optional bool) statement {
+	to := ""
+	if r.accept("RENAME", "TO") {
+		to = r.partName()
+	} else if r.seesAny("SET", "RESET", "OWNER") || r.sees("ALTER", "COLUMN") {
+		r.rest()
+	} else {
+		r.fail()
+	}
+	return func(m *migration) {
+		if t := m.editIndex(truncated(name), optional, "42P01"); t != nil && to != "" {
+			t.renameIndex(truncated(name), to)
+		}
+	}
+}
+
+// renameIndex renames an index or the primary key.
+func (t *table) renameIndex(from, to string) {
+	if t.hasRelation(to) || schema.Internal(to) {
+		fail("42P07", "relation %q already exists", to)
+	}
+	if x := t.index(from); x != nil {
+		x.name = to
+	} else {
+		t.PrimaryKey().Name = to
+	}
+	t.m.updateComments("UPDATE %s SET name = ?2 WHERE %s", prefixOf(t.Name)+from, prefixOf(t.Name)+to)
+	t.relabel()
+}

@@ -1,0 +1,87 @@
+package pgddl
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// ownRoles are the roles that stand for the owner of all objects.
+var ownRoles = []string{"current_user", "current_role", "session_user", "pg_database_owner", "trivet"}
+
+func (m *migration) setOwner(role string) {
+	if !slices.Contains(ownRoles, role) && role != m.Env().Constants["current_user"] {
+		m.Notice("01000", "the owner was not changed: all objects belong to the owner of the database")
+	}
+}
+
+// readPrivileges reads GRANT or REVOKE. Like PostgreSQL, it warns if nothing is granted or revoked.
+func readPrivileges(r *reader, verb string) statement {
+	const why = ": privileges are for whole databases; use 'trivet database grant'"
+	r.rest()
+	everybody := r.tokens[len(r.tokens)-1].Is("PUBLIC") && r.tokens[len(r.tokens)-2].Is("FROM")
+	return func(m *migration) {
+		if verb == "GRANT" {
+			m.Notice("01007", "no privileges were granted"+why)
+		} else if !everybody {
+			m.Notice("01006", "no privileges could be revoked"+why)
+		}
+	}
+}
+
+var maintenanceWords = strings.Fields("FULL FREEZE VERBOSE ANALYZE ANALYSE CONCURRENTLY")
+
+// readMaintenance reads VACUUM, ANALYZE, REINDEX or CLUSTER. Free space is reused at once and
+// indexes do not bloat, so only VACUUM FULL and ANALYZE have work to do. It serves all dialects.
+func readMaintenance(r *reader, verb string) statement {
+	options := map[string]bool{verb: true}
+	if r.sees("(") {
+		for _, option := range enclosed(r, func() string { return r.until() }) {
+			name, value, _ := strings.Cut(strings.ToUpper(option), " ")
+			options[name] = !slices.Contains([]string{"FALSE", "OFF", "0"}, value)
+		}
+	}
+	for r.seesAny(maintenanceWords...) {
+		options[r.keyword()] = true
+	}
+	var names []string
+	switch {
+	case verb == "REINDEX" && !r.accept("TABLE"):
+		r.rest()
+	case !r.atEnd():
+		r.accept("CONCURRENTLY")
+		names = list(r, func() string { defer r.columns(); return r.name() })
+	}
+	if verb == "CLUSTER" && r.accept("USING") {
+		r.name()
+	}
+	return func(m *migration) {
+		m.Complete(strings.Replace(verb, "YSE", "YZE", 1))
+		m.maintain(names, options["FULL"], options["ANALYZE"] || options["ANALYSE"])
+	}
+}
+
+func (m *migration) maintain(names []string, compact, analyze bool) {
+	var tables []*schema.Table
+	for _, name := range names {
+		t := m.stored(name)
+		if m.schema().IsPostgreSQL() || t == nil {
+			t = m.relation(name, "rmvS")
+		}
+		tables = append(tables, t)
+	}
+	if compact {
+		pgsql.Abort(m.Vacuum())
+	}
+	if analyze && names == nil {
+		m.exec("ANALYZE")
+	}
+	for _, t := range tables {
+		if analyze && t.Kind == "table" {
+			m.exec("ANALYZE main." + syntax.QuoteName(t.Name))
+		}
+	}
+}

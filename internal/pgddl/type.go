@@ -1,0 +1,333 @@
+package pgddl
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// declare gives a column a type, which may be an enum or a domain.
+func (m *migration) declare(c *schema.Column, name string) {
+	c.Domain, c.Enum = "", ""
+	if c.Type = types.NamedExactly(name); c.Type.Known() {
+		return
+	}
+	if lineage := pgsql.Must(m.schema().Lineage(name)); lineage != nil {
+		m.declare(c, lineage[len(lineage)-1].Base)
+		c.Domain = name
+		return
+	}
+	element := strings.TrimRight(name, "[]")
+	switch {
+	case m.domain(element) != nil:
+		refuse("an array of a domain", "use an array of its base type")
+	case m.enum(element) == nil:
+		fail("42704", "type %q does not exist", name)
+	}
+	c.Type, c.Enum = types.NamedExactly("text"+name[len(element):]), element
+}
+
+// orFail returns a condition for CHECK that fails with its own error.
+func orFail(condition, state, message string) string {
+	return "CASE WHEN NOT (" + condition + ") THEN " + schema.Failure(state, message) + " END"
+}
+
+// typeChecks returns the checks that a column needs for its enum and its domain.
+func (m *migration) typeChecks(t *schema.Table, c *schema.Column) (checks []schema.Constraint) {
+	name := syntax.Identifier(c.Name)
+	add := func(name, sql string, notValid bool) {
+		check := schema.Constraint{Expr: sql}
+		check.Name, check.NotValid = name, notValid
+		checks = append(checks, check)
+	}
+	if enum := m.enum(c.Enum); enum != nil && c.Type.IsArray() {
+		add(schema.EnumMark+c.Enum, m.bindStored(name+"::text[] <@ ARRAY["+labelList(enum)+"]::text[]",
+			t, boolean).sql, false)
+	} else if enum != nil {
+		add(schema.EnumMark+c.Enum, name+" IN ("+labelList(enum)+")", false)
+	}
+	if c.Domain == "" {
+		return checks
+	}
+	for _, d := range slices.Backward(pgsql.Must(m.schema().Lineage(c.Domain))) {
+		if d.NotNull {
+			add(schema.DomainMark+d.Name, orFail(name+" IS NOT NULL", "23502",
+				"domain "+d.Name+" does not allow null values"), false)
+		}
+		for _, check := range d.Checks {
+			add(schema.DomainMark+d.Name+":"+check.Name, orFail(m.bindStored(check.On(name), t, boolean).sql,
+				"23514", check.Violation(d)), check.NotValid)
+		}
+	}
+	return checks
+}
+
+func (m *migration) enum(name string) *schema.Note {
+	if name == "" {
+		return nil
+	}
+	if enum := pgsql.Must(m.schema().Enum(name)); enum != nil && enum.Name == name {
+		return enum
+	}
+	return nil
+}
+
+func labelsOf(enum *schema.Note) (labels []string) {
+	for _, label := range pgsql.Must(types.Elements(enum.Value)) {
+		labels = append(labels, types.String(label))
+	}
+	return labels
+}
+
+func labelList(enum *schema.Note) string {
+	labels := labelsOf(enum)
+	for i, label := range labels {
+		labels[i] = syntax.QuoteText(label)
+	}
+	return strings.Join(labels, ", ")
+}
+
+func (m *migration) domain(name string) *schema.Domain { return pgsql.Must(m.schema().Domain(name)) }
+
+func (m *migration) domains() []*schema.Domain { return pgsql.Must(m.schema().Domains()) }
+
+// claimType aborts if a type or a table has this name.
+func (m *migration) claimType(name string) {
+	if pgsql.Must(m.schema().Enum(name)) != nil || m.find(name) != nil ||
+		slices.ContainsFunc(m.domains(), func(d *schema.Domain) bool { return strings.EqualFold(d.Name, name) }) {
+		fail("42710", "type %q already exists", name)
+	} else if types.NamedExactly(name).Known() {
+		refuse("a type with the name of the built-in type "+name, "choose another name")
+	}
+}
+
+func readLabel(r *reader) string {
+	label := r.text()
+	if len(label) > maxName {
+		fail("42602", "invalid enum label %.80q: labels must be %d bytes or less", label, maxName)
+	}
+	return label
+}
+
+func readEnum(r *reader, name string) statement {
+	if !r.accept("AS", "ENUM") {
+		refuse("a type other than an ENUM", "use a domain, columns or jsonb")
+	}
+	labels := []string{}
+	if !r.accept("(", ")") {
+		labels = enclosed(r, func() string { return readLabel(r) })
+	}
+	if len(slices.Compact(slices.Sorted(slices.Values(labels)))) < len(labels) {
+		fail("23505", "an enum label is given more than once")
+	}
+	return func(m *migration) {
+		m.claimType(name)
+		m.note(schema.Note{Kind: schema.EnumNote, Name: name, Value: types.ArrayOf(labels)})
+		m.touch()
+	}
+}
+
+// readTypeChange reads the changes that enums and domains share, or returns nil.
+func readTypeChange(r *reader, name string) statement {
+	switch {
+	case r.accept("RENAME", "TO"):
+		to := r.identifier()
+		return func(m *migration) { m.renameType(m.typeNote(name), to) }
+	case r.accept("OWNER", "TO"):
+		owner := r.identifier()
+		return func(m *migration) { m.typeNote(name); m.setOwner(owner) }
+	case r.accept("SET", "SCHEMA"):
+		requirePublic(r.identifier())
+		return func(m *migration) { m.typeNote(name) }
+	}
+	return nil
+}
+
+// typeNote returns the note of an enum or a domain.
+func (m *migration) typeNote(name string) schema.Note {
+	if enum := m.enum(name); enum != nil {
+		return *enum
+	}
+	d := m.domain(name)
+	if d == nil {
+		fail("42704", "type %q does not exist", name)
+	}
+	return d.Note()
+}
+
+func readAlterType(r *reader, name string) statement {
+	if s := readTypeChange(r, name); s != nil {
+		return s
+	}
+	renames, optional, beside, offset := r.accept("RENAME", "VALUE"), false, (*string)(nil), 0
+	if renames {
+		beside = new(r.text())
+		r.expect("TO")
+	} else {
+		r.expect("ADD", "VALUE")
+		optional = r.accept("IF", "NOT", "EXISTS")
+	}
+	label := readLabel(r)
+	if !renames && r.seesAny("BEFORE", "AFTER") {
+		if r.next().Is("AFTER") {
+			offset = 1
+		}
+		beside = new(r.text())
+	}
+	return func(m *migration) {
+		enum := m.typeNote(name)
+		if enum.Kind != schema.EnumNote {
+			fail("42809", "%s is not an enum", name)
+		}
+		labels := labelsOf(&enum)
+		at := len(labels)
+		if beside != nil {
+			at = slices.Index(labels, *beside)
+		}
+		switch {
+		case slices.Contains(labels, label):
+			m.skip(optional, "42710", "enum label %q already exists", label)
+		case at < 0:
+			fail("22023", "%q is not an existing enum label", *beside)
+		case renames:
+			m.renameLabel(enum, *beside, label)
+		default:
+			enum.Value = types.ArrayOf(slices.Insert(labels, at+offset, label))
+			m.note(enum)
+			m.retype(name, func(*table) {})
+		}
+	}
+}
+
+// hasType reports whether a column has the named enum or domain, or a domain based on it.
+func (m *migration) hasType(c *schema.Column, name string) bool {
+	return c.Enum == name || c.Domain != "" && slices.ContainsFunc(pgsql.Must(m.schema().Lineage(c.Domain)),
+		func(d *schema.Domain) bool { return d.Name == name })
+}
+
+// usersOfType returns the relations that may use a type, directly or through domains.
+func (m *migration) usersOfType(name string) []*schema.Table {
+	users := m.mentioning(name)
+	for _, d := range m.domains() {
+		if d.Base != name {
+			continue
+		}
+		for _, t := range m.usersOfType(d.Name) {
+			if !slices.ContainsFunc(users, func(other *schema.Table) bool { return other.Name == t.Name }) {
+				users = append(users, t)
+			}
+		}
+	}
+	return users
+}
+
+// retype translates everything again that may use a type whose definition has changed.
+func (m *migration) retype(name string, change func(*table)) {
+	m.touch()
+	for _, stored := range m.usersOfType(name) {
+		if stored.Slots > 0 {
+			t := m.edit(m.stored(stored.Name))
+			change(t)
+			t.save()
+		}
+	}
+	for _, view := range m.mentioning("Source") { // a view may have the type without naming it
+		if view.RelKind() == "v" && view.Source != "" {
+			m.redefine(schema.Edit{Name: view.Name, Table: view.Name, SQL: m.viewSQL(view.Name, view.Source)})
+		}
+	}
+}
+
+// renameLabel renames a label of an enum. Rows store labels, so the tables that have it are rebuilt.
+func (m *migration) renameLabel(enum schema.Note, from, to string) {
+	labels := labelsOf(&enum)
+	labels[slices.Index(labels, from)] = to
+	enum.Value = types.ArrayOf(labels)
+	m.note(enum)
+	old, now := syntax.QuoteText(from), syntax.QuoteText(to)
+	m.retype(enum.Name, func(t *table) {
+		for _, c := range t.Columns {
+			if c.Enum != enum.Name {
+				continue
+			}
+			name := syntax.QuoteName(c.Name)
+			t.values[c.Name] = "iif(" + name + " = " + old + ", " + now + ", " + name + ")"
+			if c.Type.IsArray() {
+				t.values[c.Name] = "iif(" + name + " IS NULL, NULL, (SELECT json_group_array(iif(value = " + old +
+					", " + now + ", value)) FROM json_each(" + syntax.QuoteName(t.Name) + "." + name + ")))"
+			}
+			c.Default, c.Fallback = strings.ReplaceAll(c.Default, old, now), ""
+		}
+	})
+}
+
+func (m *migration) renameType(n schema.Note, to string) {
+	from := n.Name
+	m.claimType(to)
+	m.forget(n)
+	n.Name = to
+	m.note(n)
+	m.updateComments("UPDATE %s SET name = ?2 WHERE %s", typePrefix+from, typePrefix+to)
+	for _, d := range m.domains() {
+		if element := strings.TrimRight(d.Base, "[]"); element == from {
+			d.Base = to + d.Base[len(element):]
+			m.note(d.Note())
+		}
+	}
+	m.touch()
+	m.rewrite(from, renameType(from, to), func(c *schema.Column) {
+		if c.Enum == from {
+			c.Enum = to
+		} else if c.Domain == from {
+			c.Domain = to
+		}
+	})
+}
+
+func (m *migration) dropType(name string, domain, optional, cascade bool) {
+	if m.enum(name) == nil && m.domain(name) == nil {
+		m.skip(optional, "42704", "type %q does not exist", name)
+		return
+	}
+	n := m.typeNote(name)
+	if domain && n.Kind != schema.DomainNote {
+		fail("42809", "%q is not a domain", name)
+	}
+	var dependents []dependent
+	for _, d := range m.domains() {
+		if strings.TrimRight(d.Base, "[]") == name {
+			dependents = append(dependents, dependent{"type " + d.Name, func() { m.dropType(d.Name, true, true, true) }})
+		}
+	}
+	m.release("type "+name, append(dependents, m.columnsOfType(name)...), cascade)
+	m.forget(n)
+	m.updateComments("DELETE FROM %s WHERE %s", typePrefix+name)
+	m.touch()
+}
+
+// columnsOfType returns the columns of a type, and the views that cast to it.
+func (m *migration) columnsOfType(name string) (dependents []dependent) {
+	for _, user := range m.mentioning(name) {
+		if affects(renameType(name, name+"_"), user.Source) {
+			dependents = append(dependents, m.dependentRelation(user))
+			continue
+		}
+		for _, c := range user.Columns {
+			if !m.hasType(c, name) {
+				continue
+			}
+			dependents = append(dependents, dependent{"column " + c.Name + " of " + describe(user), func() {
+				if now := m.stored(user.Name); now != nil && now.Column(c.Name) != nil {
+					t := m.edit(now)
+					t.dropColumn(t.column(c.Name), true)
+					t.save()
+				}
+			}})
+		}
+	}
+	return dependents
+}

@@ -1,0 +1,211 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"trivet/internal/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// This file binds what the tables of a postgresql database add to a change: defaults, identities and
+// the key that is SQLite's rowid. Defaults are bound from their sources for each statement, so they
+// follow the session's time zone and the current options of sequences.
+
+// nested binds a source from the schema, and returns what f makes of its tree.
+func nested[T any](b *binder, source string, f func(inner *binder) T) T {
+	b.spend(copyWork + len(source))
+	if b.nesting == maxNesting {
+		pgsql.Abort(pgsql.Errorf("54001", "views, defaults or domains are nested too deeply"))
+	}
+	env := b.Env
+	env.Dialect, env.System = pgsql.PostgreSQL, nil
+	inner := newBinder(pgsql.Must(syntax.ParsePostgreSQL(source)), env)
+	inner.views, inner.work, inner.nesting, inner.defining = b.views, b.work, b.nesting+1, b.defining
+	defer func() { b.work = inner.work }()
+	return f(inner)
+}
+
+// nestedExpr is like [nested] for an expression. It returns the translation.
+func (b *binder) nestedExpr(source string, f func(inner *binder, x syntax.Node)) string {
+	return nested(b, "SELECT "+source, func(inner *binder) string {
+		x := inner.tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items[0].X
+		f(inner, x)
+		return "(" + inner.Text(x) + ")"
+	})
+}
+
+// suppliedDefault returns the SQL for the default of a column.
+func (b *binder) suppliedDefault(t *schema.Table, c *schema.Column) string {
+	source := pgsql.Must(b.Schema.DefaultOf(c))
+	switch {
+	case source == "":
+		return requireKey("NULL", t, c)
+	case c.Sequences != nil && source == schema.Nextval(c.Sequences[0]):
+		sequence := pgsql.Must(b.Schema.Table(c.Sequences[0]))
+		if sequence != nil && sequence.Sequence.Type == c.Type.Info().Name {
+			return sequenceCall("nextval", sequence) // the usual case, which needs no conversion
+		}
+	}
+	return requireKey(b.nestedExpr(source, func(inner *binder, x syntax.Node) {
+		inner.assign(inner.expr(x), c.Type)
+	}), t, c)
+}
+
+// supplied returns the unlisted columns whose defaults SQLite does not know, and the SQL list of
+// their values.
+func (b *binder) supplied(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
+	var columns []*schema.Column
+	var values []string
+	for _, c := range t.Columns {
+		known := c.Fallback == "" && (c.Default == "" && c.Domain == "" || t.Clause(c, syntax.Default) != nil)
+		if c.Generated == "" && !slices.Contains(given, c) && (!known || isRowID(c)) {
+			columns, values = append(columns, c), append(values, b.suppliedDefault(t, c))
+		}
+	}
+	return columns, strings.Join(values, ", ")
+}
+
+func isRowID(c *schema.Column) bool { return c != nil && c.Position > 0 && c.Declared == "INTEGER" }
+
+// requireKey is [schema.Table.RequireKey], unless a trigger may still supply the key.
+func requireKey(sql string, t *schema.Table, c *schema.Column) string {
+	if !isRowID(c) || routine.ChangesNewRows(t) {
+		return sql
+	}
+	return t.RequireKey(c, sql)
+}
+
+// guard applies the rules of a column to a value that the statement gives it, once that is bound.
+func (b *binder) guard(v value, t *schema.Table, c *schema.Column) {
+	word, _ := v.node.(*syntax.Literal)
+	switch {
+	case c == nil || c.Position == 0 || word != nil && word.Is("DEFAULT"):
+	case c.Generated != "", c.Identity == schema.Always && b.overriding == "":
+		err := pgsql.Errorf("428C9", "column %q is generated always, so it accepts only DEFAULT", c.Name)
+		if c.Identity != "" {
+			err.Hint = "an INSERT can use OVERRIDING SYSTEM VALUE"
+		}
+		pgsql.Abort(err)
+	case c.Identity != "" && b.overriding == "USER" && v.node == nil:
+		pgsql.Abort(pgsql.Unsupported("OVERRIDING USER VALUE with *", "list the columns"))
+	case c.Identity != "" && b.overriding == "USER":
+		b.Replace(v.node, b.suppliedDefault(t, c))
+	case v.node != nil && v.constant == nil:
+		b.Replace(v.node, requireKey(b.sql(v), t, c))
+	}
+}
+
+// target prepares the table of a change.
+func (b *binder) target(n *syntax.Change, t *schema.Table) {
+	b.overriding, b.changing = n.Overriding, t
+	if t.RelKind() == "m" || t.RelKind() == "S" {
+		b.check(n.Table, pgsql.Errorf("42809", "cannot change %q, which is not a table", n.Table.Name))
+	}
+	b.translateName(n.Table, n.Alias, t)
+}
+
+// translateName writes the stored name of a temporary table.
+func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
+	if t.Name == schema.Visible(t.Name) || !b.standard() {
+		return
+	}
+	if b.Replace(n, syntax.QuoteName(t.Name)); alias == nil {
+		b.Wrap("", n, " AS "+syntax.QuoteName(n.Name))
+	}
+}
+
+// findTable returns the table that a name means, or nil. Views and public.name disregard temporary
+// tables.
+func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
+	if n.Qualifier == "pg_temp" {
+		return b.Schema.Table(cmp.Or(b.Schema.Temporary, schema.TemporaryPrefix) + n.Name)
+	}
+	if b.exact() && !schema.Internal(n.Name) && (b.nesting > 0 || n.To-n.From > 1 && n.Qualifier == "") {
+		return b.Schema.Table(n.Name)
+	}
+	return b.Schema.Relation(n.Name)
+}
+
+// viewColumns returns the columns of a view in a postgresql database.
+func (b *binder) viewColumns(t *schema.Table) []column {
+	b.views[t] = nested(b, t.Source, func(inner *binder) (columns []column) {
+		inner.stored = true
+		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{}) {
+			columns = append(columns, column{value: value{Type: c.Type, name: c.name, enum: c.enum}})
+		}
+		return columns
+	})
+	return b.views[t]
+}
+
+// domainCast binds a cast to a domain.
+func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
+	if !b.exact() || types.NamedExactly(n.Type.Name).Known() {
+		return v, false
+	}
+	lineage := pgsql.Must(b.Schema.Lineage(n.Type.Name))
+	if lineage == nil {
+		return v, false
+	}
+	base := *n
+	base.Type.Name = lineage[len(lineage)-1].Base
+	v = b.cast(&base)
+	x, cases := "("+b.Text(n)+")", ""
+	for _, d := range slices.Backward(lineage) {
+		if d.NotNull {
+			cases += " WHEN " + x + " IS NULL THEN " + schema.Failure("23502", "domain "+d.Name+" does not allow null values")
+		}
+		for _, check := range d.Checks {
+			cases += " WHEN NOT " + b.nestedExpr(check.Source, func(inner *binder, condition syntax.Node) {
+				checked := column{value: value{Type: v.Type, name: "value", enum: v.enum}, sql: x}
+				inner.scope.relations = []*relation{{columns: []column{checked}}}
+				inner.condition(condition)
+			}) + " THEN " + schema.Failure("23514", check.Violation(d))
+		}
+	}
+	if cases != "" {
+		b.Replace(n, "CASE"+cases+" ELSE "+x+" END")
+		v.constant = nil
+	}
+	if _, named := n.X.(*syntax.Name); !named {
+		v.name = n.Type.Name
+	}
+	return v, true
+}
+
+// conflictOnNulls writes the target of ON CONFLICT if that is an index with NULLS NOT DISTINCT,
+// which has other keys in SQLite.
+func (b *binder) conflictOnNulls(n *syntax.Change, t *schema.Table) bool {
+	if !slices.ContainsFunc(t.Dependents, func(o schema.Object) bool { return strings.Contains(o.SQL, "ifnull(") }) {
+		return false
+	}
+	var named []string
+	for _, key := range n.Keys {
+		if name, ok := key.X.(*syntax.Name); ok {
+			named = append(named, name.Name)
+		}
+	}
+	for _, x := range t.Indexes() {
+		var keys []string
+		for _, key := range x.Parts {
+			if c := t.Column(key.Column); c != nil && (n.Constraint != nil || slices.Contains(named, c.Name)) {
+				keys = append(keys, schema.EqualNulls(syntax.Identifier(c.Name), c.Type))
+			}
+		}
+		switch list := strings.Join(keys, ", "); {
+		case !x.Unique || !x.NullsNotDistinct || len(keys) < len(x.Parts):
+		case n.Constraint != nil && n.Constraint.Name == schema.Visible(x.Name):
+			b.Replace(syntax.Span{From: n.Constraint.From - 2, To: n.Constraint.To}, "("+list+")")
+			return true
+		case len(n.Keys) == len(keys):
+			b.Replace(through(n.Keys[0], n.Keys[len(keys)-1]), list)
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,78 @@
+package bind
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// Reference is a place where a definition refers to a table or a column, or has a *. Migrations use
+// references to find what depends on an object, and to follow its renaming.
+type Reference struct {
+	syntax.Span // empty for a column of USING
+	Table       string
+	Column      string // empty for the table itself
+	// Label is set if the rest of the query knows the table, or the result column that the span
+	// covers, by the name that it has now.
+	Label     string
+	Expansion string // the columns of a *, in PostgreSQL's dialect
+}
+
+// Is reports whether the reference is to a column, or to the table itself if column is empty.
+func (r Reference) Is(table, column string) bool { return r.Table == table && r.Column == column }
+
+func (b *binder) record(r Reference) {
+	if b.spend(len(b.references)); b.defining && b.nesting == 0 && !slices.Contains(b.references, r) {
+		b.references = append(b.references, r)
+	}
+}
+
+// readTable prepares a table in FROM. t is nil if it is unknown.
+func (b *binder) readTable(n, alias *syntax.Name, t *schema.Table) {
+	if t == nil {
+		return
+	} else if t.Unpopulated && !b.defining {
+		err := pgsql.Errorf("55000", "materialized view %q has not been populated", t.Name)
+		err.Hint = "use REFRESH MATERIALIZED VIEW"
+		pgsql.Abort(err)
+	}
+	r := Reference{Span: n.Span, Table: t.Name}
+	if alias == nil {
+		r.Label = n.Name
+	}
+	b.record(r)
+	b.translateName(n, alias, t)
+}
+
+func (b *binder) recordColumn(at syntax.Span, m match) {
+	if t := m.relation.table; t != nil {
+		b.record(Reference{Span: at, Table: t.Name, Column: m.name})
+	}
+}
+
+// recordItem records a result column that is named after a column in it.
+func (b *binder) recordItem(item *syntax.Item, name string) {
+	for _, r := range b.references {
+		if item.Alias == nil && r.Column == name && r.From >= item.From && r.To <= item.To && name != "" {
+			b.record(Reference{Span: item.Span, Table: r.Table, Column: name, Label: name})
+			return
+		}
+	}
+}
+
+func (b *binder) recordStar(n *syntax.Star, members []match) {
+	if !b.defining || !b.tree.Tokens[n.To-1].Is("*") {
+		return
+	}
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = syntax.Identifier(m.name)
+		if table := m.relation.name; table != "" && !strings.HasPrefix(table, "pg_") {
+			names[i] = syntax.Identifier(table) + "." + names[i]
+		}
+	}
+	b.record(Reference{Span: n.Span, Expansion: strings.Join(names, ", ")})
+}

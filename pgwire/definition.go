@@ -1,0 +1,282 @@
+package pgwire
+
+import (
+	"cmp"
+	"errors"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"trivet/internal/reshape"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/ddl"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// migration is one statement that changes the schema. It is the session that packages ddl, pgddl
+// and reshape work on.
+type migration struct {
+	*executor
+	tree   *syntax.Tree
+	args   []storage.SQLValue // of CREATE TABLE … AS
+	tag    string             // if it is not the usual one
+	seed   uint64
+	own    bool // the migration began the transaction itself
+	wrote  bool // a step has changed something
+	large  bool // it does not fit in one transaction
+	silent bool // it is being repeated, so the client has had its notices
+}
+
+// history records what an open transaction has done, as long as that can be done again without the
+// client noticing.
+type history struct {
+	migrations []*migration
+	read       bool // the client has seen rows
+	final      bool // it has changed rows, taken locks or set savepoints
+}
+
+// note records a statement that is not a step of a migration.
+func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
+	if kind.Transaction != "" {
+		*h = history{}
+	} else {
+		h.read = true
+		h.final = h.final || !kind.ReadOnly || in.Lock || kind.Savepoint != "" || kind.ForeignKeys != ""
+	}
+}
+
+// migrate runs a statement that changes the schema, and returns its command tag.
+func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
+	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
+	e.drawn = drawn{}
+	before, open := e.history, e.n.sql.Status() != database.TxIdle
+	m := &migration{executor: e, tree: tree, args: args, seed: rand.Uint64()}
+	if err = m.attempt(); exceedsTransaction(err) {
+		if !open {
+			before = history{}
+		}
+		err = m.inParts(err, before, open)
+	}
+	if e.history = before; open && err == nil && len(before.migrations) < maxRepeated {
+		e.history.migrations = append(before.migrations, m)
+	} else {
+		e.history.final = true
+	}
+	d := tree.Root.(*syntax.Definition)
+	if d.Verb == "COMMENT" || d.Object == "" {
+		return cmp.Or(m.tag, d.Verb), err
+	}
+	return cmp.Or(m.tag, d.Verb+" "+d.Object), err
+}
+
+// maxRepeated limits the statements that a transaction keeps in its history.
+const maxRepeated = 200
+
+// attempt runs the statement once.
+func (m *migration) attempt() error {
+	m.own, m.wrote = false, false
+	err := ddl.Run(m, m.tree, m.dialect())
+	if !m.own {
+		return err
+	}
+	if err = m.end(err); database.StateOf(err) == database.StateConflict {
+		return errStale // safe to retry: the client has seen no result
+	}
+	return err
+}
+
+func exceedsTransaction(err error) bool {
+	e, ok := errors.AsType[*storage.SQLError](err)
+	return ok && e.State == database.StateTooLong && strings.HasSuffix(e.Hint, "in one transaction")
+}
+
+var copyName = regexp.MustCompile(`trivet_temp_\w+#copy\w+`)
+
+// inParts runs a statement again that has failed with tooLarge, after copying its tables outside of
+// the transaction. A client's transaction is rolled back for that, and then restored by repeating
+// its earlier statements.
+func (m *migration) inParts(tooLarge error, before history, open bool) (err error) {
+	if open && (before.final || before.read && !m.readCommitted()) {
+		e, _ := errors.AsType[*storage.SQLError](tooLarge)
+		return &storage.SQLError{State: e.State, Message: e.Message, Hint: "run this statement " +
+			"outside a transaction, or first in one; a large table is then changed in parts"}
+	}
+	m.large, m.silent = true, true
+	table := ""
+	for range attempts {
+		if open {
+			err = m.restart(before.migrations)
+		}
+		if err == nil {
+			err = m.attempt()
+		}
+		needed, ok := errors.AsType[*reshape.NeedsCopy](err)
+		if database.StateOf(err) == database.StateStale {
+			err, m.schema = nil, nil
+			continue
+		} else if !ok {
+			return renamed(err, copyName, table)
+		}
+		table = needed.Old.Name
+		if err = m.copy(needed, open); err != nil {
+			return renamed(err, copyName, table)
+		}
+	}
+	return pgsql.Errorf("55006", "other sessions keep changing the database's schema; try again")
+}
+
+// restart rolls the client's transaction back, begins it again and repeats its statements.
+func (m *migration) restart(earlier []*migration) error {
+	if err := cmp.Or(m.control("ROLLBACK"), m.control("BEGIN")); err != nil {
+		return err
+	}
+	for _, again := range earlier {
+		again.silent = true
+		if err := again.attempt(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// control ends or begins the transaction in the database only: for the session it goes on.
+func (m *migration) control(verb string) error {
+	_, _, err := m.n.sql.Run(m.ctx, m.inTransaction(storage.SQLStatement{SQL: verb}), &storage.SQLRows{})
+	m.schema = nil
+	return err
+}
+
+// copy copies a table outside of the transaction.
+func (m *migration) copy(needed *reshape.NeedsCopy, open bool) (err error) {
+	if open {
+		if err := m.control("ROLLBACK"); err != nil {
+			return err
+		}
+		defer func() { err = cmp.Or(err, m.control("BEGIN")) }()
+	}
+	if _, err := m.Temporary(); err != nil {
+		return err
+	}
+	m.temporary.copies = true
+	return needed.Copy(autocommit{m.executor})
+}
+
+// renamed replaces the internal names in the message of an error.
+func renamed(err error, internal *regexp.Regexp, name string) error {
+	e, ok := errors.AsType[*storage.SQLError](err)
+	if !ok || !internal.MatchString(e.Message) {
+		return err
+	}
+	named := *e
+	named.Message = internal.ReplaceAllLiteralString(e.Message, name)
+	return &named
+}
+
+// autocommit is a [reshape.Database] on which each step is a transaction.
+type autocommit struct{ *executor }
+
+// Large implements [reshape.Database].
+func (autocommit) Large() bool { return false }
+
+// Run implements [reshape.Database].
+func (a autocommit) Run(step reshape.Step) ([][]any, error) {
+	var rows storage.SQLRows
+	_, err := a.exec(request(step), &rows)
+	return rows.Data, mapOffset(err, func(int) int { return 0 })
+}
+
+func request(step reshape.Step) storage.SQLStatement {
+	if step.Edits != nil {
+		return database.Redefinition(step.Edits)
+	}
+	return storage.SQLStatement{SQL: step.SQL, Args: step.Args, Rebuild: step.Unchecked}
+}
+
+// Begin implements [ddl.Database].
+func (m *migration) Begin() error {
+	if m.n.sql.Status() != database.TxIdle {
+		return nil
+	}
+	m.own = true
+	return m.do("BEGIN")
+}
+
+// Exec implements [ddl.Database].
+func (m *migration) Exec(step ddl.Step) (int64, error) {
+	in := storage.SQLStatement{SQL: step.SQL, Args: step.Args, Rebuild: step.Rebuild}
+	if in.Args == nil {
+		in.Args = m.args
+	}
+	done, err := m.step(in, &storage.SQLRows{})
+	if step.Violation != nil && database.StateOf(err) == database.StateConstraint {
+		err = step.Violation
+	}
+	return done.Rows, err
+}
+
+// Run implements [reshape.Database].
+func (m *migration) Run(step reshape.Step) ([][]any, error) {
+	if err := m.Begin(); err != nil {
+		return nil, err
+	}
+	in, rows := request(step), storage.SQLRows{}
+	if step.Client {
+		in.Args = m.args
+	}
+	in.Lock = m.large && !m.wrote && !m.readCommitted() // the work is too long to be repeated at COMMIT
+	_, err := m.step(in, &rows)
+	return rows.Data, err
+}
+
+// step runs a step. It fails if the schema is outdated, unless the statement can no longer be
+// started again because it has changed the client's transaction.
+func (m *migration) step(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
+	if m.schema != nil && in.SQL != m.tree.Source && (m.own || !m.wrote) {
+		in.Schema = &m.schema.Version
+	}
+	done, err := m.exec(in, to)
+	if m.wrote = m.wrote || !done.Kind.ReadOnly; in.SQL != m.tree.Source {
+		err = mapOffset(err, func(int) int { return 0 })
+	}
+	return done, err
+}
+
+// Large implements [reshape.Database].
+func (m *migration) Large() bool { return m.large }
+
+// Warn implements [ddl.Database].
+func (m *migration) Warn(message string) { m.Notice("01000", message) }
+
+var quietLevels = syntax.NewKeywords("warning error")
+
+// Notice implements [pgddl.Session].
+func (m *migration) Notice(state, message string) {
+	switch {
+	case m.silent:
+	case strings.HasPrefix(state, "01"):
+		m.n.notice(state, message)
+	case quietLevels.Has(m.n.settings["client_min_messages"]):
+	default:
+		m.n.send(&pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE",
+			Code: state, Message: message})
+	}
+}
+
+// Env implements [pgddl.Session].
+func (m *migration) Env() bind.Env {
+	return bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.constants, System: m.catalog}
+}
+
+// Complete implements [pgddl.Session].
+func (m *migration) Complete(tag string) { m.tag = tag }
+
+// Seed implements [pgddl.Session].
+func (m *migration) Seed() uint64 { return m.seed }
+
+// Vacuum implements [pgddl.Session].
+func (m *migration) Vacuum() error { return m.do("VACUUM") }

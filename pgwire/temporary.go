@@ -1,0 +1,168 @@
+package pgwire
+
+import (
+	"context"
+	"crypto/rand"
+	"strings"
+	"time"
+
+	"trivet/internal/pgddl"
+	"trivet/internal/reshape"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// A session's temporary objects are ordinary ones with a prefix in their names. The session holds
+// a lease on that prefix. If it cannot drop them itself, because its node has died, a later session
+// that gets the lease does.
+
+// temporary is the state of a session's temporary objects.
+type temporary struct {
+	prefix  string // empty until it has any
+	release func()
+	copies  bool // it may have copies of large tables, which end with the transaction
+	written bool // it has written since the end of the last transaction
+}
+
+// cleanupTime limits the work on temporary objects that no statement of the client waits for.
+const cleanupTime = 30 * time.Second
+
+// leasePrefix takes the lease on a prefix. release is nil if another session has it.
+func (e *executor) leasePrefix(prefix string) (release func(), err error) {
+	store, ok := e.n.server.cfg.Databases.(leases)
+	if !ok || e.n.database == storage.MailDatabase {
+		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
+	}
+	asked := time.Now()
+	lease, err := store.LockCertificates(context.WithoutCancel(e.ctx),
+		"sql/"+e.n.database+"/"+prefix, "a session", leaseLife)
+	if storage.KindOf(err) == storage.KindExists {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return e.n.keep(store, lease, asked), nil
+}
+
+// Temporary implements [pgddl.Session].
+func (e *executor) Temporary() (prefix string, err error) {
+	for t := &e.temporary; t.release == nil; {
+		prefix = schema.TemporaryPrefix + strings.ToLower(rand.Text()[:12]) + "_"
+		if t.release, err = e.leasePrefix(prefix); err != nil {
+			return "", err
+		}
+		t.prefix, e.tx.context.Temporary, e.schema = prefix, prefix, nil
+	}
+	return e.temporary.prefix, nil
+}
+
+// tidy runs f outside of any statement of the client. A failure only leaves work for later.
+func (n *session) tidy(f func(*executor) error) {
+	ctx, cancel := context.WithTimeout(context.Background(), cleanupTime)
+	defer cancel()
+	defer n.in(n.executor.ctx)
+	if err := f(n.in(ctx)); err != nil {
+		n.log.Debug("cannot remove temporary objects", "error", err)
+	}
+}
+
+// discard drops the temporary objects that have a prefix and satisfy is.
+func (e *executor) discard(prefix string, is func(schema.Object) bool) error {
+	return pgddl.Discard(autocommit{e}, func(o schema.Object) bool {
+		return prefix != "" && strings.HasPrefix(o.Name, prefix) && is(o)
+	})
+}
+
+func anyObject(schema.Object) bool { return true }
+
+// forget does the part of DISCARD that concerns sequences and temporary tables.
+func (e *executor) forget(what syntax.Token) error {
+	if what.Is("ALL") || what.Is("SEQUENCES") {
+		e.tx.context.Drawn = nil
+	}
+	if e.temporary.prefix == "" || what.Is("PLANS") || what.Is("SEQUENCES") {
+		return nil
+	}
+	return e.discard(e.temporary.prefix, anyObject)
+}
+
+// dropTemporary drops the temporary objects of a session that ends.
+func (n *session) dropTemporary() {
+	if t := n.executor.temporary; t.release != nil {
+		defer t.release()
+		n.tidy(func(e *executor) error {
+			if e.n.sql.Status() != database.TxIdle {
+				if err := e.do("ROLLBACK"); err != nil {
+					return err
+				}
+			}
+			return e.discard(t.prefix, anyObject)
+		})
+	}
+}
+
+// settleTemporary does what ON COMMIT asks for, and drops unused copies, once a transaction is over.
+func (n *session) settleTemporary() {
+	if t := &n.executor.temporary; t.prefix != "" && t.written {
+		n.tidy((*executor).endTemporary)
+		t.written = false
+	}
+}
+
+func (e *executor) endTemporary() error {
+	t := &e.temporary
+	s, err := e.Schema()
+	if err != nil {
+		return err
+	}
+	tables, err := s.Objects("type = 'table' AND name GLOB ? AND instr(sql, 'OnCommit') ORDER BY rowid DESC", t.prefix+"*")
+	ends := map[string]bool{}
+	for i := 0; err == nil && i < len(tables); i++ {
+		switch table := s.Describe(tables[i]); table.OnCommit {
+		case "DELETE":
+			err = e.do("DELETE FROM " + syntax.QuoteName(table.Name))
+		case "DROP":
+			ends[table.Name] = true
+			for _, c := range table.Columns {
+				for _, sequence := range c.Sequences {
+					ends[sequence] = true
+				}
+			}
+		}
+	}
+	if err == nil && (t.copies || len(ends) > 0) {
+		err = e.discard(t.prefix, func(o schema.Object) bool { return ends[o.Name] || reshape.IsCopy(o.Name) })
+		t.copies = t.copies && err != nil
+	}
+	return err
+}
+
+// sweepInterval is how often a server looks for abandoned objects in a database, at a login.
+const sweepInterval = time.Minute
+
+// sweep drops the temporary objects of sessions that have ended without doing so.
+func (n *session) sweep() {
+	last, _ := n.server.swept.LoadOrStore(n.database, time.Time{})
+	if time.Since(last.(time.Time)) >= sweepInterval && n.database != storage.MailDatabase &&
+		n.server.swept.CompareAndSwap(n.database, last, time.Now()) {
+		n.tidy((*executor).dropAbandoned)
+	}
+}
+
+func (e *executor) dropAbandoned() error {
+	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
+		SQL: `SELECT DISTINCT substr(name, 1, length(?1) + instr(substr(name, length(?1) + 1), '_'))
+			FROM sqlite_schema WHERE name GLOB ?1 || '????????????_*'`})
+	for i := 0; err == nil && i < len(rows); i++ {
+		var release func()
+		prefix, _ := rows[i][0].(string)
+		if release, err = e.leasePrefix(prefix); release != nil {
+			err = e.discard(prefix, anyObject)
+			release()
+		}
+	}
+	return err
+}
