@@ -10,6 +10,9 @@ import (
 
 	"trivet/internal/dialect"
 	"trivet/internal/pgsetting"
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -21,6 +24,10 @@ var (
 	stored     = storage.SQLStatement{SQL: "SET " + pgsetting.Untranslated + " = on"}
 	translated = storage.SQLStatement{SQL: "SET " + pgsetting.Untranslated + " = off"}
 )
+
+// lasting is the condition that a row m of sqlite_schema is not about notifications or the
+// temporary objects of a session, which no copy needs.
+const lasting = "m.tbl_name <> '" + sqlfunc.NotificationTable + "' AND m.tbl_name NOT GLOB 'trivet_temp_*'"
 
 // prepare readies a peer for a copy. If csv is set and the database has the dialect postgresql,
 // it returns a [translatingPeer]. Otherwise the peer takes SQLite's SQL.
@@ -73,7 +80,10 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 	switch {
 	case in.translates():
 		return in.typeForPostgreSQL(&in.schema.tables[0])
-	case fromPostgreSQL == postgreSQL:
+	case fromPostgreSQL && postgreSQL:
+		in.schema.createViewsEarly()
+		return nil
+	case !fromPostgreSQL && !postgreSQL:
 		return nil
 	case postgreSQL:
 		refusal.Err = errors.New("the file has SQLite's tables, and the database has the dialect postgresql")
@@ -83,6 +93,19 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 		refusal.Hint = "import it into one made by 'trivet database create NAME --dialect postgresql'"
 	}
 	return refusal
+}
+
+// createViewsEarly creates the views before the rows. Some store the functions that checks call.
+func (s *sqliteSchema) createViewsEarly() {
+	var views, rest []string
+	for _, sql := range s.tail {
+		if strings.HasPrefix(sql, "CREATE VIEW ") {
+			views = append(views, sql)
+		} else {
+			rest = append(rest, sql)
+		}
+	}
+	s.keys, s.tail = append(views, s.keys...), rest
 }
 
 // csvTypes maps the types of a CSV file's columns to PostgreSQL's.
@@ -104,13 +127,43 @@ func DialectOf(path string) (name string, err error) {
 		return "", err
 	}
 	defer c.Close()
-	return dialectOf(c)
+	name = dialect.Auto
+	err = localAsker(c)(dialect.Query, func(row []string) { name = dialect.Declared(row[0]) })
+	return name, err
 }
 
-func dialectOf(c *sqlite.Conn) (string, error) {
-	name := dialect.Auto
-	err := localAsker(c)(dialect.Query, func(row []string) { name = dialect.Declared(row[0]) })
-	return name, err
+// standIn lets a SQLite file hold the schema of a postgresql database, whose checks and indexes may
+// call functions that only a node can run. It makes those return NULL, and turns checks off. An
+// import evaluates all of it again on the node. It does nothing for another schema.
+func standIn(c *sqlite.Conn, definitions []string) error {
+	if !slices.Contains(definitions, dialect.Declaration(dialect.PostgreSQL)) {
+		return nil
+	}
+	missing := map[string]bool{}
+	for _, sql := range definitions {
+		for t := range syntax.Scan(sql) {
+			if name, ok := strings.CutPrefix(t.Text, builtin.Prefix); ok && builtin.All[name].Body == nil {
+				missing[t.Text] = true
+			}
+		}
+	}
+	null := &sqlite.FunctionImpl{NArgs: -1, Deterministic: true, AllowIndirect: true,
+		Scalar: func(sqlite.Context, []sqlite.Value) (sqlite.Value, error) { return sqlite.Value{}, nil }}
+	for name := range missing {
+		if err := c.CreateFunction(name, null); err != nil {
+			return err
+		}
+	}
+	return pragmas(c, "ignore_check_constraints=ON")
+}
+
+// definitions returns all statements of the schema.
+func (s sqliteSchema) definitions() []string {
+	all := slices.Concat(s.keys, s.tail)
+	for _, t := range s.tables {
+		all = append(all, t.create)
+	}
+	return all
 }
 
 // columnsQuery lists the columns of a relation in a postgresql database, with their types. The

@@ -157,7 +157,8 @@ func (x *exporter) database(to File) (err error) {
 	defer func() { err = errors.Join(err, c.Close()) }()
 	c.SetInterrupt(x.ctx.Done())
 	// Setting the version writes the header, which the file of an empty database would lack.
-	err = errors.Join(addFunctions(c), pragmas(c, "journal_mode=OFF", "synchronous=OFF", "user_version=0"))
+	err = errors.Join(addFunctions(c), standIn(c, schema.definitions()),
+		pragmas(c, "journal_mode=OFF", "synchronous=OFF", "user_version=0"))
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,6 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
-	"trivet/internal/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/storage"
 )
@@ -103,20 +102,34 @@ func openSQLite(ctx context.Context, path string) (*sqlite.Conn, error) {
 		return nil, fmt.Errorf("the file cannot be opened: %w", err)
 	}
 	c.SetInterrupt(ctx.Done())
-	if err = confine(c); err == nil {
-		err = soundSQLite(c)
-	}
-	if err != nil {
+	if err := checkSQLite(c); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("the file is damaged, or cannot be read: %w", err)
 	}
 	return c, nil
 }
 
+// checkSQLite confines the connection of an untrusted file, and checks the file.
+func checkSQLite(c *sqlite.Conn) error {
+	if err := confine(c); err != nil {
+		return err
+	}
+	var definitions []string
+	err := localAsker(c)("SELECT sql FROM sqlite_schema WHERE sql NOT NULL",
+		func(row []string) { definitions = append(definitions, row[0]) })
+	if err == nil {
+		err = standIn(c, definitions)
+	}
+	if err != nil {
+		return err
+	}
+	return soundSQLite(c)
+}
+
 // sourcePragmas lists the pragmas that imported SQL and the schema reader may use. Others are
 // ignored: some programs' dumps contain them, and a few affect the whole process.
 var sourcePragmas = []string{"quick_check", "table_list", "table_info", "table_xinfo", "index_list", "index_info", "foreign_key_list", "foreign_keys", "defer_foreign_keys",
-	"user_version", "application_id"}
+	"user_version", "application_id", "ignore_check_constraints"}
 
 // confine restricts untrusted SQL to its own file. The schema may call the builtin functions, which
 // the driver cannot mark as innocuous, so trusted_schema is on. That is safe because no such
@@ -471,7 +484,7 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 	err = ask(`SELECT l.name, m.sql, l.wr, (SELECT group_concat(x.name, char(1)) FROM pragma_table_xinfo(l.name) x WHERE x.hidden = 0),
 		iif(EXISTS (SELECT 1 FROM pragma_table_info(l.name) WHERE pk) AND NOT EXISTS (SELECT 1 FROM pragma_index_list(l.name) WHERE origin = 'pk'), 'keyed', '') FROM pragma_table_list l
 		JOIN sqlite_schema m ON m.name = l.name AND m.type = 'table' WHERE l.schema = 'main' AND l.type IN ('table', 'virtual') AND l.name NOT LIKE 'sqlite\_%' ESCAPE '\'
-		AND l.name <> '`+sqlfunc.NotificationTable+`'
+		AND `+lasting+`
 		AND NOT EXISTS (SELECT 1 FROM pragma_table_list v WHERE v.schema = 'main' AND v.type = 'virtual' AND l.name = v.name || '_vector_chunks' || substr(l.name, -2))
 		ORDER BY l.name NOT GLOB 'trivet_*', m.rowid`, func(row []string) {
 		t := sqliteTable{name: row[0], create: row[1], columns: strings.Split(row[3], "\x01"), rowid: row[2] == "0", keyed: row[4] != "", vectors: vectorsOf(row[1])}
@@ -511,7 +524,7 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 func (s *sqliteSchema) readTail(ask asker) error {
 	err := ask(`SELECT m.sql, iif(m.sql LIKE 'CREATE UNIQUE %' AND EXISTS (SELECT 1 FROM pragma_index_info(m.name) i, sqlite_schema c, pragma_foreign_key_list(c.name) k
 		WHERE c.type = 'table' AND k."table" = m.tbl_name COLLATE NOCASE AND k."to" = i.name COLLATE NOCASE), 'key', '')
-		FROM sqlite_schema m WHERE m.type <> 'table' AND m.sql IS NOT NULL AND m.tbl_name <> '`+sqlfunc.NotificationTable+`' ORDER BY CASE m.type WHEN 'index' THEN 1 WHEN 'view' THEN 2 ELSE 3 END, m.rowid`, func(row []string) {
+		FROM sqlite_schema m WHERE m.type <> 'table' AND m.sql IS NOT NULL AND `+lasting+` ORDER BY CASE m.type WHEN 'index' THEN 1 WHEN 'view' THEN 2 ELSE 3 END, m.rowid`, func(row []string) {
 		if row[1] != "" {
 			s.keys = append(s.keys, row[0])
 		} else {
