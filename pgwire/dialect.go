@@ -50,11 +50,11 @@ func (n *session) checkDialect(value string) error {
 }
 
 // untranslated reports whether the session works on the stored forms of a postgresql database.
-func (e *executor) untranslated() bool { return e.n.settings[pgsetting.Untranslated] == "on" }
+func (n *session) untranslated() bool { return n.settings[pgsetting.Untranslated] == "on" }
 
 // refuseSQLite returns the error for a parsed statement that a postgresql database does not take.
-func (e *executor) refuseSQLite(t *translation) error {
-	if !e.n.exact() {
+func (n *session) refuseSQLite(t *translation) error {
+	if !n.exact() {
 		return nil
 	} else if t.unread != nil {
 		return t.unread
@@ -65,9 +65,9 @@ func (e *executor) refuseSQLite(t *translation) error {
 // passOn returns the translation of a statement in the dialect sqlite: the statement itself. In a
 // database of that dialect, drivers must still be able to begin transactions and read the
 // catalogue.
-func (e *executor) passOn(s *statement, t *translation) (*translation, error) {
+func passOn(e *executor, s *statement, t *translation) (*translation, error) {
 	if e.n.exact() {
-		return t, e.requireOwner(s)
+		return t, e.n.requireOwner(e.ctx, s)
 	}
 	if e.declared != pgsql.SQLite || !transactionVerbs.Has(s.verb) && !asksAboutServer(s) {
 		return t, nil
@@ -101,20 +101,20 @@ func asksAboutServer(s *statement) bool {
 }
 
 // requireOwner lets only owners write stored forms, which bypasses the checks of types.
-func (e *executor) requireOwner(s *statement) error {
-	if e.owns || e.n.identity.Admin || e.n.server.cfg.Trusted {
+func (n *session) requireOwner(ctx context.Context, s *statement) error {
+	if n.owns || n.identity.Admin || n.server.cfg.Trusted {
 		return nil
 	}
-	d, err := e.n.sql.Describe(e.ctx, s.text)
+	d, err := n.sql.Describe(ctx, s.text)
 	if err != nil || d.Kind.Needs <= database.PrivilegeRead || s.verb == "PRAGMA" {
 		return err
 	}
-	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
-	owner := storage.DatabaseGrant{Address: e.n.identity.Address, Privilege: "own"}
-	e.owns = slices.ContainsFunc(all, func(d storage.Database) bool {
-		return d.Name == e.n.database && (d.Owner == owner.Address || slices.Contains(d.Grants, owner))
+	all, err := n.server.cfg.Databases.Databases(ctx, false)
+	owner := storage.DatabaseGrant{Address: n.identity.Address, Privilege: "own"}
+	n.owns = slices.ContainsFunc(all, func(d storage.Database) bool {
+		return d.Name == n.database && (d.Owner == owner.Address || slices.Contains(d.Grants, owner))
 	})
-	if err == nil && !e.owns {
+	if err == nil && !n.owns {
 		err = pgsql.Errorf("42501", "permission denied: only an owner may write with %s",
 			pgsetting.Untranslated)
 	}

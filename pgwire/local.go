@@ -159,7 +159,7 @@ func (l *local) bind(
 		}
 		args = append(args, value)
 	}
-	if l.n.executor.untranslated() {
+	if l.n.untranslated() {
 		s.params = make([]types.Type, len(args))
 		return args, nil
 	}
@@ -315,7 +315,7 @@ func (r *localRows) begin(columns []bind.Column) error {
 
 func (r *localRows) row(row []storage.SQLValue) error {
 	for i, v := range row {
-		if r.values[i] = v; v != nil && !r.n.executor.untranslated() {
+		if r.values[i] = v; v != nil && !r.n.untranslated() {
 			r.values[i] = r.convert(v, r.columns[i].Type)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"trivet/auth"
+	"trivet/pgsql"
 	"trivet/storage"
 )
 
@@ -282,6 +283,9 @@ func (n *session) reported() map[string]string {
 	}
 	for _, name := range announced {
 		all[name] = n.announcedValue(name)
+	}
+	if n.exact() {
+		all["trivet.dialect"] = string(pgsql.PostgreSQL)
 	}
 	return all
 }

@@ -35,8 +35,7 @@ func (s *Server) openOwn(ctx context.Context, name string, c storage.Consistency
 
 // provideNotifications creates the table of notifications, which the session's user may not.
 func (n *session) provideNotifications(ctx context.Context) error {
-	const table = sqlfunc.NotificationTable
-	if _, err := n.sql.Describe(ctx, "SELECT 1 FROM "+table); database.StateOf(err) != "42P01" {
+	if _, err := n.sql.Describe(ctx, "SELECT 1 FROM "+sqlfunc.NotificationTable); database.StateOf(err) != "42P01" {
 		return err
 	}
 	own, err := n.server.openOwn(ctx, n.database, storage.ConsistencySession)
@@ -44,12 +43,11 @@ func (n *session) provideNotifications(ctx context.Context) error {
 		return err
 	}
 	defer own.Close()
-	_, err = own.Transaction(ctx, []storage.SQLStatement{
-		{SQL: "CREATE TABLE IF NOT EXISTS " + table +
-			" (channel TEXT, payload TEXT, process INTEGER, began INTEGER)"},
-		// VACUUM renumbers the rows of a table without an index.
-		{SQL: "CREATE INDEX IF NOT EXISTS " + table + "_order ON " + table + " (process) WHERE 0"},
-	})
+	var steps []storage.SQLStatement
+	for _, sql := range sqlfunc.NotificationSchema {
+		steps = append(steps, storage.SQLStatement{SQL: sql})
+	}
+	_, err = own.Transaction(ctx, steps)
 	n.executor.schema = nil
 	return err
 }

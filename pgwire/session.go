@@ -34,6 +34,7 @@ type session struct {
 	identity auth.Identity
 	watch    *auth.Connection // nil for the operator
 	database string
+	owns     bool // the user is known to own the database
 	sql      storage.SQLSession
 	settings map[string]string // by SET and the StartupMessage, lower case
 	began    map[string]string // the settings from the StartupMessage

@@ -75,7 +75,6 @@ type executor struct {
 	ctx      context.Context // the current statement's, for callbacks from the binder and the catalogue
 	schema   *schema.Schema  // cached; nil: not loaded
 	declared pgsql.Dialect   // of the last schema that was loaded
-	owns     bool            // the user is known to own the database
 	migrated bool            // the open transaction has changed the schema
 	known    map[string]*translation
 	catalog  *catalog.Session
@@ -122,7 +121,7 @@ func (e *executor) outdated() bool {
 
 // dialect returns the database's dialect, or else the one that the session has set.
 func (e *executor) dialect() pgsql.Dialect {
-	if s, err := e.Schema(); err == nil && s.IsPostgreSQL() && e.untranslated() {
+	if s, err := e.Schema(); err == nil && s.IsPostgreSQL() && e.n.untranslated() {
 		return pgsql.SQLite
 	} else if err == nil && s.Dialect == pgsql.SQLite && e.n.dumping() {
 		return pgsql.Mixed
@@ -174,13 +173,13 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		}
 	}
 	if e.dialect() == pgsql.SQLite {
-		return e.passOn(s, t)
+		return passOn(e, s, t)
 	}
 	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {
-		return t, e.refuseSQLite(t)
+		return t, e.n.refuseSQLite(t)
 	}
 	if err == nil {
-		err = e.refuseSQLite(t)
+		err = e.n.refuseSQLite(t)
 	}
 	if err != nil || t.definition() != nil {
 		return t, err

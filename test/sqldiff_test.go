@@ -28,14 +28,23 @@ func sqlCluster(t testing.TB, size int) *cluster {
 	return c
 }
 
-// connectSQL connects to a database by PostgreSQL's protocol.
-func (n *node) connectSQL(database string) (*pgconn.PgConn, error) {
+// configSQL returns how the administrator connects to a database.
+func (n *node) configSQL(database string) (*pgconn.Config, error) {
 	config, err := pgconn.ParseConfig(fmt.Sprintf("postgres://%s/%s?sslmode=disable", n.listen["sql"], database))
 	if err != nil {
 		return nil, err
 	}
 	config.User, config.Password = "admin@"+domain, password
 	config.Fallbacks = nil
+	return config, nil
+}
+
+// connectSQL connects to a database by PostgreSQL's protocol.
+func (n *node) connectSQL(database string) (*pgconn.PgConn, error) {
+	config, err := n.configSQL(database)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	return pgconn.ConnectConfig(ctx, config)

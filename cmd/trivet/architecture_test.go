@@ -144,6 +144,8 @@ var arrows = map[string][]string{
 	"internal/dialect":    {"pgsql", "pgsql/syntax", "pgsql/schema"},
 	"internal/pgsetting":  {"pgsql", "pgsql/types"},
 	"internal/sqlfunc":    {"internal/pgsetting", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema"},
+	"internal/convert": {"internal/portable", "internal/sqlfunc", "pgsql", "pgsql/bind", "pgsql/schema",
+		"pgsql/syntax", "pgsql/types", "storage", "storage/database"},
 	"internal/routine": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"internal/sqlfunc"},
 	"internal/plpgsql": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",

@@ -10,6 +10,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/dialect"
+	"trivet/internal/printable"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"
@@ -30,6 +31,7 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 	database.AddCommand(
 		c.databaseCreateCommand(),
 		c.databaseListCommand(),
+		cli.DeclaredWithCheck(c.Invocation, manage.ConvertDatabase, printConversion, checkConversion),
 		c.databaseDropCommand(),
 		c.databaseRestoreCommand(),
 		c.databaseGrantCommand(),
@@ -98,6 +100,29 @@ func (c databaseCommands) databaseListCommand() *cobra.Command {
 		})
 	}
 	return cmd
+}
+
+func printConversion(w io.Writer, r manage.DatabaseConverted) {
+	for _, line := range r.Problems {
+		fmt.Fprintln(w, printable.Escape(line))
+	}
+	for _, line := range r.Notes {
+		fmt.Fprintln(w, "note:", printable.Escape(line))
+	}
+	if r.Converted {
+		fmt.Fprintf(w, "database %s has the dialect %s; %d rows of %d tables were rewritten\n",
+			r.Name, r.Dialect, r.Rows, r.Tables)
+	} else if r.DryRun && len(r.Problems) == 0 {
+		fmt.Fprintf(w, "database %s fits the dialect %s; nothing has changed\n", r.Name, r.Dialect)
+	}
+}
+
+func checkConversion(r manage.DatabaseConverted) error {
+	if len(r.Problems) == 0 {
+		return nil
+	}
+	return fmt.Errorf("database %s does not fit the dialect %s, and nothing has changed; correct the "+
+		"problems (%d), and convert it again", r.Name, r.Dialect, int64(len(r.Problems))+r.Unlisted)
 }
 
 func databaseQuotaOf(d storage.Database) string {

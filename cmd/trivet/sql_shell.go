@@ -27,7 +27,6 @@ import (
 	"trivet/node/transfer"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
-	"trivet/storage/database"
 )
 
 // sqlShell is a session of 'trivet sql'.
@@ -244,7 +243,7 @@ const sqlHelp = `\d            tables and views         \d NAME   columns and in
 \q            leave                    \q NAME …  run a built-in query on mail; \q list shows them
 Tab completes names. Ctrl-C ends a statement that runs, Ctrl-D the shell.
 The prompt has a * in a transaction.
-Statements end with a semicolon. The dialect is SQLite's.
+Statements end with a semicolon. SHOW trivet.dialect tells whose SQL they are.
 `
 
 // backslash runs a command of the shell itself.
@@ -256,17 +255,14 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 	switch words[0] {
 	case `\d`, `\dt`, `\dv`:
 		if argument == "" {
-			return s.run(ctx, `SELECT type, name FROM pragma_table_list WHERE schema = 'main' `+
-				`AND type <> 'shadow' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`)
+			return s.run(ctx, s.dialect().tables)
 		}
-		name := "'" + strings.ReplaceAll(argument, "'", "''") + "'"
-		if err := s.run(ctx, `SELECT name, type, CASE "notnull" WHEN 1 THEN 'not null' ELSE '' `+
-			`END AS "null", dflt_value AS "default", CASE WHEN pk > 0 THEN 'primary key' ELSE '' `+
-			`END AS key FROM pragma_table_xinfo(`+name+`)`); err != nil {
-			return err
+		for _, query := range s.dialect().table {
+			if err := s.run(ctx, query+syntax.QuoteText(argument)); err != nil {
+				return err
+			}
 		}
-		return s.run(ctx, "SELECT type, name, sql FROM sqlite_schema WHERE tbl_name = "+name+
-			" AND type IN ('index', 'trigger') AND sql IS NOT NULL")
+		return nil
 	case `\l`:
 		return s.run(ctx, "SELECT datname AS database FROM pg_database ORDER BY datname")
 	case `\c`:
@@ -404,7 +400,7 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 			statement = ""
 			continue
 		}
-		if !strings.HasPrefix(strings.TrimSpace(statement), `\`) && !database.Complete(statement) {
+		if !strings.HasPrefix(strings.TrimSpace(statement), `\`) && !s.dialect().isWhole(statement) {
 			continue
 		}
 		lines.AppendHistory(strings.Join(strings.Fields(statement), " "))
@@ -444,10 +440,7 @@ func (s *sqlShell) complete(
 	}
 	if s.names == nil {
 		s.names = []string{}
-		result := s.conn.Exec(ctx, "SELECT name FROM pragma_table_list WHERE type <> 'shadow' "+
-			"UNION SELECT x.name FROM pragma_table_list l, pragma_table_info(l.name) x WHERE "+
-			"l.type IN ('table', 'virtual')")
-		all, err := result.ReadAll()
+		all, err := s.conn.Exec(ctx, s.dialect().names).ReadAll()
 		if err == nil && len(all) > 0 {
 			for _, row := range all[0].Rows {
 				s.names = append(s.names, string(row[0]))

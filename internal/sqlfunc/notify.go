@@ -10,6 +10,15 @@ import (
 // commits.
 const NotificationTable = "trivet_notification"
 
+// NotificationSchema creates the [NotificationTable]. Its empty index keeps VACUUM from renumbering
+// the rows.
+var NotificationSchema = []string{
+	"CREATE TABLE IF NOT EXISTS " + NotificationTable +
+		" (channel TEXT, payload TEXT, process INTEGER, began INTEGER)",
+	"CREATE INDEX IF NOT EXISTS " + NotificationTable + "_order ON " + NotificationTable +
+		" (process) WHERE 0",
+}
+
 // PostgreSQL's limits of a notification, in bytes.
 const (
 	MaxChannel = 63

@@ -52,7 +52,7 @@ type (
 
 // sqlOperations returns the operations on databases and their tokens.
 func (d *Directory) sqlOperations() map[string]control.Operation {
-	into := map[string]control.Operation{}
+	into := ConvertDatabase.Bind(d.convertDatabase)
 	into["database.create"] = control.Op(d.createDatabase)
 	into["database.drop"] = control.Op(control.Removing(d.Store.DropDatabase))
 	into["database.restore"] = control.Op(func(

@@ -90,7 +90,7 @@ func (s *Service) switchTo(
 	if err != nil {
 		return nil, err
 	}
-	if err := s.requireDialect(ctx, to); err != nil {
+	if err := requireDialect(ctx, s.Store, to); err != nil {
 		return nil, err
 	}
 	if result.Notes, err = s.prepare(ctx, to); err != nil {
@@ -166,16 +166,16 @@ func (s *Service) URL(host string) string {
 
 // requireDialect creates the environment's database in the dialect that the deployment names, if it
 // names one. It fails if the database exists with another.
-func (s *Service) requireDialect(ctx context.Context, to Switch) error {
+func requireDialect(ctx context.Context, store *storage.Store, to Switch) error {
 	wanted := to.Deployment.Config.Dialect
 	if wanted == "" {
 		return nil
 	}
-	name, err := s.Store.Sites.DatabaseIn(ctx, wanted, to.Site, to.Environment.Name)
+	name, err := store.Sites.DatabaseIn(ctx, wanted, to.Site, to.Environment.Name)
 	if err != nil {
 		return err
 	}
-	d, err := s.Store.DatabaseByName(ctx, name)
+	d, err := store.DatabaseByName(ctx, name)
 	if err != nil || d.Dialect == wanted {
 		return err
 	}

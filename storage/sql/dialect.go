@@ -13,7 +13,7 @@ import (
 // Image returns the initial content of a database with a dialect. An empty name stands for auto.
 func Image(e *engine.Engine, op, name string) ([]byte, error) {
 	var statements []string
-	if err := CheckDialect(e.Level(), op, name); err != nil {
+	if err := checkDialect(e.Level(), op, name); err != nil {
 		return nil, err
 	} else if name != "" && name != dialect.Auto {
 		statements = append(statements, dialect.Declaration(name))
@@ -22,8 +22,10 @@ func Image(e *engine.Engine, op, name string) ([]byte, error) {
 	return image, engine.ReadError(op, err)
 }
 
-// CheckDialect returns an error unless a database can have the dialect at a feature level.
-func CheckDialect(level int, op, name string) error {
+// CheckDialect returns the error of op unless a database of this cluster can have the dialect.
+func (s *Store) CheckDialect(op, name string) error { return checkDialect(s.engine.Level(), op, name) }
+
+func checkDialect(level int, op, name string) error {
 	if err := dialect.Check(name); err != nil {
 		return engine.Fail(op, engine.KindInvalid, err.Error())
 	}
@@ -56,7 +58,7 @@ func (s *Store) dialectOf(ctx context.Context, id int64, since uint64) (string, 
 	h := s.open[id]
 	s.mu.Unlock()
 	if h == nil { // a list of all databases must not leave each of them open
-		h = s.newHost(id)
+		h = newHost(s, id)
 		defer h.Close()
 	}
 	reader := func(context.Context) (Privilege, error) { return database.PrivilegeRead, nil }
@@ -79,8 +81,8 @@ type Translator func(session SQLSession, user SQLUser, login, database string) S
 func (s *Store) SetSQLTranslator(t Translator) { s.translator = t }
 
 // translated returns session, wrapped by the translator if its database needs that.
-func (s *Store) translated(
-	ctx context.Context, session SQLSession, user SQLUser, name string,
+func translated(
+	ctx context.Context, s *Store, session SQLSession, user SQLUser, name string,
 ) (SQLSession, error) {
 	if s.translator == nil || user.Untranslated || name == MailDatabase {
 		return session, nil

@@ -52,13 +52,13 @@ func (s *Store) host(id int64) *host {
 	defer s.mu.Unlock()
 	h := s.open[id]
 	if h == nil {
-		h = s.newHost(id)
+		h = newHost(s, id)
 		s.open[id] = h
 	}
 	return h
 }
 
-func (s *Store) newHost(id int64) *host {
+func newHost(s *Store, id int64) *host {
 	h := &host{store: s, id: id}
 	h.Database = s.executor.Database(s.engine.DatabasePath(id), h)
 	return h

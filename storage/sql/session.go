@@ -179,7 +179,7 @@ func (s *Store) OpenSQL(
 	if s.observer != nil {
 		session = observed{session, s.observer}
 	}
-	return s.translated(ctx, session, user, name)
+	return translated(ctx, s, session, user, name)
 }
 
 func (s *Store) openSQL(

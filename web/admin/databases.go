@@ -15,6 +15,9 @@ var databaseActions = map[string]action{
 		return object{"name": f.text("name"), "owner": f.text("owner"), "quota_bytes": quota,
 			"dialect": f.text("dialect")}, err
 	}},
+	"database-convert": {op: "database.convert", show: true, input: func(_ *call, f form) (any, error) {
+		return object{"name": f.text("name"), "dialect": f.text("dialect"), "dry_run": f.on("dry")}, nil
+	}},
 	"database-drop":    {op: "database.drop", subject: by("name"), input: named("name"), sure: "admin.sure-database", gone: "/admin/databases"},
 	"database-restore": {op: "database.restore", input: texts("name", "as")},
 	"database-grant":   {op: "database.grant", input: texts("name", "address", "privilege")},
