@@ -2,6 +2,7 @@ package test
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/url"
@@ -29,6 +30,7 @@ func TestBenchPeers(t *testing.T) {
 	t.Run("rqlite", besideRqlite)
 	t.Run("Follower", besideRqliteFollower)
 	t.Run("PostgreSQL", besidePostgreSQL)
+	t.Run("Transactions", transactionsBesidePostgreSQL)
 	t.Run("Floors", besideFloors)
 }
 
@@ -207,6 +209,38 @@ func besidePostgreSQL(t *testing.T) {
 	compare("point read", "SELECT id, k, v FROM item WHERE id = :i", 16)
 }
 
+// ormTransaction is what an object-relational mapper sends to save a new object.
+const ormTransaction = `BEGIN;
+INSERT INTO item (k, v) VALUES ('key', 'value') RETURNING id;
+COMMIT;`
+
+// transactionsBesidePostgreSQL compares explicit transactions in a database of the dialect
+// postgresql. None may fail.
+func transactionsBesidePostgreSQL(t *testing.T) {
+	need.Program(t, "pg_virtualenv")
+	n := benchTrivet(t, "", 1).leader
+	if _, err := n.try("", "database", "create", "bank", "--dialect", "postgresql"); err != nil {
+		t.Fatal(err)
+	}
+	ours := fmt.Sprintf("postgres://admin%%40%s:%s@%s/bank?sslmode=disable", domain,
+		url.PathEscape(password), n.listen["sql"])
+	theirs := temporaryPostgreSQL(t)
+	for _, server := range []string{ours, theirs} {
+		pgbench(t, server, "CREATE TABLE item (id bigserial PRIMARY KEY, k text, v text)", "-t1")
+		if out, err := exec.Command("pgbench", "-i", "-s10", server).CombinedOutput(); err != nil {
+			t.Fatalf("pgbench -i: %v\n%s", err, out)
+		}
+	}
+	for _, load := range [][2]string{{"INSERT … RETURNING", ormTransaction}, {"TPC-B", ""}} {
+		for _, clients := range []string{"-c1", "-c16"} {
+			inTurns(t, fmt.Sprintf("pgbench: %s, %s, a second", load[0], clients), ours, theirs,
+				func(server string) float64 {
+					return pgbench(t, server, load[1], "-Mprepared", "-T2", clients)
+				})
+		}
+	}
+}
+
 // temporaryPostgreSQL has Debian's pg_virtualenv run a server until the test ends.
 func temporaryPostgreSQL(t *testing.T) (address string) {
 	cmd := exec.Command("pg_virtualenv", "-t", "-o", "fsync=on", "sh", "-c",
@@ -229,13 +263,16 @@ func temporaryPostgreSQL(t *testing.T) (address string) {
 	return ""
 }
 
-// pgbench returns how many times a second a script ran.
+// pgbench returns how many times a second a script ran, or TPC-B if script is empty.
 func pgbench(t *testing.T, server, script string, flags ...string) float64 {
-	cmd := exec.Command("pgbench", append(flags, "-n", "-f-", server)...)
+	if script != "" {
+		flags = append(flags, "-f-")
+	}
+	cmd := exec.Command("pgbench", append(flags, "-n", server)...)
 	cmd.Stdin = strings.NewReader(script + "\n")
 	out, err := cmd.CombinedOutput()
 	found := regexp.MustCompile(`tps = ([0-9.]+)`).FindSubmatch(out)
-	if err != nil || found == nil {
+	if err != nil || found == nil || !bytes.Contains(out, []byte("failed transactions: 0 ")) {
 		t.Fatalf("pgbench: %v\n%s", err, out)
 	}
 	rate, _ := strconv.ParseFloat(string(found[1]), 64)
