@@ -118,8 +118,9 @@ func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
 	}
 }
 
+// An account that was removed below feature level 8 stays in its groups and forwards.
 func TestMemberWhoIsGoneIsReported(t *testing.T) {
-	h := newFixture(t, nil)
+	h := newFixtureAt(t, 7, nil)
 	both := []string{"bob@example.org", "me@far.example"}
 	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
 		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))

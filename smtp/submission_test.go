@@ -37,10 +37,15 @@ type fixture struct {
 
 func newFixture(t testing.TB, change func(*Config)) *fixture {
 	t.Helper()
+	return newFixtureAt(t, storage.Level, change)
+}
+
+func newFixtureAt(t testing.TB, level int, change func(*Config)) *fixture {
+	t.Helper()
 	store, _ := realStore(t)
 	ctx := t.Context()
 	h := &fixture{t: t, store: store}
-	h.must(store.RaiseLevel(ctx, storage.Level))
+	h.must(store.RaiseLevel(ctx, level))
 	h.must(store.SetQuota(ctx, "bob@example.org", 0, 0))
 	v, err := auth.NewVerifier(testPassword)
 	h.must(err)

@@ -292,7 +292,7 @@ var (
 		`SELECT starts, ends, summary, location, calendar
 FROM occurrence(date('now'), date('now', CAST(:days AS INTEGER) || ' days'))
 WHERE status IS NOT 'cancelled' ORDER BY starts`}
-	queryUnmet = MailQuery{"unmet", "Whom have I not met for long",
+	queryUnmet = MailQuery{"unmet", "Whom have I not met for a long time",
 		[]MailQueryParameter{{"days", "how many days back", "730"}, paramLimit},
 		`SELECT a.address, max(a.name) AS name, max(o.starts) AS last, count(*) AS meetings
 FROM occurrence(date('now', -CAST(:days AS INTEGER) || ' days'), datetime('now')) o
