@@ -235,4 +235,11 @@ func TestConnectionsAreListedAndEnded(t *testing.T) {
 		t.Errorf("after one was closed:\n%s", page)
 	}
 	siteRefused(c.nodes[0], "it is not open", "account", "connection", "end", ann.address, id)
+
+	admin, account := c.nodes[0].caller(t).enter("admin", password), "/admin/accounts/"+ann.address
+	if _, page, _ := admin.ask(account); !strings.Contains(page, all[0].ID) {
+		t.Errorf("the administration does not list the connection:\n%s", page)
+	}
+	ann.post(admin, account, "do", "connection-end", "address", ann.address, "id", all[0].ID)
+	awaitClosed(t, []*liveConnection{near})
 }

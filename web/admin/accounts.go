@@ -57,6 +57,7 @@ var accountActions = map[string]action{
 	"account-remove": {op: "account.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure-account", gone: "/admin/accounts"},
 	"factor-remove":  {op: "factor.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure-factors"},
 	"session-end":    {op: "session.end", subject: by("address"), scoped: true, input: sessionEnd},
+	"connection-end": {op: "connection.end", subject: by("address"), scoped: true, input: texts("address", "id")},
 	"password-add": {op: "password.add", subject: by("address"), scoped: true, input: func(c *call, f form) (any, error) {
 		v, err := c.verifierWithSalt(f)
 		return object{"address": f.text("address"), "name": f.text("name"), "scope": f.text("scope"), "verifier": v}, err
@@ -157,10 +158,14 @@ type accountPage struct {
 	Factors   factors
 	Sending   sending
 	Sessions  []session
-	Tokens    []storage.Token
-	Vacation  storage.Vacation
-	Choice    storage.SpamChoice
-	Forward   storage.Forward
+	Open      struct {
+		Connections []auth.ConnectionInfo
+		Silent      []string
+	}
+	Tokens   []storage.Token
+	Vacation storage.Vacation
+	Choice   storage.SpamChoice
+	Forward  storage.Forward
 }
 
 // Scopes returns the services that an app password can be limited to.
@@ -194,7 +199,7 @@ func loadAccount(c *call) (any, error) {
 	}
 	about := object{"name": account.Address}
 	if err := c.askAll([]question{{"password.list", about, &p.Passwords}, {"factor.list", about, &p.Factors}, {"token.list", object{"address": account.Address}, &p.Tokens},
-		{"session.list", about, &p.Sessions}}); err != nil || account.Service {
+		{"session.list", about, &p.Sessions}, {"connection.list", about, &p.Open}}); err != nil || account.Service {
 		return p, err
 	}
 	var forwards []storage.Forward
