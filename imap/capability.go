@@ -46,7 +46,7 @@ func (s *session) capabilities() string {
 		if s.urls.Offered() {
 			names = append(names, "URLAUTH")
 		}
-		if !s.Can("LITERAL+") { // a client has one of the two (RFC 7888 section 5); what is announced is all that differs
+		if !s.Can("LITERAL+") { // a server announces one of the two (RFC 7888 section 5); both forms are read either way
 			names = append(names, "LITERAL-")
 		}
 		names = slices.DeleteFunc(names, func(name string) bool { return !s.Can(name) })
@@ -56,7 +56,7 @@ func (s *session) capabilities() string {
 		names = append(names, "STARTTLS")
 	}
 	for _, m := range s.server.cfg.Auth.Mechanisms(s.server.ctx, s.channel()) {
-		if m != auth.MechanismLogin { // there is the command (RFC 9051 section 6.2.3)
+		if m != auth.MechanismLogin { // clients use the LOGIN command instead (RFC 9051 section 6.2.3)
 			names = append(names, "AUTH="+m)
 		}
 	}

@@ -19,9 +19,9 @@ func (s *session) compress(c *command.Call) error {
 	case mechanism != "DEFLATE":
 		return command.No("", "Unknown compression")
 	case s.stream.deflated != nil:
-		return command.No("COMPRESSIONACTIVE", "The connection is compressed already")
+		return command.No("COMPRESSIONACTIVE", "Compression is already active")
 	case s.r.Buffered() > 0:
-		return command.Bad("Nothing may follow COMPRESS before its answer")
+		return command.Bad("Wait for the response to COMPRESS before sending more data")
 	}
 	s.W.Raw(c.Tag + " OK DEFLATE active\r\n")
 	if err := s.W.Flush(); err != nil {

@@ -70,35 +70,35 @@ type Config struct {
 	Auth    Authenticator
 	TLS     *tls.Config  // for STARTTLS; nil: not offered
 	Logger  *slog.Logger // nil: nothing is logged
-	Version string       // of the product, for ID; may be empty
+	Version string       // product version for the ID response; may be empty
 	Limits  Limits
-	Current func() error     // why what is read may be old; nil: it never is
-	Clock   func() time.Time // of internal dates not given, and of URLs that expire; nil: time.Now
+	Current func() error     // returns an error while reads may be stale; nil: they never are
+	Clock   func() time.Time // for default internal dates and URL expiry; nil: time.Now
 }
 
 // Limits holds the resource limits for clients. A zero field means its default. A negative value
 // disables Connections, ConnectionsPerAddress or AuthFailures.
 type Limits struct {
-	Connections           int // at a time; default 10,000
-	ConnectionsPerAddress int // at a time from one IP address; default 250
+	Connections           int // maximum open connections; default 10,000
+	ConnectionsPerAddress int // maximum open connections from one IP address; default 250
 
 	AuthFailures int           // failed logins before the connection is closed; default 5
-	AuthDelay    time.Duration // before a failed login is answered; default 2 s
-	BadCommands  int           // BAD in a row before the connection is closed; default 20
+	AuthDelay    time.Duration // delay before a failed login is answered; default 2 s
+	BadCommands  int           // consecutive BAD responses before the connection is closed; default 20
 
 	AppendSize int64 // octets of an appended message, announced as APPENDLIMIT; default 64 MiB
-	Messages   int   // processed by one command, announced as MESSAGELIMIT (RFC 9738); 0, the default: any number
+	Messages   int   // most messages per command, announced as MESSAGELIMIT (RFC 9738); default 0: no limit
 	Line       int   // octets of a command without its literals; default 64 KiB
 	Literal    int64 // octets of any other literal; default 64 KiB, 4 KiB before login
 
-	Login       time.Duration // from connecting to being logged in; default 3 min
-	PreAuthIdle time.Duration // silence before login; default 60 s
-	Idle        time.Duration // silence after login, also in IDLE; default 35 min (RFC 9051 section 5.4: at least 30)
-	Stall       time.Duration // silence in the middle of a command or literal; default 60 s
-	Output      time.Duration // a client not taking one buffer of output; default 2 min
-	IdlePause   time.Duration // from the continuation of IDLE to the first change that is told; default 100 ms
-	KeepAlive   time.Duration // between two signs of life in IDLE; default 2 min
-	Storage     time.Duration // one read or write of storage; default 2 min
+	Login       time.Duration // time allowed from connecting to logging in; default 3 min
+	PreAuthIdle time.Duration // idle timeout before login; default 60 s
+	Idle        time.Duration // idle timeout after login, also in IDLE; default 35 min (RFC 9051 section 5.4: at least 30)
+	Stall       time.Duration // read timeout within a command or literal; default 60 s
+	Output      time.Duration // write timeout for one buffer of output; default 2 min
+	IdlePause   time.Duration // delay between IDLE's continuation and its first update; default 100 ms
+	KeepAlive   time.Duration // interval between keep-alive responses in IDLE; default 2 min
+	Storage     time.Duration // timeout of one storage read or write; default 2 min
 }
 
 // Defaults of Limits.

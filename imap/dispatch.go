@@ -120,7 +120,7 @@ func (s *session) perform(c *command.Call) error {
 	enabled, selected := s.Enabled, s.selection.View
 	err = v.run(s, c)
 	if command.IsBad(err) {
-		s.Enabled = enabled // what is malformed has no effect, however much of it was read
+		s.Enabled = enabled // a malformed command must not enable any extension
 	}
 	if s.selection.View != nil && s.selection.View == selected && s.Condstore() && enabled&command.Condstore == 0 {
 		// RFC 7162 section 3.1
@@ -158,7 +158,7 @@ func (s *session) lookup(c *command.Call) (verb, error) {
 	case s.state == authenticated && v.states == selected:
 		return verb{}, command.Bad("Select a mailbox first")
 	}
-	return verb{}, command.Bad("Not possible after login")
+	return verb{}, command.Bad("This command is not allowed after login")
 }
 
 // tagged writes the response that ends the command.
@@ -168,7 +168,7 @@ func (s *session) tagged(c *command.Call, err error) {
 	}
 	tag := c.Tag
 	if tag == "" {
-		tag = "*" // RFC 9051 section 7.1.3: what cannot be attributed to a command
+		tag = "*" // RFC 9051 section 7.1.3: the error cannot be attributed to a command
 	}
 	s.W.Raw(tag)
 	s.W.SP()

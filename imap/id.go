@@ -44,7 +44,7 @@ func idArguments(c *command.Call) ([]string, error) {
 		c.SP()
 		value, _ := c.NString()
 		if len(fields) == maxIDFields || len(value) > maxIDValue {
-			c.Fail("Too much in ID")
+			c.Fail("The ID list is too long")
 		}
 		fields = append(fields, name+"="+value)
 	})

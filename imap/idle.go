@@ -39,7 +39,7 @@ func (s *session) meanwhile(announce func(ended <-chan error) (error, error),
 	go func() { ended <- wait() }()
 	result, err := announce(ended)
 	if err != nil || s.Leaving {
-		_ = s.socket.Close() // the connection is over: this ends the read as well
+		_ = s.socket.Close() // closing the socket also unblocks the pending read
 		<-ended
 	}
 	s.stream.waiting.Store(false)

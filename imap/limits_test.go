@@ -88,13 +88,13 @@ func TestSilence(t *testing.T) {
 		send   string
 		want   []string
 	}{
-		"before login":       {Limits{PreAuthIdle: short}, false, "", []string{"* BYE Nothing was heard for too long", "EOF"}},
-		"login takes long":   {Limits{Login: short}, false, "", []string{"* BYE Nothing was heard for too long", "EOF"}},
-		"after login":        {Limits{Idle: short}, true, "", []string{"* BYE Nothing was heard for too long", "EOF"}},
-		"in IDLE":            {Limits{Idle: short}, true, "a IDLE\r\n", []string{"+ idling", "* BYE Nothing was heard for too long", "EOF"}},
-		"inside a command":   {Limits{Stall: short}, true, "a NO", []string{"* BYE Nothing was heard for too long", "EOF"}},
-		"inside a literal":   {Limits{Stall: short}, true, "a APPEND INBOX {9+}\r\n12", []string{"* BYE Nothing was heard for too long", "EOF"}},
-		"inside a SASL line": {Limits{Stall: short}, false, "a AUTHENTICATE PLAIN\r\n", []string{"+ ", "* BYE Nothing was heard for too long", "EOF"}},
+		"before login":       {Limits{PreAuthIdle: short}, false, "", []string{"* BYE Idle for too long", "EOF"}},
+		"login takes long":   {Limits{Login: short}, false, "", []string{"* BYE Idle for too long", "EOF"}},
+		"after login":        {Limits{Idle: short}, true, "", []string{"* BYE Idle for too long", "EOF"}},
+		"in IDLE":            {Limits{Idle: short}, true, "a IDLE\r\n", []string{"+ idling", "* BYE Idle for too long", "EOF"}},
+		"inside a command":   {Limits{Stall: short}, true, "a NO", []string{"* BYE Idle for too long", "EOF"}},
+		"inside a literal":   {Limits{Stall: short}, true, "a APPEND INBOX {9+}\r\n12", []string{"* BYE Idle for too long", "EOF"}},
+		"inside a SASL line": {Limits{Stall: short}, false, "a AUTHENTICATE PLAIN\r\n", []string{"+ ", "* BYE Idle for too long", "EOF"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, func(cfg *Config) { cfg.Limits = c.limits })

@@ -20,7 +20,7 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 		return err
 	}
 	s.selection.ClaimArrived()
-	if s.selection.View != nil { // RFC 7162 section 3.2.11, whatever is enabled
+	if s.selection.View != nil { // RFC 7162 section 3.2.11, whichever extensions are enabled
 		s.Untagged("OK", "CLOSED", "The previous mailbox is no longer selected")
 	}
 	s.deselect() // also when the name is invalid, or what follows fails
@@ -50,7 +50,7 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 // untagged NO does not fail the command (RFC 9051 section 7.1.2).
 func (s *session) warnIfOld() {
 	if err := s.server.cfg.Current(); err != nil {
-		s.Untagged("NO", "UNAVAILABLE", "What this node shows may be old, and changes have to wait: it is not in contact with the others, or catching up")
+		s.Untagged("NO", "UNAVAILABLE", "This node is catching up or cut off from the cluster; mail may be out of date, and changes have to wait")
 	}
 }
 

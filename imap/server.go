@@ -25,12 +25,12 @@ var ErrServerClosed = errors.New("imap: server closed")
 type Server struct {
 	cfg     Config
 	limits  Limits
-	tls     *tls.Config // of STARTTLS; nil: not offered
+	tls     *tls.Config // configuration for STARTTLS; nil: not offered
 	log     *slog.Logger
 	ctx     context.Context // ends when running commands must stop
 	cancel  context.CancelFunc
 	ending  atomic.Bool   // Shutdown has begun
-	closing chan struct{} // closed then
+	closing chan struct{} // closed when Shutdown begins
 
 	mu        sync.Mutex
 	listeners map[net.Listener]struct{}

@@ -38,23 +38,23 @@ const (
 
 // session is one connection: its stream, its login, and the parts that answer its commands.
 type session struct {
-	command.Client // what the parts share
+	command.Client // state shared with the command packages
 
 	server  *Server
-	socket  net.Conn   // as accepted; never replaced
-	address netip.Addr // of the peer
+	socket  net.Conn   // the accepted connection; never replaced by TLS
+	address netip.Addr // the client's IP address
 	local   bool       // the peer is this machine: secure without TLS
 	tls     bool
 	stream  *transport
 	r       *wire.Reader
-	limits  *Limits // the server's, or those of [Server.ServeAs]
+	limits  *Limits // the server's limits, or those given to [Server.ServeAs]
 
 	cancel context.CancelCauseFunc
 
 	state    state
 	failures int  // failed logins
 	bad      int  // BAD responses since the last good command
-	commands int  // for the log
+	commands int  // number of commands, for the log
 	linger   bool // the client may still be sending: see end
 
 	folders   *folder.Folders
@@ -197,7 +197,7 @@ func (s *session) depart(err error) {
 	case errors.Is(err, errEnding):
 		s.Bye("UNAVAILABLE", "The server is shutting down")
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		s.Bye("", "Nothing was heard for too long")
+		s.Bye("", "Idle for too long")
 	case errors.Is(err, wire.ErrFlood):
 		s.linger = true
 		s.Bye("TOOBIG", "The refused command is too long to skip")

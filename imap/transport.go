@@ -20,13 +20,13 @@ type transport struct {
 	conn    net.Conn // TCP, or TLS over it
 	server  *Server
 	flush   func() error  // nil while another goroutine reads, in IDLE
-	timeout time.Duration // of a read
-	loginBy time.Time     // no read lasts longer; zero once logged in
+	timeout time.Duration // timeout of one read
+	loginBy time.Time     // login deadline, which bounds every read; zero once logged in
 	// Set by COMPRESS; nil without compression.
 	inflated io.Reader
 	deflated io.Writer
 
-	login   *auth.Connection // no read succeeds once it has ended; nil before a login
+	login   *auth.Connection // reads fail once this login is ended; nil before login
 	waiting atomic.Bool      // between commands or in IDLE: Shutdown may interrupt
 }
 

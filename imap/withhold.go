@@ -13,8 +13,8 @@ const WithheldSetting = "imap.withheld"
 // Withheld lists capabilities to hide from certain clients or accounts, as a workaround for clients
 // that mishandle them.
 type Withheld struct {
-	Accounts map[string][]string `json:"accounts,omitempty"` // by address
-	Clients  map[string][]string `json:"clients,omitempty"`  // by a part of what the client calls itself in ID, whatever its case
+	Accounts map[string][]string `json:"accounts,omitempty"` // withheld capabilities by account address
+	Clients  map[string][]string `json:"clients,omitempty"`  // withheld capabilities by case-insensitive substring of the client's ID name
 }
 
 // withhold determines the capabilities to hide in this session. It hides none if the setting cannot
@@ -32,7 +32,7 @@ func (s *session) withhold() {
 	}
 	if err != nil {
 		if storage.KindOf(err) != storage.KindNotFound {
-			s.Log.Warn("imap read what is withheld", "error", err)
+			s.Log.Warn("imap: cannot read the withheld capabilities", "error", err)
 		}
 		return
 	}

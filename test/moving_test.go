@@ -264,7 +264,7 @@ func TestMoveMboxInTheBrowser(t *testing.T) {
 		long += "From x Mon Nov  2 10:00:00 2026\n" + header + strings.Repeat("x", size-len(header)-4) + "\n\n"
 	}
 	v.upload(archive[1], long)
-	if page := v.moved(n, "Found 2: 1 imported, 0 already here, 1 skipped."); !strings.Contains(page, "1 message could not be imported") || !strings.Contains(page, "it is larger than 10240 octets") {
+	if page := v.moved(n, "Found 2: 1 imported, 0 already here, 1 skipped."); !strings.Contains(page, "1 message could not be imported") || !strings.Contains(page, "the message is larger than 10240 bytes") {
 		t.Errorf("what is too large:\n%s", page)
 	}
 	var packed strings.Builder

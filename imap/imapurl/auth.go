@@ -24,12 +24,12 @@ const Mechanism = "INTERNAL"
 // The name of the server is as the client knows it, and says nothing here.
 type Authorised struct {
 	URL
-	Owner   string    // address of the account with whose rights it is read
+	Owner   string    // address of the account whose rights apply when the URL is fetched
 	Expires time.Time // zero: never
-	Access  string    // who may use it: "submit", "user", "authuser" or "anonymous"
-	User    string    // of the first two
-	rump    string    // what the token is made of
-	Token   string    // empty: it is not authorised yet
+	Access  string    // access identifier: "submit", "user", "authuser" or "anonymous"
+	User    string    // the user named by a "submit" or "user" access identifier
+	rump    string    // the part of the URL from which the token is computed
+	Token   string    // empty until the URL is authorised
 }
 
 // ParseAuthorised reads a URL with URLAUTH, with or without its token.
@@ -40,7 +40,7 @@ func ParseAuthorised(text string) (u Authorised, ok bool) {
 		return u, false
 	}
 	user, host, _ := strings.Cut(server, "@")
-	user, _, _ = strings.Cut(user, ";") // ";AUTH=…" is for who would log in
+	user, _, _ = strings.Cut(user, ";") // ";AUTH=…" only matters to a client that logs in
 	var err error
 	if u.Owner, err = url.PathUnescape(user); err != nil || u.Owner == "" || host == "" {
 		return u, false

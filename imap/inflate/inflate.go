@@ -16,12 +16,12 @@ type inflater struct {
 	src     io.Reader
 	buf     [inflateBuffer]byte
 	pos, n  int
-	bits    uint32 // not yet used, the lowest first
+	bits    uint32 // unread input bits, least significant first
 	nbits   uint
 	window  [windowSize]byte
-	out     int // where in window the next octet goes
-	given   int // where what was not yet given out begins
-	pending int // octets between the two
+	out     int // write position in window
+	given   int // position in window of the first byte not yet returned
+	pending int // bytes decompressed but not yet returned
 
 	stored  int // octets left of a stored block
 	coded   bool
@@ -136,7 +136,7 @@ func (f *inflater) block() error {
 }
 
 func (f *inflater) storedBlock() error {
-	f.bits, f.nbits = 0, 0 // up to the next octet
+	f.bits, f.nbits = 0, 0 // skip to the next byte boundary
 	size, err := f.take(16)
 	if err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 
 // tree lists the mailboxes of the target account.
 type tree struct {
-	ids     map[string]string // by name; a rename keeps an identity, and none is used twice
-	names   map[string]string // by identity
+	ids     map[string]string // mailbox identity by name; identities survive renames and are never reused
+	names   map[string]string // mailbox name by identity
 	uses    map[storage.SpecialUse]string
 	special map[string]bool // names of INBOX and the mailboxes in uses
 }

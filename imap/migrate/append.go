@@ -22,9 +22,9 @@ import (
 // preserved and only one batch can be in doubt after a crash.
 type appender struct {
 	*copying
-	unread    map[int64][]uint32             // orphans by their sizes
-	unclaimed map[[sha256.Size]byte][]uint32 // orphans that were read, by their digests
-	owners    map[uint32]journalEntry        // of orphans that an earlier run imported
+	unread    map[int64][]uint32             // UIDs of orphaned messages not yet read, by size
+	unclaimed map[[sha256.Size]byte][]uint32 // UIDs of orphaned messages already read, by digest
+	owners    map[uint32]journalEntry        // journal entries of the orphans that an earlier run imported
 	idle      chan *Session
 }
 
@@ -86,7 +86,7 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 		}
 	}
 	complete := func() error { return a.oneByOne(d, sent) }
-	if len(sent) > 1 && size <= a.appendLimit { // which holds for a command as a whole
+	if len(sent) > 1 && size <= a.appendLimit { // APPENDLIMIT applies to the whole command
 		complete = a.beginBatch(d, sent)
 	}
 	return func() error {
@@ -195,7 +195,7 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 		d.w.Write(m.octets)
 		list[i], size = m.Message, size+len(m.octets)
 	}
-	d.w.Flush() // the writer keeps its error for answer
+	d.w.Flush() // the writer keeps its error, which answer reports
 	return func() error {
 		fmt.Fprint(d.w, "\r\n")
 		lines, err := d.answer(tag, "APPEND")
@@ -205,7 +205,7 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 		status := lines[len(lines)-1]
 		match := appendUIDs.FindStringSubmatch(status)
 		if match == nil {
-			return fmt.Errorf("the server does not say what became of the messages: %s", status)
+			return fmt.Errorf("the server did not return the UIDs of the appended messages: %s", status)
 		}
 		a.result.Octets += int64(size)
 		return a.done(list, expandUIDs(match[1]))
@@ -215,7 +215,7 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 // done notes messages that were appended.
 func (a appender) done(messages []Message, uids []uint32) error {
 	if len(uids) != len(messages) {
-		return fmt.Errorf("%d messages were appended, the server names %d", len(messages), len(uids))
+		return fmt.Errorf("%d messages were appended, but the server returned %d UIDs", len(messages), len(uids))
 	}
 	var entries []journalEntry
 	for i, m := range messages {

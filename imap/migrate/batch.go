@@ -12,7 +12,7 @@ import (
 const (
 	firstBatch   = 100
 	longestBatch = 500
-	batchBytes   = 2 << 20 // of more, each message would need a command of its own
+	batchBytes   = 2 << 20 // a larger batch would need a separate command for each message
 )
 
 // loaded is a message with its bytes, or why they cannot be read.
@@ -20,7 +20,7 @@ type loaded struct {
 	Message
 	octets []byte
 	err    error
-	uid    uint32 // under which it is here already; 0: it is not
+	uid    uint32 // UID of the existing copy in the target mailbox; 0: there is none
 }
 
 // readAhead stages and commits messages in batches, in their order. While one is committed the next
@@ -29,7 +29,7 @@ func readAhead(
 	ctx context.Context, src Source, box *Mailbox, messages []Message,
 	stage func([]loaded) (commit func() error, err error),
 ) error {
-	stored := make(chan error, 1) // has the outcome of the last batch, unless that is under way
+	stored := make(chan error, 1) // holds the result of the last batch once it is stored
 	stored <- nil
 	err := readBatches(ctx, src, box, messages, func(batch []loaded) error {
 		commit, err := stage(batch)
@@ -91,7 +91,7 @@ func load(messages []Message) (batch []loaded) {
 	return batch
 }
 
-var errEmpty = errors.New("it is empty")
+var errEmpty = errors.New("the message is empty")
 
 func (m Message) read() ([]byte, error) {
 	r, err := m.Open()

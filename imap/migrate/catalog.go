@@ -25,11 +25,11 @@ type catalog struct {
 	Mbox
 	ctx     context.Context
 	boxes   []Mailbox
-	places  map[string]int // in boxes, of the first mailbox with a name
-	origins map[string]int // in boxes, by the path of a file or folder
-	deleted map[int]int    // messages that their program had deleted, by place in boxes
+	places  map[string]int // index in boxes of the first mailbox with each name
+	origins map[string]int // index in boxes, by file or directory path
+	deleted map[int]int    // number of messages marked as deleted, by index in boxes
 	copies  map[copyKey]int
-	weight  int // of what is kept, in messages
+	weight  int // memory used by the catalog, counted in messages
 	omitted Omitted
 	spans   *spanReader
 }
@@ -62,7 +62,7 @@ func isMailbox(path string) bool {
 	return err == nil || filepath.Ext(path) == ".mbox"
 }
 
-var errFormat = errors.New("it is damaged, compressed, or in another format than mbox, .eml or .emlx")
+var errFormat = errors.New("the file is damaged, compressed, or in another format than mbox, .eml or .emlx")
 
 // fail records a file or folder that cannot be read, so that the others are still imported.
 func (c *catalog) fail(path string, err error) error {
@@ -100,7 +100,7 @@ func (c *catalog) folder(dir string) error {
 	err = c.files(dir, entries)
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		copies := filepath.Ext(path) == ".mozmsgs" // for the desktop's search
+		copies := filepath.Ext(path) == ".mozmsgs" // copies that Thunderbird makes for desktop search
 		if err == nil && e.IsDir() && !copies && !holdsDetached(path) {
 			err = cmp.Or(c.folder(path), c.ctx.Err())
 		}
@@ -161,7 +161,7 @@ func (c *catalog) file(path string, mh sequences) error {
 	case isIndexFile(name):
 	case single || filepath.Ext(name) == ".emlx":
 		return c.add(c.placeOfFolder(filepath.Dir(path)),
-			Message{file: c.relative(path), err: errors.New("it does not begin with a mail header")})
+			Message{file: c.relative(path), err: errors.New("the file does not begin with a mail header")})
 	case hasMailExtension(name) || isMailbox(path):
 		return c.fail(path, errFormat)
 	case len(head) > 0:
@@ -208,7 +208,7 @@ func (c *catalog) single(path string, mh sequences) error {
 		return io.NopCloser(bytes.NewReader(m.Octets)), err
 	}}
 	m, missing, err := readSingle(path, largest)
-	if err != nil { // it is told when the message is opened
+	if err != nil { // the error is reported when the message is opened
 		in.Key = in.file
 		return c.add(own(), in)
 	}
@@ -323,7 +323,7 @@ func (c *catalog) add(box int, m Message) error {
 }
 
 func (c *catalog) checkWeight() error {
-	const mailboxWeight = 50 // its name may be long
+	const mailboxWeight = 50 // a mailbox counts as this many messages, because its name may be long
 	if c.Most > 0 && c.weight+mailboxWeight*len(c.boxes) > c.Most {
 		return ErrTooMuch
 	}

@@ -13,8 +13,8 @@ type copying struct {
 	*importing
 	box     *Mailbox
 	folder  *folder
-	keys    map[string]bool // of the messages at the source
-	present contents        // of the target, before anything is appended
+	keys    map[string]bool // keys of the messages at the source
+	present contents        // contents of the target mailbox before anything is appended
 
 	found, skipped int
 	count          Count
@@ -93,7 +93,7 @@ func (c *copying) skip(m Message, reason error) {
 // refuse records the messages of a mailbox without a target as skipped, or the mailbox itself if it
 // is empty.
 func (c *copying) refuse(messages []Message, reason error) {
-	c.incomplete = true // it may be the new name of a mailbox that is here
+	c.incomplete = true // the failed mailbox may be a renamed one that was imported earlier
 	for _, m := range messages {
 		c.skip(m, reason)
 	}
@@ -163,7 +163,7 @@ func (c *copying) divide() (fresh []Message, err error) {
 			if shown++; !known {
 				elsewhere = append(elsewhere, c.folder.entry(journalEntry{Key: m.Key}))
 			}
-		case known && c.box.All && !c.options.Delete: // it is still in the mailbox that it left
+		case known && c.box.All && !c.options.Delete: // the message is still in the mailbox from which it was removed at the source
 			c.count.Already++
 		case c.checkSize(m.Size) != nil:
 			c.skip(m, c.checkSize(m.Size))

@@ -25,7 +25,7 @@ func joinDetached(path string, text []byte, largest int64) (_ []byte, missing in
 			ofFinder := e.Name() == ".DS_Store" || strings.HasPrefix(e.Name(), "._")
 			if e.Type().IsRegular() && !ofFinder {
 				file, err := readFile(filepath.Join(dir, e.Name()), largest+1)
-				size += int64(len(file)) * 78 / 57 // as lines of base64
+				size += int64(len(file)) * 78 / 57 // size after encoding as lines of base64
 				return file, cmp.Or(err, checkSize(size, largest))
 			}
 		}

@@ -46,7 +46,7 @@ type Exported struct {
 // Export writes mailboxes, all if none is named, and ends the session.
 func Export(ctx context.Context, d *Session, to Target, only []string, progress Progress) (Exported, error) {
 	defer d.conn.Close()
-	defer context.AfterFunc(ctx, func() { d.conn.Close() })() // also within a mailbox
+	defer context.AfterFunc(ctx, func() { d.conn.Close() })() // cancellation also interrupts the current mailbox
 	ex := &exporting{session: d, target: to, only: only, progress: progress, result: Exported{Mailboxes: []Count{}}}
 	err := ex.run(ctx)
 	ex.result.Notes = ex.notes.list()

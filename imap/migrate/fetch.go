@@ -15,7 +15,7 @@ import (
 // maxHangUps is how often in a row a source may end the connection without sending a message.
 const maxHangUps = 40
 
-var errNotSent = errors.New("the server did not send it")
+var errNotSent = errors.New("the server did not send the message")
 
 // examine opens a mailbox of the source, and returns the number of its messages.
 func (s *IMAP) examine(ctx context.Context, box *Mailbox) (uint32, error) {
@@ -27,7 +27,7 @@ func (s *IMAP) examine(ctx context.Context, box *Mailbox) (uint32, error) {
 		return 0, cmp.Or(fatal, error(unreadable{s.explain(err)}))
 	}
 	if int64(selected.NumMessages) > int64(s.Most) {
-		return 0, unreadable{fmt.Errorf("it has more than %d messages", s.Most)}
+		return 0, unreadable{fmt.Errorf("the mailbox has more than %d messages", s.Most)}
 	}
 	box.Validity, s.examined = fmt.Sprint(selected.UIDValidity), selected.NumMessages
 	return selected.NumMessages, nil
@@ -52,7 +52,7 @@ func (s *IMAP) resume(ctx context.Context, cause error) (reconnected bool, _ err
 	if errors.Is(cause, ErrTooMuch) || s.Exceeded() || ctx.Err() != nil || s.hangUps > maxHangUps {
 		return false, cmp.Or(ctx.Err(), cause)
 	}
-	_ = s.client.Close() // it returns cause again
+	_ = s.client.Close() // Close only returns cause again
 	return true, s.Open(ctx, s.secret)
 }
 
@@ -127,7 +127,7 @@ func (f *fetching) try(ctx context.Context, set imap.NumSet, octets int64) (fail
 	if _, err := f.examine(ctx, &again); err != nil || again.Validity == f.box.Validity {
 		return failure, err
 	}
-	return failure, errors.New("its UIDVALIDITY changed during the import")
+	return failure, errors.New("the mailbox's UIDVALIDITY changed during the import")
 }
 
 // fetch accepts a response only after more data follows it, because the last may be truncated.
@@ -137,7 +137,7 @@ func (f *fetching) fetch(set imap.NumSet) error {
 	for msg := cmd.Next(); msg != nil; msg = cmd.Next() {
 		err := f.accept(last)
 		if err != nil {
-			f.conn.grant(-1) // or else Close would read what is to come
+			f.conn.grant(-1) // otherwise Close would read the rest of the response
 		} else {
 			last, err = msg.Collect()
 		}

@@ -29,15 +29,15 @@ import (
 type IMAP struct {
 	Server Server
 	User   string
-	Most   int // messages of a mailbox; at most [MaxMailbox]
+	Most   int // most messages per mailbox; at most [MaxMailbox]
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 
-	roots    *x509.CertPool // nil: those of the system
-	secret   string         // to log in again
+	roots    *x509.CertPool // nil: the system's root certificates
+	secret   string         // the password, kept for reconnecting
 	conn     *sourceConn
 	client   *imapclient.Client
 	examined uint32 // messages that the last EXAMINE counted
-	hangUps  int    // since the server last sent a message
+	hangUps  int    // disconnections since the server last sent a message
 	bodies   map[uint32][]byte
 	failures map[uint32]error // why other bodies of the batch are missing
 	// shown maps each message to the first mailbox that had it. It is set if the source has an
@@ -53,7 +53,7 @@ func (s *IMAP) Open(ctx context.Context, secret string) error {
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() }) // what waits for the source ends with the import
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // cancelling the import unblocks reads from the source
 	s.secret, s.conn = secret, &sourceConn{Conn: conn}
 	s.conn.grant(sourceTalk)
 	err = s.greet(ctx)
@@ -79,7 +79,7 @@ func (s *IMAP) greet(ctx context.Context) error {
 		if err := requestTLS(s.conn); err != nil {
 			return err
 		}
-		greeting = "* OK TLS is active\r\n" // the client waits for one
+		greeting = "* OK TLS is active\r\n" // the IMAP client library waits for a greeting
 	}
 	secure := tls.Client(s.conn, &tls.Config{ServerName: s.Server.Host, MinVersion: tls.VersionTLS12,
 		RootCAs: s.roots})
@@ -113,10 +113,10 @@ const MaxMailbox = 10 << 20
 
 // Limits on the data that a source may send, in bytes.
 const (
-	sourceTalk   = 4 << 20 // greeting, login and the names of mailboxes
-	sourceLine   = 256     // for each message of a mailbox: its UID, flags, date and size
-	sourceSlack  = 1 << 20 // beyond what a batch of messages was said to have
-	maxShown     = 5       // times as many messages in all mailboxes together, if one shows all
+	sourceTalk   = 4 << 20 // byte budget for the greeting, login and mailbox list
+	sourceLine   = 256     // byte budget for one message's UID, flags, date and size
+	sourceSlack  = 1 << 20 // bytes allowed beyond the announced size of a batch
+	maxShown     = 5       // factor on the message limit for a mailbox that shows all mail
 	sourceSilent = 10 * time.Minute
 )
 
@@ -174,7 +174,7 @@ func (s *IMAP) Mailboxes(context.Context) ([]Mailbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	var exact, changed []Mailbox // of two with the same name, the first keeps it
+	var exact, changed []Mailbox // of two mailboxes with the same name, the first keeps the name
 	seen := nameSet{}
 	for _, l := range list {
 		if slices.Contains(l.Attrs, imap.MailboxAttrNoSelect) ||

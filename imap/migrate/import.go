@@ -12,11 +12,11 @@ import (
 
 // Options configures an import.
 type Options struct {
-	DryRun  bool     // only say what would be done
+	DryRun  bool     // only report what would be done
 	Delete  bool     // delete what was imported earlier and is gone from the source
-	Into    string   // mailbox to import below; empty: the top
-	Exclude []string // mailboxes of the source to leave out, with * for anything
-	Largest int64    // octets of a message; larger ones are skipped
+	Into    string   // parent mailbox for the import; empty: the top level
+	Exclude []string // source mailboxes to leave out; * matches any text
+	Largest int64    // maximum message size in bytes; larger messages are skipped
 }
 
 // MaxMessage is the maximum size of an imported message, in bytes.
@@ -57,10 +57,10 @@ type importing struct {
 	tree        *tree
 	appendLimit int64
 	listed      map[string]bool   // names of the source's mailboxes
-	validities  map[string]string // of those that were loaded, by name
-	targets     nameSet           // mailboxes here that those of the source go to
-	vanished    []*folder         // that the source no longer has
-	vacated     []string          // mailboxes here that may no longer be needed
+	validities  map[string]string // validity of each loaded source mailbox, by name
+	targets     nameSet           // local mailboxes that source mailboxes are imported into
+	vanished    []*folder         // folders imported earlier that the source no longer has
+	vacated     []string          // local mailboxes that may no longer be needed
 	incomplete  bool              // a part of the source could not be read
 }
 
@@ -162,11 +162,11 @@ func (im *importing) mailbox(ctx context.Context, box *Mailbox) error {
 	return c.run(ctx)
 }
 
-var errLarge = errors.New("it is larger")
+var errLarge = errors.New("the message is larger")
 
 func checkSize(size, largest int64) error {
 	if size > largest {
-		return fmt.Errorf("%w than %d octets", errLarge, largest)
+		return fmt.Errorf("%w than %d bytes", errLarge, largest)
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func TestLargeMessages(t *testing.T) {
 		must(t, err)
 		return d
 	}
-	says(t, remote.run(src, Options{}, 20, 0, 1).Skipped, "0 of INBOX: it is larger than 1000 octets")
+	says(t, remote.run(src, Options{}, 20, 0, 1).Skipped, "0 of INBOX: the message is larger than 1000 bytes")
 }
 
 func TestRepeatedImportKeepsFlagsSetHere(t *testing.T) {
@@ -245,12 +245,12 @@ func TestBadFilesStopNothing(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "Maildir")
 	must(t, os.Symlink(dir, link))
 	says(t, v.newAccount(t).run(openMaildir(t, link), Options{}, 2, 0, 3).Skipped,
-		"link of INBOX: it is a symbolic link", `"Alias": it is a symbolic link`, `"stray": it is mail outside`)
+		"link of INBOX: the file is a symbolic link", `"Alias": the file is a symbolic link`, `"stray": the file is mail outside`)
 
 	dir = writeFiles(t, map[string]string{"a/good.eml": letter("one"), "a/bad.eml": "\x00\x00",
 		"Old.mbox.gz": "\x1f\x8b", "Outlook.pst": "!BDN", "Cut": "xt\n" + mboxOf("two"), "Cut.msf": "x"})
 	says(t, v.newAccount(t).run(openMbox(dir), Options{}, 1, 0, 4).Skipped,
-		"a/bad.eml: it does not begin", "Old.mbox.gz", "Outlook.pst", `"Cut": it is damaged`)
+		"a/bad.eml: the file does not begin", "Old.mbox.gz", "Outlook.pst", `"Cut": the file is damaged`)
 
 	file := zipped(t, txtar.File{Name: "a", Data: []byte(mboxOf("one"))},
 		txtar.File{Name: "b", Data: []byte(mboxOf("two"))})
@@ -264,7 +264,7 @@ func TestBadFilesStopNothing(t *testing.T) {
 	must(t, os.WriteFile(file.Root, packed, 0o600))
 	src, err := file.Open(t.Context(), t.TempDir(), 1<<20)
 	must(t, err)
-	says(t, v.newAccount(t).run(src, Options{}, 1, 0, 1).Skipped, `"a": in the ZIP file it is damaged`)
+	says(t, v.newAccount(t).run(src, Options{}, 1, 0, 1).Skipped, `"a": the ZIP entry is damaged`)
 }
 
 func TestBadMessagesOfServerStopNothing(t *testing.T) {

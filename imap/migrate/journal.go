@@ -17,7 +17,7 @@ type journal struct {
 	file    *os.File
 	w       *bufio.Writer
 	folders map[folderKey]*folder
-	latest  map[string]*folder // the last one that got a target, by name
+	latest  map[string]*folder // by name, the folder that was last assigned a target
 }
 
 // folderKey identifies a mailbox of the source.
@@ -26,8 +26,8 @@ type folderKey struct{ name, validity string }
 // folder is what the journal knows of a mailbox of the source.
 type folder struct {
 	folderKey
-	source    string // that has it, in case several imports share a journal
-	target    string // identity of the mailbox here; empty in journals of older releases
+	source    string // the folder's source, in case several imports share a journal
+	target    string // identity of the local mailbox; empty in journals of older releases
 	appending uint32 // first UID of a run that has not finished appending; 0: all finished
 	entries   map[string]journalEntry
 
@@ -36,14 +36,14 @@ type folder struct {
 
 // journalEntry records the outcome for a message or, if Key is empty, for its mailbox.
 type journalEntry struct {
-	Mailbox  string `json:"m,omitempty"` // of the source
+	Mailbox  string `json:"m,omitempty"` // name of the source mailbox
 	Validity string `json:"v,omitempty"`
 	Key      string `json:"k,omitempty"`
 	// UID is that of the message here; 0: it came from another mailbox. Without a key it is
 	// folder.appending.
 	UID    uint32 `json:"u"`
-	Flags  string `json:"f,omitempty"` // as they were at the source
-	Size   int64  `json:"s,omitempty"` // at the source
+	Flags  string `json:"f,omitempty"` // the message's flags at the source
+	Size   int64  `json:"s,omitempty"` // the message's size at the source
 	Source string `json:"from,omitempty"`
 	Target string `json:"to,omitempty"`
 	Forget bool   `json:"x,omitempty"` // cancels the earlier entries of the message or mailbox

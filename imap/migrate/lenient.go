@@ -20,7 +20,7 @@ type lenientConn struct {
 	net.Conn
 	r       *bufio.Reader
 	ready   net.Buffers // the rest of the current line and of its literal
-	literal int64       // the size of that literal, until it has been read
+	literal int64       // size of the current line's literal, until it has been read
 	inFetch bool        // the next line continues a FETCH response
 }
 
@@ -78,7 +78,7 @@ func (c *lenientConn) Read(p []byte) (n int, err error) {
 			return 0, err
 		}
 	}
-	n, _ = c.ready.Read(p) // its only error is the end of what is ready
+	n, _ = c.ready.Read(p) // the only possible error is the end of the buffers
 	return n, nil
 }
 

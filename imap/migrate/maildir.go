@@ -28,7 +28,7 @@ type maildir struct{ root string }
 // folders. Folders without any Maildir, such as those of MH, are read as an [Mbox].
 func OpenMaildir(root string) (Source, error) {
 	if !isMaildir(root) && len(subfolders(root)) == 0 && readSequences(root) == nil {
-		return nil, fmt.Errorf("%s is no Maildir: there is no folder cur in it", root)
+		return nil, fmt.Errorf("%s is not a Maildir: it has no cur directory", root)
 	}
 	boxes, err := maildir{root}.Mailboxes(context.Background())
 	if err == nil && !slices.ContainsFunc(boxes, func(b Mailbox) bool { return b.err == nil }) {
@@ -87,9 +87,9 @@ func (s maildir) Mailboxes(context.Context) ([]Mailbox, error) {
 
 // errLink is the reason for skipping a link, which could point to files that the operator may read
 // but the mail's owner may not.
-var errLink = errors.New("it is a symbolic link or a special file; replace it with a copy")
+var errLink = errors.New("the file is a symbolic link or a special file; replace it with a copy")
 
-var errStray = errors.New("it is mail outside of cur and new; use 'trivet import mbox'")
+var errStray = errors.New("the file is mail outside of cur and new; use 'trivet import mbox'")
 
 // appendMailboxes adds the Maildirs in and below dir, and with an error what else may hold mail.
 func (s maildir) appendMailboxes(out []Mailbox, dir string) []Mailbox {
@@ -150,7 +150,7 @@ func (s maildir) nameOf(dir string) string {
 
 func (s maildir) Load(_ context.Context, box *Mailbox) (err error) {
 	dir := box.origin
-	if dir == "" { // the caller knows only its name
+	if dir == "" { // the caller knows only the mailbox name
 		all := s.appendMailboxes(nil, s.root)
 		at := slices.IndexFunc(all, func(b Mailbox) bool { return b.Name == box.Name })
 		if at < 0 {
@@ -186,7 +186,7 @@ func listMaildir(dir string, largest int64) (messages []Message, err error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			if strings.HasPrefix(e.Name(), ".") { // no message, by the rules of Maildir
+			if strings.HasPrefix(e.Name(), ".") { // Maildir readers ignore names that begin with a dot
 				continue
 			}
 			key, letters := splitFlags(string([]rune(e.Name()))) // valid UTF-8, for the journal
@@ -203,7 +203,7 @@ func maildirMessage(path string, largest int64) Message {
 	case err != nil:
 		return Message{err: err}
 	case info.IsDir():
-		return Message{err: errors.New("it is a directory")}
+		return Message{err: errors.New("it is a directory, not a message file")}
 	case !info.Mode().IsRegular():
 		return Message{err: errLink}
 	default:
@@ -259,7 +259,7 @@ func courierKeywords(dir string) map[string][]string {
 	if err != nil {
 		return nil
 	}
-	const most = 100 // of a message: any number of files can have one key
+	const most = 100 // limit per message, because any number of files can share a key
 	head, lines, _ := strings.Cut(string(text), "\n\n")
 	names, keywords := strings.Fields(head), map[string][]string{}
 	for line := range strings.Lines(lines) {

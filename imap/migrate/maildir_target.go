@@ -19,7 +19,7 @@ import (
 // so repeating an export overwrites files instead of duplicating them.
 type maildirTarget struct {
 	root, dir string
-	keywords  map[rune]string     // of the mailbox, by the letters a to z, as Dovecot has them
+	keywords  map[rune]string     // the mailbox's keywords by flag letter (a to z), as in Dovecot
 	earlier   map[string][]string // files in cur, by their names up to the flags
 	written   written
 }

@@ -25,7 +25,7 @@ type Mbox struct {
 	Into string
 	// Largest is the maximum message size in bytes. Larger messages are not read.
 	Largest int64
-	Most    int // messages that it may have, fewer with many keywords or mailboxes; 0: any
+	Most    int // most messages, fewer with many keywords or mailboxes; 0: no limit
 }
 
 // ErrNoMail is the error of a file or folder in which no mail was found.

@@ -41,7 +41,7 @@ func (s mboxStream) end(complete bool) error {
 type mboxTarget struct {
 	mboxWriter
 	root, path string
-	file       *os.File // that becomes path when it is complete
+	file       *os.File // temporary file, renamed to path when complete
 	written    written
 }
 

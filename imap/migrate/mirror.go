@@ -48,7 +48,7 @@ func (c *copying) followRename() error {
 	from, to := c.tree.names[c.vanished[at].target], c.box.target
 	_, err := c.session.do("RENAME " + quoteIMAP(from) + " " + quoteIMAP(to))
 	switch {
-	case refusedBut(err, "[UNAVAILABLE]"): // it is imported anew instead
+	case refusedBut(err, "[UNAVAILABLE]"): // the rename was refused, so the mailbox is imported again
 		return nil
 	case err != nil:
 		return err
@@ -59,7 +59,7 @@ func (c *copying) followRename() error {
 	if c.tree, err = c.session.tree(); err != nil {
 		return err
 	}
-	for id, name := range before.names { // those below it were renamed with it
+	for id, name := range before.names { // child mailboxes were renamed with their parent
 		if now := c.tree.names[id]; err == nil && now != "" && now != name {
 			err = c.session.resubscribe(name, now)
 		}

@@ -16,7 +16,7 @@ type Imported struct {
 	Already  int      `json:"already"`
 	Octets   int64    `json:"octets"`
 	Flags    int      `json:"flags"`    // messages whose flags were brought up to date
-	Expunged int      `json:"expunged"` // with [Options].Delete
+	Expunged int      `json:"expunged"` // messages deleted because of [Options].Delete
 	Skipped  []string `json:"skipped"`  // what could not be imported, with the reason: the first maxListed
 	// SkippedMore counts the skipped items beyond those listed.
 	SkippedMore int     `json:"skipped_more,omitempty"`
@@ -27,9 +27,9 @@ type Imported struct {
 
 // Omitted is what an import of files left out, or could not read.
 type Omitted struct {
-	Deleted int      `json:"deleted"` // messages that their program had deleted
-	Files   int      `json:"files"`   // that are no mail
-	Names   []string `json:"names"`   // of the first maxListed of these
+	Deleted int      `json:"deleted"` // messages that the mail program had marked as deleted
+	Files   int      `json:"files"`   // number of files that are not mail
+	Names   []string `json:"names"`   // names of the first maxListed such files
 	// Attachments are those that Apple Mail detached, and whose files are not there.
 	Attachments int `json:"attachments"`
 	// Labels counts the messages of Google Takeout in which no system label was recognized.
@@ -46,8 +46,8 @@ type Count struct {
 
 // Limits of a list in a report.
 const (
-	maxListed = 1000 // lines
-	maxLine   = 600  // bytes of a line
+	maxListed = 1000 // most lines in one list of a report
+	maxLine   = 600  // most bytes in one line of a report
 )
 
 // skip records an item that was found and cannot be imported.
@@ -92,9 +92,9 @@ func (n *notes) list() []string {
 // drops gathers what the messages of a mailbox lost, so that the same loss takes one note.
 type drops struct {
 	texts  []string
-	first  map[string]string // message, by text
+	first  map[string]string // the first affected message, by warning text
 	others map[string]int
-	more   int // losses that do not fit into a report
+	more   int // number of warnings that do not fit into the report
 }
 
 func (d *drops) add(message string, texts []string) {

@@ -58,7 +58,7 @@ func NewSession(conn net.Conn) (*Session, error) {
 	if !strings.HasPrefix(line, "* OK") && !strings.HasPrefix(line, "* PREAUTH") {
 		return nil, fmt.Errorf("the server says %q", line)
 	}
-	if strings.HasPrefix(line, "* PREAUTH") { // or else after LOGIN
+	if strings.HasPrefix(line, "* PREAUTH") { // otherwise this happens after LOGIN
 		_, err = d.do("ENABLE IMAP4rev2")
 	}
 	return d, err
@@ -160,7 +160,7 @@ func quoteIMAP(s string) string {
 type Server struct {
 	address string
 	Host    string
-	plain   bool // imap://: STARTTLS when it is not this machine
+	plain   bool // imap://: use STARTTLS unless the server is this machine
 }
 
 // ParseServer reads "imaps://host[:port]", "imap://host[:port]" or a bare host, which is imaps.
@@ -170,7 +170,7 @@ func ParseServer(text string) (Server, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "imap" && u.Scheme != "imaps" || u.Hostname() == "" || u.User != nil {
-		return Server{}, fmt.Errorf("%q is no IMAP server; say imaps://HOST or imap://HOST", text)
+		return Server{}, fmt.Errorf("%q is not an IMAP server URL; use imaps://HOST or imap://HOST", text)
 	}
 	s := Server{Host: u.Hostname(), plain: u.Scheme == "imap"}
 	port := u.Port()
@@ -194,7 +194,7 @@ func (s Server) loopback() bool {
 // dial connects, by TLS unless the server is on this machine.
 func (s Server) dial(ctx context.Context) (net.Conn, error) {
 	if s.plain && !s.loopback() {
-		return nil, fmt.Errorf("a password is not sent without TLS; say imaps://%s", s.Host)
+		return nil, fmt.Errorf("a password is not sent without TLS; use imaps://%s", s.Host)
 	}
 	dialer := &net.Dialer{Timeout: time.Minute}
 	if s.plain {

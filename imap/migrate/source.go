@@ -24,7 +24,7 @@ type Progress interface {
 type State struct {
 	Flags    storage.Flags
 	Keywords []string // sorted
-	dropped  []string // what the source has and Trivet cannot keep, each with the reason
+	dropped  []string // source data that Trivet cannot store, each with the reason
 }
 
 // stateOf reads flags as IMAP names them.
@@ -34,8 +34,8 @@ func stateOf[Name ~string](names []Name) (f State) {
 		case ok:
 			f.Flags |= bit
 		case validKeyword(string(name)):
-			f.Keywords = append(f.Keywords, strings.Clone(string(name))) // of a long field, maybe
-		case !strings.EqualFold(string(name), `\Recent`): // which only concerns one session
+			f.Keywords = append(f.Keywords, strings.Clone(string(name))) // clone, so that a long header field is not kept alive
+		case !strings.EqualFold(string(name), `\Recent`): // \Recent only concerns one session
 			f.drop("the keyword %q was dropped: a keyword has at most %d ASCII characters, "+
 				`without spaces and (){%%*"\]`, name, storage.MaxKeyword)
 		}
@@ -46,7 +46,7 @@ func stateOf[Name ~string](names []Name) (f State) {
 			f.Keywords[storage.MaxKeywords], storage.MaxKeywords)
 		f.Keywords = f.Keywords[:storage.MaxKeywords]
 	}
-	f.Keywords = slices.Clone(f.Keywords) // frees the capacity of those that were repeated
+	f.Keywords = slices.Clone(f.Keywords) // frees the capacity left by duplicate keywords
 	return f
 }
 
@@ -72,18 +72,18 @@ func (f State) list() string {
 
 // Message is a message of a source.
 type Message struct {
-	Key  string // names it in its mailbox, for ever
+	Key  string // identifies the message permanently within its mailbox
 	Size int64
 	Date time.Time
 	State
-	Open func() (io.ReadCloser, error) // its octets; Size of them
+	Open func() (io.ReadCloser, error) // opens the message's content, which has Size bytes
 	// Elsewhere is set if the message is imported from another source mailbox that also has it.
 	Elsewhere bool
 
-	oldKey string // that earlier releases gave it, if that differs
-	file   string // that holds it, if Key means nothing to the user
-	number int    // its position in that file, from 1; 0: the file holds no other message
-	err    error  // why it cannot be read, if that is known before it is opened
+	oldKey string // the key that earlier releases used, if it differs
+	file   string // the file that holds the message, if Key means nothing to the user
+	number int    // position of the message in file, from 1; 0: it is the only one
+	err    error  // why the message is unreadable, if that is known before opening it
 }
 
 // describe names a message so that the user can find it at the source.
@@ -101,17 +101,17 @@ func (m Message) describe(box *Mailbox) string {
 type Mailbox struct {
 	Name     string // levels separated by "/"
 	Use      storage.SpecialUse
-	Validity string // keys mean the same as long as this does
-	All      bool   // it shows what the others have, too, and is loaded behind them
+	Validity string // message keys stay valid while this value is unchanged, like UIDVALIDITY
+	All      bool   // the mailbox also shows the mail of the others, and is loaded last
 	Messages []Message
-	omitted  Omitted // of the whole source, in its first mailbox
+	omitted  Omitted // omissions of the whole source; set in its first mailbox
 
-	origin   string   // by which its source opens it
-	original string   // its name at the source, if Name had to differ
-	guessed  bool     // Use comes from its name
-	err      error    // why it cannot be read, if that is known before it is loaded
-	notes    []string // for the report
-	target   string   // the mailbox here that it is imported into
+	origin   string   // the name or path by which the source opens the mailbox
+	original string   // the mailbox's name at the source, if Name had to differ
+	guessed  bool     // Use was guessed from the mailbox name
+	err      error    // why the mailbox is unreadable, if that is known before loading it
+	notes    []string // notes for the import report
+	target   string   // the local mailbox to import into
 }
 
 // unreadable wraps an error from [Source.Load] that affects only one mailbox. The import continues.

@@ -17,7 +17,7 @@ const spanWindow = 64 << 10
 type spanReader struct {
 	mu     sync.Mutex
 	path   string
-	offset int64 // of window in the file
+	offset int64 // file offset of window
 	window []byte
 }
 
@@ -43,7 +43,7 @@ func (r *spanReader) ReadAt(p []byte, offset int64) (int, error) {
 	defer f.Close()
 	window := slices.Grow(r.window[:0], spanWindow)[:spanWindow]
 	r.offset = offset + int64(len(p))
-	n, _ := f.ReadAt(window, r.offset) // who needs the rest meets the error again
+	n, _ := f.ReadAt(window, r.offset) // a caller that needs the rest gets the error again
 	r.window = window[:n]
 	return f.ReadAt(p, offset)
 }

@@ -21,7 +21,7 @@ import (
 
 const (
 	maxZIPDirectory = 32 << 20 // bytes; it is held in memory
-	blockSize       = 4096     // bytes that a file or a folder takes on a disk at least
+	blockSize       = 4096     // minimum disk space of a file or directory, in bytes
 )
 
 // ErrNoRoom means that unpacking a ZIP file would exceed the available space.
@@ -102,7 +102,7 @@ func unzip(ctx context.Context, path, dir string, room int64) (damaged []string,
 	case err != nil:
 		return nil, ErrNoMail
 	}
-	metered.left = 2*size + maxZIPDirectory // entries that overlap would be read again and again
+	metered.left = 2*size + maxZIPDirectory // bounds the work on overlapping entries, which are read repeatedly
 	for _, entry := range archive.File {
 		switch err := cmp.Or(extract(entry, dir), ctx.Err()); {
 		case errors.Is(err, errEntry) && metered.left >= 0 && len(damaged) < maxListed:
@@ -113,7 +113,7 @@ func unzip(ctx context.Context, path, dir string, room int64) (damaged []string,
 			return nil, fmt.Errorf("unpack %q: %w", entry.Name, err)
 		}
 	}
-	return damaged, os.MkdirAll(dir, 0o700) // also if it had nothing
+	return damaged, os.MkdirAll(dir, 0o700) // create the directory even for an empty archive
 }
 
 // fitsInto reports whether the declared sizes fit in room. archive/zip rejects an entry that
@@ -132,15 +132,15 @@ func fitsInto(archive *zip.Reader, room int64) bool {
 func entryName(entry *zip.File) string {
 	name := entry.Name
 	if !utf8.ValidString(name) {
-		name, _ = charmap.CodePage437.NewDecoder().String(name) // it has all bytes
+		name, _ = charmap.CodePage437.NewDecoder().String(name) // cannot fail: code page 437 maps every byte
 	}
 	return strings.ReplaceAll(name, `\`, "/")
 }
 
 // ErrZIP is the error of an entry of a ZIP file that cannot be unpacked.
-var ErrZIP = errors.New("it is damaged or encrypted, or its name leads out of the folder")
+var ErrZIP = errors.New("the ZIP file is damaged or encrypted, or an entry's name leads out of the folder")
 
-var errEntry = errors.New("in the ZIP file it is damaged or encrypted, or its name is unusable")
+var errEntry = errors.New("the ZIP entry is damaged or encrypted, or its name is unusable")
 
 // extract writes regular files only, so no path leads through a link.
 func extract(entry *zip.File, dir string) error {

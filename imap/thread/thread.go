@@ -7,12 +7,12 @@ import (
 
 // Message is a node in a thread: a message, or a placeholder for a missing one.
 type Message struct {
-	Number     uint32 // 0: the message is not there
+	Number     uint32 // 0: a placeholder for a missing message
 	Sent       int64
 	Subject    string // base subject, folded
-	Reply      bool   // the subject says that it answers or forwards
+	Reply      bool   // the subject has a reply or forward prefix
 	ID         string
-	References []string // ids, oldest first; the last is the parent's
+	References []string // message IDs, oldest first; the last is the parent's
 	Children   []*Message
 
 	parent *Message
@@ -62,7 +62,7 @@ func linkReferences(messages []*Message) []*Message {
 	byID := map[string]*Message{}
 	for _, m := range messages {
 		if m.ID != "" && byID[m.ID] == nil {
-			byID[m.ID] = m // of two with one id the second is found by nobody
+			byID[m.ID] = m // of two messages with the same ID, only the first can be referenced
 		}
 	}
 	all := slices.Clone(messages)
@@ -80,7 +80,7 @@ func linkReferences(messages []*Message) []*Message {
 			}
 			parent = c
 		}
-		if parent != nil { // whatever others' references said of this message, its own count
+		if parent != nil { // a message's own references override those of other messages
 			m.leave()
 			m.adoptedBy(parent)
 		}

@@ -14,9 +14,9 @@ type Decoder struct {
 	pos      int
 	depth    int
 	maxDepth int
-	tooLong  bool // of the line only a head is there, which Tag may look at and nobody else
+	tooLong  bool // the line was truncated, and only Tag may read it
 	err      error
-	name     error // a *NameError: well-formed, but no mailbox's name
+	name     error // a *NameError: the syntax is valid, but the mailbox name is not
 }
 
 // NewDecoder decodes a single line that is already in memory.
@@ -276,7 +276,7 @@ func (d *Decoder) quoted() string {
 			return ""
 		}
 	}
-	d.Fail("Quoted string without its end")
+	d.Fail("Unterminated quoted string")
 	return ""
 }
 
@@ -323,7 +323,7 @@ func (d *Decoder) Enter() bool {
 // Deeper counts nesting that has no parenthesis of its own, such as SEARCH NOT. Leave undoes it.
 func (d *Decoder) Deeper() bool {
 	if d.depth++; d.depth > d.maxDepth {
-		d.Fail("Nested too deep")
+		d.Fail("Parentheses are nested too deeply")
 		return false
 	}
 	return true

@@ -23,7 +23,7 @@ type Limits struct {
 	Literals int   // literals of either kind in one command
 	InMemory int64 // octets of all literals in memory of one command
 	Depth    int   // nested parentheses
-	Discard  int64 // octets of a refused command that are skipped before the connection is given up
+	Discard  int64 // bytes of a refused command to skip before closing the connection
 }
 
 func (l Limits) withDefaults() Limits {
@@ -49,7 +49,7 @@ type SyntaxError struct {
 	Pos  int    // offset in the line where decoding stopped
 }
 
-func (e *SyntaxError) Error() string { return fmt.Sprintf("%s (at octet %d)", e.Text, e.Pos) }
+func (e *SyntaxError) Error() string { return fmt.Sprintf("%s (at byte %d)", e.Text, e.Pos) }
 
 // NameError reports an invalid mailbox name in a well-formed command. The response is NO.
 type NameError struct {
@@ -64,5 +64,5 @@ type TooBigError struct {
 }
 
 func (e *TooBigError) Error() string {
-	return fmt.Sprintf("literal of %d octets is over the limit of %d", e.Size, e.Limit)
+	return fmt.Sprintf("literal of %d bytes is over the limit of %d", e.Size, e.Limit)
 }

@@ -12,7 +12,7 @@ const (
 	readBuffer = 4 << 10 // octets buffered per connection; a thousand idle ones are cheap
 	keepLine   = 4 << 10 // a line buffer grown beyond this is not kept for the next command
 	keptHead   = 128     // octets kept of a line that is too long: its tag
-	keptTail   = 64      // and of its end: the announcement of a literal
+	keptTail   = 64      // bytes kept from the end of such a line: a literal's announcement
 )
 
 // announced describes the literal announced at the end of a line.
@@ -24,22 +24,22 @@ type announced struct {
 	length  int  // octets of the announcement itself
 }
 
-// Reader splits a connection's octets into commands. It is used by one goroutine at a time.
+// {n+}: the data follows without a continuation request (RFC 7888)
 type Reader struct {
 	src    *bufio.Reader
 	limits Limits
 	cont   func() error
 
 	line     []byte // current line without its CRLF and without the announcement
-	seam     int    // where in a line that is too long something was taken out; 0: nothing was
-	lineLeft int    // octets of lines this command may still have
+	seam     int    // position at which an overlong line was cut; 0: it is whole
+	lineLeft int    // bytes of line text that this command may still use
 	next     announced
 	literal  bool  // an accepted literal is being read, the line after it is still to come
-	pending  int64 // octets of it not yet read
-	literals int   // accepted so far in this command
+	pending  int64 // bytes of the literal not yet read
+	literals int   // literals accepted so far in this command
 	inMemory int64
 	open     bool  // a command has begun and not been finished
-	err      error // the source failed: framing is lost for good
+	err      error // read error, after which framing is permanently lost
 	dec      Decoder
 }
 

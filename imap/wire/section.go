@@ -27,7 +27,7 @@ const (
 type Section struct {
 	Part   []int // empty for the message itself
 	Kind   SectionKind
-	Fields []string // of SectionFields and SectionFieldsNot, as written
+	Fields []string // header names for SectionFields and SectionFieldsNot, as written
 }
 
 // Partial is "<offset.length>".

@@ -95,7 +95,7 @@ func decodeShift(out *strings.Builder, coded string) bool {
 		out.WriteByte('&')
 		return true
 	}
-	if strings.ContainsAny(coded, "\r\n") { // which encoding/base64 would skip
+	if strings.ContainsAny(coded, "\r\n") { // encoding/base64 would silently skip line breaks
 		return false
 	}
 	raw, err := utf7Base64.DecodeString(coded)

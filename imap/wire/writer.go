@@ -55,7 +55,7 @@ func (w *Writer) Flush() error {
 // room makes sure that the buffer has n free octets, n being at most its size.
 func (w *Writer) room(n int) {
 	if w.array != nil && len(w.buf)+n > writeBuffer {
-		_ = w.Flush() // the error sticks
+		_ = w.Flush() // the Writer remembers its error
 	}
 	if w.array == nil {
 		w.array = buffers.Get().(*[writeBuffer]byte)

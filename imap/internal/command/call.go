@@ -10,9 +10,9 @@ type Call struct {
 	*wire.Decoder
 	Tag  string
 	Name string // in upper case: "FETCH", "UID FETCH"
-	UID  bool   // numbers are UIDs, and so are those in responses
+	UID  bool   // the command and its responses use UIDs, not sequence numbers
 	Code string // response code of the tagged OK; may be empty
-	Text string // its text; empty: "NAME completed"
+	Text string // text of the tagged OK; empty: "NAME completed"
 	// Limit is the MESSAGELIMIT response code (RFC 9738), set if not all messages were processed.
 	Limit string
 	// Owner caches the owner of the mailbox being appended to.

@@ -14,16 +14,16 @@ import (
 type Client struct {
 	W        *wire.Writer
 	Log      *slog.Logger
-	Who      auth.Identity // once logged in
-	Program  string        // what the client calls itself in ID
+	Who      auth.Identity // the authenticated user; zero before login
+	Program  string        // the client's name from its ID command
 	Enabled  Feature
-	Withheld map[string]bool // capabilities, in capitals, that are not on offer
-	Leaving  bool            // LOGOUT was given, or BYE was said
+	Withheld map[string]bool // upper-case capabilities that are hidden from this client
+	Leaving  bool            // LOGOUT was received, or BYE was sent
 
 	Ctx            context.Context // ends when running commands must stop
-	StorageTimeout time.Duration   // of one read or write of storage
-	AppendSize     int64           // bytes of an appended message
-	MaxMessages    int             // processed by one command (RFC 9738); 0: any number
+	StorageTimeout time.Duration   // timeout of one storage read or write
+	AppendSize     int64           // maximum size of an appended message, in bytes
+	MaxMessages    int             // most messages per command (RFC 9738); 0: no limit
 }
 
 // Storage returns the context for one use of storage.

@@ -27,7 +27,7 @@ func Within(ranges []wire.Range, n uint32) bool {
 type PartialRange struct {
 	Given    bool
 	backward bool
-	lo, hi   uint32 // 1 is the first, or the last
+	lo, hi   uint32 // positions from 1, counted from the first or the last result
 }
 
 // ReadPartialRange reads the argument of PARTIAL.
@@ -36,7 +36,7 @@ func ReadPartialRange(d *wire.Decoder) PartialRange {
 	p.lo = d.NZNumber()
 	d.Expect(':')
 	if d.Try('-') != p.backward {
-		d.Fail("Both ends of a partial range count from the same side")
+		d.Fail("Both ends of a PARTIAL range must have the same sign")
 	}
 	p.hi = d.NZNumber()
 	p.lo, p.hi = min(p.lo, p.hi), max(p.lo, p.hi)

@@ -32,19 +32,19 @@ func No(code, text string) error { return &Status{"NO", code, text} }
 func Bad(text string) error { return &Status{"BAD", "", text} }
 
 // UIDRequired refuses sequence numbers (RFC 9586 section 3).
-func UIDRequired() error { return &Status{"BAD", "UIDREQUIRED", "Use UIDs, as you asked to"} }
+func UIDRequired() error { return &Status{"BAD", "UIDREQUIRED", "Sequence numbers are not allowed after ENABLE UIDONLY"} }
 
 // storageStatus maps the kinds of storage's errors.
 var storageStatus = map[storage.Kind]Status{
 	storage.KindInternal:    {"NO", "SERVERBUG", "Internal error; see the server's log"},
 	storage.KindNotFound:    {"NO", "NONEXISTENT", "No such mailbox"},
-	storage.KindExists:      {"NO", "ALREADYEXISTS", "The mailbox exists already"},
-	storage.KindInvalid:     {"NO", "CANNOT", "That is not possible"},
+	storage.KindExists:      {"NO", "ALREADYEXISTS", "The mailbox already exists"},
+	storage.KindInvalid:     {"NO", "CANNOT", "The request is invalid"},
 	storage.KindOverQuota:   {"NO", "OVERQUOTA", "Over quota"},
-	storage.KindHasChildren: {"NO", "HASCHILDREN", "The mailbox has mailboxes below it"},
-	storage.KindTooLarge:    {"NO", "LIMIT", "Over a limit of the server"},
+	storage.KindHasChildren: {"NO", "HASCHILDREN", "The mailbox has child mailboxes"},
+	storage.KindTooLarge:    {"NO", "LIMIT", "A server limit is exceeded"},
 	storage.KindUnavailable: {"NO", "UNAVAILABLE", "Not available now, nothing was changed; try again"},
-	storage.KindUnknown:     {"NO", "UNAVAILABLE", "The outcome is not known; look before you try again"},
+	storage.KindUnknown:     {"NO", "UNAVAILABLE", "The command may have succeeded; check before you try again"},
 	storage.KindDiskFull:    {"NO", "UNAVAILABLE", "The server's disk is full, nothing was changed"},
 	storage.KindNoQuorum:    {"NO", "UNAVAILABLE", "The cluster has no quorum, nothing was changed; try again"},
 	storage.KindDenied:      {"NO", "NOPERM", "Not permitted"},
@@ -65,7 +65,7 @@ func Answer(err error) (st *Status, ok bool) {
 	case errors.As(err, &name):
 		return &Status{"NO", "CANNOT", name.Text}, true
 	case errors.As(err, &big):
-		return &Status{"NO", "TOOBIG", fmt.Sprintf("The literal is larger than %d octets", big.Limit)}, true
+		return &Status{"NO", "TOOBIG", fmt.Sprintf("The literal is larger than %d bytes", big.Limit)}, true
 	case errors.As(err, &stored):
 		st, ok := storageStatus[stored.Kind]
 		if !ok {

@@ -78,7 +78,7 @@ func (s *Editor) receiveAll(c *command.Call, box folder.Mailbox, most int) ([]st
 	var messages []storage.NewMessage
 	left := s.AppendSize
 	for {
-		if s.OverLimit(len(messages) + 1) { // before the next literal is asked for
+		if s.OverLimit(len(messages) + 1) { // check before requesting the next literal
 			return messages, command.No(s.MessageLimit(), "Too many messages in one command") // RFC 9738 section 3.1: all or none
 		}
 		if len(messages) == most {
@@ -88,7 +88,7 @@ func (s *Editor) receiveAll(c *command.Call, box folder.Mailbox, most int) ([]st
 		if m.Content != nil {
 			messages = append(messages, m)
 			left -= m.Content.Size()
-			m.Content.Compress() // now, so that little is left to do when the command ends
+			m.Content.Compress() // compress now, so that little work remains when the command ends
 		}
 		if err != nil {
 			return messages, err
@@ -154,7 +154,7 @@ func (s *Editor) receive(c *command.Call, box folder.Mailbox, left int64) (*stor
 // final check.
 func (s *Editor) fits(c *command.Call, box folder.Mailbox, size int64) error {
 	if size == 0 {
-		return command.No("", "The message is empty") // to RFC 3502 section 6.3.11 a cancelled one
+		return command.No("", "The message is empty") // an empty message cancels APPEND (RFC 3502 section 6.3.11)
 	}
 	if c.Owner == nil {
 		ctx, cancel := s.Storage()

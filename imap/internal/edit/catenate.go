@@ -32,9 +32,9 @@ func (s *Editor) catenate(c *command.Call, box folder.Mailbox, left int64) (*sto
 type catenation struct {
 	editor *Editor
 	call   *command.Call
-	left   int64 // octets that the message may still have
+	left   int64 // bytes left before the message exceeds the size limit
 	part   io.Reader
-	body   *storage.Body // of a URL
+	body   *storage.Body // the open message that the current URL refers to
 	parts  int
 	ended  bool
 }
@@ -105,9 +105,9 @@ func (r *catenation) next() error {
 
 // open starts a part with the content that an IMAP URL names.
 func (r *catenation) open(text string) error {
-	refused := command.No("BADURL "+strconv.Quote(text), "That URL is not to be had") // RFC 4469 section 4
+	refused := command.No("BADURL "+strconv.Quote(text), "The URL is invalid or cannot be accessed") // RFC 4469 section 4
 	if !imapurl.IsText(text) {
-		return command.No("", "That URL is not to be had")
+		return command.No("", "The URL is invalid or cannot be accessed")
 	}
 	u, ok := imapurl.Parse(text)
 	if !ok {

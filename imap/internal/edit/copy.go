@@ -48,8 +48,8 @@ func (s *Editor) transfer(c *command.Call, do transfer) (storage.Copied, error) 
 		return storage.Copied{}, command.TryCreate(err)
 	}
 	numbers = s.Limit(c, numbers)
-	if c.Limit != "" && !move { // all or none
-		return storage.Copied{}, command.No(c.Limit, "Too many messages to copy; name fewer")
+	if c.Limit != "" && !move { // COPY must copy all messages or none
+		return storage.Copied{}, command.No(c.Limit, "Too many messages to copy; select fewer")
 	}
 	done, err := do(ctx, s.View.Mailbox.ID, s.View.UIDRanges(numbers), dst.ID)
 	s.View.Dirty = true

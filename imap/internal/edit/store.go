@@ -40,7 +40,7 @@ func (s *Editor) StoreFlags(c *command.Call) error {
 	st.change.UIDs = s.View.UIDRanges(numbers)
 	var modified []uint32
 	if st.conditional && st.change.UnchangedSince == 0 {
-		modified = s.View.UIDsOf(numbers) // nothing is as old as that
+		modified = s.View.UIDsOf(numbers) // no message has such a low modification sequence
 	} else if modified, err = s.ChangeFlags(st.change); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (s *Editor) modifiedCode(c *command.Call, uids []uint32) {
 	if len(uids) == 0 {
 		return
 	}
-	c.Text = "Some of the messages had changed"
+	c.Text = "Some messages were modified since UNCHANGEDSINCE"
 	if !c.UID {
 		uids = slices.Clone(uids)
 		for i, uid := range uids {

@@ -10,7 +10,7 @@ import (
 // fetchModifiers holds the optional modifiers of a FETCH.
 type fetchModifiers struct {
 	since    uint64 // CHANGEDSINCE (RFC 7162 section 3.1.4)
-	changed  bool   // it was given
+	changed  bool   // CHANGEDSINCE was given
 	vanished bool   // VANISHED (RFC 7162 section 3.2.6)
 	partial  command.PartialRange
 }

@@ -30,7 +30,7 @@ type piece struct {
 // block is some small messages, or one piece of a large one.
 type block struct {
 	items  []storage.Item
-	offset int64 // in the large message
+	offset int64 // offset of this block within a message that spans several blocks
 	buffer *[blockSize]byte
 	pieces []piece // one for each item, once ready is closed
 	ready  chan struct{}
@@ -39,7 +39,7 @@ type block struct {
 // readAhead returns the pieces of some messages in order.
 type readAhead struct {
 	fetcher *Fetcher
-	items   []storage.Item // not yet in a block
+	items   []storage.Item // messages not yet assigned to a block
 	offset  int64          // how much of items[0] is in blocks already
 	blocks  []*block
 }
@@ -86,7 +86,7 @@ func (r *readAhead) next() piece {
 	for len(r.blocks) < maxBlocks && len(r.items) > 0 {
 		b := r.cut()
 		if r.blocks = append(r.blocks, b); len(r.blocks) == 1 && len(r.items) == 0 {
-			r.fetcher.fill(b) // there is nothing to do meanwhile
+			r.fetcher.fill(b) // nothing else to do, so read the block on this goroutine
 		} else {
 			go r.fetcher.fill(b)
 		}
@@ -132,7 +132,7 @@ func (r *readAhead) close() {
 func (s *Fetcher) fill(b *block) {
 	defer close(b.ready)
 	defer func() {
-		if v := recover(); v != nil { // one session's defect must not end the others
+		if v := recover(); v != nil { // a panic in one session must not end the others
 			b.pieces[0].err = fmt.Errorf("panic while reading messages: %v\n%s", v, debug.Stack())
 		}
 	}()

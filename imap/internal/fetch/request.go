@@ -33,28 +33,28 @@ const (
 // fetchItem is one FETCH item.
 type fetchItem struct {
 	kind    itemKind
-	name    string // as the response begins it
+	name    string // the item's name in the response
 	section wire.Section
 	partial wire.Partial
 	bare    bool // an RFC822… item: its response names no section
-	seen    bool // reading it sets \Seen
+	seen    bool // fetching the item sets \Seen
 }
 
 // Request is a FETCH command.
 type Request struct {
 	items  []fetchItem
-	fields storage.Fields // what storage must read
+	fields storage.Fields // the fields to read from storage
 	body   bool           // an item needs the message's octets or structure
 	seen   bool           // an item sets \Seen
 	flags  bool           // FLAGS is among the items
 
-	excerpts   *storage.Excerpts // nil: none are kept
+	excerpts   *storage.Excerpts // cache of header excerpts; may be nil
 	modifiers  fetchModifiers
 	descending bool // from the last message to the first
 
-	nowSeen []uint32 // UIDs whose \Seen this command has set, ascending: their FLAGS are news
-	sent    int      // messages answered
-	failure error    // of an item, to be told once all messages are sent
+	nowSeen []uint32 // ascending UIDs on which this command set \Seen; their FLAGS must be sent
+	sent    int      // number of messages sent
+	failure error    // error of one item, reported after all messages are sent
 }
 
 // maxFetchItems bounds the items of one FETCH.
@@ -79,7 +79,7 @@ func (s *Fetcher) Fetch(c *command.Call) error {
 		return err
 	}
 	if m := f.modifiers.partial; m.Given && s.OverLimit(m.Size()) {
-		return command.No(s.MessageLimit(), "Too many messages to fetch; name fewer") // RFC 9738 section 3.1: nothing is done
+		return command.No(s.MessageLimit(), "Too many messages to fetch; select fewer") // RFC 9738 section 3.1: nothing is done
 	}
 	if numbers, err = s.modifiedNumbers(f.modifiers, set, numbers); err != nil {
 		return err
@@ -95,10 +95,10 @@ func (s *Fetcher) Fetch(c *command.Call) error {
 		return err
 	}
 	if f.failure == nil && f.sent < command.Count(numbers) {
-		c.Code, c.Text = "EXPUNGEISSUED", "Some of the messages are gone" // RFC 5530
+		c.Code, c.Text = "EXPUNGEISSUED", "Some messages were expunged" // RFC 5530
 	}
 	if f.failure != nil && c.Limit != "" {
-		s.Untagged("NO", c.Limit, "The last messages alone were sent") // the tagged NO has a code of its own
+		s.Untagged("NO", c.Limit, "Message limit reached; only the last messages were sent") // the tagged NO has a code of its own
 	}
 	return f.failure
 }

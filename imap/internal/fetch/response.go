@@ -22,7 +22,7 @@ type source struct {
 	root *message.Part // nil unless an item needs it
 	body *storage.Body // nil unless an item needs it
 
-	fields []byte // in place of both, see [Fetcher.excerpts]
+	fields []byte // cached header fields, used instead of root and body; see [Fetcher.excerpts]
 
 	// In place of body, see [Fetcher.fetchWhole].
 	first []byte

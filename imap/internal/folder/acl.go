@@ -64,7 +64,7 @@ func (s *Folders) identifier(c *command.Call) string {
 	c.SP()
 	id := c.AString()
 	if id == "" || strings.HasPrefix(id, "-") {
-		c.Fail("There are no such identifiers here") // negative rights, RFC 4314 section 2
+		c.Fail("Empty and negative identifiers are not supported") // RFC 4314 section 2
 	}
 	if _, domain, ok := strings.Cut(s.Who.Address, "@"); ok && id != storage.Anyone && !strings.Contains(id, "@") {
 		id += "@" + domain

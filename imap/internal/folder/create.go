@@ -22,7 +22,7 @@ func (s *Folders) Create(c *command.Call) error {
 	// A trailing delimiter announces children, which any mailbox may have.
 	name := strings.TrimSuffix(given, storage.Delimiter)
 	if use == useImpossible {
-		return command.No("USEATTR", "That special use is not possible") // RFC 6154 section 3
+		return command.No("USEATTR", "That special-use attribute is not supported") // RFC 6154 section 3
 	}
 	ctx, cancel := s.Storage()
 	defer cancel()

@@ -18,7 +18,7 @@ const (
 // listing is a LIST command (RFC 9051 section 6.3.9, RFC 5258, RFC 6154).
 type listing struct {
 	patterns []string
-	extended bool // it has options, or its patterns are in parentheses (RFC 5258 section 1)
+	extended bool // the command has options or parenthesised patterns (RFC 5258 section 1)
 
 	// Selection options.
 	subscribed, recursive, specialUse bool
@@ -37,7 +37,7 @@ func (s *Folders) List(c *command.Call) error {
 		return err
 	}
 	if len(l.patterns) == 1 && l.patterns[0] == "" {
-		s.W.Raw("* LIST (\\Noselect) \"/\" \"\"\r\n") // asks for the delimiter only
+		s.W.Raw("* LIST (\\Noselect) \"/\" \"\"\r\n") // the client asked only for the hierarchy delimiter
 		return nil
 	}
 	names, err := s.Names()
@@ -100,7 +100,7 @@ func readPattern(c *command.Call, reference string, utf8Names bool) (pattern str
 	} else {
 		pattern = c.ListMailbox()
 	}
-	if pattern == "" { // asks for the root of the reference, which is that of all names here
+	if pattern == "" { // an empty pattern asks for the root name, which all mailboxes share
 		return "", true
 	}
 	reference, referenceOK := decodeName(reference, utf8Names)
@@ -131,7 +131,7 @@ func (l *listing) selectOption(c *command.Call) {
 		l.recursive = true
 	case "SPECIAL-USE":
 		l.specialUse = true
-	case "REMOTE": // there are no others than ours
+	case "REMOTE": // there are no remote mailboxes
 	default:
 		c.Fail("Unknown LIST selection option")
 	}
@@ -224,7 +224,7 @@ func (s *Folders) listResponse(l *listing, names *Names, name string) error {
 	case exists:
 	case l.extended: // implies \Noselect (RFC 5258 section 3)
 		s.W.Raw(`\NonExistent `)
-	default: // a client of RFC 3501 knows only this
+	default: // RFC 3501 clients know only \Noselect
 		s.W.Raw(`\Noselect `)
 	}
 	s.W.Raw(names.ChildrenAttribute(name))

@@ -15,7 +15,7 @@ const othersPrefix = storage.OthersPrefix
 // Mailbox is a mailbox as its user may see it.
 type Mailbox struct {
 	storage.Mailbox
-	Owner  string // address of the account it belongs to; empty: one's own
+	Owner  string // address of the owning account; empty for the user's own mailbox
 	Rights storage.Rights
 }
 
@@ -50,7 +50,7 @@ func (s *Folders) FindFor(
 	for _, m := range shared {
 		if strings.EqualFold(m.Owner, owner) && (m.Name == inner || m.Name == storage.Inbox && strings.EqualFold(inner, storage.Inbox)) {
 			if !m.Rights.Has(need) {
-				return Mailbox{}, command.No("NOPERM", "You may not do that with this mailbox")
+				return Mailbox{}, command.No("NOPERM", "You lack the required rights on this mailbox")
 			}
 			return Mailbox{m.Mailbox, m.Owner, m.Rights}, nil
 		}
@@ -69,7 +69,7 @@ func (s *Folders) Lookup(name string, need storage.Rights) (Mailbox, error) {
 type place struct {
 	account int64
 	name    string
-	above   Mailbox // the mailbox above it, when it is somebody else's
+	above   Mailbox // the parent mailbox, if another account owns it
 }
 
 // placeOf resolves a new mailbox name. In another account, it requires the create right on a

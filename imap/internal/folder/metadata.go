@@ -14,8 +14,8 @@ import (
 
 // metadataOptions are those of GETMETADATA.
 type metadataOptions struct {
-	maxSize int64 // of a value; 0: any
-	depth   int   // levels below an entry that come with it
+	maxSize int64 // largest value to return; 0: no limit
+	depth   int   // levels of descendant entries to return
 }
 
 // anyDepth stands for "infinity".
@@ -34,7 +34,7 @@ func (s *Folders) GetMetadata(c *command.Call) error {
 	}
 	name := c.Mailbox(s.UTF8())
 	c.SP()
-	if c.Ahead("(MAXSIZE ") || c.Ahead("(DEPTH ") { // where the examples of RFC 5464 have them
+	if c.Ahead("(MAXSIZE ") || c.Ahead("(DEPTH ") { // the examples in RFC 5464 put the options here
 		o = metadataOptionList(c)
 		c.SP()
 	}
@@ -72,7 +72,7 @@ func metadataOptionList(c *command.Call) (o metadataOptions) {
 			case "INFINITY":
 				o.depth = anyDepth
 			default:
-				c.Fail("DEPTH is 0, 1 or infinity")
+				c.Fail("DEPTH must be 0, 1 or infinity")
 			}
 		default:
 			c.Fail("Unknown GETMETADATA option")

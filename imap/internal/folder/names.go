@@ -12,7 +12,7 @@ import (
 type Names struct {
 	Boxes      map[string]Mailbox
 	Subscribed map[string]bool
-	superior   map[string]bool // names that have others below them
+	superior   map[string]bool // names that have child mailboxes
 	Sorted     []string        // existing, subscribed and superior names
 }
 

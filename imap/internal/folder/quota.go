@@ -35,7 +35,7 @@ func (s *Folders) GetQuotaRoot(c *command.Call) error {
 	}
 	s.W.Raw("* QUOTAROOT ")
 	s.W.Mailbox(name)
-	if box.Owner != "" { // what somebody else has left is theirs to know
+	if box.Owner != "" { // another account's quota is private
 		s.W.CRLF()
 		return nil
 	}

@@ -27,7 +27,7 @@ func (s *Folders) Rename(c *command.Call) error {
 	case err != nil:
 		return err
 	case at.account != box.AccountID:
-		return command.No("CANNOT", "A mailbox stays with its owner")
+		return command.No("CANNOT", "A mailbox cannot be moved to another account")
 	}
 	return s.store.RenameMailbox(ctx, box.AccountID, box.Name, at.name)
 }

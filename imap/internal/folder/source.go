@@ -29,7 +29,7 @@ func (s *Folders) ReadSource(c *command.Call) Source {
 		}
 		src.one = src.Kind == "SUBTREE-ONE"
 	default:
-		c.Fail("Unknown kind of mailboxes")
+		c.Fail("Unknown mailbox filter")
 	}
 	if len(src.names) > MaxPatterns {
 		c.Fail("Too many mailboxes")

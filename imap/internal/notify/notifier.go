@@ -22,7 +22,7 @@ type Notifier struct {
 	folders *folder.Folders
 	fetcher *fetch.Fetcher
 
-	notify *notification // nil: the client did not ask
+	notify *notification // nil unless the client has sent NOTIFY SET
 }
 
 // New returns a notifier that is not active.

@@ -32,14 +32,14 @@ var notifyEventNames = map[string]notifyEvents{
 type notifyGroup struct {
 	source folder.Source
 	events notifyEvents
-	fetch  *fetch.Request // of new messages in the selected mailbox
+	fetch  *fetch.Request // items to send for new messages in the selected mailbox
 }
 
 // notification holds a session's NOTIFY request and the state last reported to the client.
 type notification struct {
 	groups []notifyGroup
 	watch  *storage.Watch
-	known  map[int64]folder.Mailbox // by id
+	known  map[int64]folder.Mailbox // last reported state of each mailbox, by ID
 	names  map[int64]string
 	subs   map[string]bool
 }
@@ -115,7 +115,7 @@ func (s *Notifier) notifyGroups(c *command.Call) ([]notifyGroup, error) {
 		c.Expect(')')
 		const pair = eventMessageNew | eventMessageExpunge
 		if g.events&eventsOfMessages != 0 && g.events&pair != pair {
-			c.Fail("MessageNew and MessageExpunge go together, and FlagChange with them") // RFC 5465 section 5
+			c.Fail("MessageNew and MessageExpunge require each other, and FlagChange requires both") // RFC 5465 section 5
 		}
 		if groups = append(groups, g); len(groups) > folder.MaxPatterns || c.AtEnd() || c.Err() != nil {
 			break
@@ -178,7 +178,7 @@ func (s *Notifier) TellChanges() error {
 	names, err := s.folders.Names()
 	if err != nil {
 		s.Log.Warn("imap notify", "error", err)
-		return nil // the next change is told together with this one
+		return nil // this change is reported together with the next one
 	}
 	for _, name := range names.Sorted {
 		box, exists := names.Boxes[name]

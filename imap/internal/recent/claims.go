@@ -31,7 +31,7 @@ type Claims struct {
 	running *sync.WaitGroup // counts the delayed claims
 
 	mu    sync.Mutex
-	next  map[int64]uint32 // by mailbox: those below this UID
+	next  map[int64]uint32 // by mailbox ID: messages below this UID are already claimed
 	turns map[int64]*turn
 }
 
@@ -39,7 +39,7 @@ type Claims struct {
 // Reading the state and changing Claims.next must be one step, or two would get the same messages.
 type turn struct {
 	sync.Mutex
-	users int // that hold it or wait for it; guarded by Claims.mu
+	users int // sessions that hold or await the lock; guarded by Claims.mu
 }
 
 // New returns the claims of a server. Delayed claims run in running, and stop waiting when

@@ -13,7 +13,7 @@ import (
 // Bounds of the searches that one session keeps up to date.
 const (
 	maxContexts      = 16
-	maxContextOctets = 16 << 20 // of memory for what all of them have found
+	maxContextOctets = 16 << 20 // memory limit for the results of a session's search contexts
 )
 
 // searchContext is a search whose results are kept up to date (RFC 5267 section 4.3). Only changed
@@ -28,7 +28,7 @@ type searchContext struct {
 // hit is a matching message. Its position is stable because sort keys are immutable.
 type hit struct {
 	uid uint32
-	key string // what SORT compares; empty for SEARCH, whose order is that of the mailbox
+	key string // sort key; empty for SEARCH, whose results are in mailbox order
 }
 
 // hitOctets is the size of a hit without its key.
@@ -64,7 +64,7 @@ func (s *Searcher) keepContext(c *command.Call, q *searching, found result) {
 		octets += other.octets()
 	}
 	if len(s.contexts) >= maxContexts || octets > maxContextOctets {
-		s.noUpdate(x, "Too much is kept up to date; cancel some by CANCELUPDATE")
+		s.noUpdate(x, "Too many search updates are active; end some with CANCELUPDATE")
 		return
 	}
 	s.contexts = append(s.contexts, x)

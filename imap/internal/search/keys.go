@@ -34,13 +34,13 @@ type searchParser struct {
 	*command.Call
 	selection *selection.Selection
 	view      *selection.View              // nil: more than one mailbox is searched, and there are no sequence numbers
-	decode    func(string) (string, error) // from the CHARSET of the command
+	decode    func(string) (string, error) // converts a string from the command's CHARSET to UTF-8
 	target    searchTarget
-	fields    storage.Fields // what the keys need beyond the fields of a filter
+	fields    storage.Fields // fields that the search keys need in addition to the filter's
 	keysN     int
 	textN     int
 	modseqs   bool  // MODSEQ was among the keys
-	err       error // other than of syntax
+	err       error // an error that is not a syntax error
 }
 
 // charset prepares for strings in another charset. RFC 9051 section 6.4.4 asks for US-ASCII and UTF-8.
@@ -89,7 +89,7 @@ func (p *searchParser) key() filter.Filter {
 		return p.set(false)
 	}
 	switch word := p.Word(); word {
-	case "NOT": // these two read keys themselves, and so cannot stand in the table
+	case "NOT": // NOT and OR recurse into the parser, so they cannot be in the table of keys
 		return filter.Not{Filter: p.operand()}
 	case "OR":
 		return filter.Or{p.operand(), p.operand()}
@@ -248,7 +248,7 @@ func textIn(places filter.Place) searchKey {
 	return func(p *searchParser) filter.Filter {
 		if places&filter.Body != 0 {
 			if p.textN++; p.textN > maxTextKeys {
-				p.Fail("Too many searches of text")
+				p.Fail("Too many BODY and TEXT search keys")
 			}
 		}
 		if needle := p.needle(); needle != "" {
@@ -295,9 +295,9 @@ func (p *searchParser) set(uid bool) filter.Filter {
 	case !uid && !set.Saved && p.selection.ByUID():
 		p.err = command.UIDRequired()
 	case p.view == nil && (!uid || set.Saved):
-		p.Fail("Sequence numbers belong to the selected mailbox") // RFC 7377 section 2.2
+		p.Fail("Sequence numbers are valid only in the selected mailbox") // RFC 7377 section 2.2
 		return nothing
-	case set.Saved: // as it was, also if this very search replaces it
+	case set.Saved: // use the previous saved result, even if this search replaces it
 		set, uid = wire.Set{Ranges: slices.Clone(p.view.Saved)}, true
 	case !uid:
 		// Fix the messages now, even for an updating search (RFC 5267 section 4.3).
@@ -347,7 +347,7 @@ func (p *searchParser) oneUID() (lowest, highest uint32) {
 	p.Set()
 	switch {
 	case p.view == nil:
-		p.Fail("$ belongs to the selected mailbox") // RFC 7377 section 2.2
+		p.Fail("$ is valid only in the selected mailbox") // RFC 7377 section 2.2
 	case len(p.view.Saved) > 0:
 		return p.view.Saved[0].Lo, p.view.Saved[len(p.view.Saved)-1].Hi
 	}

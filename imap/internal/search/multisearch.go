@@ -30,9 +30,9 @@ func (s *Searcher) Multisearch(c *command.Call) error {
 		c.Fail("UPDATE and SAVE are for the selected mailbox alone")
 	}
 	p := &searchParser{Call: c, selection: s.Selection}
-	if len(sources) == 0 { // the selected mailbox, as SEARCH does
+	if len(sources) == 0 { // default to the selected mailbox, as SEARCH does
 		if s.View == nil {
-			return command.Bad("Select a mailbox or name some")
+			return command.Bad("Select a mailbox, or list the mailboxes to search")
 		}
 		p.view = s.View
 	}

@@ -14,7 +14,7 @@ import (
 // searchProgram is the compiled keys of a search.
 type searchProgram struct {
 	matcher *filter.Matcher
-	fields  storage.Fields // of the items that it looks at
+	fields  storage.Fields // the message fields that the search reads
 	target  *searchTarget
 	reader  find.Reader
 }

@@ -18,18 +18,18 @@ type searching struct {
 	options  map[string]bool // MIN, MAX, ALL, COUNT, SAVE, PARTIAL, UPDATE, CONTEXT
 	partial  command.PartialRange
 	esearch  bool      // the answer is ESEARCH rather than SEARCH
-	order    []sortKey // of SORT; none: by sequence number
-	modseqs  bool      // a key was MODSEQ: the answer has the highest of what was found
+	order    []sortKey // SORT keys; empty: order by sequence number
+	modseqs  bool      // a search key was MODSEQ, so the response includes the highest one found
 	program  *searchProgram
 	progress progress
-	limited  *command.Call // it may look at so many messages only (RFC 9738); nil: at all
+	limited  *command.Call // the call whose message limit (RFC 9738) applies; nil: no limit
 }
 
 // result holds the matches of a search.
 type result struct {
-	numbers []uint32 // sequence numbers, ascending, or as SORT has them
-	modseqs []uint64 // of these, when the search looked at modification sequences
-	keys    []string // of these, what SORT has put them into order by
+	numbers []uint32 // sequence numbers, ascending or in SORT order
+	modseqs []uint64 // modification sequence of each match, if the search read them
+	keys    []string // sort key of each match
 }
 
 // Search answers SEARCH and UID SEARCH.
@@ -38,7 +38,7 @@ func (s *Searcher) Search(c *command.Call) error {
 	if err != nil {
 		var refused *command.Status
 		if errors.As(err, &refused) && refused.Word == "NO" && q.options["SAVE"] {
-			s.View.Saved = nil // but BAD leaves it as it was (RFC 5182 section 2.1)
+			s.View.Saved = nil // a BAD response would leave the saved result unchanged (RFC 5182 section 2.1)
 		}
 		return err
 	}
@@ -49,7 +49,7 @@ func (s *Searcher) Search(c *command.Call) error {
 // answerSearch searches the selected mailbox and writes the result.
 func (s *Searcher) answerSearch(c *command.Call, q *searching) error {
 	if q.options["SAVE"] {
-		s.View.Saved = nil // what stays if the search fails (RFC 5182 section 2.1)
+		s.View.Saved = nil // a failed search leaves an empty saved result (RFC 5182 section 2.1)
 	}
 	found, err := s.matching(s.View, q)
 	q.limited = nil // q may outlive the command
@@ -126,7 +126,7 @@ func (s *Searcher) returnOptions(c *command.Call, q *searching) {
 		case "UPDATE":
 			q.options[word] = true
 			if s.keepsContext(c.Tag) { // RFC 5267 section 4.3
-				c.Fail("The search with this tag is still kept up to date")
+				c.Fail("An updating search already uses this tag")
 			}
 		case "PARTIAL": // RFC 9394 section 3.1
 			if q.options[word] {
@@ -236,8 +236,8 @@ func (s *Searcher) searchResponse(c *command.Call, found []uint32, modseq uint64
 // esearch is an ESEARCH response (RFC 9051 section 7.3.4).
 type esearch struct {
 	tag     string
-	source  *storage.Mailbox // of the ESEARCH command; nil: the selected mailbox
-	name    string           // as the client names it
+	source  *storage.Mailbox // the mailbox that an ESEARCH command searched; nil: the selected mailbox
+	name    string           // the mailbox name as the client sees it
 	uid     bool
 	query   *searching
 	numbers []uint32
@@ -305,7 +305,7 @@ func (s *Searcher) partialResult(q *searching, found []uint32) {
 type progress struct {
 	tag        string
 	done, goal int
-	next       time.Time // when the client is told
+	next       time.Time // time of the next progress response
 }
 
 // progressEvery is the interval between INPROGRESS responses.
@@ -329,5 +329,5 @@ func (s *Searcher) tellProgress(p *progress) {
 	s.W.SP()
 	s.W.Number(int64(max(p.goal, p.done)))
 	s.W.Raw(")] Still searching\r\n")
-	_ = s.W.Flush() // the error sticks
+	_ = s.W.Flush() // the Writer remembers its error
 }

@@ -27,8 +27,8 @@ type sortKey struct {
 // sortKind says what a sort key compares.
 type sortKind struct {
 	fields storage.Fields
-	number func(*sortItem) int64  // what is compared, or
-	text   func(*sortItem) string // this, as it is collated
+	number func(*sortItem) int64  // returns the value of a numeric sort key
+	text   func(*sortItem) string // returns the collated value of a text sort key
 }
 
 // sortKinds are the keys by name.
@@ -131,7 +131,7 @@ func sortKeys(c *command.Call) []sortKey {
 		keys = append(keys, k)
 	})
 	if len(keys) == 0 || len(keys) > 2*len(sortKinds) {
-		c.Fail("Expected a few SORT keys")
+		c.Fail("Too many or too few SORT keys")
 	}
 	return keys
 }
@@ -180,11 +180,11 @@ func sortKeyOf(it *storage.Item, order []sortKey) string {
 	for _, k := range order {
 		start := len(b)
 		if k.kind.number != nil {
-			n := uint64(k.kind.number(&item)) ^ 1<<63 // negative ones first
+			n := uint64(k.kind.number(&item)) ^ 1<<63 // flip the sign bit, so that negative numbers sort first
 			b = binary.BigEndian.AppendUint64(b, n)
 		} else {
 			b = append(b, strings.ReplaceAll(k.kind.text(&item), "\x00", "")...)
-			b = append(b, 0) // ahead of all that goes on
+			b = append(b, 0) // the terminator makes a prefix sort before longer strings
 		}
 		for i := start; k.reverse && i < len(b); i++ {
 			b[i] = ^b[i]

@@ -32,7 +32,7 @@ func (s *Searcher) Thread(c *command.Call) error {
 	if err := q.criteria(s, p); err != nil {
 		return err
 	}
-	if s.OverLimit(len(s.View.UIDs)) { // RFC 9738 section 3.3: threads of a part would be other threads
+	if s.OverLimit(len(s.View.UIDs)) { // RFC 9738 section 3.3: threading a subset would give wrong threads
 		return command.No(s.MessageLimit(), "The mailbox has too many messages for THREAD")
 	}
 	found, err := s.matching(s.View, q)

@@ -54,7 +54,7 @@ type known struct {
 	given       bool
 	uidValidity uint32
 	modseq      uint64
-	uids        wire.Set // none: all
+	uids        wire.Set // the UIDs that the client knows; empty: all
 }
 
 // SelectParameters reads "(CONDSTORE)" and "(QRESYNC (…))" behind a mailbox name.

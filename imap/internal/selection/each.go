@@ -12,8 +12,8 @@ import (
 // reading cheap, few enough to keep a session's memory small. Envelopes and structures of hostile
 // messages can be large.
 const (
-	batchSize     = 500 // of flags, dates and sizes
-	largeRowBatch = 100 // with envelopes or structures
+	batchSize     = 500 // rows per batch with only flags, dates and sizes
+	largeRowBatch = 100 // rows per batch with envelopes or body structures
 )
 
 // Each calls f for the messages that still exist, by ascending sequence number. f may write to the

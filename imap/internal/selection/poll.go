@@ -40,7 +40,7 @@ func (s *Selection) Poll(expunge bool) error {
 		}
 		v.Dirty = false
 		v.modseq = max(v.modseq, ch.ModSeq)
-		all := uidsChanged(ch.Changed) // merge keeps only those that are to be told
+		all := uidsChanged(ch.Changed) // taken first: merge keeps only the changes to report
 		changed, arrived = v.merge(ch)
 		v.told, v.news = v.told[:0], v.news[:0]
 		s.observer.Changed(all, ch.Expunged)

@@ -89,7 +89,7 @@ func (s *Selection) selectResponses(firstUnseen uint32) {
 	if !v.ReadOnly {
 		s.W.Raw(permanentFlags(v.Rights))
 	}
-	s.W.Raw(")] Flags that are kept\r\n")
+	s.W.Raw(")] Permanent flags\r\n")
 	s.exists()
 	if n := v.Sequence(firstUnseen); n != 0 && !s.Rev2() && !s.ByUID() { // dropped by RFC 9051, appendix E, item 9
 		s.W.Raw("* OK [UNSEEN ")
@@ -102,7 +102,7 @@ func (s *Selection) selectResponses(firstUnseen uint32) {
 	s.W.Uint32(v.Mailbox.UIDNext)
 	s.W.Raw("] Next UID\r\n")
 	s.Untagged("OK", HighestModSeq(v.modseq), "Highest modification sequence")
-	s.Untagged("OK", "MAILBOXID ("+command.MailboxID(v.Mailbox.ID)+")", "The same under any name") // RFC 8474 section 4.2
+	s.Untagged("OK", "MAILBOXID ("+command.MailboxID(v.Mailbox.ID)+")", "Mailbox ID") // RFC 8474 section 4.2
 	if s.Rev2() {
 		s.W.Raw("* LIST ()")
 		s.ListName(v.name)
@@ -116,7 +116,7 @@ func (s *Selection) Writable(need storage.Rights) error {
 		return command.No("CANNOT", "The mailbox is open read-only")
 	}
 	if !s.View.Rights.Has(need) {
-		return command.No("NOPERM", "You may not do that with this mailbox")
+		return command.No("NOPERM", "You lack the required rights on this mailbox")
 	}
 	return nil
 }

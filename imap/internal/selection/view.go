@@ -10,22 +10,22 @@ import (
 
 // View is the selected mailbox as the client knows it.
 type View struct {
-	Mailbox      storage.Mailbox // as it was when selected
-	name         string          // as the client names it
-	Rights       storage.Rights  // of the client's user
+	Mailbox      storage.Mailbox // the mailbox as it was when selected
+	name         string          // the mailbox name as the client sees it
+	Rights       storage.Rights  // the user's rights on the mailbox
 	ReadOnly     bool            // EXAMINE, or no right to change anything
 	UIDs         []uint32        // UIDs[n-1] has sequence number n; shared, so only appended to
-	gone         []uint32        // of these, ascending: expunged, the client not told yet
-	modseq       uint64          // all changes up to this one are in uids, gone or with the client
-	Known        uint64          // all changes up to this one are with the client, expunges too
+	gone         []uint32        // ascending UIDs that are expunged but not yet reported to the client
+	modseq       uint64          // changes up to this modification sequence are in UIDs or gone, or were reported
+	Known        uint64          // changes up to this modification sequence, including expunges, were reported
 	Watch        *storage.Watch
 	Dirty        bool            // this session changed the mailbox since the last poll
-	told         []uint64        // modification sequences of changes the client knows from their cause
-	news         []uint32        // UIDs of which that is not all that changed
+	told         []uint64        // modification sequences of the client's own changes, which need no report
+	news         []uint32        // UIDs among those changes that another session changed too
 	Recent       []wire.Range    // UIDs that are \Recent, ascending; not with IMAP4rev2
 	Saved        []wire.Range    // UIDs of the last SEARCH with SAVE (RFC 5182)
-	keywords     map[string]bool // announced in FLAGS
-	lastKeywords string          // of the message looked at last: most have the same
+	keywords     map[string]bool // keywords already announced in a FLAGS response
+	lastKeywords string          // keywords of the previous message, which most messages repeat
 }
 
 // LastUID returns the largest UID in the view, or 0.
@@ -74,7 +74,7 @@ func (v *View) Messages(set wire.Set, uid bool) ([]wire.Range, error) {
 	}
 	ranges := set.Resolve(count)
 	if n := len(ranges); n > 0 {
-		ranges[n-1].Hi = min(ranges[n-1].Hi, count) // "9:*" in a mailbox of five
+		ranges[n-1].Hi = min(ranges[n-1].Hi, count) // clamp a range such as "9:*" in a mailbox of five messages
 	}
 	return ranges, nil
 }

@@ -91,7 +91,7 @@ func (s *Resolver) authorise(text string) (string, error) {
 	case u.Token != "":
 		return "", command.Bad("The URL is authorised already")
 	case !strings.EqualFold(u.Owner, s.Who.Address):
-		return "", command.Bad("The URL has to name you ahead of the server, with %40 for @")
+		return "", command.Bad("The URL must have your user name before the host, with %40 for @")
 	}
 	ctx, cancel := s.Storage()
 	defer cancel()
@@ -161,7 +161,7 @@ func (s *Resolver) URLFetch(c *command.Call) error {
 
 // fetchURL opens the content of an authorised URL, if the URL is valid and the user may use it.
 func (s *Resolver) fetchURL(text string) (octets, error) {
-	refused := command.No("", "That URL is not to be had")
+	refused := command.No("", "The URL is invalid or cannot be accessed")
 	u, ok := imapurl.ParseAuthorised(text)
 	if !ok || u.Token == "" {
 		return octets{}, refused
@@ -172,7 +172,7 @@ func (s *Resolver) fetchURL(text string) (octets, error) {
 	if err != nil && !isMissing(err) {
 		return octets{}, err
 	}
-	if key == nil { // takes as long as if there were one: nobody learns which mailboxes there are
+	if key == nil { // do the same work without a key, so that timing does not reveal mailboxes
 		key = make([]byte, sha256.Size)
 		rand.Read(key)
 	}
@@ -212,11 +212,11 @@ func (s *Resolver) mayUse(ctx context.Context, u imapurl.Authorised) (bool, erro
 	switch u.Access {
 	case "user":
 		return strings.EqualFold(u.User, s.Who.Address), nil
-	case "submit": // for whom it submits is for that server to check
+	case "submit": // the submission server checks on whose behalf it submits
 		submitters, err := s.keys.URLSubmitters(ctx)
 		return slices.Contains(submitters, s.Who.Address), err
 	}
-	return true, nil // nobody is anonymous here
+	return true, nil // every session that gets here is authenticated
 }
 
 // ResetKey answers RESETKEY.
