@@ -74,7 +74,7 @@ type Config struct {
 	Secret   []byte
 	Throttle Throttle
 	Now      func() time.Time // nil: time.Now
-	Guard    *Guard           // optional; told of successful and failed logins
+	Guard    *Guard           // optional; receives successful and failed logins
 	Observe  func(Outcome)    // optional; called after each attempt, for metrics
 	Attempts func(Attempt)    // optional; called after each credential check
 

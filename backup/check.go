@@ -19,7 +19,7 @@ type Checked struct {
 
 // Check reads each object that the backups need, once, and verifies its SHA-256. It needs no key.
 // It calls done with the bytes read so far and the total.
-func (r *Repository) Check(ctx context.Context, backups []Backup, done func(octets, of int64)) (Checked, error) {
+func (r *Repository) Check(ctx context.Context, backups []Backup, done func(byteCount, of int64)) (Checked, error) {
 	found := Checked{Backups: len(backups), Problems: []string{}, Damaged: []string{}}
 	needs, total, err := r.needs(ctx, backups, &found)
 	if err != nil {

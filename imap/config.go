@@ -86,10 +86,10 @@ type Limits struct {
 	AuthDelay    time.Duration // delay before a failed login is answered; default 2 s
 	BadCommands  int           // consecutive BAD responses before the connection is closed; default 20
 
-	AppendSize int64 // octets of an appended message, announced as APPENDLIMIT; default 64 MiB
+	AppendSize int64 // bytes of an appended message, announced as APPENDLIMIT; default 64 MiB
 	Messages   int   // most messages per command, announced as MESSAGELIMIT (RFC 9738); default 0: no limit
-	Line       int   // octets of a command without its literals; default 64 KiB
-	Literal    int64 // octets of any other literal; default 64 KiB, 4 KiB before login
+	Line       int   // bytes of a command without its literals; default 64 KiB
+	Literal    int64 // bytes of any other literal; default 64 KiB, 4 KiB before login
 
 	Login       time.Duration // time allowed from connecting to logging in; default 3 min
 	PreAuthIdle time.Duration // idle timeout before login; default 60 s
@@ -118,8 +118,8 @@ const (
 	DefaultKeepAlive             = 2 * time.Minute
 	DefaultStorage               = 2 * time.Minute
 
-	preAuthLiteral = 4 << 10  // octets of a literal before login: a user name, a password
-	preAuthDiscard = 64 << 10 // octets of refused input skipped before login
+	preAuthLiteral = 4 << 10  // bytes of a literal before login: a user name, a password
+	preAuthDiscard = 64 << 10 // bytes of refused input skipped before login
 )
 
 func (l Limits) withDefaults() Limits {

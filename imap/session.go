@@ -209,8 +209,8 @@ func (s *session) depart(err error) {
 // Closing a socket with unread data resets the connection, which may discard the BYE. The session
 // therefore first drains its input, within these limits.
 const (
-	lingerTime   = time.Second
-	lingerOctets = 1 << 20
+	lingerTime  = time.Second
+	lingerBytes = 1 << 20
 )
 
 func (s *session) end() {
@@ -221,7 +221,7 @@ func (s *session) end() {
 	half, ok := s.stream.conn.(interface{ CloseWrite() error })
 	if s.linger && ok && err == nil && half.CloseWrite() == nil {
 		_ = s.socket.SetReadDeadline(time.Now().Add(lingerTime))
-		_, _ = io.CopyN(io.Discard, s.socket, lingerOctets)
+		_, _ = io.CopyN(io.Discard, s.socket, lingerBytes)
 	}
 	_ = s.socket.Close()
 	s.Log.Info("imap session ended", "commands", s.commands)

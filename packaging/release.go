@@ -125,9 +125,9 @@ func (r *release) document() error {
 	if r.shared[copyright], err = r.licences(); err != nil {
 		return err
 	}
-	said, err := r.run(nil, trivet, "version")
+	output, err := r.run(nil, trivet, "version")
 	if err == nil {
-		_, err = fmt.Sscanf(string(said), "trivet %s", &r.version)
+		_, err = fmt.Sscanf(string(output), "trivet %s", &r.version)
 	}
 	return err
 }

@@ -22,7 +22,7 @@ func expireReadiness(members []Member) []Member {
 }
 
 // hintRemoved tells the operator what to do with a removed node.
-const hintRemoved = "stop it and delete its data folder; to use the machine as a node again, join it anew"
+const hintRemoved = "stop it and delete its data folder; to use the machine as a node again, join it to the cluster"
 
 // checkRemoved polls the other members while no leader is known. A node that was removed while it
 // was down learns of that from their refusal.

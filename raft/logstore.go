@@ -283,7 +283,7 @@ func (s *logStore) append(entries []*hraft.Log) error {
 	return s.failpoint(siteAppendAfter)
 }
 
-// entryOverhead is what the log adds to an entry's data: frame, index, term, time, checksum.
+// entryOverhead counts the bytes that the log adds to an entry: frame, index, term, time, checksum.
 const entryOverhead = 48
 
 // stored records that entries are durable.

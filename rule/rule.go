@@ -86,7 +86,7 @@ func (r Rule) Check() error {
 		return errText
 	}
 	if len(r.Then) > MaxActions {
-		return fmt.Errorf("a rule has at most %d actions", MaxActions)
+		return fmt.Errorf("a rule can have at most %d actions", MaxActions)
 	}
 	for _, a := range r.Then {
 		switch a.Do {
@@ -99,11 +99,11 @@ func (r Rule) Check() error {
 	return r.If.check(&left)
 }
 
-var errText = fmt.Errorf("a text has 1 to %d bytes, in one line", MaxText)
+var errText = fmt.Errorf("a text in a rule must be one line of 1 to %d bytes", MaxText)
 
 func (c Condition) check(left *int) error {
 	if *left--; *left < 0 {
-		return fmt.Errorf("a rule has at most %d conditions", MaxConditions)
+		return fmt.Errorf("a rule can have at most %d conditions", MaxConditions)
 	}
 	switch c.Test {
 	case AllOf, AnyOf:
@@ -117,7 +117,7 @@ func (c Condition) check(left *int) error {
 		}
 	case Contains, Is, Exists:
 		if len(c.Headers) == 0 || slices.ContainsFunc(c.Headers, badFieldName) {
-			return errors.New("a header name looks like X-Mailer")
+			return errors.New("invalid header name; use one such as X-Mailer")
 		}
 		if c.Test != Exists && (c.Value == "" || !isLine(c.Value)) {
 			return errText

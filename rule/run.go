@@ -7,7 +7,7 @@ import (
 	"trivet/internal/mail/filter"
 )
 
-// Outcome is what the rules that matched decided together.
+// Outcome holds the combined actions of all rules that matched a message.
 type Outcome struct {
 	Matched       bool
 	Mailbox       int64 // 0: the message stays

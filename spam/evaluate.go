@@ -131,7 +131,7 @@ type outcome struct {
 	unwanted bool
 }
 
-// Evaluate measures the classifier. It reads each message once, and learns it anew for each seed.
+// Evaluate measures the classifier. It reads each message once, and learns it again for each seed.
 func Evaluate(ctx context.Context, t Trial) (TrialResult, error) {
 	samples, ordered, err := Samples(t.Dir)
 	if err != nil {

@@ -27,7 +27,7 @@ type Message struct {
 	// The message as it will be stored, with our Return-Path, Received and Authentication-Results
 	// fields, but without X-Spam-Status.
 	Header    []byte            // with its empty line; at least the first 1 MiB
-	Structure *message.Message  // offsets are those of Raw
+	Structure *message.Message  // offsets refer to Raw
 	Raw       io.ReaderAt       // all bytes; safe for concurrent use
 	Author    []message.Address // the mailboxes of From
 

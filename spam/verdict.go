@@ -24,7 +24,7 @@ const (
 	maxNameBytes = 60
 )
 
-// Action is what to do with a message for one recipient.
+// Action says how to handle a message for one recipient.
 type Action uint8
 
 // The actions, the mildest first.

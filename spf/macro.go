@@ -59,7 +59,7 @@ func parseMacros(text string, where place) (macroString, error) {
 		case c > ' ' && c <= '~' || c == ' ' && where == inExplanation:
 			at++
 		default:
-			return nil, fmt.Errorf("octet %#x is not allowed", c)
+			return nil, fmt.Errorf("byte %#x is not allowed", c)
 		}
 	}
 	if literal < len(text) {

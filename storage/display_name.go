@@ -20,7 +20,7 @@ func ValidDisplayName(name string) bool {
 func (s *Store) SetAccountName(ctx context.Context, address, name string) error {
 	if !ValidDisplayName(name) {
 		return engine.Fail("set the name", KindInvalid,
-			fmt.Sprintf("a name has at most %d bytes, on one line", MaxDisplayName))
+			fmt.Sprintf("the name must be one line of at most %d bytes", MaxDisplayName))
 	}
 	return s.People.Provision(ctx, AccountChange{Address: address, Name: &name})
 }

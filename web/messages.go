@@ -68,9 +68,9 @@ func Refusal(kind storage.Kind, key string, args ...any) error {
 }
 
 // Wrong returns the text of err in the visitor's language. An error that wraps a [Phrase] is
-// translated. Other errors exist only in English: for another language, said is a generic text for
+// translated. Other errors exist only in English: for another language, summary is a generic text for
 // the error's kind and more is the English text.
-func (v *Visit) Wrong(err error) (said, more string) {
+func (v *Visit) Wrong(err error) (summary, more string) {
 	var words Phrase
 	switch {
 	case errors.As(err, &words):
@@ -82,9 +82,9 @@ func (v *Visit) Wrong(err error) (said, more string) {
 }
 
 // Reason describes a reason of a spam verdict in the visitor's language. name identifies the
-// reason, and text is its recorded English text with details, or empty. If said is a generic
+// reason, and text is its recorded English text with details, or empty. If summary is a generic
 // translation, more repeats text.
-func (v *Visit) Reason(name, text string) (said, more string) {
+func (v *Visit) Reason(name, text string) (summary, more string) {
 	if text != "" && v.Language == english {
 		return text, ""
 	}

@@ -131,7 +131,7 @@ type column struct {
 	role    role
 	types   []string
 	set     string // shared by the columns of one address, or by a value and its label
-	// identifies is whether the column is part of [Card.Fingerprint].
+	// identifies marks a column that is part of [Card.Fingerprint].
 	identifies bool
 }
 

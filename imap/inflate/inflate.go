@@ -23,10 +23,10 @@ type inflater struct {
 	given   int // position in window of the first byte not yet returned
 	pending int // bytes decompressed but not yet returned
 
-	stored  int // octets left of a stored block
+	stored  int // bytes left of a stored block
 	coded   bool
 	final   bool
-	match   int // octets left of a match that begins distance back
+	match   int // bytes left of a match that begins distance back
 	dist    int
 	literal huffman
 	offset  huffman
@@ -55,7 +55,7 @@ func (f *inflater) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// step decodes one octet, match or block header.
+// step decodes one byte, match or block header.
 func (f *inflater) step() error {
 	switch {
 	case f.match > 0:
@@ -63,7 +63,7 @@ func (f *inflater) step() error {
 		f.match--
 		return nil
 	case f.stored > 0:
-		c, err := f.octet()
+		c, err := f.nextByte()
 		if err == nil {
 			f.put(c)
 			f.stored--
@@ -83,7 +83,7 @@ func (f *inflater) put(c byte) {
 	f.pending++
 }
 
-func (f *inflater) octet() (byte, error) {
+func (f *inflater) nextByte() (byte, error) {
 	if f.pos == f.n {
 		n, err := f.src.Read(f.buf[:])
 		if n == 0 {
@@ -101,7 +101,7 @@ func (f *inflater) octet() (byte, error) {
 // take reads n bits.
 func (f *inflater) take(n uint) (uint32, error) {
 	for f.nbits < n {
-		c, err := f.octet()
+		c, err := f.nextByte()
 		if err != nil {
 			return 0, err
 		}

@@ -74,13 +74,13 @@ func (a appender) stage(batch []loaded) (commit func() error, err error) {
 	size := int64(0)
 	for _, m := range batch {
 		// A source may have announced a smaller size.
-		if m.err = cmp.Or(m.err, a.checkSize(int64(len(m.octets)))); m.err == nil {
-			if m.uid, err = a.adopt(d, m.octets); err != nil {
+		if m.err = cmp.Or(m.err, a.checkSize(int64(len(m.payload)))); m.err == nil {
+			if m.uid, err = a.adopt(d, m.payload); err != nil {
 				return nil, err
 			}
 		}
 		if m.err == nil && m.uid == 0 {
-			sent, size = append(sent, m), size+int64(len(m.octets))
+			sent, size = append(sent, m), size+int64(len(m.payload))
 		} else {
 			unsent = append(unsent, m)
 		}
@@ -111,12 +111,12 @@ func (a appender) beginBatch(d *Session, messages []loaded) (complete func() err
 }
 
 // adopt returns the UID of an orphan with the same bytes, or 0. Each is read at most once.
-func (a appender) adopt(d *Session, octets []byte) (uint32, error) {
-	size := int64(len(octets))
+func (a appender) adopt(d *Session, payload []byte) (uint32, error) {
+	size := int64(len(payload))
 	if _, possible := a.unread[size]; !possible {
 		return 0, nil
 	}
-	wanted := sha256.Sum256(octets)
+	wanted := sha256.Sum256(payload)
 	for len(a.unclaimed[wanted]) == 0 && len(a.unread[size]) > 0 {
 		uid := a.unread[size][0]
 		there, err := d.body(uid)
@@ -165,7 +165,7 @@ func (a appender) oneByOne(d *Session, messages []loaded) error {
 	for _, m := range messages {
 		switch err := a.begin(d, []loaded{m})(); {
 		case refusedBut(err, "[UNAVAILABLE]", "[OVERQUOTA]"),
-			refusedBut(err, "[UNAVAILABLE]") && len(m.octets) > batchBytes:
+			refusedBut(err, "[UNAVAILABLE]") && len(m.payload) > batchBytes:
 			a.skip(m.Message, err)
 		case err != nil:
 			return err
@@ -191,9 +191,9 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 		if fmt.Fprintf(d.w, " (%s)", m.list()); validDate(m.Date) {
 			fmt.Fprintf(d.w, " %q", m.Date.Format(imapDate))
 		}
-		fmt.Fprintf(d.w, " {%d+}\r\n", len(m.octets))
-		d.w.Write(m.octets)
-		list[i], size = m.Message, size+len(m.octets)
+		fmt.Fprintf(d.w, " {%d+}\r\n", len(m.payload))
+		d.w.Write(m.payload)
+		list[i], size = m.Message, size+len(m.payload)
 	}
 	d.w.Flush() // the writer keeps its error, which answer reports
 	return func() error {

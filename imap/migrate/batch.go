@@ -18,9 +18,9 @@ const (
 // loaded is a message with its bytes, or why they cannot be read.
 type loaded struct {
 	Message
-	octets []byte
-	err    error
-	uid    uint32 // UID of the existing copy in the target mailbox; 0: there is none
+	payload []byte
+	err     error
+	uid     uint32 // UID of the existing copy in the target mailbox; 0: there is none
 }
 
 // readAhead stages and commits messages in batches, in their order. While one is committed the next
@@ -82,9 +82,9 @@ func fitting(messages []Message) []Message {
 func load(messages []Message) (batch []loaded) {
 	size := 0
 	for _, m := range messages {
-		octets, err := m.read()
-		batch = append(batch, loaded{Message: m, octets: octets, err: err})
-		if size += len(octets); size > 2*batchBytes {
+		payload, err := m.read()
+		batch = append(batch, loaded{Message: m, payload: payload, err: err})
+		if size += len(payload); size > 2*batchBytes {
 			break
 		}
 	}
@@ -99,9 +99,9 @@ func (m Message) read() ([]byte, error) {
 		return nil, err
 	}
 	defer r.Close()
-	octets, err := io.ReadAll(r)
-	if err == nil && len(octets) == 0 {
+	payload, err := io.ReadAll(r)
+	if err == nil && len(payload) == 0 {
 		err = errEmpty
 	}
-	return octets, err
+	return payload, err
 }

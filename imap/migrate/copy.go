@@ -217,7 +217,7 @@ func (c *copying) entriesHere() iter.Seq2[*folder, journalEntry] {
 	}
 }
 
-// flagChange is how the flags of a message changed at the source since the last run.
+// flagChange holds the flags that a message gained and lost at the source since the last run.
 type flagChange struct{ added, removed string }
 
 // without returns the flags of one list that another lacks.

@@ -21,7 +21,7 @@ import (
 type Target interface {
 	begin(mailbox string, to *notes) error
 	// add records in m what the format cannot keep.
-	add(m *outgoing, octets io.Reader) error
+	add(m *outgoing, payload io.Reader) error
 	// end finishes the mailbox; unless it is complete, an earlier export of it is kept.
 	end(complete bool) error
 }
@@ -195,11 +195,11 @@ func (d *Session) fetchBodies(set string, f func(outgoing, io.Reader) error) err
 		m.uid = uint32(uid)
 		m.size, _ = strconv.ParseInt(match[5], 10, 64)
 		m.date, _ = time.Parse(imapDate, match[3])
-		octets := io.LimitReader(d.r, m.size)
-		if err := f(m, octets); err != nil {
+		payload := io.LimitReader(d.r, m.size)
+		if err := f(m, payload); err != nil {
 			return err
 		}
-		if _, err := io.Copy(io.Discard, octets); err != nil {
+		if _, err := io.Copy(io.Discard, payload); err != nil {
 			return err
 		}
 		if _, err := d.line(); err != nil {

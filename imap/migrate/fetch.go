@@ -98,8 +98,8 @@ func (f *fetching) each(ctx context.Context, numbers []uint32) error {
 	if len(numbers) == 0 {
 		return nil
 	}
-	set, octets := f.set(numbers)
-	failure, err := f.try(ctx, set, octets)
+	set, byteCount := f.set(numbers)
+	failure, err := f.try(ctx, set, byteCount)
 	if err != nil {
 		return err
 	}
@@ -115,8 +115,8 @@ func (f *fetching) each(ctx context.Context, numbers []uint32) error {
 }
 
 // try gives one command. After a failure the mailbox is open again; an error ends the import.
-func (f *fetching) try(ctx context.Context, set imap.NumSet, octets int64) (failure, err error) {
-	f.conn.grant(octets)
+func (f *fetching) try(ctx context.Context, set imap.NumSet, byteCount int64) (failure, err error) {
+	f.conn.grant(byteCount)
 	if failure = f.fetch(set); failure == nil {
 		return nil, nil
 	}

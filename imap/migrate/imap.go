@@ -130,7 +130,7 @@ type sourceConn struct {
 	left atomic.Int64
 }
 
-func (c *sourceConn) grant(octets int64) { c.left.Store(octets) }
+func (c *sourceConn) grant(budget int64) { c.left.Store(budget) }
 
 func (c *sourceConn) Read(p []byte) (int, error) {
 	if c.left.Load() < 0 {
@@ -303,21 +303,21 @@ func (s *IMAP) Prefetch(ctx context.Context, box *Mailbox, messages []Message) e
 		return uint32(m.UID), nil
 	})
 	f.set = func(uids []uint32) (imap.NumSet, int64) {
-		set, octets := imap.UIDSet{}, int64(sourceSlack)
+		set, budget := imap.UIDSet{}, int64(sourceSlack)
 		for _, uid := range uids {
 			set.AddNum(imap.UID(uid))
-			octets += sourceLine + sizes[uid]*3/2
+			budget += sourceLine + sizes[uid]*3/2
 		}
-		return set, octets
+		return set, budget
 	}
 	s.bodies, s.failures = map[uint32][]byte{}, f.failures
 	return f.each(ctx, uids)
 }
 
 func (s *IMAP) body(uid uint32) (io.ReadCloser, error) {
-	octets, ok := s.bodies[uid]
+	body, ok := s.bodies[uid]
 	if !ok {
 		return nil, cmp.Or(s.failures[uid], errNotSent)
 	}
-	return io.NopCloser(bytes.NewReader(octets)), nil
+	return io.NopCloser(bytes.NewReader(body)), nil
 }

@@ -23,7 +23,7 @@ type journal struct {
 // folderKey identifies a mailbox of the source.
 type folderKey struct{ name, validity string }
 
-// folder is what the journal knows of a mailbox of the source.
+// folder holds the journal's records of one source mailbox.
 type folder struct {
 	folderKey
 	source    string // the folder's source, in case several imports share a journal
@@ -39,8 +39,8 @@ type journalEntry struct {
 	Mailbox  string `json:"m,omitempty"` // name of the source mailbox
 	Validity string `json:"v,omitempty"`
 	Key      string `json:"k,omitempty"`
-	// UID is that of the message here; 0: it came from another mailbox. Without a key it is
-	// folder.appending.
+	// UID is the local message's UID, or 0 if the message came from another mailbox. In an entry
+	// without a key it holds folder.appending.
 	UID    uint32 `json:"u"`
 	Flags  string `json:"f,omitempty"` // the message's flags at the source
 	Size   int64  `json:"s,omitempty"` // the message's size at the source

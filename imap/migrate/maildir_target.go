@@ -58,10 +58,10 @@ func (t *maildirTarget) begin(mailbox string, to *notes) error {
 }
 
 // add writes to tmp and moves to cur, as Maildir has it.
-func (t *maildirTarget) add(m *outgoing, octets io.Reader) error {
+func (t *maildirTarget) add(m *outgoing, payload io.Reader) error {
 	name := fmt.Sprintf("%d.U%d.trivet,S=%d", m.date.Unix(), m.uid, m.size)
 	tmp := filepath.Join(t.dir, "tmp", name)
-	if err := writeSynced(tmp, octets, m.date); err != nil {
+	if err := writeSynced(tmp, payload, m.date); err != nil {
 		return err
 	}
 	final := name + ":2," + t.letters(&m.State)

@@ -153,18 +153,18 @@ func SplitMbox(r *bufio.Reader, largest int64, f func(MboxMessage) error) error 
 var statusFields = []string{"Status", "X-Status", "X-Keywords"}
 
 // withoutFields returns a message without the header fields of some names.
-func withoutFields(octets []byte, names []string) []byte {
-	out := make([]byte, 0, len(octets))
+func withoutFields(payload []byte, names []string) []byte {
+	out := make([]byte, 0, len(payload))
 	named := false
-	for line := range bytes.Lines(octets) {
+	for line := range bytes.Lines(payload) {
 		if len(line) <= len("\r\n") {
 			break
 		}
-		if octets, named = octets[len(line):], inField(line, names, named); !named {
+		if payload, named = payload[len(line):], inField(line, names, named); !named {
 			out = append(out, line...)
 		}
 	}
-	return append(out, octets...)
+	return append(out, payload...)
 }
 
 // inField reports whether a header line is part of a field with one of the names; before is the

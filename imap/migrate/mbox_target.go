@@ -89,14 +89,14 @@ func (t *mboxTarget) begin(mailbox string, to *notes) (err error) {
 	return err
 }
 
-func (t mboxWriter) add(m *outgoing, octets io.Reader) error {
+func (t mboxWriter) add(m *outgoing, payload io.Reader) error {
 	for _, keyword := range m.Keywords {
 		if strings.Contains(keyword, ",") {
 			m.drop("the keyword %q will be read as several: in an mbox, commas separate them", keyword)
 		}
 	}
 	fmt.Fprintf(t.w, "From MAILER-DAEMON %s\n", m.date.UTC().Format("Mon Jan _2 15:04:05 2006"))
-	r := bufio.NewReaderSize(octets, 64<<10)
+	r := bufio.NewReaderSize(payload, 64<<10)
 	inHeader, status := true, false
 	for {
 		line, err := r.ReadBytes('\n')

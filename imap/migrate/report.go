@@ -25,12 +25,12 @@ type Imported struct {
 	Notes []string `json:"notes"`
 }
 
-// Omitted is what an import of files left out, or could not read.
+// Omitted counts the items that an import of files left out or could not read.
 type Omitted struct {
 	Deleted int      `json:"deleted"` // messages that the mail program had marked as deleted
 	Files   int      `json:"files"`   // number of files that are not mail
 	Names   []string `json:"names"`   // names of the first maxListed such files
-	// Attachments are those that Apple Mail detached, and whose files are not there.
+	// Attachments counts the attachments that Apple Mail detached and whose files are missing.
 	Attachments int `json:"attachments"`
 	// Labels counts the messages of Google Takeout in which no system label was recognized.
 	Labels int `json:"labels"`

@@ -27,8 +27,8 @@ func (r *spanReader) open(path string, span mailfile.Span) (io.ReadCloser, error
 	if path != r.path {
 		r.path, r.window = path, r.window[:0]
 	}
-	octets, err := span.Read(r)
-	return io.NopCloser(bytes.NewReader(withoutFields(octets, statusFields))), err
+	payload, err := span.Read(r)
+	return io.NopCloser(bytes.NewReader(withoutFields(payload, statusFields))), err
 }
 
 // ReadAt implements [io.ReaderAt] for open.

@@ -50,11 +50,11 @@ func (c *copying) twice(first uint32) (uids []uint32, err error) {
 			continue
 		}
 		for _, uid := range same {
-			octets, err := c.session.body(uid)
+			payload, err := c.session.body(uid)
 			if err != nil {
 				return nil, err
 			}
-			if sum := sha256.Sum256(octets); ours[uid] {
+			if sum := sha256.Sum256(payload); ours[uid] {
 				here[sum] = true
 			} else {
 				strangers[uid] = sum

@@ -58,7 +58,7 @@ func (d *Decoder) AtEnd() bool {
 	return d.err == nil && d.pos >= len(d.line) && (d.r == nil || !d.r.next.present)
 }
 
-// Peek returns the next octet of the line, or 0 at its end, before a literal and after an error.
+// Peek returns the next byte of the line, or 0 at its end, before a literal and after an error.
 func (d *Decoder) Peek() byte {
 	d.resume()
 	if d.err != nil || d.pos >= len(d.line) {
@@ -67,7 +67,7 @@ func (d *Decoder) Peek() byte {
 	return d.line[d.pos]
 }
 
-// Try consumes c if it is the next octet.
+// Try consumes c if it is the next byte.
 func (d *Decoder) Try(c byte) bool {
 	if c == 0 || d.Peek() != c {
 		return false
@@ -102,7 +102,7 @@ func (d *Decoder) Expect(c byte) bool {
 // SP expects one space. Clients exist that send two; RFC 9051 section 2.2.1 lets us refuse them.
 func (d *Decoder) SP() bool { return d.Expect(' ') }
 
-// class is a set of octets.
+// class is a set of bytes.
 type class [256]bool
 
 func (c *class) except(s string) *class {
@@ -255,7 +255,7 @@ func (d *Decoder) NString() (s string, ok bool) {
 	return "", false
 }
 
-// quoted reads a quoted string of any octets.
+// quoted reads a quoted string of any bytes.
 func (d *Decoder) quoted() string {
 	d.pos++
 	start, escaped := d.pos, false

@@ -8,20 +8,20 @@ import (
 
 // Defaults of Limits.
 const (
-	DefaultLine     = 64 << 10  // octets of a command without its literals
-	DefaultLiteral  = 64 << 10  // octets of one literal that is kept in memory
+	DefaultLine     = 64 << 10  // bytes of a command without its literals
+	DefaultLiteral  = 64 << 10  // bytes of one literal that is kept in memory
 	DefaultLiterals = 128       // literals in one command
-	DefaultInMemory = 256 << 10 // octets of all in-memory literals of one command
+	DefaultInMemory = 256 << 10 // bytes of all in-memory literals of one command
 	DefaultDepth    = 32        // nested parentheses
-	DefaultDiscard  = 1 << 20   // octets of a refused command read and thrown away
+	DefaultDiscard  = 1 << 20   // bytes of a refused command read and thrown away
 )
 
 // Limits bounds the memory that one command can use. A zero field means its default.
 type Limits struct {
-	Line     int   // octets of all lines of a command, literals not counted
-	Literal  int64 // octets of a literal that is kept in memory (streamed ones bring their own limit)
+	Line     int   // bytes of all lines of a command, literals not counted
+	Literal  int64 // bytes of a literal that is kept in memory (streamed ones bring their own limit)
 	Literals int   // literals of either kind in one command
-	InMemory int64 // octets of all literals in memory of one command
+	InMemory int64 // bytes of all literals in memory of one command
 	Depth    int   // nested parentheses
 	Discard  int64 // bytes of a refused command to skip before closing the connection
 }
@@ -45,7 +45,7 @@ var ErrNotUTF7 = errors.New("wire: mailbox name is not modified UTF-7")
 
 // SyntaxError reports a malformed command. The response is BAD with Text.
 type SyntaxError struct {
-	Text string // for the client; holds no octets of the command
+	Text string // for the client; holds no bytes of the command
 	Pos  int    // offset in the line where decoding stopped
 }
 

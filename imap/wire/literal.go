@@ -5,12 +5,12 @@ import "io"
 // Literal is a literal that is read as a stream. What the caller does not read is skipped when
 // the command goes on or is finished.
 type Literal struct {
-	Size   int64 // octets announced
+	Size   int64 // bytes announced
 	Binary bool  // literal8: may hold NUL
 	r      *Reader
 }
 
-// Read reads the literal's octets and ends with io.EOF after the last one. A connection that ends
+// Read reads the literal's bytes and ends with io.EOF after the last one. A connection that ends
 // earlier gives io.ErrUnexpectedEOF, so that half a message is never taken for a whole one.
 func (l *Literal) Read(p []byte) (int, error) {
 	if l.r.pending == 0 {
@@ -39,7 +39,7 @@ func (d *Decoder) AtLiteral() (size int64, binary, ok bool) {
 	return d.r.next.size, d.r.next.binary, true
 }
 
-// Stream accepts a literal of at most limit octets and returns it unread. Every later call of the
+// Stream accepts a literal of at most limit bytes and returns it unread. Every later call of the
 // Decoder first skips what was left of it.
 func (d *Decoder) Stream(limit int64) *Literal {
 	size, binary, ok := d.AtLiteral()

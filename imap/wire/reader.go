@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	readBuffer = 4 << 10 // octets buffered per connection; a thousand idle ones are cheap
+	readBuffer = 4 << 10 // bytes buffered per connection; a thousand idle ones are cheap
 	keepLine   = 4 << 10 // a line buffer grown beyond this is not kept for the next command
-	keptHead   = 128     // octets kept of a line that is too long: its tag
+	keptHead   = 128     // bytes kept of a line that is too long: its tag
 	keptTail   = 64      // bytes kept from the end of such a line: a literal's announcement
 )
 
@@ -19,9 +19,9 @@ const (
 type announced struct {
 	present bool
 	size    int64
-	nonSync bool // {n+}: the octets follow without our consent (RFC 7888)
+	nonSync bool // {n+}: the bytes follow without our consent (RFC 7888)
 	binary  bool // ~{n}: literal8 (RFC 3516, RFC 9051 section 4.3)
-	length  int  // octets of the announcement itself
+	length  int  // bytes of the announcement itself
 }
 
 // {n+}: the data follows without a continuation request (RFC 7888)
@@ -90,7 +90,7 @@ func (r *Reader) Next() (*Decoder, error) {
 	return &r.dec, nil
 }
 
-// Finish skips what the handler left of the current command: the octets of accepted literals, of
+// Finish skips what the handler left of the current command: the bytes of accepted literals, of
 // refused non-synchronising ones, and the lines after them. A refused synchronising literal ends
 // the command, for the client was not told to send it (RFC 9051 section 4.3). ErrFlood asks for
 // the connection to be closed.
@@ -209,7 +209,7 @@ func (r *Reader) readError(err error) error {
 	return err
 }
 
-// skip throws away n octets of the literal being read.
+// skip throws away n bytes of the literal being read.
 func (r *Reader) skip(n int64) {
 	if n == 0 {
 		return

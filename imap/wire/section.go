@@ -137,7 +137,7 @@ func (d *Decoder) Partial() Partial {
 	return p
 }
 
-// Slice returns the part of size octets that p asks for: an offset beyond the end gives an empty
+// Slice returns the part of size bytes that p asks for: an offset beyond the end gives an empty
 // slice at the end (RFC 9051 section 6.4.5).
 func (p Partial) Slice(size int64) (offset, length int64) {
 	if !p.Present {

@@ -63,7 +63,7 @@ func utf16Bytes(s string) []byte {
 }
 
 // DecodeUTF7 returns the UTF-8 form of a name in modified UTF-7. Only the one canonical form is
-// taken: no unencoded 8-bit octets, no printable ASCII or lone surrogates in base64, no bits in the
+// taken: no unencoded 8-bit bytes, no printable ASCII or lone surrogates in base64, no bits in the
 // padding, no shift out of and back into base64.
 func DecodeUTF7(name string) (string, error) {
 	if isPlain(name) {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	writeBuffer = 64 << 10 // octets collected before a write; also the unit of copying a body
+	writeBuffer = 64 << 10 // bytes collected before a write; also the unit of copying a body
 	maxQuoted   = 1 << 10  // a longer string is sent as a literal
 )
 
@@ -52,7 +52,7 @@ func (w *Writer) Flush() error {
 	return w.err
 }
 
-// room makes sure that the buffer has n free octets, n being at most its size.
+// room makes sure that the buffer has n free bytes, n being at most its size.
 func (w *Writer) room(n int) {
 	if w.array != nil && len(w.buf)+n > writeBuffer {
 		_ = w.Flush() // the Writer remembers its error
@@ -63,7 +63,7 @@ func (w *Writer) room(n int) {
 	}
 }
 
-// Byte appends one octet.
+// Byte appends one byte.
 func (w *Writer) Byte(c byte) {
 	w.room(1)
 	w.buf = append(w.buf, c)
@@ -83,7 +83,7 @@ func (w *Writer) Raw(s string) {
 	}
 }
 
-// Write appends octets; a run larger than the buffer goes to the destination without a copy. It
+// Write appends bytes; a run larger than the buffer goes to the destination without a copy. It
 // makes Writer an io.Writer.
 func (w *Writer) Write(p []byte) (int, error) {
 	if len(p) >= writeBuffer {
@@ -149,7 +149,7 @@ func (w *Writer) LiteralString(s string) {
 	w.Raw(s)
 }
 
-// LiteralHeader appends "{n}" CRLF, or "~{n}" CRLF for a literal8; the n octets must follow.
+// LiteralHeader appends "{n}" CRLF, or "~{n}" CRLF for a literal8; the n bytes must follow.
 func (w *Writer) LiteralHeader(n int64, binary bool) {
 	if binary {
 		w.Byte('~')

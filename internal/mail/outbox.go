@@ -35,7 +35,7 @@ func (m Mark) answersInvitation() bool { return slices.Contains(invitationKeywor
 // Submission is a request to send a draft.
 type Submission struct {
 	Draft Ref
-	// Due is when the message leaves; zero means now. Until then [User.Recall] takes it back.
+	// Due is the time to send the message; zero means now. Until then [User.Recall] can cancel it.
 	Due time.Time
 	// Source is the message that the draft answers or forwards, or zero. It gets Mark if the user
 	// may still change its flags when the draft is sent.

@@ -16,7 +16,7 @@ type Team struct {
 // Team returns the collaboration on a thread, given as its messages in one mailbox.
 func (u *User) Team(thread Selection) Team { return Team{u, thread} }
 
-// Teamwork is what colleagues have recorded about a thread in a shared mailbox.
+// Teamwork holds the assignment and notes of a thread in a shared mailbox.
 type Teamwork struct {
 	Assignee storage.Colleague // its ID is 0 if the thread is not assigned
 	Notes    []storage.MessageNote

@@ -38,7 +38,7 @@ type Change struct {
 	Thread  string
 }
 
-// Changes is what happened after a state, oldest first.
+// Changes lists the changes of an account since a given state, oldest first.
 type Changes struct {
 	Changes []Change
 	State   State // the state that they lead to

@@ -41,7 +41,7 @@ func New(peers *sites.Service, local *auth.Connections) *Service {
 	return &Service{Replica: peers.Replica, peers: peers, local: local}
 }
 
-// Operations are those of this package.
+// Operations returns this package's control operations by name.
 func (s *Service) Operations() map[string]control.Operation {
 	return control.Merge(LockAccount.Bind(s.lock), ListConnections.Bind(s.listOf),
 		EndConnection.Bind(s.endOf))
@@ -61,7 +61,7 @@ func (s *Service) PeerHandlers() map[string]http.Handler {
 	}
 }
 
-// Connections are those of an account on all nodes, the oldest first.
+// Connections lists an account's connections on all nodes, oldest first.
 type Connections struct {
 	Connections []auth.ConnectionInfo `json:"connections"`
 	Silent      []string              `json:"silent"` // nodes that did not answer

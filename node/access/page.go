@@ -15,7 +15,7 @@ var templates embed.FS
 
 const pagePath = "/account/connections"
 
-// connectionsPage is what the page shows.
+// connectionsPage holds the template data of the page that lists connections.
 type connectionsPage struct {
 	Connections
 	Ended bool // one was just closed

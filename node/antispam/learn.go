@@ -89,11 +89,11 @@ func (s *Service) teachFiles(ctx context.Context, in trainingFiles) (LearnResult
 		return LearnResult{}, err
 	}
 	var out LearnResult
-	next, octets := Lessons{Address: in.Address}, 0
+	next, byteCount := Lessons{Address: in.Address}, 0
 	send := func() error {
 		sent, err := s.learnFeatures(ctx, next)
 		out.Queued, out.Waiting = out.Queued+sent.Queued, sent.Waiting
-		next.Messages, octets = nil, 0
+		next.Messages, byteCount = nil, 0
 		return err
 	}
 	add := func(raw []byte) error {
@@ -103,8 +103,8 @@ func (s *Service) teachFiles(ctx context.Context, in trainingFiles) (LearnResult
 		}
 		hash := sha256.Sum256(raw)
 		entry := Lesson{hash[:storage.SpamHashSize], in.Unwanted, features.Marshal()}
-		next.Messages, octets = append(next.Messages, entry), octets+len(entry.Features)
-		if len(next.Messages) < storage.MaxLessonBatch && octets < MaxLessonBytes {
+		next.Messages, byteCount = append(next.Messages, entry), byteCount+len(entry.Features)
+		if len(next.Messages) < storage.MaxLessonBatch && byteCount < MaxLessonBytes {
 			return nil
 		}
 		return send()

@@ -161,7 +161,7 @@ func (m *Metrics) Statement(state string, took time.Duration) {
 }
 
 // Effect implements [storage.SQLObserver].
-func (m *Metrics) Effect(octets int) { m.sqlEffects.Add(float64(octets)) }
+func (m *Metrics) Effect(byteCount int) { m.sqlEffects.Add(float64(byteCount)) }
 
 // Login counts an attempt to log in.
 func (m *Metrics) Login(outcome auth.Outcome) { m.logins.WithLabelValues(string(outcome)).Inc() }

@@ -63,7 +63,7 @@ const (
 // replicatedLog implements [storage.Log] with Raft.
 type replicatedLog struct {
 	node     proposer
-	patience time.Duration // no attempt starts after this long
+	retryFor time.Duration // no attempt starts after this long
 	observe  func(took time.Duration, err error)
 }
 
@@ -77,7 +77,7 @@ var _ storage.Log = replicatedLog{}
 
 func (l replicatedLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	begun := time.Now()
-	result, err := l.propose(ctx, command, begun.Add(l.patience))
+	result, err := l.propose(ctx, command, begun.Add(l.retryFor))
 	l.observe(time.Since(begun), err)
 	if err != nil {
 		return nil, StorageError(err)

@@ -53,7 +53,7 @@ func TestRetries(t *testing.T) {
 		log := &scripted{errs: test.errs}
 		value, err := replicatedLog{
 			node:     log,
-			patience: time.Minute,
+			retryFor: time.Minute,
 			observe:  func(time.Duration, error) {},
 		}.Propose(t.Context(), nil)
 		if log.asked != test.asked || (err == nil) != (test.kind == 0) ||
@@ -70,13 +70,13 @@ func TestRetriesEnd(t *testing.T) {
 	}
 	log := replicatedLog{
 		node:     &scripted{errs: never},
-		patience: 50 * time.Millisecond,
+		retryFor: 50 * time.Millisecond,
 		observe:  func(time.Duration, error) {},
 	}
 	if _, err := log.Propose(t.Context(), nil); storage.KindOf(err) != storage.KindNoQuorum {
 		t.Errorf("after its patience: %v", err)
 	}
-	log.patience = time.Hour
+	log.retryFor = time.Hour
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := log.Propose(ctx, nil); storage.KindOf(err) != storage.KindNoQuorum {

@@ -35,7 +35,7 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	}
 	now := q.cfg.Now()
 	if n, known := q.memory.get("asked "+address, now); known {
-		return answerOf(n.said)
+		return answerOf(n.response)
 	}
 	if _, down := q.memory.whyDown(domain, now); down || q.memory.paused("mute "+domain, now) {
 		return Answer{}
@@ -59,7 +59,7 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 			mute()
 		}
 		if r.positive() || r.permanent() {
-			q.memory.put("asked "+address, note{until: now.Add(calloutCacheAge), said: r})
+			q.memory.put("asked "+address, note{until: now.Add(calloutCacheAge), response: r})
 		}
 		return answerOf(r)
 	case <-ctx.Done():

@@ -110,15 +110,15 @@ func (c *client) within(d time.Duration) time.Time {
 // fault marks the connection as broken and wraps err in a sessionError.
 func (c *client) fault(doing string, err error) error {
 	c.broken = true
-	said := localReply(421, "4.4.2", "%s: connection broke: %v", doing, err)
+	response := localReply(421, "4.4.2", "%s: connection broke: %v", doing, err)
 	var timeout net.Error
 	switch {
 	case errors.As(err, &timeout) && timeout.Timeout():
-		said = timeoutReply(doing)
+		response = timeoutReply(doing)
 	case errors.Is(err, errReplySyntax), errors.Is(err, errReplyLong):
-		said = protocolErrorReply(doing, err)
+		response = protocolErrorReply(doing, err)
 	}
-	return &sessionError{reply: said, err: err}
+	return &sessionError{reply: response, err: err}
 }
 
 func timeoutReply(doing string) reply { return localReply(421, "4.4.2", "%s: timed out", doing) }

@@ -78,8 +78,8 @@ func (w *worker) switchHost(t *transaction) error {
 		}
 		c.quit()
 	}
-	if said := replyOf(worst); worst != nil && !said.permanent() {
-		return &sessionError{reply: said, err: worst}
+	if response := replyOf(worst); worst != nil && !response.permanent() {
+		return &sessionError{reply: response, err: worst}
 	}
 	return nil
 }
@@ -88,8 +88,8 @@ func (w *worker) switchHost(t *transaction) error {
 func (w *worker) dial() error {
 	q := w.q
 	now, retries := q.cfg.Now(), q.memory.retries()
-	if said, down := q.memory.whyDown(w.key, now); down {
-		return &sessionError{reply: said}
+	if response, down := q.memory.whyDown(w.key, now); down {
+		return &sessionError{reply: response}
 	}
 	for _, h := range w.route.hosts {
 		if c := q.idle.get(w.route, h); c != nil {
@@ -116,12 +116,12 @@ func (w *worker) dial() error {
 		q.memory.pause("busy "+w.domain, now.Add(crowdPause))
 		return errCrowded
 	}
-	said := replyOf(worst)
+	response := replyOf(worst)
 	q.memory.pause("suspect "+w.domain, now.Add(suspicion))
-	if !said.permanent() {
-		q.memory.down(w.key, said, now.Add(q.cfg.Limits.DestinationPause), retries)
+	if !response.permanent() {
+		q.memory.down(w.key, response, now.Add(q.cfg.Limits.DestinationPause), retries)
 	}
-	return &sessionError{reply: said, err: worst}
+	return &sessionError{reply: response, err: worst}
 }
 
 // errCrowded means that the destination accepts mail on existing connections but refuses more.

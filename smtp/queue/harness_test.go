@@ -300,25 +300,25 @@ func (s *remoteSession) command(line string) bool {
 
 func (s *remoteSession) take() bool {
 	s.now.data = s.body.String()
-	said := "250 2.0.0 Ok: taken"
+	response := "250 2.0.0 Ok: taken"
 	if s.final != nil {
 		if a := s.final(s.now); a != "" {
-			said = a
+			response = a
 		}
 	}
-	switch said {
+	switch response {
 	case "drop":
 		return false
 	case "hang":
 		s.r.ReadString(0)
 		return false
 	}
-	if strings.HasPrefix(said, "250") {
+	if strings.HasPrefix(response, "250") {
 		s.mu.Lock()
 		s.messages = append(s.messages, s.now)
 		s.mu.Unlock()
 	}
-	return s.say(said)
+	return s.say(response)
 }
 
 // clock is one that tests move on.

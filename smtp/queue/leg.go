@@ -52,8 +52,8 @@ func (w *worker) legOf(as routeOptions) *leg {
 		l.key += " without policy"
 	}
 	now := q.cfg.Now()
-	if said, down := q.memory.whyDown(l.key, now); down {
-		l.refusal = &said
+	if response, down := q.memory.whyDown(l.key, now); down {
+		l.refusal = &response
 		return l
 	}
 	l.route, l.refusal = q.findRoute(w.ctx, w.domain, as)

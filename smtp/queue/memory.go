@@ -24,9 +24,9 @@ type memory struct {
 }
 
 type note struct {
-	until   time.Time
-	said    reply  // why a destination is paused
-	retries uint64 // QueueRetries at the time of the failure
+	until    time.Time
+	response reply  // why a destination is paused
+	retries  uint64 // QueueRetries at the time of the failure
 }
 
 func newMemory(retries func() uint64) *memory {
@@ -84,13 +84,13 @@ func (m *memory) quirky(host string, now time.Time) bool { return m.paused("quir
 
 // down records why no host of a destination was reachable. retries is the value of QueueRetries
 // when the attempt began.
-func (m *memory) down(domain string, said reply, until time.Time, retries uint64) {
-	m.put("domain "+domain, note{until, said, retries})
+func (m *memory) down(domain string, response reply, until time.Time, retries uint64) {
+	m.put("domain "+domain, note{until, response, retries})
 }
 
 // whyDown returns the cached failure of a paused destination. An administrator's retry invalidates
 // the entry.
 func (m *memory) whyDown(domain string, now time.Time) (reply, bool) {
 	n, ok := m.get("domain "+domain, now)
-	return n.said, ok && n.retries == m.retries()
+	return n.response, ok && n.retries == m.retries()
 }

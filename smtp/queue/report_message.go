@@ -103,7 +103,7 @@ func messageIDs(field string) []string {
 	})
 }
 
-func hostSaid(r storage.QueueRecipient) string {
+func quoteReply(r storage.QueueRecipient) string {
 	if host := remoteHost(r); host != "" {
 		return host + " said: " + r.Reply
 	}
@@ -138,11 +138,11 @@ func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 			field("Remote-MTA", "dns; "+host)
 		}
 		if r.Reply != "" {
-			said := strings.TrimPrefix(r.Reply, expired)
+			response := strings.TrimPrefix(r.Reply, expired)
 			if !utf8 {
-				said = toASCII(said)
+				response = toASCII(response)
 			}
-			field("Diagnostic-Code", "smtp; "+said)
+			field("Diagnostic-Code", "smtp; "+response)
 		}
 		if !r.Attempted.IsZero() {
 			field("Last-Attempt-Date", r.Attempted.UTC().Format(time.RFC1123Z))
@@ -172,7 +172,7 @@ func toASCII(s string) string {
 }
 
 // statusOf returns the Status field (RFC 3463).
-func statusOf(kind storage.Notice, said string) string {
+func statusOf(kind storage.Notice, response string) string {
 	class := "5"
 	switch kind {
 	case storage.NoticeRelayed, storage.NoticeDelivered:
@@ -180,10 +180,10 @@ func statusOf(kind storage.Notice, said string) string {
 	case storage.NoticeDelayed:
 		class = "4"
 	}
-	if strings.HasPrefix(said, expired) {
+	if strings.HasPrefix(response, expired) {
 		return "4.4.7" // delivery time expired
 	}
-	fields := strings.Fields(said)
+	fields := strings.Fields(response)
 	if len(fields) > 1 && isEnhanced(fields[1]) && fields[1][:1] == class {
 		return fields[1]
 	}

@@ -58,19 +58,19 @@ func TestRepliesMeanWhatTheyMean(t *testing.T) {
 		{"NetEase", "553 no such user", final, final, causeNoAddress},
 	} {
 		code, rest, _ := strings.Cut(c.reply, " ")
-		said := reply{lines: []string{rest}}
-		fmt.Sscan(code, &said.code)
-		said.enhanced = said.takeEnhanced()
+		response := reply{lines: []string{rest}}
+		fmt.Sscan(code, &response.code)
+		response.enhanced = response.takeEnhanced()
 		for _, others := range []bool{false, true} {
-			said.passing = said.passes(others)
+			response.passing = response.passes(others)
 			got, want := final, c.alone
 			if others {
 				want = c.beside
 			}
-			if said.temporary() {
+			if response.temporary() {
 				got = later
 			}
-			if others && got == later && said.tooMany(true) {
+			if others && got == later && response.tooMany(true) {
 				got = next
 			}
 			if got != want {

@@ -220,7 +220,7 @@ func (l *reportText) text() string {
 	}
 	fmt.Fprintf(&b, "\n-- \n%s (%s)\n", l.words.details, l.host)
 	for _, r := range l.recipients {
-		fmt.Fprintf(&b, "<%s>: %s\n", r.Address, cmp.Or(hostSaid(r), "-"))
+		fmt.Fprintf(&b, "<%s>: %s\n", r.Address, cmp.Or(quoteReply(r), "-"))
 	}
 	return b.String()
 }

@@ -37,13 +37,13 @@ func leastAttempts(age time.Duration) int {
 }
 
 // settle converts a recipient's SMTP reply into the result to record.
-func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote string, said reply, now time.Time) storage.QueueResult {
-	result := storage.QueueResult{Recipient: r.ID, Token: r.Lease, At: now.UnixMilli(), Remote: remote, Reply: said.String()}
+func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote string, response reply, now time.Time) storage.QueueResult {
+	result := storage.QueueResult{Recipient: r.ID, Token: r.Lease, At: now.UnixMilli(), Remote: remote, Reply: response.String()}
 	age := now.Sub(m.Created)
 	switch {
-	case said.positive():
+	case response.positive():
 		result.Outcome = storage.OutcomeSent
-	case said.permanent():
+	case response.permanent():
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
 	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= leastAttempts(q.cfg.Limits.Expire):

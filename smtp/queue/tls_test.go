@@ -315,9 +315,9 @@ func TestSmarthost(t *testing.T) {
 	f.start(func(c *Config) { c.RootCAs = pool })
 	f.send(sample, nil, "bob@anywhere.example")
 	f.drained()
-	said := r.logins()
-	if len(r.got()) != 1 || !r.got()[0].tls || len(said) != 1 || said[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
-		t.Fatalf("got %+v, said %q", r.got(), said)
+	response := r.logins()
+	if len(r.got()) != 1 || !r.got()[0].tls || len(response) != 1 || response[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
+		t.Fatalf("got %+v, said %q", r.got(), response)
 	}
 	if err := f.SetRoute(ctx, storage.QueueRoute{Domain: "*", Host: "x", Port: 25, TLS: "none", User: "us", Password: "secret"}); err == nil {
 		t.Error("a password is to be sent in clear")

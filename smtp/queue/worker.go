@@ -136,13 +136,13 @@ func (w *worker) message(id int64) (storage.QueueMessage, error) {
 }
 
 // result converts a reply into the result to record and notifies the observer.
-func (w *worker) result(r storage.QueueRecipient, remote string, said reply) storage.QueueResult {
+func (w *worker) result(r storage.QueueRecipient, remote string, response reply) storage.QueueResult {
 	now := w.q.cfg.Now()
 	m, err := w.message(r.QueueID)
 	if err != nil {
 		return released(r, now)
 	}
-	result := w.q.settle(m, r, remote, said, now)
+	result := w.q.settle(m, r, remote, response, now)
 	w.q.cfg.Observer.Result(outcomeNames[result.Outcome])
 	if end := endOf(m, result); end != "" {
 		w.q.cfg.Ended(end, 1)
@@ -197,12 +197,12 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		return releaseAll(recipients, now), false
 	}
 	if err != nil {
-		said := localReply(451, "4.3.0", "%v", err)
+		response := localReply(451, "4.3.0", "%v", err)
 		var session *sessionError
 		if errors.As(err, &session) {
-			said = session.reply
+			response = session.reply
 		}
-		return w.replyAll(recipients, said), false
+		return w.replyAll(recipients, response), false
 	}
 	return w.transact(t), true
 }
@@ -217,12 +217,12 @@ func releaseAll(recipients []storage.QueueRecipient, next time.Time) []storage.Q
 }
 
 // replyAll gives all recipients the same reply when no transaction took place.
-func (w *worker) replyAll(recipients []storage.QueueRecipient, said reply) []storage.QueueResult {
+func (w *worker) replyAll(recipients []storage.QueueRecipient, response reply) []storage.QueueResult {
 	w.q.log.Info("message not sent", "queue", recipients[0].QueueID, "domain", w.domain,
-		"recipients", len(recipients), "reply", said.String())
+		"recipients", len(recipients), "reply", response.String())
 	results := make([]storage.QueueResult, len(recipients))
 	for i, r := range recipients {
-		results[i] = w.result(r, "", said)
+		results[i] = w.result(r, "", response)
 	}
 	return results
 }

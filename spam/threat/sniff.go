@@ -90,7 +90,7 @@ var inside = []struct {
 	{3, "EXFAT   ", kindDiskImage},
 }
 
-// volumeOffset is where the first volume descriptor of a disk image lies (ECMA-119 section 6.2.1).
+// volumeOffset is the offset of a disk image's first volume descriptor (ECMA-119 section 6.2.1).
 const volumeOffset = 32 << 10
 
 // sniff detects a file's type from its first bytes.

@@ -11,8 +11,7 @@ import (
 	"trivet/spf/dkim"
 )
 
-// Policy is what a domain wants done with a message that fails (RFC 7489
-// section 6.3).
+// Policy is the handling that a domain requests for mail that fails DMARC (RFC 7489 section 6.3).
 type Policy string
 
 const (

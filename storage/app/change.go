@@ -113,7 +113,7 @@ func applyChange(t *engine.Tx, c Change) (any, error) {
 		c.Of.Site, c.Of.Name, limitPrefix+"%")
 	if len(names) > maxValues {
 		err = engine.Fail("set variables", engine.KindTooLarge,
-			fmt.Sprintf("an environment has at most %d; remove some with --unset", maxValues))
+			fmt.Sprintf("an environment can have at most %d values; remove some with --unset", maxValues))
 	}
 	return nil, err
 }

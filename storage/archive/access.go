@@ -48,7 +48,7 @@ func applyAccess(t *engine.Tx, b access) (any, error) {
 		return nil, err
 	}
 	if !allowed && b.Auditor != Operator {
-		return nil, engine.Fail(op, engine.KindDenied, "only its auditors may")
+		return nil, engine.Fail(op, engine.KindDenied, "only the domain's auditors have access")
 	}
 	domain, err := directory.DomainID(t, op, b.Domain)
 	if err != nil {

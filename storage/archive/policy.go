@@ -41,7 +41,7 @@ func (s *Store) SetRetention(ctx context.Context, domain string, days int64) err
 		return err
 	}
 	if days < 0 || days > maxDays {
-		return engine.Fail("archive "+domain, engine.KindInvalid, "give 0 to 36,600 days")
+		return engine.Fail("archive "+domain, engine.KindInvalid, "the retention must be 0 to 36,600 days")
 	}
 	if err := s.engine.Decide(ctx, kindSetRetention, setRetention{domain, days}); err != nil {
 		return err
@@ -67,7 +67,7 @@ func applySetRetention(t *engine.Tx, b setRetention) (any, error) {
 func (s *Store) SetHold(ctx context.Context, address, reason string) error {
 	if !printable.IsLine(reason) {
 		return engine.Fail("set a legal hold", engine.KindInvalid,
-			"a reason is one line without control characters")
+			"the reason must be one line without control characters")
 	}
 	err := directory.DecideFor(ctx, s.engine, kindSetHold, address, func(a string) any {
 		return setHold{a, engine.Clip(reason, maxDetail)}

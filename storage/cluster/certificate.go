@@ -59,7 +59,7 @@ func (s *Store) PutCertificateFile(
 	if name == "" || len(name) > MaxCertificateName || len(value) > MaxCertificateValue ||
 		len(locks) > maxCertificateLocks {
 		return engine.Fail("put certificate file "+engine.Quote(name), engine.KindTooLarge,
-			"a name has 1 to 500 bytes, a value at most 1 MiB")
+			"the name must have 1 to 500 bytes, and the value at most 1 MiB")
 	}
 	return s.engine.Decide(ctx, kindPutCertificateFile, putCertificateFile{name, value, locks})
 }
@@ -109,7 +109,7 @@ func (s *Store) LockCertificates(
 ) (CertificateLock, error) {
 	if name == "" || len(name) > MaxCertificateName || len(holder) > MaxCertificateName {
 		return CertificateLock{}, engine.Fail("lock "+engine.Quote(name), engine.KindTooLarge,
-			"a name has 1 to 500 bytes")
+			"the name must have 1 to 500 bytes")
 	}
 	lock := CertificateLock{Name: name}
 	_, err := s.engine.Propose(ctx, kindLockCertificates, nil,
@@ -181,14 +181,14 @@ func applyLockCertificates(t *engine.Tx, b lockCertificates) (any, error) {
 		return nil, err
 	case b.Token != 0 && (!found || uint64(token) != b.Token):
 		return nil,
-			engine.Fail("extend lock "+engine.Quote(b.Name), engine.KindDenied, "it was lost")
+			engine.Fail("extend lock "+engine.Quote(b.Name), engine.KindDenied, "the lock was lost")
 	case b.Token != 0:
 		_, err := t.DB.Exec("UPDATE certificate_lock SET expires = ? WHERE name = ?",
 			t.At+b.Life, b.Name)
 		return b.Token, err
 	case found && expires > t.At:
 		return nil,
-			engine.Fail("lock "+engine.Quote(b.Name), engine.KindExists, "it is held by "+holder)
+			engine.Fail("lock "+engine.Quote(b.Name), engine.KindExists, "the lock is held by "+holder)
 	}
 	_, err = t.DB.Exec(`INSERT INTO certificate_lock (name, token, holder, expires)
 		VALUES (?, ?, ?, ?)

@@ -21,7 +21,7 @@ const (
 
 // ErrConflict is wrapped by the error of a change that was computed from data that has since
 // changed.
-var ErrConflict = errors.New("it was changed meanwhile")
+var ErrConflict = errors.New("the event or contact was changed meanwhile")
 
 const opConflict = "compare objects"
 

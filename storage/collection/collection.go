@@ -211,7 +211,7 @@ func atMost(t *engine.Tx, limit int64, what, sql string, args ...any) error {
 	var n int64
 	_, err := t.DB.Row(sql, func(st *sqlite.Stmt) { n = st.ColumnInt64(0) }, args...)
 	if err == nil && n > limit {
-		return engine.Fail("save", engine.KindOverQuota, fmt.Sprintf("at most %d %s", limit, what))
+		return engine.Fail("save", engine.KindOverQuota, fmt.Sprintf("the limit is %d %s", limit, what))
 	}
 	return err
 }
@@ -279,7 +279,7 @@ func (s *Store) Remove(ctx context.Context, id int64) error {
 
 func applyRemove(t *engine.Tx, b removal) (any, error) {
 	err := t.RefuseIf(engine.Fail("delete a calendar or address book", engine.KindDenied,
-		"it has to be kept; ask an administrator"), held+" WHERE c.id = ?", b.ID)
+		"its contents must be retained; ask an administrator"), held+" WHERE c.id = ?", b.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func (s *Store) SetDevice(ctx context.Context, d Device) error {
 	}
 	if !network.IsSingleIP() && !private(network) {
 		return engine.Fail(op, engine.KindInvalid,
-			"anybody could be in a network that is not private: name each address")
+			"a public network is not allowed; add each device's address separately")
 	}
 	return DecideFor(ctx, s.engine, kindSetDevice, d.Account,
 		func(a string) any { return setDevice{network.String(), a} })
@@ -129,7 +129,7 @@ func applySetDevice(t *engine.Tx, b setDevice) (any, error) {
 	}
 	service, err := t.DB.Row("SELECT 1 FROM account WHERE id = ? AND service = 1", nil, id)
 	if err == nil && service {
-		err = engine.Fail(op, engine.KindInvalid, "a service account sends no mail")
+		err = engine.Fail(op, engine.KindInvalid, "a service account cannot send mail")
 	}
 	if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func applySetDevice(t *engine.Tx, b setDevice) (any, error) {
 		b.Network, MaxDevices-1)
 	if err == nil && many {
 		err = engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("there are at most %d networks of devices", MaxDevices))
+			fmt.Sprintf("at most %d device networks are allowed", MaxDevices))
 	}
 	if err != nil {
 		return nil, err

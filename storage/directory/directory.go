@@ -211,16 +211,16 @@ func (s *Store) SetDisabled(ctx context.Context, address string, disabled bool) 
 }
 
 // SetQuota limits the bytes and the messages of an account; 0: no limit.
-func (s *Store) SetQuota(ctx context.Context, address string, octets, messages int64) error {
-	return s.ChangeQuota(ctx, address, &octets, &messages)
+func (s *Store) SetQuota(ctx context.Context, address string, quotaBytes, messages int64) error {
+	return s.ChangeQuota(ctx, address, &quotaBytes, &messages)
 }
 
 // ChangeQuota sets one or both quota limits. A nil limit is left unchanged, even by concurrent
 // updates.
-func (s *Store) ChangeQuota(ctx context.Context, address string, octets, messages *int64) error {
+func (s *Store) ChangeQuota(ctx context.Context, address string, quotaBytes, messages *int64) error {
 	var b setQuota
-	if octets != nil {
-		b.Bytes = *octets
+	if quotaBytes != nil {
+		b.Bytes = *quotaBytes
 	} else {
 		b.Kept |= keptBytes
 	}

@@ -160,7 +160,7 @@ func parseDKIMKey(der []byte) (crypto.Signer, error) {
 	case ed25519.PrivateKey:
 		return k, nil
 	}
-	return nil, engine.Fail("read key", engine.KindInvalid, "a DKIM key is RSA or Ed25519")
+	return nil, engine.Fail("read key", engine.KindInvalid, "a DKIM key must be RSA or Ed25519")
 }
 
 // AddDKIMKey adds an *rsa.PrivateKey or ed25519.PrivateKey to a domain. It fails with KindExists if
@@ -217,7 +217,7 @@ func applyAddDKIMKey(t *engine.Tx, b addDKIMKey) (any, error) {
 		return nil, err
 	}
 	if _, err := parseDKIMKey(b.Private); err != nil {
-		return nil, engine.Fail(op, engine.KindInvalid, "a key is RSA or Ed25519")
+		return nil, engine.Fail(op, engine.KindInvalid, "a DKIM key must be RSA or Ed25519")
 	}
 	have := 0
 	if _, err := t.DB.Row("SELECT count(*) FROM dkim_key WHERE domain_id = ?",
@@ -226,7 +226,7 @@ func applyAddDKIMKey(t *engine.Tx, b addDKIMKey) (any, error) {
 	}
 	if have >= MaxDKIMKeys {
 		return nil, engine.Fail(op, engine.KindTooLarge,
-			"a domain has at most 16 keys; remove retired ones with 'trivet domain dkim remove'")
+			"a domain can have at most 16 keys; remove retired ones with 'trivet domain dkim remove'")
 	}
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO dkim_key (id, domain_id, selector, private, state,
 		created, changed) VALUES (?, ?, ?, ?, ?, ?, ?)`,
@@ -302,7 +302,7 @@ func applyRemoveDKIMKey(t *engine.Tx, b dkimSelector) (any, error) {
 	if state == DKIMActive {
 		return nil,
 			engine.Fail(op, engine.KindInvalid,
-				"mail is signed with it; activate another key first")
+				"this key signs the domain's mail; activate another key first")
 	}
 	_, err = t.DB.Exec("DELETE FROM dkim_key WHERE id = ?", id)
 	return nil, err

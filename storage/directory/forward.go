@@ -27,7 +27,7 @@ type setForward struct {
 func (s *Store) SetForward(ctx context.Context, f Forward) error {
 	if len(f.Targets) > MaxForwards {
 		return engine.Fail("forward "+engine.Quote(f.Address), engine.KindTooLarge,
-			fmt.Sprintf("mail goes to at most %d addresses", MaxForwards))
+			fmt.Sprintf("mail can be forwarded to at most %d addresses", MaxForwards))
 	}
 	targets, err := newRecipients(f.Targets)
 	if err != nil {

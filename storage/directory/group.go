@@ -163,11 +163,11 @@ func (s *Store) setGroup(ctx context.Context, g Group, isNew bool) error {
 	op := "set group " + address
 	if len(g.Name) > MaxGroupName || !printable.IsLine(g.Name) {
 		return engine.Fail(op, engine.KindInvalid,
-			fmt.Sprintf("a name has at most %d printable characters", MaxGroupName))
+			fmt.Sprintf("the name can have at most %d printable characters", MaxGroupName))
 	}
 	if len(g.Members) > MaxGroupMembers || len(g.Listed) > MaxGroupSenders {
 		return engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("a group has at most %d members and as many listed senders",
+			fmt.Sprintf("a group can have at most %d members and as many listed senders",
 				MaxGroupMembers))
 	}
 	body := setGroup{Address: address, Name: g.Name, Senders: g.Senders,

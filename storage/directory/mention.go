@@ -73,7 +73,7 @@ func (s *People) Mentions(ctx context.Context, name string) (all []engine.Mentio
 			all = append(all, m)
 		})
 	})
-	return all, engine.ReadError("find what names "+name, err)
+	return all, engine.ReadError("find references to "+name, err)
 }
 
 // eachMention calls found for the mentions that [People.Mentions] describes.

@@ -72,7 +72,7 @@ func (s *Store) AddAppPassword(ctx context.Context, address, name, scope string,
 	if name == "" || len(name) > MaxAppPasswordName || !printable.IsLine(name) ||
 		strings.ContainsAny(scope, " ,") {
 		return engine.Fail("add app password", engine.KindInvalid,
-			"a name has 1 to 64 printable characters")
+			"the name must have 1 to 64 printable characters")
 	}
 	return DecideFor(ctx, s.engine, kindAddAppPassword, address, func(a string) any {
 		return addAppPassword{a, name, scope, v}
@@ -99,7 +99,7 @@ func applyAddAppPassword(t *engine.Tx, b addAppPassword) (any, error) {
 	}
 	if have >= MaxAppPasswords {
 		return nil, engine.Fail(op, engine.KindTooLarge,
-			"an account has at most 20; remove one with 'trivet account app-password remove'")
+			"an account can have at most 20 app passwords; remove one with 'trivet account app-password remove'")
 	}
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO app_password (id, account_id, name, scope, created,
 		salt, iterations, stored_key, server_key)
@@ -107,7 +107,7 @@ func applyAddAppPassword(t *engine.Tx, b addAppPassword) (any, error) {
 		b.Verifier.Iterations, b.Verifier.StoredKey, b.Verifier.ServerKey)
 	if err == nil && n == 0 {
 		err = engine.Fail(op, engine.KindExists,
-			"there is one named "+engine.Quote(b.Name)+"; choose another name")
+			"there is already an app password named "+engine.Quote(b.Name)+"; choose another name")
 	}
 	return nil, err
 }

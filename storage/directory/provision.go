@@ -37,7 +37,7 @@ type provision struct {
 func (s *People) Provision(ctx context.Context, changes ...AccountChange) error {
 	if len(changes) > MaxAccountChanges {
 		return engine.Fail("change accounts", engine.KindTooLarge,
-			fmt.Sprintf("change at most %d at a time", MaxAccountChanges))
+			fmt.Sprintf("change at most %d accounts at a time", MaxAccountChanges))
 	}
 	for _, c := range changes {
 		if c.Name != nil {

@@ -166,7 +166,7 @@ func applyRenameDomain(t *engine.Tx, r Renamed) (any, error) {
 		nil, id, MaxAddress+len(r.From)-len(r.To))
 	if err != nil || long || r.From == r.To {
 		return nil, orRefusal(err, engine.Fail(op, engine.KindInvalid,
-			"choose another name, with which no address exceeds 254 bytes"))
+			"an address would exceed 254 bytes; choose a shorter name"))
 	}
 	spare, err := vacateDomain(t, op, r)
 	if err != nil {

@@ -157,7 +157,7 @@ func (s *Logins) SecondFactor(ctx context.Context, account int64) (f SecondFacto
 func (s *Logins) AddFactor(ctx context.Context, f Factor, codes [][sha256.Size]byte) error {
 	if f.Name == "" || len(f.Name) > MaxFactorName || !printable.IsLine(f.Name) ||
 		len(f.Secret) > MaxFactorSecret || f.Kind != FactorTOTP && f.Kind != FactorPasskey {
-		return engine.Fail(opFactor, engine.KindInvalid, "a name has 1 to 64 printable characters")
+		return engine.Fail(opFactor, engine.KindInvalid, "the name must have 1 to 64 printable characters")
 	}
 	return s.engine.Decide(ctx, kindSetFactor,
 		setFactor{Account: f.Account, Add: &newFactor{int(f.Kind), f.Name, f.Secret, f.Counter},
@@ -250,9 +250,9 @@ func (s *Logins) Pending(
 		return err
 	})
 	if err == nil && !found {
-		err = engine.Fail("go on", engine.KindNotFound, "it took too long")
+		err = engine.Fail("continue the login", engine.KindNotFound, "the attempt has expired")
 	}
-	return p, engine.ReadError("go on", err)
+	return p, engine.ReadError("continue the login", err)
 }
 
 func applySetFactor(t *engine.Tx, b setFactor) (any, error) {
@@ -290,13 +290,13 @@ func addFactor(t *engine.Tx, account int64, f newFactor) error {
 		return err
 	}
 	if have >= MaxFactors {
-		return engine.Fail(opFactor, engine.KindTooLarge, "an account has at most 10")
+		return engine.Fail(opFactor, engine.KindTooLarge, "an account can have at most 10 second factors")
 	}
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO second_factor (id, account_id, kind, name, created,
 		used, counter, secret) VALUES (?, ?, ?, ?, ?, 0, ?, ?)`,
 		t.NewID(), account, f.Kind, f.Name, t.At, f.Counter, f.Secret)
 	if err == nil && n == 0 {
-		err = engine.Fail(opFactor, engine.KindExists, "there is one of that name; choose another")
+		err = engine.Fail(opFactor, engine.KindExists, "a second factor with that name exists; choose another name")
 	}
 	return err
 }
@@ -308,7 +308,7 @@ func removeFactor(t *engine.Tx, account, id int64) error {
 		return err
 	}
 	if n == 0 {
-		return engine.Fail(opFactor, engine.KindNotFound, "there is none")
+		return engine.Fail(opFactor, engine.KindNotFound, "there is no such second factor")
 	}
 	left, err := t.DB.Row("SELECT 1 FROM second_factor WHERE account_id = ?", nil, account)
 	if err != nil || left {
@@ -374,7 +374,7 @@ func applyUseFactor(t *engine.Tx, b useFactor) (any, error) {
 	n, err := t.DB.Exec(`DELETE FROM web_pending WHERE hash = ? AND purpose = ? AND account_id = ?
 		AND expires > ?`, b.Pending, int(PendingLogin), b.Account, t.At)
 	if err == nil && n == 0 {
-		err = engine.Fail(op, engine.KindNotFound, "it took too long")
+		err = engine.Fail(op, engine.KindNotFound, "the attempt has expired")
 	}
 	if err != nil {
 		return nil, err
@@ -405,7 +405,7 @@ func applyPending(t *engine.Tx, b setPending) (any, error) {
 	}
 	n, err := t.DB.Exec("DELETE FROM web_pending WHERE hash = ? AND purpose = ?", b.Hash, b.Purpose)
 	if err == nil && b.Life == 0 && n == 0 {
-		err = engine.Fail("end", engine.KindNotFound, "it was over")
+		err = engine.Fail("end the login attempt", engine.KindNotFound, "it has already ended")
 	}
 	if err != nil || b.Life == 0 {
 		return nil, err

@@ -73,7 +73,7 @@ func (s *Store) SecondaryFor(ctx context.Context, domain string) (Secondary, err
 }
 
 func applySetSecondary(t *engine.Tx, b setSecondary) (any, error) {
-	op := "take mail for " + b.Domain
+	op := "set secondary domain " + b.Domain
 	if b.Remove {
 		n, err := t.DB.Exec("DELETE FROM secondary WHERE domain = ?", b.Domain)
 		if err == nil && n == 0 {
@@ -93,7 +93,7 @@ func applySetSecondary(t *engine.Tx, b setSecondary) (any, error) {
 		b.Domain, MaxSecondaries-1)
 	if err == nil && many {
 		err = engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("there are at most %d such domains", MaxSecondaries))
+			fmt.Sprintf("at most %d secondary domains are allowed", MaxSecondaries))
 	}
 	if err != nil {
 		return nil, err

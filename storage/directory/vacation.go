@@ -46,14 +46,14 @@ func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
 	if len(v.Subject) > MaxVacationSubject || !printable.IsLine(v.Subject) ||
 		len(v.Text) > MaxVacationText || strings.ContainsRune(v.Text, 0) {
 		return engine.Fail(op, engine.KindInvalid,
-			fmt.Sprintf("a subject has at most %d bytes, a text %d", MaxVacationSubject,
+			fmt.Sprintf("the subject can have at most %d bytes, and the text %d", MaxVacationSubject,
 				MaxVacationText))
 	}
 	if v.Every == 0 {
 		v.Every = DefaultVacationEvery
 	}
 	if v.Every < MinVacationEvery {
-		return engine.Fail(op, engine.KindInvalid, "a sender is answered at most once a day")
+		return engine.Fail(op, engine.KindInvalid, "the interval between replies must be at least one day")
 	}
 	return DecideFor(ctx, s.engine, kindSetVacation, v.Address, func(a string) any {
 		return setVacation{a, v.Subject, v.Text, engine.MillisOrZero(v.From),
@@ -88,7 +88,7 @@ func (s *Store) Answered(
 			nil, account, sender, since.UnixMilli())
 		return err
 	})
-	return found, engine.ReadError("look for an answer", err)
+	return found, engine.ReadError("look for an earlier vacation reply", err)
 }
 
 func applySetVacation(t *engine.Tx, b setVacation) (any, error) {

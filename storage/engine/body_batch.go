@@ -43,7 +43,7 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 		return nil, err
 	}
 	bodies := make([]*Body, 0, n)
-	for octets := 0; len(bodies) < n && octets < ReadAhead; {
+	for byteCount := 0; len(bodies) < n && byteCount < ReadAhead; {
 		next := ref(len(bodies))
 		f, ok := e.machine.files.packs.find(next.MessageID)
 		if !ok || !next.oneChunk() {
@@ -51,7 +51,7 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 			continue
 		}
 		err := f.pool.snapshot(ctx, func(c *Conn) (err error) {
-			bodies, octets, err = e.openFrom(c, f, bodies, octets, n, ref)
+			bodies, byteCount, err = e.openFrom(c, f, bodies, byteCount, n, ref)
 			return err
 		})
 		if err != nil {
@@ -63,11 +63,11 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 
 // openFrom opens consecutive bodies that are in the same pack.
 func (e *Engine) openFrom(
-	c *Conn, f packFile, bodies []*Body, octets, n int, ref func(int) BodyRef,
+	c *Conn, f packFile, bodies []*Body, byteCount, n int, ref func(int) BodyRef,
 ) ([]*Body, int, error) {
 	for len(bodies) < n {
 		it := ref(len(bodies))
-		if g, ok := e.machine.files.packs.find(it.MessageID); octets >= ReadAhead ||
+		if g, ok := e.machine.files.packs.find(it.MessageID); byteCount >= ReadAhead ||
 			!it.oneChunk() || !ok || g.id != f.id {
 			break
 		}
@@ -76,12 +76,12 @@ func (e *Engine) openFrom(
 			body = e.bodyOf(it, ColumnBytes(st, 0))
 		}, it.MessageID)
 		if err != nil {
-			return bodies, octets, err
+			return bodies, byteCount, err
 		}
 		if body != nil {
-			octets += len(body.ahead)
+			byteCount += len(body.ahead)
 		}
 		bodies = append(bodies, body)
 	}
-	return bodies, octets, nil
+	return bodies, byteCount, nil
 }

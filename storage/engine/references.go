@@ -9,8 +9,8 @@ import (
 
 // Limits on the stored References field. Real threads have tens of IDs.
 const (
-	maxReferences      = 200
-	maxReferenceOctets = 8 << 10
+	maxReferences     = 200
+	maxReferenceBytes = 8 << 10
 )
 
 // idsLevel is the feature level from which the IDs of Message-ID and In-Reply-To are stored.
@@ -29,7 +29,7 @@ func references(header []byte) string {
 		ids = append(ids[:maxReferences/2:maxReferences/2], ids[n-maxReferences/2:]...)
 	}
 	joined := strings.Join(ids, " ")
-	for len(joined) > maxReferenceOctets {
+	for len(joined) > maxReferenceBytes {
 		ids = append(ids[:len(ids)/2:len(ids)/2], ids[len(ids)/2+1:]...)
 		joined = strings.Join(ids, " ")
 	}

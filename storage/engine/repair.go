@@ -132,8 +132,8 @@ func (m *Machine) replaceChunk(id int64, data []byte) error {
 }
 
 // hashOf returns the SHA-256 and the length of a body.
-func hashOf(b *Body) (sum []byte, octets int64, err error) {
+func hashOf(b *Body) (sum []byte, byteCount int64, err error) {
 	h := sha256.New()
-	octets, err = io.Copy(h, io.NewSectionReader(b, 0, b.Size()))
-	return h.Sum(nil), octets, err
+	byteCount, err = io.Copy(h, io.NewSectionReader(b, 0, b.Size()))
+	return h.Sum(nil), byteCount, err
 }

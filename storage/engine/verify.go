@@ -205,8 +205,8 @@ func (v *verifier) body(ctx context.Context, id int64, want []byte) {
 		return
 	}
 	defer b.Close()
-	sum, octets, err := hashOf(b)
-	v.Octets += octets
+	sum, byteCount, err := hashOf(b)
+	v.Octets += byteCount
 	if err == nil && string(sum) == string(want) {
 		return
 	}

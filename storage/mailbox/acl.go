@@ -195,7 +195,7 @@ func applySetRights(t *engine.Tx, b setRights) (any, error) {
 			string(rights), MaxGrants)
 		if err == nil && n == 0 {
 			err = engine.Fail(op, engine.KindTooLarge,
-				fmt.Sprintf("a mailbox has at most %d entries in its list", MaxGrants))
+				fmt.Sprintf("a mailbox can have at most %d access control entries", MaxGrants))
 		}
 	}
 	if err != nil {

@@ -184,12 +184,12 @@ func (a *adder) finish() error {
 }
 
 // Charge adds bytes and messages to an account's usage, or fails with KindOverQuota.
-func Charge(t *engine.Tx, op string, account, octets, messages int64) error {
+func Charge(t *engine.Tx, op string, account, byteCount, messages int64) error {
 	charged, err := t.DB.Exec(`UPDATE account SET used_bytes = used_bytes + ?1,
 		used_messages = used_messages + ?2 WHERE id = ?3 AND (?1 <= 0 AND ?2 <= 0
 		OR (quota_bytes = 0 OR used_bytes + ?1 <= quota_bytes)
 		AND (quota_messages = 0 OR used_messages + ?2 <= quota_messages))`,
-		octets, messages, account)
+		byteCount, messages, account)
 	if err != nil || charged > 0 {
 		return err
 	}
@@ -197,7 +197,7 @@ func Charge(t *engine.Tx, op string, account, octets, messages int64) error {
 	case err != nil:
 		return err
 	case !found:
-		return engine.Fail(op, engine.KindNotFound, "the account is gone")
+		return engine.Fail(op, engine.KindNotFound, "the account no longer exists")
 	}
 	return engine.Fail(op, engine.KindOverQuota, "delete some messages first")
 }

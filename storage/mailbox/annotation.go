@@ -67,11 +67,11 @@ func (s *Store) Annotate(ctx context.Context, account, reader int64, entries []A
 		private := strings.HasPrefix(name, "/private/")
 		if !validEntry(name) || !private && !strings.HasPrefix(name, "/shared/") {
 			return engine.Fail("annotate "+engine.Quote(name), engine.KindInvalid,
-				"entries begin with /private/ or /shared/")
+				"an entry name must begin with /private/ or /shared/")
 		}
 		if len(e.Value) > MaxAnnotation {
 			return engine.Fail("annotate "+engine.Quote(name), engine.KindTooLarge,
-				fmt.Sprintf("a value has at most %d bytes", MaxAnnotation))
+				fmt.Sprintf("a value can have at most %d bytes", MaxAnnotation))
 		}
 		b.Entries = append(b.Entries, annotation{e.Mailbox, private, name, e.Value})
 	}
@@ -124,7 +124,7 @@ func applyAnnotate(t *engine.Tx, b annotate) (any, error) {
 	}
 	if count > MaxAnnotations {
 		return nil, engine.Fail("annotate", engine.KindTooLarge,
-			fmt.Sprintf("an account has at most %d annotations", MaxAnnotations))
+			fmt.Sprintf("an account can have at most %d annotations", MaxAnnotations))
 	}
 	return nil, nil
 }

@@ -105,7 +105,7 @@ func removeReplaced(t *engine.Tx, r replaced) error {
 		return err
 	}
 	if len(items) == 0 {
-		return engine.Fail("replace", engine.KindNotFound, "the message is gone")
+		return engine.Fail("replace", engine.KindNotFound, "the message no longer exists")
 	}
 	if err := removeItems(t, m.ID, m.AccountID, items); err != nil {
 		return err

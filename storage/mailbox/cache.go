@@ -14,10 +14,10 @@ import (
 // cache has all rows. A light cache has evicted them and keeps only recent changes, which suffices
 // for idle sessions.
 type cache struct {
-	mu     sync.RWMutex
-	id     int64
-	modseq uint64 // all changes up to this one are in it
-	octets int64  // approximate memory use
+	mu        sync.RWMutex
+	id        int64
+	modseq    uint64 // all changes up to this one are in it
+	byteCount int64  // approximate memory use
 
 	full   bool
 	blocks []*cacheBlock // of the rows, ascending; none is empty
@@ -60,11 +60,11 @@ type goneUID struct {
 }
 
 const (
-	cacheBlockRows  = 512
-	cacheRowOctets  = 60      // with the UID in uids
-	cacheWordOctets = 64      // overhead of each keyword set
-	maxCacheWords   = 1 << 14 // combinations of keywords
-	maxCacheRecent  = 128     // changes and expunges kept
+	cacheBlockRows = 512
+	cacheRowBytes  = 60      // with the UID in uids
+	cacheWordBytes = 64      // overhead of each keyword set
+	maxCacheWords  = 1 << 14 // combinations of keywords
+	maxCacheRecent = 128     // changes and expunges kept
 )
 
 func newCache(id int64) *cache {
@@ -151,7 +151,7 @@ func (r *cache) word(keywords string) (uint32, bool) {
 	}
 	at := uint32(len(r.words))
 	r.words, r.wordAt[keywords] = append(r.words, keywords), at
-	r.octets += cacheWordOctets + int64(len(keywords))
+	r.byteCount += cacheWordBytes + int64(len(keywords))
 	return at, true
 }
 
@@ -176,7 +176,7 @@ func (r *cache) add(row cacheRow, keywords string) bool {
 		r.uids = append(r.uids, row.uid)
 	}
 	r.count++
-	r.octets += cacheRowOctets
+	r.byteCount += cacheRowBytes
 	return true
 }
 
@@ -291,13 +291,13 @@ func (r *cache) remove(uids []uint32) bool {
 		r.count -= removed - before
 	}
 	r.blocks = slices.DeleteFunc(r.blocks, func(b *cacheBlock) bool { return len(b.rows) == 0 })
-	r.octets -= cacheRowOctets * int64(removed)
+	r.byteCount -= cacheRowBytes * int64(removed)
 	return removed == len(uids)
 }
 
 // lighten evicts the rows, making the cache light.
 func (r *cache) lighten() {
-	r.full, r.blocks, r.count, r.octets, r.uids = false, nil, 0, 0, nil
+	r.full, r.blocks, r.count, r.byteCount, r.uids = false, nil, 0, 0, nil
 	r.words, r.wordAt = []string{""}, map[string]uint32{"": 0}
 	r.changed, r.changedFloor = nil, r.modseq
 }

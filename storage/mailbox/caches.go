@@ -37,12 +37,12 @@ const maxLightCaches = 1 << 13
 type caches struct {
 	limit int64
 
-	mu      sync.Mutex
-	byID    map[int64]*kept
-	full    *list.List // of *kept with rows, the last used first
-	light   *list.List // of *kept without
-	octets  int64      // accounted size of the full caches
-	loading map[int64]*loading
+	mu        sync.Mutex
+	byID      map[int64]*kept
+	full      *list.List // of *kept with rows, the last used first
+	light     *list.List // of *kept without
+	byteCount int64      // accounted size of the full caches
+	loading   map[int64]*loading
 }
 
 // kept is a cache with its position in the LRU list.
@@ -134,18 +134,18 @@ func (rs *caches) follow(notes []any) {
 
 func (rs *caches) remove(k *kept) {
 	rs.listOf(k).Remove(k.at)
-	rs.octets -= k.accounted
+	rs.byteCount -= k.accounted
 	delete(rs.byID, k.id)
 }
 
 func (rs *caches) account(k *kept) {
-	rs.octets += k.octets - k.accounted
-	k.accounted = k.octets
+	rs.byteCount += k.byteCount - k.accounted
+	k.accounted = k.byteCount
 }
 
 // shrink evicts the rows of the least recently used caches until the memory limit is met.
 func (rs *caches) shrink() {
-	for rs.octets > rs.limit && rs.full.Len() > 0 {
+	for rs.byteCount > rs.limit && rs.full.Len() > 0 {
 		k := rs.full.Remove(rs.full.Back()).(*kept)
 		k.mu.Lock()
 		k.lighten()
@@ -166,7 +166,7 @@ func (rs *caches) clear() {
 	clear(rs.byID)
 	rs.full.Init()
 	rs.light.Init()
-	rs.octets = 0
+	rs.byteCount = 0
 	for _, l := range rs.loading {
 		l.stale = true
 	}
@@ -252,7 +252,7 @@ func (s *Store) readCache(ctx context.Context, mailbox int64) (*cache, error) {
 		if err != nil {
 			return err
 		}
-		if int64(m.Messages)*cacheRowOctets > s.caches.limit/2 {
+		if int64(m.Messages)*cacheRowBytes > s.caches.limit/2 {
 			return errCacheTooLarge
 		}
 		r.modseq, r.goneFloor = m.HighestModSeq, m.HighestModSeq
@@ -292,7 +292,7 @@ func (s *Store) verifyCaches(ctx context.Context, v *engine.Verification) error 
 			return engine.ReadError("check mailboxes in memory", err)
 		}
 		if read != nil && !r.agrees(read) {
-			v.Problem("mailbox %d: what is in memory is not what is in mail.db", r.id)
+			v.Problem("mailbox %d: the cache differs from mail.db", r.id)
 		}
 	}
 	return nil

@@ -51,17 +51,17 @@ func (s *Store) Contacts(ctx context.Context, account int64) ([]AddressBookEntry
 func (s *Store) SetContacts(ctx context.Context, account int64, contacts []AddressBookEntry) error {
 	if len(contacts) > MaxContactsAtOnce {
 		return engine.Fail("set contacts", engine.KindTooLarge,
-			fmt.Sprintf("at most %d at a time", MaxContactsAtOnce))
+			fmt.Sprintf("set at most %d contacts at a time", MaxContactsAtOnce))
 	}
 	for _, c := range contacts {
 		switch {
 		case len(c.Address) > maxContactAddress || !strings.Contains(c.Address, "@") ||
 			c.Address != strings.ToLower(c.Address) || !utf8.ValidString(c.Address):
 			return engine.Fail("set contacts", engine.KindInvalid,
-				"an address looks like ann@example.org")
+				"use an address such as ann@example.org")
 		case len(c.Name) > MaxContactName || !printable.IsLine(c.Name):
 			return engine.Fail("set contacts", engine.KindInvalid,
-				fmt.Sprintf("a name has at most %d bytes, on one line", MaxContactName))
+				fmt.Sprintf("the name must be one line of at most %d bytes", MaxContactName))
 		}
 	}
 	return s.engine.Decide(ctx, kindSetContacts, setContacts{account, contacts})
@@ -73,7 +73,7 @@ func applySetContacts(t *engine.Tx, b setContacts) (any, error) {
 		return nil, err
 	}
 	if !known {
-		return nil, engine.Fail("set contacts", engine.KindNotFound, "the account is gone")
+		return nil, engine.Fail("set contacts", engine.KindNotFound, "the account no longer exists")
 	}
 	for _, c := range b.Contacts {
 		if _, err := t.DB.Exec(`INSERT OR REPLACE INTO contact (account_id, address, name, hidden)
@@ -88,7 +88,7 @@ func applySetContacts(t *engine.Tx, b setContacts) (any, error) {
 	}
 	if n > MaxContacts {
 		return nil, engine.Fail("set contacts", engine.KindOverQuota,
-			fmt.Sprintf("an account keeps at most %d", MaxContacts))
+			fmt.Sprintf("an account can have at most %d contacts", MaxContacts))
 	}
 	return nil, nil
 }

@@ -14,7 +14,7 @@ import (
 const DefaultContentBytes = 32 << 20
 
 const (
-	contentOctets   = 256      // approximate overhead of an entry
+	contentBytes    = 256      // approximate overhead of an entry
 	maxContentEntry = 32 << 10 // larger entries are not cached
 )
 
@@ -29,7 +29,7 @@ type contents struct {
 
 	mu         sync.Mutex
 	young, old map[int64]*contentEntry
-	octets     int64 // of young
+	byteCount  int64 // of young
 }
 
 // contentEntry holds the fields listed in have. It is immutable once cached.
@@ -47,7 +47,7 @@ func newContents(limit int64) *contents {
 func (cs *contents) clear() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	cs.young, cs.old, cs.octets = map[int64]*contentEntry{}, nil, 0
+	cs.young, cs.old, cs.byteCount = map[int64]*contentEntry{}, nil, 0
 }
 
 // fill copies cached fields into items. It returns the indexes of the first and last cache miss, or
@@ -82,17 +82,17 @@ func (cs *contents) lookUp(id int64) *contentEntry {
 }
 
 func (cs *contents) add(id int64, e *contentEntry) {
-	if cs.octets > cs.limit/2 {
-		cs.old, cs.young, cs.octets = cs.young, make(map[int64]*contentEntry, len(cs.young)), 0
+	if cs.byteCount > cs.limit/2 {
+		cs.old, cs.young, cs.byteCount = cs.young, make(map[int64]*contentEntry, len(cs.young)), 0
 	}
 	cs.young[id] = e
-	cs.octets += e.octets()
+	cs.byteCount += e.byteCount()
 }
 
-func (e *contentEntry) octets() int64 {
-	n := contentOctets + len(e.envelope) + len(e.bodyStructure) + len(e.structure)
+func (e *contentEntry) byteCount() int64 {
+	n := contentBytes + len(e.envelope) + len(e.bodyStructure) + len(e.structure)
 	for _, x := range e.excerpts {
-		n += excerptOctets + len(x.text)
+		n += excerptBytes + len(x.text)
 	}
 	return int64(n)
 }
@@ -112,10 +112,10 @@ func (cs *contents) keep(items []Item, fields Fields) {
 func (cs *contents) merge(id int64, e *contentEntry) {
 	if known := cs.lookUp(id); known != nil {
 		e.join(known)
-		cs.octets -= known.octets()
+		cs.byteCount -= known.byteCount()
 		delete(cs.young, id)
 	}
-	if e.octets() <= maxContentEntry {
+	if e.byteCount() <= maxContentEntry {
 		cs.add(id, e)
 	}
 }
@@ -163,16 +163,16 @@ func (s *Store) cacheItems(
 
 // withinBytes truncates items after the one that reaches [MaxItemsBytes].
 func withinBytes(items []Item) []Item {
-	octets := 0
+	byteCount := 0
 	for i := range items {
-		if octets += items[i].octets(); octets >= MaxItemsBytes {
+		if byteCount += items[i].byteCount(); byteCount >= MaxItemsBytes {
 			return items[:i+1]
 		}
 	}
 	return items
 }
 
-func (it *Item) octets() int {
+func (it *Item) byteCount() int {
 	return len(it.Envelope) + len(it.BodyStructure) + len(it.Structure) + len(it.Thread.References)
 }
 
@@ -181,7 +181,7 @@ func (it *Item) octets() int {
 func (s *Store) fillItems(
 	ctx context.Context, mailbox int64, items []Item, first, last int, fields Fields,
 ) ([]Item, error) {
-	at, octets := first, 0
+	at, byteCount := first, 0
 	filled := items[:first]
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(contentsQuery(fields), func(st *sqlite.Stmt) bool {
@@ -189,7 +189,7 @@ func (s *Store) fillItems(
 			for at <= last && items[at].UID < uid {
 				at++
 			}
-			if at > last || octets >= MaxItemsBytes {
+			if at > last || byteCount >= MaxItemsBytes {
 				return false
 			}
 			if items[at].UID != uid {
@@ -198,7 +198,7 @@ func (s *Store) fillItems(
 			it := items[at]
 			at++
 			scanContent(st, fields, &it)
-			octets += it.octets()
+			byteCount += it.byteCount()
 			filled = append(filled, it)
 			return true
 		}, mailbox, items[first].UID, items[last].UID)
@@ -207,7 +207,7 @@ func (s *Store) fillItems(
 		return nil, err
 	}
 	s.contents.keep(filled[first:], fields)
-	if octets < MaxItemsBytes {
+	if byteCount < MaxItemsBytes {
 		filled = append(filled, items[last+1:]...)
 	}
 	return filled, nil

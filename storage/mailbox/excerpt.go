@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	maxExcerpts   = 3  // per message; each client asks for different fields
-	excerptOctets = 64 // approximate overhead of an excerpt
+	maxExcerpts  = 3  // per message; each client asks for different fields
+	excerptBytes = 64 // approximate overhead of an excerpt
 )
 
 // excerpt is a cached extract of a message, such as selected header fields.

@@ -11,7 +11,7 @@ import (
 const (
 	MaxContactAddress = maxContactAddress
 	ModseqGap         = modseqGap
-	CacheRowOctets    = cacheRowOctets
+	CacheRowOctets    = cacheRowBytes
 	UIDGap            = uidGap
 	URLKeySize        = urlKeySize
 	ValidityGap       = validityGap

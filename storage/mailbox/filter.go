@@ -75,14 +75,14 @@ func (s *filtering) SetFilters(ctx context.Context, account int64, filters []Fil
 	const op = "set filters"
 	if len(filters) > MaxFilters {
 		return engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("an account has at most %d", MaxFilters))
+			fmt.Sprintf("an account can have at most %d filters", MaxFilters))
 	}
 	b := setFilters{Account: account}
 	for _, f := range filters {
 		for _, text := range []string{f.From, f.To, f.Subject} {
 			if len(text) > MaxFilterText || engine.HasControl(text) {
 				return engine.Fail(op, engine.KindInvalid,
-					fmt.Sprintf("a text has at most %d bytes, in one line", MaxFilterText))
+					fmt.Sprintf("a text in a filter must be one line of at most %d bytes", MaxFilterText))
 			}
 		}
 		if f.From == "" && f.To == "" && f.Subject == "" {
@@ -139,7 +139,7 @@ func applySetFilters(t *engine.Tx, b setFilters) (any, error) {
 		return nil, err
 	}
 	if !known {
-		return nil, engine.Fail("set filters", engine.KindNotFound, "the account is gone")
+		return nil, engine.Fail("set filters", engine.KindNotFound, "the account no longer exists")
 	}
 	if _, err := t.DB.Exec("DELETE FROM mail_filter WHERE account_id = ?", b.Account); err != nil {
 		return nil, err

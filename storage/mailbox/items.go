@@ -172,14 +172,14 @@ func (s *Store) readItems(
 	sql := itemsQuery(fields)
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		zones := map[int]*time.Location{0: time.UTC}
-		octets := 0
+		byteCount := 0
 		// Avoid LIMIT: its changing value would make SQLite replan for each range.
-		wantsMore := func() bool { return limit <= 0 || len(out) < limit && octets < MaxItemsBytes }
+		wantsMore := func() bool { return limit <= 0 || len(out) < limit && byteCount < MaxItemsBytes }
 		for _, r := range uids {
 			err := c.Rows(sql, func(st *sqlite.Stmt) bool {
 				it := scanItem(st, fields, zones)
 				out = append(out, it)
-				octets += len(it.Envelope) + len(it.BodyStructure) + len(it.Structure) +
+				byteCount += len(it.Envelope) + len(it.BodyStructure) + len(it.Structure) +
 					len(it.Thread.References)
 				return wantsMore()
 			}, mailbox, r.First, r.Last)

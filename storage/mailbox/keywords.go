@@ -15,13 +15,13 @@ import (
 func canonicalKeywords(keywords []string) (string, error) {
 	if len(keywords) > MaxKeywords {
 		return "", engine.Fail("set keywords", engine.KindTooLarge,
-			fmt.Sprintf("a message has at most %d keywords", MaxKeywords))
+			fmt.Sprintf("a message can have at most %d keywords", MaxKeywords))
 	}
 	for _, k := range keywords {
 		if k == "" || len(k) > MaxKeyword ||
 			strings.ContainsFunc(k, func(r rune) bool { return r <= ' ' || r >= 0x7f }) {
 			return "", engine.Fail("set keyword "+engine.Quote(k), engine.KindInvalid,
-				fmt.Sprintf("a keyword has 1 to %d printable characters", MaxKeyword))
+				fmt.Sprintf("a keyword must have 1 to %d printable characters", MaxKeyword))
 		}
 	}
 	return joinKeywords(slices.Clone(keywords)), nil

@@ -34,23 +34,23 @@ func CanonicalMailbox(name string) (string, error) {
 	if name == "" || len(name) > MaxMailboxName {
 		return "",
 			engine.Fail(op, engine.KindInvalid,
-				fmt.Sprintf("a name has 1 to %d bytes", MaxMailboxName))
+				fmt.Sprintf("a mailbox name must have 1 to %d bytes", MaxMailboxName))
 	}
 	if strings.ContainsFunc(name, func(r rune) bool {
 		return unicode.IsControl(r) || r == '%' || r == '*' || r == '\u2028' || r == '\u2029'
 	}) {
 		return "",
-			engine.Fail(op, engine.KindInvalid, "a name has no control characters and none of % *")
+			engine.Fail(op, engine.KindInvalid, "a mailbox name must not contain control characters, % or *")
 	}
 	levels := strings.Split(name, Delimiter)
 	if len(levels) > MaxMailboxLevels {
 		return "",
 			engine.Fail(op, engine.KindInvalid,
-				fmt.Sprintf("a name has at most %d levels", MaxMailboxLevels))
+				fmt.Sprintf("a mailbox name can have at most %d levels", MaxMailboxLevels))
 	}
 	for _, l := range levels {
 		if l == "" {
-			return "", engine.Fail(op, engine.KindInvalid, "a level of a name is not empty")
+			return "", engine.Fail(op, engine.KindInvalid, "a mailbox name must not have an empty level")
 		}
 	}
 	if strings.EqualFold(levels[0], Inbox) {
@@ -126,7 +126,7 @@ func ReadMailbox(c *engine.Conn, id int64) (Mailbox, error) {
 	found, err := c.Row("SELECT "+mailboxColumns+" FROM mailbox WHERE id = ?",
 		func(st *sqlite.Stmt) { m = scanMailbox(st) }, id)
 	if err == nil && !found {
-		err = engine.Fail("find mailbox", engine.KindNotFound, "it was deleted")
+		err = engine.Fail("find mailbox", engine.KindNotFound, "the mailbox was deleted")
 	}
 	return m, err
 }
@@ -291,7 +291,7 @@ func applyCreateMailbox(t *engine.Tx, b mailboxName) (any, error) {
 	}
 	if count >= MaxMailboxes {
 		return nil, engine.Fail(op, engine.KindOverQuota,
-			fmt.Sprintf("an account has at most %d mailboxes", MaxMailboxes))
+			fmt.Sprintf("an account can have at most %d mailboxes", MaxMailboxes))
 	}
 	if err := createSuperiors(t, b.Account, b.Name); err != nil {
 		return nil, err
@@ -387,7 +387,7 @@ func applyRenameMailbox(t *engine.Tx, b renameMailbox) (any, error) {
 		return nil, err
 	}
 	if taken {
-		return nil, engine.Fail(op, engine.KindExists, "there is a mailbox of the new name")
+		return nil, engine.Fail(op, engine.KindExists, "a mailbox with the new name already exists")
 	}
 	if strings.HasPrefix(b.To, b.From+Delimiter) && b.From != Inbox {
 		return nil, engine.Fail(op, engine.KindInvalid, "a mailbox cannot be moved below itself")
@@ -438,7 +438,7 @@ func longestName(t *engine.Tx, op string, b renameMailbox) error {
 		b.Account, b.From+Delimiter, b.From+afterDelimiter, MaxMailboxName-len(b.To)+len(b.From))
 	if err == nil && long {
 		err = engine.Fail(op, engine.KindInvalid,
-			fmt.Sprintf("a name below it would be longer than %d bytes", MaxMailboxName))
+			fmt.Sprintf("the name of a child mailbox would be longer than %d bytes", MaxMailboxName))
 	}
 	return err
 }

@@ -28,7 +28,7 @@ func (s *Store) SetPreference(ctx context.Context, account int64, name, value st
 	if name == "" || len(name) > MaxPreferenceName || len(value) > MaxPreference ||
 		!utf8.ValidString(value) {
 		return engine.Fail("set a preference", engine.KindInvalid,
-			fmt.Sprintf("a value is text of at most %d bytes", MaxPreference))
+			fmt.Sprintf("a value must be text of at most %d bytes", MaxPreference))
 	}
 	return s.engine.Decide(ctx, kindSetPreference, setPreference{account, name, value})
 }
@@ -63,7 +63,7 @@ func applySetPreference(t *engine.Tx, b setPreference) (any, error) {
 	}
 	if !known || count >= MaxPreferences {
 		return nil, engine.Fail("set a preference", engine.KindInvalid,
-			fmt.Sprintf("an account has at most %d", MaxPreferences))
+			fmt.Sprintf("an account can have at most %d preferences", MaxPreferences))
 	}
 	_, err = t.DB.Exec(
 		"INSERT OR REPLACE INTO preference (account_id, name, value) VALUES (?, ?, ?)",

@@ -53,7 +53,7 @@ func (s *filtering) SetRules(ctx context.Context, account int64, rules []rule.Ru
 	}
 	if len(rules) > MaxFilters || len(document) > maxRulesBytes {
 		return engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("an account has at most %d, in %d bytes", MaxFilters, maxRulesBytes))
+			fmt.Sprintf("an account can have at most %d rules, of %d bytes in total", MaxFilters, maxRulesBytes))
 	}
 	return s.engine.Decide(ctx, kindSetRules, setRules{account, string(document)})
 }

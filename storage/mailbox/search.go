@@ -100,7 +100,7 @@ func (s *Store) SearchStatus(ctx context.Context) (SearchStatus, error) {
 		}
 		return err
 	})
-	return st, engine.ReadError("look at the index", err)
+	return st, engine.ReadError("read the search index status", err)
 }
 
 // indexSource supplies stored messages to the search index.
@@ -182,7 +182,7 @@ func ReadText(ctx context.Context, s *Store, id int64, add TextSink) error {
 	case engine.KindOf(err) == engine.KindNotFound, engine.KindOf(err) == engine.KindUnavailable:
 		return err
 	}
-	src.s.engine.Logger().Warn("a message cannot be indexed; searches read it", "message", id,
+	src.s.engine.Logger().Warn("cannot index a message; searches will scan it instead", "message", id,
 		"error", err)
 	add.Any()
 	return nil

@@ -38,7 +38,7 @@ func (s *Store) URLKey(ctx context.Context, account, mailbox int64) (key []byte,
 		key, err = urlKey(c, account, mailbox)
 		return err
 	})
-	return key, engine.ReadError("read the key of URLs", err)
+	return key, engine.ReadError("read the URLAUTH key", err)
 }
 
 func urlKey(c *engine.Conn, account, mailbox int64) (key []byte, err error) {
@@ -49,12 +49,12 @@ func urlKey(c *engine.Conn, account, mailbox int64) (key []byte, err error) {
 
 // MakeURLKey returns an account's URLAUTH key for a mailbox, creating it if necessary. If anew is
 // set, it replaces the key, which revokes existing URLs.
-func (s *Store) MakeURLKey(ctx context.Context, account, mailbox int64, anew bool) (
+func (s *Store) MakeURLKey(ctx context.Context, account, mailbox int64, replace bool) (
 	key []byte, err error,
 ) {
 	fresh := make([]byte, urlKeySize)
 	rand.Read(fresh)
-	_, err = s.engine.Propose(ctx, kindSetURLKey, nil, setURLKey{account, mailbox, fresh, anew},
+	_, err = s.engine.Propose(ctx, kindSetURLKey, nil, setURLKey{account, mailbox, fresh, replace},
 		&key)
 	return key, err
 }
@@ -88,7 +88,7 @@ func (s *Store) URLSubmitters(ctx context.Context) (addresses []string, err erro
 }
 
 func applySetURLKey(t *engine.Tx, b setURLKey) (any, error) {
-	const op = "make a key for URLs"
+	const op = "create a URLAUTH key"
 	if _, err := findMailbox(t, op, b.Mailbox); err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func applySetURLKey(t *engine.Tx, b setURLKey) (any, error) {
 	case err != nil:
 		return nil, err
 	case !known:
-		return nil, engine.Fail(op, engine.KindNotFound, "the account is gone")
+		return nil, engine.Fail(op, engine.KindNotFound, "the account no longer exists")
 	case len(b.Key) != urlKeySize:
-		return nil, engine.Fail(op, engine.KindInvalid, "the key has another length")
+		return nil, engine.Fail(op, engine.KindInvalid, "the key has the wrong length")
 	}
 	sql := "INSERT OR IGNORE INTO url_key (account_id, mailbox_id, key) VALUES (?, ?, ?)"
 	if b.Replace {

@@ -12,7 +12,7 @@ type Field struct {
 	// Name is the text before the colon, without trailing white space. It is nil for a malformed
 	// line.
 	Name []byte
-	// Body is what follows the colon, folded as sent, with the line end.
+	// Body holds the bytes after the colon, folded as sent, with the line end.
 	Body []byte
 	// Raw is the whole field with its continuations and line ends.
 	Raw []byte

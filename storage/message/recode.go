@@ -12,9 +12,9 @@ import (
 
 // Reasons why a message cannot be re-encoded without breaking a signature or changing its content.
 var (
-	ErrRecodeHeader = errors.New("its header has 8-bit text")
+	ErrRecodeHeader = errors.New("the message header has 8-bit text")
 	ErrRecodeSigned = errors.New("the part is signed by its author")
-	ErrRecodeCoded  = errors.New("the part says that it is encoded already")
+	ErrRecodeCoded  = errors.New("the part already declares a transfer encoding")
 )
 
 // recoder rewrites a message with some of its parts in another transfer encoding.

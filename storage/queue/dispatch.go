@@ -191,7 +191,7 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 		}
 		if len(r.Original) > MaxOriginal {
 			return nil, engine.Fail("queue message", engine.KindInvalid,
-				fmt.Sprintf("an ORCPT has at most %d characters", MaxOriginal))
+				fmt.Sprintf("ORCPT can have at most %d characters", MaxOriginal))
 		}
 		if r.Delivered && (!r.Notify.Wants(NotifySuccess) || o.Sender == "") || seen[r.Address] {
 			continue

@@ -91,7 +91,7 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 func applyRevokeTokens(t *engine.Tx, b revokeTokens) (any, error) {
 	if len(b.Leases) > maxRevokedTokens {
 		return nil, engine.Fail("revoke leases", engine.KindTooLarge,
-			fmt.Sprintf("at most %d at a time", maxRevokedTokens))
+			fmt.Sprintf("revoke at most %d leases at a time", maxRevokedTokens))
 	}
 	var tokens []int64
 	for _, l := range b.Leases {

@@ -52,7 +52,7 @@ func (s *Store) SetRoute(ctx context.Context, r QueueRoute) error {
 	}
 	if r.User != "" && r.TLS == "none" {
 		return engine.Fail("set route of "+engine.Quote(r.Domain), engine.KindInvalid,
-			"a password is sent over TLS only")
+			"a route with a password must use TLS")
 	}
 	return s.engine.Decide(ctx, routeKind(r.Sender), r)
 }

@@ -31,7 +31,7 @@ func putRoute(t *engine.Tx, table string, r QueueRoute) error {
 	}
 	if n >= MaxRoutes {
 		return engine.Fail("set route", engine.KindTooLarge,
-			fmt.Sprintf("there are at most %d routes", MaxRoutes))
+			fmt.Sprintf("at most %d routes are allowed", MaxRoutes))
 	}
 	mode := 0
 	for i, name := range routeTLS {

@@ -29,7 +29,7 @@ type keepPolicy struct {
 // KeepSTSPolicy caches an MTA-STS policy for all nodes.
 func (s *Store) KeepSTSPolicy(ctx context.Context, p STSPolicy) error {
 	if len(p.Policy) > MaxSTSPolicy || len(p.Domain) > directory.MaxDomain {
-		return engine.Fail("keep policy of "+engine.Quote(p.Domain), engine.KindTooLarge, "")
+		return engine.Fail("store the MTA-STS policy of "+engine.Quote(p.Domain), engine.KindTooLarge, "")
 	}
 	return s.engine.Decide(ctx, kindKeepPolicy,
 		keepPolicy{p.Domain, clip(p.ID), p.Policy, p.Expires.UnixMilli()})
@@ -61,7 +61,7 @@ func (s *Store) STSPolicy(ctx context.Context, domain string) (STSPolicy, error)
 					time.UnixMilli(st.ColumnInt64(4)).UTC()}
 			}, domain)
 		if err == nil && !found {
-			err = engine.Fail("find policy of "+engine.Quote(domain), engine.KindNotFound, "")
+			err = engine.Fail("find the MTA-STS policy of "+engine.Quote(domain), engine.KindNotFound, "")
 		}
 		return err
 	})

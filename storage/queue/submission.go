@@ -116,7 +116,7 @@ func (s *Store) SetSubmissionLimit(
 ) error {
 	if limit.Messages < -1 || limit.Recipients < -1 {
 		return engine.Fail("limit "+engine.Quote(address), engine.KindInvalid,
-			"a limit is 0 (any number) or more")
+			"a limit must be positive, or 0 for no limit")
 	}
 	return directory.DecideFor(ctx, s.engine, kindSetSubmissionLimit, address, func(a string) any {
 		return setSubmissionLimit{a, limit}

@@ -322,7 +322,7 @@ func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 			return err
 		})
 		if err != nil || n == 0 {
-			return engine.ReadError("find old trails", err)
+			return engine.ReadError("find old delivery traces", err)
 		}
 		if err := s.engine.Decide(ctx, kindForgetQueue, b); err != nil {
 			return err

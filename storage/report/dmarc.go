@@ -81,7 +81,7 @@ func (s *Store) SenderDomains(ctx context.Context, before int64, limit int) ([]s
 				return true
 			}, before, limit)
 	})
-	return found, engine.ReadError("find counts of senders", err)
+	return found, engine.ReadError("find DMARC counts", err)
 }
 
 // SenderCounts returns up to limit counts of a domain, for its oldest day earlier than before.
@@ -98,7 +98,7 @@ func (s *Store) SenderCounts(
 			return true
 		}, before, domain, limit)
 	})
-	return found, engine.ReadError("read counts of senders", err)
+	return found, engine.ReadError("read DMARC counts", err)
 }
 
 type forgetSenders struct {
@@ -151,13 +151,13 @@ func (s *Store) AddDMARCReport(ctx context.Context, r DMARCReport) error {
 	}
 	r.Domain = domain
 	if len(r.Rows) > MaxDMARCReportRows {
-		return engine.Fail("keep report on "+domain, engine.KindTooLarge, "")
+		return engine.Fail("store a report for "+domain, engine.KindTooLarge, "")
 	}
 	return s.engine.Decide(ctx, kindAddDMARCReport, r)
 }
 
 func applyAddDMARCReport(t *engine.Tx, r DMARCReport) (any, error) {
-	op := "keep report on " + r.Domain
+	op := "store a report for " + r.Domain
 	// A report may be on a subdomain that is not hosted itself.
 	if err := hostsReported(t, op, r.Domain); err != nil {
 		return nil, err

@@ -65,13 +65,13 @@ func (s *Store) AddTLSReport(ctx context.Context, r TLSReport) error {
 		failures += len(p.Failures)
 	}
 	if len(r.Policies) > MaxTLSReportPolicies || failures > MaxTLSReportFailures {
-		return engine.Fail("keep report on "+domain, engine.KindTooLarge, "")
+		return engine.Fail("store a report for "+domain, engine.KindTooLarge, "")
 	}
 	return s.engine.Decide(ctx, kindAddTLSReport, r)
 }
 
 func applyAddTLSReport(t *engine.Tx, r TLSReport) (any, error) {
-	if err := hostsReported(t, "keep report on "+r.Domain, r.Domain); err != nil {
+	if err := hostsReported(t, "store a report for "+r.Domain, r.Domain); err != nil {
 		return nil, err
 	}
 	id := t.NewID()

@@ -147,7 +147,7 @@ func (x *Index) Run(ctx context.Context, src Source) {
 	LowerPriority()
 	defer x.close()
 	if err := x.open(); err != nil {
-		x.log.Warn("the search index cannot be opened; searches read the messages", "error", err)
+		x.log.Warn("cannot open the search index; searches will scan the messages", "error", err)
 		return
 	}
 	r := round{index: x, source: src, next: x.Mark(), builder: &builder{}}
@@ -161,7 +161,7 @@ func (x *Index) Run(ctx context.Context, src Source) {
 			err = r.run(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			x.log.Warn("the search index waits; searches read the messages", "error", err)
+			x.log.Warn("cannot update the search index; searches will scan the messages", "error", err)
 			r.abandon()
 		}
 		for wait := true; wait; wait = r.givesWay() {
@@ -208,7 +208,7 @@ func (x *Index) open() error {
 		var seg *segment
 		if s.from == at {
 			if seg, err = openSegment(x.dir, s); err != nil {
-				x.log.Warn("a part of the search index is built again", "file", s.name(), "error", err)
+				x.log.Warn("rebuilding a segment of the search index", "file", s.name(), "error", err)
 			}
 		}
 		if seg == nil {
@@ -361,7 +361,7 @@ func (x *Index) compact() error {
 		for _, s := range run { // nobody reads them any more: a search holds the lock
 			_ = s.file.Close()
 			if err := os.Remove(filepath.Join(x.dir, s.name())); err != nil {
-				x.log.Warn("remove a merged segment", "error", err)
+				x.log.Warn("cannot remove a merged search segment", "error", err)
 			}
 		}
 	}

@@ -16,11 +16,11 @@ import (
 
 // A segment file is, in this order:
 //
-//	postings    for each key: one octet of layout, then local numbers of messages as deltas (varint) or as a bitmap
+//	postings    for each key: one byte of layout, then local numbers of messages as deltas (varint) or as a bitmap
 //	literals    a line for each, in the place of the postings of the last key
-//	always      local numbers of messages that every search reads, 4 octets each
-//	documents   ids of the messages, ascending, 8 octets each; the local number is the place
-//	directory   key (4 octets) and offset of its postings (8 octets), ascending
+//	always      local numbers of messages that every search reads, 4 bytes each
+//	documents   ids of the messages, ascending, 8 bytes each; the local number is the place
+//	directory   key (4 bytes) and offset of its postings (8 bytes), ascending
 //	footer      see below
 //
 // All numbers are little-endian.

@@ -15,7 +15,7 @@ const ownedFiles = `SELECT 'sites/' || s.name || '/' || e.environment || '/' || 
 // refuseOnlyOwner prevents erasing an account that is the only owner of a site.
 func refuseOnlyOwner(t *engine.Tx, e directory.Erasing) error {
 	return t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
-		"it is the only owner of a site; remove that or add an owner, see 'trivet site list'"),
+		"it is the only owner of a site; remove the site or add an owner, see 'trivet site list'"),
 		`SELECT 1 FROM site_role WHERE role = 'owner' GROUP BY site_id
 		HAVING count(*) = 1 AND min(account_id) = ?`, e.Account)
 }

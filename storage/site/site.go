@@ -117,7 +117,7 @@ func applyConfigure(t *engine.Tx, b Change) (any, error) {
 func setHosts(t *engine.Tx, site int64, environment string, hosts []string) error {
 	if len(hosts) == 0 || len(hosts) > maxHosts {
 		return engine.Fail("set host names", engine.KindInvalid,
-			fmt.Sprintf("give 1 to %d with --host", maxHosts))
+			fmt.Sprintf("give 1 to %d host names with --host", maxHosts))
 	}
 	if _, err := t.DB.Exec("INSERT OR IGNORE INTO site_environment VALUES (?, ?, ?, 0)",
 		site, environment, environment == Production); err != nil {

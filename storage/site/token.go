@@ -76,7 +76,7 @@ func applyAddToken(t *engine.Tx, b addSiteToken) (any, error) {
 	}
 	if count >= maxTokens {
 		return nil, engine.Fail(op, engine.KindTooLarge,
-			fmt.Sprintf("a site has at most %d tokens", maxTokens))
+			fmt.Sprintf("a site can have at most %d tokens", maxTokens))
 	}
 	n, err := t.DB.Exec("INSERT OR IGNORE INTO site_token VALUES (?, ?, ?, ?, ?, ?)",
 		b.Site, b.Name, b.Hash, b.Account, t.At, b.Expires)

@@ -126,14 +126,14 @@ func mayKeep(t *engine.Tx, b keepCopy) error {
 		return engine.Fail(opKeep, engine.KindOverQuota, "")
 	}
 	for _, account := range b.Accounts {
-		var n, octets int64
+		var n, byteCount int64
 		_, err := t.DB.Row(`SELECT count(*), ifnull(sum(k.size), 0) FROM kept_copy_account a
 			JOIN kept_copy k ON k.id = a.copy_id WHERE a.account_id = ? AND k.message_id <> 0`,
-			func(st *sqlite.Stmt) { n, octets = st.ColumnInt64(0), st.ColumnInt64(1) }, account)
+			func(st *sqlite.Stmt) { n, byteCount = st.ColumnInt64(0), st.ColumnInt64(1) }, account)
 		if err != nil {
 			return err
 		}
-		if n >= MaxKeptCopiesAccount || octets+b.Content.Size > MaxKeptBytesAccount {
+		if n >= MaxKeptCopiesAccount || byteCount+b.Content.Size > MaxKeptBytesAccount {
 			return engine.Fail(opKeep, engine.KindOverQuota, "")
 		}
 	}

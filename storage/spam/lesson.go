@@ -227,7 +227,7 @@ func (s *Store) AddLessons(ctx context.Context, lessons []SpamLesson) error {
 func applyAddLessons(t *engine.Tx, lessons []SpamLesson) (any, error) {
 	if len(lessons) > MaxLessonBatch {
 		return nil, engine.Fail("queue lessons", engine.KindTooLarge,
-			fmt.Sprintf("at most %d at a time", MaxLessonBatch))
+			fmt.Sprintf("train with at most %d messages at a time", MaxLessonBatch))
 	}
 	remaining := lessonQuota{}
 	for _, l := range lessons {
@@ -473,7 +473,7 @@ func (s *Store) LearnKept(ctx context.Context) (int, error) {
 		return err
 	})
 	if err != nil {
-		return 0, engine.ReadError("look for mail that was kept", err)
+		return 0, engine.ReadError("find mail that stayed in the inbox", err)
 	}
 	return len(lessons), s.AddLessons(ctx, lessons)
 }

@@ -115,7 +115,7 @@ func (s *Store) SpamVerdict(ctx context.Context, message, account int64) (SpamVe
 		}, message, account)
 		if err == nil && !found {
 			err = engine.Fail("read verdict", engine.KindNotFound,
-				"the message was not judged for this account")
+				"the message has no spam verdict for this account")
 		}
 		if err != nil {
 			return err

@@ -30,7 +30,7 @@ const (
 // errNoVersion means that the requested version is newer than the database.
 var errNoVersion = &SQLError{State: "55000",
 	Message: "there is no such version: the database was restored",
-	Hint:    "read the database anew, and follow from its version then"}
+	Hint:    "read the whole database again, then follow from its current version"}
 
 type setDatabaseFeed struct {
 	Name string `cbor:"1,keyasint"`
@@ -147,7 +147,7 @@ func (s *Store) databaseChanges(
 		}
 		if may == database.PrivilegeNone {
 			problem = engine.Fail(op, engine.KindNotFound,
-				"'trivet database list' shows those there are; its owner can grant access")
+				"see 'trivet database list'; the database's owner can grant access")
 			return nil
 		}
 		var feed, version, first int64
@@ -165,14 +165,14 @@ func (s *Store) databaseChanges(
 		switch {
 		case feed == 0:
 			problem = &SQLError{State: "55000",
-				Message: "changes of this database are not remembered",
-				Hint:    "switch that on with 'trivet database feed " + name + " on'"}
+				Message: "the change feed of this database is off",
+				Hint:    "switch it on with 'trivet database feed " + name + " on'"}
 		case int64(after) > version:
 			problem = errNoVersion
 		case first != 0 && int64(after)+1 < first, first == 0 && int64(after) < version:
 			problem = &SQLError{State: "55000",
-				Message: "what came behind that version is not remembered any more",
-				Hint:    "read the database anew, and follow from its version then"}
+				Message: "the changes after that version have expired from the feed",
+				Hint:    "read the whole database again, then follow from its current version"}
 		}
 		if problem != nil {
 			return nil
@@ -217,7 +217,7 @@ func (s *Store) DatabaseVersion(
 	})
 	if err == nil && may == database.PrivilegeNone {
 		return 0, engine.Fail("follow database "+engine.Quote(name), engine.KindNotFound,
-			"'trivet database list' shows those there are; its owner can grant access")
+			"see 'trivet database list'; the database's owner can grant access")
 	}
 	return version, engine.ReadError("follow database "+engine.Quote(name), err)
 }

@@ -41,7 +41,7 @@ func TestFeed(t *testing.T) {
 	stop, cancel := context.WithCancel(ctx)
 	cancel()
 	if _, err := f.DatabaseChanges(stop, sql.SQLUser{AccountID: alice.ID}, "shop", 0); err == nil ||
-		!strings.Contains(err.Error(), "not remembered") {
+		!strings.Contains(err.Error(), "feed of this database is off") {
 		t.Errorf("before it is on: %v", err)
 	}
 	d, err := f.SetDatabaseFeed(ctx, "shop", true)
@@ -80,7 +80,7 @@ func TestFeed(t *testing.T) {
 	if got := followed(f, alice, from); strings.Count(got, "\n") != len(tests)-1 {
 		t.Errorf("from the beginning: %s", got)
 	}
-	for after, words := range map[uint64]string{from - 1: "not remembered any more",
+	for after, words := range map[uint64]string{from - 1: "have expired from the feed",
 		last + 1: "no such version"} {
 		if _, err := f.DatabaseChanges(stop, sql.SQLUser{AccountID: alice.ID}, "shop",
 			after); err == nil || !strings.Contains(err.Error(), words) {

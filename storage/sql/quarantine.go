@@ -73,11 +73,11 @@ func (s *Store) problemOf(c *engine.Conn, id int64) (problem, err error) {
 		if reason != "" {
 			problem = &SQLError{State: database.StateDamaged,
 				Message: "database " + engine.Quote(name) + " is quarantined: " + reason,
-				Hint: "an administrator brings it back as it was before with 'trivet database " +
+				Hint: "an administrator can return it to its last good state with 'trivet database " +
 					"restore " + name + "'"}
 		} else if _, behind := s.engine.Machine().BehindCopies()[id]; behind {
 			problem = &SQLError{State: database.StateUnavailable,
-				Message: "this node gets a new copy of database " + engine.Quote(name),
+				Message: "this node is fetching a new copy of database " + engine.Quote(name),
 				Hint:    "try again in a moment, or ask another node"}
 		}
 	}, id)
@@ -90,7 +90,7 @@ func (s *Store) releaseDatabase(ctx context.Context, d Database) (Database, erro
 		return d, &engine.Error{Op: "restore database " + engine.Quote(d.Name),
 			Kind: engine.KindUnavailable,
 			Err:  errors.New("this node has no copy that can be used"),
-			Hint: "if that stays so, drop it and bring it back from a backup with 'trivet " +
+			Hint: "if this persists, drop it and restore it from a backup with 'trivet " +
 				"restore --database " +
 				d.Name + "'"}
 	}

@@ -112,13 +112,13 @@ func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery)
 	switch {
 	case len(q.View) > MaxSavedQuerySQL || !utf8.ValidString(q.View):
 		return engine.Fail("save a query", engine.KindInvalid,
-			"parameters and filters have at most 65,536 bytes of text")
+			"parameters and filters can have at most 65,536 bytes of text")
 	case name == "" || len(name) > MaxSavedName || !printable.IsLine(name):
 		return engine.Fail("save a query", engine.KindInvalid,
-			"a name has 1 to 100 bytes of text, on one line")
+			"the name must be one line of 1 to 100 bytes")
 	case strings.TrimSpace(sql) == "" || len(sql) > MaxSavedQuerySQL || !utf8.ValidString(sql):
 		return engine.Fail("save a query", engine.KindInvalid,
-			"a query has 1 to 65,536 bytes of text")
+			"the query must be text of 1 to 65,536 bytes")
 	}
 	return s.engine.Decide(ctx, kindSaveQuery,
 		saveQuery{q.Account, database, name, sql, q.View, q.Shared})
@@ -140,7 +140,7 @@ func applySaveQuery(t *engine.Tx, b saveQuery) (any, error) {
 	}
 	if n >= MaxSavedQueries && !replaces {
 		return nil, engine.Fail("save a query", engine.KindOverQuota,
-			"an account keeps 200 queries; remove one")
+			"an account can save at most 200 queries; remove one")
 	}
 	_, err := t.DB.Exec(`INSERT OR REPLACE INTO saved_query (account_id, database, name, sql,
 		changed, view, shared_in) VALUES (?1, ?2, ?3, ?4, ?5, ?6,

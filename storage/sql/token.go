@@ -52,7 +52,7 @@ func (s *Store) AddToken(
 	}
 	if name == "" || len(name) > 64 || !printable.IsLine(name) {
 		return "", engine.Fail("make a token", engine.KindInvalid,
-			"a name has 1 to 64 bytes, without control characters")
+			"the name must have 1 to 64 bytes, without control characters")
 	}
 	raw := make([]byte, 24)
 	rand.Read(raw)
@@ -172,11 +172,11 @@ func applyAddToken(t *engine.Tx, b addToken) (any, error) {
 	}
 	if taken {
 		return nil, engine.Fail("make a token", engine.KindExists,
-			"there is a token of this name; remove it first")
+			"a token with this name exists; remove it first")
 	}
 	if count >= MaxTokens {
 		return nil,
-			engine.Fail("make a token", engine.KindTooLarge, "an account has at most 100 tokens")
+			engine.Fail("make a token", engine.KindTooLarge, "an account can have at most 100 tokens")
 	}
 	_, err = t.DB.Exec(`INSERT INTO token (id, account_id, name, hash, created, expires)
 		VALUES (?, ?, ?, ?, ?, ?)`,

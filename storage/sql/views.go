@@ -400,7 +400,7 @@ func (v *viewer) access(user SQLUser) database.Access {
 		a, err := v.store.directory.Account(ctx, v.id)
 		if err == nil && (a.Disabled || user.Admin && !a.Admin) {
 			err = &SQLError{State: database.StateDenied,
-				Message: "the account may not look at this any more; connect again"}
+				Message: "the account's access rights have changed; connect again"}
 		}
 		if err == nil {
 			err = v.look(ctx)

@@ -135,12 +135,12 @@ func lowerOrNull(s string) any { return orNull(strings.ToLower(s)) }
 
 var (
 	columnOverride = viewColumn{"override", kindText, 0,
-		"the instance of a series that was changed; empty: the event itself"}
+		"the changed instance of a recurring event; empty for the event itself"}
 	eventColumns = []viewColumn{
 		columnOverride,
 		{"summary", kindText, 0, "its title"},
-		{"starts", kindTime, 0, "dates and floating times are as they are written"},
-		{"ends", kindTime, 0, "the first moment after it"},
+		{"starts", kindTime, 0, "start time; dates and floating times appear as written"},
+		{"ends", kindTime, 0, "end time, exclusive"},
 		{"all_day", kindBoolean, 0, ""},
 		{"location", kindText, 0, ""},
 		{"description", kindText, 0, ""},
@@ -157,17 +157,17 @@ func eventRow(e calendar.Event) viewRow {
 }
 
 var viewCalendar = viewTable{name: "calendar",
-	text: "Calendars and task lists, those of others that you may read among them.",
+	text: "Calendars and task lists, including those shared with you.",
 	columns: []viewColumn{
-		{"id", kindInteger, 0, "stays when it is renamed"},
+		{"id", kindInteger, 0, "stable identifier, unchanged by a rename"},
 		{"account", kindText, 0.1, "address of its owner"},
 		{"name", kindText, 0, ""},
 		{"kind", kindText, 0, "events or tasks"},
 		{"color", kindText, 0, ""},
-		{"objects", kindInteger, 0, "a series counts once"},
+		{"objects", kindInteger, 0, "number of events or tasks; a recurring one counts once"},
 		{"bytes", kindInteger, 0, ""},
 		{"subscribed", kindBoolean, 0, "mirrors a calendar elsewhere"},
-		{"shared", kindBoolean, 0, "belongs to somebody else, who lets you read it"},
+		{"shared", kindBoolean, 0, "shared with you by another account"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		all, err := v.collections(ctx, q, collection.Events, collection.Tasks)
@@ -183,17 +183,17 @@ var viewCalendar = viewTable{name: "calendar",
 var viewCalendarEvent = viewTable{name: "calendar_event",
 	text: "Events of calendars: a row for a series, and one for each instance that was changed.",
 	columns: append(objectColumns("calendar", eventColumns...),
-		viewColumn{"zone", kindText, 0, "of its start"},
-		viewColumn{"rule", kindText, 0, "how it repeats, as in RFC 5545"}),
+		viewColumn{"zone", kindText, 0, "time zone of the start"},
+		viewColumn{"rule", kindText, 0, "recurrence rule (RFC 5545)"}),
 	rows: eachEvent(collection.Events, func(e calendar.Event) []viewRow {
 		return []viewRow{append(eventRow(e), orNull(e.Start().TZID), orNull(e.Text("RRULE")))}
 	})}
 
 var viewAttendee = viewTable{name: "attendee",
-	text: "Who is invited; join it to an event by calendar_id, uid and override.",
+	text: "Attendees of events; join to event on calendar_id, uid and override.",
 	columns: objectColumns("calendar", []viewColumn{
 		columnOverride,
-		{"address", kindText, 0, "in lower case"},
+		{"address", kindText, 0, "email address, in lower case"},
 		{"name", kindText, 0, ""},
 		{"answer", kindText, 0, "needs-action, accepted, tentative or declined"},
 		{"role", kindText, 0, "as req-participant"},
@@ -225,11 +225,11 @@ var viewTask = viewTable{name: "task", text: "Tasks.",
 const maxViewedInstances = 20_000
 
 var viewOccurrence = viewTable{name: "occurrence",
-	text: "occurrence('2026-12-24', '2027-01-01') has each instance of an event from the first " +
+	text: "occurrence('2026-12-24', '2027-01-01') lists each instance of an event from the first " +
 		"time until before the second.",
 	columns: append(objectColumns("calendar", eventColumns...),
 		viewColumn{"complete", kindBoolean, 0,
-			"false: its series could not be followed to the end"},
+			"false if the recurrence could not be expanded completely"},
 		viewColumn{"since", kindText, argument, ""}, viewColumn{"until", kindText, argument, ""}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		since, _ := q.text("since")
@@ -259,12 +259,12 @@ var viewOccurrence = viewTable{name: "occurrence",
 var viewContact = viewTable{name: "contact",
 	text: "People in address books: a row for each address of a card, or one if it has none.",
 	columns: objectColumns("book", []viewColumn{
-		{"address", kindText, 0, "in lower case"},
+		{"address", kindText, 0, "email address, in lower case"},
 		{"name", kindText, 0, ""},
 		{"organization", kindText, 0, ""},
 		{"title", kindText, 0, ""},
 		{"phone", kindText, 0, "the first"},
-		{"birthday", kindText, 0, "as the card has it"},
+		{"birthday", kindText, 0, "birthday as written in the contact"},
 		{"note", kindText, 0, ""},
 	}...),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {

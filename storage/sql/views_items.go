@@ -141,12 +141,12 @@ func exceptNotFound(err error) error {
 
 // viewItemColumns lists the leading columns of every view of messages.
 var viewItemColumns = []viewColumn{
-	{"account", kindText, 0.1, "address of the account that has it"},
+	{"account", kindText, 0.1, "address of the account that holds the message"},
 	{"mailbox_id", kindInteger, 0.01, "mailbox.id"},
 	{"mailbox", kindText, 0.02, "name of the mailbox"},
 	{"uid", kindInteger, 0.0001, "number of the message in the mailbox, as in IMAP"},
-	{"id", kindInteger, 0.000001, "content of the message: copies of it have the same"},
-	{"received", kindTime, 0.001, "when it came"},
+	{"id", kindInteger, 0.000001, "identifier of the content, shared by copies of the message"},
+	{"received", kindTime, 0.001, "time of arrival"},
 }
 
 // head returns the value of one of the viewItemColumns.
@@ -187,11 +187,11 @@ func (r itemRow) value(column int) (SQLValue, error) {
 }
 
 var viewSpamReason = viewTable{name: "spam_reason",
-	text: "Why messages were taken for unwanted, or not.",
+	text: "Reasons for the spam verdicts of messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
-		viewColumn{"position", kindInteger, 0, "from 1, what counts most first"},
-		viewColumn{"name", kindText, 0, "of the check"},
-		viewColumn{"points", kindReal, 0, "log-odds; above 0 speaks for unwanted"},
+		viewColumn{"position", kindInteger, 0, "rank from 1, strongest reason first"},
+		viewColumn{"name", kindText, 0, "name of the check"},
+		viewColumn{"points", kindReal, 0, "log-odds; positive values indicate spam"},
 		viewColumn{"text", kindText, 0, "the detail"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, 0, func(it *viewedItem) (rows []row, _ error) {
@@ -210,7 +210,7 @@ var viewSpamReason = viewTable{name: "spam_reason",
 var viewHeader = viewTable{name: "header", text: "Fields of the headers of messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
 		viewColumn{"position", kindInteger, 0, "from 1"},
-		viewColumn{"name", kindText, 0, "as it is written"},
+		viewColumn{"name", kindText, 0, "as written in the header"},
 		viewColumn{"value", kindText, 0, "unfolded and decoded"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) (rows []row, _ error) {
@@ -227,13 +227,13 @@ var viewHeader = viewTable{name: "header", text: "Fields of the headers of messa
 		})
 	}}
 
-var viewRecipient = viewTable{name: "recipient", text: "Who is named in the headers of messages.",
+var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers of messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
 		viewColumn{"kind", kindText, 0, "from, sender, reply-to, to, cc or bcc"},
-		viewColumn{"position", kindInteger, 0, "in that field, from 1"},
+		viewColumn{"position", kindInteger, 0, "position in the header field, from 1"},
 		viewColumn{"name", kindText, 0, "decoded"},
-		viewColumn{"address", kindText, 0, "as it is written"},
-		viewColumn{"domain", kindText, 0, "of the address, in lower case"}),
+		viewColumn{"address", kindText, 0, "as written in the header"},
+		viewColumn{"domain", kindText, 0, "domain of the address, in lower case"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		var authors filter.Filter
 		kind, oneKind := q.text("kind")
@@ -270,12 +270,12 @@ var viewRecipient = viewTable{name: "recipient", text: "Who is named in the head
 var viewAttachment = viewTable{name: "attachment", text: "Files in messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
 		viewColumn{"position", kindInteger, 0, "from 1"},
-		viewColumn{"name", kindText, 0, "of the file"},
+		viewColumn{"name", kindText, 0, "file name"},
 		viewColumn{"type", kindText, 0, "as application/pdf"},
 		viewColumn{"size", kindInteger, 0,
-			"bytes as sent: in base64 a third more than the file has"},
+			"encoded size in bytes; base64 adds a third to the file's size"},
 		viewColumn{"disposition", kindText, 0, "attachment or inline"},
-		viewColumn{"content_id", kindText, 0, "by which the text refers to it"}),
+		viewColumn{"content_id", kindText, 0, "Content-ID, by which the message body refers to the file"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) (rows []row, _ error) {
 			files, err := it.attachments()
@@ -293,7 +293,7 @@ const MaxViewBody = 1 << 20
 var viewBody = viewTable{name: "body", text: "The text of messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
 		viewColumn{"text", kindText, 0,
-			"what somebody reads; of HTML without the tags; at most 1 MiB"}),
+			"readable text, without HTML tags; at most 1 MiB"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, mailbox.FieldStructure, func(it *viewedItem) ([]row, error) {
 			return []row{it.with(it.text)}, nil
@@ -340,20 +340,20 @@ func partText(body *engine.Body, p *message.Part, limit int) (string, error) {
 }
 
 var viewMailbox = viewTable{name: "mailbox",
-	text: "Mailboxes, those of others that you may read among them.",
+	text: "Mailboxes, including those shared with you.",
 	columns: []viewColumn{
-		{"id", kindInteger, 0.001, "stays when it is renamed"},
+		{"id", kindInteger, 0.001, "stable identifier, unchanged by a rename"},
 		{"account", kindText, 0.1, "address of its owner"},
 		{"name", kindText, 0, "levels are separated by /"},
 		{"special_use", kindText, 0, `as \Sent, if it has one`},
 		{"messages", kindInteger, 0, "in it"},
-		{"unseen", kindInteger, 0, "not read yet"},
+		{"unseen", kindInteger, 0, "number of unread messages"},
 		{"bytes", kindInteger, 0, "bytes of its messages"},
-		{"uidvalidity", kindInteger, 0, "as in IMAP"},
+		{"uidvalidity", kindInteger, 0, "IMAP UIDVALIDITY"},
 		{"uidnext", kindInteger, 0, "the next uid"},
 		{"highestmodseq", kindInteger, 0, "grows with each change"},
 		{"created", kindTime, 0, ""},
-		{"shared", kindBoolean, 0, "belongs to somebody else, who lets you read it"},
+		{"shared", kindBoolean, 0, "shared with you by another account"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		from, args := v.readable()
@@ -372,11 +372,11 @@ var viewAccount = viewTable{name: "account", text: "Accounts, and what they use 
 	columns: []viewColumn{
 		{"id", kindInteger, 0.01, ""},
 		{"address", kindText, 0, ""},
-		{"name", kindText, 0, "of the person"},
+		{"name", kindText, 0, "display name"},
 		{"admin", kindBoolean, 0, "is an administrator"},
 		{"disabled", kindBoolean, 0, "may not log in"},
-		{"messages", kindInteger, 0, "in all mailboxes"},
-		{"bytes", kindInteger, 0, "bytes of them"},
+		{"messages", kindInteger, 0, "number of messages in all mailboxes"},
+		{"bytes", kindInteger, 0, "total size of the messages"},
 		{"quota_messages", kindInteger, 0, "NULL: any number"},
 		{"quota_bytes", kindInteger, 0, "NULL: any number"},
 		{"created", kindTime, 0, ""},

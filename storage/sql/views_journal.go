@@ -76,14 +76,14 @@ func (s *Store) firstOfJournal(since time.Time) (id int64) {
 }
 
 var viewLogin = viewTable{name: "login",
-	text: "Who logged in or tried to, in the last 90 days. An account sees its own.",
+	text: "Login attempts of the last 90 days. An account sees its own.",
 	columns: []viewColumn{
 		{"at", kindTime, 0.01, ""},
-		{"account", kindText, 0, "NULL: there is no such account"},
+		{"account", kindText, 0, "address of the account; NULL if it does not exist"},
 		{"service", kindText, 0, "imap, smtp, dav, sql or web"},
 		{"remote", kindText, 0, "address of the client"},
 		{"outcome", kindText, 0, "success, credentials (a wrong password), throttled, disabled"},
-		{"count", kindInteger, 0, "how often within about two seconds"},
+		{"count", kindInteger, 0, "number of repetitions within about two seconds"},
 		{"node", kindText, 0, ""},
 	},
 	rows: func(v *viewer, _ context.Context, q viewQuery) (pages, error) {
@@ -96,15 +96,15 @@ var viewLogin = viewTable{name: "login",
 	}}
 
 var viewRefusal = viewTable{name: "refusal", text: "Mail that was refused in the last 90 days, " +
-	"for now (4xx) or for good (5xx). An account sees what was for it, and what it tried to send.",
+	"temporarily (4xx) or permanently (5xx). An account sees mail to it and from it.",
 	columns: []viewColumn{
 		{"at", kindTime, 0.01, ""},
 		{"sender", kindText, 0, "reverse path"},
 		{"recipient", kindText, 0, ""},
 		{"remote", kindText, 0, "address of the client"},
-		{"code", kindText, 0, "of the reply, as 550"},
+		{"code", kindText, 0, "SMTP reply code, such as 550"},
 		{"reason", kindText, 0, "the text of the reply"},
-		{"count", kindInteger, 0, "how often within about two seconds"},
+		{"count", kindInteger, 0, "number of repetitions within about two seconds"},
 		{"node", kindText, 0, ""},
 	},
 	rows: func(v *viewer, _ context.Context, q viewQuery) (pages, error) {
@@ -122,8 +122,8 @@ var viewAudit = viewTable{name: "audit", text: "What operators and administrator
 		{"at", kindTime, 0.01, ""},
 		{"who", kindText, 0, "address of the administrator; operator: over the control socket"},
 		{"operation", kindText, 0, "as account.add"},
-		{"subject", kindText, 0, "what it was about"},
-		{"outcome", kindText, 0, "done, or why not"},
+		{"subject", kindText, 0, "the object of the action"},
+		{"outcome", kindText, 0, "done, or the reason for the failure"},
 		{"remote", kindText, 0, "address of the client"},
 		{"node", kindText, 0, ""},
 	},

@@ -10,7 +10,7 @@ import (
 )
 
 var viewMessage = viewTable{name: "message",
-	text: "Messages, a row for each mailbox that shows one.", columns: allMessageColumns(),
+	text: "Messages, with one row for each mailbox that holds a copy.", columns: allMessageColumns(),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		if q.needsOnly(countedColumns) {
 			return v.counted(ctx, q)
@@ -61,16 +61,16 @@ var messageColumns = []messageColumn{
 		}
 		return strings.ToValidUTF8(message.DecodeHeader(e.Subject), "\ufffd")
 	}),
-	envelopeColumn("from_name", "of the first author, decoded", func(e *message.Envelope) SQLValue {
+	envelopeColumn("from_name", "decoded name of the first From address", func(e *message.Envelope) SQLValue {
 		return orNull(message.DecodeHeader(author(e).Name))
 	}),
-	envelopeColumn("from_address", "of the first author",
+	envelopeColumn("from_address", "the first From address",
 		func(e *message.Envelope) SQLValue { return orNull(author(e).Addr()) }),
 	envelopeColumn("recipients", "addresses in To and Cc, separated by commas",
 		func(e *message.Envelope) SQLValue { return orNull(addressTexts(e.To, e.Cc)) }),
-	itemColumn(viewColumn{"sent", kindTime, 0, "what the message says in Date"},
+	itemColumn(viewColumn{"sent", kindTime, 0, "time in the Date header field"},
 		mailbox.FieldSentDate, func(it *mailbox.Item) SQLValue { return shown(it.SentDate) }),
-	itemColumn(viewColumn{"saved", kindTime, 0, "when it came into this mailbox"}, 0,
+	itemColumn(viewColumn{"saved", kindTime, 0, "when the message was added to this mailbox"}, 0,
 		func(it *mailbox.Item) SQLValue { return shown(it.SaveDate) }),
 	itemColumn(viewColumn{"size", kindInteger, 0, "bytes"}, 0,
 		func(it *mailbox.Item) SQLValue { return it.Size }),
@@ -87,7 +87,7 @@ var messageColumns = []messageColumn{
 		func(e *message.Envelope) SQLValue { return orNull(e.InReplyTo) }),
 	itemColumn(viewColumn{"thread", kindText, 0, "message id that names the conversation"},
 		mailbox.FieldThreadID, func(it *mailbox.Item) SQLValue { return orNull(it.Thread.Root) }),
-	{viewColumn{"attachments", kindInteger, 0, "how many there are"}, mailbox.FieldStructure,
+	{viewColumn{"attachments", kindInteger, 0, "number of attachments"}, mailbox.FieldStructure,
 		func(it *viewedItem) (SQLValue, error) {
 			files, err := it.attachments()
 			return int64(len(files)), err
@@ -95,10 +95,10 @@ var messageColumns = []messageColumn{
 	itemColumn(viewColumn{"preview", kindText, 0, "the beginning of the text"},
 		mailbox.FieldPreview, func(it *mailbox.Item) SQLValue { return it.Preview }),
 	{viewColumn{"verdict", kindText, 0,
-		"what the checks found out, of the first Authentication-Results field"},
+		"sender authentication results, from the first Authentication-Results field"},
 		mailbox.FieldStructure, (*viewedItem).verdict},
-	{viewColumn{"spam", kindReal, 0, "probability that it is unwanted, when it came; NULL: " +
-		"nobody looked, or the mailbox is shared"}, 0, (*viewedItem).spam},
+	{viewColumn{"spam", kindReal, 0, "spam probability at delivery; NULL if " +
+		"the message was not checked, or the mailbox is shared"}, 0, (*viewedItem).spam},
 }
 
 func itemColumn(c viewColumn, fields mailbox.Fields, value func(*mailbox.Item) SQLValue) messageColumn {

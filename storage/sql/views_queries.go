@@ -56,13 +56,13 @@ CASE WHEN a.quota_bytes THEN round(100.0 * b.bytes / a.quota_bytes, 1) END AS pe
 			[]MailQueryParameter{paramFrom,
 				{"file", "part of its name, or its type as application/pdf", "pdf"},
 				{"since", "first day", "2000-01-01"},
-				{"until", "day behind the last", "2100-01-01"},
+				{"until", "end date, exclusive", "2100-01-01"},
 				paramLimit},
 			`SELECT t.received, m.from_name, m.from_address, m.subject, t.name AS file, t.type, t.size, t.mailbox, t.uid FROM attachment t
 JOIN message m ON m.mailbox_id = t.mailbox_id AND m.uid = t.uid WHERE t.received >= :since AND t.received < :until
 AND (instr(lower(t.name), lower(:file)) OR t.type = lower(:file)) AND instr(lower(ifnull(m.from_name, '') || ' ' || ifnull(m.from_address, '')), lower(:from)) ORDER BY t.received DESC` + limit},
 		{"find", "Find messages by their words",
-			[]MailQueryParameter{{"words", "all of which they have", ""}, paramLimit},
+			[]MailQueryParameter{{"words", "words that must all occur", ""}, paramLimit},
 			`SELECT m.received, m.from_address, m.subject, m.mailbox, m.uid FROM search(:words) s JOIN message m ON m.mailbox_id = s.mailbox_id AND m.uid = s.uid ORDER BY m.received DESC` + limit},
 		{"unread", "Who sends what I do not read",
 			[]MailQueryParameter{{"days", "how many days back", "90"}, paramLimit},
@@ -136,7 +136,7 @@ func (q MailQuery) With(values map[string]string) (string, error) {
 			value = p.Default
 		}
 		if strings.ContainsRune(value, 0) {
-			return "", engine.Fail("ask "+q.Name, engine.KindInvalid, "a value has a NUL")
+			return "", engine.Fail("ask "+q.Name, engine.KindInvalid, "a value must not contain NUL")
 		}
 		pairs = append(pairs, ":"+p.Name, "'"+strings.ReplaceAll(value, "'", "''")+"'")
 	}

@@ -11,9 +11,9 @@ import (
 
 var viewSearch = viewTable{name: "search", text: "search('words') finds the messages that have " +
 	"all of the words in their header, text, file names or attached office documents; " +
-	"\"several words\" between quotation marks are one. Capitals do not matter.",
+	"\"several words\" between quotation marks are a phrase. Case is ignored.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
-		viewColumn{"words", kindText, argument, "what is looked for"}),
+		viewColumn{"words", kindText, argument, "the words to search for"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		text, _ := q.text("words")
 		words := searchWords(text)
@@ -49,7 +49,7 @@ func searchWords(text string) (words filter.And) {
 var viewHelp = viewTable{name: "help", text: "What the views and their columns mean.",
 	columns: []viewColumn{
 		{"view", kindText, 0, ""},
-		{"name", kindText, 0, "of the column; NULL: the view itself"},
+		{"name", kindText, 0, "column name; NULL for the view itself"},
 		{"type", kindText, 0, ""},
 		{"meaning", kindText, 0, ""},
 	},
@@ -106,12 +106,12 @@ func viewsOfMail() []*viewTable {
 var threadView = MailView{Name: "thread", Text: "Conversations.", Columns: []MailViewColumn{
 	{"account", "text", ""},
 	{"thread", "text", "message id of the first message"},
-	{"subject", "text", "of the first message that is there"},
+	{"subject", "text", "subject of the oldest remaining message"},
 	{"messages", "integer", ""},
-	{"unseen", "integer", "of them, not read yet"},
-	{"people", "integer", "how many have written"},
-	{"first", "timestamp", "when the first came"},
-	{"last", "timestamp", "when the last came"},
+	{"unseen", "integer", "number of unread messages"},
+	{"people", "integer", "number of distinct senders"},
+	{"first", "timestamp", "arrival of the first message"},
+	{"last", "timestamp", "arrival of the last message"},
 	{"bytes", "integer", "bytes of the messages"},
 }}
 

@@ -116,23 +116,23 @@ func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
-var viewDelivery = viewTable{name: "delivery", text: "The ways of messages through this system " +
-	"in the last 30 days, a row for each recipient. An account sees what it got and what it sent.",
+var viewDelivery = viewTable{name: "delivery", text: "Deliveries of messages " +
+	"in the last 30 days, a row for each recipient. An account sees its received and sent mail.",
 	columns: []viewColumn{
-		{"id", kindText, 0.00001, "as the Received field and 'trivet trace' name it"},
-		{"at", kindTime, 0.01, "when it came"},
+		{"id", kindText, 0.00001, "trace ID, as in the Received field and 'trivet trace'"},
+		{"at", kindTime, 0.01, "time of arrival"},
 		{"sender", kindText, 0, "reverse path; NULL: a report"},
 		{"recipient", kindText, 0, ""},
 		{"direction", kindText, 0, "in: to an address here; out: to another system"},
 		{"state", kindText, 0,
-			"delivered, queued, sent, deferred, failed, held, dropped: the last that happened"},
-		{"reply", kindText, 0, "what the other system said last"},
-		{"finished", kindTime, 0, "when that was"},
+			"delivered, queued, sent, deferred, failed, held or dropped: the latest outcome"},
+		{"reply", kindText, 0, "last reply of the remote server"},
+		{"finished", kindTime, 0, "time of the latest outcome"},
 		{"size", kindInteger, 0, "bytes"},
-		{"remote", kindText, 0, "who sent it to us; NULL: it was made here"},
+		{"remote", kindText, 0, "the sending client; NULL for mail generated here"},
 		{"via", kindText, 0, "protocol, TLS, who logged in"},
-		{"verdict", kindText, 0, "what the checks said"},
-		{"node", kindText, 0, "which took it"},
+		{"verdict", kindText, 0, "result of the spam and sender checks"},
+		{"node", kindText, 0, "the node that accepted the message"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		events := q.needs("state", "reply", "finished")
@@ -171,14 +171,14 @@ func (v *viewer) lastEvent(ctx context.Context, trail int64, address string, row
 }
 
 var viewEvent = viewTable{name: "event", text: "What happened to messages that go to other " +
-	"systems, step by step. An account sees those of what it sent.",
+	"systems, step by step. An account sees the events of its own mail.",
 	columns: []viewColumn{
 		{"id", kindText, 0.00001, "delivery.id"},
 		{"at", kindTime, 0, "when it happened"},
 		{"kind", kindText, 0, "sent, deferred, failed, lost, reported, notice, held, retried or dropped"},
 		{"recipient", kindText, 0, ""},
-		{"remote", kindText, 0, "the other system"},
-		{"reply", kindText, 0, "what it said"},
+		{"remote", kindText, 0, "the remote server"},
+		{"reply", kindText, 0, "reply of the remote server"},
 		{"node", kindText, 0, "which tried"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
@@ -214,19 +214,19 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 	}}
 
 var viewQueue = viewTable{name: "queue",
-	text: "What waits to be sent to other systems, a row for each recipient.",
+	text: "The outgoing queue, with a row for each recipient.",
 	columns: []viewColumn{
-		{"queue_id", kindInteger, 0.0001, "as 'trivet queue' names it"},
-		{"account", kindText, 0, "who sent it"},
+		{"queue_id", kindInteger, 0.0001, "message ID in 'trivet queue'"},
+		{"account", kindText, 0, "the sending account"},
 		{"sender", kindText, 0, "reverse path; NULL: a report"},
 		{"recipient", kindText, 0, ""},
 		{"state", kindText, 0, "due, leased, held, sent or failed"},
 		{"attempts", kindInteger, 0, "so far"},
-		{"next", kindTime, 0, "when it is tried again"},
-		{"remote", kindText, 0, "the other system, of the last attempt"},
-		{"reply", kindText, 0, "what it said"},
+		{"next", kindTime, 0, "time of the next attempt"},
+		{"remote", kindText, 0, "remote server of the last attempt"},
+		{"reply", kindText, 0, "reply of the remote server"},
 		{"size", kindInteger, 0, "bytes"},
-		{"created", kindTime, 0, "when it came"},
+		{"created", kindTime, 0, "time of arrival"},
 	},
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		next := v.byID(`SELECT r.id, r.queue_id, ifnull(a.address, ''), q.sender, r.address,

@@ -32,11 +32,11 @@ const opSnippet = "save a template or logo"
 func (s *Store) SetSnippet(ctx context.Context, p Snippet) error {
 	if len(p.Name)+len(p.Subject)+len(p.HTML) > MaxSnippet {
 		return engine.Fail(opSnippet, engine.KindTooLarge,
-			fmt.Sprintf("it may have %d bytes", MaxSnippet))
+			fmt.Sprintf("the limit is %d bytes", MaxSnippet))
 	}
 	if p.HTML != "" && !printable.IsLine(p.Name) {
 		return engine.Fail(opSnippet, engine.KindInvalid,
-			"a name is one line without control characters")
+			"the name must be one line without control characters")
 	}
 	return s.engine.Decide(ctx, kindSetSnippet, p)
 }
@@ -55,7 +55,7 @@ func applySetSnippet(t *engine.Tx, b Snippet) (any, error) {
 		b.Account, b.Kind, b.Name, b.Subject, b.HTML, MaxSnippets)
 	if err == nil && n == 0 {
 		err = engine.Fail(opSnippet, engine.KindTooLarge,
-			fmt.Sprintf("an account has at most %d", MaxSnippets))
+			fmt.Sprintf("an account can have at most %d templates and logos", MaxSnippets))
 	}
 	return nil, err
 }

@@ -118,7 +118,7 @@ func applyAssign(t *engine.Tx, b assign) (any, error) {
 		return nil, err
 	}
 	if holder != b.From && holder != b.To {
-		return nil, engine.Fail(op, engine.KindExists, "somebody else has taken it")
+		return nil, engine.Fail(op, engine.KindExists, "the message is already assigned to somebody else")
 	}
 	if _, err := t.DB.Exec("DELETE"+rows, b.Account, ids); err != nil || b.To == 0 {
 		return nil, err
@@ -143,7 +143,7 @@ const opNote = "add a note"
 func (s *Store) AddMessageNote(ctx context.Context, account, id, author int64, text string) error {
 	if text == "" || len(text) > MaxMessageNote || !utf8.ValidString(text) {
 		return engine.Fail(opNote, engine.KindInvalid,
-			fmt.Sprintf("a note has 1 to %d bytes", MaxMessageNote))
+			fmt.Sprintf("a note must have 1 to %d bytes", MaxMessageNote))
 	}
 	return s.engine.Decide(ctx, kindAddNote, addNote{account, id, author, text})
 }
@@ -158,7 +158,7 @@ func applyAddNote(t *engine.Tx, b addNote) (any, error) {
 		t.NewID(), b.Message, b.Account, b.Author, t.At, b.Text, MaxMessageNotes)
 	if err == nil && n == 0 {
 		err = engine.Fail(opNote, engine.KindTooLarge,
-			fmt.Sprintf("a message has at most %d", MaxMessageNotes))
+			fmt.Sprintf("a message can have at most %d notes", MaxMessageNotes))
 	}
 	return nil, err
 }

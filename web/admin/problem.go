@@ -10,8 +10,8 @@ import (
 
 // ProblemText returns the action's error in the visitor's language.
 func (v view) ProblemText() string {
-	said, _ := v.Wrong(v.unhinted())
-	return said
+	summary, _ := v.Wrong(v.unhinted())
+	return summary
 }
 
 // ProblemNode returns the original English error if ProblemText is only a generic translation.

@@ -25,7 +25,7 @@ type composeForm struct {
 	Back     string
 	Problem  string
 	Field    string // the field that Problem is about, if any
-	Refused  bool   // Problem is why an earlier attempt to send failed
+	Refused  bool   // the reason why an earlier attempt to send failed
 	Reminded string // the reminders that were shown, and are not shown again
 
 	// showForm fills the rest.

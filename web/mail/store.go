@@ -50,7 +50,7 @@ type Store interface {
 	Resolve(ctx context.Context, address string) (storage.Recipient, error)
 
 	PutOutbox(ctx context.Context, o storage.Outgoing) (int64, error)
-	ClaimOutbox(ctx context.Context, id int64, patience time.Duration) error
+	ClaimOutbox(ctx context.Context, id int64, timeout time.Duration) error
 	EndOutbox(ctx context.Context, id int64, problem string) error
 	RecallOutbox(ctx context.Context, account, id int64) error
 	DueOutbox(ctx context.Context, now time.Time, limit int) ([]storage.Outgoing, error)

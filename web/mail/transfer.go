@@ -160,10 +160,10 @@ func (c *limitedFile) Read(p []byte) (int, error) {
 func (m *settingsPages) showTransfer(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, err error,
 ) error {
-	var hitch Hitch
-	if errors.As(err, &hitch) {
+	var failure Hitch
+	if errors.As(err, &failure) {
 		r.SetPathValue("tab", transferTab)
-		return m.showSettings(w, r, v, v.T(hitch.Key()), http.StatusUnprocessableEntity)
+		return m.showSettings(w, r, v, v.T(failure.Key()), http.StatusUnprocessableEntity)
 	}
 	if err == nil {
 		http.Redirect(w, r, "/mail/settings/"+transferTab, http.StatusSeeOther)

@@ -140,9 +140,9 @@ func (c accountCommands) accountDisableCommand() *cobra.Command {
 
 func (c accountCommands) accountQuotaCommand() *cobra.Command {
 	cmd := cli.Command("quota ADDRESS", "Show or set the quota of an account", 1, 1, nil)
-	var octets config.Size
+	var quotaBytes config.Size
 	flags := cmd.Flags()
-	flags.Var(&octets, "size", "bytes of mail the account may keep; 0: unlimited")
+	flags.Var(&quotaBytes, "size", "bytes of mail the account may keep; 0: unlimited")
 	messages := flags.Int64("messages", 0, "messages the account may keep; 0: unlimited")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
@@ -151,7 +151,7 @@ func (c accountCommands) accountQuotaCommand() *cobra.Command {
 		}
 		change := manage.QuotaChange{Address: address}
 		if flags.Changed("size") {
-			change.Bytes = (*int64)(&octets)
+			change.Bytes = (*int64)(&quotaBytes)
 		}
 		if flags.Changed("messages") {
 			if change.Messages = messages; *messages < 0 {

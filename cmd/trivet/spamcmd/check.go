@@ -81,11 +81,11 @@ func (c spamCommands) spamCheckCommand() *cobra.Command {
 		if _, err := from.address(); err != nil {
 			return err
 		}
-		var octets bytes.Buffer
-		if err := c.copyFile(&octets, args[0]); err != nil {
+		var raw bytes.Buffer
+		if err := c.copyFile(&raw, args[0]); err != nil {
 			return err
 		}
-		v, err := c.askSpam(cmd.Context(), *account, octets.Bytes(), from)
+		v, err := c.askSpam(cmd.Context(), *account, raw.Bytes(), from)
 		if err != nil {
 			return err
 		}
@@ -96,11 +96,11 @@ func (c spamCommands) spamCheckCommand() *cobra.Command {
 
 // askSpam asks the running node for a verdict.
 func (c spamCommands) askSpam(
-	ctx context.Context, account string, octets []byte, from origin,
+	ctx context.Context, account string, raw []byte, from origin,
 ) (spam.Verdict, error) {
 	in := antispam.CheckRequest{
 		Address: account,
-		Octets:  octets[:min(len(octets), antispam.MaxChecked)],
+		Octets:  raw[:min(len(raw), antispam.MaxChecked)],
 		IP:      from.ip,
 		From:    from.from,
 		Helo:    from.helo,
@@ -141,14 +141,14 @@ func (c spamCommands) checkMessageCommand() *cobra.Command {
 			return err
 		}
 		evidence := smtp.NewEvidence()
-		var octets bytes.Buffer
-		if err := c.copyFile(io.MultiWriter(evidence, &octets), args[0]); err != nil {
+		var raw bytes.Buffer
+		if err := c.copyFile(io.MultiWriter(evidence, &raw), args[0]); err != nil {
 			return err
 		}
 		found := evidence.Examine(ctx, resolver,
 			smtp.Origin{IP: ip, Helo: from.helo, MailFrom: from.from}, time.Now())
 		result := antispam.NewMessageResult(found)
-		if v, err := c.askSpam(cmd.Context(), *account, octets.Bytes(), from); err == nil {
+		if v, err := c.askSpam(cmd.Context(), *account, raw.Bytes(), from); err == nil {
 			result.Spam = &v
 		} else if *account != "" {
 			return err

@@ -39,11 +39,11 @@ func (c spamCommands) spamLearnCommand() *cobra.Command {
 			Lessons:    antispam.Lessons{Address: *account},
 			unwanted:   args[0] == "spam",
 		}
-		teach := l.tree
+		teach, label := l.tree, args[0]
 		switch args[0] {
 		case "ham", "spam":
 		case "both":
-			teach = l.labelled
+			teach, label = l.labelled, "ham or spam"
 		default:
 			return cli.UsageOf(cmd, fmt.Errorf("invalid label %q; use ham, spam or both", args[0]))
 		}
@@ -65,7 +65,7 @@ func (c spamCommands) spamLearnCommand() *cobra.Command {
 		}
 		return c.Print(l.out,
 			cli.Line("%d messages taught as %s; %d wait to be learned", l.out.Queued,
-				args[0], l.out.Waiting))
+				label, l.out.Waiting))
 	}
 	return cmd
 }
@@ -77,7 +77,7 @@ type training struct {
 	key spam.Key
 	antispam.Lessons
 	unwanted bool // whether the current file is spam
-	octets   int
+	size     int
 	out      antispam.LearnResult
 }
 
@@ -166,8 +166,8 @@ func (l *training) message(raw []byte) error {
 		Features: features.Marshal(),
 	}
 	l.Messages = append(l.Messages, entry)
-	l.octets += len(entry.Features)
-	if len(l.Messages) == storage.MaxLessonBatch || l.octets > antispam.MaxLessonBytes {
+	l.size += len(entry.Features)
+	if len(l.Messages) == storage.MaxLessonBatch || l.size > antispam.MaxLessonBytes {
 		return l.send()
 	}
 	return nil
@@ -183,7 +183,7 @@ func (l *training) send() error {
 		return err
 	}
 	l.out.Queued, l.out.Waiting = l.out.Queued+out.Queued, out.Waiting
-	l.Messages, l.octets = l.Messages[:0], 0
+	l.Messages, l.size = l.Messages[:0], 0
 	for l.out.Waiting > antispam.TaughtRoom {
 		if err := l.pause(); err != nil {
 			return err

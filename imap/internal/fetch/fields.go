@@ -53,7 +53,7 @@ func (s *Fetcher) fetchKept(f *Request, v *selection.View, items []storage.Item)
 	return items
 }
 
-// fetchFields writes the octets of BODY[HEADER.FIELDS …].
+// fetchFields writes the bytes of BODY[HEADER.FIELDS …].
 func (s *Fetcher) fetchFields(f *Request, it *fetchItem, src *source, header message.Span) {
 	fields, err := HeaderFields(src.body, header, it.section)
 	if err != nil {

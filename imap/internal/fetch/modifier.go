@@ -57,7 +57,8 @@ func (s *Fetcher) impliedItems(f *Request) {
 	}
 }
 
-// modifiedNumbers narrows the messages of a FETCH by its modifiers, and tells of those that vanished.
+// modifiedNumbers applies the modifiers of a FETCH to its message set, and sends the VANISHED
+// response if it was requested.
 func (s *Fetcher) modifiedNumbers(m fetchModifiers, set wire.Set,
 	numbers []wire.Range) ([]wire.Range, error) {
 	if m.changed {

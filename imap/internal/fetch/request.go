@@ -44,7 +44,7 @@ type fetchItem struct {
 type Request struct {
 	items  []fetchItem
 	fields storage.Fields // the fields to read from storage
-	body   bool           // an item needs the message's octets or structure
+	body   bool           // an item needs the message's bytes or structure
 	seen   bool           // an item sets \Seen
 	flags  bool           // FLAGS is among the items
 
@@ -157,7 +157,7 @@ func ReadPeekItems(c *command.Call) *Request {
 	return f
 }
 
-// fetchMacros are those of RFC 9051 section 6.4.5.
+// fetchMacros lists the items of the FETCH macros (RFC 9051 section 6.4.5).
 var fetchMacros = map[string][]itemKind{
 	"ALL":  {itemFlags, itemInternalDate, itemSize, itemEnvelope},
 	"FAST": {itemFlags, itemInternalDate, itemSize},

@@ -174,7 +174,7 @@ func (s *Fetcher) fetchItem(f *Request, it *fetchItem, src *source) {
 	}
 }
 
-// write appends octets; the Writer remembers its error.
+// write appends bytes; the Writer remembers its error.
 func (s *Fetcher) write(p []byte) { _, _ = s.W.Write(p) }
 
 // Specifiers maps section kinds to those of package message.
@@ -183,7 +183,7 @@ var Specifiers = map[wire.SectionKind]message.Specifier{
 	wire.SectionFieldsNot: message.Header, wire.SectionText: message.Text, wire.SectionMIME: message.MIME,
 }
 
-// fetchSection writes the octets of BODY[…], or NIL where there is no such section.
+// fetchSection writes the bytes of BODY[…], or NIL where there is no such section.
 func (s *Fetcher) fetchSection(f *Request, it *fetchItem, src *source) {
 	if src.rest != nil {
 		s.writeWhole(src)
@@ -269,7 +269,7 @@ func (s *Fetcher) noBinary(it *fetchItem) {
 	s.W.Raw("NIL")
 }
 
-// decoded returns the octets of a part without its transfer encoding; ok is false if there is none of
+// decoded returns the bytes of a part without its transfer encoding; ok is false if there is none of
 // that number.
 func (src *source) decoded(path []int) (r io.Reader, ok bool, err error) {
 	if len(path) == 0 {

@@ -12,7 +12,7 @@ import (
 // Bounds of LIST beyond those of the line.
 const (
 	MaxPatterns   = 64
-	maxPatternLen = 1024 // octets of the reference and a pattern together
+	maxPatternLen = 1024 // bytes of the reference and a pattern together
 )
 
 // listing is a LIST command (RFC 9051 section 6.3.9, RFC 5258, RFC 6154).

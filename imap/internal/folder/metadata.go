@@ -12,7 +12,7 @@ import (
 
 // Annotations (RFC 5464). Server annotations (mailbox "") are stored per account.
 
-// metadataOptions are those of GETMETADATA.
+// metadataOptions holds the options of a GETMETADATA command.
 type metadataOptions struct {
 	maxSize int64 // largest value to return; 0: no limit
 	depth   int   // levels of descendant entries to return

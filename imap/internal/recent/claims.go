@@ -18,11 +18,12 @@ const (
 	// recentTime bounds how long SELECT waits to be the first that has seen new messages: after
 	// that, only the sessions of this node are asked.
 	recentTime = 500 * time.Millisecond
-	// claimDelay is how long what arrived stays unclaimed from other nodes.
+	// claimDelay bounds how long new messages wait before this node claims them in the cluster.
 	claimDelay = time.Second
 )
 
-// Claims holds the messages that sessions of this node were told of and that are not claimed yet.
+// Claims tracks the messages that this node's sessions have shown as \Recent, but that are not yet
+// claimed in the replicated state.
 type Claims struct {
 	store   Store
 	log     *slog.Logger
@@ -82,9 +83,9 @@ func (a *Claims) lock(mailbox int64) (unlock func()) {
 	}
 }
 
-// Select gives a session that selects a mailbox the messages below next that no session in the
-// cluster was told of, and returns the first. If the log does not answer in time, it acts as
-// [Claims.Take].
+// Select claims, for a session that selects a mailbox, the UIDs below next that no session in the
+// cluster has seen, and returns the first of them. If the Raft log does not answer in time, it acts
+// as [Claims.Take].
 func (a *Claims) Select(mailbox int64, next uint32, unclaimed func() uint32) (first uint32) {
 	defer a.lock(mailbox)()
 	if first = a.First(mailbox, unclaimed()); first >= next {
@@ -97,8 +98,8 @@ func (a *Claims) Select(mailbox int64, next uint32, unclaimed func() uint32) (fi
 	return max(first, claimed)
 }
 
-// Take gives a session the messages below next that no session of this node was told of, and
-// returns the first. unclaimed reads the first UID that is not claimed in the state. Only running
+// Take assigns to a session the UIDs below next that no session of this node has seen, and returns
+// the first of them. unclaimed reads the first UID that is not claimed in the state. Only running
 // sessions may call Take and Select.
 func (a *Claims) Take(mailbox int64, next uint32, unclaimed func() uint32) (first uint32) {
 	defer a.lock(mailbox)()

@@ -12,8 +12,8 @@ import (
 
 // Bounds of the searches that one session keeps up to date.
 const (
-	maxContexts      = 16
-	maxContextOctets = 16 << 20 // memory limit for the results of a session's search contexts
+	maxContexts     = 16
+	maxContextBytes = 16 << 20 // memory limit for the results of a session's search contexts
 )
 
 // searchContext is a search whose results are kept up to date (RFC 5267 section 4.3). Only changed
@@ -31,8 +31,8 @@ type hit struct {
 	key string // sort key; empty for SEARCH, whose results are in mailbox order
 }
 
-// hitOctets is the size of a hit without its key.
-const hitOctets = 24
+// hitBytes is the size of a hit without its key.
+const hitBytes = 24
 
 func compareHits(a, b hit) int {
 	return cmp.Or(strings.Compare(a.key, b.key), cmp.Compare(a.uid, b.uid))
@@ -59,20 +59,20 @@ func (s *Searcher) keepContext(c *command.Call, q *searching, found result) {
 			x.found[i].key = found.keys[i]
 		}
 	}
-	octets := x.octets()
+	size := x.size()
 	for _, other := range s.contexts {
-		octets += other.octets()
+		size += other.size()
 	}
-	if len(s.contexts) >= maxContexts || octets > maxContextOctets {
+	if len(s.contexts) >= maxContexts || size > maxContextBytes {
 		s.noUpdate(x, "Too many search updates are active; end some with CANCELUPDATE")
 		return
 	}
 	s.contexts = append(s.contexts, x)
 }
 
-// octets returns the approximate memory used by the results.
-func (x *searchContext) octets() int {
-	n := len(x.found) * hitOctets
+// size returns the approximate memory used by the results.
+func (x *searchContext) size() int {
+	n := len(x.found) * hitBytes
 	for i := range x.found {
 		n += len(x.found[i].key)
 	}

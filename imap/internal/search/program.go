@@ -46,7 +46,7 @@ func (p *searchProgram) matches(ctx context.Context, v *selection.View, it *stor
 	return p.reader.Match(ctx, p.matcher, it)
 }
 
-// fewToRead is how many messages are read rather than asking the index about them.
+// fewToRead is the number of messages up to which reading them is cheaper than using the index.
 const fewToRead = 50
 
 // narrowByIndex drops the messages that the search index rules out. It is only an optimization: if

@@ -107,8 +107,8 @@ func (v *View) numbered(uids []wire.Range) []wire.Range {
 	return out
 }
 
-// UIDRanges turns ranges of sequence numbers into ranges of UIDs that hold no message the client has
-// not been told of: UIDs only grow, so none can appear in between.
+// UIDRanges converts ranges of sequence numbers to ranges of UIDs. These cover only messages that
+// the client knows: UIDs only grow, so no new message can appear inside a range.
 func (v *View) UIDRanges(numbers []wire.Range) []storage.Range {
 	out := make([]storage.Range, len(numbers))
 	for i, r := range numbers {

@@ -46,7 +46,7 @@ type urlKeyStore interface {
 	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
 	KeepsURLKeys() bool
 	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
-	MakeURLKey(ctx context.Context, account, mailbox int64, anew bool) ([]byte, error)
+	MakeURLKey(ctx context.Context, account, mailbox int64, replace bool) ([]byte, error)
 	RemoveURLKeys(ctx context.Context, account int64) error
 	URLSubmitters(ctx context.Context) ([]string, error)
 }
@@ -128,7 +128,7 @@ func (s *Resolver) URLFetch(c *command.Call) error {
 	if err != nil {
 		return err
 	}
-	found := make([]octets, len(urls))
+	found := make([]content, len(urls))
 	defer func() {
 		for _, o := range found {
 			if o.Body != nil {
@@ -160,33 +160,33 @@ func (s *Resolver) URLFetch(c *command.Call) error {
 }
 
 // fetchURL opens the content of an authorised URL, if the URL is valid and the user may use it.
-func (s *Resolver) fetchURL(text string) (octets, error) {
+func (s *Resolver) fetchURL(text string) (content, error) {
 	refused := command.No("", "The URL is invalid or cannot be accessed")
 	u, ok := imapurl.ParseAuthorised(text)
 	if !ok || u.Token == "" {
-		return octets{}, refused
+		return content{}, refused
 	}
 	ctx, cancel := s.Storage()
 	defer cancel()
 	box, key, err := s.authority(ctx, u)
 	if err != nil && !isMissing(err) {
-		return octets{}, err
+		return content{}, err
 	}
 	if key == nil { // do the same work without a key, so that timing does not reveal mailboxes
 		key = make([]byte, sha256.Size)
 		rand.Read(key)
 	}
 	if !u.Verify(key) || !u.Expires.IsZero() && s.now().After(u.Expires) {
-		return octets{}, refused
+		return content{}, refused
 	}
 	may, err := s.mayUse(ctx, u)
 	if err != nil {
-		return octets{}, err
+		return content{}, err
 	}
 	if !may {
-		return octets{}, refused
+		return content{}, refused
 	}
-	return s.octetsOf(ctx, box, u.URL)
+	return s.contentOf(ctx, box, u.URL)
 }
 
 // authority returns a URL's mailbox, checked against its owner's current rights, and its signing

@@ -109,7 +109,7 @@ func (m *Matcher) Candidates(all []uint32, n Narrowed) []uint32 {
 	return all
 }
 
-// Verdict is what is known of whether a message matches.
+// Verdict says whether a message matches, does not match, or is still undecided.
 type Verdict uint8
 
 // The verdicts, ordered so that "and" is their minimum and "or" their maximum.

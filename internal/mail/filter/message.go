@@ -9,7 +9,7 @@ import (
 	"trivet/storage/message"
 )
 
-// Need is how much of a message a condition looks at. Each level includes those before it.
+// Need names the parts of a message that a condition reads. Each level includes the lower ones.
 type Need uint8
 
 // The levels, in ascending order of cost.

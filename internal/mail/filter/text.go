@@ -39,7 +39,7 @@ const (
 
 	// Recipients are the fields that address a message.
 	Recipients = To | Cc | Bcc
-	// Visible is what a mail program shows of a message.
+	// Visible selects the text that a mail program displays.
 	Visible = Subject | From | Recipients | Files | Body
 	// Anywhere is all the text of a message.
 	Anywhere = Header | Files | Body | Markup | Enclosed

@@ -15,7 +15,7 @@ type Recipient struct {
 	Notify   storage.Notify // NOTIFY (RFC 3461 section 4.1); 0: not given
 	Original string         // ORCPT (RFC 3461 section 4.2) as received; empty: not given
 
-	// Target is where the address leads. AddRecipient sets it, even if it refuses the recipient.
+	// Target holds the resolved address. AddRecipient sets it, even if it refuses the recipient.
 	Target storage.Recipient
 
 	domain    string // of Path, or the domain that was chosen for a bare <postmaster>

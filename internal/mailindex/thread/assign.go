@@ -49,7 +49,7 @@ func (k *Keeper) Keep(m Message) (Key, error) {
 	return l.thread, l.store(k.db)
 }
 
-// links is what an account knows of the ids of one message.
+// links holds the threads that an account already has for the ids of one message.
 type links struct {
 	thread  Key    // of the first id that is known
 	root    string // the id that names thread; empty if thread_root has it, or there is none

@@ -8,7 +8,7 @@ import (
 	"trivet/storage"
 )
 
-// This file keeps released names working. Each method compiles the query anew.
+// This file keeps released names working. Each method compiles the query again.
 
 func (q Query) matcher() *filter.Matcher { return filter.Compile(q.Filter()) }
 
@@ -27,7 +27,7 @@ func (q Query) Index() map[int]storage.SearchQuery {
 // each query of [Query.Index], by its key. A query that is missing rules out none.
 type Narrowed map[int][]uint32
 
-// Verdict is what is known of whether a message matches.
+// Verdict says whether a message matches, does not match, or is still undecided.
 type Verdict int
 
 // The verdicts, ordered so that "and" is their minimum and "or" their maximum.

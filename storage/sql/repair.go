@@ -35,10 +35,10 @@ func (s *Store) Behind() <-chan struct{} { return s.behind.Changed() }
 func (s *Store) MendDatabases(ctx context.Context, from Copies) (settled bool) {
 	settled = true
 	for id := range s.engine.Machine().BehindCopies() {
-		whole, err := s.mendDatabase(ctx, from, id)
+		whole, err := s.repairDatabase(ctx, from, id)
 		if err != nil {
 			s.engine.Logger().Warn(
-				"this node has no whole copy of a database yet; it is tried again",
+				"this node has no current copy of a database yet; will retry",
 				"database", id, "error", err)
 		}
 		settled = settled && whole
@@ -46,7 +46,7 @@ func (s *Store) MendDatabases(ctx context.Context, from Copies) (settled bool) {
 	return settled
 }
 
-func (s *Store) mendDatabase(ctx context.Context, from Copies, id int64) (whole bool, err error) {
+func (s *Store) repairDatabase(ctx context.Context, from Copies, id int64) (whole bool, err error) {
 	whole, best, known, err := s.engine.Machine().Rejoin(id)
 	if whole || err != nil {
 		return whole, err
@@ -56,12 +56,12 @@ func (s *Store) mendDatabase(ctx context.Context, from Copies, id int64) (whole 
 	if err != nil {
 		return false, err
 	}
-	var unheard error // a voting member may have a copy
+	var unreachable error // a voting member may have a copy
 	for _, o := range others {
 		head, err := s.askForCopy(ctx, from, o.Node, id, known.Changed)
 		switch {
 		case err != nil && o.Votes:
-			unheard = errors.Join(unheard, fmt.Errorf("node %s: %w", o.Node, err))
+			unreachable = errors.Join(unreachable, fmt.Errorf("node %s: %w", o.Node, err))
 		case err != nil:
 		case head.Whole:
 			whole, _, _, err = s.engine.Machine().Rejoin(id)
@@ -71,14 +71,14 @@ func (s *Store) mendDatabase(ctx context.Context, from Copies, id int64) (whole 
 		}
 	}
 	// A node that already has the latest version detects that itself.
-	if unheard != nil || !leads || best.Index == known.Changed || known.Quarantined &&
+	if unreachable != nil || !leads || best.Index == known.Changed || known.Quarantined &&
 		best.Index == 0 {
-		return false, unheard
+		return false, unreachable
 	}
 	if best.Index == 0 {
 		reason += "; no node has a copy that can be read"
 	}
-	s.engine.Logger().Error("no node could take the last change of a database: it is quarantined",
+	s.engine.Logger().Error("no node could apply the last change of a database: it is quarantined",
 		"database", id, "version", best.Version, "reason", reason)
 	return false, s.engine.Decide(ctx, kindQuarantineDatabase,
 		quarantineDatabase{ID: id, Changed: known.Changed,
