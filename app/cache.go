@@ -12,7 +12,7 @@ import (
 type Cache struct {
 	mu    sync.Mutex
 	byKey map[string]*list.Element
-	byUse list.List // of cached, the most recent first
+	byUse list.List // holds cached values, most recently used first
 	size  int64
 }
 

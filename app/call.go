@@ -13,7 +13,7 @@ import (
 // Estimated memory overheads in bytes, in addition to the data itself.
 const (
 	callCost  = 8 << 10
-	valueCost = 128 // of a decoded value in the head of a call
+	valueCost = 128 // bytes charged for each decoded value in a call's header
 	// FetchWindow is the number of bytes of an unread response that [Config.Transport] may buffer.
 	FetchWindow = 128 << 10
 	fileCost    = 256 << 10

@@ -91,7 +91,7 @@ func serveInProcess(handler http.Handler, r *http.Request) *http.Response {
 		response: &http.Response{Request: r, Body: reader}}
 	go func() {
 		defer func() {
-			if cause := recover(); cause != nil { // as a server would
+			if cause := recover(); cause != nil { // recover from a panic, as an HTTP server would
 				w.WriteHeader(http.StatusInternalServerError)
 				writer.CloseWithError(fmt.Errorf("serve a file: %v", cause))
 			}

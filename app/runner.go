@@ -55,7 +55,7 @@ type Runner struct {
 
 	mu                sync.Mutex
 	current, draining *process
-	failure           error // of the last start
+	failure           error // error of the last attempt to start the process
 	failedAt          time.Time
 	closed            bool
 }

@@ -19,7 +19,7 @@ import (
 const (
 	maxText  = 4 << 10
 	maxLabel = 300
-	maxLines = 200 // of an event
+	maxLines = 200 // most log lines for one event
 	maxSpans = 100
 )
 

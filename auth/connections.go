@@ -49,7 +49,7 @@ type Connections struct {
 
 	// These belong to Run.
 	contact       time.Time // when the node was last in contact, or started
-	rights        uint64    // as of their last check
+	rights        uint64    // version of the rights at the last check
 	rightsChecked time.Time
 }
 
@@ -111,8 +111,8 @@ type ConnectionInfo struct {
 	Node       string    `json:"node"` // left to the caller of [Connections.List]
 	Service    Service   `json:"service"`
 	Remote     string    `json:"remote"`         // IP address
-	Credential string    `json:"credential"`     // its kind
-	Name       string    `json:"name,omitempty"` // of the credential
+	Credential string    `json:"credential"`     // kind of credential
+	Name       string    `json:"name,omitempty"` // name of the credential
 	Since      time.Time `json:"since"`
 }
 

@@ -16,7 +16,7 @@ const (
 	MechanismCRAM      = "CRAM-MD5"           // RFC 2195: only for accounts that have it switched on
 
 	MechanismOAuthBearer = "OAUTHBEARER" // RFC 7628: only on a secure channel
-	MechanismXOAuth2     = "XOAUTH2"     // its forerunner
+	MechanismXOAuth2     = "XOAUTH2"     // the forerunner of OAUTHBEARER
 )
 
 // MaxMessageLength limits one client message in an exchange, in bytes.

@@ -44,7 +44,7 @@ type GuardConfig struct {
 	FreeGuesses int           // points without delay; each further point doubles the delay
 	MaxDelay    time.Duration // the longest of these delays
 
-	Node   string           // which node this is, for the list of bans
+	Node   string           // this node's name, for the list of bans
 	Logger *slog.Logger     // nil: slog.Default
 	Now    func() time.Time // nil: time.Now
 }
@@ -59,7 +59,7 @@ const (
 	// guardEntries limits the tracked networks, to about 10 MiB. The least recently active network
 	// is evicted.
 	guardEntries = 65536
-	firstDelay   = 100 * time.Millisecond // of a refusal after the free guesses
+	firstDelay   = 100 * time.Millisecond // delay of the first refusal after the free guesses
 	loginPause   = 100 * time.Millisecond // for batching logins into one command
 	guardQueue   = 1000                   // bans and logins that wait for Run; more are dropped
 	// loginAgain is the interval after which the same login is recorded again.

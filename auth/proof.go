@@ -15,8 +15,8 @@ import (
 const (
 	KindPassword    = "password"
 	KindAppPassword = "app-password"
-	KindToken       = "token"   // of a database, or of OAuth 2.0
-	KindSession     = "session" // of a browser
+	KindToken       = "token"   // a database token or an OAuth 2.0 token
+	KindSession     = "session" // a browser session
 	KindDevice      = "device"  // a network that sends without login
 )
 
@@ -40,7 +40,7 @@ type proof struct {
 	remote      net.Addr
 	// storedKey identifies the local password that was used; nil: none was.
 	storedKey    []byte
-	singleFactor bool // see [Service.admits]
+	singleFactor bool // no second factor was checked; see [Service.admits]
 }
 
 // passwordProof returns the proof for a login with an app password or the unnamed main password.

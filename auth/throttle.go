@@ -23,7 +23,7 @@ type Throttle struct {
 	BaseDelay       time.Duration // after the first failure that is not free
 	MaxDelay        time.Duration // the longest lock-out
 	Forget          time.Duration // failures are forgotten after this long without another
-	Entries         int           // counts kept; beyond it the one least recently failed is dropped
+	Entries         int           // most failure counters kept; the one with the oldest failure is evicted
 }
 
 // The defaults of [Throttle].

@@ -106,7 +106,7 @@ type part struct {
 // piece is a range of bytes of a part, with its location in a blob.
 type piece struct {
 	_      struct{} `cbor:",toarray"`
-	Sum    sum      // of the uncompressed bytes
+	Sum    sum      // checksum of the uncompressed bytes
 	Size   uint32
 	Blob   uint32 // in index.Blobs
 	Offset uint32

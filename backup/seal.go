@@ -15,7 +15,7 @@ import (
 // them. The zero value means no encryption.
 type Keys struct {
 	recipients []age.Recipient
-	names      []string // of the recipients, sorted
+	names      []string // sorted names of the encryption recipients
 	identities []age.Identity
 }
 

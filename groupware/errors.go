@@ -11,7 +11,7 @@ import (
 
 // Causes of refusals, for [errors.Is].
 var (
-	ErrChanged   = errors.New("it was changed or deleted since it was read")
+	ErrChanged   = errors.New("the event or contact was changed or deleted since it was read")
 	ErrSyntax    = errors.New("invalid data")
 	ErrObject    = errors.New("an object must hold exactly one event or task with its instances")
 	ErrComponent = errors.New("a calendar holds events only, and a task list tasks only")

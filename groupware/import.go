@@ -34,8 +34,8 @@ type importer struct {
 // pendingObject is an object in the current batch.
 type pendingObject struct {
 	Object
-	what     string // its name in problem reports
-	repeated bool   // its UID occurred earlier in the source
+	what     string // the item's name in problem reports
+	repeated bool   // the item's UID occurred earlier in the source
 }
 
 func (s *Service) newImporter(ctx context.Context, into Collection, r *Imported) *importer {

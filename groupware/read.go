@@ -68,7 +68,7 @@ func (u *User) Changes(
 const (
 	MaxOccurrences       = 20_000
 	MaxSeriesOccurrences = 2000
-	maxOccurrenceBytes   = 32 << 20 // of their objects
+	maxOccurrenceBytes   = 32 << 20 // total size limit of the occurrences' objects
 )
 
 // Occurrence is one instance of a stored object.

@@ -36,7 +36,7 @@ func (u *User) schedule(t *transaction, at placed, after *calendar.Calendar, con
 			return t.handOver(owner, before, heir)
 		}
 	case len(others) > 0 && before == nil:
-		before = Parsed(others[0].Object) // it is copied, or moved by a PUT and a DELETE
+		before = Parsed(others[0].Object) // the event is being copied, or moved by a PUT and a DELETE
 	case delegate && before == nil:
 		if own, err := t.copies(t.ctx, u.Account.ID, uid); err != nil || len(own) > 0 {
 			return err // a copy of the delegate's own event
@@ -120,7 +120,7 @@ func (t *transaction) organize(organizer storage.Account, before, after *calenda
 	if after != nil && !t.OneOrganizer(after) {
 		return refuse(storage.KindInvalid, ErrOrganizer, "")
 	}
-	if fanOut(before) > maxFanOut { // it was imported, and nobody was invited from here
+	if fanOut(before) > maxFanOut { // the event was imported, and nobody was invited from here
 		before = nil
 	}
 	m := meeting{t, organizer, map[string]string{}, map[string]bool{}}

@@ -147,7 +147,7 @@ func (s *Service) download(ctx context.Context, source string) (*calendar.Calend
 	}
 	feed, err := calendar.ReadFile(bytes.NewReader(data))
 	if err == nil && slices.Contains(feed.Damaged, feed.Component) {
-		return nil, errors.New("the file is cut off") // or its missing events would be deleted
+		return nil, errors.New("the file is cut off") // accepting a truncated file would delete the missing events
 	}
 	return feed, err
 }

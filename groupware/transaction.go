@@ -20,7 +20,7 @@ type people struct {
 	*Service
 	ctx     context.Context
 	parties map[string]party
-	err     error // of the first lookup that failed
+	err     error // error of the first failed lookup
 }
 
 func (s *Service) newPeople(ctx context.Context) *people {

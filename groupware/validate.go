@@ -16,7 +16,7 @@ import (
 
 // Limits of one object, besides [collection.MaxObjectSize].
 const (
-	MaxAttendees = 500  // of an instance
+	MaxAttendees = 500  // most attendees of one event instance
 	MaxOverrides = 2000 // instances that differ from their series
 	MaxLines     = 5000 // per instance; the master's are scanned for each override
 

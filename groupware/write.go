@@ -83,7 +83,7 @@ func (u *User) Put(
 // Edit is one change in [User.PutAll].
 type Edit struct {
 	Name string
-	ETag string // as read; empty for a new object
+	ETag string // the ETag when the object was read; empty for a new object
 	Data []byte // nil deletes the object
 }
 

@@ -19,7 +19,7 @@ func (v *Visit) Files() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		own := visit
 		own.exchange, own.matched = &pace.Exchange{ResponseWriter: w}, slices.Clip(own.matched)
-		r.Header.Del("Authorization") // or the application could guess passwords as the visitor
+		r.Header.Del("Authorization") // otherwise the application could guess passwords as the visitor
 		own.serveFilesToApp(w, r)
 	})
 }

@@ -53,7 +53,7 @@ var (
 
 func (v *Visit) cookieName(name string) string {
 	if v.Scheme == "https" {
-		return "__Host-" + name // which a sibling name cannot set
+		return "__Host-" + name // sibling host names cannot set a __Host- cookie
 	}
 	return name
 }

@@ -36,10 +36,10 @@ type Visit struct {
 	asked    *url.URL      // before any rewriting
 	file     string        // path of the file that the URL maps to, if any
 	matched  []*rules.Rule // rules that apply to this visit
-	nonce    string        // of a login that is under way
+	nonce    string        // nonce of a login in progress
 	login    login
-	problem  string // for the log
-	note     string // for the log, if there is no problem
+	problem  string // error text for the site's log
+	note     string // logged if there is no problem
 }
 
 // refusal is an error response. The visitor sees text, and cause goes to the log.

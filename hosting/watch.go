@@ -14,7 +14,7 @@ import (
 type login struct {
 	cancel    context.CancelCauseFunc // cancels the request; nil if it has no credentials
 	watch     *auth.Connection        // nil until somebody has logged in
-	spellings []string                // of the paths that were admitted
+	spellings []string                // spellings of the paths that were admitted
 }
 
 // cancelable returns the request with a context that a revocation can cancel.

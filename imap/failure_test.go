@@ -89,7 +89,7 @@ func TestStorageFailures(t *testing.T) {
 	commands := []string{"CREATE x", "APPEND INBOX {3+}\r\nabc", "STORE 1 +FLAGS (\\Deleted)", "COPY 1 Sent",
 		"UID MOVE 1 Sent", "EXPUNGE"}
 	for kind, want := range map[storage.Kind]string{
-		storage.KindUnavailable: "NO [UNAVAILABLE] …", storage.KindUnknown: "NO [UNAVAILABLE] The outcome is not known…",
+		storage.KindUnavailable: "NO [UNAVAILABLE] …", storage.KindUnknown: "NO [UNAVAILABLE] The command may have succeeded…",
 		storage.KindDiskFull: "NO [UNAVAILABLE] …disk is full…", storage.KindNoQuorum: "NO [UNAVAILABLE] …no quorum…",
 		storage.KindOverQuota: "NO [OVERQUOTA] …", storage.KindTooLarge: "NO [LIMIT] …", storage.KindDenied: "NO [NOPERM] …",
 	} {
@@ -204,7 +204,7 @@ func TestSelectOnANodeThatIsBehind(t *testing.T) {
 	for _, old := range []bool{false, true, false} {
 		behind.Store(old)
 		reply := strings.Join(c.ok("EXAMINE INBOX"), "\n")
-		if marked := strings.Contains(reply, "* NO [UNAVAILABLE] What this node shows may be old"); marked != old {
+		if marked := strings.Contains(reply, "* NO [UNAVAILABLE] This node is catching up or cut off"); marked != old {
 			t.Errorf("behind: %v, EXAMINE is answered %q", old, reply)
 		}
 	}

@@ -93,7 +93,7 @@ type servers struct {
 	mail       *mail.Service
 	webmail    *webmail.Room
 	imports    *transfer.ImportJobs
-	sqlConns   *connQueue // of 'trivet sql'
+	sqlConns   *connQueue // connections from 'trivet sql'
 	translator *pgwire.Server
 
 	// These are nil until the state can be read.

@@ -15,7 +15,7 @@ import (
 type Entry struct {
 	Index uint64 // increasing, with gaps for Raft's own entries
 	Term  uint64 // the leader's term in which it was proposed
-	Data  []byte // as proposed; must not be changed
+	Data  []byte // the proposed bytes; must not be changed
 }
 
 // StateMachine is the replicated state. It keeps its own files; this package keeps only the log.
@@ -98,7 +98,7 @@ type applier struct {
 	failpoint func(string) error
 	faults    *faults
 	stop      context.Context // done once the node is closing
-	replacing *sync.RWMutex   // see markers
+	replacing *sync.RWMutex   // locked exclusively during a restore; see markers
 	// configured is signalled when the membership has changed.
 	configured chan struct{}
 	halted     atomic.Bool // a batch was abandoned, so no later one may be applied

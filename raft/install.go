@@ -26,7 +26,7 @@ const (
 	keepLog = time.Minute
 
 	streamMagic  = "trivet1\n"
-	streamHeader = len(streamMagic) + 8 // and the index of the last entry in the state
+	streamHeader = len(streamMagic) + 8 // the magic, then the index of the state's last entry
 )
 
 var errInterrupted = errors.New("the snapshot transfer was interrupted")

@@ -54,16 +54,16 @@ type Member struct {
 	Replica     bool // a learner that is never promoted
 	Ready       bool // whether its Node.Ready returns nil
 	Fault       string
-	Applied     uint64        // its newest applied proposal
+	Applied     uint64        // index of the member's newest applied proposal
 	Commit      uint64        // the newest entry it knows to be committed
 	LastContact time.Duration // since it last answered; negative if it never has
 	LagEntries  uint64        // approximate number of entries it has yet to apply
 	LagTime     time.Duration // approximate age of the oldest of those entries
 	Version     string
-	Level       int // its Config.Level
+	Level       int // the member's Config.Level
 	FreeBytes   uint64
-	Full        bool          // its disk is full: it accepts only proposals that free space
-	ClockSkew   time.Duration // its clock minus this node's, accurate to half a round trip
+	Full        bool          // the member's disk is full: it accepts only proposals that free space
+	ClockSkew   time.Duration // the member's clock minus this node's, accurate to half a round trip
 }
 
 // report is the status that a node reports about itself.

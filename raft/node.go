@@ -82,7 +82,7 @@ func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 
 // Result is the outcome of an applied proposal.
 type Result struct {
-	Index uint64 // its index in the log
+	Index uint64 // the entry's index in the log
 	Value []byte // the value that StateMachine.Apply returned for it
 }
 

@@ -37,7 +37,7 @@ func BootstrapWith(cfg Config, applied uint64) error {
 
 func bootstrap(cfg Config, write func(Config, *logStore) error) error {
 	return offline("bootstrap", cfg, func(cfg Config, log *logStore) error {
-		if err := syncDir(filepath.Dir(cfg.Dir)); err != nil { // or a power cut could lose the directory
+		if err := syncDir(filepath.Dir(cfg.Dir)); err != nil { // otherwise a power cut could lose the directory
 			return err
 		}
 		return write(cfg, log)

@@ -60,7 +60,7 @@ func (st *stateTransfer) servePrepare(w http.ResponseWriter, r *http.Request) {
 	}
 	machine, ok := st.node.applier.machine.(Provider)
 	if err == nil && (!ok || from.ID != PeerID(r)) {
-		err = errors.New("the state has no immutable parts, or the caller is not the sender")
+		err = errors.New("snapshot preparation is unsupported, or the request names another sender")
 	}
 	if err == nil {
 		st.sender.Store(&from)

@@ -28,7 +28,7 @@ const (
 	maxHeaderBytes   = 16 << 10
 	headerTimeout    = 5 * time.Second
 	idleTimeout      = 5 * time.Minute
-	pingAfter        = time.Second // of inactivity on a connection
+	pingAfter        = time.Second // idle time before a connection is pinged
 	pingTimeout      = 2 * time.Second
 	maxRPCs          = 4096 // concurrent requests on one connection
 	receiveBytes     = 16 << 20
@@ -145,7 +145,7 @@ func (r *rpc) exchange(
 	if err != nil {
 		var wrapped *url.Error
 		if errors.As(err, &wrapped) {
-			err = wrapped.Err // it would show the encoded host
+			err = wrapped.Err // the wrapper's text would show the encoded host
 		}
 		return nil, nil, err
 	}

@@ -27,7 +27,7 @@ type Resolver interface {
 
 // Origin describes the client that delivered a message, and the names that it gave.
 type Origin struct {
-	IP       netip.Addr // of the client; zero: unknown, so SPF and iprev are skipped
+	IP       netip.Addr // the client's address; zero: unknown, so SPF and iprev are skipped
 	Helo     string
 	MailFrom string // without angle brackets; empty: the null sender
 	Receiver string // this server's name, for SPF explanations
@@ -97,7 +97,7 @@ type Authenticity struct {
 	Problem string        // why the signatures could not be checked; empty if they were
 
 	authors int    // the number of domains in From
-	sealer  string // see Trust
+	sealer  string // domain of a trusted ARC sealer; set by Trust
 }
 
 // Examine runs all checks on the complete message concurrently. It returns when they finish or ctx

@@ -10,7 +10,7 @@ const (
 	learnRate           = 0.02  // for the first message with a feature; falls with count^-1/4
 	learnStep           = 6     // most points by which a message moves its own score, since its label may be wrong
 	learnMargin         = 0.02  // weights are not updated if the prediction error is smaller
-	bayesWeight         = 0.4   // of the naive Bayes part, in points for each standard deviation
+	bayesWeight         = 0.4   // weight of the naive Bayes part, in points per standard deviation
 	bayesClear          = 0.47  // tokens whose probability is closer to 1/2 than this are ignored
 	bayesStrong         = 4     // Robinson's s, the strength of the prior, as a multiple of the label error rate
 	bayesEnough         = 30    // more tokens than this do not increase the spam score

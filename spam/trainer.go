@@ -177,7 +177,7 @@ func (c *batch) trainee(ctx context.Context, account int64) (*Model, error) {
 		return nil, err
 	}
 	m, err := readModel(stored.Head, stored.Slots)
-	if err != nil { // from another release: start again
+	if err != nil { // the model is from another release: start again
 		m = &Model{}
 	}
 	c.trainees[account] = &trainee{before: stored, model: m}

@@ -29,8 +29,8 @@ type Action uint8
 
 // The actions, the mildest first.
 const (
-	Accept Action = iota // to INBOX
-	Junk                 // to Junk
+	Accept Action = iota // deliver to INBOX
+	Junk                 // deliver to Junk
 	Defer                // 4xx at the end of DATA
 	Reject               // 5xx at the end of DATA
 )
@@ -62,7 +62,7 @@ func (a *Action) UnmarshalText(text []byte) error {
 type Verdict struct {
 	Recipient   Recipient `json:"-"`
 	Points      float64   `json:"points"`      // sum of all reasons
-	Probability float64   `json:"probability"` // that the message is unwanted
+	Probability float64   `json:"probability"` // probability that the message is spam
 	Threshold   float64   `json:"threshold"`   // the probability from which it goes to Junk
 	Action      Action    `json:"action"`
 	Reasons     []Reason  `json:"reasons"` // strongest first, whether positive or negative

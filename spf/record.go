@@ -19,11 +19,11 @@ type record struct {
 // directive is a qualifier and a mechanism.
 type directive struct {
 	text      string // as written
-	result    Result // of its qualifier
+	result    Result // result given by the mechanism's qualifier
 	mechanism string
 	domain    macroString  // nil means the current domain
-	prefix    netip.Prefix // of ip4 and ip6
-	bits4     int          // of a and mx
+	prefix    netip.Prefix // network of an ip4 or ip6 mechanism
+	bits4     int          // IPv4 prefix length of an a or mx mechanism
 	bits6     int
 }
 

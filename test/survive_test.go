@@ -193,7 +193,7 @@ func TestTwoOfThreeDown(t *testing.T) {
 	last.wait("saying that it is not ready", func() bool { return !last.ready() })
 	last.checkInbox("ann", mails[:20])
 	r := last.rawIMAP("ann")
-	if reply := string(r.command("EXAMINE INBOX")); !strings.Contains(reply, "* NO [UNAVAILABLE] What this node shows may be old") || !r.succeeded([]byte(reply)) {
+	if reply := string(r.command("EXAMINE INBOX")); !strings.Contains(reply, "* NO [UNAVAILABLE] This node is catching up or cut off") || !r.succeeded([]byte(reply)) {
 		t.Errorf("a mailbox that may be old is opened with %s", reply)
 	}
 	r.Close()

@@ -15,7 +15,7 @@ const (
 // manualSection is the text under one heading.
 type manualSection struct {
 	path        string // with the heading's anchor
-	page, title string // of the page, of the section
+	page, title string // titles of the page and of the section
 	text        string // without Markdown syntax
 }
 

@@ -154,7 +154,7 @@ type loginForm struct {
 	Address string
 	Next    string
 	Problem string // a key of the catalogue; empty: none
-	Seconds int    // to wait
+	Seconds int    // seconds to wait
 }
 
 func (s *Shell) showLogin(w http.ResponseWriter, r *http.Request, v *Visit) error {

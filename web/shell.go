@@ -58,7 +58,7 @@ type Role int
 const (
 	Anyone        Role = iota
 	User               // any logged-in account
-	Administrator      // of the whole system
+	Administrator      // an administrator of the whole system
 )
 
 // Access sets the role that a page requires and the limits of its requests.

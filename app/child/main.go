@@ -90,7 +90,7 @@ type link struct {
 
 func connect() (*link, error) {
 	const buffer = 64 << 10
-	if err := syscall.SetNonblock(syscall.Stdin, true); err != nil { // for deadlines
+	if err := syscall.SetNonblock(syscall.Stdin, true); err != nil { // read deadlines need a non-blocking descriptor
 		return nil, err
 	}
 	pipe := os.NewFile(uintptr(syscall.Stdin), "node")

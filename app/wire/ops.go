@@ -28,7 +28,7 @@ const (
 	Respond = "respond"
 	Chunk   = "chunk" // an empty chunk ends the response
 	Fail    = "fail"  // the handler, its response or the build failed; the body says why
-	Done    = "done"  // with a [Usage]
+	Done    = "done"  // the event has finished; carries a [Usage]
 )
 
 // Names of the limits that the child enforces.
@@ -40,7 +40,7 @@ const (
 // Setup configures a child. It is the head of the first frame.
 type Setup struct {
 	CPU         time.Duration     `json:"cpu"`
-	StartCPU    time.Duration     `json:"startCPU"` // for Build or Load
+	StartCPU    time.Duration     `json:"startCPU"` // processor time limit for Build or Load
 	Memory      int64             `json:"memory"`
 	ChildMemory int64             `json:"childMemory"`
 	MaxFrame    int64             `json:"maxFrame"`

@@ -40,7 +40,7 @@ type Grant struct {
 	Registration int64  `json:"reg,string"` // [storage.OAuthClient].ID
 	Scope        string `json:"scope"`
 
-	expires time.Time // of the token that it was read from
+	expires time.Time // expiry of the token that this was read from
 }
 
 // Has reports whether a scope was granted.

@@ -28,7 +28,7 @@ type Settings struct {
 const (
 	defaultFilter      = "(mail={address})"
 	defaultGroupFilter = "(|(member={dn})(uniqueMember={dn})(memberUid={uid}))"
-	timeout            = 5 * time.Second // of each step
+	timeout            = 5 * time.Second // limit for each LDAP operation
 )
 
 // idAttributes lists the stable entry IDs of RFC 4530, Active Directory and 389 Directory Server.

@@ -46,7 +46,7 @@ type demoNode struct {
 	Data   string            `json:"data"`
 
 	process *exec.Cmd
-	stop    io.Closer // its standard input
+	stop    io.Closer // the node's standard input; closing it stops the node
 }
 
 // demoCluster runs count nodes below the data directory until ctx ends.

@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	_ "golang.org/x/crypto/x509roots/fallback" // for a machine or an image that has no authorities
+	_ "golang.org/x/crypto/x509roots/fallback" // root certificates for systems that have none
 
 	"trivet/app/child"
 	"trivet/app/wire"

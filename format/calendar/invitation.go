@@ -15,7 +15,7 @@ const maxCalendar = 256 << 10
 
 // Invitation summarises the event attached to a message, for display.
 type Invitation struct {
-	Method                string // of RFC 5546, in lower case: request, cancel, reply, publish
+	Method                string // iTIP method (RFC 5546) in lower case: request, cancel, reply, publish
 	Summary, Place, Notes string
 	Organizer             mail.Address
 	Attendees             []Attendee

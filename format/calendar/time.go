@@ -23,7 +23,7 @@ type Time struct {
 	Wall time.Time // local wall time, represented as UTC
 	Date bool
 	TZID string
-	zone zone // nil: none is known
+	zone zone // nil if the time zone is unknown
 }
 
 var utc = place{time.UTC}

@@ -42,7 +42,7 @@ const (
 	country
 	formattedAddress
 	label     // the type of the other columns in its set
-	redundant // it repeats other columns
+	redundant // the column repeats other columns
 	other
 )
 

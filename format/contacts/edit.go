@@ -16,7 +16,7 @@ const (
 )
 
 const (
-	nameFields = 5 // of N: family, given, middle, prefix, suffix
+	nameFields = 5 // components of N: family, given, middle, prefix, suffix
 	// applePrefix is the prefix of the KIND and MEMBER properties in version 3.0.
 	applePrefix = "X-ADDRESSBOOKSERVER-"
 	uuidPrefix  = "urn:uuid:"

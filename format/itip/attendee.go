@@ -104,8 +104,9 @@ func (s Scheduler) Copy(object, request *calendar.Calendar, who string) *calenda
 	return next
 }
 
-// Update is like [Scheduler.Copy] for a request by mail, which may cover only some instances. Other
-// instances, and later revisions that arrived earlier, are kept unless the whole series moved.
+// Update merges a request that arrived by mail into the attendee's object, like [Scheduler.Copy].
+// The request may cover only some instances of a series: the other instances, and newer revisions
+// that are already stored, are kept unless the whole series moved.
 func (s Scheduler) Update(object, request *calendar.Calendar, who string) *calendar.Calendar {
 	next := s.Copy(object, request, who)
 	for _, e := range next.Events() {

@@ -78,7 +78,7 @@ func hasOneBlock(file []byte) bool {
 			at += 3 + size(at+1)
 		case control < 0xc0:
 			at += chunkHeader + size(at+3)
-		default: // with a byte of properties
+		default: // a compressed chunk with a properties byte
 			at += chunkHeader + 1 + size(at+3)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 // Meta holds the flags and labels that another program stored for a message.
 type Meta struct {
-	Flags    []string // and keywords, as IMAP names them
-	Folders  []string // from its labels; if empty, the file determines the folder
+	Flags    []string // IMAP flags and keywords
+	Folders  []string // folders from the message's labels; if empty, the file determines the folder
 	Expunged bool     // deleted, but still in the uncompacted file
 	// Unrecognized reports that the message has labels but no known Gmail system label.
 	Unrecognized bool

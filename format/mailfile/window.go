@@ -17,7 +17,7 @@ const (
 type window struct {
 	r      io.Reader
 	ahead  []byte
-	offset int64 // of ahead in the stream
+	offset int64 // stream offset of the buffered bytes
 	cr     bool  // lines end with CR alone, which is handed out as LF
 	err    error
 }

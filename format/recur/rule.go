@@ -43,7 +43,7 @@ type Rule struct {
 	Frequency Frequency
 	Interval  int    // 0 means 1
 	Count     int    // 0: for ever, or Until
-	Until     string // in one of the layouts; empty: for ever, or Count times
+	Until     string // end date as written; empty: unbounded, or limited by Count
 	WeekStart int    // days after Monday
 
 	Days                                         []Day
@@ -54,7 +54,7 @@ type Rule struct {
 // Day is a day of the week.
 type Day struct {
 	Weekday time.Weekday
-	Nth     int // of the month or the year, from its end if negative; 0: each
+	Nth     int // which occurrence in the month or year, from the end if negative; 0: all
 }
 
 // list describes a rule part that holds numbers, and their valid range.

@@ -11,7 +11,7 @@ import (
 // Cell identifies a cell that is cited as evidence for a decision.
 type Cell struct {
 	Line int    `json:"line,omitempty"`
-	Text string `json:"value,omitempty"` // the start of its text, on one line
+	Text string `json:"value,omitempty"` // the start of the cell's text, on one line
 }
 
 func cellAt(line int, text string) Cell {
@@ -29,7 +29,7 @@ type hypothesis struct {
 	tenth       bool // a cell ends in .10 or .20
 	changed     Cell // the first cell that conversion changes
 	unsure      Cell
-	short, zero Cell // with one decimal; with more, of which the last is a zero
+	short, zero Cell // example cells: with one decimal; with several that end in zero
 }
 
 // admits records a cell and reports whether the reading remains plausible for the column.

@@ -17,8 +17,8 @@ import (
 // Limits of a file.
 const (
 	maxRecord  = 64 << 20 // bytes
-	maxFields  = 1 << 16  // of a record, empty ones included
-	MaxColumns = 2000     // as in SQLite
+	maxFields  = 1 << 16  // most fields in a record, including empty ones
+	MaxColumns = 2000     // SQLite's column limit
 )
 
 // Dialect describes a CSV file's format. Unset fields are detected.
@@ -36,8 +36,8 @@ type Reader struct {
 	MaxRecord   int64 // bytes; it may be lowered
 
 	csv   *csv.Reader
-	limit io.LimitedReader // of a record
-	width int              // of the header
+	limit io.LimitedReader // bounds the size of one record
+	width int              // number of header fields
 }
 
 // NewReader detects the dialect from the beginning of a file and returns a reader.

@@ -17,14 +17,14 @@ const (
 	TotalRow   SkipReason = "total"
 	UnitsRow   SkipReason = "units"
 	HeaderRow  SkipReason = "header"
-	InvalidRow SkipReason = "invalid" // it cannot be read, or the table refuses it
+	InvalidRow SkipReason = "invalid" // the row is malformed, or the table refuses it
 )
 
 // SkippedRow is a row that is not imported. Its cell has the beginning of the row.
 type SkippedRow struct {
 	Cell
 	Reason  SkipReason `json:"reason"`
-	Problem string     `json:"problem,omitempty"` // of an invalid row, in English
+	Problem string     `json:"problem,omitempty"` // what is wrong with an invalid row, in English
 }
 
 // Invalid returns how many of the skipped rows are invalid.

@@ -17,9 +17,9 @@ const sampleSize = 50
 type candidate struct {
 	separator rune
 	spaced    bool // a space follows each separator
-	line      int  // of the header
-	width     int  // of the header
-	fitting   int  // records that are as wide, if that is more than one column
+	line      int  // line number of the header
+	width     int  // number of header fields
+	fitting   int  // records as wide as the header, if it has several columns
 }
 
 var separatorLine = regexp.MustCompile(`^"?sep=(.)"?\r?\n`) // for Excel

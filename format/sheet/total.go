@@ -28,7 +28,7 @@ var (
 // label is the first cell of a row that has letters.
 type label struct {
 	at      int  // -1: there is none
-	isTotal bool // it begins or ends with one of the labels: "Total 2026", "North Total"
+	isTotal bool // the cell begins or ends with a total label: "Total 2026", "North Total"
 	isExact bool // the cell has no other words
 	isMean  bool
 }
@@ -135,13 +135,13 @@ func (c *columnSums) gives(cell string, least int, orMean bool) bool {
 // totals detects rows that total the rows above them.
 type totals struct {
 	columns []columnSums
-	rows    int // of data
+	rows    int // number of data rows
 }
 
 // evidence summarizes the cells of a row, apart from its label.
 type evidence struct {
 	sums, others int // numbers that are, and are not, what their column adds up to
-	digits       int // of the longest sum
+	digits       int // digits of the longest sum
 	texts        int
 	gaps         int // empty cells in a column of text that had none so far
 }

@@ -27,11 +27,11 @@ func Readings() []Reading {
 
 // value is a parsed cell.
 type value struct {
-	text   string // as SQL writes it
+	text   string // the value in SQL notation
 	unit   string // % or a currency, which is not in text
-	fine   bool   // it has a fraction, or a time of day
-	code   bool   // as a number it would lose something: 007, +49, twenty digits
-	unsure bool   // it may be something else: 555 123 456, 10.100.200.250, a year of two digits
+	fine   bool   // the value has a fraction or a time of day
+	code   bool   // converting to a number would lose data: 007, +49, twenty digits
+	unsure bool   // the text may not be this type: 555 123 456, 10.100.200.250, a two-digit year
 }
 
 func (r Reading) read(cell string) (value, bool) {

@@ -27,7 +27,7 @@ const (
 // Archive is a ZIP file whose entries have all been validated and read once.
 type Archive struct {
 	fs.FS
-	Paths []string // of its files, sorted, without hidden ones
+	Paths []string // sorted paths of the archive's files, without hidden ones
 }
 
 // Open validates a ZIP file. If all files are in one folder that contains a site, that folder

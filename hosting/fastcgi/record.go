@@ -76,7 +76,7 @@ func writeRequest(conn io.Writer, params map[string]string, body io.Reader) (err
 // stdout extracts a script's output from the records of a connection.
 type stdout struct {
 	r          *bufio.Reader
-	left, skip int // of the current record
+	left, skip int // content and padding bytes left in the current record
 	ended      bool
 }
 

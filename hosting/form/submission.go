@@ -17,7 +17,7 @@ import (
 const (
 	maxFields = 500
 	maxName   = 200
-	maxText   = 256 << 10 // of all fields together
+	maxText   = 256 << 10 // size limit of all text fields together
 	// honeypot is a hidden field that only bots fill in.
 	honeypot = "_gotcha"
 )

@@ -77,7 +77,7 @@ func (s *Server) LoadLists(ctx context.Context, p *Policy) (all error) {
 			continue
 		}
 		all = errors.Join(all,
-			fmt.Errorf("list %s: %w", name, cmp.Or(err, errors.New("it has no host names"))))
+			fmt.Errorf("list %s: %w", name, cmp.Or(err, errors.New("the list has no host names"))))
 	}
 	return all
 }
@@ -125,7 +125,7 @@ func (s *Server) open(ctx context.Context, source string) (io.ReadCloser, error)
 	}
 	if response.StatusCode != http.StatusOK {
 		response.Body.Close()
-		return nil, fmt.Errorf("its server returned status %d", response.StatusCode)
+		return nil, fmt.Errorf("the list's server returned status %d", response.StatusCode)
 	}
 	return response.Body, nil
 }

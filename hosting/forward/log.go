@@ -17,7 +17,7 @@ const maxDayBytes = 64 << 20
 
 // Entry is a request in the log. It has no path and no query.
 type Entry struct {
-	Time    time.Time  `json:"time"` // of its end
+	Time    time.Time  `json:"time"` // when the request ended
 	User    string     `json:"user"`
 	Client  netip.Addr `json:"client"`
 	Method  string     `json:"method"`

@@ -27,8 +27,8 @@ type Policy struct {
 type Rule struct {
 	Who       rules.Audience `toml:"who"`
 	Hosts     []string       `toml:"hosts"`     // including subdomains
-	Lists     []string       `toml:"lists"`     // or any host in these lists
-	Addresses bool           `toml:"addresses"` // or any IP address literal
+	Lists     []string       `toml:"lists"`     // the rule also matches any host in these lists
+	Addresses bool           `toml:"addresses"` // the rule also matches any IP address literal
 	Days      []string       `toml:"days"`
 	Hours     string         `toml:"hours"`
 

@@ -128,7 +128,7 @@ func (u *upstream) address(r *http.Request) *http.Request {
 		Path:    strings.TrimSuffix(u.base.Path, "/") + r.URL.Path,
 		RawPath: strings.TrimSuffix(u.base.EscapedPath(), "/") + r.URL.EscapedPath()}
 	if r.Body != nil {
-		out.Body = io.NopCloser(r.Body) // for the next upstream
+		out.Body = io.NopCloser(r.Body) // keep the body open for a retry at the next upstream
 	}
 	return out
 }

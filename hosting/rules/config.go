@@ -19,7 +19,7 @@ import (
 
 const (
 	maxRules     = 200
-	maxUpstreams = 64 // of all rules together: each may be checked every few seconds
+	maxUpstreams = 64 // limit for all rules together, since each upstream may be polled
 	maxTimeout   = time.Hour
 )
 

@@ -26,8 +26,8 @@ type Form struct {
 	Required []string `toml:"required"`
 	Files    *int     `toml:"files"` // how many may be attached
 	MaxBody  Size     `toml:"max-body"`
-	Rate     Rate     `toml:"rate"`       // for each client
-	Total    Rate     `toml:"total-rate"` // for all together
+	Rate     Rate     `toml:"rate"`       // rate limit for each client
+	Total    Rate     `toml:"total-rate"` // rate limit for all clients together
 }
 
 var notInName = regexp.MustCompile(`[^\pL\pN]+`)

@@ -27,12 +27,12 @@ type Cache struct {
 	mu      sync.Mutex
 	free    int
 	entries map[key]*entry
-	recent  list.List // of the keys that are loaded, the last used first
+	recent  list.List // loaded keys, most recently used first
 }
 
 type key struct {
 	hash   [sha256.Size]byte
-	coding string // of the whole file; empty: a plain block
+	coding string // content coding of a whole file; empty: an uncompressed block
 	block  int64
 }
 

@@ -203,7 +203,7 @@ func maildirMessage(path string, largest int64) Message {
 	case err != nil:
 		return Message{err: err}
 	case info.IsDir():
-		return Message{err: errors.New("it is a directory, not a message file")}
+		return Message{err: errors.New("expected a message file, but found a directory")}
 	case !info.Mode().IsRegular():
 		return Message{err: errLink}
 	default:

@@ -119,7 +119,7 @@ type unreadable struct{ error }
 
 // Source is the origin of an import.
 type Source interface {
-	// Mailboxes lists the names.
+	// Mailboxes lists the source's mailboxes, without their messages.
 	Mailboxes(ctx context.Context) ([]Mailbox, error)
 	// Load fills in Validity and Messages.
 	Load(ctx context.Context, box *Mailbox) error

@@ -22,7 +22,7 @@ type State string
 // Changes lists what happened after a state, in order.
 type Changes struct {
 	Changes []mailindex.Change
-	State   State // to which they lead
+	State   State // the state after these changes
 	More    bool  // there are further changes after State
 }
 

@@ -20,8 +20,8 @@ const (
 // Correspondent is a person in the user's recent mail.
 type Correspondent struct {
 	Name, Address string
-	Count         int       // of recent messages
-	Last          time.Time // of the newest one
+	Count         int       // number of recent messages
+	Last          time.Time // date of the newest message
 }
 
 // RecentRecipients returns the people whom the user has written to recently, the most frequent

@@ -18,9 +18,9 @@ import (
 
 const (
 	sendBatch    = 20               // entries in one pass, besides those that were tried before
-	retryAfter   = 5 * time.Second  // between two claims of one entry
+	retryAfter   = 5 * time.Second  // minimum interval between claims of one outbox entry
 	claimTimeout = 2 * time.Minute  // after which another node may take over a claimed entry
-	giveUpAfter  = 30 * time.Minute // of temporary refusals
+	giveUpAfter  = 30 * time.Minute // sending fails after this long of temporary errors
 )
 
 // errDisabled keeps the scheduled mail of a disabled account from leaving.
@@ -48,7 +48,7 @@ func (s *Service) sendDue(ctx context.Context) {
 		}
 		s.attempts[o.ID] = attempts{cmp.Or(a.first, now), now}
 		if err := s.store.ClaimOutbox(ctx, o.ID, claimTimeout); err != nil {
-			continue // it was recalled, or another node is sending it
+			continue // the message was recalled, or another node is sending it
 		}
 		if err := s.sendClaimed(ctx, o); err != nil {
 			s.log.Warn("cannot send a message from the outbox; will retry",

@@ -9,10 +9,10 @@ import (
 	"trivet/storage/engine"
 )
 
-// Limits of one step of indexing, which holds up apply.
+// Limits of one indexing command, which delays other commands while it is applied.
 const (
 	stepMessages = 200
-	stepBytes    = 256 << 10 // of message ids, and one message more
+	stepBytes    = 256 << 10 // bytes of message ids per step, exceeded by at most one message
 )
 
 type (
@@ -21,13 +21,14 @@ type (
 		Mailbox int64 `cbor:"1,keyasint"`
 		Through int64 `cbor:"2,keyasint"` // the greatest UID that may lack a thread
 	}
-	// indexMessages gives threads to the newest messages of a backlog.
+	// indexMessages is the command that assigns threads to a mailbox's newest unindexed messages.
 	indexMessages struct {
 		Backlog  unindexed    `cbor:"1,keyasint"`
 		Messages []oldMessage `cbor:"2,keyasint"`
 		Rest     int64        `cbor:"3,keyasint"` // Through afterwards; 0: the mailbox is done
 	}
-	// oldMessage is a thread.Message at a UID. Its ids need not be UTF-8.
+	// oldMessage holds the UID and message ids of a message that has no thread yet. The ids need
+	// not be UTF-8.
 	oldMessage struct {
 		UID        int64  `cbor:"1,keyasint"`
 		Content    int64  `cbor:"2,keyasint"`
@@ -45,9 +46,9 @@ func startBacklog(t *engine.Tx, e engine.LevelRaised) error {
 	return err
 }
 
-// IndexBacklog indexes the mail that was stored before threads were, in small steps, and returns
-// when none is left. Mailboxes take turns, each from its newest message down: those are the ones
-// that replies will refer to. The leader calls it.
+// IndexBacklog assigns threads to the mail that was stored before the thread index existed, in
+// small steps, and returns when none is left. Mailboxes take turns, newest messages first, because
+// replies most likely refer to those. The leader calls it.
 func (x *Index) IndexBacklog(ctx context.Context) error {
 	for mailbox := int64(0); ; {
 		step, err := x.nextStep(ctx, mailbox)
@@ -63,8 +64,8 @@ func (x *Index) IndexBacklog(ctx context.Context) error {
 	}
 }
 
-// nextStep prepares a step for the first mailbox with a backlog after the given one. The step names
-// no mailbox if there is none.
+// nextStep prepares the indexing command for the next mailbox, after the given one, that has
+// unindexed messages. The command names no mailbox if there is none.
 func (x *Index) nextStep(ctx context.Context, after int64) (step indexMessages, err error) {
 	err = x.withOldMail(ctx, func(old *oldMail) error {
 		step = indexMessages{}

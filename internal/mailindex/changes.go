@@ -19,9 +19,9 @@ type Kind = changelog.Kind
 const (
 	MessageAdded   = changelog.MessageAdded
 	MessageRemoved = changelog.MessageRemoved
-	FlagsChanged   = changelog.FlagsChanged // or keywords
+	FlagsChanged   = changelog.FlagsChanged // flags or keywords changed
 	MailboxCreated = changelog.MailboxCreated
-	MailboxChanged = changelog.MailboxChanged // its name, rights or subscription
+	MailboxChanged = changelog.MailboxChanged // the mailbox's name, rights or subscription changed
 	MailboxDeleted = changelog.MailboxDeleted // follows a MessageRemoved for each of its messages
 )
 
@@ -31,8 +31,8 @@ type Change struct {
 	Kind    Kind
 	Mailbox int64
 
-	// Of a message. Thread is empty for one that was removed before it was indexed, once its
-	// content is deleted.
+	// Set for changes of a message. Thread is empty if the message was removed before it was
+	// indexed and its content is deleted.
 	UID     uint32
 	Message int64
 	Thread  string
@@ -52,8 +52,8 @@ var ErrCannotCalculate = errors.New("the changes since this state are not known;
 // State is a point in the history of an account's mail. It means the same on every node.
 type State string
 
-// point is a state: all entries through entry are known, and of the next one, if it changes flags,
-// the messages through uid.
+// point is a decoded [State]: the client has seen all log entries through entry and, if the next
+// entry changes flags, its messages through uid.
 type point struct{ account, entry, uid int64 }
 
 const stateFormat = "%x-%x-%x"
@@ -172,7 +172,7 @@ func (r *changeReader) read() (err error) {
 	return errors.Join(err, failed)
 }
 
-// readEntry adds the changes of an entry as far as the limit allows, and moves the state on.
+// readEntry converts one log entry to changes, up to the limit, and advances the position.
 func (r *changeReader) readEntry(e changelog.Entry) (err error) {
 	whole := true
 	if e.Kind == FlagsChanged {

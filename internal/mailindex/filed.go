@@ -34,7 +34,7 @@ func (x *Index) LastFiled(
 	return page, total, engine.ReadError("list conversations", err)
 }
 
-// lastFiled returns the first n threads that are met when a mailbox is read from its end.
+// lastFiled returns the first n distinct threads of a mailbox, reading from the highest UID down.
 func (v *view) lastFiled(mailbox int64, n int) (keys []thread.Key, err error) {
 	pending := make(map[int64]thread.Key, len(v.pending)) // by UID
 	for _, r := range v.pending {

@@ -36,7 +36,7 @@ func New(e *engine.Engine) *Index {
 	return x
 }
 
-// commands are this part's kinds of command, with their numbers in the log.
+// commands declares this package's Raft commands and their numbers.
 var commands engine.Commands
 
 var (
@@ -45,7 +45,8 @@ var (
 	kindPruneLog      = engine.Declare(&commands, 432, applyPruneLog).Since(8).Freeing()
 )
 
-// standAlone invalidates all states that clients hold, and follows the renumbering of UIDs.
+// standAlone runs after a restore. It invalidates the change-log states that clients hold, and
+// adjusts to the renumbered UIDs.
 func standAlone(t *engine.Tx, _ *engine.StandingAlone) error {
 	return t.ExecAll([]string{
 		"DELETE FROM mail_change",
@@ -54,8 +55,8 @@ func standAlone(t *engine.Tx, _ *engine.StandingAlone) error {
 	}, engine.FirstID(t.Index))
 }
 
-// Scope is the mailboxes of one account that a read may see. Ids of deleted mailboxes and of other
-// accounts' are ignored.
+// Scope lists the mailboxes of one account that a read may see. IDs of deleted mailboxes and of
+// other accounts' mailboxes are ignored.
 type Scope struct {
 	Account   int64
 	Mailboxes []int64
@@ -71,7 +72,7 @@ type Entry struct {
 	Flags   mailbox.Flags
 }
 
-// Conversation is the messages of one thread within a scope, newest first.
+// Conversation holds the messages of one thread within a [Scope], newest first.
 type Conversation struct {
 	ID      string
 	Entries []Entry

@@ -15,10 +15,10 @@ type Window struct {
 	Limit  int    // 0: only the total is wanted
 }
 
-// Page is a part of a listing, as of one moment.
+// Page holds one page of a listing, read from a single snapshot.
 type Page[T any] struct {
 	Items []T
-	Total int    // of the whole listing
+	Total int    // number of rows on all pages
 	Next  Cursor // empty: this is the last page
 	State State  // empty: the account has no change log, see [Index.State]
 }
@@ -69,7 +69,7 @@ func (x *Index) Threads(ctx context.Context, s Scope, ids ...string) ([]Conversa
 	return found, engine.ReadError("read threads", err)
 }
 
-// listing says which rows of a view stand for an item, and reads those items.
+// listing selects the index rows that each represent one result, and reads those results.
 type listing[T any] struct {
 	total func() (int, error)
 	shows func(row) (bool, error)

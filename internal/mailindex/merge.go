@@ -12,21 +12,21 @@ import (
 	"trivet/storage/engine"
 )
 
-// A source reads few rows first, since most mailboxes have none on the page, and then twice as
-// many each time.
+// Batch sizes for reading a date index. The first is small, since most mailboxes contribute nothing
+// to a page, and each further one doubles.
 const (
 	firstRead = 4
 	maxRead   = 1024
 )
 
-// source is rows in descending order: those of one mailbox's date index, or the pending ones.
+// source yields rows newest first, from one mailbox's date index or from the unindexed messages.
 type source struct {
 	rows    []row // read and not used yet
 	mailbox int64
 	next    int // how many rows to read next; 0: there are no more
 }
 
-// read fills rows with the next ones below a position.
+// read loads the next batch of rows that are older than a position.
 func (s *source) read(c *engine.Conn, below position) error {
 	if s.next == 0 {
 		return nil

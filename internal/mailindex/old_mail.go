@@ -11,18 +11,20 @@ import (
 	"trivet/storage/engine"
 )
 
-// oldMail extracts the message ids of contents stored below thread.Level, in one read transaction.
+// oldMail extracts, within one read transaction, the message ids of mail that was stored before the
+// thread index existed.
 type oldMail struct {
 	conn  *engine.Conn
 	names *nameCache
 
-	// The oldest contents have their references only in the header, which cannot be read within the
-	// transaction. They are noted as missing, and read for the next attempt.
+	// The oldest messages have References only in their header, which cannot be read within the
+	// transaction. They are recorded as missing, and read before the next attempt.
 	headers map[int64]string
 	missing []int64
 }
 
-// withOldMail calls f in a read transaction, and again for as long as f lacked headers.
+// withOldMail calls f in a read transaction. If f needed headers that were not loaded, it loads
+// them and calls f again.
 func (x *Index) withOldMail(ctx context.Context, f func(*oldMail) error) error {
 	headers := map[int64]string{}
 	for {
@@ -44,10 +46,10 @@ func (x *Index) withOldMail(ctx context.Context, f func(*oldMail) error) error {
 	}
 }
 
-// incomplete reports whether a result of this attempt is wrong for lack of a header.
+// incomplete reports whether this attempt lacked a header, which makes its result invalid.
 func (o *oldMail) incomplete() bool { return len(o.missing) > 0 }
 
-// message returns the ids of a content, or false if it was deleted.
+// message returns the message ids of a stored message, or false if it was deleted.
 func (o *oldMail) message(content int64) (m thread.Message, found bool, err error) {
 	found, err = o.conn.Row("SELECT envelope, thread FROM message WHERE id = ?",
 		func(st *sqlite.Stmt) {
@@ -62,7 +64,7 @@ func (o *oldMail) message(content int64) (m thread.Message, found bool, err erro
 	return m, found, err
 }
 
-// name returns the thread of a content. It is empty if the content was deleted.
+// name returns the thread of a stored message, or an empty name if the message was deleted.
 func (o *oldMail) name(content int64) (thread.Name, error) {
 	if name, ok := o.names.get(content); ok {
 		return name, nil
@@ -104,7 +106,7 @@ func (c *nameCache) put(content int64, name thread.Name) {
 	c.names[content] = name
 }
 
-// backlogDone is the note of the command that leaves no message without a thread.
+// backlogDone notifies the caches that the last unindexed message has received a thread.
 type backlogDone struct{}
 
 // Follow frees the memory once all mail is indexed.

@@ -8,14 +8,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// Cursor marks the end of a page. It stays valid when mail comes and goes, on every node.
+// Cursor marks the end of a page. It is valid on every node, even after mail is added or removed.
 type Cursor string
 
 // position is the place of a message in a listing. Messages of the same second are in the order in
 // which their contents were stored.
 type position struct{ date, message, uid, mailbox int64 }
 
-// top is above the position of every message.
+// top sorts after the position of every message.
 var top = position{date: math.MaxInt64}
 
 // compare orders positions from the oldest to the newest.
@@ -24,8 +24,8 @@ func (p position) compare(q position) int {
 		cmp.Compare(p.uid, q.uid), cmp.Compare(p.mailbox, q.mailbox))
 }
 
-// uidBound returns the UID with which (date, message, UID) divides the rows of a mailbox into
-// those below p and the others.
+// uidBound returns the UID for the index key (date, message, UID) that separates a mailbox's rows
+// older than p from the rest.
 func (p position) uidBound(mailbox int64) int64 {
 	if mailbox < p.mailbox {
 		return p.uid + 1

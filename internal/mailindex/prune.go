@@ -15,8 +15,8 @@ const (
 	keptEntries = 100_000
 )
 
-// pruneLog forgets the entries of an account through an id. The leader decides it, so all nodes
-// refuse the same states.
+// pruneLog is the command that deletes an account's change-log entries up to an id. The leader
+// proposes it, so all nodes expire the same client states.
 type pruneLog struct {
 	Account int64 `cbor:"1,keyasint"`
 	Through int64 `cbor:"2,keyasint"`
@@ -25,7 +25,7 @@ type pruneLog struct {
 func (x *Index) pruneLogs(ctx context.Context, clockTrusted bool) error {
 	before := int64(0)
 	if clockTrusted {
-		// In whole days, so that a busy account does not need a command every minute.
+		// Round to whole days, so that a busy account does not need a command every minute.
 		before = x.engine.Now().Add(-keptFor).Truncate(24 * time.Hour).UnixMilli()
 	}
 	for {
@@ -41,8 +41,8 @@ func (x *Index) pruneLogs(ctx context.Context, clockTrusted bool) error {
 	}
 }
 
-// findExpired returns the next batch to forget for each log whose first entry is too old or one too
-// many.
+// findExpired returns the next batch of entries to delete from each change log that is too old or
+// too long.
 func (x *Index) findExpired(ctx context.Context, before int64) (due []pruneLog, err error) {
 	err = x.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		var failed error

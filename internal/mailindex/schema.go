@@ -6,11 +6,13 @@ import "trivet/storage/engine"
 // the schemas of the engine and of package mailbox. Names and threads are thread.Key values.
 var schema = []engine.Step{
 	{Version: 37, Piece: 3, SQL: []string{
-		// The thread of each message id that a message has or names, unless the id names the thread.
+		// Maps each message id seen in Message-ID or a reference to its thread. The id from which
+		// the thread's name derives needs no row.
 		`CREATE TABLE thread_link (name BLOB PRIMARY KEY, thread BLOB NOT NULL)
 			STRICT, WITHOUT ROWID`,
 		`CREATE INDEX thread_link_thread ON thread_link (thread)`,
-		// The message id that names a thread. Without a row, it is the own id of its messages.
+		// The message id from which a thread's name derives. Without a row, that is the Message-ID
+		// of the thread's messages.
 		`CREATE TABLE thread_root (thread BLOB PRIMARY KEY, root TEXT NOT NULL)
 			STRICT, WITHOUT ROWID`,
 		// How many threads have messages in exactly these mailboxes: two or more ids, ascending.

@@ -12,7 +12,7 @@ import (
 	"trivet/storage/mailbox"
 )
 
-// row is a message as the indexes have it.
+// row holds a message's entry in the date and thread indexes.
 type row struct {
 	position
 	thread thread.Key
@@ -20,8 +20,8 @@ type row struct {
 
 func newestFirst(a, b row) int { return b.compare(a.position) }
 
-// view is a scope within one read transaction. Messages that are not indexed yet are read whole, so
-// that results are the same before and after they are.
+// view reads a [Scope] within one read transaction. It loads all messages that are not indexed yet,
+// so that results are the same before and after indexing.
 type view struct {
 	conn      *engine.Conn
 	account   int64
@@ -50,7 +50,7 @@ func (x *Index) read(ctx context.Context, s Scope, f func(*view) error) error {
 	})
 }
 
-// readMailboxes reads the counters, and returns where messages may lack a thread.
+// readMailboxes reads the mailboxes' counters, and returns those that may hold unindexed messages.
 func (v *view) readMailboxes(ids []int64, stored bool) (backlog []unindexed, err error) {
 	for _, id := range ids {
 		if v.mailboxes[id] {

@@ -24,8 +24,8 @@ type Locked struct {
 	Address      string `json:"address"`
 	Sessions     int    `json:"sessions"`
 	AppPasswords int    `json:"app_passwords"`
-	Tokens       int    `json:"tokens"`    // of databases, and those that it made for sites
-	Links        int    `json:"links"`     // to its calendars
+	Tokens       int    `json:"tokens"`    // number of the account's database tokens and site tokens
+	Links        int    `json:"links"`     // number of secret links to the account's calendars
 	Scheduled    int    `json:"scheduled"` // messages, which stay in its outbox
 	Held         int    `json:"held"`      // recipients in the queue
 	InFlight     int    `json:"in_flight"` // recipients that are being tried, and are not held

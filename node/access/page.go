@@ -18,7 +18,7 @@ const pagePath = "/account/connections"
 // connectionsPage holds the template data of the page that lists connections.
 type connectionsPage struct {
 	Connections
-	Ended bool // one was just closed
+	Ended bool // a connection was just closed
 }
 
 // Mount adds the page on which users see their connections and close one.

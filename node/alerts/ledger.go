@@ -70,8 +70,8 @@ func (l ledger) merge(other ledger) {
 // streaks counts, for each topic, the consecutive rounds that have seen an unconfirmed change.
 type streaks map[health.Topic]int
 
-// observe records the changes that enough rounds have confirmed, and returns the streaks for the
-// next round.
+// observe updates the alerts from one round of checks. An alert changes state only after enough
+// consecutive rounds agree; observe returns those counts for the next round.
 func (l ledger) observe(symptoms health.Symptoms, before streaks, now time.Time) streaks {
 	running := streaks{}
 	for topic, f := range symptoms {
@@ -92,8 +92,8 @@ func (l ledger) told(topic health.Topic, sent alert, to receiver) {
 	}
 }
 
-// tidy clears muted alerts, and resolved alerts that have been sent to all receivers or are too old
-// to send.
+// tidy removes muted alerts, and resolved alerts that all receivers have got or that are too old to
+// send.
 func (l ledger) tidy(muted []string, receivers []receiver, now time.Time) {
 	for topic, a := range l {
 		kind, _ := topic.Split()

@@ -79,7 +79,7 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 	if m.leading++; !first {
 		m.leading, m.streaks = 0, nil
 	}
-	// A new sender skips one round, so that the previous sender can finish.
+	// A node that takes over sending alerts skips one round, so that the previous one can finish.
 	if m.leading > 1 && ctx.Err() == nil {
 		m.decide(s, symptoms, members)
 		for _, to := range m.receivers(s) {

@@ -17,13 +17,13 @@ const (
 	exchangeTimeout = 5 * time.Second
 )
 
-// view is one node's ledger and symptoms.
+// view holds one node's record of alerts (its ledger) and its current findings.
 type view struct {
 	Ledger   ledger
 	Symptoms health.Symptoms // nil before the node's first check
 }
 
-// learn merges another node's ledger into this node's, and returns the resulting view.
+// learn merges another node's record of alerts into this node's, and returns the result.
 func (m *Monitor) learn(theirs ledger) view {
 	m.mu.Lock()
 	defer m.mu.Unlock()

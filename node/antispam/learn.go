@@ -16,7 +16,7 @@ import (
 // Limits of training from files.
 const (
 	MaxTrainingFile = 64 << 20  // bytes of one message
-	MaxLessonBytes  = 600 << 10 // of features in one request
+	MaxLessonBytes  = 600 << 10 // most bytes of features in one request
 	// TaughtRoom is the number of queued lessons at which the learn command pauses.
 	TaughtRoom  = storage.MaxWaitingLessons - 2*storage.MaxLessonBatch
 	TaughtPause = 500 * time.Millisecond

@@ -15,7 +15,7 @@ import (
 type MessageResult struct {
 	IPRev   *ReverseResult `json:"iprev,omitempty"`
 	SPF     *SPFResult     `json:"spf,omitempty"`      // for --mail-from, or else for --helo
-	SPFHelo *SPFResult     `json:"spf_helo,omitempty"` // of --helo
+	SPFHelo *SPFResult     `json:"spf_helo,omitempty"` // result for --helo
 	DKIM    []DKIMResult   `json:"dkim"`
 	ARC     ARCResult      `json:"arc"`
 	DMARC   DMARCResult    `json:"dmarc"`

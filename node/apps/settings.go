@@ -49,7 +49,7 @@ type Change struct {
 // Settings is the configuration of an environment's application.
 type Settings struct {
 	Variables map[string]string    `json:"variables"`
-	Secrets   []string             `json:"secrets"` // their names
+	Secrets   []string             `json:"secrets"` // names of the secrets, without values
 	Limits    map[app.Limit]string `json:"limits"`
 	Schedules []string             `json:"schedules"`
 	Senders   []string             `json:"senders"`

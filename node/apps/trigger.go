@@ -88,7 +88,7 @@ func (e *environment) shownRunner(ctx context.Context) (*app.Runner, error) {
 func parseSchedule(text string) (cron.Schedule, error) {
 	schedule, err := cron.ParseStandard(zoned(text))
 	if err == nil && schedule.Next(time.Now()).IsZero() {
-		err = errors.New("it is never due")
+		err = errors.New("the schedule is never due")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("invalid schedule %.100q: %w; write one such as '0 7 * * MON'",

@@ -32,7 +32,7 @@ type Part struct {
 	Account, Into string
 	Database, As  string
 
-	Dir        datadir.Dir // of the running node
+	Dir        datadir.Dir // data directory of the running node
 	Repository *backup.Repository
 	At         string // ID or time of the backup; empty means the newest
 	Progress   RestoreProgress

@@ -39,7 +39,7 @@ type (
 		Lineage  string               `json:"lineage"`
 		Sealed   []storage.SealedPack `json:"sealed"`
 		Settings string               `json:"settings"`      // node.toml
-		Key      string               `json:"key,omitempty"` // see settingBackupKey
+		Key      string               `json:"key,omitempty"` // the cluster's index key; see settingBackupKey
 		Behind   string               `json:"behind,omitempty"`
 		Since    uint64               `json:"since,omitempty"` // see [backup.Plan]
 	}

@@ -18,7 +18,7 @@ import (
 type Request struct {
 	Address string          `json:"address"`
 	Kind    collection.Kind `json:"kind"`
-	Name    string          `json:"name"` // or the slug; empty: the default collection
+	Name    string          `json:"name"` // the collection's name or slug; empty: the default collection
 
 	Properties map[string]string `json:"properties,omitempty"`
 	Share      collection.Share  `json:"share,omitzero"`

@@ -15,8 +15,8 @@ import (
 	"trivet/storage"
 )
 
-// Files are too large for operations, so the control socket has routes for them. The body is a
-// [Request], followed at once by the file.
+// Calendar and contact files are too large for JSON operations, so the control socket has HTTP
+// routes for them. A request body is a [Request], directly followed by the file.
 const (
 	streamPath = "/collections/"
 	fileType   = "application/octet-stream"

@@ -48,7 +48,7 @@ const (
 
 // ACMESettings configures the cluster's ACME certificate authority (CA). It is replicated.
 type ACMESettings struct {
-	Agreed    bool     `json:"agreed"` // to the CA's terms; the CA is not contacted before
+	Agreed    bool     `json:"agreed"` // the operator accepted the CA's terms; until then the CA is not contacted
 	Directory string   `json:"directory"`
 	Email     string   `json:"email"`
 	Challenge string   `json:"challenge"`

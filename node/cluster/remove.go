@@ -34,7 +34,7 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 		return control.Removed{}, &storage.Error{
 			Op:   op,
 			Kind: storage.KindInvalid,
-			Err:  errors.New("it is the only node"),
+			Err:  errors.New("the only node of a cluster cannot be removed"),
 		}
 	}
 	if missing := withoutMajority(members, in.Name); len(missing) > 0 {

@@ -89,14 +89,14 @@ func (b blockedNode) mayBeSkipped(index uint64, agreed *storage.Blocked) error {
 	case b.Skipped:
 		return nil // by an earlier attempt
 	case b.Applied >= index:
-		return errors.New("it could apply the entry, so the other nodes are at fault: " +
+		return errors.New("the node could apply the entry, so the other nodes are at fault: " +
 			"restore their state from this node")
 	case b.Index != index:
-		return fmt.Errorf("it is not held up by this entry; it has applied %d", b.Applied)
+		return fmt.Errorf("the node is not held up by this entry; it has applied %d", b.Applied)
 	case agreed.Index == 0:
 		*agreed = b.Blocked
 	case agreed.Reason != b.Reason:
-		return fmt.Errorf("it is blocked for a different reason than the other nodes: %s", b.Reason)
+		return fmt.Errorf("the node is blocked for a different reason than the other nodes: %s", b.Reason)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ type NodeStatus struct {
 	Address      string  `json:"address"`
 	Ready        bool    `json:"ready"`
 	InContact    bool    `json:"in_contact"`
-	Full         bool    `json:"disk_full,omitempty"` // it accepts no mail
+	Full         bool    `json:"disk_full,omitempty"` // the node's disk is full, so it accepts no mail
 	Problem      string  `json:"problem,omitempty"`
 	AppliedIndex uint64  `json:"applied_index"`
 	LagEntries   uint64  `json:"lag_entries"`
@@ -75,7 +75,7 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 	defer cancel()
 	members, err := m.Raft.Members(ctx)
 	if errors.Is(problem, raft.ErrRemoved) {
-		members = nil // its view of the other nodes is out of date
+		members = nil // this node's view of the others is out of date
 	}
 	status.Quorum = QuorumOf(members)
 	for _, member := range members {

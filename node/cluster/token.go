@@ -22,7 +22,7 @@ const (
 	sealBytes     = 16
 	secretBytes   = randomBytes + sealBytes
 	checksumBytes = 4
-	maxAddresses  = 9   // of nodes in a token
+	maxAddresses  = 9   // most node addresses in a join token
 	maxAddress    = 255 // bytes of HOST:PORT
 	maxToken      = 4096
 )

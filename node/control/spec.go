@@ -18,7 +18,7 @@ import (
 // that it is a "new" address or a "recipient" address.
 type Spec[In, Out any] struct {
 	Name    string // the words of the command, joined by dots
-	Args    string // as "ADDRESS TARGET..."
+	Args    string // synopsis of the arguments, such as "ADDRESS TARGET..."
 	Summary string
 	Long    bool // the work grows with the data, so [Timeout] does not apply
 }

@@ -52,7 +52,7 @@ func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error) {
 	case !m.InContact():
 		f.Found = health.Say("member-silent")
 	case m.Full, errors.Is(unready, raft.ErrNoQuorum):
-		return // these have topics of their own
+		return // these findings have their own alert topics
 	case len(cluster.QuorumOf([]raft.Member{m}).Missing) > 0:
 		f.Found = health.Say("member-unready")
 	default:

@@ -51,7 +51,7 @@ func (r *Runner) Run(ctx context.Context) {
 }
 
 // errStopped is the error of a job that a user has stopped.
-var errStopped = errors.New("it was stopped")
+var errStopped = errors.New("the job was stopped")
 
 // Begin starts do as a job, or fails if another job is running. do may call reach at any time to
 // report its progress.

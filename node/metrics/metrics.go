@@ -23,11 +23,11 @@ type Metrics struct {
 	smtpSeconds  prometheus.Histogram
 	proposals    *prometheus.HistogramVec  // by outcome
 	logins       *prometheus.CounterVec    // by outcome
-	results      *prometheus.CounterVec    // of remote recipients, by outcome
-	queueEnds    *prometheus.CounterVec    // of remote recipients, by how they ended
-	connections  *prometheus.CounterVec    // to other systems, by outcome
-	transactions prometheus.Histogram      // with other systems
-	statements   *prometheus.CounterVec    // of SQL, by SQLSTATE
+	results      *prometheus.CounterVec    // delivery attempts to remote recipients, by outcome
+	queueEnds    *prometheus.CounterVec    // finished remote recipients, by final outcome
+	connections  *prometheus.CounterVec    // outgoing SMTP connections, by outcome
+	transactions prometheus.Histogram      // outgoing SMTP transactions
+	statements   *prometheus.CounterVec    // SQL statements, by SQLSTATE
 	succeeded    func() prometheus.Counter // the success counter of statements, looked up once
 	sqlSeconds   prometheus.Histogram
 	sqlEffects   prometheus.Counter // bytes

@@ -12,7 +12,7 @@ import (
 // QueueChange is the request of `queue retry`, `queue hold` and `queue drop`.
 type QueueChange struct {
 	Change storage.QueueChange  `json:"change"`
-	IDs    []string             `json:"ids,omitempty"` // of messages, or of single recipients
+	IDs    []string             `json:"ids,omitempty"` // IDs of messages or of single recipients
 	Filter *storage.QueueFilter `json:"filter,omitempty"`
 	Within string               `json:"within,omitempty"` // for IDs, as in a filter
 }

@@ -56,7 +56,7 @@ type endpoint struct {
 	in, out                   reflect.Type
 	// subjects returns the addresses and domains that a request concerns.
 	subjects func(body []byte) ([]string, error)
-	list     bool // its input is a [manage.Within], and its query chooses a page
+	list     bool // a paged list: the input is a [manage.Within], and the query chooses a page
 }
 
 const prefix = "/api/v1/admin/"

@@ -29,7 +29,7 @@ const (
 func (s *Service) ServeDeploy(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	result, err := s.Deploy(r.Context(), query.Get("site"), query.Get("to"), r.Body)
-	_, _ = io.Copy(io.Discard, r.Body) // or the command sees a broken pipe and not the reason
+	_, _ = io.Copy(io.Discard, r.Body) // drain, so that the client sees the error instead of a broken pipe
 	control.Respond(w, control.WithLists(result), err)
 }
 

@@ -17,7 +17,7 @@ import (
 type Setup struct {
 	Name        string   `json:"name"`
 	Rules       *string  `json:"rules,omitempty"`
-	Environment string   `json:"environment,omitempty"` // of Hosts and Public; empty: production
+	Environment string   `json:"environment,omitempty"` // the environment that Hosts and Public apply to; empty: production
 	Hosts       []string `json:"hosts,omitempty"`
 	Public      *bool    `json:"public,omitempty"`
 }
@@ -126,7 +126,7 @@ func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 		}
 		if hosting.Reserved(all, hosts[i]) || s.isNode(hosts[i]) {
 			return invalid("host name "+hosts[i],
-				errors.New("it belongs to the mail server; choose one such as www.example.org"))
+				errors.New("this host name belongs to the mail server; choose one such as www.example.org"))
 		}
 	}
 	return nil
@@ -173,7 +173,7 @@ func (s *Service) WithEnvironment(
 	}
 	now, err := s.Store.Sites.ByName(ctx, site.Name)
 	if err == nil && now.ID != site.ID {
-		return nil, invalid("site "+site.Name, errors.New("it was removed meanwhile"))
+		return nil, invalid("site "+site.Name, errors.New("the site was removed meanwhile"))
 	}
 	return now, err
 }

@@ -70,7 +70,7 @@ func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
 	}
 	if in.Deployment == 0 || len(e.Releases) == 0 {
 		return nil, invalid("roll back "+in.Environment,
-			errors.New("it has no earlier deployment; see 'trivet site show'"))
+			errors.New("the environment has no earlier deployment; see 'trivet site show'"))
 	}
 	return s.switchTo(ctx, site, in.Environment, in.Deployment, shownBefore)
 }

@@ -134,7 +134,7 @@ func (s upstreams) checkRoot(root string, trusted bool) error {
 		data, err = filepath.EvalSymlinks(data)
 	}
 	if root == "/" || datadir.Within(root, data) || datadir.Within(data, root) {
-		return errors.New("it would publish the data directory")
+		return errors.New("this root would publish the data directory")
 	}
 	return err
 }

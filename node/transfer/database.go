@@ -127,7 +127,7 @@ func (c Copied) Incomplete() error {
 type Balance struct {
 	Found    int64 `json:"found"`
 	Imported int64 `json:"imported"`
-	Already  int64 `json:"already"` // from an import in parts, or by ON CONFLICT
+	Already  int64 `json:"already"` // rows already present, from a partial import or by ON CONFLICT
 	Skipped  int64 `json:"skipped"`
 }
 

@@ -18,7 +18,7 @@ import (
 // Upgrade holds the options of an upgrade.
 type Upgrade struct {
 	Dir       datadir.Dir
-	Binary    string // of the new release
+	Binary    string // path of the new release's binary
 	CheckOnly bool
 	Backup    string // backup to test on; empty: a copy of the running node's state
 	Identity  string // file with the key of Backup

@@ -23,7 +23,7 @@ const rsaBits = 2048
 type DKIMKey struct {
 	storage.DKIMKey
 	Algorithm string `json:"algorithm"`
-	Name      string `json:"name"`   // of the record
+	Name      string `json:"name"`   // DNS name of the key's record
 	Record    string `json:"record"` // TXT
 }
 

@@ -22,7 +22,7 @@ type Record struct {
 	TTL    int           `json:"ttl"`  // seconds
 	Type   string        `json:"type"`
 	Value  string        `json:"value"`  // as in a zone file; a placeholder if Todo is set
-	Reason string        `json:"reason"` // Why, in English
+	Reason string        `json:"reason"` // the record's purpose: the field Why as English text
 	Why    health.Phrase `json:"why"`
 	Zone   string        `json:"zone"`           // the zone that the record belongs in
 	Todo   bool          `json:"todo,omitempty"` // the operator must fill in the value
@@ -38,7 +38,7 @@ type publication struct {
 	Hosts  []cluster.Host // all nodes, this one first
 	Keys   []DKIMKey
 	STS    web.STSPolicy
-	Ports  web.Services // of this node
+	Ports  web.Services // this node's public ports
 
 	// Smarthost relays the domain's outgoing mail. It is nil if the hosts deliver directly.
 	Smarthost *storage.QueueRoute

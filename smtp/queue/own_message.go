@@ -16,9 +16,9 @@ import (
 // ownMessage is a report that this server sends.
 type ownMessage struct {
 	compose.Message
-	toPostmaster bool // it goes to the postmaster instead of the sender
-	utf8         bool // its addresses need SMTPUTF8 (RFC 6531)
-	noTLS        bool // it is sent regardless of TLS policies
+	toPostmaster bool // the message goes to the postmaster instead of the sender
+	utf8         bool // the addresses need SMTPUTF8 (RFC 6531)
+	noTLS        bool // send regardless of TLS policies
 }
 
 // newMessage returns a report without a body.

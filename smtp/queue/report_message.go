@@ -245,7 +245,7 @@ func (o *original) whole() ([]byte, error) {
 // header returns up to maxReturnedHeader bytes of the message's header.
 func (o *original) header() []byte {
 	head := make([]byte, min(o.size(), maxReturnedHeader))
-	n, _ := o.ReadAt(head, o.skip) // what cannot be read is not returned
+	n, _ := o.ReadAt(head, o.skip) // a read error only shortens the returned message
 	return headerOf(head[:n])
 }
 

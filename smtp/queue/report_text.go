@@ -15,7 +15,7 @@ import (
 // words are the texts of reports in one language.
 type words struct {
 	subjects  map[storage.Notice]string // before the subject of the message
-	one       map[storage.Notice]string // of one recipient, %s
+	one       map[storage.Notice]string // text for a single recipient; %s is the address
 	several   map[storage.Notice]string
 	ends      map[storage.Notice]string
 	causes    [causeDropped + 1]string

@@ -28,8 +28,8 @@ type Resolver interface {
 
 // Limits on the DNS results that are used.
 const (
-	maxHosts     = 10 // of one destination
-	maxAddresses = 6  // of one host
+	maxHosts     = 10 // most MX hosts tried for one destination
+	maxAddresses = 6  // most IP addresses tried for one host
 )
 
 // host is one server of a destination.

@@ -21,7 +21,7 @@ const (
 type policy struct {
 	domain string
 	kind   string
-	text   string // its strings, one on each line; "mx:" before a pattern
+	text   string // the policy's strings, one per line; MX patterns have the prefix "mx:"
 }
 
 func stsReported(domain string, p stsPolicy) policy {

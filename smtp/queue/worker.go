@@ -45,10 +45,10 @@ type worker struct {
 	domain   string
 	senders  map[string]bool // domains whose senders have routes of their own
 	legs     map[routeOptions]*leg
-	*leg     // for the current message
+	*leg     // route of the current message
 	leased   bool
 	over     bool                           // stop and leave the rest to other workers
-	messages map[int64]storage.QueueMessage // of the present lease
+	messages map[int64]storage.QueueMessage // messages of the current lease
 }
 
 // markStarted tells the scheduler, once, that the first lease request is finished.

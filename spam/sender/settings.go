@@ -41,7 +41,7 @@ type ChallengeSettings struct {
 const (
 	MaxLists    = 50
 	MaxPrefixes = 1000
-	MaxCodes    = 50 // of one list
+	MaxCodes    = 50 // most return codes of one block list
 	MaxKeep     = 400 * 24 * time.Hour
 )
 

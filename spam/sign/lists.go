@@ -17,7 +17,7 @@ type Entries map[string][]string
 
 // Limits on the operator's additions.
 const (
-	MaxEntries = 200 // of one list
+	MaxEntries = 200 // most entries in one list
 	MaxEntry   = 300 // bytes
 )
 

@@ -11,10 +11,10 @@ func (x *examination) rar4(name string, data []byte, depth int) {
 	const (
 		mainBlock, fileBlock, endBlock = 0x73, 0x74, 0x7b
 
-		encryptedHeaders = 0x0080 // of mainBlock
-		encryptedFile    = 0x0004 // of fileBlock
-		large            = 0x0100 // of fileBlock: sizes have 64 bits
-		hasData          = 0x8000 // of all others
+		encryptedHeaders = 0x0080 // flag of mainBlock
+		encryptedFile    = 0x0004 // flag of fileBlock
+		large            = 0x0100 // flag of fileBlock: sizes have 64 bits
+		hasData          = 0x8000 // flag of all other blocks
 	)
 	in := byteReader{rest: data[len(markRAR4):]}
 	for {
@@ -59,8 +59,8 @@ func (x *examination) rar5(name string, data []byte, depth int) {
 	const (
 		fileHeader, encryptionHeader, endHeader = 2, 4, 5
 
-		hasExtra, hasData = 1, 2 // of all headers
-		hasTime, hasCRC   = 2, 4 // of files
+		hasExtra, hasData = 1, 2 // flags of all headers
+		hasTime, hasCRC   = 2, 4 // flags of file headers
 	)
 	in := byteReader{rest: data[len(markRAR5):]}
 	for {

@@ -53,10 +53,10 @@ var magics = []struct {
 	{"#!", kindScript},
 	{"#@~^", kindScript},         // encoded by Microsoft's script encoder
 	{"ITSF\x03\x00", kindScript}, // compiled help, which has script
-	{"vhdxfile", kindDiskImage},  // of Hyper-V
-	{"conectix", kindDiskImage},  // its older form
-	{"PK\x03\x04", kindZIP},      // also what Office writes since 2007
-	{"PK\x05\x06", kindZIP},      // an empty one
+	{"vhdxfile", kindDiskImage},  // Hyper-V's VHDX
+	{"conectix", kindDiskImage},  // the older VHD
+	{"PK\x03\x04", kindZIP},      // also Office files since 2007
+	{"PK\x05\x06", kindZIP},      // an empty ZIP file
 	{"\x1f\x8b\x08", kindGZIP},
 	{"\xfd7zXZ\x00", kindXZ},
 	{"\x28\xb5\x2f\xfd", kindZSTD},

@@ -22,7 +22,7 @@ const (
 // set is one instance of a chain.
 type set struct {
 	results, signature, seal dkim.Field
-	tags                     dkim.Tags // of seal
+	tags                     dkim.Tags // tags of the ARC-Seal field
 }
 
 // chain holds the ARC sets of a message in instance order, starting at 1.

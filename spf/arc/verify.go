@@ -33,7 +33,7 @@ type Verifier struct {
 	header    dkim.Header
 	chain     chain
 	problem   error
-	signature *dkim.Signature // of the newest set
+	signature *dkim.Signature // message signature of the newest ARC set
 }
 
 // Begin receives the header, and requests from bodies the hash that the chain needs.

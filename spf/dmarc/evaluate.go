@@ -37,7 +37,7 @@ type Verdict struct {
 	Result       Result
 	Reason       string // printable ASCII
 	Domain       string // the From domain, in A-labels
-	Organization string // its organisational domain
+	Organization string // the author's organisational domain
 	RecordDomain string // the domain whose record applies, if any
 	Record       *Record
 	Policy       Policy // the policy that the record requests on failure

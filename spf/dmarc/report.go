@@ -61,8 +61,8 @@ type Override struct {
 // Checked is a result of DKIM or SPF.
 type Checked struct {
 	Domain   string `xml:"domain" json:"domain"`
-	Selector string `xml:"selector,omitempty" json:"selector,omitempty"` // of DKIM
-	Scope    string `xml:"scope,omitempty" json:"scope,omitempty"`       // of SPF: mfrom or helo
+	Selector string `xml:"selector,omitempty" json:"selector,omitempty"` // DKIM selector
+	Scope    string `xml:"scope,omitempty" json:"scope,omitempty"`       // SPF scope: mfrom or helo
 	Result   string `xml:"result" json:"result"`
 }
 

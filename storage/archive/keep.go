@@ -58,7 +58,7 @@ func keepAdded(t *engine.Tx, m mailbox.Added) error {
 	if err != nil {
 		return err
 	}
-	if m.Draft { // clients save one every minute
+	if m.Draft { // skip drafts: clients save one every minute
 		c.days = 0
 	}
 	return c.keep(t, m.Message, nil)

@@ -24,7 +24,7 @@ import (
 type Query struct {
 	Domain       string
 	Text         string // words that must all occur in header, text or documents
-	Account      string // whose mail it was
+	Account      string // the account that held the message
 	Since, Until string // days of the Date field, as 2026-01-31, both included
 	After        int64  // [Found.Next] of the page before
 }
@@ -49,7 +49,7 @@ type Message struct {
 	From        string    `json:"from"`
 	Subject     string    `json:"subject"`
 	Accounts    []string  `json:"accounts"`
-	Recipients  []string  `json:"recipients"` // of the envelope, if it was sent from here
+	Recipients  []string  `json:"recipients"` // envelope recipients, if the message was sent from here
 	SHA256      string    `json:"sha256"`
 	SealedUntil time.Time `json:"sealed_until,omitzero"` // zero: only a hold keeps it
 }
@@ -166,7 +166,7 @@ func scanMessage(st *sqlite.Stmt) Message {
 	}
 	e, err := message.ReadEnvelope(engine.ColumnBytes(st, 6), engine.ColumnBytes(st, 7))
 	if err != nil {
-		return m // it is listed all the same, and can be opened
+		return m // the message is still listed and can be opened
 	}
 	m.Subject = message.DecodeHeader(e.Subject)
 	if len(e.From) > 0 {

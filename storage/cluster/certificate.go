@@ -45,7 +45,7 @@ type (
 		Name   string `cbor:"1,keyasint"`
 		Holder string `cbor:"2,keyasint"`
 		Life   int64  `cbor:"3,keyasint"`           // milliseconds from when it was decided
-		Token  uint64 `cbor:"4,keyasint,omitempty"` // of the lock to extend; 0: take it
+		Token  uint64 `cbor:"4,keyasint,omitempty"` // token of the lock to extend; 0: acquire the lock
 	}
 	unlockCertificates struct {
 		Lock CertificateLock `cbor:"1,keyasint"`

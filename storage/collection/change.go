@@ -31,7 +31,7 @@ func errConflict() error { return engine.Fail(opConflict, engine.KindExists, "")
 type Put struct {
 	Collection int64   `cbor:"1,keyasint"`
 	Name       string  `cbor:"2,keyasint"`
-	Expected   string  `cbor:"3,keyasint,omitempty"` // its current ETag; empty if it must not exist
+	Expected   string  `cbor:"3,keyasint,omitempty"` // the object's current ETag; empty if it must not exist
 	Data       []byte  `cbor:"4,keyasint,omitempty"` // nil deletes the object
 	Summary    Summary `cbor:"5,keyasint"`
 	// Minor keeps the schedule tag and saves no previous version.

@@ -16,10 +16,10 @@ import (
 
 // Limits that apply enforces. Changing them requires a new feature level.
 const (
-	MaxCollections   = 100      // of an account
-	MaxObjects       = 100_000  // of a collection
-	MaxBytes         = 1 << 30  // of all of an account's objects; its quota also applies
-	MaxShares        = 1000     // of a collection
+	MaxCollections   = 100      // per account
+	MaxObjects       = 100_000  // per collection
+	MaxBytes         = 1 << 30  // total size of an account's objects; the quota also applies
+	MaxShares        = 1000     // per collection
 	MaxPropertyBytes = 64 << 10 // per account and collection
 )
 
@@ -49,7 +49,7 @@ type Collection struct {
 	// Properties holds the owner's properties, overlaid with the reading account's.
 	Properties map[string]string
 
-	Subscribed bool      // it mirrors Source
+	Subscribed bool      // the collection mirrors Source
 	Source     string    // a URL; like Problem and Link, visible only to the owner
 	Problem    string    // the error of the last fetch
 	Link       string    // the public link's secret; empty if unpublished

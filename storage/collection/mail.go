@@ -16,10 +16,10 @@ type Outcome string
 // The outcomes. All but Taken give the reason why the calendar was not changed.
 const (
 	Taken         Outcome = "taken"
-	InJunk        Outcome = "junk"           // it was delivered to Junk or Trash
-	Unproved      Outcome = "unproved"       // it did not pass DMARC
+	InJunk        Outcome = "junk"           // the message was delivered to Junk or Trash
+	Unproved      Outcome = "unproved"       // the message did not pass DMARC
 	UnknownSender Outcome = "unknown-sender" // no colleague, contact or correspondent sent it
-	WrongSender   Outcome = "wrong-sender"   // it is not from the organizer of that event
+	WrongSender   Outcome = "wrong-sender"   // the sender is not the event's organizer
 	NotInvited    Outcome = "not-invited"
 	NoEvent       Outcome = "no-event" // the account does not have the event
 	Outdated      Outcome = "outdated"

@@ -35,7 +35,7 @@ func (c Collection) Token() string { return position{c.ID, c.ModSeq, 0}.token() 
 // Changes lists the changes to a collection since a sync token.
 type Changes struct {
 	Members []Member // the earliest change first
-	Token   string   // of the last of them
+	Token   string   // sync token after the last returned change
 	More    bool
 }
 

@@ -16,7 +16,7 @@ const MaxDevices = 1000
 // Device is an address or network, such as a printer's, that may send without logging in.
 type Device struct {
 	Network netip.Prefix `json:"network"`
-	Account string       `json:"account"` // whose identity and limits apply
+	Account string       `json:"account"` // the account whose identity and limits apply
 }
 
 type setDevice struct {

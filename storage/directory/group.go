@@ -27,7 +27,7 @@ type GroupSenders uint8
 const (
 	SendersAnyone  GroupSenders = iota
 	SendersDomain               // authenticated local accounts
-	SendersMembers              // its members
+	SendersMembers              // the group's members may post
 	SendersListed               // only listed senders
 )
 
@@ -61,7 +61,7 @@ type Group struct {
 	Name    string       `json:"name,omitempty"`
 	Owner   string       `json:"owner"` // address that receives bounces
 	Senders GroupSenders `json:"senders"`
-	SendAs  bool         `json:"send_as"` // its members may send in its name
+	SendAs  bool         `json:"send_as"` // members may send from the group's address
 	Members []string     `json:"members"` // addresses here or elsewhere
 	Listed  []string     `json:"listed"`  // allowed senders in addition to Senders
 	Created time.Time    `json:"created"`

@@ -46,9 +46,9 @@ func readings(written string) (names []string) {
 // guard is a snapshot of the privileged accounts and the addresses that their mail reaches.
 type guard struct {
 	c        *engine.Conn
-	accounts map[int64]string // their addresses
+	accounts map[int64]string // addresses of the guarded accounts, by ID
 	reached  map[string]bool  // the addresses that their mail goes to or through
-	domains  map[string]bool  // of those addresses
+	domains  map[string]bool  // domains of the guarded addresses
 }
 
 func newGuard(c *engine.Conn, actor int64) (*guard, error) {

@@ -120,7 +120,7 @@ func (l Lists) Aliases(ctx context.Context, s Selection) (page []Alias, err erro
 type Totals struct {
 	Domains  int   `json:"domains"`
 	Accounts int   `json:"accounts"`
-	Bytes    int64 `json:"bytes"` // of their mail
+	Bytes    int64 `json:"bytes"` // total size of the accounts' mail
 	// ByDomain counts the accounts in each domain that the selection names.
 	ByDomain map[string]int `json:"by_domain"`
 }

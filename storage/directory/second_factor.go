@@ -13,7 +13,7 @@ import (
 
 // Limits of second factors.
 const (
-	MaxFactors        = 10 // of one account
+	MaxFactors        = 10 // per account
 	MaxFactorName     = 64 // bytes
 	MaxFactorSecret   = 4 << 10
 	MaxRecoveryCodes  = 10
@@ -73,7 +73,7 @@ const (
 
 // Pending is the stored state of an unfinished browser flow, such as a login.
 type Pending struct {
-	Hash    [sha256.Size]byte // of the secret that the browser has
+	Hash    [sha256.Size]byte // hash of the browser's secret
 	Purpose PendingPurpose
 	Account int64
 	Data    []byte
@@ -204,7 +204,7 @@ type FactorUse struct {
 	Login   [sha256.Size]byte // the pending login to complete
 	Factor  int64             // 0: a recovery code
 	Counter int64             // TOTP time step or passkey signature count
-	Code    [sha256.Size]byte // of a recovery code
+	Code    [sha256.Size]byte // hash of a recovery code
 }
 
 // UseFactor marks a code as used and ends the pending login. It fails with KindNotFound if the

@@ -17,7 +17,7 @@ type batch struct {
 	freed   bool   // chunks were deleted
 	level   int    // the feature level for the next command
 	kept    uint64 // index of the last command that was not refused
-	notes   []any  // for the caches
+	notes   []any  // changes to pass to the caches after the commit
 
 	changed    []Topic
 	savepoints bool // take a savepoint for each command, so that it can be undone alone

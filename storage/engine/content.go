@@ -195,7 +195,7 @@ func (sp *spool) content(buffers *sync.Pool, m *message.Message) (*Content, erro
 	if m.Size != sp.size {
 		return nil,
 			Fail("read message", KindInvalid,
-				fmt.Sprintf("it has %d bytes, and had %d when it was scanned", sp.size, m.Size))
+				fmt.Sprintf("the message has %d bytes, and had %d when it was scanned", sp.size, m.Size))
 	}
 	c := &Content{message: m, buffer: sp.memory, file: sp.file, buffers: buffers}
 	sp.hash.Sum(c.hash[:0])

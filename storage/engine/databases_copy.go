@@ -18,7 +18,7 @@ import (
 // intact, a state stream with only that file follows.
 type CopyHead struct {
 	Whole   bool   `json:"whole"`
-	Version uint64 `json:"version,omitempty"` // of a copy that is behind; 0 if it is unreadable
+	Version uint64 `json:"version,omitempty"` // version of a copy that is behind; 0 if it is unreadable
 	Index   uint64 `json:"index,omitempty"`
 	Pages   uint32 `json:"pages,omitempty"`
 }

@@ -20,7 +20,7 @@ const maxRequestID = 32
 // head is a decoded log entry whose body is still encoded.
 type head struct {
 	kind    uint16
-	layout  uint8  // of the body, for this kind; see [Layered]
+	layout  uint8  // layout version of the command's body; see [Layered]
 	request []byte // an ID that is applied at most once
 	at      int64  // Unix milliseconds, by the proposer's clock
 	body    []byte // CBOR

@@ -136,7 +136,8 @@ func applyForgetOld(t *Tx, b forgetOld) (any, error) {
 	return nil, err
 }
 
-// applyForget applies the command with which releases of level 1 deleted requests.
+// applyForget deletes old rows of the table request. Only releases of feature level 1 proposed this
+// command; it remains so that their logs replay.
 func applyForget(t *Tx, b forget) (any, error) {
 	_, err := t.DB.Exec(`DELETE FROM request WHERE "index" IN (SELECT "index" FROM request
 		ORDER BY "index" LIMIT ?) AND at < ?

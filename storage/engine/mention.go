@@ -5,7 +5,7 @@ import "zombiezen.com/go/sqlite"
 // Mention is a place that gives mail or a right to whoever has an address or a domain.
 type Mention struct {
 	Name    string // the address or the domain, in lower case
-	Place   string // for people, as "member of the group board@example.org"
+	Place   string // description for users, such as "member of the group board@example.org"
 	Cleared bool   // the removal of the name removes it from this place
 }
 

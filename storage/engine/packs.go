@@ -27,7 +27,7 @@ type packs struct {
 	disk     *disk.Disk
 
 	current *Conn
-	id      int64  // of current
+	id      int64  // ID of the current pack
 	applied uint64 // last command that current contains
 	began   bool   // current is in a transaction
 	swept   map[int64]*Conn

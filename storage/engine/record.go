@@ -25,7 +25,7 @@ type Record struct {
 	BodyStructure []byte `cbor:"8,keyasint"`
 	Structure     []byte `cbor:"9,keyasint"`
 	Thread        string `cbor:"10,keyasint,omitempty"` // the message ids of the References field
-	IDs           string `cbor:"11,keyasint,omitempty"` // those of Message-ID and In-Reply-To
+	IDs           string `cbor:"11,keyasint,omitempty"` // message IDs from Message-ID and In-Reply-To
 
 	source *Content // set only on the proposing node
 }

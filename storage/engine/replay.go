@@ -13,7 +13,7 @@ import (
 // it.
 type Replayer interface{ Replay(Replay) error }
 
-// Replay is the context of a [Replayer].
+// Replay gives a [Replayer] access to the state while a command is repeated after a power cut.
 type Replay struct {
 	DB    *Conn // mail.db, for reading only
 	Index uint64
@@ -32,7 +32,8 @@ func (r Replay) Answer(value any) error {
 	return decodeAnswer(answer, value)
 }
 
-// Lacks reports whether the file of a user's database is at version base and lacks the command.
+// Lacks reports whether the file of a user's database is still at version base, without the change
+// that is being replayed.
 func (r Replay) Lacks(id int64, base uint64) (bool, error) {
 	fits, err := r.batch.m.files.databases.Fits(id, r.Index, base)
 	return fits, r.batch.isolate(r.Index, err)
@@ -49,7 +50,7 @@ func (b *batch) replay(e Entry) error {
 	h, err := decodeCommand(e.Data)
 	c := b.m.command(h)
 	if err != nil || c == nil {
-		return nil // it was refused the first time too
+		return nil // the command was refused when first applied, too
 	}
 	body := reflect.New(c.body).Interface()
 	if commandDecoding.Unmarshal(h.body, body) != nil {

@@ -15,7 +15,7 @@ import (
 // still deleted from it.
 type SealedPack struct {
 	ID   int64
-	Name string // its name in a state stream
+	Name string // the file's name in a state stream
 	Size int64  // bytes
 }
 

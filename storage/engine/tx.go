@@ -3,7 +3,7 @@ package engine
 // Tx is the context in which one command is applied.
 type Tx struct {
 	DB    *Conn  // mail.db, within the batch's transaction
-	Index uint64 // of the command in the log
+	Index uint64 // the command's index in the Raft log
 	At    int64  // Unix milliseconds, by the proposer's clock
 	Level int    // the state's feature level, which gates behaviour that older releases lack
 

@@ -15,7 +15,7 @@ import (
 type Verification struct {
 	Checksum Checksum `json:"checksum"`
 	Messages int64    `json:"messages"` // bodies read
-	Octets   int64    `json:"octets"`   // their total size
+	Octets   int64    `json:"octets"`   // total size of the messages
 	Repaired int64    `json:"repaired"` // damaged bodies that were repaired from another node
 	Problems []string `json:"problems"` // empty if the state is intact
 }

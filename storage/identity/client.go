@@ -15,9 +15,9 @@ import (
 type Client struct {
 	Name      string   `json:"client_id" cbor:"1,keyasint"`
 	Redirects []string `json:"redirect_uris" cbor:"2,keyasint"`
-	Mail      bool     `json:"mail" cbor:"3,keyasint"` // its tokens may open IMAP and SMTP
+	Mail      bool     `json:"mail" cbor:"3,keyasint"` // the client's tokens are valid for IMAP and SMTP
 	Hash      []byte   `json:"-" cbor:"4,keyasint"`
-	Public    bool     `json:"public" cbor:"-"` // it has no secret
+	Public    bool     `json:"public" cbor:"-"` // the client has no secret
 	ID        int64    `json:"-" cbor:"-"`      // distinguishes it from a removed client of the same name
 }
 

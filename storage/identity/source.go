@@ -12,7 +12,7 @@ import (
 // Source is an identity provider that is trusted for the addresses of one domain.
 type Source struct {
 	Domain   string `cbor:"1,keyasint"`
-	Kind     string `cbor:"2,keyasint"` // its protocol
+	Kind     string `cbor:"2,keyasint"` // the identity provider's protocol
 	Settings []byte `cbor:"3,keyasint"`
 }
 

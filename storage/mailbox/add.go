@@ -87,8 +87,8 @@ type adder struct {
 	mailbox, account int64
 	uidNext, modseq  int64
 
-	messages, unseen, deleted, size int64 // of those added
-	unindexed                       bool  // one of them has no thread
+	messages, unseen, deleted, size int64 // totals of the added messages
+	unindexed                       bool  // an added message has no thread yet
 
 	threads *thread.Keeper
 	log     changelog.Writer

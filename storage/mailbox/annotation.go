@@ -14,7 +14,7 @@ import (
 const (
 	MaxAnnotation     = 64 << 10 // bytes of one value
 	MaxAnnotationName = 255      // bytes of an entry's name
-	MaxAnnotations    = 1000     // of one account, all its mailboxes together
+	MaxAnnotations    = 1000     // per account, over all its mailboxes
 )
 
 // Annotation is one entry of RFC 5464 with its value.

@@ -30,7 +30,7 @@ type NewMessage struct {
 type (
 	appendAll struct {
 		Mailbox  int64           `cbor:"1,keyasint"`
-		Messages []appendMessage `cbor:"2,keyasint"` // their Mailbox is not used
+		Messages []appendMessage `cbor:"2,keyasint"` // the field Mailbox of these messages is ignored
 		Replaced replaced        `cbor:"3,keyasint,omitempty"`
 	}
 	// replaced identifies the message that an append replaces. UID is 0 if there is none.

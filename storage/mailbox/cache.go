@@ -16,11 +16,11 @@ import (
 type cache struct {
 	mu        sync.RWMutex
 	id        int64
-	modseq    uint64 // all changes up to this one are in it
+	modseq    uint64 // the cache includes all changes up to this modification sequence
 	byteCount int64  // approximate memory use
 
 	full   bool
-	blocks []*cacheBlock // of the rows, ascending; none is empty
+	blocks []*cacheBlock // blocks of rows in UID order; none is empty
 	count  int
 	// uids lists all UIDs, or is nil. Views share its memory, so it is only appended to.
 	uids   []uint32
@@ -61,7 +61,7 @@ type goneUID struct {
 
 const (
 	cacheBlockRows = 512
-	cacheRowBytes  = 60      // with the UID in uids
+	cacheRowBytes  = 60      // memory per row, including its entry in uids
 	cacheWordBytes = 64      // overhead of each keyword set
 	maxCacheWords  = 1 << 14 // combinations of keywords
 	maxCacheRecent = 128     // changes and expunges kept

@@ -39,8 +39,8 @@ type caches struct {
 
 	mu        sync.Mutex
 	byID      map[int64]*kept
-	full      *list.List // of *kept with rows, the last used first
-	light     *list.List // of *kept without
+	full      *list.List // caches with rows, most recently used first
+	light     *list.List // caches whose rows were evicted
 	byteCount int64      // accounted size of the full caches
 	loading   map[int64]*loading
 }

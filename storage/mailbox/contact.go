@@ -14,8 +14,8 @@ import (
 
 // Limits on an account's contacts.
 const (
-	MaxContacts       = 5000 // of one account
-	MaxContactsAtOnce = 500  // of one command
+	MaxContacts       = 5000 // per account
+	MaxContactsAtOnce = 500  // per command
 	MaxContactName    = 200  // bytes
 	maxContactAddress = 254  // bytes (RFC 5321 section 4.5.3.1.3)
 )

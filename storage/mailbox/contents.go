@@ -29,7 +29,7 @@ type contents struct {
 
 	mu         sync.Mutex
 	young, old map[int64]*contentEntry
-	byteCount  int64 // of young
+	byteCount  int64 // size of the young generation
 }
 
 // contentEntry holds the fields listed in have. It is immutable once cached.

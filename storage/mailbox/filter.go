@@ -16,7 +16,7 @@ import (
 
 // Limits of filters.
 const (
-	MaxFilters    = 200 // of one account
+	MaxFilters    = 200 // per account
 	MaxFilterText = 200 // bytes
 )
 
@@ -45,7 +45,7 @@ type (
 		Subject string `cbor:"3,keyasint,omitempty"`
 		Mailbox int64  `cbor:"4,keyasint,omitempty"`
 		Actions int64  `cbor:"5,keyasint,omitempty"`
-		Forward string `cbor:"6,keyasint,omitempty"` // of layout 2
+		Forward string `cbor:"6,keyasint,omitempty"` // only in command layout 2
 	}
 	setFilters struct {
 		Account int64       `cbor:"1,keyasint"`

@@ -20,7 +20,7 @@ import (
 const (
 	MaxMailboxName   = 1000   // bytes, UTF-8
 	MaxMailboxLevels = 20     // levels of hierarchy
-	MaxMailboxes     = 10_000 // of one account
+	MaxMailboxes     = 10_000 // per account
 )
 
 // CanonicalMailbox returns the form of a mailbox name that is stored: NFC, and INBOX in capitals,

@@ -14,7 +14,7 @@ import (
 const (
 	MaxPreference     = 8 << 10 // bytes of a value
 	MaxPreferenceName = 300     // bytes: some have an address in them
-	MaxPreferences    = 100     // of one account
+	MaxPreferences    = 100     // per account
 )
 
 type setPreference struct {

@@ -178,7 +178,7 @@ type FlagChange struct {
 
 // Stored is the result of a [FlagChange].
 type Stored struct {
-	ModSeq   uint64   // of the messages that changed; 0: none did
+	ModSeq   uint64   // new modification sequence of the changed messages; 0: none changed
 	Modified []uint32 // UIDs left alone because of UnchangedSince
 	News     []uint32 // UIDs among those addressed that others had changed after FlagChange.Known
 }
@@ -191,6 +191,6 @@ type Appended struct {
 
 // Copied is the UIDPLUS answer of a COPY or MOVE: Source[i] became Dest[i].
 type Copied struct {
-	UIDValidity  uint32 // of the destination
+	UIDValidity  uint32 // UIDVALIDITY of the destination mailbox
 	Source, Dest []uint32
 }

@@ -16,7 +16,7 @@ type frame struct {
 	lines int64 // LFs before its body
 
 	// For a multipart:
-	delimited bool   // its declared boundary has occurred
+	delimited bool   // the part's declared boundary has occurred
 	guessed   bool   // its parts were found by a guessed boundary, see guess.go
 	before    counts // the counters at the start of its body
 }
@@ -52,7 +52,7 @@ type Scanner struct {
 
 	guessFirst bool // the candidate was the body's first line
 
-	header   []byte // of the innermost part, while in it
+	header   []byte // header of the innermost part, while it is being read
 	text     []byte // scratch of readHeader
 	values   []fieldValue
 	retained int // bytes counted against MaxRetained
@@ -315,7 +315,7 @@ func (s *Scanner) begin(typ, subtype string) {
 	if s.msg.Parts >= MaxParts {
 		s.msg.Defects |= DefectTooManyParts
 		s.kind = inBody
-		s.bounds.popFrom(0) // from here on nothing delimits
+		s.bounds.popFrom(0) // no boundary applies from here on
 		p.setOpaque()
 	}
 }

@@ -14,7 +14,7 @@ type Sent struct {
 	Submitter  int64  // the submitting account, or 0
 	For        string // the forwarding address, or empty
 	Recipients []string
-	To         []string // as in [Trail]
+	To         []string // recipients, as in [Trail]
 }
 
 func emitSent(t *engine.Tx, b dispatch, message int64, delivered []string) error {

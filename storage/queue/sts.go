@@ -13,7 +13,7 @@ import (
 // STSPolicy is an MTA-STS policy as it was fetched.
 type STSPolicy struct {
 	Domain  string    `json:"domain"`
-	ID      string    `json:"id"` // of the TXT record
+	ID      string    `json:"id"` // the id in the _mta-sts TXT record
 	Policy  string    `json:"policy"`
 	Fetched time.Time `json:"fetched"`
 	Expires time.Time `json:"expires"`

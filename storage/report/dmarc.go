@@ -14,9 +14,9 @@ import (
 // Bounds of the tables.
 const (
 	MaxDMARCReports    = 10_000 // the oldest are deleted first
-	MaxDMARCReportRows = 1000   // of one report
+	MaxDMARCReportRows = 1000   // per report
 	maxSenderCounts    = 100_000
-	maxSenderBatch     = 1000 // of one command
+	maxSenderBatch     = 1000 // rows per command
 	maxSenderRow       = 4096 // bytes
 )
 
@@ -102,7 +102,7 @@ func (s *Store) SenderCounts(
 }
 
 type forgetSenders struct {
-	Before int64  `cbor:"1,keyasint"`           // days before this one
+	Before int64  `cbor:"1,keyasint"`           // applies to days before this one
 	Domain string `cbor:"2,keyasint,omitempty"` // empty means all domains
 }
 

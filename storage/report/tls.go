@@ -14,8 +14,8 @@ import (
 // Bounds of the tables.
 const (
 	MaxTLSReports        = 10_000 // the oldest are deleted first
-	MaxTLSReportPolicies = 20     // of one report
-	MaxTLSReportFailures = 500    // of one report
+	MaxTLSReportPolicies = 20     // per report
+	MaxTLSReportFailures = 500    // per report
 )
 
 // TLSReport is a sender's report on its TLS sessions with a hosted domain's servers (RFC 8460).

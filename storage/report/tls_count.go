@@ -11,7 +11,7 @@ import (
 // Bounds of the tables.
 const (
 	maxTLSResults = 100_000 // rows; more are not counted
-	maxTLSCounts  = 1000    // of one command
+	maxTLSCounts  = 1000    // per command
 )
 
 // TLSCount is the number of TLS sessions with a host that had the same result on one day.
@@ -27,7 +27,7 @@ type TLSCount struct {
 }
 
 type forgetTLS struct {
-	Before int64  `cbor:"1,keyasint"`           // days before this one
+	Before int64  `cbor:"1,keyasint"`           // applies to days before this one
 	Domain string `cbor:"2,keyasint,omitempty"` // empty means all domains
 }
 

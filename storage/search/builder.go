@@ -34,13 +34,13 @@ type builder struct {
 	docs     []int64
 	always   []uint32 // messages that are too large to index
 	postings []posting
-	spare    []posting // for sorting them
+	spare    []posting // scratch space for sorting the postings
 	literals literals
-	seen     *keySet // of the message being added
-	first    int     // its first posting
+	seen     *keySet // keys seen in the message being added
+	first    int     // index of that message's first posting
 	left     int     // bytes remaining for the message; negative if too large
 	folder   *message.Folder
-	text     []byte // that is being added
+	text     []byte // the text being added
 }
 
 // Adder receives the text of one message.
@@ -105,7 +105,7 @@ func (b *builder) postTrigrams(f Field, text []byte) {
 	b.postings = room[:n]
 }
 
-// post notes that the message has a key, and reports whether that is new.
+// post records that the current message contains a key, and reports whether the key is new for it.
 func (b *builder) post(k key) bool {
 	word, bit := b.seen.word(k), uint64(1)<<(k%64)
 	if *word&bit != 0 {
@@ -116,7 +116,7 @@ func (b *builder) post(k key) bool {
 	return true
 }
 
-// postShort posts a run of one or two bytes, and its first byte.
+// postShort records the keys of a substring of one or two bytes, and of its first byte.
 func (b *builder) postShort(f Field, run []byte) {
 	if b.post(shortKey(f, run)) {
 		b.post(shortKey(f, run[:1]))
@@ -169,7 +169,7 @@ func (b *builder) full() bool {
 // messages and is ten times as fast as a comparison sort.
 const (
 	digitBits = 9
-	digits    = 3 // of the 27 bits of a key
+	digits    = 3 // radix sort passes over the 27 bits of a key
 )
 
 // sort orders the postings for the segment.

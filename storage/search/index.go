@@ -84,7 +84,7 @@ type Status struct {
 	Mark     int64 // messages up to this id are in it
 	Messages int64
 	Segments int
-	Octets   int64 // on disk
+	Octets   int64 // size of the index on disk
 }
 
 // Status returns the index's progress and size.
@@ -244,13 +244,13 @@ func (x *Index) reset() {
 	x.segments = nil
 }
 
-// round extends the index.
+// round holds the state of the loop that adds new messages to the index.
 type round struct {
 	index    *Index
 	source   Source
 	next     int64 // the last id in builder, or the mark
 	builder  *builder
-	since    time.Time // of the first message in builder
+	since    time.Time // when the first message entered builder
 	caughtUp time.Time // when it had last read all that there was
 }
 
@@ -307,7 +307,7 @@ func (r *round) abandon() {
 	r.builder, r.next = &builder{}, r.index.Mark()
 }
 
-// write makes a segment of what was collected.
+// write stores the collected postings as a new segment.
 func (r *round) write() error {
 	b := r.builder
 	b.sort()

@@ -19,13 +19,14 @@ const (
 // included maps a field to the fields that it implicitly contains.
 var included = [short][]Field{Text: {Body}, Addresses: {Sender, Recipients}}
 
-// leaf reports whether a field includes no other. Only those have short runs and literals.
+// leaf reports whether a field includes no other field. Only such fields index runs of one or two
+// bytes, and frequent words.
 func (f Field) leaf() bool { return included[f] == nil }
 
 // key is a trigram of a field: the field, then three bytes of folded text.
 type key uint32
 
-// trigram is the length of the longest run that has a key.
+// trigram is the length in bytes of the longest substring that has an index key.
 const trigram = 3
 
 // The keys of a segment's literals follow those of trigrams. The last key holds the list of the
@@ -55,7 +56,7 @@ func keysOf(f Field, needle []byte) (keys []key) {
 	return keys
 }
 
-// keySet has a bit for each key of a run, in blocks that are made when they are first used.
+// keySet is a bitmap of index keys, allocated in blocks on first use.
 type keySet [firstLiteral >> 16]*keyBlock
 
 // keyBlock is padded: at distances of a power of two, the bits of letters would share cache sets.

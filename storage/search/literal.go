@@ -13,7 +13,7 @@ import (
 // may be truncated or omitted, in which case their messages are read.
 const (
 	maxWord = 40  // bytes that are kept of a word
-	maxLine = 120 // and of a line
+	maxLine = 120 // longest line that can be a literal
 	// frequent is the number of recent occurrences that makes a text a literal.
 	frequent = 16
 	// A segment drops a literal that fewer than one in rare of its messages contain.
@@ -44,7 +44,7 @@ func (s *sketch) meet(sum uint32) bool {
 	return *n >= frequent
 }
 
-// literals collects the literals of the next segment.
+// literals collects frequent words and lines for the segment under construction.
 type literals struct {
 	met      *sketch // outlasts the segment, which may have a single message
 	docs     map[string]*[]uint32
@@ -53,7 +53,7 @@ type literals struct {
 	posted   [512]sighting // the latest, by checksum: most words of a message repeat
 }
 
-// sighting is a literal in a message.
+// sighting records that a message contains a frequent word or line.
 type sighting struct {
 	sum, doc uint32
 	field    Field
@@ -124,7 +124,7 @@ func (w *segmentWriter) keyOf(t term) key {
 	return firstLiteral + key(len(w.literals)-1)
 }
 
-// literals returns a segment's literals.
+// literals returns the frequent words and lines that the segment indexes whole.
 func (s *segment) literals() ([]string, error) {
 	offset, size, err := s.extent(s.keys - 1)
 	if err != nil || size == 0 {
@@ -135,7 +135,7 @@ func (s *segment) literals() ([]string, error) {
 	return strings.Split(string(list), "\n"), err
 }
 
-// lacking returns the messages that are not known to have a needle in a field.
+// lacking returns the messages that are not known to contain the search string in a field.
 func (s *segment) lacking(f Field, needle []byte) (docs []uint32, err error) {
 	has := make([]bool, s.docs)
 	mark := func(found []uint32) {
@@ -143,7 +143,7 @@ func (s *segment) lacking(f Field, needle []byte) (docs []uint32, err error) {
 			has[d] = true
 		}
 	}
-	if len(needle) <= trigram { // it is a key
+	if len(needle) <= trigram { // a string this short is an index key itself
 		docs, err = s.having(f, needle)
 		mark(docs)
 	} else {
@@ -158,7 +158,7 @@ func (s *segment) lacking(f Field, needle []byte) (docs []uint32, err error) {
 	return docs, err
 }
 
-// eachLiteralWith visits the messages of the literals that contain a needle.
+// eachLiteralWith visits the messages of each indexed word or line that contains the search string.
 func (s *segment) eachLiteralWith(f Field, needle string, visit func(docs []uint32)) error {
 	all, err := s.literals()
 	if err != nil {

@@ -15,7 +15,7 @@ type cursor struct {
 	data *bufio.Reader
 	done bool // there is no current key
 	at   term
-	buf  []byte // its postings
+	buf  []byte // postings of the current key
 	// The next directory entry, whose offset is also the end of the current postings.
 	entry   [entrySize]byte
 	nextKey key
@@ -132,7 +132,7 @@ func mergeKeys(w *segmentWriter, cursors []*cursor) error {
 	return w.err
 }
 
-// least collects the cursors whose term comes first.
+// least collects the cursors that are at the smallest key.
 func least(at, cursors []*cursor) []*cursor {
 	for _, c := range cursors {
 		switch {
@@ -146,7 +146,7 @@ func least(at, cursors []*cursor) []*cursor {
 	return at
 }
 
-// merger writes the postings of one term after the other.
+// merger writes the merged posting lists, one key after the other.
 type merger struct {
 	w       *segmentWriter
 	docs    []uint32

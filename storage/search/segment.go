@@ -52,7 +52,7 @@ func parseSpan(name string) (s span, ok bool) {
 	return s, err == nil && n == 2 && s.name() == name
 }
 
-// segment is an open file.
+// segment is an open index file, which covers one range of message IDs.
 type segment struct {
 	span
 	file   *os.File
@@ -130,7 +130,7 @@ func appendPostings(b []byte, docs []uint32, total int) []byte {
 	return b
 }
 
-// decodePostings appends the local numbers.
+// decodePostings decodes a posting list and appends its segment-local message numbers.
 func decodePostings(dst []uint32, b []byte, total int) ([]uint32, error) {
 	if len(b) == 0 {
 		return dst, errDamaged

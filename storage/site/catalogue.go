@@ -12,7 +12,7 @@ import (
 type Catalogue struct {
 	Sites    []*Site           // by name
 	Settings map[string]string // of the web server as a whole
-	Domains  []string          // those hosted for mail
+	Domains  []string          // the hosted mail domains
 }
 
 // Catalogue returns the current catalogue. The pointer stays the same until its contents change.

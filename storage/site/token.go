@@ -17,7 +17,7 @@ const maxTokens = 100
 // Token lets a program deploy to one site.
 type Token struct {
 	Name    string    `json:"name"`
-	Account int64     `json:"-"` // its creator; 0 for the operator
+	Account int64     `json:"-"` // the account that created the token; 0 for the operator
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"`
 

@@ -29,7 +29,7 @@ type Site struct {
 type Environment struct {
 	Name   string   `json:"name"`
 	Hosts  []string `json:"hosts"`  // the others redirect to the first
-	Public bool     `json:"public"` // otherwise only for those with a role
+	Public bool     `json:"public"` // if false, only accounts with a role have access
 	// Database is the name of its database, or empty until [Store.Database] creates it.
 	Database string    `json:"database,omitempty"`
 	Releases []Release `json:"releases"` // the current one first
@@ -37,7 +37,7 @@ type Environment struct {
 
 // Release records the switch of an environment to a deployment.
 type Release struct {
-	Deployment int       `json:"deployment"` // its number
+	Deployment int       `json:"deployment"` // the deployment's number
 	At         time.Time `json:"at"`
 	By         string    `json:"by"`
 }

@@ -127,7 +127,7 @@ type bans struct {
 	mu      sync.Mutex
 	read    bool
 	version uint64
-	exact   map[netip.Prefix]Ban // of one address or one IPv6 /64
+	exact   map[netip.Prefix]Ban // bans of a single address or IPv6 /64
 	wide    []Ban
 }
 

@@ -13,7 +13,7 @@ import (
 // Bounds of the greylist.
 const (
 	MaxGreylist      = 100_000 // rows; the least recently seen are deleted
-	maxGreylistBatch = 1000    // of one command
+	maxGreylistBatch = 1000    // entries per command
 	maxGreylistName  = 320     // bytes of an address
 	edgeForgetBatch  = 5000    // rows that one command deletes
 )

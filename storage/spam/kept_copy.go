@@ -14,8 +14,8 @@ import (
 // Limits on the messages held while their senders are challenged.
 const (
 	MaxKeptCopies        = 10_000
-	MaxKeptCopiesAccount = 100      // of one account
-	MaxKeptBytesAccount  = 50 << 20 // bytes of one account
+	MaxKeptCopiesAccount = 100      // per account
+	MaxKeptBytesAccount  = 50 << 20 // bytes per account
 	maxKeptRecipients    = 100      // accounts of one copy
 	maxKeptText          = 1000     // bytes of an address or a name
 	keptDropBatch        = 500      // copies that one command drops

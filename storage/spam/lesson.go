@@ -17,7 +17,7 @@ import (
 const (
 	MaxWaitingLessons = 5000 // per account; further lessons are dropped
 	maxChangeLessons  = 500  // per move, copy or change of flags
-	MaxLessonBatch    = 64   // of one command
+	MaxLessonBatch    = 64   // lessons per command
 	MaxLessonFeatures = 64 << 10
 	// MaxLearned is the number of learned messages remembered per account. Older ones could be
 	// learned again.
@@ -55,7 +55,7 @@ type SpamLesson struct {
 	ID       int64        `cbor:"-"`
 	Account  int64        `cbor:"1,keyasint"` // 0 trains only the server-wide model
 	Message  int64        `cbor:"2,keyasint,omitempty"`
-	Hash     []byte       `cbor:"3,keyasint,omitempty"` // of the message, when Message is 0
+	Hash     []byte       `cbor:"3,keyasint,omitempty"` // hash of the message, when Message is 0
 	Unwanted bool         `cbor:"4,keyasint,omitempty"`
 	Source   LessonSource `cbor:"5,keyasint"`
 	Features []byte       `cbor:"6,keyasint,omitempty"` // when Message is 0

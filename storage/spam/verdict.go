@@ -12,7 +12,7 @@ import (
 
 // Limits of stored verdicts and policies.
 const (
-	MaxSpamReasons    = 32  // of one message for one account
+	MaxSpamReasons    = 32  // per message and account
 	MaxSpamReasonText = 300 // bytes
 	maxSpamReasonName = 60  // bytes
 	MaxSpamPolicies   = 100_000

@@ -28,7 +28,7 @@ type recorder struct {
 }
 
 func (r *recorder) Propose(_ context.Context, data []byte) ([]byte, error) {
-	if len(data) > 4<<20 { // what raft takes
+	if len(data) > 4<<20 { // raft's size limit for a command
 		return nil, engine.Fail("propose", storage.KindTooLarge, "")
 	}
 	r.mu.Lock()

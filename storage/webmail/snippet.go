@@ -14,7 +14,7 @@ import (
 // Limits of snippets.
 const (
 	MaxSnippet  = 256 << 10 // bytes
-	MaxSnippets = 100       // of one account
+	MaxSnippets = 100       // per account
 )
 
 // Snippet is HTML that an account keeps for its messages, such as a template or a logo.

@@ -129,7 +129,7 @@ func (f *file) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
 	}
 	defer f.disk.mu.Unlock()
 	if f.disk.fails(f.Path(nil)) {
-		clear(f.dirty) // they count as clean from now on
+		clear(f.dirty) // as in Linux, the pages count as clean from now on
 		return syscall.EIO
 	}
 	f.store(1, nil)

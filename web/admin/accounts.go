@@ -18,7 +18,7 @@ var accountActions = map[string]action{
 		if err != nil {
 			return nil, err
 		}
-		quota, err := f.octets("quota")
+		quota, err := f.sizeInBytes("quota")
 		if f.on("admin") && !c.scope.all {
 			return nil, denied()
 		}
@@ -45,7 +45,7 @@ var accountActions = map[string]action{
 	}},
 	"account-lock": {op: "account.lock", subject: by("address"), scoped: true, input: named("address"), sure: "lock.sure", show: true},
 	"account-quota": {op: "account.quota", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
-		bytes, err := f.octets("quota")
+		bytes, err := f.sizeInBytes("quota")
 		messages, messagesErr := f.whole("messages")
 		return object{"address": f.text("address"), "bytes": bytes, "messages": messages}, cmp.Or(err, messagesErr)
 	}},

@@ -32,7 +32,7 @@ var backupActions = map[string]action{
 		days, daysErr := f.whole("days")
 		weeks, weeksErr := f.whole("weeks")
 		months, monthsErr := f.whole("months")
-		rate, rateErr := f.octets("rate")
+		rate, rateErr := f.sizeInBytes("rate")
 		in := object{"where": f.text("where"), "every": every, "keep": object{"days": days, "weeks": weeks, "months": months}, "recipients": f.list("recipients"),
 			"plain": f.on("plain"), "rate": rate}
 		if f.text("key") != "" {

@@ -11,7 +11,7 @@ import (
 // databaseActions are the forms that manage SQL databases.
 var databaseActions = map[string]action{
 	"database-create": {op: "database.create", input: func(_ *call, f form) (any, error) {
-		quota, err := f.octets("quota")
+		quota, err := f.sizeInBytes("quota")
 		return object{"name": f.text("name"), "owner": f.text("owner"), "quota_bytes": quota,
 			"dialect": f.text("dialect")}, err
 	}},
@@ -22,7 +22,7 @@ var databaseActions = map[string]action{
 	"database-restore": {op: "database.restore", input: texts("name", "as")},
 	"database-grant":   {op: "database.grant", input: texts("name", "address", "privilege")},
 	"database-quota": {op: "database.quota", input: func(_ *call, f form) (any, error) {
-		quota, err := f.octets("quota")
+		quota, err := f.sizeInBytes("quota")
 		return object{"name": f.text("name"), "quota_bytes": quota}, err
 	}},
 	"database-feed": {op: "database.feed", input: func(_ *call, f form) (any, error) {

@@ -118,8 +118,8 @@ func (f form) number(name string) (float64, error) {
 // maxMegabytes is the largest size that a form accepts.
 const maxMegabytes = 1 << 40
 
-// octets parses a size in megabytes and returns bytes. An empty field gives 0.
-func (f form) octets(name string) (int64, error) {
+// sizeInBytes parses a size in megabytes and returns bytes. An empty field gives 0.
+func (f form) sizeInBytes(name string) (int64, error) {
 	n, err := f.number(name)
 	switch {
 	case n < 0:

@@ -9,8 +9,8 @@ import (
 // Limits of the classes in calendar-grid.css. Entries beyond them are counted, with a link to the
 // list view.
 const (
-	maxRows    = 4 // of bars
-	maxColumns = 7 // of boxes side by side
+	maxRows    = 4 // most rows of event bars
+	maxColumns = 7 // most events side by side
 	precision  = 5 * time.Minute
 	minHeight  = 30 * time.Minute // enough for one line of text
 )
@@ -87,7 +87,7 @@ type box struct {
 // placeBoxes puts entries that overlap side by side, each into the first column that is free.
 func (c *cell) placeBoxes(entries []*entry) {
 	var cluster []box
-	var freeFrom []time.Duration // of each column
+	var freeFrom []time.Duration // time from which each column is free
 	for _, e := range entries {
 		if !e.touches(c.Date) {
 			continue

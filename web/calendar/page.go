@@ -36,8 +36,8 @@ type page struct {
 	Date, Today, Now time.Time
 	State, Refusal   string
 
-	Rows    [][]cell // of days
-	Partial bool     // there is more than is shown
+	Rows    [][]cell // rows of day cells
+	Partial bool     // some events are not shown
 	Lists   []taskList
 
 	// At most one of these is set and shown in the panel.

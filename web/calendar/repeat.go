@@ -26,7 +26,7 @@ type repetition struct {
 	Kind            string
 	Interval, Count int
 	Until           string
-	Days            [7]bool // of a weekly one, from Monday, in the visitor's zone
+	Days            [7]bool // weekdays of a weekly rule, from Monday, in the visitor's zone
 }
 
 // Kinds returns the kinds of recurrence that the form offers.

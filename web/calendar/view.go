@@ -13,7 +13,7 @@ import (
 const (
 	listDays   = 28
 	searchDays = 365  // before and after the date
-	maxEntries = 2000 // of a page
+	maxEntries = 2000 // most events on a page
 )
 
 // shown returns the range of days in the view.

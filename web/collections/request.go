@@ -46,7 +46,7 @@ type Request struct {
 	*web.Visit
 	Writer      http.ResponseWriter
 	User        *groupware.User
-	Collections []Shown // that the visitor may read, their own first
+	Collections []Shown // collections that the visitor may read, their own first
 }
 
 // Handler returns a web handler that calls h with the visitor's collections of the given kinds.

@@ -10,7 +10,7 @@ import (
 
 // rewound is a connection that first returns bytes that were read but not consumed.
 type rewound struct {
-	net.Conn // as it was accepted
+	net.Conn // the accepted connection
 	unread   []byte
 }
 

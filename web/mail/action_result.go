@@ -13,12 +13,12 @@ import (
 
 // actionResult reports the outcome of an action on the next page. It travels in that page's URL.
 type actionResult struct {
-	Action string // its text has the key "mail.did-" + Action
+	Action string // the action's name; its text has the key "mail.did-" + Action
 	Count  int
 	// Undo has the values for the undo form. For a move, each is the name of the messages at their
 	// new place, a tilde, and the id of the mailbox that they came from.
 	Undo     []string
-	OutboxID int64     // of a message that can still be recalled
+	OutboxID int64     // outbox entry of a message that can still be recalled
 	Until    time.Time // when the messages return or are sent
 }
 

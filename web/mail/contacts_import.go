@@ -22,7 +22,7 @@ const maxOddCards = 10_000
 type bookImport struct {
 	people []person          // each address once
 	seen   map[string]bool   // addresses of the file
-	names  map[string]string // of the book, by address
+	names  map[string]string // names in the address book, by address
 	hidden map[string]bool   // addresses that were removed from the book
 
 	Found, Imported, Already, Skipped int

@@ -19,8 +19,8 @@ type conversation struct {
 	Messages  []messageView
 	Folder    folder
 	Selection string    // names its messages in Folder
-	Flagged   bool      // one of those is
-	Labels    label.Set // of those
+	Flagged   bool      // one of the selected messages is flagged
+	Labels    label.Set // labels of the selected messages
 
 	UID          uint32 // of the requested message
 	Name         string // of the requested message
@@ -29,7 +29,7 @@ type conversation struct {
 	Newer, Older string // the paths of the neighbours in the list, if any
 
 	Team    *teamwork        // nil unless the folder is shared
-	Waiting storage.Outgoing // of a scheduled draft
+	Waiting storage.Outgoing // outbox entry of a scheduled draft
 }
 
 // messageRun is a sequence of messages in a conversation.

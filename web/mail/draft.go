@@ -25,13 +25,13 @@ type draft struct {
 	From        mail.Address
 	To, Cc, Bcc string // as typed
 	Subject     string
-	Receipt     bool // it asks for a read receipt
+	Receipt     bool // the message requests a read receipt
 	InReplyTo   string
 	References  string
 	ID          string // the Message-ID, which stays the same when the draft is saved again
 	calendar    string // a reply to an invitation (RFC 5546)
 
-	stored service.Ref // its saved version, or zero
+	stored service.Ref // the draft's saved version, or zero
 	source io.Closer   // the message that Files are read from, or nil
 }
 
@@ -39,7 +39,7 @@ type draft struct {
 type draftFile struct {
 	Name fileName
 	Size int64
-	At   string // its part number in the stored draft; empty for an upload
+	At   string // the attachment's part number in the stored draft; empty for an upload
 	part compose.Part
 }
 

@@ -16,7 +16,7 @@ import (
 type folder struct {
 	service.Mailbox
 	Label string // a key of the catalogue, or the last level of the name
-	Sign  string // its icon
+	Sign  string // the folder's icon
 	Depth int
 	rank  int // in the side bar; folders of equal rank are sorted by name
 }

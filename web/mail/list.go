@@ -27,7 +27,7 @@ type listing struct {
 	Rows    []row
 	Total   int
 	Page    int    // from 1
-	Path    string // of the first page
+	Path    string // URL path of the first page
 }
 
 // requestedPage returns the page number in a request, or 1 if it is not between 1 and last.

@@ -20,12 +20,12 @@ const (
 // messageView is one message of a conversation.
 type messageView struct {
 	ref       service.Ref
-	ID        int64  // of its content
+	ID        int64  // content ID of the message
 	Name      string // in forms and URLs
 	Path      string // below which its parts are served
-	Link      string // its permalink
+	Link      string // the message's permalink
 	Folder    folder
-	Elsewhere bool // it is not in the folder that the conversation was opened from
+	Elsewhere bool // the message is not in the folder that the conversation was opened from
 	From      person
 	To, Cc    []person
 	Others    int // recipients that are not shown
@@ -36,13 +36,13 @@ type messageView struct {
 	// Open is set for a message that is shown in full. Only such a message has the fields below.
 	Open bool
 	display
-	Remote      bool                    // its remote images are loaded
+	Remote      bool                    // remote images are loaded
 	Blocked     int                     // remote images that are not
 	Receipt     string                  // the address that asks for a read receipt
 	Seal        string                  // the key of a notice about encryption or a signature
 	Verdict     *spamVerdict            // nil in the compose form
 	Unsubscribe *service.Unsubscription // nil unless it came from a mailing list
-	Event       *invitation             // nil unless it has one
+	Event       *invitation             // nil unless the message has an invitation
 }
 
 // display is the visible body of a message.
@@ -53,9 +53,9 @@ type display struct {
 
 // block is one text or HTML part of a body.
 type block struct {
-	Text   template.HTML // of a plain text part
+	Text   template.HTML // rendering of a plain text part
 	Frame  string        // the URL of the frame of an HTML part
-	Height int           // of the frame, estimated, in pixels
+	Height int           // estimated height of the frame, in pixels
 	Native bool          // the HTML sets no colours, and takes those of the page
 	Cut    bool          // the part is longer than what is shown
 	Source string        // the URL of the whole part
@@ -64,7 +64,7 @@ type block struct {
 // files are the attachments of a message.
 type files struct {
 	Shown []file
-	More  int // further ones, which only the ZIP file has
+	More  int // number of further attachments, available only in the ZIP download
 }
 
 // All returns the number of attachments.

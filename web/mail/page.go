@@ -17,7 +17,7 @@ type pageData struct {
 	Current int64         // the highlighted folder
 	Pane    string        // "list" or "item": the pane that a small window shows
 	Query   string        // in the search box
-	Result  *actionResult // of the last action, or nil
+	Result  *actionResult // result of the last action, or nil
 	Problem string        // why the last action failed
 
 	Labels  label.Set
@@ -70,7 +70,7 @@ func (m *backend) render(
 // menus is the data for the toolbar above a list or a conversation.
 type menus struct {
 	*pageData
-	In       folder    // that holds the messages
+	In       folder    // the folder that holds the messages
 	Labelled label.Set // the labels that can be removed
 	Open     bool      // the messages are an open conversation, which has all of Labelled
 }

@@ -19,7 +19,7 @@ type preview struct {
 	Back        string
 	Text        string
 	Cut         bool
-	Picture     template.URL // of a page of a PDF file
+	Picture     template.URL // image of one page of a PDF file
 	Page, Pages int
 }
 

@@ -30,12 +30,12 @@ const (
 	MaxInline     = sanitize.MaxInline    // bytes of the images within that HTML
 	MaxUpload     = 36 << 20              // bytes of a draft with attachments; 50 MiB once encoded
 	MaxPaste      = 4 << 20               // bytes of pasted HTML
-	UploadTime    = 10 * time.Minute      // for receiving an upload
-	DownloadTime  = time.Hour             // for sending the files of a message
+	UploadTime    = 10 * time.Minute      // time limit for receiving an upload
+	DownloadTime  = time.Hour             // time limit for sending a message's files
 	MaxThread     = 100                   // messages of a thread that are shown, the newest
 	MaxSelected   = 5000                  // messages in one action or search
-	UndoTime      = 10 * time.Second      // for which a message waits before it is sent
-	MaxRecipients = service.MaxRecipients // of one message
+	UndoTime      = 10 * time.Second      // delay before a message is sent, during which it can be recalled
+	MaxRecipients = service.MaxRecipients // per message
 )
 
 // Config holds the dependencies of a [Room].

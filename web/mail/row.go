@@ -31,14 +31,14 @@ type row struct {
 	Flagged    bool
 	Answered   bool
 	Attachment bool
-	Open       bool   // its conversation is shown beside the list
-	Where      folder // of a search result
+	Open       bool   // the row's conversation is shown beside the list
+	Where      folder // the folder of a search result
 	Labels     label.Set
-	Assignee   string    // who has taken it, in a shared folder
+	Assignee   string    // the assigned colleague, in a shared folder
 	Due        time.Time // when it is sent, or returns to the inbox
-	Refused    bool      // it is a draft that could not be sent
+	Refused    bool      // the row is a draft that could not be sent
 
-	refs     []service.Ref // its messages, all in one mailbox, newest first
+	refs     []service.Ref // the row's messages, all in one mailbox, newest first
 	contents []int64       // the content ids of the summarized ones
 }
 

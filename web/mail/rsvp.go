@@ -24,7 +24,7 @@ type rsvp struct {
 	source     *service.Content
 	invitation *invitation
 	own        service.Identities
-	outboxID   int64 // of its message to the organizer, or 0
+	outboxID   int64 // outbox entry of the reply to the organizer, or 0
 }
 
 // answerInvitation records the visitor's answer in their calendar, and tells the organizer.

@@ -21,9 +21,9 @@ const rulesPath = "/mail/settings/filters"
 // rulesPage is the list of an account's rules, or the editor of one.
 type rulesPage struct {
 	All     []ruleform.Form
-	Version string         // of the list: forms name rules by their index in it
+	Version string         // version of the rule list, since forms refer to rules by index
 	Edited  *ruleform.Form // nil: the list is shown
-	Number  string         // its index; empty for a new rule
+	Number  string         // the rule's index; empty for a new rule
 }
 
 func versionOf(rules []rule.Rule) string {

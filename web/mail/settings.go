@@ -29,7 +29,7 @@ type settings struct {
 	Days       int // between two automatic replies to a sender
 	Moving     *Moving
 	Notes      []string  // about exports
-	Elsewhere  Elsewhere // as it was typed, without the password
+	Elsewhere  Elsewhere // the remote account as typed, without the password
 	Largest    int64     // the size limit of an imported file, in bytes
 }
 

@@ -84,8 +84,8 @@ const (
 	HitchServer      Hitch = "server"      // the server name is invalid
 	HitchInside      Hitch = "inside"      // the address is not public, or the port is not for IMAP
 	HitchUnreachable Hitch = "unreachable" // the server does not answer
-	HitchCertificate Hitch = "certificate" // its certificate is not valid
-	HitchLogin       Hitch = "login"       // it refuses the user name and password
+	HitchCertificate Hitch = "certificate" // the server's certificate is not valid
+	HitchLogin       Hitch = "login"       // the server refuses the user name and password
 	HitchFile        Hitch = "no-mbox"     // the file is not an mbox
 	HitchZIP         Hitch = "zip"         // the ZIP file cannot be unpacked
 	HitchLarge       Hitch = "large"       // the file is larger than MaxMbox
@@ -93,7 +93,7 @@ const (
 	HitchQuota       Hitch = "quota"       // the account is full
 	HitchUnavailable Hitch = "unavailable" // the node is starting, or has no majority
 	HitchStopped     Hitch = "stopped"     // somebody stopped it
-	HitchTime        Hitch = "time"        // it took too long
+	HitchTime        Hitch = "time"        // the import timed out
 	HitchMuch        Hitch = "much"        // the source sends more than an import accepts
 	HitchBroken      Hitch = "broken"      // anything else, usually a lost connection
 )
@@ -101,8 +101,8 @@ const (
 // Limits on imported and exported files.
 const (
 	MaxMbox    = 4_000_000_000 // bytes of an imported file
-	MboxTime   = 2 * time.Hour // for its upload
-	ExportTime = 6 * time.Hour // for the download of a mailbox
+	MboxTime   = 2 * time.Hour // time limit for uploading an mbox
+	ExportTime = 6 * time.Hour // time limit for downloading a mailbox
 )
 
 const transferTab = "moving"

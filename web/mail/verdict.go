@@ -19,7 +19,7 @@ const (
 type spamVerdict struct {
 	Text     string
 	Reasons  []spamReason
-	First    bool         // it is the first message from its address
+	First    bool         // this is the first message from the sender's address
 	Warnings []spamReason // the reasons that mean danger to the reader
 }
 

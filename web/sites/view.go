@@ -22,7 +22,7 @@ var tabs = []string{"overview", "log", appTab, "settings"}
 type view struct {
 	outcome
 	Problem, Detail string
-	Form            url.Values // what was typed
+	Form            url.Values // the submitted form values
 	URL             func(host string) string
 	Origin          string // of the HTTP interface
 

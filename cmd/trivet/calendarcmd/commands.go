@@ -13,7 +13,7 @@ import (
 type commands struct {
 	*cli.Invocation
 	kind collection.Kind
-	noun string // with its article
+	noun string // name of the collection type, with its article
 }
 
 // Commands returns the package's top-level commands.

@@ -27,7 +27,7 @@ import (
 type Message struct {
 	From                 mail.Address
 	To, Cc, Bcc, ReplyTo []mail.Address
-	ReceiptTo            []mail.Address // who asks for a read receipt (RFC 8098)
+	ReceiptTo            []mail.Address // addresses that request a read receipt (RFC 8098)
 	Subject              string
 	Date                 time.Time
 

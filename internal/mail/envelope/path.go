@@ -24,7 +24,7 @@ const (
 type Path struct {
 	Local         string // unquoted
 	Domain        string // lower-case A-labels, or an address literal; empty for <postmaster>
-	International bool   // it was written with non-ASCII characters
+	International bool   // the address contains non-ASCII characters
 }
 
 // IsNull reports whether p is the null sender, <>.

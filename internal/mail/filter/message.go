@@ -25,7 +25,7 @@ const (
 // can share it, but not concurrently.
 type Message struct {
 	UID             uint32
-	ID              int64 // of the content; equal for copies
+	ID              int64 // content ID, equal for all copies of a message
 	Flags           Flag
 	Keywords        string // separated by spaces
 	ModSeq          uint64

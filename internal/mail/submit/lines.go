@@ -36,8 +36,8 @@ type LineChecker struct {
 	headerSize int64
 	hops       int // Received fields
 	inBody     bool
-	lineLength int                       // of the unfinished line
-	lineStart  [len(receivedPrefix)]byte // its first bytes
+	lineLength int                       // length of the unfinished line
+	lineStart  [len(receivedPrefix)]byte // first bytes of the unfinished line
 	afterCR    bool                      // the last byte was a CR
 }
 

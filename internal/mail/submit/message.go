@@ -28,7 +28,7 @@ type Message struct {
 
 	spool      *spool
 	header     []byte // without the empty line that ends it
-	separator  string // that empty line; "" if the message has neither it nor a body
+	separator  string // the empty line after the header; "" if there is none and no body
 	bodyOffset int64  // in spool
 	id         [sha256.Size]byte
 	received   time.Time

@@ -62,7 +62,7 @@ func (t *Transaction) repair(ctx context.Context, m *Message) error {
 // parsedHeader is the header of a user's message while it is repaired.
 type parsedHeader struct {
 	fields []message.Field
-	has    map[string]bool // which of singleFields it arrived with
+	has    map[string]bool // the singleFields that the submitted header contains
 	from   []string        // the addresses in From
 	sender string          // the address in Sender; empty if that is missing or invalid
 }

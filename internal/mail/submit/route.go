@@ -26,8 +26,8 @@ type messageCopy struct {
 	forGroup   bool             // sender is the owner of a group
 	subscribed bool             // each external recipient gets a personal unsubscribe link
 	header     []byte           // replaces the header of the message, unless nil
-	structure  *message.Message // of the message with that header
-	notice     []byte           // if not nil, accounts get this message of ours instead
+	structure  *message.Message // MIME structure of the message with the modified header
+	notice     []byte           // if not nil, accounts get this generated notice instead
 }
 
 func (c *messageCopy) isEmpty() bool { return len(c.accounts)+len(c.external)+len(c.missing) == 0 }

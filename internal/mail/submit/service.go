@@ -73,8 +73,8 @@ type Limits struct {
 	HeaderBytes  int64
 	LineBytes    int           // including CRLF
 	Hops         int           // Received fields; more indicate a mail loop
-	Recipients   int           // of one Request
-	StoreTime    time.Duration // for signing and storing one message
+	Recipients   int           // most recipients of one Request
+	StoreTime    time.Duration // time limit for signing and storing one message
 	Hourly       storage.SubmissionLimit
 }
 

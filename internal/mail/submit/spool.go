@@ -15,7 +15,7 @@ const spoolMemory = 256 << 10
 
 // spool holds a message that must be read more than once, to be signed or stored in several copies.
 type spool struct {
-	dir      string   // for the file; empty: the system's temporary directory
+	dir      string   // directory of the spool file; empty: the system's temporary directory
 	head     []byte   // the start of the message
 	file     *os.File // the rest; nil if head holds everything
 	size     int64

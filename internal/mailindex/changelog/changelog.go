@@ -31,7 +31,7 @@ type Entry struct {
 	Mailbox int64
 	UID     int64
 
-	// Of MessageAdded and MessageRemoved.
+	// Set for MessageAdded and MessageRemoved.
 	Message int64
 	Thread  thread.Key
 
@@ -41,7 +41,7 @@ type Entry struct {
 	ModSeq  int64
 }
 
-// Span is the entries that a log has: those after Floor, through Newest, without gaps.
+// Span describes the range of entries in a change log: after Floor, through Newest, without gaps.
 type Span struct{ Floor, Newest int64 }
 
 // ReadSpan returns the span of an account's log, or the zero span if it has none.
@@ -52,8 +52,8 @@ func ReadSpan(c *engine.Conn, account int64) (s Span, err error) {
 	return s, err
 }
 
-// Writer appends to the log of one account. It does nothing if the account has none. Two writers of
-// one account must not be used in turns.
+// Writer appends to one account's change log, and does nothing if the account has none. Calls to
+// two writers of the same account must not be interleaved.
 type Writer struct {
 	tx      *engine.Tx
 	account int64
@@ -82,7 +82,7 @@ func (w *Writer) Add(e Entry) error {
 	return err
 }
 
-// AddMailbox appends the one entry that a command has for a mailbox as a whole.
+// AddMailbox appends an entry for a change to a whole mailbox. A command writes one such entry.
 func AddMailbox(t *engine.Tx, account int64, kind Kind, mailbox int64) error {
 	w, err := Open(t, account)
 	if err != nil {

@@ -35,8 +35,8 @@ func (k *Keeper) Assign(content int64) (Key, error) {
 	return l.thread, l.store(k.db)
 }
 
-// Keep is Assign for a content stored below [Level]. Its thread is the one that clients have seen;
-// the links let later replies join it.
+// Keep is like Assign for a message stored below feature level [Level]. The message keeps the
+// thread that clients have seen, and its ids are linked so that later replies join that thread.
 func (k *Keeper) Keep(m Message) (Key, error) {
 	l, err := lookUp(k.db, k.account, m)
 	if err != nil {
@@ -51,7 +51,7 @@ func (k *Keeper) Keep(m Message) (Key, error) {
 
 // links holds the threads that an account already has for the ids of one message.
 type links struct {
-	thread  Key    // of the first id that is known
+	thread  Key    // thread of the first known message id
 	root    string // the id that names thread; empty if thread_root has it, or there is none
 	unknown []Key
 	alone   bool // the message names no other

@@ -28,7 +28,8 @@ func NewKeeper(t *engine.Tx, account, mailbox int64) *Keeper {
 	return &Keeper{db: t.DB, account: account, mailbox: mailbox, spreads: map[string]int{}}
 }
 
-// Enter counts a message whose thread is known, before its row has the key.
+// Enter counts a message that joins a known thread. Call it before the thread is stored in the
+// message's row.
 func (k *Keeper) Enter(thread Key) error {
 	others, err := Mailboxes(k.db, thread)
 	if err == nil && !slices.Contains(others, k.mailbox) {
@@ -37,8 +38,8 @@ func (k *Keeper) Enter(thread Key) error {
 	return err
 }
 
-// Left counts the threads of messages whose rows were deleted, and forgets those that have no
-// message left. It reorders threads.
+// Left updates the thread counts after messages were deleted, and removes threads that are now
+// empty. It reorders threads.
 func (k *Keeper) Left(threads []Key) error {
 	slices.Sort(threads)
 	for _, thread := range slices.Compact(threads) {
@@ -59,7 +60,8 @@ func (k *Keeper) Left(threads []Key) error {
 	return nil
 }
 
-// count notes that a thread which has messages in others entered (1) or left (-1) the mailbox.
+// count records that a thread entered (1) or left (-1) this mailbox; others lists the other
+// mailboxes that hold the thread.
 func (k *Keeper) count(others []int64, n int) {
 	k.threads += n
 	if len(others) > 1 {
@@ -71,8 +73,8 @@ func (k *Keeper) count(others []int64, n int) {
 	}
 }
 
-// Flush writes the spreads. It returns what the caller has to add to mailbox.threads, which it can
-// do in a statement that it runs anyway.
+// Flush writes the changes to thread_spread. It returns the amount to add to mailbox.threads, so
+// that the caller can include it in an UPDATE that it runs anyway.
 func (k *Keeper) Flush() (threads int, err error) {
 	for _, set := range slices.Sorted(maps.Keys(k.spreads)) {
 		_, err := k.db.Exec(`INSERT INTO thread_spread VALUES (?, ?, ?)

@@ -57,8 +57,8 @@ func ParseID(id string) (Name, bool) {
 	return n, err == nil && len(n) == digestSize && n.ID() == id
 }
 
-// Key is a name within one account, as the tables store it. The account comes first, so that its
-// rows are neighbours. The empty key is that of a message that is not indexed yet.
+// Key identifies a thread or message id in the tables: an account ID followed by a [Name], so that
+// an account's rows are adjacent. A message that is not indexed yet has the empty key.
 type Key string
 
 // In returns the key of the name in an account.

@@ -14,14 +14,15 @@ import (
 // apply a lookup and perhaps a row.
 const maxAncestors = 16
 
-// Message is the message ids that a content has and names.
+// Message holds a message's own Message-ID and the ids that it references.
 type Message struct {
 	Content    int64
 	IDs        string // as [msgid.Join] returns them
 	References string
 }
 
-// Parse returns the ids of a stored message. It is not for apply.
+// Parse extracts the message ids of a stored message. It must not be called while a command is
+// applied.
 func Parse(content int64, envelope []byte, references string) Message {
 	m := Message{Content: content, References: references}
 	if e, err := message.ParseEnvelope(envelope); err == nil {

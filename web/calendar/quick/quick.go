@@ -11,7 +11,7 @@ import (
 // Words holds a language's keywords. Each field is a space-separated list, and "|" separates
 // synonyms.
 type Words struct {
-	Weekdays string // from Sunday
+	Weekdays string // weekday names, starting with Sunday
 	Months   string
 	Relative string // today, tomorrow, the day after; "_" joins two words
 	Repeats  string // daily, weekly, monthly, yearly
@@ -102,7 +102,7 @@ func index(list, word string) int {
 func has(list, word string) bool { return index(list, word) >= 0 }
 
 func number(digits string) int {
-	n, _ := strconv.Atoi(digits) // what is absent is 0
+	n, _ := strconv.Atoi(digits) // a missing number counts as 0
 	return n
 }
 

@@ -35,7 +35,7 @@ const (
 type Page struct {
 	JPEG  []byte
 	Text  string
-	Pages int // of the file
+	Pages int // number of pages in the file
 }
 
 // Renderer renders PDF pages. It loads PDFium only on first use.

@@ -52,7 +52,7 @@ type plainWriter struct {
 	out    strings.Builder
 	line   strings.Builder
 	quotes int
-	indent string // of lists
+	indent string // indentation of the enclosing lists
 	mark   string // list marker that replaces the next line's indent
 	gap    bool   // an empty line is due before the next one
 	pre    bool

@@ -22,7 +22,7 @@ type Form struct {
 	Seen     bool
 	Label    string // its name
 	Forward  string
-	Continue bool // with later rules
+	Continue bool // later rules run too
 }
 
 // Group is a list of conditions of which all, or any, must hold.
@@ -34,7 +34,7 @@ type Group struct {
 // Row is one condition.
 type Row struct {
 	Field    string // one of [Form.Fields]
-	Header   string // for the field "header"
+	Header   string // header name, if Field is "header"
 	Operator string // one of [Form.Operators]
 	Value    string
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"image"
-	_ "image/gif" // for their sizes
+	_ "image/gif" // decoders for reading image sizes
 	_ "image/jpeg"
 	_ "image/png"
 	"io"
@@ -47,12 +47,12 @@ type pageKey struct {
 // Page is a sanitised HTML part.
 type Page struct {
 	html   []byte
-	css    string  // its sanitised style sheets
+	css    string  // the sanitised style sheets
 	Remote int     // number of remote images
 	Height int     // estimated, in pixels, on a desktop screen
 	images bool    // remote images were kept
-	Native bool    // it sets no colours
-	Cut    bool    // it was truncated at MaxHTML
+	Native bool    // the HTML sets no colours
+	Cut    bool    // the HTML was truncated at MaxHTML
 	Shown  []int64 // BodyOffset of each inline image that is certainly visible
 }
 
