@@ -41,7 +41,7 @@ func NewCRAMSecret(password string) ([]byte, error) {
 		h.Write(block)
 		state, err := h.(encoding.BinaryMarshaler).MarshalBinary()
 		if err != nil {
-			return nil, fmt.Errorf("state of MD5: %w", err)
+			return nil, fmt.Errorf("save or restore the MD5 state for CRAM-MD5: %w", err)
 		}
 		secret = append(secret, state[len(md5State):][:md5.Size]...)
 	}
@@ -67,7 +67,7 @@ func resumeMD5(chaining, rest []byte) ([]byte, error) {
 	state = binary.BigEndian.AppendUint64(state, md5.BlockSize)
 	h := md5.New()
 	if err := h.(encoding.BinaryUnmarshaler).UnmarshalBinary(state); err != nil {
-		return nil, fmt.Errorf("state of MD5: %w", err)
+		return nil, fmt.Errorf("save or restore the MD5 state for CRAM-MD5: %w", err)
 	}
 	h.Write(rest)
 	return h.Sum(nil), nil

@@ -79,7 +79,7 @@ func ParseScope(scope string) (Service, error) {
 		}
 		names = append(names, string(name))
 	}
-	return "", fmt.Errorf("scope is one of %s", strings.Join(names, ", "))
+	return "", fmt.Errorf("the scope must be one of %s", strings.Join(names, ", "))
 }
 
 // rules returns the service's rules, or the strictest rules if it is not listed.

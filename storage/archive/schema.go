@@ -21,7 +21,7 @@ var schema = []engine.Step{
 			STRICT`,
 		`CREATE TABLE archive_auditor (account_id INTEGER NOT NULL, domain_id INTEGER NOT NULL,
 			PRIMARY KEY (account_id, domain_id)) STRICT, WITHOUT ROWID`,
-		// Never pruned.
+		// The access log of auditors is never pruned.
 		`CREATE TABLE archive_access (domain_id INTEGER NOT NULL, id INTEGER NOT NULL,
 			at INTEGER NOT NULL, who TEXT NOT NULL, action TEXT NOT NULL, detail TEXT NOT NULL,
 			PRIMARY KEY (domain_id, id)) STRICT, WITHOUT ROWID`,

@@ -5,7 +5,7 @@ import "trivet/storage/engine"
 // schema lists this part's schema steps. Times are Unix seconds.
 var schema = []engine.Step{
 	{Version: 36, Piece: 30, SQL: []string{
-		// Tombstones up to floor have been deleted.
+		// floor marks the point up to which records of deleted objects were pruned.
 		`CREATE TABLE collection (id INTEGER PRIMARY KEY, account_id INTEGER NOT NULL,
 		kind INTEGER NOT NULL, slug TEXT NOT NULL, modseq INTEGER NOT NULL DEFAULT 1,
 		floor INTEGER NOT NULL DEFAULT 0, objects INTEGER NOT NULL DEFAULT 0,
@@ -21,7 +21,8 @@ var schema = []engine.Step{
 		`CREATE TABLE collection_share (collection_id INTEGER NOT NULL, grantee INTEGER NOT NULL,
 		access INTEGER NOT NULL, PRIMARY KEY (collection_id, grantee)) STRICT, WITHOUT ROWID`,
 		`CREATE INDEX collection_share_grantee ON collection_share (grantee)`,
-		// data is zstd if it is shorter than size. It comes last, so listings do not read it.
+		// data is compressed with zstd if it is shorter than size. It is the last column, so
+		// listings do not read it.
 		`CREATE TABLE collection_object (id INTEGER PRIMARY KEY, collection_id INTEGER NOT NULL,
 		name TEXT NOT NULL, etag TEXT NOT NULL, schedule_tag TEXT NOT NULL, size INTEGER NOT NULL,
 		modseq INTEGER NOT NULL, changed INTEGER NOT NULL, uid TEXT NOT NULL,
@@ -39,7 +40,8 @@ var schema = []engine.Step{
 		data BLOB NOT NULL) STRICT`,
 		`CREATE INDEX collection_version_age
 		ON collection_version (collection_id, id, replaced, size)`,
-		// Messages with a calendar part; those without an outcome wait for the leader.
+		// Delivered messages that contain a calendar part. outcome is empty until the leader has
+		// processed the invitation.
 		`CREATE TABLE collection_mail (message_id INTEGER NOT NULL, account_id INTEGER NOT NULL,
 		proved TEXT NOT NULL, outcome TEXT NOT NULL, PRIMARY KEY (message_id, account_id))
 		STRICT, WITHOUT ROWID`,

@@ -88,7 +88,7 @@ var schema = []engine.Step{
 		`CREATE INDEX web_pending_account ON web_pending (account_id, created)`,
 		`CREATE INDEX web_pending_expires ON web_pending (expires)`,
 	}},
-	// Marks the aliases that came with their domain.
+	// Marks the aliases that were created together with their domain.
 	{Version: 31, SQL: []string{
 		`ALTER TABLE alias ADD COLUMN with_domain INTEGER NOT NULL DEFAULT 0`,
 	}},
@@ -108,8 +108,8 @@ var schema = []engine.Step{
 		`CREATE TABLE former_domain (domain_id INTEGER PRIMARY KEY, successor_id INTEGER NOT NULL)
 			STRICT`,
 	}},
-	// The addresses that accounts have given up, and the domains that were removed (account_id 0),
-	// by their SHA-256. Rows with an id below until were written before that.
+	// SHA-256 hashes of released addresses, and of removed domains (account_id 0). Rows of other
+	// tables with an id below until date from before the release.
 	{Version: 37, Piece: 20, SQL: []string{
 		`CREATE TABLE vacated_name (hash BLOB NOT NULL, account_id INTEGER NOT NULL,
 			until INTEGER NOT NULL, PRIMARY KEY (hash, account_id)) STRICT, WITHOUT ROWID`,

@@ -25,7 +25,7 @@ type batch struct {
 
 // errRefusedLate means that a command was refused after it had written something. The batch is then
 // repeated with savepoints.
-var errRefusedLate = errors.New("refused after a change")
+var errRefusedLate = errors.New("a command was refused after it had changed the state")
 
 func (b *batch) run(entries []Entry) ([][]byte, error) {
 	answers, err := b.apply(entries)

@@ -101,7 +101,7 @@ func exercise(f *storagetest.Fixture) {
 	exerciseDatabases(f, a, b)
 	exerciseExtensions(f, a, b)
 	f.Must(f.SetDisabled(ctx, b.Address, true))
-	f.Must(f.SetQuota(ctx, b.Address, 1, 0)) // refused after a change, between others
+	f.Must(f.SetQuota(ctx, b.Address, 1, 0)) // a command was refused after it had changed the state, between others
 	_, err = f.Deliver(ctx, storage.Delivery{Content: f.Content(storagetest.RawMessage(150, 700)),
 		Transaction: sha256.Sum256([]byte("x")), Recipients: []int64{a.ID, b.ID}})
 	if engine.KindOf(err) != engine.KindOverQuota {

@@ -21,16 +21,16 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// preparedPacks is the directory, beside DATA/state, for sealed packs fetched ahead of a snapshot.
-// It survives a restart.
+// preparedPacks is the directory, beside DATA/state, for the full files of message bodies (sealed
+// packs) that are fetched before a snapshot is installed. It survives a restart.
 const preparedPacks = "state.packs"
 
 const (
-	// preparedAge is how long fetched packs are kept if no snapshot follows.
+	// preparedAge is how long prefetched files of message bodies are kept if no snapshot follows.
 	preparedAge = 24 * time.Hour
 	// maxPackChunks limits the number of chunks that another node may announce.
 	maxPackChunks = 1 << 26
-	// gapChunks is how many present chunks may be fetched again to join two requests into one.
+	// gapChunks is the largest gap of chunks that are fetched needlessly to merge two requests.
 	gapChunks = 4
 )
 
@@ -135,7 +135,7 @@ func dropStalePrepared(dir string) error {
 	return os.RemoveAll(folder)
 }
 
-// preparePack makes one sealed pack available for the coming snapshot.
+// preparePack makes one file of message bodies available for the coming snapshot.
 func (m *Machine) preparePack(
 	ctx context.Context, get Get, folder string, id int64,
 ) (prepared, error) {

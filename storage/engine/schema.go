@@ -51,8 +51,8 @@ var schema = []Step{
 		`ALTER TABLE database ADD COLUMN quarantine TEXT NOT NULL DEFAULT ''`,
 	}},
 	{Version: 36, Piece: 92, SQL: []string{`CREATE INDEX database_owner ON database (owner_id)`}},
-	// The ids of the Message-ID and In-Reply-To fields, see msgid.Join. Empty: the message came
-	// below level 8.
+	// The ids of the Message-ID and In-Reply-To fields; see msgid.Join. Empty for messages stored
+	// below feature level 8.
 	{Version: 37, Piece: 1, SQL: []string{
 		`ALTER TABLE message ADD COLUMN ids TEXT NOT NULL DEFAULT ''`,
 	}},

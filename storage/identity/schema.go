@@ -5,7 +5,7 @@ import "trivet/storage/engine"
 // schema holds this package's migrations. Times are Unix milliseconds.
 var schema = []engine.Step{
 	{Version: 36, Piece: 61, SQL: []string{
-		// settings have secrets: they are in no view.
+		// The column settings contains secrets, so no SQL view exposes it.
 		`CREATE TABLE identity_source (domain_id INTEGER NOT NULL, kind TEXT NOT NULL,
 			settings BLOB NOT NULL, PRIMARY KEY (domain_id, kind)) STRICT, WITHOUT ROWID`,
 		`CREATE TABLE identity_link (account_id INTEGER NOT NULL, kind TEXT NOT NULL,

@@ -23,9 +23,9 @@ const (
 	RightWrite   Rights = "w" // flags other than \Seen and \Deleted
 	RightInsert  Rights = "i"
 	RightPost    Rights = "p"
-	RightCreate  Rights = "k" // mailboxes below it
-	RightDelete  Rights = "x" // the mailbox
-	RightMark    Rights = "t" // \Deleted
+	RightCreate  Rights = "k" // create child mailboxes
+	RightDelete  Rights = "x" // delete the mailbox
+	RightMark    Rights = "t" // set or clear \Deleted
 	RightExpunge Rights = "e"
 	RightAdmin   Rights = "a"
 	RightsAll    Rights = "aeiklprstwx"

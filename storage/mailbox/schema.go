@@ -48,8 +48,8 @@ var schema = []engine.Step{
 		mailbox_id INTEGER NOT NULL, actions INTEGER NOT NULL, PRIMARY KEY (account_id, n)) STRICT, WITHOUT ROWID`,
 		`CREATE TABLE preference (account_id INTEGER NOT NULL, name TEXT NOT NULL, value TEXT NOT NULL, PRIMARY KEY (account_id, name)) STRICT, WITHOUT ROWID`,
 	}},
-	// The caches answer queries by modification sequence. The index cost a STORE three times as
-	// much as the rows, and each delivery a page.
+	// Drops the index on modification sequences, which the caches replace. It tripled the cost of a
+	// STORE, and added a page write to each delivery.
 	{Version: 17, SQL: []string{
 		`DROP INDEX mailbox_message_modseq`,
 	}},
@@ -76,7 +76,7 @@ var schema = []engine.Step{
 		// The accounts of submission servers, which read what users send by URL.
 		`CREATE TABLE url_submitter (account_id INTEGER PRIMARY KEY) STRICT`,
 	}},
-	// EXPUNGE looks at the messages with \Deleted alone.
+	// Lets EXPUNGE read only the messages with \Deleted.
 	{Version: 36, Piece: 91, SQL: []string{
 		`CREATE INDEX mailbox_message_deleted ON mailbox_message (mailbox_id, uid)
 		WHERE flags & 8 <> 0`,

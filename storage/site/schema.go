@@ -4,7 +4,7 @@ import "trivet/storage/engine"
 
 // schema lists this part's schema steps. Times are Unix milliseconds.
 var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
-	// deployed is the number of the last deployment.
+	// deployed holds the number of the site's latest deployment.
 	`CREATE TABLE site (id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, rules TEXT NOT NULL,
 		created INTEGER NOT NULL, deployed INTEGER NOT NULL) STRICT`,
 	`CREATE TABLE site_environment (site_id INTEGER NOT NULL, name TEXT NOT NULL,
