@@ -51,7 +51,7 @@ func TestParseScope(t *testing.T) {
 			t.Errorf("%q is %q, %v", scope, got, err)
 		}
 	}
-	const refusal = "scope is one of imap, smtp, dav, sql, site, proxy"
+	const refusal = "the scope must be one of imap, smtp, dav, sql, site, proxy"
 	if _, err := ParseScope("fax"); fmt.Sprint(err) != refusal {
 		t.Errorf("fax: %v", err)
 	}

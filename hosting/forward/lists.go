@@ -106,7 +106,7 @@ func (s *Server) fetch(ctx context.Context, source string) (string, error) {
 	defer body.Close()
 	text, err := io.ReadAll(io.LimitReader(body, maxListBytes+1))
 	if len(text) > maxListBytes {
-		return "", fmt.Errorf("it is larger than %d MiB", maxListBytes>>20)
+		return "", fmt.Errorf("the list is larger than %d MiB", maxListBytes>>20)
 	}
 	return string(text), err
 }

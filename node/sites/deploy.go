@@ -102,7 +102,7 @@ func (s *Service) receive(spool *os.File, zip io.Reader) (*archive.Archive, erro
 	}
 	if err != io.EOF {
 		return nil, invalid("receive the ZIP",
-			cmp.Or(err, fmt.Errorf("it is larger than %d GiB", archive.MaxBytes>>30)))
+			cmp.Or(err, fmt.Errorf("the upload is larger than %d GiB", archive.MaxBytes>>30)))
 	}
 	source, err := archive.Open(spool, size)
 	if err != nil {

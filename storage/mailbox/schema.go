@@ -48,8 +48,8 @@ var schema = []engine.Step{
 		mailbox_id INTEGER NOT NULL, actions INTEGER NOT NULL, PRIMARY KEY (account_id, n)) STRICT, WITHOUT ROWID`,
 		`CREATE TABLE preference (account_id INTEGER NOT NULL, name TEXT NOT NULL, value TEXT NOT NULL, PRIMARY KEY (account_id, name)) STRICT, WITHOUT ROWID`,
 	}},
-	// Drops the index on modification sequences, which the caches replace. It tripled the cost of a
-	// STORE, and added a page write to each delivery.
+	// Drops the index on modification sequences, which the caches replace. It cost a STORE three
+	// times as much as the rows, and added a page write to each delivery.
 	{Version: 17, SQL: []string{
 		`DROP INDEX mailbox_message_modseq`,
 	}},
