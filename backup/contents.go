@@ -15,7 +15,7 @@ type Contents struct {
 	r      *Repository
 	ctx    context.Context
 	index  *index
-	folder string // for temporary files
+	folder string // directory for temporary files
 	size   int64
 
 	blobs    []opened // parallel to index.Blobs

@@ -42,7 +42,7 @@ func (k Keep) keeps(backups []Backup) map[string]bool {
 	return stay
 }
 
-// mark adds to stay the backups of one lineage that the policy retains.
+// mark adds to stay the backups that the policy retains, among those of one cluster history.
 func (k Keep) mark(backups []Backup, stay map[string]bool) {
 	stay[backups[len(backups)-1].ID] = true
 	for _, rule := range []struct {

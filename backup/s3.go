@@ -105,7 +105,7 @@ func (b *bucket) Get(ctx context.Context, name string, limit int64) ([]byte, err
 
 // List implements [Store].
 func (b *bucket) List(ctx context.Context, prefix string, each func(Object) error) error {
-	ctx, cancel := context.WithCancel(ctx) // ends the listing when each fails
+	ctx, cancel := context.WithCancel(ctx) // cancelling stops the listing if the callback fails
 	defer cancel()
 	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.key(prefix), Recursive: true}) {
 		if o.Err != nil {

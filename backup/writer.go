@@ -42,7 +42,7 @@ type Writer struct {
 	index    *index
 	lineage  string
 	existing map[string]int64 // sizes of the data objects in the store at the start
-	base     map[string]part  // final parts of the last backup of this lineage
+	base     map[string]part  // immutable parts in the last backup of the same cluster history
 	known    map[sum]piece
 	size     int64
 	open     blobBuffer // the blob being filled
@@ -208,7 +208,7 @@ func (x *index) live() []int64 {
 // Part is a named part of the state, to be passed to [Writer.Add].
 type Part struct {
 	Name string
-	// Final means that later states of this lineage add nothing to the part, so later backups can
+	// Final means that the part will never grow, so later backups of the same cluster history can
 	// reuse it without reading it.
 	Final bool
 	// The part is cut every PieceSize bytes, counted from offset Lead, so that pieces stay the same
@@ -217,7 +217,8 @@ type Part struct {
 	io.Reader
 }
 
-// Base returns the size of a final part in the last backup of this lineage, which [Writer.Reuse] can take over.
+// Base returns the size of an immutable part in the last backup of the same cluster history.
+// [Writer.Reuse] can take such a part over.
 func (w *Writer) Base(name string) (size int64, ok bool) {
 	p, ok := w.base[name]
 	return p.Size, ok

@@ -184,7 +184,7 @@ func columnsOf(header []string) (columns []column) {
 		columns[at[birthday]-1].role = birthDay // "Geburtstag" beside "Geburtsmonat"
 	}
 	for i, c := range columns {
-		if is(c.heading, "title") { // Outlook's is "Dr.", and stands beside "Job Title"
+		if is(c.heading, "title") { // Outlook's "Title" is an honorific such as "Dr."; it also has "Job Title"
 			if columns[i].role = title; at[title] > 0 {
 				columns[i].role = namePrefix
 			}

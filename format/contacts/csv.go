@@ -19,7 +19,7 @@ type table struct {
 	*sheet.Reader
 	columns []column
 	order   dateOrder
-	noted   map[string]bool // headings of the columns that were reported as kept in the notes
+	noted   map[string]bool // columns already reported as unknown and copied into the card's note
 }
 
 func openTable(file io.Reader) (*table, error) {

@@ -120,7 +120,7 @@ func (r *vcardReader) unfold() (line []byte, err error) {
 			return line, nil
 		case soft:
 		case next[0] == ' ' || next[0] == '\t':
-			_, _ = r.in.Discard(1) // it is buffered
+			_, _ = r.in.Discard(1) // cannot fail: the byte is buffered
 		default:
 			return line, nil
 		}

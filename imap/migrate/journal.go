@@ -128,7 +128,7 @@ func (j *journal) remember(e journalEntry) {
 	}
 }
 
-// folder returns what is known of a mailbox, which may be nothing.
+// folder returns the journal's records of a source mailbox, which are empty for a new one.
 func (j *journal) folder(name, validity string) *folder {
 	key := folderKey{name, validity}
 	if j.folders[key] == nil {

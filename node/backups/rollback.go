@@ -10,8 +10,9 @@ import (
 	"trivet/node/cluster"
 )
 
-// settingBackupAhead records a backup of this lineage that has changes which the state lacks,
-// meaning that the state was rolled back. It applies until the lineage changes.
+// settingBackupAhead records a backup of this cluster that contains changes which the state lacks,
+// which proves that the state was rolled back. It applies until a restore or 'cluster recover'
+// starts a new history.
 const settingBackupAhead = "backup.ahead"
 
 // lineage returns the identifier of the state's history. It derives from the cluster's certificate

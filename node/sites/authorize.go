@@ -128,10 +128,10 @@ func (s *Service) grant(ctx context.Context, in Grant) (*storage.Site, error) {
 
 // Token is the input and output of the operations on a site's deploy tokens.
 type Token struct {
-	Name   string        `json:"name"` // of the site
+	Name   string        `json:"name"` // the site's name
 	Label  string        `json:"label"`
-	Valid  time.Duration `json:"valid,omitempty"` // 0: for ever
-	Secret string        `json:"token,omitempty"` // in the answer
+	Valid  time.Duration `json:"valid,omitempty"` // lifetime of the token; 0: it never expires
+	Secret string        `json:"token,omitempty"` // set only in the response
 }
 
 func (s *Service) addToken(ctx context.Context, in Token) (Token, error) {

@@ -28,7 +28,7 @@ type formMail struct {
 	text     []byte
 	domain   string
 	remote   []string
-	verdicts []spam.Verdict // the verdict without an account covers remote
+	verdicts []spam.Verdict // the verdict that has no account applies to remote recipients
 	junk     bool           // junk for every recipient
 	trail    storage.Trail
 }

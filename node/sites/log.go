@@ -93,7 +93,7 @@ type LogQuery struct {
 // LogPage holds the merged logs of all nodes.
 type LogPage struct {
 	sitelog.Snapshot
-	After  map[string]time.Time `json:"after"`  // by node: how far it was read
+	After  map[string]time.Time `json:"after"`  // by node: time of the last entry returned
 	Silent []string             `json:"silent"` // nodes that did not answer
 }
 

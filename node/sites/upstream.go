@@ -28,7 +28,7 @@ var errItself = fmt.Errorf("%w: it is this server itself", egress.ErrRefused)
 // upstreams decides where the proxies may connect.
 type upstreams struct {
 	*replica.Replica
-	hosted func(ctx context.Context, host string) bool // the name of a node or of a site
+	hosted func(ctx context.Context, host string) bool // reports whether host names a node or a site
 }
 
 // dialTrusted connects to anything but this server. It uses the system's resolver, which knows the
@@ -70,7 +70,7 @@ func (s upstreams) listensAt(target netip.AddrPort) bool {
 }
 
 func isLocal(a netip.Addr) bool {
-	interfaces, _ := net.InterfaceAddrs() // without them, loopback is still known
+	interfaces, _ := net.InterfaceAddrs() // on error, only loopback addresses are recognised
 	return a.IsLoopback() || slices.ContainsFunc(interfaces, func(own net.Addr) bool {
 		network, is := own.(*net.IPNet)
 		return is && network.IP.Equal(a.AsSlice())
@@ -100,7 +100,7 @@ func (s upstreams) checkUpstream(ctx context.Context, u *url.URL, trusted bool) 
 		return nil
 	}
 	host, port, _ := net.SplitHostPort(address)
-	found, _ := s.Resolver.LookupNetIP(ctx, "ip", host) // it may resolve later
+	found, _ := s.Resolver.LookupNetIP(ctx, "ip", host) // ignore errors: the name may resolve later
 	if s.hosted(ctx, host) {
 		found = append(found, netip.IPv4Unspecified())
 	}

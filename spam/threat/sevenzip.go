@@ -153,10 +153,10 @@ func (r *szReader) number() uint64 {
 
 // szStreams holds the fields used from a StreamsInfo structure.
 type szStreams struct {
-	offset, packed uint64 // of the first stream
+	offset, packed uint64 // offset and packed size of the first stream
 	methods        []string
-	properties     []byte // of the first coder
-	size           uint64 // of the first folder's first output
+	properties     []byte // properties of the first coder
+	size           uint64 // unpacked size of the first folder's first output
 	encrypted      bool
 	folders        []int // number of outputs of each folder
 }

@@ -48,11 +48,11 @@ var magics = []struct {
 	{"\x7fELF", kindExecutable},
 	{"\xfe\xed\xfa\xce", kindExecutable}, {"\xfe\xed\xfa\xcf", kindExecutable}, // Mach-O
 	{"\xce\xfa\xed\xfe", kindExecutable}, {"\xcf\xfa\xed\xfe", kindExecutable},
-	{"\xca\xfe\xba\xbe", kindExecutable}, // Mach-O for several processors, and classes of Java
+	{"\xca\xfe\xba\xbe", kindExecutable}, // a universal Mach-O binary, or a Java class
 	{"\x4c\x00\x00\x00\x01\x14\x02\x00", kindShortcut},
 	{"#!", kindScript},
 	{"#@~^", kindScript},         // encoded by Microsoft's script encoder
-	{"ITSF\x03\x00", kindScript}, // compiled help, which has script
+	{"ITSF\x03\x00", kindScript}, // compiled HTML help, which can contain scripts
 	{"vhdxfile", kindDiskImage},  // Hyper-V's VHDX
 	{"conectix", kindDiskImage},  // the older VHD
 	{"PK\x03\x04", kindZIP},      // also Office files since 2007

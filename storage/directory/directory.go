@@ -27,7 +27,7 @@ type NewAccount struct {
 	Verifier      Verifier
 	QuotaBytes    int64 // 0: no limit
 	QuotaMessages int64 // 0: no limit
-	Service       bool  // a program: see [Account.Service]
+	Service       bool  // a service account, used by a program; see [Account.Service]
 }
 
 const accountColumns = `id, address, name, admin, disabled, quota_bytes, quota_messages,

@@ -22,7 +22,7 @@ func NewLists(s *Store) Lists { return Lists{s.engine} }
 // Selection filters and pages a list. The zero value selects all rows.
 type Selection struct {
 	paging.Request
-	Domains []string // canonical; none: all
+	Domains []string // canonical domain names; empty: all domains
 }
 
 // list holds the SQL fragments of a list query.
@@ -40,7 +40,7 @@ func (l Lists) each(ctx context.Context, q list, s Selection, scan func(*sqlite.
 		return engine.Fail("list "+q.name, engine.KindInvalid, err.Error())
 	}
 	if len(s.Domains) > 0 {
-		names, _ := json.Marshal(s.Domains) // strings cannot fail
+		names, _ := json.Marshal(s.Domains) // marshalling strings cannot fail
 		where += " AND " + q.domain +
 			" IN (SELECT id FROM domain WHERE name IN (SELECT value FROM json_each(?)))"
 		args = append(args, string(names))

@@ -160,7 +160,7 @@ func nameHash(name string) []byte {
 func (s *People) HeldSince(ctx context.Context, account int64, address string) (int64, error) {
 	address, err := Canonical(address)
 	if err != nil {
-		return 0, nil // nobody can have held it
+		return 0, nil // no account can have held this address
 	}
 	var since int64
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {

@@ -109,7 +109,7 @@ type resolver struct {
 
 	ownersOnly bool // forwards and the members of groups are not followed
 	noCatchAll bool
-	entry      string // the first account, alias or group on the way
+	entry      string // the first account, alias or group that the address resolves through
 	// members holds the direct members of the groups seen so far. It is nil outside a group.
 	members map[string]bool
 }

@@ -9,7 +9,7 @@ import (
 // watched for a disconnect.
 type body struct {
 	read bytes.Reader
-	err  error // why the rest is missing
+	err  error // the read error that cut the body short
 }
 
 // fill reads length bytes. If fewer arrive, Read returns the error after them.

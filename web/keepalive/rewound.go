@@ -59,7 +59,7 @@ func giveBack(server *http.Server, c *rewound) (taken bool) {
 	if _, secured := c.Conn.(*tls.Conn); secured {
 		l.next = rewoundTLS{c}
 	}
-	server.Serve(l) // ends at the second Accept
+	server.Serve(l) // Serve returns at the listener's second Accept
 	return l.next == nil
 }
 

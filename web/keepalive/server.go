@@ -69,7 +69,7 @@ func (s *Server) takeOver(w http.ResponseWriter, r *http.Request) {
 		s.handler.ServeHTTP(w, r)
 		return
 	}
-	s.serving.Add(1) // while net/http's Shutdown still waits for the connection
+	s.serving.Add(1) // register now, while net/http's Shutdown still waits for this connection
 	defer s.serving.Done()
 	taken, buffers, err := http.NewResponseController(w).Hijack()
 	if err != nil {
