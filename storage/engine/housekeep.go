@@ -185,7 +185,7 @@ type Collected struct{ Message int64 }
 func applyCollect(t *Tx, b collect) (any, error) {
 	for _, g := range b.Garbage {
 		if len(g.Chunks) == 0 {
-			return nil, Fail("collect", KindInvalid, "garbage without chunks")
+			return nil, Fail("collect", KindInvalid, "the command lists a message without its chunks")
 		}
 		sql, args := "DELETE FROM message WHERE id = ? AND refs = 0", []any{g.Message}
 		if g.Message == 0 {

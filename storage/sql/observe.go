@@ -13,7 +13,7 @@ type SQLObserver interface {
 	// success, and its duration.
 	Statement(state string, took time.Duration)
 	// Effect is called with the size in bytes of each transaction's changes.
-	Effect(byteCount int)
+	Effect(octets int)
 }
 
 // observed is a session whose statements are counted.

@@ -29,7 +29,8 @@ func identityViews(all service.Identities) []identity {
 	return views
 }
 
-// ShownLogo returns the logo for a page. richtext wrote it, from an image that it recognized.
+// ShownLogo returns the logo for display on a page. The value is safe to embed, because package
+// richtext produced it from an image that it recognized.
 func (i identity) ShownLogo() template.HTML { return template.HTML(i.Logo) }
 
 // signatureText returns the text that ends a new message (RFC 3676 section 4.3).

@@ -32,7 +32,9 @@ func No(code, text string) error { return &Status{"NO", code, text} }
 func Bad(text string) error { return &Status{"BAD", "", text} }
 
 // UIDRequired refuses sequence numbers (RFC 9586 section 3).
-func UIDRequired() error { return &Status{"BAD", "UIDREQUIRED", "Sequence numbers are not allowed after ENABLE UIDONLY"} }
+func UIDRequired() error {
+	return &Status{"BAD", "UIDREQUIRED", "Sequence numbers are not allowed after ENABLE UIDONLY"}
+}
 
 // storageStatus maps the kinds of storage's errors.
 var storageStatus = map[storage.Kind]Status{
