@@ -223,7 +223,7 @@ func (c *Connections) checkWhere(ctx context.Context, wanted func(*Connection) b
 }
 
 // check reads an account once, and ends those of its connections that would be refused now. Those
-// of which that cannot be told are checked again at the next tick.
+// that cannot be judged are checked again at the next tick.
 func (c *Connections) check(ctx context.Context, id int64, open []*Connection) {
 	for _, conn := range open {
 		conn.due.Store(false)
@@ -234,12 +234,19 @@ func (c *Connections) check(ctx context.Context, id int64, open []*Connection) {
 		if err == nil {
 			err = c.verify(ctx, conn, account, credentials)
 		}
-		if errors.Is(err, ErrRevoked) || err == errCutOff {
+		if errors.Is(err, ErrRevoked) && !c.renamedSince(ctx, account) || err == errCutOff {
 			c.end(conn, err)
 		} else if err != nil {
 			conn.due.Store(true)
 		}
 	}
+}
+
+// renamedSince reports whether an account's address has changed since it was read. Credentials and
+// rights are found by address, so a check may then have missed them.
+func (c *Connections) renamedSince(ctx context.Context, account storage.Account) bool {
+	now, err := c.cfg.Store.Account(ctx, account.ID)
+	return err == nil && now.Address != account.Address
 }
 
 func (c *Connections) read(

@@ -152,6 +152,26 @@ func TestFailedCheckIsRepeated(t *testing.T) {
 	})
 }
 
+// A right that is looked up by address is not lost to a rename in the middle of its check.
+func TestRenameDuringACheck(t *testing.T) {
+	watching(t, func(f *watchFixture) {
+		s := f.open(f.logIn())
+		s.Require(func(ctx context.Context) (bool, error) {
+			before, err := f.Account(ctx, f.account.ID)
+			if err == nil && before.Address == f.account.Address {
+				_, err = f.People.RenameAccount(ctx, before.Address, "new-"+before.Address)
+			}
+			_, missing := f.AccountByAddress(ctx, before.Address)
+			return missing == nil, err
+		})
+		f.pass(time.Minute)
+		f.expect(s, nil)
+		if _, err := f.AccountByAddress(t.Context(), "new-"+f.account.Address); err != nil {
+			f.t.Error(err)
+		}
+	})
+}
+
 func TestIsolationIsBounded(t *testing.T) {
 	watching(t, func(f *watchFixture) {
 		s := f.open(f.logIn())
