@@ -64,7 +64,8 @@ func TestIMAPAsClientsMeetIt(t *testing.T) {
 	phone.tells("NOOP", sorted+"REMOVEFROM (2 3)\r\n")
 	desk.tells("UID STORE 3 -FLAGS.SILENT (\\Flagged)", "OK")
 	phone.tells("NOOP", sorted+"ADDTO (2 3)\r\n")
-	phone.tells("SELECT R&D", "NO [CANNOT]")
+	phone.tells("SELECT R&D", "* OK [CLOSED] ", "NO [CANNOT]") // like every SELECT that fails
+	phone.tells("SELECT INBOX", "OK [READ-WRITE]")
 	phone.tells("CREATE Work/2026", "OK")
 	phone.tells("SUBSCRIBE Work/2026", "OK")
 	phone.tells(`LIST (SUBSCRIBED RECURSIVEMATCH) "" Work%`, `Work ("CHILDINFO" ("SUBSCRIBED"))`)
