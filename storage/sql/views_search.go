@@ -119,12 +119,14 @@ var threadView = MailView{Name: "thread", Text: "Conversations.", Columns: []Mai
 // mailbox counts once. There is only one level of grouping, because SQLite passes conditions on the
 // account and the thread down through no more.
 var mailViewStatements = []string{
-	`CREATE VIEW thread AS SELECT account, thread, subject, messages, unseen, people, first, last,
-		CAST((SELECT sum(value ->> 1) FROM json_each(sizes)) AS INTEGER) AS bytes
-	FROM (SELECT account, thread,
-		CAST(substr(min(received || format('%020d', id) || subject), 40) AS TEXT) AS subject,
+	// With a single min() or max(), SQLite takes subject from that row, and it keeps its type.
+	`CREATE VIEW thread AS SELECT account, thread, subject, messages, unseen, people, first,
+		(SELECT max(value ->> 2) FROM json_each(members)) AS last,
+		CAST((SELECT sum(value ->> 1) FROM json_each(members)) AS INTEGER) AS bytes
+	FROM (SELECT account, thread, subject,
 		count(DISTINCT id) AS messages,
 		count(DISTINCT id) - count(DISTINCT iif(seen, id, NULL)) AS unseen,
-		count(DISTINCT from_address) AS people, min(received) AS first, max(received) AS last,
-		json_group_array(DISTINCT json_array(id, size)) AS sizes
+		count(DISTINCT from_address) AS people,
+		substr(min(received || format('%020d', id)), 1, 19) AS first,
+		json_group_array(DISTINCT json_array(id, size, received)) AS members
 		FROM message WHERE thread IS NOT NULL GROUP BY account, thread)`}
