@@ -17,7 +17,7 @@ type Job struct {
 	// Background marks a job from [Engine.Background] for the leader. Older releases ignore it.
 	Background bool `cbor:"5,keyasint,omitempty"`
 	// Step is set if the job is a part of a transaction on the leader.
-	Step *step `cbor:"20,keyasint,omitempty"`
+	Step *step `cbor:"6,keyasint,omitempty"`
 }
 
 // JobResult holds the outcome and the rows of each statement of a [Job].

@@ -36,14 +36,14 @@ type Statement struct {
 	Patience time.Duration `cbor:"-"`
 	// ReadCommitted, on the first statement of a transaction, makes it READ COMMITTED and not
 	// serializable. It is for databases of the dialect postgresql only.
-	ReadCommitted bool `cbor:"20,keyasint,omitempty"`
+	ReadCommitted bool `cbor:"7,keyasint,omitempty"`
 	// Appends promises that the statement inserts one row and reads nothing else. A serializable
 	// transaction can then keep the generated values, whatever others commit first.
 	Appends bool `cbor:"-"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 	// Edits, if set, are made in place of executing SQL; see [Redefinition].
-	Edits []schema.Edit `cbor:"20,keyasint,omitempty"`
+	Edits []schema.Edit `cbor:"8,keyasint,omitempty"`
 }
 
 // clone returns a copy that does not share memory which the caller may reuse.
