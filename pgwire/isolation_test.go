@@ -308,6 +308,7 @@ func TestLargeReadInTransaction(t *testing.T) {
 // The transaction of an ORM succeeds in every dialect and at every level, also when it is overtaken.
 func TestInsertReturningKey(t *testing.T) {
 	for _, c := range []struct{ dialect, key, begin string }{
+		{"postgresql", "serial", "BEGIN"}, {"postgresql", "bigserial", "BEGIN ISOLATION LEVEL SERIALIZABLE"},
 		{"auto", "serial", "BEGIN"},
 	} {
 		t.Run(c.dialect+" "+c.key, func(t *testing.T) {

@@ -48,7 +48,7 @@ func (n *session) isolation() string {
 
 // showIsolation corrects the defaults of the isolation settings for a postgresql database.
 func (n *session) showIsolation(all map[string]string) {
-	if s, _ := n.executor.Schema(); s.IsPostgreSQL() {
+	if n.exact() {
 		const byDefault = "default_transaction_isolation"
 		all["transaction_isolation"] = n.isolation()
 		all[byDefault] = cmp.Or(n.settings[byDefault], "read committed")
@@ -56,13 +56,12 @@ func (n *session) showIsolation(all map[string]string) {
 }
 
 func (e *executor) readCommitted() bool {
-	s, _ := e.Schema() // after an error the statement fails too
-	return s.IsPostgreSQL() && isolationLevels[e.n.isolation()]
+	return e.n.exact() && isolationLevels[e.n.isolation()]
 }
 
 // checkIsolation refuses a bad value of an isolation setting in a postgresql database.
 func (e *executor) checkIsolation(name, level string) error {
-	if s, _ := e.Schema(); !s.IsPostgreSQL() || !strings.HasSuffix(name, "transaction_isolation") {
+	if !e.n.exact() || !strings.HasSuffix(name, "transaction_isolation") {
 		return nil
 	}
 	level = strings.ToLower(level)
@@ -81,7 +80,7 @@ func (e *executor) checkIsolation(name, level string) error {
 // always serializable.
 func (n *session) setIsolation(modes []syntax.Token, this bool) error {
 	at := slices.IndexFunc(modes, func(t syntax.Token) bool { return t.Is("LEVEL") })
-	if s, _ := n.executor.Schema(); !s.IsPostgreSQL() || at < 0 || at+1 == len(modes) {
+	if !n.exact() || at < 0 || at+1 == len(modes) {
 		return nil
 	}
 	level := strings.ToLower(modes[at+1].Text)

@@ -29,7 +29,7 @@ func (s *statement) isCommand() bool {
 
 // runCommand runs a utility statement and returns its command tag.
 func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (tag string, err error) {
-	if n.in(ctx); len(s.text) > syntax.MaxSize {
+	if len(s.text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
 	if n.exact() {

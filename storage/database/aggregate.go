@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/pgfunc"
 	"trivet/pgsql/builtin"
+	"trivet/storage/internal/cptr"
 )
 
 // aggregateNames numbers the aggregates, because SQLite cannot hold a Go value.
@@ -20,7 +21,7 @@ func (c *conn) addAggregates() error {
 	for i := range 2 * len(aggregateNames) {
 		name, current, remove := builtin.Prefix+aggregateNames[i/2], uintptr(0), uintptr(0)
 		if i%2 == 1 {
-			name, current, remove = name+pgfunc.Moving, cFunction(groupResult), cFunction(groupRemove)
+			name, current, remove = name+pgfunc.Moving, cptr.OfFunc(groupResult), cptr.OfFunc(groupRemove)
 		}
 		text, err := libc.CString(name)
 		if err != nil {
@@ -28,7 +29,7 @@ func (c *conn) addAggregates() error {
 		}
 		rc := lib.Xsqlite3_create_window_function(c.tls, c.db, text, -1,
 			lib.SQLITE_UTF8|lib.SQLITE_INNOCUOUS, c.handle*uintptr(2*len(aggregateNames))+uintptr(i),
-			cFunction(groupAdd), cFunction(groupEnd), current, remove, 0)
+			cptr.OfFunc(groupAdd), cptr.OfFunc(groupEnd), current, remove, 0)
 		libc.Xfree(c.tls, text)
 		if rc != lib.SQLITE_OK {
 			return c.failure(rc)
@@ -57,7 +58,7 @@ func withGroup(tls *libc.TLS, result uintptr, f func(*conn, uintptr, *pgfunc.Gro
 
 func groupAdd(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	withGroup(tls, result, func(c *conn, _ uintptr, g *pgfunc.Group) error {
-		arg := func(i int) uintptr { return *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
+		arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 		args := make([]Value, argc)
 		copied, err := c.copyValues(args, func(i int) int64 { return librarySize(tls, arg(i)) },
 			func(i int) Value { return libraryValue(tls, arg(i)) })

@@ -9,6 +9,7 @@ import (
 	"trivet/internal/dialect"
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql/builtin"
+	"trivet/storage/internal/cptr"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -105,7 +106,7 @@ func (c *conn) restrict() {
 	authorizers.mu.Lock()
 	authorizers.open[c.db] = c.authorizer
 	authorizers.mu.Unlock()
-	lib.Xsqlite3_set_authorizer(c.tls, c.db, cFunction(authorize), c.db)
+	lib.Xsqlite3_set_authorizer(c.tls, c.db, cptr.OfFunc(authorize), c.db)
 }
 
 func authorize(_ *libc.TLS, db uintptr, action int32, first, second, schema, _ uintptr) int32 {

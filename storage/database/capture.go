@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/storage/internal/cptr"
+
 	"github.com/klauspost/compress/zstd"
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -45,10 +47,10 @@ func (w *workspace) capture() error {
 	if rc := lib.Xsqlite3session_create(w.tls, w.db, name, pointers); rc != lib.SQLITE_OK {
 		return w.failure(rc)
 	}
-	db := at[lib.Tsqlite3](w.db)
+	db := cptr.At[lib.Tsqlite3](w.db)
 	w.feed, w.feedArg = db.FxPreUpdateCallback, db.FpPreUpdateArg
-	w.session = *at[uintptr](pointers)
-	*at[int32](pointers) = 1
+	w.session = *cptr.At[uintptr](pointers)
+	*cptr.At[int32](pointers) = 1
 	if rc := lib.Xsqlite3session_object_config(w.tls, w.session, lib.SQLITE_SESSION_OBJCONFIG_ROWID, pointers); rc != lib.SQLITE_OK {
 		return w.failure(rc)
 	}
@@ -94,7 +96,7 @@ func (w *workspace) captured() ([]RowChange, error) {
 	} else if rc != lib.SQLITE_OK {
 		return nil, w.failure(rc)
 	}
-	size, data := *at[int32](out), *at[uintptr](out + 8)
+	size, data := *cptr.At[int32](out), *cptr.At[uintptr](out + 8)
 	defer lib.Xsqlite3_free(w.tls, data)
 	if size == 0 || size > maxCapturing {
 		return nil, nil
@@ -139,14 +141,14 @@ func (w *workspace) rowsOf(size int32, data uintptr) (changes []RowChange, err e
 	if rc := lib.Xsqlite3changeset_start(w.tls, p, size, data); rc != lib.SQLITE_OK {
 		return nil, w.failure(rc)
 	}
-	walk := *at[uintptr](p)
+	walk := *cptr.At[uintptr](p)
 	defer lib.Xsqlite3changeset_finalize(w.tls, walk)
 	tables := map[string]capturedTable{}
 	for lib.Xsqlite3changeset_next(w.tls, walk) == lib.SQLITE_ROW {
 		if rc := lib.Xsqlite3changeset_op(w.tls, walk, p+8, p+16, p+24, 0); rc != lib.SQLITE_OK {
 			return nil, w.failure(rc)
 		}
-		name, width, op := libc.GoString(*at[uintptr](p + 8)), int(*at[int32](p + 16)), *at[int32](p + 24)
+		name, width, op := libc.GoString(*cptr.At[uintptr](p + 8)), int(*cptr.At[int32](p + 16)), *cptr.At[int32](p + 24)
 		t, known := tables[name]
 		if !known {
 			if t, err = w.capturedTable(name, width); err != nil {
@@ -203,9 +205,9 @@ func (w *workspace) capturedTable(name string, width int) (t capturedTable, err 
 func (w *workspace) side(walk uintptr, t capturedTable, p uintptr, get func(*libc.TLS, uintptr, int32, uintptr) int32) map[string]any {
 	values := map[string]any{}
 	for i, name := range t.columns {
-		*at[uintptr](p) = 0
-		if get(w.tls, walk, int32(i), p) == lib.SQLITE_OK && *at[uintptr](p) != 0 {
-			values[name] = jsonOf(libraryValue(w.tls, *at[uintptr](p)))
+		*cptr.At[uintptr](p) = 0
+		if get(w.tls, walk, int32(i), p) == lib.SQLITE_OK && *cptr.At[uintptr](p) != 0 {
+			values[name] = jsonOf(libraryValue(w.tls, *cptr.At[uintptr](p)))
 		}
 	}
 	return values

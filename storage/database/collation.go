@@ -9,6 +9,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/pgsql/types"
+	"trivet/storage/internal/cptr"
 )
 
 // collationNames and collations number the collations, because SQLite cannot hold a Go value.
@@ -28,7 +29,7 @@ func (c *conn) addCollations() error {
 			return err
 		}
 		rc := lib.Xsqlite3_create_collation(c.tls, c.db, text, lib.SQLITE_UTF8, uintptr(i),
-			cFunction(collate))
+			cptr.OfFunc(collate))
 		libc.Xfree(c.tls, text)
 		if rc != lib.SQLITE_OK {
 			return c.failure(rc)
@@ -38,6 +39,6 @@ func (c *conn) addCollations() error {
 }
 
 func collate(_ *libc.TLS, which uintptr, sizeA int32, a uintptr, sizeB int32, b uintptr) int32 {
-	return int32(collations[which](unsafe.String(at[byte](a), sizeA),
-		unsafe.String(at[byte](b), sizeB)))
+	return int32(collations[which](unsafe.String(cptr.At[byte](a), sizeA),
+		unsafe.String(cptr.At[byte](b), sizeB)))
 }

@@ -6,6 +6,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/internal/sqlfunc"
+	"trivet/storage/internal/cptr"
 )
 
 // combination is a running call of Combine.
@@ -20,7 +21,7 @@ type combination struct {
 // defer_foreign_keys would abort the running statement, and no function sets the count of changes.
 func (v *invocation) Combine(observer sqlfunc.Observer, run func() (int64, error)) error {
 	c := v.c
-	db := at[lib.Tsqlite3](c.db)
+	db := cptr.At[lib.Tsqlite3](c.db)
 	k := &combination{observer: observer, caller: c.nesting.current, outer: c.combining}
 	deferred, violations := db.Fflags&lib.SQLITE_DeferFKs, db.FnDeferredImmCons
 	c.combining = k
@@ -62,7 +63,7 @@ func (c *conn) showChange(observer sqlfunc.Observer, op int32, table string, fro
 		if rc := lib.Xsqlite3_preupdate_old(c.tls, c.db, int32(i), pointer); rc != lib.SQLITE_OK {
 			return c.failure(rc)
 		}
-		old[i] = libraryValue(c.tls, *at[uintptr](pointer))
+		old[i] = libraryValue(c.tls, *cptr.At[uintptr](pointer))
 	}
 	if err := observer.Changing(table, from, old); err != nil || op == lib.SQLITE_DELETE {
 		return err

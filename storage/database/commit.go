@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"trivet/storage/internal/pages"
 )
 
 // Job is a list of statements to execute atomically.
@@ -252,7 +254,7 @@ func (d *Database) runBatch(batch []*job) {
 // idle releases the resources of the last transaction, and reports whether the workspace can be
 // reused.
 func (w *workspace) idle() bool {
-	w.over.rebase(emptySource{}, 0, false)
+	w.over.Rebase(pages.Empty{}, 0, false)
 	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.heavy()
 }
 
@@ -269,7 +271,7 @@ func (wr *writer) attempt(batch []*job) ([]*job, error) {
 	if err != nil {
 		return batch, err
 	}
-	version, err := committed.wait()
+	version, err := committed.Wait()
 	if err != nil {
 		return batch, err
 	}
@@ -288,7 +290,7 @@ func (wr *writer) attempt(batch []*job) ([]*job, error) {
 // runJobs takes the turn and executes the jobs. It returns those that are not yet completed.
 func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) {
 	ctx := context.WithoutCancel(batch[0].ctx)
-	_ = wr.turn.acquire(ctx, nil) // fails only when the context ends
+	_ = wr.turn.Acquire(ctx, nil) // fails only when the context ends
 	defer wr.leave()
 	if err := wr.enter(nil); err != nil {
 		return batch, committed, err

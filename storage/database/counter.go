@@ -84,9 +84,9 @@ func (wr *writer) saveCounters(keys map[string]Value) {
 	if wr.writeCounters() != nil {
 		return // the next commit tries again
 	}
-	if _, err := wr.pipe.add(context.Background(), wr.w.over, []RowChange{}); err != nil {
+	if _, err := wr.pipe.Add(context.Background(), wr.w.over, []RowChange{}); err != nil {
 		wr.w.tainted = true
 	}
-	go wr.pipe.flush()
+	go wr.pipe.Flush()
 	wr.rest()
 }

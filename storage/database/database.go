@@ -10,6 +10,7 @@ import (
 
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
+	"trivet/storage/internal/pages"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -243,7 +244,7 @@ type workspace struct {
 	*conn
 	d          *Database
 	snap       *snapshot
-	over       *overlay
+	over       *pages.Overlay
 	generation int
 	expect     uint64 // the version that the connection's page cache reflects
 	quota      int64
@@ -276,10 +277,10 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 		return nil, err
 	}
 	w := &workspace{d: d, snap: snap, over: newOverlay(d.engine.Budget), generation: generation}
-	if err := snap.refresh(); err != nil {
+	if err := snap.Refresh(); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
-	w.over.rebase(snap, 0, false)
+	w.over.Rebase(snap, 0, false)
 	w.expect = snap.version
 	if w.conn, err = openOverlay(w.over); err != nil {
 		return nil, errors.Join(err, snap.close())
@@ -300,13 +301,13 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 func (w *workspace) close() error {
 	w.endCapture()
 	err := errors.Join(w.conn.close(), w.snap.close())
-	w.over.unregister()
+	w.over.Unregister()
 	return err
 }
 
 // done returns the workspace to the pool, or closes it. It must have no open transaction.
 func (w *workspace) done() {
-	fit := w.over.err == nil && w.idle()
+	fit := w.over.Err() == nil && w.idle()
 	w.d.mu.Lock()
 	fit = fit && !w.d.closed && w.d.generation == w.generation && len(w.d.spaces) < idleSpaces
 	if fit {
@@ -333,7 +334,7 @@ func (w *workspace) rowInternal(sql string, scan func(*stmt), args ...Value) (fo
 
 // rebase empties the overlay and places it on the newest version of the file.
 func (w *workspace) rebase() error {
-	if err := w.snap.refresh(); err != nil {
+	if err := w.snap.Refresh(); err != nil {
 		return err
 	}
 	moved := w.snap.version != w.expect
@@ -343,8 +344,8 @@ func (w *workspace) rebase() error {
 
 // placeOn empties the overlay and places it on base. moved is true if that differs from what the
 // connection saw last.
-func (w *workspace) placeOn(base source, moved bool) error {
-	w.over.rebase(base, int(w.d.engine.Limits.EffectBytes/pageSize), moved)
+func (w *workspace) placeOn(base pages.Source, moved bool) error {
+	w.over.Rebase(base, int(w.d.engine.Limits.EffectBytes/pageSize), moved)
 	if err := w.resetKeys(); err != nil {
 		return err
 	}
@@ -380,7 +381,7 @@ func (w *workspace) commit(ctx context.Context) error {
 func (w *workspace) replicate(ctx context.Context) error {
 	rows, err := w.captured()
 	if err == nil {
-		w.expect, err = w.d.replicate(ctx, w.snap.version, w.over, rows)
+		w.expect, err = w.d.replicate(ctx, w.snap.version, w.over, rows, w.snap)
 	}
 	w.tainted = err != nil
 	return err
@@ -403,12 +404,12 @@ func (w *workspace) explain(err error) error {
 	if !errors.As(err, &s) {
 		return err
 	}
-	switch {
-	case w.over.err != nil:
-		return &Error{State: StateUnavailable, Message: "the database cannot be read", Hint: "see the log of the node", Err: w.over.err}
-	case s.primary() == lib.SQLITE_FULL && w.over.full && w.over.over:
+	switch overLimit, overBudget := w.over.Full(); {
+	case w.over.Err() != nil:
+		return &Error{State: StateUnavailable, Message: "the database cannot be read", Hint: "see the log of the node", Err: w.over.Err()}
+	case s.primary() == lib.SQLITE_FULL && overLimit:
 		return fail(StateTooLong, "change less in one transaction", "the transaction changes more than %d MiB", w.d.engine.Limits.EffectBytes>>20)
-	case s.primary() == lib.SQLITE_FULL && w.over.full:
+	case s.primary() == lib.SQLITE_FULL && overBudget:
 		return errBudget
 	case s.primary() == lib.SQLITE_FULL && w.quota == maxPages:
 		return fail(StateFull, "delete something, or keep part of it in another database", "the database would exceed %d GiB, the maximum size of a database", MaxBytes>>30)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"trivet/storage/internal/pages"
 )
 
 // replica is a log of one database, and the files it is applied to.
@@ -146,11 +148,7 @@ func (f *fixture) same() {
 		if len(content) != int(file.pages)*pageSize {
 			f.t.Fatalf("file %d has %d octets, not %d pages", i, len(content), file.pages)
 		}
-		for j := range headerEnd {
-			if j == headerFormat || j >= headerCounter && j < headerPages || j >= headerValid {
-				content[j] = 0
-			}
-		}
+		pages.ClearLocal(content)
 		if i == 0 {
 			first = content
 		} else if string(first) != string(content) {

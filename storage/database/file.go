@@ -1,10 +1,11 @@
 package database
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
+
+	"trivet/storage/internal/pages"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -25,9 +26,6 @@ type File struct {
 	}
 }
 
-// ErrVersion means that an effect was computed on another version of the file.
-var ErrVersion = errors.New("the effect was computed on another version of the database")
-
 // ImageBytes is the size of the result of [Image].
 const ImageBytes = pageSize
 
@@ -42,29 +40,20 @@ func ImageAfter(statements []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer o.unregister()
+	defer o.Unregister()
 	defer c.close()
-	o.rebase(emptySource{}, 16, false)
+	o.Rebase(pages.Empty{}, 16, false)
 	pragmas := []string{"PRAGMA page_size=4096", "PRAGMA journal_mode=MEMORY", "PRAGMA encoding='UTF-8'", "PRAGMA user_version=1", "PRAGMA user_version=0"}
 	for _, sql := range append(pragmas, statements...) {
 		if err := c.exec(sql); err != nil {
 			return nil, fmt.Errorf("create an empty database: %w", err)
 		}
 	}
-	page := o.pages[1]
-	if page == nil || o.count != 1 {
-		return nil, errors.New("create an empty database: the result is not one page")
+	if image := o.Image(); image != nil {
+		return image, nil
 	}
-	page[headerFormat], page[headerFormat+1] = 2, 2
-	clear(page[headerVersion:headerValid])
-	return page, nil
+	return nil, errors.New("create an empty database: the result is not one page")
 }
-
-// emptySource is the source of a file that does not exist yet.
-type emptySource struct{}
-
-func (emptySource) page(uint32, []byte) error { return errors.New("there is no page") }
-func (emptySource) size() uint32              { return 0 }
 
 // Create durably creates the file of a new database, replacing any existing one.
 func Create(path string, image []byte, index uint64) error {
@@ -77,7 +66,7 @@ func Create(path string, image []byte, index uint64) error {
 		}
 	}
 	page := append([]byte{}, image...)
-	binary.BigEndian.PutUint64(page[headerIndex:], index)
+	pages.Stamp(page, 0, index)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -120,11 +109,7 @@ func (f *File) readHeader() error {
 }
 
 func (f *File) header(page []byte) {
-	f.version, f.index, f.pages = headerOf(page)
-}
-
-func headerOf(page []byte) (version, index uint64, pages uint32) {
-	return binary.BigEndian.Uint64(page[headerVersion:]), binary.BigEndian.Uint64(page[headerIndex:]), binary.BigEndian.Uint32(page[headerPages:])
+	f.version, f.index, f.pages = pages.Header(page)
 }
 
 const (
@@ -185,38 +170,13 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 
 func (f *File) patch(index uint64, e *Effect) error {
 	page := f.scratch[:]
-	first := patch{number: 1}
-	var hasFirst bool
-	for _, p := range e.patches {
-		switch p.number {
-		case 1:
-			first, hasFirst = p, true // written last, with the header
-			continue
-		case lockBytePage: // effects of releases below level 5 include it
-			continue
-		}
-		if err := f.read(p.number, page); err != nil {
-			return err
-		}
-		if err := p.change(page); err != nil {
-			return err
-		}
-		if err := f.c.exec(writePage, int64(p.number), page); err != nil {
-			return err
-		}
-	}
-	if err := f.read(1, page); err != nil {
+	write := func(number uint32, page []byte) error { return f.c.exec(writePage, int64(number), page) }
+	if err := pages.Apply(e, page, f.read, write); err != nil {
 		return err
-	}
-	if hasFirst {
-		if err := first.change(page); err != nil {
-			return err
-		}
 	}
 	shrunk := e.Pages < f.pages
 	f.version, f.index, f.pages = f.version+1, index, e.Pages
-	binary.BigEndian.PutUint64(page[headerVersion:], f.version)
-	binary.BigEndian.PutUint64(page[headerIndex:], index)
+	pages.Stamp(page, f.version, index)
 	if err := f.c.exec(writePage, int64(1), page); err != nil || !shrunk {
 		return err
 	}

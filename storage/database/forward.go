@@ -115,7 +115,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 func (d *Database) Hold(ctx context.Context, most time.Duration) (release func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, holdTimeout)
 	defer cancel()
-	if d.writer.turn.acquire(waiting, nil) != nil {
+	if d.writer.turn.Acquire(waiting, nil) != nil {
 		return nil, cmp.Or(ctx.Err(),
 			error(fail(StateConflict, "", "timed out waiting for the write lock of the database")))
 	}

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+
+	"trivet/storage/internal/pages"
 )
 
 // Frozen is a consistent read-only view of a database file.
@@ -16,7 +18,7 @@ func Freeze(path string) (*Frozen, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.refresh(); err != nil {
+	if err := s.Refresh(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
 	return &Frozen{s}, nil
@@ -29,11 +31,7 @@ func (f *Frozen) Digest(ctx context.Context) (string, error) {
 	first := true
 	err := f.Each(func(page []byte) error {
 		if first {
-			for i := range headerEnd {
-				if isLocalHeaderByte(i) && (i < headerVersion || i >= headerIndex) { // the version is part of the digest
-					page[i] = 0
-				}
-			}
+			pages.ClearLocal(page)
 		}
 		first = false
 		h.Write(page)
@@ -49,7 +47,7 @@ func (f *Frozen) Pages() int64 { return int64(f.s.pages) }
 func (f *Frozen) Each(do func(page []byte) error) error {
 	var page [pageSize]byte
 	for number := uint32(1); number <= f.s.pages; number++ {
-		if err := f.s.page(number, page[:]); err != nil {
+		if err := f.s.Page(number, page[:]); err != nil {
 			return err
 		}
 		if err := do(page[:]); err != nil {

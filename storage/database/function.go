@@ -13,6 +13,7 @@ import (
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
+	"trivet/storage/internal/cptr"
 )
 
 // functionNames numbers the functions, because SQLite cannot hold a Go value.
@@ -32,7 +33,7 @@ func (c *conn) addFunctions() error {
 			return err
 		}
 		which := c.handle*uintptr(len(functionNames)) + uintptr(i)
-		rc := lib.Xsqlite3_create_function(c.tls, c.db, text, -1, flags, which, cFunction(call), 0,
+		rc := lib.Xsqlite3_create_function(c.tls, c.db, text, -1, flags, which, cptr.OfFunc(call), 0,
 			0)
 		libc.Xfree(c.tls, text)
 		if rc != lib.SQLITE_OK {
@@ -57,7 +58,7 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 
 // call calls a function within the connection's memory limit, and passes its result to SQLite.
 func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
-	arg := func(i int) uintptr { return *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
+	arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 	args, refused := make([]Value, argc), c.heap.refused
 	copied, err := c.copyValues(args, func(i int) int64 { return librarySize(c.tls, arg(i)) },
 		func(i int) Value { return libraryValue(c.tls, arg(i)) })

@@ -86,3 +86,10 @@ func TestReturnLimitHoldsWhenMetExactly(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestValueOutgrowsItsSlot(t *testing.T) {
+	got := openPlain(t, ":memory:", "").do("SELECT replace(printf('%.4200c', 'a'), 'a', 'bc')")
+	if got != strings.Repeat("bc", 4200) {
+		t.Errorf("got %.40q, %d bytes", got, len(got))
+	}
+}

@@ -14,19 +14,11 @@ import (
 	"trivet/internal/plpgsql"
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql/schema"
+	"trivet/storage/internal/cptr"
 )
 
 // This file is a thin layer over SQLite's C interface, for what the Go drivers lack: read-only
 // checks of statements, declared types, a cheap authorizer and a custom VFS.
-
-// cFunction converts a top-level function to a pointer that SQLite can call.
-func cFunction[F any](f F) uintptr { return *(*uintptr)(unsafe.Pointer(&f)) }
-
-// goFunction is the reverse of cFunction.
-func goFunction[F any](pointer uintptr) F { return *(*F)(unsafe.Pointer(&pointer)) }
-
-// at converts an address in SQLite's memory, which Go does not move, to a pointer.
-func at[T any](address uintptr) *T { return *(**T)(unsafe.Pointer(&address)) }
 
 // conn is a SQLite connection. It is not safe for concurrent use.
 type conn struct {
@@ -83,7 +75,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 	pointer := libc.Xmalloc(tls, 8)
 	defer libc.Xfree(tls, pointer)
 	rc := lib.Xsqlite3_open_v2(tls, name, pointer, flags|lib.SQLITE_OPEN_NOMUTEX, vfsName)
-	c := &conn{tls: tls, db: *at[uintptr](pointer), kept: map[string]*stmt{}}
+	c := &conn{tls: tls, db: *cptr.At[uintptr](pointer), kept: map[string]*stmt{}}
 	c.groups = map[uintptr]*pgfunc.Group{}
 	if rc != lib.SQLITE_OK {
 		err := c.failure(rc)
@@ -91,7 +83,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 		return nil, err
 	}
 	c.handle, c.invocation.c = conns.add(c), c
-	lib.Xsqlite3_progress_handler(tls, c.db, progressSteps, cFunction(progress), c.handle)
+	lib.Xsqlite3_progress_handler(tls, c.db, progressSteps, cptr.OfFunc(progress), c.handle)
 	lib.Xsqlite3_extended_result_codes(tls, c.db, 1)
 	lib.Xsqlite3_busy_timeout(tls, c.db, busyTimeout)
 	for _, option := range []int32{lib.SQLITE_DBCONFIG_DQS_DDL, lib.SQLITE_DBCONFIG_DQS_DML} {
@@ -300,8 +292,8 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 		}
 		return nil, "", err
 	}
-	rest := sql[min(len(sql), int(*at[uintptr](pointers + 8)-text)):]
-	p := *at[uintptr](pointers)
+	rest := sql[min(len(sql), int(*cptr.At[uintptr](pointers + 8)-text)):]
+	p := *cptr.At[uintptr](pointers)
 	if p == 0 {
 		return nil, rest, nil
 	}
@@ -395,7 +387,7 @@ func (s *stmt) bindBytes(i int32, data *byte, size int, bind func(*libc.TLS, uin
 		return lib.SQLITE_NOMEM
 	}
 	copy(libc.GoBytes(memory, size+1), unsafe.Slice(data, size))
-	return bind(s.c.tls, s.p, i, memory, int32(size), cFunction(lib.Xsqlite3_free))
+	return bind(s.c.tls, s.p, i, memory, int32(size), cptr.OfFunc(lib.Xsqlite3_free))
 }
 
 func (s *stmt) width() int {

@@ -2,11 +2,19 @@ package database
 
 import (
 	"encoding/binary"
-	"errors"
+	"hash/crc32"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// Positions that SQLite's file format defines.
+const (
+	lockBytePage = 1<<30/pageSize + 1
+	headerPages  = 28
 )
 
 // grown makes files of so many pages, of which none but the first was ever used: they take no
@@ -47,16 +55,21 @@ func withLockBytePage(t *testing.T) func([]byte) []byte {
 		e, err := DecodeEffect(effect)
 		if err != nil {
 			t.Fatal(err)
-		}
-		i := slices.IndexFunc(e.patches, func(p patch) bool { return p.number > lockBytePage })
-		if i < 0 {
+		} else if e.Pages <= lockBytePage {
 			return effect
 		}
-		var empty [pageSize]byte
-		e.addNew(lockBytePage, empty[:], empty[:])
-		last := len(e.patches) - 1
-		e.patches = slices.Insert(e.patches[:last:last], i, e.patches[last])
-		encoded, err := e.Encode()
+		// The encoding is a format byte, the size, the number of patches, and the patches.
+		encoded, err := effect, error(nil)
+		if encoded[0] != 1 {
+			encoded, err = zstd.DecodeTo([]byte{1}, encoded[1:])
+		}
+		_, sizeBytes := binary.Uvarint(encoded[1:])
+		count, countBytes := binary.Uvarint(encoded[1+sizeBytes:])
+		patches := encoded[1+sizeBytes+countBytes:]
+		encoded = binary.AppendUvarint(slices.Clone(encoded[:1+sizeBytes]), count+1)
+		encoded = binary.AppendUvarint(append(encoded, patches...), lockBytePage)
+		empty := crc32.Checksum(make([]byte, pageSize), crc32.MakeTable(crc32.Castagnoli))
+		encoded = append(binary.BigEndian.AppendUint32(encoded, empty), 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -113,22 +126,4 @@ func TestLargestDatabase(t *testing.T) {
 		t.Errorf("over the limit: %v", err)
 	}
 	f.must(s, "INSERT INTO t VALUES (1)")
-}
-
-// TestUnappliableEffects: what no file can take is found without one.
-func TestUnappliableEffects(t *testing.T) {
-	var empty, page [pageSize]byte
-	page[7] = 1
-	behind, emptySource, run := &Effect{Pages: 2}, &Effect{}, &Effect{Pages: 2}
-	behind.addNew(3, empty[:], page[:])
-	run.addNew(2, empty[:], page[:])
-	if err := run.Check(); err != nil {
-		t.Errorf("an effect that is sound: %v", err)
-	}
-	run.patches[0].runs = []byte{1, 200, 1}
-	for name, e := range map[string]*Effect{"a page behind the end": behind, "no pages": emptySource, "a run that is cut": run} {
-		if err := e.Check(); !errors.Is(err, errEffect) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
 }

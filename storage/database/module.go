@@ -4,6 +4,8 @@ import (
 	"strings"
 	"unsafe"
 
+	"trivet/storage/internal/cptr"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
@@ -30,14 +32,14 @@ func (c *conn) addTables(tables []Table) error {
 	if pointer == 0 {
 		return c.failure(lib.SQLITE_NOMEM)
 	}
-	module := at[lib.Tsqlite3_module](pointer)
+	module := cptr.At[lib.Tsqlite3_module](pointer)
 	module.FiVersion = 1
-	module.FxCreate, module.FxConnect = cFunction(createTable), cFunction(connectTable)
-	module.FxDisconnect, module.FxDestroy = cFunction(disconnectTable), cFunction(disconnectTable)
-	module.FxBestIndex = cFunction(bestIndex)
-	module.FxOpen, module.FxClose = cFunction(openScan), cFunction(closeScan)
-	module.FxFilter, module.FxNext, module.FxEof = cFunction(filterScan), cFunction(nextOfScan), cFunction(endOfScan)
-	module.FxColumn, module.FxRowid = cFunction(columnOfScan), cFunction(rowidOfScan)
+	module.FxCreate, module.FxConnect = cptr.OfFunc(createTable), cptr.OfFunc(connectTable)
+	module.FxDisconnect, module.FxDestroy = cptr.OfFunc(disconnectTable), cptr.OfFunc(disconnectTable)
+	module.FxBestIndex = cptr.OfFunc(bestIndex)
+	module.FxOpen, module.FxClose = cptr.OfFunc(openScan), cptr.OfFunc(closeScan)
+	module.FxFilter, module.FxNext, module.FxEof = cptr.OfFunc(filterScan), cptr.OfFunc(nextOfScan), cptr.OfFunc(endOfScan)
+	module.FxColumn, module.FxRowid = cptr.OfFunc(columnOfScan), cptr.OfFunc(rowidOfScan)
 	name, err := libc.CString(tableModule)
 	if err != nil {
 		libc.Xfree(c.tls, pointer)
@@ -71,7 +73,7 @@ func connectTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, _ uint
 	if set == nil || argc < 3 {
 		return lib.SQLITE_ERROR
 	}
-	name := libc.GoString(*at[uintptr](argv + 2*unsafe.Sizeof(argv)))
+	name := libc.GoString(*cptr.At[uintptr](argv + 2*unsafe.Sizeof(argv)))
 	for i := range set.tables {
 		if t := &set.tables[i]; strings.EqualFold(t.Name, name) {
 			return set.connect(tls, db, t, into)
@@ -97,13 +99,13 @@ func (s *tableSet) connect(tls *libc.TLS, db uintptr, t *Table, into uintptr) in
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
-	at[tableHead](pointer).id = connecteds.add(&connected{set: s, table: t})
-	*at[uintptr](into) = pointer
+	cptr.At[tableHead](pointer).id = connecteds.add(&connected{set: s, table: t})
+	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
 }
 
 func disconnectTable(tls *libc.TLS, pointer uintptr) int32 {
-	connecteds.drop(at[tableHead](pointer).id)
+	connecteds.drop(cptr.At[tableHead](pointer).id)
 	libc.Xfree(tls, pointer)
 	return lib.SQLITE_OK
 }
@@ -129,8 +131,8 @@ const (
 
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
-	t := connecteds.of(at[tableHead](pointer).id)
-	info := at[lib.Tsqlite3_index_info](infoPointer)
+	t := connecteds.of(cptr.At[tableHead](pointer).id)
+	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
 	q := TableQuery{used: info.FcolUsed}
 	rows, unkeyed := tableSize, 1.0
 	missing := 0
@@ -140,7 +142,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		}
 	}
 	for i := range int(info.FnConstraint) {
-		c := at[lib.Tsqlite3_index_constraint](info.FaConstraint + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint{}))
+		c := cptr.At[lib.Tsqlite3_index_constraint](info.FaConstraint + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint{}))
 		op, fits := tableOps[c.Fop]
 		if c.FiColumn < 0 || !fits {
 			continue
@@ -165,7 +167,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 			rows *= rangeKeeps
 		}
 		q.Constraints = append(q.Constraints, Constraint{Column: int(c.FiColumn), Op: op})
-		at[lib.Tsqlite3_index_constraint_usage](info.FaConstraintUsage + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint_usage{})).FargvIndex = int32(len(q.Constraints))
+		cptr.At[lib.Tsqlite3_index_constraint_usage](info.FaConstraintUsage + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint_usage{})).FargvIndex = int32(len(q.Constraints))
 	}
 	if missing > 0 {
 		rows = 0 // without its arguments the table is empty
@@ -215,7 +217,7 @@ func listValues(tls *libc.TLS, list uintptr) (values []Value, rc int32) {
 	out := tls.Alloc(size)
 	defer tls.Free(size)
 	for rc = lib.Xsqlite3_vtab_in_first(tls, list, out); rc == lib.SQLITE_OK; {
-		values = append(values, libraryValue(tls, *at[uintptr](out)))
+		values = append(values, libraryValue(tls, *cptr.At[uintptr](out)))
 		rc = lib.Xsqlite3_vtab_in_next(tls, list, out)
 	}
 	return values, rc
@@ -226,24 +228,24 @@ func openScan(tls *libc.TLS, table, into uintptr) int32 {
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
-	at[cursorHead](pointer).id = scans.add(&scan{at: connecteds.of(at[tableHead](table).id)})
-	*at[uintptr](into) = pointer
+	cptr.At[cursorHead](pointer).id = scans.add(&scan{at: connecteds.of(cptr.At[tableHead](table).id)})
+	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
 }
 
 func closeScan(tls *libc.TLS, cursor uintptr) int32 {
-	scans.drop(at[cursorHead](cursor).id)
+	scans.drop(cptr.At[cursorHead](cursor).id)
 	libc.Xfree(tls, cursor)
 	return lib.SQLITE_OK
 }
 
-func scanOf(cursor uintptr) *scan { return scans.of(at[cursorHead](cursor).id) }
+func scanOf(cursor uintptr) *scan { return scans.of(cptr.At[cursorHead](cursor).id) }
 
 func filterScan(tls *libc.TLS, cursor uintptr, _ int32, text uintptr, argc int32, argv uintptr) int32 {
 	s := scanOf(cursor)
 	q := queryOf(libc.GoString(text))
 	for i := range min(len(q.Constraints), int(argc)) {
-		c, value := &q.Constraints[i], *at[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
+		c, value := &q.Constraints[i], *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
 		if c.Op != OpIn {
 			c.Value = libraryValue(tls, value)
 			continue
@@ -288,9 +290,9 @@ func endOfScan(_ *libc.TLS, cursor uintptr) int32 {
 
 func rowidOfScan(_ *libc.TLS, cursor, into uintptr) int32 {
 	s := scanOf(cursor)
-	*at[int64](into) = s.row
+	*cptr.At[int64](into) = s.row
 	if identified, ok := s.rows.(interface{ RowID() int64 }); ok {
-		*at[int64](into) = identified.RowID()
+		*cptr.At[int64](into) = identified.RowID()
 	}
 	return lib.SQLITE_OK
 }
@@ -331,7 +333,7 @@ func resultBytes(tls *libc.TLS, result uintptr, data *byte, size int, give func(
 		return lib.SQLITE_NOMEM
 	}
 	copy(libc.GoBytes(memory, size+1), unsafe.Slice(data, size))
-	give(tls, result, memory, int32(size), cFunction(lib.Xsqlite3_free))
+	give(tls, result, memory, int32(size), cptr.OfFunc(lib.Xsqlite3_free))
 	return lib.SQLITE_OK
 }
 

@@ -94,7 +94,7 @@ func (t *transaction) tryLock(ctx context.Context) (release func(), err error) {
 		return release, t.excludeOthers(ctx)
 	case t.rerun.abandoned || t.unlock != nil:
 		return release, nil
-	case !d.writer.turn.tryAcquire(nil):
+	case !d.writer.turn.TryAcquire(nil):
 		return nil, ErrVersion
 	case !d.writer.isQuiet():
 		d.writer.leave()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"reflect"
 
+	"trivet/storage/internal/sqliteos"
+
 	"golang.org/x/sync/semaphore"
 	"modernc.org/libc"
 	"zombiezen.com/go/sqlite"
@@ -54,7 +56,7 @@ func (r *Reservation) Watch(conn *sqlite.Conn) {
 	// The driver has no accessor for the thread state, by which the allocator identifies
 	// connections.
 	r.conn = (*libc.TLS)(reflect.ValueOf(conn).Elem().FieldByName("tls").UnsafePointer())
-	heaps.Store(r.conn, &r.heap)
+	sqliteos.Meter(r.conn, r.heap.grow)
 }
 
 // Refused returns the reason why an allocation of the watched connection failed, or nil.
@@ -63,7 +65,7 @@ func (r *Reservation) Refused() error { return r.heap.refused }
 // Release releases all reserved memory.
 func (r *Reservation) Release() {
 	if r.conn != nil {
-		heaps.Delete(r.conn)
+		sqliteos.Unmeter(r.conn)
 	}
 	if r.heap.grow(-r.heap.held); r.share > 0 {
 		longTexts.Release(r.share)

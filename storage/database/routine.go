@@ -15,6 +15,7 @@ import (
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
+	"trivet/storage/internal/cptr"
 )
 
 // routineHost runs the statements of users' functions and triggers within the statement that called
@@ -66,7 +67,7 @@ func (s *stmt) finishFiring(outer *stmt, err error) (row bool, _ error) {
 		err = Translated(s.firing.Finish())
 	}
 	// The triggers' statements have overwritten the count, which also lacks the rows of a view.
-	db := at[lib.Tsqlite3](s.c.db)
+	db := cptr.At[lib.Tsqlite3](s.c.db)
 	db.FnChange = s.firing.Changed + s.firing.Replaced
 	db.FnTotalChange += s.firing.Replaced
 	return false, err

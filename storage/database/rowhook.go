@@ -10,6 +10,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
+	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/writeset"
 )
 
@@ -28,7 +29,7 @@ type rowHook struct {
 // rows.
 func (c *conn) installHook() {
 	if c.recording || c.changed != nil || c.combining != nil {
-		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cFunction(noteRow), c.handle)
+		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cptr.OfFunc(noteRow), c.handle)
 	} else {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, c.feed, c.feedArg)
 	}
@@ -39,7 +40,7 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 	c := conns.of(handle)
 	if c.feed != 0 {
 		type hook = func(*libc.TLS, uintptr, uintptr, int32, uintptr, uintptr, int64, int64)
-		goFunction[hook](c.feed)(tls, c.feedArg, db, op, schema, table, oldID, newID)
+		cptr.Func[hook](c.feed)(tls, c.feedArg, db, op, schema, table, oldID, newID)
 	}
 	if name := libc.GoBytes(table, int(libc.Xstrlen(tls, table))); string(name) != c.table {
 		c.table = string(name)
@@ -75,7 +76,7 @@ func (wr *writer) startLocking() {
 	if w := wr.w; !wr.locking {
 		wr.locking = true
 		w.recordRows(true)
-		lib.Xsqlite3_set_authorizer(w.tls, w.db, cFunction(authorize), w.db) // expires them
+		lib.Xsqlite3_set_authorizer(w.tls, w.db, cptr.OfFunc(authorize), w.db) // expires them
 	}
 }
 
@@ -85,7 +86,7 @@ const plainStatements = 256
 // Query implements [writeset.Database]. It changes SQLite's flags directly, because the functions
 // for that expire all prepared statements.
 func (c *conn) Query(sql string, row func([]Value), args ...Value) error {
-	db, authorizer, cause := at[lib.Tsqlite3](c.db), *c.authorizer, c.cause
+	db, authorizer, cause := cptr.At[lib.Tsqlite3](c.db), *c.authorizer, c.cause
 	const enforcing = lib.SQLITE_ForeignKeys | lib.SQLITE_EnableTrigger
 	enforced, lastID, changes := db.Fflags&enforcing, db.FlastRowid, db.FnChange
 	db.Fflags = db.Fflags&^enforcing | lib.SQLITE_IgnoreChecks
@@ -140,19 +141,19 @@ func (c *conn) dropPlain() {
 // SchemaStamp implements [writeset.Database]. A rollback may bring an earlier schema version back,
 // but then SQLite counts another generation.
 func (c *conn) SchemaStamp() int64 {
-	main := at[lib.TDb](at[lib.Tsqlite3](c.db).FaDb)
-	return int64(at[lib.TSchema](main.FpSchema).FiGeneration)<<32 | int64(uint32(c.schemaVersion()))
+	main := cptr.At[lib.TDb](cptr.At[lib.Tsqlite3](c.db).FaDb)
+	return int64(cptr.At[lib.TSchema](main.FpSchema).FiGeneration)<<32 | int64(uint32(c.schemaVersion()))
 }
 
 // Violations implements [writeset.Database].
 func (c *conn) Violations() [2]int64 {
-	db := at[lib.Tsqlite3](c.db)
+	db := cptr.At[lib.Tsqlite3](c.db)
 	return [2]int64{db.FnDeferredCons, db.FnDeferredImmCons}
 }
 
 // SetViolations implements [writeset.Database].
 func (c *conn) SetViolations(counts [2]int64) {
-	db := at[lib.Tsqlite3](c.db)
+	db := cptr.At[lib.Tsqlite3](c.db)
 	db.FnDeferredCons, db.FnDeferredImmCons = counts[0], counts[1]
 }
 

@@ -8,6 +8,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/pgsql/builtin"
+	"trivet/storage/internal/cptr"
 )
 
 // This file supports clients that translate statements according to the schema.
@@ -48,8 +49,8 @@ func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
 
 // schemaVersion returns the schema version that the connection last read, without reading the file.
 func (c *conn) schemaVersion() int64 {
-	main := at[lib.TDb](at[lib.Tsqlite3](c.db).FaDb)
-	return int64(at[lib.TSchema](main.FpSchema).Fschema_cookie)
+	main := cptr.At[lib.TDb](cptr.At[lib.Tsqlite3](c.db).FaDb)
+	return int64(cptr.At[lib.TSchema](main.FpSchema).Fschema_cookie)
 }
 
 // knows reports whether version is nil or the connection's schema version.

@@ -553,7 +553,7 @@ func (t *transaction) check() error {
 func (s *Session) afterError(err error) {
 	t := s.tx
 	t.rerun.giveUp()
-	if t.w != nil && (!t.w.inTransaction() || t.w.over.err != nil) { // SQLite has rolled it back
+	if t.w != nil && (!t.w.inTransaction() || t.w.over.Err() != nil) { // SQLite has rolled it back
 		s.abort(err)
 		return
 	}

@@ -105,7 +105,7 @@ func (t *sharedTx) forget() {
 
 // close forgets the transaction and rolls it back, without waiting for the turn.
 func (t *sharedTx) close() {
-	if t.forget(); t.wr.turn.tryAcquire(t) {
+	if t.forget(); t.wr.turn.TryAcquire(t) {
 		t.wr.leave()
 	} else {
 		go t.wr.tidy()
@@ -186,7 +186,7 @@ func (w *workspace) lastKey(table string) (key Value) {
 
 // inTurn calls f while the transaction is on the writer's workspace.
 func (t *sharedTx) inTurn(ctx context.Context, f func(*workspace) error) error {
-	if t.wr.turn.acquire(ctx, t) != nil {
+	if t.wr.turn.Acquire(ctx, t) != nil {
 		return canceled(ctx)
 	}
 	defer t.wr.leave()
@@ -202,7 +202,7 @@ func (t *sharedTx) inTurn(ctx context.Context, f func(*workspace) error) error {
 		t.wr.startLocking()
 	}
 	err := f(w)
-	if err != nil && t.wr.resident == t && t.set.Open() && (!w.inTransaction() || w.over.err != nil) {
+	if err != nil && t.wr.resident == t && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
 		t.end(err) // SQLite has rolled it back
 	}
 	return err
@@ -330,7 +330,7 @@ func (t *sharedTx) commit(ctx context.Context) error {
 		return err
 	})
 	if err == nil {
-		_, err = committed.wait()
+		_, err = committed.Wait()
 	}
 	if errors.Is(err, ErrVersion) {
 		return errWriterLost

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"trivet/storage/internal/pages"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
@@ -31,8 +33,8 @@ func openSnapshot(path string) (*snapshot, error) {
 	return &snapshot{c: c}, nil
 }
 
-// refresh moves to the newest version.
-func (s *snapshot) refresh() error {
+// Refresh moves to the newest version.
+func (s *snapshot) Refresh() error {
 	if err := s.end(); err != nil {
 		return err
 	}
@@ -47,7 +49,7 @@ func (s *snapshot) refresh() error {
 	if err := s.load(1, s.first[:]); err != nil {
 		return err
 	}
-	s.version, _, s.pages = headerOf(s.first[:])
+	s.version, _, s.pages = pages.Header(s.first[:])
 	return nil
 }
 
@@ -60,9 +62,14 @@ func (s *snapshot) end() error {
 	return s.c.exec("COMMIT")
 }
 
-func (s *snapshot) size() uint32 { return s.pages }
+// Version implements [pages.Snapshot].
+func (s *snapshot) Version() uint64 { return s.version }
 
-func (s *snapshot) page(number uint32, into []byte) error {
+// Size implements [pages.Source].
+func (s *snapshot) Size() uint32 { return s.pages }
+
+// Page implements [pages.Source].
+func (s *snapshot) Page(number uint32, into []byte) error {
 	if number == 1 {
 		copy(into, s.first[:])
 		return nil

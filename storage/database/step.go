@@ -95,14 +95,14 @@ func (t *sharedTx) rollBack(ctx context.Context) error {
 		t.close()
 		return nil
 	}
-	if t.forget(); t.wr.turn.acquire(ctx, t) != nil {
+	if t.forget(); t.wr.turn.Acquire(ctx, t) != nil {
 		t.close()
 		return canceled(ctx)
 	}
 	t.wr.sweep()
 	seen := t.wr.pending()
 	t.wr.leave()
-	_, err := seen.wait()
+	_, err := seen.Wait()
 	return err
 }
 
@@ -111,7 +111,7 @@ func (wr *writer) pending() ticket {
 	if wr.pipe == nil {
 		return ticket{}
 	}
-	return wr.pipe.last()
+	return wr.pipe.Last()
 }
 
 // run executes a statement, waiting for the locks that it needs.
@@ -135,7 +135,7 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) (e
 		case err == errSlowRead:
 			return t.readApart(ctx, j, sink, seen, r)
 		case !waits: // the client may act on the error, for example by reading the new schema
-			_, _ = seen.wait()
+			_, _ = seen.Wait()
 			return clientError(ctx, err)
 		}
 		wait := pollTime - time.Since(began)
@@ -239,7 +239,7 @@ func (w *workspace) readStep(ctx context.Context, j *Job, sink Sink) (Outcome, e
 // readApart executes a read on a private workspace with a copy of the parked transaction's changes.
 // seen stands for the commits that the transaction has seen.
 func (t *sharedTx) readApart(ctx context.Context, j *Job, sink Sink, seen ticket, r *stepResult) error {
-	if _, err := seen.wait(); err != nil {
+	if _, err := seen.Wait(); err != nil {
 		t.end(errWriterLost)
 	}
 	if err := t.failure(); err != nil {

@@ -1,24 +1,12 @@
 package database
 
-import (
-	"modernc.org/libc"
-	lib "modernc.org/sqlite/lib"
-)
+import "trivet/storage/internal/sqliteos"
 
 // WriteBackStep is how many bytes of the state are flushed at a time, and so the most that the
 // log's fsync waits for.
-const WriteBackStep = 256 << 10
+const WriteBackStep = sqliteos.WriteBackStep
 
-// checkpointWrite flushes the pages of a checkpoint as they are written. SQLite itself syncs only
-// in the round that reaches the end of the WAL, for which writers wait.
-func checkpointWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64) int32 {
-	w := walOf(file)
-	rc := goFunction[transfer](w.main.standard().FxWrite)(tls, file, from, size, offset)
-	if w.copied += int64(size); rc != lib.SQLITE_OK || w.copied < WriteBackStep {
-		return rc
-	}
-	if w.copied = 0; WriteBack(int(at[lib.TunixFile](file).Fh), 0, 0) != nil {
-		return lib.SQLITE_IOERR_FSYNC
-	}
-	return lib.SQLITE_OK
-}
+// WriteBack starts and awaits the write-back of a byte range, if the system supports that. A size
+// of 0 extends to the end of the file. This does not make the data durable, but an error counts as
+// a failed fsync.
+func WriteBack(fd int, offset, size int64) error { return sqliteos.WriteBack(fd, offset, size) }

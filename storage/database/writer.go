@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"trivet/internal/sqlfunc"
+	"trivet/storage/internal/pages"
+	"trivet/storage/internal/turn"
 	"trivet/storage/internal/writeset"
 )
 
@@ -13,12 +15,12 @@ import (
 // time. It is always on the newest state, including commits that are still being replicated.
 type writer struct {
 	d    *Database
-	turn turn
+	turn turn.Lock[sharedTx]
 
 	// The holder of the turn owns these.
-	w        *workspace // may be nil
-	pipe     *pipeline  // may be nil
-	resident *sharedTx  // the transaction that is open on w, or nil
+	w        *workspace                 // may be nil
+	pipe     *pages.Pipeline[RowChange] // may be nil
+	resident *sharedTx                  // the transaction that is open on w, or nil
 	locks    writeset.Locks[*sharedTx]
 	counters map[int64]sqlfunc.Counter // those that differ from the table
 	locking  bool                      // the database has had transactions that lock rows
@@ -28,13 +30,16 @@ type writer struct {
 	ended []*sharedTx // whose locks and changes are still to be removed
 }
 
+// ticket stands for a commit that is being replicated.
+type ticket = pages.Ticket[RowChange]
+
 var errWriterLost = fail(StateConflict, "begin the transaction again",
 	"the transaction was rolled back, because the leader has changed or could not commit")
 
 // enter readies the workspace for t, or for autocommit statements if t is nil. The caller holds the
 // turn.
 func (wr *writer) enter(t *sharedTx) error {
-	if wr.pipe != nil && wr.pipe.broken() || wr.w != nil && wr.w.stale() {
+	if wr.pipe != nil && wr.pipe.Broken() || wr.w != nil && wr.w.stale() {
 		wr.reset()
 	}
 	wr.sweep()
@@ -73,22 +78,22 @@ func (wr *writer) leave() {
 	wr.sweep()
 	if t := wr.resident; t != nil && t.set.Open() {
 		grace, slice := t.precedence()
-		wr.turn.release(t, grace, slice)
+		wr.turn.Release(t, grace, slice)
 		return
 	}
 	wr.resident = nil
 	wr.rest()
-	wr.turn.release(nil, 0, 0)
+	wr.turn.Release(nil, 0, 0)
 }
 
 // rest releases what an idle workspace need not hold.
 func (wr *writer) rest() {
-	if wr.w != nil && (wr.w.over.err != nil || !wr.w.idle()) {
+	if wr.w != nil && (wr.w.over.Err() != nil || !wr.w.idle()) {
 		wr.w.close()
 		wr.w = nil
 	}
 	if wr.pipe != nil {
-		wr.pipe.drop()
+		wr.pipe.Drop()
 	}
 }
 
@@ -137,11 +142,14 @@ func (wr *writer) rebase() (err error) {
 		wr.w.share(wr)
 	}
 	if wr.pipe == nil {
-		wr.pipe = &pipeline{d: wr.d, version: wr.w.expect}
+		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.tidy,
+			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
+				return wr.d.replicate(ctx, base, o, rows, nil)
+			}}
 	}
-	wr.pipe.snap = wr.w.snap
-	changed, err := wr.pipe.refresh()
-	if err == nil && wr.pipe.broken() {
+	wr.pipe.File = wr.w.snap
+	changed, err := wr.pipe.Refresh()
+	if err == nil && wr.pipe.Broken() {
 		wr.reset()
 		return wr.rebase()
 	}
@@ -181,8 +189,8 @@ func (wr *writer) transactions() (all []*sharedTx) {
 func (wr *writer) reset() {
 	wr.endAll(func(t *sharedTx) bool { return t.entered })
 	if wr.pipe != nil {
-		_, _ = wr.pipe.last().wait() // each committer gets its own result
-		wr.pipe.drop()
+		_, _ = wr.pipe.Last().Wait() // each committer gets its own result
+		wr.pipe.Drop()
 	}
 	if wr.w != nil {
 		wr.w.close()
@@ -193,7 +201,7 @@ func (wr *writer) reset() {
 // tidy takes the turn to release what is no longer needed, including a workspace on a file that was
 // replaced.
 func (wr *writer) tidy() {
-	_ = wr.turn.acquire(context.Background(), nil) // fails only when the context ends
+	_ = wr.turn.Acquire(context.Background(), nil) // fails only when the context ends
 	defer wr.leave()
 	if wr.w != nil && wr.w.stale() {
 		wr.reset()
@@ -204,7 +212,7 @@ func (wr *writer) tidy() {
 func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	w := wr.w
 	rows, err := w.captured()
-	if len(w.over.pages) == 0 && rows == nil {
+	if !w.over.Written() && rows == nil {
 		rows = []RowChange{}
 	}
 	if err == nil {
@@ -212,7 +220,7 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	}
 	var t ticket
 	if err == nil {
-		t, err = wr.pipe.add(ctx, w.over, rows)
+		t, err = wr.pipe.Add(ctx, w.over, rows)
 	}
 	if err != nil {
 		w.tainted = true // it has seen a commit that did not happen
@@ -227,17 +235,12 @@ func (wr *writer) pause() {
 	wr.sweep()
 	wr.evict()
 	if wr.rest(); wr.pipe != nil {
-		_, _ = wr.pipe.last().wait() // each committer gets its own result
+		_, _ = wr.pipe.Last().Wait() // each committer gets its own result
 	}
 }
 
 // isQuiet reports whether no transaction is open and no commit under way. The caller holds the
 // turn.
 func (wr *writer) isQuiet() bool {
-	if wr.pipe != nil {
-		if g := wr.pipe.last().g; g != nil && !isClosed(g.done) {
-			return false
-		}
-	}
-	return wr.resident == nil && wr.locks.Empty()
+	return wr.pending().Reached() && wr.resident == nil && wr.locks.Empty()
 }

@@ -1,8 +1,10 @@
-package database
+package sqliteos
 
 import (
 	"encoding/binary"
 	"unsafe"
+
+	"trivet/storage/internal/cptr"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -11,8 +13,8 @@ import (
 // bufferWALs changes SQLite's default VFS in two ways. A commit writes its WAL frames with one
 // system call instead of two for each page, and a checkpoint is flushed to disk in steps.
 func bufferWALs() {
-	registerFS("trivet", true, func(vfs *lib.Tsqlite3_vfs) {
-		vfs.FxOpen = cFunction(walOpen)
+	RegisterFS("trivet", true, func(vfs *lib.Tsqlite3_vfs) {
+		vfs.FxOpen = cptr.OfFunc(walOpen)
 		vfs.FszOsFile += int32(unsafe.Sizeof(walFile{}))
 	})
 }
@@ -45,30 +47,34 @@ type hook struct {
 }
 
 func (h *hook) install(file, owner uintptr) {
-	h.file, h.replaced, h.owner = file, *at[uintptr](file), owner
+	h.file, h.replaced, h.owner = file, *cptr.At[uintptr](file), owner
 	h.Tsqlite3_io_methods = *h.standard()
-	*at[uintptr](file) = uintptr(unsafe.Pointer(h))
+	*cptr.At[uintptr](file) = uintptr(unsafe.Pointer(h))
 }
 
-func (h *hook) remove() { *at[uintptr](h.file) = h.replaced }
+func (h *hook) remove() { *cptr.At[uintptr](h.file) = h.replaced }
 
-func (h *hook) standard() *lib.Tsqlite3_io_methods { return at[lib.Tsqlite3_io_methods](h.replaced) }
+func (h *hook) standard() *lib.Tsqlite3_io_methods {
+	return cptr.At[lib.Tsqlite3_io_methods](h.replaced)
+}
 
-func walOf(file uintptr) *walFile { return at[walFile](at[hook](*at[uintptr](file)).owner) }
+func walOf(file uintptr) *walFile {
+	return cptr.At[walFile](cptr.At[hook](*cptr.At[uintptr](file)).owner)
+}
 
 func walOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	rc := standardOpen(tls, name, file, flags, outFlags)
+	rc := StandardOpen(tls, name, file, flags, outFlags)
 	if rc != lib.SQLITE_OK || flags&lib.SQLITE_OPEN_WAL == 0 {
 		return rc
 	}
-	address := file + uintptr(at[lib.Tsqlite3_vfs](standardFS()).FszOsFile)
-	w := at[walFile](address)
+	address := file + uintptr(cptr.At[lib.Tsqlite3_vfs](standardFS()).FszOsFile)
+	w := cptr.At[walFile](address)
 	*w = walFile{}
 	w.wal.install(file, address)
 	w.main.install(lib.Xsqlite3_database_file_object(tls, name), address)
-	w.wal.FxWrite, w.wal.FxRead = cFunction(walWrite), cFunction(walRead)
-	w.wal.FxClose, w.main.FxShmLock = cFunction(walClose), cFunction(walLock)
-	w.main.FxWrite = cFunction(checkpointWrite)
+	w.wal.FxWrite, w.wal.FxRead = cptr.OfFunc(walWrite), cptr.OfFunc(walRead)
+	w.wal.FxClose, w.main.FxShmLock = cptr.OfFunc(walClose), cptr.OfFunc(walLock)
+	w.main.FxWrite = cptr.OfFunc(checkpointWrite)
 	return rc
 }
 
@@ -91,7 +97,7 @@ func walWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64) int32
 	if w.size == 0 {
 		// No page follows the last header when SQLite goes back to correct checksums.
 		if !header || w.commits || !w.allocate(tls) {
-			return goFunction[transfer](w.wal.standard().FxWrite)(tls, file, from, size, offset)
+			return cptr.Func[transfer](w.wal.standard().FxWrite)(tls, file, from, size, offset)
 		}
 		w.offset = offset
 	}
@@ -115,7 +121,7 @@ func (w *walFile) flush(tls *libc.TLS) int32 {
 	if w.size == 0 {
 		return lib.SQLITE_OK
 	}
-	rc := goFunction[transfer](w.wal.standard().FxWrite)(tls, w.wal.file, w.buffer, w.size, w.offset)
+	rc := cptr.Func[transfer](w.wal.standard().FxWrite)(tls, w.wal.file, w.buffer, w.size, w.offset)
 	if rc == lib.SQLITE_OK {
 		w.size = 0
 	}
@@ -129,7 +135,7 @@ func walRead(tls *libc.TLS, file, into uintptr, size int32, offset int64) int32 
 			return rc
 		}
 	}
-	return goFunction[transfer](w.wal.standard().FxRead)(tls, file, into, size, offset)
+	return cptr.Func[transfer](w.wal.standard().FxRead)(tls, file, into, size, offset)
 }
 
 // walLock discards uncommitted frames when the write lock is released, because another connection
@@ -140,12 +146,12 @@ func walLock(tls *libc.TLS, file uintptr, first, n, flags int32) int32 {
 		w.size = 0
 	}
 	type lock = func(*libc.TLS, uintptr, int32, int32, int32) int32
-	return goFunction[lock](w.main.standard().FxShmLock)(tls, file, first, n, flags)
+	return cptr.Func[lock](w.main.standard().FxShmLock)(tls, file, first, n, flags)
 }
 
 func walClose(tls *libc.TLS, file uintptr) int32 {
 	w := walOf(file)
 	w.main.remove()
 	libc.Xfree(tls, w.buffer)
-	return goFunction[func(*libc.TLS, uintptr) int32](w.wal.standard().FxClose)(tls, file)
+	return cptr.Func[func(*libc.TLS, uintptr) int32](w.wal.standard().FxClose)(tls, file)
 }

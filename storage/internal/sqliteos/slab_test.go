@@ -1,8 +1,9 @@
-package database
+package sqliteos
 
 import (
-	"strings"
 	"testing"
+
+	"trivet/storage/internal/cptr"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -17,7 +18,7 @@ func TestPagesFitSlots(t *testing.T) {
 	list := libc.NewVaList(headers)
 	defer libc.Xfree(tls, list)
 	lib.Xsqlite3_config(tls, lib.SQLITE_CONFIG_PCACHE_HDRSZ, list)
-	if size := pageSize + *at[int32](headers); !fitsSlot(size) {
+	if size := pageSize + *cptr.At[int32](headers); !fitsSlot(size) {
 		t.Errorf("a page takes %d bytes, a slot has %d", size, slotSize)
 	}
 }
@@ -37,12 +38,5 @@ func TestSlabIsBounded(t *testing.T) {
 	defer libc.Xfree(tls, s.start.Load())
 	if s.give(last); s.take(tls) != last || s.take(tls) != 0 || s.has(last+slotSize) {
 		t.Error("a full slab must have just the slot that came back")
-	}
-}
-
-func TestValueOutgrowsItsSlot(t *testing.T) {
-	got := openPlain(t, ":memory:", "").do("SELECT replace(printf('%.4200c', 'a'), 'a', 'bc')")
-	if got != strings.Repeat("bc", 4200) {
-		t.Errorf("got %.40q, %d bytes", got, len(got))
 	}
 }

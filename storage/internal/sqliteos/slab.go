@@ -1,8 +1,10 @@
-package database
+package sqliteos
 
 import (
 	"sync"
 	"sync/atomic"
+
+	"trivet/storage/internal/cptr"
 
 	"modernc.org/libc"
 )
@@ -43,7 +45,7 @@ func (s *slab) take(tls *libc.TLS) (p uintptr) {
 	}
 	switch start := s.start.Load(); {
 	case s.freed != 0:
-		p, s.freed = s.freed, *at[uintptr](s.freed)
+		p, s.freed = s.freed, *cptr.At[uintptr](s.freed)
 	case start != 0 && s.used < slabSize:
 		p, s.used = start+s.used, s.used+slotSize
 	}
@@ -53,5 +55,5 @@ func (s *slab) take(tls *libc.TLS) (p uintptr) {
 func (s *slab) give(p uintptr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	*at[uintptr](p), s.freed = s.freed, p
+	*cptr.At[uintptr](p), s.freed = s.freed, p
 }

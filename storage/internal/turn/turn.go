@@ -1,4 +1,5 @@
-package database
+// Package turn provides the lock by which transactions share one connection.
+package turn
 
 import (
 	"context"
@@ -7,26 +8,26 @@ import (
 	"time"
 )
 
-// turn is the lock of a database's [writer]. It is granted in order of arrival, except that a
-// transaction may keep precedence for a moment between its statements, to save being parked.
-type turn struct {
+// Lock is granted in order of arrival, except that a transaction may keep precedence for a moment
+// between its statements, to save being parked. The zero value is unlocked.
+type Lock[Tx any] struct {
 	mu     sync.Mutex
 	busy   bool
-	keeper *sharedTx // has precedence until the time until; may be nil
+	keeper *Tx // has precedence until the time until; may be nil
 	until  time.Time
 	since  time.Time // when the turn last changed hands
 	queue  []chan struct{}
 	timer  *time.Timer // ends the precedence
 }
 
-// tryAcquire takes the turn if that needs no waiting. tx may be nil.
-func (t *turn) tryAcquire(tx *sharedTx) bool {
+// TryAcquire takes the turn if that needs no waiting. tx may be nil.
+func (t *Lock[Tx]) TryAcquire(tx *Tx) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.take(tx)
 }
 
-func (t *turn) take(tx *sharedTx) bool {
+func (t *Lock[Tx]) take(tx *Tx) bool {
 	if t.busy {
 		return false
 	}
@@ -41,8 +42,8 @@ func (t *turn) take(tx *sharedTx) bool {
 	return true
 }
 
-// acquire waits for the turn. tx may be nil.
-func (t *turn) acquire(ctx context.Context, tx *sharedTx) error {
+// Acquire waits for the turn. tx may be nil.
+func (t *Lock[Tx]) Acquire(ctx context.Context, tx *Tx) error {
 	t.mu.Lock()
 	if t.take(tx) {
 		t.mu.Unlock()
@@ -68,9 +69,9 @@ func (t *turn) acquire(ctx context.Context, tx *sharedTx) error {
 	return nil // it was granted meanwhile
 }
 
-// release gives up the turn. keeper, if not nil, has precedence for the time grace, unless it has
+// Release gives up the turn. keeper, if not nil, has precedence for the time grace, unless it has
 // had the turn for longer than slice while others wait.
-func (t *turn) release(keeper *sharedTx, grace, slice time.Duration) {
+func (t *Lock[Tx]) Release(keeper *Tx, grace, slice time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
@@ -81,15 +82,8 @@ func (t *turn) release(keeper *sharedTx, grace, slice time.Duration) {
 	t.dispatch()
 }
 
-// waiting returns the number of waiters.
-func (t *turn) waiting() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.queue)
-}
-
 // dispatch grants the turn to the first waiter, now or when the precedence ends.
-func (t *turn) dispatch() {
+func (t *Lock[Tx]) dispatch() {
 	if t.busy || len(t.queue) == 0 {
 		return
 	}

@@ -1,4 +1,4 @@
-package database
+package pages
 
 import (
 	"strconv"
@@ -6,22 +6,25 @@ import (
 	"sync"
 	"unsafe"
 
+	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/sqliteos"
+
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 )
 
-// overlayFS is the name of the VFS whose files are overlays. SQLite's list of VFSs is global, and
+// FS is the name of the VFS whose files are overlays. SQLite's list of VFSs is global, and
 // so is the table of overlays.
-const overlayFS = "trivet-overlay"
+const FS = "trivet-overlay"
 
 // overlays maps handles to the overlays that connections can open.
 var overlays = struct {
 	mu       sync.RWMutex
 	register sync.Once
 	next     uintptr
-	open     map[uintptr]*overlay
+	open     map[uintptr]*Overlay
 	methods  uintptr // sqlite3_io_methods
-}{open: map[uintptr]*overlay{}}
+}{open: map[uintptr]*Overlay{}}
 
 // overlayFile is the overlay VFS's sqlite3_file.
 type overlayFile struct {
@@ -29,31 +32,27 @@ type overlayFile struct {
 	handle  uintptr
 }
 
-// openOverlay opens a connection whose main database is o.
-func openOverlay(o *overlay) (*conn, error) {
+// Register returns the path by which one connection can open the overlay with the VFS [FS].
+func (o *Overlay) Register() string {
 	overlays.register.Do(registerOverlays)
 	overlays.mu.Lock()
 	overlays.next++
 	o.handle = overlays.next
 	overlays.open[o.handle] = o
 	overlays.mu.Unlock()
-	c, err := openConn("/"+strconv.FormatUint(uint64(o.handle), 10), lib.SQLITE_OPEN_READWRITE, overlayFS)
-	if err != nil {
-		o.unregister()
-	}
-	return c, err
+	return "/" + strconv.FormatUint(uint64(o.handle), 10)
 }
 
-// unregister removes the overlay from the table, after its connection was closed.
-func (o *overlay) unregister() {
+// Unregister removes the overlay from the table, after its connection was closed.
+func (o *Overlay) Unregister() {
 	overlays.mu.Lock()
 	delete(overlays.open, o.handle)
 	overlays.mu.Unlock()
-	o.budget.give(o.held)
+	o.budget.Give(o.held)
 	o.held = 0
 }
 
-func overlayOf(handle uintptr) *overlay {
+func overlayOf(handle uintptr) *Overlay {
 	overlays.mu.RLock()
 	defer overlays.mu.RUnlock()
 	return overlays.open[handle]
@@ -64,60 +63,35 @@ func registerOverlays() {
 	tls := libc.NewTLS()
 	defer tls.Close()
 	overlays.methods = libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_io_methods{})))
-	*at[lib.Tsqlite3_io_methods](overlays.methods) = lib.Tsqlite3_io_methods{
+	*cptr.At[lib.Tsqlite3_io_methods](overlays.methods) = lib.Tsqlite3_io_methods{
 		FiVersion:               1, // no shared memory: no WAL
-		FxClose:                 cFunction(fileClose),
-		FxRead:                  cFunction(fileRead),
-		FxWrite:                 cFunction(fileWrite),
-		FxTruncate:              cFunction(fileTruncate),
-		FxSync:                  cFunction(fileSync),
-		FxFileSize:              cFunction(fileSize),
-		FxLock:                  cFunction(fileLock),
-		FxUnlock:                cFunction(fileLock),
-		FxCheckReservedLock:     cFunction(fileReserved),
-		FxFileControl:           cFunction(fileControl),
-		FxSectorSize:            cFunction(fileSector),
-		FxDeviceCharacteristics: cFunction(fileCharacteristics),
+		FxClose:                 cptr.OfFunc(fileClose),
+		FxRead:                  cptr.OfFunc(fileRead),
+		FxWrite:                 cptr.OfFunc(fileWrite),
+		FxTruncate:              cptr.OfFunc(fileTruncate),
+		FxSync:                  cptr.OfFunc(fileSync),
+		FxFileSize:              cptr.OfFunc(fileSize),
+		FxLock:                  cptr.OfFunc(fileLock),
+		FxUnlock:                cptr.OfFunc(fileLock),
+		FxCheckReservedLock:     cptr.OfFunc(fileReserved),
+		FxFileControl:           cptr.OfFunc(fileControl),
+		FxSectorSize:            cptr.OfFunc(fileSector),
+		FxDeviceCharacteristics: cptr.OfFunc(fileCharacteristics),
 	}
-	registerFS(overlayFS, false, func(vfs *lib.Tsqlite3_vfs) {
+	sqliteos.RegisterFS(FS, false, func(vfs *lib.Tsqlite3_vfs) {
 		vfs.FszOsFile = max(vfs.FszOsFile, int32(unsafe.Sizeof(overlayFile{})))
-		vfs.FxOpen = cFunction(fsOpen)
-		vfs.FxDelete = cFunction(fsDelete)
-		vfs.FxAccess = cFunction(fsAccess)
-		vfs.FxFullPathname = cFunction(fsFullPathname)
+		vfs.FxOpen = cptr.OfFunc(fsOpen)
+		vfs.FxDelete = cptr.OfFunc(fsDelete)
+		vfs.FxAccess = cptr.OfFunc(fsAccess)
+		vfs.FxFullPathname = cptr.OfFunc(fsFullPathname)
 	})
-}
-
-var standardFS = sync.OnceValue(func() uintptr {
-	tls := libc.NewTLS()
-	defer tls.Close()
-	return lib.Xsqlite3_vfs_find(tls, 0)
-})
-
-// registerFS registers a modified copy of SQLite's standard VFS.
-func registerFS(name string, asDefault bool, change func(*lib.Tsqlite3_vfs)) {
-	tls := libc.NewTLS()
-	defer tls.Close()
-	own := libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_vfs{})))
-	vfs := at[lib.Tsqlite3_vfs](own)
-	*vfs = *at[lib.Tsqlite3_vfs](standardFS())
-	vfs.FpNext = 0
-	vfs.FzName, _ = libc.CString(name) // fails only when out of memory, when nothing can be opened anyway
-	change(vfs)
-	lib.Xsqlite3_vfs_register(tls, own, libc.Bool32(asDefault))
-}
-
-func standardOpen(tls *libc.TLS, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	open := at[lib.Tsqlite3_vfs](standardFS()).FxOpen
-	f := goFunction[func(*libc.TLS, uintptr, uintptr, uintptr, int32, uintptr) int32](open)
-	return f(tls, standardFS(), name, file, flags, outFlags)
 }
 
 func fsOpen(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintptr) int32 {
 	if flags&lib.SQLITE_OPEN_MAIN_DB == 0 { // a temporary file, such as for a large sort
-		return standardOpen(tls, name, file, flags, outFlags)
+		return sqliteos.StandardOpen(tls, name, file, flags, outFlags)
 	}
-	f := at[overlayFile](file)
+	f := cptr.At[overlayFile](file)
 	f.methods = 0
 	handle, err := strconv.ParseUint(strings.TrimPrefix(libc.GoString(name), "/"), 10, 64)
 	if err != nil || overlayOf(uintptr(handle)) == nil {
@@ -125,7 +99,7 @@ func fsOpen(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintpt
 	}
 	f.methods, f.handle = overlays.methods, uintptr(handle)
 	if outFlags != 0 {
-		*at[int32](outFlags) = flags
+		*cptr.At[int32](outFlags) = flags
 	}
 	return lib.SQLITE_OK
 }
@@ -134,7 +108,7 @@ func fsDelete(*libc.TLS, uintptr, uintptr, int32) int32 { return lib.SQLITE_OK }
 
 // fsAccess reports that no journal exists.
 func fsAccess(_ *libc.TLS, _, _ uintptr, _ int32, out uintptr) int32 {
-	*at[int32](out) = 0
+	*cptr.At[int32](out) = 0
 	return lib.SQLITE_OK
 }
 
@@ -149,12 +123,12 @@ func fsFullPathname(_ *libc.TLS, _, name uintptr, size int32, out uintptr) int32
 	return lib.SQLITE_OK
 }
 
-func fileOverlay(file uintptr) *overlay {
-	return overlayOf(at[overlayFile](file).handle)
+func fileOverlay(file uintptr) *Overlay {
+	return overlayOf(cptr.At[overlayFile](file).handle)
 }
 
 func fileClose(_ *libc.TLS, file uintptr) int32 {
-	at[overlayFile](file).methods = 0
+	cptr.At[overlayFile](file).methods = 0
 	return lib.SQLITE_OK
 }
 
@@ -174,7 +148,7 @@ func fileTruncate(_ *libc.TLS, file uintptr, size int64) int32 {
 func fileSync(*libc.TLS, uintptr, int32) int32 { return lib.SQLITE_OK }
 
 func fileSize(_ *libc.TLS, file, out uintptr) int32 {
-	*at[int64](out) = int64(fileOverlay(file).count) * pageSize
+	*cptr.At[int64](out) = int64(fileOverlay(file).count) * Size
 	return lib.SQLITE_OK
 }
 
@@ -182,13 +156,13 @@ func fileSize(_ *libc.TLS, file, out uintptr) int32 {
 func fileLock(*libc.TLS, uintptr, int32) int32 { return lib.SQLITE_OK }
 
 func fileReserved(_ *libc.TLS, _, out uintptr) int32 {
-	*at[int32](out) = 0
+	*cptr.At[int32](out) = 0
 	return lib.SQLITE_OK
 }
 
 func fileControl(*libc.TLS, uintptr, int32, uintptr) int32 { return lib.SQLITE_NOTFOUND }
 
-func fileSector(*libc.TLS, uintptr) int32 { return pageSize }
+func fileSector(*libc.TLS, uintptr) int32 { return Size }
 
 func fileCharacteristics(*libc.TLS, uintptr) int32 {
 	return lib.SQLITE_IOCAP_ATOMIC4K | lib.SQLITE_IOCAP_SAFE_APPEND | lib.SQLITE_IOCAP_POWERSAFE_OVERWRITE

@@ -1,8 +1,10 @@
-package database
+package sqliteos
 
 import (
 	"slices"
 	"sync"
+
+	"trivet/storage/internal/cptr"
 
 	"golang.org/x/sys/unix"
 	"modernc.org/libc"
@@ -32,11 +34,11 @@ func retainLocks(tls *libc.TLS) (rc int32) {
 		return lib.SQLITE_NOMEM
 	}
 	defer libc.Xfree(tls, name)
-	vfs := at[lib.Tsqlite3_vfs](standardFS())
-	get := goFunction[func(*libc.TLS, uintptr, uintptr) uintptr](vfs.FxGetSystemCall)
-	set := goFunction[func(*libc.TLS, uintptr, uintptr, uintptr) int32](vfs.FxSetSystemCall)
-	standardFcntl = goFunction[fcntlFunc](get(tls, standardFS(), name))
-	return set(tls, standardFS(), name, cFunction(retainingFcntl))
+	vfs := cptr.At[lib.Tsqlite3_vfs](standardFS())
+	get := cptr.Func[func(*libc.TLS, uintptr, uintptr) uintptr](vfs.FxGetSystemCall)
+	set := cptr.Func[func(*libc.TLS, uintptr, uintptr, uintptr) int32](vfs.FxSetSystemCall)
+	standardFcntl = cptr.Func[fcntlFunc](get(tls, standardFS(), name))
+	return set(tls, standardFS(), name, cptr.OfFunc(retainingFcntl))
 }
 
 func retainingFcntl(tls *libc.TLS, fd, command int32, args uintptr) int32 {
@@ -45,7 +47,7 @@ func retainingFcntl(tls *libc.TLS, fd, command int32, args uintptr) int32 {
 		return call()
 	}
 	rest := args
-	switch lock := at[unix.Flock_t](libc.VaUintptr(&rest)); {
+	switch lock := cptr.At[unix.Flock_t](libc.VaUintptr(&rest)); {
 	case lock.Start == openByte:
 		indexLocks.Store(fd, newHeldLocks())
 	case lock.Start >= writeByte && lock.Start+lock.Len <= openByte:

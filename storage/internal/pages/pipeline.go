@@ -1,0 +1,246 @@
+package pages
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+)
+
+// ErrVersion means that an effect was computed on another version of the file.
+var ErrVersion = errors.New("the effect was computed on another version of the database")
+
+// Snapshot is a [Source] that can move to the newest version of its file.
+type Snapshot interface {
+	Source
+	Refresh() error
+	Version() uint64
+}
+
+// Pipeline replicates the commits of one writer, which continues on their pages meanwhile. One
+// group of commits is proposed at a time, and the next one collects all that follow.
+//
+// It is also the [Source] of the writer's overlay: the file, with the groups on top. Only
+// [Pipeline.Flush] and [Ticket.Wait] may be called by others than the writer.
+type Pipeline[Row any] struct {
+	// Propose replicates the changes in o, which lies on the version base, and returns the resulting
+	// version. rows describe those changes, or are nil.
+	Propose func(ctx context.Context, base uint64, o *Overlay, rows []Row) (uint64, error)
+	// Bulky is called, in a goroutine, when [Pipeline.Drop] would free much memory.
+	Bulky func()
+	File  Snapshot
+
+	groups []*group[Row] // those that File may lack, oldest first
+
+	mu       sync.Mutex
+	version  uint64      // of the file, after the last group that has succeeded
+	open     *group[Row] // not yet proposed; may be nil
+	proposed *group[Row] // may be nil
+	failed   bool        // a group has failed, and so will all later ones
+}
+
+// group is a sequence of commits that share a log entry.
+type group[Row any] struct {
+	ctx       context.Context
+	changes   Overlay // its base is originals
+	originals savedPages
+	rows      []Row // for the feed; nil if they are unknown
+
+	done    chan struct{}
+	version uint64
+	err     error
+}
+
+// savedPages is a [Source] that has only some pages of a file.
+type savedPages struct {
+	pages map[uint32][]byte
+	count uint32
+}
+
+func (s *savedPages) Size() uint32 { return s.count }
+
+func (s *savedPages) Page(number uint32, into []byte) error {
+	copy(into, s.pages[number])
+	return nil
+}
+
+// Size implements [Source].
+func (p *Pipeline[Row]) Size() uint32 {
+	if n := len(p.groups); n > 0 {
+		return p.groups[n-1].changes.count
+	}
+	return p.File.Size()
+}
+
+// Page implements [Source].
+func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
+	for _, g := range slices.Backward(p.groups) {
+		if page := g.changes.pages[number]; page != nil {
+			copy(into, page)
+			return nil
+		}
+	}
+	if number > p.File.Size() { // the lock-byte page
+		clear(into)
+		return nil
+	}
+	return p.File.Page(number, into)
+}
+
+// Refresh moves to the newest version of the file, and reports whether others have changed it.
+// Groups that are not yet replicated are then bound to fail, and so is the pipeline.
+func (p *Pipeline[Row]) Refresh() (changed bool, err error) {
+	for {
+		before := p.replicated()
+		if err := p.File.Refresh(); err != nil {
+			return false, err
+		}
+		p.mu.Lock()
+		proposed, same := p.proposed, p.File.Version() == p.version
+		if same || proposed == nil && p.version == before {
+			defer p.mu.Unlock()
+			p.Drop()
+			p.failed = p.failed || !same && len(p.groups) > 0
+			p.version = p.File.Version()
+			return !same, nil
+		}
+		if p.mu.Unlock(); proposed != nil && p.replicated() == before {
+			<-proposed.done // only its result shows whose effect the file has
+		}
+	}
+}
+
+// replicated returns the version of the file after the last group that has succeeded.
+func (p *Pipeline[Row]) replicated() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.version
+}
+
+// Drop forgets the groups that are done. The snapshot must have them, or be refreshed before its
+// next use.
+func (p *Pipeline[Row]) Drop() {
+	for len(p.groups) > 0 && isClosed(p.groups[0].done) {
+		g := p.groups[0]
+		g.changes.Rebase(Empty{}, 0, false)
+		for _, page := range g.originals.pages {
+			sparePages.Put((*[Size]byte)(page))
+		}
+		p.groups[0], p.groups = nil, p.groups[1:]
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Broken reports whether a group has failed. The pipeline and its overlay must then be discarded.
+func (p *Pipeline[Row]) Broken() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failed
+}
+
+// Add moves the committed pages of o, which lies on the pipeline, to the open group. rows are its
+// changed rows, or nil if they are unknown.
+func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket[Row], error) {
+	if len(o.pages) == 0 && o.count == p.Size() {
+		return p.Last(), nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g := p.open
+	if g == nil {
+		g = &group[Row]{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), rows: []Row{},
+			originals: savedPages{map[uint32][]byte{}, p.Size()}}
+		g.changes = Overlay{base: &g.originals, pages: map[uint32][]byte{}, budget: o.budget}
+	}
+	for number := range o.pages {
+		if number <= g.originals.count && g.changes.pages[number] == nil {
+			original := sparePages.Get().(*[Size]byte)[:]
+			if err := p.Page(number, original); err != nil {
+				return Ticket[Row]{}, err
+			}
+			g.originals.pages[number] = original
+		}
+	}
+	if p.open == nil {
+		p.open, p.groups = g, append(p.groups, g)
+	}
+	g.changes.absorb(o)
+	if g.rows != nil && rows != nil {
+		g.rows = append(g.rows, rows...)
+	} else {
+		g.rows = nil
+	}
+	return Ticket[Row]{p: p, g: g, member: true}, nil
+}
+
+// Last returns a ticket for all that is in the pipeline now.
+func (p *Pipeline[Row]) Last() Ticket[Row] {
+	if n := len(p.groups); n > 0 {
+		return Ticket[Row]{p: p, g: p.groups[n-1]}
+	}
+	return Ticket[Row]{version: p.replicated()}
+}
+
+// idlePages is the size up to which a finished group may stay in memory until the next write.
+const idlePages = 64
+
+// Flush proposes the open group, unless another is under way. Whoever finishes that one sees to
+// the next.
+func (p *Pipeline[Row]) Flush() {
+	p.mu.Lock()
+	g, base, failed := p.open, p.version, p.failed
+	if g == nil || p.proposed != nil {
+		p.mu.Unlock()
+		return
+	}
+	p.open, p.proposed = nil, g
+	p.mu.Unlock()
+	if g.err = ErrVersion; !failed {
+		g.version, g.err = p.Propose(g.ctx, base, &g.changes, g.rows)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.proposed, p.failed = nil, g.err != nil; g.err == nil {
+		p.version = g.version
+	}
+	g.changes.budget.Give(g.changes.held)
+	g.changes.held = 0
+	large := len(g.changes.pages) > idlePages
+	if close(g.done); p.open != nil {
+		go p.Flush()
+	} else if large {
+		go p.Bulky()
+	}
+}
+
+// Ticket stands for a position in a pipeline.
+type Ticket[Row any] struct {
+	p       *Pipeline[Row]
+	g       *group[Row] // nil if the position is in the file already
+	member  bool        // the holder's changes are in g
+	version uint64      // if g is nil
+}
+
+// Reached reports whether Wait would return at once.
+func (t Ticket[Row]) Reached() bool { return t.g == nil || isClosed(t.g.done) }
+
+// Wait returns the file's version once all up to the position is replicated and applied. The error
+// is [ErrVersion] if the holder's work was certainly lost through no fault of its own.
+func (t Ticket[Row]) Wait() (version uint64, err error) {
+	if t.g == nil {
+		return t.version, nil
+	}
+	t.p.Flush()
+	if <-t.g.done; t.g.err != nil && !t.member {
+		return 0, ErrVersion
+	}
+	return t.g.version, t.g.err
+}
