@@ -253,6 +253,9 @@ func TestTemporaryTablesBelongToTheirSession(t *testing.T) {
 		A: CREATE TEMP TABLE t AS SELECT 'mine' AS a; CREATE TEMP TABLE secret (a int)
 		A: SELECT * FROM t -> mine
 		B: SELECT n, b, a FROM t, v -> 2 6 shared
+		A: CREATE FUNCTION total() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM secret); END'
+		A: INSERT INTO secret VALUES (1); SELECT total() FROM v -> 1
+		B: SELECT total() FROM v -> 42P01
 		B: SELECT * FROM secret -> 42P01
 		B: SELECT count(*) FROM pg_class WHERE relname LIKE '%secret%' -> 0
 		B: CREATE TABLE lasting (a int) -> 42501
@@ -265,6 +268,21 @@ func TestTemporaryTablesBelongToTheirSession(t *testing.T) {
 	await.True(t, "the tables are dropped", func() bool {
 		return f.inspect(countTemporary) == "0" && f.inspect("SELECT count(*) FROM trivet_sequence") == "0"
 	})
+}
+
+func TestFeedOmitsWhatClientsCannotSee(t *testing.T) {
+	f := newFixture(t)
+	sessions := f.sessions("postgresql", 1)
+	interleave(t, sessions, `
+		A: CREATE TABLE t (id serial PRIMARY KEY, gone text); INSERT INTO t (gone) VALUES ('x')
+		A: ALTER TABLE t DROP gone; CREATE TEMP TABLE private (a int)`)
+	from := must(f.store.SetDatabaseFeed(t.Context(), "app", true)).Version
+	interleave(t, sessions, "A: INSERT INTO private VALUES (1); INSERT INTO t DEFAULT VALUES")
+	changes := must(f.store.DatabaseChanges(t.Context(), storage.SQLUser{Operator: true}, "app", from))
+	const want = `[{"table":"t","op":"insert","row":{"id":2}}]`
+	if got := string(changes[len(changes)-1].Rows); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }
 
 func TestClientsCannotEditTheSchema(t *testing.T) {

@@ -80,7 +80,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 		e = &storage.SQLError{State: "XX000", Message: err.Error()}
 	}
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
-		Code: string(e.State), Message: e.Message, Hint: e.Hint, Detail: e.Detail, Position: int32(e.Offset)}
+		Code: string(e.State), Message: temporaryName.ReplaceAllString(e.Message, ""), Hint: e.Hint, Detail: e.Detail, Position: int32(e.Offset)}
 	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"
 	}

@@ -3,6 +3,7 @@ package pgwire
 import (
 	"context"
 	"crypto/rand"
+	"regexp"
 	"strings"
 	"time"
 
@@ -26,6 +27,9 @@ type temporary struct {
 	copies  bool // it may have copies of large tables, which end with the transaction
 	written bool // it has written since the end of the last transaction
 }
+
+// temporaryName matches a session's prefix.
+var temporaryName = regexp.MustCompile(schema.TemporaryPrefix + `[a-z2-7]{12}_`)
 
 // cleanupTime limits the work on temporary objects that no statement of the client waits for.
 const cleanupTime = 30 * time.Second

@@ -2,7 +2,6 @@ package pgddl
 
 import (
 	"slices"
-	"strings"
 
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -138,7 +137,7 @@ func readStorageAction(r *reader) {
 	case r.seesAny("SET", "RESET", "CLUSTER", "REPLICA"), r.sees("DISABLE", "ROW"), r.sees("NO", "FORCE"):
 		r.until()
 	case r.seesAny("ENABLE", "DISABLE", "FORCE", "ATTACH", "DETACH", "INHERIT", "OF"):
-		refuse("ALTER TABLE … "+strings.ToUpper(r.until()),
+		refuse("ALTER TABLE … "+r.keyword()+" "+r.keyword(),
 			"there are no policies, rules, partitions or inheritance; triggers need a statement of their own")
 	default:
 		r.fail()

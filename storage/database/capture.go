@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/pgsql/schema"
 	"trivet/storage/internal/cptr"
 
 	"github.com/klauspost/compress/zstd"
@@ -177,7 +178,7 @@ func (w *workspace) rowsOf(size int32, data uintptr) (changes []RowChange, err e
 
 // capturedTable looks up a table's column names. Shadow tables of virtual tables are omitted.
 func (w *workspace) capturedTable(name string, width int) (t capturedTable, err error) {
-	if strings.HasPrefix(name, "trivet_") && w.locksRows() {
+	if strings.HasPrefix(name, "trivet_") && w.locksRows() || isTemporary(name) {
 		return capturedTable{hidden: true}, nil
 	}
 	shadow := false
@@ -205,6 +206,9 @@ func (w *workspace) capturedTable(name string, width int) (t capturedTable, err 
 func (w *workspace) side(walk uintptr, t capturedTable, p uintptr, get func(*libc.TLS, uintptr, int32, uintptr) int32) map[string]any {
 	values := map[string]any{}
 	for i, name := range t.columns {
+		if strings.HasPrefix(name, schema.DroppedPrefix) {
+			continue
+		}
 		*cptr.At[uintptr](p) = 0
 		if get(w.tls, walk, int32(i), p) == lib.SQLITE_OK && *cptr.At[uintptr](p) != 0 {
 			values[name] = jsonOf(libraryValue(w.tls, *cptr.At[uintptr](p)))

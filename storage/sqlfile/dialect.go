@@ -27,7 +27,8 @@ var (
 
 // lasting is the condition that a row m of sqlite_schema is not about notifications or the
 // temporary objects of a session, which no copy needs.
-const lasting = "m.tbl_name <> '" + sqlfunc.NotificationTable + "' AND m.tbl_name NOT GLOB 'trivet_temp_*'"
+const lasting = "m.tbl_name <> '" + sqlfunc.NotificationTable + "' AND m.tbl_name NOT GLOB 'trivet_temp_*' " +
+	"AND m.name NOT GLOB 'trivet_temp_*'"
 
 // prepare readies a peer for a copy. If csv is set and the database has the dialect postgresql,
 // it returns a [translatingPeer]. Otherwise the peer takes SQLite's SQL.
