@@ -19,7 +19,9 @@ type Error struct {
 	Message string
 	Hint    string // what to do next; may be empty
 	Detail  string // may be empty
-	Offset  int    // in the statement, in bytes from 1; 0: not known
+	// Table, Column and Constraint name what the error is about. They may be empty.
+	Table, Column, Constraint string
+	Offset                    int // in the statement, in bytes from 1; 0: not known
 }
 
 func (e *Error) Error() string { return e.Message }

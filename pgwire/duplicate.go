@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -17,6 +18,9 @@ func (e *executor) duplicate(
 	err error, table string, columns []string, s *statement, args []storage.SQLValue,
 ) error {
 	t, index := e.uniqueIndex(table, columns)
+	if t != nil && (slices.Index(s.Tables, t) != 0 || routine.Triggers(t) != nil) {
+		s = &statement{translation: &translation{}} // the statement's values are not those of the row
+	}
 	values := s.written(columns, args)
 	if t != nil && index.Where == "" && slices.Contains(values, "?") {
 		row, _ := e.findDuplicate(t, columns, s, args) // on failure, still report the original error

@@ -54,7 +54,7 @@ func (v *violated) Unwrap() error { return v.error }
 // violation adds the table, column or constraint name to a constraint error.
 func (e *executor) violation(err error, s *statement, args []storage.SQLValue) error {
 	failure, ok := errors.AsType[*storage.SQLError](err)
-	if !ok || !strings.HasPrefix(string(failure.State), "23") || failure.Detail != "" || s.Call != nil {
+	if !ok || !strings.HasPrefix(string(failure.State), "23") || isDescribed(err, failure) {
 		return err
 	}
 	kind, what, _ := strings.Cut(failure.Message, " constraint failed: ")
@@ -74,13 +74,21 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	return e.duplicate(err, table, strings.Split(columns, ", "), s, args)
 }
 
+// isDescribed reports whether RAISE, or a statement within a procedure, has supplied the fields of a
+// constraint error.
+func isDescribed(err error, e *storage.SQLError) bool {
+	_, nested := errors.AsType[*violated](err)
+	return nested || e.Detail+e.Table+e.Column+e.Constraint != ""
+}
+
 func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	e, ok := errors.AsType[*storage.SQLError](storage.SQLErrorOf(database.Translated(err)))
 	if !ok {
 		e = &storage.SQLError{State: "XX000", Message: err.Error()}
 	}
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
-		Code: string(e.State), Message: temporaryName.ReplaceAllString(e.Message, ""), Hint: e.Hint, Detail: e.Detail, Position: int32(e.Offset)}
+		Code: string(e.State), Message: temporaryName.ReplaceAllString(e.Message, ""), Hint: e.Hint, Detail: e.Detail,
+		TableName: e.Table, ColumnName: e.Column, ConstraintName: e.Constraint, Position: int32(e.Offset)}
 	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"
 	}

@@ -27,8 +27,8 @@ func (e *executor) applyReport(r *sqlfunc.Report) {
 // raiseNotices sends the notices of a statement, which are in its report or else in its error.
 func (e *executor) raiseNotices(r *sqlfunc.Report, err error) {
 	var notices []sqlfunc.Notice
-	if failure, ok := errors.AsType[*storage.SQLError](err); ok {
-		notices = failure.Notices
+	if failure, ok := errors.AsType[*storage.SQLError](err); ok && failure.Report != nil {
+		notices = failure.Report.Notices
 	}
 	if r != nil {
 		notices = slices.Concat(notices, r.Notices)

@@ -110,8 +110,14 @@ func (p *procedure) Env() (bind.Env, error) {
 // rowSink is a sink that calls a function.
 type rowSink func([]storage.SQLValue) error
 
-func (rowSink) begin([]bind.Column) error             { return nil }
-func (f rowSink) row(values []storage.SQLValue) error { return f(values) }
+func (rowSink) begin([]bind.Column) error { return nil }
+
+func (f rowSink) row(values []storage.SQLValue) error {
+	if err := f(values); err != plpgsql.ErrEnough { // an error would abort the transaction
+		return err
+	}
+	return nil
+}
 
 // Run implements [plpgsql.Host].
 func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {

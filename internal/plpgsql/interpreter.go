@@ -1,6 +1,7 @@
 package plpgsql
 
 import (
+	"errors"
 	"slices"
 
 	"trivet/internal/routine"
@@ -41,6 +42,9 @@ type Statement struct {
 
 // ErrTermination is the error of COMMIT or ROLLBACK where the transaction cannot end.
 var ErrTermination = pgsql.Errorf("2D000", "invalid transaction termination")
+
+// ErrEnough tells [Host.Run] that no further row is needed. A statement that only reads may stop.
+var ErrEnough = errors.New("enough rows")
 
 // maxDepth limits the routines that are running within each other.
 const maxDepth = 200

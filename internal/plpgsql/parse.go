@@ -59,11 +59,10 @@ type label struct {
 type parser struct {
 	*routine.Cursor
 	*program
-	scope    *declaration
-	labels   *label
-	depth    int
-	handlers int      // the number of enclosing exception handlers
-	queries  []*query // all, for [Check]
+	scope   *declaration
+	labels  *label
+	depth   int
+	queries []*query // all, for [Check]
 }
 
 // Check parses a routine with the SQL in its body. The offset of an error is that in the body.
@@ -124,7 +123,7 @@ func parse(r *routine.Routine) *parser {
 func (p *parser) sqlBody() statement {
 	body := &sqlBody{}
 	if p.Inline && p.Accept("BEGIN", "ATOMIC") {
-		p.Tokens = p.Tokens[:len(p.Tokens)-1]
+		p.Tokens = p.Tokens[:len(p.Tokens)-1] // END
 	}
 	for !p.Done() {
 		switch {
@@ -225,10 +224,9 @@ func (p *parser) block(name string) statement {
 	p.Expect("BEGIN")
 	if b.body = p.statements(); p.Accept("EXCEPTION") {
 		b.state, b.message = p.declare(name, "sqlstate", "text"), p.declare(name, "sqlerrm", "text")
-		for p.handlers++; b.handlers == nil || p.Sees("WHEN"); {
+		for b.handlers == nil || p.Sees("WHEN") {
 			b.handlers = append(b.handlers, p.handler())
 		}
-		p.handlers--
 	}
 	p.Expect("END")
 	leave()
@@ -580,8 +578,10 @@ func (p *parser) raise() statement {
 		r.name = p.Peek(-1).Folded()
 	}
 	for more := p.Accept("USING"); more; more = p.Accept(",") {
-		option := p.OneOf("MESSAGE", "DETAIL", "HINT", "ERRCODE", "COLUMN", "CONSTRAINT", "DATATYPE",
-			"TABLE", "SCHEMA")
+		if p.SeesAny("DATATYPE", "SCHEMA") {
+			p.refuse("this option of RAISE", "use DETAIL")
+		}
+		option := p.OneOf("MESSAGE", "DETAIL", "HINT", "ERRCODE", "COLUMN", "CONSTRAINT", "TABLE")
 		if !p.assigns() || r.options[option] != nil {
 			p.Unexpected()
 		}
@@ -593,7 +593,8 @@ func (p *parser) raise() statement {
 func (p *parser) diagnostics() statement {
 	d, items := &diagnostics{}, []string{"ROW_COUNT"}
 	if d.stacked = !p.Accept("CURRENT") && p.Accept("STACKED"); d.stacked {
-		items = []string{"RETURNED_SQLSTATE", "MESSAGE_TEXT", "PG_EXCEPTION_DETAIL", "PG_EXCEPTION_HINT"}
+		items = []string{"RETURNED_SQLSTATE", "MESSAGE_TEXT", "PG_EXCEPTION_DETAIL", "PG_EXCEPTION_HINT",
+			"PG_EXCEPTION_CONTEXT"}
 	}
 	for p.Expect("DIAGNOSTICS"); d.items == nil || p.Accept(","); {
 		d.targets = append(d.targets, p.target())

@@ -1,6 +1,7 @@
 package plpgsql
 
 import (
+	"errors"
 	"math"
 	"slices"
 
@@ -49,7 +50,8 @@ func (f *frame) release(r *result) {
 	r.held = 0
 }
 
-// fetch runs a query, and keeps at most the given number of rows.
+// fetch runs a query, and keeps none, one or all of its rows. If it keeps one, it may stop counting
+// at two.
 func (f *frame) fetch(q *query, most int) *result {
 	if env := f.env(); q.plan == nil || !q.plan.fits(f, env) {
 		q.plan = f.translate(q, env, nil)
@@ -81,7 +83,9 @@ func (f *frame) runPlan(p *plan, args []any, most int) *result {
 	r := &result{verb: p.verb, changes: p.changes, fields: p.fields}
 	changed, err := f.host.Run(&p.Statement, args, func(row []any) (err error) {
 		defer pgsql.Recover(&err)
-		if r.count++; len(r.rows) >= most || r.verb == "CALL" && r.fields == nil {
+		if r.count++; most == 1 && r.count > 1 {
+			return ErrEnough
+		} else if most == 0 || r.verb == "CALL" && r.fields == nil {
 			return nil
 		}
 		if len(r.fields) != len(row) {
@@ -92,7 +96,7 @@ func (f *frame) runPlan(p *plan, args []any, most int) *result {
 		r.rows, r.held = append(r.rows, slices.Clone(row)), r.held+size
 		return nil
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrEnough) {
 		f.release(r)
 		pgsql.Abort(err)
 	}

@@ -409,7 +409,8 @@ func (r *raise) run(f *frame) *jump {
 	}
 	code := option("ERRCODE")
 	e := &pgsql.Error{State: cmp.Or(conditions[code], code, r.state), Message: r.message(f),
-		Detail: option("DETAIL"), Hint: option("HINT")}
+		Detail: option("DETAIL"), Hint: option("HINT"), Table: option("TABLE"), Column: option("COLUMN"),
+		Constraint: option("CONSTRAINT")}
 	if e.State != "" && (!validState.MatchString(e.State) || e.State[2] == 'T') { // T: Trivet's own
 		fail("42704", "unrecognized exception condition %q", e.State)
 	}
@@ -493,7 +494,8 @@ func (d *diagnostics) run(f *frame) *jump {
 		}
 		e := f.host.Explain(f.caught)
 		f.store(to, map[string]string{"RETURNED_SQLSTATE": e.State, "MESSAGE_TEXT": e.Message,
-			"PG_EXCEPTION_DETAIL": e.Detail, "PG_EXCEPTION_HINT": e.Hint}[d.items[i]], text)
+			"PG_EXCEPTION_DETAIL": e.Detail, "PG_EXCEPTION_HINT": e.Hint,
+			"PG_EXCEPTION_CONTEXT": "PL/pgSQL function " + f.Key()}[d.items[i]], text)
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ func (e *Effects) addWord(c *Cursor, word string, volatile bool) {
 		c.Peek(1).Kind == syntax.String) && !c.Peek(1).Is("END") && !c.Peek(1).Is("ELSE")
 	switch {
 	case c.Peek(-1).Is(".") && !c.Peek(-2).Is("pg_catalog"):
-	case writingWords.Has(word), begins && word == "notify":
+	case writingWords.Has(word), word == "share" && (c.Peek(-1).Is("FOR") || c.Peek(-1).Is("KEY")),
+		begins && word == "notify":
 		e.Writes = true
 	case begins && sessionVerbs.Has(word):
 		e.Writes, e.Session = true, true

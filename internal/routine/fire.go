@@ -51,7 +51,8 @@ func call(name string, args ...string) string {
 
 // holding returns a call whose last arguments pass values through [Hold].
 func holding(name string, values []string, args ...string) string {
-	for part := range slices.Chunk(values, 100) {
+	// SQLite may lose the value of a constant that follows 32 other arguments.
+	for part := range slices.Chunk(values, 32) {
 		args = append(args, call(Hold, part...))
 	}
 	return call(name, args...)

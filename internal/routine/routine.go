@@ -155,26 +155,6 @@ func (r *Routine) Definition() string {
 	return strings.Join(append(lines, body), "\n") + "\n"
 }
 
-// Statements returns the body in the form that a string has, also if it is inline.
-func (r *Routine) Statements() string {
-	if !r.Inline {
-		return r.Body
-	}
-	var list []string
-	c := NewCursor(r.Body)
-	if c.Accept("BEGIN", "ATOMIC") {
-		c.Tokens = c.Tokens[:len(c.Tokens)-1]
-	}
-	for ; !c.Done(); c.At++ {
-		if c.Accept("RETURN") {
-			list = append(list, "SELECT "+c.Until())
-		} else if text := c.Until(); text != "" {
-			list = append(list, text)
-		}
-	}
-	return strings.Join(list, ";\n")
-}
-
 func (r *Routine) options() (text string) {
 	add := func(applies bool, words string) {
 		if applies {

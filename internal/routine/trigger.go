@@ -61,22 +61,19 @@ func (g *Trigger) Level() string {
 	return "STATEMENT"
 }
 
-// Action returns the trigger's clause EXECUTE FUNCTION. qualifier precedes the function's name.
-func (g *Trigger) Action(qualifier string) string {
+// Action returns the trigger's clause EXECUTE FUNCTION.
+func (g *Trigger) Action() string {
 	var args []string
 	for _, arg := range g.Args {
 		args = append(args, syntax.QuoteText(arg))
 	}
-	if IsBuiltin(g.Function) {
-		qualifier = ""
-	}
-	return "EXECUTE FUNCTION " + qualifier + syntax.Identifier(g.Function) + "(" +
+	return "EXECUTE FUNCTION " + syntax.Identifier(g.Function) + "(" +
 		strings.Join(args, ", ") + ")"
 }
 
 // Definition returns the statement that creates the trigger, as pg_get_triggerdef prints it. table
-// is written as it is given, and qualifier precedes the function's name.
-func (g *Trigger) Definition(table, qualifier string) string {
+// is written as it is given.
+func (g *Trigger) Definition(table string) string {
 	events := strings.Join(g.Events, " OR ")
 	if g.Columns != nil {
 		events = strings.Replace(events, "UPDATE", "UPDATE OF "+syntax.Identifiers(g.Columns), 1)
@@ -86,15 +83,10 @@ func (g *Trigger) Definition(table, qualifier string) string {
 	if g.When != "" {
 		text += "WHEN (" + g.When + ") "
 	}
-	return text + g.Action(qualifier)
+	return text + g.Action()
 }
 
-// IsBuiltin reports whether a trigger function is one of PostgreSQL's own.
-func IsBuiltin(name string) bool {
-	return name == "tsvector_update_trigger" || name == "suppress_redundant_updates_trigger"
-}
-
-// Routine returns the trigger's function, or nil.
+// Routine returns the trigger's function, which may be one of PostgreSQL's own, or nil.
 func (g *Trigger) Routine(s *schema.Schema) *Routine {
 	if r := Of(s).Find(syntax.Identifier(g.Function) + "()"); r != nil {
 		return r

@@ -15,7 +15,9 @@ const comment = `--[^\n]*|/\*(?s:.*?)(?:\*/|$)`
 var (
 	// token matches a semicolon, or a string, quoted name or comment that may contain one.
 	token = regexp.MustCompile(`;|'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|` + comment)
-	blank = regexp.MustCompile(`^(?:[\s;]+|` + comment + `)*`)
+	// tokenOrTag also matches the beginning of a string in dollar quotes.
+	tokenOrTag = regexp.MustCompile(token.String() + `|\B\$(?:[A-Za-z_]\w*)?\$`)
+	blank      = regexp.MustCompile(`^(?:[\s;]+|` + comment + `)*`)
 )
 
 // statementsOf yields the statements of a script with their line numbers, until ctx ends.
@@ -74,7 +76,7 @@ var (
 // upSection returns a migration script without its down section.
 func upSection(script string) string {
 	for at, up := 0, false; ; {
-		found := token.FindStringIndex(script[at:])
+		found := tokenOrTag.FindStringIndex(script[at:])
 		if found == nil {
 			return script
 		}
@@ -83,5 +85,8 @@ func upSection(script string) string {
 			return script[:start]
 		}
 		at, up = at+found[1], up || upMark.MatchString(text)
+		if end := strings.Index(script[at:], text); text[0] == '$' && end >= 0 {
+			at += end + len(text)
+		}
 	}
 }

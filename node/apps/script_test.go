@@ -59,6 +59,7 @@ func TestUpSection(t *testing.T) {
 		{"-- +migrate Up\nA;\n", "-- +migrate Down\nB;"},
 		{"A;\n", "---- create above / drop below ----\nB;"},
 		{"-- Up\nA;\n", "-- Down\nB;"},
+		{"-- migrate:up\nSELECT $q$it's$q$;\n", "-- migrate:down\nB;"},
 		{"-- down\nA;", ""},
 		{"INSERT INTO t VALUES ('\n-- migrate:down\n'); /*\n-- +goose Down\n*/ A;", ""},
 	} {

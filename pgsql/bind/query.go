@@ -59,7 +59,9 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		b.unenclose(q.Terms)
 	}
 	b.intersectFirst(q.Terms)
-	b.lockRows(q, terms, columns)
+	inner, callWriters := b.postponeWriters(q, terms, columns)
+	b.lockRows(q, terms, inner)
+	callWriters()
 	if s, ok := q.Terms[0].(*syntax.Select); ok && len(terms) == 1 && b.scope.set == "" &&
 		(s.Sources == nil || b.scope.aggregated && !b.scope.hasKeys) {
 		b.oneRow = q

@@ -11,6 +11,7 @@ import (
 
 // scope holds the names that one SELECT or WITH introduces.
 type scope struct {
+	writers   []writer // in the SELECT list
 	outer     *scope
 	common    []*common
 	relations []*relation

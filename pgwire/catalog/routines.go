@@ -100,15 +100,12 @@ var parameterModes = map[string]string{"IN": "i", "OUT": "o", "INOUT": "b", "VAR
 
 func (c *catalog) addRoutine(r *routine.Routine) {
 	self := object{"pg_proc", c.find("function", r.Key())}
-	if c.dumping {
-		r = c.restorable(r)
-	}
 	row := Row{"oid": self.oid, "proname": r.Name, "pronamespace": publicOID, "proowner": c.owner(),
 		"prolang": languages[r.Language], "procost": types.Float(cmp.Or(r.Cost, "100")), "prorows": 0,
 		"prokind": r.Kind()[:1], "prosecdef": r.Definer, "proleakproof": r.Leakproof, "proisstrict": r.Strict,
 		"proretset": r.Set, "provolatile": strings.ToLower(r.Volatility[:1]),
 		"proparallel": strings.ToLower(cmp.Or(r.Parallel, "U")[:1]), "prosrc": r.Body,
-		"prorettype": c.routineType(self, strings.TrimPrefix(r.Returns, "public."))}
+		"prorettype": c.routineType(self, r.Returns)}
 	if r.Set {
 		row["prorows"] = types.Float(cmp.Or(r.Rows, "1000"))
 	}
@@ -123,6 +120,7 @@ func (c *catalog) addRoutine(r *routine.Routine) {
 	}
 	if r.Inline {
 		row["prosrc"], row["prosqlbody"] = "", r.Body
+		c.mention(self, r.Body)
 	}
 	c.addParameters(self, r, row)
 	c.add("pg_proc", row)
@@ -150,7 +148,7 @@ func (c *catalog) addParameters(self object, r *routine.Routine, row Row) {
 	var modes, names []string
 	defaults := 0
 	for i, p := range r.Params {
-		oid := c.routineType(self, strings.TrimPrefix(p.Type, "public."))
+		oid := c.routineType(self, p.Type)
 		if all, modes, names = append(all, oid), append(modes, parameterModes[p.Mode]), append(names, p.Name); p.IsInput() {
 			inputs = append(inputs, oid)
 		}
@@ -204,39 +202,6 @@ func (c *catalog) describe(o object, comment string) {
 	}
 }
 
-// restorable returns a routine that PostgreSQL can create with the empty search_path of a dump. Its
-// body is a string, whose names are resolved only when it runs.
-func (c *catalog) restorable(r *routine.Routine) *routine.Routine {
-	qualify := func(name string) string {
-		if dataType(strings.TrimSuffix(name, "[]")) == "USER-DEFINED" {
-			return "public." + name
-		}
-		return name
-	}
-	copied := *r
-	copied.Body, copied.Inline = r.Statements(), false
-	copied.Returns, copied.Params = qualify(r.Returns), slices.Clone(r.Params)
-	for i, p := range r.Params {
-		copied.Params[i].Type, copied.Params[i].Default = qualify(p.Type), c.qualifyExpression(p.Default)
-	}
-	return &copied
-}
-
-// qualifyExpression adds the schema to the users' functions and types in an expression.
-func (c *catalog) qualifyExpression(sql string) string {
-	for names := routine.NewCursor(sql); len(names.Tokens) > 0; names.Tokens = names.Tokens[:names.At] {
-		names.At = len(names.Tokens) - 1
-		t := names.Peek(0)
-		calls := strings.HasPrefix(strings.TrimSpace(sql[t.End():]), "(") && c.functions[t.Folded()] != nil
-		casts := names.Peek(-1).Is("::") && pseudoTypes[t.Folded()] == 0 && !t.Is("public") &&
-			c.find("type", t.Folded()) != 0
-		if t.Kind != syntax.String && !names.Peek(-1).Is(".") && (calls || casts) {
-			sql = sql[:t.Pos] + "public." + sql[t.Pos:]
-		}
-	}
-	return sql
-}
-
 // triggerBits are the parts of pg_trigger.tgtype.
 var triggerBits = map[string]int{"ROW": 1, routine.Before: 2, "INSERT": 4, "DELETE": 8, "UPDATE": 16,
 	"TRUNCATE": 32, routine.InsteadOf: 64}
@@ -263,12 +228,9 @@ func (c *catalog) addFunctionTriggers(t *schema.Table, table int64) bool {
 		c.add("pg_trigger", Row{"oid": self.oid, "tgrelid": table, "tgname": g.Name, "tgfoid": function.oid,
 			"tgtype": kind + events, "tgenabled": g.Enabled, "tgnargs": len(g.Args), "tgargs": args,
 			"tgattr": types.ArrayOf(columns)})
-		name, qualifier := syntax.Identifier(t.Name), ""
-		c.definitions[[2]int64{self.oid, 1}] = g.Definition(name, "")
-		if c.dumping {
-			g.When, qualifier = c.qualifyExpression(g.When), "public."
-		}
-		c.definitions[[2]int64{self.oid}] = g.Definition("public."+name, qualifier)
+		c.definitions[[2]int64{self.oid}] = g.Definition("public." + syntax.Identifier(t.Name))
+		c.definitions[[2]int64{self.oid, 1}] = g.Definition(syntax.Identifier(t.Name))
+		c.mention(self, g.When)
 		c.depend(self, function)
 		c.describe(self, g.Comment)
 	}
@@ -278,7 +240,7 @@ func (c *catalog) addFunctionTriggers(t *schema.Table, table int64) bool {
 func (c *catalog) addTriggerInfo(t *schema.Table, g *routine.Trigger, event string, order int) {
 	row := Row{"trigger_name": g.Name, "event_manipulation": event, "event_object_catalog": c.database,
 		"event_object_schema": "public", "event_object_table": t.Name, "action_order": order,
-		"action_statement": g.Action(""), "action_orientation": g.Level(), "action_timing": g.Timing}
+		"action_statement": g.Action(), "action_orientation": g.Level(), "action_timing": g.Timing}
 	if g.When != "" {
 		row["action_condition"] = "(" + g.When + ")"
 	}

@@ -63,8 +63,12 @@ type Error struct {
 	Err     error  `cbor:"-"`                    // the cause; may be nil
 
 	Detail string `cbor:"5,keyasint,omitempty"`
-	// Notices are the messages that functions raised before the error.
-	Notices []sqlfunc.Notice `cbor:"6,keyasint,omitempty"`
+	// Table, Column and Constraint are set only by the RAISE of a function.
+	Table      string `cbor:"6,keyasint,omitempty"`
+	Column     string `cbor:"7,keyasint,omitempty"`
+	Constraint string `cbor:"8,keyasint,omitempty"`
+	// Report has the notices that functions raised before the error. It may be nil.
+	Report *sqlfunc.Report `cbor:"9,keyasint,omitempty"`
 }
 
 func (e *Error) Error() string {

@@ -91,7 +91,7 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 func Translated(err error) error {
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
 		return &Error{State: State(e.State), Message: e.Message, Hint: e.Hint, Offset: e.Offset,
-			Detail: e.Detail}
+			Detail: e.Detail, Table: e.Table, Column: e.Column, Constraint: e.Constraint}
 	}
 	return err
 }

@@ -82,7 +82,7 @@ func (s *stmt) step() (row bool, err error) {
 	n.current = outer
 	if r := s.c.invocation.report; err != nil && outer == nil && r != nil && r.Notices != nil {
 		noticed := *asError(s.c.context(), err)
-		noticed.Notices, r.Notices, err = r.Notices, nil, &noticed
+		noticed.Report, r.Notices, err = &sqlfunc.Report{Notices: r.Notices}, nil, &noticed
 	}
 	return row, err
 }
@@ -142,7 +142,12 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 	before := c.changes()
 	more, err := st.step()
 	if err == nil && st.width() > 0 {
-		err = st.rows(more, rowFunc(row), 0, &Outcome{})
+		err = st.rows(more, rowFunc(func(values []Value) error {
+			if err := rowFunc(row).Row(values); err != plpgsql.ErrEnough || st.info.ReadOnly {
+				return err
+			}
+			return nil
+		}), 0, &Outcome{})
 	}
 	if err != nil || st.info.ReadOnly || c.changes() == before {
 		return 0, clientError(c.context(), err)
