@@ -376,7 +376,8 @@ func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error
 	for line := int64(1); ; line++ {
 		row, err := next()
 		if errors.Is(err, io.EOF) {
-			return count, rows.flush()
+			err = rows.flush()
+			return count - rows.skipped, err
 		}
 		if err != nil {
 			return count, fmt.Errorf("row %d: %w", line, err)

@@ -30,6 +30,7 @@ type batch struct {
 	values  []storage.SQLValue
 	bytes   int
 	line    int64 // of the last row
+	skipped int64 // rows that triggers have kept out
 }
 
 // newBatch prepares the insertion of rows.
@@ -98,8 +99,12 @@ func (b *batch) flush() (err error) {
 		insert = b.insertion(rows)
 		err = b.e.prepare(insert)
 	}
+	tag := ""
 	if err == nil {
-		_, err = b.e.run(insert, b.values, nil)
+		tag, err = b.e.run(insert, b.values, nil)
+	}
+	if b.e.n.exact() {
+		b.skipped += int64(rows) - countOf(tag)
 	}
 	if b.values, b.bytes = nil, 0; err == nil {
 		return nil

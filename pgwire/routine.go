@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -136,9 +136,11 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 	} else if err == nil {
 		tag, err = p.e.run(s, args, rowSink(row))
 	}
-	count, _ := strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64) // DDL has none
-	return count, mapOffset(err, func(int) int { return 0 })
+	return countOf(tag), mapOffset(err, func(int) int { return 0 })
 }
+
+// countOf returns the number of rows in a command tag, or 0 if it has none.
+func countOf(tag string) int64 { return types.Int(tag[strings.LastIndexByte(tag, ' ')+1:]) }
 
 // Undoable implements [plpgsql.Host].
 func (p *procedure) Undoable(f func() error) error {

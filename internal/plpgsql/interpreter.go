@@ -220,7 +220,7 @@ func (f *frame) pass(omitted int64, args []any) (runs bool) {
 			f.setRow(v, v.Fields, f.parseRecord(args[0], v.Fields))
 			args = args[1:]
 		} else {
-			f.set(v, &v.value, args[0])
+			f.set(v, &v.value, f.checked(args[0], v.Type))
 			args = args[1:]
 		}
 		omitted, runs = omitted>>1, runs && (v.value != nil || v.row != nil || !f.Strict)

@@ -351,7 +351,7 @@ func (r *returning) run(f *frame) *jump {
 	case r.value != nil && t.IsRow():
 		f.emit(f.rowAs(r.value, t.Fields))
 	case r.value != nil:
-		f.emit([]any{f.valueAs(r.value, t.Type)})
+		f.emit([]any{f.checked(f.valueAs(r.value, t.Type), t)})
 	case r.next:
 		f.emit(f.outputs())
 	}

@@ -7,6 +7,7 @@ import (
 	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 )
 
@@ -42,7 +43,7 @@ func (in *Interpreter) table(name string) *table {
 	if found == nil {
 		fail("42P01", "relation %q does not exist", name)
 	}
-	t := &table{name: found.Name, view: found.Kind == "view", row: routine.RowOf(found)}
+	t := &table{name: schema.Visible(found.Name), view: found.Kind == "view", row: routine.RowOf(found)}
 	for _, g := range routine.Triggers(found) {
 		r := g.Routine(s)
 		if r == nil {

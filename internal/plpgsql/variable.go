@@ -6,6 +6,7 @@ import (
 
 	"trivet/internal/routine"
 	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
@@ -119,7 +120,7 @@ func (f *frame) store(t *target, value any, from types.Type) {
 	case value == nil && t.notNull:
 		fail("22004", "null value cannot be assigned to variable %q declared NOT NULL", t.name)
 	default:
-		f.set(v, &v.value, f.convert(value, from, v.Type.Type))
+		f.set(v, &v.value, f.checked(f.convert(value, from, v.Type.Type), v.Type))
 	}
 }
 
@@ -164,6 +165,14 @@ func (f *frame) convert(v any, from, to types.Type) any {
 	}
 	zone := f.env().Zone
 	return pgsql.Must(types.Assign(v, from.In(zone), to.In(zone)))
+}
+
+// checked returns a value after checking it against the domain of its type, if there is one.
+func (f *frame) checked(value any, t routine.Type) any {
+	if t.Domain != "" {
+		f.execute("SELECT $1::"+syntax.QuoteName(t.Domain), []any{value}, []types.Type{t.Type}, 0)
+	}
+	return value
 }
 
 // convertRow returns a copy of a row with other fields. Missing values are NULL.

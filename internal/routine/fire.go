@@ -268,8 +268,8 @@ func (w rewriter) assignments(tree *syntax.Tree) {
 	columns := slices.DeleteFunc(t.Stored(), func(c *schema.Column) bool { return !whole && !changed[c.Name] })
 	// The first value fires the triggers. SQLite computes the rowid first, and then the columns in
 	// the order of the table.
-	if i := slices.Index(columns, t.Key()); i > 0 && strings.EqualFold(storedType(t, t.Key()), "INTEGER") {
-		columns = slices.Insert(slices.Delete(columns, i, i+1), 0, t.Key())
+	if i := slices.Index(columns, t.RowID()); i > 0 {
+		columns = slices.Insert(slices.Delete(columns, i, i+1), 0, t.RowID())
 	}
 	fire := []string{holding(Update, append(references(t, alias), values...), alias+"._rowid_")}
 	var set []string
@@ -281,11 +281,6 @@ func (w rewriter) assignments(tree *syntax.Tree) {
 		list.From--
 	}
 	w.Replace(list, strings.Join(set, ", "))
-}
-
-// storedType returns the first word of a column's type in the table's SQLite definition.
-func storedType(t *schema.Table, c *schema.Column) string {
-	return syntax.Tokens(t.ColumnSQL(c))[1].Value()
 }
 
 // assigned returns the SQL for column i of an assignment.

@@ -22,6 +22,7 @@ const (
 type Type struct {
 	types.Type
 	Enum   string  // the name of its enum, if any
+	Domain string  // the name of its domain, if any
 	Fields []Field // the columns of a row
 }
 
@@ -40,8 +41,8 @@ func RowOf(t *schema.Table) Type {
 	row := Type{Type: types.Of(RecordOID)}
 	for _, c := range t.Columns {
 		f := Field{Name: c.Name, Type: c.Type}
-		if mark := t.Marked(c, schema.EnumMark); mark != nil {
-			f.Enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
+		if !c.Type.IsArray() {
+			f.Enum = c.Enum
 		}
 		row.Fields = append(row.Fields, f)
 	}
@@ -100,7 +101,12 @@ func userType(s *schema.Schema, name string) Type {
 	if enum := pgsql.Must(s.Enum(name)); enum != nil {
 		return Type{Type: builtinType("text"), Enum: enum.Name}
 	}
-	t := pgsql.Must(s.Table(name))
+	if lineage := pgsql.Must(s.Lineage(name)); lineage != nil {
+		t := TypeNamed(s, lineage[len(lineage)-1].Base)
+		t.Domain = name
+		return t
+	}
+	t := pgsql.Must(s.Relation(name))
 	if t == nil {
 		pgsql.Abort(pgsql.Errorf("42704", "type %q does not exist", name))
 	}
@@ -113,7 +119,7 @@ func columnType(s *schema.Schema, table string, c *Cursor) (Type, string) {
 	if !c.Accept("%", "TYPE") {
 		pgsql.Abort(pgsql.Errorf("3F000", "schema %q does not exist", table))
 	}
-	t := pgsql.Must(s.Table(table))
+	t := pgsql.Must(s.Relation(table))
 	if t == nil {
 		pgsql.Abort(pgsql.Errorf("42P01", "relation %q does not exist", table))
 	}
@@ -140,4 +146,23 @@ func (r *Routine) Result(s *schema.Schema) Type {
 		result.Fields = append(result.Fields, Field{name, t.Type, t.Enum})
 	}
 	return result
+}
+
+// UserTypes returns the types of the routine's parameters and result that are not built in.
+func (r *Routine) UserTypes() (names []string) {
+	for _, p := range append([]Param{{Type: r.Returns}}, r.Params...) {
+		if !builtinType(p.Type).Known() && p.Type != Void && p.Type != Record && p.Type != TriggerRow {
+			names = append(names, p.Type)
+		}
+	}
+	return names
+}
+
+// TypeExists reports whether a name can be resolved.
+func TypeExists(s *schema.Schema, name string) bool {
+	return func() (err error) {
+		defer pgsql.Recover(&err)
+		resolve(s, name)
+		return nil
+	}() == nil
 }

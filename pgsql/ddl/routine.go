@@ -347,21 +347,24 @@ func (c routineChange) dropRoutines() {
 	}
 	cascade := !c.Accept("RESTRICT") && c.Accept("CASCADE")
 	for _, r := range found {
-		if r == nil || c.routines().Find(r.Key()) == nil {
-			continue
+		if r != nil && c.routines().Find(r.Key()) != nil {
+			c.dropRoutine(r, cascade)
 		}
-		for _, d := range c.dependents(r) {
-			if !cascade {
-				pgsql.Abort(&pgsql.Error{State: "2BP01", Detail: d.description + " depends on it",
-					Message: "cannot drop function " + r.Key() + " because other objects depend on it",
-					Hint:    "Use DROP ... CASCADE to drop the dependent objects too."})
-			}
-			c.db.Warn("drop cascades to " + d.description)
-			pgsql.Abort(c.db.Begin())
-			pgsql.Abort(Run(c.db, pgsql.Must(c.schema().Parse(d.drop)), c.dialect))
-		}
-		c.exec(r.Remove())
 	}
+}
+
+func (c routineChange) dropRoutine(r *routine.Routine, cascade bool) {
+	for _, d := range c.dependents(r) {
+		if !cascade {
+			pgsql.Abort(&pgsql.Error{State: "2BP01", Detail: d.description + " depends on it",
+				Message: "cannot drop function " + r.Key() + " because other objects depend on it",
+				Hint:    "drop that first, or use CASCADE"})
+		}
+		c.db.Warn("drop cascades to " + d.description)
+		pgsql.Abort(c.db.Begin())
+		pgsql.Abort(Run(c.db, pgsql.Must(c.schema().Parse(d.drop)), c.dialect))
+	}
+	c.exec(r.Remove())
 }
 
 // dependent is an object that needs a routine.
@@ -418,4 +421,37 @@ func (c routineChange) dependentParts(t *schema.Table, r *routine.Routine) (all 
 		}
 	}
 	return all
+}
+
+// routinesWithUserTypes returns the routines that may depend on what the statement drops.
+func (m *migration) routinesWithUserTypes() (all []*routine.Routine) {
+	if m.Verb != "DROP" || m.Routine || !m.tree.PostgreSQL {
+		return nil
+	}
+	for _, r := range routine.Of(m.schema()).All() {
+		if r.UserTypes() != nil {
+			pgsql.Abort(m.db.Begin())
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// dropOrphans drops the routines of which a type is gone, or fails without CASCADE.
+func (m *migration) dropOrphans(routines []*routine.Routine) {
+	for _, r := range routines {
+		s := m.schema()
+		if routine.Of(s).Find(r.Key()) == nil ||
+			!slices.ContainsFunc(r.UserTypes(), func(name string) bool { return !routine.TypeExists(s, name) }) {
+			continue
+		}
+		if !m.cascades() {
+			fail("2BP01", "%s %s depends on it; drop that first, or use CASCADE", r.Kind(), r.Key())
+		}
+		routineChange{migration: m}.dropRoutine(r, true)
+	}
+}
+
+func (m *migration) cascades() bool {
+	return slices.ContainsFunc(m.tree.Tokens, func(t syntax.Token) bool { return t.Is("CASCADE") })
 }

@@ -7,7 +7,6 @@ import (
 	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
-	"trivet/pgsql/syntax"
 )
 
 func (c routineChange) changeTrigger() {
@@ -32,14 +31,17 @@ func (c routineChange) changeTrigger() {
 		if !c.Accept("CASCADE") {
 			c.Accept("RESTRICT")
 		}
-		if !c.Optional || c.lookup(table) != nil {
+		if !c.Optional || c.relation(table) != nil {
 			c.editTriggers(table, name, func(g *routine.Trigger) { g.Events = nil })
 		}
 	}
 }
 
+// relation returns the table that the client means by a name, which may be temporary, or nil.
+func (m *migration) relation(name string) *schema.Table { return pgsql.Must(m.schema().Relation(name)) }
+
 func (c routineChange) triggerTable(name string) *schema.Table {
-	t := c.lookup(name)
+	t := c.relation(name)
 	if t == nil {
 		fail("42P01", "relation %q does not exist", name)
 	}
@@ -89,7 +91,7 @@ func (c routineChange) switchTriggers() {
 		} else if !all && !c.Accept("USER") {
 			name = c.Name()
 		}
-		if !optional || c.lookup(table) != nil {
+		if !optional || c.relation(table) != nil {
 			c.editTriggers(table, name, func(g *routine.Trigger) { g.Enabled = state })
 		}
 	}
@@ -180,7 +182,7 @@ func (m *migration) runWithTriggers() {
 	var before []*schema.Table
 	if m.tree.PostgreSQL && (m.Verb == "ALTER" || m.Verb == "TRUNCATE" || m.Replace) {
 		for _, n := range m.Names {
-			if t := m.lookup(n.Name); t != nil && routine.Triggers(t) != nil {
+			if t := m.relation(n.Name); t != nil && routine.Triggers(t) != nil {
 				pgsql.Abort(m.db.Begin())
 				before = append(before, t)
 			}
@@ -190,7 +192,9 @@ func (m *migration) runWithTriggers() {
 	for _, t := range before {
 		m.execAll(routine.Install(t, nil))
 	}
+	typed := m.routinesWithUserTypes()
 	m.run()
+	m.dropOrphans(typed)
 	for _, t := range before {
 		m.adaptTriggers(t)
 	}
@@ -215,7 +219,7 @@ func (m *migration) execAll(statements []string) {
 
 // adaptTriggers makes triggers follow the changes of their table, which was old.
 func (m *migration) adaptTriggers(old *schema.Table) {
-	name, triggers := old.Name, routine.Triggers(old)
+	name, triggers := schema.Visible(old.Name), routine.Triggers(old)
 	c := &routine.Cursor{Source: m.tree.Source, Tokens: m.tree.Tokens}
 	if c.Until("RENAME"); c.Accept("RENAME", "TO") {
 		name = c.Name()
@@ -228,10 +232,10 @@ func (m *migration) adaptTriggers(old *schema.Table) {
 			g.RenameColumn(from, to)
 		}
 	}
-	t, cascades := m.lookup(name), slices.ContainsFunc(c.Tokens, func(t syntax.Token) bool { return t.Is("CASCADE") })
+	t := m.relation(name)
 	triggers = slices.DeleteFunc(triggers, func(g *routine.Trigger) bool {
 		i := slices.IndexFunc(g.Mentioned(), func(name string) bool { return t.Column(name) == nil })
-		if i >= 0 && !cascades {
+		if i >= 0 && !m.cascades() {
 			fail("2BP01", "trigger %q depends on column %q; drop it first, or use CASCADE", g.Name,
 				g.Mentioned()[i])
 		}
