@@ -84,6 +84,8 @@ func TestSettingsOfTheStartupMessage(t *testing.T) {
 		{"SELECT interval '90 minutes'", "PT1H30M"},
 		{"SET app.id = 8; RESET ALL; SELECT current_setting('app.id')", "7"},
 		{"SET trivet.dialect = mixed", "55P02"},
+		{"CREATE TABLE t (id int PRIMARY KEY, up int REFERENCES t DEFERRABLE)", ""},
+		{"SET CONSTRAINTS ALL DEFERRED; SELECT 1", "0A000"},
 		{"SET intervalstyle = postgres", ""},
 	})
 	if told := c.PgConn().ParameterStatus("IntervalStyle"); told != "postgres" {

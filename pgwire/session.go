@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -77,7 +76,6 @@ func (n *session) serve() {
 	defer func() { n.watch.Release() }()
 	defer func() {
 		if p := recover(); p != nil {
-			println(fmt.Sprint(p), n.shown.query)
 			n.log.Error("a session failed; only its connection is closed", "panic", p)
 		}
 	}()

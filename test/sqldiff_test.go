@@ -30,6 +30,9 @@ func sqlCluster(t testing.TB, size int) *cluster {
 
 // configSQL returns how the administrator connects to a database.
 func (n *node) configSQL(database string) (*pgconn.Config, error) {
+	if n.listen["sql"] == "" { // the driver would turn to a PostgreSQL of this machine
+		return nil, errors.New("the node has no listener sql")
+	}
 	config, err := pgconn.ParseConfig(fmt.Sprintf("postgres://%s/%s?sslmode=disable", n.listen["sql"], database))
 	if err != nil {
 		return nil, err

@@ -177,7 +177,7 @@ var arrows = map[string][]string{
 	"storage/internal/pages":    {"storage/internal/cptr", "storage/internal/sqliteos"},
 	"storage/internal/writeset": {"pgsql/syntax"},
 	"storage/search":            {"storage/message"},
-	"storage/sqlfile":           {"format/sheet", "storage", "pgsql/builtin", "pgsql/syntax", "internal/pgsetting", "internal/sqlfunc"},
+	"storage/sqlfile":           {"pgsql/schema", "format/sheet", "storage", "pgsql/builtin", "pgsql/syntax", "internal/pgsetting", "internal/sqlfunc"},
 	"raft":                      {},
 	"backup":                    {},
 	"auth":                      {"storage", "internal/pemtext"},

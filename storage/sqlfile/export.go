@@ -16,6 +16,7 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
+	pgschema "trivet/pgsql/schema"
 	"trivet/storage"
 )
 
@@ -126,6 +127,9 @@ func (x *exporter) values(table string, names []string, f func(row [][]byte) err
 			continue
 		}
 		q := quoteName(name)
+		if strings.HasPrefix(name, pgschema.DroppedPrefix) { // what was dropped must not leave with a copy
+			q = "NULL"
+		}
 		columns = append(columns, "typeof("+q+")", "CASE typeof("+q+") WHEN 'real' THEN CAST(format('%!.17g', "+q+") AS BLOB) ELSE CAST("+q+" AS BLOB) END")
 	}
 	return x.peer.octets(x.ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+quoteName(table), f)

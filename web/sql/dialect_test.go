@@ -30,6 +30,7 @@ func TestAPIInPostgreSQL(t *testing.T) {
 		{api, `{"sql": "INSERT INTO t VALUES ($1, $2, $3, $4, $5)", "args": [1, true, 1.5, "{\"a\": [1]}", "2026-01-02T03:04:05Z"]}`, `"rows_affected":1`},
 		{api, `{"sql": ` + all + `}`, row},
 		{api, `{"sql": "INSERT INTO t (n) VALUES (:n)", "args": {"n": "many"}}`, "22P02"},
+		{api, `{"sql": "INSERT INTO t (n) VALUES (NULL)"}`, "23502"},
 		{api, `{"sql": "SELECT 'abc' LIKE 'A\\_c', 'a_c' LIKE 'a\\_c'"}`, "[[false,true]]"},
 		{api, `{"sql": "SELECT 'é', :a, ` + "`n`" + ` FROM t", "args": {"a": 1}}`, `"offset":18`},
 		{api, `{"sql": "INSERT OR REPLACE INTO t (n) VALUES (1)"}`, "42601"},
