@@ -9,6 +9,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
+
+	"trivet/storage"
 )
 
 // tableOf says what a new table has of a file: its columns with their types, and its rows.
@@ -141,7 +143,7 @@ func TestSizeIsCheckedFirst(t *testing.T) {
 		SQLState(not) != "54000" {
 		t.Errorf("within the limit: %v; above it: %v", fits, not)
 	}
-	if in.schema.tables[0].rows = 1_000_001; SQLState(in.CheckSize(0)) != "54000" {
+	if in.schema.tables[0].rows = storage.DefaultSQLLimits().RowsChanged + 1; SQLState(in.CheckSize(0)) != "54000" {
 		t.Error("too many rows pass")
 	}
 }
