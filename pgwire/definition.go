@@ -13,6 +13,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/ddl"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -178,7 +179,10 @@ func renamed(err error, internal *regexp.Regexp, name string) error {
 }
 
 // autocommit is a [reshape.Database] on which each step is a transaction.
-type autocommit struct{ *executor }
+type autocommit struct{ e *executor }
+
+// Schema implements [reshape.Database].
+func (a autocommit) Schema() (*schema.Schema, error) { return a.e.Schema() }
 
 // Large implements [reshape.Database].
 func (autocommit) Large() bool { return false }
@@ -186,7 +190,7 @@ func (autocommit) Large() bool { return false }
 // Run implements [reshape.Database].
 func (a autocommit) Run(step reshape.Step) ([][]any, error) {
 	var rows storage.SQLRows
-	_, err := a.exec(request(step), &rows)
+	_, err := a.e.exec(request(step), &rows)
 	return rows.Data, mapOffset(err, func(int) int { return 0 })
 }
 

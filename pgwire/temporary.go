@@ -35,7 +35,7 @@ var temporaryName = regexp.MustCompile(schema.TemporaryPrefix + `[a-z2-7]{12}_`)
 const cleanupTime = 30 * time.Second
 
 // leasePrefix takes the lease on a prefix. release is nil if another session has it.
-func (e *executor) leasePrefix(prefix string) (release func(), err error) {
+func leasePrefix(e *executor, prefix string) (release func(), err error) {
 	store, ok := e.n.server.cfg.Databases.(leases)
 	if !ok || e.n.database == storage.MailDatabase {
 		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
@@ -52,10 +52,13 @@ func (e *executor) leasePrefix(prefix string) (release func(), err error) {
 }
 
 // Temporary implements [pgddl.Session].
-func (e *executor) Temporary() (prefix string, err error) {
+func (m *migration) Temporary() (string, error) { return temporaryPrefix(m.executor) }
+
+// temporaryPrefix returns the session's prefix, and leases one if it has none.
+func temporaryPrefix(e *executor) (prefix string, err error) {
 	for t := &e.temporary; t.release == nil; {
 		prefix = schema.TemporaryPrefix + strings.ToLower(rand.Text()[:12]) + "_"
-		if t.release, err = e.leasePrefix(prefix); err != nil {
+		if t.release, err = leasePrefix(e, prefix); err != nil {
 			return "", err
 		}
 		t.prefix, e.tx.context.Temporary, e.schema = prefix, prefix, nil
@@ -73,8 +76,8 @@ func (n *session) tidy(f func(*executor) error) {
 	}
 }
 
-// discard drops the temporary objects that have a prefix and satisfy is.
-func (e *executor) discard(prefix string, is func(schema.Object) bool) error {
+// dropOwned drops the temporary objects that have a prefix and satisfy is.
+func dropOwned(e *executor, prefix string, is func(schema.Object) bool) error {
 	return pgddl.Discard(autocommit{e}, func(o schema.Object) bool {
 		return prefix != "" && strings.HasPrefix(o.Name, prefix) && is(o)
 	})
@@ -82,15 +85,15 @@ func (e *executor) discard(prefix string, is func(schema.Object) bool) error {
 
 func anyObject(schema.Object) bool { return true }
 
-// forget does the part of DISCARD that concerns sequences and temporary tables.
-func (e *executor) forget(what syntax.Token) error {
+// discardState does the part of DISCARD that concerns sequences and temporary tables.
+func discardState(e *executor, what syntax.Token) error {
 	if what.Is("ALL") || what.Is("SEQUENCES") {
 		e.tx.context.Drawn = nil
 	}
 	if e.temporary.prefix == "" || what.Is("PLANS") || what.Is("SEQUENCES") {
 		return nil
 	}
-	return e.discard(e.temporary.prefix, anyObject)
+	return dropOwned(e, e.temporary.prefix, anyObject)
 }
 
 // dropTemporary drops the temporary objects of a session that ends.
@@ -103,7 +106,7 @@ func (n *session) dropTemporary() {
 					return err
 				}
 			}
-			return e.discard(t.prefix, anyObject)
+			return dropOwned(e, t.prefix, anyObject)
 		})
 	}
 }
@@ -111,12 +114,12 @@ func (n *session) dropTemporary() {
 // settleTemporary does what ON COMMIT asks for, and drops unused copies, once a transaction is over.
 func (n *session) settleTemporary() {
 	if t := &n.executor.temporary; t.prefix != "" && t.written {
-		n.tidy((*executor).endTemporary)
+		n.tidy(endTemporary)
 		t.written = false
 	}
 }
 
-func (e *executor) endTemporary() error {
+func endTemporary(e *executor) error {
 	t := &e.temporary
 	s, err := e.Schema()
 	if err != nil {
@@ -138,7 +141,7 @@ func (e *executor) endTemporary() error {
 		}
 	}
 	if err == nil && (t.copies || len(ends) > 0) {
-		err = e.discard(t.prefix, func(o schema.Object) bool { return ends[o.Name] || reshape.IsCopy(o.Name) })
+		err = dropOwned(e, t.prefix, func(o schema.Object) bool { return ends[o.Name] || reshape.IsCopy(o.Name) })
 		t.copies = t.copies && err != nil
 	}
 	return err
@@ -152,19 +155,19 @@ func (n *session) sweep() {
 	last, _ := n.server.swept.LoadOrStore(n.database, time.Time{})
 	if time.Since(last.(time.Time)) >= sweepInterval && n.database != storage.MailDatabase &&
 		n.server.swept.CompareAndSwap(n.database, last, time.Now()) {
-		n.tidy((*executor).dropAbandoned)
+		n.tidy(dropAbandoned)
 	}
 }
 
-func (e *executor) dropAbandoned() error {
+func dropAbandoned(e *executor) error {
 	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
 		SQL: `SELECT DISTINCT substr(name, 1, length(?1) + instr(substr(name, length(?1) + 1), '_'))
 			FROM sqlite_schema WHERE name GLOB ?1 || '????????????_*'`})
 	for i := 0; err == nil && i < len(rows); i++ {
 		var release func()
 		prefix, _ := rows[i][0].(string)
-		if release, err = e.leasePrefix(prefix); release != nil {
-			err = e.discard(prefix, anyObject)
+		if release, err = leasePrefix(e, prefix); release != nil {
+			err = dropOwned(e, prefix, anyObject)
 			release()
 		}
 	}

@@ -44,17 +44,17 @@ func readDrop(r *reader) statement {
 	optional, names, cascade := r.accept("IF", "EXISTS"), list(r, r.name), r.cascade()
 	return func(m *migration) {
 		if kindCodes[kind] != "" {
-			m.dropRelations(names, kindCodes[kind], optional, cascade)
+			dropRelations(m, names, kindCodes[kind], optional, cascade)
 			return
 		}
 		for _, name := range names {
 			switch kind {
 			case "INDEX":
-				m.dropIndex(truncated(name), optional, cascade)
+				dropIndex(m, truncated(name), optional, cascade)
 			case "EXTENSION":
-				m.dropExtension(name, optional)
+				dropExtension(m, name, optional)
 			case "SCHEMA":
-				m.dropSchema(name, optional, cascade)
+				dropSchema(m, name, optional, cascade)
 			default:
 				m.dropType(name, kind == "DOMAIN", optional, cascade)
 			}
@@ -62,7 +62,7 @@ func readDrop(r *reader) statement {
 	}
 }
 
-func (m *migration) dropRelations(names []string, kind string, optional, cascade bool) {
+func dropRelations(m *migration, names []string, kind string, optional, cascade bool) {
 	var found []string
 	for _, name := range names {
 		if m.find(name) == nil {
@@ -111,7 +111,7 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 const routinePrefix = "trivet_routine:"
 
 // dropSchema empties the schema public, which is the database itself and so remains.
-func (m *migration) dropSchema(name string, optional, cascade bool) {
+func dropSchema(m *migration, name string, optional, cascade bool) {
 	if name != "public" {
 		m.skip(optional, "3F000", "schema %q does not exist", name)
 		return
@@ -162,7 +162,7 @@ func readTruncate(r *reader) statement {
 			}
 		}
 		var emptied []*schema.Table
-		for _, name := range m.withReferrers(tables, cascade) {
+		for _, name := range withReferrers(m, tables, cascade) {
 			emptied = append(emptied, m.stored(name))
 		}
 		for _, t := range slices.Backward(emptied) {
@@ -178,7 +178,7 @@ func readTruncate(r *reader) statement {
 
 // withReferrers adds the tables that have foreign keys to tables. Without cascade it fails if any
 // is missing.
-func (m *migration) withReferrers(tables []string, cascade bool) []string {
+func withReferrers(m *migration, tables []string, cascade bool) []string {
 	for i := 0; i < len(tables); i++ {
 		for _, child := range m.mentioning(tables[i]) {
 			refers := slices.ContainsFunc(child.Constraints, func(c *schema.Constraint) bool { return c.Parent == tables[i] })
