@@ -72,9 +72,12 @@ func TestExactValuesInBinaryAndCopy(t *testing.T) {
 	must(c.PgConn().CopyFrom(t.Context(), strings.NewReader(strings.NewReplacer("1.01", "1.005",
 		": ", ":", "x  ", "x").Replace(want)), "COPY t FROM STDIN"))
 	var binary, text strings.Builder
-	must(c.PgConn().CopyTo(t.Context(), &binary, "COPY (SELECT DISTINCT * FROM t) TO STDOUT (FORMAT binary)"))
-	must(c.PgConn().CopyFrom(t.Context(), strings.NewReader(binary.String()), "COPY t FROM STDIN (FORMAT binary)"))
-	if must(c.PgConn().CopyTo(t.Context(), &text, "COPY t TO STDOUT")); text.String() != strings.Repeat(want, 4) {
+	must(c.PgConn().CopyTo(t.Context(), &binary,
+		"COPY (SELECT DISTINCT * FROM t) TO STDOUT (FORMAT binary)"))
+	must(c.PgConn().CopyFrom(t.Context(), strings.NewReader(binary.String()),
+		"COPY t FROM STDIN (FORMAT binary)"))
+	must(c.PgConn().CopyTo(t.Context(), &text, "COPY t TO STDOUT"))
+	if text.String() != strings.Repeat(want, 4) {
 		t.Errorf("want four times\n%sgot\n%s", want, &text)
 	}
 }

@@ -228,9 +228,15 @@ var folds = map[string]struct {
 	signatures string
 	f          func(Args) any
 }{
-	"bit_and": {forEach("int2 int4 int8", "bit_and(?) ?"), func(a Args) any { return a.int64(0) & a.int64(1) }},
-	"bit_or":  {forEach("int2 int4 int8", "bit_or(?) ?"), func(a Args) any { return a.int64(0) | a.int64(1) }},
-	"bit_xor": {forEach("int2 int4 int8", "bit_xor(?) ?"), func(a Args) any { return a.int64(0) ^ a.int64(1) }},
+	"bit_and": {forEach("int2 int4 int8", "bit_and(?) ?"), func(a Args) any {
+		return a.int64(0) & a.int64(1)
+	}},
+	"bit_or": {forEach("int2 int4 int8", "bit_or(?) ?"), func(a Args) any {
+		return a.int64(0) | a.int64(1)
+	}},
+	"bit_xor": {forEach("int2 int4 int8", "bit_xor(?) ?"), func(a Args) any {
+		return a.int64(0) ^ a.int64(1)
+	}},
 	"sum_float4": {"sum(float4) float4", func(a Args) any {
 		return stored(a.float(0)+a.float(1), typeNamed("float4"))
 	}},

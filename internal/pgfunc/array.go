@@ -20,8 +20,16 @@ func ElementSQL(x string, t types.Type) string {
 	return x
 }
 
+// ArraySQL returns the SQL of an array with at least one element.
+//
+// SQLite may overwrite a constant argument that follows 32 others of which none is constant. So
+// calls with any number of arguments begin with a constant.
+func ArraySQL(elements []string) string {
+	return "pg_array_int4_any(0, " + strings.Join(elements, ", ") + ")"
+}
+
 var arrays = []entry{
-	define(":array(any...) T[]", func(a Args) any { return []any(a) }).withNulls(),
+	define(":array(int4, any...) T[]", func(a Args) any { return []any(a[1:]) }).withNulls(),
 	define(":float(any) any", func(a Args) any { return a.float(0) }),
 	inline("cardinality(T[]) int4", "json_array_length($1)"),
 	inline("array_length array_upper(T[], int4) int4",
@@ -31,7 +39,7 @@ var arrays = []entry{
 	inline("array_dims(T[]) text", "('[1:' || nullif(json_array_length($1), 0) || ']')"),
 	inline("array_cat ||(T[], T[]) T[]", "pg_array_cat($*)"),
 	inline("array_append ||(T[], T) T[]", "pg_array_append($*)"),
-	inline("array_prepend ||(T, T[]) T[]", "pg_array_cat(pg_array_any($1), $2)"),
+	inline("array_prepend ||(T, T[]) T[]", "pg_array_cat("+ArraySQL([]string{"$1"})+", $2)"),
 	define("array_remove(T[], T, type) T[]", ofArray(func(a Args, list []any) any {
 		return slices.DeleteFunc(list, equalTo(a[1], a.kind(2)))
 	})).withNulls(),

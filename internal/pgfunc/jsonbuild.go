@@ -27,13 +27,14 @@ var builders = []entry{
 	inline("to_jsonb(encoded) jsonb", asJSONB("$1")),
 	inline("json_build_array() json; jsonb_build_array() jsonb", "'[]'"),
 	inline("json_build_object() json; jsonb_build_object() jsonb", "'{}'"),
-	define("json_build_array(document...) json", func(a Args) any {
-		return normal.array(documentsIn(a)).value()
+	inline("json_build_array(document...) json", "pg_list_int4_document(0, $*)"), // see ArraySQL
+	define(":list(int4, document...) json", func(a Args) any {
+		return normal.array(documentsIn(a[1:])).value()
 	}),
 	define("json_build_object(document...) json", func(a Args) any {
 		return spaced.object(paired(documentsIn(a))).value()
 	}),
-	inline("jsonb_build_array(document...) jsonb", asJSONB("pg_json_build_array_document($*)")),
+	inline("jsonb_build_array(document...) jsonb", asJSONB("pg_list_int4_document(0, $*)")),
 	inline("jsonb_build_object(document...) jsonb", asJSONB("pg_json_build_object_document($*)")),
 	define("json_object(text[]) json; json_object(text[], text[]) json", objectOfTexts).needs(escaped),
 	inline("jsonb_object(text[]) jsonb", asJSONB("pg_json_object_texts($1)")),

@@ -84,6 +84,13 @@ func (m Match) ExpandCall(overWindow bool, call func(name string) string) string
 // Resolve chooses the overload for arguments of the given types, as chapter 10 of PostgreSQL's
 // manual describes. An unknown type stands for a literal or a parameter that can take any.
 func Resolve(name string, args []types.Type) (Match, error) {
+	for _, o := range overloads[name] {
+		if slices.EqualFunc(o.Params, args, func(p Param, t types.Type) bool {
+			return t.Known() && p.Type.OID == t.OID
+		}) {
+			return Match{Overload: o}, nil
+		}
+	}
 	var found []Match
 	for _, o := range overloads[name] {
 		if m, ok := o.match(args); ok {
@@ -140,7 +147,10 @@ func (o Overload) match(args []types.Type) (m Match, ok bool) {
 			return m, false
 		}
 	}
-	if generic {
+	if generic && m.Results[0].Word == "bool" && args[0].Known() && args[1].Known() &&
+		args[0].OID != args[1].OID { // the operators that compare arrays convert neither
+		return m, false
+	} else if generic {
 		m.T, ok = Common(alike)
 		return m, ok && !(nested && m.T.IsArray())
 	}

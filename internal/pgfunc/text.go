@@ -39,10 +39,10 @@ var texts = []entry{
 	inline("rtrim(text, text=' ') text", "rtrim($1, $2)"),
 	inline("strpos(text, text) int4", "instr($1, $2)"),
 	inline("position(text, text) int4; position(bytea, bytea) int4", "instr($2, $1)"),
-	inline("concat(printed...) text", "concat($*)"),
+	inline("concat(printed...) text", "concat('', $*)"),
 	inline("~<~(text, text) bool", "($1 < $2)"), inline("~<=~(text, text) bool", "($1 <= $2)"),
 	inline("~>~(text, text) bool", "($1 > $2)"), inline("~>=~(text, text) bool", "($1 >= $2)"),
-	inline("quote_ident(text) text", "pg_quote_ident($1)"),
+	define("quote_ident(text) text", func(a Args) any { return quoteName(a.text(0)) }),
 	inline("quote_literal(scalar) text", "pg_quote_literal_text($1)"),
 	inline("quote_nullable(scalar) text", "coalesce(pg_quote_literal_text($1), 'NULL')"),
 	define("parse_ident(text) text[]", func(a Args) any {
@@ -111,6 +111,29 @@ func join(values []any, separator string) string {
 		}
 	}
 	return b.String()
+}
+
+// keywords lists the words that PostgreSQL does not accept as every kind of name.
+var keywords = syntax.NewKeywords(`all analyse analyze and any array as asc asymmetric authorization
+	between bigint binary bit boolean both case cast char character check coalesce collate collation
+	column concurrently constraint create cross current_catalog current_date current_role
+	current_schema current_time current_timestamp current_user dec decimal default deferrable desc
+	distinct do else end except exists extract false fetch float for foreign freeze from full grant
+	greatest group grouping having ilike in initially inner inout int integer intersect interval into
+	is isnull join lateral leading least left like limit localtime localtimestamp national natural
+	nchar none normalize not notnull null nullif numeric offset on only or order out outer overlaps
+	overlay placing position precision primary real references returning right row select
+	session_user setof similar smallint some substring symmetric table tablesample then time
+	timestamp to trailing treat trim true union unique user using values varchar variadic verbose
+	when where window with`)
+
+var plainName = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
+
+func quoteName(name string) string {
+	if plainName.MatchString(name) && !keywords.Has(name) {
+		return name
+	}
+	return syntax.QuoteName(name)
 }
 
 func quoteLiteral(text string) string {
@@ -199,7 +222,7 @@ func formatted(v any, verb string) string {
 	case v == nil:
 		fail("22004", "null values cannot be formatted as an SQL identifier")
 	}
-	return syntax.Identifier(types.String(v))
+	return quoteName(types.String(v))
 }
 
 func aligned(text string, width int, left bool) string {
@@ -220,9 +243,9 @@ func normalize(a Args) any {
 	return form.String(a.text(0))
 }
 
-var plainLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "AE", "œ", "oe", "Œ", "OE", "ø",
-	"o", "Ø", "O", "đ", "d", "Đ", "D", "ð", "d", "Ð", "D", "ł", "l", "Ł", "L", "þ", "th", "Þ", "TH",
-	"ı", "i", "ё", "е", "Ё", "Е", "’", "'", "‘", "'", "“", `"`, "”", `"`, "–", "-", "—", "-")
+// plainLetters replaces the characters that have no decomposition.
+var plainLetters = strings.NewReplacer(strings.Fields(`ß ss æ ae Æ AE œ oe Œ OE ø o Ø O đ d Đ D
+	ð d Ð D ł l Ł L þ th Þ TH ı i ё е Ё Е ’ ' ‘ ' “ " ” " – - — -`)...)
 
 // unaccent removes the marks from Latin and Greek letters.
 func unaccent(a Args) any {

@@ -254,8 +254,11 @@ func (r *timeReading) field(key string, fixed bool) int {
 		if unit := int(math.Pow10(6 - digits[key])); strings.HasPrefix(key, "FF") {
 			n = (n + unit/2) / unit * unit
 		}
-	case (field == "YYYY" || field == "IYYY") && length < 4: // the year closest to 2020
-		n += map[bool]int{true: 2000, false: 1000 + 900*count(n < 100)}[n < 70 || n >= 100 && n < 520]
+	case field != "YYYY" && field != "IYYY", length >= 4:
+	case n < 100: // a short year is the one closest to 2020
+		n = 1970 + (n+30)%100
+	default:
+		n = 1520 + (n+480)%1000
 	}
 	return n
 }

@@ -146,9 +146,9 @@ func (b *binder) choice(n *syntax.Case) value {
 }
 
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
-	for _, c := range b.query(n.Query, destination{}) {
+	for _, c := range b.editable(n, b.query(n.Query, destination{})) {
 		v.fields = append(v.fields,
-			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum})
+			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, edit: c.edit})
 	}
 	if len(v.fields) == 1 {
 		v = v.fields[0]

@@ -150,7 +150,9 @@ func (b *binder) standardClauses(n *syntax.Select) {
 func (b *binder) groupKey(key syntax.Node) string {
 	if name, ok := unparenthesized(key).(*syntax.Name); ok {
 		if m, certain := b.lookup(name); m.scope == b.scope || !certain {
-			return b.sql(b.expr(key))
+			v := b.expr(key)
+			b.checkComparable(key, column{value: v})
+			return b.sql(v)
 		}
 	}
 	c := b.position(key, b.scope.results, "GROUP BY")
@@ -159,6 +161,7 @@ func (b *binder) groupKey(key syntax.Node) string {
 	} else if c.folds {
 		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))
 	}
+	b.checkComparable(key, *c)
 	return c.origin
 }
 

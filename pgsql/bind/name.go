@@ -148,12 +148,17 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 		if b.typed() {
 			sql = collated(sql, m.Type.Exact())
 		}
-		list = append(list, sql+" AS "+syntax.QuoteName(m.name))
-		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name,
+		at := len(list)
+		edit := func(function func(string) string) {
+			list[at] = function(list[at])
+			b.Replace(n, aliased(list, columns))
+		}
+		list = append(list, sql)
+		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name, edit: edit,
 			column: true, width: m.width, enum: m.enum, required: m.required && !m.relation.optional}})
 	}
 	b.recordStar(n, members)
-	b.Replace(n, strings.Join(list, ", "))
+	b.Replace(n, aliased(list, columns))
 	return columns
 }
 

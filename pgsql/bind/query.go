@@ -109,7 +109,7 @@ func (b *binder) term(n syntax.Node) term {
 	t := term{node: n, scope: b.scope}
 	switch n := n.(type) {
 	case *syntax.Subquery:
-		t.rows = [][]column{b.query(n.Query, destination{})}
+		t.rows = [][]column{b.operandOfUnion(n)}
 	case *syntax.Values:
 		b.scope.listing, b.scope.clause = b.standard() && len(n.Rows) == 1, "VALUES"
 		for _, row := range n.Rows {
@@ -130,7 +130,9 @@ func (b *binder) term(n syntax.Node) term {
 		b.scope.outputs, b.scope.hasKeys = true, n.GroupBy != nil
 		b.scope.results, t.items = b.items(n.Items)
 		if t.rows = [][]column{b.scope.results}; b.standard() {
-			b.standardClauses(n)
+			if b.standardClauses(n); n.Distinct {
+				b.checkComparable(n, b.scope.results...)
+			}
 		} else {
 			for _, condition := range n.Conditions {
 				b.condition(condition)
@@ -333,6 +335,7 @@ func (b *binder) onlyResultIsClear(name string) bool {
 
 // ordering makes a key sort as its type does in PostgreSQL.
 func (b *binder) ordering(key *syntax.Ordering, v value) {
+	b.checkComparable(key, column{value: v})
 	if v.ranked() {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}

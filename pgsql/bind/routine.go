@@ -196,7 +196,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 			for _, v := range o.rest {
 				elements = append(elements, b.sql(b.convert(v, t.Element())))
 			}
-			args = append(args, call("array_any", elements...))
+			args = append(args, pgfunc.ArraySQL(elements))
 			casts = append(casts, "ARRAY["+b.tree.Text(through(o.rest[0].node, v.node))+"]::"+p.Type)
 		case t.IsRow():
 			args, casts = append(args, b.sql(b.coerce(*v, text))), append(casts, b.tree.Text(v.node))

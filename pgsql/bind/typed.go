@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,10 +49,12 @@ func needsParentheses(v value) bool {
 
 // collate makes SQLite compare a value as its type requires.
 func (b *binder) collate(v value) {
-	if sub, ok := v.node.(*syntax.Subquery); v.Known() && !(ok && b.isSet(sub)) {
-		if sql := b.sql(v); collated(sql, v.Type) != sql {
-			b.Replace(v.node, collated(sql, v.Type))
-		}
+	sub, isQuery := v.node.(*syntax.Subquery)
+	if !v.Known() || v.IsInteger() || v.isBool() || isQuery && b.isSet(sub) {
+		return
+	}
+	if sql := b.sql(v); collated(sql, v.Type) != sql {
+		b.Replace(v.node, collated(sql, v.Type))
 	}
 }
 
@@ -131,7 +135,9 @@ func (b *binder) typedCoerce(v value, to types.Type) value {
 
 // converted converts a value whose cast to a type is allowed.
 func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value {
-	if to = to.Exact(); v.open {
+	if to = to.Exact(); v.open && v.node == nil { // a literal that its subquery has made text
+		v.open, v.Type, context = false, text.Exact(), pgfunc.Explicit
+	} else if v.open {
 		v = b.coerce(v, to)
 	}
 	cast := func(sql string) string { return pgfunc.CastSQL(sql, v.Type, to, context, b.zoneSQL()) }
@@ -146,15 +152,72 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 		constant, err := convert(v.constant, v.In(b.Zone), to.In(b.Zone))
 		b.check(v.node, err)
 		v.constant = b.folded(v.node, constant, to).constant
-	case v.node == nil:
-		pgsql.Abort(pgsql.Unsupported("converting a column of * or of a row from "+
-			v.Unsized().String()+" to "+to.String(), "list the columns, and cast that one"))
+	case v.node == nil && v.edit == nil:
+		pgsql.Abort(pgsql.Unsupported("converting this column from "+v.Unsized().String()+" to "+
+			to.String(), "cast it"))
 	default:
 		b.rewrite(v, func(sql string) string { return collated(cast(sql), to) })
 		v.constant, v.column = nil, false
 	}
 	v.Type = to
 	return v
+}
+
+// editable lets the columns of a subquery be converted after it has been bound.
+func (b *binder) editable(n *syntax.Subquery, columns []column) []column {
+	if !b.typed() {
+		return columns
+	}
+	var original string
+	var names, list []string
+	for i := range columns {
+		columns[i].edit = func(function func(string) string) {
+			if list == nil {
+				original = b.Text(n)
+				for j := range columns {
+					names = append(names, fmt.Sprint("c", j))
+				}
+				list = slices.Clone(names)
+			}
+			list[i] = function(list[i])
+			b.Replace(n, "(WITH pg_rows("+strings.Join(names, ", ")+") AS "+original+" SELECT "+
+				aliased(list, columns)+" FROM pg_rows)")
+		}
+	}
+	return columns
+}
+
+// aliased returns a SELECT list with the names of columns.
+func aliased(list []string, columns []column) string {
+	items := make([]string, len(list))
+	for i, sql := range list {
+		items[i] = sql + " AS " + syntax.QuoteName(columns[i].name)
+	}
+	return strings.Join(items, ", ")
+}
+
+// operandOfUnion binds a query in parentheses that is a term of another. Its literals stay open.
+func (b *binder) operandOfUnion(n *syntax.Subquery) []column {
+	columns := b.editable(n, b.query(n.Query, destination{}))
+	s, single := n.Query.Terms[0].(*syntax.Select)
+	if !b.typed() || !single || len(n.Query.Terms) > 1 || len(s.Items) != len(columns) {
+		return columns
+	}
+	for i, item := range s.Items {
+		if word, ok := item.X.(*syntax.Literal); ok && word.Kind != syntax.Number {
+			columns[i].open, columns[i].Type = true, types.Type{}
+		}
+	}
+	return columns
+}
+
+// checkComparable refuses to sort or group values of the type json.
+func (b *binder) checkComparable(n syntax.Node, columns ...column) {
+	for _, c := range columns {
+		if b.typed() && c.Is(types.JSON) {
+			b.check(n, pgsql.Errorf("42883", "could not identify an equality operator for type json"))
+		}
+	}
 }
 
 func typesOf(values []value) []types.Type {
@@ -168,17 +231,28 @@ func typesOf(values []value) []types.Type {
 // typedUnify converts values to their common type, which has a size only if all of them have it.
 func (b *binder) typedUnify(values []value) types.Type {
 	t, ok := pgfunc.Common(typesOf(values))
-	if i := slices.IndexFunc(values, value.Known); !ok {
-		other := slices.IndexFunc(values, func(v value) bool { return v.Known() && v.OID != values[i].OID })
-		pgsql.Abort(pgsql.Errorf("42804", "types %s and %s cannot be matched", values[i].Unsized(),
-			values[other].Unsized()))
-	} else if i >= 0 && !slices.ContainsFunc(values, func(v value) bool { return v.Type != values[i].Type }) {
-		return values[i].Type
+	if !ok {
+		x, y := unlike(values)
+		pgsql.Abort(pgsql.Errorf("42804", "types %s and %s cannot be matched", x, y))
+	}
+	if len(values) > 0 && values[0].Known() &&
+		!slices.ContainsFunc(values, func(v value) bool { return v.Type != values[0].Type }) {
+		return values[0].Type
 	}
 	for i, v := range values {
 		values[i] = b.converted(v, t, pgfunc.Implicit)
 	}
 	return t
+}
+
+// unlike returns two of the values' types for an error, different ones if there are any.
+func unlike(values []value) (x, y types.Type) {
+	for _, v := range values {
+		if x = cmp.Or(x, v.Unsized()); v.Known() && (y.OID == x.OID || !y.Known()) {
+			y = v.Unsized()
+		}
+	}
+	return x, y
 }
 
 // typedAssign converts a value for a column or a variable.
@@ -208,21 +282,7 @@ var absentTypes = syntax.NewKeywords(`bit varbit money xml timetz time interval 
 	jsonpath macaddr8 record`)
 
 func (b *binder) typedCast(n *syntax.Cast) value {
-	element, isArray := strings.CutSuffix(n.Type.Name, "[]")
-	to, enum := types.NamedExactly(n.Type.Name), ""
-	if stem, _, _ := strings.Cut(strings.ReplaceAll(element, "(", " "), " "); to.Known() {
-	} else if b.isEnum(element, to) && isArray {
-		to = text.Array()
-	} else if b.isEnum(element, to) {
-		to, enum = text, element
-	} else if absentTypes.Has(stem) {
-		b.check(n.Type, pgsql.Unsupported("the type "+n.Type.Name, "use another type"))
-	} else {
-		b.check(n.Type, pgsql.Errorf("42704", "type %q does not exist", n.Type.Name))
-	}
-	if b.tree.Text(n.Type) == `"char"` {
-		to = types.Of(types.Byte).Exact()
-	}
+	to, enum := b.castTarget(n.Type)
 	var v value
 	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
 		v = b.typedArray(list, to.Element())
@@ -235,10 +295,31 @@ func (b *binder) typedCast(n *syntax.Cast) value {
 	if b.Replace(n, b.sql(v)); n.Standard && v.constant == nil {
 		b.Wrap("(", n, ")")
 	}
-	if _, chained := n.X.(*syntax.Cast); v.name == "" || v.name == "case" || chained && v.name == castName(n.X) {
+	if _, chained := n.X.(*syntax.Cast); v.name == "" || v.name == "case" ||
+		chained && v.name == castName(n.X) {
 		v.name = castName(n)
 	}
 	return value{Type: to, name: v.name, constant: v.constant, enum: enum}
+}
+
+// castTarget returns the type that a name stands for, and the name again if that is an enum.
+func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
+	element, isArray := strings.CutSuffix(name.Name, "[]")
+	stem, _, _ := strings.Cut(strings.ReplaceAll(element, "(", " "), " ")
+	switch t = types.NamedExactly(name.Name); {
+	case b.tree.Text(name) == `"char"`:
+		return types.Of(types.Byte).Exact(), ""
+	case t.Known():
+	case b.isEnum(element, t) && isArray:
+		return text.Array(), ""
+	case b.isEnum(element, t):
+		return text, element
+	case absentTypes.Has(stem):
+		b.check(name, pgsql.Unsupported("the type "+name.Name, "use another type"))
+	default:
+		b.check(name, pgsql.Errorf("42704", "type %q does not exist", name.Name))
+	}
+	return t, ""
 }
 
 // castName returns the name of a result column that is a cast of something without a name.
@@ -254,7 +335,8 @@ func castName(n syntax.Node) string {
 func (b *binder) checkLabel(v value, enum string) {
 	labels := b.labels(enum)
 	if label, ok := v.constant.(string); ok {
-		if !slices.Contains(pgsql.Must(types.Elements(pgsql.Must(b.Schema.Enum(enum)).Value)), any(label)) {
+		known := pgsql.Must(types.Elements(pgsql.Must(b.Schema.Enum(enum)).Value))
+		if !slices.Contains(known, any(label)) {
 			b.check(v.node, pgsql.Errorf("22P02", "invalid input value for enum %s: %.60q", enum, label))
 		}
 	} else if !b.stored {
@@ -285,7 +367,7 @@ func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
 	if sqls := b.sqls(items); len(constants) == len(items) {
 		v = b.folded(n, types.ArrayOf(constants), v.Type)
 	} else if len(items) <= maxArguments {
-		b.Replace(n, call("array_any", sqls...))
+		b.Replace(n, pgfunc.ArraySQL(sqls))
 	} else {
 		b.Replace(n, overRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
 	}
@@ -296,10 +378,11 @@ func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
 func (b *binder) typedSubscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.Is(types.JSONB) {
-		v := b.overloaded(n, map[bool]string{true: "->", false: "jsonb_extract_path"}[index.IsInteger()],
-			x, index)
-		v.name = x.name
-		return v
+		function := "jsonb_extract_path"
+		if index.IsInteger() {
+			function = "->"
+		}
+		return value{Type: b.overloaded(n, function, x, index).Type, name: x.name}
 	} else if !x.IsArray() {
 		b.check(n, pgsql.Errorf("42804", "cannot subscript type %s", x.Unsized()))
 	}

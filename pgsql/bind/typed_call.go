@@ -68,6 +68,12 @@ func (b *binder) argument(v value, p pgfunc.Param) value {
 	if fields, absent := b.rowOf(v); fields != nil {
 		v = b.rowArgument(v, p, fields, absent)
 	}
+	if v.open && v.isParam() && (p.Word == "document" || p.Word == "printed") {
+		b.check(v.node, pgsql.Errorf("42P18", "could not determine data type of parameter $%d", v.param))
+	} else if v.open && p.Word == "encoded" {
+		b.check(v.node, pgsql.Errorf("42804", "could not determine polymorphic type because input "+
+			"has type unknown"))
+	}
 	switch v = b.coerce(v, p.Type); p.Word {
 	case "any":
 	case "scalar":
@@ -233,8 +239,11 @@ func (b *binder) chosen(c invocation) value {
 	case len(sqls) == 1:
 		b.Replace(c, "("+sqls[0]+")")
 	case c.name == "greatest", c.name == "least":
+		t := v.Type
+		if v.enum != "" {
+			t = integer
+		}
 		b.Replace(c, b.ofLabels(c, v.enum, func() string {
-			t := map[bool]types.Type{true: v.Type, false: integer}[v.enum == ""]
 			return call("extreme_text_text_any", append([]string{literal(c.name), pgfunc.TypeName(t)},
 				b.sqls(c.args)...)...)
 		}))
@@ -301,7 +310,10 @@ func (b *binder) aggregated(c invocation) value {
 	if m.Results[0].Word == "T" {
 		v.enum = x.enum
 	}
-	b.Replace(c, b.ofLabels(c, map[bool]string{true: x.enum}[extreme], sql))
+	if !extreme {
+		x.enum = ""
+	}
+	b.Replace(c, b.ofLabels(c, x.enum, sql))
 	return v
 }
 

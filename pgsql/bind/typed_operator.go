@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"slices"
 	"strings"
 
 	"trivet/internal/pgfunc"
@@ -175,12 +174,12 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 		t = common // the items of IN get a common type first
 	}
 	if !ok {
-		other := max(slices.IndexFunc(values, func(v value) bool {
-			return v.Known() && v.OID != values[0].OID
-		}), 1)
-		op := map[bool]string{false: "=", true: "<"}[order]
-		pgsql.Abort(pgfunc.Mismatch("42883", "does not exist", op, true,
-			[]types.Type{values[0].Type, values[other].Type}))
+		x, y := unlike(values)
+		op := "="
+		if order {
+			op = "<"
+		}
+		pgsql.Abort(pgfunc.Mismatch("42883", "does not exist", op, true, []types.Type{x, y}))
 	}
 	return t
 }
@@ -195,7 +194,7 @@ func (b *binder) typedCompare(values []value, order bool) {
 		if !v.Is(types.Char) || !t.Is(types.Char) { // the collation ignores the padding
 			v = b.converted(v, t, pgfunc.Implicit)
 		}
-		if order && enum.enum != "" && v.node != nil {
+		if order && enum.enum != "" && (v.node != nil || v.edit != nil) {
 			b.rewrite(v, b.rank(enum))
 		}
 	}

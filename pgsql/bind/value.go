@@ -44,7 +44,9 @@ type value struct {
 	member   *member // set for the result of ->>
 	enum     string  // the name of its enum type
 	fields   []value // the fields of a row value
-	width    *schema.Width
+	// edit, if set, wraps a column that has no node of its own in a function.
+	edit  func(function func(sql string) string)
+	width *schema.Width
 }
 
 // shared returns a type that both dialects have, with the statement's default strictness.
@@ -70,7 +72,9 @@ func (b *binder) derived(oid types.OID, from ...value) value {
 
 // rewrite wraps v in a function. For a subquery it applies the function to each row.
 func (b *binder) rewrite(v value, function func(sql string) string) {
-	if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" &&
+	if v.node == nil && v.edit != nil {
+		v.edit(function)
+	} else if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" &&
 		(!b.typed() || b.isSet(sub)) {
 		b.Replace(sub, overRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
 	} else {

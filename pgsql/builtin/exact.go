@@ -14,7 +14,7 @@ var exact = func() map[string]Function {
 		if body.Nulls {
 			arrow = "=>"
 		}
-		signature := strings.Join(append(body.Params[:len(body.Params):len(body.Params)], arrow, "any"), " ")
+		signature := strings.Join(body.Params, " ") + " " + arrow + " any"
 		all[name] = Function{Signature(signature), func(a Args) any { return body.Call(pgfunc.Args(a)) }}
 	}
 	return all

@@ -314,7 +314,7 @@ func (p expressions) typedLiteral() Node {
 		unit := p.next().Text
 		if !p.PostgreSQL || !p.accept("TO") {
 			text.Text = QuoteText(text.Value() + " " + unit)
-		} else if last := p.next(); !last.Is("second") && !(last.Is("month") && strings.Contains(text.Text, "-")) {
+		} else if last := p.next(); !last.Is("month") || !strings.Contains(text.Text, "-") {
 			refuse("this range of an interval's fields", "write the units into the text")
 		}
 	}

@@ -102,6 +102,9 @@ func (t Type) fit(v any) (any, error) {
 		}
 	case t.Is(Time, Timestamp, Timestamptz):
 		if at, ok := t.Moment(v); ok {
+			if t.exact && !t.Is(Time) && at.Year() < 2000 { // PostgreSQL rounds away from that year
+				at = at.Add(-time.Nanosecond)
+			}
 			return t.Stored(at.Round(time.Duration(math.Pow10(9 - int(t.Size)))))
 		}
 	}

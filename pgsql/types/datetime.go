@@ -64,7 +64,8 @@ func (t Type) parseAnyTime(text string) (any, error) {
 		if len(text) > maxTimeText || strings.HasSuffix(rest, " bc") {
 			return nil, pgsql.Errorf("22008", "%s out of range: years go from 1 to 9999", t)
 		} else if last := len(rest) - 1; last >= 0 && rest[last] <= '9' || t.Is(Time) {
-			if v, err := t.parseTime(text); err == nil && !(t.Is(Time) && strings.HasPrefix(rest, "23:59")) {
+			if v, err := t.parseTime(text); err == nil &&
+				!(t.Is(Time) && strings.HasPrefix(rest, "23:59")) {
 				return v, nil
 			}
 		}
