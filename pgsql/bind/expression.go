@@ -137,6 +137,9 @@ func (b *binder) choice(n *syntax.Case) value {
 		if last := results[len(results)-1]; len(results) > len(n.Whens) && last.column {
 			v.name = last.name
 		}
+		if len(results) > len(n.Whens) { // among equally good types, that of ELSE wins
+			results = slices.Concat(results[len(n.Whens):], results[:len(n.Whens)])
+		}
 	}
 	untyped := !slices.ContainsFunc(results, func(v value) bool { return !v.open })
 	if v.Type = b.unify(results); untyped && b.onStrictTables() {

@@ -174,6 +174,10 @@ var (
 
 func (p queries) alias() *Name {
 	t := p.peek(0)
+	if p.PostgreSQL && (t.Kind == String || t.Is("AS") && p.peek(1).Kind == String) {
+		p.accept("AS")
+		p.fail()
+	}
 	bare := t.Kind == Word && !Reserved(t.Text) && !joinWords.Has(t.Text) && !noAlias.Has(t.Text)
 	if bare || t.Kind == Quoted || t.Kind == String || p.accept("AS") {
 		return p.name()
