@@ -117,9 +117,9 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 	case err != nil:
 		return "", err
 	case s.Call != nil:
-		return e.call(s, args, out)
+		return callRoutine(e, s, args, out)
 	case d != nil && d.Verb == "DO" && d.Routine:
-		return d.Verb, e.doBlock(s.tree)
+		return d.Verb, doBlock(e, s.tree)
 	case d != nil:
 		return e.migrate(s.tree, args)
 	case s.System:
@@ -182,7 +182,7 @@ func (s *statement) fit(
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
 	done, _, err := e.n.sql.Run(e.ctx, e.inTransaction(in), to)
 	e.applyReport(done.Report)
-	e.raiseNotices(done.Report, err)
+	e.n.raiseNotices(done.Report, err)
 	e.keys.note(done.Kind, err)
 	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
 	e.history.note(in, done.Kind)

@@ -25,7 +25,7 @@ func (e *executor) applyReport(r *sqlfunc.Report) {
 }
 
 // raiseNotices sends the notices of a statement, which are in its report or else in its error.
-func (e *executor) raiseNotices(r *sqlfunc.Report, err error) {
+func (n *session) raiseNotices(r *sqlfunc.Report, err error) {
 	var notices []sqlfunc.Notice
 	if failure, ok := errors.AsType[*storage.SQLError](err); ok && failure.Report != nil {
 		notices = failure.Report.Notices
@@ -34,7 +34,7 @@ func (e *executor) raiseNotices(r *sqlfunc.Report, err error) {
 		notices = slices.Concat(notices, r.Notices)
 	}
 	for _, notice := range notices {
-		e.n.raise(notice)
+		n.raise(notice)
 	}
 }
 

@@ -67,7 +67,7 @@ func Run(db Database, tree *syntax.Tree, dialect pgsql.Dialect) (err error) {
 	m := &migration{Definition: tree.Root.(*syntax.Definition), db: db, dialect: dialect,
 		tree: tree}
 	m.parts = bind.NewParts(tree, bind.Env{Schema: m.schema(), Dialect: dialect, Zone: db.Zone()})
-	m.runWithTriggers()
+	routineChange{migration: m}.runWithTriggers()
 	if len(m.steps) == 1 { // a single step needs no transaction, so it can share a commit with others
 		_, err := db.Exec(m.steps[0])
 		return err

@@ -14,7 +14,8 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// routineChange is a statement about functions, procedures or triggers. It is parsed as it runs.
+// routineChange is a statement that affects functions, procedures or triggers. One that names them
+// is parsed as it runs; for others the cursor is nil.
 type routineChange struct {
 	*migration
 	*routine.Cursor
@@ -424,13 +425,13 @@ func (c routineChange) dependentParts(t *schema.Table, r *routine.Routine) (all 
 }
 
 // routinesWithUserTypes returns the routines that may depend on what the statement drops.
-func (m *migration) routinesWithUserTypes() (all []*routine.Routine) {
-	if m.Verb != "DROP" || m.Routine || !m.tree.PostgreSQL {
+func (c routineChange) routinesWithUserTypes() (all []*routine.Routine) {
+	if c.Verb != "DROP" || c.Routine || !c.tree.PostgreSQL {
 		return nil
 	}
-	for _, r := range routine.Of(m.schema()).All() {
+	for _, r := range routine.Of(c.schema()).All() {
 		if r.UserTypes() != nil {
-			pgsql.Abort(m.db.Begin())
+			pgsql.Abort(c.db.Begin())
 			all = append(all, r)
 		}
 	}
@@ -438,20 +439,20 @@ func (m *migration) routinesWithUserTypes() (all []*routine.Routine) {
 }
 
 // dropOrphans drops the routines of which a type is gone, or fails without CASCADE.
-func (m *migration) dropOrphans(routines []*routine.Routine) {
+func (c routineChange) dropOrphans(routines []*routine.Routine) {
 	for _, r := range routines {
-		s := m.schema()
+		s := c.schema()
 		if routine.Of(s).Find(r.Key()) == nil ||
 			!slices.ContainsFunc(r.UserTypes(), func(name string) bool { return !routine.TypeExists(s, name) }) {
 			continue
 		}
-		if !m.cascades() {
+		if !c.cascades() {
 			fail("2BP01", "%s %s depends on it; drop that first, or use CASCADE", r.Kind(), r.Key())
 		}
-		routineChange{migration: m}.dropRoutine(r, true)
+		c.dropRoutine(r, true)
 	}
 }
 
-func (m *migration) cascades() bool {
-	return slices.ContainsFunc(m.tree.Tokens, func(t syntax.Token) bool { return t.Is("CASCADE") })
+func (c routineChange) cascades() bool {
+	return slices.ContainsFunc(c.tree.Tokens, func(t syntax.Token) bool { return t.Is("CASCADE") })
 }

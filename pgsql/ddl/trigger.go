@@ -38,7 +38,9 @@ func (c routineChange) changeTrigger() {
 }
 
 // relation returns the table that the client means by a name, which may be temporary, or nil.
-func (m *migration) relation(name string) *schema.Table { return pgsql.Must(m.schema().Relation(name)) }
+func (c routineChange) relation(name string) *schema.Table {
+	return pgsql.Must(c.schema().Relation(name))
+}
 
 func (c routineChange) triggerTable(name string) *schema.Table {
 	t := c.relation(name)
@@ -178,68 +180,68 @@ func (c routineChange) checkTrigger(t *schema.Table, g *routine.Trigger) {
 
 // runWithTriggers runs a statement without the triggers of the tables that it changes, and then
 // installs them again. It fires those of TRUNCATE.
-func (m *migration) runWithTriggers() {
+func (c routineChange) runWithTriggers() {
 	var before []*schema.Table
-	if m.tree.PostgreSQL && (m.Verb == "ALTER" || m.Verb == "TRUNCATE" || m.Replace) {
-		for _, n := range m.Names {
-			if t := m.relation(n.Name); t != nil && routine.Triggers(t) != nil {
-				pgsql.Abort(m.db.Begin())
+	if c.tree.PostgreSQL && (c.Verb == "ALTER" || c.Verb == "TRUNCATE" || c.Replace) {
+		for _, n := range c.Names {
+			if t := c.relation(n.Name); t != nil && routine.Triggers(t) != nil {
+				pgsql.Abort(c.db.Begin())
 				before = append(before, t)
 			}
 		}
 	}
-	m.fireTruncate(before, routine.Before)
+	c.fireTruncate(before, routine.Before)
 	for _, t := range before {
-		m.execAll(routine.Install(t, nil))
+		c.execAll(routine.Install(t, nil))
 	}
-	typed := m.routinesWithUserTypes()
-	m.run()
-	m.dropOrphans(typed)
+	typed := c.routinesWithUserTypes()
+	c.run()
+	c.dropOrphans(typed)
 	for _, t := range before {
-		m.adaptTriggers(t)
+		c.adaptTriggers(t)
 	}
-	m.fireTruncate(before, routine.After)
+	c.fireTruncate(before, routine.After)
 }
 
-func (m *migration) fireTruncate(tables []*schema.Table, timing string) {
+func (c routineChange) fireTruncate(tables []*schema.Table, timing string) {
 	for _, t := range tables {
-		if m.Verb == "TRUNCATE" {
-			m.execAll([]string{routine.FireTruncate(t, timing)})
+		if c.Verb == "TRUNCATE" {
+			c.execAll([]string{routine.FireTruncate(t, timing)})
 		}
 	}
 }
 
 // execAll runs statements at once.
-func (m *migration) execAll(statements []string) {
+func (c routineChange) execAll(statements []string) {
 	for _, sql := range statements {
-		m.exec(sql)
+		c.exec(sql)
 	}
-	m.flush()
+	c.flush()
 }
 
 // adaptTriggers makes triggers follow the changes of their table, which was old.
-func (m *migration) adaptTriggers(old *schema.Table) {
+func (c routineChange) adaptTriggers(old *schema.Table) {
 	name, triggers := schema.Visible(old.Name), routine.Triggers(old)
-	c := &routine.Cursor{Source: m.tree.Source, Tokens: m.tree.Tokens}
-	if c.Until("RENAME"); c.Accept("RENAME", "TO") {
-		name = c.Name()
-	} else if c.Accept("RENAME") && !c.Sees("CONSTRAINT") {
-		c.Accept("COLUMN")
-		from := c.Name()
-		c.Expect("TO")
-		to := c.Name()
+	words := &routine.Cursor{Source: c.tree.Source, Tokens: c.tree.Tokens}
+	if words.Until("RENAME"); words.Accept("RENAME", "TO") {
+		name = words.Name()
+	} else if words.Accept("RENAME") && !words.Sees("CONSTRAINT") {
+		words.Accept("COLUMN")
+		from := words.Name()
+		words.Expect("TO")
+		to := words.Name()
 		for _, g := range triggers {
 			g.RenameColumn(from, to)
 		}
 	}
-	t := m.relation(name)
+	t := c.relation(name)
 	triggers = slices.DeleteFunc(triggers, func(g *routine.Trigger) bool {
 		i := slices.IndexFunc(g.Mentioned(), func(name string) bool { return t.Column(name) == nil })
-		if i >= 0 && !m.cascades() {
+		if i >= 0 && !c.cascades() {
 			fail("2BP01", "trigger %q depends on column %q; drop it first, or use CASCADE", g.Name,
 				g.Mentioned()[i])
 		}
 		return i >= 0
 	})
-	m.execAll(routine.Install(t, triggers))
+	c.execAll(routine.Install(t, triggers))
 }
