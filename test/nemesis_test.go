@@ -66,6 +66,7 @@ func newTormented(t *testing.T, long time.Duration) (c *cluster, clocks []string
 	o := clusterOptions{
 		env:   func(i int) []string { return []string{"TRIVET_CLOCK_FILE=" + clocks[i]} },
 		users: true,
+		more:  []string{"sql"},
 		flags: []string{defaultHeartbeat, "--delivery-port", port(free(t)), "--submission-messages", "0",
 			"--submission-recipients", "0", "--disk-reserve", "4MiB", "--log-keep", "4MiB",
 			"--log-snapshot", "4MiB", "--pack-size", "16MiB", "--housekeeping", "1s",

@@ -198,7 +198,7 @@ func (l *ledger) judge() (committed int) {
 // Concurrent transactions on three nodes all succeed, and every node reads what any has committed.
 func TestConcurrentTransactions(t *testing.T) {
 	t.Parallel()
-	l := newLedger(startCluster(t, 3, clusterOptions{users: true}))
+	l := newLedger(startCluster(t, 3, clusterOptions{more: []string{"sql"}}))
 	l.work(6, func(done int) bool { return done < 25 })
 	for tx, err := range l.outcomes {
 		if err != nil {
