@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,7 +40,7 @@ func (p *programs) run(input, name string, args ...string) string {
 	p.Helper()
 	out, err := p.try(input, name, args...)
 	if err != nil {
-		p.Fatalf("%v\n%s", err, input)
+		p.Fatalf("%v\nThe input:\n%s", err, input)
 	}
 	return out
 }
@@ -109,6 +111,41 @@ Item_pkey Item_sold_check one part_item_fkey part_one plain user_credit_check us
 CREATE UNIQUE INDEX "UQE_user_name" ON public."user" USING btree (lower((name)::text))
 CREATE INDEX cheap ON public."Item" USING btree (price DESC, abs(stamp)) WHERE ((NOT sold) AND (price < (10)::double precision))
 `)
+}
+
+// TestDumpOfPostgreSQLDatabase compares a restored dump with a database that PostgreSQL has made
+// from the same script.
+func TestDumpOfPostgreSQLDatabase(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	p, f := &programs{T: t, server: postgres.Start(t)}, newFixture(t)
+	filled := func(name, script string) string {
+		must(f.store.CreateDatabaseIn(t.Context(), "postgresql", name, "ann@example.org", 0))
+		p.psql(f.addressOf(name), script)
+		return f.addressOf(name)
+	}
+	contents := func(address string, options ...string) string {
+		dump := p.run("", "pg_dump", append(options, "--no-owner", address)...)
+		return regexp.MustCompile(`(?m)^\\(un)?restrict .*`).ReplaceAllString(dump, "")
+	}
+	script := string(must(os.ReadFile("testdata/dump/postgresql.sql")))
+	ours, theirs := filled("first", script), p.restored(script)
+	// Restoring changes some of PostgreSQL's own definitions.
+	want, dump := contents(p.restored(contents(theirs))), p.run("", "pg_dump", ours)
+	same := func(what, dump string) { p.same(what, contents(p.restored(contents(p.restored(dump)))), want) }
+	same("plain", dump)
+	same("inserts", p.run("", "pg_dump", "--inserts", ours))
+	same("custom", p.run(p.run("", "pg_dump", "-Fc", ours), "pg_restore", "-f", "-"))
+	same("through Trivet", p.run("", "pg_dump", filled("second", dump)))
+	same("moved in", p.run("", "pg_dump", filled("third", contents(theirs))))
+	p.same("schema only", contents(p.restored(p.run("", "pg_dump", "-s", ours)), "-s"), contents(theirs, "-s"))
+	rows := regexp.MustCompile(`(?s)\nCOPY .*?\\\.|\nSELECT pg_catalog.setval[^\n]*`)
+	for _, options := range [][]string{{"--data-only"}, {"-t", `"Visit"`}} {
+		lines := func(address string) string {
+			return strings.Join(slices.Sorted(slices.Values(rows.FindAllString(contents(address, options...), -1))), "")
+		}
+		p.same(options[0], lines(ours), lines(theirs))
+	}
 }
 
 // TestDumpRefusals: what PostgreSQL cannot hold is named, and can be left out.

@@ -5,6 +5,7 @@ import (
 
 	"trivet/internal/pgsetting"
 	"trivet/pgsql"
+	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgwire/catalog"
@@ -32,10 +33,7 @@ func (e *executor) newCatalog() *catalog.Session {
 		Functions: e.functions(),
 		Sequences: e,
 		Dumping:   e.n.dumping,
-		Read: func(sql string, args []any, row func([]any) error) error {
-			_, err := e.exec(storage.SQLStatement{SQL: sql, Args: args}, rowFunc(row))
-			return err
-		},
+		Read:      e.readForCatalog,
 		NewMemory: func() catalog.Memory { return &database.Reservation{} },
 	}
 }
@@ -63,6 +61,16 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 		}
 		return columns(described)
 	}, row)
+}
+
+// readForCatalog implements [catalog.Session.Read]. The query may call a function that writes.
+func (e *executor) readForCatalog(sql string, args []any, row func([]any) error) error {
+	t := &translation{Plan: bind.Plan{SQL: sql}, schema: e.schema}
+	err := e.checkAccess(&statement{text: sql, verb: "SELECT", translation: t})
+	if err == nil {
+		_, err = e.exec(storage.SQLStatement{SQL: sql, Args: args}, rowFunc(row))
+	}
+	return err
 }
 
 // rowFunc is a [storage.SQLSink] that passes each row to a function.

@@ -158,7 +158,7 @@ var arrows = map[string][]string{
 	"pgsql/ddl": {"internal/pgddl", "internal/reshape", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/schema", "pgsql/bind",
 		"internal/sqlfunc", "internal/routine", "internal/plpgsql"},
 	"pgwire/catalog": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
-		"pgsql/bind", "internal/portable", "internal/routine"},
+		"pgsql/bind", "internal/portable", "internal/sqlfunc", "internal/routine"},
 	"internal/portable": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"pgsql/bind"},
 	"pgwire": {"internal/pgddl", "internal/reshape", "internal/decimal", "internal/pgsetting", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",

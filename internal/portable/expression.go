@@ -68,8 +68,8 @@ func identifier(name string) string {
 	return syntax.Identifier(name)
 }
 
-// enclosed puts SQL in parentheses, unless it is in a pair already.
-func enclosed(sql string) string {
+// Enclosed puts SQL in parentheses, unless it is in a pair already.
+func Enclosed(sql string) string {
 	depth := 0
 	for t := range syntax.Scan(sql) {
 		if t.Is("(") {
@@ -90,7 +90,7 @@ func of(t types.Type, words ...string) value {
 }
 
 func (v value) cast(to types.Type) value {
-	return value{Type: to, sql: enclosed(v.sql) + "::" + to.String()}
+	return value{Type: to, sql: Enclosed(v.sql) + "::" + to.String()}
 }
 
 func (x *translator) unsupported(n syntax.Node) value {

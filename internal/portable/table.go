@@ -112,7 +112,7 @@ func (d *Database) index(t *schema.Table, x schema.Index) (keys []string, _ stri
 	for i, key := range x.Keys {
 		if c := t.Column(key); c == nil {
 			sql, failure := d.translate(t, key, types.Type{}, true)
-			key, err = enclosed(sql), cmp.Or(err, failure)
+			key, err = Enclosed(sql), cmp.Or(err, failure)
 		} else if key = identifier(c.Name); c.Type.Is(types.JSON) {
 			err = unportable{fmt.Errorf("a key of type json")}
 		}

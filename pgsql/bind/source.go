@@ -113,6 +113,8 @@ func (b *binder) isFunction(name string) bool {
 	name = strings.ToLower(name)
 	if name == "jsonb_each" && !b.onStrictTables() { // SQLite has one too
 		return false
+	} else if b.System != nil && b.System.Relation("", name) != nil { // a table with arguments
+		return false
 	}
 	known := b.returnsRows(name) || recordFunctions.Has(name) || b.standard() ||
 		builtin.All[name].Body != nil || b.Constants[name] != "" ||

@@ -12,7 +12,6 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
-	"trivet/pgsql/types"
 )
 
 // Limits of one query.
@@ -105,6 +104,7 @@ type catalog struct {
 	definitions map[[2]int64]string // by OID and index key number; 0 is the object itself
 	comments    map[[2]int64]string // by OID and column number; 0 is the object itself
 	functions   map[string][]int64  // OIDs by lower-case name
+	primaryKeys map[int64]int64     // the OID of each table's constraint
 	refusals    map[int64]error     // why a view has no definition that PostgreSQL accepts
 
 	// These are set only while the catalogue is built.
@@ -112,6 +112,7 @@ type catalog struct {
 	texts    printer
 	memory   Memory
 	mentions []mention
+	classes  map[int64]bool // the relations added so far
 }
 
 // build returns the catalogue of a schema.
@@ -120,13 +121,14 @@ func build(from source, s *schema.Schema, memory Memory) *catalog {
 		schema: s, memory: memory, rows: map[string]*rowSet{},
 		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
 		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},
-		functions: map[string][]int64{}}
+		functions: map[string][]int64{}, primaryKeys: map[int64]int64{},
+		classes: map[int64]bool{}}
 	c.texts = c.newPrinter()
 	c.addBuiltIn()
 	c.addObjects()
 	c.addDependencies()
 	memory.Give(c.size)
-	c.schema, c.texts, c.memory, c.mentions = nil, nil, nil, nil
+	c.schema, c.texts, c.memory, c.mentions, c.classes = nil, nil, nil, nil, nil
 	return c
 }
 
@@ -159,36 +161,11 @@ func (c *catalog) addBuiltIn() {
 	c.add("schemata", Row{"catalog_name": c.database, "schema_name": "public",
 		"schema_owner": Owner})
 	c.add("pg_am", Row{"oid": heapOID, "amname": "heap", "amtype": "t"})
-	c.add("pg_am", Row{"oid": btreeOID, "amname": "btree", "amtype": "i"})
-	c.add("pg_tablespace", Row{"oid": 1663, "spcname": "pg_default", "spcowner": OwnerOID})
-	for _, t := range types.All {
-		c.addType(t, "b", systemOID)
-	}
-	for _, t := range types.Additional {
-		if c.exact {
-			c.addType(t, "b", systemOID)
+	for _, name := range slices.Sorted(maps.Keys(indexMethods)) {
+		if name == "btree" || c.exact {
+			c.add("pg_am", Row{"oid": indexMethods[name], "amname": name, "amtype": "i"})
 		}
 	}
-}
-
-// storageOf returns the usual value of typstorage and attstorage for a type.
-func storageOf(t types.Info) string {
-	if t.Size < 0 {
-		return "x"
-	}
-	return "p"
-}
-
-// addType adds a type and its array type.
-func (c *catalog) addType(t types.Info, kind string, namespace int64) {
-	row := Row{"oid": int64(t.OID), "typname": t.Name, "typlen": t.Size, "typcategory": t.Category,
-		"typarray": int64(t.Array), "typtype": kind, "typnamespace": namespace,
-		"typowner": c.owner(), "typstorage": storageOf(t),
-		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typalign": "i",
-		"typinput": t.Name + "in", "typoutput": t.Name + "out", "typreceive": t.Name + "recv"}
-	c.add("pg_type", row)
-	maps.Copy(row, Row{"oid": int64(t.Array), "typname": "_" + t.Name, "typlen": -1, "typtype": "b",
-		"typcategory": "A", "typarray": 0, "typelem": int64(t.OID), "typinput": "array_in",
-		"typstorage": "x", "typoutput": "array_out", "typreceive": "array_recv"})
-	c.add("pg_type", row)
+	c.add("pg_tablespace", Row{"oid": 1663, "spcname": "pg_default", "spcowner": OwnerOID})
+	c.addBuiltInTypes()
 }

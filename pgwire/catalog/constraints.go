@@ -12,7 +12,7 @@ import (
 )
 
 func isCheck(k *schema.Constraint) bool {
-	return k.Kind == syntax.Check && !strings.HasPrefix(k.Name, schema.EnumMark)
+	return k.Kind == syntax.Check && !k.Internal()
 }
 
 func places(t *schema.Table, columns []string) string {
@@ -26,33 +26,50 @@ func places(t *schema.Table, columns []string) string {
 // addConstraints adds a table's constraints and indexes.
 func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Table) {
 	for _, x := range t.Indexes() {
-		if c.dumping && x.Constraint != "" && c.find("class", x.Name) != 0 {
+		if c.dumping && x.Constraint != "" && c.classes[c.find("class", x.Name)] {
 			x.Name = t.Name + "_" + x.Name // only SQLite lets the keys of two tables share a name
 		}
 		if oid := c.addIndex(t, x); x.Constraint != "" {
 			k := syntax.Constraint{Kind: x.Constraint, Name: x.Name, Columns: x.Keys}
-			c.addConstraint(t, k, "("+syntax.Identifiers(x.Keys)+")", Row{"conindid": oid})
+			c.addConstraint(t, &schema.Constraint{Constraint: k}, keyOf(x), Row{"conindid": oid})
 		}
 	}
 	for _, k := range t.Constraints {
 		if isCheck(k) {
 			test := c.texts.Expression(t, k)
-			c.addConstraint(t, k.Constraint, "("+test+")", Row{"conbin": test})
+			c.addConstraint(t, k, "("+test+")", Row{"conbin": test})
 			c.add("check_constraints", Row{"constraint_name": k.Name, "check_clause": test})
 		} else if k.Kind == syntax.ForeignKey {
-			c.addForeignKey(t, k.Constraint,
-				cmp.Or(tables[strings.ToLower(k.Parent)], &schema.Table{}))
+			c.addForeignKey(t, *k, cmp.Or(tables[strings.ToLower(k.Parent)], &schema.Table{}))
 		}
 	}
 }
 
+// keyOf returns the definition of a primary key or a unique constraint, after its keywords.
+func keyOf(x schema.Index) string {
+	sql := "(" + syntax.Identifiers(x.Keys) + ")"
+	if x.NullsNotDistinct {
+		sql = "NULLS NOT DISTINCT " + sql
+	}
+	if x.Include != nil {
+		sql += " INCLUDE (" + syntax.Identifiers(x.Include) + ")"
+	}
+	return sql
+}
+
+var indexMethods = map[string]int64{
+	"btree": 403, "hash": 405, "gist": 783, "gin": 2742, "brin": 3580, "spgist": 4000,
+}
+
 func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
-	oid := c.addClass(x.Name, "i", Row{"relam": btreeOID, "relnatts": len(x.Keys)})
+	all := slices.Concat(x.Keys, x.Include)
+	oid := c.addClass(x.Name, "i", Row{"relam": indexMethods[cmp.Or(x.Method, "btree")],
+		"relnatts": len(all)})
 	keys, definition := c.texts.Index(t, x)
 	options := make([]int64, len(keys))
 	zeros := types.ArrayOf(options)
-	row := Row{"indexrelid": oid, "indrelid": c.oid("class", t.Name), "indnatts": len(keys),
-		"indnkeyatts": len(keys), "indisunique": x.Unique, "indkey": places(t, x.Keys),
+	row := Row{"indexrelid": oid, "indrelid": c.oid("class", t.Name), "indnatts": len(all), "indnullsnotdistinct": x.NullsNotDistinct,
+		"indnkeyatts": len(keys), "indisunique": x.Unique, "indkey": places(t, all),
 		"indisprimary": x.Constraint == syntax.PrimaryKey, "indimmediate": true, "indisvalid": true,
 		"indisready": true, "indislive": true, "indcollation": zeros, "indclass": zeros}
 	for i, key := range x.Keys {
@@ -78,6 +95,7 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 		definition = "UNIQUE " + definition
 	}
 	definition = "CREATE " + definition
+	c.mention(object{"pg_class", oid}, definition)
 	c.definitions[[2]int64{oid}], row["indoption"] = definition, types.ArrayOf(options)
 	c.add("pg_index", row)
 	c.add("pg_indexes", Row{"schemaname": "public", "tablename": t.Name, "indexname": x.Name,
@@ -106,15 +124,28 @@ func spelled(t *schema.Table, columns []string) string {
 	return syntax.Identifiers(names)
 }
 
-func (c *catalog) addConstraint(t *schema.Table, k syntax.Constraint, body string, row Row) {
+func validity(notValid bool) string {
+	if notValid {
+		return " NOT VALID"
+	}
+	return ""
+}
+
+func (c *catalog) addConstraint(t *schema.Table, k *schema.Constraint, body string, row Row) {
 	oid, kind := c.oid("constraint", t.Name+"."+k.Name), string(k.Kind)
-	c.definitions[[2]int64{oid}] = kind + " " + body
+	c.definitions[[2]int64{oid}] = kind + " " + body + validity(k.NotValid)
+	if k.Kind == syntax.PrimaryKey {
+		c.primaryKeys[c.oid("class", t.Name)] = oid
+	} else if k.Kind == syntax.Check {
+		c.mention(object{"pg_constraint", oid}, body)
+	}
+	deferrable := k.Deferrable || k.Deferred
 	maps.Copy(row, Row{"oid": oid, "conname": k.Name, "connamespace": publicOID,
 		"contype": strings.ToLower(kind[:1]), "conrelid": c.oid("class", t.Name),
-		"conkey": places(t, k.Columns), "condeferrable": k.Deferred, "condeferred": k.Deferred,
-		"convalidated": true, "conenforced": true, "conislocal": true, "connoinherit": k.X == nil,
+		"conkey": places(t, k.Columns), "condeferrable": deferrable, "condeferred": k.Deferred,
+		"convalidated": !k.NotValid, "conenforced": true, "conislocal": true, "connoinherit": k.X == nil,
 		"constraint_name": k.Name, "table_name": t.Name, "constraint_type": kind, "enforced": "YES",
-		"is_deferrable": yesNo(k.Deferred), "initially_deferred": yesNo(k.Deferred)})
+		"is_deferrable": yesNo(deferrable), "initially_deferred": yesNo(k.Deferred)})
 	c.add("pg_constraint", row)
 	c.add("table_constraints", row)
 	for i, column := range k.Columns {
@@ -134,12 +165,16 @@ var actions = map[string]string{
 	"": "a", "CASCADE": "c", "SET NULL": "n", "SET DEFAULT": "d", "RESTRICT": "r",
 }
 
-func (c *catalog) addForeignKey(t *schema.Table, k syntax.Constraint, parent *schema.Table) {
+func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *schema.Table) {
 	if key := parent.PrimaryKey(); k.ParentColumns == nil && key != nil {
 		k.ParentColumns = key.Columns
 	}
 	body := "(" + spelled(t, k.Columns) + ") REFERENCES " +
 		syntax.Identifier(cmp.Or(parent.Name, k.Parent)) + "(" + spelled(parent, k.ParentColumns) + ")"
+	match := map[bool]string{true: "FULL", false: "NONE"}[k.MatchFull]
+	if k.MatchFull {
+		body += " MATCH FULL"
+	}
 	if k.OnUpdate != "" {
 		body += " ON UPDATE " + k.OnUpdate
 	}
@@ -148,18 +183,20 @@ func (c *catalog) addForeignKey(t *schema.Table, k syntax.Constraint, parent *sc
 	}
 	if k.Deferred {
 		body += " DEFERRABLE INITIALLY DEFERRED"
+	} else if k.Deferrable {
+		body += " DEFERRABLE"
 	}
 	row := Row{"confrelid": c.oid("class", k.Parent), "confkey": places(parent, k.ParentColumns),
 		"confupdtype": actions[k.OnUpdate], "confdeltype": actions[k.OnDelete],
-		"confmatchtype": "s",
-		"match_option":  "NONE", "update_rule": cmp.Or(k.OnUpdate, "NO ACTION"),
+		"confmatchtype": map[bool]string{true: "f", false: "s"}[k.MatchFull],
+		"match_option":  match, "update_rule": cmp.Or(k.OnUpdate, "NO ACTION"),
 		"delete_rule": cmp.Or(k.OnDelete, "NO ACTION")}
 	for _, x := range slices.Backward(parent.Indexes()) {
 		if x.Unique && slices.EqualFunc(x.Keys, k.ParentColumns, strings.EqualFold) {
 			row["conindid"], row["unique_constraint_name"] = c.oid("class", x.Name), x.Name
 		}
 	}
-	c.addConstraint(t, k, body, row)
+	c.addConstraint(t, &k, body, row)
 	c.add("referential_constraints", row)
 	for _, column := range k.ParentColumns {
 		c.add("constraint_column_usage",

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"trivet/pgsql/syntax"
@@ -24,12 +26,14 @@ func (c *catalog) depend(o, on object) {
 type mention struct {
 	by  object
 	sql string
+	// keys makes it depend on the primary keys of the tables too.
+	keys bool
 }
 
 // mention notes that an object depends on all that sql names. The names are resolved when every
 // object is known.
 func (c *catalog) mention(by object, sql string) {
-	c.mentions = append(c.mentions, mention{by, sql})
+	c.mentions = append(c.mentions, mention{by: by, sql: sql})
 }
 
 func (c *catalog) addDependencies() {
@@ -38,10 +42,58 @@ func (c *catalog) addDependencies() {
 		for _, on := range c.named(syntax.Tokens(m.sql)) {
 			if !seen[on] {
 				seen[on] = true
-				c.depend(m.by, on)
+				if c.depend(m.by, on); m.keys {
+					c.depend(m.by, object{"pg_constraint", c.primaryKeys[on.oid]})
+				}
 			}
 		}
 	}
+}
+
+// reliesOnKey reports whether a query returns a column that is not in its GROUP BY. That is valid
+// only once the primary key of the column's table exists.
+func reliesOnKey(query string) bool {
+	tree, err := syntax.ParsePostgreSQL(query)
+	if err != nil {
+		return false
+	}
+	q, _ := tree.Root.(*syntax.Query)
+	return q != nil && hasUngrouped(q)
+}
+
+func hasUngrouped(q *syntax.Query) bool {
+	for _, t := range q.With {
+		if t.Query != nil && hasUngrouped(t.Query) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(q.Terms, func(term syntax.Node) bool {
+		s, ok := term.(*syntax.Select)
+		return ok && (returnsUngrouped(s) || slices.ContainsFunc(s.Sources, func(from *syntax.Source) bool {
+			sub, ok := from.Table.(*syntax.Subquery)
+			return ok && hasUngrouped(sub.Query)
+		}))
+	})
+}
+
+func returnsUngrouped(s *syntax.Select) bool {
+	grouped := map[string]bool{}
+	for _, key := range s.Groups {
+		switch key := key.(type) {
+		case *syntax.Name:
+			grouped[key.Name] = true
+		case *syntax.Literal:
+			grouped[key.Text] = true
+		}
+	}
+	for i, item := range s.Items {
+		name, ok := item.X.(*syntax.Name)
+		if ok && len(grouped) > 0 && !grouped[name.Name] && !grouped[strconv.Itoa(i+1)] &&
+			(item.Alias == nil || !grouped[item.Alias.Name]) {
+			return true
+		}
+	}
+	return false
 }
 
 var endsFrom = syntax.NewKeywords(`SELECT WHERE GROUP HAVING WINDOW ORDER LIMIT OFFSET UNION EXCEPT

@@ -30,8 +30,6 @@ func (c *catalog) describePublic(namespace Row) {
 	namespace["nspowner"] = databaseOwnerOID
 	namespace["nspacl"] = types.ArrayOf([]string{databaseOwner + "=UC/" + databaseOwner,
 		"=U/" + databaseOwner})
-	c.add("pg_description", Row{"objoid": publicOID, "classoid": relations()["pg_namespace"].oid,
-		"description": "standard public schema"})
 }
 
 // Default privileges, by the letter of a kind of object.

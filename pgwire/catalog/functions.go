@@ -37,7 +37,7 @@ var invariants = []struct {
 		pg_last_xact_replay_timestamp`},
 	// SQLite does not count pages by table.
 	{"int8", nil, `pg_total_relation_size pg_relation_size pg_table_size pg_tablespace_size
-		pg_sequence_last_value inet_server_port inet_client_port`},
+		inet_server_port inet_client_port`},
 }
 
 // Signature implements [bind.System].
@@ -79,17 +79,7 @@ func (c *query) functions() map[string]builtin.Function {
 	define("obj_description", "oid name? -> text", func(a builtin.Args) any {
 		return c.comment(a[:1])
 	})
-	define("pg_get_serial_sequence", "text text -> text", c.serialSequence)
-	define("setval", "regclass int8 bool? -> int8", c.setval)
-	define("nextval", "regclass -> int8", func(a builtin.Args) any {
-		return pgsql.Must(c.Sequences.NextValue(*c.sequence(a)))
-	})
-	define("currval", "regclass -> int8", func(a builtin.Args) any {
-		return pgsql.Must(c.Sequences.LastValue(c.sequence(a)))
-	})
-	define("lastval", "-> int8", func(builtin.Args) any {
-		return pgsql.Must(c.Sequences.LastValue(nil))
-	})
+	c.sequenceFunctions(define)
 	define("pg_get_userbyid", "oid -> name", c.role)
 	define("pg_database_size", "any -> int8", func(a builtin.Args) any {
 		return c.find("pg_database", "datname", a.Text(0))["size"]
@@ -137,7 +127,7 @@ func (c *query) class(name string) any {
 }
 
 func (c *query) kind(name string) any {
-	if t := cmp.Or(types.Named(name), columnTypeOf(unqualified(name))); t.Known() {
+	if t := cmp.Or(types.Named(name), types.NamedExactly(name), columnTypeOf(unqualified(name))); t.Known() {
 		return int64(t.OID)
 	}
 	return lookup(c.catalog().oids, "type "+unqualified(name))
@@ -217,7 +207,7 @@ func (c *query) formatType(a builtin.Args) any {
 	switch {
 	case a[0] == nil:
 		return nil
-	case !t.Listed():
+	case !t.Exact().Listed():
 		return cmp.Or(c.catalog().names[int64(t.OID)], "-")
 	case a.At(1) != nil:
 		t = types.Modified(t.OID, int32(a.Int(1)))

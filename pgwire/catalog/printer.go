@@ -28,7 +28,9 @@ type printer interface {
 }
 
 func (c *catalog) newPrinter() printer {
-	if c.dumping {
+	if c.exact {
+		return asWritten{asStored{c.schema}}
+	} else if c.dumping {
 		return portable.New(c.schema)
 	}
 	return asStored{c.schema}

@@ -193,15 +193,6 @@ func (c *catalog) addRoutineInfo(self object, r *routine.Routine) {
 	c.add("routines", row)
 }
 
-// describe adds the comment on an object, if it has one.
-func (c *catalog) describe(o object, comment string) {
-	if comment != "" {
-		c.comments[[2]int64{o.oid}] = comment
-		c.add("pg_description", Row{"objoid": o.oid, "classoid": relations()[o.relation].oid,
-			"description": comment})
-	}
-}
-
 // triggerBits are the parts of pg_trigger.tgtype.
 var triggerBits = map[string]int{"ROW": 1, routine.Before: 2, "INSERT": 4, "DELETE": 8, "UPDATE": 16,
 	"TRUNCATE": 32, routine.InsteadOf: 64}

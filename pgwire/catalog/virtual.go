@@ -93,7 +93,9 @@ func (c *query) createTables(plan *bind.Plan, fill bool) {
 // rowsOf returns the rows of a catalogue relation.
 func (c *query) rowsOf(r *relation) *rowSet {
 	if c.Rows[r.Name] == nil {
-		if set := c.catalog().rows[r.Name]; set != nil {
+		if set := c.catalog().rows[r.Name]; set != nil && r.Name == "pg_sequences" {
+			return c.withLastValues(r, set)
+		} else if set != nil {
 			return set
 		}
 	}

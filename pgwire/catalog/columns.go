@@ -1,0 +1,128 @@
+package catalog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// place returns a column's number, from 1, or 0 if there is no such column.
+func place(t *schema.Table, column string) int64 {
+	return int64(slices.Index(t.Columns, t.Column(column)) + 1)
+}
+
+// properties returns a column's properties, which other databases than postgresql ones mark in the
+// names of its constraints.
+func properties(t *schema.Table, column *schema.Column) schema.ColumnInfo {
+	info := column.ColumnInfo
+	if mark := t.Marked(column, schema.EnumMark); mark != nil && info.Enum == "" {
+		info.Enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
+	}
+	if t.Marked(column, schema.IdentityMark) != nil {
+		info.Identity = schema.ByDefault
+	}
+	return info
+}
+
+func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.Type) {
+	kind.OID = cmp.Or(kind.OID, types.Text)
+	table, at, is := c.oid("class", t.Name), place(t, column.Name), properties(t, column)
+	info, row := kind.Info(), sizes(kind)
+	maps.Copy(row, Row{"attrelid": table, "attname": column.Name, "attnum": at,
+		"atttypmod": kind.Modifier(), "attnotnull": t.Required(column), "attstattarget": -1,
+		"attislocal": true, "attalign": "i", "attcollation": c.collation(is.Collation, kind),
+		"table_name": t.Name, "column_name": column.Name, "ordinal_position": at,
+		"is_nullable": yesNo(!t.Required(column)), "data_type": info.SQL, "udt_schema": "pg_catalog",
+		"is_identity": "NO", "is_generated": "NEVER", "is_updatable": "YES"})
+	if is.Enum != "" {
+		info = c.enumType(is.Enum, kind.IsArray())
+		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": "public", "attcollation": 0})
+	}
+	maps.Copy(row, Row{"atttypid": int64(info.OID), "udt_name": info.Name, "attlen": info.Size,
+		"attstorage": storageOf(info)})
+	if kind.IsArray() {
+		row["data_type"], row["attndims"] = "ARRAY", 1
+	}
+	if is.Collation != "" {
+		row["collation_name"], row["collation_schema"] = is.Collation, "pg_catalog"
+	}
+	if is.Domain != "" {
+		c.typeByDomain(row, is.Domain)
+	}
+	if is.Domain != "" || is.Enum != "" {
+		c.depend(object{"pg_class", table}, object{"pg_type", c.oid("type", cmp.Or(is.Domain, is.Enum))})
+	}
+	c.addDefault(t, column, info.SQL, row)
+	c.add("pg_attribute", row)
+	if t.RelKind() != "m" {
+		c.add("columns", row)
+	}
+}
+
+// typeByDomain completes the row of a column whose type is a domain, or an array of one.
+func (c *catalog) typeByDomain(row Row, domain string) {
+	lineage := pgsql.Must(c.schema.Lineage(domain))
+	if row["atttypmod"] = -1; row["attndims"] != nil && lineage != nil &&
+		!strings.HasSuffix(lineage[len(lineage)-1].Base, "[]") {
+		row["atttypid"], row["udt_name"], row["udt_schema"] = c.oid("type", "_"+domain), "_"+domain, "public"
+	} else {
+		row["atttypid"], row["domain_name"] = c.oid("type", domain), domain
+	}
+}
+
+// addDefault adds a column's default, identity or generation, and completes the column's row.
+func (c *catalog) addDefault(t *schema.Table, column *schema.Column, typeName string, row Row) {
+	value := ""
+	if generated := t.Clause(column, syntax.Generated); generated != nil {
+		value = c.texts.Expression(t, generated)
+		row["attgenerated"], row["is_generated"], row["generation_expression"] = "s", "ALWAYS", value
+	} else if identity := properties(t, column).Identity; identity != "" {
+		row["attidentity"], row["is_identity"], row["identity_generation"] = identity, "YES", "BY DEFAULT"
+		if identity == schema.Always {
+			row["identity_generation"] = "ALWAYS"
+		}
+	} else if value = c.defaultOf(t, column, typeName); value != "" {
+		row["column_default"] = value
+	}
+	if row["atthasdef"] = value != ""; value != "" {
+		oid := c.oid("default", t.Name+"."+column.Name)
+		c.add("pg_attrdef", Row{"oid": oid, "adrelid": row["attrelid"], "adnum": row["attnum"],
+			"adbin": value, "adsrc": value})
+		c.mention(object{"pg_attrdef", oid}, value)
+	}
+}
+
+func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName string) string {
+	if t.Marked(column, schema.SerialMark) != nil {
+		return nextValue(c.sequenceName(t.Name, column.Name))
+	}
+	return c.texts.Default(t, column, typeName)
+}
+
+// sizes returns the length and precision columns of information_schema for a type.
+func sizes(t types.Type) Row {
+	switch bits := 8 * t.Info().Size; {
+	case t.IsText() && t.Sized:
+		return Row{"character_maximum_length": t.Size}
+	case t.Is(types.Numeric) && t.Size > 0:
+		return Row{"numeric_precision": t.Size, "numeric_scale": t.Scale,
+			"numeric_precision_radix": 10}
+	case t.IsInteger():
+		return Row{"numeric_precision": bits, "numeric_scale": 0, "numeric_precision_radix": 2}
+	case t.Is(types.Float4):
+		return Row{"numeric_precision": 24, "numeric_precision_radix": 2}
+	case t.Is(types.Float8):
+		return Row{"numeric_precision": 53, "numeric_precision_radix": 2}
+	case t.Is(types.Time, types.Timestamp, types.Timestamptz, types.Interval) && !t.Sized:
+		return Row{"datetime_precision": 6}
+	case t.IsMoment(), t.Is(types.Time):
+		return Row{"datetime_precision": t.Size}
+	}
+	return Row{}
+}

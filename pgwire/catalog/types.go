@@ -1,0 +1,151 @@
+package catalog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"trivet/internal/portable"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// storageOf returns the usual value of typstorage and attstorage for a type.
+func storageOf(t types.Info) string {
+	if t.Size < 0 {
+		return "x"
+	}
+	return "p"
+}
+
+// collations has the OIDs of PostgreSQL's predefined collations.
+var collations = map[string]int64{"default": 100, "C": 950, "POSIX": 951}
+
+// collation returns the OID of the named collation, or of the default one of a type. Only
+// postgresql databases list collations.
+func (c *catalog) collation(name string, t types.Type) int64 {
+	if name = cmp.Or(name, "default"); !c.exact || !t.IsText() && !t.Element().IsText() {
+		return 0
+	} else if collations[name] == 0 && c.find("collation", name) == 0 {
+		c.addCollation(name, c.oid("collation", name))
+	}
+	return cmp.Or(collations[name], c.find("collation", name))
+}
+
+func (c *catalog) addCollation(name string, oid int64) {
+	c.add("pg_collation", Row{"oid": oid, "collname": name, "collnamespace": systemOID,
+		"collowner": OwnerOID, "collprovider": "c", "collisdeterministic": true, "collencoding": -1})
+}
+
+// addBuiltInTypes adds the types and collations that every database has.
+func (c *catalog) addBuiltInTypes() {
+	all := types.All
+	if c.exact {
+		all = slices.Concat(all, types.Additional)
+		for _, name := range slices.Sorted(maps.Keys(collations)) {
+			c.addCollation(name, collations[name])
+		}
+	}
+	for _, t := range all {
+		c.addType(t, Row{"typtype": "b", "typnamespace": systemOID,
+			"typcollation": c.collation("", types.Of(t.OID))})
+	}
+}
+
+// addType adds a type and its array type. given has the values that differ among types.
+func (c *catalog) addType(t types.Info, given Row) {
+	row := Row{"oid": int64(t.OID), "typname": t.Name, "typlen": t.Size, "typcategory": t.Category,
+		"typarray": int64(t.Array), "typowner": c.owner(), "typstorage": storageOf(t),
+		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typalign": "i",
+		"typinput": t.Name + "in", "typoutput": t.Name + "out", "typreceive": t.Name + "recv",
+		"typnamespace": cmp.Or[any](given["typnamespace"], publicOID), "typcollation": 0}
+	array := maps.Clone(row)
+	maps.Copy(row, given)
+	c.add("pg_type", row)
+	maps.Copy(array, Row{"oid": int64(t.Array), "typname": "_" + t.Name, "typlen": -1, "typtype": "b",
+		"typcategory": "A", "typarray": 0, "typelem": int64(t.OID), "typinput": "array_in",
+		"typstorage": "x", "typoutput": "array_out", "typreceive": "array_recv",
+		"typcollation": row["typcollation"]})
+	c.add("pg_type", array)
+}
+
+// userType returns the entry of an enum or a domain, or of an array of one, whose values are those
+// of like.
+func (c *catalog) userType(name string, like types.Type) types.Info {
+	info := like.Info()
+	info.OID, info.Array = types.OID(c.oid("type", name)), types.OID(c.oid("type", "_"+name))
+	info.Name, info.SQL = name, syntax.Identifier(name)
+	c.names[int64(info.Array)] = info.SQL + "[]"
+	return info
+}
+
+// enumType returns the entry of an enum, or of an array of it.
+func (c *catalog) enumType(name string, array bool) types.Info {
+	info := c.userType(name, types.Of(types.Int4))
+	if info.Category = "E"; array {
+		return types.Info{OID: info.Array, Name: "_" + name, SQL: info.SQL + "[]", Size: -1, Category: "A"}
+	}
+	return info
+}
+
+func (c *catalog) addEnums() {
+	for _, n := range pgsql.Must(c.schema.Notes(schema.EnumNote)) {
+		info := c.enumType(n.Name, false)
+		c.addType(info, Row{"typtype": "e"})
+		for i, label := range pgsql.Must(types.Elements(n.Value)) {
+			c.add("pg_enum", Row{"oid": c.oid("label", n.Name+"."+strconv.Itoa(i)),
+				"enumtypid": int64(info.OID), "enumsortorder": i + 1, "enumlabel": label})
+		}
+	}
+}
+
+func (c *catalog) addDomains() {
+	for _, d := range pgsql.Must(c.schema.Domains()) {
+		lineage := pgsql.Must(c.schema.Lineage(d.Name))
+		root := lineage[len(lineage)-1].Base
+		stored := types.NamedExactly(root)
+		base, modifier := stored.Info(), stored.Modifier()
+		if element, array := strings.CutSuffix(root, "[]"); !stored.Known() {
+			base, modifier = c.enumType(element, array), -1
+		}
+		info := c.userType(d.Name, stored)
+		info.Size, info.Category = base.Size, base.Category
+		parent := int64(base.OID)
+		if len(lineage) > 1 {
+			parent, modifier = c.oid("type", d.Base), -1
+		}
+		self := object{"pg_type", int64(info.OID)}
+		row := Row{"typtype": "d", "typbasetype": parent, "typtypmod": modifier, "typnotnull": d.NotNull,
+			"typcollation": c.collation("", stored), "typinput": "domain_in"}
+		maps.Copy(row, sizes(stored))
+		if value := constant(d.Default, stored, base.SQL); value != "" {
+			row["typdefault"], row["typdefaultbin"], row["domain_default"] = value, value, value
+			c.mention(self, value)
+		}
+		c.addType(info, row)
+		c.depend(self, object{"pg_type", parent})
+		maps.Copy(row, Row{"domain_name": d.Name, "data_type": base.SQL, "udt_name": base.Name,
+			"udt_schema": "pg_catalog"})
+		c.add("domains", row)
+		for _, check := range d.Checks {
+			c.addDomainCheck(d, self.oid, check)
+		}
+	}
+}
+
+func (c *catalog) addDomainCheck(d *schema.Domain, domain int64, check schema.DomainCheck) {
+	oid, test := c.oid("constraint", "type "+d.Name+"."+check.Name), portable.Enclosed(check.Source)
+	c.definitions[[2]int64{oid}] = "CHECK (" + test + ")" + validity(check.NotValid)
+	row := Row{"oid": oid, "conname": check.Name, "connamespace": publicOID, "contype": "c",
+		"contypid": domain, "conbin": test, "convalidated": !check.NotValid, "conenforced": true,
+		"conislocal": true, "constraint_name": check.Name, "domain_name": d.Name, "check_clause": test,
+		"is_deferrable": "NO", "initially_deferred": "NO"}
+	for _, relation := range []string{"pg_constraint", "domain_constraints", "check_constraints"} {
+		c.add(relation, row)
+	}
+	c.mention(object{"pg_constraint", oid}, test)
+}

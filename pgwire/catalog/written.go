@@ -1,0 +1,108 @@
+package catalog
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"trivet/internal/portable"
+	"trivet/internal/sqlfunc"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// asWritten prints the definitions of a postgresql database, which keeps the clients' texts.
+type asWritten struct{ asStored }
+
+// Default formats a constant as PostgreSQL does, because migration tools parse the text.
+func (asWritten) Default(_ *schema.Table, c *schema.Column, typeName string) string {
+	return constant(c.Default, c.Type, typeName)
+}
+
+// constant returns an expression that is assigned to a type, in PostgreSQL's form if it is a
+// literal, the current time or the next value of a sequence.
+func constant(sql string, to types.Type, typeName string) string {
+	tokens := syntax.Tokens(sql)
+	for len(tokens) > 2 && tokens[0].Is("(") && tokens[len(tokens)-1].Is(")") && len(tokens) <= 5 {
+		tokens = tokens[1 : len(tokens)-1]
+	}
+	switch {
+	case len(tokens) == 0:
+	case len(tokens) == 1 && tokens[0].Kind == syntax.String:
+		return stringConstant(tokens[0].Value(), to, typeName)
+	case len(tokens) == 1 && tokens[0].Kind == syntax.Number:
+		return numberConstant(tokens[0].Text)
+	case len(tokens) == 2 && tokens[0].Is("-") && tokens[1].Kind == syntax.Number:
+		return numberConstant("-" + tokens[1].Text)
+	case len(tokens) == 1 && (tokens[0].Is("true") || tokens[0].Is("false")):
+		return strings.ToLower(tokens[0].Text)
+	case len(tokens) == 1 && tokens[0].Kind == syntax.Word:
+		return strings.ToUpper(tokens[0].Text)
+	case len(tokens) == 3 && tokens[0].Is("now"):
+		return "now()"
+	case len(tokens) > 3 && tokens[0].Is("nextval") && tokens[2].Kind == syntax.String &&
+		(len(tokens) == 4 || len(tokens) == 6 && tokens[3].Is("::")):
+		if name, err := sqlfunc.RelationName(tokens[2].Value()); err == nil {
+			return nextValue(name)
+		}
+	}
+	return sql
+}
+
+// nextValue returns the default of a serial column.
+func nextValue(sequence string) string {
+	return "nextval(" + syntax.QuoteText(syntax.Identifier(sequence)) + "::regclass)"
+}
+
+func stringConstant(text string, to types.Type, typeName string) string {
+	if to.Is(types.Char) {
+		typeName = "bpchar"
+	}
+	if v, err := to.Unsized().Parse(text); err == nil && !to.IsText() && !strings.EqualFold(text, "now") {
+		text = to.Unsized().Format(v)
+	}
+	switch {
+	case to.Is(types.Bool):
+		return strconv.FormatBool(text == "t")
+	case to.Is(types.Int4), to.Is(types.Numeric) && strings.Contains(text, "."):
+		return numberConstant(text)
+	}
+	return syntax.QuoteText(text) + "::" + typeName
+}
+
+// numberConstant quotes a number unless it is positive and has the type that its digits suggest.
+func numberConstant(text string) string {
+	whole, err := strconv.ParseInt(text, 10, 64)
+	switch {
+	case err != nil && text[0] == '-':
+		return "'" + text + "'::numeric"
+	case err == nil && (whole > math.MaxInt32 || whole < math.MinInt32):
+		return "'" + text + "'::bigint"
+	case whole < 0:
+		return "'" + text + "'::integer"
+	}
+	return text
+}
+
+func (asWritten) Expression(_ *schema.Table, k *schema.Constraint) string {
+	if k.Kind == syntax.Generated {
+		return portable.Enclosed(k.Owner.Generated)
+	}
+	return portable.Enclosed(k.Source)
+}
+
+func (p asWritten) Index(t *schema.Table, x schema.Index) (keys []string, definition string) {
+	if x.Parts == nil { // of the primary key
+		return p.asStored.Index(t, x)
+	}
+	for _, key := range x.Parts {
+		keys = append(keys, key.String())
+	}
+	if x.Predicate != "" {
+		x.Predicate = portable.Enclosed(x.Predicate)
+	}
+	return keys, x.IndexInfo.String()
+}
+
+func (asWritten) View(t *schema.Table) (string, error) { return t.Source, nil }
