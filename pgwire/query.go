@@ -89,7 +89,12 @@ func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue
 	if s, err = n.expand(s); err != nil {
 		return "", err
 	}
-	if n.block.implicit && transactionVerbs.Has(s.verb) {
+	if begins := s.verb == "BEGIN" || s.verb == "START"; begins && n.exact() && !n.block.implicit &&
+		n.sql.Status() == 'T' {
+		n.notice("25001", "there is already a transaction in progress")
+		_, err := n.controlBlock(s)
+		return "BEGIN", err
+	} else if n.block.implicit && transactionVerbs.Has(s.verb) {
 		if done, err := n.controlBlock(s); done {
 			return "BEGIN", err
 		}

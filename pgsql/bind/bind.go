@@ -116,13 +116,14 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	b := newBinder(tree, env)
 	b.merging = merging
 	copy(b.plan.Params, given)
-	b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
-	if b.plan.System && b.wasTyped { // the catalogue was named only later
+	err = b.root()
+	if b.plan.System && b.standard() && (b.wasTyped || err != nil) { // the catalogue was named only later
 		b = newBinder(tree, env)
 		b.plan.System = true
 		copy(b.plan.Params, given)
-		b.plan.Columns = resultColumns(b.statement(tree.Root), b.strict())
+		err = b.root()
 	}
+	pgsql.Abort(err)
 	switch _, reads := tree.Root.(*syntax.Query); {
 	case b.plan.Call != nil:
 	case b.plan.System && (!reads || b.plan.Tables != nil && !onlyReads(tree)):
@@ -141,6 +142,13 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	}
 	b.plan.SQL = b.String()
 	return b.plan, nil
+}
+
+// root binds the whole statement.
+func (b *binder) root() (err error) {
+	defer pgsql.Recover(&err)
+	b.plan.Columns = resultColumns(b.statement(b.tree.Root), b.strict())
+	return nil
 }
 
 func (b *binder) statement(n syntax.Node) []column {

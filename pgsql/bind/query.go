@@ -336,6 +336,7 @@ func (b *binder) onlyResultIsClear(name string) bool {
 // ordering makes a key sort as its type does in PostgreSQL.
 func (b *binder) ordering(key *syntax.Ordering, v value) {
 	b.checkComparable(key, column{value: v})
+	b.Replace(key.Using, map[bool]string{true: "DESC", false: "ASC"}[key.Desc])
 	if v.ranked() {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}

@@ -417,7 +417,14 @@ func (p expressions) ordering() *Ordering {
 	if class := p.peek(0).Text; strings.HasSuffix(class, "_ops") {
 		p.acceptNoise(class)
 	}
-	o.Desc = !p.accept("ASC") && p.accept("DESC")
+	if using := p.at; p.accept("USING") {
+		if o.Desc = p.acceptAny(">", "~>~"); !o.Desc && !p.acceptAny("<", "~<~") {
+			refuse("this operator in ORDER BY … USING", "write ASC or DESC")
+		}
+		o.Using = p.since(using)
+	} else {
+		o.Desc = !p.accept("ASC") && p.accept("DESC")
+	}
 	o.Nulls = p.accept("NULLS", "FIRST") || p.accept("NULLS", "LAST")
 	o.Span = p.since(from)
 	return o

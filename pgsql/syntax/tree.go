@@ -208,6 +208,7 @@ type (
 		Span
 		X           Node
 		Desc, Nulls bool // Nulls: it has NULLS FIRST or NULLS LAST
+		Using       Span // USING and its operator, in place of ASC or DESC
 	}
 	// Source is a table in FROM, with the condition that joins it.
 	Source struct {
