@@ -7,6 +7,7 @@ import (
 
 	"trivet/storage"
 	"trivet/storage/queue"
+	"trivet/storage/storagetest"
 )
 
 // withFullMember creates an alias and a group for alice and bob, and leaves bob's mailbox few free
@@ -120,7 +121,8 @@ func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
 
 // An account that was removed below feature level 8 stays in its groups and forwards.
 func TestMemberWhoIsGoneIsReported(t *testing.T) {
-	h := newFixtureAt(t, 7, nil)
+	h := newFixture(t, nil)
+	(&storagetest.Fixture{Store: h.store, T: t, Dir: h.dir}).SetLevel(7)
 	both := []string{"bob@example.org", "me@far.example"}
 	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
 		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))

@@ -32,20 +32,15 @@ const testPassword = "correct horse 42"
 type fixture struct {
 	t                testing.TB
 	store            *storage.Store
+	dir              string // the store's
 	incoming, submit string // addresses
 }
 
 func newFixture(t testing.TB, change func(*Config)) *fixture {
 	t.Helper()
-	return newFixtureAt(t, storage.Level, change)
-}
-
-func newFixtureAt(t testing.TB, level int, change func(*Config)) *fixture {
-	t.Helper()
-	store, _ := realStore(t)
+	store, dir := realStore(t)
 	ctx := t.Context()
-	h := &fixture{t: t, store: store}
-	h.must(store.RaiseLevel(ctx, level))
+	h := &fixture{t: t, store: store, dir: dir}
 	h.must(store.SetQuota(ctx, "bob@example.org", 0, 0))
 	v, err := auth.NewVerifier(testPassword)
 	h.must(err)
