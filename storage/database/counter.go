@@ -2,6 +2,7 @@ package database
 
 import (
 	"context"
+	"maps"
 
 	"trivet/internal/sqlfunc"
 )
@@ -65,6 +66,20 @@ func (wr *writer) writeCounters() error {
 		}
 	}
 	return nil
+}
+
+// commitWithCounters commits the open transaction on the workspace, and spares the changed counters
+// a commit of their own.
+func (wr *writer) commitWithCounters(ctx context.Context) error {
+	changed := maps.Clone(wr.counters)
+	err := clientError(ctx, wr.w.explain(wr.writeCounters()))
+	if err == nil {
+		err = wr.w.commit(ctx)
+	}
+	if err != nil {
+		wr.counters = changed
+	}
+	return err
 }
 
 // saveCounters commits the changed counters, and raises those of AUTOINCREMENT to keys, by table.

@@ -318,10 +318,10 @@ func (t *sharedTx) commit(ctx context.Context) error {
 	defer t.forget()
 	var committed ticket
 	ctx = context.WithoutCancel(ctx)
-	err := t.inTurn(ctx, func(w *workspace) (err error) {
+	err := t.inTurn(ctx, func(*workspace) (err error) {
 		defer t.end(errWriterLost)
 		if t.set.Open() {
-			if err := w.commit(ctx); err != nil {
+			if err := t.wr.commitWithCounters(ctx); err != nil {
 				return err
 			}
 		}

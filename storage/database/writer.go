@@ -142,7 +142,7 @@ func (wr *writer) rebase() (err error) {
 		wr.w.share(wr)
 	}
 	if wr.pipe == nil {
-		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.tidy,
+		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.tidy, Coming: wr.turn.Waiting,
 			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
 				return wr.d.replicate(ctx, base, o, rows, nil)
 			}}

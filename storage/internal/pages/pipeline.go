@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 )
 
 // ErrVersion means that an effect was computed on another version of the file.
@@ -28,7 +29,9 @@ type Pipeline[Row any] struct {
 	Propose func(ctx context.Context, base uint64, o *Overlay, rows []Row) (uint64, error)
 	// Bulky is called, in a goroutine, when [Pipeline.Drop] would free much memory.
 	Bulky func()
-	File  Snapshot
+	// Coming returns how many others are about to commit. It is called from any goroutine.
+	Coming func() int
+	File   Snapshot
 
 	groups []*group[Row] // those that File may lack, oldest first
 
@@ -45,6 +48,11 @@ type group[Row any] struct {
 	changes   Overlay // its base is originals
 	originals savedPages
 	rows      []Row // for the feed; nil if they are unknown
+
+	// Guarded by the pipeline's mutex.
+	commits int
+	due     bool        // it waits for no more commits
+	timer   *time.Timer // makes it due; may be nil
 
 	done    chan struct{}
 	version uint64
@@ -173,6 +181,7 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 		p.open, p.groups = g, append(p.groups, g)
 	}
 	g.changes.absorb(o)
+	g.commits++
 	if g.rows != nil && rows != nil {
 		g.rows = append(g.rows, rows...)
 	} else {
@@ -192,16 +201,42 @@ func (p *Pipeline[Row]) Last() Ticket[Row] {
 // idlePages is the size up to which a finished group may stay in memory until the next write.
 const idlePages = 64
 
-// Flush proposes the open group, unless another is under way. Whoever finishes that one sees to
-// the next.
+// gatherTime is the longest that a group waits for further commits.
+const gatherTime = 10 * time.Millisecond
+
+// gathers reports whether the open group g should wait for further commits. A log entry costs as
+// much as several transactions, so it waits until it has as many commits as are still coming: one
+// half of the clients then works while the other half waits for the disk.
+func (p *Pipeline[Row]) gathers(g *group[Row]) bool {
+	if g.due || g.commits >= p.Coming() {
+		return false
+	}
+	if g.timer == nil {
+		g.timer = time.AfterFunc(gatherTime, func() { p.hurry(g) })
+	}
+	return true
+}
+
+// hurry ends a group's wait for further commits.
+func (p *Pipeline[Row]) hurry(g *group[Row]) {
+	p.mu.Lock()
+	g.due = true
+	p.mu.Unlock()
+	p.Flush()
+}
+
+// Flush proposes the open group, unless it waits for further commits or another is under way.
+// Whoever finishes that one proposes the next.
 func (p *Pipeline[Row]) Flush() {
 	p.mu.Lock()
 	g, base, failed := p.open, p.version, p.failed
-	if g == nil || p.proposed != nil {
+	if g == nil || p.proposed != nil || p.gathers(g) {
 		p.mu.Unlock()
 		return
 	}
-	p.open, p.proposed = nil, g
+	if p.open, p.proposed = nil, g; g.timer != nil {
+		g.timer.Stop()
+	}
 	p.mu.Unlock()
 	if g.err = ErrVersion; !failed {
 		g.version, g.err = p.Propose(g.ctx, base, &g.changes, g.rows)
@@ -238,7 +273,11 @@ func (t Ticket[Row]) Wait() (version uint64, err error) {
 	if t.g == nil {
 		return t.version, nil
 	}
-	t.p.Flush()
+	if t.member {
+		t.p.Flush()
+	} else {
+		t.p.hurry(t.g)
+	}
 	if <-t.g.done; t.g.err != nil && !t.member {
 		return 0, ErrVersion
 	}

@@ -82,6 +82,13 @@ func (t *Lock[Tx]) Release(keeper *Tx, grace, slice time.Duration) {
 	t.dispatch()
 }
 
+// Waiting returns how many wait for the turn.
+func (t *Lock[Tx]) Waiting() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.queue)
+}
+
 // dispatch grants the turn to the first waiter, now or when the precedence ends.
 func (t *Lock[Tx]) dispatch() {
 	if t.busy || len(t.queue) == 0 {

@@ -1,0 +1,55 @@
+package pages
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type emptyFile struct{ Empty }
+
+func (emptyFile) Refresh() error  { return nil }
+func (emptyFile) Version() uint64 { return 0 }
+
+func TestGroupWaitsForComingCommits(t *testing.T) {
+	for name, c := range map[string]struct {
+		coming, commits int
+		reader          bool // somebody who is no member waits for the commits
+		waits           time.Duration
+	}{
+		"a lone writer":           {coming: 0, commits: 1},
+		"as many as are coming":   {coming: 3, commits: 3},
+		"the others never commit": {coming: 3, commits: 2, waits: gatherTime},
+		"a reader needs them":     {coming: 3, commits: 2, reader: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var groups []int
+				p := &Pipeline[int]{File: emptyFile{}, Coming: func() int { return c.coming },
+					Propose: func(_ context.Context, base uint64, _ *Overlay, rows []int) (uint64, error) {
+						groups = append(groups, len(rows))
+						return base + 1, nil
+					}}
+				began, last := time.Now(), Ticket[int]{}
+				for i := range c.commits {
+					o := &Overlay{count: 1, pages: map[uint32][]byte{1: make([]byte, Size)},
+						budget: Budget{Give: func(int64) {}}}
+					var err error
+					if last, err = p.Add(t.Context(), o, []int{i}); err != nil {
+						t.Fatal(err)
+					}
+					p.Flush()
+				}
+				if c.reader {
+					last = p.Last()
+				}
+				if _, err := last.Wait(); err != nil || time.Since(began) != c.waits ||
+					!slices.Equal(groups, []int{c.commits}) {
+					t.Errorf("groups of %v commits after %v: %v", groups, time.Since(began), err)
+				}
+			})
+		})
+	}
+}
