@@ -87,9 +87,6 @@ func (c *cluster) add(invite ...string) *node {
 	if c.options.users {
 		n.listen["submission"], n.listen["submissions"] = free(c.t), free(c.t)
 	}
-	for _, name := range c.options.more {
-		n.listen[name] = free(c.t)
-	}
 	if n.data = filepath.Join(c.t.TempDir(), "data"); c.options.data != nil {
 		n.data = c.options.data(i)
 	}
@@ -103,6 +100,9 @@ func (c *cluster) add(invite ...string) *node {
 		if c.options.users {
 			n.listen["submission"], n.listen["submissions"] = "127.0.0.1:1587", "127.0.0.1:1465"
 		}
+	}
+	for _, name := range c.options.more {
+		n.listen[name] = free(c.t)
 	}
 	if i == 0 {
 		n.command(password, "setup", "admin@"+domain, "--password-stdin", "--listen", n.listenFlag())

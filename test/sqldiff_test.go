@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -39,6 +40,9 @@ func (n *node) configSQL(database string) (*pgconn.Config, error) {
 	}
 	config.User, config.Password = "admin@"+domain, password
 	config.Fallbacks = nil
+	config.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+		return dial(n.at("sql"), patience)
+	}
 	return config, nil
 }
 
