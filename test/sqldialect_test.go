@@ -1,7 +1,9 @@
 package test
 
 import (
+	"bytes"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -16,11 +18,7 @@ func TestNotificationsCrossNodes(t *testing.T) {
 	t.Parallel()
 	const commits = 10 // of each sender
 	c := startCluster(t, 3, clusterOptions{more: []string{"sql"}})
-	c.nodes[0].wait("able to create a database", func() bool {
-		_, err := c.nodes[0].try("", "database", "create", "shop", "--dialect", "postgresql")
-		return err == nil
-	})
-	c.settle()
+	c.createDatabaseIn("postgresql", "shop")
 	run := func(conn *pgconn.PgConn, sql string) {
 		if _, err := conn.Exec(t.Context(), sql).ReadAll(); err != nil {
 			t.Errorf("%s: %v", sql, err)
@@ -101,4 +99,41 @@ func TestAppInPostgreSQL(t *testing.T) {
 
 	files["site.toml"] = "dialect = 'sqlite'"
 	siteRefused(n, "has postgresql", "site", "deploy", "club", files.folder(t))
+}
+
+// A postgresql database keeps its functions, sequences and other objects in every kind of copy.
+func TestCopiesOfPostgreSQLDatabase(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, clusterOptions{})
+	n, backups, file := c.nodes[0], t.TempDir(), filepath.Join(t.TempDir(), "shop.db")
+	c.createDatabaseIn("postgresql", "shop")
+	n.command("", "sql", "-d", "shop", "-c", `
+		CREATE DOMAIN price AS numeric(10, 2) CHECK (VALUE >= 0);
+		CREATE SEQUENCE ticket START 100;
+		CREATE FUNCTION slug(t text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT lower(t)';
+		CREATE TABLE item (id bigint DEFAULT nextval('ticket'), name text, cost price UNIQUE);
+		CREATE UNIQUE INDEX ON item (slug(name));
+		CREATE FUNCTION twice() RETURNS trigger LANGUAGE plpgsql
+			AS 'BEGIN NEW.cost := 2 * NEW.cost; RETURN NEW; END';
+		CREATE TRIGGER twice BEFORE INSERT ON item FOR EACH ROW EXECUTE FUNCTION twice();
+		INSERT INTO item (name, cost) VALUES ('Äpfel', 5), ('Pears', 4.75);
+		CREATE MATERIALIZED VIEW total AS SELECT sum(cost) FROM item`)
+	n.command("", "backup", backups)
+	n.command("", "restore", backups, "--database", "shop", "--as", "restored")
+	n.command("", "database", "export", "shop", file)
+	c.createDatabaseIn("postgresql", "imported")
+	n.command("", "database", "import", "imported", file)
+	n.command("", "database", "drop", "shop", "--yes")
+	n.command("", "database", "restore", "shop")
+	for _, database := range []string{"restored", "imported", "shop"} {
+		n.command("", "sql", "-d", database, "-c",
+			"INSERT INTO item (name, cost) VALUES ('Plums', 1), ('äPFEL', 2) ON CONFLICT DO NOTHING")
+		got := n.command("", "sql", "-d", database, "-c", `SELECT (SELECT sum FROM total) || ': ' ||
+			string_agg(concat_ws(' ', id, name, cost), ', ' ORDER BY cost) FROM item`)
+		want := "19.50: 102 Plums 2.00, 101 Pears 9.50, 100 Äpfel 10.00"
+		if !bytes.Contains(got, []byte(want)) {
+			t.Errorf("%s has %s, want %s", database, got, want)
+		}
+	}
+	n.verify()
 }

@@ -238,13 +238,14 @@ func TestTransactionHistory(t *testing.T) {
 	var stop atomic.Bool
 	var clients sync.WaitGroup
 	clients.Go(func() { l.work(6, func(int) bool { return !stop.Load() }) })
+	c.nodes[0].wait("committing", func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return len(l.keys) > 0
+	})
 	faults := c.torment(long, clocks)
 	stop.Store(true)
 	c.heal(clocks)
 	clients.Wait()
-	committed := l.judge()
-	if committed == 0 {
-		t.Error("no transaction has committed")
-	}
-	t.Logf("%v; %d of %d transactions have committed", faults, committed, len(l.outcomes))
+	t.Logf("%v; %d of %d transactions have committed", faults, l.judge(), len(l.outcomes))
 }
