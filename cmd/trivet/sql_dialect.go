@@ -6,7 +6,7 @@ import (
 	"trivet/storage/database"
 )
 
-// shellDialect is what the SQL shell needs to know of a dialect.
+// shellDialect holds the parts of the SQL shell that depend on the dialect.
 type shellDialect struct {
 	tables  string   // the query of \d
 	table   []string // the queries of \d NAME, which follows each as a literal

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 
+	//lint:ignore SA1019 package bcrypt cannot hash with a given salt, which crypt() must
 	"golang.org/x/crypto/blowfish"
 
 	"trivet/pgsql"

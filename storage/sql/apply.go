@@ -41,7 +41,7 @@ func liveDatabase(t *engine.Tx, op, name string) (id int64, err error) {
 		func(st *sqlite.Stmt) { id = st.ColumnInt64(0) }, name)
 	if err == nil && !found {
 		err = engine.Fail(op+" "+engine.Quote(name), engine.KindNotFound,
-			"'trivet database list' shows those there are")
+			"'trivet database list' shows the existing ones")
 	}
 	return id, err
 }

@@ -146,7 +146,7 @@ func (s *Store) DatabaseByName(ctx context.Context, name string) (Database, erro
 	}
 	if len(all) == 0 {
 		return Database{}, engine.Fail("find database "+engine.Quote(name), engine.KindNotFound,
-			"'trivet database list' shows those there are")
+			"'trivet database list' shows the existing ones")
 	}
 	return all[0], nil
 }

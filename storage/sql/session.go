@@ -34,7 +34,7 @@ type (
 	SQLError = database.Error
 	// SQLLimits limits the resources of one client.
 	SQLLimits = database.Limits
-	// Privilege is what an account may do with a database.
+	// Privilege is the level of access that an account has to a database.
 	Privilege = database.Privilege
 	// SQLStatus is a session's transaction status: idle (I), in a transaction (T) or failed (E).
 	SQLStatus = database.TxStatus
@@ -96,7 +96,7 @@ type Database struct {
 	Behind string `json:"behind,omitempty"`
 }
 
-// DatabaseGrant is what an account may do with a database.
+// DatabaseGrant gives an account a privilege on a database.
 type DatabaseGrant struct {
 	Address   string `json:"address"`
 	Privilege string `json:"privilege"` // read, write or own
@@ -206,7 +206,7 @@ func (s *Store) openSQL(
 	}
 	if found.may == database.PrivilegeNone {
 		return nil, engine.Fail("open database "+engine.Quote(name), engine.KindNotFound,
-			"'trivet database list' shows those there are; its owner can grant access")
+			"'trivet database list' shows the existing ones; its owner can grant access")
 	}
 	session := s.host(found.id).NewSession(s.accessCheck(user, found, asOf))
 	if session.Before = before; consistency == "" {
