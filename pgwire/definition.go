@@ -54,6 +54,9 @@ func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
 // migrate runs a statement that changes the schema, and returns its command tag.
 func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
 	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
+	if err := e.n.checkHome(tree); err != nil {
+		return "", err
+	}
 	e.drawn = drawn{}
 	before, open := e.history, e.n.sql.Status() != database.TxIdle
 	m := &migration{executor: e, tree: tree, args: args, seed: rand.Uint64()}
@@ -273,7 +276,7 @@ func (m *migration) Notice(state, message string) {
 
 // Env implements [pgddl.Session].
 func (m *migration) Env() bind.Env {
-	return bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.constants, System: m.catalog}
+	return bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.boundConstants(), System: m.catalog}
 }
 
 // Complete implements [pgddl.Session].

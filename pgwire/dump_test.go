@@ -60,6 +60,15 @@ func (p *programs) restored(script string) string {
 	return address
 }
 
+// restrictions matches the lines of a dump that have a random key.
+var restrictions = regexp.MustCompile(`(?m)^\\(un)?restrict .*`)
+
+// contents returns a dump without the parts that vary.
+func (p *programs) contents(address string, options ...string) string {
+	p.Helper()
+	return restrictions.ReplaceAllString(p.run("", "pg_dump", append(options, "--no-owner", address)...), "")
+}
+
 func (p *programs) same(what, got, want string) {
 	p.Helper()
 	if got == want {
@@ -124,28 +133,31 @@ func TestDumpOfPostgreSQLDatabase(t *testing.T) {
 		p.psql(f.addressOf(name), script)
 		return f.addressOf(name)
 	}
-	contents := func(address string, options ...string) string {
-		dump := p.run("", "pg_dump", append(options, "--no-owner", address)...)
-		return regexp.MustCompile(`(?m)^\\(un)?restrict .*`).ReplaceAllString(dump, "")
-	}
 	script := string(must(os.ReadFile("testdata/dump/postgresql.sql")))
 	ours, theirs := filled("first", script), p.restored(script)
 	// Restoring changes some of PostgreSQL's own definitions.
-	want, dump := contents(p.restored(contents(theirs))), p.run("", "pg_dump", ours)
-	same := func(what, dump string) { p.same(what, contents(p.restored(contents(p.restored(dump)))), want) }
+	want, dump := p.contents(p.restored(p.contents(theirs))), p.run("", "pg_dump", ours)
+	same := func(what, dump string) { p.same(what, p.contents(p.restored(p.contents(p.restored(dump)))), want) }
 	same("plain", dump)
 	same("inserts", p.run("", "pg_dump", "--inserts", ours))
 	same("custom", p.run(p.run("", "pg_dump", "-Fc", ours), "pg_restore", "-f", "-"))
 	same("through Trivet", p.run("", "pg_dump", filled("second", dump)))
-	same("moved in", p.run("", "pg_dump", filled("third", contents(theirs))))
-	p.same("schema only", contents(p.restored(p.run("", "pg_dump", "-s", ours)), "-s"), contents(theirs, "-s"))
+	same("moved in", p.run("", "pg_dump", filled("third", p.contents(theirs))))
+	p.same("schema only", p.contents(p.restored(p.run("", "pg_dump", "-s", ours)), "-s"), p.contents(theirs, "-s"))
 	rows := regexp.MustCompile(`(?s)\nCOPY .*?\\\.|\nSELECT pg_catalog.setval[^\n]*`)
 	for _, options := range [][]string{{"--data-only"}, {"-t", `"Visit"`}} {
 		lines := func(address string) string {
-			return strings.Join(slices.Sorted(slices.Values(rows.FindAllString(contents(address, options...), -1))), "")
+			return strings.Join(slices.Sorted(slices.Values(rows.FindAllString(p.contents(address, options...), -1))), "")
 		}
 		p.same(options[0], lines(ours), lines(theirs))
 	}
+
+	p.psql(theirs, "ALTER SCHEMA public RENAME TO wiki; COMMENT ON SCHEMA wiki IS NULL;"+
+		"CREATE SCHEMA public AUTHORIZATION pg_database_owner; GRANT USAGE ON SCHEMA public TO PUBLIC;"+
+		"COMMENT ON SCHEMA public IS 'standard public schema'")
+	renamed := p.contents(p.restored(p.contents(theirs)))
+	want, dump = p.contents(p.restored(renamed)), p.run("", "pg_dump", filled("fourth", renamed))
+	same("in another schema", dump)
 }
 
 // TestDumpRefusals: what PostgreSQL cannot hold is named, and can be left out.

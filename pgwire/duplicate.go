@@ -28,7 +28,7 @@ func (e *executor) duplicate(
 			values[i] = t.Column(columns[i]).Type.In(e.Zone()).Format(v)
 		}
 	}
-	return &violated{error: err, table: table, constraint: index.Name,
+	return &violated{error: err, home: e.home, table: table, constraint: index.Name,
 		detail: fmt.Sprintf("Key (%s)=(%s) already exists.", syntax.Identifiers(columns),
 			strings.Join(values, ", "))}
 }

@@ -46,7 +46,7 @@ func toCharOffset(err error, text string) error {
 // violated is a constraint error with the fields that clients inspect.
 type violated struct {
 	error
-	table, column, constraint, detail string
+	home, table, column, constraint, detail string
 }
 
 func (v *violated) Unwrap() error { return v.error }
@@ -64,12 +64,12 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	case kind == "CHECK" && isEnum:
 		return &storage.SQLError{State: "22P02", Message: "invalid input value for enum " + enum}
 	case kind == "CHECK":
-		return &violated{error: err, constraint: what}
+		return &violated{error: err, home: e.home, constraint: what}
 	case !ofColumns:
-		return &violated{error: err, constraint: strings.Trim(strings.TrimPrefix(what, "index "),
+		return &violated{error: err, home: e.home, constraint: strings.Trim(strings.TrimPrefix(what, "index "),
 			"'")}
 	case kind == "NOT NULL":
-		return &violated{error: err, table: table, column: columns}
+		return &violated{error: err, home: e.home, table: table, column: columns}
 	}
 	return e.duplicate(err, table, strings.Split(columns, ", "), s, args)
 }
@@ -93,7 +93,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 		r.Routine = "RevalidateCachedQuery"
 	}
 	if v, ok := errors.AsType[*violated](err); ok {
-		r.SchemaName, r.TableName, r.ColumnName = "public", v.table, v.column
+		r.SchemaName, r.TableName, r.ColumnName = v.home, v.table, v.column
 		r.ConstraintName, r.Detail = v.constraint, v.detail
 	}
 	return r

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/internal/need"
+	"trivet/internal/postgres"
 )
 
 // The results of functions and triggers are compared with PostgreSQL's in pgsql/testdata.
@@ -161,4 +164,29 @@ func TestTriggersInConcurrentTransactions(t *testing.T) {
 		B: SELECT edition() -> 1
 		A: DROP FUNCTION edition; CREATE FUNCTION edition() RETURNS text RETURN 'two'
 		B: SELECT edition() -> two`)
+}
+
+func TestDumpOfFunctionsAndTriggers(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	p, ours := &programs{T: t, server: postgres.Start(t)}, newFixtureIn(t, "postgresql").addressOf("shop")
+	const script = `CREATE TYPE mood AS ENUM ('sad', 'glad');
+		CREATE TABLE t (n int, feeling mood);
+		CREATE FUNCTION big(n int, bound int DEFAULT 5) RETURNS boolean IMMUTABLE STRICT AS 'SELECT n > bound' LANGUAGE sql;
+		CREATE FUNCTION having_mood(m mood) RETURNS SETOF t STABLE AS 'SELECT * FROM t WHERE feeling = m' LANGUAGE sql;
+		CREATE FUNCTION pairs(VARIADIC a int[]) RETURNS TABLE (n int, m text) AS 'SELECT a[1], ''x''' LANGUAGE sql;
+		CREATE PROCEDURE put(INOUT n int) SECURITY DEFINER SET search_path = public AS 'BEGIN INSERT INTO t VALUES (n); END' LANGUAGE plpgsql;
+		CREATE FUNCTION cheer() RETURNS trigger AS $$ BEGIN NEW.feeling := TG_ARGV[0]; RETURN NEW; END $$ LANGUAGE plpgsql;
+		CREATE TRIGGER cheer BEFORE INSERT OR UPDATE OF n ON t FOR EACH ROW WHEN (big(NEW.n)) EXECUTE FUNCTION cheer('glad');
+		CREATE TRIGGER idle AFTER DELETE ON t EXECUTE FUNCTION cheer();
+		ALTER TABLE t DISABLE TRIGGER idle;
+		COMMENT ON FUNCTION big IS 'a test'; COMMENT ON TRIGGER cheer ON t IS 'a trigger';`
+	const inline = "CREATE FUNCTION inline() RETURNS bigint RETURN (SELECT count(*) FROM t);"
+	p.psql(ours, script)
+	theirs := p.restored(script)
+	p.same("psql", p.psql(ours, `\df`), p.psql(theirs, `\df`))
+	p.same("the dump", p.contents(p.restored(p.contents(ours))), p.contents(theirs))
+	p.psql(ours, inline)
+	p.same("the functions", p.psql(p.restored(p.contents(ours)), "CALL put(7); SELECT *, inline() FROM having_mood('glad')"),
+		"7\n7|glad|1\n")
 }

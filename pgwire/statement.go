@@ -54,8 +54,9 @@ type translation struct {
 	schema   *schema.Schema // nil: independent of the schema
 	dialect  pgsql.Dialect
 	zone     *time.Location
-	readOnly bool // SQLite has found it to be
-	valid    bool // SQLite has accepted it as a template
+	current  string // the value of current_schema()
+	readOnly bool   // SQLite has found it to be
+	valid    bool   // SQLite has accepted it as a template
 	given    []types.Type
 	tree     *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
 	unread   *pgsql.Error // the syntax error if parsing failed
@@ -75,6 +76,7 @@ type executor struct {
 	ctx      context.Context // the current statement's, for callbacks from the binder and the catalogue
 	schema   *schema.Schema  // cached; nil: not loaded
 	declared pgsql.Dialect   // of the last schema that was loaded
+	home     string          // likewise
 	migrated bool            // the open transaction has changed the schema
 	known    map[string]*translation
 	catalog  *catalog.Session
@@ -101,7 +103,7 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args})
 		})
 		if err == nil {
-			e.declared = e.schema.Dialect
+			e.declared, e.home = e.schema.Dialect, e.schema.Home
 			e.schema.Temporary = e.temporary.prefix
 		}
 	}
@@ -133,7 +135,7 @@ func (e *executor) dialect() pgsql.Dialect {
 
 func (e *executor) current(t *translation) bool {
 	return t != nil && (t.schema == nil || t.schema == e.schema) && t.dialect == e.dialect() &&
-		t.zone == e.Zone()
+		t.zone == e.Zone() && t.current == e.n.currentSchema()
 }
 
 // translate translates a statement for the cached schema.
@@ -166,7 +168,7 @@ var (
 
 func (e *executor) read(s *statement) (t *translation, err error) {
 	t = &translation{Plan: bind.Plan{SQL: s.text}, dialect: e.dialect(), zone: e.Zone(),
-		given: s.given}
+		current: e.n.currentSchema(), given: s.given}
 	if dataVerbs.Has(s.verb) {
 		if t.schema, err = e.Schema(); err != nil {
 			return nil, err
@@ -184,7 +186,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 	if err != nil || t.definition() != nil {
 		return t, err
 	}
-	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.n.constants,
+	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.n.boundConstants(),
 		System: e.catalog}
 	plan, err := bind.Statement(t.tree, env, s.given)
 	if err != nil {

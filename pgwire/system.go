@@ -8,6 +8,7 @@ import (
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
+	"trivet/pgsql/types"
 	"trivet/pgwire/catalog"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -111,6 +112,12 @@ func (e *executor) functions() map[string]builtin.Function {
 			pgsql.Abort(pgsetting.Unknown(a.Text(0)))
 		}
 		return nil
+	})
+	define("current_schemas", "bool -> name[]", func(a builtin.Args) any {
+		if a.Int(0) != 0 { // include the implicitly searched schemas
+			return types.ArrayOf(append([]string{"pg_catalog"}, e.n.searched()...))
+		}
+		return types.ArrayOf(e.n.searched())
 	})
 	define("set_config", "text text bool -> text", func(a builtin.Args) any {
 		pgsql.Abort(e.n.configure(a.Text(0), a.Text(1), a.Int(2) != 0))

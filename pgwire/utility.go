@@ -44,6 +44,9 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 		if n.exact() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
 			return "SET CONSTRAINTS", n.setConstraints(ctx, tokens)
 		}
+		if n.exact() && slices.ContainsFunc(tokens, namesPath) {
+			n.in(ctx).outdated() // the schema may be new
+		}
 		err = n.set(tokens)
 	case "RESET":
 		err = n.reset(tokens)

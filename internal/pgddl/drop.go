@@ -2,7 +2,6 @@ package pgddl
 
 import (
 	"slices"
-	"strings"
 
 	"trivet/internal/reshape"
 	"trivet/internal/sqlfunc"
@@ -104,30 +103,6 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 	}
 	for _, c := range t.Columns {
 		m.dropOwned(c, cascade)
-	}
-}
-
-// routinePrefix begins the names of the views that store functions.
-const routinePrefix = "trivet_routine:"
-
-// dropSchema empties the schema public, which is the database itself and so remains.
-func dropSchema(m *migration, name string, optional, cascade bool) {
-	if name != "public" {
-		m.skip(optional, "3F000", "schema %q does not exist", name)
-		return
-	}
-	all := slices.DeleteFunc(pgsql.Must(m.schema().Objects("type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'")),
-		func(o schema.Object) bool {
-			return schema.Internal(o.Name) && o.Name != schema.NotesTable && !strings.HasPrefix(o.Name, routinePrefix)
-		})
-	for _, o := range all {
-		if !cascade && o.Name != schema.NotesTable {
-			m.release("schema public", []dependent{{name: o.Name}}, false)
-		}
-		if q := o.Counting(); q != nil {
-			m.exec(deleteCounter, q.ID)
-		}
-		pgsql.Must(m.Run(reshape.Step{SQL: "DROP " + o.Kind + " " + syntax.QuoteName(o.Name), Unchecked: true}))
 	}
 }
 

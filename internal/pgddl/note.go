@@ -90,7 +90,7 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 		case "TYPE", "DOMAIN":
 			return typePrefix + m.typeNote(name).Name, ""
 		case "SCHEMA":
-			requirePublic(name)
+			m.requireSchema(name)
 			return "schema " + name, ""
 		case "EXTENSION":
 			if !m.hasExtension(name) {

@@ -47,7 +47,7 @@ type migration struct {
 // Run executes one statement.
 func Run(s Session, sql string) (err error) {
 	defer pgsql.Recover(&err)
-	r := &reader{source: sql, tokens: syntax.Tokens(sql)}
+	r := &reader{source: sql, tokens: syntax.Tokens(sql), home: pgsql.Must(s.Schema()).Home}
 	execute := parse(r)
 	execute(&migration{Session: s, public: r.public, dropping: map[string]bool{}})
 	return nil
@@ -147,7 +147,7 @@ func readCreate(r *reader) statement {
 	if r.accept("AUTHORIZATION") {
 		r.identifier()
 	}
-	return func(*migration) { requirePublic(c.name) }
+	return func(m *migration) { createSchema(m, c) }
 }
 
 func readAlter(r *reader) statement {
@@ -166,7 +166,7 @@ func readAlter(r *reader) statement {
 	case "SCHEMA":
 		r.expect("OWNER", "TO")
 		owner := r.identifier()
-		return func(m *migration) { requirePublic(name); m.setOwner(owner) }
+		return func(m *migration) { m.requireSchema(name); m.setOwner(owner) }
 	case "EXTENSION":
 		r.expect("UPDATE")
 		r.rest()
@@ -179,12 +179,6 @@ func readAlter(r *reader) statement {
 func fail(state, format string, args ...any) { pgsql.Abort(pgsql.Errorf(state, format, args...)) }
 
 func refuse(feature, hint string) { pgsql.Abort(pgsql.Unsupported(feature, hint)) }
-
-func requirePublic(name string) {
-	if name != "public" {
-		refuse("the schema "+syntax.QuoteName(name), "use the schema public, or another database")
-	}
-}
 
 func (m *migration) exec(sql string, args ...any) [][]any {
 	return pgsql.Must(m.Run(reshape.Step{SQL: sql, Args: args}))

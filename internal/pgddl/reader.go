@@ -14,6 +14,7 @@ type reader struct {
 	source string
 	tokens []syntax.Token
 	at     int
+	home   string   // see [schema.Schema.Home]
 	public []string // the names that it has qualified with that schema
 }
 
@@ -153,7 +154,7 @@ func (r *reader) name() string {
 	if !r.accept(".") {
 		return name
 	} else if name != "pg_temp" {
-		requirePublic(name)
+		r.requireHome(name)
 		r.public = append(r.public, r.peek(0).Folded())
 	}
 	return r.identifier()

@@ -46,7 +46,7 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 	}
 	b, err := func() (b bound, err error) {
 		defer pgsql.Recover(&err)
-		b.tree = pgsql.Must(syntax.ParsePostgreSQL(source))
+		b.tree = pgsql.Must(env.Schema.Parse(source))
 		parts := bind.NewParts(b.tree, env)
 		b.sql = parts.Text(f(parts, b.tree))
 		b.references = parts.References()
@@ -181,7 +181,7 @@ func renameSequence(from, to string) func(source string) string {
 			}
 			if last.Kind != syntax.String || before < 0 || !sequenceFunctions.Has(tokens[before].Text) {
 				return ""
-			} else if name, _ := sqlfunc.RelationName(last.Value()); name != from {
+			} else if _, name, _ := sqlfunc.RelationName(last.Value()); name != from {
 				return ""
 			}
 			return syntax.QuoteText(syntax.Identifier(to))

@@ -141,7 +141,7 @@ func readTypeChange(r *reader, name string) statement {
 		owner := r.identifier()
 		return func(m *migration) { m.typeNote(name); m.setOwner(owner) }
 	case r.accept("SET", "SCHEMA"):
-		requirePublic(r.identifier())
+		r.requireHome(r.identifier())
 		return func(m *migration) { m.typeNote(name) }
 	}
 	return nil

@@ -115,25 +115,6 @@ func floatDigits(name, value string) (string, error) {
 	return value, nil
 }
 
-// searchPath accepts a path that has public, since PostgreSQL skips schemas that do not exist. It
-// also accepts one without any schema of users, which programs set that qualify every name.
-func searchPath(name, value string) (string, error) {
-	other := false
-	for schema := range strings.SplitSeq(value, ",") {
-		switch strings.Trim(strings.TrimSpace(schema), `"`) {
-		case "public":
-			return value, nil
-		case "", "pg_catalog", "pg_temp", "$user":
-		default:
-			other = true
-		}
-	}
-	if other {
-		return "", unsupported(name, value, "all tables are in the schema public")
-	}
-	return value, nil
-}
-
 // units are those of durations, from the largest.
 var units = []struct {
 	name   string

@@ -28,8 +28,8 @@ var significant = map[string]parameter{
 	"lc_monetary":          {"C", locale},
 	"lc_numeric":           {"C", locale},
 	"lc_time":              {"C", locale},
-	"search_path":          {`"$user", public`, searchPath},
-	"timezone":             {"UTC", nil}, // the session checks and normalises it
+	"search_path":          {`"$user", public`, nil}, // see Check
+	"timezone":             {"UTC", nil},             // the session checks and normalises it
 	"application_name":     {"", nil},
 	"role":                 {"none", nil}, // see Check
 	"trivet.consistency":   {"session", nil},

@@ -127,9 +127,9 @@ func (r *Routine) ResultText() string {
 	return r.Returns
 }
 
-// Definition returns the statement that creates the routine, as pg_get_functiondef prints it.
-func (r *Routine) Definition() string {
-	lines := []string{"CREATE OR REPLACE " + strings.ToUpper(r.Kind()) + " public." +
+// Definition returns the statement that creates the routine in a schema, as pg_get_functiondef prints it.
+func (r *Routine) Definition(home string) string {
+	lines := []string{"CREATE OR REPLACE " + strings.ToUpper(r.Kind()) + " " + syntax.Identifier(home) + "." +
 		syntax.Identifier(r.Name) + "(" + r.Arguments(true) + ")"}
 	if !r.Procedure {
 		lines = append(lines, " RETURNS "+r.ResultText())

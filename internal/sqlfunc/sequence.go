@@ -64,25 +64,29 @@ func schemaOf(c Connection) *schema.Schema {
 	return s
 }
 
-// RelationName returns the name in a text such as public."Item", as regclass reads it.
-func RelationName(text string) (string, error) {
+// RelationName returns the schema, if any, and the name in a text such as public."Item", as regclass
+// reads it.
+func RelationName(text string) (space, name string, err error) {
 	tokens := syntax.Tokens(text)
 	if len(tokens) == 3 && tokens[1].Is(".") {
-		if space := tokens[0].Folded(); space != "public" && space != "pg_temp" {
-			return "", pgsql.Errorf("3F000", "schema %q does not exist", space)
-		}
-		tokens = tokens[2:]
+		space, tokens = tokens[0].Folded(), tokens[2:]
 	}
 	if len(tokens) != 1 || tokens[0].Kind != syntax.Quoted && tokens[0].Kind != syntax.Word {
-		return "", pgsql.Errorf("42P01", "relation %.100q does not exist", text)
+		return "", "", pgsql.Errorf("42P01", "relation %.100q does not exist", text)
 	}
-	return tokens[0].Folded(), nil
+	return space, tokens[0].Folded(), nil
 }
 
 func relationNamed(s *schema.Schema, text string) (*schema.Table, error) {
-	name, err := RelationName(text)
-	if err != nil {
+	space, name, err := RelationName(text)
+	switch {
+	case err != nil:
 		return nil, err
+	case space == "", space == s.Home, space == "pg_temp":
+	case space == "public":
+		return nil, pgsql.Errorf("42P01", "relation %.100q does not exist", text)
+	default:
+		return nil, pgsql.Errorf("3F000", "schema %q does not exist", space)
 	}
 	t, err := s.Relation(name)
 	if err == nil && (t == nil || schema.Visible(t.Name) != name) {
@@ -172,8 +176,9 @@ func currval(c Connection, a builtin.Args) any {
 func lastval(c Connection, _ builtin.Args) any { return drawn(c, 0, "lastval") }
 
 func serialSequence(c Connection, a builtin.Args) any {
-	t := pgsql.Must(relationNamed(schemaOf(c), a.Text(0)))
-	column, space := t.Column(a.Text(1)), "public."
+	s := schemaOf(c)
+	t := pgsql.Must(relationNamed(s, a.Text(0)))
+	column, space := t.Column(a.Text(1)), syntax.Identifier(s.Home)+"."
 	switch {
 	case column == nil || column.Name != a.Text(1):
 		pgsql.Abort(pgsql.Errorf("42703", "column %q of relation %q does not exist", a.Text(1),

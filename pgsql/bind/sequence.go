@@ -99,7 +99,7 @@ func (b *binder) drawsFor(x syntax.Node, t *schema.Table) bool {
 	if !ok {
 		return false
 	}
-	name, _ := sqlfunc.RelationName(written.Value())
+	_, name, _ := sqlfunc.RelationName(written.Value())
 	return slices.ContainsFunc(pgsql.Must(b.Schema.Sequences([]*schema.Table{t})), func(q schema.Sequence) bool {
 		return q.Table == t.Name && strings.EqualFold(q.Name, name)
 	})

@@ -14,14 +14,21 @@ func DeclareDialect(d pgsql.Dialect) string {
 	return "CREATE VIEW " + DialectView + " AS SELECT " + syntax.QuoteText(string(d)) + " AS name"
 }
 
-func (s *Schema) readDialect() (pgsql.Dialect, error) {
-	views, err := s.Objects("name = ?", DialectView)
-	for _, d := range []pgsql.Dialect{pgsql.PostgreSQL, pgsql.SQLite} {
-		if len(views) == 1 && views[0].SQL == DeclareDialect(d) {
-			return d, nil
+// readDeclarations reads the dialect and the home.
+func (s *Schema) readDeclarations() error {
+	views, err := s.Objects("name IN (?, ?) ORDER BY name", DialectView, HomeView)
+	s.Dialect, s.Home = pgsql.Mixed, "public"
+	for _, v := range views {
+		switch {
+		case v.SQL == DeclareDialect(pgsql.PostgreSQL):
+			s.Dialect = pgsql.PostgreSQL
+		case v.SQL == DeclareDialect(pgsql.SQLite):
+			s.Dialect = pgsql.SQLite
+		case s.IsPostgreSQL():
+			s.Home = homeIn(v.SQL)
 		}
 	}
-	return pgsql.Mixed, err
+	return err
 }
 
 // IsPostgreSQL reports whether the database has the dialect postgresql, in which everything has
@@ -32,7 +39,7 @@ func (s *Schema) IsPostgreSQL() bool { return s != nil && s.Dialect == pgsql.Pos
 // Parse parses a user's statement as the database's dialect requires. s may be nil.
 func (s *Schema) Parse(sql string) (*syntax.Tree, error) {
 	if s.IsPostgreSQL() {
-		return syntax.ParsePostgreSQL(sql)
+		return syntax.ParseInSchema(sql, s.Home)
 	}
 	return syntax.Parse(sql)
 }

@@ -20,7 +20,10 @@ type Schema struct {
 	// Dialect is the one that the database was created with or converted to. It is
 	// [pgsql.Mixed] for the dialect "auto".
 	Dialect pgsql.Dialect
-	Read    Reader
+	// Home is the PostgreSQL schema that has all objects. It is public unless CREATE SCHEMA has named
+	// another.
+	Home string
+	Read Reader
 	// Routines caches the functions and procedures for package routine.
 	Routines any
 	tables   map[string]*Table
@@ -35,8 +38,7 @@ func Open(read Reader) (*Schema, error) {
 		return nil, err
 	}
 	s := &Schema{Version: types.Int(rows[0][0]), Read: read, tables: map[string]*Table{}}
-	s.Dialect, err = s.readDialect()
-	return s, err
+	return s, s.readDeclarations()
 }
 
 // Object is a row of sqlite_schema.

@@ -293,7 +293,8 @@ func (p expressions) named() Node {
 		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.sees("double", "precision")):
 		return p.typedLiteral()
 	}
-	name := p.name()
+	// In a column's name of two parts, the first is a table, even if it is named like the schema.
+	name := p.nameWith(p.seesHome() && (!p.PostgreSQL || p.peek(3).Is(".") || p.peek(3).Is("(")))
 	switch {
 	case p.accept(".", "*"):
 		return &Star{p.since(from), name.Name}

@@ -36,19 +36,22 @@ type (
 
 // Parse parses one statement. Errors have SQLSTATE 42601, 0A000 for a recognised but unsupported
 // feature, or 54000 for [ErrTooLong].
-func Parse(sql string) (tree *Tree, err error) { return parse(sql, false) }
+func Parse(sql string) (tree *Tree, err error) { return parse(sql, false, "public") }
 
 // ParsePostgreSQL is like [Parse] for a database of the dialect postgresql. It folds unquoted names
 // to lower case.
-func ParsePostgreSQL(sql string) (*Tree, error) { return parse(sql, true) }
+func ParsePostgreSQL(sql string) (*Tree, error) { return parse(sql, true, "public") }
 
-func parse(sql string, postgres bool) (tree *Tree, err error) {
+// ParseInSchema is like [ParsePostgreSQL] for a database whose objects are in the schema home.
+func ParseInSchema(sql, home string) (*Tree, error) { return parse(sql, true, home) }
+
+func parse(sql string, postgres bool, home string) (tree *Tree, err error) {
 	defer pgsql.Recover(&err)
 	if len(sql) > MaxSize {
 		return nil, ErrTooLong
 	}
 	tokens := slices.AppendSeq(make([]Token, 0, min(len(sql)/3, 256)), Scan(sql))
-	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres}}
+	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres, Home: home}}
 	for p.accept(";") {
 	}
 	p.Root = definitions{queries{expressions{p}}}.statement()
@@ -200,10 +203,19 @@ func (p *parser) identifiers() []string {
 	return enclosed(p, p.identifier)
 }
 
-// name parses a qualified name. The schema public is the database itself, so it is dropped.
-func (p *parser) name() *Name {
+// name parses a qualified name. The schema [Tree.Home] is the database itself, so it is dropped.
+func (p *parser) name() *Name { return p.nameWith(p.seesHome()) }
+
+// seesHome reports whether the name of the database's schema and a dot come next.
+func (p *parser) seesHome() bool {
+	return p.peek(1).Is(".") &&
+		(p.peek(0).Folded() == p.Home || !p.PostgreSQL && strings.EqualFold(p.peek(0).Value(), p.Home))
+}
+
+// nameWith parses a qualified name, which begins with the database's schema if home is true.
+func (p *parser) nameWith(home bool) *Name {
 	from, n := p.at, &Name{}
-	if p.peek(1).Is(".") && strings.EqualFold(p.peek(0).Value(), "public") {
+	if home {
 		p.at += 2
 		p.noise(from)
 	}

@@ -10,7 +10,8 @@ type Tree struct {
 	Locks  bool   // it has FOR UPDATE or the like
 	NoWait bool   // the locking clause has NOWAIT
 
-	PostgreSQL bool // it comes from [ParsePostgreSQL]
+	PostgreSQL bool   // it comes from [ParsePostgreSQL]
+	Home       string // the schema that has the database's objects
 }
 
 // Text returns a node as it was written.

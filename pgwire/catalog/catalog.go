@@ -12,6 +12,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 )
 
 // Limits of one query.
@@ -95,7 +96,9 @@ func OID(kind, name string) int64 {
 // methods that build it fail through [pgsql.Abort].
 type catalog struct {
 	source
-	exact       bool               // the database has the dialect postgresql
+	exact       bool   // the database has the dialect postgresql
+	home        string // the schema that has all objects
+	homeOID     int64
 	rows        map[string]*rowSet // by relation
 	size        int64              // of the rows, in bytes
 	sequences   []schema.Sequence
@@ -117,7 +120,8 @@ type catalog struct {
 
 // build returns the catalogue of a schema.
 func build(from source, s *schema.Schema, memory Memory) *catalog {
-	c := &catalog{source: from, exact: s.IsPostgreSQL(),
+	c := &catalog{source: from, exact: s.IsPostgreSQL(), home: s.Home, homeOID: publicOID,
+
 		schema: s, memory: memory, rows: map[string]*rowSet{},
 		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
 		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},
@@ -139,7 +143,7 @@ func (c *catalog) add(name string, row Row) {
 	if c.rows[name] == nil {
 		c.rows[name] = &rowSet{}
 	}
-	values := r.values(row, c.database)
+	values := r.values(row, c.database, c.home)
 	pgsql.Abort(c.memory.Take(sizeOf(values)))
 	c.size += sizeOf(values)
 	c.rows[name].rows = append(c.rows[name].rows, values)
@@ -160,6 +164,11 @@ func (c *catalog) addBuiltIn() {
 	}
 	c.add("schemata", Row{"catalog_name": c.database, "schema_name": "public",
 		"schema_owner": Owner})
+	if c.home != "public" {
+		c.homeOID = c.oid("schema", c.home)
+		c.add("pg_namespace", Row{"oid": c.homeOID, "nspname": c.home, "nspowner": c.owner()})
+		c.add("schemata", Row{"catalog_name": c.database, "schema_name": c.home, "schema_owner": Owner})
+	}
 	c.add("pg_am", Row{"oid": heapOID, "amname": "heap", "amtype": "t"})
 	for _, name := range slices.Sorted(maps.Keys(indexMethods)) {
 		if name == "btree" || c.exact {
@@ -168,4 +177,9 @@ func (c *catalog) addBuiltIn() {
 	}
 	c.add("pg_tablespace", Row{"oid": 1663, "spcname": "pg_default", "spcowner": OwnerOID})
 	c.addBuiltInTypes()
+}
+
+// qualified returns the name of an object with its schema.
+func (c *catalog) qualified(name string) string {
+	return syntax.Identifier(c.home) + "." + syntax.Identifier(name)
 }

@@ -89,7 +89,7 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	if x.Where != "" {
 		row["indpred"] = predicate(definition)
 	}
-	definition = "INDEX " + syntax.Identifier(x.Name) + " ON public." + syntax.Identifier(t.Name) +
+	definition = "INDEX " + syntax.Identifier(x.Name) + " ON " + c.qualified(t.Name) +
 		" " + definition
 	if x.Unique {
 		definition = "UNIQUE " + definition
@@ -98,7 +98,7 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	c.mention(object{"pg_class", oid}, definition)
 	c.definitions[[2]int64{oid}], row["indoption"] = definition, types.ArrayOf(options)
 	c.add("pg_index", row)
-	c.add("pg_indexes", Row{"schemaname": "public", "tablename": t.Name, "indexname": x.Name,
+	c.add("pg_indexes", Row{"schemaname": c.home, "tablename": t.Name, "indexname": x.Name,
 		"indexdef": definition})
 	return oid
 }
@@ -140,7 +140,7 @@ func (c *catalog) addConstraint(t *schema.Table, k *schema.Constraint, body stri
 		c.mention(object{"pg_constraint", oid}, body)
 	}
 	deferrable := k.Deferrable || k.Deferred
-	maps.Copy(row, Row{"oid": oid, "conname": k.Name, "connamespace": publicOID,
+	maps.Copy(row, Row{"oid": oid, "conname": k.Name, "connamespace": c.homeOID,
 		"contype": strings.ToLower(kind[:1]), "conrelid": c.oid("class", t.Name),
 		"conkey": places(t, k.Columns), "condeferrable": deferrable, "condeferred": k.Deferred,
 		"convalidated": !k.NotValid, "conenforced": true, "conislocal": true, "connoinherit": k.X == nil,

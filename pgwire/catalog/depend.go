@@ -109,7 +109,8 @@ func (c *catalog) named(tokens []syntax.Token) (found []object) {
 		source := *top && (last.Is("FROM") || last.Is("JOIN") || last.Is(",") || last.Is("("))
 		calls := i+1 < len(tokens) && tokens[i+1].Is("(")
 		switch name := t.Value(); {
-		case t.Is("ONLY"), strings.EqualFold(name, "public"), t.Is(".") && source:
+		case t.Is("ONLY"), i+1 < len(tokens) && tokens[i+1].Is(".") && strings.EqualFold(name, c.home),
+			t.Is(".") && source:
 			continue
 		case t.Is("("):
 			inFrom = append(inFrom, source)

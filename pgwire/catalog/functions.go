@@ -85,12 +85,6 @@ func (c *query) functions() map[string]builtin.Function {
 		return c.find("pg_database", "datname", a.Text(0))["size"]
 	})
 	define("pg_size_pretty", "int8 -> text", prettySize)
-	define("current_schemas", "bool -> name[]", func(a builtin.Args) any {
-		if a.Int(0) != 0 { // include the implicitly searched schemas
-			return `["pg_catalog","public"]`
-		}
-		return `["public"]`
-	})
 	return all
 }
 
@@ -173,7 +167,7 @@ func (c *query) reference(a builtin.Args) (oid any) {
 	case "regrole":
 		oid = c.find("pg_roles", "rolname", strings.Trim(name, `"`))["oid"]
 	default:
-		oid = lookup(namespaces, unqualified(name))
+		oid = cmp.Or(lookup(namespaces, unqualified(name)), lookup(c.catalog().oids, "schema "+unqualified(name)))
 	}
 	if oid == nil {
 		pgsql.Abort(pgsql.Errorf(state, "%.100q does not exist", name))

@@ -10,7 +10,7 @@ import (
 func (c *catalog) addExtensions() {
 	for _, n := range pgsql.Must(c.schema.Notes(schema.ExtensionNote)) {
 		c.add("pg_extension", Row{"oid": c.oid("extension", n.Name), "extname": n.Name,
-			"extowner": c.owner(), "extnamespace": publicOID, "extversion": "1.0"})
+			"extowner": c.owner(), "extnamespace": c.homeOID, "extversion": "1.0"})
 	}
 }
 
@@ -30,8 +30,10 @@ func (c *catalog) addComments(tables map[string]*schema.Table) {
 			c.describe(object{"pg_class", c.find("class", n.Name)}, n.Value)
 		case kind == "type", kind == "extension":
 			c.describe(object{"pg_" + kind, c.find(kind, name)}, n.Value)
-		case kind == "schema":
+		case n.Name == "schema public":
 			ofPublic = n.Value
+		case kind == "schema":
+			c.describe(object{"pg_namespace", c.homeOID}, n.Value)
 		}
 	}
 	if c.exact || c.dumping {

@@ -73,7 +73,7 @@ func (c *catalog) addSequence(q schema.Sequence, o schema.SequenceOptions, t *sc
 	c.add("pg_sequence", Row{"seqrelid": oid, "seqtypid": int64(kind.OID), "seqstart": o.Start,
 		"seqincrement": o.Increment, "seqmin": o.Min, "seqmax": o.Max, "seqcache": o.Cache,
 		"seqcycle": o.Cycle})
-	c.add("pg_sequences", Row{"schemaname": "public", "sequencename": q.Name, "cache_size": o.Cache,
+	c.add("pg_sequences", Row{"schemaname": c.home, "sequencename": q.Name, "cache_size": o.Cache,
 		"sequenceowner": Owner, "data_type": int64(kind.OID), "start_value": o.Start,
 		"min_value": o.Min, "max_value": o.Max, "increment_by": o.Increment, "cycle": o.Cycle})
 	if !identity {
@@ -97,7 +97,7 @@ func (c *catalog) sequenceName(table, column string) string {
 
 func (c *query) serialSequence(a builtin.Args) any {
 	if name := c.catalog().sequenceName(unqualified(a.Text(0)), a.Text(1)); name != "" {
-		return "public." + syntax.Identifier(name)
+		return c.catalog().qualified(name)
 	}
 	return nil
 }

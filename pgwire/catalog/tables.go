@@ -71,7 +71,7 @@ func (c *catalog) find(kind, name string) int64 { return c.oids[kind+" "+strings
 func (c *catalog) addClass(name, kind string, row Row) int64 {
 	oid := c.oid("class", name)
 	c.classes[oid] = true
-	maps.Copy(row, Row{"oid": oid, "relname": name, "relkind": kind, "relnamespace": publicOID,
+	maps.Copy(row, Row{"oid": oid, "relname": name, "relkind": kind, "relnamespace": c.homeOID,
 		"relowner": c.owner(), "reltuples": -1, "relpersistence": "p", "relreplident": "d",
 		"relispopulated": row["relispopulated"] != false})
 	c.add("pg_class", row)
@@ -100,7 +100,7 @@ func (c *catalog) addTable(t *schema.Table) {
 		"relhasrules": t.RelKind() != "r", "relispopulated": !t.Unpopulated,
 		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
 	row := Row{"table_name": t.Name, "table_type": tableType, "is_insertable_into": yesNo(!view),
-		"is_typed": "NO", "schemaname": "public", "tablename": t.Name, "tableowner": Owner,
+		"is_typed": "NO", "schemaname": c.home, "tablename": t.Name, "tableowner": Owner,
 		"hasindexes": t.Indexes() != nil, "hastriggers": c.addTriggers(t, oid)}
 	switch kind {
 	case "m":
@@ -111,7 +111,7 @@ func (c *catalog) addTable(t *schema.Table) {
 		query := c.addRule(t, oid)
 		c.add("tables", row)
 		c.add("views", Row{"table_name": t.Name, "view_definition": query, "is_updatable": "NO"})
-		c.add("pg_views", Row{"schemaname": "public", "viewname": t.Name, "viewowner": Owner,
+		c.add("pg_views", Row{"schemaname": c.home, "viewname": t.Name, "viewowner": Owner,
 			"definition": query})
 	default:
 		c.add("tables", row)
@@ -137,7 +137,7 @@ func (c *catalog) addRule(t *schema.Table, view int64) string {
 		"ev_type": "1", "ev_enabled": "O", "is_instead": true})
 	c.add("pg_depend", Row{"classid": relations()[rule.relation].oid, "objid": rule.oid,
 		"refclassid": classOID, "refobjid": view, "deptype": "i"})
-	c.depend(object{"pg_class", view}, object{"pg_namespace", publicOID})
+	c.depend(object{"pg_class", view}, object{"pg_namespace", c.homeOID})
 	c.mentions = append(c.mentions, mention{rule, query, c.exact && reliesOnKey(query)})
 	return query
 }

@@ -43,7 +43,7 @@ func constant(sql string, to types.Type, typeName string) string {
 		return "now()"
 	case len(tokens) > 3 && tokens[0].Is("nextval") && tokens[2].Kind == syntax.String &&
 		(len(tokens) == 4 || len(tokens) == 6 && tokens[3].Is("::")):
-		if name, err := sqlfunc.RelationName(tokens[2].Value()); err == nil {
+		if _, name, err := sqlfunc.RelationName(tokens[2].Value()); err == nil {
 			return nextValue(name)
 		}
 	}

@@ -108,8 +108,9 @@ func (h *routineHost) Env() (_ bind.Env, err error) {
 	if user := settings["user"]; h.env.Constants == nil || user != h.env.Constants["user"] {
 		name := cmp.Or(settings["database"], user)
 		h.env.Constants = map[string]string{"current_user": user, "session_user": user, "current_role": user,
-			"user": user, "current_database": name, "current_catalog": name, "current_schema": "public"}
+			"user": user, "current_database": name, "current_catalog": name}
 	}
+	h.env.Constants["current_schema"] = h.env.Schema.Home
 	return h.env, err
 }
 
