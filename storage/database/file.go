@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/sqliteos"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -94,10 +95,23 @@ func OpenFile(path string) (*File, error) {
 			return nil, errors.Join(fmt.Errorf("open the file: pragma %s: %w", p, err), c.close())
 		}
 	}
-	if err := f.readHeader(); err != nil {
+	if err := errors.Join(f.ignoreSchema(), f.readHeader()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the file: %w", err), c.close())
 	}
 	return f, nil
+}
+
+// ignoreSchema keeps the connection from loading the schema again. It would do that with what it
+// remembers of pages that have since been overwritten, and could take the file for corrupt.
+func (f *File) ignoreSchema() error {
+	for _, sql := range []string{readPage, writePage} {
+		st, err := f.c.keep(sql)
+		if err != nil {
+			return err
+		}
+		sqliteos.IgnoreSchema(st.p)
+	}
+	return nil
 }
 
 func (f *File) readHeader() error {
