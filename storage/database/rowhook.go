@@ -2,6 +2,7 @@ package database
 
 import (
 	"context"
+	"slices"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -9,6 +10,7 @@ import (
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/writeset"
@@ -200,7 +202,9 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 	}
 	st := writeset.Statement{Replay: func() writeset.Replay { return replayOf(in, may) }}
 	if in.redefines() {
-		if st.Before, err = w.rows.Schema(); err != nil {
+		rewrites := func(e schema.Edit) bool { return e.SQL != "" || e.NewName != "" }
+		appends := verb(in.SQL) == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
+		if st.Before, err = w.rows.Schema(appends); err != nil {
 			return nil, err
 		}
 		w.forget(in.SQL) // so that the authorizer sees it

@@ -9,6 +9,7 @@ import (
 
 	"trivet/pgsql/builtin"
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/sqliteos"
 )
 
 // This file supports clients that translate statements according to the schema.
@@ -41,7 +42,9 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 }
 
 func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
-	if err := c.refreshSchema(); err != nil {
+	if st := c.kept[in.SQL]; st != nil && st.info.ReadOnly && sqliteos.ReadsOnlyDefinitions(st.p) {
+		sqliteos.IgnoreSchema(st.p)
+	} else if err := c.refreshSchema(); err != nil {
 		return err
 	}
 	return c.read(ctx, in, sink)

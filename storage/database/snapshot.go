@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/sqliteos"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -46,6 +47,7 @@ func (s *snapshot) Refresh() error {
 	if s.read, err = s.c.keep(readPage); err != nil {
 		return err
 	}
+	sqliteos.IgnoreSchema(s.read.p)
 	if err := s.load(1, s.first[:]); err != nil {
 		return err
 	}

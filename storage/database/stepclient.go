@@ -181,7 +181,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	if how := ending(in.SQL); how != "" {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
-	if t.shared == nil {
+	if t.shared == nil && !in.migrates(t.may) {
 		if s.Before != nil && in.readsLocally() {
 			if err := s.Before(ctx); err != nil {
 				return out, "", err
@@ -191,11 +191,20 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 		if err != nil || !writes {
 			return out, rest, err
 		}
+	}
+	if t.shared == nil {
 		t.shared = s.db.newStepClient(t.may, s.lastID, t.until)
 	}
 	r, err := t.shared.run(ctx, stepRun, in, sink)
 	s.lastID = t.shared.lastID
 	return r.Outcome, "", err
+}
+
+// migrates reports whether the statement is an owner's write that was translated for one version of
+// the schema. No reader then needs to load that version to find out that it writes.
+func (in Statement) migrates(may Privilege) bool {
+	word := verb(in.SQL)
+	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
 }
 
 // readsLocally reports whether the statement's result may depend on this node's copy.

@@ -86,7 +86,7 @@ func (s *Set) Undo(c *Conn) error {
 // Statement describes a statement that has just run.
 type Statement struct {
 	// Redefined is true if it may have changed the schema. Before is then the earlier schema, or
-	// nil if that is unknown.
+	// zero if that is unknown.
 	Redefined bool
 	Before    Schema
 	Reads     []string // tables that its changes depend on

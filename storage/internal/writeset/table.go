@@ -169,22 +169,34 @@ func (c *Conn) references(t *table) (rowids []string, err error) {
 	return rowids, err
 }
 
-// Schema is a digest of sqlite_schema: the table of each definition, by its text.
-type Schema map[string]string
+// Schema is a digest of the rows of sqlite_schema from some rowid on.
+type Schema struct {
+	after  int64
+	tables map[string]string // the table of each definition, by its text
+}
 
 // Schema returns the connection's current schema, to find out later what a statement has changed.
-func (c *Conn) Schema() (Schema, error) {
-	s := Schema{}
-	return s, c.db.Query("SELECT sql, tbl_name FROM sqlite_schema WHERE sql NOT NULL",
-		func(r []any) { s[r[0].(string)] = r[1].(string) })
+// If that statement only adds definitions, the existing ones are not read.
+func (c *Conn) Schema(appends bool) (s Schema, err error) {
+	if !appends {
+		return c.schemaAfter(0)
+	}
+	err = c.db.Query("SELECT ifnull(max(rowid), 0) FROM sqlite_schema", func(r []any) { s.after = r[0].(int64) })
+	return s, err
+}
+
+func (c *Conn) schemaAfter(rowid int64) (Schema, error) {
+	s := Schema{rowid, map[string]string{}}
+	return s, c.db.Query("SELECT sql, tbl_name FROM sqlite_schema WHERE rowid > ? AND sql NOT NULL",
+		func(r []any) { s.tables[r[0].(string)] = r[1].(string) }, rowid)
 }
 
 // changedTables returns the tables whose definitions, indexes or triggers differ from before.
 func (c *Conn) changedTables(before Schema) (tables []string, err error) {
-	now, err := c.Schema()
+	now, err := c.schemaAfter(before.after)
 	for _, pair := range [][2]Schema{{before, now}, {now, before}} {
-		for definition, table := range pair[0] {
-			if _, same := pair[1][definition]; !same {
+		for definition, table := range pair[0].tables {
+			if _, same := pair[1].tables[definition]; !same {
 				tables = append(tables, table)
 			}
 		}
