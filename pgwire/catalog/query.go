@@ -22,10 +22,9 @@ type query struct {
 	*Session
 	conn    *sqlite.Conn
 	memory  Memory
-	current *catalog                 // nil until it is needed
-	server  map[string][]Row         // cache of Session.Rows
-	tables  map[string]*virtualTable // by namespace and name
-	failure error                    // of a function or a virtual table
+	current *catalog         // nil until it is needed
+	server  map[string][]Row // cache of Session.Rows
+	failure error            // of a function or a virtual table
 }
 
 // Query runs a plan. It passes the column names to columns, and then each row to row unless that is
@@ -33,8 +32,7 @@ type query struct {
 func (s *Session) Query(ctx context.Context, plan *bind.Plan, args []any,
 	columns func([]string) error, row func([]any) error) (err error) {
 	defer pgsql.Recover(&err)
-	c := &query{Session: s, memory: s.newMemory(), server: map[string][]Row{},
-		tables: map[string]*virtualTable{}}
+	c := &query{Session: s, memory: s.newMemory(), server: map[string][]Row{}}
 	c.conn = pgsql.Must(sqlite.OpenConn(":memory:", sqlite.OpenReadWrite|sqlite.OpenCreate))
 	defer c.conn.Close()
 	c.memory.Watch(c.conn)
@@ -47,7 +45,7 @@ func (s *Session) Query(ctx context.Context, plan *bind.Plan, args []any,
 	c.conn.Limit(sqlite.LimitLikePatternLength, maxPattern)
 	c.install(ctx, plan.SQL)
 	c.createTables(plan, row != nil)
-	st := c.prepare(plan.SQL)
+	st := c.prepare(withoutNamespaces(plan.SQL))
 	defer st.Finalize()
 	names := make([]string, st.ColumnCount())
 	for i := range names {

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -55,39 +56,53 @@ func sizeOf(row []any) int64 {
 	return int64(size)
 }
 
-// createTables creates a virtual table for each relation of a plan. Unless fill is set, they are
+// createTables provides a virtual table for each relation of a plan. Unless fill is set, they are
 // empty.
 func (c *query) createTables(plan *bind.Plan, fill bool) {
-	if plan.Relations == nil && plan.Tables == nil {
-		return
-	}
-	pgsql.Abort(c.conn.SetModule("rows", &sqlite.Module{Connect: c.connect,
-		UseConnectAsCreate: true}))
-	attached := map[string]bool{"main": true}
-	create := func(namespace string, t *schema.Table, rows func() *rowSet) {
-		if !attached[namespace] {
-			attached[namespace] = true
-			c.exec("ATTACH ':memory:' AS " + namespace)
+	provided := map[*schema.Table]bool{}
+	// SQLite finds a module's own table under any qualifier, and needs no DDL for it. A table of the
+	// database is created instead, so that it can hide a relation of information_schema.
+	provide := func(t *schema.Table, own bool, rows func() *rowSet) {
+		if provided[t] {
+			return
 		}
-		if key := namespace + "." + t.Name; c.tables[key] == nil {
-			c.tables[key] = &virtualTable{query: c, table: t, set: &rowSet{}}
-			if fill {
-				c.tables[key].set = rows()
-			}
-			c.exec("CREATE VIRTUAL TABLE " + namespace + "." + syntax.QuoteName(t.Name) +
-				" USING rows")
+		provided[t] = true
+		v, module := &virtualTable{query: c, table: t, set: &rowSet{}}, t.Name
+		if fill {
+			v.set = rows()
+		}
+		if !own {
+			module = "table_" + strconv.Itoa(len(provided))
+		}
+		pgsql.Abort(c.conn.SetModule(module, &sqlite.Module{Connect: v.connect, UseConnectAsCreate: true}))
+		if !own {
+			c.exec("CREATE VIRTUAL TABLE IF NOT EXISTS " + syntax.QuoteName(t.Name) + " USING " + module)
 		}
 	}
 	for _, name := range plan.Relations {
 		if r := relations()[name]; r != nil {
-			create(r.namespace, &r.Table, func() *rowSet { return c.rowsOf(r) })
+			provide(&r.Table, true, func() *rowSet { return c.rowsOf(r) })
 		} else {
-			create("main", counterTable(name), func() *rowSet { return c.counterOf(name) })
+			provide(counterTable(name), true, func() *rowSet { return c.counterOf(name) })
 		}
 	}
 	for _, t := range plan.Tables {
-		create("main", t, func() *rowSet { return nil })
+		provide(t, false, func() *rowSet { return nil })
 	}
+}
+
+// withoutNamespaces removes the first part from names of columns such as pg_catalog.pg_class.oid,
+// since the connection has no such database.
+func withoutNamespaces(sql string) string {
+	var out strings.Builder
+	tokens, end := syntax.Tokens(sql), 0
+	for i, t := range tokens {
+		if i+3 < len(tokens) && tokens[i+1].Is(".") && tokens[i+3].Is(".") && t.Pos >= end {
+			out.WriteString(sql[end:t.Pos])
+			end = tokens[i+1].End()
+		}
+	}
+	return out.String() + sql[end:]
 }
 
 // rowsOf returns the rows of a catalogue relation.
@@ -119,13 +134,9 @@ func (c *query) serverRows(name string) []Row {
 	return c.server[name]
 }
 
-func (c *query) connect(
-	_ *sqlite.Conn, o *sqlite.VTableConnectOptions,
-) (sqlite.VTable, *sqlite.VTableConfig, error) {
-	v := c.tables[o.DatabaseName+"."+o.VTableName]
-	if v == nil {
-		return nil, nil, pgsql.Errorf("42P01", "no such table: %s", o.VTableName)
-	}
+func (v *virtualTable) connect(*sqlite.Conn, *sqlite.VTableConnectOptions) (
+	sqlite.VTable, *sqlite.VTableConfig, error,
+) {
 	columns := make([]string, len(v.table.Columns))
 	for i, column := range v.table.Columns {
 		switch columns[i] = syntax.QuoteName(column.Name); {
