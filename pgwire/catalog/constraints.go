@@ -71,7 +71,8 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	row := Row{"indexrelid": oid, "indrelid": c.oid("class", t.Name), "indnatts": len(all), "indnullsnotdistinct": x.NullsNotDistinct,
 		"indnkeyatts": len(keys), "indisunique": x.Unique, "indkey": places(t, all),
 		"indisprimary": x.Constraint == syntax.PrimaryKey, "indimmediate": true, "indisvalid": true,
-		"indisready": true, "indislive": true, "indcollation": zeros, "indclass": zeros}
+		"indisready": true, "indislive": true, "indcollation": zeros,
+		"indclass": types.ArrayOf(c.operatorClasses(t, x))}
 	for i, key := range x.Keys {
 		attribute := Row{"attrelid": oid, "attnum": i + 1, "attname": "expr", "atttypmod": -1,
 			"atttypid": int64(types.Text), "attstattarget": -1}
