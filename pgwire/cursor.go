@@ -169,7 +169,37 @@ func (n *session) prepareSQL(ctx context.Context, sql string) error {
 	if as < 2 {
 		return &storage.SQLError{State: "42601", Message: "write PREPARE name AS statement"}
 	}
-	return n.prepare(ctx, tokens[1].Value(), newStatement(sql[tokens[as].End():]))
+	text := sql[tokens[as].End():]
+	if as > 4 && n.exact() {
+		text = castParameters(text, sql[tokens[2].End():tokens[as-1].Pos])
+	}
+	return n.prepare(ctx, tokens[1].Value(), newStatement(text))
+}
+
+// castParameters casts the parameters of a statement to a list of types.
+func castParameters(sql, list string) string {
+	var names []string
+	from, depth := 0, 0
+	for t := range syntax.Scan(list + ",") {
+		switch {
+		case t.Is("("):
+			depth++
+		case t.Is(")"):
+			depth--
+		case t.Is(",") && depth == 0:
+			names, from = append(names, list[from:t.Pos]), t.End()
+		}
+	}
+	var out strings.Builder
+	end := 0
+	for t := range syntax.Scan(sql) {
+		if i, _ := strconv.Atoi(t.Text[1:]); t.Kind == syntax.Parameter && i >= 1 && i <= len(names) &&
+			out.Len() <= syntax.MaxSize {
+			out.WriteString(sql[end:t.Pos] + "(" + t.Text + "::" + names[i-1] + ")")
+			end = t.End()
+		}
+	}
+	return out.String() + sql[end:]
 }
 
 // expand resolves EXECUTE name [(values)] to the prepared statement, with the values substituted

@@ -117,6 +117,31 @@ func TestOnlyOwnersWriteStoredForms(t *testing.T) {
 	})
 }
 
+func TestInternalsAreOutOfReach(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{`CREATE TABLE job (id serial, sql text);
+			CREATE FUNCTION run() RETURNS trigger AS 'BEGIN EXECUTE NEW.sql; RETURN NEW; END' LANGUAGE plpgsql;
+			CREATE TRIGGER run BEFORE INSERT ON job FOR EACH ROW EXECUTE FUNCTION run()`, ""},
+		{"INSERT INTO job (sql) VALUES ('DELETE FROM trivet_sequence')", "42939"},
+		{`SELECT pg_steps('[{"SQL": "DELETE FROM trivet_sequence"}]', '') FROM pg_class`, "42883"},
+	})
+}
+
+func TestStatementsThatPostgreSQLAnswersOtherwise(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{"CREATE TABLE t (n int); CREATE VIEW v AS TABLE t", ""},
+		{"EXPLAIN SELECT * FROM t", "SCAN t"},
+		{"EXPLAIN ANALYZE SELECT * FROM t", "0A000"},
+		{"DELETE FROM v", "0A000"},
+		{"ALTER TABLE t ADD m int; ALTER TABLE t RENAME n TO k; SELECT max(n) IS NULL FROM v", "t"},
+		// SQLite's functions would take minutes.
+		{"SELECT btrim(repeat('é', 200000), repeat('ü', 200000) || 'é')", "54000"},
+		{"SELECT strpos(repeat('a', 4000000), repeat('a', 2000000) || 'b')", "0"},
+	})
+}
+
 func TestImplicitTransactions(t *testing.T) {
 	t.Parallel()
 	c := newFixtureIn(t, "postgresql").open("")

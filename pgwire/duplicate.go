@@ -18,17 +18,17 @@ func (e *executor) duplicate(
 	err error, table string, columns []string, s *statement, args []storage.SQLValue,
 ) error {
 	t, index := e.uniqueIndex(table, columns)
-	if t != nil && (slices.Index(s.Tables, t) != 0 || routine.Triggers(t) != nil) {
-		s = &statement{translation: &translation{}} // the statement's values are not those of the row
-	}
 	values := s.written(columns, args)
+	if t != nil && (slices.Index(s.Tables, t) != 0 || routine.Triggers(t) != nil) {
+		values = slices.Repeat([]string{"?"}, len(columns)) // the statement's may not be those of the row
+	}
 	if t != nil && index.Where == "" && slices.Contains(values, "?") {
 		row, _ := e.findDuplicate(t, columns, s, args) // on failure, still report the original error
 		for i, v := range row {
 			values[i] = t.Column(columns[i]).Type.In(e.Zone()).Format(v)
 		}
 	}
-	return &violated{error: err, home: e.home, table: table, constraint: index.Name,
+	return &violated{error: err, table: table, constraint: index.Name,
 		detail: fmt.Sprintf("Key (%s)=(%s) already exists.", syntax.Identifiers(columns),
 			strings.Join(values, ", "))}
 }

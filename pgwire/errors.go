@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"unicode/utf8"
@@ -47,6 +48,7 @@ func toCharOffset(err error, text string) error {
 type violated struct {
 	error
 	home, table, column, constraint, detail string
+	message                                 string // PostgreSQL's, if it replaces that of the error
 }
 
 func (v *violated) Unwrap() error { return v.error }
@@ -57,19 +59,39 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	if !ok || !strings.HasPrefix(string(failure.State), "23") || isDescribed(err, failure) {
 		return err
 	}
-	kind, what, _ := strings.Cut(failure.Message, " constraint failed: ")
+	kind, what, ofSQLite := strings.Cut(failure.Message, " constraint failed: ")
+	switch {
+	case failure.Message == foreignKeyFailed && e.n.exact():
+		// SQLite reports ON DELETE RESTRICT like the error of a trigger.
+		err = &storage.SQLError{State: database.StateForeignKey, Message: failure.Message}
+		err = brokenReference(e, err, s, args)
+	case !ofSQLite && e.n.exact():
+		err = withNames(err, failure.Message)
+	default:
+		err = describeViolation(e, err, kind, what, s, args)
+	}
+	if v, ok := err.(*violated); ok {
+		if v.home = e.home; ofSQLite && e.n.exact() {
+			v.reword(kind, s)
+		}
+	}
+	return err
+}
+
+// describeViolation interprets SQLite's message "KIND constraint failed: what".
+func describeViolation(e *executor, err error, kind, what string, s *statement, args []storage.SQLValue) error {
 	table, _, ofColumns := strings.Cut(what, ".")
 	columns := strings.ReplaceAll(what, table+".", "")
 	switch enum, isEnum := strings.CutPrefix(what, schema.EnumMark); {
 	case kind == "CHECK" && isEnum:
 		return &storage.SQLError{State: "22P02", Message: "invalid input value for enum " + enum}
 	case kind == "CHECK":
-		return &violated{error: err, home: e.home, constraint: what}
+		return &violated{error: err, constraint: what}
 	case !ofColumns:
-		return &violated{error: err, home: e.home, constraint: strings.Trim(strings.TrimPrefix(what, "index "),
+		return &violated{error: err, constraint: strings.Trim(strings.TrimPrefix(what, "index "),
 			"'")}
 	case kind == "NOT NULL":
-		return &violated{error: err, home: e.home, table: table, column: columns}
+		return &violated{error: err, table: table, column: columns}
 	}
 	return e.duplicate(err, table, strings.Split(columns, ", "), s, args)
 }
@@ -94,7 +116,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	}
 	if v, ok := errors.AsType[*violated](err); ok {
 		r.SchemaName, r.TableName, r.ColumnName = v.home, v.table, v.column
-		r.ConstraintName, r.Detail = v.constraint, v.detail
+		r.ConstraintName, r.Detail, r.Message = v.constraint, v.detail, cmp.Or(v.message, r.Message)
 	}
 	return r
 }

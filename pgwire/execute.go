@@ -32,18 +32,27 @@ type result struct {
 
 // Columns implements [storage.SQLSink].
 func (r *result) Columns(names []storage.SQLColumn) error {
-	r.names = names
+	r.names = visible(r.s.translation, names)
 	return nil
 }
 
 // Row implements [storage.SQLSink].
 func (r *result) Row(row []storage.SQLValue) error {
+	row = visible(r.s.translation, row)
 	if r.count++; r.count == 1 {
 		if err := r.begin(row); err != nil {
 			return err
 		}
 	}
 	return r.to.row(row)
+}
+
+// visible returns the columns or values of a row that the client gets.
+func visible[T any](t *translation, row []T) []T {
+	if t != nil && t.Explains && len(row) > 0 {
+		return row[len(row)-1:]
+	}
+	return row
 }
 
 func (r *result) begin(first []storage.SQLValue) error {
@@ -227,7 +236,7 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 		return "INSERT 0 " + strconv.FormatInt(done.Changed, 10)
 	case "UPDATE", "DELETE", "MERGE":
 		return verb + " " + strconv.FormatInt(done.Changed, 10)
-	case "SELECT", "VALUES", "WITH", "(", "PRAGMA", "EXPLAIN":
+	case "SELECT", "VALUES", "TABLE", "WITH", "(", "PRAGMA", "EXPLAIN":
 		return "SELECT " + strconv.FormatInt(done.Rows, 10)
 	case "CREATE", "DROP", "ALTER":
 		for t := range syntax.Scan(s.text) {

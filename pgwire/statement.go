@@ -163,7 +163,7 @@ func (e *executor) translate(s *statement) (*translation, error) {
 var (
 	transactionVerbs = syntax.NewKeywords("BEGIN START COMMIT END ROLLBACK ABORT SAVEPOINT RELEASE")
 	// dataVerbs begin the statements whose meaning or columns depend on the schema.
-	dataVerbs = syntax.NewKeywords("SELECT VALUES WITH ( INSERT REPLACE UPDATE DELETE MERGE CALL EXPLAIN")
+	dataVerbs = syntax.NewKeywords("SELECT VALUES TABLE WITH ( INSERT REPLACE UPDATE DELETE MERGE CALL EXPLAIN")
 )
 
 func (e *executor) read(s *statement) (t *translation, err error) {
@@ -225,6 +225,7 @@ func (e *executor) describe(s *statement) (t *translation, d storage.SQLDescript
 	if err == nil && syntax.Verb(d.Rest) != "" {
 		err = errSeveral
 	}
+	d.Columns = visible(t, d.Columns)
 	return t, d, t.traced(err)
 }
 
@@ -287,7 +288,7 @@ func (s *statement) prune() {
 		if change, ok := s.tree.Root.(*syntax.Change); ok {
 			stump.Root = &syntax.Change{Verb: change.Verb}
 		}
-		s.tree, s.Written, s.Keys, s.Origin = stump, nil, nil, func(int) int { return 0 }
+		s.tree, s.Written, s.Keys, s.OldKeys, s.Origin = stump, nil, nil, nil, func(int) int { return 0 }
 	}
 }
 

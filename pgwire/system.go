@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"slices"
+	"time"
 
 	"trivet/internal/pgsetting"
 	"trivet/pgsql"
@@ -98,6 +99,16 @@ func (e *executor) functions() map[string]builtin.Function {
 	define("pg_backend_pid", "-> int4", func(builtin.Args) any { return int64(e.n.pid) })
 	define("pg_postmaster_start_time", "-> timestamptz", func(builtin.Args) any {
 		return stamp(e.n.server.started)
+	})
+	define("pg_sleep", "float8 -> text", func(a builtin.Args) any {
+		select { // a longer sleep ends with the query's time limit
+		case <-time.After(time.Duration(min(types.Float(a[0])*1e9, float64(e.catalog.MaxTime)))):
+		case <-e.ctx.Done():
+		}
+		if e.ctx.Err() != nil || types.Float(a[0]) > e.catalog.MaxTime.Seconds() {
+			pgsql.Abort(pgsql.ErrCanceled)
+		}
+		return ""
 	})
 	define("pg_cancel_backend", "int4 -> bool", func(a builtin.Args) any {
 		return pgsql.Must(e.signal(a.Int(0), false))

@@ -158,10 +158,13 @@ func appendField(into []byte, v storage.SQLValue, t types.Type) (_ []byte, err e
 
 func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, bool) {
 	start, count := len(into), 0
-	for _, n := range []uint32{1, 1, uint32(element.OID), 0, 1} { // dimensions, NULLs, type, length, origin
+	for _, n := range []uint32{1, 0, uint32(element.OID), 0, 1} { // dimensions, NULLs, type, length, origin
 		into = wire.AppendUint32(into, n)
 	}
 	err := types.EachElement(types.String(v), func(v any) (err error) {
+		if v == nil {
+			into[start+7] = 1
+		}
 		if v, err = types.Cast(v, types.Type{}, element); err == nil {
 			into, err = appendField(into, v, element)
 		}

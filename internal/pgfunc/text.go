@@ -34,11 +34,17 @@ var texts = []entry{
 	inline("split_part(text, text, int4) text", "pg_split_part($*)"),
 	inline("translate(text, text, text) text", "pg_translate($*)"),
 	inline("starts_with ^@(text, text) bool", "pg_starts_with($*)"),
-	inline("btrim trim(text, text=' ') text", "trim($1, $2)"),
-	inline("ltrim(text, text=' ') text", "ltrim($1, $2)"),
-	inline("rtrim(text, text=' ') text", "rtrim($1, $2)"),
-	inline("strpos(text, text) int4", "instr($1, $2)"),
-	inline("position(text, text) int4; position(bytea, bytea) int4", "instr($2, $1)"),
+	inline("btrim trim(text) text", "trim($1, ' ')"), trimming("btrim trim", strings.Trim),
+	inline("ltrim(text) text", "ltrim($1, ' ')"), trimming("ltrim", strings.TrimLeft),
+	inline("rtrim(text) text", "rtrim($1, ' ')"), trimming("rtrim", strings.TrimRight),
+	define("strpos(text, text) int4", func(a Args) any { // SQLite's instr takes quadratic time
+		if before, _, found := strings.Cut(a.text(0), a.text(1)); found {
+			return utf8.RuneCountInString(before) + 1
+		}
+		return 0
+	}),
+	inline("position(text, text) int4", "pg_strpos_text_text($2, $1)"),
+	define("position(bytea, bytea) int4", func(a Args) any { return strings.Index(a.text(1), a.text(0)) + 1 }),
 	inline("concat(printed...) text", "concat('', $*)"),
 	inline("~<~(text, text) bool", "($1 < $2)"), inline("~<=~(text, text) bool", "($1 <= $2)"),
 	inline("~>~(text, text) bool", "($1 > $2)"), inline("~>=~(text, text) bool", "($1 >= $2)"),
@@ -257,4 +263,12 @@ func unaccent(a Args) any {
 		}
 		return r
 	}, plainLetters.Replace(a.text(0)))
+}
+
+// trimming defines a function that removes the characters of a set. SQLite's has no limit on its work.
+func trimming(names string, trim func(text, set string) string) entry {
+	return define(names+"(text, text) text", func(a Args) any {
+		bound(len(a.text(0))*len(a.text(1)), 8*maxWork)
+		return trim(a.text(0), a.text(1))
+	})
 }

@@ -49,6 +49,8 @@ type Report struct {
 
 	Notices     []Notice `cbor:"9,keyasint,omitempty"`
 	noticeBytes int
+
+	updating any // the rowid of the last row that an upsert has updated
 }
 
 // Connection is the database connection that runs the calling statement.
@@ -116,7 +118,7 @@ func (f Function) Call(c Connection, args []any) (any, error) {
 // All holds every function, keyed by its name without [builtin.Prefix].
 var All = func() map[string]Function {
 	all := map[string]Function{}
-	for _, group := range []map[string]Function{steps, clock, settings, sequences} {
+	for _, group := range []map[string]Function{steps, upserts, clock, settings, sequences} {
 		maps.Copy(all, group)
 	}
 	return all

@@ -230,3 +230,44 @@ func (x *execution) snapshot(table string, h *history, from func(string) string)
 func idList(ids map[int64]bool) string {
 	return string(pgsql.Must(json.Marshal(append([]int64{}, slices.Sorted(maps.Keys(ids))...))))
 }
+
+// StepsSQL returns the SQL that runs steps with the parameters of the calling statement.
+func StepsSQL(steps []Step) string {
+	params := 0
+	for i, s := range steps {
+		steps[i].With, steps[i].SQL = numbered(s.With, &params), numbered(s.SQL, &params)
+	}
+	var program strings.Builder
+	encoder := json.NewEncoder(&program)
+	encoder.SetEscapeHTML(false)
+	pgsql.Abort(encoder.Encode(steps))
+	return "pg_steps(" + syntax.QuoteText(program.String()) + ", " + packed(params) + ")"
+}
+
+// numbered writes the parameters in sql as ?1, and raises highest to the highest number.
+func numbered(sql string, highest *int) string {
+	var out strings.Builder
+	done := 0
+	for t := range syntax.Scan(sql) {
+		if t.Kind == syntax.Parameter {
+			n, _ := strconv.Atoi(t.Text[1:])
+			out.WriteString(sql[done:t.Pos] + "?")
+			*highest, done = max(*highest, n), t.Pos+1
+		}
+	}
+	return out.String() + sql[done:]
+}
+
+// packed returns the SQL that passes the first count parameters as one argument.
+func packed(count int) string {
+	const most = 100 // arguments of one call
+	sql := "x''"
+	for from := 1; from <= count; from += most {
+		args := []string{sql}
+		for n := from; n < from+most && n <= count; n++ {
+			args = append(args, "?"+strconv.Itoa(n))
+		}
+		sql = "pg_pack(" + strings.Join(args, ", ") + ")"
+	}
+	return sql
+}

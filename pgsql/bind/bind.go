@@ -3,6 +3,7 @@ package bind
 import (
 	"time"
 
+	"trivet/internal/pgrewrite"
 	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
@@ -43,6 +44,8 @@ type Plan struct {
 	Relations []string // the catalogue tables that it reads
 	Arguments string   // if set, a query on the user's database whose row supplies the parameters of SQL
 
+	// Explains is set if the client gets only the last column of EXPLAIN QUERY PLAN.
+	Explains bool
 	// Call is set if the statement only calls a routine that a session should run itself.
 	Call *routine.Call
 	// Counts is the table whose serial key is generated for each row, or "".
@@ -53,6 +56,8 @@ type Plan struct {
 	// Keys, if set, returns a query for the values that an INSERT or UPDATE assigns to the given
 	// columns, or "" if it cannot.
 	Keys func(columns []string) string
+	// OldKeys is like Keys for the values that an UPDATE or DELETE removes.
+	OldKeys func(columns []string) string
 	// Origin maps a position in SQL to the position in the client's text.
 	Origin func(position int) int
 }
@@ -84,6 +89,9 @@ type binder struct {
 	merging bool          // the statement stands for a MERGE
 	oneRow  *syntax.Query // the last query that cannot have several rows
 
+	masks  masks
+	probed *syntax.Query // set during the first pass over a query with grouping sets
+
 	defining   bool // it binds a definition, whose references are recorded
 	references []Reference
 	changing   *schema.Table // the table of the current change
@@ -112,7 +120,7 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 // declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
-	tree, merging := expanded(tree)
+	tree, merging := pgrewrite.Statement(tree)
 	b := newBinder(tree, env)
 	b.merging = merging
 	copy(b.plan.Params, given)
@@ -152,7 +160,7 @@ func (b *binder) root() (err error) {
 }
 
 func (b *binder) statement(n syntax.Node) []column {
-	if b.standard() && !b.stored && (needsSteps(n) || b.merging) {
+	if b.standard() && !b.stored && (pgrewrite.NeedsSteps(n) || b.merging) {
 		return b.inSteps(n)
 	}
 	switch n := n.(type) {
@@ -163,7 +171,11 @@ func (b *binder) statement(n syntax.Node) []column {
 	case *syntax.Call:
 		return b.procedure(n)
 	case *syntax.Explain:
-		b.statement(n.Statement)
+		if b.statement(n.Statement); b.standard() {
+			b.Replace(syntax.Span{From: n.From, To: n.Statement.Extent().From}, "EXPLAIN QUERY PLAN")
+			b.plan.Explains = true
+			return []column{{value: value{Type: text, name: "QUERY PLAN"}}}
+		}
 	case *syntax.Transaction:
 		if b.Replace(n, n.Verb); n.Savepoint != "" {
 			b.Wrap("", n, " TO "+syntax.QuoteName(n.Savepoint))

@@ -80,7 +80,12 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 	return c
 }
 
+// volatiles may return another value at each call.
+var volatiles = syntax.NewKeywords(`random nextval setval clock_timestamp gen_random_uuid gen_random_bytes
+	gen_salt uuid_generate_v1 uuid_generate_v1mc uuid_generate_v4`)
+
 func (b *binder) call(n *syntax.Call) value {
+	b.scope.volatile = b.scope.volatile || b.scope.listing && volatiles.Has(n.Name.Name)
 	if v, ok := b.onSequences(n); ok {
 		return v
 	}
@@ -89,11 +94,11 @@ func (b *binder) call(n *syntax.Call) value {
 	}
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
-		b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
+		b.groupingCall, b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {
-			return value{Type: v.Type, name: c.name, enum: v.enum}
+			return value{Type: v.Type, name: c.name, enum: v.enum, labels: v.labels}
 		}
 	}
 	v := value{name: c.name}
@@ -139,6 +144,9 @@ func (b *binder) bySignature(c invocation) types.Type {
 	}
 	if strings.Contains(c.name, "_advisory_") && strings.HasSuffix(c.name, "_shared") {
 		b.check(c, pgsql.Unsupported("a shared advisory lock", "take an exclusive one"))
+	}
+	if b.standard() { // the catalogue passes unquoted calls on to the database's internal functions
+		b.Replace(c.Name, syntax.QuoteName(c.name))
 	}
 	for _, arg := range c.args {
 		b.coerce(arg, types.Type{})

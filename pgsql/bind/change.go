@@ -56,6 +56,10 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.plan.Keys = func(keys []string) string { return b.updatedKeys(n, target.name, keys) }
 	}
 	if b.standard() {
+		if n.Verb != "INSERT" && n.With == nil && target.hasRowIDs() {
+			b.plan.OldKeys = func(keys []string) string { return f.OldKeys(n, keys) }
+		}
+		b.markUpdates(n, target, conditions)
 		b.writeFilter(n, f)
 		columns := b.standardReturning(n, target, f)
 		b.firing(n, t)

@@ -105,6 +105,8 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 	b.overriding, b.changing = n.Overriding, t
 	if t.RelKind() == "m" || t.RelKind() == "S" {
 		b.check(n.Table, pgsql.Errorf("42809", "cannot change %q, which is not a table", n.Table.Name))
+	} else if b.standard() && t.Kind == "view" && routine.Triggers(t) == nil {
+		b.check(n.Table, pgsql.Unsupported("changing a view", "change its table, or give it an INSTEAD OF trigger"))
 	}
 	b.translateName(n.Table, n.Alias, t)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgfunc"
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -63,7 +64,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		b.ordering(n, b.frameKey(n, b.expr(n.X)))
 	}
 	v.node = n
-	v = b.finished(v)
+	v = b.masked(b.finished(v))
 	b.note(v)
 	return v
 }
@@ -163,17 +164,11 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 		if b.typed() && (v.IsArray() || v.Is(types.Bytea)) {
 			b.check(n, pgsql.Unsupported("ARRAY() of arrays or of bytea", "use jsonb_agg()"))
 		}
-		b.Replace(n, overRows(b.Text(n.Query), "json_group_array(pg_value)"))
+		b.Replace(n, pgrewrite.OverRows(b.Text(n.Query), "json_group_array(pg_value)"))
 		return value{Type: v.Array(), name: "array"}
 	}
 	b.single(n)
 	return v
-}
-
-// overRows returns a subquery that computes result over a one-column query, whose column is named
-// pg_value.
-func overRows(query, result string) string {
-	return "(WITH pg_rows(pg_value) AS (" + query + ") SELECT " + result + " FROM pg_rows)"
 }
 
 // maxArguments is the most arguments that are passed to a SQLite function.
@@ -192,7 +187,7 @@ func (b *binder) array(n *syntax.Array) value {
 		b.Replace(n, "json_array("+strings.Join(b.sqls(elements), ", ")+")")
 	} else {
 		rows := "VALUES (" + strings.Join(b.sqls(elements), "), (") + ")"
-		b.Replace(n, overRows(rows, "json_group_array(pg_value)"))
+		b.Replace(n, pgrewrite.OverRows(rows, "json_group_array(pg_value)"))
 	}
 	t.Rigor = types.Strict
 	return value{Type: t.Unsized().Array(), name: "array"}

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -14,11 +14,9 @@ import (
 
 // filter selects the rows that an UPDATE or DELETE changes.
 type filter struct {
-	target  *relation
-	tables  string // of FROM or USING
-	where   string
-	carried []string // the columns of the tables, if RETURNING needs them
-	star    []match
+	pgrewrite.Filter
+	target *relation
+	star   []match
 }
 
 // filter binds the clauses that select the rows.
@@ -26,18 +24,21 @@ type filter struct {
 // SQLite's RETURNING sees only the changed table. If it needs others, the join is computed first,
 // as the CTE pg_joined, in which RETURNING looks up each row.
 func (b *binder) filter(n *syntax.Change, target *relation) *filter {
-	f := &filter{target: target, where: "true"}
+	f := &filter{target: target, Filter: pgrewrite.Filter{Alias: target.name, Where: "true"}}
+	if target.hasRowIDs() {
+		f.Table = target.table.Name
+	}
 	b.scope.first = len(b.scope.relations)
 	f.star = b.joins(n.Sources)
 	if b.scope.first = 0; n.Sources != nil {
-		f.tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
+		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
 	}
 	for _, condition := range n.Conditions {
 		b.predicate(condition, "WHERE")
-		f.where = "(" + b.Text(condition) + ")"
+		f.Where = "(" + b.Text(condition) + ")"
 	}
 	if b.script != nil && target.hasRowIDs() {
-		f.where += " AND " + target.rowID() + " NOT IN pg_written"
+		f.Where += " AND " + target.rowID() + " NOT IN pg_written"
 	}
 	if !b.returnsJoined(n) {
 		return f
@@ -48,22 +49,19 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 	}
 	for _, r := range b.scope.relations[1:] {
 		for i, c := range r.columns {
-			r.columns[i].sql = fmt.Sprint("pg_joined.c", len(f.carried))
-			f.carried = append(f.carried, fmt.Sprint(r.reference(c), " AS c", len(f.carried)))
+			r.columns[i].sql = fmt.Sprint("pg_joined.c", len(f.Carried))
+			f.Carried = append(f.Carried, fmt.Sprint(r.reference(c), " AS c", len(f.Carried)))
 		}
 	}
 	return f
 }
 
 func (r *relation) hasRowIDs() bool { return r.table != nil && r.table.Kind == "table" }
-func (r *relation) rowID() string   { return syntax.QuoteName(r.name) + "." + rowID }
+func (r *relation) rowID() string   { return syntax.QuoteName(r.name) + "." + pgrewrite.RowID }
 
 func assignsKey(n *syntax.Change, target *relation) bool {
 	key := target.table.Key()
-	return key != nil && key.Type.IsInteger() &&
-		slices.ContainsFunc(n.Set, func(a syntax.Assignment) bool {
-			return slices.ContainsFunc(a.Columns, func(c *syntax.Name) bool { return c.Name == key.Name })
-		})
+	return key != nil && key.Type.IsInteger() && pgrewrite.Assigns(n, key.Name)
 }
 
 // returnsJoined reports whether RETURNING may refer to a table of FROM or USING.
@@ -86,42 +84,6 @@ func (b *binder) returnsJoined(n *syntax.Change) bool {
 	return false
 }
 
-// matching returns a query for the ids of the selected rows, and further columns.
-func (f *filter) matching(more ...string) string {
-	t := f.target
-	tables := "main." + syntax.QuoteName(t.table.Name) + " AS " + syntax.QuoteName(t.name)
-	if f.tables != "" {
-		tables += ", " + f.tables
-	}
-	return "SELECT " + strings.Join(append([]string{t.rowID() + " AS pg_row"}, more...), ", ") +
-		" FROM " + tables + " WHERE " + f.where
-}
-
-// joined returns the definition of pg_joined, or "" if it is not needed.
-func (f *filter) joined() string {
-	if f.carried == nil {
-		return ""
-	}
-	return "pg_joined AS MATERIALIZED (" + f.matching(f.carried...) + " GROUP BY 1)"
-}
-
-// clauses returns the filter's SQL for a statement.
-func (f *filter) clauses(verb string) string {
-	switch id := f.target.rowID(); {
-	case f.carried != nil && verb == "UPDATE":
-		return " FROM pg_joined WHERE " + id + " = pg_joined.pg_row"
-	case f.carried != nil:
-		return " WHERE " + id + " IN (SELECT pg_row FROM pg_joined)"
-	case f.tables == "":
-		return " WHERE " + f.where
-	case verb == "UPDATE":
-		return " FROM " + f.tables + " WHERE " + f.where
-	case f.target.hasRowIDs():
-		return " WHERE " + id + " IN (" + f.matching() + ")"
-	}
-	return " WHERE EXISTS (SELECT 1 FROM " + f.tables + " WHERE " + f.where + ")"
-}
-
 // writeFilter replaces the clauses that select the rows, after all else is bound.
 func (b *binder) writeFilter(n *syntax.Change, f *filter) {
 	if b.script != nil {
@@ -131,11 +93,7 @@ func (b *binder) writeFilter(n *syntax.Change, f *filter) {
 		return
 	}
 	head := syntax.Span{From: n.From, To: n.Filter.From}
-	sql := b.Text(head) + f.clauses(n.Verb)
-	if joined := f.joined(); joined != "" {
-		sql = syntax.PrependWith(joined, sql)
-	}
-	b.Replace(syntax.Span{From: n.From, To: n.Filter.To}, sql)
+	b.Replace(syntax.Span{From: n.From, To: n.Filter.To}, f.Apply(n.Verb, b.Text(head)))
 }
 
 // standardReturning binds RETURNING.
@@ -148,8 +106,12 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 	for i, c := range target.columns {
 		target.columns[i].sql = own.reference(c)
 	}
+	if b.returnsXmax(n, target) {
+		target.columns = append(target.columns, column{value: value{Type: bigint, name: "xmax"}, hidden: true,
+			sql: call("was_updated", own.rowID())})
+	}
 	s := b.scope
-	if s.star = target.members(); f.carried == nil {
+	if s.star = target.members(); f.Carried == nil {
 		s.relations = []*relation{target}
 	} else {
 		s.star = append(s.star, f.star...)
@@ -164,6 +126,27 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 	columns = b.results([][]column{columns}, destination{client: true})
 	b.label(n.Returning, byItem)
 	return columns
+}
+
+// returnsXmax reports whether an INSERT returns the system column xmax. It is 0 for a new row, so
+// programs learn from it what an upsert has done.
+func (b *binder) returnsXmax(n *syntax.Change, target *relation) bool {
+	return n.Verb == "INSERT" && n.Returning != nil && target.hasRowIDs() && !assignsKey(n, target) &&
+		slices.ContainsFunc(b.tree.Tokens[n.Returning[0].From:n.To], func(t syntax.Token) bool {
+			return t.Folded() == "xmax"
+		})
+}
+
+// markUpdates makes an upsert record the row that it updates, if xmax needs that. where has the
+// condition of DO UPDATE, if there is one.
+func (b *binder) markUpdates(n *syntax.Change, target *relation, where []syntax.Node) {
+	switch mark := call("updating", target.rowID()); {
+	case n.Set == nil || !b.returnsXmax(n, target):
+	case len(where) > 0:
+		b.Wrap(mark+" AND (", where[0], ")")
+	default:
+		b.Wrap("", n.Set[len(n.Set)-1].X, " WHERE "+mark)
+	}
 }
 
 // checkTargets refuses the columns of an INSERT or UPDATE that are unknown or repeated.

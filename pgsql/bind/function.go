@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -190,7 +191,7 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
 		"current_timestamp":
-		return b.yield(c, Now, zoned), true
+		return b.yield(c, b.now(c.name), zoned), true
 	case "extract", "date_part":
 		return b.extract(c), true
 	case "date_trunc":
@@ -216,6 +217,16 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 	return value{}, false
 }
 
+// now returns the SQL for a function of the present time, in a statement without exact types.
+func (b *binder) now(function string) string {
+	if !b.standard() {
+		return Now
+	} else if function != "statement_timestamp" && function != "clock_timestamp" {
+		function = "now"
+	}
+	return call(function)
+}
+
 // truncate binds date_trunc, whose optional third argument replaces the session's time zone.
 func (b *binder) truncate(c invocation) value {
 	if c.arg(1).Is(types.Interval, types.Time) {
@@ -234,7 +245,7 @@ var fractions = map[string]int32{"epoch": 6, "second": 6, "millisecond": 3}
 
 func (b *binder) extract(c invocation) value {
 	x, function := c.arg(1), "date_part"
-	if difference := subtraction(x.node); difference != nil && !x.Known() {
+	if difference := pgrewrite.Subtraction(x.node); difference != nil && !x.Known() {
 		// The operands are declared as text or untyped. Only EXTRACT shows that they are times.
 		b.Replace(x.node, call("timestamp_diff", b.Text(difference.X), b.Text(difference.Y)))
 		x.Type = interval
@@ -253,17 +264,6 @@ func (b *binder) extract(c invocation) value {
 		return value{Type: scaled(numeric, 0)}
 	}
 	return value{Type: scaled(numeric, fractions[unit])}
-}
-
-// subtraction returns n as a subtraction, ignoring parentheses, or nil.
-func subtraction(n syntax.Node) *syntax.Binary {
-	if row, ok := n.(*syntax.Row); ok && len(row.Items) == 1 {
-		return subtraction(row.Items[0])
-	}
-	if binary, ok := n.(*syntax.Binary); ok && binary.Op == "-" {
-		return binary
-	}
-	return nil
 }
 
 // zone binds AT TIME ZONE.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -20,16 +21,17 @@ type grouping struct {
 	outputs                bool   // a clause that sees groups is being bound
 	hasKeys                bool   // the query has GROUP BY
 	aggregated             bool
-	lastUse, lastAggregate int             // the tokens of the latest column and aggregate
-	uses                   []columnUse     // of columns in the outputs, outside of aggregates
-	compounds              []compound      // the expressions around them
-	keys                   map[string]bool // the normal forms of the keys
+	lastUse, lastAggregate int              // the tokens of the latest column and aggregate
+	uses                   []columnUse      // of columns in the outputs, outside of aggregates
+	compounds              []compound       // the expressions around them
+	keys                   map[string]int64 // the normal forms of the keys, with their bits in grouping sets
+	keySQL                 []string
 }
 
 type columnUse struct {
-	at        int // the token
-	name, sql string
-	owner     *relation
+	compound
+	name  string
+	owner *relation
 }
 
 type compound struct {
@@ -37,9 +39,9 @@ type compound struct {
 	sql string
 }
 
-func (s *scope) use(at int, r *relation, c *column) {
-	if s.lastUse = at; s.outputs {
-		s.uses = append(s.uses, columnUse{at, c.name, r.reference(*c), cmp.Or(c.owner, r)})
+func (s *scope) use(at syntax.Span, r *relation, c *column) {
+	if s.lastUse = at.From; s.outputs {
+		s.uses = append(s.uses, columnUse{compound{at, r.reference(*c)}, c.name, cmp.Or(c.owner, r)})
 	}
 }
 
@@ -53,7 +55,7 @@ func (s *scope) foldsIn(n syntax.Node) bool { return s.aggregated && within(s.la
 // usesSince returns the index of the first use within a node that has just been bound.
 func (s *scope) usesSince(n syntax.Node) int {
 	i := len(s.uses)
-	for i > 0 && within(s.uses[i-1].at, n) {
+	for i > 0 && within(s.uses[i-1].From, n) {
 		i--
 	}
 	return i
@@ -138,9 +140,11 @@ func (b *binder) standardClauses(n *syntax.Select) {
 			b.predicate(condition, "WHERE")
 		}
 	}
-	b.scope.keys = map[string]bool{}
-	for _, key := range n.GroupBy {
-		b.inClause("GROUP BY", func() { b.scope.keys[b.normalForm(b.groupKey(key))] = true })
+	s := b.scope
+	s.keys = map[string]int64{}
+	for i, key := range n.GroupBy {
+		b.inClause("GROUP BY", func() { s.keySQL = append(s.keySQL, b.groupKey(key)) })
+		s.keys[b.normalForm(s.keySQL[i])] |= 1 << min(i, 62)
 	}
 	b.exprs(n.Groups[len(n.GroupBy):])
 }
@@ -148,7 +152,7 @@ func (b *binder) standardClauses(n *syntax.Select) {
 // groupKey binds a key of GROUP BY, and returns the SQL of its expression. A name is first that of
 // a table's column, and only then that of a result.
 func (b *binder) groupKey(key syntax.Node) string {
-	if name, ok := unparenthesized(key).(*syntax.Name); ok {
+	if name, ok := pgrewrite.Unparenthesized(key).(*syntax.Name); ok {
 		if m, certain := b.lookup(name); m.scope == b.scope || !certain {
 			v := b.expr(key)
 			b.checkComparable(key, column{value: v})
@@ -181,23 +185,26 @@ func (b *binder) normalForm(sql string) string {
 
 // checkGroups refuses a column that has no single value in a group.
 func (b *binder) checkGroups(n *syntax.Select, s *scope) {
-	if !b.checks() || !s.hasKeys && !s.aggregated && n.Having == nil {
+	if !b.checks() || !s.hasKeys && !s.aggregated && n.Having == nil || n.Sets != nil && b.probed == nil {
 		return
 	}
-	var covered []syntax.Span
-	for _, c := range s.compounds {
-		if s.keys[b.normalForm(c.sql)] {
-			covered = append(covered, c.Span)
-		}
-	}
+	noKey := func(c compound) bool { return s.keys[b.normalForm(c.sql)] == 0 }
+	covered, keyed := slices.DeleteFunc(s.compounds, noKey), []compound(nil)
 	for _, u := range s.uses {
 		b.spend(len(covered))
-		covers := func(c syntax.Span) bool { return within(u.at, c) }
-		if !s.keys[b.normalForm(u.sql)] && !slices.ContainsFunc(covered, covers) &&
-			!b.groupedByKey(s, u.owner) {
-			b.check(syntax.Span{From: u.at}, pgsql.Errorf("42803", "column %q must appear in the "+
+		use := u.compound
+		for _, c := range covered { // the outermost is the last
+			if within(u.From, c) {
+				use = c
+			}
+		}
+		if keyed = append(keyed, use); use == u.compound && noKey(use) && (n.Sets != nil || !b.groupedByKey(s, u.owner)) {
+			b.check(u, pgsql.Errorf("42803", "column %q must appear in the "+
 				"GROUP BY clause or be used in an aggregate function", u.owner.name+"."+u.name))
 		}
+	}
+	if n.Sets != nil {
+		b.noteMasks(n, s, keyed)
 	}
 }
 
@@ -208,34 +215,25 @@ func (b *binder) groupedByKey(s *scope, r *relation) bool {
 		key = r.table.PrimaryKey()
 	}
 	return key != nil && !slices.ContainsFunc(key.Columns, func(name string) bool {
-		return !s.keys[b.normalForm(r.reference(column{value: value{name: name}}))]
+		return s.keys[b.normalForm(r.reference(column{value: value{name: name}}))] == 0
 	})
 }
 
-// aggregateAll makes a query with HAVING form one group. SQLite does so only for an aggregate in
+// aggregateAll makes a query with HAVING or the empty grouping set form one group. SQLite does so only for an aggregate in
 // the list.
 func (b *binder) aggregateAll(n *syntax.Select, t term) {
 	folds := func(c column) bool { return c.folds }
-	if n.Having != nil && n.GroupBy == nil && n.Items != nil && !slices.ContainsFunc(t.items, folds) {
+	if (n.Sets != nil || n.Having != nil && n.GroupBy == nil) && n.Items != nil && !slices.ContainsFunc(t.items, folds) {
 		b.Wrap("iif(count(*) >= 0, ", n.Items[0].X, ", NULL)")
 	}
 }
 
 // single makes a subquery that stands for a value fail if it has several rows.
 func (b *binder) single(n *syntax.Subquery) {
-	if b.checks() && n.Keyword == "" && !b.isSet(n) && !b.hasOneRow(n.Query) {
+	if b.checks() && n.Keyword == "" && !pgrewrite.IsSet(b.tree, n) && !b.hasOneRow(n.Query) {
 		b.Wrap("(SELECT * FROM (SELECT * FROM ", n,
 			" LIMIT 2) GROUP BY NULL HAVING "+call("only_row", "count(*)")+")")
 	}
-}
-
-// isSet reports whether a subquery is the operand of IN, ANY or ALL.
-func (b *binder) isSet(n *syntax.Subquery) bool {
-	tokens, from, to := b.tree.Tokens, n.From-1, n.To
-	for from > 0 && to < len(tokens) && tokens[from].Is("(") && tokens[to].Is(")") {
-		from, to = from-1, to+1
-	}
-	return from >= 0 && slices.ContainsFunc([]string{"IN", "ANY", "SOME", "ALL"}, tokens[from].Is)
 }
 
 // hasOneRow reports whether the query that has just been bound cannot have several rows.

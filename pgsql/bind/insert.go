@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -35,9 +36,12 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	}
 	enclosed := b.convertRows(n.Rows, given, to.columns)
 	more, values := b.omitted(t, to.columns)
+	if (!n.Upsert || b.standard()) && n.With == nil && !slices.Contains(to.columns, nil) {
+		b.plan.Keys = b.insertedKeys(n, to.columns, more)
+	}
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
-	} else if !enclosed && n.Upsert && endsWithTable(n.Rows) && !b.stored {
+	} else if !enclosed && n.Upsert && pgrewrite.EndsWithTable(n.Rows) && !b.stored {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
 	all := slices.Concat(to.columns, more)
@@ -46,23 +50,38 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	} else if more != nil {
 		b.Wrap("", n.Columns[len(n.Columns)-1], ", "+columnList(more))
 	}
-	if !n.Upsert && n.With == nil && !slices.Contains(all, nil) {
-		b.plan.Keys = func(keys []string) string {
-			return "WITH pg_new(" + columnList(all) + ") AS (" + b.Text(n.Rows) + ") SELECT " +
-				syntax.Identifiers(keys) + " FROM pg_new"
-		}
-	}
 }
 
-// endsWithTable reports whether the translation of a query may end with its FROM clause.
-func endsWithTable(q *syntax.Query) bool {
-	switch last := q.Terms[len(q.Terms)-1].(type) {
-	case *syntax.Select:
-		return last.SourcesEnd == q.To
-	case *syntax.Subquery:
-		return last.To == q.To
+// insertedKeys returns the [Plan.Keys] of an INSERT. Its queries avoid the values of other columns
+// where they can, because a default may write to a sequence.
+func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column) func([]string) string {
+	values, _ := n.Rows.Terms[0].(*syntax.Values)
+	oneRow := b.standard() && values != nil && values.Span == n.Rows.Span && len(values.Rows) == 1
+	var rows string
+	var row []string
+	if oneRow {
+		for _, x := range values.Rows[0].Items {
+			row = append(row, b.Text(x))
+		}
+	} else if omitted != nil && b.standard() {
+		rows = b.Text(n.Rows)
 	}
-	return false
+	return func(keys []string) string {
+		var list []string
+		for i, c := range given[:min(len(row), len(given))] {
+			if slices.Contains(keys, c.Name) {
+				list = append(list, row[i]+" AS "+syntax.Identifier(c.Name))
+			}
+		}
+		columns, query := given, rows
+		if len(list) == len(keys) {
+			return "SELECT " + syntax.Identifiers(keys) + " FROM (SELECT " + strings.Join(list, ", ") + ")"
+		} else if rows == "" {
+			columns, query = slices.Concat(given, omitted), b.Text(n.Rows)
+		}
+		return "WITH pg_new(" + columnList(columns) + ") AS (" + query + ") SELECT " +
+			syntax.Identifiers(keys) + " FROM pg_new"
+	}
 }
 
 // serials records that the serial key is generated, and refuses to generate any other serial
@@ -70,7 +89,7 @@ func endsWithTable(q *syntax.Query) bool {
 func (b *binder) serials(n *syntax.Change, t *schema.Table, given []*schema.Column) {
 	for _, c := range t.Columns {
 		switch {
-		case t.Counter(c) == nil || !leftToDefault(n, slices.Index(given, c)):
+		case t.Counter(c) == nil || !pgrewrite.LeftToDefault(n, slices.Index(given, c)):
 		case c != t.Key():
 			b.check(n.Table, pgsql.Unsupported("counting in a serial column other than the key",
 				"give "+syntax.QuoteName(c.Name)+" a value, or make it the primary key"))
@@ -78,20 +97,6 @@ func (b *binder) serials(n *syntax.Change, t *schema.Table, given []*schema.Colu
 			b.plan.Counts = t.Name
 		}
 	}
-}
-
-// leftToDefault reports whether the last row gives no value for the column at a position, which is
-// -1 if the column is not listed.
-func leftToDefault(n *syntax.Change, at int) bool {
-	if at < 0 {
-		return true
-	}
-	values, ok := n.Rows.Terms[0].(*syntax.Values)
-	if !ok || at >= len(values.Rows[len(values.Rows)-1].Items) {
-		return false
-	}
-	word, ok := values.Rows[len(values.Rows)-1].Items[at].(*syntax.Literal)
-	return ok && word.Is("DEFAULT")
 }
 
 func columnList(columns []*schema.Column) string {

@@ -5,15 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
 
 // This file resolves names by PostgreSQL's rules. SQLite's are looser: they ignore case, and accept
 // result columns and later tables. So the translation qualifies each name with its table.
-
-// rowID is the name of a row's key in SQLite that a table is least likely to use for a column.
-const rowID = "_rowid_"
 
 // match is a column that a name may refer to.
 type match struct {
@@ -55,7 +53,7 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 		}
 	}
 	if n.Name == "ctid" && found.column == nil && next.relation.hasRowIDs() {
-		found, found.column = next, &column{value: value{Type: bigint, name: n.Name}, stored: rowID}
+		found, found.column = next, &column{value: value{Type: bigint, name: n.Name}, stored: pgrewrite.RowID}
 	}
 	return found
 }
@@ -79,9 +77,9 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 	} else {
 		b.Replace(n, sql)
 	}
-	m.scope.use(n.From, m.relation, m.column)
+	m.scope.use(n.Span, m.relation, m.column)
 	b.recordColumn(n.Span, m)
-	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum,
+	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, labels: m.labels,
 		required: m.required && !m.relation.optional}
 }
 
@@ -142,7 +140,7 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 		}
 		b.spend(copyWork + len(m.relation.name) + len(m.name))
 		if slices.Contains(b.scope.relations, m.relation) {
-			b.scope.use(n.From, m.relation, m.column)
+			b.scope.use(n.Span, m.relation, m.column)
 		}
 		sql := m.relation.reference(*m.column)
 		if b.typed() {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -255,17 +256,7 @@ func (b *binder) quantified(n *syntax.Quantified) value {
 	if test == "" {
 		test = "(" + b.sql(x) + ") " + n.Op + " pg_value"
 	}
-	return b.yield(n, quantify(rows, test, n.All), boolean)
-}
-
-// quantify returns the SQL that tests any or all rows of a query, whose column is pg_value.
-func quantify(rows, test string, all bool) string {
-	// NULL is encoded as 0.5, between false and true.
-	fold := "coalesce(max(coalesce(" + test + ", 0.5)), 0)"
-	if all {
-		fold = "coalesce(min(coalesce(" + test + ", 0.5)), 1)"
-	}
-	return overRows(rows, "nullif("+fold+", 0.5)")
+	return b.yield(n, pgrewrite.Quantify(rows, test, n.All), boolean)
 }
 
 // candidates returns a query for the values that ANY or ALL compares with x.

@@ -3,7 +3,9 @@ package bind
 import (
 	"slices"
 	"strconv"
+	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -12,7 +14,7 @@ import (
 // expression. It replaces the key by the column's number.
 func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
 	at := -1
-	switch key := unparenthesized(key).(type) {
+	switch key := pgrewrite.Unparenthesized(key).(type) {
 	case *syntax.Name:
 		b.spend(len(columns))
 		for i, c := range columns {
@@ -40,13 +42,6 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 	}
 	b.Replace(key, strconv.Itoa(at+1))
 	return &columns[at]
-}
-
-func unparenthesized(n syntax.Node) syntax.Node {
-	if row, ok := n.(*syntax.Row); ok && len(row.Items) == 1 {
-		return unparenthesized(row.Items[0])
-	}
-	return n
 }
 
 // listedAt returns the index of the result column that is spelled like a key, or -1.
@@ -98,6 +93,31 @@ func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []colu
 		b.check(s.DistinctOn[0], pgsql.Errorf("42P10",
 			"SELECT DISTINCT ON expressions must match initial ORDER BY expressions"))
 	}
+}
+
+// distinctTerms binds DISTINCT ON in the terms of a compound query.
+func (b *binder) distinctTerms(terms []term) {
+	defer b.leave(b.scope)
+	for _, t := range terms {
+		if s, ok := t.node.(*syntax.Select); ok && s.DistinctOn != nil {
+			b.scope = t.scope
+			b.standardOrder(&syntax.Query{}, s, t.rows[0])
+		}
+	}
+}
+
+// sortedFields returns the keys of ORDER BY that sort by a row.
+func (b *binder) sortedFields(row value, descending bool) string {
+	keys := b.sqls(row.fields)
+	for i, v := range row.fields {
+		if v.ranked() {
+			keys[i] = b.rank(v)(keys[i])
+		} else if v.constant != nil {
+			keys[i] = "NULL" // a number would be a position
+		}
+		keys[i] += map[bool]string{true: " DESC NULLS FIRST", false: " NULLS LAST"}[descending]
+	}
+	return strings.Join(keys, ", ")
 }
 
 // standardKey binds a sort key, and returns it with the SQL of its expression. If expand is set,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -26,17 +27,19 @@ type destination struct {
 
 // term is one bound operand of a compound query. Its expressions can still be rewritten.
 type term struct {
-	node  syntax.Node
-	scope *scope
-	rows  [][]column // one, except for VALUES; nil if the columns are unknown
-	items []column   // one for each item of the SELECT list
+	node     syntax.Node
+	scope    *scope
+	rows     [][]column     // one, except for VALUES; nil if the columns are unknown
+	items    []column       // one for each item of the SELECT list
+	expanded map[int]string // see [binder.takeExpanded]
 }
 
 // query binds a query and returns its columns, or nil if they are unknown.
 func (b *binder) query(q *syntax.Query, to destination) []column {
 	defer b.leave(b.enter())
 	b.with(q.With)
-	b.passLocks(q)
+	pgrewrite.PassLocks(q)
+	b.findMasks(q)
 	terms := make([]term, len(q.Terms))
 	var rows [][]column
 	for i, n := range q.Terms {
@@ -58,34 +61,24 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	if b.standard() && to.common != nil && to.common.Recursive {
 		b.unenclose(q.Terms)
 	}
-	b.intersectFirst(q.Terms)
+	b.compound(q.Terms, columns)
 	inner, callWriters := b.postponeWriters(q, terms, columns)
 	b.lockRows(q, terms, inner)
 	callWriters()
+	if b.typed() && !to.client && to.table == nil && (to.common == nil || !to.common.recurs) &&
+		slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile }) {
+		// Without OFFSET, SQLite copies a subquery's expressions to each use of their columns.
+		b.Wrap("SELECT * FROM (", q, ") LIMIT -1 OFFSET 0")
+	}
 	if s, ok := q.Terms[0].(*syntax.Select); ok && len(terms) == 1 && b.scope.set == "" &&
 		(s.Sources == nil || b.scope.aggregated && !b.scope.hasKeys) {
 		b.oneRow = q
 	}
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
-			enum: c.enum}
+			enum: c.enum, labels: c.labels}
 	}
 	return columns
-}
-
-// intersectFirst makes INTERSECT bind tighter than UNION and EXCEPT. SQLite evaluates left to
-// right.
-func (b *binder) intersectFirst(terms []syntax.Node) {
-	for first := 0; first < len(terms) && b.onStrictTables(); {
-		last := first
-		for last+1 < len(terms) && b.tree.Tokens[terms[last].Extent().To].Is("INTERSECT") {
-			last++
-		}
-		if 0 < first && first < last {
-			b.Wrap("SELECT * FROM (", through(terms[first], terms[last]), ")")
-		}
-		first = last + 1
-	}
 }
 
 // through returns the span from the first node to the last.
@@ -127,7 +120,7 @@ func (b *binder) term(n syntax.Node) term {
 		}
 		b.scope.qualifies = true
 		b.sources(n.Sources)
-		b.scope.outputs, b.scope.hasKeys = true, n.GroupBy != nil
+		b.scope.outputs, b.scope.hasKeys = true, !n.Grouping.Empty()
 		b.scope.results, t.items = b.items(n.Items)
 		if t.rows = [][]column{b.scope.results}; b.standard() {
 			if b.standardClauses(n); n.Distinct {
@@ -229,6 +222,9 @@ func (b *binder) results(rows [][]column, to destination) []column {
 				return v.node == nil
 			})
 		} else if columns[i].Type = values[0].Type; len(values) > 1 || values[0].open {
+			if len(values) > 1 && b.typed() {
+				columns[i].enum = enumOf(values)
+			}
 			columns[i].Type, columns[i].width = b.unify(values), nil
 		}
 		if to.client && columns[i].IsReference() {
@@ -263,6 +259,9 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 	if single && b.standard() {
 		b.standardOrder(q, s, columns)
 		return
+	}
+	if b.standard() {
+		b.distinctTerms(terms)
 	}
 	for _, key := range q.Order {
 		c := b.result(key.X, columns)
@@ -336,6 +335,10 @@ func (b *binder) onlyResultIsClear(name string) bool {
 // ordering makes a key sort as its type does in PostgreSQL.
 func (b *binder) ordering(key *syntax.Ordering, v value) {
 	b.checkComparable(key, column{value: v})
+	if _, isRow := v.node.(*syntax.Row); isRow && len(v.fields) > 1 && b.standard() {
+		b.Replace(key, b.sortedFields(v, key.Desc))
+		return
+	}
 	b.Replace(key.Using, map[bool]string{true: "DESC", false: "ASC"}[key.Desc])
 	if v.ranked() {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
@@ -374,7 +377,7 @@ func (b *binder) finish(t term, q *syntax.Query) {
 	case *syntax.Values:
 		if row := n.Rows[0]; t.scope.set != "" {
 			b.Replace(n, "SELECT "+b.Text(syntax.Span{From: row.From + 1, To: row.To - 1})+" FROM "+
-				each(t.scope.arrays, t.scope.set)+" WHERE true")
+				t.scope.expansion()+" WHERE true")
 		} else if len(q.Order) > 0 || !q.Paging.Empty() {
 			b.Wrap("SELECT * FROM (", n, ")")
 		}
@@ -382,17 +385,24 @@ func (b *binder) finish(t term, q *syntax.Query) {
 		if b.checkGroups(n, t.scope); b.checks() {
 			b.aggregateAll(n, t)
 		}
+		t.expanded = b.takeExpanded(n, t)
 		b.label(n.Items, t.items)
 		head := syntax.Span{From: n.From, To: n.SourcesEnd}
 		switch {
+		case b.tree.Tokens[n.From].Is("TABLE"):
+			b.Wrap("SELECT ", n.Items[0], " FROM ")
+		case n.Sets != nil:
+			b.groupingSets(n, q, t)
 		case n.DistinctOn != nil:
 			b.distinctOn(n, q, t)
+		case t.scope.expandsLast:
+			b.expandLast(n, q, t)
 		case n.Items == nil:
 			b.Replace(syntax.Span{From: n.From, To: n.From + 1}, "SELECT 1")
 		case t.scope.set != "" && n.Sources == nil:
-			b.Wrap("", head, " FROM "+each(t.scope.arrays, t.scope.set))
+			b.Wrap("", head, " FROM "+t.scope.expansion())
 		case t.scope.set != "":
-			b.Wrap("", head, " CROSS JOIN "+each(t.scope.arrays, t.scope.set))
+			b.Wrap("", head, " CROSS JOIN "+t.scope.expansion())
 		}
 	}
 }
@@ -412,30 +422,4 @@ func (b *binder) label(items []*syntax.Item, columns []column) {
 // q.count.
 func (b *binder) named(c column) bool {
 	return c.source != "" && !b.stored && b.fields[c.name]
-}
-
-// distinctOn emulates DISTINCT ON by numbering the rows of each group and keeping the first.
-func (b *binder) distinctOn(n *syntax.Select, q *syntax.Query, t term) {
-	if len(q.Terms) > 1 || t.rows[0] == nil || t.scope.set != "" {
-		b.check(n, pgsql.Unsupported("DISTINCT ON in this query", "put it into a subquery in FROM"))
-	}
-	var inner, outer, groups []string
-	for i, c := range t.rows[0] {
-		inner = append(inner, fmt.Sprint("c", i))
-		outer = append(outer, inner[i]+" AS "+syntax.QuoteName(c.name))
-	}
-	for _, key := range n.DistinctOn {
-		groups = append(groups, b.Text(key))
-	}
-	order, end := "", n.To
-	if len(q.Order) > 0 {
-		end = q.Order[len(q.Order)-1].To
-		order = b.Text(syntax.Span{From: n.To, To: end})
-	}
-	items := syntax.Span{From: n.Items[0].From, To: n.Items[len(n.Items)-1].To}
-	b.Replace(syntax.Span{From: n.From, To: end}, fmt.Sprintf("SELECT %s FROM (WITH "+
-		"pg_rows(%s, pg_rank, pg_place) AS (SELECT %s, row_number() OVER (PARTITION BY %s %s), "+
-		"row_number() OVER (%[5]s) %s) SELECT * FROM pg_rows) WHERE pg_rank = 1 ORDER BY pg_place",
-		strings.Join(outer, ", "), strings.Join(inner, ", "), b.Text(items),
-		strings.Join(groups, ", "), order, b.Text(syntax.Span{From: items.To, To: n.To})))
 }

@@ -64,7 +64,8 @@ func (b *binder) recordItem(item *syntax.Item, name string) {
 }
 
 func (b *binder) recordStar(n *syntax.Star, members []match) {
-	if !b.defining || !b.tree.Tokens[n.To-1].Is("*") {
+	word := b.tree.Tokens[n.To-1]
+	if !b.defining || !word.Is("*") && !word.Is("TABLE") {
 		return
 	}
 	names := make([]string, len(members))
@@ -74,5 +75,9 @@ func (b *binder) recordStar(n *syntax.Star, members []match) {
 			names[i] = syntax.Identifier(table) + "." + names[i]
 		}
 	}
-	b.record(Reference{Span: n.Span, Expansion: strings.Join(names, ", ")})
+	list := strings.Join(names, ", ")
+	if word.Is("TABLE") {
+		list = "SELECT " + list + " FROM "
+	}
+	b.record(Reference{Span: n.Span, Expansion: list})
 }

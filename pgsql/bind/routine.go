@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgfunc"
+	"trivet/internal/pgrewrite"
 	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -207,7 +208,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 		input <<= 1
 	}
 	effects, function := routine.Of(b.Schema).Effects(o.Routine), routine.CallReading
-	if o.Procedure || effects.Session && b.System != nil && b.isOnlyCall(c.Call) {
+	if o.Procedure || effects.Session && b.System != nil && pgrewrite.IsOnlyCall(b.tree, c.Call) {
 		described.Arguments, b.plan.Call = "SELECT "+strings.Join(append(casts, "NULL"), ", "), described
 	}
 	if effects.Writes {
@@ -216,6 +217,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 		function = routine.CallImmutable
 	}
 	args = append([]string{literal(o.Key()), literal(described.Omitted), literal(int64(form))}, args...)
+	b.scope.volatile = b.scope.volatile || b.scope.listing && o.Volatility == "VOLATILE"
 	if effects.Writes && b.scope.listing {
 		b.scope.writers = append(b.scope.writers, writer{c.Call, args})
 	}
@@ -279,22 +281,6 @@ func (b *binder) postponeWriters(q *syntax.Query, terms []term, columns []column
 	}
 }
 
-// isOnlyCall reports whether the statement is SELECT n, or SELECT * FROM n.
-func (b *binder) isOnlyCall(n *syntax.Call) bool {
-	q, ok := b.tree.Root.(*syntax.Query)
-	if !ok {
-		return false
-	}
-	s, ok := q.Terms[0].(*syntax.Select)
-	if !ok || s.Span != q.Span || s.SourcesEnd != s.To || len(s.Items) != 1 || len(s.Sources) > 1 {
-		return false
-	}
-	if _, star := s.Items[0].X.(*syntax.Star); star && s.Sources != nil {
-		return s.Sources[0].Table == syntax.Node(n) && !s.Sources[0].Ordinality
-	}
-	return s.Sources == nil && s.Items[0].X == syntax.Node(n)
-}
-
 // meansRoutine reports whether a call is of a user's function. One of PostgreSQL's comes first,
 // unless only the user's fits exactly.
 func (b *binder) meansRoutine(c invocation) bool {
@@ -321,10 +307,8 @@ func (b *binder) routineCall(c invocation) (value, bool) {
 	t := o.Result(b.Schema)
 	if !o.Set {
 		b.Replace(c, b.invoke(c, o, routine.AsValue))
-	} else if s := b.scope; s.listing {
-		s.set = cmp.Or(s.set, b.newSet())
-		s.arrays = append(s.arrays, b.invoke(c, o, routine.AsArray))
-		b.Replace(c, decoded(field(s.set, len(s.arrays)-1), t.Type))
+	} else if b.scope.listing {
+		b.Replace(c, decoded(b.expand(b.invoke(c, o, routine.AsArray)), t.Type))
 	} else {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}

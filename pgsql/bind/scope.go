@@ -15,17 +15,19 @@ type scope struct {
 	outer     *scope
 	common    []*common
 	relations []*relation
-	results   []column // SQLite accepts their names in all clauses
-	listing   bool     // the SELECT list is being bound
-	folds     bool     // it has an aggregate or a window function
-	arrays    []string // SQL of the arrays that set-returning functions in the list expand
-	set       string   // name of the json_each table that expands them
+	results   []column   // SQLite accepts their names in all clauses
+	listing   bool       // the SELECT list is being bound
+	folds     bool       // it has an aggregate or a window function
+	arrays    [][]string // SQL of the arrays that set-returning functions in the list expand, by their nesting
+	set       string     // name of the json_each table that expands them
 
 	// These apply to PostgreSQL's rules.
 	grouping
-	first     int     // the relations before this one cannot be referred to at present
-	star      []match // the columns of *
-	qualifies bool    // the translation may put a table's name before its columns
+	volatile    bool    // the SELECT list has a function that may return another value at each call
+	expandsLast bool    // the arrays are expanded after grouping and windows
+	first       int     // the relations before this one cannot be referred to at present
+	star        []match // the columns of *
+	qualifies   bool    // the translation may put a table's name before its columns
 }
 
 // relation is a table, view or subquery in scope.

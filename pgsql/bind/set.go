@@ -100,6 +100,34 @@ func each(arrays []string, name string) string {
 // field returns the SQL for column i of a table from each.
 func field(table string, i int) string { return fmt.Sprintf("(%s.value ->> %d)", table, i) }
 
+// level returns the name of the table that expands the functions with so many others nested in them.
+func (s *scope) level(depth int) string { return s.set + strings.Repeat("_", depth) }
+
+// expand adds an array to those that the SELECT list expands, and returns the SQL of its element.
+func (b *binder) expand(array string) string {
+	s := b.scope
+	s.set = cmp.Or(s.set, b.newSet())
+	depth := len(s.arrays)
+	for depth > 0 && !strings.Contains(array, s.level(depth-1)+".") {
+		b.spend(len(array))
+		depth--
+	}
+	if depth == len(s.arrays) {
+		s.arrays = append(s.arrays, nil)
+	}
+	s.arrays[depth] = append(s.arrays[depth], array)
+	return field(s.level(depth), len(s.arrays[depth])-1)
+}
+
+// expansion returns the SQL of the tables that expand the arrays of the SELECT list.
+func (s *scope) expansion() string {
+	tables := make([]string, len(s.arrays))
+	for depth, arrays := range s.arrays {
+		tables[depth] = each(arrays, s.level(depth))
+	}
+	return strings.Join(tables, " CROSS JOIN ")
+}
+
 // setInList binds a set-returning function in a SELECT list.
 func (b *binder) setInList(c invocation) (value, bool) {
 	if !b.returnsRows(c.name) {
@@ -115,22 +143,23 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	if !s.listing {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}
-	s.set = cmp.Or(s.set, b.newSet())
 	var pairs []string
 	for _, column := range columns {
-		pairs = append(pairs, literal(column.name), b.element(field(s.set, len(s.arrays)), column.Type))
-		s.arrays = append(s.arrays, column.sql)
+		pairs = append(pairs, literal(column.name), b.element(b.expand(column.sql), column.Type))
 	}
 	if len(columns) > 1 {
 		return b.yield(c, "json_object("+strings.Join(pairs, ", ")+")", text), true
 	}
-	return b.yield(c, pairs[1], columns[0].Type), true
+	b.Replace(c, pairs[1])
+	return columns[0].value, true
 }
 
 var aggregates = syntax.NewKeywords(`count sum avg min max total group_concat string_agg array_agg
 	json_agg jsonb_agg bool_and bool_or every row_number`)
 
-// checkSets refuses a set-returning function beside an aggregate. PostgreSQL expands it after
+var errSetAndAggregate = pgsql.Unsupported("a function that returns rows beside an aggregate", "move it into FROM")
+
+// checkSets looks for a set-returning function beside an aggregate. PostgreSQL expands it after
 // grouping, but the emulating join would do so before.
 func (b *binder) checkSets(n *syntax.Select) {
 	s := b.scope
@@ -141,9 +170,9 @@ func (b *binder) checkSets(n *syntax.Select) {
 		}
 		return c != nil && c.node != nil && strings.Contains(b.sql(c.value), s.set)
 	}
-	if s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped) {
-		b.check(n, pgsql.Unsupported("a function that returns rows beside an aggregate",
-			"move it into FROM"))
+	s.expandsLast = s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped)
+	if s.expandsLast && (!b.typed() || len(s.arrays) > 1) {
+		b.check(n, errSetAndAggregate)
 	}
 }
 

@@ -152,6 +152,9 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
+	if b.standard() && schema.Internal(n.Name) { // a function may have built the statement
+		b.check(n, pgsql.Errorf("42939", "names that begin with trivet_ are reserved: %.70q", n.Name))
+	}
 	missing := t == nil || schema.Visible(t.Name) != n.Name
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
@@ -189,6 +192,8 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
 		if mark := t.Marked(c, schema.EnumMark); mark != nil && !c.Type.IsArray() {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
+		} else if c.Type.IsArray() {
+			v.labels = c.Enum
 		}
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}

@@ -1,12 +1,11 @@
 package bind
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
+	"trivet/internal/pgrewrite"
 	"trivet/internal/routine"
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
@@ -40,47 +39,12 @@ type part struct {
 	visited bool
 }
 
-// needsSteps reports whether SQLite cannot run a statement as one.
-func needsSteps(n syntax.Node) bool {
-	writes := func(t *syntax.CommonTable) bool { return t.Change != nil }
-	switch n := n.(type) {
-	case *syntax.Query:
-		return slices.ContainsFunc(n.With, writes)
-	case *syntax.Change:
-		return slices.ContainsFunc(n.With, writes) || n.Upsert && n.Set != nil && !isOneRow(n.Rows)
-	}
-	return false
-}
-
-func isOneRow(q *syntax.Query) bool {
-	if q == nil {
-		return true
-	}
-	values, ok := q.Terms[0].(*syntax.Values)
-	return ok && len(q.Terms) == 1 && len(values.Rows) == 1
-}
-
-// withoutWith separates a statement from its WITH clause.
-func withoutWith(n syntax.Node) (syntax.Node, []*syntax.CommonTable) {
-	if q, ok := n.(*syntax.Query); ok {
-		rest := *q
-		rest.With, rest.From = nil, q.With[len(q.With)-1].To
-		return &rest, q.With
-	}
-	rest := *n.(*syntax.Change)
-	with := rest.With
-	if rest.With = nil; with != nil {
-		rest.From = with[len(with)-1].To
-	}
-	return &rest, with
-}
-
-// inSteps binds a statement that [needsSteps].
+// inSteps binds a statement that [pgrewrite.NeedsSteps].
 func (b *binder) inSteps(n syntax.Node) []column {
 	defer b.leave(b.enter())
 	s := &script{scope: b.scope, filters: map[*syntax.Change]*filter{}}
 	b.script = s
-	body, with := withoutWith(n)
+	body, with := pgrewrite.WithoutWith(n)
 	b.declare(with)
 	for _, c := range b.scope.common {
 		b.define(c)
@@ -99,7 +63,7 @@ func (b *binder) inSteps(n syntax.Node) []column {
 		main.columns = nil
 	}
 	b.Replace(n, b.runner(b.steps(s), main.columns))
-	b.script, b.plan.Keys = nil, nil
+	b.script, b.plan.Keys, b.plan.OldKeys = nil, nil, nil
 	return main.columns
 }
 
@@ -204,7 +168,7 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			step.Reads, with = b.throughViews(reads, with)
 		}
 		step.With = strings.Join(with, ", ")
-		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, counted))
+		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, pgrewrite.Counted))
 		switch {
 		case p.change == nil || p.target == nil || p.target.Kind != "table":
 			steps = append(steps, step)
@@ -224,9 +188,9 @@ func recording(p *part, step sqlfunc.Step) sqlfunc.Step {
 	switch step.Marks = p.change.Verb != "DELETE"; {
 	case !step.Marks:
 	case p.change.Returning == nil:
-		step.SQL += " RETURNING " + rowID
+		step.SQL += " RETURNING " + pgrewrite.RowID
 	default:
-		step.SQL += ", " + rowID
+		step.SQL += ", " + pgrewrite.RowID
 	}
 	return step
 }
@@ -234,7 +198,7 @@ func recording(p *part, step sqlfunc.Step) sqlfunc.Step {
 // postpones reports whether a DELETE is to take effect after all other steps. PostgreSQL runs the
 // actions of foreign keys at the end of the statement, and SQLite with each deleted row.
 func (s *script) postpones(p *part, later []*part) bool {
-	if p.change.Verb != "DELETE" || p.change.With != nil || s.filters[p.change].carried != nil ||
+	if p.change.Verb != "DELETE" || p.change.With != nil || s.filters[p.change].Carried != nil ||
 		routine.Triggers(p.target) != nil {
 		return false
 	}
@@ -254,9 +218,9 @@ func (b *binder) postponed(
 	p *part, step sqlfunc.Step, f *filter,
 ) (now []sqlfunc.Step, later sqlfunc.Step) {
 	ids := syntax.QuoteName(b.newSet())
-	rows := " FROM main." + syntax.QuoteName(p.target.Name) + " WHERE " + rowID + " IN " + ids
+	rows := " FROM main." + syntax.QuoteName(p.target.Name) + " WHERE " + pgrewrite.RowID + " IN " + ids
 	now = []sqlfunc.Step{{With: step.With, Reads: step.Reads, Name: ids, Columns: []string{"id"},
-		SQL:   "SELECT DISTINCT pg_row, pg_row FROM (" + f.matching() + ")",
+		SQL:   "SELECT DISTINCT pg_row, pg_row FROM (" + f.Matching() + ")",
 		Table: p.target.Name, Marks: true}}
 	later = sqlfunc.Step{SQL: "DELETE" + rows, Counts: step.Counts}
 	if items := p.change.Returning; items != nil {
@@ -308,15 +272,7 @@ func (b *binder) relationNames() map[string]bool {
 
 // runner returns the statement that runs steps and returns the given columns.
 func (b *binder) runner(steps []sqlfunc.Step, columns []column) string {
-	params := 0
-	for i, s := range steps {
-		steps[i].With, steps[i].SQL = numbered(s.With, &params), numbered(s.SQL, &params)
-	}
-	var program strings.Builder
-	encoder := json.NewEncoder(&program)
-	encoder.SetEscapeHTML(false)
-	pgsql.Abort(encoder.Encode(steps))
-	run := call("steps", literal(program.String()), packed(params))
+	run := sqlfunc.StepsSQL(steps)
 	if columns == nil {
 		return "SELECT NULL AS " + sqlfunc.NoColumn + " WHERE " + run + " IS NULL"
 	}
@@ -325,31 +281,4 @@ func (b *binder) runner(steps []sqlfunc.Step, columns []column) string {
 		list[i] = sqlfunc.Cell(i, c.Is(types.Bytea)) + " AS " + syntax.QuoteName(c.name)
 	}
 	return "SELECT " + strings.Join(list, ", ") + " FROM json_each(" + run + ")"
-}
-
-// numbered writes the parameters in sql as ?1, and raises highest to the highest number.
-func numbered(sql string, highest *int) string {
-	var out strings.Builder
-	done := 0
-	for t := range syntax.Scan(sql) {
-		if t.Kind == syntax.Parameter {
-			n, _ := strconv.Atoi(t.Text[1:])
-			out.WriteString(sql[done:t.Pos] + "?")
-			*highest, done = max(*highest, n), t.Pos+1
-		}
-	}
-	return out.String() + sql[done:]
-}
-
-// packed returns the SQL that passes the first count parameters as one argument.
-func packed(count int) string {
-	sql := "x''"
-	for from := 1; from <= count; from += maxArguments {
-		args := []string{sql}
-		for n := from; n < from+maxArguments && n <= count; n++ {
-			args = append(args, "?"+strconv.Itoa(n))
-		}
-		sql = call("pack", args...)
-	}
-	return sql
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgfunc"
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -50,7 +51,7 @@ func needsParentheses(v value) bool {
 // collate makes SQLite compare a value as its type requires.
 func (b *binder) collate(v value) {
 	sub, isQuery := v.node.(*syntax.Subquery)
-	if !v.Known() || v.IsInteger() || v.isBool() || isQuery && b.isSet(sub) {
+	if !v.Known() || v.IsInteger() || v.isBool() || isQuery && pgrewrite.IsSet(b.tree, sub) {
 		return
 	}
 	if sql := b.sql(v); collated(sql, v.Type) != sql {
@@ -295,11 +296,21 @@ func (b *binder) typedCast(n *syntax.Cast) value {
 	if b.Replace(n, b.sql(v)); n.Standard && v.constant == nil {
 		b.Wrap("(", n, ")")
 	}
-	if _, chained := n.X.(*syntax.Cast); v.name == "" || v.name == "case" ||
-		chained && v.name == castName(n.X) {
+	if inner, chained := pgrewrite.Unparenthesized(n.X).(*syntax.Cast); v.name == "" || v.name == "case" ||
+		chained && v.name == castName(inner) {
 		v.name = castName(n)
 	}
-	return value{Type: to, name: v.name, constant: v.constant, enum: enum}
+	result := value{Type: to, name: v.name, constant: v.constant, enum: enum}
+	if element, isArray := strings.CutSuffix(n.Type.Name, "[]"); isArray && b.isEnum(element, types.NamedExactly(element)) {
+		if result.labels = element; v.constant != nil {
+			for _, label := range pgsql.Must(types.Elements(v.constant)) {
+				if label != nil {
+					b.checkLabel(value{node: n, constant: label}, element)
+				}
+			}
+		}
+	}
+	return result
 }
 
 // castTarget returns the type that a name stands for, and the name again if that is an enum.
@@ -369,7 +380,7 @@ func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
 	} else if len(items) <= maxArguments {
 		b.Replace(n, pgfunc.ArraySQL(sqls))
 	} else {
-		b.Replace(n, overRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
+		b.Replace(n, pgrewrite.OverRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
 	}
 	v.name = "array"
 	return v
@@ -388,7 +399,7 @@ func (b *binder) typedSubscript(n *syntax.Subscript) value {
 	}
 	b.typedAssign(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
-	return value{Type: x.Element(), name: x.name}
+	return value{Type: x.Element(), name: x.name, enum: x.labels}
 }
 
 // typedField binds (x).name, where x is a table or a function that returns rows.

@@ -178,7 +178,8 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		name := literal(cmp.Or(x.enum, x.Unsized().String(), "unknown"))
 		return b.yield(c, "iif("+b.sql(x)+" ISNULL, "+name+", "+name+")", text), true
 	case c.name == "enum_range" && len(c.args) == 1 && c.args[0].enum != "":
-		return b.yield(c, literal(pgsql.Must(b.Schema.Enum(c.args[0].enum)).Value), text.Array()), true
+		b.Replace(c, literal(pgsql.Must(b.Schema.Enum(c.args[0].enum)).Value))
+		return value{Type: text.Array(), labels: c.args[0].enum}, true
 	case choosers.Has(c.name) && len(c.args) > 0:
 		return b.chosen(c), true
 	case pgfunc.Has(c.name, pgfunc.Aggregate), pgfunc.Has(c.name, pgfunc.Window):
@@ -206,7 +207,7 @@ var clockWords = syntax.NewKeywords("current_timestamp current_date localtimesta
 
 // clockWord binds a name that may be one of clockWords.
 func (b *binder) clockWord(n *syntax.Name) (value, bool) {
-	if !b.typed() || n.Quoted || n.Qualifier != "" {
+	if !b.standard() || n.Quoted || n.Qualifier != "" || !b.typed() && n.Name != "current_timestamp" {
 		return value{}, false
 	} else if n.Name == "current_time" {
 		b.check(n, pgsql.Unsupported("the type time with time zone", "use localtime"))
@@ -280,6 +281,9 @@ func (b *binder) aggregated(c invocation) value {
 		c.args[0] = b.rowArgument(x, pgfunc.Param{Word: "encoded"}, fields, absent)
 		c.args[0].node, c.args[0].fields = x.node.Extent(), nil
 	}
+	if !c.Over && pgfunc.Has(c.name, pgfunc.Window) {
+		b.check(c, pgsql.Errorf("42809", "window function %s requires an OVER clause", c.name))
+	}
 	b.scope.folds = true
 	key, m := b.sql(x), b.overload(c, c.name, c.args)
 	switch {
@@ -309,6 +313,8 @@ func (b *binder) aggregated(c invocation) value {
 	}
 	if m.Results[0].Word == "T" {
 		v.enum = x.enum
+	} else if c.name == "array_agg" {
+		v.labels = x.enum
 	}
 	if !extreme {
 		x.enum = ""
@@ -362,7 +368,8 @@ func (b *binder) cataloguedArrays(c invocation) (columns []column) {
 	m := b.overload(c, c.name, c.args)
 	for i, sql := range m.Arrays(b.sqls(c.args), b.zoneSQL()) {
 		result := m.Result(i)
-		columns = append(columns, column{value: value{Type: result.Type, name: result.Column}, sql: sql})
+		v := value{Type: result.Type, name: result.Column, enum: c.arg(0).labels}
+		columns = append(columns, column{value: v, sql: sql})
 	}
 	return columns
 }

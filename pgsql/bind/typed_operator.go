@@ -1,9 +1,11 @@
 package bind
 
 import (
+	"slices"
 	"strings"
 
 	"trivet/internal/pgfunc"
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -57,6 +59,7 @@ func (b *binder) typedBinary(n *syntax.Binary) value {
 		b.nullTest(n, x)
 	case n.Op == "IS" && b.tree.Tokens[n.To-2].Text != "FROM" && (word.Is("TRUE") || word.Is("FALSE")):
 		b.truth(x, "IS "+word.Text)
+	case n.Op == "IS" && b.listRows(n):
 	case n.Op == "IS", comparisons.Has(n.Op):
 		bounds := b.localBounds(n.Op, x, y) + b.localBounds(mirrored.Replace(n.Op), y, x)
 		b.compareBy([]value{x, y}, orders.Has(n.Op))
@@ -67,6 +70,33 @@ func (b *binder) typedBinary(n *syntax.Binary) value {
 		return b.operator(n, x, y)
 	}
 	return value{Type: boolean}
+}
+
+// listRows lists the columns on both sides of IS DISTINCT FROM, if those are whole rows of one shape.
+func (b *binder) listRows(n *syntax.Binary) bool {
+	var lists, shapes [2][]string
+	for i, side := range []syntax.Node{pgrewrite.Unparenthesized(n.X), pgrewrite.Unparenthesized(n.Y)} {
+		switch side := side.(type) {
+		case *syntax.Star:
+		case *syntax.Name:
+			if m, _ := b.lookup(side); m.column != nil {
+				return false
+			}
+		default:
+			return false
+		}
+		fields, _ := b.rowOf(value{node: side})
+		for _, c := range fields {
+			b.checkComparable(n, c)
+			lists[i], shapes[i] = append(lists[i], collated(c.sql, c.Exact())), append(shapes[i], c.Info().Name)
+		}
+	}
+	if lists[0] == nil || !slices.Equal(shapes[0], shapes[1]) {
+		return false
+	}
+	b.Replace(n.X, "("+strings.Join(lists[0], ", ")+")")
+	b.Replace(n.Y, "("+strings.Join(lists[1], ", ")+")")
+	return true
 }
 
 // nullTest binds IS [NOT] NULL, which for a row tests all its fields.
@@ -234,7 +264,7 @@ func (b *binder) typedQuantified(n *syntax.Quantified) value {
 	case n.Op != "=" && n.All && !order:
 		return b.yield(n, b.sql(x)+" NOT IN ("+list+")", boolean)
 	}
-	return b.yield(n, quantify(rows, test, n.All), boolean)
+	return b.yield(n, pgrewrite.Quantify(rows, test, n.All), boolean)
 }
 
 // arrayOperands converts the operands of ANY or ALL, of which the second is an array.

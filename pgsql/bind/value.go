@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/pgfunc"
+	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -43,6 +44,7 @@ type value struct {
 	required bool    // never NULL
 	member   *member // set for the result of ->>
 	enum     string  // the name of its enum type
+	labels   string  // the name of the enum type of its elements
 	fields   []value // the fields of a row value
 	// edit, if set, wraps a column that has no node of its own in a function.
 	edit  func(function func(sql string) string)
@@ -75,8 +77,8 @@ func (b *binder) rewrite(v value, function func(sql string) string) {
 	if v.node == nil && v.edit != nil {
 		v.edit(function)
 	} else if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" &&
-		(!b.typed() || b.isSet(sub)) {
-		b.Replace(sub, overRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
+		(!b.typed() || pgrewrite.IsSet(b.tree, sub)) {
+		b.Replace(sub, pgrewrite.OverRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
 	} else {
 		b.Replace(v.node, function(b.sql(v)))
 	}

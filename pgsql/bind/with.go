@@ -69,6 +69,9 @@ func (b *binder) define(c *common) {
 	if c.stage != unbound {
 		return
 	}
+	if b.probed != nil && !within(c.From, b.probed) {
+		b.check(c, pgsql.Unsupported("a grouping set over a later part of WITH", "reorder the parts"))
+	}
 	defer b.leave(b.scope)
 	b.scope, c.stage = c.scope, starting
 	if b.script != nil && c.scope == b.script.scope {

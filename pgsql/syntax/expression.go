@@ -275,12 +275,15 @@ var (
 	intervalUnits = NewKeywords("year month day hour minute second")
 	// unreserved lists words that SQLite reserves but PostgreSQL allows as names.
 	unreserved = NewKeywords("index transaction commit")
+	// columnWords lists further ones, which only a postgresql database takes for columns.
+	columnWords = NewKeywords("add alter autoincrement delete drop escape exists insert nothing set update values")
 )
 
 // named parses an expression that begins with a name: a column, a call, or a typed literal.
 func (p expressions) named() Node {
 	from, t := p.at, p.peek(0)
-	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) {
+	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) &&
+		!(p.PostgreSQL && columnWords.Has(t.Text) && !p.peek(1).Is("(")) {
 		p.fail()
 	}
 	zoned := p.peek(2).Is("TIME") && p.peek(3).Is("ZONE") && !p.peek(1).Is("AT")

@@ -50,6 +50,9 @@ func parse(sql string, postgres bool, home string) (tree *Tree, err error) {
 	if len(sql) > MaxSize {
 		return nil, ErrTooLong
 	}
+	if postgres {
+		sql = flattenComments(sql)
+	}
 	tokens := slices.AppendSeq(make([]Token, 0, min(len(sql)/3, 256)), Scan(sql))
 	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres, Home: home}}
 	for p.accept(";") {
@@ -254,6 +257,9 @@ func (p *parser) typeName(free bool) TypeName {
 			for !p.next().Is(")") {
 			}
 		case p.accept("[", "]"):
+		case p.PostgreSQL && p.arraySuffix():
+			name.WriteString("[]")
+			continue
 		case slices.ContainsFunc(typeWords, func(words []string) bool {
 			return p.accept(words...)
 		}):
@@ -269,6 +275,16 @@ func (p *parser) typeName(free bool) TypeName {
 			name.WriteString(t.Text)
 		}
 	}
+}
+
+// arraySuffix reads [3], ARRAY or ARRAY[3] after a type. PostgreSQL ignores the size.
+func (p *parser) arraySuffix() bool {
+	word := p.accept("ARRAY")
+	if p.sees("[") && p.peek(1).Kind == Number && p.peek(2).Is("]") {
+		p.at += 3
+		return true
+	}
+	return word
 }
 
 func (p *parser) seesTypeWord() bool {

@@ -1,7 +1,6 @@
 package syntax
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -12,7 +11,7 @@ func (p queries) seesSubquery() bool {
 	for open < most && p.peek(open).Is("(") {
 		open++
 	}
-	if t := p.peek(open); open == 0 || !t.Is("SELECT") && !t.Is("WITH") && !t.Is("VALUES") {
+	if t := p.peek(open); open == 0 || !beginsQuery.Has(t.Text) {
 		return false
 	}
 	// ((SELECT 1) UNION …) is one, ((SELECT 1) + 1) is not.
@@ -28,7 +27,10 @@ func (p queries) seesSubquery() bool {
 	return true
 }
 
-var continuesQuery = NewKeywords("UNION EXCEPT INTERSECT ORDER LIMIT")
+var (
+	beginsQuery    = NewKeywords("SELECT WITH VALUES TABLE")
+	continuesQuery = NewKeywords("UNION EXCEPT INTERSECT ORDER LIMIT")
+)
 
 func (p queries) subquery() *Subquery {
 	from := p.at
@@ -81,9 +83,7 @@ func (p queries) needsPostgreSQL(feature, alternative string) {
 func (p queries) queryBody(from int, with []*CommonTable) *Query {
 	q := &Query{With: with, Terms: []Node{p.term()}}
 	for p.acceptAny("UNION", "EXCEPT", "INTERSECT") {
-		if operator := p.Tokens[p.at-1]; p.accept("ALL") && p.PostgreSQL && !operator.Is("UNION") {
-			refuse(operator.Text+" ALL", "number equal rows with row_number(), and omit ALL")
-		}
+		p.accept("ALL")
 		p.acceptNoise("DISTINCT")
 		q.Terms = append(q.Terms, p.term())
 	}
@@ -103,6 +103,11 @@ func (p queries) term() Node {
 	case p.accept("VALUES"):
 		rows := list(p.parser, p.row)
 		return &Values{p.since(from), rows}
+	case p.PostgreSQL && p.accept("TABLE"): // the word stands for SELECT * FROM
+		all, name := &Item{Span: p.since(from), X: &Star{Span: p.since(from)}}, p.tableName()
+		table := &Source{Span: name.Span, Table: name, Condition: p.since(p.at)}
+		return &Select{Span: p.since(from), Items: []*Item{all}, Sources: []*Source{table},
+			SourcesEnd: p.at, Grouping: p.since(p.at)}
 	}
 	return p.selection()
 }
@@ -122,10 +127,7 @@ func (p queries) selection() *Select {
 	}
 	s.SourcesEnd = p.at
 	s.Conditions = p.condition("WHERE", nil)
-	if p.accept("GROUP", "BY") {
-		s.GroupBy = slices.Concat(list(p.parser, p.groupKeys)...)
-		s.Groups = s.GroupBy
-	}
+	p.groupBy(s)
 	if p.accept("HAVING") {
 		s.Having = p.expr()
 		s.Conditions = append(s.Conditions, s.Having)
@@ -137,20 +139,6 @@ func (p queries) selection() *Select {
 	}
 	s.Span = p.since(from)
 	return s
-}
-
-// groupKeys reads an item of GROUP BY, which in PostgreSQL may be several keys in parentheses.
-func (p queries) groupKeys() []Node {
-	if p.PostgreSQL && (p.sees("GROUPING", "SETS") || p.sees("ROLLUP", "(") || p.sees("CUBE", "(") ||
-		p.sees("(", ")")) {
-		refuse("a grouping set", "combine one query for each grouping with UNION ALL")
-	}
-	key := p.expr()
-	if row, ok := key.(*Row); ok && p.PostgreSQL && len(row.Items) > 1 {
-		p.Noise = append(p.Noise, Span{row.From, row.Items[0].Extent().From}, Span{row.To - 1, row.To})
-		return row.Items
-	}
-	return []Node{key}
 }
 
 // condition appends the expression after keyword, if that keyword comes next.

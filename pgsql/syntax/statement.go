@@ -13,8 +13,15 @@ func (p definitions) statement() Node {
 	switch verb := strings.ToUpper(p.peek(0).Text); verb {
 	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE":
 		return p.manipulation()
+	case "TABLE":
+		if p.PostgreSQL {
+			return p.query()
+		}
 	case "EXPLAIN":
 		p.at++
+		if p.PostgreSQL && (p.seesAny("ANALYZE", "ANALYSE", "VERBOSE") || p.sees("(") && !p.seesSubquery()) {
+			refuse("an option of EXPLAIN", "write EXPLAIN alone")
+		}
 		p.accept("QUERY", "PLAN")
 		inner := p.manipulation()
 		return &Explain{p.since(from), inner}

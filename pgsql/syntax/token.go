@@ -2,7 +2,10 @@ package syntax
 
 import (
 	"iter"
+	"regexp"
 	"strings"
+
+	"trivet/pgsql"
 )
 
 // Kind is the lexical class of a token.
@@ -95,6 +98,49 @@ func skipSpace(s string, at int) int {
 		at = len(s) - len(rest)
 	}
 	return at
+}
+
+var nestedComment = regexp.MustCompile(`/\*([^*]|\*+[^*/])*\**/\*`)
+
+// flattenComments blanks the comments of a statement in which they may be nested, as only PostgreSQL
+// allows.
+func flattenComments(sql string) string {
+	if !strings.Contains(sql, "/*") || !nestedComment.MatchString(sql) {
+		return sql
+	}
+	out := []byte(sql)
+	for at := 0; at < len(sql); {
+		switch rest := sql[at:]; {
+		case strings.HasPrefix(rest, "/*"):
+			size := commentSize(rest)
+			copy(out[at:], strings.Repeat(" ", size))
+			at += size
+		case strings.HasPrefix(rest, "--"):
+			line, _, _ := strings.Cut(rest, "\n")
+			at += len(line)
+		case rest[0] == '[':
+			at++
+		default:
+			_, size := scanOne(rest)
+			at += size
+		}
+	}
+	return string(out)
+}
+
+// commentSize returns the length of the comment that s begins with, including those nested in it.
+func commentSize(s string) int {
+	for at, depth := 0, 0; at < len(s); at++ {
+		if strings.HasPrefix(s[at:], "/*") {
+			at, depth = at+1, depth+1
+		} else if strings.HasPrefix(s[at:], "*/") {
+			if at, depth = at+1, depth-1; depth == 0 {
+				return at + 1
+			}
+		}
+	}
+	pgsql.Abort(pgsql.Errorf("42601", "unterminated /* comment"))
+	return len(s)
 }
 
 // operators lists the multi-character operators, each before any that is a prefix of it.

@@ -192,6 +192,9 @@ type (
 		Groups     []Node // the expressions of GROUP BY and WINDOW
 		GroupBy    []Node // the first of Groups
 		Having     Node   // the last of Conditions, or nil
+		Grouping   Span   // GROUP BY with its keys, or the empty span where it would be
+		// Sets has the grouping sets, each with a bit for each of GroupBy. It is nil for plain keys.
+		Sets []int64
 	}
 	// Values is a VALUES list.
 	Values struct {

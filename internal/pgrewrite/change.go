@@ -1,8 +1,9 @@
-package bind
+package pgrewrite
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"trivet/pgsql"
@@ -11,11 +12,11 @@ import (
 
 // Some statements are rewritten, still in PostgreSQL's dialect, to queries with writes in WITH.
 
-// counted begins the names of the CTEs whose changed rows count as those of the statement.
-const counted = "pg_counted"
+// Counted begins the names of the CTEs whose changed rows count as those of the statement.
+const Counted = "pg_counted"
 
-// expanded returns the statement to bind in place of tree, and whether it stands for a MERGE.
-func expanded(tree *syntax.Tree) (_ *syntax.Tree, merges bool) {
+// Statement returns the statement to bind in place of tree, and whether it stands for a MERGE.
+func Statement(tree *syntax.Tree) (_ *syntax.Tree, merges bool) {
 	switch n, ok := tree.Root.(*syntax.Change); {
 	case !ok || !tree.PostgreSQL:
 	case n.Verb == "MERGE":
@@ -24,6 +25,26 @@ func expanded(tree *syntax.Tree) (_ *syntax.Tree, merges bool) {
 		return expandReturning(tree, n), false
 	}
 	return tree, false
+}
+
+// NeedsSteps reports whether SQLite cannot run a statement as one.
+func NeedsSteps(n syntax.Node) bool {
+	writes := func(t *syntax.CommonTable) bool { return t.Change != nil }
+	switch n := n.(type) {
+	case *syntax.Query:
+		return slices.ContainsFunc(n.With, writes)
+	case *syntax.Change:
+		return slices.ContainsFunc(n.With, writes) || n.Upsert && n.Set != nil && !isOneRow(n.Rows)
+	}
+	return false
+}
+
+func isOneRow(q *syntax.Query) bool {
+	if q == nil {
+		return true
+	}
+	values, ok := q.Terms[0].(*syntax.Values)
+	return ok && len(q.Terms) == 1 && len(values.Rows) == 1
 }
 
 // returnsOwnTable reports whether a subquery in RETURNING may read the table that is changed.
@@ -41,13 +62,13 @@ func returnsOwnTable(tree *syntax.Tree, n *syntax.Change) bool {
 
 // expandReturning moves RETURNING into a query of its own, where subqueries see the old rows.
 func expandReturning(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
-	with, from, list := "WITH ", n.From, through(n.Returning[0], n)
+	with, from, list := "WITH ", n.From, syntax.Span{From: n.Returning[0].From, To: n.To}
 	if n.With != nil {
 		from = n.With[len(n.With)-1].To
 		with = tree.Text(syntax.Span{From: n.From, To: from}) + ", "
 	}
 	return pgsql.Must(syntax.ParseInSchema(fmt.Sprintf("%s%s AS (%s *) SELECT %s FROM %[2]s AS %[5]s",
-		with, counted, tree.Text(syntax.Span{From: from, To: list.From}), tree.Text(list),
+		with, Counted, tree.Text(syntax.Span{From: from, To: list.From}), tree.Text(list),
 		syntax.QuoteName(cmp.Or(n.Alias, n.Table).Name)), tree.Home))
 }
 
@@ -67,12 +88,12 @@ type merge struct {
 func expandMerge(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
 	if len(n.Whens) > maxWhens {
 		pgsql.Abort(pgsql.Errorf("54001", "a MERGE has at most %d WHEN clauses", maxWhens))
-	} else if needsSteps(n) || n.With != nil && n.With[0].Recursive {
+	} else if NeedsSteps(n) || n.With != nil && n.With[0].Recursive {
 		pgsql.Abort(pgsql.Unsupported("a recursive or writing WITH clause before MERGE",
 			"use a statement of its own"))
 	}
 	m := merge{Change: n, tree: tree, target: tree.Text(n.Table), name: n.Table.Name,
-		source: tree.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition)),
+		source: tree.Text(syntax.Span{From: n.Sources[0].From, To: n.Sources[len(n.Sources)-1].Condition.To}),
 		on:     "(" + tree.Text(n.Conditions[0]) + ")"}
 	if n.Alias != nil {
 		m.target, m.name = m.target+" AS "+tree.Text(n.Alias), n.Alias.Name
@@ -84,7 +105,7 @@ func expandMerge(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
 	}
 	changes := []string{"false"}
 	for i, w := range n.Whens { // the last runs first, and the inserts must see the old rows
-		switch write := fmt.Sprintf("%s%d AS (%s)", counted, i, m.write(i)); {
+		switch write := fmt.Sprintf("%s%d AS (%s)", Counted, i, m.write(i)); {
 		case w.Verb == "INSERT":
 			inserts = append(inserts, write)
 		case w.Verb != "NOTHING":

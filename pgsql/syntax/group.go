@@ -1,0 +1,89 @@
+package syntax
+
+import (
+	"slices"
+
+	"trivet/pgsql"
+)
+
+// Limits of grouping sets.
+const (
+	maxSets    = 4096
+	maxSetKeys = 63
+)
+
+var errSets = pgsql.Errorf("54001", "a query has at most %d grouping sets, of %d keys", maxSets, maxSetKeys)
+
+// groupBy reads GROUP BY, if it comes next.
+func (p queries) groupBy(s *Select) {
+	from, sets, plain := p.at, []int64{0}, true
+	for more := p.accept("GROUP", "BY"); more; more = p.accept(",") {
+		plain = plain && !p.seesGroupingSets()
+		sets = product(sets, p.groupingSets(s))
+	}
+	if s.Groups, s.Grouping = s.GroupBy, p.since(from); plain {
+		return
+	}
+	if s.Sets = sets; len(s.GroupBy) > maxSetKeys {
+		pgsql.Abort(errSets)
+	} else if i := slices.Index(sets, 0); i >= 0 && slices.Contains(sets[i+1:], 0) {
+		refuse("repeating the empty grouping set", "list it once")
+	}
+}
+
+// product returns the unions of each set of one list with each of another.
+func product(left, right []int64) (sets []int64) {
+	if len(left)*len(right) > maxSets {
+		pgsql.Abort(errSets)
+	}
+	for _, x := range left {
+		for _, y := range right {
+			sets = append(sets, x|y)
+		}
+	}
+	return sets
+}
+
+func (p queries) seesGroupingSets() bool {
+	return p.PostgreSQL &&
+		(p.sees("GROUPING", "SETS") || p.sees("ROLLUP", "(") || p.sees("CUBE", "(") || p.sees("(", ")"))
+}
+
+// groupingSets reads an item of GROUP BY, and returns the sets that it stands for.
+func (p queries) groupingSets(s *Select) []int64 {
+	defer p.ascend(p.descend())
+	sets, keys := []int64{0}, func() int64 { return p.groupKeys(s) }
+	switch {
+	case !p.seesGroupingSets():
+		sets[0] = keys()
+	case p.accept("ROLLUP"):
+		for _, set := range enclosed(p.parser, keys) {
+			sets = append(sets, sets[len(sets)-1]|set)
+		}
+	case p.accept("CUBE"):
+		for _, set := range enclosed(p.parser, keys) {
+			sets = product(sets, []int64{0, set})
+		}
+	case p.accept("GROUPING", "SETS", "("):
+		for sets = p.groupingSets(s); p.accept(",") && len(sets) <= maxSets; {
+			sets = append(sets, p.groupingSets(s)...)
+		}
+		p.expect(")")
+	default:
+		p.expect("(", ")")
+	}
+	return sets
+}
+
+// groupKeys reads a key, or in PostgreSQL several in parentheses, and returns their bits.
+func (p queries) groupKeys(s *Select) (set int64) {
+	keys := []Node{p.expr()}
+	if row, ok := keys[0].(*Row); ok && p.PostgreSQL && len(row.Items) > 1 {
+		p.Noise = append(p.Noise, Span{row.From, row.Items[0].Extent().From}, Span{row.To - 1, row.To})
+		keys = row.Items
+	}
+	for _, key := range keys {
+		set, s.GroupBy = set|1<<len(s.GroupBy), append(s.GroupBy, key)
+	}
+	return set
+}
