@@ -9,7 +9,7 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestOlderLeader: what needs the functions of level 7 is not sent to a leader that may lack them.
+// A translated statement is not sent to a leader that may lack the functions of level 8.
 func TestOlderLeader(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	var sent atomic.Bool
@@ -24,7 +24,7 @@ func TestOlderLeader(t *testing.T) {
 		level int
 		value string
 		sent  bool
-	}{{4, "upper('a')", true}, {6, "pg_upper('a')", false}, {7, "pg_upper('a')", true}} {
+	}{{4, "upper('a')", true}, {7, "pg_upper('a')", false}, {8, "pg_upper('a')", true}} {
 		f.SetLevel(test.level)
 		sent.Store(false)
 		f.MustSQL(alice, "shop", "INSERT INTO t VALUES ("+test.value+")")
