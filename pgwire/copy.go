@@ -10,7 +10,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -392,7 +391,7 @@ func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error
 			return count, &storage.SQLError{State: "22P04", Message: fmt.Sprintf("row %d has %d columns, not %d", line, len(row), len(columns))}
 		}
 		for i := 0; !c.binary && err == nil && i < len(row); i++ {
-			row[i], err = copiedValue(row[i], columns[i].Type, rows.e.Zone())
+			row[i], err = rows.e.n.copiedValue(row[i], columns[i].Type)
 		}
 		if err != nil {
 			return count, fmt.Errorf("row %d: %w", line, err)
@@ -454,16 +453,14 @@ func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 }
 
 // copiedValue converts a field to its column's type. In an untyped column, \x begins a BLOB.
-func copiedValue(
-	field storage.SQLValue, t types.Type, zone *time.Location,
-) (storage.SQLValue, error) {
+func (n *session) copiedValue(field storage.SQLValue, t types.Type) (storage.SQLValue, error) {
 	if field == nil {
 		return nil, nil
 	}
 	if !t.Known() {
 		t = types.Declared("BLOB")
 	} else if t.Rigor == types.Strict { // other columns are copied out as stored, in UTC
-		t = t.In(zone)
+		t = t.In(n.zone())
 	}
-	return t.Accept(types.String(field))
+	return t.Accept(n.monthFirst(types.String(field), t))
 }

@@ -96,7 +96,7 @@ func (n *session) bind(m *pgproto3.Bind) error {
 	p.args = make([]storage.SQLValue, min(len(m.Parameters), len(s.params)))
 	for i := range p.args {
 		format := formatOf(m.ParameterFormatCodes, i)
-		if p.args[i], err = decode(m.Parameters[i], s.params[i].In(n.zone()), format); err != nil {
+		if p.args[i], err = n.decodeParam(m.Parameters[i], s.params[i], format); err != nil {
 			return err
 		}
 	}

@@ -174,9 +174,9 @@ func (l *local) bind(
 		switch v := args[i].(type) {
 		case nil, []byte:
 		case float64:
-			args[i], err = decode(strconv.AppendFloat(nil, v, 'f', -1, 64), s.params[i].In(l.n.zone()), formatText)
+			args[i], err = l.n.decodeParam(strconv.AppendFloat(nil, v, 'f', -1, 64), s.params[i], formatText)
 		default:
-			args[i], err = decode(fmt.Append([]byte{}, v), s.params[i].In(l.n.zone()), formatText)
+			args[i], err = l.n.decodeParam(fmt.Append([]byte{}, v), s.params[i], formatText)
 		}
 	}
 	return args, err

@@ -157,6 +157,22 @@ func (n *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, ty
 	return v, t.In(n.zone())
 }
 
+// monthFirst prepares a client's text to be read as a type, as DateStyle says.
+func (n *session) monthFirst(text string, t types.Type) string {
+	if n.exact() && (t.IsMoment() || t.Element().IsMoment()) {
+		return pgsetting.MonthFirst(text, n.settings)
+	}
+	return text
+}
+
+// decodeParam reads a parameter as the session's settings say.
+func (n *session) decodeParam(data []byte, t types.Type, format int16) (storage.SQLValue, error) {
+	if data != nil && format == formatText && !t.IsText() && n.settings["datestyle"] != "" {
+		data = []byte(n.monthFirst(string(data), t))
+	}
+	return decode(data, t.In(n.zone()), format)
+}
+
 // announced are the settings whose changes a client is told of, besides the time zone.
 var announced = []string{"application_name", "client_encoding", "DateStyle", "IntervalStyle"}
 

@@ -152,7 +152,7 @@ var arrows = map[string][]string{
 		"pgsql/bind", "internal/sqlfunc", "internal/routine"},
 	"internal/pgrewrite": {"pgsql", "pgsql/syntax"},
 	"pgsql/bind": {"pgsql", "internal/pgrewrite", "internal/pgfunc", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
-		"internal/sqlfunc", "internal/routine"},
+		"internal/pgsetting", "internal/sqlfunc", "internal/routine"},
 	"internal/reshape": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/schema"},
 	"internal/pgddl": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"pgsql/bind", "internal/sqlfunc", "internal/reshape"},

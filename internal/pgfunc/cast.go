@@ -84,6 +84,9 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	case to.Is(types.Date) && (from.Is(types.Timestamp) || from.Is(types.Timestamptz) && zone == UTC):
 		return "substr(" + x + ", 1, 10)"
 	}
+	if from.IsText() && (to.IsMoment() || to.Element().IsMoment()) {
+		x = "pg_month_first(" + x + ")"
+	}
 	function := "pg_cast_any_text_text_text("
 	if context == Assignment {
 		function = "pg_assign_any_text_text_text("

@@ -96,7 +96,9 @@ func dateStyle(name, value string) (string, error) {
 		case "ISO", "MDY", "US", "NONEURO", "NONEUROPEAN", "DEFAULT":
 		case "YMD":
 			order = "YMD"
-		case "SQL", "POSTGRES", "GERMAN", "DMY", "EURO", "EUROPEAN":
+		case "DMY", "EURO", "EUROPEAN":
+			order = "DMY"
+		case "SQL", "POSTGRES", "GERMAN":
 			return "", unsupported(name, value, "use ISO, and to_char() or to_date() for other forms")
 		default:
 			return "", invalid(name, value)

@@ -31,6 +31,10 @@ var clock = map[string]Function{
 		v, t := pgsetting.Restyle(a[0], types.NamedExactly(a.Text(1)), c.Context().Settings)
 		return t.Format(v)
 	}},
+	// month_first prepares a text to be read as a date, as DateStyle says.
+	"month_first": {"text -> text", Stable, func(c Connection, a builtin.Args) any {
+		return pgsetting.MonthFirst(a.Text(0), c.Context().Settings)
+	}},
 }
 
 func storedTime(micros int64) any {

@@ -9,6 +9,7 @@ import (
 
 	"trivet/internal/pgfunc"
 	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -123,6 +124,9 @@ func (b *binder) typedCoerce(v value, to types.Type) value {
 		sql, _ := b.operation("+", operand{today, date}, operand{days[word], integer})
 		b.Replace(v.node, sql)
 		return b.converted(value{Type: date, node: v.node}, v.Type, pgfunc.Explicit)
+	case !b.stored && v.node != nil && pgsetting.ReadsByStyle(written, to):
+		b.Replace(v.node, literal(written))
+		return b.converted(value{Type: text.Exact(), node: v.node, name: v.name}, v.Type, pgfunc.Explicit)
 	default:
 		constant, err := v.In(b.Zone).Parse(written)
 		b.check(v.node, err)
