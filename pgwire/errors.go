@@ -62,8 +62,6 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	kind, what, ofSQLite := strings.Cut(failure.Message, " constraint failed: ")
 	switch {
 	case failure.Message == foreignKeyFailed && e.n.exact():
-		// SQLite reports ON DELETE RESTRICT like the error of a trigger.
-		err = &storage.SQLError{State: database.StateForeignKey, Message: failure.Message}
 		err = brokenReference(e, err, s, args)
 	case !ofSQLite && e.n.exact():
 		err = withNames(err, failure.Message)

@@ -231,6 +231,9 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 			verb = change.Verb
 		}
 	}
+	if s.Explains {
+		return verb
+	}
 	switch verb {
 	case "INSERT", "REPLACE":
 		return "INSERT 0 " + strconv.FormatInt(done.Changed, 10)

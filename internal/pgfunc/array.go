@@ -31,6 +31,8 @@ func ArraySQL(elements []string) string {
 var arrays = []entry{
 	define(":array(int4, any...) T[]", func(a Args) any { return []any(a[1:]) }).withNulls(),
 	define(":float(any) any", func(a Args) any { return a.float(0) }),
+	define(":with_element(any, int4, any) T[]", withElement).withNulls().
+		needs(func(a Args) int { return 64*min(max(a.int(1), 0), types.MaxElements) + escaped(a) }),
 	inline("cardinality(T[]) int4", "json_array_length($1)"),
 	inline("array_length array_upper(T[], int4) int4",
 		"nullif(json_array_length($1) * ($2 = 1), 0)"),
@@ -94,6 +96,23 @@ var arrays = []entry{
 		}
 		return list
 	}).as(Set).needs(func(a Args) int { return seriesLength(a) * 4 * (16 + numeralSize(a)) }),
+}
+
+// withElement assigns to an element of an array, which grows as needed.
+func withElement(a Args) any {
+	var list []any
+	if a[0] != nil {
+		list = a.list(0)
+	}
+	if a[1] == nil {
+		fail("22004", "array subscript in assignment must not be null")
+	} else if a.int(1) < 1 || len(list) == 0 && a.int(1) > 1 {
+		pgsql.Abort(pgsql.Unsupported("an array that does not start at 1", "assign its first element first"))
+	}
+	bound(a.int(1), types.MaxElements)
+	list = append(list, make([]any, max(a.int(1)-len(list), 0))...)
+	list[a.int(1)-1] = a[2]
+	return list
 }
 
 func elementsIn(array string) int { return min(strings.Count(array, ","), types.MaxElements) + 1 }

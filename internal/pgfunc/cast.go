@@ -75,7 +75,7 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 		return x
 	case from.IsInteger() && (to.Is(types.Numeric) || to.IsText()):
 		return "CAST(" + x + " AS TEXT)"
-	case from.Is(types.Interval, types.Bytea) && to.IsText():
+	case (from.Is(types.Interval, types.Bytea) || from.Element().Is(types.Interval)) && to.IsText():
 		return "pg_styled(" + x + ", " + TypeName(from) + ")"
 	case from.IsInteger() && to.Is(types.Float8):
 		return "CAST(" + x + " AS REAL)"

@@ -165,6 +165,8 @@ func DocumentSQL(x string, t types.Type, zone string) string {
 func EncodedSQL(x string, t types.Type, zone string) string {
 	if t.IsJSON() {
 		return x
+	} else if t.Is(types.Interval, types.Bytea) { // settings decide their text
+		x, t, zone = CastSQL(x, t, types.Of(types.Text), Explicit, UTC), types.Of(types.Text), UTC
 	} else if !t.IsZoned() {
 		zone = UTC
 	}

@@ -1,6 +1,7 @@
 package pgfunc
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,6 +141,13 @@ var changers = []entry{
 	changing("jsonb_set(jsonb, text[], jsonb, bool=1) jsonb", func(a Args) document {
 		return edit{value: a.document(2), creates: a.bool(3)}.along(a)
 	}),
+	define(":with_member(jsonb, text, jsonb) jsonb", func(a Args) any {
+		if a[1] == nil {
+			fail("22004", "jsonb subscript in assignment must not be null")
+		}
+		with := Args{cmp.Or(a[0], "{}"), cmp.Or(a[2], "null")}
+		return normal.object(append(with.members(0), member{a.text(1), with.document(1)})).normalised()
+	}).withNulls().needs(func(a Args) int { return 2*normalSize(a.text(0)) + normalSize(a.text(2)) + escaped(a) }),
 	inline("jsonb_set_lax(jsonb, text[], jsonb, bool=1) jsonb",
 		"pg_jsonb_set_jsonb_texts_jsonb_bool($1, $2, coalesce($3, 'null'), $4)"),
 	changing("jsonb_insert(jsonb, text[], jsonb, bool=0) jsonb", func(a Args) document {

@@ -21,7 +21,7 @@ var (
 		REINDEX LOCK SET RESET LISTEN UNLISTEN DO`)
 	sessionWords = syntax.NewKeywords("information_schema regclass to_regclass regtype to_regtype")
 	// portableWords begin with pg_, but do not need the catalogue.
-	portableWords = syntax.NewKeywords(`pg_catalog pg_notify pg_typeof pg_trigger_depth pg_sleep
+	portableWords = syntax.NewKeywords(`pg_catalog pg_notify pg_typeof pg_trigger_depth
 		pg_exception_detail pg_exception_hint pg_exception_context`)
 	beforeStatement = syntax.NewKeywords("; BEGIN ATOMIC THEN ELSE LOOP")
 )
@@ -44,6 +44,7 @@ func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
 	text := r.Body
 	for _, p := range r.Params {
 		text += "\n, " + p.Default
+		e.Session = e.Session || sessionWords.Has(p.Type)
 	}
 	for c := NewCursor(text); !c.Done(); c.At++ {
 		if !isName(c.Peek(0)) {

@@ -129,7 +129,7 @@ func (b *binder) bySignature(c invocation) types.Type {
 		b.Replace(c.Name, other)
 	}
 	if constant, ok := b.Constants[c.name]; ok && len(c.args) == 0 {
-		return b.yield(c, literal(constant), text).Type
+		return b.yield(c, literal(constant), b.constantType(c.name)).Type
 	}
 	if signature := natives[c.name]; signature != "" && signature.Takes(len(c.args)) {
 		return b.native(c, signature)

@@ -145,6 +145,9 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 		return
 	}
 	values := []value{b.expr(a.X)}
+	if a.Index != nil {
+		values[0] = b.withElement(a, t.Column(a.Columns[0].Name), values[0])
+	}
 	if len(a.Columns) > 1 {
 		values = values[0].fields
 	}
@@ -154,6 +157,24 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 			b.store(values[i:i+1], t, t.Column(name.Name))
 		}
 	}
+}
+
+// withElement returns the new value of a column of which an assignment changes one element.
+func (b *binder) withElement(a syntax.Assignment, c *schema.Column, element value) value {
+	old, index := b.scope.relations[0].reference(column{value: value{name: c.Name}}), b.expr(a.Index)
+	switch {
+	case c.Type.IsArray():
+		b.typedAssign(index, integer)
+		b.typedAssign(element, c.Type.Element())
+		b.Replace(a.X, call("with_element_any_int4_any", old, b.sql(index), b.sql(element)))
+	case c.Type.Is(types.JSONB) && b.coerce(index, text).IsText():
+		b.typedAssign(element, jsonb)
+		b.Replace(a.X, call("with_member_jsonb_text_jsonb", old, b.sql(index), b.sql(element)))
+	default:
+		b.check(a.Index, pgsql.Unsupported("assigning to this subscript", "use jsonb_set"))
+	}
+	b.Replace(a.Subscript, "")
+	return value{Type: c.Type.Unsized(), node: a.X}
 }
 
 // updatedKeys implements [Plan.Keys] for the rows whose keys an UPDATE changes.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -128,8 +129,8 @@ func (b *binder) joinUsing(s *syntax.Source, left, right []match) []match {
 	}
 	for _, name := range names {
 		x, y := b.joinColumn(s, left, name), b.joinColumn(s, right, name)
-		tests = append(tests, x.relation.reference(*x.column)+" = "+y.relation.reference(*y.column))
-		merged.columns = append(merged.columns, b.mergeColumns(s, x, y))
+		c, test := b.mergeColumns(s, x, y)
+		tests, merged.columns = append(tests, test), append(merged.columns, c)
 		x.merged, y.merged = true, true
 		b.recordColumn(syntax.Span{}, x)
 		b.recordColumn(syntax.Span{}, y)
@@ -169,26 +170,25 @@ func (b *binder) joinColumn(s *syntax.Source, side []match, name string) match {
 	return side[slices.IndexFunc(side, named)]
 }
 
-// mergeColumns returns the column that USING makes of two.
-func (b *binder) mergeColumns(s *syntax.Source, x, y match) column {
-	c := column{value: value{Type: x.Type, name: x.name, enum: x.enum},
-		sql: x.relation.reference(*x.column), owner: x.relation}
-	switch other := y.relation.reference(*y.column); {
+// mergeColumns returns the column that USING makes of two, and the condition that compares them.
+func (b *binder) mergeColumns(s *syntax.Source, x, y match) (c column, test string) {
+	c = column{value: value{Type: x.Type, name: x.name, enum: x.enum}, owner: x.relation}
+	left, right := x.relation.reference(*x.column), y.relation.reference(*y.column)
+	if x.OID != y.OID && x.Known() && y.Known() && !b.plan.System {
+		t, ok := pgfunc.Common([]types.Type{x.Type, y.Type})
+		if !ok {
+			b.check(s, pgsql.Errorf("42804", "JOIN/USING types %s and %s cannot be matched",
+				x.Unsized(), y.Unsized()))
+		}
+		c.Type = t.Exact()
+		left = collated(pgfunc.CastSQL(left, x.Type, c.Type, pgfunc.Implicit, b.zoneSQL()), c.Type)
+		right = collated(pgfunc.CastSQL(right, y.Type, c.Type, pgfunc.Implicit, b.zoneSQL()), c.Type)
+	}
+	switch c.sql = left; {
 	case s.Left && s.Right:
-		c.sql, c.owner = "coalesce("+c.sql+", "+other+")", nil
+		c.sql, c.owner = "coalesce("+left+", "+right+")", nil
 	case s.Right:
-		c.sql, c.owner = other, y.relation
+		c.sql, c.owner = right, y.relation
 	}
-	switch alike := x.IsInteger() && y.IsInteger() || x.IsText() && y.IsText(); {
-	case x.OID == y.OID, !x.Known(), !y.Known(), b.plan.System:
-	case alike:
-		c.Type = x.Unsized()
-		c.OID = wider(x.Type, y.Type).OID
-	case wider(x.Type, y.Type).Is(types.Unknown):
-		b.check(s, pgsql.Errorf("42804", "JOIN/USING types %s and %s cannot be matched",
-			x.Unsized(), y.Unsized()))
-	default:
-		b.check(s, pgsql.Unsupported("USING with columns of different types", "write ON"))
-	}
-	return c
+	return c, left + " = " + right
 }

@@ -364,6 +364,21 @@ func (b *binder) routineRows(c invocation, o *overload, name string) (sql, table
 	return "json_each(" + b.invoke(c, o, routine.AsRows) + ") AS " + table, table, columns
 }
 
+// routineField binds one field of the row that a user's function returns.
+func (b *binder) routineField(c invocation) value {
+	o := b.mustChoose(c, false)
+	if o.Set {
+		b.check(c, pgsql.Unsupported("a field of a function that returns rows", "move it into FROM"))
+	}
+	sql, _, columns := b.routineRows(c, o, "")
+	field := b.find(columns, c.field)
+	if field == nil {
+		return value{}
+	}
+	b.Replace(c, "(SELECT "+field.sql+" FROM "+sql+")")
+	return field.value
+}
+
 // routineInFrom binds a user's function in FROM. name is its alias.
 func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) []column {
 	c := b.invocation(n)

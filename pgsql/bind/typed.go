@@ -149,7 +149,7 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 	switch {
 	case !v.Known(), cast("x") == "x" && v.Collation() == to.Collation():
 	case v.constant != nil && (!b.stored || v.IsZoned() == to.IsZoned()) &&
-		!(v.Is(types.Interval, types.Bytea) && to.IsText()): // settings decide these
+		!((v.Is(types.Interval, types.Bytea) || v.Element().Is(types.Interval)) && to.IsText()): // settings decide these
 		convert := types.Cast
 		if context == pgfunc.Assignment {
 			convert = types.Assign
@@ -419,14 +419,17 @@ func (b *binder) typedField(n *syntax.Field) value {
 		return b.column(&syntax.Name{Span: n.Span, Qualifier: x.Name, Name: n.Name, Quoted: true})
 	case *syntax.Call:
 		c := b.invocation(x)
-		c.field = n.Name
-		v, _ = b.setInList(c)
+		if c.field = n.Name; b.meansRoutine(c) {
+			v = b.routineField(c)
+		} else {
+			v, _ = b.setInList(c)
+		}
 	}
 	if !v.Known() {
 		b.check(n, pgsql.Errorf("42809", "column notation .%s applied to a value without it", n.Name))
 	}
 	b.Replace(n, b.Text(x))
-	return value{Type: v.Type, name: n.Name}
+	return value{Type: v.Type, name: n.Name, enum: v.enum}
 }
 
 // SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or

@@ -1,12 +1,14 @@
 package bind
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"trivet/internal/pgfunc"
 	"trivet/internal/pgrewrite"
 	"trivet/pgsql"
+	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -55,6 +57,7 @@ func (b *binder) typedBinary(n *syntax.Binary) value {
 	case n.Op == "AND", n.Op == "OR":
 		b.truth(x, n.Op)
 		b.truth(y, n.Op)
+		b.shortCircuit(n)
 	case n.Op == "IS" && y.open && b.sql(y) == "NULL":
 		b.nullTest(n, x)
 	case n.Op == "IS" && b.tree.Tokens[n.To-2].Text != "FROM" && (word.Is("TRUE") || word.Is("FALSE")):
@@ -70,6 +73,20 @@ func (b *binder) typedBinary(n *syntax.Binary) value {
 		return b.operator(n, x, y)
 	}
 	return value{Type: boolean}
+}
+
+// shortCircuit keeps AND and OR from computing a right operand that may fail, if the left one decides.
+// SQLite does so itself only in conditions.
+func (b *binder) shortCircuit(n *syntax.Binary) {
+	const longest = 2000                     // the operand is repeated, and may hold others
+	if !b.scope.listing || b.scope.hasKeys { // a key of GROUP BY must keep its translation
+		return
+	}
+	if y := b.Text(n.Y); len(y) <= longest && strings.Contains(y, builtin.Prefix) {
+		decides := map[string]string{"AND": "0", "OR": "1"}[n.Op]
+		b.Replace(n, fmt.Sprintf("CASE %s WHEN %s THEN %[2]s WHEN 1 - %[2]s THEN %s ELSE NULL %s (%[3]s) END",
+			b.Text(n.X), decides, y, n.Op))
+	}
 }
 
 // listRows lists the columns on both sides of IS DISTINCT FROM, if those are whole rows of one shape.

@@ -54,6 +54,10 @@ func parse(sql string, postgres bool, home string) (tree *Tree, err error) {
 		sql = flattenComments(sql)
 	}
 	tokens := slices.AppendSeq(make([]Token, 0, min(len(sql)/3, 256)), Scan(sql))
+	if postgres && slices.ContainsFunc(tokens, Token.isLongName) {
+		sql = truncateNames(sql, tokens)
+		tokens = slices.Collect(Scan(sql))
+	}
 	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres, Home: home}}
 	for p.accept(";") {
 	}
@@ -187,6 +191,9 @@ func (p *parser) identifier() string {
 // Folded returns the name that a token stands for in PostgreSQL, which converts the ASCII letters
 // of an unquoted name to lower case.
 func (t Token) Folded() string {
+	if t.isLongName() {
+		t = t.truncated()
+	}
 	if t.Kind != Word {
 		return t.Value()
 	}
@@ -196,6 +203,34 @@ func (t Token) Folded() string {
 		}
 		return r
 	}, t.Text)
+}
+
+// maxName is the length in bytes to which PostgreSQL cuts a name.
+const maxName = 63
+
+func (t Token) isLongName() bool {
+	return len(t.Text) > maxName && (t.Kind == Word || t.Text[0] == '"' && t.Kind == Quoted) &&
+		len(t.Value()) > maxName && !strings.HasPrefix(t.Value(), "trivet_")
+}
+
+func (t Token) truncated() Token {
+	name := strings.ToValidUTF8(t.Value()[:maxName], "")
+	if t.Text = name; t.Kind == Quoted {
+		t.Text = QuoteName(name)
+	}
+	return t
+}
+
+// truncateNames cuts the long names in a statement. Spaces keep the rest in its place.
+func truncateNames(sql string, tokens []Token) string {
+	out := []byte(sql)
+	for _, t := range tokens {
+		if t.isLongName() {
+			short := t.truncated().Text
+			copy(out[t.Pos:], short+strings.Repeat(" ", len(t.Text)-len(short)))
+		}
+	}
+	return string(out)
 }
 
 // identifiers reads names in parentheses, if there are any.

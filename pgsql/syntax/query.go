@@ -416,6 +416,12 @@ func (p queries) assignment() (a Assignment) {
 	} else {
 		a.Columns = []*Name{p.name()}
 	}
+	if from := p.at; p.PostgreSQL && len(a.Columns) == 1 && p.accept("[") {
+		if a.Index = p.expr(); !p.accept("]") || p.sees("[") {
+			refuse("assigning to a slice or to a nested element", "use jsonb_set or ||")
+		}
+		a.Subscript = p.since(from)
+	}
 	p.expect("=")
 	a.X = p.expr()
 	return a

@@ -65,6 +65,10 @@ func (p definitions) transaction() Node {
 	case t.Verb == "ROLLBACK" && p.accept("TO"):
 		p.accept("SAVEPOINT")
 		t.Savepoint = p.identifier()
+	case p.sees("AND", "CHAIN"):
+		refuse("AND CHAIN", "send BEGIN afterwards")
+	default:
+		p.accept("AND", "NO", "CHAIN")
 	}
 	t.Span = p.since(from)
 	return t

@@ -267,8 +267,10 @@ type (
 	}
 	// Assignment is column = X or (columns) = X.
 	Assignment struct {
-		Columns []*Name
-		X       Node
+		Columns   []*Name
+		X         Node
+		Index     Node // of column[Index] = X, or nil
+		Subscript Span // Index with its brackets
 	}
 	// Explain is EXPLAIN [QUERY PLAN].
 	Explain struct {

@@ -166,6 +166,9 @@ func stateOf(s *sqliteError) State {
 	if state, ok := statesOfSQLite[s.code]; ok {
 		return state
 	}
+	if s.message == "FOREIGN KEY constraint failed" { // RESTRICT has the code of a trigger's error
+		return StateForeignKey
+	}
 	if state, ok := statesOfSQLite[s.primary()]; ok {
 		return state
 	}
