@@ -1,7 +1,9 @@
 package sqlfunc
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
@@ -64,17 +66,24 @@ func schemaOf(c Connection) *schema.Schema {
 	return s
 }
 
-// RelationName returns the schema, if any, and the name in a text such as public."Item", as regclass
-// reads it.
+// relationText matches a name as regclass reads it. Unlike in SQL, a part without quotes may have any
+// character but a space or a dot.
+var relationText = regexp.MustCompile(
+	`^\s*(?:("(?:[^"]|"")+"|[^\s."][^\s.]*)\s*\.\s*)?("(?:[^"]|"")+"|[^\s."][^\s.]*)\s*$`)
+
+// RelationName returns the schema, if any, and the name in a text such as public."Item".
 func RelationName(text string) (space, name string, err error) {
-	tokens := syntax.Tokens(text)
-	if len(tokens) == 3 && tokens[1].Is(".") {
-		space, tokens = tokens[0].Folded(), tokens[2:]
-	}
-	if len(tokens) != 1 || tokens[0].Kind != syntax.Quoted && tokens[0].Kind != syntax.Word {
+	parts := relationText.FindStringSubmatch(text)
+	if parts == nil {
 		return "", "", pgsql.Errorf("42P01", "relation %.100q does not exist", text)
 	}
-	return space, tokens[0].Folded(), nil
+	folded := func(part string) string {
+		if strings.HasPrefix(part, `"`) {
+			return syntax.Token{Kind: syntax.Quoted, Text: part}.Value()
+		}
+		return syntax.Token{Kind: syntax.Word, Text: part}.Folded()
+	}
+	return folded(parts[1]), folded(parts[2]), nil
 }
 
 func relationNamed(s *schema.Schema, text string) (*schema.Table, error) {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -114,6 +115,9 @@ func unqualified(name string) (last string) {
 }
 
 func (c *query) class(name string) any {
+	if _, plain, err := sqlfunc.RelationName(name); err == nil && c.catalog().exact {
+		name = syntax.QuoteName(plain)
+	}
 	if r := relations()[unqualified(name)]; r != nil && r.namespace == "pg_catalog" {
 		return r.oid
 	}
