@@ -128,6 +128,15 @@ func TestInternalsAreOutOfReach(t *testing.T) {
 	})
 }
 
+func TestBinaryArraysSayWhetherTheyHaveNulls(t *testing.T) {
+	t.Parallel()
+	c := newFixtureIn(t, "postgresql").open("").PgConn()
+	r := c.ExecParams(t.Context(), "SELECT ARRAY[1], ARRAY[1, NULL]", nil, nil, nil, []int16{1}).Read()
+	if r.Err != nil || r.Rows[0][0][7] != 0 || r.Rows[0][1][7] != 1 {
+		t.Errorf("got %x, %v", r.Rows, r.Err)
+	}
+}
+
 func TestStatementsThatPostgreSQLAnswersOtherwise(t *testing.T) {
 	t.Parallel()
 	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"hash"
@@ -75,19 +76,46 @@ var binaries = []entry{
 		end := min(max(a.int(1)-1+a.int(2), 0), len(data))
 		return data[min(max(a.int(1)-1, 0), end):end]
 	}),
-	define("get_byte(bytea, int4) int4", func(a Args) any { return int(a.bytes(0)[a.byteIndex()]) }),
+	inline("uuid_send(uuid) bytea", "unhex($1, '-')"),
+	inline("int8send(int8) bytea", "pg_send_int8_int4($1, 8)"),
+	inline("int4send(int4) bytea", "pg_send_int8_int4($1, 4)"),
+	define(":send(int8, int4) bytea", func(a Args) any {
+		return binary.BigEndian.AppendUint64(nil, uint64(a.int64(0)))[8-min(max(a.int(1), 0), 8):]
+	}),
+	define("overlay(bytea, bytea, int4) bytea; overlay(bytea, bytea, int4, int4) bytea", func(a Args) any {
+		data, from, length := a.text(0), a.int(2)-1, len(a.text(1))
+		if from < 0 {
+			fail("22011", "negative substring length not allowed")
+		} else if len(a) > 3 {
+			length = a.int(3)
+		}
+		return []byte(data[:min(from, len(data))] + a.text(1) + data[min(max(from+length, 0), len(data)):])
+	}),
+	define("get_bit(bytea, int8) int4", func(a Args) any {
+		return int(a.text(0)[a.index(8)/8] >> (a.int(1) % 8) & 1)
+	}),
+	define("set_bit(bytea, int8, int4) bytea", func(a Args) any {
+		data, at := a.bytes(0), a.index(8)
+		if a.int(2)&^1 != 0 {
+			fail("22023", "new bit must be 0 or 1")
+		}
+		data[at/8] = data[at/8]&^(1<<(at%8)) | byte(a.int(2))<<(at%8)
+		return data
+	}),
+	define("get_byte(bytea, int4) int4", func(a Args) any { return int(a.bytes(0)[a.index(1)]) }),
 	define("set_byte(bytea, int4, int4) bytea", func(a Args) any {
 		data := a.bytes(0)
-		data[a.byteIndex()] = byte(a.int(2))
+		data[a.index(1)] = byte(a.int(2))
 		return data
 	}),
 }
 
 func (a Args) bytes(i int) []byte { return []byte(a.text(i)) }
 
-func (a Args) byteIndex() int {
-	if a.int(1) < 0 || a.int(1) >= len(a.text(0)) {
-		fail("2202E", "index %d out of valid range, 0..%d", a.int(1), len(a.text(0))-1)
+// index returns the second argument as a position in the first, which has so many for each byte.
+func (a Args) index(perByte int) int {
+	if a.int(1) < 0 || a.int(1) >= perByte*len(a.text(0)) {
+		fail("2202E", "index %d out of valid range, 0..%d", a.int(1), perByte*len(a.text(0))-1)
 	}
 	return a.int(1)
 }
