@@ -101,39 +101,54 @@ func TestAppInPostgreSQL(t *testing.T) {
 	siteRefused(n, "has postgresql", "site", "deploy", "club", files.folder(t))
 }
 
-// A postgresql database keeps its functions, sequences and other objects in every kind of copy.
-func TestCopiesOfPostgreSQLDatabase(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 1, clusterOptions{})
-	n, backups, file := c.nodes[0], t.TempDir(), filepath.Join(t.TempDir(), "shop.db")
-	c.createDatabaseIn("postgresql", "shop")
-	n.command("", "sql", "-d", "shop", "-c", `
+// storePostgreSQL creates a postgresql database with objects and values of many kinds.
+func storePostgreSQL(n *node, database string) {
+	n.command("", "database", "create", database, "--dialect", "postgresql")
+	n.command("", "sql", "-d", database, "-c", `
 		CREATE DOMAIN price AS numeric(10, 2) CHECK (VALUE >= 0);
+		CREATE TYPE size AS ENUM ('small', 'large');
 		CREATE SEQUENCE ticket START 100;
 		CREATE FUNCTION slug(t text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT lower(t)';
-		CREATE TABLE item (id bigint DEFAULT nextval('ticket'), name text, cost price UNIQUE);
+		CREATE TABLE item (id bigint DEFAULT nextval('ticket'), name text, cost price UNIQUE,
+			size size DEFAULT 'small', doc jsonb DEFAULT '{"b":1,"a":1.50}', tags text[] DEFAULT '{x}',
+			words tsvector GENERATED ALWAYS AS (to_tsvector('english', name)) STORED);
 		CREATE UNIQUE INDEX ON item (slug(name));
 		CREATE FUNCTION twice() RETURNS trigger LANGUAGE plpgsql
 			AS 'BEGIN NEW.cost := 2 * NEW.cost; RETURN NEW; END';
 		CREATE TRIGGER twice BEFORE INSERT ON item FOR EACH ROW EXECUTE FUNCTION twice();
 		INSERT INTO item (name, cost) VALUES ('Äpfel', 5), ('Pears', 4.75);
+		CREATE VIEW pear AS SELECT concat_ws(' ', size, doc, tags) AS all_of_it FROM item
+			WHERE words @@ to_tsquery('pear') AND size < 'large';
 		CREATE MATERIALIZED VIEW total AS SELECT sum(cost) FROM item`)
+}
+
+// findPostgreSQL uses the objects that storePostgreSQL has created.
+func findPostgreSQL(n *node, database string) {
+	n.command("", "sql", "-d", database, "-c",
+		"INSERT INTO item (name, cost) VALUES ('Plums', 1), ('äPFEL', 2) ON CONFLICT DO NOTHING")
+	got := n.command("", "sql", "-d", database, "-c", `SELECT concat_ws('; ', (SELECT * FROM total),
+		(SELECT * FROM pear), string_agg(concat_ws(' ', id, name, cost), ', ' ORDER BY cost)) FROM item`)
+	want := `19.50; small {\"a\": 1.50, \"b\": 1} {x}; 102 Plums 2.00, 101 Pears 9.50, 100 Äpfel 10.00`
+	if !bytes.Contains(got, []byte(want)) {
+		n.t.Errorf("%s has %s, want %s", database, got, want)
+	}
+}
+
+// A postgresql database keeps its functions, sequences and other objects in every kind of copy.
+func TestCopiesOfPostgreSQLDatabase(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, clusterOptions{})
+	n, backups, file := c.nodes[0], t.TempDir(), filepath.Join(t.TempDir(), "shop.db")
+	c.createDatabaseIn("postgresql", "imported")
+	storePostgreSQL(n, "shop")
 	n.command("", "backup", backups)
 	n.command("", "restore", backups, "--database", "shop", "--as", "restored")
 	n.command("", "database", "export", "shop", file)
-	c.createDatabaseIn("postgresql", "imported")
 	n.command("", "database", "import", "imported", file)
 	n.command("", "database", "drop", "shop", "--yes")
 	n.command("", "database", "restore", "shop")
 	for _, database := range []string{"restored", "imported", "shop"} {
-		n.command("", "sql", "-d", database, "-c",
-			"INSERT INTO item (name, cost) VALUES ('Plums', 1), ('äPFEL', 2) ON CONFLICT DO NOTHING")
-		got := n.command("", "sql", "-d", database, "-c", `SELECT (SELECT sum FROM total) || ': ' ||
-			string_agg(concat_ws(' ', id, name, cost), ', ' ORDER BY cost) FROM item`)
-		want := "19.50: 102 Plums 2.00, 101 Pears 9.50, 100 Äpfel 10.00"
-		if !bytes.Contains(got, []byte(want)) {
-			t.Errorf("%s has %s, want %s", database, got, want)
-		}
+		findPostgreSQL(n, database)
 	}
 	n.verify()
 }

@@ -69,8 +69,9 @@ func openStored(t *testing.T, level int) {
 		findLevel6(n)
 		n.command("", "sso", "rotate") // reads one key, and from level 7 the one before it
 	}
-	if level >= 8 { // only the stored index knows the thread of the new message's parent
-		n.appendReply("Work/2026", 3)
+	if level >= 8 {
+		findPostgreSQL(n, "exact")
+		n.appendReply("Work/2026", 3) // only the stored index knows the thread of its parent
 		if ids := n.threadIDs("Work/2026"); len(ids) != 3 || len(slices.Compact(ids)) != 1 {
 			t.Errorf("a chain of three replies has the threads %v", ids)
 		}
@@ -138,6 +139,7 @@ func storeState(t *testing.T, file string) {
 	n.start()
 	n.mustSQL("INSERT INTO t VALUES (2)")
 	storeLevel6(n)
+	storePostgreSQL(n, "exact")
 	n.command("", "sso", "rotate")
 	for i := range storedMails {
 		sendAll(t, n.at("smtp"), 1, []mail{storedMail(i)})
