@@ -28,14 +28,14 @@ func integers() (all []entry) {
 			result := names[max(i, j)]
 			for op, sql := range map[string]string{
 				"+": checked(result, "$1 + $2"), "-": checked(result, "$1 - $2"),
-				"*": checked(result, "$1 * $2"), "/": checked(result, "$1 / pg_divisor($2)"),
+				"*": checked(result, "$1 * $2"), "/": checked(result, "pg_quotient_int8_int8($1, $2)"),
 			} {
 				all = append(all, inline(fmt.Sprintf("%s(%s, %s) %s", op, x, y, result), sql))
 			}
 		}
 		bits := 8 * int(t.Info().Size)
 		all = append(all,
-			inline(forEach(x, "% mod(?, ?) ?"), "($1 % pg_divisor($2))"),
+			inline(forEach(x, "% mod(?, ?) ?"), "pg_remainder_int8_int8($1, $2)"),
 			inline(forEach(x, "&(?, ?) ?"), "($1 & $2)"),
 			inline(forEach(x, "|(?, ?) ?"), "($1 | $2)"),
 			inline(forEach(x, "~(?) ?"), "(~ $1)"),
@@ -49,6 +49,14 @@ func integers() (all []entry) {
 	}
 	return append(all,
 		inline(forEach("int2 int4 int8 float4 float8 numeric", "+(?) ?"), "$1"),
+		// A divisor of zero is an error only if the dividend is not NULL, as in sum(x) / count(x).
+		define(":quotient(int8, int8) any", func(a Args) any {
+			if a.int64(0) == math.MinInt64 && a.int64(1) == -1 {
+				return -a.float(0)
+			}
+			return a.int64(0) / a.divisor()
+		}),
+		define(":remainder(int8, int8) int8", func(a Args) any { return a.int64(0) % a.divisor() }),
 		define(":abs(int8) any", func(a Args) any {
 			if a.int64(0) == math.MinInt64 {
 				return -a.float(0)
@@ -65,6 +73,13 @@ func integers() (all []entry) {
 			}
 			return asInt8(product.Abs(product.Quo(product, gcd(a))))
 		}))
+}
+
+func (a Args) divisor() int64 {
+	if a.int64(1) == 0 {
+		pgsql.Abort(decimal.ErrDivision)
+	}
+	return a.int64(1)
 }
 
 func gcd(a Args) *big.Int {

@@ -35,6 +35,12 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 			len(given), len(to.columns)))
 	}
 	enclosed := b.convertRows(n.Rows, given, to.columns)
+	if slices.ContainsFunc(to.columns, isGenerated) {
+		to.columns = slices.DeleteFunc(slices.Clone(to.columns), isGenerated)
+		if n.Columns != nil {
+			b.Replace(through(n.Columns[0], n.Columns[len(n.Columns)-1]), columnList(to.columns))
+		}
+	}
 	more, values := b.omitted(t, to.columns)
 	if (!n.Upsert || b.standard()) && n.With == nil && !slices.Contains(to.columns, nil) {
 		b.plan.Keys = b.insertedKeys(n, to.columns, more)
@@ -48,7 +54,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	if n.Columns == nil && (b.standard() || len(to.columns) < len(t.Stored())) {
 		b.Wrap("", cmp.Or(n.Alias, n.Table), " ("+columnList(all)+")")
 	} else if more != nil {
-		b.Wrap("", n.Columns[len(n.Columns)-1], ", "+columnList(more))
+		b.Wrap("", through(n.Columns[0], n.Columns[len(n.Columns)-1]), ", "+columnList(more))
 	}
 }
 
@@ -56,7 +62,8 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 // where they can, because a default may write to a sequence.
 func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column) func([]string) string {
 	values, _ := n.Rows.Terms[0].(*syntax.Values)
-	oneRow := b.standard() && values != nil && values.Span == n.Rows.Span && len(values.Rows) == 1
+	oneRow := b.standard() && values != nil && values.Span == n.Rows.Span && len(values.Rows) == 1 &&
+		len(values.Rows[0].Items) == len(given)
 	var rows string
 	var row []string
 	if oneRow {
@@ -111,6 +118,9 @@ func columnList(columns []*schema.Column) string {
 // values than columns.
 func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
 	columns := t.Stored()
+	if t.Slots > 0 { // a generated column has its place, and takes DEFAULT
+		columns = t.Columns
+	}
 	if values, ok := n.Rows.Terms[0].(*syntax.Values); ok && t.Strict && n.Alias == nil {
 		return columns[:min(len(values.Rows[0].Items), len(columns))]
 	}
@@ -149,8 +159,10 @@ func (b *binder) defaultOf(t *schema.Table, c *schema.Column) string {
 	}
 }
 
-// convertRows wraps q in a query that converts the columns coming from *, and reports whether any
-// needed that.
+func isGenerated(c *schema.Column) bool { return c != nil && c.Generated != "" }
+
+// convertRows wraps q in a query that converts the columns coming from * and omits generated ones. It
+// reports whether that was needed.
 func (b *binder) convertRows(q *syntax.Query, from []column, to []*schema.Column) (found bool) {
 	names, values := make([]string, len(from)), make([]string, len(from))
 	for i, c := range from {
@@ -165,9 +177,11 @@ func (b *binder) convertRows(q *syntax.Query, from []column, to []*schema.Column
 		}
 		if c.starred && isRowID(to[i]) {
 			values[i], found = requireKey(values[i], b.changing, to[i]), true
+		} else if i < len(to) && isGenerated(to[i]) {
+			values[i], found = "", true
 		}
 	}
-	if found {
+	if values = slices.DeleteFunc(values, func(sql string) bool { return sql == "" }); found {
 		b.Wrap("WITH pg_rows("+strings.Join(names, ", ")+") AS (", q,
 			") SELECT "+strings.Join(values, ", ")+" FROM pg_rows WHERE true")
 	}
