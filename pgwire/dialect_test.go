@@ -59,6 +59,16 @@ func TestSQLiteDatabaseTranslatesNothing(t *testing.T) {
 	})
 }
 
+func TestShowAllHasNamesAndValues(t *testing.T) {
+	t.Parallel()
+	rows, _ := newFixtureIn(t, "postgresql").open("").Query(t.Context(), "SHOW ALL")
+	type setting struct{ Name, Setting, Description string }
+	if all := must(pgx.CollectRows(rows, pgx.RowToStructByName[setting])); !slices.Contains(all,
+		setting{Name: "server_version_num", Setting: "150000"}) {
+		t.Error(all)
+	}
+}
+
 func TestSettingsOfTheStartupMessage(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")

@@ -116,7 +116,7 @@ func (n *session) timeLimit(nowait bool) time.Duration {
 func (n *session) columns(s *statement) []bind.Column {
 	tokens := syntax.Tokens(s.text)
 	if s.verb == "SHOW" {
-		return shown(settingName(tokens[1:]))
+		return n.showColumns(settingName(tokens[1:]))
 	}
 	if c := n.cursors[tokens[len(tokens)-1].Value()]; s.verb == "FETCH" && c != nil {
 		return c.columns
@@ -196,26 +196,36 @@ func settingName(tokens []syntax.Token) string {
 	return strings.Replace(name.String(), "isolationlevel", "_isolation", 1)
 }
 
-// shown returns the result columns of SHOW name.
-func shown(name string) []bind.Column {
-	if name == "all" {
-		name = "setting"
+// showColumns returns the result columns of SHOW name.
+func (n *session) showColumns(name string) (columns []bind.Column) {
+	names := []string{name}
+	if name == "all" && n.exact() {
+		names = []string{"name", "setting", "description"}
+	} else if name == "all" {
+		names = []string{"setting"}
 	}
-	return []bind.Column{{Name: name, Type: types.Of(types.Text)}}
+	for _, name := range names {
+		columns = append(columns, bind.Column{Name: name, Type: types.Of(types.Text)})
+	}
+	return columns
 }
 
 func (n *session) show(tokens []syntax.Token, out *stream) error {
 	name := settingName(tokens)
 	value, ok := n.setting(name)
-	values := []string{value}
+	columns, rows := n.showColumns(name), [][]storage.SQLValue{{value}}
 	if name == "all" {
-		values = slices.Sorted(maps.Keys(n.allSettings()))
+		all := n.allSettings()
+		rows = nil
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			rows = append(rows, []storage.SQLValue{name, all[name], ""}[:len(columns)])
+		}
 	} else if !ok {
 		return pgsql.Errorf("42704", "unrecognized configuration parameter %q", name)
 	}
-	err := out.begin(shown(name))
-	for i := 0; err == nil && i < len(values); i++ {
-		err = out.row([]storage.SQLValue{values[i]})
+	err := out.begin(columns)
+	for i := 0; err == nil && i < len(rows); i++ {
+		err = out.row(rows[i])
 	}
 	return err
 }
