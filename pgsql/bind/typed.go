@@ -116,7 +116,7 @@ func (b *binder) typedCoerce(v value, to types.Type) value {
 	case v.isParam():
 		b.plan.Params[v.param-1] = v.Type
 	case !isText: // NULL
-	case (word == "now" || word == "now()") && (to.IsMoment() || to.Is(types.Time)):
+	case word == "now" && (to.IsMoment() || to.Is(types.Time)):
 		b.Replace(v.node, call("now"))
 		return b.converted(value{Type: zoned, node: v.node}, v.Type, pgfunc.Explicit)
 	case days[word] != "" && to.IsMoment():
