@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/sqltext"
 )
 
 // Job is a list of statements to execute atomically.
@@ -215,7 +216,7 @@ func (d *Database) collect(first *job) []*job {
 
 // alone reports whether the job cannot share a transaction.
 func (j *job) alone() bool {
-	return len(j.Statements) == 1 && verb(j.Statements[0].SQL) == "VACUUM"
+	return len(j.Statements) == 1 && sqltext.Verb(j.Statements[0].SQL) == "VACUUM"
 }
 
 // finish passes the result to the waiting caller.
@@ -480,7 +481,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, nil
 	}
 	defer st.free(kept)
-	if verb(rest) != "" {
+	if sqltext.Verb(rest) != "" {
 		return Outcome{}, errSeveral
 	}
 	if err := st.permitted(may); err != nil {
@@ -492,7 +493,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if err := st.fill(in, may); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
-	w.authorizer.vacuum = verb(in.SQL) == "VACUUM"
+	w.authorizer.vacuum = sqltext.Verb(in.SQL) == "VACUUM"
 	out, err := w.execute(ctx, st, sink, 0)
 	w.authorizer.vacuum = false
 	if out.Text = in.SQL; err == nil {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
-	"strings"
 	"sync"
 	"time"
+
+	"trivet/storage/internal/sqltext"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -309,7 +309,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 		return out, rest, false, nil
 	}
 	defer st.free(kept)
-	if in.Alone && verb(rest) != "" {
+	if in.Alone && sqltext.Verb(rest) != "" {
 		return out, "", false, errSeveral
 	}
 	out.Kind, out.Text = st.info, in.SQL[:len(in.SQL)-len(rest)]
@@ -429,7 +429,7 @@ func (s *Session) control(ctx context.Context, sql string, kind StatementKind, m
 		s.startIdleTimer()
 		return nil
 	case kind.Savepoint != "":
-		return fail(StateNoTransaction, "BEGIN one first", "%s can only be used in a transaction", verb(sql))
+		return fail(StateNoTransaction, "BEGIN one first", "%s can only be used in a transaction", sqltext.Verb(sql))
 	}
 	return fail(StateNoTransaction, "", "there is no transaction in progress")
 }
@@ -567,23 +567,18 @@ func (s *Session) abort(err error) {
 	s.tx.ended = fail(StateAborted, "ROLLBACK and begin it again", "the transaction was rolled back: %v", err)
 }
 
-var (
-	comments    = regexp.MustCompile(`--.*|/\*(?s:.*?)\*/`)
-	toSavepoint = regexp.MustCompile(`(?i)\bTO\b`)
-)
-
 // runAborted handles a statement in a failed transaction.
 func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error) {
 	t := s.tx
-	word := verb(in.SQL)
+	word := sqltext.Verb(in.SQL)
 	out.Text = in.SQL
-	first, following, _ := strings.Cut(strings.TrimLeft(comments.ReplaceAllString(in.SQL, " "), "; \t\r\n"), ";")
-	switch partial := word == "ROLLBACK" && toSavepoint.MatchString(first); {
+	_, following := sqltext.Cut(in.SQL)
+	switch partial := word == "ROLLBACK" && sqltext.Ending(in.SQL) == ""; {
 	case partial && t.ended == nil:
 		t.failed = false
 		return s.runInside(context.Background(), in, &Rows{})
 	case partial: // the work before the savepoint is lost too
-	case in.Alone && verb(following) != "":
+	case in.Alone && sqltext.Verb(following) != "":
 	case word == "ROLLBACK", word == "COMMIT", word == "END":
 		out.Kind.Transaction = "ROLLBACK"
 		ended := t.ended
@@ -617,7 +612,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	if st == nil {
 		return out, rest, nil
 	}
-	if in.Alone && verb(rest) != "" {
+	if in.Alone && sqltext.Verb(rest) != "" {
 		st.free(kept)
 		return out, "", errSeveral
 	}

@@ -306,25 +306,6 @@ func (c *conn) unresolved() bool {
 // inTransaction reports whether a transaction is open. Some errors roll it back.
 func (c *conn) inTransaction() bool { return lib.Xsqlite3_get_autocommit(c.tls, c.db) == 0 }
 
-// verb returns the first word of a statement in upper case, skipping comments.
-func verb(sql string) string {
-	for {
-		sql = strings.TrimLeft(sql, " \t\r\n\f;\ufeff")
-		switch {
-		case strings.HasPrefix(sql, "--"):
-			_, sql, _ = strings.Cut(sql, "\n")
-		case strings.HasPrefix(sql, "/*"):
-			_, sql, _ = strings.Cut(sql[2:], "*/")
-		default:
-			end := strings.IndexFunc(sql, func(r rune) bool { return r != '_' && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') })
-			if end < 0 {
-				end = len(sql)
-			}
-			return strings.ToUpper(sql[:end])
-		}
-	}
-}
-
 // changes returns the total number of rows that the connection has changed.
 func (c *conn) changes() int64 { return lib.Xsqlite3_total_changes64(c.tls, c.db) }
 

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"math/rand/v2"
 	"time"
+
+	"trivet/storage/internal/sqltext"
 )
 
 // stepClient is a session's handle of a [sharedTx], which is on the node that was the leader at
@@ -178,7 +180,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	out Outcome, rest string, err error,
 ) {
 	t := s.tx
-	if how := ending(in.SQL); how != "" {
+	if how := sqltext.Ending(in.SQL); how != "" {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
 	if t.shared == nil && !in.migrates(t.may) {
@@ -203,28 +205,17 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 // migrates reports whether the statement is an owner's write that was translated for one version of
 // the schema. No reader then needs to load that version to find out that it writes.
 func (in Statement) migrates(may Privilege) bool {
-	word := verb(in.SQL)
+	word := sqltext.Verb(in.SQL)
 	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
 }
 
 // readsLocally reports whether the statement's result may depend on this node's copy.
 func (in Statement) readsLocally() bool {
-	switch verb(in.SQL) {
+	switch sqltext.Verb(in.SQL) {
 	case "BEGIN", "INSERT", "UPDATE", "DELETE":
 		return !in.ReadCommitted
 	}
 	return true
-}
-
-// ending returns COMMIT or ROLLBACK if sql ends a transaction that way, and otherwise "".
-func ending(sql string) string {
-	switch word := verb(sql); {
-	case word == "COMMIT", word == "END":
-		return "COMMIT"
-	case word == "ROLLBACK" && !toSavepoint.MatchString(comments.ReplaceAllString(sql, " ")):
-		return word
-	}
-	return ""
 }
 
 // runAppending executes a statement of a serializable transaction on the writer, if the
@@ -233,7 +224,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 	out Outcome, done bool, err error,
 ) {
 	t := s.tx
-	if how := ending(in.SQL); how != "" && t.shared != nil {
+	if how := sqltext.Ending(in.SQL); how != "" && t.shared != nil {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, true, s.finish(ctx, how)
 	}
 	if !in.Appends || s.lost > 0 || t.unlock != nil || len(t.rerun.statements) >= rerunStatements/2 ||

@@ -1,6 +1,10 @@
 package database
 
-import "context"
+import (
+	"context"
+
+	"trivet/storage/internal/sqltext"
+)
 
 // runOnViews executes a statement of a transaction on virtual tables. They have no snapshots: each
 // statement sees the current data.
@@ -33,7 +37,7 @@ func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, may
 			return JobResult{}, err
 		case control:
 			return JobResult{}, fail(StateDenied, "", "permission denied: these views are read only")
-		case verb(rest) != "":
+		case sqltext.Verb(rest) != "":
 			return JobResult{}, errSeveral
 		}
 		left -= rows.size

@@ -1,0 +1,52 @@
+// Package sqltext classifies statements by their first words, without preparing them.
+package sqltext
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Verb returns the first word of a statement in upper case, skipping comments.
+func Verb(sql string) string {
+	for {
+		sql = strings.TrimLeft(sql, " \t\r\n\f;\ufeff")
+		switch {
+		case strings.HasPrefix(sql, "--"):
+			_, sql, _ = strings.Cut(sql, "\n")
+		case strings.HasPrefix(sql, "/*"):
+			_, sql, _ = strings.Cut(sql[2:], "*/")
+		default:
+			end := strings.IndexFunc(sql, func(r rune) bool { return r != '_' && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') })
+			if end < 0 {
+				end = len(sql)
+			}
+			return strings.ToUpper(sql[:end])
+		}
+	}
+}
+
+var (
+	comments = regexp.MustCompile(`--.*|/\*(?s:.*?)\*/`)
+	to       = regexp.MustCompile(`(?i)\bTO\b`)
+)
+
+// Cut returns the first statement and the following ones, without comments. The first must not
+// contain a string.
+func Cut(sql string) (first, following string) {
+	first, following, _ = strings.Cut(strings.TrimLeft(comments.ReplaceAllString(sql, " "), "; \t\r\n"), ";")
+	return first, following
+}
+
+// Ending returns COMMIT or ROLLBACK if the first statement ends a transaction that way, and
+// otherwise "".
+func Ending(sql string) string {
+	switch Verb(sql) {
+	case "COMMIT", "END":
+		return "COMMIT"
+	case "ROLLBACK":
+		if first, _ := Cut(sql); !to.MatchString(first) {
+			return "ROLLBACK"
+		}
+	}
+	return ""
+}
