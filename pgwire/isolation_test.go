@@ -111,6 +111,19 @@ var isolationScripts = map[string]string{
 		B: INSERT INTO child VALUES (2, 2) -> 55P03
 		B: INSERT INTO child VALUES (2, 1) -> INSERT 0 1
 		A: COMMIT -> COMMIT`,
+	"a key is not violated by a row that is being deleted": `
+		C: CREATE TABLE plain (parent int REFERENCES parent); INSERT INTO plain VALUES (3)
+		A: BEGIN; DELETE FROM parent WHERE id = 1; SELECT id FROM parent WHERE id = 3 FOR KEY SHARE
+		C: BEGIN; UPDATE parent SET code = 'y' WHERE id = 2
+		B: INSERT INTO parent VALUES (1, 'x') -> 55P03
+		B: INSERT INTO parent VALUES (4, 'b') -> 55P03
+		B: INSERT INTO parent VALUES (3, 'x') -> 23505
+		A: COMMIT; BEGIN; DELETE FROM plain
+		B: DELETE FROM parent WHERE id = 3 -> 55P03
+		B: INSERT INTO parent VALUES (1, 'x') -> INSERT 0 1
+		C: ROLLBACK -> ROLLBACK
+		B: INSERT INTO parent VALUES (4, 'b') -> 23505
+		B: SELECT id, code FROM parent ORDER BY id -> 1 x, 2 b, 3 c`,
 	"savepoints survive other writers": `
 		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; SAVEPOINT s; UPDATE parent SET n = 2 WHERE id < 3
 		B: UPDATE parent SET n = 7 WHERE id = 3
@@ -243,8 +256,7 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 	both := func(i int, sql string) (failed bool) {
 		got, want := brief(ours[i], sql), brief(theirs[i], sql)
 		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, want))
-		// Trivet judges a constraint by what is committed, where PostgreSQL waits to see whether
-		// the offending row is deleted.
+		// A statement that meets a lock and also violates a constraint may notice either first.
 		failed = want == "55P03" || strings.HasPrefix(want, "23")
 		if got != want && !(failed && (got == "55P03" || strings.HasPrefix(got, "23"))) {
 			t.Fatalf("%s\nTrivet: %s", strings.Join(history[max(len(history)-40, 0):], "\n"), got)

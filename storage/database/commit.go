@@ -441,7 +441,9 @@ func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
 		return clientError(j.ctx, err)
 	}
 	err, st := run(), describe()
-	if err != nil {
+	if violatesKey(err) && locks.MayObstruct() {
+		return errContended
+	} else if err != nil {
 		return err
 	}
 	claims, err := w.rows.Claims(st, locks.Covers)

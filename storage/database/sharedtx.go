@@ -250,7 +250,10 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		err = t.noteInserted(w, out, r)
 	}
 	if err != nil && w.inTransaction() {
-		return out, cmp.Or(t.set.Undo(w.rows), err)
+		if err := t.set.Undo(w.rows); err != nil {
+			return out, err
+		}
+		return out, t.unlessObstructed(ctx, w, j, err)
 	} else if err != nil {
 		return out, err
 	}
@@ -275,6 +278,31 @@ func (t *sharedTx) checkLocks(w *workspace) error {
 	} else if t.appending {
 		return errEvicted
 	}
+	return t.waitFor(holder)
+}
+
+func violatesKey(err error) bool {
+	return err != nil && (StateOf(err) == StateUnique || StateOf(err) == StateForeignKey)
+}
+
+// unlessObstructed returns the error of a statement that has been undone. If that has violated a
+// key only through a row that another transaction is changing, it must wait instead.
+func (t *sharedTx) unlessObstructed(ctx context.Context, w *workspace, j *Job, cause error) error {
+	if !violatesKey(cause) || t.appending {
+		return cause
+	}
+	holder, found, err := t.wr.locks.Obstacle(w.rows, func() bool {
+		_, err := w.statement(ctx, j.Statements[0], j.Privilege, rowFunc(nil))
+		return err == nil
+	})
+	if !found {
+		return cmp.Or(clientError(ctx, err), cause)
+	}
+	return t.waitFor(holder)
+}
+
+// waitFor returns a [lockConflict], or errDeadlock if the holder waits for t.
+func (t *sharedTx) waitFor(holder *sharedTx) error {
 	for h := holder; h != nil && h.failure() == nil; h = h.waitsFor {
 		if h == t {
 			return errDeadlock

@@ -28,8 +28,9 @@ type resource struct {
 // Claim is a lock that a transaction needs.
 type Claim struct {
 	resource
-	mode Mode
-	keys string // the unique keys of the row, as the transaction sees it
+	mode    Mode
+	keys    string // the unique keys of the row, as the transaction sees it
+	changed bool   // the row is updated or deleted, not only locked
 }
 
 // conflicts reports whether two claims on one resource exclude each other. An update that changes
@@ -44,7 +45,8 @@ func tableClaim(table string, mode Mode) Claim {
 }
 
 func rowClaim(r row, mode Mode, keys string) Claim {
-	return Claim{resource{table: strings.ToLower(r.table), isRow: true, id: r.id}, mode, keys}
+	return Claim{resource: resource{table: strings.ToLower(r.table), isRow: true, id: r.id},
+		mode: mode, keys: keys}
 }
 
 // Locks holds the claims of parked transactions. The zero value is ready for use.
@@ -159,7 +161,9 @@ func (c *claimer) claim(x touch) error {
 		mode = NoKeyUpdate
 	}
 	if !c.own[x.row] {
-		c.add(rowClaim(x.row, mode, keys.String()))
+		claim := rowClaim(x.row, mode, keys.String())
+		claim.changed = x.lock == 0
+		c.add(claim)
 	}
 	if err != nil || x.lock != 0 || keys == nil {
 		return err
