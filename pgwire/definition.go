@@ -279,6 +279,9 @@ func (m *migration) Env() bind.Env {
 	return bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.boundConstants(), System: m.catalog}
 }
 
+// ChecksBodies tells package ddl whether to look up the names in a new function.
+func (m *migration) ChecksBodies() bool { return m.n.settings["check_function_bodies"] != "off" }
+
 // Complete implements [pgddl.Session].
 func (m *migration) Complete(tag string) { m.tag = tag }
 

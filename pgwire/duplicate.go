@@ -7,8 +7,10 @@ import (
 
 	"trivet/internal/routine"
 	"trivet/pgsql"
+	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 	"trivet/storage"
 )
 
@@ -86,4 +88,47 @@ func (e *executor) findDuplicate(
 		return nil, err
 	}
 	return rows[0], err
+}
+
+// computedDuplicate returns the detail for the violation of a unique index on expressions in a
+// postgresql database, or "" unless the statement writes one row.
+func computedDuplicate(e *executor, index string, s *statement, args []storage.SQLValue) (_ string, err error) {
+	defer pgsql.Recover(&err)
+	if !e.n.exact() || s.translation == nil || s.Keys == nil || routine.Triggers(s.Tables[0]) != nil {
+		return "", nil
+	}
+	t := s.Tables[0]
+	at := slices.IndexFunc(t.Indexes(), func(x schema.Index) bool { return x.Name == index })
+	if at < 0 {
+		return "", nil
+	}
+	keys := strings.Join(t.Indexes()[at].Keys, ", ")
+	tree := pgsql.Must(s.schema.Parse("SELECT " + keys))
+	var columns, computed []string
+	for _, token := range tree.Tokens {
+		if name := token.Folded(); t.Column(name) != nil && !slices.Contains(columns, name) {
+			columns = append(columns, name)
+		}
+	}
+	if columns == nil || s.Keys(columns) == "" {
+		return "", nil
+	}
+	parts := bind.NewParts(tree, bind.Env{Schema: s.schema, Dialect: pgsql.PostgreSQL, Zone: e.Zone()})
+	var kinds []types.Type
+	for _, item := range tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items {
+		kinds = append(kinds, parts.Expr(item.X, t, types.Type{}))
+		computed = append(computed, parts.Text(item.X))
+	}
+	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(2))
+	rows := pgsql.Must(s.schema.Read(fmt.Sprintf("WITH pg_keys(%s) AS (%s) SELECT %s FROM pg_keys AS %s LIMIT $%d",
+		syntax.Identifiers(columns), s.Keys(columns), strings.Join(computed, ", "), syntax.QuoteName(t.Name),
+		len(args)), args...))
+	if len(rows) != 1 || slices.Contains(rows[0], nil) {
+		return "", nil
+	}
+	values := make([]string, len(kinds))
+	for i, v := range rows[0] {
+		values[i] = kinds[i].In(e.Zone()).Format(v)
+	}
+	return fmt.Sprintf("Key (%s)=(%s) already exists.", keys, strings.Join(values, ", ")), nil
 }

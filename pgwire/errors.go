@@ -86,8 +86,9 @@ func describeViolation(e *executor, err error, kind, what string, s *statement, 
 	case kind == "CHECK":
 		return &violated{error: err, constraint: what}
 	case !ofColumns:
-		return &violated{error: err, constraint: strings.Trim(strings.TrimPrefix(what, "index "),
-			"'")}
+		index := strings.Trim(strings.TrimPrefix(what, "index "), "'")
+		detail, _ := computedDuplicate(e, index, s, args) // on failure, still report the original error
+		return &violated{error: err, constraint: index, detail: detail}
 	case kind == "NOT NULL":
 		return &violated{error: err, table: table, column: columns}
 	}

@@ -31,9 +31,11 @@ func (e *executor) newCatalog() *catalog.Session {
 			"pg_user":     e.roles,
 			"pg_settings": e.settings, "pg_show_all_settings": e.settings,
 			"pg_stat_activity": e.activities, "pg_timezone_names": catalog.TimeZones,
+			"pg_ts_config": e.n.searchConfigs,
 		},
 		Functions: e.functions(),
 		Sequences: e,
+		Owner:     e.n.databaseOwner,
 		Dumping:   e.n.dumping,
 		Read:      e.readForCatalog,
 		NewMemory: func() catalog.Memory { return &database.Reservation{} },
@@ -154,11 +156,28 @@ func (e *executor) databases() (rows []catalog.Row, err error) {
 	return rows, err
 }
 
-// roles returns the accounts that the session may see: its own, or all for an administrator.
+// databaseOwner returns the role that owns the session's database.
+func (n *session) databaseOwner() (string, error) {
+	all, err := n.server.cfg.Databases.Databases(n.executor.ctx, false)
+	for _, d := range all {
+		if d.Name == n.database && d.Owner != "" {
+			return d.Owner, nil
+		}
+	}
+	return catalog.Owner, err
+}
+
+// roles returns the accounts that the session may see: its own and that of a postgresql database's
+// owner, or all for an administrator.
 func (e *executor) roles() (rows []catalog.Row, err error) {
 	accounts := []storage.Account{{Address: e.n.identity.Address}}
 	if user := e.n.sqlUser(); user.Admin || user.Operator {
 		accounts, err = e.n.server.cfg.Databases.Accounts(e.ctx)
+	} else if e.n.exact() {
+		var owner string
+		if owner, err = e.n.databaseOwner(); owner != e.n.identity.Address && owner != catalog.Owner {
+			accounts = append(accounts, storage.Account{Address: owner})
+		}
 	}
 	for _, a := range append(accounts, storage.Account{Address: catalog.Owner, Admin: true}) {
 		rows = append(rows, catalog.Row{"oid": roleOID(a.Address), "rolname": a.Address,

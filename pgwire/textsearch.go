@@ -4,6 +4,7 @@ import (
 	"trivet/internal/textsearch"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
+	"trivet/pgwire/catalog"
 	"trivet/storage"
 )
 
@@ -23,4 +24,17 @@ func decodeSearch(data []byte, t types.Type) (_ storage.SQLValue, err error) {
 		return textsearch.DecodeVector(data).String(), nil
 	}
 	return textsearch.DecodeQuery(data).String(), nil
+}
+
+// searchConfigs returns the rows of pg_ts_config.
+func (n *session) searchConfigs() (rows []catalog.Row, err error) {
+	if !n.exact() {
+		return nil, nil
+	}
+	const pgCatalog, defaultParser = 11, 3722
+	for _, name := range textsearch.Names() {
+		rows = append(rows, catalog.Row{"oid": catalog.OID("configuration", name), "cfgname": name,
+			"cfgnamespace": pgCatalog, "cfgowner": catalog.OwnerOID, "cfgparser": defaultParser})
+	}
+	return rows, nil
 }

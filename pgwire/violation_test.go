@@ -25,7 +25,7 @@ func TestConstraintErrorsArePostgreSQLs(t *testing.T) {
 		"INSERT INTO shelf (name) VALUES ('new'), ('top')": `23505|shelf||shelf_name_key|duplicate key ` +
 			`value violates unique constraint "shelf_name_key"|Key (name)=(top) already exists.`,
 		"INSERT INTO shelf (owner) VALUES ('A@x')": `23505|shelf||folded|duplicate key value violates ` +
-			`unique constraint "folded"|`,
+			`unique constraint "folded"|Key (lower(owner))=(a@x) already exists.`,
 		"UPDATE book SET home = NULL": `23502|book|home||null value in column "home" of relation "book" ` +
 			`violates not-null constraint|`,
 		"UPDATE book SET id = NULL": `23502|book|id||null value in column "id" of relation "book" ` +

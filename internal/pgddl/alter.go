@@ -32,7 +32,7 @@ func readAlterRelation(r *reader, kind, name string, optional bool) statement {
 func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) {
 	switch {
 	case r.accept("RENAME", "TO"):
-		to := r.identifier()
+		to := r.newName()
 		return func(m *migration, t *schema.Table) { renameRelation(m, t, to) }
 	case r.accept("RENAME"):
 		rename := (*table).renameColumn
@@ -41,7 +41,7 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 		}
 		from := r.identifier()
 		r.expect("TO")
-		to := r.identifier()
+		to := r.newName()
 		return func(m *migration, t *schema.Table) { rename(m.edit(requireTable(t)), from, to) }
 	case r.accept("SET", "SCHEMA"):
 		r.requireHome(r.identifier())

@@ -26,7 +26,7 @@ var clauseWords = strings.Fields(
 	"CONSTRAINT NOT NULL CHECK DEFAULT UNIQUE PRIMARY REFERENCES GENERATED COLLATE COMPRESSION")
 
 func readColumn(r *reader) *columnDefinition {
-	d := &columnDefinition{name: r.identifier()}
+	d := &columnDefinition{name: r.newName()}
 	readColumnType(r, d)
 	return d
 }

@@ -45,7 +45,8 @@ func isEmpty(s *schema.Schema) bool {
 
 func createSchema(m *migration, c creation) {
 	switch s := m.schema(); {
-	case c.name == "public": // it remains after DROP SCHEMA, and scripts then create it again
+	case c.name == "public" && (s.Home != "public" || isEmpty(s)):
+		// It remains after DROP SCHEMA, and scripts then create it again.
 	case c.name == s.Home, c.name == "information_schema":
 		m.skip(c.ifMissing, "42P06", "schema %q already exists", c.name)
 	case strings.HasPrefix(c.name, "pg_"):

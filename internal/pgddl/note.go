@@ -111,6 +111,21 @@ func (m *migration) hasExtension(name string) bool {
 		func(n schema.Note) bool { return n.Name == name })
 }
 
+var uuidFunctions = syntax.NewKeywords(
+	"uuid_generate_v1 uuid_generate_v1mc uuid_generate_v3 uuid_generate_v4 uuid_generate_v5")
+
+// requireExtension refuses a definition that calls a function of uuid-ossp before that is created.
+// The function is built in, but PostgreSQL could not restore a dump of the database.
+func (m *migration) requireExtension(tokens []syntax.Token) {
+	for i, t := range tokens[:len(tokens)-1] {
+		if uuidFunctions.Has(t.Text) && tokens[i+1].Is("(") && !m.hasExtension("uuid-ossp") &&
+			len(pgsql.Must(m.schema().Objects("name GLOB ?", routinePrefix+t.Folded()+"(*"))) == 0 {
+			pgsql.Abort(&pgsql.Error{State: "42883", Message: "function " + t.Folded() + "() does not exist",
+				Hint: `run CREATE EXTENSION "uuid-ossp" first, or use gen_random_uuid()`})
+		}
+	}
+}
+
 func readExtension(r *reader, c creation) statement {
 	if r.rest(); !extensions.Has(c.name) {
 		refuse("the extension "+syntax.QuoteName(c.name), "see docs/howto/postgresql.md for what there is")

@@ -49,7 +49,9 @@ func Run(s Session, sql string) (err error) {
 	defer pgsql.Recover(&err)
 	r := &reader{source: sql, tokens: syntax.Tokens(sql), home: pgsql.Must(s.Schema()).Home}
 	execute := parse(r)
-	execute(&migration{Session: s, public: r.public, dropping: map[string]bool{}})
+	m := &migration{Session: s, public: r.public, dropping: map[string]bool{}}
+	m.requireExtension(r.tokens)
+	execute(m)
 	return nil
 }
 
@@ -128,6 +130,9 @@ func readCreate(r *reader) statement {
 	}
 	c.ifMissing = r.accept("IF", "NOT", "EXISTS")
 	c.temporary = c.temporary || r.sees("pg_temp", ".")
+	if kind != "SCHEMA" { // AUTHORIZATION may come first
+		r.refuseReserved()
+	}
 	switch c.name = r.name(); kind {
 	case "TABLE":
 		return readTable(r, c)

@@ -143,6 +143,19 @@ func (r *reader) identifier() string {
 	return r.next().Folded()
 }
 
+// refuseReserved fails if a reserved word comes next.
+func (r *reader) refuseReserved() {
+	if t := r.peek(0); t.Kind == syntax.Word && syntax.ReservedInPostgreSQL(t.Text) {
+		r.fail()
+	}
+}
+
+// newName reads the name that a column or a renamed object gets.
+func (r *reader) newName() string {
+	r.refuseReserved()
+	return r.identifier()
+}
+
 // partName reads the name of a constraint or an index, which tools often make too long.
 func (r *reader) partName() string { return truncated(r.identifier()) }
 

@@ -15,29 +15,30 @@ const utf8Hint = "send and receive UTF-8"
 
 // significant lists the parameters that change results or behaviour.
 var significant = map[string]parameter{
-	"array_nulls":          {"on", only("on", "quote the string NULL in arrays")},
-	"backslash_quote":      {"safe_encoding", oneOf("safe_encoding on", "off", "leave it on")},
-	"bytea_output":         {"hex", oneOf("hex escape", "", "")},
-	"client_encoding":      {"UTF8", encoding},
-	"client_min_messages":  {"notice", oneOf(strings.Join(levels, " "), "", "")},
-	"datestyle":            {"ISO, MDY", dateStyle},
-	"exit_on_error":        {"off", only("off", "close the connection after an error")},
-	"extra_float_digits":   {"1", floatDigits},
-	"intervalstyle":        {"postgres", oneOf("postgres iso_8601", "postgres_verbose sql_standard", "use postgres or iso_8601")},
-	"lc_messages":          {"C", locale},
-	"lc_monetary":          {"C", locale},
-	"lc_numeric":           {"C", locale},
-	"lc_time":              {"C", locale},
-	"search_path":          {`"$user", public`, nil}, // see Check
-	"timezone":             {"UTC", nil},             // the session checks and normalises it
-	"application_name":     {"", nil},
-	"role":                 {"none", nil}, // see Check
-	"trivet.consistency":   {"session", nil},
-	"trivet.dialect":       {"postgresql", nil},
-	Untranslated:           {"off", boolean},
-	"lock_timeout":         {"0", duration},
-	"statement_timeout":    {"0", duration},
-	"idle_session_timeout": {"0", duration},
+	"array_nulls":           {"on", only("on", "quote the string NULL in arrays")},
+	"backslash_quote":       {"safe_encoding", oneOf("safe_encoding on", "off", "leave it on")},
+	"bytea_output":          {"hex", oneOf("hex escape", "", "")},
+	"check_function_bodies": {"on", boolean},
+	"client_encoding":       {"UTF8", encoding},
+	"client_min_messages":   {"notice", oneOf(strings.Join(levels, " "), "", "")},
+	"datestyle":             {"ISO, MDY", dateStyle},
+	"exit_on_error":         {"off", only("off", "close the connection after an error")},
+	"extra_float_digits":    {"1", floatDigits},
+	"intervalstyle":         {"postgres", oneOf("postgres iso_8601", "postgres_verbose sql_standard", "use postgres or iso_8601")},
+	"lc_messages":           {"C", locale},
+	"lc_monetary":           {"C", locale},
+	"lc_numeric":            {"C", locale},
+	"lc_time":               {"C", locale},
+	"search_path":           {`"$user", public`, nil}, // see Check
+	"timezone":              {"UTC", nil},             // the session checks and normalises it
+	"application_name":      {"", nil},
+	"role":                  {"none", nil}, // see Check
+	"trivet.consistency":    {"session", nil},
+	"trivet.dialect":        {"postgresql", nil},
+	Untranslated:            {"off", boolean},
+	"lock_timeout":          {"0", duration},
+	"statement_timeout":     {"0", duration},
+	"idle_session_timeout":  {"0", duration},
 
 	"idle_in_transaction_session_timeout": {"0", duration},
 	"default_table_access_method":         {"heap", oneOf("heap", "", "")},
@@ -61,7 +62,7 @@ var significant = map[string]parameter{
 // harmless lists the parameters that have no effect on results, with PostgreSQL's defaults. A name
 // without a value is on.
 const harmless = `
-	backend_flush_after=0 check_function_bodies client_connection_check_interval=0 commit_delay=0
+	backend_flush_after=0 client_connection_check_interval=0 commit_delay=0
 	commit_siblings=5 compute_query_id=auto constraint_exclusion=partition
 	cpu_index_tuple_cost=0.005 cpu_operator_cost=0.0025 cpu_tuple_cost=0.01
 	cursor_tuple_fraction=0.1 deadlock_timeout=1s debug_pretty_print debug_print_parse=off

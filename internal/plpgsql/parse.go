@@ -59,10 +59,12 @@ type label struct {
 type parser struct {
 	*routine.Cursor
 	*program
-	scope   *declaration
-	labels  *label
-	depth   int
-	queries []*query // all, for [Check]
+	scope  *declaration
+	labels *label
+	depth  int
+
+	queries      []*query       // all, for [Check]
+	declarations []*declaration // all, for [CheckNames]
 }
 
 // Check parses a routine with the SQL in its body. The offset of an error is that in the body.
@@ -140,6 +142,7 @@ func (p *parser) sqlBody() statement {
 func (p *parser) declare(label, name, typeName string) *declaration {
 	p.scope = &declaration{outer: p.scope, label: label, name: name, slot: p.slots, typeName: typeName}
 	p.slots++
+	p.declarations = append(p.declarations, p.scope)
 	return p.scope
 }
 

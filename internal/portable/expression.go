@@ -53,21 +53,6 @@ func (d *Database) parse(sql string) (*translator, *syntax.Query) {
 		tree.Root.(*syntax.Query)
 }
 
-// keywords lists the words that PostgreSQL reserves and SQLite does not.
-var keywords = syntax.NewKeywords(`analyse analyze any array asc asymmetric authorization binary both
-	cast collation column concurrently cross current_catalog current_date current_role
-	current_schema current_time current_timestamp current_user desc do end false fetch for freeze full
-	grant ilike initially inner lateral leading left like localtime localtimestamp natural offset only
-	outer overlaps placing right session_user similar some symmetric tablesample trailing true
-	variadic verbose window with`)
-
-func identifier(name string) string {
-	if keywords.Has(name) {
-		return syntax.QuoteName(name)
-	}
-	return syntax.Identifier(name)
-}
-
 // Enclosed puts SQL in parentheses, unless it is in a pair already.
 func Enclosed(sql string) string {
 	depth := 0

@@ -95,7 +95,7 @@ func (d *Database) translateView(t *schema.Table) (string, []*column) {
 	}
 	names, same := make([]string, len(columns)), true
 	for i, c := range t.Columns {
-		names[i], same = identifier(c.Name), same && c.Name == columns[i].name
+		names[i], same = syntax.Identifier(c.Name), same && c.Name == columns[i].name
 		columns[i].name = c.Name
 	}
 	if same {
@@ -119,7 +119,7 @@ func (d *Database) relationOf(t *schema.Table) *relation {
 	}
 	for _, c := range t.Columns {
 		added := &column{name: c.Name, of: r, value: value{Type: d.typeOf(t, c),
-			sql: identifier(c.Name), enum: t.Marked(c, schema.EnumMark) != nil}}
+			sql: syntax.Identifier(c.Name), enum: t.Marked(c, schema.EnumMark) != nil}}
 		if r.columns = append(r.columns, added); t.PrimaryKey().Covers(c.Name) {
 			r.key = append(r.key, added)
 		}
@@ -135,7 +135,7 @@ func (r *relation) with(columns []*column) *relation {
 	r.columns = nil
 	for _, c := range columns {
 		r.columns = append(r.columns, &column{name: c.name, of: r,
-			value: value{Type: c.Type, enum: c.enum, sql: identifier(c.name)}})
+			value: value{Type: c.Type, enum: c.enum, sql: syntax.Identifier(c.name)}})
 	}
 	return r
 }
@@ -242,7 +242,7 @@ func (x *translator) with(q *syntax.Query) {
 			lead = "WITH RECURSIVE "
 		}
 		x.Replace(syntax.Span{From: from, To: t.Query.From},
-			lead+identifier(r.name)+"("+strings.Join(names, ", ")+") AS (")
+			lead+syntax.Identifier(r.name)+"("+strings.Join(names, ", ")+") AS (")
 		from = t.Query.To + 1
 	}
 }
@@ -358,7 +358,7 @@ func (x *translator) items(items []*syntax.Item, first []*column) (columns []*co
 			}
 			v.constant = nil
 			columns, bare = append(columns, &column{value: v, name: name}), append(bare, named)
-			written = append(written, v.sql+" AS "+identifier(name))
+			written = append(written, v.sql+" AS "+syntax.Identifier(name))
 		}
 		if star, ok := item.X.(*syntax.Star); ok {
 			for _, c := range x.star(star) {
@@ -446,7 +446,7 @@ func (x *translator) source(s *syntax.Source) (r *relation, sql string) {
 	switch n := s.Table.(type) {
 	case *syntax.Name:
 		r = x.table(n.Name)
-		sql = identifier(r.name)
+		sql = syntax.Identifier(r.name)
 	case *syntax.Subquery:
 		r = (&relation{name: fmt.Sprint("q", s.From)}).with(x.query(n.Query))
 		sql = x.Text(n)
@@ -458,10 +458,10 @@ func (x *translator) source(s *syntax.Source) (r *relation, sql string) {
 		r.name = s.Alias.Name
 	}
 	for _, c := range r.columns {
-		c.sql = identifier(r.name) + "." + c.sql
+		c.sql = syntax.Identifier(r.name) + "." + c.sql
 	}
-	if sql != identifier(r.name) {
-		sql += " " + identifier(r.name)
+	if sql != syntax.Identifier(r.name) {
+		sql += " " + syntax.Identifier(r.name)
 	}
 	return r, sql
 }

@@ -84,6 +84,8 @@ func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 		t.Type = types.Of(RecordOID)
 	case strings.HasPrefix(name, "any") || name == "refcursor" || name == "event_trigger":
 		pgsql.Abort(pgsql.Unsupported("the type "+canonical, "define the function for each type"))
+	case c.Sees("%", "ROWTYPE") && pgsql.Must(s.Relation(name)) == nil:
+		pgsql.Abort(pgsql.Errorf("42P01", "relation %q does not exist", name))
 	case array:
 		if t, _ = resolve(s, canonical); t.IsRow() {
 			pgsql.Abort(pgsql.Unsupported("an array of rows", "use jsonb"))

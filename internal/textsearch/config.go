@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"embed"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -66,6 +68,9 @@ var configs = func() map[string]*Config {
 	}
 	return all
 }()
+
+// Names returns the names of the configurations, in order.
+func Names() []string { return slices.Sorted(maps.Keys(configs)) }
 
 // Named returns the configuration of a name, which may have a schema.
 func Named(name string) *Config {

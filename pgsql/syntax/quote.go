@@ -15,7 +15,7 @@ func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, 
 // Identifier returns name as an identifier, quoted only if necessary.
 func Identifier(name string) string {
 	plain := run(name, func(c byte) bool { return c >= 'a' && c <= 'z' || c == '_' || isDigit(c) })
-	if name == "" || plain < len(name) || isDigit(name[0]) || Reserved(name) || name == "user" {
+	if name == "" || plain < len(name) || isDigit(name[0]) || Reserved(name) || ReservedInPostgreSQL(name) {
 		return QuoteName(name)
 	}
 	return name
@@ -62,6 +62,19 @@ var reserved = NewKeywords(`ADD ALL ALTER AND AS AUTOINCREMENT BETWEEN CASE CHEC
 
 // Reserved reports whether SQLite accepts word as a name only in quotes.
 func Reserved(word string) bool { return reserved.Has(word) }
+
+var reservedInPostgreSQL = NewKeywords(`all analyse analyze and any array as asc asymmetric authorization binary
+	both case cast check collate collation column concurrently constraint create cross current_catalog
+	current_date current_role current_schema current_time current_timestamp current_user default deferrable
+	desc distinct do else end except false fetch for foreign freeze from full grant group having ilike in
+	initially inner intersect into is isnull join lateral leading left like limit localtime localtimestamp
+	natural not notnull null offset on only or order outer overlaps placing primary references returning
+	right select session_user similar some symmetric table tablesample then to trailing true union unique
+	user using variadic verbose when where window with`)
+
+// ReservedInPostgreSQL reports whether PostgreSQL accepts word as the name of a table or a column
+// only in quotes.
+func ReservedInPostgreSQL(word string) bool { return reservedInPostgreSQL.Has(word) }
 
 // Unescape resolves the backslashes of an escape string, or of a field of COPY.
 func Unescape(s string) string {

@@ -11,22 +11,23 @@ import (
 // source holds everything that a catalogue is built from. The version alone does not identify it: a
 // rollback frees the number, and a comment or an enum does not change it.
 type source struct {
-	database          string
-	allViews, dumping bool
-	version           int64
-	objects           []schema.Object
-	notes             []schema.Note
+	database, ownerName string
+	allViews, dumping   bool
+	version             int64
+	objects             []schema.Object
+	notes               []schema.Note
 }
 
 func (a source) equal(b source) bool {
 	return a.database == b.database && a.allViews == b.allViews && a.dumping == b.dumping &&
-		a.version == b.version && slices.Equal(a.objects, b.objects) &&
+		a.ownerName == b.ownerName && a.version == b.version && slices.Equal(a.objects, b.objects) &&
 		slices.Equal(a.notes, b.notes)
 }
 
 // seen is the schema that a session read last.
 type seen struct {
 	schema  *schema.Schema
+	owner   string
 	objects []schema.Object
 	dump    *catalog // is not shared, because it also depends on the rows
 }
@@ -37,12 +38,16 @@ func (s *Session) dumping() bool { return s.Dumping != nil && s.Dumping() }
 func (s *Session) load(memory Memory) *catalog {
 	current := pgsql.Must(s.Schema())
 	if s.seen.schema != current {
-		s.seen = seen{schema: current, objects: pgsql.Must(current.Objects(
+		owner := Owner
+		if s.Owner != nil && current.IsPostgreSQL() {
+			owner = pgsql.Must(s.Owner())
+		}
+		s.seen = seen{schema: current, owner: owner, objects: pgsql.Must(current.Objects(
 			`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT GLOB 'trivet_temp_*' AND
 			name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 			ORDER BY type IN ('index', 'trigger')`))}
 	}
-	from := source{s.Database, s.AllViews, s.dumping(), current.Version, s.seen.objects,
+	from := source{s.Database, s.seen.owner, s.AllViews, s.dumping(), current.Version, s.seen.objects,
 		s.seen.notes()}
 	if from.dumping {
 		if s.seen.dump == nil || !s.seen.dump.equal(from) {

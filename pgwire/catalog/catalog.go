@@ -26,7 +26,7 @@ const (
 const (
 	systemOID = 11
 	publicOID = 2200
-	// OwnerOID is the OID of the role [Owner], which owns all objects.
+	// OwnerOID is the OID of the role [Owner], which owns the objects that no account owns.
 	OwnerOID = 10
 	Owner    = "trivet"
 )
@@ -46,6 +46,8 @@ type Session struct {
 	// Functions holds the functions that only the server can evaluate.
 	Functions map[string]builtin.Function
 	Sequences Sequences
+	// Owner, if set, returns the role that owns the objects of a postgresql database.
+	Owner func() (string, error)
 	// NewMemory returns the memory meter for a query. If it is nil, memory is unlimited.
 	NewMemory func() Memory
 	// Dumping, if set, reports whether the client is pg_dump, which needs definitions that
@@ -160,14 +162,16 @@ func (c *catalog) addBuiltIn() {
 		if name == "public" && c.dumping {
 			c.describePublic(row)
 		}
-		c.add("pg_namespace", row)
+		if c.add("pg_namespace", row); c.exact && name != "public" {
+			c.add("schemata", Row{"catalog_name": c.database, "schema_name": name, "schema_owner": Owner})
+		}
 	}
 	c.add("schemata", Row{"catalog_name": c.database, "schema_name": "public",
 		"schema_owner": Owner})
 	if c.home != "public" {
 		c.homeOID = c.oid("schema", c.home)
 		c.add("pg_namespace", Row{"oid": c.homeOID, "nspname": c.home, "nspowner": c.owner()})
-		c.add("schemata", Row{"catalog_name": c.database, "schema_name": c.home, "schema_owner": Owner})
+		c.add("schemata", Row{"catalog_name": c.database, "schema_name": c.home, "schema_owner": c.ownerName})
 	}
 	c.add("pg_am", Row{"oid": heapOID, "amname": "heap", "amtype": "t"})
 	for _, name := range slices.Sorted(maps.Keys(indexMethods)) {

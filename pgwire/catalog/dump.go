@@ -21,6 +21,8 @@ const (
 func (c *catalog) owner() int64 {
 	if c.dumping {
 		return databaseOwnerOID
+	} else if c.ownerName != Owner {
+		return OID("role", c.ownerName)
 	}
 	return OwnerOID
 }

@@ -74,7 +74,7 @@ func (c *catalog) addSequence(q schema.Sequence, o schema.SequenceOptions, t *sc
 		"seqincrement": o.Increment, "seqmin": o.Min, "seqmax": o.Max, "seqcache": o.Cache,
 		"seqcycle": o.Cycle})
 	c.add("pg_sequences", Row{"schemaname": c.home, "sequencename": q.Name, "cache_size": o.Cache,
-		"sequenceowner": Owner, "data_type": int64(kind.OID), "start_value": o.Start,
+		"sequenceowner": c.ownerName, "data_type": int64(kind.OID), "start_value": o.Start,
 		"min_value": o.Min, "max_value": o.Max, "increment_by": o.Increment, "cycle": o.Cycle})
 	if !identity {
 		row := sizes(kind)

@@ -100,18 +100,18 @@ func (c *catalog) addTable(t *schema.Table) {
 		"relhasrules": t.RelKind() != "r", "relispopulated": !t.Unpopulated,
 		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
 	row := Row{"table_name": t.Name, "table_type": tableType, "is_insertable_into": yesNo(!view),
-		"is_typed": "NO", "schemaname": c.home, "tablename": t.Name, "tableowner": Owner,
+		"is_typed": "NO", "schemaname": c.home, "tablename": t.Name, "tableowner": c.ownerName,
 		"hasindexes": t.Indexes() != nil, "hastriggers": c.addTriggers(t, oid)}
 	switch kind {
 	case "m":
-		row["matviewname"], row["matviewowner"], row["ispopulated"] = t.Name, Owner, !t.Unpopulated
+		row["matviewname"], row["matviewowner"], row["ispopulated"] = t.Name, c.ownerName, !t.Unpopulated
 		row["definition"] = c.addRule(t, oid)
 		c.add("pg_matviews", row)
 	case "v":
 		query := c.addRule(t, oid)
 		c.add("tables", row)
 		c.add("views", Row{"table_name": t.Name, "view_definition": query, "is_updatable": "NO"})
-		c.add("pg_views", Row{"schemaname": c.home, "viewname": t.Name, "viewowner": Owner,
+		c.add("pg_views", Row{"schemaname": c.home, "viewname": t.Name, "viewowner": c.ownerName,
 			"definition": query})
 	default:
 		c.add("tables", row)
