@@ -42,7 +42,7 @@ func TestExactValuesUseIndexes(t *testing.T) {
 	} {
 		must(c.Exec(t.Context(), "CREATE INDEX wanted ON t ("+key+")"))
 		plan := ""
-		for _, row := range ask(c.PgConn(), "EXPLAIN QUERY PLAN SELECT * FROM t WHERE "+condition, nil,
+		for _, row := range ask(c.PgConn(), "EXPLAIN SELECT * FROM t WHERE "+condition, nil,
 			formatText).rows {
 			plan += row[len(row)-1].(string)
 		}

@@ -171,7 +171,7 @@ func (b *binder) statement(n syntax.Node) []column {
 	case *syntax.Call:
 		return b.procedure(n)
 	case *syntax.Explain:
-		if b.statement(n.Statement); b.standard() {
+		if b.statement(n.Statement); b.standard() && !b.tree.Tokens[n.From+1].Is("QUERY") {
 			b.Replace(syntax.Span{From: n.From, To: n.Statement.Extent().From}, "EXPLAIN QUERY PLAN")
 			b.plan.Explains = true
 			return []column{{value: value{Type: text, name: "QUERY PLAN"}}}
