@@ -25,9 +25,9 @@ type Context struct {
 	// any sequence.
 	Drawn map[int64]int64 `cbor:"4,keyasint,omitempty"`
 	// Process is the process ID that the session's client knows.
-	Process int64 `cbor:"20,keyasint,omitempty"`
+	Process int64 `cbor:"5,keyasint,omitempty"`
 	// Temporary is the prefix of the session's temporary objects, or empty if it has none.
-	Temporary string `cbor:"35,keyasint,omitempty"`
+	Temporary string `cbor:"6,keyasint,omitempty"`
 }
 
 // Clone returns a copy that later changes of the session do not affect. c may be nil.
@@ -44,10 +44,10 @@ func (c *Context) Clone() *Context {
 type Report struct {
 	Drawn map[int64]int64 `cbor:"1,keyasint,omitempty"` // changes of [Context.Drawn]
 
-	Settings []pgsetting.Change `cbor:"20,keyasint,omitempty"` // by set_config
-	Notified bool               `cbor:"21,keyasint,omitempty"` // by pg_notify
+	Settings []pgsetting.Change `cbor:"2,keyasint,omitempty"` // by set_config
+	Notified bool               `cbor:"3,keyasint,omitempty"` // by pg_notify
 
-	Notices     []Notice `cbor:"9,keyasint,omitempty"`
+	Notices     []Notice `cbor:"4,keyasint,omitempty"`
 	noticeBytes int
 
 	updating any // the rowid of the last row that an upsert has updated
