@@ -377,3 +377,15 @@ func TestTransfers(t *testing.T) {
 	clients.Wait()
 	interleave(t, sessions, "A: SELECT n, (SELECT count(*) FROM history) FROM account ORDER BY id -> 60 120, 60 120, -240 120")
 }
+
+// A statement that follows BEGIN without a semicolon must not be dropped.
+func TestTextAfterBegin(t *testing.T) {
+	for _, dialect := range []string{"postgresql", "auto"} {
+		interleave(t, newFixture(t).sessions(dialect, 1), `
+			A: CREATE TABLE t (id serial PRIMARY KEY)
+			A: BEGIN DELETE FROM t -> 42601
+			A: START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY NOT DEFERRABLE
+			A: DELETE FROM t -> 25006`)
+	}
+	interleave(t, newFixture(t).sessions("auto", 1), "A: BEGIN IMMEDIATE TRANSACTION mine -> BEGIN")
+}

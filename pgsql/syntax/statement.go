@@ -53,13 +53,21 @@ var transactionVerbs = map[string]string{
 	"ROLLBACK": "ROLLBACK", "ABORT": "ROLLBACK",
 }
 
+// transactionModes are the words of the modes that PostgreSQL and SQLite allow after BEGIN.
+var transactionModes = strings.Fields(`ISOLATION LEVEL SERIALIZABLE REPEATABLE READ COMMITTED UNCOMMITTED
+	WRITE ONLY NOT DEFERRABLE , DEFERRED IMMEDIATE EXCLUSIVE CONCURRENT TRANSACTION`)
+
 func (p definitions) transaction() Node {
 	from := p.at
 	t := &Transaction{Verb: transactionVerbs[p.keyword()]}
 	p.acceptAny("WORK", "TRANSACTION")
 	switch {
-	case t.Verb == "BEGIN": // whatever is asked for, it is serializable
-		p.skipRest()
+	case t.Verb == "BEGIN": // the session applies the modes
+		for p.acceptAny(transactionModes...) {
+		}
+		if !p.PostgreSQL && p.at == len(p.Tokens)-1 { // SQLite's name of a transaction
+			p.skipRest()
+		}
 	case p.sees("PREPARED"):
 		refuse("a prepared transaction", "COMMIT is durable on a majority when it returns")
 	case t.Verb == "ROLLBACK" && p.accept("TO"):
