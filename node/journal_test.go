@@ -32,7 +32,7 @@ var changingOperations = []string{
 	"spam.learn", "spam.policy", "spam.release", "spam.teach", "spam.reputation.forget",
 	"spam.settings",
 	"spam.signs.change", "token.add", "token.remove", "vacation.set", "verify.begin",
-	"alert.set", "alert.test", "sso.rotate", "account.lock", "connection.end",
+	"alert.set", "alert.test", "sso.rotate", "account.lock", "connection.end", "database.convert",
 }
 
 // TestOperationsAreTold: an operation either tells or changes, and a new one has to say which.
