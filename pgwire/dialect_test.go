@@ -298,3 +298,14 @@ func TestSessionWithoutAConnection(t *testing.T) {
 		t.Errorf("a failed transaction: %v, with %s rows left", err, left)
 	}
 }
+
+// A definition is kept as text, so its dates must not depend on the session that made it.
+func TestDefinitionsRefuseDatesInAnotherOrder(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{"SET datestyle = 'ISO, DMY'", ""},
+		{"CREATE VIEW v AS SELECT '01/02/2020'::date AS day", "0A000"},
+		{"CREATE TABLE t (days date[] DEFAULT '{01/02/2020}')", "0A000"},
+		{"CREATE TABLE t (day date DEFAULT '2020-02-01', version text DEFAULT '1.0.0')", ""},
+	})
+}

@@ -147,6 +147,11 @@ var isolationScripts = map[string]string{
 		B: COMMIT -> 23503
 		A: COMMIT -> COMMIT
 		B: SELECT id FROM late -> 1`,
+	"a failed commit does not give its numbers back": `
+		A: CREATE TABLE node (id serial PRIMARY KEY, parent int REFERENCES node DEFERRABLE INITIALLY DEFERRED)
+		A: BEGIN; INSERT INTO node (parent) VALUES (9) RETURNING id -> 1
+		A: COMMIT -> 23503
+		B: INSERT INTO node DEFAULT VALUES RETURNING id -> 2`,
 	"schema changes lock only their tables": `
 		A: BEGIN; CREATE TABLE fresh (id int PRIMARY KEY); INSERT INTO fresh VALUES (1)
 		A: ALTER TABLE note ADD COLUMN more int; INSERT INTO note VALUES (0, 'x', 7)
@@ -384,6 +389,7 @@ func TestTextAfterBegin(t *testing.T) {
 		interleave(t, newFixture(t).sessions(dialect, 1), `
 			A: CREATE TABLE t (id serial PRIMARY KEY)
 			A: BEGIN DELETE FROM t -> 42601
+			A: BEGIN VACUUM -> 42601
 			A: START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY NOT DEFERRABLE
 			A: DELETE FROM t -> 25006`)
 	}

@@ -165,6 +165,16 @@ func (n *session) monthFirst(text string, t types.Type) string {
 	return text
 }
 
+// checkDates refuses a definition whose dates would be read otherwise later.
+func (n *session) checkDates(tree *syntax.Tree) (err error) {
+	for _, t := range tree.Tokens {
+		if err == nil && t.Kind == syntax.String && n.exact() {
+			err = pgsetting.CheckDefinition(t.Value(), n.settings)
+		}
+	}
+	return err
+}
+
 // decodeParam reads a parameter as the session's settings say.
 func (n *session) decodeParam(data []byte, t types.Type, format int16) (storage.SQLValue, error) {
 	if data != nil && format == formatText && !t.IsText() && n.settings["datestyle"] != "" {

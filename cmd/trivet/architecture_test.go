@@ -149,7 +149,7 @@ var arrows = map[string][]string{
 	"internal/routine": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"internal/sqlfunc"},
 	"internal/plpgsql": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
-		"pgsql/bind", "internal/sqlfunc", "internal/routine"},
+		"pgsql/bind", "internal/pgsetting", "internal/sqlfunc", "internal/routine"},
 	"internal/pgrewrite": {"pgsql", "pgsql/syntax"},
 	"pgsql/bind": {"pgsql", "internal/pgrewrite", "internal/pgfunc", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
 		"internal/pgsetting", "internal/sqlfunc", "internal/routine"},

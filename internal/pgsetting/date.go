@@ -1,8 +1,11 @@
 package pgsetting
 
 import (
+	"fmt"
 	"regexp"
+	"strings"
 
+	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
 
@@ -31,4 +34,22 @@ func MonthFirst(text string, settings map[string]string) string {
 		})
 	}
 	return text
+}
+
+// CheckDefinition refuses a string in a definition if DateStyle changes the date that it stands
+// for. Definitions are kept as text, and always read with the month first.
+func CheckDefinition(text string, settings map[string]string) error {
+	ordered, t := MonthFirst(text, settings), types.NamedExactly("timestamptz")
+	if ordered == text {
+		return nil
+	} else if strings.HasPrefix(text, "{") {
+		t = t.Array()
+	}
+	if _, err := t.Parse(ordered); err != nil {
+		if _, err := t.Parse(text); err != nil {
+			return nil // it is no date
+		}
+	}
+	return pgsql.Unsupported(fmt.Sprintf("the date %.40q in a definition, with this DateStyle,", text),
+		"write it as YYYY-MM-DD, or run RESET datestyle first")
 }

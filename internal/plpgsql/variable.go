@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsetting"
 	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -162,6 +163,11 @@ func (f *frame) assign(t *target, q *query) {
 func (f *frame) convert(v any, from, to types.Type) any {
 	if v == nil || from == to && !to.Sized || to.IsReference() {
 		return v
+	}
+	if text, ok := v.(string); ok && from.IsText() && pgsetting.ReadsByStyle(text, to) {
+		r := f.execute("SELECT $1::"+to.String(), []any{v}, []types.Type{from}, 1) // which knows DateStyle
+		defer f.release(r)
+		return r.first()[0]
 	}
 	zone := f.env().Zone
 	return pgsql.Must(types.Assign(v, from.In(zone), to.In(zone)))

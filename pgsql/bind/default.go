@@ -111,9 +111,13 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 	b.translateName(n.Table, n.Alias, t)
 }
 
-// translateName writes the stored name of a temporary table.
+// translateName writes the stored name of a temporary table, and quotes a name that only SQLite
+// reserves.
 func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
-	if t.Name == schema.Visible(t.Name) || !b.standard() {
+	if !b.standard() {
+		return
+	} else if t.Name == schema.Visible(t.Name) {
+		b.quoteReserved(n)
 		return
 	}
 	if b.Replace(n, syntax.QuoteName(t.Name)); alias == nil {

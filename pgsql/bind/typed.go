@@ -124,7 +124,7 @@ func (b *binder) typedCoerce(v value, to types.Type) value {
 		sql, _ := b.operation("+", operand{today, date}, operand{days[word], integer})
 		b.Replace(v.node, sql)
 		return b.converted(value{Type: date, node: v.node}, v.Type, pgfunc.Explicit)
-	case !b.stored && v.node != nil && pgsetting.ReadsByStyle(written, to):
+	case !b.stored && b.nesting == 0 && v.node != nil && pgsetting.ReadsByStyle(written, to):
 		b.Replace(v.node, literal(written))
 		return b.converted(value{Type: text.Exact(), node: v.node, name: v.name}, v.Type, pgfunc.Explicit)
 	default:

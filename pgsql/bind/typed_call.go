@@ -410,7 +410,11 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 		if b.typed() {
 			columns[i].Type = c.Exact()
 		}
-		columns[i].sql = pgfunc.FieldSQL(objects, literal(c.name), c.Type, b.zoneSQL())
+		from := objects
+		if b.typed() && (c.IsMoment() || c.Element().IsMoment()) {
+			from = call("month_first", objects)
+		}
+		columns[i].sql = pgfunc.FieldSQL(from, literal(c.name), c.Type, b.zoneSQL())
 	}
 	return columns
 }

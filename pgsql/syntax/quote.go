@@ -3,6 +3,7 @@ package syntax
 import (
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf16"
 )
 
@@ -103,8 +104,10 @@ func escape(s string) (text string, size int) {
 	for end := min(from+digits, len(s)); end > from; end-- {
 		if n, err := strconv.ParseUint(s[from:end], base, 31); err == nil && digits > 3 {
 			if rest := s[end:]; utf16.IsSurrogate(rune(n)) && len(rest) >= 6 && rest[:2] == `\u` {
-				low, _ := strconv.ParseUint(rest[2:6], 16, 31) // a bad one gives U+FFFD
-				return string(utf16.DecodeRune(rune(n), rune(low))), end + 6
+				low, _ := strconv.ParseUint(rest[2:6], 16, 31)
+				if r := utf16.DecodeRune(rune(n), rune(low)); r != unicode.ReplacementChar {
+					return string(r), end + 6
+				}
 			}
 			return string(rune(n)), end
 		} else if err == nil {

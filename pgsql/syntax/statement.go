@@ -65,8 +65,8 @@ func (p definitions) transaction() Node {
 	case t.Verb == "BEGIN": // the session applies the modes
 		for p.acceptAny(transactionModes...) {
 		}
-		if !p.PostgreSQL && p.at == len(p.Tokens)-1 { // SQLite's name of a transaction
-			p.skipRest()
+		if !p.PostgreSQL && p.at == len(p.Tokens)-1 && p.Tokens[p.at-1].Is("TRANSACTION") {
+			p.skipRest() // SQLite's name of a transaction
 		}
 	case p.sees("PREPARED"):
 		refuse("a prepared transaction", "COMMIT is durable on a majority when it returns")
