@@ -54,7 +54,7 @@ func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
 // migrate runs a statement that changes the schema, and returns its command tag.
 func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
 	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
-	if err := cmp.Or(e.n.checkHome(tree), e.n.checkDates(tree)); err != nil {
+	if err := cmp.Or(e.n.checkNamespace(tree), e.n.checkDates(tree)); err != nil {
 		return "", err
 	}
 	e.drawn = drawn{}

@@ -47,8 +47,8 @@ func toCharOffset(err error, text string) error {
 // violated is a constraint error with the fields that clients inspect.
 type violated struct {
 	error
-	home, table, column, constraint, detail string
-	message                                 string // PostgreSQL's, if it replaces that of the error
+	namespace, table, column, constraint, detail string
+	message                                      string // PostgreSQL's, if it replaces that of the error
 }
 
 func (v *violated) Unwrap() error { return v.error }
@@ -69,7 +69,7 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 		err = describeViolation(e, err, kind, what, s, args)
 	}
 	if v, ok := err.(*violated); ok {
-		if v.home = e.home; ofSQLite && e.n.exact() {
+		if v.namespace = e.namespace; ofSQLite && e.n.exact() {
 			v.reword(kind, s)
 		}
 	}
@@ -114,7 +114,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 		r.Routine = "RevalidateCachedQuery"
 	}
 	if v, ok := errors.AsType[*violated](err); ok {
-		r.SchemaName, r.TableName, r.ColumnName = v.home, v.table, v.column
+		r.SchemaName, r.TableName, r.ColumnName = v.namespace, v.table, v.column
 		r.ConstraintName, r.Detail, r.Message = v.constraint, v.detail, cmp.Or(v.message, r.Message)
 	}
 	return r

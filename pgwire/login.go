@@ -248,7 +248,7 @@ func (n *session) open() error {
 func (n *session) attach(sql storage.SQLSession) {
 	sql.SetAbortOnError()
 	n.sql = sql
-	n.executor = executor{n: n, home: "public", locks: map[string]*advisoryLock{}}
+	n.executor = executor{n: n, namespace: "public", locks: map[string]*advisoryLock{}}
 	n.executor.catalog = n.executor.newCatalog()
 	n.executor.tx.context.Process = int64(n.pid)
 	n.constants = map[string]string{

@@ -41,7 +41,7 @@ func (n *session) adoptSettings() (err error) {
 		case name == "timezone":
 			checked[name], err = n.zoneSetting(value)
 		default:
-			checked[name], err = pgsetting.Check(name, value, n.user, n.executor.home)
+			checked[name], err = pgsetting.Check(name, value, n.user, n.executor.namespace)
 		}
 		if err != nil {
 			return err
@@ -106,7 +106,7 @@ func (n *session) checked(name, value string) (string, error) {
 	if name == "trivet.dialect" {
 		return value, n.checkDialect(value)
 	} else if n.exact() {
-		return pgsetting.Check(name, value, n.user, n.executor.home)
+		return pgsetting.Check(name, value, n.user, n.executor.namespace)
 	} else if name == "intervalstyle" {
 		value = strings.ToLower(value)
 	}

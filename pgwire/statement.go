@@ -72,18 +72,18 @@ func (t *translation) definition() *syntax.Definition {
 
 // executor is the part of a session that translates and runs statements.
 type executor struct {
-	n        *session
-	ctx      context.Context // the current statement's, for callbacks from the binder and the catalogue
-	schema   *schema.Schema  // cached; nil: not loaded
-	declared pgsql.Dialect   // of the last schema that was loaded
-	home     string          // likewise
-	migrated bool            // the open transaction has changed the schema
-	known    map[string]*translation
-	catalog  *catalog.Session
-	locks    map[string]*advisoryLock
-	drawn    drawn
-	keys     foreignKeys
-	tx       transaction
+	n         *session
+	ctx       context.Context // the current statement's, for callbacks from the binder and the catalogue
+	schema    *schema.Schema  // cached; nil: not loaded
+	declared  pgsql.Dialect   // of the last schema that was loaded
+	namespace string          // likewise
+	migrated  bool            // the open transaction has changed the schema
+	known     map[string]*translation
+	catalog   *catalog.Session
+	locks     map[string]*advisoryLock
+	drawn     drawn
+	keys      foreignKeys
+	tx        transaction
 
 	procedure *procedure // the running DO or CALL, or nil
 	history   history
@@ -103,7 +103,7 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args})
 		})
 		if err == nil {
-			e.declared, e.home = e.schema.Dialect, e.schema.Home
+			e.declared, e.namespace = e.schema.Dialect, e.schema.Namespace
 			e.schema.Temporary = e.temporary.prefix
 		}
 	}

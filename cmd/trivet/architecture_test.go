@@ -155,7 +155,7 @@ var arrows = map[string][]string{
 		"internal/pgsetting", "internal/sqlfunc", "internal/routine"},
 	"internal/reshape": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/schema"},
 	"internal/pgddl": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",
-		"pgsql/bind", "internal/sqlfunc", "internal/reshape"},
+		"pgsql/bind", "internal/sqlfunc", "internal/reshape", "internal/routine"},
 	"pgsql/ddl": {"internal/pgddl", "internal/reshape", "pgsql", "pgsql/syntax", "pgsql/types", "pgsql/schema", "pgsql/bind",
 		"internal/sqlfunc", "internal/routine", "internal/plpgsql"},
 	"pgwire/catalog": {"pgsql", "pgsql/syntax", "pgsql/types", "pgsql/builtin", "pgsql/schema",

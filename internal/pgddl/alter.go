@@ -44,7 +44,7 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 		to := r.newName()
 		return func(m *migration, t *schema.Table) { rename(m.edit(requireTable(t)), from, to) }
 	case r.accept("SET", "SCHEMA"):
-		r.requireHome(r.identifier())
+		r.requireNamespace(r.identifier())
 		return func(*migration, *schema.Table) {}
 	case r.sees("OWNER", "TO") && r.peek(3).Kind == syntax.End:
 		r.at += 2

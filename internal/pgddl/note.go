@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -119,7 +120,7 @@ var uuidFunctions = syntax.NewKeywords(
 func (m *migration) requireExtension(tokens []syntax.Token) {
 	for i, t := range tokens[:len(tokens)-1] {
 		if uuidFunctions.Has(t.Text) && tokens[i+1].Is("(") && !m.hasExtension("uuid-ossp") &&
-			len(pgsql.Must(m.schema().Objects("name GLOB ?", routinePrefix+t.Folded()+"(*"))) == 0 {
+			len(pgsql.Must(m.schema().Objects("name GLOB ?", routine.ViewPrefix+t.Folded()+"(*"))) == 0 {
 			pgsql.Abort(&pgsql.Error{State: "42883", Message: "function " + t.Folded() + "() does not exist",
 				Hint: `run CREATE EXTENSION "uuid-ossp" first, or use gen_random_uuid()`})
 		}

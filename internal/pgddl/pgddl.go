@@ -47,7 +47,7 @@ type migration struct {
 // Run executes one statement.
 func Run(s Session, sql string) (err error) {
 	defer pgsql.Recover(&err)
-	r := &reader{source: sql, tokens: syntax.Tokens(sql), home: pgsql.Must(s.Schema()).Home}
+	r := &reader{source: sql, tokens: syntax.Tokens(sql), namespace: pgsql.Must(s.Schema()).Namespace}
 	execute := parse(r)
 	m := &migration{Session: s, public: r.public, dropping: map[string]bool{}}
 	m.requireExtension(r.tokens)

@@ -15,7 +15,7 @@ import (
 
 func read(sql string) (err error) {
 	defer pgsql.Recover(&err)
-	parse(&reader{source: sql, tokens: syntax.Tokens(sql), home: "public"})
+	parse(&reader{source: sql, tokens: syntax.Tokens(sql), namespace: "public"})
 	return nil
 }
 

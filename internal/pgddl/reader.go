@@ -11,11 +11,11 @@ import (
 
 // reader reads the tokens of a statement. It stops at the first error, through [pgsql.Abort].
 type reader struct {
-	source string
-	tokens []syntax.Token
-	at     int
-	home   string   // see [schema.Schema.Home]
-	public []string // the names that it has qualified with that schema
+	source    string
+	tokens    []syntax.Token
+	at        int
+	namespace string   // see [schema.Schema.Namespace]
+	public    []string // the names that it has qualified with that schema
 }
 
 func (r *reader) peek(ahead int) syntax.Token {
@@ -167,7 +167,7 @@ func (r *reader) name() string {
 	if !r.accept(".") {
 		return name
 	} else if name != "pg_temp" {
-		r.requireHome(name)
+		r.requireNamespace(name)
 		r.public = append(r.public, r.peek(0).Folded())
 	}
 	return r.identifier()

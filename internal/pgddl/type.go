@@ -141,7 +141,7 @@ func readTypeChange(r *reader, name string) statement {
 		owner := r.identifier()
 		return func(m *migration) { m.typeNote(name); m.setOwner(owner) }
 	case r.accept("SET", "SCHEMA"):
-		r.requireHome(r.identifier())
+		r.requireNamespace(r.identifier())
 		return func(m *migration) { m.typeNote(name) }
 	}
 	return nil

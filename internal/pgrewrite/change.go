@@ -69,7 +69,7 @@ func expandReturning(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
 	}
 	return pgsql.Must(syntax.ParseInSchema(fmt.Sprintf("%s%s AS (%s *) SELECT %s FROM %[2]s AS %[5]s",
 		with, Counted, tree.Text(syntax.Span{From: from, To: list.From}), tree.Text(list),
-		syntax.QuoteName(cmp.Or(n.Alias, n.Table).Name)), tree.Home))
+		syntax.QuoteName(cmp.Or(n.Alias, n.Table).Name)), tree.Namespace))
 }
 
 // maxWhens limits the clauses of a MERGE, each of which repeats the conditions of the earlier ones.
@@ -116,7 +116,7 @@ func expandMerge(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
 	return pgsql.Must(syntax.ParseInSchema(fmt.Sprintf("WITH %s SELECT (SELECT 1 FROM "+
 		"(SELECT 1 FROM %s, %s WHERE %s AND (%s) GROUP BY %s.ctid HAVING count(*) > 1) AS twice, "+
 		"(VALUES (1), (2)) AS two)", strings.Join(with, ", "), m.target, m.source, m.on,
-		strings.Join(changes, " OR "), syntax.QuoteName(m.name)), tree.Home))
+		strings.Join(changes, " OR "), syntax.QuoteName(m.name)), tree.Namespace))
 }
 
 // applies returns the condition under which WHEN clause i is the first of its kind to apply.

@@ -18,10 +18,7 @@ func Unparenthesized(n syntax.Node) syntax.Node {
 
 // Subtraction returns n as a subtraction, ignoring parentheses, or nil.
 func Subtraction(n syntax.Node) *syntax.Binary {
-	if row, ok := n.(*syntax.Row); ok && len(row.Items) == 1 {
-		return Subtraction(row.Items[0])
-	}
-	if binary, ok := n.(*syntax.Binary); ok && binary.Op == "-" {
+	if binary, ok := Unparenthesized(n).(*syntax.Binary); ok && binary.Op == "-" {
 		return binary
 	}
 	return nil

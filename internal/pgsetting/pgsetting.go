@@ -59,8 +59,8 @@ func Value(settings map[string]string, name string) (value string, known bool) {
 
 // Check returns a new value of a parameter as SHOW prints it. It fails if the name is unknown, or
 // if the value is invalid or would not be honoured. login is the session's user.
-// home is the schema that has the database's objects.
-func Check(name, value, login, home string) (string, error) {
+// namespace is the schema that has the database's objects.
+func Check(name, value, login, namespace string) (string, error) {
 	p, known := parameters[name]
 	switch {
 	case !known && !Custom(name):
@@ -72,7 +72,7 @@ func Check(name, value, login, home string) (string, error) {
 		return "", &pgsql.Error{State: "42501", Message: "permission denied to set " + name,
 			Hint: "a session keeps the privileges of its login"}
 	case name == "search_path":
-		return checkPath(value, home)
+		return checkPath(value, namespace)
 	case p.check == nil:
 		return value, nil
 	}

@@ -119,7 +119,7 @@ func (in *Interpreter) runTrigger(g *trigger, e *event) (row []any, ran bool) {
 	for i, row := range [][]any{e.new, e.old} {
 		f.variables[f.implicit[i].slot] = variable{Type: e.row, row: slices.Clone(row)}
 	}
-	for i, v := range []any{g.Name, g.Timing, g.Level(), e.verb, e.name, e.name, in.schema.Home,
+	for i, v := range []any{g.Name, g.Timing, g.Level(), e.verb, e.name, e.name, in.schema.Namespace,
 		int64(len(g.Args)), g.argv} {
 		f.initialize(f.implicit[2+i], v)
 	}

@@ -10,10 +10,10 @@ import (
 
 // Cursor reads the tokens of a definition or a body. Its methods fail through [pgsql.Abort].
 type Cursor struct {
-	Source string
-	Tokens []syntax.Token
-	At     int
-	Home   string // the only schema of users that ObjectName accepts
+	Source    string
+	Tokens    []syntax.Token
+	At        int
+	Namespace string // the only schema of users that ObjectName accepts
 }
 
 // NewCursor returns a cursor at the start of source. Unlike in SQL, ".." is a token.
@@ -114,9 +114,9 @@ func (c *Cursor) ObjectName() string {
 	if !c.Sees(".") {
 		return name
 	}
-	if name == "public" && name != c.Home {
-		c.Fail(pgsql.Unsupported("the schema public", "this database keeps all objects in "+syntax.Identifier(c.Home)))
-	} else if name != c.Home && name != "pg_catalog" && name != "pg_temp" {
+	if name == "public" && name != c.Namespace {
+		c.Fail(pgsql.Unsupported("the schema public", "this database keeps all objects in "+syntax.Identifier(c.Namespace)))
+	} else if name != c.Namespace && name != "pg_catalog" && name != "pg_temp" {
 		c.Fail(pgsql.Errorf("3F000", "schema %q does not exist", name))
 	}
 	c.At++

@@ -128,8 +128,8 @@ func (r *Routine) ResultText() string {
 }
 
 // Definition returns the statement that creates the routine in a schema, as pg_get_functiondef prints it.
-func (r *Routine) Definition(home string) string {
-	lines := []string{"CREATE OR REPLACE " + strings.ToUpper(r.Kind()) + " " + syntax.Identifier(home) + "." +
+func (r *Routine) Definition(namespace string) string {
+	lines := []string{"CREATE OR REPLACE " + strings.ToUpper(r.Kind()) + " " + syntax.Identifier(namespace) + "." +
 		syntax.Identifier(r.Name) + "(" + r.Arguments(true) + ")"}
 	if !r.Procedure {
 		lines = append(lines, " RETURNS "+r.ResultText())

@@ -11,8 +11,8 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// viewPrefix, followed by a routine's key, names the view that stores the routine.
-const viewPrefix = "trivet_routine:"
+// ViewPrefix, followed by a routine's key, names the view that stores the routine.
+const ViewPrefix = "trivet_routine:"
 
 // BlockTable is an empty table that exists once a routine does. A block with an exception handler
 // runs within an INSERT into it, which SQLite can undo where a savepoint is not allowed.
@@ -34,8 +34,8 @@ func Of(s *schema.Schema) *Set {
 		return set
 	}
 	set := &Set{map[string][]string{}, map[string][]*Routine{}, map[*Routine]Effects{}}
-	for _, o := range pgsql.Must(s.Objects("name GLOB ? ORDER BY name", viewPrefix+"*")) {
-		name := nameOf(o.Name[len(viewPrefix):])
+	for _, o := range pgsql.Must(s.Objects("name GLOB ? ORDER BY name", ViewPrefix+"*")) {
+		name := nameOf(o.Name[len(ViewPrefix):])
 		set.stored[name] = append(set.stored[name], o.SQL)
 	}
 	s.Routines = set
@@ -80,12 +80,12 @@ func (s *Set) All() (all []*Routine) {
 // Store returns the SQLite statements that store a new routine.
 func (r *Routine) Store() []string {
 	return []string{"CREATE TABLE IF NOT EXISTS " + BlockTable + " (unused)",
-		"CREATE VIEW " + syntax.QuoteName(viewPrefix+r.Key()) + " AS SELECT " + encode(r) +
+		"CREATE VIEW " + syntax.QuoteName(ViewPrefix+r.Key()) + " AS SELECT " + encode(r) +
 			" AS definition"}
 }
 
 // Remove returns the SQLite statement that removes a routine.
-func (r *Routine) Remove() string { return "DROP VIEW " + syntax.QuoteName(viewPrefix+r.Key()) }
+func (r *Routine) Remove() string { return "DROP VIEW " + syntax.QuoteName(ViewPrefix+r.Key()) }
 
 // encode returns v as a string literal that holds JSON.
 func encode(v any) string {

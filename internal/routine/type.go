@@ -65,7 +65,7 @@ func TypeName(s *schema.Schema, name string) string {
 func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 	c := NewCursor(written)
 	space, ofColumn := c.Peek(0).Folded(), c.Peek(3).Is("%") && c.Peek(4).Is("TYPE")
-	if c.Peek(1).Is(".") && !ofColumn && (space == s.Home || space == "public" || space == "pg_catalog") {
+	if c.Peek(1).Is(".") && !ofColumn && (space == s.Namespace || space == "public" || space == "pg_catalog") {
 		c.At += 2
 		written = written[c.Peek(0).Pos:]
 	}

@@ -91,7 +91,7 @@ func relationNamed(s *schema.Schema, text string) (*schema.Table, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case space == "", space == s.Home, space == "pg_temp":
+	case space == "", space == s.Namespace, space == "pg_temp":
 	case space == "public":
 		return nil, pgsql.Errorf("42P01", "relation %.100q does not exist", text)
 	default:
@@ -187,7 +187,7 @@ func lastval(c Connection, _ builtin.Args) any { return drawn(c, 0, "lastval") }
 func serialSequence(c Connection, a builtin.Args) any {
 	s := schemaOf(c)
 	t := pgsql.Must(relationNamed(s, a.Text(0)))
-	column, space := t.Column(a.Text(1)), syntax.Identifier(s.Home)+"."
+	column, space := t.Column(a.Text(1)), syntax.Identifier(s.Namespace)+"."
 	switch {
 	case column == nil || column.Name != a.Text(1):
 		pgsql.Abort(pgsql.Errorf("42703", "column %q of relation %q does not exist", a.Text(1),

@@ -44,11 +44,11 @@ func setConfig(c Connection, a builtin.Args) any {
 	if a.At(1) == nil {
 		value, _ = pgsetting.Value(nil, name)
 	}
-	home := ""
+	namespace := ""
 	if name == "search_path" { // reading the schema would slow down the other settings
-		home = schemaOf(c).Home
+		namespace = schemaOf(c).Namespace
 	}
-	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings["session_authorization"], home))
+	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings["session_authorization"], namespace))
 	// The session must not refuse the change once the statement has committed.
 	if name == "timezone" {
 		pgsql.Must(types.NamedZone(value))

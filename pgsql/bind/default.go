@@ -24,7 +24,7 @@ func nested[T any](b *binder, source string, f func(inner *binder) T) T {
 	}
 	env := b.Env
 	env.Dialect, env.System = pgsql.PostgreSQL, nil
-	inner := newBinder(pgsql.Must(syntax.ParseInSchema(source, env.Schema.Home)), env)
+	inner := newBinder(pgsql.Must(syntax.ParseInSchema(source, env.Schema.Namespace)), env)
 	inner.views, inner.work, inner.nesting, inner.defining = b.views, b.work, b.nesting+1, b.defining
 	defer func() { b.work = inner.work }()
 	return f(inner)

@@ -23,7 +23,7 @@ type routineChange struct {
 
 func (m *migration) changeRoutine() {
 	tokens := m.tree.Tokens[m.From+1 : m.To]
-	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens, Home: m.schema().Home}}
+	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens, Namespace: m.schema().Namespace}}
 	m.Replace = c.Accept("OR", "REPLACE")
 	if c.Accept("ON"); c.Sees("CONSTRAINT") {
 		c.Fail(pgsql.Unsupported("a constraint trigger", "use an AFTER trigger"))
@@ -317,7 +317,7 @@ func (c routineChange) alterRoutine() {
 	switch {
 	case c.Verb == "COMMENT":
 		r.Comment = c.commentText()
-	case c.Accept("OWNER", "TO"), c.Accept("SET", "SCHEMA") && c.Peek(0).Folded() == c.Home:
+	case c.Accept("OWNER", "TO"), c.Accept("SET", "SCHEMA") && c.Peek(0).Folded() == c.Namespace:
 		c.Name()
 	case c.Accept("RENAME", "TO"):
 		r.Name = c.Name()

@@ -14,10 +14,10 @@ func DeclareDialect(d pgsql.Dialect) string {
 	return "CREATE VIEW " + DialectView + " AS SELECT " + syntax.QuoteText(string(d)) + " AS name"
 }
 
-// readDeclarations reads the dialect and the home.
+// readDeclarations reads the dialect and the namespace.
 func (s *Schema) readDeclarations() error {
-	views, err := s.Objects("name IN (?, ?) ORDER BY name", DialectView, HomeView)
-	s.Dialect, s.Home = pgsql.Mixed, "public"
+	views, err := s.Objects("name IN (?, ?) ORDER BY name", DialectView, NamespaceView)
+	s.Dialect, s.Namespace = pgsql.Mixed, "public"
 	for _, v := range views {
 		switch {
 		case v.SQL == DeclareDialect(pgsql.PostgreSQL):
@@ -25,7 +25,7 @@ func (s *Schema) readDeclarations() error {
 		case v.SQL == DeclareDialect(pgsql.SQLite):
 			s.Dialect = pgsql.SQLite
 		case s.IsPostgreSQL():
-			s.Home = homeIn(v.SQL)
+			s.Namespace = namespaceIn(v.SQL)
 		}
 	}
 	return err
@@ -39,7 +39,7 @@ func (s *Schema) IsPostgreSQL() bool { return s != nil && s.Dialect == pgsql.Pos
 // Parse parses a user's statement as the database's dialect requires. s may be nil.
 func (s *Schema) Parse(sql string) (*syntax.Tree, error) {
 	if s.IsPostgreSQL() {
-		return syntax.ParseInSchema(sql, s.Home)
+		return syntax.ParseInSchema(sql, s.Namespace)
 	}
 	return syntax.Parse(sql)
 }

@@ -20,10 +20,10 @@ type Schema struct {
 	// Dialect is the one that the database was created with or converted to. It is
 	// [pgsql.Mixed] for the dialect "auto".
 	Dialect pgsql.Dialect
-	// Home is the PostgreSQL schema that has all objects. It is public unless CREATE SCHEMA has named
+	// Namespace is the PostgreSQL schema that has all objects. It is public unless CREATE SCHEMA has named
 	// another.
-	Home string
-	Read Reader
+	Namespace string
+	Read      Reader
 	// Routines caches the functions and procedures for package routine.
 	Routines any
 	tables   map[string]*Table

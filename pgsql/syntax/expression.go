@@ -297,7 +297,7 @@ func (p expressions) named() Node {
 		return p.typedLiteral()
 	}
 	// In a column's name of two parts, the first is a table, even if it is named like the schema.
-	name := p.nameWith(p.seesHome() && (!p.PostgreSQL || p.peek(3).Is(".") || p.peek(3).Is("(")))
+	name := p.nameWith(p.seesNamespace() && (!p.PostgreSQL || p.peek(3).Is(".") || p.peek(3).Is("(")))
 	switch {
 	case p.accept(".", "*"):
 		return &Star{p.since(from), name.Name}

@@ -42,10 +42,10 @@ func Parse(sql string) (tree *Tree, err error) { return parse(sql, false, "publi
 // to lower case.
 func ParsePostgreSQL(sql string) (*Tree, error) { return parse(sql, true, "public") }
 
-// ParseInSchema is like [ParsePostgreSQL] for a database whose objects are in the schema home.
-func ParseInSchema(sql, home string) (*Tree, error) { return parse(sql, true, home) }
+// ParseInSchema is like [ParsePostgreSQL] for a database whose objects are in the given schema.
+func ParseInSchema(sql, namespace string) (*Tree, error) { return parse(sql, true, namespace) }
 
-func parse(sql string, postgres bool, home string) (tree *Tree, err error) {
+func parse(sql string, postgres bool, namespace string) (tree *Tree, err error) {
 	defer pgsql.Recover(&err)
 	if len(sql) > MaxSize {
 		return nil, ErrTooLong
@@ -58,7 +58,7 @@ func parse(sql string, postgres bool, home string) (tree *Tree, err error) {
 		sql = truncateNames(sql, tokens)
 		tokens = slices.Collect(Scan(sql))
 	}
-	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres, Home: home}}
+	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres, Namespace: namespace}}
 	for p.accept(";") {
 	}
 	p.Root = definitions{queries{expressions{p}}}.statement()
@@ -241,19 +241,19 @@ func (p *parser) identifiers() []string {
 	return enclosed(p, p.identifier)
 }
 
-// name parses a qualified name. The schema [Tree.Home] is the database itself, so it is dropped.
-func (p *parser) name() *Name { return p.nameWith(p.seesHome()) }
+// name parses a qualified name. The schema [Tree.Namespace] is the database itself, so it is dropped.
+func (p *parser) name() *Name { return p.nameWith(p.seesNamespace()) }
 
-// seesHome reports whether the name of the database's schema and a dot come next.
-func (p *parser) seesHome() bool {
+// seesNamespace reports whether the name of the database's schema and a dot come next.
+func (p *parser) seesNamespace() bool {
 	return p.peek(1).Is(".") &&
-		(p.peek(0).Folded() == p.Home || !p.PostgreSQL && strings.EqualFold(p.peek(0).Value(), p.Home))
+		(p.peek(0).Folded() == p.Namespace || !p.PostgreSQL && strings.EqualFold(p.peek(0).Value(), p.Namespace))
 }
 
-// nameWith parses a qualified name, which begins with the database's schema if home is true.
-func (p *parser) nameWith(home bool) *Name {
+// nameWith parses a qualified name, which begins with the database's schema if qualified is true.
+func (p *parser) nameWith(qualified bool) *Name {
 	from, n := p.at, &Name{}
-	if home {
+	if qualified {
 		p.at += 2
 		p.noise(from)
 	}

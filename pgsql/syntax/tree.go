@@ -11,7 +11,7 @@ type Tree struct {
 	NoWait bool   // the locking clause has NOWAIT
 
 	PostgreSQL bool   // it comes from [ParsePostgreSQL]
-	Home       string // the schema that has the database's objects
+	Namespace  string // the schema that has the database's objects
 }
 
 // Text returns a node as it was written.

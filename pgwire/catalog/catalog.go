@@ -98,19 +98,19 @@ func OID(kind, name string) int64 {
 // methods that build it fail through [pgsql.Abort].
 type catalog struct {
 	source
-	exact       bool   // the database has the dialect postgresql
-	home        string // the schema that has all objects
-	homeOID     int64
-	rows        map[string]*rowSet // by relation
-	size        int64              // of the rows, in bytes
-	sequences   []schema.Sequence
-	oids        map[string]int64
-	names       map[int64]string
-	definitions map[[2]int64]string // by OID and index key number; 0 is the object itself
-	comments    map[[2]int64]string // by OID and column number; 0 is the object itself
-	functions   map[string][]int64  // OIDs by lower-case name
-	primaryKeys map[int64]int64     // the OID of each table's constraint
-	refusals    map[int64]error     // why a view has no definition that PostgreSQL accepts
+	exact        bool   // the database has the dialect postgresql
+	namespace    string // the schema that has all objects
+	namespaceOID int64
+	rows         map[string]*rowSet // by relation
+	size         int64              // of the rows, in bytes
+	sequences    []schema.Sequence
+	oids         map[string]int64
+	names        map[int64]string
+	definitions  map[[2]int64]string // by OID and index key number; 0 is the object itself
+	comments     map[[2]int64]string // by OID and column number; 0 is the object itself
+	functions    map[string][]int64  // OIDs by lower-case name
+	primaryKeys  map[int64]int64     // the OID of each table's constraint
+	refusals     map[int64]error     // why a view has no definition that PostgreSQL accepts
 
 	// These are set only while the catalogue is built.
 	schema   *schema.Schema
@@ -122,8 +122,7 @@ type catalog struct {
 
 // build returns the catalogue of a schema.
 func build(from source, s *schema.Schema, memory Memory) *catalog {
-	c := &catalog{source: from, exact: s.IsPostgreSQL(), home: s.Home, homeOID: publicOID,
-
+	c := &catalog{source: from, exact: s.IsPostgreSQL(), namespace: s.Namespace, namespaceOID: publicOID,
 		schema: s, memory: memory, rows: map[string]*rowSet{},
 		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
 		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},
@@ -145,7 +144,7 @@ func (c *catalog) add(name string, row Row) {
 	if c.rows[name] == nil {
 		c.rows[name] = &rowSet{}
 	}
-	values := r.values(row, c.database, c.home)
+	values := r.values(row, c.database, c.namespace)
 	pgsql.Abort(c.memory.Take(sizeOf(values)))
 	c.size += sizeOf(values)
 	c.rows[name].rows = append(c.rows[name].rows, values)
@@ -168,10 +167,10 @@ func (c *catalog) addBuiltIn() {
 	}
 	c.add("schemata", Row{"catalog_name": c.database, "schema_name": "public",
 		"schema_owner": Owner})
-	if c.home != "public" {
-		c.homeOID = c.oid("schema", c.home)
-		c.add("pg_namespace", Row{"oid": c.homeOID, "nspname": c.home, "nspowner": c.owner()})
-		c.add("schemata", Row{"catalog_name": c.database, "schema_name": c.home, "schema_owner": c.ownerName})
+	if c.namespace != "public" {
+		c.namespaceOID = c.oid("schema", c.namespace)
+		c.add("pg_namespace", Row{"oid": c.namespaceOID, "nspname": c.namespace, "nspowner": c.owner()})
+		c.add("schemata", Row{"catalog_name": c.database, "schema_name": c.namespace, "schema_owner": c.ownerName})
 	}
 	c.add("pg_am", Row{"oid": heapOID, "amname": "heap", "amtype": "t"})
 	for _, name := range slices.Sorted(maps.Keys(indexMethods)) {
@@ -185,5 +184,5 @@ func (c *catalog) addBuiltIn() {
 
 // qualified returns the name of an object with its schema.
 func (c *catalog) qualified(name string) string {
-	return syntax.Identifier(c.home) + "." + syntax.Identifier(name)
+	return syntax.Identifier(c.namespace) + "." + syntax.Identifier(name)
 }

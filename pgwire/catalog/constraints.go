@@ -99,7 +99,7 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	c.mention(object{"pg_class", oid}, definition)
 	c.definitions[[2]int64{oid}], row["indoption"] = definition, types.ArrayOf(options)
 	c.add("pg_index", row)
-	c.add("pg_indexes", Row{"schemaname": c.home, "tablename": t.Name, "indexname": x.Name,
+	c.add("pg_indexes", Row{"schemaname": c.namespace, "tablename": t.Name, "indexname": x.Name,
 		"indexdef": definition})
 	return oid
 }
@@ -141,7 +141,7 @@ func (c *catalog) addConstraint(t *schema.Table, k *schema.Constraint, body stri
 		c.mention(object{"pg_constraint", oid}, body)
 	}
 	deferrable := k.Deferrable || k.Deferred
-	maps.Copy(row, Row{"oid": oid, "conname": k.Name, "connamespace": c.homeOID,
+	maps.Copy(row, Row{"oid": oid, "conname": k.Name, "connamespace": c.namespaceOID,
 		"contype": strings.ToLower(kind[:1]), "conrelid": c.oid("class", t.Name),
 		"conkey": places(t, k.Columns), "condeferrable": deferrable, "condeferred": k.Deferred,
 		"convalidated": !k.NotValid, "conenforced": true, "conislocal": true, "connoinherit": k.X == nil,

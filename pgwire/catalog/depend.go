@@ -109,7 +109,7 @@ func (c *catalog) named(tokens []syntax.Token) (found []object) {
 		source := *top && (last.Is("FROM") || last.Is("JOIN") || last.Is(",") || last.Is("("))
 		calls := i+1 < len(tokens) && tokens[i+1].Is("(")
 		switch name := t.Value(); {
-		case t.Is("ONLY"), i+1 < len(tokens) && tokens[i+1].Is(".") && strings.EqualFold(name, c.home),
+		case t.Is("ONLY"), i+1 < len(tokens) && tokens[i+1].Is(".") && strings.EqualFold(name, c.namespace),
 			t.Is(".") && source:
 			continue
 		case t.Is("("):

@@ -101,7 +101,7 @@ func (r *relation) defaultOf(c *schema.Column) any {
 }
 
 // values returns the stored values of a row, in the order of the columns.
-func (r *relation) values(row Row, database, home string) []any {
+func (r *relation) values(row Row, database, namespace string) []any {
 	values := slices.Clone(r.defaults)
 	for name, v := range row {
 		if at, ok := r.places[name]; ok {
@@ -115,7 +115,7 @@ func (r *relation) values(row Row, database, home string) []any {
 			values[at] = database
 		}
 		if at, ok := r.places[of+"_schema"]; ok && row[of+"_schema"] == nil {
-			values[at] = home
+			values[at] = namespace
 		}
 	}
 	return values

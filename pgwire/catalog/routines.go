@@ -100,7 +100,7 @@ var parameterModes = map[string]string{"IN": "i", "OUT": "o", "INOUT": "b", "VAR
 
 func (c *catalog) addRoutine(r *routine.Routine) {
 	self := object{"pg_proc", c.find("function", r.Key())}
-	row := Row{"oid": self.oid, "proname": r.Name, "pronamespace": c.homeOID, "proowner": c.owner(),
+	row := Row{"oid": self.oid, "proname": r.Name, "pronamespace": c.namespaceOID, "proowner": c.owner(),
 		"prolang": languages[r.Language], "procost": types.Float(cmp.Or(r.Cost, "100")), "prorows": 0,
 		"prokind": r.Kind()[:1], "prosecdef": r.Definer, "proleakproof": r.Leakproof, "proisstrict": r.Strict,
 		"proretset": r.Set, "provolatile": strings.ToLower(r.Volatility[:1]),
@@ -112,7 +112,7 @@ func (c *catalog) addRoutine(r *routine.Routine) {
 	if r.SearchPath != nil {
 		row["proconfig"] = types.ArrayOf([]string{"search_path=" + syntax.Identifiers(r.SearchPath)})
 	}
-	texts := []string{r.Definition(c.home), r.Arguments(true), r.Arguments(false), r.ResultText(), r.Body}
+	texts := []string{r.Definition(c.namespace), r.Arguments(true), r.Arguments(false), r.ResultText(), r.Body}
 	for i, text := range texts {
 		if (i != 3 || !r.Procedure) && (i != 4 || r.Inline) {
 			c.definitions[[2]int64{self.oid, int64(i)}] = text
@@ -230,7 +230,7 @@ func (c *catalog) addFunctionTriggers(t *schema.Table, table int64) bool {
 
 func (c *catalog) addTriggerInfo(t *schema.Table, g *routine.Trigger, event string, order int) {
 	row := Row{"trigger_name": g.Name, "event_manipulation": event, "event_object_catalog": c.database,
-		"event_object_schema": c.home, "event_object_table": t.Name, "action_order": order,
+		"event_object_schema": c.namespace, "event_object_table": t.Name, "action_order": order,
 		"action_statement": g.Action(), "action_orientation": g.Level(), "action_timing": g.Timing}
 	if g.When != "" {
 		row["action_condition"] = "(" + g.When + ")"

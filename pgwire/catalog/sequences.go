@@ -73,7 +73,7 @@ func (c *catalog) addSequence(q schema.Sequence, o schema.SequenceOptions, t *sc
 	c.add("pg_sequence", Row{"seqrelid": oid, "seqtypid": int64(kind.OID), "seqstart": o.Start,
 		"seqincrement": o.Increment, "seqmin": o.Min, "seqmax": o.Max, "seqcache": o.Cache,
 		"seqcycle": o.Cycle})
-	c.add("pg_sequences", Row{"schemaname": c.home, "sequencename": q.Name, "cache_size": o.Cache,
+	c.add("pg_sequences", Row{"schemaname": c.namespace, "sequencename": q.Name, "cache_size": o.Cache,
 		"sequenceowner": c.ownerName, "data_type": int64(kind.OID), "start_value": o.Start,
 		"min_value": o.Min, "max_value": o.Max, "increment_by": o.Increment, "cycle": o.Cycle})
 	if !identity {

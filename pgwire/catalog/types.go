@@ -62,7 +62,7 @@ func (c *catalog) addType(t types.Info, given Row) {
 		"typarray": int64(t.Array), "typowner": c.owner(), "typstorage": storageOf(t),
 		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typalign": "i",
 		"typinput": t.Name + "in", "typoutput": t.Name + "out", "typreceive": t.Name + "recv",
-		"typnamespace": cmp.Or[any](given["typnamespace"], c.homeOID), "typcollation": 0}
+		"typnamespace": cmp.Or[any](given["typnamespace"], c.namespaceOID), "typcollation": 0}
 	array := maps.Clone(row)
 	maps.Copy(row, given)
 	c.add("pg_type", row)
@@ -140,7 +140,7 @@ func (c *catalog) addDomains() {
 func (c *catalog) addDomainCheck(d *schema.Domain, domain int64, check schema.DomainCheck) {
 	oid, test := c.oid("constraint", "type "+d.Name+"."+check.Name), portable.Enclosed(check.Source)
 	c.definitions[[2]int64{oid}] = "CHECK (" + test + ")" + validity(check.NotValid)
-	row := Row{"oid": oid, "conname": check.Name, "connamespace": c.homeOID, "contype": "c",
+	row := Row{"oid": oid, "conname": check.Name, "connamespace": c.namespaceOID, "contype": "c",
 		"contypid": domain, "conbin": test, "convalidated": !check.NotValid, "conenforced": true,
 		"conislocal": true, "constraint_name": check.Name, "domain_name": d.Name, "check_clause": test,
 		"is_deferrable": "NO", "initially_deferred": "NO"}

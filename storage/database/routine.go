@@ -110,7 +110,7 @@ func (h *routineHost) Env() (_ bind.Env, err error) {
 		h.env.Constants = map[string]string{"current_user": user, "session_user": user, "current_role": user,
 			"user": user, "current_database": name, "current_catalog": name}
 	}
-	h.env.Constants["current_schema"] = h.env.Schema.Home
+	h.env.Constants["current_schema"] = h.env.Schema.Namespace
 	return h.env, err
 }
 

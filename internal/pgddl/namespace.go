@@ -5,37 +5,35 @@ import (
 	"strings"
 
 	"trivet/internal/reshape"
+	"trivet/internal/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
-// This file has the statements on schemas. All objects of a database are in one schema, its home.
+// This file has the statements on schemas. All objects of a database are in one schema.
 // That is public, unless another was created while the database was empty.
 
-// requireHome refuses every schema but the one that has the objects.
-func (r *reader) requireHome(name string) {
-	if name != r.home {
+// requireNamespace refuses every schema but the one that has the objects.
+func (r *reader) requireNamespace(name string) {
+	if name != r.namespace {
 		refuse("the schema "+syntax.QuoteName(name),
-			"a database keeps all objects in one schema; use "+syntax.Identifier(r.home)+", or another database")
+			"a database keeps all objects in one schema; use "+syntax.Identifier(r.namespace)+", or another database")
 	}
 }
 
 // requireSchema fails unless a schema exists.
 func (m *migration) requireSchema(name string) {
-	if name != "public" && name != m.schema().Home {
+	if name != "public" && name != m.schema().Namespace {
 		fail("3F000", "schema %q does not exist", name)
 	}
 }
-
-// routinePrefix begins the names of the views that store functions.
-const routinePrefix = "trivet_routine:"
 
 // contents returns the tables and views that store the permanent objects.
 func contents(s *schema.Schema) []schema.Object {
 	return slices.DeleteFunc(pgsql.Must(s.Objects("type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'")),
 		func(o schema.Object) bool {
-			return schema.Internal(o.Name) && !strings.HasPrefix(o.Name, routinePrefix)
+			return schema.Internal(o.Name) && !strings.HasPrefix(o.Name, routine.ViewPrefix)
 		})
 }
 
@@ -45,24 +43,24 @@ func isEmpty(s *schema.Schema) bool {
 
 func createSchema(m *migration, c creation) {
 	switch s := m.schema(); {
-	case c.name == "public" && (s.Home != "public" || isEmpty(s)):
+	case c.name == "public" && (s.Namespace != "public" || isEmpty(s)):
 		// It remains after DROP SCHEMA, and scripts then create it again.
-	case c.name == s.Home, c.name == "information_schema":
+	case c.name == s.Namespace, c.name == "information_schema":
 		m.skip(c.ifMissing, "42P06", "schema %q already exists", c.name)
 	case strings.HasPrefix(c.name, "pg_"):
 		fail("42939", "the name %q is reserved; choose another beginning", c.name)
-	case s.Home != "public" || !isEmpty(s):
+	case s.Namespace != "public" || !isEmpty(s):
 		refuse("a second schema", "a database keeps all objects in one schema; use "+
-			syntax.Identifier(s.Home)+", or create "+syntax.Identifier(c.name)+" in an empty database")
+			syntax.Identifier(s.Namespace)+", or create "+syntax.Identifier(c.name)+" in an empty database")
 	default:
-		m.exec("CREATE VIEW " + schema.HomeView + " AS SELECT " + syntax.QuoteText(c.name) + " AS name")
+		m.exec("CREATE VIEW " + schema.NamespaceView + " AS SELECT " + syntax.QuoteText(c.name) + " AS name")
 	}
 }
 
 // dropSchema drops all objects of a schema. The schema public itself remains.
 func dropSchema(m *migration, name string, optional, cascade bool) {
 	s := m.schema()
-	if name != s.Home {
+	if name != s.Namespace {
 		if name != "public" {
 			m.skip(optional, "3F000", "schema %q does not exist", name)
 		}
@@ -71,7 +69,7 @@ func dropSchema(m *migration, name string, optional, cascade bool) {
 	if !cascade && !isEmpty(s) {
 		m.release("schema "+name, []dependent{{name: "another object"}}, false)
 	}
-	notes := pgsql.Must(s.Objects("name IN (?, ?)", schema.NotesTable, schema.HomeView))
+	notes := pgsql.Must(s.Objects("name IN (?, ?)", schema.NotesTable, schema.NamespaceView))
 	for _, o := range append(contents(s), notes...) {
 		if q := o.Counting(); q != nil {
 			m.exec(deleteCounter, q.ID)

@@ -10,12 +10,12 @@ import (
 
 // This file supports a postgresql database whose objects are in another schema than public.
 
-// searched returns the schemas of the search path. New objects belong into the first.
-func (n *session) searched() []string { return pgsetting.Schemas(n.settings, n.executor.home) }
+// searched returns the schemas of the search path. New objects go into the first.
+func (n *session) searched() []string { return pgsetting.Schemas(n.settings, n.executor.namespace) }
 
 // currentSchema returns the value of current_schema().
 func (n *session) currentSchema() string {
-	if n.executor.home == "public" {
+	if n.executor.namespace == "public" {
 		return "public"
 	}
 	return n.searched()[0]
@@ -32,10 +32,10 @@ func (n *session) boundConstants() map[string]string {
 // schemaObjects are the objects that go into the current schema unless their names have another.
 var schemaObjects = []string{"TABLE", "VIEW", "SEQUENCE", "TYPE", "DOMAIN", "FUNCTION", "PROCEDURE", "INTO"}
 
-// checkHome refuses to create an object that PostgreSQL would put beside the database's others.
-func (n *session) checkHome(tree *syntax.Tree) error {
-	home, verb := n.executor.home, tree.Root.(*syntax.Definition).Verb
-	if n.currentSchema() == home || verb != "CREATE" && verb != "SELECT" {
+// checkNamespace refuses to create an object that PostgreSQL would put beside the database's others.
+func (n *session) checkNamespace(tree *syntax.Tree) error {
+	namespace, verb := n.executor.namespace, tree.Root.(*syntax.Definition).Verb
+	if n.currentSchema() == namespace || verb != "CREATE" && verb != "SELECT" {
 		return nil
 	}
 	for i, t := range tree.Tokens {
@@ -51,7 +51,7 @@ func (n *session) checkHome(tree *syntax.Tree) error {
 			break
 		}
 		return pgsql.Unsupported("an object in the schema public", "this database keeps all objects in "+
-			syntax.Identifier(home)+": put that first into search_path, or drop that schema")
+			syntax.Identifier(namespace)+": put that first into search_path, or drop that schema")
 	}
 	return nil
 }
