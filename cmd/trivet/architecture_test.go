@@ -255,6 +255,7 @@ var arrows = map[string][]string{
 	"spam/sender":  {"spam", "spam/sign", "spam/threat", "storage"},
 
 	"internal/mail/compose":  {"storage/message"},
+	"internal/jmap/email":    {"internal/mail/compose", "storage/message"},
 	"internal/mail/envelope": {},
 	"internal/mail/submit": {"internal/mail/compose", "internal/mail/envelope", "storage",
 		"storage/directory", "storage/queue",

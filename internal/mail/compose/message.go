@@ -10,7 +10,6 @@
 package compose
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/rand"
 	"fmt"
@@ -19,8 +18,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/emersion/go-message/textproto"
 )
 
 // Message is a message to be written. Empty fields are left out of the header.
@@ -60,17 +57,8 @@ func (m *Message) Write(w io.Writer) error {
 	}
 	h := m.header()
 	h.append(body.header)
-	if h.err != nil {
-		return h.err
-	}
-	buffered := bufio.NewWriter(w)
-	if err := textproto.WriteHeader(buffered, h.build()); err != nil {
-		return err
-	}
-	if err := body.write(buffered); err != nil {
-		return err
-	}
-	return buffered.Flush()
+	body.header = h
+	return body.Write(w)
 }
 
 // Bytes returns what Write writes.

@@ -35,6 +35,11 @@ func multipart(subtype string, params map[string]string, parts []Part) Part {
 	case 1:
 		return parts[0]
 	}
+	return Multipart(subtype, params, parts)
+}
+
+// Multipart returns a multipart of one or more parts, and adds the boundary to params.
+func Multipart(subtype string, params map[string]string, parts []Part) Part {
 	var p Part
 	var seeds []byte
 	for _, part := range parts {

@@ -1,0 +1,107 @@
+package email
+
+import (
+	"cmp"
+	"io"
+
+	"trivet/storage/message"
+)
+
+// renderer parses and reads as little of one message as the properties need. After an error its
+// methods return empty values.
+type renderer struct {
+	*Selection
+	message Message
+	err     error
+
+	// Each of these is computed at its first use.
+	raw             io.ReaderAt
+	parsedEnvelope  *message.Envelope
+	parsedStructure *message.Part
+	root            *part
+	leaves          []*part // with root
+	charset         string  // with root; of header text that is not UTF-8
+	flattened       *body
+}
+
+func (r *renderer) fail(err error) { r.err = cmp.Or(r.err, err) }
+
+// charge counts a value against the selection's limit, and reports whether rendering may go on.
+func (r *renderer) charge(size int) bool {
+	if r.rendered += valueCost + size; r.rendered > maxRendered {
+		r.fail(ErrResponseTooLarge)
+	}
+	return r.err == nil
+}
+
+// ReadAt implements [io.ReaderAt] for the message.
+func (r *renderer) ReadAt(p []byte, offset int64) (int, error) {
+	if r.raw == nil && r.err == nil {
+		r.raw, r.err = r.message.Open()
+	}
+	if r.err != nil {
+		return 0, r.err
+	}
+	return r.raw.ReadAt(p, offset)
+}
+
+func (r *renderer) envelope() *message.Envelope {
+	if r.parsedEnvelope == nil {
+		e, err := message.ReadEnvelope(r.message.Envelope, r.message.Structure)
+		if r.fail(err); err != nil {
+			e = &message.Envelope{}
+		}
+		r.parsedEnvelope = e
+	}
+	return r.parsedEnvelope
+}
+
+func (r *renderer) structure() *message.Part {
+	if r.parsedStructure == nil {
+		p, err := message.ReadStructure(r.message.Structure)
+		if r.fail(err); err != nil {
+			p = &message.Part{}
+		}
+		r.parsedStructure = p
+	}
+	return r.parsedStructure
+}
+
+func (r *renderer) header(p *part) []byte {
+	if p.header == nil {
+		size := min(p.BodyOffset-p.HeaderOffset, message.MaxHeader)
+		p.header = make([]byte, size)
+		_, err := io.ReadFull(io.NewSectionReader(r, p.HeaderOffset, size), p.header)
+		r.fail(err)
+	}
+	return p.header
+}
+
+// fields returns the property "headers".
+func (r *renderer) fields(p *part) any {
+	list := []any{}
+	for f := range message.Fields(r.header(p)) {
+		if f.Name != nil && r.charge(2*valueCost+len(f.Raw)) {
+			list = append(list, map[string]any{"name": string(f.Name), "value": asRaw.parse(f, "")})
+		}
+	}
+	return list
+}
+
+// field returns a property "header:...".
+func (r *renderer) field(p *part, h headerProperty) any {
+	const growth = 16 // a parsed form takes more memory than its text
+	list := []any{}
+	for f := range message.Fields(r.header(p)) {
+		if f.Is(h.field) && r.charge(growth*len(f.Raw)) {
+			list = append(list, h.form.parse(f, r.charset))
+		}
+	}
+	switch {
+	case h.all:
+		return list
+	case len(list) == 0:
+		return nil
+	}
+	return list[len(list)-1]
+}
