@@ -17,6 +17,7 @@ type Service string
 const (
 	ServiceSubmission Service = "smtp"
 	ServiceIMAP       Service = "imap"
+	ServiceJMAP       Service = "jmap"
 	ServicePOP3       Service = "pop3"
 	ServiceSieve      Service = "sieve" // ManageSieve
 	ServiceSQL        Service = "sql"
@@ -50,6 +51,7 @@ var services = []serviceRules{
 	{name: ServiceSubmission, optOut: true, alias: "submission", tokens: mailScope},
 	{name: ServicePOP3, optOut: true, tokens: mailScope},
 	{name: ServiceSieve, optOut: true, tokens: mailScope},
+	{name: ServiceJMAP, optOut: true, tokens: []string{oauth.Mail, oauth.Contacts}},
 	{name: ServiceDAV, optOut: true, tokens: []string{oauth.Calendars, oauth.Contacts}},
 	{name: ServiceSQL, optOut: true, programs: true},
 	{name: ServiceSite, alias: "web"},

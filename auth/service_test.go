@@ -51,7 +51,7 @@ func TestParseScope(t *testing.T) {
 			t.Errorf("%q is %q, %v", scope, got, err)
 		}
 	}
-	const refusal = "the scope must be one of imap, smtp, pop3, sieve, dav, sql, site, proxy"
+	const refusal = "the scope must be one of imap, smtp, pop3, sieve, jmap, dav, sql, site, proxy"
 	if _, err := ParseScope("fax"); fmt.Sprint(err) != refusal {
 		t.Errorf("fax: %v", err)
 	}

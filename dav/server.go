@@ -14,6 +14,7 @@ import (
 
 	"trivet/auth"
 	"trivet/groupware"
+	"trivet/internal/oauth"
 	"trivet/storage"
 )
 
@@ -204,7 +205,7 @@ func (r *request) unlessStale(denial error) error {
 // every client tries that first.
 func (r *request) login() (who auth.Identity, err error) {
 	name, password, _ := r.BasicAuth()
-	token := r.bearer()
+	token := oauth.Bearer(r.Request)
 	switch {
 	case !r.secure():
 		return who, errNoTLS

@@ -32,7 +32,9 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	services := []service{{"control", socket, controlServer.Serve, controlServer.Shutdown}}
 	sqlServer := sql.New(n.Store, n.authenticator.Load, n.Raft.Ready)
 	sqlServer.SetConnections(n.connections)
+	n.mail = n.newMailService()
 	handlers := n.davServer().Handlers()
+	maps.Copy(handlers, n.newJMAPServer().Handlers())
 	maps.Copy(handlers, sqlServer.Handlers())
 	webServer, err := web.NewServer(web.Config{
 		Logger:     n.Log,

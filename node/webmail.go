@@ -23,7 +23,6 @@ func (n *Node) mountWebmail() (err error) {
 	n.imports.SignIns = n.fetching.Service
 	fetching.Mount(fetching.Config{Shell: n.shell, Service: n.fetching.Service,
 		Import: n.imports.ImportSignedIn, NoteChange: n.journal.NoteChange})
-	n.mail = n.newMailService()
 	if err := sieve.Mount(sieve.Config{Shell: n.shell, Store: n.Store, Mail: n.mail,
 		NoteChange: n.journal.NoteChange}); err != nil {
 		return err

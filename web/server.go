@@ -120,6 +120,7 @@ func NewServer(cfg Config) (*Server, error) {
 	for _, name := range []string{"token", "register", "revoke"} { // these endpoints use no cookies
 		protection.AddInsecureBypassPattern("POST /oauth/" + name)
 	}
+	protection.AddInsecureBypassPattern("POST /jmap/") // nor does JMAP
 	protect := protection.Handler
 	handler := protect(mux)
 	if cfg.Hosts != nil {

@@ -78,6 +78,9 @@ var arrows = map[string][]string{
 
 	"internal/oauth": {"internal/printable"},
 
+	"internal/jmap":          {"auth", "internal/oauth", "storage", "storage/message"},
+	"internal/jmap/jmaptest": {"internal/jmap", "auth", "storage", "storage/storagetest"},
+
 	"format/recipient": {},
 	"format/textfile":  {"storage/message"},
 	"format/mailfile":  {"storage/message"},

@@ -9,7 +9,7 @@ import (
 
 // The scopes that open a user's data. Each has a second name, with the prefix [URN].
 const (
-	Mail      = "mail" // IMAP, SMTP, POP3 and ManageSieve
+	Mail      = "mail" // IMAP, JMAP, SMTP, POP3 and ManageSieve
 	Calendars = "calendars"
 	Contacts  = "contacts"
 )

@@ -23,6 +23,7 @@ type Metrics struct {
 	smtpSeconds  prometheus.Histogram
 	proposals    *prometheus.HistogramVec  // by outcome
 	logins       *prometheus.CounterVec    // by outcome
+	jmapCalls    *prometheus.CounterVec    // by method and result
 	results      *prometheus.CounterVec    // delivery attempts to remote recipients, by outcome
 	queueEnds    *prometheus.CounterVec    // finished remote recipients, by final outcome
 	connections  *prometheus.CounterVec    // outgoing SMTP connections, by outcome
@@ -73,6 +74,9 @@ func New(version string) *Metrics {
 			Help:    "Time of a change through the log, by outcome.",
 			Buckets: latencies(),
 		}, []string{"outcome"}),
+		jmapCalls: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "trivet_jmap_calls_total", Help: "JMAP method calls, by result.",
+		}, []string{"method", "result"}),
 		logins: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "trivet_logins_total", Help: "Attempts to log in, by outcome."},
 			[]string{"outcome"}),
@@ -119,7 +123,7 @@ func New(version string) *Metrics {
 	build.Set(1)
 	m.Spam = newSpamMetrics()
 	m.Collectors = append(m.Spam.collectors(), m.smtpSessions, m.smtpRefused, m.smtpMessages,
-		m.smtpBytes, m.smtpSeconds, m.proposals, m.logins, build, m.results, m.queueEnds,
+		m.smtpBytes, m.smtpSeconds, m.proposals, m.logins, m.jmapCalls, build, m.results, m.queueEnds,
 		m.connections, m.transactions, m.statements, m.sqlSeconds, m.sqlEffects)
 	return m
 }
@@ -162,6 +166,9 @@ func (m *Metrics) Statement(state string, took time.Duration) {
 
 // Effect implements [storage.SQLObserver].
 func (m *Metrics) Effect(byteCount int) { m.sqlEffects.Add(float64(byteCount)) }
+
+// JMAPCall counts a JMAP method call.
+func (m *Metrics) JMAPCall(method, result string) { m.jmapCalls.WithLabelValues(method, result).Inc() }
 
 // Login counts an attempt to log in.
 func (m *Metrics) Login(outcome auth.Outcome) { m.logins.WithLabelValues(string(outcome)).Inc() }
