@@ -168,7 +168,7 @@ func applyPut(t *engine.Tx, p put) error {
 	if p.Size == 0 {
 		_, err := t.DB.Exec("INSERT OR REPLACE INTO collection_tombstone VALUES (?, ?, ?)",
 			p.Collection, modseq, p.Name)
-		return err
+		return cmp.Or(err, logReplacement(t, p.Collection, old.ID, 0))
 	}
 	return insert(t, p, old, modseq)
 }
@@ -179,6 +179,7 @@ func insert(t *engine.Tx, p put, old Object, modseq int64) error {
 	if err != nil {
 		return err
 	}
+	replaced := old.ID
 	if old.UID != p.Summary.UID { // IDs determine which copy of a UID is oldest
 		old = Object{}
 	}
@@ -189,14 +190,15 @@ func insert(t *engine.Tx, p put, old Object, modseq int64) error {
 	if 0 < old.Alarm && old.Alarm <= t.At/1000 { // keep a due reminder that has not been sent
 		s.Alarm = old.Alarm
 	}
+	id := cmp.Or(p.Moved, old.ID, t.NewID())
 	n, err := t.DB.Exec(`INSERT OR IGNORE INTO collection_object
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		cmp.Or(p.Moved, old.ID, t.NewID()), p.Collection, p.Name, p.ETag, tag, p.Size, modseq,
+		id, p.Collection, p.Name, p.ETag, tag, p.Size, modseq,
 		t.At/1000, s.UID, s.First, s.Last, s.Alarm, s.Private, s.Title, s.Addresses, p.Data)
-	if err == nil && n == 0 { // another object has the UID
-		return errConflict()
+	if err != nil || n == 0 { // another object has the UID
+		return cmp.Or(err, errConflict())
 	}
-	return err
+	return logReplacement(t, p.Collection, replaced, id)
 }
 
 // charge updates a collection's counters, checks the quota and returns the new modification

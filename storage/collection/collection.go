@@ -233,8 +233,18 @@ func setProperties(t *engine.Tx, id, account int64, properties map[string]string
 	if _, err := t.DB.Exec("DELETE"+own+" AND value = ''", id, account); err != nil {
 		return err
 	}
+	if err := touch(t, id); err != nil {
+		return err
+	}
 	return atMost(t, MaxPropertyBytes, "bytes of properties",
 		"SELECT sum(octet_length(name) + octet_length(value))"+own, id, account)
+}
+
+// touch wakes those who watch a collection or its owner.
+func touch(t *engine.Tx, id int64) error {
+	_, err := t.DB.Row("SELECT account_id FROM collection WHERE id = ?",
+		func(st *sqlite.Stmt) { t.Touch(id, st.ColumnInt64(0)) }, id)
+	return err
 }
 
 // Update describes a change to a collection's metadata. Nil fields stay unchanged.
@@ -298,6 +308,9 @@ func (s *Store) CheckRemove(ctx context.Context, id int64) error {
 
 func applyRemove(t *engine.Tx, b removal) (any, error) {
 	if err := t.RefuseIf(errRetained(), held+" WHERE c.id = ?", b.ID); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(touch(t, b.ID), logRemoval(t, b.ID)); err != nil {
 		return nil, err
 	}
 	return nil, remove(t, "id", b.ID)

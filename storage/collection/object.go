@@ -64,8 +64,10 @@ type Query struct {
 	From, To time.Time // if To is set, only objects that may overlap this range
 }
 
-const selectObject = `SELECT id, name, etag, schedule_tag, size, changed, uid, first, last, alarm,
-	private, title, addresses, iif(?2, data, NULL) FROM collection_object WHERE collection_id = ?1 `
+const objectColumns = `SELECT id, name, etag, schedule_tag, size, changed, uid, first, last, alarm,
+	private, title, addresses, iif(?2, data, NULL)`
+
+const selectObject = objectColumns + " FROM collection_object WHERE collection_id = ?1 "
 
 func scanObject(st *sqlite.Stmt, collection int64) Object {
 	return Object{ID: st.ColumnInt64(0), Collection: collection, Name: st.ColumnText(1),

@@ -27,7 +27,7 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 		Commands: commands,
 		Triggers: []engine.Trigger{
 			engine.On(removeAccount), engine.On(removeDomain), engine.On(standAlone),
-			engine.On(noteMail), engine.On(forgetMail),
+			engine.On(noteMail), engine.On(forgetMail), engine.On(restartCardLogs),
 		},
 		Recounts:  recounts,
 		Housekeep: s.prune,

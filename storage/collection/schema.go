@@ -47,6 +47,12 @@ var schema = []engine.Step{
 		STRICT, WITHOUT ROWID`,
 		`CREATE INDEX collection_mail_waiting ON collection_mail (message_id) WHERE outcome = ''`,
 	}},
+	{Version: 44, Piece: 600, SQL: []string{
+		// See CardChange. time is in milliseconds; the book and the card may no longer exist.
+		`CREATE TABLE card_log (account_id INTEGER NOT NULL, number INTEGER NOT NULL,
+		time INTEGER NOT NULL, book INTEGER NOT NULL, card INTEGER NOT NULL, existed INTEGER NOT NULL,
+		remains INTEGER NOT NULL, PRIMARY KEY (account_id, number)) STRICT, WITHOUT ROWID`,
+	}},
 }
 
 var tables = []engine.Table{
@@ -64,6 +70,7 @@ var tables = []engine.Table{
 	{Rank: 125, Name: "collection_version", Key: "id", Bulk: true, Unpack: decompress,
 		Files: files("collection_version", "'history/' || o.id || '-' || o.name")},
 	{Rank: 126, Name: "collection_mail", Key: "message_id, account_id", OfAccount: true},
+	{Rank: 600, Name: "card_log", Key: "account_id, number", OfAccount: true, Bulk: true},
 }
 
 // files returns the query that selects an account's objects in a table, for its export.

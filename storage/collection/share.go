@@ -63,7 +63,7 @@ func applyShare(t *engine.Tx, b share) (any, error) {
 	if _, err := t.DB.Exec("DELETE"+shares+" AND access = 0", b.ID); err != nil {
 		return nil, err
 	}
-	return nil, atMost(t, MaxShares, "shares", "SELECT count(*)"+shares, b.ID)
+	return nil, cmp.Or(touch(t, b.ID), atMost(t, MaxShares, "shares", "SELECT count(*)"+shares, b.ID))
 }
 
 func removeDomain(t *engine.Tx, d directory.DomainRemoved) error {
