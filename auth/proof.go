@@ -30,6 +30,8 @@ type Credential struct {
 	Expires time.Time // zero: never
 	// Valid is asked whenever the state reports a revocation for the account; nil: always valid.
 	Valid Check
+	// An OAuth token depends on a device or on a web session.
+	Device, Session int64
 }
 
 // proof ties an [Identity] to its credential. It does not change, and connections may share it.

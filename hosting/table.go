@@ -93,7 +93,7 @@ func (s *Server) IsSite(ctx context.Context, name string) bool {
 var (
 	mailDiscovery = regexp.MustCompile(`(?i)^/(\.well-known/autoconfig/|autodiscover/|` +
 		`mail/config-v1\.1\.xml$|apple\.mobileconfig$)`)
-	davDiscovery = regexp.MustCompile(`^/\.well-known/(cal|card)dav/?$`)
+	serviceDiscovery = regexp.MustCompile(`^/\.well-known/(caldav|carddav|jmap)/?$`)
 )
 
 // Route returns the handler for a site's request. For any other request it returns nil and reports
@@ -108,7 +108,7 @@ func (s *Server) Route(r *http.Request) (site http.Handler, pages bool) {
 		switch {
 		case mailDiscovery.MatchString(r.URL.Path):
 			return nil, false
-		case davDiscovery.MatchString(r.URL.Path) && (e != nil || !s.showsPages(t, r, host)):
+		case serviceDiscovery.MatchString(r.URL.Path) && (e != nil || !s.showsPages(t, r, host)):
 			to := s.webmailOrigin(t, r) + strings.TrimSuffix(r.URL.Path, "/")
 			return http.RedirectHandler(to, http.StatusTemporaryRedirect), false
 		}

@@ -12,6 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
+	"trivet/internal/jmap/jmappush"
 	"trivet/internal/mail"
 	"trivet/internal/mailconn"
 	"trivet/node/access"
@@ -96,6 +97,7 @@ type servers struct {
 	web        *web.Server
 	shell      *web.Shell
 	mail       *mail.Service
+	jmapPush   *jmappush.Service
 	webmail    *webmail.Room
 	imports    *transfer.ImportJobs
 	moves      moveLog

@@ -93,6 +93,7 @@ func (n *Node) workers() []func(context.Context) {
 		n.spam.Train,
 		n.spam.Senders.Run,
 		func(ctx context.Context) { n.mail.Run(ctx, n.Leads) },
+		func(ctx context.Context) { n.jmapPush.Run(ctx, n.Leads) },
 		n.calendars.Run,
 		n.imports.Run,
 		n.fetching.Run,

@@ -65,6 +65,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		return nil, err
 	}
 	stop := func(ctx context.Context) error {
+		n.jmapPush.EndStreams()
 		sqlServer.EndFollowing()
 		return webServer.Shutdown(ctx)
 	}

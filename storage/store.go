@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fetchstate "trivet/internal/fetch/state"
+	"trivet/internal/jmap/jmappush/subscription"
 	"trivet/internal/mailindex"
 	"trivet/internal/removal"
 	"trivet/internal/sieve/scripts"
@@ -100,6 +101,8 @@ type Store struct {
 	Fetching *fetchstate.Store
 	// Sieve holds the accounts' Sieve scripts. It is for Trivet's own packages too.
 	Sieve *scripts.Store
+	// JMAPPush holds JMAP's push subscriptions. It is for Trivet's own packages too.
+	JMAPPush *subscription.Store
 	// Removals restores removed accounts, domains and sites. It is for Trivet's own packages too.
 	Removals *removal.Store
 	// Tier keeps the bodies of old mail off the nodes. It is for Trivet's own packages too.
@@ -157,6 +160,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Fetching = fetchstate.New(e, s.queueStore)
 	s.Removals = removal.New(e)
 	s.Tier = tier.New(e, mailbox.Index(s.mailboxStore), cfg.Short)
+	s.JMAPPush = subscription.New(e)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

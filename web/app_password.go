@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"trivet/auth"
+	"trivet/internal/oauth"
 	"trivet/storage"
 )
 
@@ -51,7 +52,11 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 		return err
 	}
 	s.note(r, v, "password.add", name)
-	return s.showOnce(w, r, v, shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)})
+	page := shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)}
+	if scope == auth.ServiceJMAP {
+		page.Token = oauth.APIToken(v.Account.Address, password)
+	}
+	return s.showOnce(w, r, v, page)
 }
 
 func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Visit) error {

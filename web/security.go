@@ -312,6 +312,7 @@ type shown struct {
 	Title, About string
 	Codes        []string
 	Secret       string
+	Token        string // the secret as a bearer token
 	Back         string
 	Apple        bool // also offer the Apple profile
 }

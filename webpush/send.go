@@ -57,22 +57,29 @@ type Sender struct {
 func (s Sender) Send(
 	ctx context.Context, to Subscription, payload []byte, ttl time.Duration,
 ) error {
-	request, err := s.request(ctx, to, payload)
+	body, err := seal(to, payload)
 	if err != nil {
 		return err
 	}
-	request.Header.Set("TTL", strconv.Itoa(int(min(max(ttl, minTTL), maxTTL).Seconds())))
-	response, err := s.Transport.RoundTrip(request)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
-	}
-	defer response.Body.Close()
-	return responseError(response, request.URL, s.Now())
+	return s.post(ctx, to.Endpoint, body, ttl,
+		http.Header{"Content-Type": {"application/octet-stream"}, "Content-Encoding": {"aes128gcm"}})
 }
 
-func (s Sender) request(
-	ctx context.Context, to Subscription, payload []byte,
-) (*http.Request, error) {
+// SendJSON is like [Sender.Send] for JMAP, whose subscriptions need not have keys (RFC 8620 section
+// 7.2).
+func (s Sender) SendJSON(ctx context.Context, to Subscription, payload []byte, ttl time.Duration) (err error) {
+	header := http.Header{"Content-Type": {"application/json"}}
+	if len(to.PublicKey) > 0 {
+		header.Set("Content-Encoding", "aes128gcm")
+		if payload, err = seal(to, payload); err != nil {
+			return err
+		}
+	}
+	return s.post(ctx, to.Endpoint, payload, ttl, header)
+}
+
+// seal encrypts a payload with a new key and salt.
+func seal(to Subscription, payload []byte) ([]byte, error) {
 	if len(payload) > MaxPayload {
 		return nil, fmt.Errorf("a push message may have at most %d bytes", MaxPayload)
 	}
@@ -82,18 +89,28 @@ func (s Sender) request(
 	}
 	salt := make([]byte, saltSize)
 	rand.Read(salt) // never fails, see crypto/rand
-	body, err := encrypt(to, payload, ephemeral, salt)
+	return encrypt(to, payload, ephemeral, salt)
+}
+
+func (s Sender) post(
+	ctx context.Context, endpoint string, body []byte, ttl time.Duration, header http.Header,
+) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, bytes.NewReader(body))
 	if err != nil {
-		return nil, err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to.Endpoint, bytes.NewReader(body))
-	if err != nil {
-		return nil, errors.New("invalid endpoint")
+		return errors.New("invalid endpoint")
 	}
 	authorization, err := s.Key.authorization(r.URL, s.Contact, s.Now())
-	r.Header.Set("Authorization", authorization)
-	r.Header.Set("Content-Encoding", "aes128gcm")
-	r.Header.Set("Content-Type", "application/octet-stream")
-	r.Header.Set("Urgency", "high") // otherwise a sleeping phone delays the message
-	return r, err
+	if err != nil {
+		return err
+	}
+	r.Header = header
+	header.Set("Authorization", authorization)
+	header.Set("Urgency", "high") // otherwise a sleeping phone delays the message
+	header.Set("TTL", strconv.Itoa(int(min(max(ttl, minTTL), maxTTL).Seconds())))
+	response, err := s.Transport.RoundTrip(r)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	defer response.Body.Close()
+	return responseError(response, r.URL, s.Now())
 }

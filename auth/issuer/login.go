@@ -26,7 +26,7 @@ func (i *Issuer) Vouch(ctx context.Context, token string) (v auth.Voucher, own b
 
 // tokenCredential lets a connection last as long as its token.
 func (i *Issuer) tokenCredential(token string, g Grant) *auth.Credential {
-	return &auth.Credential{Kind: auth.KindToken, Name: g.Client, Expires: g.expires,
+	return &auth.Credential{Kind: auth.KindToken, Name: g.Client, Expires: g.expires, Session: g.Session,
 		Valid: func(ctx context.Context) (bool, error) {
 			_, _, err := i.Verify(ctx, Access, token)
 			if errors.Is(err, auth.ErrCredentials) {
@@ -39,7 +39,7 @@ func (i *Issuer) tokenCredential(token string, g Grant) *auth.Credential {
 // deviceCredential lets a connection last as long as its device, so that a long download or IDLE
 // does not end when the token expires.
 func (i *Issuer) deviceCredential(d identity.Device) *auth.Credential {
-	return &auth.Credential{Kind: auth.KindToken, Name: d.Name,
+	return &auth.Credential{Kind: auth.KindToken, Name: d.Name, Device: d.ID,
 		Valid: func(ctx context.Context) (bool, error) {
 			now, err := i.store.Identities.Device(ctx, d.Account, d.ID)
 			return now.ID != 0, err

@@ -55,7 +55,7 @@ var arrows = map[string][]string{
 	"storage/app":  {"storage/engine", "storage/directory", "storage/site"},
 	"storage/site": {"storage/engine", "storage/directory", "storage/sql", "storage/database"},
 	"storage": {"storage/engine", "storage/cluster", "storage/journal", "storage/directory",
-		"storage/collection",
+		"storage/collection", "internal/jmap/jmappush/subscription",
 		"storage/identity", "storage/erasure", "storage/archive",
 		"storage/webmail", "internal/mailindex", "internal/fetch/state", "internal/sieve/scripts",
 		"internal/tier",
@@ -80,6 +80,13 @@ var arrows = map[string][]string{
 
 	"internal/jmap":          {"auth", "internal/oauth", "storage", "storage/message"},
 	"internal/jmap/jmaptest": {"internal/jmap", "auth", "storage", "storage/storagetest"},
+
+	"internal/jscontact": {"format/contacts", "format/contentline"},
+	"internal/jmap/jmapcontacts": {"internal/jmap", "internal/jscontact", "internal/oauth", "groupware",
+		"format/contacts", "storage", "storage/collection", "storage/message"},
+	"internal/jmap/jmappush": {"internal/jmap", "internal/jmap/jmappush/subscription", "auth", "storage",
+		"webpush"},
+	"internal/jmap/jmappush/subscription": {"storage/engine"},
 
 	"format/recipient": {},
 	"format/textfile":  {"storage/message"},

@@ -100,7 +100,7 @@ func (n *Notifier) send(ctx context.Context, to storage.PushSubscription, what N
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	sender, err := n.sender(ctx)
+	sender, err := n.Sender(ctx)
 	if err != nil {
 		return err
 	}

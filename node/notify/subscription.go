@@ -23,8 +23,8 @@ func (n *Notifier) key(ctx context.Context) (webpush.Key, error) {
 	return webpush.NewKey(secret)
 }
 
-// sender returns the sender of this cluster. All nodes get the same, and so share their tokens.
-func (n *Notifier) sender(ctx context.Context) (webpush.Sender, error) {
+// Sender returns the sender of this cluster. All nodes get the same, and so share their tokens.
+func (n *Notifier) Sender(ctx context.Context) (webpush.Sender, error) {
 	key, err := n.key(ctx)
 	if err != nil {
 		return webpush.Sender{}, err

@@ -305,6 +305,7 @@ func (p publication) services() []Record {
 		{"_pop3s", health.Say("why-pop3"), p.Ports.POP3S},
 		{"_pop3", health.Say("why-pop3"), p.Ports.POP3},
 		{"_sieve", health.Say("why-sieve"), p.Ports.Sieve},
+		{"_jmap", health.Say("why-jmap"), p.Ports.DAV},
 		{"_caldavs", health.Say("why-dav"), p.Ports.DAV},
 		{"_carddavs", health.Say("why-dav"), p.Ports.DAV},
 	} {

@@ -80,7 +80,7 @@ var viewLogin = viewTable{name: "login",
 	columns: []viewColumn{
 		{"at", kindTime, 0.01, ""},
 		{"account", kindText, 0, "address of the account; NULL if it does not exist"},
-		{"service", kindText, 0, "imap, smtp, pop3, sieve, dav, sql or web"},
+		{"service", kindText, 0, "imap, smtp, pop3, sieve, jmap, dav, sql or web"},
 		{"remote", kindText, 0, "address of the client"},
 		{"outcome", kindText, 0, "success, credentials (a wrong password), throttled, disabled"},
 		{"count", kindInteger, 0, "number of repetitions within about two seconds"},

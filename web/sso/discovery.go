@@ -47,6 +47,8 @@ func (p *pages) resource(r *http.Request) (any, error) {
 	scopes := oauth.AllData
 	if strings.HasPrefix(path, "/dav") {
 		scopes = oauth.Within(scopes, oauth.Calendars+" "+oauth.Contacts)
+	} else if strings.Contains(path, "/jmap") {
+		scopes = oauth.Within(scopes, oauth.Mail+" "+oauth.Contacts)
 	}
 	return map[string]any{
 		"resource":                 oauth.Origin(r) + path,

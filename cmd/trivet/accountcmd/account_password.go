@@ -10,6 +10,7 @@ import (
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/oauth"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"
@@ -96,15 +97,23 @@ func (c accountCommands) appPasswordAddCommand() *cobra.Command {
 		if in.Verifier, err = c.verifierLike(cmd.Context(), address, password); err != nil {
 			return err
 		}
-		var out manage.AppPassword
-		if err := c.Ask(cmd.Context(), "password.add", in, &out); err != nil {
+		var out struct {
+			manage.AppPassword
+			Token string `json:"token,omitempty"`
+		}
+		if err := c.Ask(cmd.Context(), "password.add", in, &out.AppPassword); err != nil {
 			return err
 		}
-		out.Password = made
+		if out.Password = made; made != "" && *scope == string(auth.ServiceJMAP) {
+			out.Token = oauth.APIToken(out.Address, made)
+		}
 		return c.Print(out, func(w io.Writer) {
 			fmt.Fprintf(w, "%s has an app password %q\n", out.Address, out.Name)
 			if made != "" {
 				fmt.Fprintf(w, "password (shown only now): %s\n", made)
+			}
+			if out.Token != "" {
+				fmt.Fprintf(w, "the same as a bearer token: %s\n", out.Token)
 			}
 		})
 	}
