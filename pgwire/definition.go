@@ -276,7 +276,11 @@ func (m *migration) Notice(state, message string) {
 
 // Env implements [pgddl.Session].
 func (m *migration) Env() bind.Env {
-	return bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.boundConstants(), System: m.catalog}
+	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.boundConstants(), System: m.catalog}
+	if m.tree.Root.(*syntax.Definition).Verb != "REFRESH" { // which runs a stored query
+		env.Mail = m.mailViews()
+	}
+	return env
 }
 
 // ChecksBodies tells package ddl whether to look up the names in a new function.

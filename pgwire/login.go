@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"trivet/auth"
+	"trivet/internal/mailview"
 	"trivet/pgsql"
 	"trivet/storage"
 )
@@ -205,7 +206,7 @@ func (n *session) exchange(channel auth.Channel) error {
 // sqlUser returns the session's user as storage expects it.
 func (n *session) sqlUser() storage.SQLUser {
 	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted,
-		Untranslated: true}
+		Untranslated: true, Mail: n.readsMail}
 }
 
 // open opens the database.
@@ -223,6 +224,7 @@ func (n *session) open() error {
 	if err := checkSetting("trivet.dialect", n.settings["trivet.dialect"]); err != nil {
 		return err
 	}
+	n.readsMail = n.settings[mailview.Setting] != "off"
 	if err := n.watch.RequireDatabase(n.server.ctx, n.sqlUser(), n.database); err != nil {
 		return err
 	}

@@ -1,70 +1,148 @@
 package pgwire
 
 import (
-	"context"
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"trivet/storage"
+	"trivet/storage/storagetest"
 )
 
-// TestMail asks the views as a program does, with parameters, in a transaction.
-func TestMail(t *testing.T) {
-	f := newFixture(t)
-	ctx := context.Background()
-	ann, err := f.store.AccountByAddress(ctx, "ann@example.org")
-	if err != nil {
-		t.Fatal(err)
+// withMail returns connections of ann and bob to ann's database. Ann has mail from two people, and
+// bob from one.
+func withMail(t *testing.T, dialect string) (f *fixture, ann, bob *pgx.Conn) {
+	f = newFixtureIn(t, dialect)
+	mail := &storagetest.Fixture{T: t, Store: f.store}
+	for _, m := range [][2]string{{"ann", "cy"}, {"ann", "di"}, {"bob", "ed"}} {
+		raw := fmt.Appendf(nil, "From: %[2]s@far.test\r\nMessage-ID: <%[2]s@far.test>\r\nSubject: for %[1]s\r\n\r\nparcel\r\n",
+			m[0], m[1])
+		must(f.store.Deliver(t.Context(), storage.Delivery{Transaction: sha256.Sum256(raw), Received: time.Now(),
+			Content:    mail.Content(raw),
+			Recipients: []int64{must(f.store.AccountByAddress(t.Context(), m[0]+"@example.org")).ID}}))
 	}
-	boxes, err := f.store.Mailboxes(ctx, ann.ID)
-	if err != nil {
-		t.Fatal(err)
+	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "own"))
+	ann, bob = f.open(""), must(f.connect("bob", "shop", ""))
+	t.Cleanup(func() { bob.Close(t.Context()) })
+	f.must(ann.Exec(t.Context(), `CREATE TABLE customer (email text PRIMARY KEY, note text);
+		CREATE TABLE log (line text); INSERT INTO customer VALUES ('cy@far.test', ''), ('ed@far.test', '')`))
+	return f, ann, bob
+}
+
+func TestJoinMail(t *testing.T) {
+	t.Parallel()
+	const join = "SELECT email FROM customer JOIN mail.message ON message.from_address = email"
+	for _, dialect := range []string{"postgresql", "sqlite", "auto"} {
+		t.Run(dialect, func(t *testing.T) {
+			f, ann, bob := withMail(t, dialect)
+			expectValues(t, ann, [][2]string{
+				{join, "cy@far.test"},
+				{`SELECT count(*) FROM "mail"."message" m JOIN MAIL.Body b USING (mailbox_id, uid)`, "2"},
+				{"SELECT count(*) FROM mail.search('parcel')", "2"},
+				{"SELECT count(*) FROM mail.occurrence('2026-01-01', '2026-02-01')", "0"},
+				{"SELECT sum(t.messages) FROM mail.thread t JOIN mail.message m USING (thread)", "2"},
+				{"SELECT name FROM mail.help WHERE name = 'subject'", "subject"},
+				{"SELECT * FROM mail.missing", "42P01"},
+				{"SELECT * FROM message", "42P01"},
+				{"CREATE TABLE message AS SELECT subject, received FROM mail.message", ""},
+				{"SELECT count(*) FROM message a, mail.message b WHERE b.from_address LIKE 'cy%'", "2"},
+				{"SELECT mail.line FROM log mail", ""},
+				{"INSERT INTO log SELECT subject FROM mail.message", ""},
+				{"BEGIN; INSERT INTO log " + join, ""},
+			})
+			expectValues(t, bob, [][2]string{{join, "ed@far.test"}, {"INSERT INTO log " + join, ""}})
+			expectValues(t, ann, [][2]string{{join, "cy@far.test"}, {"COMMIT", ""}})
+			got := brief(ann.PgConn(), "SELECT line FROM log ORDER BY 1")
+			if got != "cy@far.test, ed@far.test, for ann, for ann" {
+				t.Errorf("copied %s", got)
+			}
+			for _, sql := range []string{"DELETE FROM mail.message", "DROP TABLE mail.message",
+				"UPDATE mail.message SET subject = ''", "ALTER TABLE mail.message RENAME TO x"} {
+				if _, err := ann.Exec(t.Context(), sql); err == nil {
+					t.Errorf("%s succeeds", sql)
+				}
+			}
+			for _, view := range storage.MailViews() {
+				f.must(ann.Exec(t.Context(), "SELECT * FROM mail."+view.Name))
+			}
+			var received time.Time
+			var seen bool
+			err := ann.QueryRow(t.Context(), "SELECT received, seen FROM mail.message WHERE from_address = $1",
+				"di@far.test").Scan(&received, &seen)
+			if err != nil || received.IsZero() || seen {
+				t.Errorf("typed columns: %v %v %v", received, seen, err)
+			}
+			expectValues(t, f.open("mail.views=off"), [][2]string{{"SET mail.views = on; " + join, "42501"}})
+		})
 	}
-	content, err := f.store.Prepare(ctx, strings.NewReader("From: Eve <eve@example.net>\r\nTo: ann@example.org\r\nSubject: hello\r\n\r\nthere\r\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer content.Close()
-	if _, err := f.store.Append(ctx, boxes[0].ID, content, storage.FlagSeen, nil, time.Now()); err != nil {
-		t.Fatal(err)
-	}
-	c, err := f.connect("ann", "mail", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close(ctx)
-	tx, err := c.Begin(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var subject string
-	var seen bool
-	var size int64
-	if err := tx.QueryRow(ctx, "SELECT subject, seen, size FROM message WHERE from_address = $1 AND uid >= $2", "eve@example.net", 1).Scan(&subject, &seen, &size); err != nil || subject != "hello" || !seen || size == 0 {
-		t.Errorf("%q %v %d %v", subject, seen, size, err)
-	}
-	if err := tx.Commit(ctx); err != nil {
-		t.Error(err)
-	}
-	var columns int
-	if err := c.QueryRow(ctx, "SELECT count(*) FROM information_schema.columns WHERE table_name = 'message'").Scan(&columns); err != nil || columns < 20 {
-		t.Errorf("%d columns, %v", columns, err)
-	}
-	var kind string
-	if err := c.QueryRow(ctx, "SELECT table_type FROM information_schema.tables WHERE table_name = 'recipient'").Scan(&kind); err != nil || kind != "VIEW" {
-		t.Errorf("a view is said to be %q, %v", kind, err)
-	}
-	if _, err := c.Exec(ctx, "DELETE FROM message"); state(err) != "42501" {
-		t.Errorf("a write: %v", err)
-	}
-	other, err := f.connect("bob", "mail", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close(ctx)
-	var count int
-	if err := other.QueryRow(ctx, "SELECT count(*) FROM message").Scan(&count); err != nil || count != 0 {
-		t.Errorf("another sees %d, %v", count, err)
+}
+
+func TestJoinMailWithFormsOfPostgreSQL(t *testing.T) {
+	t.Parallel()
+	_, ann, _ := withMail(t, "postgresql")
+	expectValues(t, ann, [][2]string{
+		{"SET TIME ZONE 'Asia/Tokyo'", ""},
+		{"SELECT count(*) FROM mail.message WHERE received > now() - interval '1 hour' AND NOT seen", "2"},
+		{"SELECT max(mail.message.subject) FROM mail.message", "for ann"},
+		{`WITH added AS (INSERT INTO log SELECT subject FROM mail.message RETURNING 1)
+			SELECT count(*) FROM added, mail.message`, "4"},
+		{`MERGE INTO customer c USING mail.message m ON m.from_address = c.email
+			WHEN MATCHED THEN UPDATE SET note = m.subject; SELECT max(note) FROM customer`, "for ann"},
+		{`INSERT INTO customer SELECT from_address, 'x' FROM mail.message
+			ON CONFLICT (email) DO UPDATE SET note = 'x'; SELECT count(*) FROM customer WHERE note = 'x'`, "2"},
+		{`CREATE FUNCTION shout() RETURNS trigger LANGUAGE plpgsql AS
+			$$BEGIN NEW.line := upper(NEW.line); RETURN NEW; END$$;
+			CREATE TRIGGER shout BEFORE INSERT ON log FOR EACH ROW EXECUTE FUNCTION shout();
+			INSERT INTO log SELECT subject FROM mail.message RETURNING line`, "FOR ANN"},
+		{"BEGIN; SELECT email FROM customer JOIN mail.message ON from_address = email ORDER BY 1 FOR UPDATE",
+			"cy@far.test"},
+	})
+}
+
+// Ann stores SQL, and bob sets it off with a statement that itself may read his mail.
+func TestStoredSQLReadsNoMail(t *testing.T) {
+	t.Parallel()
+	const (
+		copying = "INSERT INTO log SELECT subject FROM mail.message"
+		body    = " LANGUAGE plpgsql AS $$BEGIN " + copying + "; RETURN NULL; END$$"
+		insert  = "INSERT INTO customer SELECT 'new', subject FROM mail.message"
+		trigger = "CREATE TRIGGER t AFTER INSERT ON customer "
+	)
+	for dialect, cases := range map[string][][2]string{
+		"sqlite": {
+			{"CREATE VIEW v AS SELECT subject FROM mail.message"},
+			{trigger + "BEGIN " + copying + "; END"},
+			{"CREATE VIEW v AS SELECT subject FROM message", "SELECT v.subject FROM mail.message, v"},
+			{trigger + "BEGIN INSERT INTO log SELECT subject FROM message; END", insert},
+			{"DROP TRIGGER t; " + trigger + `BEGIN SELECT pg_steps('[{"SQL":"` + copying + `"}]', x''); END`, insert},
+			{"", "INSERT INTO customer VALUES ('new', 'pg_steps(''')"},
+			{"CREATE VIRTUAL TABLE words USING fts5(subject, content=message)",
+				"SELECT words.subject FROM mail.message, words"},
+		},
+		"postgresql": {
+			{"CREATE VIEW v AS SELECT subject FROM mail.message"},
+			{"CREATE MATERIALIZED VIEW v AS SELECT subject FROM mail.message"},
+			{"CREATE FUNCTION f() RETURNS int" + body, "SELECT f() FROM mail.message"},
+			{"CREATE PROCEDURE p() LANGUAGE plpgsql AS $$BEGIN EXECUTE '" + copying + "'; END$$", "CALL p()"},
+			{"", "BEGIN; " + copying + "; ROLLBACK; CALL p()"}, // the session has the translation
+			{"CREATE FUNCTION g() RETURNS trigger" + body + "; " + trigger + "EXECUTE FUNCTION g()", insert},
+		},
+	} {
+		f, ann, bob := withMail(t, dialect)
+		for _, c := range cases {
+			tag, err := ann.Exec(t.Context(), c[0])
+			if c[1] != "" {
+				f.must(tag, err)
+				_, err = bob.Exec(t.Context(), c[1])
+			}
+			if state(err) != "42501" && !strings.Contains(fmt.Sprint(err), "no such table: main.message") {
+				t.Errorf("%s: %q: %v", dialect, c, err)
+			}
+		}
+		expectValues(t, ann, [][2]string{{"SELECT count(*) FROM log", "0"}})
 	}
 }

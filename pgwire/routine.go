@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mailview"
 	"trivet/internal/plpgsql"
 	"trivet/internal/routine"
 	"trivet/internal/sqlfunc"
@@ -38,7 +39,8 @@ func interpret(e *executor, f func(*plpgsql.Interpreter) error) error {
 	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle,
 		until: time.Now().Add(database.DefaultTransactionTime)}
 	p.interpreter, e.procedure = plpgsql.New(p), p
-	defer func() { e.procedure = nil }()
+	defer func(ctx context.Context) { e.procedure, e.ctx = nil, ctx }(e.ctx)
+	e.ctx = mailview.Without(e.ctx)
 	defer p.memory.Release()
 	if !p.own {
 		return f(p.interpreter)

@@ -29,22 +29,23 @@ type session struct {
 	crowded bool   // the connection limit was exceeded
 	counted bool   // counted against its user's limit
 
-	user     string // as the client wrote it
-	identity auth.Identity
-	watch    *auth.Connection // nil for the operator
-	database string
-	owns     bool // the user is known to own the database
-	sql      storage.SQLSession
-	settings map[string]string // by SET and the StartupMessage, lower case
-	began    map[string]string // the settings from the StartupMessage
-	outside  map[string]string // the settings to restore after SET LOCAL, or nil
-	timeZone timeZone
-	told     map[string]string // the settings that were last sent as ParameterStatus
-	changed  bool              // settings may differ from told
-	idling   *time.Timer       // see limitIdling; may be nil
-	block    block
-	listener listener
-	local    *local // set instead of conn and back
+	user      string // as the client wrote it
+	identity  auth.Identity
+	watch     *auth.Connection // nil for the operator
+	database  string
+	owns      bool // the user is known to own the database
+	readsMail bool // fixed at the start, so that no script can change it
+	sql       storage.SQLSession
+	settings  map[string]string // by SET and the StartupMessage, lower case
+	began     map[string]string // the settings from the StartupMessage
+	outside   map[string]string // the settings to restore after SET LOCAL, or nil
+	timeZone  timeZone
+	told      map[string]string // the settings that were last sent as ParameterStatus
+	changed   bool              // settings may differ from told
+	idling    *time.Timer       // see limitIdling; may be nil
+	block     block
+	listener  listener
+	local     *local // set instead of conn and back
 
 	constants  map[string]string // current_user and the like
 	executor   executor

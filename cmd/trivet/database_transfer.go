@@ -99,6 +99,7 @@ func (c databaseCommands) importDatabase(
 ) (err error) {
 	file := sqlfile.File{Path: path, Format: o.format, Table: o.table}
 	target := sqlTarget(c.Invocation, o.sqlOptions, password)
+	target.Mail = false // the file may be somebody else's
 	if file.Format == "csv" {
 		if file.Layout, err = target.Inspect(ctx, file, o.csv.Options); err != nil {
 			return err

@@ -179,6 +179,7 @@ func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTar
 	return transfer.SQLTarget{
 		Database:     o.database,
 		Dir:          c.Dir,
+		Mail:         true,
 		Connect:      o.connect,
 		User:         o.user,
 		Password:     password,

@@ -244,6 +244,18 @@ func StepsSQL(steps []Step) string {
 	return "pg_steps(" + syntax.QuoteText(program.String()) + ", " + packed(params) + ")"
 }
 
+// RunsSteps reports whether sql contains a result of [StepsSQL].
+func RunsSteps(sql string) bool {
+	var name, parenthesis syntax.Token
+	for t := range syntax.Scan(sql) {
+		if name.Text == "pg_steps" && parenthesis.Is("(") && t.Kind == syntax.String {
+			return true
+		}
+		name, parenthesis = parenthesis, t
+	}
+	return false
+}
+
 // numbered writes the parameters in sql as ?1, and raises highest to the highest number.
 func numbered(sql string, highest *int) string {
 	var out strings.Builder

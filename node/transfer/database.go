@@ -14,6 +14,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/imap/migrate"
+	"trivet/internal/mailview"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -54,6 +55,7 @@ type SQLTarget struct {
 	User, Password string
 	Insecure       bool // do not verify the server's certificate
 	Linearizable   bool
+	Mail           bool // statements may read mail.message and the other views
 	Notices        io.Writer
 }
 
@@ -77,6 +79,9 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	config.Fallbacks = nil
 	config.User, config.Password, config.Database = t.User, t.Password, t.Database
 	config.RuntimeParams = map[string]string{"application_name": "trivet sql"}
+	if !t.Mail {
+		config.RuntimeParams[mailview.Setting] = "off"
+	}
 	if t.Linearizable {
 		config.RuntimeParams["trivet.consistency"] = string(storage.ConsistencyLinearizable)
 	}

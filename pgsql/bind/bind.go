@@ -19,6 +19,8 @@ type Env struct {
 	Zone      *time.Location    // the session's time zone; nil means UTC
 	Constants map[string]string // values such as current_user
 	System    System            // nil if there is no system catalogue
+	// Mail, if set, returns the named mail view, or nil.
+	Mail func(name string) *schema.Table
 	// Variable, if set, returns the number and the type of the parameter that a name in a function
 	// stands for, or 0. isColumn says whether a column has that name too.
 	Variable func(n *syntax.Name, isColumn bool) (number int, t types.Type)

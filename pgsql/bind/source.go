@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -81,10 +82,10 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			return r
 		}
 	case *syntax.Call:
-		if r.name = cmp.Or(r.name, n.Name.Name); b.routines(n) != nil {
+		if r.name = cmp.Or(r.name, n.Name.Name); !isMail(n.Name) && b.routines(n) != nil {
 			r.columns = b.routineInFrom(s, n, r.name)
 			return r
-		} else if b.isFunction(n.Name.Name) {
+		} else if !isMail(n.Name) && b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
 			return r
 		}
@@ -136,6 +137,9 @@ func renamed(columns []column, names []string) []column {
 
 // described returns a table or view with its columns, or nil if it is unknown.
 func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
+	if t := b.mailView(n); t != nil {
+		return b.columnsOf(t), t
+	}
 	if t := b.userTable(n); t != nil {
 		b.checkTable(n, t)
 		return b.columnsOf(t), t
@@ -149,6 +153,18 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 	b.checkTable(n, nil)
 	return nil, nil
 }
+
+// mailView returns the mail view that n names, or nil. Only a client's own text may name one.
+func (b *binder) mailView(n *syntax.Name) *schema.Table {
+	if !isMail(n) || b.Mail == nil && !b.standard() {
+		return nil
+	} else if b.Mail == nil || b.stored || b.nesting > 0 {
+		b.check(n, mailview.ErrStored)
+	}
+	return b.Mail(n.Name)
+}
+
+func isMail(n *syntax.Name) bool { return strings.EqualFold(n.Qualifier, mailview.Schema) }
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {

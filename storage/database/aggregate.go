@@ -11,6 +11,7 @@ import (
 	"trivet/internal/pgfunc"
 	"trivet/pgsql/builtin"
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/cvalue"
 )
 
 // aggregateNames numbers the aggregates, because SQLite cannot hold a Go value.
@@ -42,7 +43,7 @@ func (c *conn) addAggregates() error {
 // The memory that SQLite keeps for the aggregate identifies that state.
 func withGroup(tls *libc.TLS, result uintptr, f func(*conn, uintptr, *pgfunc.Group) error) {
 	which, count := lib.Xsqlite3_user_data(tls, result), uintptr(2*len(aggregateNames))
-	c, key := conns.of(which/count), lib.Xsqlite3_aggregate_context(tls, result, 1)
+	c, key := conns.Of(which/count), lib.Xsqlite3_aggregate_context(tls, result, 1)
 	if key == 0 {
 		lib.Xsqlite3_result_error_nomem(tls, result)
 		return
@@ -60,8 +61,8 @@ func groupAdd(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	withGroup(tls, result, func(c *conn, _ uintptr, g *pgfunc.Group) error {
 		arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 		args := make([]Value, argc)
-		copied, err := c.copyValues(args, func(i int) int64 { return librarySize(tls, arg(i)) },
-			func(i int) Value { return libraryValue(tls, arg(i)) })
+		copied, err := c.copyValues(args, func(i int) int64 { return cvalue.Size(tls, arg(i)) },
+			func(i int) Value { return cvalue.Copy(tls, arg(i)) })
 		if err != nil {
 			return err
 		}
@@ -83,7 +84,7 @@ func groupResult(tls *libc.TLS, result uintptr) {
 			return c.running.Err()
 		}
 		value, err := g.Result()
-		if rc := resultValue(tls, result, value); rc != lib.SQLITE_OK {
+		if rc := cvalue.SetResult(tls, result, value); rc != lib.SQLITE_OK {
 			lib.Xsqlite3_result_error_code(tls, result, rc)
 		}
 		return err

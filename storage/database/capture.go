@@ -9,6 +9,7 @@ import (
 
 	"trivet/pgsql/schema"
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/cvalue"
 
 	"github.com/klauspost/compress/zstd"
 	"modernc.org/libc"
@@ -211,7 +212,7 @@ func (w *workspace) side(walk uintptr, t capturedTable, p uintptr, get func(*lib
 		}
 		*cptr.At[uintptr](p) = 0
 		if get(w.tls, walk, int32(i), p) == lib.SQLITE_OK && *cptr.At[uintptr](p) != 0 {
-			values[name] = jsonOf(libraryValue(w.tls, *cptr.At[uintptr](p)))
+			values[name] = jsonOf(cvalue.Copy(w.tls, *cptr.At[uintptr](p)))
 		}
 	}
 	return values

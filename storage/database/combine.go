@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/sqlfunc"
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/cvalue"
 )
 
 // combination is a running call of Combine.
@@ -63,7 +64,7 @@ func (c *conn) showChange(observer sqlfunc.Observer, op int32, table string, fro
 		if rc := lib.Xsqlite3_preupdate_old(c.tls, c.db, int32(i), pointer); rc != lib.SQLITE_OK {
 			return c.failure(rc)
 		}
-		old[i] = libraryValue(c.tls, *cptr.At[uintptr](pointer))
+		old[i] = cvalue.Copy(c.tls, *cptr.At[uintptr](pointer))
 	}
 	if err := observer.Changing(table, from, old); err != nil || op == lib.SQLITE_DELETE {
 		return err

@@ -40,6 +40,7 @@ type Host interface {
 type Engine struct {
 	Limits Limits
 	Budget *Budget
+	Mail   MailViews // optional
 
 	running      chan struct{} // semaphore for read statements
 	transactions chan struct{} // semaphore for open transactions
@@ -204,6 +205,7 @@ func (d *Database) connect(ctx context.Context) (*reader, error) {
 		<-d.engine.running
 		return nil, &Error{State: StateUnavailable, Message: "the database cannot be opened", Hint: "try again in a moment", Err: err}
 	}
+	c.mailView = d.engine.Mail
 	return &reader{conn: c, d: d, generation: generation}, nil
 }
 
@@ -292,7 +294,7 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 		}
 	}
 	w.restrict()
-	w.heap.onBorrow = w.limitCapture
+	w.heap.onBorrow, w.mailView = w.limitCapture, d.engine.Mail
 	// A changed page can be in both the rollback journal and the statement journal.
 	w.heap.extra = 2 * max(d.engine.Limits.EffectBytes-DefaultEffectBytes, 0)
 	return w, nil

@@ -14,6 +14,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/cvalue"
 )
 
 // functionNames numbers the functions, because SQLite cannot hold a Go value.
@@ -49,7 +50,7 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_INTERRUPT)
 		return
 	}
-	c := conns.of(which / count)
+	c := conns.Of(which / count)
 	if err := c.call(functionNames[which%count], result, int(argc), argv); err != nil {
 		c.cause = Translated(err)
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_ERROR)
@@ -60,8 +61,8 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 	arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 	args, refused := make([]Value, argc), c.heap.refused
-	copied, err := c.copyValues(args, func(i int) int64 { return librarySize(c.tls, arg(i)) },
-		func(i int) Value { return libraryValue(c.tls, arg(i)) })
+	copied, err := c.copyValues(args, func(i int) int64 { return cvalue.Size(c.tls, arg(i)) },
+		func(i int) Value { return cvalue.Copy(c.tls, arg(i)) })
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 	if err = cmp.Or(denied, err); err != nil {
 		return err
 	}
-	if rc := resultValue(c.tls, result, value); rc != lib.SQLITE_OK {
+	if rc := cvalue.SetResult(c.tls, result, value); rc != lib.SQLITE_OK {
 		lib.Xsqlite3_result_error_code(c.tls, result, rc)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql/schema"
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/cvalue"
 )
 
 // This file is a thin layer over SQLite's C interface, for what the Go drivers lack: read-only
@@ -27,8 +28,7 @@ type conn struct {
 	authorizer *authorizer // nil allows every statement
 	heap       heap
 
-	module   uintptr                   // the virtual table module, or 0
-	tableSet uintptr                   // its handle in tableSets
+	tableSet uintptr                   // a handle in tableSets, or 0
 	running  context.Context           // of the running statement, or nil
 	slicer   slicer                    // of that statement
 	handle   uintptr                   // in conns
@@ -40,7 +40,8 @@ type conn struct {
 	nesting    nesting
 
 	rowHook
-	writer *writer // nil unless this is its connection
+	mailView MailViews // nil: there are none
+	writer   *writer   // nil unless this is its connection
 
 	plain map[string]*stmt // the cache of [conn.Query]
 	kept  map[string]*stmt // cached prepared statements, by text
@@ -48,7 +49,7 @@ type conn struct {
 }
 
 // conns maps handles to open connections, because a C callback cannot carry a Go value.
-var conns = handles[*conn]{open: map[uintptr]*conn{}}
+var conns cptr.Handles[*conn]
 
 // keptStatements limits the cached statements of a connection.
 const keptStatements = 64
@@ -82,7 +83,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 		c.close()
 		return nil, err
 	}
-	c.handle, c.invocation.c = conns.add(c), c
+	c.handle, c.invocation.c = conns.Add(c), c
 	lib.Xsqlite3_progress_handler(tls, c.db, progressSteps, cptr.OfFunc(progress), c.handle)
 	lib.Xsqlite3_extended_result_codes(tls, c.db, 1)
 	lib.Xsqlite3_busy_timeout(tls, c.db, busyTimeout)
@@ -112,8 +113,8 @@ func (c *conn) close() error {
 	}
 	c.dropPlain()
 	rc := lib.Xsqlite3_close(c.tls, c.db)
-	conns.drop(c.handle)
-	c.dropTables()
+	conns.Drop(c.handle)
+	tableSets.Drop(c.tableSet)
 	if c.authorizer != nil {
 		authorizers.drop(c.db)
 	}
@@ -132,7 +133,7 @@ const progressSteps = 2000
 
 // progress interrupts the running statement if its context has ended.
 func progress(_ *libc.TLS, handle uintptr) int32 {
-	c := conns.of(handle)
+	c := conns.Of(handle)
 	if c == nil || c.running == nil {
 		return 0
 	}
@@ -265,6 +266,7 @@ type stmt struct {
 	params   []parameter
 	schema   *int64          // [Statement.Schema] of the current execution
 	firing   *plpgsql.Firing // its triggers; nil until one fires
+	mail     *mailTables     // nil unless it reads mail; it is then never cached
 	edits    []schema.Edit   // [Statement.Edits] of the current execution
 
 	columns  []Column // result columns, valid until SQLite prepares the statement again
@@ -319,6 +321,7 @@ func (s *stmt) source() string { return libc.GoString(lib.Xsqlite3_sql(s.c.tls, 
 func (s *stmt) finalize() {
 	s.dropFiring()
 	lib.Xsqlite3_finalize(s.c.tls, s.p)
+	s.mail.close()
 }
 
 func (s *stmt) reset() {
@@ -433,7 +436,7 @@ func (s *stmt) text(i int) string {
 
 // size returns the length of a text or BLOB column, and 0 for other types.
 func (s *stmt) size(i int) int64 {
-	return librarySize(s.c.tls, lib.Xsqlite3_column_value(s.c.tls, s.p, int32(i)))
+	return cvalue.Size(s.c.tls, lib.Xsqlite3_column_value(s.c.tls, s.p, int32(i)))
 }
 
 // value returns a copy of a column.

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"trivet/storage/internal/cptr"
+	"trivet/storage/internal/cvalue"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -25,41 +26,32 @@ type cursorHead struct {
 	id uintptr
 }
 
-// addTables registers the module for the given tables.
-func (c *conn) addTables(tables []Table) error {
-	// SQLite refers to the module until the connection is closed; dropTables frees it.
-	pointer := libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_module{})))
-	if pointer == 0 {
-		return c.failure(lib.SQLITE_NOMEM)
-	}
+// The modules of tables that are created, and of those that are named after their module.
+var declaredModule, eponymousModule = newModule(cptr.OfFunc(createTable)), newModule(0)
+
+// newModule allocates a module, which is never freed.
+func newModule(create uintptr) uintptr {
+	pointer := libc.Xcalloc(libc.NewTLS(), 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_module{})))
 	module := cptr.At[lib.Tsqlite3_module](pointer)
 	module.FiVersion = 1
-	module.FxCreate, module.FxConnect = cptr.OfFunc(createTable), cptr.OfFunc(connectTable)
+	module.FxCreate, module.FxConnect = create, cptr.OfFunc(connectTable)
 	module.FxDisconnect, module.FxDestroy = cptr.OfFunc(disconnectTable), cptr.OfFunc(disconnectTable)
 	module.FxBestIndex = cptr.OfFunc(bestIndex)
 	module.FxOpen, module.FxClose = cptr.OfFunc(openScan), cptr.OfFunc(closeScan)
 	module.FxFilter, module.FxNext, module.FxEof = cptr.OfFunc(filterScan), cptr.OfFunc(nextOfScan), cptr.OfFunc(endOfScan)
 	module.FxColumn, module.FxRowid = cptr.OfFunc(columnOfScan), cptr.OfFunc(rowidOfScan)
-	name, err := libc.CString(tableModule)
-	if err != nil {
-		libc.Xfree(c.tls, pointer)
-		return err
-	}
-	defer libc.Xfree(c.tls, name)
-	c.module, c.tableSet = pointer, tableSets.add(&tableSet{c: c, tables: tables})
-	if rc := lib.Xsqlite3_create_module_v2(c.tls, c.db, name, pointer, c.tableSet, 0); rc != lib.SQLITE_OK {
+	return pointer
+}
+
+// setModule registers a module for the handle of a [tableSet]. Module 0 removes the name.
+func (c *conn) setModule(name string, module, set uintptr) error {
+	text := c.tls.Alloc(len(name) + 1)
+	defer c.tls.Free(len(name) + 1)
+	copy(libc.GoBytes(text, len(name)+1), name+"\x00")
+	if rc := lib.Xsqlite3_create_module_v2(c.tls, c.db, text, module, set, 0); rc != lib.SQLITE_OK {
 		return c.failure(rc)
 	}
 	return nil
-}
-
-// dropTables frees the module of a closed connection.
-func (c *conn) dropTables() {
-	if c.module != 0 {
-		tableSets.drop(c.tableSet)
-		libc.Xfree(c.tls, c.module)
-		c.module = 0
-	}
 }
 
 // createTable must differ from connectTable, or SQLite would treat the module as an eponymous
@@ -69,7 +61,7 @@ func createTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, message
 }
 
 func connectTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, _ uintptr) int32 {
-	set := tableSets.of(aux)
+	set := tableSets.Of(aux)
 	if set == nil || argc < 3 {
 		return lib.SQLITE_ERROR
 	}
@@ -91,21 +83,20 @@ func (s *tableSet) connect(tls *libc.TLS, db uintptr, t *Table, into uintptr) in
 	if rc := lib.Xsqlite3_declare_vtab(tls, db, declaration); rc != lib.SQLITE_OK {
 		return rc
 	}
-	// Views may use the table although TRUSTED_SCHEMA is off.
-	if rc := lib.Xsqlite3_vtab_config(tls, db, lib.SQLITE_VTAB_INNOCUOUS, 0); rc != lib.SQLITE_OK {
+	if rc := lib.Xsqlite3_vtab_config(tls, db, s.trust, 0); rc != lib.SQLITE_OK {
 		return rc
 	}
 	pointer := libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(tableHead{})))
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
-	cptr.At[tableHead](pointer).id = connecteds.add(&connected{set: s, table: t})
+	cptr.At[tableHead](pointer).id = connecteds.Add(&connected{set: s, table: t})
 	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
 }
 
 func disconnectTable(tls *libc.TLS, pointer uintptr) int32 {
-	connecteds.drop(cptr.At[tableHead](pointer).id)
+	connecteds.Drop(cptr.At[tableHead](pointer).id)
 	libc.Xfree(tls, pointer)
 	return lib.SQLITE_OK
 }
@@ -131,7 +122,7 @@ const (
 
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
 func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
-	t := connecteds.of(cptr.At[tableHead](pointer).id)
+	t := connecteds.Of(cptr.At[tableHead](pointer).id)
 	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
 	q := TableQuery{used: info.FcolUsed}
 	rows, unkeyed := tableSize, 1.0
@@ -206,21 +197,9 @@ func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (
 		whole := column.Searchable && collation == "BINARY"
 		return OpIn, whole && lib.Xsqlite3_vtab_in(tls, info, i, 1) != 0
 	case collation == "NOCASE":
-		return OpLike, column.Searchable
+		return OpEqualFold, true
 	}
 	return op, collation == "BINARY"
-}
-
-// listValues copies the right side of an IN.
-func listValues(tls *libc.TLS, list uintptr) (values []Value, rc int32) {
-	const size = int(unsafe.Sizeof(list))
-	out := tls.Alloc(size)
-	defer tls.Free(size)
-	for rc = lib.Xsqlite3_vtab_in_first(tls, list, out); rc == lib.SQLITE_OK; {
-		values = append(values, libraryValue(tls, *cptr.At[uintptr](out)))
-		rc = lib.Xsqlite3_vtab_in_next(tls, list, out)
-	}
-	return values, rc
 }
 
 func openScan(tls *libc.TLS, table, into uintptr) int32 {
@@ -228,18 +207,18 @@ func openScan(tls *libc.TLS, table, into uintptr) int32 {
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
-	cptr.At[cursorHead](pointer).id = scans.add(&scan{at: connecteds.of(cptr.At[tableHead](table).id)})
+	cptr.At[cursorHead](pointer).id = scans.Add(&scan{at: connecteds.Of(cptr.At[tableHead](table).id)})
 	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
 }
 
 func closeScan(tls *libc.TLS, cursor uintptr) int32 {
-	scans.drop(cptr.At[cursorHead](cursor).id)
+	scans.Drop(cptr.At[cursorHead](cursor).id)
 	libc.Xfree(tls, cursor)
 	return lib.SQLITE_OK
 }
 
-func scanOf(cursor uintptr) *scan { return scans.of(cptr.At[cursorHead](cursor).id) }
+func scanOf(cursor uintptr) *scan { return scans.Of(cptr.At[cursorHead](cursor).id) }
 
 func filterScan(tls *libc.TLS, cursor uintptr, _ int32, text uintptr, argc int32, argv uintptr) int32 {
 	s := scanOf(cursor)
@@ -247,11 +226,11 @@ func filterScan(tls *libc.TLS, cursor uintptr, _ int32, text uintptr, argc int32
 	for i := range min(len(q.Constraints), int(argc)) {
 		c, value := &q.Constraints[i], *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
 		if c.Op != OpIn {
-			c.Value = libraryValue(tls, value)
+			c.Value = cvalue.Copy(tls, value)
 			continue
 		}
 		var rc int32
-		if c.Value, rc = listValues(tls, value); rc != lib.SQLITE_DONE {
+		if c.Value, rc = cvalue.CopyList(tls, value); rc != lib.SQLITE_DONE {
 			return rc
 		}
 	}
@@ -303,66 +282,5 @@ func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	if err != nil {
 		return s.at.set.failed(err)
 	}
-	return resultValue(tls, result, value)
-}
-
-// resultValue sets the result of a function or column.
-func resultValue(tls *libc.TLS, result uintptr, value Value) int32 {
-	switch v := value.(type) {
-	case nil:
-		lib.Xsqlite3_result_null(tls, result)
-	case int64:
-		lib.Xsqlite3_result_int64(tls, result, v)
-	case bool:
-		lib.Xsqlite3_result_int(tls, result, map[bool]int32{true: 1}[v])
-	case float64:
-		lib.Xsqlite3_result_double(tls, result, v)
-	case string:
-		return resultBytes(tls, result, unsafe.StringData(v), len(v), lib.Xsqlite3_result_text)
-	case []byte:
-		return resultBytes(tls, result, unsafe.SliceData(v), len(v), lib.Xsqlite3_result_blob)
-	default:
-		return lib.SQLITE_INTERNAL
-	}
-	return lib.SQLITE_OK
-}
-
-func resultBytes(tls *libc.TLS, result uintptr, data *byte, size int, give func(*libc.TLS, uintptr, uintptr, int32, uintptr)) int32 {
-	memory := lib.Xsqlite3_malloc64(tls, uint64(size+1))
-	if memory == 0 {
-		return lib.SQLITE_NOMEM
-	}
-	copy(libc.GoBytes(memory, size+1), unsafe.Slice(data, size))
-	give(tls, result, memory, int32(size), cptr.OfFunc(lib.Xsqlite3_free))
-	return lib.SQLITE_OK
-}
-
-// librarySize returns the length of a sqlite3_value that is text or a BLOB, and otherwise 0.
-func librarySize(tls *libc.TLS, pointer uintptr) int64 {
-	if kind := lib.Xsqlite3_value_type(tls, pointer); kind != lib.SQLITE_TEXT && kind != lib.SQLITE_BLOB {
-		return 0
-	}
-	return int64(lib.Xsqlite3_value_bytes(tls, pointer))
-}
-
-// libraryValue returns a copy of a sqlite3_value.
-func libraryValue(tls *libc.TLS, pointer uintptr) Value {
-	octets := func(p uintptr) []byte {
-		if n := int(lib.Xsqlite3_value_bytes(tls, pointer)); p != 0 && n > 0 {
-			return libc.GoBytes(p, n)
-		}
-		return nil
-	}
-	switch lib.Xsqlite3_value_type(tls, pointer) {
-	case lib.SQLITE_INTEGER:
-		return int64(lib.Xsqlite3_value_int64(tls, pointer))
-	case lib.SQLITE_FLOAT:
-		return lib.Xsqlite3_value_double(tls, pointer)
-	case lib.SQLITE_TEXT:
-		return string(octets(lib.Xsqlite3_value_text(tls, pointer)))
-	case lib.SQLITE_BLOB:
-		return append([]byte{}, octets(lib.Xsqlite3_value_blob(tls, pointer))...)
-	default:
-		return nil
-	}
+	return cvalue.SetResult(tls, result, value)
 }

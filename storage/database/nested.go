@@ -6,6 +6,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/mailview"
 	"trivet/internal/plpgsql"
 	"trivet/internal/sqlfunc"
 )
@@ -26,6 +27,7 @@ type invocation struct {
 	context   *sqlfunc.Context // nil until needed, if the client sent none
 	report    *sqlfunc.Report  // nil until needed
 	may       Privilege
+	viewer    *mailview.Viewer
 	refreshed bool // the connection has checked the schema's version
 }
 
@@ -102,7 +104,7 @@ func (c *conn) nestedStatement(sql string) (*stmt, error) {
 		defer func(was bool) { c.authorizer.internal = was }(c.authorizer.internal)
 		c.authorizer.internal = false
 	}
-	st, _, err := c.prepare(sql, 0)
+	st, _, err := c.prepareWithMail(sql, 0)
 	if e, ok := err.(*sqliteError); ok {
 		e.offset = -1 // the client has not written this text
 	}
@@ -111,7 +113,7 @@ func (c *conn) nestedStatement(sql string) (*stmt, error) {
 
 func (c *conn) putBack(sql string, st *stmt) {
 	keep := c.nesting.idle[sql] == nil && c.nesting.stamp == c.SchemaStamp() &&
-		len(sql) <= idleText
+		len(sql) <= idleText && st.mail == nil
 	if st.free(keep); keep {
 		c.nesting.idle[sql] = st
 	}

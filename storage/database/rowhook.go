@@ -40,7 +40,7 @@ func (c *conn) installHook() {
 
 // noteRow is the pre-update hook. It also sees the actions of foreign keys and triggers.
 func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr, oldID, newID int64) {
-	c := conns.of(handle)
+	c := conns.Of(handle)
 	if c.feed != 0 {
 		type hook = func(*libc.TLS, uintptr, uintptr, int32, uintptr, uintptr, int64, int64)
 		cptr.Func[hook](c.feed)(tls, c.feedArg, db, op, schema, table, oldID, newID)

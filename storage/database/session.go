@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/mailview"
 	"trivet/storage/internal/sqltext"
 
 	lib "modernc.org/sqlite/lib"
@@ -26,6 +27,8 @@ type Session struct {
 	// Before, if set, is called before a transaction first reads, and can wait for changes from
 	// other nodes.
 	Before func(ctx context.Context) error
+	// Viewer, if set, lets the session's statements read the mail views.
+	Viewer *mailview.Viewer
 
 	mu     sync.Mutex // against the timer that ends an idle transaction
 	tx     *transaction
@@ -215,7 +218,7 @@ func (s *Session) Peek(ctx context.Context, sql string, args []Value) []Value {
 	var first firstRow
 	// An error only means that there is no row to return.
 	_ = s.borrow(ctx, func(c *conn) error {
-		return c.read(ctx, Statement{SQL: sql, Args: args}, &first)
+		return c.read(ctx, Statement{SQL: sql, Args: args, Viewer: s.Viewer.In(ctx)}, &first)
 	})
 	return first.row
 }
@@ -264,7 +267,7 @@ func (s *Session) borrow(ctx context.Context, f func(*conn) error) error {
 func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.tx != nil {
+	if in.Viewer = s.Viewer.In(ctx); s.tx != nil {
 		return s.runInside(ctx, in, sink)
 	}
 	admit := s.admit
@@ -373,7 +376,7 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 	if s.db.tables != nil {
 		return s.runAllOnViews(ctx, statements, may)
 	}
-	return s.db.Do(ctx, Job{Statements: statements, Privilege: may, LastID: s.lastID})
+	return s.db.Do(ctx, Job{Statements: s.withViewer(ctx, statements), Privilege: may, LastID: s.lastID})
 }
 
 // Each executes statements in order, each as its own transaction. It is faster than calling Run for
@@ -401,7 +404,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 	}
 	jobs := make([]Job, len(statements))
 	for i := range statements {
-		jobs[i] = Job{Statements: statements[i : i+1 : i+1], Privilege: may, LastID: s.lastID}
+		jobs[i] = Job{Statements: s.withViewer(ctx, statements[i:i+1]), Privilege: may, LastID: s.lastID}
 	}
 	return s.db.Each(ctx, jobs)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mailview"
 	"trivet/internal/sqlfunc"
 	"trivet/pgsql/schema"
 
@@ -44,6 +45,8 @@ type Statement struct {
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 	// Edits, if set, are made in place of executing SQL; see [Redefinition].
 	Edits []schema.Edit `cbor:"8,keyasint,omitempty"`
+	// Viewer is set by the session, for the node that executes the statement.
+	Viewer *mailview.Viewer `cbor:"9,keyasint,omitempty"`
 }
 
 // clone returns a copy that does not share memory which the caller may reuse.
@@ -115,7 +118,7 @@ func (s *stmt) fill(in Statement, may Privilege) error {
 		return errSetsDialect
 	}
 	s.schema, s.edits = in.Schema, in.Edits
-	s.c.invocation = invocation{c: s.c, context: in.Context, may: may}
+	s.c.invocation = invocation{c: s.c, context: in.Context, may: may, viewer: in.Viewer}
 	return s.bindParameters(in)
 }
 
@@ -174,7 +177,7 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	if same != nil || strings.TrimSpace(rest) != "" || !st.info.ReadOnly && st.info.Needs >= PrivilegeOwn {
 		return st, rest, false, nil // DDL is rarely repeated, so it is not cached
 	}
-	if c.heap.held-before > maxKept {
+	if c.heap.held-before > maxKept || st.mail != nil {
 		return st, "", false, nil
 	}
 	if len(c.kept) >= keptStatements {
@@ -197,7 +200,7 @@ func (c *conn) prepareAfresh(sql string) (*stmt, string, error) {
 	if err := c.refreshSchema(); err != nil {
 		return nil, "", err
 	}
-	return c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
+	return c.prepareWithMail(sql, lib.SQLITE_PREPARE_PERSISTENT)
 }
 
 // refreshSchema makes the connection load the current schema.
@@ -220,7 +223,7 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	s.c.running, s.c.heap.refused = ctx, nil
 	defer s.c.endStatement()
 	defer s.c.slicer.stop()
-	if s.info.checks && s.c.module == 0 { // Trivet's virtual tables cache nothing
+	if s.info.checks && s.c.tableSet == 0 { // Trivet's virtual tables cache nothing
 		s.c.renewVirtual()
 	}
 	row, err := s.step()

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"strconv"
 	"strings"
-	"sync"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/storage/internal/cptr"
 )
 
 // Table is a read-only virtual table implemented in Go. SQL can reach only the rows that it
@@ -47,9 +48,10 @@ const (
 	OpAtMost
 	OpGreater
 	OpAtLeast
-	OpLike // also an equality that ignores case
+	OpLike
 	OpGlob
-	OpIn // the value is a []Value
+	OpIn        // the value is a []Value
+	OpEqualFold // ignores case; only on a column without Key
 )
 
 // Constraint is a condition on rows: Column Op Value.
@@ -103,7 +105,8 @@ func (d *Database) openTables() (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = c.addTables(d.tables)
+	c.tableSet = tableSets.Add(&tableSet{c, d.tables, lib.SQLITE_VTAB_INNOCUOUS})
+	err = c.setModule(tableModule, declaredModule, c.tableSet)
 	statements := make([]string, 0, len(d.tables)+len(d.views)+4)
 	for _, t := range d.tables {
 		statements = append(statements, `CREATE VIRTUAL TABLE "`+t.Name+`" USING `+tableModule)
@@ -140,37 +143,11 @@ func (t *Table) declaration() string {
 	return b.String() + ")"
 }
 
-// handles maps numbers to Go values, because a C callback cannot carry a Go value.
-type handles[T any] struct {
-	mu   sync.RWMutex
-	last uintptr
-	open map[uintptr]T
-}
-
-func (h *handles[T]) add(v T) uintptr {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.last++
-	h.open[h.last] = v
-	return h.last
-}
-
-func (h *handles[T]) of(id uintptr) T {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	return h.open[id]
-}
-
-func (h *handles[T]) drop(id uintptr) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.open, id)
-}
-
-// tableSet holds the virtual tables of one connection.
+// tableSet holds the virtual tables of one connection or statement.
 type tableSet struct {
 	c      *conn
 	tables []Table
+	trust  int32 // SQLITE_VTAB_INNOCUOUS if views and triggers may use them
 }
 
 // connected is a table within one connection.
@@ -216,9 +193,9 @@ type scan struct {
 }
 
 var (
-	tableSets  = handles[*tableSet]{open: map[uintptr]*tableSet{}}
-	connecteds = handles[*connected]{open: map[uintptr]*connected{}}
-	scans      = handles[*scan]{open: map[uintptr]*scan{}}
+	tableSets  cptr.Handles[*tableSet]
+	connecteds cptr.Handles[*connected]
+	scans      cptr.Handles[*scan]
 )
 
 // failed records the error of a callback, to be returned for the statement.
@@ -240,10 +217,10 @@ func (s *tableSet) context() context.Context {
 
 // endStatement tells the connection's virtual tables, if any, that a statement has ended.
 func (c *conn) endStatement() {
-	if c.running = nil; c.module == 0 {
+	if c.running = nil; c.tableSet == 0 {
 		return
 	}
-	for _, t := range tableSets.of(c.tableSet).tables {
+	for _, t := range tableSets.Of(c.tableSet).tables {
 		if t.Done != nil {
 			t.Done()
 		}

@@ -3,6 +3,9 @@ package sql
 import (
 	"context"
 	"sync/atomic"
+
+	"trivet/internal/mailview"
+	"trivet/storage/database"
 )
 
 // What the tests, which go through a whole store, need from inside.
@@ -26,3 +29,29 @@ func RowsRead(s SQLSession) int64 { return s.(viewSession).viewer.work.rows }
 
 // JoinBytes returns the memory that the join indexes of the node hold.
 func (s *Store) JoinBytes() *atomic.Int64 { return &s.joinBytes }
+
+// CountJoinedRows returns a counter of the rows that mail views give to users' databases from now on.
+func (s *Store) CountJoinedRows() *int {
+	count := new(int)
+	s.executor.Mail = func(who func() (*mailview.Viewer, error)) []database.Table {
+		tables := s.joinedViews(who)
+		for i, t := range tables {
+			tables[i].Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
+				rows, err := t.Rows(ctx, q)
+				return countedRows{rows, count}, err
+			}
+		}
+		return tables
+	}
+	return count
+}
+
+type countedRows struct {
+	database.TableRows
+	count *int
+}
+
+func (r countedRows) Next() (bool, error) {
+	*r.count++
+	return r.TableRows.Next()
+}

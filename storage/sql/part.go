@@ -84,6 +84,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 		catalogue: e.Follow(catalogueChanged, engine.BehindChanged,
 			directory.Changed, directory.FactorsChanged),
 	}
+	s.executor.Mail = s.joinedViews
 	e.Register(engine.Part{
 		Schema:    schema,
 		Tables:    tables,

@@ -165,6 +165,9 @@ type SQLUser struct {
 	Operator bool
 	// Untranslated makes the session take SQLite's SQL, even in a database of the dialect postgresql.
 	Untranslated bool
+	// Mail lets statements in a user's database read the mail views. Set it only if the user has
+	// written those statements.
+	Mail bool
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does
@@ -209,6 +212,7 @@ func (s *Store) openSQL(
 			"'trivet database list' shows the existing ones; its owner can grant access")
 	}
 	session := s.host(found.id).NewSession(s.accessCheck(user, found, asOf))
+	session.Viewer = user.viewer()
 	if session.Before = before; consistency == "" {
 		session.Before = s.host(found.id).defaultBarrier()
 	}

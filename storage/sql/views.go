@@ -38,6 +38,11 @@ type viewer struct {
 	work      work
 }
 
+func newViewer(s *Store, user SQLUser) *viewer {
+	return &viewer{store: s, all: user.Operator || user.Admin, id: user.AccountID,
+		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{}}}
+}
+
 // statement holds a viewer's state for the running statement.
 type statement struct {
 	audited map[string][]int64       // the accounts whose data it has read, by operation
@@ -349,8 +354,7 @@ func (s viewSession) Close() {
 func (s *Store) openViews(
 	ctx context.Context, user SQLUser, before func(context.Context) error,
 ) (SQLSession, error) {
-	v := &viewer{store: s, all: user.Operator || user.Admin, id: user.AccountID,
-		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{}}}
+	v := newViewer(s, user)
 	if !user.Operator {
 		if err := v.look(ctx); err != nil {
 			return nil, err
@@ -362,7 +366,7 @@ func (s *Store) openViews(
 	}
 	views := s.executor.Views(tables, mailViewStatements)
 	session := views.NewSession(v.access(user))
-	session.Before = before
+	session.Before, session.Viewer = before, user.viewer()
 	return viewSession{session, views, v}, nil
 }
 
@@ -397,20 +401,25 @@ func (v *viewer) access(user SQLUser) database.Access {
 		if user.Operator || now == asOf {
 			return database.PrivilegeRead, nil
 		}
-		a, err := v.store.directory.Account(ctx, v.id)
-		if err == nil && (a.Disabled || user.Admin && !a.Admin) {
-			err = &SQLError{State: database.StateDenied,
-				Message: "the account's access rights have changed; connect again"}
-		}
-		if err == nil {
-			err = v.look(ctx)
-		}
-		if err != nil {
+		if err := v.recheck(ctx); err != nil {
 			return database.PrivilegeNone, SQLErrorOf(err)
 		}
 		asOf = now
 		return database.PrivilegeRead, nil
 	}
+}
+
+// recheck fails if the viewer's account has lost its rights, and otherwise loads its addresses.
+func (v *viewer) recheck(ctx context.Context) error {
+	a, err := v.store.directory.Account(ctx, v.id)
+	if err != nil {
+		return err
+	}
+	if a.Disabled || v.all && !a.Admin {
+		return &SQLError{State: database.StateDenied,
+			Message: "the account's access rights have changed; connect again"}
+	}
+	return v.look(ctx)
 }
 
 // owner returns the account to which rows are restricted, or 0 for all.

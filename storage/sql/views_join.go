@@ -25,8 +25,9 @@ const (
 
 // The costs of steps other than reading a row, which costs 1.
 const (
-	readCost = 16 // a read of mail.db
-	bodyCost = 32 // opening a message
+	readCost    = 16   // a read of mail.db
+	bodyCost    = 32   // opening a message
+	sessionCost = 4096 // opening the database mail
 )
 
 // work counts what the scans of a session have cost.
@@ -115,7 +116,7 @@ func (r *repeatedScan) lookUp(
 			r.varies[i] = true
 			r.dropIndex(v)
 		}
-		hashed = hashed && (!r.varies[i] || c.Op == database.OpEqual)
+		hashed = hashed && (!r.varies[i] || isEquality(c.Op))
 	}
 	if r.tooLarge {
 		return nil, false, nil
@@ -136,6 +137,8 @@ func (r *repeatedScan) lookUp(
 	return rows, hashed || int64(len(rows)) <= r.spent/r.scans, nil
 }
 
+func isEquality(op database.Op) bool { return op == database.OpEqual || op == database.OpEqualFold }
+
 // joinIndex holds the needed columns of a view's rows by the values of some columns.
 type joinIndex struct {
 	constraints []int // the positions of the equalities that it answers
@@ -155,7 +158,7 @@ func (r *repeatedScan) newIndex(ctx context.Context, v *viewer, t *viewTable) (x
 	for i, c := range r.first.Constraints {
 		if !r.varies[i] {
 			all.Constraints = append(all.Constraints, c)
-		} else if c.Op == database.OpEqual {
+		} else if isEquality(c.Op) {
 			x.constraints = append(x.constraints, i)
 		}
 	}
@@ -224,7 +227,7 @@ func (x *joinIndex) copyOf(from row, q viewQuery) (_ string, _ *copiedRow, err e
 }
 
 // appendJoinKey appends a form that is the same for all values that SQLite may find equal, which
-// includes a number and its text. SQLite compares the rows that are found again.
+// includes a number and its text, and either case. SQLite compares the rows that are found again.
 func appendJoinKey(key []byte, value SQLValue) []byte {
 	var number float64
 	switch v := value.(type) {
@@ -239,7 +242,7 @@ func appendJoinKey(key []byte, value SQLValue) []byte {
 	case string:
 		var err error
 		if number, err = strconv.ParseFloat(strings.TrimSpace(v), 64); err != nil {
-			return append(append(key, v...), 0)
+			return append(append(key, strings.ToLower(v)...), 0)
 		}
 	default:
 		return append(key, 0xff)

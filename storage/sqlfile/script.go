@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"trivet/internal/mailview"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -43,7 +44,7 @@ func RunScript(ctx context.Context, to Peer, file File) (Copied, error) {
 	if err != nil {
 		return Copied{}, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}
 	}
-	s := &script{ctx: ctx, peer: to.inferring(), text: text, line: 1}
+	s := &script{ctx: mailview.Without(ctx), peer: to.inferring(), text: text, line: 1}
 	err = s.exec("BEGIN")
 	for err == nil && s.skipSpace() {
 		line := s.line

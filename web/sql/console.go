@@ -153,5 +153,5 @@ func privilegeOf(d storage.Database, a storage.Account) string {
 
 // open opens an SQL session for the visitor.
 func (c *Console) open(ctx context.Context, v *web.Visit, database string, consistency storage.Consistency) (storage.SQLSession, error) {
-	return c.store.OpenSQL(ctx, storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin}, database, consistency)
+	return c.store.OpenSQL(ctx, storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true}, database, consistency)
 }

@@ -140,7 +140,7 @@ func watched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer a
 	watch := who.Watch(http.NewResponseController(w), cancel)
 	defer watch.Release()
 	r = r.WithContext(context.WithValue(ctx, watchKey{}, watch))
-	err := answer(w, r, storage.SQLUser{AccountID: who.AccountID, Admin: who.Admin})
+	err := answer(w, r, storage.SQLUser{AccountID: who.AccountID, Admin: who.Admin, Mail: true})
 	if err != nil && watch.Err() != nil {
 		return loginError(watch.Err())
 	}

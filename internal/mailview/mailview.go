@@ -1,0 +1,63 @@
+// Package mailview says whose mail a statement in a user's database reads when it names a view
+// such as mail.message.
+package mailview
+
+import (
+	"context"
+	"strings"
+
+	"trivet/pgsql"
+)
+
+// Schema qualifies the names of the views.
+const Schema = "mail"
+
+// Setting is the startup parameter with which a client gives up the views, by the value "off".
+// Older releases refuse unknown names that begin with trivet.
+const Setting = "mail.views"
+
+// Viewer identifies who has sent a statement.
+type Viewer struct {
+	Account  int64 `cbor:"1,keyasint,omitempty"`
+	Admin    bool  `cbor:"2,keyasint,omitempty"`
+	Operator bool  `cbor:"3,keyasint,omitempty"`
+}
+
+type withoutKey struct{}
+
+// Without returns a context for running SQL that somebody other than the session's user may have
+// written. Such SQL reads no mail.
+func Without(ctx context.Context) context.Context { return context.WithValue(ctx, withoutKey{}, true) }
+
+// In returns v, or nil if ctx comes from [Without]. v may be nil.
+func (v *Viewer) In(ctx context.Context) *Viewer {
+	if v == nil || ctx.Value(withoutKey{}) != nil {
+		return nil
+	}
+	return v
+}
+
+// The refusals.
+var (
+	ErrStored = &pgsql.Error{State: "42501",
+		Message: "permission denied: views, triggers, functions and DO blocks cannot read the mail views",
+		Hint:    "name the mail view in the statement itself, or use a saved query"}
+	ErrNoViewer = &pgsql.Error{State: "42501",
+		Message: "permission denied: applications, imports and stored SQL cannot read the mail views",
+		Hint:    "log in with an account and send the statement yourself"}
+)
+
+// Missing returns the name of the view if err is SQLite's error for an unknown table in [Schema].
+func Missing(err error) string {
+	if err != nil {
+		if name, ok := strings.CutPrefix(strings.ToLower(err.Error()), "no such table: "+Schema+"."); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+// InDefinition reports whether err is SQLite's refusal of a view or trigger that names [Schema].
+func InDefinition(err error) bool {
+	return err != nil && strings.HasSuffix(err.Error(), "cannot reference objects in database "+Schema)
+}

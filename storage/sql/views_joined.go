@@ -1,0 +1,120 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"trivet/internal/mailview"
+	"trivet/storage/database"
+)
+
+// This file provides the views to statements in users' databases, as mail.message and so on. Those
+// run on shared connections, so a viewer lives for one statement.
+
+// viewer returns the identity with which the user's statements read mail, or nil.
+func (u SQLUser) viewer() *mailview.Viewer {
+	if !u.Mail {
+		return nil
+	}
+	return &mailview.Viewer{Account: u.AccountID, Admin: u.Admin, Operator: u.Operator}
+}
+
+// joinedViews implements [database.MailViews].
+func (s *Store) joinedViews(who func() (*mailview.Viewer, error)) (tables []database.Table) {
+	j := &joined{viewer: newViewer(s, SQLUser{}), who: who, cancel: func() {}}
+	for _, view := range append(viewsOfMail(), &viewHelp, threadTable()) {
+		t := view.table(j.viewer)
+		rows := t.Rows
+		t.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
+			if err := j.admit(ctx); err != nil {
+				return nil, SQLErrorOf(err)
+			}
+			return rows(j.ctx, q)
+		}
+		t.Done = func() { j.cancel(); j.endStatement() }
+		tables = append(tables, t)
+	}
+	return tables
+}
+
+// joined is the viewer of one statement.
+type joined struct {
+	*viewer
+	who    func() (*mailview.Viewer, error)
+	ctx    context.Context // nil until the account has been checked
+	cancel context.CancelFunc
+}
+
+// admit authorises a scan.
+func (j *joined) admit(ctx context.Context) error {
+	who, err := j.who()
+	switch {
+	case err != nil, j.ctx != nil:
+		return err
+	case who == nil:
+		return database.Translated(mailview.ErrNoViewer)
+	}
+	if j.id, j.all = who.Account, who.Admin || who.Operator; !who.Operator {
+		if err := j.recheck(ctx); err != nil {
+			return err
+		}
+	}
+	j.ctx = ctx
+	if deadline, ok := ctx.Deadline(); ok { // a statement's context has no timer
+		j.ctx, j.cancel = context.WithDeadline(ctx, deadline)
+	}
+	return nil
+}
+
+// threadKeys are the columns that identify a row of the view thread.
+var threadKeys = []string{"account", "thread"}
+
+// threadTable returns the view thread as a table, because a user's database cannot hold its SQL.
+func threadTable() *viewTable {
+	t := &viewTable{name: threadView.Name, rows: (*viewer).threads}
+	for _, c := range threadView.Columns {
+		t.columns = append(t.columns, viewColumn{name: c.Name, kind: strings.ToUpper(c.Type)})
+	}
+	return t
+}
+
+// threads queries the view thread in the database mail.
+func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
+	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.all, Operator: v.id == 0}, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer session.Close()
+	in := SQLStatement{SQL: "SELECT * FROM thread WHERE true"}
+	for _, name := range threadKeys {
+		if value, ok := q.text(name); ok {
+			in.SQL, in.Args = in.SQL+" AND "+name+" = ?", append(in.Args, value)
+		}
+	}
+	rows := threadRows{v: v}
+	_, _, err = session.Run(ctx, in, &rows)
+	v.work.overhead += sessionCost + session.(viewSession).viewer.work.total()
+	return once(rows.all), err
+}
+
+// threadRows is a sink that keeps threads within the memory of a statement.
+type threadRows struct {
+	v   *viewer
+	all []record
+}
+
+func (*threadRows) Columns([]SQLColumn) error { return nil }
+
+func (r *threadRows) Row(values []SQLValue) error {
+	if !r.v.reserve((&copiedRow{values: values}).size()) {
+		return &SQLError{State: database.StateMemory, Message: "mail.thread has too many rows for one statement",
+			Hint: "select one account, or group mail.message by thread"}
+	}
+	id := xxhash.Sum64(fmt.Appendln(nil, values[:len(threadKeys)]...))
+	r.all = append(r.all, record{int64(id), viewRow(slices.Clone(values))})
+	return nil
+}
