@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/app/wire"
+	"trivet/internal/workers"
 )
 
 // MaxSource is the size limit in bytes of a source file, and of a program with its source map.
@@ -20,13 +21,14 @@ const (
 )
 
 var errBuildLimit = errors.New("the build exceeds 20 s of processor time, 512 MiB of memory or " +
-	"32 MiB of output; import less, or bundle the application before you deploy it")
+	"32 MiB of output; import less, or upload what 'trivet site pack' makes")
 
 // Sources are the files of a deployment.
 type Sources struct {
-	Entry string
-	Names []string
-	Read  func(name string) ([]byte, error)
+	Entry    string
+	Names    []string
+	Bundling workers.Bundling
+	Read     func(name string) ([]byte, error)
 }
 
 // Build compiles and bundles sources in a child, one build at a time, and returns the program.
@@ -56,6 +58,7 @@ func (p *Pool) Build(ctx context.Context, s Sources) ([]byte, error) {
 func feed(child *pipes, s Sources) (wire.Frame, error) {
 	setup := wire.Setup{
 		StartCPU: buildCPU, ChildMemory: buildMemory, Entry: s.Entry, Files: s.Names,
+		Bundling: s.Bundling,
 	}
 	wire.Write(child.in, wire.Frame{Op: wire.Build, Head: encode(setup)})
 	for sent := 0; child.in.Flush() == nil; {

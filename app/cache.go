@@ -16,6 +16,9 @@ type Cache struct {
 	size  int64
 }
 
+// responseMark begins the keys under which caches.js stores responses.
+const responseMark = "\x00"
+
 type cached struct {
 	key     string
 	value   []byte
@@ -68,7 +71,8 @@ func (c *Cache) keys(prefix string) []string {
 	defer c.mu.Unlock()
 	keys := []string{}
 	for key, element := range c.byKey {
-		if strings.HasPrefix(key, prefix) && element.Value.(cached).fresh() {
+		if strings.HasPrefix(key, prefix) && !strings.HasPrefix(key, responseMark) &&
+			element.Value.(cached).fresh() {
 			keys = append(keys, key)
 		}
 	}
@@ -99,8 +103,9 @@ func (e *event) cachePut(c cacheCall, value []byte) (reply, error) {
 }
 
 func (e *event) cacheDelete(c cacheCall, _ []byte) (reply, error) {
+	_, found := e.Cache.get(c.Key)
 	e.Cache.delete(c.Key)
-	return reply{}, nil
+	return reply{head: found}, nil
 }
 
 // cacheList lists keys by prefix. It scans every key, so it counts against the query limit.

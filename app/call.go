@@ -38,6 +38,7 @@ type service struct {
 var services = map[string]service{
 	"query":        {serve: typed((*event).query), ordered: true},
 	"batch":        {serve: typed((*event).batch), ordered: true},
+	"exec":         {serve: typed((*event).exec), ordered: true},
 	"mail":         {serve: typed((*event).mail), ordered: true},
 	"forward":      {serve: typed((*event).forward), ordered: true},
 	"reject":       {serve: typed((*event).reject), ordered: true},

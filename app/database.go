@@ -22,8 +22,9 @@ type Database interface {
 
 // Statement is SQL with its parameters.
 type Statement struct {
-	SQL  string
-	Args []any
+	SQL    string
+	Args   []any
+	Latest bool // it must see what was written through any node
 }
 
 // Result collects the outcome of a statement.
@@ -160,6 +161,22 @@ func (e *event) batch(all []Statement, _ []byte) (reply, error) {
 		texts = append(texts, s.SQL)
 	}
 	return reply{head: results, span: strings.Join(texts, "; ")}, err
+}
+
+// exec runs the statements of a script in one transaction, and replies with their number.
+func (e *event) exec(script string, _ []byte) (reply, error) {
+	if len(script) > maxHead {
+		return reply{}, errors.New("the script is larger than 256 KiB; use a migration or batch")
+	}
+	var all []Statement
+	for _, sql := range e.Split(e.ctx, script) {
+		if all = append(all, Statement{SQL: sql}); int64(len(all)) > e.Limits.of(Queries) {
+			break // batch refuses them
+		}
+	}
+	r, err := e.batch(all, nil)
+	r.head = len(all)
+	return r, err
 }
 
 // execute counts statements, decodes their parameters in place, and times them.

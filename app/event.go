@@ -29,7 +29,7 @@ type event struct {
 	*Runner
 	process  *process
 	id       uint32
-	cpuLimit time.Duration
+	cpuLimit LimitError
 	public   http.Handler // env.FILES
 	gzip     bool         // the client accepts gzip
 	message  *Message     // set for the email handler
@@ -55,7 +55,7 @@ type event struct {
 }
 
 func (r *Runner) newEvent(name string) *event {
-	e := &event{Runner: r, public: r.Files, cpuLimit: time.Duration(r.Limits.of(CPU)),
+	e := &event{Runner: r, public: r.Files, cpuLimit: LimitError{CPU, r.Limits.of(CPU)},
 		answers: make(chan wire.Frame, 2), ended: make(chan struct{}), spent: map[Limit]int64{},
 		trace: monitor.Trace{ID: fmt.Sprintf("%012x", rand.Uint64()>>16), Start: time.Now(),
 			Deployment: r.Deployment, Name: r.clean(name, maxLabel)}}
@@ -168,7 +168,7 @@ func (e *event) account(f wire.Frame) error {
 	if usage.Exceeded == wire.LimitMemory {
 		return e.Limits.exceeded(Memory)
 	}
-	return LimitError{CPU, int64(e.cpuLimit)}
+	return e.cpuLimit
 }
 
 // await returns the child's next answer.

@@ -18,6 +18,7 @@ type Limit string
 // The limits.
 const (
 	CPU         Limit = wire.LimitCPU
+	JobCPU      Limit = "job-cpu"
 	Wall        Limit = "wall"
 	Memory      Limit = wire.LimitMemory
 	ChildMemory Limit = "child-memory"
@@ -71,6 +72,7 @@ var limitTable = map[Limit]struct {
 	standard, least, most int64
 }{
 	CPU:         {"processor time", duration, 200 * millisecond, millisecond, 10 * second},
+	JobCPU:      {"processor time of a job", duration, 5 * second, millisecond, 30 * second},
 	Wall:        {"wall time", duration, 30 * second, 100 * millisecond, 900 * second},
 	Memory:      {"memory of the isolate", size, 64 * mebibyte, 4 * mebibyte, 1024 * mebibyte},
 	ChildMemory: {"memory of the process", size, 256 * mebibyte, 160 * mebibyte, 4096 * mebibyte},
@@ -91,6 +93,15 @@ func (l Limits) of(name Limit) int64 {
 		return value
 	}
 	return limitTable[name].standard
+}
+
+// jobCPU returns the processor limit of the email and scheduled handlers. Unless job-cpu is set,
+// they get at least as much as a request.
+func (l Limits) jobCPU() LimitError {
+	if _, set := l[JobCPU]; !set && l.of(CPU) > l.of(JobCPU) {
+		return LimitError{JobCPU, l.of(CPU)}
+	}
+	return LimitError{JobCPU, l.of(JobCPU)}
 }
 
 // Set changes a limit.

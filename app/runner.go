@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"net/http"
 	"sync"
@@ -15,6 +16,7 @@ import (
 
 	"trivet/app/monitor"
 	"trivet/app/wire"
+	"trivet/internal/workers"
 )
 
 const (
@@ -33,10 +35,12 @@ type Config struct {
 	Deployment int    // deployment number, for traces
 	Variables  map[string]string
 	Secrets    map[string]string // variables that are kept out of logs
+	Bindings   []workers.Binding
 	Limits     Limits
 	ShowErrors bool // visitors see exceptions
 
 	Database  Database
+	Split     func(ctx context.Context, script string) iter.Seq2[int, string] // into statements
 	Send      func(ctx context.Context, from string, to []string, message []byte) error
 	Files     http.Handler
 	Cache     *Cache
@@ -100,7 +104,7 @@ func (r *Runner) place(e *event) error {
 		return cmp.Or(context.Cause(p.ctx), ErrUnavailable)
 	}
 	load := r.newEvent("start")
-	load.cpuLimit = max(load.cpuLimit, startCPU)
+	load.cpuLimit.Value = max(load.cpuLimit.Value, int64(startCPU))
 	if !p.add(load) {
 		load.process = p
 		load.end(ErrUnavailable)
@@ -117,10 +121,11 @@ func (r *Runner) load(p *process, e *event) {
 	defer close(p.loaded)
 	defer e.close()
 	setup := wire.Setup{
-		CPU: time.Duration(r.Limits.of(CPU)), StartCPU: e.cpuLimit,
+		CPU: time.Duration(r.Limits.of(CPU)), StartCPU: time.Duration(e.cpuLimit.Value),
+		JobCPU: time.Duration(r.Limits.jobCPU().Value),
 		Memory: r.Limits.of(Memory), ChildMemory: r.Limits.of(ChildMemory),
 		MaxFrame: r.maxFrame(), TooLarge: r.Limits.exceeded(Body).Error(),
-		Variables: map[string]string{},
+		Variables: map[string]string{}, Bindings: r.Bindings,
 	}
 	maps.Copy(setup.Variables, r.Variables)
 	maps.Copy(setup.Variables, r.Secrets)
@@ -154,6 +159,7 @@ func (r *Runner) Scheduled(ctx context.Context, cron string, at time.Time) error
 
 func (r *Runner) run(ctx context.Context, e *event, f wire.Frame) error {
 	defer e.close()
+	e.cpuLimit = r.Limits.jobCPU()
 	if err := e.start(ctx, f); err != nil {
 		return err
 	}

@@ -26,8 +26,6 @@ func TestBuildErrors(t *testing.T) {
 		"\nlet x: = 1":                 "app.ts:2:8",
 		"import '../outside.json'":     "the deployed folder has no such file",
 		"import '" + childBinary + "'": "the deployed folder has no such file",
-		"import 'node:fs'":             "only web APIs",
-		"import 'hono'":                "npm install",
 	} {
 		_, err := build(t, pool, files{"app.ts": source})
 		if !strings.Contains(fmt.Sprint(err), want) {
@@ -57,7 +55,7 @@ func TestImports(t *testing.T) {
 		"node_modules/@x/b/es/er.js":  `export { default } from '#b'`,
 		"node_modules/@x/b/b.json":    `"b"`,
 		"node_modules/c/package.json": `{"main": "lib"}`,
-		"node_modules/c/lib/index.js": `try { require('fs') } catch { module.exports = 'c' }`,
+		"node_modules/c/lib/index.js": `try { require('absent') } catch { module.exports = 'c' }`,
 	}).expect("", "200 abcde")
 }
 

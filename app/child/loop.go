@@ -18,7 +18,7 @@ var scripts embed.FS
 // modules lists the files in js in dependency order.
 var modules = []string{
 	"idl", "loop", "events", "console", "readable", "writable", "encoding", "url", "blob", "clone",
-	"headers", "body", "fetch", "crypto", "database", "env", "main",
+	"headers", "body", "fetch", "crypto", "database", "env", "caches", "workers", "main",
 }
 
 const (
@@ -76,7 +76,8 @@ func (l *loop) boot() error {
 	l.dispatch = l.isolate.Property(last.Exports, "dispatch")
 	l.settle = l.isolate.Property(last.Exports, "settle")
 	l.rejected = l.isolate.Property(last.Exports, "rejected")
-	return nil
+	_, err := l.isolate.Evaluate("cloudflare:workers", []byte(`export * from "trivet/workers.js"`))
+	return err
 }
 
 // step gives a turn to a frame and one to a timer, so that neither kind starves the other.
@@ -101,7 +102,9 @@ func (l *loop) turn(f wire.Frame) error {
 	switch f.Op {
 	case wire.Load:
 		l.accounts[f.Event] = &account{limit: l.setup.StartCPU}
-	case wire.Fetch, wire.Email, wire.Scheduled:
+	case wire.Email, wire.Scheduled:
+		l.accounts[f.Event] = &account{limit: l.setup.JobCPU}
+	case wire.Fetch:
 		l.accounts[f.Event] = &account{limit: l.setup.CPU}
 	}
 	a := l.accounts[f.Event]

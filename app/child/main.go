@@ -64,13 +64,13 @@ func run() error {
 
 func build(node *link, setup wire.Setup) error {
 	var oneAtATime sync.Mutex
-	program, err := bundle.Build(setup.Entry, setup.Files, func(name string) ([]byte, error) {
+	program, err := bundle.Upload(setup.Entry, setup.Files, func(name string) ([]byte, error) {
 		oneAtATime.Lock()
 		defer oneAtATime.Unlock()
 		node.send(wire.Frame{Op: wire.Source, Body: []byte(name)})
 		reply, err := node.receive()
 		return reply.Body, err
-	})
+	}, setup.Bundling)
 	if err != nil {
 		node.send(wire.Frame{Op: wire.Fail, Body: []byte(err.Error())})
 	} else {

@@ -1,6 +1,10 @@
 package wire
 
-import "time"
+import (
+	"time"
+
+	"trivet/internal/workers"
+)
 
 // Command is the command-line argument that runs the binary as a child.
 const Command = "app-child"
@@ -41,11 +45,14 @@ const (
 type Setup struct {
 	CPU         time.Duration     `json:"cpu"`
 	StartCPU    time.Duration     `json:"startCPU"` // processor time limit for Build or Load
+	JobCPU      time.Duration     `json:"jobCPU"`   // for Email and Scheduled
 	Memory      int64             `json:"memory"`
 	ChildMemory int64             `json:"childMemory"`
 	MaxFrame    int64             `json:"maxFrame"`
 	TooLarge    string            `json:"tooLarge"` // the error for a frame above MaxFrame
 	Variables   map[string]string `json:"variables"`
+	Bindings    []workers.Binding `json:"bindings,omitempty"`
+	Bundling    workers.Bundling  `json:"bundling,omitzero"`
 	Entry       string            `json:"entry,omitempty"`
 	Files       []string          `json:"files,omitempty"`
 }

@@ -3,93 +3,114 @@ package bundle
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
+
+	"trivet/internal/workers"
 )
 
-const (
-	namespace = "source"
-	maxErrors = 10
-)
+const maxErrors = 10
 
-var loaders = map[string]api.Loader{
-	".js": api.LoaderJS, ".mjs": api.LoaderJS, ".cjs": api.LoaderJS, ".jsx": api.LoaderJSX,
-	".ts": api.LoaderTS, ".mts": api.LoaderTS, ".tsx": api.LoaderTSX, ".json": api.LoaderJSON,
-	".txt": api.LoaderText, ".html": api.LoaderText, ".css": api.LoaderText,
-	".sql": api.LoaderText, ".svg": api.LoaderText, ".bin": api.LoaderBinary,
+// conditions selects among a package's exports, as wrangler does.
+var conditions = []string{"workerd", "worker", "browser"}
+
+var extensions = []string{".tsx", ".ts", ".jsx", ".js", ".mjs", ".cjs", ".json"}
+
+// buildOptions returns the options that folders and uploads share.
+func buildOptions(entry string, b workers.Bundling) api.BuildOptions {
+	define := map[string]string{}
+	for _, scope := range []string{"", "global.", "globalThis."} {
+		define[scope+"process.env.NODE_ENV"] = `"production"`
+	}
+	maps.Copy(define, b.Define)
+	return api.BuildOptions{
+		EntryPoints:       []string{"./" + entry},
+		Outfile:           Name,
+		Bundle:            true,
+		Format:            api.FormatESModule,
+		Target:            api.ES2024,
+		Sourcemap:         api.SourceMapExternal,
+		SourcesContent:    api.SourcesContentExclude,
+		Conditions:        conditions,
+		ResolveExtensions: extensions,
+		Loader:            loaders(b),
+		Define:            define,
+		Alias:             b.Alias,
+		JSXFactory:        b.JSXFactory,
+		JSXFragment:       b.JSXFragment,
+		KeepNames:         b.KeepNames,
+		Plugins:           []api.Plugin{{Name: "runtime", Setup: runtimeModules}},
+	}
 }
 
-// Build bundles the program whose entry point is entry. Pass the result to [Open].
-func Build(entry string, names []string, read func(name string) ([]byte, error)) ([]byte, error) {
-	files := newTree(names, read)
-	options := api.BuildOptions{
-		EntryPoints:    []string{"./" + entry},
-		AbsWorkingDir:  "/",
-		Outfile:        Name,
-		Bundle:         true,
-		Format:         api.FormatESModule,
-		Target:         api.ES2024,
-		Sourcemap:      api.SourceMapExternal,
-		SourcesContent: api.SourcesContentExclude,
-		Define:         map[string]string{"process.env.NODE_ENV": `"production"`},
-		Plugins:        []api.Plugin{{Name: namespace, Setup: files.plugIn}},
-		TsconfigRaw:    "{}",
+func loaders(b workers.Bundling) map[string]api.Loader {
+	all := map[string]api.Loader{
+		".js": api.LoaderJSX, ".mjs": api.LoaderJSX, ".cjs": api.LoaderJSX, ".jsx": api.LoaderJSX,
+		".ts": api.LoaderTS, ".mts": api.LoaderTS, ".cts": api.LoaderTS, ".tsx": api.LoaderTSX,
+		".json": api.LoaderJSON, ".bin": api.LoaderBinary,
 	}
-	if files.has["tsconfig.json"] {
-		text, err := read("tsconfig.json")
-		if err != nil {
-			return nil, err
-		}
-		options.TsconfigRaw = string(text)
+	for _, extension := range append([]string{".txt", ".html", ".css", ".sql", ".svg"}, b.Text...) {
+		all[extension] = api.LoaderText
 	}
+	for _, extension := range b.Data {
+		all[extension] = api.LoaderBinary
+	}
+	return all
+}
+
+func loaderOf(build api.PluginBuild, name string) (api.Loader, error) {
+	loader, known := build.InitialOptions.Loader[path.Ext(name)]
+	if !known {
+		return loader, fmt.Errorf("cannot import %s: unknown type", name)
+	}
+	return loader, nil
+}
+
+// run builds a program: the source map, the separator and the code.
+func run(options api.BuildOptions) ([]byte, error) {
 	result := api.Build(options)
 	if len(result.Errors) > 0 {
 		return nil, describe(result.Errors)
 	}
 	output := map[string][]byte{}
 	for _, file := range result.OutputFiles {
-		output[path.Base(file.Path)] = file.Contents
+		output[filepath.Base(file.Path)] = file.Contents
 	}
 	return slices.Concat(output[Name+".map"], separator, output[Name]), nil
-}
-
-func (t *tree) plugIn(build api.PluginBuild) {
-	build.OnResolve(api.OnResolveOptions{Filter: ".*"},
-		func(args api.OnResolveArgs) (api.OnResolveResult, error) {
-			kind := "import"
-			if args.Kind == api.ResolveJSRequireCall {
-				kind = "require"
-			}
-			name, err := t.resolve(path.Dir(args.Importer), args.Path, kind)
-			optional := kind == "require" || args.Kind == api.ResolveJSDynamicImport
-			if err != nil && optional && strings.HasPrefix(args.Importer, "node_modules/") {
-				// Packages probe for other platforms. The import fails only if it is executed.
-				return api.OnResolveResult{External: true}, nil
-			}
-			return api.OnResolveResult{Path: name, Namespace: namespace}, err
-		})
-	build.OnLoad(api.OnLoadOptions{Filter: ".*"},
-		func(args api.OnLoadArgs) (api.OnLoadResult, error) {
-			loader, known := loaders[path.Ext(args.Path)]
-			if !known {
-				return api.OnLoadResult{}, fmt.Errorf("cannot import %s: unknown type", args.Path)
-			}
-			data, err := t.read(args.Path)
-			text := string(data)
-			return api.OnLoadResult{Contents: &text, Loader: loader}, err
-		})
 }
 
 func describe(messages []api.Message) error {
 	var lines []string
 	for _, m := range messages[:min(len(messages), maxErrors)] {
+		var specifier string
+		if _, err := fmt.Sscanf(m.Text, "Could not resolve %q", &specifier); err == nil {
+			m.Text = unresolved(specifier).Error()
+		}
 		if at := m.Location; at != nil {
 			m.Text = fmt.Sprintf("%s:%d:%d: %s", at.File, at.Line, at.Column+1, m.Text)
 		}
-		lines = append(lines, strings.ReplaceAll(m.Text, namespace+":", ""))
+		lines = append(lines, plainNames.Replace(m.Text))
 	}
 	return errors.New(strings.Join(lines, "\n"))
+}
+
+func unresolved(specifier string) error {
+	why := "no package in node_modules exports it; run 'npm install' in the folder first"
+	switch {
+	case isPath(specifier):
+		why = "the deployed folder has no such file"
+	case strings.Contains(specifier, ":"):
+		why = "there is no such module; if the project has a build step, run it first"
+	}
+	return fmt.Errorf("cannot import %q: %s", specifier, why)
+}
+
+func isPath(specifier string) bool {
+	first, _, _ := strings.Cut(specifier, "/")
+	return first == "" || first == "." || first == ".."
 }

@@ -53,7 +53,7 @@ func (p *Program) Locate(stack string) string {
 		line, _ := strconv.Atoi(at[1])
 		column, _ := strconv.Atoi(at[2])
 		if file, _, line, column, ok := p.sources.Source(line, column-1); ok {
-			file = strings.TrimPrefix(file, namespace+":")
+			file = plainNames.Replace(file)
 			source := fmt.Sprintf("%s:%d:%d", file, line, column+1)
 			frames = append(frames, strings.Replace(frame, at[0], source, 1))
 		}

@@ -1,164 +1,143 @@
 package bundle
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
-	"iter"
+	"cmp"
 	"path"
-	"slices"
 	"strings"
 )
 
-var (
-	extensions = []string{"", ".tsx", ".ts", ".jsx", ".js", ".mjs", ".cjs", ".json"}
-	conditions = []string{"workerd", "worker", "browser", "default"}
-)
-
-// tree holds the files of a deployment.
-type tree struct {
-	has  map[string]bool
-	read func(name string) ([]byte, error)
-}
-
-func newTree(names []string, read func(string) ([]byte, error)) *tree {
-	t := &tree{has: map[string]bool{}, read: read}
-	for _, name := range names {
-		t.has[name] = true
+// resolve returns the file for an import by a module in dir, or "". It follows esbuild's rules for
+// browsers. kind is "import" or "require".
+func (t *tree) resolve(dir, specifier, kind string) string {
+	if name, subpath := splitPackage(specifier); t.alias[specifier]+t.alias[name] != "" {
+		dir, specifier = ".", cmp.Or(t.alias[specifier], t.alias[name]+subpath[1:])
 	}
-	return t
-}
-
-// resolve resolves an import by a module in dir, as Node does. kind is "import" or "require".
-func (t *tree) resolve(dir, specifier, kind string) (string, error) {
-	if strings.Contains(specifier, ":") {
-		return "", fmt.Errorf("cannot import %q: applications can use only web APIs",
-			specifier)
-	}
-	if strings.HasPrefix(specifier, ".") || path.IsAbs(specifier) {
-		if name := t.file(path.Join(dir, specifier)); name != "" {
-			return name, nil
-		}
-		return "", fmt.Errorf("cannot import %q: the deployed folder has no such file", specifier)
-	}
-	folder, subpath := splitPackage(specifier)
-	for ; ; dir = path.Dir(dir) {
-		if root := path.Join(dir, folder); t.has[path.Join(root, "package.json")] {
-			return t.inPackage(root, subpath, kind)
-		}
-		if dir == path.Dir(dir) {
-			return "", fmt.Errorf("cannot import %q: it is not in node_modules; "+
-				"run 'npm install' in the folder first", specifier)
-		}
-	}
-}
-
-// splitPackage returns a specifier's package directory and its key in exports or imports.
-func splitPackage(specifier string) (folder, subpath string) {
-	if strings.HasPrefix(specifier, "#") {
-		return "", specifier
-	}
-	parts, n := strings.Split(specifier, "/"), 1
-	if strings.HasPrefix(specifier, "@") {
-		n = min(2, len(parts))
-	}
-	name := strings.Join(parts[:n], "/")
-	return "node_modules/" + name, "." + specifier[len(name):]
-}
-
-// file returns the existing file that name refers to, trying extensions and index files. TypeScript
-// imports x.ts as x.js.
-func (t *tree) file(name string) string {
-	for _, stem := range []string{name, strings.TrimSuffix(name, ".js"), path.Join(name, "index")} {
-		for _, extension := range extensions {
-			if t.has[stem+extension] {
-				return stem + extension
-			}
-		}
-	}
-	return ""
-}
-
-func (t *tree) inPackage(root, subpath, kind string) (string, error) {
-	var manifest struct {
-		Exports, Imports      json.RawMessage
-		Browser, Module, Main any
-	}
-	text, err := t.read(path.Join(root, "package.json"))
-	if err == nil {
-		err = json.Unmarshal(text, &manifest)
-	}
-	if err != nil {
-		return "", fmt.Errorf("read %s/package.json: %w", root, err)
-	}
-	candidates := []any{subpath}
-	switch {
-	case strings.HasPrefix(subpath, "#"):
-		candidates = []any{exported(manifest.Imports, subpath, kind)}
-	case manifest.Exports != nil:
-		candidates = []any{exported(manifest.Exports, subpath, kind)}
-	case subpath == "." && kind == "require":
-		candidates = []any{manifest.Browser, manifest.Main, manifest.Module, subpath}
-	case subpath == ".":
-		candidates = []any{manifest.Browser, manifest.Module, manifest.Main, subpath}
-	}
-	for _, candidate := range candidates {
-		relative, _ := candidate.(string)
-		if name := t.file(path.Join(root, relative)); relative != "" && name != "" {
-			return name, nil
-		}
-	}
-	return "", fmt.Errorf("the package in %s does not export %q", root, subpath)
-}
-
-// exported looks a subpath up in a package's exports. The most specific pattern wins.
-func exported(exports json.RawMessage, subpath, kind string) (found string) {
-	longest := 0
-	for key, value := range members(exports) {
-		if key == subpath {
-			return target(value, kind)
-		}
-		prefix, suffix, isPattern := strings.Cut(key, "*")
-		rest, starts := strings.CutPrefix(subpath, prefix)
-		match, ends := strings.CutSuffix(rest, suffix)
-		if isPattern && starts && ends && len(key) > longest {
-			found, longest = strings.ReplaceAll(target(value, kind), "*", match), len(key)
-		}
-	}
-	if subpath == "." {
-		return target(exports, kind)
-	}
-	return found
-}
-
-// target returns the first file whose conditions hold.
-func target(value json.RawMessage, kind string) (file string) {
-	if json.Unmarshal(value, &file) == nil {
+	if file, replaced := t.forBrowsers(dir, specifier, kind); replaced && !isPath(specifier) {
 		return file
 	}
-	for key, choice := range members(value) {
-		if file == "" && (key == "" || key == kind || slices.Contains(conditions, key)) {
-			file = target(choice, kind)
-		}
+	file, exact := t.find(dir, specifier, kind)
+	if other, replaced := t.forBrowsers(path.Dir(file), "/"+file, kind); replaced && !exact {
+		return other
 	}
 	return file
 }
 
-// members yields the members of an object, or with empty keys those of an array, in their order.
-func members(value json.RawMessage) iter.Seq2[string, json.RawMessage] {
-	return func(yield func(string, json.RawMessage) bool) {
-		decoder := json.NewDecoder(bytes.NewReader(value))
-		opening, err := decoder.Token()
-		for err == nil && decoder.More() {
-			var token json.Token
-			if opening == json.Delim('{') {
-				token, err = decoder.Token()
-			}
-			key, _ := token.(string)
-			var member json.RawMessage
-			if decoder.Decode(&member) != nil || !yield(key, member) {
-				return
+// forBrowsers applies the nearest browser map in or above a folder.
+func (t *tree) forBrowsers(dir, key, kind string) (file string, replaced bool) {
+	for dir := range upwards(dir) {
+		p := t.packageIn(dir)
+		if to, is := p.replaced[key].(string); is {
+			file, _ = t.find(dir, to, kind)
+			return cmp.Or(file, t.file(path.Join(dir, to), kind)), true
+		}
+		if len(p.replaced) > 0 {
+			return disabled, p.replaced[key] == false
+		}
+	}
+	return "", false
+}
+
+// find resolves an import without browser maps. exact means that a package's exports chose the file.
+func (t *tree) find(dir, specifier, kind string) (file string, exact bool) {
+	if isPath(specifier) {
+		name, _, _ := strings.Cut(specifier, "?")
+		return t.file(path.Join(dir, name), kind), false
+	}
+	if !within(dir+"/", "node_modules") {
+		for _, candidate := range t.tsconfig.candidates(specifier) {
+			if file := t.file(candidate, kind); file != "" {
+				return file, false
 			}
 		}
 	}
+	if strings.HasPrefix(specifier, "#") {
+		own := t.packageAbove(dir)
+		if specifier = exported(own.Imports, specifier, kind); isPath(specifier) {
+			return t.exportedFile(own, specifier), true
+		}
+	}
+	return t.inPackages(dir, specifier, kind)
+}
+
+func (t *tree) inPackages(dir, specifier, kind string) (file string, exact bool) {
+	name, subpath := splitPackage(specifier)
+	if own := t.packageAbove(dir); own.Name == name && own.Exports != nil {
+		return t.exportedFile(own, exported(own.Exports, subpath, kind)), true
+	}
+	for dir := range upwards(dir) {
+		p := t.packageIn(path.Join(dir, "node_modules", name))
+		if p.Exports != nil && string(p.Exports) != "null" {
+			return t.exportedFile(p, exported(p.Exports, subpath, kind)), true
+		}
+		if file := t.file(path.Join(p.root, subpath), kind); file != "" {
+			return file, false
+		}
+	}
+	return "", false
+}
+
+func (t *tree) exportedFile(p *npmPackage, relative string) string {
+	if relative == "" {
+		return ""
+	}
+	return t.plainFile(path.Join(p.root, relative))
+}
+
+// splitPackage returns a specifier's package name and its key in exports.
+func splitPackage(specifier string) (name, subpath string) {
+	parts, n := strings.Split(specifier, "/"), 1
+	if strings.HasPrefix(specifier, "@") {
+		n = min(2, len(parts))
+	}
+	name = strings.Join(parts[:n], "/")
+	return name, "." + specifier[len(name):]
+}
+
+// file returns the file that a path refers to, or the main file of the folder that it refers to.
+func (t *tree) file(name, kind string) string {
+	if file := t.withExtension(name); file != "" {
+		return file
+	}
+	p := t.packageIn(name)
+	fields := []any{p.Browser, p.Module, p.Main}
+	if kind == "require" {
+		fields = []any{p.Browser, p.Main, p.Module}
+	}
+	for _, field := range fields {
+		main, _ := field.(string)
+		browser, _ := p.replaced["./"+path.Clean(main)].(string) // in place of an unpublished file
+		if file := t.exportedFile(p, cmp.Or(browser, main)); file != "" {
+			return file
+		}
+	}
+	return t.plainFile(name)
+}
+
+// plainFile is like file, but reads no package.json.
+func (t *tree) plainFile(name string) string {
+	return cmp.Or(t.withExtension(name), t.withExtension(path.Join(name, "index")))
+}
+
+// compiledFrom maps the extensions by which TypeScript imports files to those of their sources.
+var compiledFrom = map[string][]string{
+	".js": {".ts", ".tsx"}, ".jsx": {".ts", ".tsx"}, ".mjs": {".mts"}, ".cjs": {".cts"},
+}
+
+func (t *tree) withExtension(name string) string {
+	candidates := []string{name}
+	if within(name, "node_modules") { // prefer a package's compiled files to its sources
+		candidates = append(candidates, name+".js")
+	}
+	for _, extension := range extensions {
+		candidates = append(candidates, name+extension)
+	}
+	for _, extension := range compiledFrom[path.Ext(name)] {
+		candidates = append(candidates, strings.TrimSuffix(name, path.Ext(name))+extension)
+	}
+	for _, candidate := range candidates {
+		if t.has[candidate] {
+			return candidate
+		}
+	}
+	return ""
 }

@@ -8,6 +8,9 @@ function encodeValue(value, index) {
   if (typeof value === 'boolean') return Number(value)
   if (typeof value === 'bigint') return { integer: `${value}` }
   if (isBytes(value)) return { blob: bytesOf(value).toBase64() }
+  if (Array.isArray(value) && value.every(byte => byte === (byte & 255))) {
+    return { blob: Uint8Array.from(value).toBase64() }
+  }
   const found = typeof value === 'number' ? value : value?.constructor?.name
   throw new TypeError(`parameter ${index + 1} is ${found}; bind null, a number, a string or bytes`)
 }
@@ -31,13 +34,17 @@ const outcome = ({ columns, rows, meta }) =>
 class Statement {
   #task
 
-  constructor(task, sql, args) {
+  constructor(task, sql, latest, args) {
     this.#task = task
     this.sql = sql
+    this.latest = latest
     this.args = args
   }
 
-  bind(...values) { return new Statement(this.#task, this.sql, values.map(encodeValue)) }
+  bind(...values) {
+    return new Statement(this.#task, this.sql, this.latest, values.map(encodeValue))
+  }
+
   run() { return this.all() }
   async all() { return outcome((await this.#task.call('query', this)).head) }
 
@@ -56,12 +63,32 @@ class Statement {
   }
 }
 
+// With latest, reads see what was written through any node, as those of D1's primary do.
 export class Database {
   #task
+  #latest
 
-  constructor(task) { this.#task = task }
+  constructor(task, latest) {
+    this.#task = task
+    this.#latest = latest
+  }
 
-  prepare(sql) { return new Statement(this.#task, `${sql}`) }
+  prepare(sql) { return new Statement(this.#task, `${sql}`, this.#latest) }
+
+  async exec(script) {
+    const start = performance.now()
+    if (!script.includes(';')) script = script.replaceAll('\n', '\n;') // D1 takes one in each line
+    const { head: count } = await this.#task.call('exec', script)
+    return { count, duration: performance.now() - start }
+  }
+
+  // A session that continues from a bookmark reads the latest state, which includes any bookmark's.
+  withSession(start) {
+    const session = new Database(this.#task, !!start && start !== 'first-unconstrained')
+    return Object.assign(session, { getBookmark: () => 'first-primary' })
+  }
+
+  async dump() { throw new TypeError("dump is not supported; use 'trivet database export'") }
 
   async batch(statements) {
     if (!statements.every(statement => statement instanceof Statement)) {

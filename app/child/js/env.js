@@ -2,7 +2,7 @@
 
 import { partBytes } from './blob.js'
 import { Database } from './database.js'
-import { roundTrip } from './fetch.js'
+import { isIncoming, roundTrip } from './fetch.js'
 import { fieldsOf, fromFields } from './headers.js'
 import { concat, native } from './idl.js'
 
@@ -44,6 +44,22 @@ class Files {
   }
 }
 
+// Follows redirects among the files, as fetch does. The visitor follows those of their own request.
+class Assets extends Files {
+  async fetch(input, init) {
+    if (typeof input === 'string') input = new URL(input, 'https://files.invalid')
+    let request = new Request(input, init)
+    const follows = request.redirect === 'follow' && !request.body &&
+      !isIncoming(request) && !isIncoming(init)
+    for (let hops = 0; ; hops++) {
+      const response = await super.fetch(request)
+      const to = follows && hops < 5 && response.status >= 300 && response.headers.get('location')
+      if (!to || !/^\/(?!\/)/.test(to)) return response
+      request = new Request(new URL(to, request.url), request)
+    }
+  }
+}
+
 // The interface is that of Workers KV.
 class Cache {
   #task
@@ -72,14 +88,47 @@ class Cache {
   }
 }
 
-export const newEnv = (task, variables, user = null) => ({
-  ...variables,
-  DB: new Database(task),
-  MAIL: new Mail(task),
-  FILES: new Files(task),
-  CACHE: new Cache(task),
-  user,
-})
+function unsupported(name) {
+  const fail = () => { throw new TypeError(`the binding ${name} is not supported`) }
+  const isMethod = key => typeof key === 'string' && key !== 'then' && key !== 'toJSON'
+  return new Proxy({}, { get: (plain, key) => plain[key] ?? (isMethod(key) ? fail : undefined) })
+}
+
+// Creates the bindings of a manifest, by kind.
+const binders = {
+  assets: task => new Assets(task),
+  d1: task => new Database(task, true),
+  json: (task, { value }) => value,
+}
+
+let variables
+let bindings
+
+// The env of cloudflare:workers. All events share it, so it has no user.
+export const sharedEnv = {}
+
+export function configure(task, setup) {
+  variables = setup.variables
+  bindings = setup.bindings ?? []
+  Object.assign(sharedEnv, newEnv(task))
+}
+
+export function newEnv(task, user = null) {
+  const env = {
+    DB: new Database(task),
+    MAIL: new Mail(task),
+    FILES: new Files(task),
+    ASSETS: new Assets(task),
+    CACHE: new Cache(task),
+    ...variables,
+    user,
+  }
+  for (const binding of bindings) {
+    const bind = binders[binding.kind]
+    env[binding.name] = bind ? bind(task, binding) : unsupported(binding.name)
+  }
+  return env
+}
 
 export class EmailMessage {
   #task

@@ -94,6 +94,8 @@ class Request {
   clone() { return new Request(internal, cloneState(this.#state, this.headers)) }
 }
 
+export const isIncoming = value => value instanceof Request && !!requestState(value).task
+
 export const aborterOf = task => task.aborter ??= new AbortController()
 
 const cloneState = (state, headers) =>

@@ -1,8 +1,9 @@
 // What the event loop in Go calls: it turns frames into calls of the application's handlers.
 
 import { nextChunk, receiveBody, remote } from './body.js'
+import { caches } from './caches.js'
 import { describe } from './console.js'
-import { EmailMessage, newEnv } from './env.js'
+import { EmailMessage, configure, newEnv } from './env.js'
 import { onAbort } from './events.js'
 import { aborterOf, responseState } from './fetch.js'
 import { fieldsOf } from './headers.js'
@@ -10,22 +11,25 @@ import { expose, ignore, internal, native } from './idl.js'
 import { Task, beginTurn, endTurn, runTimer, tasks } from './loop.js'
 
 let application
-let variables
 const unhandled = new Map()
 
 function invoke(name, task, argument, user) {
-  const context = { waitUntil: promise => task.waitUntil(promise) }
-  return application[name](argument, newEnv(task, variables, user), context)
+  const env = newEnv(task, user)
+  const waitUntil = promise => task.waitUntil(promise)
+  const context = { waitUntil, passThroughOnException: ignore, props: {} }
+  if (application[name]) return application[name](argument, env, context)
+  return new application(context, env)[name](argument) // a WorkerEntrypoint
 }
 
 // The frames that start an event.
 const events = {
   async load(task, setup) {
-    variables = setup.variables
+    configure(task, setup)
     const [evaluated, exports] = native('evaluate')
     await evaluated
     application = exports.default
-    const handlers = ['fetch', 'email', 'scheduled'].filter(name => application?.[name]?.call)
+    const handlers = ['fetch', 'email', 'scheduled']
+      .filter(name => (application?.[name] ?? application?.prototype?.[name])?.call)
     if (handlers.length === 0) {
       throw new TypeError('no handler; write export default { fetch(request, env) { … } }')
     }
@@ -41,7 +45,7 @@ const events = {
   email: (task, head, buffer) =>
     invoke('email', task, new EmailMessage(task, head, receiveBody(task, head.stream, buffer))),
 
-  scheduled: (task, head) => invoke('scheduled', task, head),
+  scheduled: (task, head) => invoke('scheduled', task, { ...head, noRetry: ignore }),
 }
 
 // The frames for an event that runs.
@@ -118,4 +122,5 @@ export function settle() {
   endTurn()
 }
 
-expose({ self: globalThis, navigator: { userAgent: 'Trivet' } })
+// Libraries choose their code for Workers by this name.
+expose({ self: globalThis, caches, navigator: { userAgent: 'Cloudflare-Workers' } })

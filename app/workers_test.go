@@ -1,0 +1,88 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/internal/workers"
+)
+
+func TestCaches(t *testing.T) {
+	t.Parallel()
+	f := run(t, evaluator)
+	const helpers = `const cache = await caches.open(crypto.randomUUID()), url = 'https://a.example/'
+		const put = (headers, status) => cache.put(url, new Response('a\nb', { headers, status }))
+		const get = async init => (await cache.match(new Request(url, init)))?.status
+		`
+	for code, want := range map[string]string{
+		`await put({ x: 'y' }); const r = await cache.match(url); return r.headers.get('x') + await r.text()`: "ya\nb",
+
+		`await put(); return [await caches.default.match(url), (await env.CACHE.list()).keys.length]`: ",0",
+
+		`await put(); return [await cache.delete(url), await cache.delete(url)]`:            "true,false",
+		`await put(); return get({ method: 'POST' })`:                                       "undefined",
+		`await put({}, 500); return get()`:                                                  "undefined",
+		`await put({ 'set-cookie': 'a=b' }); return get()`:                                  "undefined",
+		`await put({ 'cache-control': 'private, max-age=999' }); return get()`:              "undefined",
+		`await put({ 'cache-control': 'max-age=999, s-maxage=0' }); return get()`:           "undefined",
+		`await put({ expires: new Date(0).toUTCString() }); return get()`:                   "undefined",
+		`await put({ vary: 'a' }); return [await get({ headers: { a: 1 } }), await get()]`:  ",200",
+		`await put({ etag: '"1"' }); return get({ headers: { 'if-none-match': 'W/"1"' } })`: "304",
+		`return put({}, 206).catch(error => error.name)`:                                    "TypeError",
+	} {
+		f.expect(helpers+code, "200 "+want)
+	}
+}
+
+// consistency is a database that answers whether a statement asked for the latest state.
+type consistency struct{ Database }
+
+func (consistency) Query(_ context.Context, s Statement, into *Result) error {
+	return into.Row([]any{fmt.Sprint(s.Latest)})
+}
+
+func TestWorkersModuleAndBindings(t *testing.T) {
+	t.Parallel()
+	f := run(t, files{"app.ts": `import { env, waitUntil, WorkerEntrypoint } from 'cloudflare:workers'
+		const { TITLE, SHOP } = env
+		export default class extends WorkerEntrypoint {
+			async fetch(request) {
+				if (await request.text()) this.env.IMAGES.input()
+				this.ctx.passThroughOnException()
+				waitUntil(new Promise(done => setTimeout(done)).then(() => console.log('later')))
+				const first = SHOP.withSession()
+				const all = [env.DB, SHOP, first, SHOP.withSession(first.getBookmark())]
+				const latest = await Promise.all(all.map(db => db.prepare('').bind().raw()))
+				return new Response([TITLE, this.env.MAIL.n, latest].join(' '))
+			}
+		}`}, func(c *Config) {
+		c.Database, c.Variables = consistency{}, files{"TITLE": "Club"}
+		c.Bindings = []workers.Binding{{Name: "SHOP", Kind: workers.D1},
+			{Name: "IMAGES", Kind: workers.Unsupported},
+			{Name: "MAIL", Kind: workers.JSON, Value: []byte(`{"n": 7}`)}}
+	})
+	f.expect("", "200 Club 7 false,true,false,true")
+	f.awaitOutput("later")
+	f.expect("images", "the binding IMAGES is not supported")
+}
+
+func TestJobsHaveTheirOwnProcessorLimit(t *testing.T) {
+	t.Parallel()
+	busy := files{"app.ts": `function work() { for (let i = 0; i < 1e6; i++); }
+		export default { fetch: work, email: work, scheduled: work }`}
+	jobs := func(f *fixture) string {
+		return fmt.Sprint(f.Scheduled(t.Context(), "", time.Now()),
+			f.Email(t.Context(), Message{Raw: strings.NewReader("")}))
+	}
+	f := run(t, busy, limited(Limits{CPU: millisecond}))
+	if got := jobs(f); got != "<nil> <nil>" {
+		t.Error(got)
+	}
+	f.expect("", "(cpu=1ms)")
+	if got := jobs(run(t, busy, limited(Limits{JobCPU: millisecond}))); strings.Count(got, "(job-cpu=1ms)") != 2 {
+		t.Error(got)
+	}
+}
