@@ -13,6 +13,7 @@ import (
 	"trivet/hosting/archive"
 	"trivet/hosting/rules"
 	"trivet/hosting/static"
+	"trivet/internal/workers"
 	"trivet/storage"
 )
 
@@ -31,6 +32,8 @@ type Deployment struct {
 	Config *rules.Config
 	// App is "app.ts" or "app.js", or empty if there is no application.
 	App string
+	// Manifest is the configuration of a Workers project, or nil.
+	Manifest *workers.Manifest
 	// Refusal is set if an upload of these files must be refused because it contains server code
 	// that would not run. A deployment stored by an earlier release is served without that code.
 	Refusal error
@@ -55,11 +58,15 @@ func Interpret(files map[string]storage.SiteFile, read ReadFile) (d *Deployment,
 		root = publicFolder
 	}
 	if err := cmp.Or(d.findApp(root, read), d.checkLayout(root),
+		parse(d, read, workers.ManifestFile, workers.Parse, &d.Manifest),
 		parse(d, read, configFile, rules.Parse, &d.Config),
 		parse(d, read, d.either(root, "_redirects"), rules.ParseRedirects, &d.redirects),
 		parse(d, read, d.either(root, "_headers"), rules.ParseHeaders, &d.headers),
 	); err != nil {
 		return nil, err
+	}
+	if d.Manifest != nil {
+		d.Notes = append(d.Notes, d.Manifest.Notes...)
 	}
 	if err := d.publish(root, read); err != nil {
 		return nil, err
@@ -147,7 +154,7 @@ var (
 )
 
 func (d *Deployment) publish(root string, read ReadFile) error {
-	if d.App != "" { // any other file may be one of its sources
+	if d.App != "" || d.Manifest != nil { // any other file may be one of its sources
 		root = publicFolder
 	}
 	withheld, err := d.findServerCode(root, read)

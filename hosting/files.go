@@ -45,7 +45,11 @@ func (v *Visit) serveFilesToApp(w http.ResponseWriter, r *http.Request) {
 	if file, _ := v.Deployment.Public.Find(r.URL.Path); file == nil {
 		served, err = v.serveNeighbour(w, r)
 	}
-	if !served && err == nil {
+	switch {
+	case served || err != nil:
+	case v.Deployment.Manifest != nil:
+		err = v.serveBinding(w, r)
+	default:
 		err = v.serveFiles(w, r)
 	}
 	if err != nil {
@@ -55,6 +59,9 @@ func (v *Visit) serveFilesToApp(w http.ResponseWriter, r *http.Request) {
 }
 
 func (v *Visit) serveFiles(w http.ResponseWriter, r *http.Request) error {
+	if v.Deployment.Manifest != nil {
+		return v.serveRouted(w, r)
+	}
 	file, moved := v.Deployment.Public.Find(r.URL.Path)
 	if moved != "" {
 		to := url.URL{Path: moved, RawQuery: r.URL.RawQuery}

@@ -15,7 +15,9 @@ import (
 func (v *Visit) finishHeader(h http.Header) {
 	if v.release != nil && v.problem == "" && !strings.HasPrefix(v.asked.Path, ownPaths) {
 		caching := h["Cache-Control"]
-		v.release.headers.Apply(h, v.Hosts[0], v.asked.Path, cmp.Or(v.file, v.asked.Path))
+		if !v.byWorker {
+			v.release.headers.Apply(h, v.Hosts[0], v.asked.Path, cmp.Or(v.file, v.asked.Path))
+		}
 		if v.exchange.Status >= http.StatusBadRequest { // errors must not be cached for long
 			h["Cache-Control"] = caching
 		}

@@ -150,7 +150,8 @@ func (f *codeFinder) recognise(name, top string) *serverCode {
 	switch worker := workerBuild.FindStringIndex(name); {
 	case f.App != "" && !public:
 		if wranglerFile.MatchString(name) && !nested {
-			f.Notes = append(f.Notes, name+" is not read; set variables with 'trivet site set'")
+			f.Notes = append(f.Notes, name+" is not read, because there is "+f.App+
+				"; to use it, deploy with --config "+name)
 		}
 		return nil
 	case worker != nil && (f.root == "" || public || worker[0] == 0):
@@ -179,8 +180,8 @@ func (f *codeFinder) builtWorker(name, prefix string) *serverCode {
 	if strings.HasSuffix(prefix, "/") {
 		code.file, code.entry = prefix, prefix+"index.js"
 	}
-	code.advice = "is a Worker, which is not run under that name and must not be public. " +
-		runIt(strings.TrimPrefix(code.entry, f.root)) + ". " + serveIt
+	code.advice = "is a Worker, which must not be public. " +
+		"To run it, deploy the folder that contains it. " + serveIt
 	return code
 }
 
@@ -190,8 +191,8 @@ func (f *codeFinder) wranglerProject(name string) *serverCode {
 		advice: "describes a project whose sources must not be public. " + serveIt}
 	if main := wranglerMain.FindSubmatch(f.text(name)); main != nil {
 		code.entry = path.Join(folder, string(main[1]))
-		code.advice = "describes a Worker, but is not read. " +
-			runIt(strings.TrimPrefix(code.entry, folder)) + ". " + serveIt
+		code.advice = "describes a Worker, whose sources must not be public. " +
+			"To run it, deploy the project with --config " + name + ". " + serveIt
 	} else if f.root != "" || f.has(folder+"index.html") {
 		return nil // it only names the files to serve
 	}

@@ -12,6 +12,7 @@ import (
 	"trivet/hosting/pace"
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
+	"trivet/hosting/static"
 	"trivet/storage"
 )
 
@@ -38,6 +39,7 @@ type Visit struct {
 	matched  []*rules.Rule // rules that apply to this visit
 	nonce    string        // nonce of a login in progress
 	login    login
+	byWorker bool   // a Workers project's code answers, so _headers does not apply
 	problem  string // error text for the site's log
 	note     string // logged if there is no problem
 }
@@ -129,21 +131,30 @@ func (v *Visit) dispatch(w http.ResponseWriter, r *http.Request) error {
 		return v.submit(w, r, f)
 	}
 	exists := file != nil || v.pool(r) != nil
-	if !exists && v.Deployment.App == "" {
+	workerFirst := v.Deployment.workerFirst(r)
+	if !exists && !workerFirst && (v.Deployment.App == "" || v.Deployment.Manifest != nil) {
 		if served, err := v.serveNeighbour(w, r); served || err != nil {
 			return err
 		}
 	}
+	line, to := v.redirectFor(r, file, exists)
+	if line == nil || workerFirst && !line.Proxies() {
+		return v.answer(w, r)
+	}
+	return v.follow(w, r, line, to)
+}
+
+// redirectFor returns the line of _redirects for a request and the file that it maps to, or nil.
+func (v *Visit) redirectFor(
+	r *http.Request, file *static.File, exists bool,
+) (*rules.Redirect, *url.URL) {
 	line, to := v.release.redirects.Find(v.Hosts[0], r.URL, exists)
 	if file != nil {
 		if v.file = file.Path; line == nil {
 			line, to = v.release.redirects.Hiding(v.Hosts[0], file.Path)
 		}
 	}
-	if line == nil {
-		return v.answer(w, r)
-	}
-	return v.follow(w, r, line, to)
+	return line, to
 }
 
 // follow applies a line of _redirects.
@@ -180,10 +191,12 @@ func (v *Visit) answer(w http.ResponseWriter, r *http.Request) error {
 	if pool := v.pool(r); pool != nil {
 		return v.forward(w, r, pool)
 	}
-	if v.Deployment.App == "" {
+	if !v.Deployment.forApp(r) {
 		return v.serveFiles(w, r)
 	}
 	v.introduce(r, nil)
+	r.Header["Cf-Connecting-Ip"] = []string{v.Client.String()}
+	v.byWorker = v.Deployment.Manifest != nil
 	v.server.cfg.App(w, r, v)
 	return nil
 }

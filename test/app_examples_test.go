@@ -111,6 +111,7 @@ func TestAppHonoMiddleware(t *testing.T) {
 		"app.ts": `import { Hono } from 'hono'
 			import { getSignedCookie, setSignedCookie } from 'hono/cookie'
 			import { cors } from 'hono/cors'
+			import { env } from 'hono/adapter'
 			import { etag } from 'hono/etag'
 			import { jwt, sign } from 'hono/jwt'
 			import { logger } from 'hono/logger'
@@ -127,7 +128,8 @@ func TestAppHonoMiddleware(t *testing.T) {
 				.get('/events', c => streamSSE(c, async s => {
 					for (const data of 'ab') await s.writeSSE({ data }).then(() => s.sleep(1))
 				}))
-				.get('/error', () => { throw Error('broken') })`,
+				.get('/error', () => { throw Error('broken') })
+				.get('/env', c => c.text(typeof env(c).DB))`,
 	}.folder(t)
 	appInstallHono(t, dir)
 	n := newSiteNode(t)
@@ -137,10 +139,11 @@ func TestAppHonoMiddleware(t *testing.T) {
 	page := v.get("/page/%3C%C3%A4").is(200, "<h1>&lt;ä</h1>").
 		has("Access-Control-Allow-Origin", "*")
 	v.get("/page/%3C%C3%A4", "If-None-Match: "+page.Header.Get("Etag")).is(304)
+	v.get("/env").is(200, "object")
 	v.get("/me").is(401)
 	v.get("/me", "Authorization: Bearer "+v.get("/token").text).is(200, `["ann",{"a":"b"}]`)
 	v.get("/events").is(200, "data: a\n\ndata: b\n\n")
-	appSays(n, "site trace club", "Error: broken", "app.ts:20")
+	appSays(n, "site trace club", "Error: broken", "app.ts:21")
 }
 
 // TestAppHonoExamples runs those of Hono's examples that are for Workers and need no other service.

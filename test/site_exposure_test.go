@@ -12,13 +12,12 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 	const worker = `export default { fetch: () => new Response("runs") }`
 	admin := newSiteVisitor(n).logIn("admin")
 	token := strings.TrimSpace(string(n.plain("site", "token", "add", "club", "ci")))
-	for _, files := range []siteFiles{
-		{"wrangler.toml": "main = 'src/index.ts'", "src/index.ts": worker},
-		{"project/wrangler.jsonc": `{"main": "a.js"}`, "project/a.js": worker},
-		{"index.html": "two", "_worker.js/index.js": worker},
-		{"app.tsx": worker},
+	for advice, files := range map[string]siteFiles{
+		"--config api/wrangler.jsonc": {"index.html": "two", "api/a.js": worker,
+			"api/wrangler.jsonc": `{"main": "a.js"}`},
+		"the folder that contains it": {"index.html": "two", "dist/_worker.js/index.js": worker},
+		"add a file app.ts":           {"app.tsx": worker},
 	} {
-		const advice = "add a file app.ts"
 		siteRefused(n, advice, "site", "deploy", "club", files.folder(t))
 		siteRefused(n, advice, "site", "deploy", "club",
 			siteFiles{"a.zip": files.zipped()}.folder(t)+"/a.zip")

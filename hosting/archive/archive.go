@@ -173,4 +173,5 @@ func unwrap(a *Archive) (_ *Archive, err error) {
 	return inner, err
 }
 
-var siteMarks = []string{"index.html", "public/index.html", "site.toml", "app.ts", "app.js"}
+var siteMarks = []string{"index.html", "public/index.html", "site.toml", "app.ts", "app.js",
+	"wrangler.toml", "wrangler.json", "wrangler.jsonc", "_worker.js", "_worker.js/index.js"}

@@ -39,15 +39,24 @@ func (s *Service) afterMail(ctx context.Context) context.Context {
 	return s.store.SQLBackground(ctx)
 }
 
+func consistencyOf(all ...app.Statement) storage.Consistency {
+	if len(all) > 0 && all[0].Latest {
+		return storage.ConsistencyLinearizable
+	}
+	return ""
+}
+
 // Query implements [app.Database].
 func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Result) error {
+	var consistency storage.Consistency
 	if !plainWrite.MatchString(s.SQL) {
+		consistency = consistencyOf(s)
 		if err := e.readers.Acquire(ctx, 1); err != nil {
 			return err
 		}
 		defer e.readers.Release(1)
 	}
-	session, err := e.openSQL(ctx, "")
+	session, err := e.openSQL(ctx, consistency)
 	if err != nil {
 		return err
 	}
@@ -64,7 +73,7 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 
 // Batch implements [app.Database].
 func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*app.Result) error {
-	session, err := e.openSQL(ctx, "")
+	session, err := e.openSQL(ctx, consistencyOf(all...))
 	if err != nil {
 		return err
 	}

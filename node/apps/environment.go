@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +15,7 @@ import (
 	"trivet/app/monitor"
 	"trivet/hosting"
 	"trivet/hosting/sitelog"
+	"trivet/internal/workers"
 	"trivet/node/sites"
 	"trivet/storage"
 )
@@ -95,18 +97,35 @@ func (e *environment) newRunner(
 	ctx context.Context, d *hosting.Deployment, settings *storage.AppSettings,
 ) (*app.Runner, error) {
 	s := e.service
-	program, err := s.readFile(ctx, d, sites.BuildFolder+programFile)
+	program, err := s.readFile(ctx, d, sites.BuildFolder+workers.Program)
 	if err != nil {
 		return nil, err
 	}
 	limits, err := parseLimits(settings.Limits)
+	deployed := notReplaced(d.Manifest.For(e.key.Name), settings)
+	variables := maps.Clone(settings.Variables)
+	maps.Copy(variables, deployed.Variables)
 	return s.pool.NewRunner(app.Config{
 		Program: program, Deployment: d.Number,
-		Variables: settings.Variables, Secrets: settings.Secrets, Limits: limits,
+		Variables: variables, Bindings: deployed.Bindings, Secrets: settings.Secrets, Limits: limits,
 		ShowErrors: e.key.Name == storage.Development,
 		Database:   e, Send: e.send, Files: s.sites.Server.Files(d), Cache: &e.cache,
-		Transport: s.transport, Log: e.log, Monitor: &e.monitor,
+		Split: statementsOf, Transport: s.transport, Log: e.log, Monitor: &e.monitor,
 	}), err
+}
+
+// notReplaced returns a deployment's configuration without the variables that the environment sets.
+func notReplaced(d workers.Environment, own *storage.AppSettings) workers.Environment {
+	replaced := func(name string) bool {
+		_, set := own.Variables[name]
+		return set || own.Secrets[name] != ""
+	}
+	d.Variables = maps.Clone(d.Variables)
+	maps.DeleteFunc(d.Variables, func(name, _ string) bool { return replaced(name) })
+	d.Bindings = slices.DeleteFunc(slices.Clone(d.Bindings), func(b workers.Binding) bool {
+		return b.Kind == workers.JSON && replaced(b.Name)
+	})
+	return d
 }
 
 func (e *environment) close() {

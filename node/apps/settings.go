@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"trivet/app"
+	"trivet/internal/workers"
 	"trivet/node/sites"
 	"trivet/storage"
 )
@@ -54,6 +55,8 @@ type Settings struct {
 	Schedules []string             `json:"schedules"`
 	Senders   []string             `json:"senders"`
 	Inboxes   []string             `json:"inboxes"`
+	// Deployed holds what the current deployment's wrangler configuration adds.
+	Deployed workers.Environment `json:"deployed,omitzero"`
 }
 
 func (s *Service) authorize(
@@ -72,12 +75,17 @@ func (s *Service) show(ctx context.Context, in Target) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	deployed, err := s.environment(site, in.Environment).deployed(ctx, site)
+	if err != nil {
+		return nil, err
+	}
 	limits, err := parseLimits(stored.Limits)
 	return &Settings{
+		Deployed:  notReplaced(deployed, stored),
 		Variables: stored.Variables,
 		Secrets:   slices.Sorted(maps.Keys(stored.Secrets)),
 		Limits:    limits.All(),
-		Schedules: slices.Sorted(maps.Keys(stored.Schedules)),
+		Schedules: schedulesOf(stored, false),
 		Senders:   slices.Sorted(maps.Keys(stored.Senders)),
 		Inboxes:   slices.Sorted(maps.Keys(stored.Inboxes)),
 	}, err
@@ -90,12 +98,15 @@ func (s *Service) set(ctx context.Context, in Change) (*Settings, error) {
 	}
 	c := storage.AppChange{Of: s.environment(site, in.Environment).key,
 		Variables: in.Variables, Secrets: in.Secrets, Unset: in.Unset}
-	if in.Schedules != nil {
-		c.Schedules = &in.Schedules
-	}
 	old, err := s.store.Apps.Settings(ctx, c.Of)
 	if err != nil {
 		return nil, err
+	}
+	if in.Schedules != nil {
+		c.Schedules = new(append(slices.Clip(in.Schedules), schedulesOf(old, true)...))
+	}
+	if in.Limits[string(app.JobCPU)] != "" && s.store.Level() < workers.Level {
+		return nil, invalid("set job-cpu", errors.New("upgrade all nodes first"))
 	}
 	if err := in.check(old); err != nil {
 		return nil, invalid("nothing was changed", err)

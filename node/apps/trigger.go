@@ -36,7 +36,7 @@ func (s *Service) trigger(ctx context.Context, site *storage.Site) {
 		}
 		for text := range settings.Schedules {
 			e.alone(ctx, "schedule "+text, func() error {
-				return e.runSchedule(ctx, text, settings.Schedules[text])
+				return e.runSchedule(ctx, settings, text)
 			})
 		}
 		for address := range settings.Inboxes {
@@ -107,14 +107,25 @@ func zoned(text string) string {
 }
 
 // runSchedule runs a schedule if it is due, at most once in the cluster.
-func (e *environment) runSchedule(ctx context.Context, text string, last time.Time) error {
-	schedule, err := parseSchedule(text)
+func (e *environment) runSchedule(ctx context.Context, s *storage.AppSettings, text string) error {
+	written, deployed := strings.CutPrefix(text, deployedMark)
+	standard := written
+	if deployed {
+		standard = fromCloudflare(written)
+	}
+	schedule, err := parseSchedule(standard)
 	if err != nil {
 		return err
 	}
-	due := schedule.Next(last)
+	due := schedule.Next(s.Schedules[text])
 	if due.IsZero() || due.After(e.service.sites.Now()) {
 		return nil
+	}
+	if applies, err := e.inForce(ctx, s, text); !applies {
+		if err == nil { // skip the run, so that a rollback does not make up for it
+			_, err = e.service.store.Apps.Claim(ctx, e.key, text, due)
+		}
+		return err
 	}
 	runner, err := e.shownRunner(ctx)
 	if err != nil && !errors.Is(err, app.ErrNoHandler) {
@@ -124,7 +135,7 @@ func (e *environment) runSchedule(ctx context.Context, text string, last time.Ti
 		return err
 	}
 	if err == nil {
-		err = runner.Scheduled(ctx, text, due)
+		err = runner.Scheduled(ctx, written, due)
 	}
 	if errors.Is(err, app.ErrNoHandler) {
 		return err

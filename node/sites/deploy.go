@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
-	"os"
 
 	"trivet/hosting"
-	"trivet/hosting/archive"
+	"trivet/internal/workers"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -22,7 +20,6 @@ const (
 	PathDeploy = "/site/deploy"
 	// maxUploads limits the uploaded ZIP files on a node's disk at a time.
 	maxUploads = 4
-	spoolStep  = 16 << 20
 )
 
 // ServeDeploy answers [PathDeploy].
@@ -54,16 +51,15 @@ func (s *Service) Deploy(
 			return nil, ctx.Err()
 		}
 	}
-	spool, err := os.CreateTemp(s.Dir.Path("local/spool"), "site-*")
+	source, err := s.receive(zip)
 	if err != nil {
 		return nil, err
 	}
-	defer spool.Close()
-	source, err := s.receive(spool, zip)
-	if err == nil {
-		err = s.mayStillDeploy(ctx, name)
+	defer func() { source.spool.Close() }()
+	if err := s.mayStillDeploy(ctx, name); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	if err := s.repack(ctx, source, environment); err != nil {
 		return nil, err
 	}
 	number, err := s.store(ctx, site, source)
@@ -88,33 +84,8 @@ func (s *Service) ownSlot(ctx context.Context) (chan struct{}, error) {
 	return slot.(chan struct{}), err
 }
 
-// receive copies an upload to a file, which is unlinked first so that a crash cannot leave it
-// behind.
-func (s *Service) receive(spool *os.File, zip io.Reader) (*archive.Archive, error) {
-	size, err := int64(0), os.Remove(spool.Name())
-	for err == nil && size <= archive.MaxBytes {
-		if err := s.Room(); err != nil {
-			return nil, &storage.Error{Op: "deploy", Kind: storage.KindDiskFull, Err: err}
-		}
-		var n int64
-		n, err = io.CopyN(spool, zip, spoolStep)
-		size += n
-	}
-	if err != io.EOF {
-		return nil, invalid("receive the ZIP",
-			cmp.Or(err, fmt.Errorf("the upload is larger than %d GiB", archive.MaxBytes>>30)))
-	}
-	source, err := archive.Open(spool, size)
-	if err != nil {
-		return nil, invalid("nothing was deployed", err)
-	}
-	return source, nil
-}
-
 // store validates, builds and stores an upload, and returns its deployment number.
-func (s *Service) store(
-	ctx context.Context, site *storage.Site, source *archive.Archive,
-) (int, error) {
+func (s *Service) store(ctx context.Context, site *storage.Site, source *upload) (int, error) {
 	d, err := s.examine(ctx, source)
 	if err != nil {
 		return 0, err
@@ -124,7 +95,7 @@ func (s *Service) store(
 		return 0, err
 	}
 	draft := s.Store.Sites.NewDraft()
-	if err := s.forms.discover(ctx, d, source, draft); err != nil {
+	if err := s.forms.discover(ctx, d, source.Archive, draft); err != nil {
 		return 0, err
 	}
 	for _, path := range source.Paths {
@@ -137,25 +108,38 @@ func (s *Service) store(
 			return 0, err
 		}
 	}
+	if d.Manifest != nil {
+		if err := draft.Add(ctx, workers.ManifestFile, bytes.NewReader(source.Manifest)); err != nil {
+			return 0, err
+		}
+	}
 	return draft.Commit(ctx, site.ID, journal.Actor(ctx), d.Trusted)
 }
 
 // examine rejects an upload with server code that would not run, or with rules that are invalid or
 // exceed the uploader's rights.
-func (s *Service) examine(
-	ctx context.Context, source *archive.Archive,
-) (*hosting.Deployment, error) {
+func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deployment, error) {
 	paths := map[string]storage.SiteFile{}
 	for _, path := range source.Paths {
 		paths[path] = storage.SiteFile{}
 	}
-	d, err := hosting.Interpret(paths,
-		func(path string) ([]byte, error) { return fs.ReadFile(source, path) })
+	if len(source.Manifest) > 0 {
+		if s.Store.Level() < workers.Level {
+			return nil, notDeployed(errOldNodes)
+		}
+		paths[workers.ManifestFile] = storage.SiteFile{}
+	}
+	d, err := hosting.Interpret(paths, func(path string) ([]byte, error) {
+		if path == workers.ManifestFile {
+			return source.Manifest, nil
+		}
+		return fs.ReadFile(source, path)
+	})
 	if err == nil {
 		err = d.Refusal
 	}
 	if err != nil {
-		return nil, invalid("nothing was deployed", err)
+		return nil, notDeployed(err)
 	}
 	d.Trusted = s.requireAdministrator(ctx, "deploy") == nil
 	return d, s.upstreams.checkUpstreams(ctx, d.Rules(), d.Trusted)

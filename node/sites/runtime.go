@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"trivet/hosting"
+	"trivet/internal/workers"
 	"trivet/storage"
 )
 
@@ -16,7 +17,7 @@ const BuildFolder = ".build/"
 
 // Runtime runs the applications of deployments.
 type Runtime interface {
-	// Build is called for an upload with an application, before anything is stored: d.Stored has
+	// Build is called for an upload of source, before anything is stored: d.Stored has
 	// only the paths, and source has the contents. It returns additional files by name.
 	Build(ctx context.Context, d *hosting.Deployment, source fs.FS) (map[string][]byte, error)
 	// Prepare is called before every switch, with or without an application. An error prevents the
@@ -46,13 +47,15 @@ type Switch struct {
 var errNoRuntime = errors.New("this node cannot run applications")
 
 func (s *Service) build(
-	ctx context.Context, d *hosting.Deployment, source fs.FS,
+	ctx context.Context, d *hosting.Deployment, source *upload,
 ) (map[string][]byte, error) {
 	switch {
 	case d.App == "":
 		return nil, nil
 	case s.Runtime == nil:
 		return nil, invalid("deploy "+d.App, errNoRuntime)
+	case len(source.Program) > 0:
+		return map[string][]byte{workers.Program: source.Program}, nil
 	}
 	return s.Runtime.Build(ctx, d, source)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"trivet/hosting/sitelog"
+	"trivet/internal/workers"
 	"trivet/node/config"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -146,6 +147,11 @@ func (s *Service) compare(ctx context.Context, to Switch) (*Result, error) {
 		if _, has := to.Deployment.Stored[path]; !has && !strings.HasPrefix(path, BuildFolder) {
 			r.Removed++
 		}
+	}
+	const program = BuildFolder + workers.Program
+	if r.Added+r.Changed+r.Removed == 0 && (before[program].Hash != to.Deployment.Stored[program].Hash ||
+		before[workers.ManifestFile].Hash != to.Deployment.Stored[workers.ManifestFile].Hash) {
+		r.Changed++ // a source or the configuration, which is not stored as a file
 	}
 	return r, err
 }

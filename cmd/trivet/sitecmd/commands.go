@@ -17,6 +17,7 @@ func Commands(in *cli.Invocation, throwAway ThrowAway) []*cobra.Command {
 	site.AddCommand(
 		c.addCommand(),
 		c.deployCommand(),
+		c.packCommand(),
 		c.promoteCommand(),
 		c.rollbackCommand(),
 		c.WithRemoved("site", cli.Command("list", "List the sites", 0, 0, c.list)),

@@ -1,19 +1,16 @@
 package sitecmd
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/hosting/archive"
+	"trivet/internal/project"
 	"trivet/node/control"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -21,10 +18,10 @@ import (
 
 func (c siteCommands) deployCommand() *cobra.Command {
 	cmd := cli.Command("deploy NAME DIR", "Publish a directory or a ZIP file atomically", 2, 2, nil)
-	to := cmd.Flags().String("to", storage.Production,
-		"the `ENVIRONMENT`: production, staging or development")
+	options := projectFlags(cmd)
+	targetFlag(cmd, options)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		result, err := c.deploy(cmd.Context(), args[0], *to, args[1])
+		result, err := c.deploy(cmd.Context(), args[0], args[1], *options)
 		if err != nil {
 			return err
 		}
@@ -34,37 +31,25 @@ func (c siteCommands) deployCommand() *cobra.Command {
 }
 
 func (c siteCommands) deploy(
-	ctx context.Context, site, environment, source string,
+	ctx context.Context, site, source string, o project.Options,
 ) (result sites.Result, err error) {
+	if err := sites.CheckEnvironment(&o.Target); err != nil {
+		return result, err
+	}
 	zip, w := io.Pipe()
 	packed := make(chan error, 1)
 	go func() {
-		err := pack(w, source)
+		err := pack(w, source, o)
 		w.CloseWithError(err)
 		packed <- err
 	}()
-	query := url.Values{"site": {site}, "to": {environment}}
+	query := url.Values{"site": {site}, "to": {o.Target}}
 	err = control.NewClient(c.Dir).Upload(ctx, sites.PathDeploy+"?"+query.Encode(), zip, &result)
 	zip.Close()
 	if cause := <-packed; cause != nil && !errors.Is(cause, io.ErrClosedPipe) {
 		err = fmt.Errorf("nothing was deployed: %w", cause)
 	}
 	return result, err
-}
-
-// pack writes source to w: a directory as a ZIP archive, a file unchanged.
-func pack(w io.Writer, source string) error {
-	file, err := os.Open(source)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if info, err := file.Stat(); err == nil && info.IsDir() {
-		buffered := bufio.NewWriterSize(w, 64<<10)
-		return cmp.Or(archive.Pack(buffered, os.DirFS(source)), buffered.Flush())
-	}
-	_, err = io.Copy(w, file)
-	return err
 }
 
 func (c siteCommands) promoteCommand() *cobra.Command {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/hosting/archive"
+	"trivet/internal/project"
 	"trivet/node/apps"
 	"trivet/node/clock"
 	"trivet/node/config"
@@ -39,6 +41,8 @@ func (c siteCommands) devCommand(throwAway ThrowAway) *cobra.Command {
 	port := cmd.Flags().Uint16("port", 8787, "the `PORT` on loopback; a free one if it is taken")
 	in := apps.Change{Target: apps.Target{Name: devSite, Environment: storage.Development}}
 	complete := c.changeFlags(cmd, &in)
+	options := projectFlags(cmd)
+	options.Target = storage.Development
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
 			return config.Usagef("%s is not a directory", args[0])
@@ -50,7 +54,7 @@ func (c siteCommands) devCommand(throwAway ThrowAway) *cobra.Command {
 			if err := c.addDevSite(cmd.Context(), in); err != nil {
 				return err
 			}
-			return c.watch(cmd, args[0])
+			return c.watch(cmd, args[0], *options)
 		})
 	}
 	return cmd
@@ -69,12 +73,19 @@ func (c siteCommands) addDevSite(ctx context.Context, settings apps.Change) erro
 }
 
 // watch deploys a directory whenever it has changed, and prints the log.
-func (c siteCommands) watch(cmd *cobra.Command, dir string) error {
+func (c siteCommands) watch(cmd *cobra.Command, dir string, o project.Options) error {
 	ctx, log := cmd.Context(), sites.LogQuery{Name: devSite}
 	var before versions
 	for running := true; running; running = clock.Sleep(ctx, watchInterval) {
-		if now := versionsIn(dir); before == nil || !maps.Equal(now, before) {
-			if err := c.reload(ctx, dir, before.migrationChanged(now)); err != nil {
+		now, migrations := versionsIn(dir), apps.MigrationFolder
+		if p, _ := project.Open(os.DirFS(dir), o); p != nil { // the deployment reports the error
+			migrations = p.Migrations + "/"
+			if info, err := os.Stat(filepath.Join(dir, p.Entry)); err == nil { // a build may hide it
+				now[p.Entry] = versionOf(info)
+			}
+		}
+		if before == nil || !maps.Equal(now, before) {
+			if err := c.reload(ctx, dir, o, before.changedIn(migrations, now)); err != nil {
 				fmt.Fprintln(c.Err, err)
 			}
 			before = now
@@ -86,7 +97,9 @@ func (c siteCommands) watch(cmd *cobra.Command, dir string) error {
 	return nil
 }
 
-func (c siteCommands) reload(ctx context.Context, dir string, resetDatabase bool) error {
+func (c siteCommands) reload(
+	ctx context.Context, dir string, o project.Options, resetDatabase bool,
+) error {
 	var site storage.Site
 	if err := c.Ask(ctx, "site.show", control.Named{Name: devSite}, &site); err != nil {
 		return err
@@ -97,7 +110,7 @@ func (c siteCommands) reload(ctx context.Context, dir string, resetDatabase bool
 			return err
 		}
 	}
-	result, err := c.deploy(ctx, devSite, storage.Development, dir)
+	result, err := c.deploy(ctx, devSite, dir, o)
 	if err != nil {
 		return err
 	}
@@ -106,6 +119,8 @@ func (c siteCommands) reload(ctx context.Context, dir string, resetDatabase bool
 
 // versions maps file paths to modification times and sizes.
 type versions map[string][2]int64
+
+func versionOf(info fs.FileInfo) [2]int64 { return [2]int64{info.ModTime().UnixNano(), info.Size()} }
 
 func versionsIn(dir string) versions {
 	all := versions{}
@@ -116,7 +131,7 @@ func versionsIn(dir string) versions {
 		}
 		hidden, packages := archive.Hidden(name), entry.Name() == "node_modules"
 		if info, err := entry.Info(); err == nil && !hidden && (packages || !entry.IsDir()) {
-			all[name] = [2]int64{info.ModTime().UnixNano(), info.Size()}
+			all[name] = versionOf(info)
 		}
 		if entry.IsDir() && (hidden || packages) {
 			return fs.SkipDir
@@ -126,9 +141,10 @@ func versionsIn(dir string) versions {
 	return all
 }
 
-func (v versions) migrationChanged(now versions) bool {
+// changedIn reports whether an SQL file in a folder has changed or is gone.
+func (v versions) changedIn(folder string, now versions) bool {
 	for name, version := range v {
-		if strings.HasPrefix(name, apps.MigrationFolder) && now[name] != version {
+		if strings.HasPrefix(name, folder) && strings.HasSuffix(name, ".sql") && now[name] != version {
 			return true
 		}
 	}

@@ -125,6 +125,15 @@ func writeAppSettings(w io.Writer, s apps.Settings) {
 			fmt.Fprintf(w, "%s\t%s\n", kinds[i], entry)
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(s.Deployed.Variables)) {
+		fmt.Fprintf(w, "deployed\tvariable %s=%q\n", name, s.Deployed.Variables[name])
+	}
+	for _, b := range s.Deployed.Bindings {
+		fmt.Fprintf(w, "deployed\tbinding %s (%s)\n", b.Name, b.Kind)
+	}
+	for _, cron := range s.Deployed.Crons {
+		fmt.Fprintf(w, "deployed\tcron %q\n", cron)
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Limits)) {
 		fmt.Fprintf(w, "limit\t%s=%s\n", name, s.Limits[name])
 	}

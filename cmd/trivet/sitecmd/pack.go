@@ -1,0 +1,114 @@
+package sitecmd
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"trivet/app/child/bundle"
+	"trivet/cmd/trivet/cli"
+	"trivet/hosting/archive"
+	"trivet/internal/project"
+	"trivet/node/config"
+	"trivet/node/sites"
+	"trivet/storage"
+)
+
+// projectFlags adds the flags that select a Workers project's configuration.
+func projectFlags(cmd *cobra.Command) *project.Options {
+	o := new(project.Options)
+	cmd.Flags().StringVar(&o.Config, "config", "", "wrangler's configuration `FILE`, relative to DIR")
+	cmd.Flags().StringVar(&o.Env, "env", "", "the `NAME` of the environment in that configuration")
+	return o
+}
+
+func targetFlag(cmd *cobra.Command, o *project.Options) {
+	cmd.Flags().StringVar(&o.Target, "to", storage.Production,
+		"the `ENVIRONMENT`: production, staging or development")
+}
+
+func (c siteCommands) packCommand() *cobra.Command {
+	cmd := cli.Command("pack DIR FILE", "Bundle a directory into a ZIP file to upload", 2, 2, nil)
+	options := projectFlags(cmd)
+	targetFlag(cmd, options)
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		if filepath.Ext(args[1]) != ".zip" {
+			return config.Usagef("the name of the file must end in .zip")
+		}
+		if err := sites.CheckEnvironment(&options.Target); err != nil {
+			return err
+		}
+		if err := packInto(args[1], args[0], *options); err != nil {
+			return err
+		}
+		return c.Print(map[string]string{"file": args[1]},
+			func(w io.Writer) { fmt.Fprintln(w, "wrote", args[1]) })
+	}
+	return cmd
+}
+
+// packInto writes a ZIP file. The file may be inside dir, so it has a hidden name until it is
+// complete, and its predecessor is removed first.
+func packInto(name, dir string, o project.Options) error {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return config.Usagef("%s is not a directory", dir)
+	}
+	if err := os.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	file, err := os.CreateTemp(filepath.Dir(name), ".pack-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	if err := cmp.Or(pack(file, dir, o), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), name)
+}
+
+// pack writes source to w: a directory as a ZIP archive, a file unchanged.
+func pack(w io.Writer, source string, o project.Options) error {
+	file, err := os.Open(source)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if info, err := file.Stat(); err == nil && info.IsDir() {
+		buffered := bufio.NewWriterSize(w, 64<<10)
+		return cmp.Or(packFolder(buffered, source, o), buffered.Flush())
+	}
+	if o.Config+o.Env != "" {
+		return errors.New("--config and --env need a directory, not a ZIP file")
+	}
+	_, err = io.Copy(w, file)
+	return err
+}
+
+func packFolder(w io.Writer, dir string, o project.Options) error {
+	root, err := os.OpenRoot(dir) // so that no link leads to assets outside it
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	p, err := project.Open(root.FS(), o)
+	switch {
+	case err != nil:
+		return err
+	case p == nil:
+		return archive.Pack(w, root.FS())
+	case p.Entry == "":
+		return p.Pack(w, nil, nil)
+	}
+	program, sources, err := bundle.Folder(dir, p.Entry, p.Bundling)
+	if err != nil {
+		return err
+	}
+	return p.Pack(w, program, sources)
+}
