@@ -104,6 +104,8 @@ var connectionKinds = []connectionKind{
 		open: func(c *liveConnection) {
 			c.upload("PROPFIND /dav/", "application/xml", "Depth: 0")
 		}},
+	{name: "JMAP events", service: auth.ServiceJMAP, credentials: mailCredentials,
+		open: func(c *liveConnection) { c.request("200", "GET /jmap/events", "localhost", "Connection: close") }},
 	{name: "webmail events", service: auth.ServiceWeb, credentials: sessionCredential,
 		open: func(c *liveConnection) { c.request("200", "GET /mail/events", "localhost") }},
 	{name: "web form", service: auth.ServiceWeb, credentials: sessionCredential, expires: true,
@@ -256,7 +258,7 @@ func (c *liveConnection) authorization(host string) string {
 	switch c.credential {
 	case bySession:
 		return "Cookie: " + c.cookies(host)
-	case byToken, byOAuthDevice:
+	case byToken, byOAuth, byOAuthDevice:
 		return "Authorization: Bearer " + c.secrets[c.credential]
 	}
 	return "Authorization: Basic " + base64Of(c.address+":"+c.secrets[c.credential])
