@@ -46,6 +46,7 @@ var services = map[string]service{
 	"cache.put":    {serve: typed((*event).cachePut), ordered: true},
 	"cache.delete": {serve: typed((*event).cacheDelete), ordered: true},
 	"cache.list":   {serve: typed((*event).cacheList), ordered: true},
+	"storage":      {serve: typed((*event).storage), ordered: true},
 	"files":        {serve: typed((*event).files), ordered: true, keeps: fileCost},
 	"fetch":        {serve: typed((*event).fetch), keeps: FetchWindow},
 	"read":         {serve: typed((*event).read)},

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"trivet/app/monitor"
@@ -27,13 +28,14 @@ var (
 // it, in either order: work can continue after a response, and a response can be slow to send.
 type event struct {
 	*Runner
-	process  *process
-	id       uint32
-	cpuLimit LimitError
-	public   http.Handler // env.FILES
-	gzip     bool         // the client accepts gzip
-	message  *Message     // set for the email handler
-	raw      []byte       // the message's bytes
+	process      *process
+	id           uint32
+	cpuLimit     LimitError
+	public       http.Handler // env.FILES
+	gzip         bool         // the client accepts gzip
+	message      *Message     // set for the email handler
+	raw          []byte       // the message's bytes
+	storageCalls atomic.Int64
 
 	ctx     context.Context // context of the event's calls
 	cancel  context.CancelCauseFunc

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"maps"
 	"net/http"
@@ -47,6 +48,9 @@ type Config struct {
 	Transport http.RoundTripper // used by fetch
 	Log       func(level, text string)
 	Monitor   *monitor.Monitor
+	// Storage runs an operation on a KV namespace or an R2 bucket. A get also returns the bytes.
+	Storage func(ctx context.Context, store string, request json.RawMessage, body []byte) (
+		json.RawMessage, *io.LimitedReader, error)
 }
 
 // Runner runs a program. It starts a child when it needs one.

@@ -18,7 +18,8 @@ var scripts embed.FS
 // modules lists the files in js in dependency order.
 var modules = []string{
 	"idl", "loop", "events", "console", "readable", "writable", "encoding", "url", "blob", "clone",
-	"headers", "body", "fetch", "crypto", "database", "env", "caches", "workers", "main",
+	"headers", "body", "fetch", "crypto", "database", "store", "kv", "r2object", "r2",
+	"env", "caches", "workers", "main",
 }
 
 const (

@@ -81,6 +81,7 @@ var arrows = map[string][]string{
 	"internal/jmap":          {"auth", "internal/oauth", "storage", "storage/message"},
 	"internal/jmap/jmaptest": {"internal/jmap", "auth", "storage", "storage/storagetest"},
 
+	"internal/appstore":  {"storage", "storage/database"},
 	"internal/jscontact": {"format/contacts", "format/contentline"},
 	"internal/jmap/jmapcontacts": {"internal/jmap", "internal/jscontact", "internal/oauth", "groupware",
 		"format/contacts", "storage", "storage/collection", "storage/message"},

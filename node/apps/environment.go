@@ -31,6 +31,7 @@ type environment struct {
 	finishing      singleflight.Group // deduplicates checks for a pending switch
 	running        sync.Map           // running triggers, by name
 	noEmailHandler atomic.Int64       // number of a deployment known to have no email handler
+	swept          atomic.Int64       // the start of the interval with the last sweep
 
 	mu       sync.Mutex
 	settings *storage.AppSettings // the settings that the runners were created with
@@ -110,7 +111,7 @@ func (e *environment) newRunner(
 		Variables: variables, Bindings: deployed.Bindings, Secrets: settings.Secrets, Limits: limits,
 		ShowErrors: e.key.Name == storage.Development,
 		Database:   e, Send: e.send, Files: s.sites.Server.Files(d), Cache: &e.cache,
-		Split: statementsOf, Transport: s.transport, Log: e.log, Monitor: &e.monitor,
+		Split: statementsOf, Transport: s.transport, Log: e.log, Monitor: &e.monitor, Storage: e.stores().Call,
 	}), err
 }
 

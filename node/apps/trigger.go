@@ -34,6 +34,9 @@ func (s *Service) trigger(ctx context.Context, site *storage.Site) {
 		if shown == 0 {
 			continue
 		}
+		if stored.Database != "" {
+			e.sweep(ctx)
+		}
 		for text := range settings.Schedules {
 			e.alone(ctx, "schedule "+text, func() error {
 				return e.runSchedule(ctx, settings, text)

@@ -5,6 +5,9 @@ import { Database } from './database.js'
 import { isIncoming, roundTrip } from './fetch.js'
 import { fieldsOf, fromFields } from './headers.js'
 import { concat, native } from './idl.js'
+import { KVNamespace } from './kv.js'
+import { R2Bucket } from './r2.js'
+import { Store } from './store.js'
 
 function addressOf(who) {
   return typeof who === 'object' ? { name: who.name, email: who.email } : { email: `${who}` }
@@ -99,6 +102,8 @@ const binders = {
   assets: task => new Assets(task),
   d1: task => new Database(task, true),
   json: (task, { value }) => value,
+  kv: (task, { name }) => new KVNamespace(new Store(task, name)),
+  r2: (task, { name }) => new R2Bucket(new Store(task, name)),
 }
 
 let variables
