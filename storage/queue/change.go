@@ -130,6 +130,9 @@ func (r *recording) change(change QueueChange, id int64, q queued) (bool, error)
 	default:
 		return false, nil
 	}
+	if err == nil && kind == EventDropped && !done {
+		err = emitResult(r.Tx, q.queue, Result{Recipient: q.address, Kind: ResultBounced, Reply: DroppedReply})
+	}
 	if err != nil {
 		return false, err
 	}

@@ -36,6 +36,7 @@ type (
 		Plans      []scripts.Plan            `cbor:"13,keyasint,omitempty"`
 		Marks      []scripts.Mark            `cbor:"14,keyasint,omitempty"`
 		Calendar   *calendarMark             `cbor:"20,keyasint,omitempty"`
+		Feedback   *feedback                 `cbor:"21,keyasint,omitempty"`
 	}
 	trailStart struct {
 		ID      string `cbor:"1,keyasint"`
@@ -81,9 +82,11 @@ type (
 
 // Layout implements [engine.Layered]. Layout 2 adds verdicts and filings, layout 3 the original
 // sender and recipients, layout 4 labels, calendar parts and forwards, and layout 5 the subject,
-// the author and the rules for the trace, and the results of scripts.
+// the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback.
 func (b dispatch) Layout() uint8 {
 	switch {
+	case b.Feedback != nil:
+		return 6
 	case b.Trail.Subject != "", b.Trail.Author != "", len(b.Plans)+len(b.Marks) > 0,
 		slices.ContainsFunc(b.Filings, func(f mailbox.Filing) bool { return f.Position != 0 }):
 		return 5
@@ -153,6 +156,9 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 		body.Reports = append(body.Reports, reported(r))
 	}
 	var err error
+	if body.Feedback, err = s.readFeedback(d); err != nil {
+		return body, err
+	}
 	body.Outbound, err = s.encodeOutbound(d.Outbound)
 	return body, err
 }
@@ -252,12 +258,14 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	}
 	trail := t.NewID()
 	delivered := make([]string, len(b.Accounts))
+	var stored []int64
 	for i, account := range b.Accounts {
 		l, err := b.store(t, id, account)
 		if err == nil {
 			err = noteLanding(t, trail, b, l)
 		}
 		if err == nil && l.uid != 0 {
+			stored = append(stored, account)
 			err = b.tellCalendar(t, id, account, l.to.ID)
 		}
 		if err != nil {
@@ -287,6 +295,9 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 		return nil, err
 	}
 	if err := emitSent(t, b, id, delivered); err != nil {
+		return nil, err
+	}
+	if err := b.emitEvents(t, id, stored, delivered); err != nil {
 		return nil, err
 	}
 	return out, settleReports(t, b.Reports)

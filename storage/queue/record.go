@@ -93,6 +93,10 @@ func (r *recording) result(q QueueResult) (bool, error) {
 	}
 	err = addEvent(r.Tx, trail, Event{At: time.UnixMilli(q.At), Node: r.node, Kind: kind,
 		Address: address, Remote: q.Remote, Text: q.Reply})
+	if err == nil {
+		err = emitResult(r.Tx, queue,
+			Result{Recipient: address, Kind: resultKinds[kind], Remote: q.Remote, Reply: q.Reply})
+	}
 	if err == nil && state != StateDue && q.Notice == 0 {
 		err = r.close(q.Recipient, queue, doubtful)
 	}

@@ -44,6 +44,10 @@ type (
 	}
 )
 
+// Committed tells an [engine.Cache] that a database has changed. It is for Trivet's own packages, and
+// may change.
+type Committed struct{ ID int64 }
+
 // applyChangeDatabase applies an effect if the database still has the version that it was computed
 // on. It returns the new version, or 0 on a conflict.
 func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
@@ -79,6 +83,7 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 		return uint64(0), setQuarantine(t, b.ID, err.Error())
 	}
 	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect})
+	t.Note(Committed{b.ID})
 	if _, err = t.DB.Exec(
 		"UPDATE database SET version = version + 1, pages = ?, changed = ? WHERE id = ?",
 		b.Pages, t.Index, b.ID); err != nil {

@@ -1,6 +1,7 @@
 package submit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -20,6 +21,8 @@ type Request struct {
 	// NullSender sends the message with an empty envelope sender, as for a read receipt. Sender is
 	// still checked.
 	NullSender bool
+	// ID names the message in its trace and its Received field. It must be unguessable; empty: a new one.
+	ID string
 }
 
 // Check returns the error that Send would return for the envelope of r. It does not read r.Message.
@@ -102,7 +105,7 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 	if r.User.ID == 0 { // it would be taken for another server, whose sender is not checked
 		return nil, errNotOwner(r.User, r.Sender)
 	}
-	id := NewID() + "-1"
+	id := cmp.Or(r.ID, NewID()+"-1")
 	source := Source{User: r.User, Helo: s.cfg.Hostname, Protocol: r.Via}
 	t, err := s.Begin(ctx, id, source, Sender{Path: from, UTF8: true})
 	if err != nil {
