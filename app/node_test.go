@@ -55,8 +55,12 @@ func inTrivet(t *testing.T, program, body string) []string {
 func TestInterfacesAsInNode(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
-	keys := inNode(t, "keys.js", "")[0]
-	want, got := inNode(t, "interfaces.js", keys), inTrivet(t, "interfaces.js", keys)
+	compareWithNode(t, "interfaces.js", inNode(t, "keys.js", "")[0])
+}
+
+func compareWithNode(t *testing.T, program, body string) {
+	t.Helper()
+	want, got := inNode(t, program, body), inTrivet(t, program, body)
 	for i := range want {
 		if got[i] != want[i] {
 			t.Errorf("\n here %s\n Node %s", got[i], want[i])

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"trivet/app/child/builtin"
 	"trivet/app/child/bundle"
 	"trivet/app/child/native"
 	"trivet/app/child/quickjs"
@@ -15,10 +16,10 @@ import (
 //go:embed js
 var scripts embed.FS
 
-// modules lists the files in js in dependency order.
+// modules lists the files in js that every application needs, in dependency order.
 var modules = []string{
 	"idl", "loop", "events", "console", "readable", "writable", "encoding", "url", "blob", "clone",
-	"headers", "body", "fetch", "crypto", "database", "store", "kv", "r2object", "r2",
+	"headers", "body", "fetch", "lazy", "database", "store", "kv", "r2object", "r2",
 	"env", "caches", "workers", "main",
 }
 
@@ -36,6 +37,7 @@ type loop struct {
 	setup   wire.Setup
 	program *bundle.Program
 	isolate *quickjs.Isolate
+	budget  native.Budget
 	// Functions exported by main.js.
 	dispatch, settle, rejected quickjs.Value
 
@@ -64,6 +66,8 @@ func serve(node *link, m *meter, setup wire.Setup, load wire.Frame) (err error) 
 
 func (l *loop) boot() error {
 	l.isolate = quickjs.New(l, l.setup.Memory)
+	l.isolate.SetLoader(l.source)
+	l.budget = native.Budget{Memory: l.setup.Memory, Interrupted: l.Interrupted}
 	var last quickjs.Module
 	for _, name := range modules {
 		source, err := scripts.ReadFile("js/" + name + ".js")
@@ -180,13 +184,20 @@ func (l *loop) Native(all []any) (any, error) {
 		l.alarm = time.Now().Add(time.Duration(args.Int(1)) * time.Millisecond)
 		return nil, nil
 	case "evaluate":
-		module, err := l.isolate.Evaluate(bundle.Name, l.program.Code)
+		module, err := l.isolate.Evaluate(bundle.Name, accelerate(l.program.Code))
 		return []any{module.Evaluated, module.Exports}, err
+	case "import":
+		return l.isolate.Import("trivet/" + args.String(0))
+	case "builtin":
+		module, support := builtin.Lookup(args.String(0))
+		return []any{module, support != builtin.Unknown, support == builtin.Implemented}, nil
+	case "trackContext":
+		return l.trackContext()
 	case "locate":
 		l.meter.exempt(l.program.LoadMap)
 		return l.program.Locate(args.String(0)), nil
 	}
-	return native.Call(name, args)
+	return l.budget.Call(name, args)
 }
 
 func (l *loop) send(f wire.Frame) error {

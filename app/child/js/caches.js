@@ -43,7 +43,10 @@ function variant(request, headers) {
  * @param {Headers} headers
  */
 function unmodified(request, headers) {
-  const tags = request.headers.get("if-none-match")?.replaceAll("W/", "").split(/\s*,\s*/);
+  const tags = request.headers
+    .get("if-none-match")
+    ?.replaceAll("W/", "")
+    .split(/\s*,\s*/);
   if (tags) return tags.includes(headers.get("etag")?.replace("W/", "") ?? "*");
   const since = Date.parse(request.headers.get("if-modified-since") ?? "");
   return Date.parse(headers.get("last-modified") ?? "") <= since;

@@ -1,5 +1,6 @@
 // The events that run, their calls to the node, and their timers.
 
+import { bind } from './context.js'
 import { expose, native } from './idl.js'
 
 export const tasks = new Map()
@@ -115,13 +116,13 @@ function schedule(timer) {
 
 const setTimer = repeats => (callback, delay, ...args) => {
   if (typeof callback !== 'function') throw new TypeError('a timer needs a function')
-  const run = () => callback(...args)
+  const run = bind(() => callback(...args))
   schedule({ id: ++lastID, task: current, delay: Math.max(delay | 0, 0), repeats, run })
   return lastID
 }
 
 function clearTimer(id) {
-  const index = timers.findIndex(timer => timer.id === id)
+  const index = timers.findIndex(timer => timer.id === Number(id))
   if (index >= 0) timers.splice(index, 1)
 }
 

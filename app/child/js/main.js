@@ -8,6 +8,7 @@ import { onAbort } from './events.js'
 import { aborterOf, responseState } from './fetch.js'
 import { fieldsOf } from './headers.js'
 import { expose, ignore, internal, native } from './idl.js'
+import { environment } from './lazy.js'
 import { Task, beginTurn, endTurn, runTimer, tasks } from './loop.js'
 
 let application
@@ -25,6 +26,7 @@ function invoke(name, task, argument, user) {
 const events = {
   async load(task, setup) {
     configure(task, setup)
+    Object.assign(environment, setup.variables)
     const [evaluated, exports] = native('evaluate')
     await evaluated
     application = exports.default

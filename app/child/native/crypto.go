@@ -2,22 +2,24 @@ package native
 
 import (
 	"crypto"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/hmac"
-	"crypto/pbkdf2"
+	_ "crypto/md5" // these register the hashes
 	"crypto/rand"
-	_ "crypto/sha1" // these register the hashes
+	_ "crypto/sha1"
 	_ "crypto/sha256"
+	_ "crypto/sha3"
 	_ "crypto/sha512"
 	"fmt"
 )
 
+var hashes = []crypto.Hash{crypto.SHA256, crypto.SHA1, crypto.SHA384, crypto.SHA512, crypto.MD5,
+	crypto.SHA224, crypto.SHA512_256, crypto.SHA3_256, crypto.SHA3_384, crypto.SHA3_512}
+
 // hashing wraps f in a native function whose first argument is the name of a hash.
 func hashing(f func(crypto.Hash, Args) (any, error)) func(Args) (any, error) {
 	return func(a Args) (any, error) {
-		for _, h := range []crypto.Hash{crypto.SHA1, crypto.SHA256, crypto.SHA384, crypto.SHA512} {
+		for _, h := range hashes {
 			if h.String() == a.String(0) {
 				return f(h, a[1:])
 			}
@@ -48,28 +50,10 @@ func mac(h crypto.Hash, a Args) (any, error) {
 	return state.Sum(nil), nil
 }
 
-// stretch(hash, password, salt, iterations, length) derives a key with PBKDF2.
-func stretch(h crypto.Hash, a Args) (any, error) {
-	return pbkdf2.Key(h.New, string(a.Bytes(0)), a.Bytes(1), a.Int(2), a.Int(3))
-}
-
 // expand(hash, secret, salt, info, length) derives a key with HKDF.
 func expand(h crypto.Hash, a Args) (any, error) {
+	if err := checkKeyLength(a.Int(3)); err != nil {
+		return nil, err
+	}
 	return hkdf.Key(h.New, a.Bytes(0), a.Bytes(1), string(a.Bytes(2)), a.Int(3))
-}
-
-// gcm(encrypt, key, nonce, data, additional) encrypts or decrypts with AES-GCM.
-func gcm(a Args) (any, error) {
-	block, err := aes.NewCipher(a.Bytes(1))
-	if err != nil {
-		return nil, err
-	}
-	aead, err := cipher.NewGCMWithNonceSize(block, len(a.Bytes(2)))
-	if err != nil {
-		return nil, err
-	}
-	if a.Bool(0) {
-		return aead.Seal(nil, a.Bytes(2), a.Bytes(3), a.Bytes(4)), nil
-	}
-	return aead.Open(nil, a.Bytes(2), a.Bytes(3), a.Bytes(4))
 }

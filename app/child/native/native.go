@@ -1,6 +1,7 @@
 package native
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 )
@@ -35,29 +36,40 @@ func (a Args) Bytes(i int) []byte {
 var started = time.Now()
 
 var functions = map[string]func(Args) (any, error){
-	"now":       func(Args) (any, error) { return int(time.Since(started).Milliseconds()), nil },
-	"encode":    func(a Args) (any, error) { return a.Bytes(0), nil },
-	"encoding":  encodingName,
-	"decode":    decode,
-	"parseURL":  parseURL,
-	"setURL":    setURL,
-	"unescape":  unescape,
-	"parseForm": parseForm,
-	"parseMail": parseMail,
-	"random":    random,
-	"digest":    hashing(digest),
-	"HMAC":      hashing(mac),
-	"PBKDF2":    hashing(stretch),
-	"HKDF":      hashing(expand),
-	"AES-GCM":   gcm,
-	"equal":     equal,
-	"keyKind":   keyKind,
-	"publicKey": publicKey,
-	"sign":      hashing(sign),
-	"verify":    hashing(verify),
+	"now":         func(Args) (any, error) { return int(time.Since(started).Milliseconds()), nil },
+	"encode":      func(a Args) (any, error) { return a.Bytes(0), nil },
+	"encoding":    encodingName,
+	"decode":      decode,
+	"latin1":      fromLatin1,
+	"search":      search,
+	"compare":     func(a Args) (any, error) { return bytes.Compare(a.Bytes(0), a.Bytes(1)), nil },
+	"compress":    compress,
+	"crc32":       checksum,
+	"parseURL":    parseURL,
+	"setURL":      setURL,
+	"unescape":    unescape,
+	"parseForm":   parseForm,
+	"parseMail":   parseMail,
+	"random":      random,
+	"digest":      hashing(digest),
+	"HMAC":        hashing(mac),
+	"PBKDF2":      hashing(stretch),
+	"HKDF":        hashing(expand),
+	"AES-GCM":     withAES(gcm),
+	"AES-CBC":     withAES(cbc),
+	"AES-CTR":     withAES(ctr),
+	"AES-KW":      withAES(keyWrap),
+	"RSA-OAEP":    hashing(oaep),
+	"ECDH":        agree,
+	"equal":       equal,
+	"importKey":   importKey,
+	"exportKey":   exportKey,
+	"generateKey": generateKey,
+	"sign":        hashing(sign),
+	"verify":      hashing(verify),
 }
 
-// Call calls a function by its name.
+// Call calls a function that needs no [Budget] by its name.
 func Call(name string, args Args) (any, error) {
 	if f := functions[name]; f != nil {
 		return f(args)

@@ -69,3 +69,17 @@ func toUTF8(name string, data []byte, last bool) (text []byte, taken int, err er
 	}
 	return text[:n], taken, err
 }
+
+// fromLatin1(bytes) returns a string with a character for each byte.
+func fromLatin1(a Args) (any, error) {
+	text, err := charmap.ISO8859_1.NewDecoder().Bytes(a.Bytes(0))
+	return string(text), err
+}
+
+// search(bytes, wanted, backwards) returns the index of wanted, or -1.
+func search(a Args) (any, error) {
+	if a.Bool(2) {
+		return bytes.LastIndex(a.Bytes(0), a.Bytes(1)), nil
+	}
+	return bytes.Index(a.Bytes(0), a.Bytes(1)), nil
+}

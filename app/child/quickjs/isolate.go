@@ -29,6 +29,8 @@ type Isolate struct {
 	heap             *lib.TJSMallocState
 	peak             lib.Tsize_t
 	allocator        lib.TJSMallocFunctions // the engine's original allocator
+	loader           func(name string) ([]byte, error)
+	async            *asyncContext // nil until TrackContext
 }
 
 // isolate is global so that the engine's callbacks can reach it.
@@ -94,7 +96,7 @@ func onRejection(_ *libc.TLS, _ uintptr, promise, reason Value, handled int32, _
 	isolate.host.Rejected(promise, reason, handled != 0)
 }
 
-func onNative(tls *libc.TLS, context uintptr, _ Value, argc int32, argv uintptr) Value {
+func onNative(_ *libc.TLS, _ uintptr, _ Value, argc int32, argv uintptr) Value {
 	args := make([]any, argc)
 	for n, v := range unsafe.Slice(cast[*Value](argv), argc) {
 		args[n] = isolate.toGo(v)
@@ -103,11 +105,17 @@ func onNative(tls *libc.TLS, context uintptr, _ Value, argc int32, argv uintptr)
 	if err == nil {
 		return isolate.toJS(result)
 	}
+	return isolate.throw(err)
+}
+
+// throw raises a TypeError and returns the exception marker.
+func (i *Isolate) throw(err error) Value {
+	tls := i.tls
 	format, text, list := toC(tls, "%s"), toC(tls, err.Error()), tls.Alloc(wordSize)
 	defer libc.Xfree(tls, format)
 	defer libc.Xfree(tls, text)
 	defer tls.Free(wordSize)
-	return lib.XJS_ThrowTypeError(tls, context, format, libc.VaList(list, text))
+	return lib.XJS_ThrowTypeError(tls, i.context, format, libc.VaList(list, text))
 }
 
 // TakePeak returns the largest size of the heap since the last call, in bytes.
@@ -125,11 +133,7 @@ type Module struct {
 
 // Evaluate compiles a module and runs it as far as its first await.
 func (i *Isolate) Evaluate(name string, source []byte) (Module, error) {
-	file, text := toC(i.tls, name), toC(i.tls, source)
-	defer libc.Xfree(i.tls, file)
-	defer libc.Xfree(i.tls, text)
-	compiled := lib.XJS_Eval(i.tls, i.context, text, lib.Tsize_t(len(source)), file,
-		lib.MJS_EVAL_TYPE_MODULE|lib.MJS_EVAL_FLAG_COMPILE_ONLY)
+	compiled := i.compile(name, source)
 	if err := i.check(compiled); err != nil {
 		return Module{}, err
 	}
@@ -150,6 +154,12 @@ func (i *Isolate) Property(object Value, name string) Value {
 
 // Call calls a JavaScript function and discards its result.
 func (i *Isolate) Call(function Value, args ...any) error {
+	result, err := i.call(function, args...)
+	i.free(result)
+	return err
+}
+
+func (i *Isolate) call(function Value, args ...any) (Value, error) {
 	size := len(args) * int(unsafe.Sizeof(function))
 	argv := i.tls.Alloc(size)
 	defer i.tls.Free(size)
@@ -162,21 +172,24 @@ func (i *Isolate) Call(function Value, args ...any) error {
 	for _, arg := range args {
 		v := i.toJS(arg)
 		if err := i.check(v); err != nil {
-			return err
+			return undefined, err
 		}
 		values = append(values, v)
 	}
 	result := lib.XJS_Call(i.tls, i.context, function, undefined, int32(len(args)), argv)
-	defer i.free(result)
-	return i.check(result)
+	return result, i.check(result)
 }
 
 // RunJobs runs microtasks until none is left.
 func (i *Isolate) RunJobs() {
 	context := i.tls.Alloc(wordSize)
 	defer i.tls.Free(wordSize)
-	// A job fails only when interrupted, which the host already knows about.
-	for lib.XJS_ExecutePendingJob(i.tls, i.runtime, context) != 0 {
+	for more := true; more; {
+		if i.async != nil {
+			i.enterNextJob()
+		}
+		// A job fails only when interrupted, which the host already knows about.
+		more = lib.XJS_ExecutePendingJob(i.tls, i.runtime, context) != 0
 	}
 }
 

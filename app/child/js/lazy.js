@@ -1,0 +1,46 @@
+// @ts-check
+/// <reference lib="esnext" />
+// The globals whose code is loaded at their first use.
+
+import { expose, native } from "./idl.js";
+
+/** The value of process.env. @type {Record<string, string>} */
+export const environment = {};
+
+/** @type {Record<string, any>} */
+const loaded = {};
+
+/** Returns the exports of a file below this directory. @param {string} file */
+export function load(file) {
+  loaded[file] ??= native("import", file);
+  return loaded[file];
+}
+
+/** Defines properties as a file's exports. @param {object} owner @param {string} file @param {string[]} names */
+export function defineLazily(owner, file, ...names) {
+  for (const name of names) {
+    Object.defineProperty(owner, name, {
+      configurable: true,
+      get: () => load(file)[name],
+      set(value) {
+        Object.defineProperty(this, name, { value, writable: true, configurable: true });
+      },
+    });
+  }
+}
+
+expose({ global: globalThis });
+defineLazily(globalThis, "crypto/subtle.js", "crypto", "Crypto", "CryptoKey", "SubtleCrypto");
+defineLazily(globalThis, "crypto/libraries.js", "__trivetHashes");
+defineLazily(globalThis, "compression.js", "CompressionStream", "DecompressionStream");
+defineLazily(
+  globalThis,
+  "messages.js",
+  "CustomEvent",
+  "MessageEvent",
+  "MessageChannel",
+  "MessagePort",
+);
+defineLazily(globalThis, "node/buffer.js", "Buffer");
+defineLazily(globalThis, "node/process.js", "process");
+defineLazily(globalThis, "node/timers.js", "setImmediate", "clearImmediate");

@@ -1,0 +1,69 @@
+package app
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+)
+
+func TestModulesAsInNode(t *testing.T) {
+	t.Parallel()
+	compareWithNode(t, "modules.js", inNode(t, "keys.js", "")[0])
+}
+
+// The last request resolves the promise that all wait for, so the others resume in its turn.
+func TestAsyncLocalStorageSeparatesRequests(t *testing.T) {
+	t.Parallel()
+	f := run(t, files{"app.ts": `import { AsyncLocalStorage } from 'node:async_hooks'
+	const storage = new AsyncLocalStorage(), all = Promise.withResolvers()
+	let arrived = 0
+	export default { async fetch(request, env) {
+		const before = storage.getStore()
+		storage.enterWith(await request.text())
+		if (++arrived === 8) all.resolve()
+		await all.promise
+		await env.DB.prepare('SELECT ?').bind(1).raw()
+		await new Promise(resolve => setTimeout(resolve))
+		return new Response(before + ' ' + storage.getStore())
+	} }`})
+	var requests sync.WaitGroup
+	for n := range 8 {
+		requests.Go(func() { f.expect(fmt.Sprint(n), fmt.Sprint("200 undefined ", n)) })
+	}
+	requests.Wait()
+	f.expect("later", "200 undefined later")
+}
+
+func TestBuiltinModulesLoadOrSayWhatIsMissing(t *testing.T) {
+	t.Parallel()
+	f := run(t, evaluator)
+	for name := range strings.FieldsSeq(`buffer console diagnostics_channel module path/posix
+		perf_hooks process stream/web timers tty util/types`) {
+		f.expect(`return Object.keys(await import('node:`+name+`')).length > 1`, "200 true")
+	}
+	f.expect(`process.getBuiltinModule('fs').readFileSync('x')`, "readFileSync of node:fs is not supported")
+	f.expect(`await import('left-pad')`, `cannot import "left-pad"`)
+	f.expect(`return JSON.stringify(process.env)`, "200 {}")
+}
+
+func TestNativeCallsKeepTheLimits(t *testing.T) {
+	t.Parallel()
+	const modules = `const [c, z] = ['crypto', 'zlib'].map(process.getBuiltinModule); `
+	f := run(t, evaluator, limited(Limits{Memory: 16 * mebibyte}))
+	for code, want := range map[string]string{
+		`c.scryptSync('', '', 8, { N: 2 ** 20, maxmem: 2 ** 40 })`: "memory=16MiB",
+		`c.scryptSync('', '', 8, { r: 0 })`:                        "TypeError: scrypt",
+		`c.argon2Sync('argon2id', { message: '', nonce: '12345678', tagLength: 8, passes: 1,
+			parallelism: 1, memory: 2 ** 32 + 8 })`: "memory=16MiB",
+		`z.gunzipSync(Buffer.concat(Array(999).fill(z.gzipSync(Buffer.alloc(1e6)))))`: "memory=16MiB",
+		`c.pbkdf2Sync('', '', 1, 2 ** 31, 'sha1')`:                                    "1 to 65536 bytes",
+		`c.generateKeyPairSync('rsa', { modulusLength: 1e6 })`:                        "1024 to 4096 bits",
+	} {
+		f.expect(modules+code, want)
+	}
+	for _, code := range []string{`c.pbkdf2Sync('', '', 2 ** 31, 8, 'sha1')`,
+		`try { __trivetHashes._crypt([0], Array(16), 31) } catch {}`} {
+		run(t, evaluator, limited(Limits{CPU: 200 * millisecond})).expect(modules+code, "processor time")
+	}
+}
