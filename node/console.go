@@ -4,6 +4,7 @@ import (
 	"trivet/node/transfer"
 	"trivet/raft"
 	"trivet/storage"
+	"trivet/web/automation"
 	"trivet/web/sql"
 )
 
@@ -30,6 +31,8 @@ func (n *Node) mountConsole(api *sql.Server) error {
 	if err != nil {
 		return err
 	}
+	automation.Mount(automation.Config{Shell: n.shell, Store: n.Store, Webhooks: n.automated.Webhooks,
+		Schedules: n.automated.Schedules, NoteChange: n.journal.NoteChange})
 	api.ExportBy(console)
 	console.RestoreBy(n.backups.Console())
 	return nil

@@ -84,6 +84,7 @@ func (n *Node) operations() map[string]control.Operation {
 		n.directory.Operations(),
 		n.sso.Operations(),
 		sieveadmin.Operations(n.Store, n.ReadBarrier),
+		n.automated.Operations(),
 		n.fetching.Operations(),
 		n.provision.Operations(),
 		n.privacy.Operations(),

@@ -19,6 +19,8 @@ var changingOperations = []string{
 	"account.restore", "domain.restore", "site.restore",
 	"domain.provider.remove", "domain.provider.set", "domain.publish",
 	"sieve.put", "sieve.activate", "sieve.deactivate", "sieve.remove",
+	"webhook.add", "webhook.set", "webhook.rotate", "webhook.test", "webhook.resend", "webhook.skip",
+	"webhook.remove", "schedule.set", "schedule.run", "schedule.remove",
 	"fetch.add", "fetch.set", "fetch.run", "fetch.remove", "fetch.client.set", "fetch.client.remove",
 	"tier.set", "tier.repair",
 	"backup.set", "ban.add", "ban.lift", "certificate.acme", "certificate.import",

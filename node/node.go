@@ -19,6 +19,7 @@ import (
 	"trivet/node/alerts"
 	"trivet/node/antispam"
 	"trivet/node/apps"
+	"trivet/node/automation"
 	"trivet/node/backups"
 	"trivet/node/calendars"
 	"trivet/node/certs"
@@ -79,6 +80,7 @@ type parts struct {
 	backups   *backups.Scheduler
 	tiering   *tiering.Service
 	sites     *sites.Service
+	automated *automation.Part
 	fetching  *fetching.Part
 	sso       *sso.Service
 	provision *provision.API
@@ -223,6 +225,7 @@ func (n *Node) makeParts() {
 	n.sites = sites.New(r, sites.Parts{Cluster: n.cluster, Certs: n.certs, Journal: n.journal,
 		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
 	n.fetching = fetching.New(r, n.spam, n.outbound, n.submitter)
+	n.automated = automation.New(r, n.outbound, n.submitter)
 	n.sso = sso.New(r, n.journal)
 	n.provision = provision.New(r, n.journal)
 	n.privacy = privacy.New(r, n.journal, n.directory, n.backups, n.sites)
@@ -231,6 +234,7 @@ func (n *Node) makeParts() {
 	n.access = access.New(n.sites, n.connections)
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
+	n.doctor.Automation = n.automated.Findings
 	n.doctor.SignOn = n.sso.Findings
 	n.doctor.Fetching = n.fetching.Findings
 	n.doctor.Tier = n.tiering.Findings

@@ -96,6 +96,7 @@ func (n *Node) workers() []func(context.Context) {
 		func(ctx context.Context) { n.jmapPush.Run(ctx, n.Leads) },
 		n.calendars.Run,
 		n.imports.Run,
+		n.automated.Run,
 		n.fetching.Run,
 		n.certs.Run,
 		n.zones.Run,

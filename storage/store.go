@@ -8,9 +8,11 @@ import (
 	fetchstate "trivet/internal/fetch/state"
 	"trivet/internal/jmap/jmappush/subscription"
 	"trivet/internal/mailindex"
+	schedulestate "trivet/internal/querymail/state"
 	"trivet/internal/removal"
 	"trivet/internal/sieve/scripts"
 	"trivet/internal/tier"
+	hookstate "trivet/internal/webhook/state"
 	"trivet/storage/app"
 	"trivet/storage/archive"
 	"trivet/storage/cluster"
@@ -99,6 +101,9 @@ type Store struct {
 	Revocations *directory.Revocations
 	// Fetching holds the accounts that mail is fetched from. It is for Trivet's own packages too.
 	Fetching *fetchstate.Store
+	// Webhooks and Schedules hold web hooks and scheduled queries, likewise.
+	Webhooks  *hookstate.Store
+	Schedules *schedulestate.Store
 	// Sieve holds the accounts' Sieve scripts. It is for Trivet's own packages too.
 	Sieve *scripts.Store
 	// JMAPPush holds JMAP's push subscriptions. It is for Trivet's own packages too.
@@ -157,6 +162,8 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Archive = archive.New(e, s.mailboxStore)
 	s.Erasures = erasure.New(e, s.mailboxStore)
 	s.webmailStore = webmail.New(e)
+	s.Webhooks = hookstate.New(e)
+	s.Schedules = schedulestate.New(e, s.queueStore)
 	s.Fetching = fetchstate.New(e, s.queueStore)
 	s.Removals = removal.New(e)
 	s.Tier = tier.New(e, mailbox.Index(s.mailboxStore), cfg.Short)

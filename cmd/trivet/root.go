@@ -12,6 +12,7 @@ import (
 	"trivet/cmd/trivet/accountcmd"
 	"trivet/cmd/trivet/alertcmd"
 	"trivet/cmd/trivet/archivecmd"
+	"trivet/cmd/trivet/automationcmd"
 	"trivet/cmd/trivet/calendarcmd"
 	"trivet/cmd/trivet/cli"
 	"trivet/cmd/trivet/domaincmd"
@@ -105,6 +106,8 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		{"Databases", []*cobra.Command{
 			databaseCommands{c}.sqlCommand(),
 			databaseCommands{c}.databaseCommand(),
+			automationcmd.Schedule(c),
+			automationcmd.Webhook(c),
 		}},
 		{"Web", sitecmd.Commands(c, nodeCommands{c}.throwAway)},
 		{"Checks", []*cobra.Command{

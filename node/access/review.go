@@ -24,7 +24,7 @@ func (l *lockout) review(ctx context.Context) (err error) {
 	for _, find := range []func(context.Context) error{
 		l.findForward, l.findRules, l.findAutomaticReply, l.findFolderShares, l.findDelegates,
 		l.findCollectionShares, l.findFactors, l.findDevices, l.findDatabaseGrants, l.findSiteRoles,
-		l.findAdministration, l.findFetching, l.findScript,
+		l.findAdministration, l.findFetching, l.findScript, l.findAutomation,
 	} {
 		err = errors.Join(err, find(ctx))
 	}
@@ -51,6 +51,18 @@ func (l *lockout) findFetching(ctx context.Context) error {
 		l.found("fetching", s.User, s.Server)
 	}
 	return err
+}
+
+func (l *lockout) findAutomation(ctx context.Context) error {
+	hooks, hookErr := l.Store.Webhooks.List(ctx, l.account.ID)
+	for _, h := range hooks {
+		l.found("webhook", h.Name, h.Host())
+	}
+	schedules, err := l.Store.Schedules.List(ctx, l.account.ID)
+	for _, s := range schedules {
+		l.found("scheduled-query", s.Database+": "+s.Name, strings.Join(s.To, ", "))
+	}
+	return cmp.Or(hookErr, err)
 }
 
 // findRules lists all rules: thieves also file replies away, so that the owner does not see them.

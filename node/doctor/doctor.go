@@ -31,6 +31,8 @@ type Node struct {
 	SignOn func(ctx context.Context, live bool) []health.Finding
 	// Tier returns the findings of tiered storage; it may be nil.
 	Tier func(context.Context) []health.Finding
+	// Automation returns the findings of web hooks and scheduled queries; it may be nil.
+	Automation func(context.Context) []health.Finding
 	// Fetching returns the findings of scheduled fetching; it may be nil.
 	Fetching func(context.Context) []health.Finding
 
@@ -129,6 +131,9 @@ func (d *checkup) questions(ctx context.Context) []question {
 		d.certificates, d.phones, d.peerClocks, d.links, d.scanners, d.pages, d.sites,
 		d.elections, d.dmarc, d.archives, d.erasures, d.removals, d.owners, d.signOn, d.oauth,
 		d.scripts, d.pop3, d.manageSieve, d.node.zones.PublishingFindings}
+	if d.node.Automation != nil {
+		all = append(all, d.node.Automation)
+	}
 	if d.node.Tier != nil {
 		all = append(all, d.node.Tier)
 	}

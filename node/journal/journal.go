@@ -88,6 +88,7 @@ var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "a
 	"backup.list", "backup.status", "ban.list", "certificate.acme.show", "certificate.list",
 	"certificate.show", "certificate.waiting", "check.message", "check.spf", "database.list",
 	"calendar.list", "calendar.history", "contact.list", "contact.history",
+	"webhook.list", "webhook.log", "schedule.list",
 	"removal.list", "removal.final",
 	"device.list", "dkim.list", "domain.check", "domain.dns", "domain.list",
 	"domain.provider.list", "domain.publish.plan", "domain.publish.status",

@@ -89,6 +89,9 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 		b.Pages, t.Index, b.ID); err != nil {
 		return nil, err
 	}
+	if err := engine.Emit(t, Committed{b.ID}); err != nil {
+		return nil, err
+	}
 	return version + 1, recordChange(t, b.ID, version+1, b.Changes)
 }
 

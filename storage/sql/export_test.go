@@ -34,7 +34,7 @@ func (s *Store) JoinBytes() *atomic.Int64 { return &s.joinBytes }
 func (s *Store) CountJoinedRows() *int {
 	count := new(int)
 	s.executor.Mail = func(who func() (*mailview.Viewer, error)) []database.Table {
-		tables := s.joinedViews(who)
+		tables := joinedViews(s, who)
 		for i, t := range tables {
 			tables[i].Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
 				rows, err := t.Rows(ctx, q)

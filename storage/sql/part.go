@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"trivet/internal/mailindex"
+	"trivet/internal/mailview"
 	"trivet/internal/removal"
 	"trivet/storage/collection"
 	"trivet/storage/database"
@@ -84,7 +85,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 		catalogue: e.Follow(catalogueChanged, engine.BehindChanged,
 			directory.Changed, directory.FactorsChanged),
 	}
-	s.executor.Mail = s.joinedViews
+	s.executor.Mail = func(who func() (*mailview.Viewer, error)) []database.Table { return joinedViews(s, who) }
 	e.Register(engine.Part{
 		Schema:    schema,
 		Tables:    tables,

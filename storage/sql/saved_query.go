@@ -149,9 +149,15 @@ func applySaveQuery(t *engine.Tx, b saveQuery) (any, error) {
 	return nil, err
 }
 
+// QueryRemoved is emitted when a saved query is deleted. It is for Trivet's own packages, and may change.
+type QueryRemoved removeSavedQuery
+
 func applyRemoveSavedQuery(t *engine.Tx, b removeSavedQuery) (any, error) {
 	_, err := t.DB.Exec(
 		"DELETE FROM saved_query WHERE account_id = ? AND database = ? AND name = ?",
 		b.Account, b.Database, b.Name)
-	return nil, err
+	if err != nil {
+		return nil, err
+	}
+	return nil, engine.Emit(t, QueryRemoved(b))
 }

@@ -24,7 +24,7 @@ func (u SQLUser) viewer() *mailview.Viewer {
 }
 
 // joinedViews implements [database.MailViews].
-func (s *Store) joinedViews(who func() (*mailview.Viewer, error)) (tables []database.Table) {
+func joinedViews(s *Store, who func() (*mailview.Viewer, error)) (tables []database.Table) {
 	j := &joined{viewer: newViewer(s, SQLUser{}), who: who, cancel: func() {}}
 	for _, view := range append(viewsOfMail(), &viewHelp, threadTable()) {
 		t := view.table(j.viewer)

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"time"
 
+	"trivet/internal/dialect"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -49,9 +50,7 @@ func (c *Console) savedQueries(
 	}
 	list, err := team.TeamQueries(ctx, v.Account.ID, database)
 	for _, q := range list {
-		view, _ := url.ParseQuery(q.View) // save has encoded it
-		view.Set(keySQL, q.SQL)
-		s := saved{query: parseQuery(database, view), Name: q.Name, Shared: q.Shared}
+		s := saved{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
 		if q.Account != v.Account.ID {
 			author, err := team.Account(ctx, q.Account)
 			if err != nil {
@@ -143,3 +142,39 @@ func (a *execution) draw(ctx context.Context) (*chart, error) {
 	err := a.answer(ctx, &p)
 	return p.Chart, err
 }
+
+// RunSaved sends all rows of a saved query to sink, with the parameters, filters and order that it
+// was saved with. It is for Trivet's own packages, and may change.
+func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQuery, sink storage.SQLSink) error {
+	a := execution{query: savedQuery("", q), session: session}
+	a.postgreSQL = dialect.Translates(session)
+	var p page
+	if err := a.describe(ctx, &p); err != nil {
+		return err
+	} else if p.Writes || !a.selects() {
+		return &storage.SQLError{State: "25006", Message: "the statement must be a SELECT that changes nothing"}
+	}
+	_, _, err := session.Run(ctx, a.statement(a.one, 0, 0), &exactSink{to: sink})
+	return err
+}
+
+func savedQuery(database string, q storage.TeamQuery) query {
+	view, _ := url.ParseQuery(q.View) // save has encoded it
+	view.Set(keySQL, q.SQL)
+	return parseQuery(database, view)
+}
+
+// exactSink passes on rows with their numerics as numbers.
+type exactSink struct {
+	to      storage.SQLSink
+	columns []storage.SQLColumn
+}
+
+// Columns implements [storage.SQLSink].
+func (s *exactSink) Columns(columns []storage.SQLColumn) error {
+	s.columns = columns
+	return s.to.Columns(columns)
+}
+
+// Row implements [storage.SQLSink].
+func (s *exactSink) Row(row []storage.SQLValue) error { return s.to.Row(exactNumbers(row, s.columns)) }

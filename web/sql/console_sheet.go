@@ -138,11 +138,15 @@ func (s *sheetSink) Columns(columns []storage.SQLColumn) (err error) {
 
 // Row implements [storage.SQLSink].
 func (s *sheetSink) Row(row []storage.SQLValue) error {
+	return s.out.Write(exactNumbers(row, s.columns))
+}
+
+func exactNumbers(row []storage.SQLValue, columns []storage.SQLColumn) []any {
 	cells := make([]any, len(row))
 	for i, v := range row {
-		cells[i] = exactNumber(v, s.columns[i])
+		cells[i] = exactNumber(v, columns[i])
 	}
-	return s.out.Write(cells)
+	return cells
 }
 
 func (s *sheetSink) end(error) error {

@@ -1,0 +1,162 @@
+package querymail
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/internal/mail/inbound"
+	"trivet/internal/mail/submit"
+	"trivet/storage"
+	"trivet/storage/storagetest"
+	"trivet/web/sql"
+)
+
+func TestNext(t *testing.T) {
+	for _, c := range []struct{ cron, zone, times string }{
+		{"0 7 * * MON", "Asia/Kolkata", "2026-11-22T12:00:00Z 2026-11-23T07:00:00+05:30 2026-11-30T07:00:00+05:30"},
+		{"30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z 2026-03-29T03:30:00+02:00 2026-03-30T02:30:00+02:00"},
+		{"30 2 * * *", "America/New_York", "2026-03-07T12:00:00Z 2026-03-08T03:30:00-04:00 2026-03-09T02:30:00-04:00"},
+		{"30 1 * * *", "America/New_York", "2026-10-31T12:00:00Z 2026-11-01T01:30:00-04:00 2026-11-02T01:30:00-05:00"},
+		{"@hourly", "Europe/Berlin", "2026-10-25T02:00:00+02:00 2026-10-25T02:00:00+01:00 2026-10-25T03:00:00+01:00"},
+	} {
+		var last time.Time
+		for i, text := range strings.Fields(c.times) {
+			want, _ := time.Parse(time.RFC3339, text)
+			if got, err := next(c.cron, c.zone, last); i > 0 && !got.Equal(want) {
+				t.Errorf("%s in %s after %v: %v, %v", c.cron, c.zone, last, got, err)
+			}
+			last = want
+		}
+	}
+	for _, cron := range []string{"", "@every 1s", "0 0 30 2 *", "TZ=UTC", "* * * * * *"} {
+		if _, err := next(cron, "UTC", time.Now()); err == nil {
+			t.Errorf("%q is accepted", cron)
+		}
+	}
+}
+
+// fixture has ann's hourly query on bob's database, which is mailed to cy if it has rows.
+type fixture struct {
+	*storagetest.Fixture
+	service  *Service
+	schedule Schedule
+	bob, cy  storage.Account
+	notices  []string
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{Fixture: storagetest.NewFixture(t)}
+	f.SetSQLBarrier(func(context.Context) error { return nil })
+	submitter := submit.New(submit.Config{Hostname: "mail.example.org", Store: f.Store, Clock: f.Clock.Now,
+		Logger: slog.New(slog.DiscardHandler)})
+	f.service = &Service{Store: f.Store, Now: f.Clock.Now, Query: sql.RunSaved,
+		Submitter: func() *submit.Service { return submitter },
+		Language: func(context.Context, int64) Language {
+			return Language{"en", func(key string, args ...any) string { return fmt.Sprint(key, args) }}
+		},
+		Notify: func(_ context.Context, s Schedule) error {
+			f.notices = append(f.notices, s.Problem)
+			return nil
+		}}
+	ann := f.AddAccount("ann@example.org")
+	f.bob, f.cy = f.AddAccount("bob@example.org"), f.AddAccount("cy@example.org")
+	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", f.bob.Address, 0)))
+	f.Must(storagetest.ErrorOf(f.GrantDatabase(t.Context(), "shop", ann.Address, "write")))
+	f.MustSQL(f.bob, "shop", "CREATE TABLE item (name, price); INSERT INTO item VALUES ('=1+<b>', -2.5), ('hidden', 0)")
+	query := storage.TeamQuery{Account: ann.ID}
+	query.Name, query.View = "Stock", "but=hidden"
+	query.SQL = "SELECT item.*, address FROM item, mail.account WHERE item.name <> :but"
+	f.Must(f.SaveTeamQuery(t.Context(), "shop", query))
+	f.schedule = Schedule{Address: ann.Address, Key: Key{Account: ann.ID, Database: "shop", Name: "Stock"},
+		Cron: "@hourly", To: []string{f.cy.Address}, IfRows: true}
+	f.Must(f.service.Set(t.Context(), f.schedule, "", false))
+	return f
+}
+
+// later runs what is due some hours later, and checks the total of cy's messages.
+func (f *fixture) later(hours time.Duration, messages int) []Schedule {
+	f.T.Helper()
+	f.Clock.Advance(hours * time.Hour)
+	due, err := f.Schedules.Due(f.T.Context())
+	f.Must(err)
+	for _, s := range due {
+		f.Must(f.service.RunDue(f.T.Context(), s))
+	}
+	if got := len(f.AllItems(f.Inbox(f.cy), 0)); got != messages {
+		f.T.Fatalf("%d messages, want %d; notices %q", got, messages, f.notices)
+	}
+	return due
+}
+
+func TestMailedOnce(t *testing.T) {
+	f := newFixture(t)
+	f.later(0, 0)
+	f.Must(f.service.RunDue(t.Context(), f.later(5, 1)[0])) // as a second leader would
+	f.later(0, 1)
+	f.later(1, 2)
+	f.MustSQL(f.bob, "shop", "DELETE FROM item")
+	f.later(1, 2)
+	f.schedule.IfRows = false
+	f.Must(f.service.Set(t.Context(), f.schedule, "", false))
+	f.later(1, 3)
+	f.Must(storagetest.ErrorOf(f.StandAlone(t.Context())))
+	f.later(1, 3)
+	f.Must(f.RemoveSavedQuery(t.Context(), f.schedule.Account, "shop", "Stock"))
+	if f.Sound(); f.Count("SELECT count(*) FROM query_schedule") != 0 || f.notices != nil {
+		t.Errorf("the schedule outlives its query, or has notices %q", f.notices)
+	}
+}
+
+func TestTableAndFile(t *testing.T) {
+	f := newFixture(t)
+	f.MustSQL(f.bob, "shop", "INSERT INTO item SELECT 'more', 1 FROM mail.help LIMIT 120")
+	f.later(1, 1)
+	raw := f.Body(f.AllItems(f.Inbox(f.cy), 0)[0].MessageID)
+	m, err := inbound.Read(bytes.NewReader(raw), int64(len(raw)))
+	f.Must(err)
+	file := string(m.Attachments[0].Content)
+	if !strings.Contains(file, `"'=1+<b>",-2.5,"ann@example.org"`) || strings.Count(file, "\n") != 122 ||
+		m.Attachments[0].Filename != "Stock-2026-11-22.csv" {
+		t.Errorf("file %s: %.200s", m.Attachments[0].Filename, file)
+	}
+	if !strings.Contains(m.HTML, "&lt;b&gt;") || strings.Count(m.HTML, "<tr>") != 1+tableRows ||
+		!strings.Contains(m.Text, "schedule.shortened[100]") || !m.Automatic {
+		t.Errorf("message %.1000s", raw)
+	}
+}
+
+func TestFailuresAreTold(t *testing.T) {
+	f := newFixture(t)
+	for _, text := range []string{"DELETE FROM item RETURNING *", "SELECT 1; DELETE FROM item", "SELECT missing",
+		"SELECT zeroblob(3000000) FROM item"} {
+		if err := f.service.Set(t.Context(), f.schedule, text, false); storage.KindOf(err) != storage.KindInvalid {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+	f.later(1, 1)
+	f.Must(storagetest.ErrorOf(f.GrantDatabase(t.Context(), "shop", f.schedule.Address, "")))
+	f.later(1, 1)
+	f.later(1, 1)
+	f.later(24, 1)
+	if len(f.notices) != 2 || !strings.Contains(f.notices[0], "grant access") {
+		t.Errorf("notices %q", f.notices)
+	}
+}
+
+func TestRecipientsFollowAccounts(t *testing.T) {
+	f := newFixture(t)
+	f.Must(storagetest.ErrorOf(f.People.RenameAccount(t.Context(), f.cy.Address, "cyril@example.org")))
+	if to := f.later(1, 1)[0].To; to[0] != "cyril@example.org" {
+		t.Errorf("sent to %v", to)
+	}
+	f.Must(f.RemoveAccount(t.Context(), "cyril@example.org"))
+	f.cy = f.AddAccount("cyril@example.org")
+	if f.later(1, 0); len(f.notices) != 1 {
+		t.Errorf("notices %q", f.notices)
+	}
+}
