@@ -215,3 +215,6 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 		answer(w, http.StatusInternalServerError, "internal error")
 	}
 }
+
+// Back returns the URL to which the buttons for the language and the theme return.
+func (s pageContext) Back() string { return s.url.RequestURI() }
