@@ -83,7 +83,7 @@ func (v *Visit) serveRouted(w http.ResponseWriter, r *http.Request) error {
 // instead of to the application's own responses.
 func (v *Visit) serveBinding(w http.ResponseWriter, r *http.Request) error {
 	w = &headerHook{ResponseWriter: w, apply: func(h http.Header) {
-		v.release.headers.Apply(h, v.Hosts[0], r.URL.Path, r.URL.Path)
+		v.release.headers.Apply(h, v.host, r.URL.Path, r.URL.Path)
 	}}
 	file, _ := v.Deployment.Public.Find(r.URL.Path)
 	line, to := v.redirectFor(r, file, file != nil)

@@ -136,6 +136,6 @@ func (v *Visit) serveAsset(w http.ResponseWriter, r *http.Request, e *environmen
 }
 
 func (v *Visit) hides(in *release, file *static.File) bool {
-	line, _ := in.redirects.Hiding(v.Hosts[0], file.Path)
+	line, _ := in.redirects.Hiding(v.host, file.Path)
 	return line != nil
 }

@@ -13,10 +13,10 @@ import (
 
 // finishHeader makes the final changes to the header of every response.
 func (v *Visit) finishHeader(h http.Header) {
-	if v.release != nil && v.problem == "" && !strings.HasPrefix(v.asked.Path, ownPaths) {
+	if v.Deployment != nil && v.problem == "" && !strings.HasPrefix(v.asked.Path, ownPaths) {
 		caching := h["Cache-Control"]
 		if !v.byWorker {
-			v.release.headers.Apply(h, v.Hosts[0], v.asked.Path, cmp.Or(v.file, v.asked.Path))
+			v.release.headers.Apply(h, v.host, v.asked.Path, cmp.Or(v.file, v.asked.Path))
 		}
 		if v.exchange.Status >= http.StatusBadRequest { // errors must not be cached for long
 			h["Cache-Control"] = caching

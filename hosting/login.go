@@ -199,7 +199,7 @@ func (v *Visit) askToLogIn(w http.ResponseWriter, r *http.Request) bool {
 		return true
 	}
 	if r.Header["Sec-Fetch-Site"] == nil { // a browser would ask for the password on the site
-		w.Header().Set("WWW-Authenticate", `Basic realm="`+v.Hosts[0]+`", charset="UTF-8"`)
+		w.Header().Set("WWW-Authenticate", `Basic realm="`+v.host+`", charset="UTF-8"`)
 	}
 	return false
 }
@@ -207,7 +207,7 @@ func (v *Visit) askToLogIn(w http.ResponseWriter, r *http.Request) bool {
 func (v *Visit) sendToWebmail(w http.ResponseWriter, r *http.Request, next string) {
 	nonce := cmp.Or(v.nonce, rand.Text()) // tabs that log in at once share it
 	v.setCookie(w, nonceCookie, nonce, time.Hour)
-	query := url.Values{"host": {v.Hosts[0]}, "nonce": {challenge(nonce)}, "next": {next}}
+	query := url.Values{"host": {v.host}, "nonce": {challenge(nonce)}, "next": {next}}
 	to := v.server.webmailOrigin(v.table, r) + HandoffPath + "?" + query.Encode()
 	http.Redirect(w, r, to, http.StatusSeeOther)
 }
@@ -220,13 +220,14 @@ func challenge(nonce string) string { return fmt.Sprintf("%x", sha256.Sum256([]b
 // returns nil if there is no such site.
 func (s *Server) Handoff(r *http.Request, session storage.WebSession) (*url.URL, error) {
 	query := r.URL.Query()
-	e := s.table(r.Context()).hosts[query.Get("host")]
+	host := query.Get("host")
+	e := s.find(s.table(r.Context()), host)
 	if e == nil {
 		return nil, nil
 	}
 	p := pass{session.Account, session.ID, time.Now().Add(ticketLife).Unix()}
-	ticket, err := e.seal(r.Context(), p, nonceCookie+query.Get("nonce"))
-	return &url.URL{Host: withPort(e.Hosts[0], r.Host), Path: ticketPath,
+	ticket, err := e.seal(r.Context(), p, host, nonceCookie+query.Get("nonce"))
+	return &url.URL{Host: withPort(host, r.Host), Path: ticketPath,
 		RawQuery: url.Values{"ticket": {ticket}, "next": {query.Get("next")}}.Encode()}, err
 }
 
@@ -268,7 +269,7 @@ func (v *Visit) redeem(w http.ResponseWriter, r *http.Request) error {
 	}
 	v.server.cfg.Node.CatchUp(r.Context()) // the session may have begun on another node
 	p.expires = time.Now().Add(passLife).Unix()
-	sealed, err := v.seal(r.Context(), p, passCookie)
+	sealed, err := v.seal(r.Context(), p, v.host, passCookie)
 	v.setCookie(w, passCookie, sealed, passLife)
 	return err
 }

@@ -16,22 +16,25 @@ import (
 // the session has ended.
 type pass struct{ account, session, expires int64 }
 
-// seal signs a pass for a purpose.
-func (e *environment) seal(ctx context.Context, p pass, purpose string) (string, error) {
+// seal signs a pass for a host name and a purpose.
+func (e *environment) seal(ctx context.Context, p pass, host, purpose string) (string, error) {
 	key, err := e.server.cfg.Node.LoginKey(ctx)
 	if err != nil {
 		return "", err
 	}
 	text := fmt.Sprintf("%d.%d.%d", p.account, p.session, p.expires)
 	mac := hmac.New(sha256.New, key)
+	if host != e.Hosts[0] { // a name under a wildcard may lead to somebody else's server
+		fmt.Fprintln(mac, host)
+	}
 	fmt.Fprintln(mac, text, e.site.ID, e.Name, purpose)
 	return fmt.Sprintf("%s.%x", text, mac.Sum(nil)), nil
 }
 
 // unseal verifies a sealed pass. It returns the zero pass if it is forged or expired.
-func (e *environment) unseal(ctx context.Context, sealed, purpose string) (p pass, err error) {
+func (v *Visit) unseal(ctx context.Context, sealed, purpose string) (p pass, err error) {
 	_, _ = fmt.Sscanf(sealed, "%d.%d.%d.", &p.account, &p.session, &p.expires) // compared below
-	genuine, err := e.seal(ctx, p, purpose)
+	genuine, err := v.seal(ctx, p, v.host, purpose)
 	if err != nil || !hmac.Equal([]byte(genuine), []byte(sealed)) || p.expires < time.Now().Unix() {
 		return pass{}, err
 	}

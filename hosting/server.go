@@ -43,6 +43,8 @@ type Config struct {
 	Auth  func() *auth.Authenticator // returns nil while the node starts
 	// Connections, if not nil, ends requests whose credentials are revoked.
 	Connections *auth.Connections
+	// IsNode reports whether a host name is a node's, which no wildcard may cover. It may be nil.
+	IsNode func(host string) bool
 	// Trusted connects to the upstreams of administrators, Untrusted to those of others.
 	Trusted, Untrusted proxy.Dial
 	// App serves requests for a deployment that has an application.

@@ -86,7 +86,7 @@ func hostName(authority string) string {
 
 // IsSite reports whether a host name belongs to a site.
 func (s *Server) IsSite(ctx context.Context, name string) bool {
-	return s.table(ctx).hosts[hostName(name)] != nil
+	return s.find(s.table(ctx), hostName(name)) != nil
 }
 
 // The paths by which clients find their accounts, starting from the domain of an address.
@@ -103,7 +103,7 @@ func (s *Server) Route(r *http.Request) (site http.Handler, pages bool) {
 	if t.mark != "" && strings.Contains(strings.Join(r.Header["Cdn-Loop"], ","), t.mark) {
 		return http.HandlerFunc(refuseLoop), false
 	}
-	e := t.hosts[host]
+	e := s.find(t, host)
 	if _, bare := slices.BinarySearch(t.catalogue.Domains, host); bare {
 		switch {
 		case mailDiscovery.MatchString(r.URL.Path):

@@ -58,6 +58,7 @@ func (v *Visit) introduce(r *http.Request, to *rules.Rule) {
 }
 
 func (v *Visit) forward(w http.ResponseWriter, r *http.Request, pool *proxy.Pool) error {
+	v.encoder.Enable(r.Header)
 	rule := pool.Rule
 	if rule.Root != "" {
 		if served, err := v.serveRoot(w, r, pool); served || err != nil {
@@ -144,7 +145,7 @@ func (s *Server) CheckUpstreams(ctx context.Context, all bool) map[string][]prox
 }
 
 func (e *environment) check(ctx context.Context, pool *proxy.Pool) []proxy.Health {
-	results := pool.Check(ctx, e.Hosts[0])
+	results := pool.Check(ctx, e.MainHost())
 	for _, h := range results {
 		switch {
 		case h.Changed && h.Err != nil:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/hosting/internal/coding"
 	"trivet/hosting/pace"
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
@@ -34,10 +35,12 @@ type Visit struct {
 	*environment
 	release  *release
 	exchange *pace.Exchange
-	asked    *url.URL      // before any rewriting
-	file     string        // path of the file that the URL maps to, if any
-	matched  []*rules.Rule // rules that apply to this visit
-	nonce    string        // nonce of a login in progress
+	encoder  *coding.Writer // below exchange, so that it sees the final header
+	host     string         // see [Visit.servedHost]
+	asked    *url.URL       // before any rewriting
+	file     string         // path of the file that the URL maps to, if any
+	matched  []*rules.Rule  // rules that apply to this visit
+	nonce    string         // nonce of a login in progress
 	login    login
 	byWorker bool   // a Workers project's code answers, so _headers does not apply
 	problem  string // error text for the site's log
@@ -60,7 +63,9 @@ func (e *environment) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e, err := e.settled(r.Context())
 	v := &Visit{environment: e, Site: e.site, Environment: e.SiteEnvironment, asked: r.URL}
 	v.Client, v.Scheme = e.table.client(r)
-	v.exchange, r = pace.Begin(w, r)
+	v.encoder = coding.NewWriter(w, r)
+	defer v.encoder.Release()
+	v.exchange, r = pace.Begin(v.encoder, r)
 	v.exchange.BeforeHeader, v.exchange.Yield = v.finishHeader, e.server.Gate.Yield
 	defer v.exchange.End()
 	defer v.record(r.Method, time.Now())
@@ -70,6 +75,7 @@ func (e *environment) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		v.fail(r, err)
 	}
+	v.encoder.Finish()
 }
 
 func (v *Visit) serve(w http.ResponseWriter, r *http.Request) (err error) {
@@ -79,11 +85,11 @@ func (v *Visit) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	if len(r.URL.Path) > maxPath {
 		return refuse(http.StatusRequestURITooLong, "the path is too long")
 	}
-	if v.redirectToMain(w, r) {
-		return nil
-	}
 	if v.release, err = v.load(r.Context(), 0); err != nil {
 		return err
+	}
+	if v.host = v.servedHost(r); v.redirectToHost(w, r) {
+		return nil
 	}
 	v.Deployment = v.release.Deployment
 	defer v.release.inFlight.Add(-1)
@@ -111,17 +117,6 @@ func (v *Visit) Extend(silence time.Duration) { v.exchange.Extend(silence) }
 // private reports whether the connection is safe from eavesdropping: HTTPS or loopback.
 func (v *Visit) private() bool { return v.Scheme == "https" || v.Client.IsLoopback() }
 
-// redirectToMain redirects to HTTPS and the main host name if necessary, and reports whether it
-// did.
-func (v *Visit) redirectToMain(w http.ResponseWriter, r *http.Request) bool {
-	if hostName(r.Host) == v.Hosts[0] && (v.private() || v.server.cfg.Node.WebHost() == nil) {
-		return false
-	}
-	to := v.server.origin(v.table, r, v.Hosts[0]) + r.URL.RequestURI()
-	http.Redirect(w, r, to, http.StatusPermanentRedirect)
-	return true
-}
-
 func (v *Visit) dispatch(w http.ResponseWriter, r *http.Request) error {
 	file, err := v.admitPath(r)
 	if err != nil {
@@ -148,10 +143,10 @@ func (v *Visit) dispatch(w http.ResponseWriter, r *http.Request) error {
 func (v *Visit) redirectFor(
 	r *http.Request, file *static.File, exists bool,
 ) (*rules.Redirect, *url.URL) {
-	line, to := v.release.redirects.Find(v.Hosts[0], r.URL, exists)
+	line, to := v.release.redirects.Find(v.host, r.URL, exists)
 	if file != nil {
 		if v.file = file.Path; line == nil {
-			line, to = v.release.redirects.Hiding(v.Hosts[0], file.Path)
+			line, to = v.release.redirects.Hiding(v.host, file.Path)
 		}
 	}
 	return line, to
@@ -194,6 +189,7 @@ func (v *Visit) answer(w http.ResponseWriter, r *http.Request) error {
 	if !v.Deployment.forApp(r) {
 		return v.serveFiles(w, r)
 	}
+	v.encoder.Enable(r.Header)
 	v.introduce(r, nil)
 	r.Header["Cf-Connecting-Ip"] = []string{v.Client.String()}
 	v.byWorker = v.Deployment.Manifest != nil

@@ -26,7 +26,7 @@ func (p *Pool) Check(ctx context.Context, host string) []Health {
 	var probes sync.WaitGroup
 	for i, u := range p.upstreams {
 		probes.Go(func() {
-			err := p.probe(ctx, u, host)
+			err := explain(p.probe(ctx, u, host))
 			unhealthy := err != nil && p.Rule.Health != ""
 			all[i] = Health{u.url.String(), err, u.unhealthy.Swap(unhealthy) != unhealthy}
 		})

@@ -53,7 +53,7 @@ func NewPool(rule *rules.Rule, t *Transports) *Pool {
 	for i, address := range rule.Upstreams {
 		u := &upstream{url: address, id: digest(address.String()),
 			drained: slices.Contains(rule.Drain, rule.Proxy[i])}
-		u.transport, u.base = t.to(address, rule.Root)
+		u.transport, u.base = t.to(address, rule)
 		p.upstreams = append(p.upstreams, u)
 	}
 	return p
@@ -101,7 +101,7 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 			p.adopt(response.Header, r, u, own)
 			return response, nil
 		}
-		failure = fmt.Errorf("%s: %w", u.url, err)
+		failure = fmt.Errorf("%s: %w", u.url, explain(err))
 		if _, is := errors.AsType[unreached](err); !is {
 			seen++
 		}
@@ -139,6 +139,7 @@ func (p *Pool) adopt(h http.Header, r *http.Request, u *upstream, own string) {
 	scheme := r.Header.Get("X-Forwarded-Proto")
 	if to, err := url.Parse(h.Get("Location")); err == nil && to.Host == u.base.Host {
 		to.Scheme, to.Host = scheme, cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host)
+		to.RawPath = p.prefix() + strings.TrimPrefix(to.EscapedPath(), strings.TrimSuffix(u.base.EscapedPath(), "/"))
 		to.Path = p.prefix() + strings.TrimPrefix(to.Path, strings.TrimSuffix(u.base.Path, "/"))
 		h.Set("Location", to.String())
 	}

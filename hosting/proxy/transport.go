@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 
 	"trivet/hosting/fastcgi"
 	"trivet/hosting/rules"
+	"trivet/internal/remoteauth"
 )
 
 // Dial connects to an upstream, or returns an error if the address is not allowed.
@@ -56,17 +58,33 @@ func NewHTTP(dial Dial) *http.Transport {
 }
 
 // to returns the transport and base URL for an upstream.
-func (t *Transports) to(u *url.URL, root string) (http.RoundTripper, *url.URL) {
+func (t *Transports) to(u *url.URL, rule *rules.Rule) (http.RoundTripper, *url.URL) {
+	network, address := Address(u)
+	dial := func(ctx context.Context) (net.Conn, error) { return t.dial(ctx, network, address) }
+	transport := t.http
 	switch u.Scheme {
 	case rules.SchemeFastCGI:
-		network, address := Address(u)
-		return &fastcgi.Transport{Root: root, Dial: func(ctx context.Context) (net.Conn, error) {
-			return t.dial(ctx, network, address)
-		}}, &url.URL{Scheme: "http", Host: "fastcgi"}
+		return &fastcgi.Transport{Root: rule.Root, Dial: dial}, &url.URL{Scheme: "http", Host: "fastcgi"}
 	case "h2c":
-		return t.h2c, &url.URL{Scheme: "http", Host: u.Host, Path: u.Path}
+		transport, u = t.h2c, &url.URL{Scheme: "http", Host: u.Host, Path: u.Path}
 	}
-	return t.http, u
+	if network == "tcp" && rule.TLS == nil {
+		return transport, u
+	}
+	// No other rule may use these connections.
+	own := NewHTTP(func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) })
+	if own.Protocols, own.TLSClientConfig = transport.Protocols, rule.TLS.Clone(); network == "unix" {
+		u = &url.URL{Scheme: "http", Host: "localhost"}
+	}
+	return own, u
+}
+
+// explain adds the next step to an error about an upstream's certificate.
+func explain(err error) error {
+	if fingerprint := remoteauth.Untrusted(err); fingerprint != "" {
+		return fmt.Errorf("%w; if it is the upstream's own, set tls-fingerprint = %q", err, fingerprint)
+	}
+	return err
 }
 
 // Address returns the network and address to dial for an upstream.

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -55,7 +56,12 @@ type Rule struct {
 	Timeout Duration `toml:"timeout"`
 	Root    string   `toml:"root"` // the document root of FastCGI
 
-	Upstreams []*url.URL `toml:"-"` // Proxy, parsed
+	TLSCA          string `toml:"tls-ca"`          // PEM, trusted in place of the system's authorities
+	TLSFingerprint string `toml:"tls-fingerprint"` // SHA-256 of the only certificate that is accepted
+	TLSName        string `toml:"tls-name"`        // expected in place of the upstream's host
+
+	Upstreams []*url.URL  `toml:"-"` // Proxy, parsed
+	TLS       *tls.Config `toml:"-"` // from the three above; nil if they are empty
 
 	pattern         Pattern
 	allowed, denied egress.Networks
@@ -78,7 +84,7 @@ func Parse(text []byte) (*Config, error) {
 		if upstreams += len(r.Proxy); upstreams > maxUpstreams {
 			return nil, fmt.Errorf("more than %d upstreams", maxUpstreams)
 		}
-		if err := cmp.Or(r.compile(), r.parseUpstreams(), r.checkProxy()); err != nil {
+		if err := cmp.Or(r.compile(), r.parseUpstreams(), r.parseTLS(), r.checkProxy()); err != nil {
 			return nil, fmt.Errorf("rule %d: %w", i+1, err)
 		}
 	}
@@ -144,7 +150,7 @@ func (r *Rule) parseUpstreams() error {
 	for _, text := range r.Proxy {
 		u, err := url.Parse(text)
 		if err != nil || !validUpstream(u) {
-			return errors.New("invalid proxy; write http://HOST:PORT, https://HOST, " +
+			return errors.New("invalid proxy; write http://HOST:PORT, https://HOST, unix:///SOCKET, " +
 				"h2c://HOST:PORT, fastcgi://HOST:PORT or fastcgi:///SOCKET, without user or query")
 		}
 		if (u.Scheme == SchemeFastCGI) != (r.Root != "") || r.Root != "" && !path.IsAbs(r.Root) {
@@ -161,6 +167,9 @@ func validUpstream(u *url.URL) bool {
 	}
 	if u.Scheme == SchemeFastCGI {
 		return u.Host == "" && u.Path != "" || u.Port() != "" && u.Path == ""
+	}
+	if u.Host == "" {
+		return path.IsAbs(u.Path) && (u.Scheme == "unix" || u.Scheme == "h2c")
 	}
 	return u.Hostname() != "" && slices.Contains([]string{"http", "https", "h2c"}, u.Scheme)
 }

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"net/url"
 	"path"
 	"regexp"
 	"strings"
@@ -47,11 +48,20 @@ func (p Pattern) Match(path string) bool {
 	return p.whole == nil || strings.HasPrefix(path, p.prefix) && p.whole.MatchString(path)
 }
 
-// values returns the placeholder values of a matching path.
-func (p Pattern) values(path string) map[string]string {
-	values := map[string]string{}
-	for i, value := range p.whole.FindStringSubmatch(path) {
-		values[p.whole.SubexpNames()[i]] = value
+// values returns the placeholder values of a matching URL, escaped as they are there.
+func (p Pattern) values(u *url.URL) map[string]string {
+	escaped := u.EscapedPath()
+	position := func(decoded int) (at int) {
+		for range decoded {
+			if at++; escaped[at-1] == '%' {
+				at += 2
+			}
+		}
+		return at
+	}
+	values, bounds := map[string]string{}, p.whole.FindStringSubmatchIndex(u.Path)
+	for i, name := range p.whole.SubexpNames() {
+		values[name] = escaped[position(bounds[2*i]):position(bounds[2*i+1])]
 	}
 	return values
 }

@@ -39,7 +39,7 @@ func (s source) matches(host, path string) bool {
 func parseSource(text string) (s source, err error) {
 	if isURL(text) {
 		s.host, text = cutOrigin(text)
-		s.host = strings.TrimPrefix(strings.ToLower(s.host), "https://") // http: never matches
+		s.host = strings.TrimPrefix(strings.ToLower(s.host), "https://") // http:// stays a part of it
 	}
 	s.path, err = parsePattern(unescape(text))
 	return s, err
@@ -146,6 +146,19 @@ func (r *Redirect) parseStatus(words []string) error {
 // Proxies reports whether the answer is fetched from Origin.
 func (r *Redirect) Proxies() bool { return r.Origin != nil && r.Status == http.StatusOK }
 
+// Host returns the host name to which the line is limited, or "".
+func (r *Redirect) Host() string { return strings.TrimPrefix(r.host, "http://") }
+
+// OfHost returns the lines that are limited to a host name. Those for plain HTTP have http:// before it.
+func (all Redirects) OfHost(host string) (lines Redirects) {
+	for _, r := range all {
+		if r.host == host {
+			lines = append(lines, r)
+		}
+	}
+	return lines
+}
+
 // Find returns the first line that matches a request, and its target without the origin. exists
 // reports that the path has a file.
 func (all Redirects) Find(host string, u *url.URL, exists bool) (*Redirect, *url.URL) {
@@ -153,7 +166,7 @@ func (all Redirects) Find(host string, u *url.URL, exists bool) (*Redirect, *url
 		if exists && !r.forced || !r.matches(host, u.Path) {
 			continue
 		}
-		if values := r.path.values(u.Path); r.matchQuery(u, values) {
+		if values := r.path.values(u); r.matchQuery(u, values) {
 			return r, r.target(u, values)
 		}
 	}
@@ -176,10 +189,12 @@ func (r *Redirect) matchQuery(u *url.URL, values map[string]string) bool {
 		if len(got) == 0 || !isPlaceholder && got[0] != want {
 			return false
 		}
-		values[name] = got[0]
+		values[name] = (&url.URL{Path: got[0]}).EscapedPath()
 	}
 	return true
 }
+
+var leadingSlashes = regexp.MustCompile(`^(/|%2[Ff])+`)
 
 var reference = regexp.MustCompile(`:[A-Za-z]\w*`)
 
@@ -194,8 +209,9 @@ func (r *Redirect) target(asked *url.URL, values map[string]string) *url.URL {
 	}
 	u, _ := url.Parse(r.to) // parseTarget has checked it
 	// Two leading slashes would let the visitor choose the host.
-	u.Path = "/" + strings.TrimLeft(fill(u.Path, strings.Clone), "/")
-	u.RawQuery, u.Fragment = fill(u.RawQuery, url.QueryEscape), fill(u.Fragment, strings.Clone)
+	u.RawPath = leadingSlashes.ReplaceAllString(fill(u.EscapedPath(), strings.Clone), "/")
+	u.Path, u.Fragment = unescape(u.RawPath), fill(u.Fragment, unescape)
+	u.RawQuery = fill(u.RawQuery, func(value string) string { return url.QueryEscape(unescape(value)) })
 	if u.RawQuery == "" && len(r.query) == 0 {
 		u.RawQuery = asked.RawQuery
 	}

@@ -72,7 +72,8 @@ func TestRedirects(t *testing.T) {
 		t.Fatal(err)
 	}
 	for from, want := range map[string]string{"/news/a&b/c%3F/": "/blog/c%3F?y=a%26b#top",
-		"/shop?id=7": "/item/7", "/shop": "", "/old?q": "/?q", `/old/\b`: "/%5Cb", "/older": ""} {
+		"/shop?id=7": "/item/7", "/shop": "", "/old?q": "/?q", `/old/\b`: "/%5Cb", "/older": "",
+		"/%6Fld/AC%2FDC/%C3%A4%25": "/AC%2FDC/%C3%A4%25", "/old/%2F/far.test": "/far.test", "/shop?id=5%25": "/item/5%25"} {
 		u, _ := url.Parse(from)
 		_, to := all.Find("a.example", u, false)
 		if to == nil && want != "" || to != nil && to.String() != want {

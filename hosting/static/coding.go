@@ -2,52 +2,27 @@ package static
 
 import (
 	"bytes"
-	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"trivet/hosting/internal/coding"
 )
 
-// The range of file sizes that are compressed.
-const (
-	minCompressed = 512
-	maxCompressed = 4 << 20
-)
+// maxCompressed is the size of the largest file that is compressed.
+const maxCompressed = 4 << 20
 
-// negotiate picks a content coding by Accept-Encoding (RFC 9110 section 12.5.3); empty: none.
-func negotiate(accept string, f *File) (best string) {
-	most := 0.0
-	for _, coding := range [...]string{"br", "zstd", "gzip"} {
-		offered := f.compressible
-		if coding == "br" {
-			offered = f.brotli != nil
-		}
-		if q := weight(accept, coding); offered && q > most {
-			best, most = coding, q
-		}
+// negotiate picks a content coding for a file; empty: none.
+func negotiate(accept string, f *File) string {
+	offered := []string{"br", "zstd", "gzip"}
+	if !f.compressible {
+		offered = offered[:1]
 	}
-	if weight(accept, "identity") > most {
-		return ""
+	if f.brotli == nil {
+		offered = offered[1:]
 	}
-	return best
-}
-
-func weight(accept, coding string) float64 {
-	for item := range strings.SplitSeq(accept, ",") {
-		name, parameter, weighted := strings.Cut(item, ";")
-		if !strings.EqualFold(strings.TrimSpace(name), coding) {
-			continue
-		}
-		if !weighted {
-			return 1
-		}
-		_, number, _ := strings.Cut(parameter, "=")
-		q, _ := strconv.ParseFloat(strings.TrimSpace(number), 64) // malformed: not acceptable
-		return q
-	}
-	return 0
+	return coding.Negotiate(accept, offered...)
 }
 
 var zstdEncoder = sync.OnceValues(func() (*zstd.Encoder, error) {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"trivet/hosting/internal/coding"
 	"trivet/storage"
 )
 
@@ -45,8 +46,8 @@ func NewTree(files map[string]storage.SiteFile) Tree {
 	for name, stored := range files {
 		f := &File{SiteFile: stored, Path: norm.NFC.String(name), mediaType: mediaType(name),
 			tag: hex.EncodeToString(stored.Hash[:12]), immutable: Fingerprinted(name)}
-		f.compressible = f.Size >= minCompressed && f.Size <= maxCompressed &&
-			textual.MatchString(f.mediaType)
+		f.compressible = f.Size >= coding.MinSize && f.Size <= maxCompressed &&
+			coding.Textual(f.mediaType)
 		t[f.Path] = f
 	}
 	for name, f := range t {
@@ -97,7 +98,6 @@ func mediaType(name string) string {
 }
 
 var (
-	textual    = regexp.MustCompile(`^text/|[/+](json|xml|javascript|wasm|ttf|otf)$`)
 	hexHash    = regexp.MustCompile(`[-._/]([0-9a-f]{8,})(\.[a-z0-9]+){1,2}$`)
 	base64Hash = regexp.MustCompile(`[-.]([\w-]{8})\.(m?js|css|woff2|wasm)$`)
 )

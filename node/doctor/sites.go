@@ -25,6 +25,7 @@ func (d *checkup) sites(ctx context.Context) []health.Finding {
 	for _, site := range all.Sites {
 		for _, e := range site.Environments {
 			for _, host := range e.Hosts {
+				host = strings.Replace(host, "*", "any-name", 1)
 				questions = append(questions, func(ctx context.Context) []health.Finding {
 					return append(d.siteName(ctx, host), d.siteCertificate(ctx, host))
 				})

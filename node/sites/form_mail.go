@@ -66,7 +66,7 @@ func (s forms) judge(
 	if err != nil {
 		return nil, err
 	}
-	host := v.Environment.Hosts[0]
+	host := v.Environment.MainHost()
 	m := &formMail{domain: strings.ToLower(cmp.Or(outbound.DomainPart(f.Mail), host)),
 		remote: slices.Compact(slices.Sorted(slices.Values(to.Remote))),
 		trail: storage.Trail{ID: rand.Text(), Node: s.ID(), Remote: v.Client.String(),

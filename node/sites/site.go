@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"trivet/hosting"
 	"trivet/hosting/rules"
@@ -121,8 +122,14 @@ func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 		return err
 	}
 	for i := range hosts {
-		if hosts[i], err = storage.CanonicalDomain(hosts[i]); err != nil {
+		name, wildcard := strings.CutPrefix(hosts[i], "*.")
+		if hosts[i], err = storage.CanonicalDomain(name); err != nil {
 			return err
+		}
+		if wildcard {
+			if hosts[i] = "*." + hosts[i]; s.Store.Level() < proxyLevel {
+				return invalid("host name "+hosts[i], errProxyLevel)
+			}
 		}
 		if hosting.Reserved(all, hosts[i]) || s.isNode(hosts[i]) {
 			return invalid("host name "+hosts[i],
@@ -151,7 +158,9 @@ func (s *Service) WithEnvironment(
 	ctx context.Context, site *storage.Site, name string,
 ) (_ *storage.Site, err error) {
 	if site.Environment(name) == nil {
-		hosts := []string{hostPrefixes[name] + site.Environments[0].Hosts[0]}
+		main := site.Environments[0].Hosts[0]
+		domain := strings.TrimPrefix(main, "*.")
+		hosts := []string{strings.TrimSuffix(main, domain) + hostPrefixes[name] + domain}
 		if err = s.checkHosts(ctx, hosts); err == nil {
 			err = s.Store.Sites.Configure(ctx,
 				storage.SiteChange{Site: site.ID, Environment: name, Hosts: hosts})

@@ -131,7 +131,7 @@ func (s *Service) compare(ctx context.Context, to Switch) (*Result, error) {
 	shown, _ := to.Site.Deployment(to.Environment.Current().Deployment) // zero if there is none
 	before, err := s.Store.Sites.Files(ctx, shown.ID)
 	r := &Result{Site: to.Site.Name, Environment: to.Environment.Name,
-		URL: s.URL(to.Environment.Hosts[0]), Deployment: to.Deployment.Number}
+		URL: s.URL(to.Environment.MainHost()), Deployment: to.Deployment.Number}
 	for path, file := range to.Deployment.Stored {
 		switch old, had := before[path]; {
 		case strings.HasPrefix(path, BuildFolder):

@@ -25,6 +25,13 @@ const dialTimeout = 5 * time.Second
 // /metrics and logins without TLS.
 var errItself = fmt.Errorf("%w: it is this server itself", egress.ErrRefused)
 
+var errSocket = fmt.Errorf("%w: only an administrator may name a Unix socket", egress.ErrRefused)
+
+// proxyLevel is the feature level of wildcards, HTTP on Unix sockets and upstreams' own certificates.
+const proxyLevel = 10
+
+var errProxyLevel = fmt.Errorf("this needs feature level %d; upgrade all nodes", proxyLevel)
+
 // upstreams decides where the proxies may connect.
 type upstreams struct {
 	*replica.Replica
@@ -40,13 +47,27 @@ func (s upstreams) dialTrusted(ctx context.Context, network, address string) (ne
 		}
 		return nil
 	}}
-	return d.DialContext(ctx, network, address)
+	conn, err := d.DialContext(ctx, network, address)
+	// The peer's address is the path that it has bound, whatever links have led there.
+	if err == nil && network == "unix" && s.isControlSocket(conn.RemoteAddr().String()) {
+		conn.Close()
+		return nil, errItself
+	}
+	return conn, err
+}
+
+// isControlSocket reports whether a path may be the control socket of any node on this machine.
+func (s upstreams) isControlSocket(path string) bool {
+	return filepath.Base(path) == filepath.Base(s.Dir.Socket())
 }
 
 // dialUntrusted connects to public addresses, and to those of egress-allow.
 func (s upstreams) dialUntrusted(
-	ctx context.Context, _, address string,
+	ctx context.Context, network, address string,
 ) (conn net.Conn, err error) {
+	if network == "unix" {
+		return nil, errSocket
+	}
 	targets, err := s.Egress().Resolve(ctx, address)
 	for _, target := range targets {
 		if conn, err = s.dialTrusted(ctx, "tcp", target.String()); err == nil {
@@ -86,6 +107,9 @@ func (s upstreams) checkUpstreams(ctx context.Context, list []*rules.Rule, trust
 			return invalid("root "+rule.Root, err)
 		}
 		for _, u := range rule.Upstreams {
+			if (rule.TLS != nil || u.Host == "" && rule.Root == "") && s.Store.Level() < proxyLevel {
+				return invalid("upstream "+u.String(), errProxyLevel)
+			}
 			if err := s.checkUpstream(ctx, u, trusted); errors.Is(err, egress.ErrRefused) {
 				return invalid("upstream "+u.String(), err)
 			}
@@ -96,7 +120,13 @@ func (s upstreams) checkUpstreams(ctx context.Context, list []*rules.Rule, trust
 
 func (s upstreams) checkUpstream(ctx context.Context, u *url.URL, trusted bool) error {
 	network, address := proxy.Address(u)
-	if network != "tcp" {
+	switch {
+	case network == "tcp":
+	case !trusted:
+		return errSocket
+	case s.isControlSocket(address):
+		return errItself
+	default:
 		return nil
 	}
 	host, port, _ := net.SplitHostPort(address)

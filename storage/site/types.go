@@ -2,6 +2,7 @@ package site
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -28,12 +29,15 @@ type Site struct {
 // Environment is an instance of a site, with its own host names and data.
 type Environment struct {
 	Name   string   `json:"name"`
-	Hosts  []string `json:"hosts"`  // the others redirect to the first
+	Hosts  []string `json:"hosts"`  // the others, except wildcards, redirect to the first
 	Public bool     `json:"public"` // if false, only accounts with a role have access
 	// Database is the name of its database, or empty until [Store.Database] creates it.
 	Database string    `json:"database,omitempty"`
 	Releases []Release `json:"releases"` // the current one first
 }
+
+// MainHost returns a name at which the environment is served: its first, with www for a wildcard.
+func (e *Environment) MainHost() string { return strings.Replace(e.Hosts[0], "*", "www", 1) }
 
 // Release records the switch of an environment to a deployment.
 type Release struct {

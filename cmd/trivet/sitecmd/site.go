@@ -24,7 +24,7 @@ type setupFlags struct {
 
 func (f *setupFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.Hosts, "host", nil,
-		"a host `NAME`; further ones redirect to the first")
+		"a host `NAME` or *.DOMAIN; further names redirect to the first")
 	cmd.Flags().StringVar(&f.file, "rules", "",
 		"a `FILE` with rules like those of site.toml, which apply to all deployments")
 }
