@@ -5,7 +5,7 @@
 // [User.Query] lists and searches, [User.Threads] completes conversations across mailboxes, and
 // [User.Messages] and [User.Open] read. A message is named by a [Ref], several by a [Selection].
 // To send, write a message with package compose, store it with [User.SaveDraft], and pass it to
-// [User.Submit]. [User.Watch] and [User.Changes] keep a client up to date.
+// [User.Submit]. [User.Watch] and [User.Emails] keep a client up to date.
 //
 // The leader calls [Service.Run], which sends the messages and ends the snoozes that are due.
 //

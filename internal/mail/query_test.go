@@ -116,10 +116,5 @@ func TestBeforeAndAfterTheIndexExists(t *testing.T) {
 	q := Query{Mailboxes: []int64{reply.Mailbox}, Conversations: true, Limit: 9}
 	f.want("list", f.rows(f.ann, q), "b1, a2 of 2")
 	f.want("thread", f.subjects(must(f.ann.Threads(f.ctx, reply))[reply]), "a1 a2")
-	f.want("state", must(f.ann.State(f.ctx, f.ann.Account.ID)), "")
-	f.wantError("changes", errorOf(f.ann.Changes(f.ctx, f.ann.Account.ID, "", 9)), ErrCannotCalculate)
-
-	f.Must(f.RaiseLevel(f.ctx, storage.Level))
-	f.put(f.ann, "INBOX", "a3", "a1")
-	f.want("mixed list", f.rows(f.ann, q), "a3 a2, b1 of 2")
+	f.want("emails", storage.KindOf(errorOf(f.ann.Emails(f.ctx, f.ann.Account.ID))), storage.KindUnavailable)
 }

@@ -33,7 +33,6 @@ func TestRights(t *testing.T) {
 		{"threads", MayRead, func(r Ref) error { return errorOf(u.Threads(ctx, r)) }},
 		{"outbox", MayRead, func(Ref) error { return errorOf(u.Outbox(ctx, inbox)) }},
 		{"snoozes", MayRead, func(Ref) error { return errorOf(u.SnoozeTimes(ctx, inbox, nil)) }},
-		{"state", MayRead, func(Ref) error { return errorOf(u.State(ctx, f.ann.Account.ID)) }},
 		{"teamwork", MayRead, func(r Ref) error { return errorOf(u.Team(r.Selection()).Read(ctx)) }},
 		{"assignments", MayRead,
 			func(r Ref) error { return errorOf(u.Assignments(ctx, r.Selection())) }},

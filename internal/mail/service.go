@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/mail/emails"
 	"trivet/internal/mail/submit"
 	"trivet/internal/mailindex"
 	"trivet/storage"
@@ -39,6 +40,7 @@ type Config struct {
 type Service struct {
 	store       Store
 	index       *mailindex.Index
+	views       *emails.Views
 	sender      Sender
 	unsubscribe func(ctx context.Context, url string) error
 	log         *slog.Logger
@@ -55,6 +57,7 @@ func New(cfg Config) *Service {
 		cfg.Now = time.Now
 	}
 	return &Service{store: cfg.Store, index: cfg.Index, sender: cfg.Sender,
+		views:       emails.NewViews(cfg.Index, cfg.Store),
 		unsubscribe: cfg.Unsubscribe, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Now}
 }
 

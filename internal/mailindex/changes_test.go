@@ -1,45 +1,41 @@
 package mailindex_test
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"trivet/internal/mailindex"
+	"trivet/internal/mailindex/changelog"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
 
-func (f *fixture) state() mailindex.State {
-	f.T.Helper()
-	state, err := f.MailIndex.State(f.T.Context(), f.ann.ID)
-	f.Must(err)
-	return state
+func (f *fixture) span() (s changelog.Span) {
+	f.Must(f.MailIndex.ReadLog(f.T.Context(), f.ann.ID, func(l *mailindex.Log) error {
+		s = l.Span
+		return nil
+	}))
+	return s
 }
 
-// changes reads all changes since a state, limit at a time.
-func (f *fixture) changes(
-	since mailindex.State, limit int,
-) (all []mailindex.Change, now mailindex.State) {
-	f.T.Helper()
-	for {
-		got, err := f.MailIndex.Changes(f.T.Context(), f.ann.ID, since, limit)
-		f.Must(err)
-		if limit > 0 && len(got.Changes) > limit || got.More && got.State == since {
-			f.T.Fatalf("since %s with limit %d: %+v", since, limit, got)
-		}
-		if all, since = append(all, got.Changes...), got.State; !got.More {
-			return all, since
-		}
-	}
+// state starts the log and returns its newest entry.
+func (f *fixture) state() int64 {
+	f.Must(f.MailIndex.StartLog(f.T.Context(), f.ann.ID))
+	return f.span().Newest
 }
 
-func (f *fixture) cannotCalculate(since mailindex.State) bool {
-	_, err := f.MailIndex.Changes(f.T.Context(), f.ann.ID, since, 0)
-	return errors.Is(err, mailindex.ErrCannotCalculate)
+func (f *fixture) changes(since int64) (all []mailindex.Change, now int64) {
+	f.Must(f.MailIndex.ReadLog(f.T.Context(), f.ann.ID, func(l *mailindex.Log) (err error) {
+		now = l.Newest
+		all, err = l.Changes(since)
+		return err
+	}))
+	return all, now
 }
+
+func (f *fixture) cannotCalculate(since int64) bool { return !f.span().Has(since) }
 
 func TestChanges(t *testing.T) {
 	f, ctx := newFixture(t, storage.Level), t.Context()
@@ -58,60 +54,43 @@ func TestChanges(t *testing.T) {
 	f.Must(f.RenameMailbox(ctx, f.ann.ID, "Work", "Play"))
 	f.Must(f.Subscribe(ctx, f.ann.ID, "Play", true))
 	f.Must(f.DeleteMailbox(ctx, f.ann.ID, "Play"))
+	f.expunge(inbox, uids(1, 1))
 
-	show := func(kind mailindex.Kind, box int64, uid uint32) string {
+	show := func(kind changelog.Kind, box int64, uid uint32) string {
 		return fmt.Sprint(kind, box, uid)
 	}
 	want := []string{
-		show(mailindex.MessageAdded, inbox, 3),
-		show(mailindex.FlagsChanged, inbox, 1), show(mailindex.FlagsChanged, inbox, 2),
-		show(mailindex.MailboxCreated, work.ID, 0),
-		show(mailindex.MessageAdded, work.ID, 1), show(mailindex.MessageRemoved, inbox, 3),
-		show(mailindex.MailboxChanged, work.ID, 0), show(mailindex.MailboxChanged, work.ID, 0),
-		show(mailindex.MessageRemoved, work.ID, 1), show(mailindex.MailboxDeleted, work.ID, 0),
+		show(changelog.MessageAdded, inbox, 3), show(changelog.MailboxCreated, work.ID, 0),
+		show(changelog.MessageCopied, work.ID, 1), show(changelog.MessageRemoved, inbox, 3),
+		show(changelog.MailboxChanged, work.ID, 0), show(changelog.MailboxChanged, work.ID, 0),
+		show(changelog.MessageRemoved, work.ID, 1), show(changelog.MailboxDeleted, work.ID, 0),
+		show(changelog.MessageRemoved, inbox, 1), show(changelog.FlagsChanged, inbox, 2),
 	}
-	for limit := range 4 { // 1 and 2 end inside the STORE
-		changes, now := f.changes(since, limit)
-		var got []string
-		for _, c := range changes {
-			got = append(got, show(c.Kind, c.Mailbox, c.UID))
-			if c.UID != 0 && (c.Thread != thread || c.Message == 0) {
-				t.Errorf("%+v lacks its thread or content", c)
-			}
-		}
-		if !slices.Equal(got, want) || now != f.state() {
-			t.Errorf("limit %d: %q up to %s, want %q up to %s", limit, got, now, want, f.state())
+	changes, _ := f.changes(since)
+	var got []string
+	for _, c := range changes {
+		got = append(got, show(c.Kind, c.Mailbox, c.UID))
+		if c.UID != 0 && (c.Thread != thread || c.Content == 0) {
+			t.Errorf("%+v lacks its thread or content", c)
 		}
 	}
-	page, err := f.MailIndex.Messages(ctx, f.scope("INBOX"), mailindex.Window{})
-	if err != nil || page.State != f.state() {
-		t.Errorf("a page has the state %q, %v", page.State, err)
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestStatesThatCannotBeUsed(t *testing.T) {
-	f, ctx := newFixture(t, 7), t.Context()
-	if state := f.state(); state != "" || !f.cannotCalculate(state) {
-		t.Errorf("level 7 has the state %q", state)
+	f, ctx := newFixture(t, 9), t.Context()
+	if err := f.MailIndex.StartLog(ctx, f.ann.ID); storage.KindOf(err) != storage.KindUnavailable {
+		t.Errorf("starting a log at level 9: %v", err)
 	}
 	f.Must(f.RaiseLevel(ctx, storage.Level))
 	first := f.state()
-	bobs, err := f.MailIndex.State(ctx, f.AddAccount("bob@example.org").ID)
-	f.Must(err)
-	for _, state := range []mailindex.State{bobs, "junk", first + " "} {
-		if !f.cannotCalculate(state) {
-			t.Errorf("%q is taken for a state", state)
-		}
-	}
 
 	behind := &fixture{storagetest.OpenFixture(t, storagetest.EmptyState(t)), f.ann}
 	defer behind.Store.Close()
 	f.Must(storagetest.ErrorOf(behind.Machine().Apply(f.Log.Entries)))
 	f.add("INBOX", mail("a", "", ""))
-	_, err = behind.MailIndex.Changes(ctx, f.ann.ID, f.state(), 0)
-	if storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("a node that is behind answers %v", err)
-	}
 
 	f.Must(storagetest.ErrorOf(behind.StandAlone(ctx))) // as a restored backup
 	restored := behind.state()
@@ -119,7 +98,7 @@ func TestStatesThatCannotBeUsed(t *testing.T) {
 	if !behind.cannotCalculate(first) || !behind.cannotCalculate(f.state()) {
 		t.Error("a state from before the restore is still used")
 	}
-	if got, _ := behind.changes(restored, 0); len(got) != 1 {
+	if got, _ := behind.changes(restored); len(got) != 1 {
 		t.Errorf("after the restore: %+v", got)
 	}
 }
@@ -140,13 +119,13 @@ func TestOldChangesExpire(t *testing.T) {
 		t.Error("a state expired after 29 days")
 	}
 	wait(3)
-	if got, _ := f.changes(second, 0); !f.cannotCalculate(first) || len(got) != 1 {
+	if got, _ := f.changes(second); !f.cannotCalculate(first) || len(got) != 1 {
 		t.Errorf("after 32 days the first state is valid, or the second has %+v", got)
 	}
 	last := f.state()
 	wait(32)
-	if got, now := f.changes(last, 0); len(got) != 0 || now != last || f.state() != last {
-		t.Errorf("the newest state %s became %s with %+v", last, now, got)
+	if got, now := f.changes(last); len(got) != 0 || now != last || f.state() != last {
+		t.Errorf("the newest state %d became %d with %+v", last, now, got)
 	}
 	f.Sound()
 }

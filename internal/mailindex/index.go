@@ -43,6 +43,8 @@ var (
 	kindIndexMessages = engine.Declare(&commands, 430, applyIndexMessages).Since(8)
 	kindStartLog      = engine.Declare(&commands, 431, applyStartLog).Since(8).Freeing()
 	kindPruneLog      = engine.Declare(&commands, 432, applyPruneLog).Since(8).Freeing()
+	kindEdit          = engine.Declare(&commands, 620, applyEdit).Since(10).Freeing()
+	kindEditAppending = engine.Declare(&commands, 621, applyEdit).Since(10)
 )
 
 // standAlone runs after a restore. It invalidates the change-log states that clients hold, and

@@ -22,7 +22,6 @@ type Page[T any] struct {
 	Items []T
 	Total int    // number of rows on all pages
 	Next  Cursor // empty: this is the last page
-	State State  // empty: the account has no change log, see [Index.State]
 }
 
 // Messages lists the messages of a scope by INTERNALDATE, newest first. Each copy is listed.
@@ -91,9 +90,6 @@ func list[T any](
 	}
 	err = x.read(ctx, s, func(v *view) (err error) {
 		l := open(v, after)
-		if page.State, err = readState(v.conn, s.Account); err != nil {
-			return err
-		}
 		if page.Total, err = l.total(); err != nil || w.Limit == 0 || w.Offset >= page.Total {
 			return err
 		}

@@ -52,7 +52,7 @@ type model struct {
 	random  *rand.Rand
 	threads map[int64]string // by content, after the last change
 
-	since  mailindex.State
+	since  int64
 	client map[place]storage.Flags
 }
 
@@ -213,17 +213,16 @@ func (m *model) flags() map[place]storage.Flags {
 
 // checkChanges now and then updates a client that looks only at what the log names.
 func (m *model) checkChanges() {
-	if m.since == "" || m.random.IntN(3) > 0 {
+	if m.since == 0 || m.random.IntN(3) > 0 {
 		return
 	}
 	var changes []mailindex.Change
-	changes, m.since = m.changes(m.since, m.random.IntN(4))
+	changes, m.since = m.changes(m.since)
 	want := m.flags()
 	for _, c := range changes {
-		switch at := (place{c.Mailbox, c.UID}); c.Kind {
-		case mailindex.MessageAdded, mailindex.FlagsChanged:
-			m.client[at] = want[at]
-		case mailindex.MessageRemoved:
+		if at := (place{c.Mailbox, c.UID}); c.Exists {
+			m.client[at] = c.Flags
+		} else {
 			delete(m.client, at)
 		}
 	}

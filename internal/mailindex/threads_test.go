@@ -177,7 +177,7 @@ func TestThreadsSurviveRenamingAndAreExported(t *testing.T) {
 	if got := f.add("Sent", mail("c", "b", "")); got.ID != want.ID {
 		t.Errorf("after renaming, a reply is in %+v, want %+v", got, want)
 	}
-	if got, _ := f.changes(since, 0); len(got) != 2 {
+	if got, _ := f.changes(since); len(got) != 2 {
 		t.Errorf("after renaming, the changes are %+v", got)
 	}
 	data, err := f.Engine().AccountData(t.Context(), f.ann.ID)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"trivet/internal/fetch/state"
+	"trivet/internal/mailindex"
+	"trivet/internal/mailindex/edit"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -37,6 +39,12 @@ type deliver struct {
 func bodyFor(f *storagetest.Fixture, k *engine.Command, a storage.Account) any {
 	v := reflect.New(k.Body()).Elem()
 	compose(f, v, a)
+	if e, ok := v.Addr().Interface().(*mailindex.Edit); ok {
+		f.Must(f.MailIndex.StartLog(f.T.Context(), a.ID))
+		e.Account, e.Since = a.ID, f.Count("SELECT floor + (SELECT count(*) FROM mail_change) FROM mail_log")
+		e.Append = &edit.Append{Mailboxes: []int64{f.Inbox(a).ID, f.Inbox(a).ID}}
+		compose(f, reflect.ValueOf(e.Append).Elem(), a)
+	}
 	return v.Interface()
 }
 

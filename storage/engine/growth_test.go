@@ -99,8 +99,12 @@ func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round i
 	sender := fmt.Sprintf("new%d@example.net", round)
 	repute := []storage.ReputationCount{{Kind: storage.ReputationAddress, Name: sender, Wanted: 1}}
 
-	since, err := f.MailIndex.State(ctx, ann.ID)
-	f.Must(err)
+	var since int64
+	f.Must(f.MailIndex.StartLog(ctx, ann.ID))
+	f.Must(f.MailIndex.ReadLog(ctx, ann.ID, func(l *mailindex.Log) error {
+		since = l.Newest
+		return nil
+	}))
 
 	// A message comes.
 	do(f.Resolve(ctx, ann.Address))
@@ -146,7 +150,13 @@ func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round i
 	f.MustAppend(junk, fmt.Appendf(nil, "In-Reply-To: <%d@example.org>\r\n\r\n", round), 0)
 	scope := mailindex.Scope{Account: ann.ID, Mailboxes: []int64{inbox.ID, junk.ID}}
 	do(f.MailIndex.Conversations(ctx, scope, mailindex.Window{Limit: 2}))
-	do(f.MailIndex.Changes(ctx, ann.ID, since, 0))
+	do(f.MailIndex.Edit(ctx, mailindex.Edit{Account: ann.ID, Since: since}))
+	f.Must(f.MailIndex.ReadLog(ctx, ann.ID, func(l *mailindex.Log) error {
+		do(l.Mailboxes(ann.ID))
+		do(l.Latest(since))
+		do(l.Changes(since))
+		return nil
+	}))
 
 	// An answer leaves.
 	do(f.Submitted(ctx, ann.ID, storage.SubmissionLimit{}))

@@ -122,7 +122,10 @@ func startAdding(t *engine.Tx, to Target, n int) (*adder, error) {
 // add inserts a message with the next UID and modification sequence. key is its existing thread in
 // this account, or empty.
 func (a *adder) add(it NewItem, key thread.Key) (uid int64, err error) {
-	t := a.tx
+	t, kind := a.tx, changelog.MessageAdded
+	if key != "" {
+		kind = changelog.MessageCopied
+	}
 	if key, err = a.enterThread(it.Message, key); err != nil {
 		return 0, err
 	}
@@ -144,8 +147,10 @@ func (a *adder) add(it NewItem, key thread.Key) (uid int64, err error) {
 	t.Note(&cacheChange{mailbox: a.mailbox, modseq: uint64(a.modseq), keywords: it.Keywords,
 		row: cacheRow{message: it.Message, modseq: uint64(a.modseq), size: it.Size, date: it.Date,
 			saved: t.At, uid: uint32(uid), zone: int16(it.Zone), flags: it.Flags}})
-	err = a.log.Add(changelog.Entry{Kind: changelog.MessageAdded, Mailbox: a.mailbox, UID: uid,
-		Message: it.Message, Thread: key})
+	if it.Flags&FlagDeleted == 0 {
+		err = a.log.Add(changelog.Entry{Kind: kind, Mailbox: a.mailbox, UID: uid,
+			Message: it.Message, Thread: key})
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/edit"
 	"trivet/storage/engine"
 )
 
@@ -100,6 +101,9 @@ func applyAnnotate(t *engine.Tx, b annotate) (any, error) {
 		}
 		if e.Mailbox != 0 {
 			m, err := findMailbox(t, "annotate", e.Mailbox)
+			if err == nil && e.Entry == edit.SortOrderEntry {
+				err = mailboxChanged(t, m.AccountID, m.ID)
+			}
 			if err != nil {
 				return nil, err
 			}

@@ -152,6 +152,9 @@ func applyStoreFlags(t *engine.Tx, b storeFlags) (any, error) {
 				return nil, err
 			}
 		}
+		if err := logDeleted(t, &log, &b, r, since); err != nil {
+			return nil, err
+		}
 		n, delta, err := storeRange(t, &b, r, since, modseq)
 		if err != nil {
 			return nil, err
@@ -421,13 +424,17 @@ func takeOut(t *engine.Tx, mailbox, account int64, items []transferred) error {
 // uidRuns returns the UIDs of items, with consecutive ones in one range.
 func uidRuns(items []transferred) (runs []Range) {
 	for _, m := range items {
-		if uid, n := uint32(m.uid), len(runs); n > 0 && runs[n-1].Last+1 == uid {
-			runs[n-1].Last = uid
-		} else {
-			runs = append(runs, Range{uid, uid})
-		}
+		runs = appendUID(runs, uint32(m.uid))
 	}
 	return runs
+}
+
+func appendUID(runs []Range, uid uint32) []Range {
+	if n := len(runs); n > 0 && runs[n-1].Last+1 == uid {
+		runs[n-1].Last = uid
+		return runs
+	}
+	return append(runs, Range{uid, uid})
 }
 
 // unindex takes messages whose rows were deleted out of their threads, and logs their removal.
@@ -439,6 +446,9 @@ func unindex(t *engine.Tx, mailbox, account int64, items []transferred) error {
 	keys := make([]thread.Key, len(items))
 	for i, m := range items {
 		keys[i] = m.thread
+		if m.Flags&FlagDeleted != 0 {
+			continue // logged when it got the flag
+		}
 		err := log.Add(changelog.Entry{Kind: changelog.MessageRemoved, Mailbox: mailbox, UID: m.uid,
 			Message: m.Message, Thread: m.thread})
 		if err != nil {

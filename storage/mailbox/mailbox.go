@@ -458,10 +458,30 @@ func applySubscribe(t *engine.Tx, b subscribe) (any, error) {
 	}
 	id, err := mailboxID(t, "subscribe", b.Account, b.Name)
 	if engine.KindOf(err) == engine.KindNotFound {
-		return nil, nil // a subscription needs no mailbox
+		return nil, sharedSubscribed(t, b)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return nil, mailboxChanged(t, b.Account, id)
+}
+
+// sharedSubscribed logs a subscription to a shared mailbox in its owner's account. It ignores other
+// names, since a subscription needs no mailbox.
+func sharedSubscribed(t *engine.Tx, b subscribe) error {
+	path, shared := strings.CutPrefix(b.Name, OthersPrefix)
+	if !shared {
+		return nil
+	}
+	owner, name, _ := strings.Cut(path, Delimiter)
+	var account, id int64
+	found, err := t.DB.Row(`SELECT o.id, m.id FROM account o CROSS JOIN mailbox m ON m.account_id = o.id
+		CROSS JOIN acl ON mailbox_id = m.id WHERE o.address = ? AND m.name = ?
+		AND identifier IN ((SELECT address FROM account WHERE id = ?), 'anyone')`,
+		func(st *sqlite.Stmt) { account, id = st.ColumnInt64(0), st.ColumnInt64(1) },
+		owner, name, b.Account)
+	if err != nil || !found {
+		return err
+	}
+	return mailboxChanged(t, account, id)
 }

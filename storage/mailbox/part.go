@@ -78,6 +78,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 			engine.On(createDefaults), engine.On(removeAccount), engine.On(standAlone),
 			engine.On(renameRuleForwards), engine.On(renameSubscriptions),
 			engine.On(eraseSubscriptions),
+			engine.On(editMessages), engine.On(editAppend), engine.On(editMailbox),
 		},
 		Functions: functions,
 		Sites:     []string{"storage.annotate"},

@@ -1,8 +1,12 @@
 package mailbox
 
 import (
+	"errors"
+
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mailindex/changelog"
+	"trivet/internal/mailindex/thread"
 	"trivet/storage/engine"
 )
 
@@ -52,6 +56,27 @@ func storeRange(
 		delta = flagCount{each.unseen * int64(changed), each.deleted * int64(changed)}
 	}
 	return changed, delta, err
+}
+
+// logDeleted logs the messages in a range that a STORE is about to mark \Deleted as removed, and
+// those that it unmarks as added.
+func logDeleted(t *engine.Tx, log *changelog.Writer, b *storeFlags, r Range, since int64) error {
+	named := b.Flags&FlagDeleted != 0
+	if !log.Active() || !named && b.Op != FlagsReplace {
+		return nil
+	}
+	kind, from := changelog.MessageAdded, deletedItems
+	if named && b.Op != FlagsRemove {
+		kind, from = changelog.MessageRemoved, allItems+" AND flags & 8 = 0"
+	}
+	var failed error
+	err := t.DB.Rows("SELECT uid, message_id, thread FROM "+from+
+		" AND uid BETWEEN ? AND ? AND modseq <= ? ORDER BY uid", func(st *sqlite.Stmt) bool {
+		failed = log.Add(changelog.Entry{Kind: kind, Mailbox: b.Mailbox, UID: st.ColumnInt64(0),
+			Message: st.ColumnInt64(1), Thread: thread.Column(st, 2)})
+		return failed == nil
+	}, b.Mailbox, r.First, r.Last, since)
+	return errors.Join(err, failed)
 }
 
 // deltaOfEach returns how each message that a STORE changes alters the counters, if all do so

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	service "trivet/internal/mail"
+	"trivet/internal/mail/highlight"
 	"trivet/storage/message"
 	"trivet/web"
-	"trivet/web/mail/internal/highlight"
 	"trivet/web/mail/query"
 )
 

@@ -9,6 +9,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/internal/selection"
 	"trivet/imap/wire"
+	"trivet/internal/objectid"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -148,7 +149,7 @@ func (s *Fetcher) fetchItem(f *Request, it *fetchItem, src *source) {
 		s.W.SP()
 		s.W.DateTime(src.item.SaveDate) // RFC 8514 section 4.2
 	case itemEmailID:
-		s.W.Raw(" (" + command.EmailID(src.item.MessageID) + ")")
+		s.W.Raw(" (" + objectid.Email(src.item.MessageID) + ")")
 	case itemThreadID:
 		s.W.Raw(" (" + src.item.Thread.ID + ")")
 	case itemPreview:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/imap/internal/command"
+	"trivet/internal/objectid"
 	"trivet/storage"
 )
 
@@ -39,7 +40,7 @@ func (s *Folders) Create(c *command.Call) error {
 			return err
 		}
 	}
-	c.Code = "MAILBOXID (" + command.MailboxID(box.ID) + ")" // RFC 8474 section 4.1
+	c.Code = "MAILBOXID (" + objectid.Mailbox(box.ID) + ")" // RFC 8474 section 4.1
 	if box.Name != at.name && s.Rev2() {
 		// The name was normalised (RFC 9051 section 6.3.9.7).
 		s.W.Raw("* LIST ()")

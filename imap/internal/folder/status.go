@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"trivet/imap/internal/command"
+	"trivet/internal/objectid"
 	"trivet/storage"
 )
 
@@ -26,7 +27,7 @@ var statusItems = map[string]func(context.Context, *Folders, *storage.Mailbox) e
 		return s.counted(s.store.DeletedSize(ctx, m.ID))
 	},
 	"MAILBOXID": func(_ context.Context, s *Folders, m *storage.Mailbox) error {
-		s.W.Raw("(" + command.MailboxID(m.ID) + ")")
+		s.W.Raw("(" + objectid.Mailbox(m.ID) + ")")
 		return nil
 	},
 }

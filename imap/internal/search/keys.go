@@ -13,6 +13,7 @@ import (
 	"trivet/imap/internal/selection"
 	"trivet/imap/wire"
 	"trivet/internal/mail/filter"
+	"trivet/internal/objectid"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )
@@ -199,7 +200,7 @@ func (p *searchParser) emailID() filter.Filter {
 	p.SP()
 	id := p.AString()
 	return filter.Func{Needs: filter.NeedMetadata, Test: func(m *filter.Message) bool {
-		return command.EmailID(m.ID) == id
+		return objectid.Email(m.ID) == id
 	}}
 }
 

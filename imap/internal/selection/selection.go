@@ -7,6 +7,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/internal/folder"
 	"trivet/imap/internal/recent"
+	"trivet/internal/objectid"
 	"trivet/storage"
 )
 
@@ -102,7 +103,7 @@ func (s *Selection) selectResponses(firstUnseen uint32) {
 	s.W.Uint32(v.Mailbox.UIDNext)
 	s.W.Raw("] Next UID\r\n")
 	s.Untagged("OK", HighestModSeq(v.modseq), "Highest modification sequence")
-	s.Untagged("OK", "MAILBOXID ("+command.MailboxID(v.Mailbox.ID)+")", "Mailbox ID") // RFC 8474 section 4.2
+	s.Untagged("OK", "MAILBOXID ("+objectid.Mailbox(v.Mailbox.ID)+")", "Mailbox ID") // RFC 8474 section 4.2
 	if s.Rev2() {
 		s.W.Raw("* LIST ()")
 		s.ListName(v.name)

@@ -15,15 +15,20 @@ const Level = 8
 // Kind says what happened. The numbers are stored.
 type Kind uint8
 
-// The kinds of entry.
+// The kinds of entry. A message with \Deleted counts as removed, and is added again when it loses
+// that flag. A move is MessageCopied and then MessageRemoved.
 const (
 	MessageAdded Kind = iota + 1
 	MessageRemoved
 	FlagsChanged
 	MailboxCreated
-	MailboxChanged
-	MailboxDeleted
+	MailboxChanged // its name, use, rights, subscription or sort order
+	MailboxDeleted // follows a MessageRemoved for each of its messages
+	MessageCopied  // like MessageAdded, for a message that the account had already
 )
+
+// OfMailbox reports whether an entry is about a mailbox and not about its messages.
+func (k Kind) OfMailbox() bool { return k >= MailboxCreated && k <= MailboxDeleted }
 
 // Entry is one row of a log.
 type Entry struct {
@@ -31,7 +36,7 @@ type Entry struct {
 	Mailbox int64
 	UID     int64
 
-	// Set for MessageAdded and MessageRemoved.
+	// Set for MessageAdded, MessageCopied and MessageRemoved.
 	Message int64
 	Thread  thread.Key
 
@@ -43,6 +48,9 @@ type Entry struct {
 
 // Span describes the range of entries in a change log: after Floor, through Newest, without gaps.
 type Span struct{ Floor, Newest int64 }
+
+// Has reports whether the log has reached an entry and holds all later ones.
+func (s Span) Has(entry int64) bool { return entry != 0 && s.Floor <= entry && entry <= s.Newest }
 
 // ReadSpan returns the span of an account's log, or the zero span if it has none.
 func ReadSpan(c *engine.Conn, account int64) (s Span, err error) {
@@ -69,9 +77,12 @@ func Open(t *engine.Tx, account int64) (Writer, error) {
 	return Writer{t, account, s.Newest}, err
 }
 
+// Active reports whether the account has a log.
+func (w *Writer) Active() bool { return w.newest != 0 }
+
 // Add appends an entry.
 func (w *Writer) Add(e Entry) error {
-	if w.newest == 0 {
+	if !w.Active() {
 		return nil
 	}
 	w.newest++
