@@ -24,7 +24,7 @@ JOBS    ?= $(shell echo $$((2 * $$(nproc))))
 
 .PHONY: help build install run check test unit system vet lint nemesis powercut queue big bench dex samba \
 	benchimap benchdav davclients benchsql sqllogic sqltools eval-spam eval-signs prior fuzz doc \
-	clean package test-package scale benchapps wpt hono benchsites h2spec \
+	clean package test-package scale benchapps wpt hono starters benchsites h2spec \
 	tier short-json unit-json system-json package-json
 
 help: ## say what there is
@@ -143,6 +143,11 @@ wpt: ## compare the web interfaces of applications with Node's: WPT=checkout of 
 
 hono: build ## run Hono's examples as applications: HONO_EXAMPLES=checkout of honojs/examples
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_HONO_EXAMPLES='$(call copy,HONO_EXAMPLES,a checkout of honojs/examples)' $(GO) test -count=1 -v -run '^TestAppHonoExamples$$' ./test
+
+STARTERS ?= $(HOME)/.cache/trivet-test/starters
+starters: build ## deploy frameworks' starter projects; needs Node 22: TEMPLATES=checkout of cloudflare/templates
+	test/testdata/starters/create '$(STARTERS)' '$(call copy,TEMPLATES,a checkout of cloudflare/templates)'
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_STARTERS='$(STARTERS)' $(GO) test -count=1 -v -run '^TestStarters$$' ./test
 
 benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=requests or mail
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SITES=3 $(GO) test -count=1 -v -run '^TestBenchSites$$/$(ONLY)' ./test
