@@ -5,6 +5,7 @@ interface Env {
   DB: D1Database
   MAIL: { send(message: OutgoingMail): Promise<{ messageId: string }> }
   FILES: { fetch(input: Request | URL | string, init?: RequestInit): Promise<Response> }
+  ASSETS: Env['FILES']
   CACHE: KeyValueCache
   /** Who is logged in. The id stays when the address changes. */
   user: { id: number, email: string, name: string } | null
@@ -21,6 +22,10 @@ interface ExecutionContext {
   waitUntil(promise: Promise<unknown>): void
 }
 
+interface CacheStorage {
+  readonly default: Cache
+}
+
 interface ScheduledEvent {
   cron: string
   /** When the run was due, in milliseconds since 1970. */
@@ -34,6 +39,9 @@ interface D1Database {
   prepare(sql: string): D1PreparedStatement
   /** Runs the statements as one transaction. */
   batch<T = SQLRow>(statements: D1PreparedStatement[]): Promise<D1Result<T>[]>
+  /** Runs a script as one transaction. */
+  exec(script: string): Promise<{ count: number, duration: number }>
+  withSession(constraintOrBookmark?: string): D1Database & { getBookmark(): string }
 }
 
 interface D1PreparedStatement {
