@@ -160,7 +160,7 @@ func (f *codeFinder) recognise(name, top string) *serverCode {
 		return f.wranglerProject(name)
 	case appFile.MatchString(within):
 		return f.misnamedApp(name, top)
-	case public:
+	case public && f.Manifest == nil: // a manifest's assets may be any folder
 		return nil
 	}
 	return f.otherServer(name, top)
@@ -243,9 +243,12 @@ func (f *codeFinder) otherServer(name, top string) *serverCode {
 	if !function && !isServerSource(text) && !serverBuild.MatchString(within) {
 		return nil
 	}
+	advice := "put what visitors may see into public/; an application starts at app.ts"
+	if f.Manifest != nil {
+		advice = "list it in .assetsignore"
+	}
 	return &serverCode{file: name, entry: name, project: top, optional: !function,
-		advice: "is code for a server, which is not run and must not be public. " +
-			"Remove it, or put what visitors may see into public/; an application starts at app.ts"}
+		advice: "is code for a server, which is not run and must not be public. Remove it, or " + advice}
 }
 
 // withhold returns the files that may belong to server programs. Only deployments from earlier

@@ -58,6 +58,9 @@ func TestServerCodeIsRefusedAndNeverServed(t *testing.T) {
 			refusal: "app.py", served: "/static/a.css"},
 		"a build with a server": {files: files{"server/entry.mjs": "", "client/index.html": ""},
 			refusal: "server/entry.mjs", served: "/client/index.html"},
+		"a server among a project's assets": {files: files{"public/server/entry.mjs": "",
+			".build/manifest.json": `{"routing": {"html": "none", "not_found": "none"}}`},
+			refusal: ".assetsignore"},
 
 		"the advice followed": {files: files{"app.ts": "", "wrangler.toml": "main = 'src/index.ts'",
 			"src/index.ts": worker, "public/app.js": ""}, served: "/app.js", note: "is not read"},

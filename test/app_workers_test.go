@@ -82,6 +82,7 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 	linked := siteFiles{"wrangler.toml": "assets.directory = 'out'"}.folder(t)
 	os.Symlink(siteFiles{"key": "secret"}.folder(t), linked+"/out")
 	siteRefused(n, "escapes", "site", "deploy", "club", linked)
+	siteRefused(n, "choose a file outside", "site", "pack", linked, linked+"/site.zip")
 }
 
 func TestWorkersAssetRouting(t *testing.T) {

@@ -52,6 +52,10 @@ func (p *Project) configure(c config, o Options) error {
 	if err := p.lay(target); err != nil {
 		return err
 	}
+	for _, options := range append(children(c.environments()), c.top) {
+		table, _ := options.(map[string]any)
+		p.mains = append(p.mains, config{name: c.name, top: table}.main())
+	}
 	for _, name := range slices.Sorted(maps.Keys(counterparts)) {
 		s, err := c.section(c.choose(name, o))
 		e := p.environment(s)

@@ -24,8 +24,8 @@ func (p *Project) lay(s section) (err error) {
 	if err != nil || p.Entry+p.assets == "" {
 		return err
 	}
-	if info, err := fs.Stat(p.files, p.assets); err == nil && !info.IsDir() {
-		return fmt.Errorf("the assets %q are not a folder", p.assets)
+	if info, err := fs.Lstat(p.files, p.assets); err == nil && !info.IsDir() {
+		return fmt.Errorf("the assets %q are a file or a link; name their folder itself", p.assets)
 	}
 	if info, err := fs.Stat(p.files, p.Entry); err == nil && info.IsDir() {
 		p.Entry = path.Join(p.Entry, "index.js")

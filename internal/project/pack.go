@@ -141,6 +141,10 @@ func (p *Project) addAssets(files map[string]string, sources []string) error {
 		return false
 	})
 	p.noteFiles("not served, because they belong to the project or its server code", withheld)
+	shared := slices.DeleteFunc(slices.Sorted(slices.Values(sources)), func(name string) bool {
+		return files["public/"+strings.TrimPrefix(name, p.assets+"/")] != name
+	})
+	p.noteFiles("imported by the Worker, and public unless .assetsignore names them", shared)
 	return err
 }
 
@@ -165,7 +169,7 @@ func (p *Project) private(sources []string) func(name string) bool {
 	}
 	server := map[string]bool{p.Migrations: true, p.config: true}
 	if p.Entry != "" && inAssets(p.Entry) {
-		for _, name := range append(slices.Clip(sources), p.Entry, path.Dir(p.Entry)) {
+		for _, name := range slices.Concat(sources, p.mains, []string{p.Entry, path.Dir(p.Entry)}) {
 			server[name], server[name+".map"] = true, true
 		}
 	}

@@ -37,9 +37,10 @@ type Project struct {
 	Manifest *workers.Manifest
 
 	files            fs.FS
-	config           string // the developer's configuration
-	home             string // the folder of config
-	base             string // the folder of the configuration in effect, which may be generated
+	config           string   // the developer's configuration
+	home             string   // the folder of config
+	base             string   // the folder of the configuration in effect, which may be generated
+	mains            []string // of all environments
 	assets           string
 	migrationPattern string
 }

@@ -69,10 +69,13 @@ func TestLayouts(t *testing.T) {
 				".out/y1.txt .out/x1.txt .out/_headers",
 			want: " [public/_headers public/d/top public/keep.map public/tmp public/x1.txt]"},
 		"the project as assets": {config: "./cf.json",
-			files: files{"cf.json": `{"main": "src/w.js", "assets": {"directory": "."}}`},
+			files: files{"cf.json": `{"main": "src/w.js", "assets": {"directory": "."},
+				"env": {"eu": {"main": "eu.js"}}}`},
 			empty: "src/w.js src/other.js lib/imported.js lib/ui.js index.html package.json .dev.vars " +
-				"a.ts schema.sql node_modules/a.js wrangler.old.toml wrangler.toml.bak site.toml",
+				"eu.js a.ts schema.sql node_modules/a.js wrangler.old.toml wrangler.toml.bak site.toml",
 			want: "[app.js public/index.html public/lib/ui.js site.toml]"},
+		"a shared module": {files: files{"wrangler.toml": "main = 'w.js'\nassets.directory = 'lib'"},
+			empty: "w.js lib/imported.js", want: "names them: lib/imported.js"},
 		"_worker.js": {empty: "_worker.js _worker.js.map lib/imported.js index.html app.js",
 			want: "_worker.js [app.js public/app.js public/index.html]"},
 		"_worker.js as a folder": {files: files{"wrangler.toml": "pages_build_output_dir = 'dist'",
@@ -167,4 +170,17 @@ func FuzzConfiguration(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDevVars(t *testing.T) {
+	for text, want := range (files{
+		"\ufeff# c\r\nA=a b # c\r\n\r\nexport B = \"#\\n\"\nC='1\n$2'\nD=": "map[A:a b B:#\n C:1\n$2 D:] <nil>",
+
+		"A=1\nsecret": "map[] .dev.vars:2: write NAME=VALUE, in UTF-8",
+	}) {
+		folder := fstest.MapFS{".dev.vars": {Data: []byte(text)}}
+		if got := fmt.Sprint(DevVars(folder, Options{})); got != want {
+			t.Errorf("%q: %q", text, got)
+		}
+	}
 }

@@ -50,6 +50,12 @@ func (c siteCommands) devCommand(throwAway ThrowAway) *cobra.Command {
 		if err := complete(args[1:]); err != nil {
 			return err
 		}
+		variables, err := project.DevVars(os.DirFS(args[0]), *options)
+		if err != nil {
+			return err
+		}
+		maps.Copy(variables, in.Variables)
+		in.Variables = variables
 		return throwAway(cmd.Context(), *port, slices.Concat(in.Senders, in.Inboxes), func() error {
 			if err := c.addDevSite(cmd.Context(), in); err != nil {
 				return err

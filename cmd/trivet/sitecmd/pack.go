@@ -53,14 +53,13 @@ func (c siteCommands) packCommand() *cobra.Command {
 	return cmd
 }
 
-// packInto writes a ZIP file. The file may be inside dir, so it has a hidden name until it is
-// complete, and its predecessor is removed first.
+// packInto writes a ZIP file, which appears whole or not at all.
 func packInto(name, dir string, o project.Options) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return config.Usagef("%s is not a directory", dir)
 	}
-	if err := os.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
+	if contains(dir, name) {
+		return config.Usagef("choose a file outside %s, where no deployment can publish it", dir)
 	}
 	file, err := os.CreateTemp(filepath.Dir(name), ".pack-*")
 	if err != nil {
@@ -71,6 +70,13 @@ func packInto(name, dir string, o project.Options) error {
 		return err
 	}
 	return os.Rename(file.Name(), name)
+}
+
+func contains(dir, name string) bool {
+	dir, _ = filepath.Abs(dir) // fails only without a working directory, as all that follows will
+	name, _ = filepath.Abs(name)
+	relative, err := filepath.Rel(dir, name)
+	return err == nil && filepath.IsLocal(relative)
 }
 
 // pack writes source to w: a directory as a ZIP archive, a file unchanged.
