@@ -223,7 +223,8 @@ func TestAppInbox(t *testing.T) {
 
 func TestAppDev(t *testing.T) {
 	t.Parallel()
-	dir := siteFiles{"app.ts": appEvaluator, "migrations/1.sql": "CREATE TABLE t (a)"}.folder(t)
+	dir := siteFiles{"app.ts": appEvaluator, "migrations/1.sql": "CREATE TABLE t (a)",
+		".dev.vars": "A=replaced\nKEY=local"}.folder(t)
 	dev := (&node{t: t}).exec(t.Context(), "site", "dev", dir, "A=b", "--port", "0", "--json",
 		"--send-from", "club@other.example")
 	pipe, err := dev.StdoutPipe()
@@ -251,6 +252,7 @@ func TestAppDev(t *testing.T) {
 	data, url := next("data"), next("url")
 	address := "127.0.0.1" + strings.TrimSuffix(url[strings.LastIndex(url, ":"):], "/")
 	v := siteVisitorOf(t, address, address)
+	v.post(url, "return [env.A, env.KEY]").is(200, `["b","local"]`)
 	v.post(url, `await sql('INSERT INTO t VALUES (?)', env.A).run()
 		return env.MAIL.send({ from: 'club@other.example', to: 'ann@demo.example' })`).
 		is(200, "messageId")
