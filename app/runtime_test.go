@@ -1,7 +1,9 @@
 package app
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -66,4 +68,28 @@ func TestNativeCallsKeepTheLimits(t *testing.T) {
 		`try { __trivetHashes._crypt([0], Array(16), 31) } catch {}`} {
 		run(t, evaluator, limited(Limits{CPU: 200 * millisecond})).expect(modules+code, "processor time")
 	}
+}
+
+// TRIVET_LOCALES compares other locales.
+func TestIntlAsInNode(t *testing.T) {
+	t.Parallel()
+	compareWithNode(t, "intl.js", cmp.Or(os.Getenv("TRIVET_LOCALES"), "en-US en-GB de fr es pt-BR pl ja"))
+}
+
+func TestIntlRefusesWhatItLacks(t *testing.T) {
+	t.Parallel()
+	f := run(t, evaluator)
+	for code, what := range map[string]string{
+		`1..toLocaleString('yo')`:               "the locale yo",
+		`new Date().toLocaleDateString('th')`:   "the calendar buddhist",
+		`Intl.DateTimeFormat('en-u-ca-hebrew')`: "the calendar hebrew",
+		`Intl.NumberFormat('en-u-nu-roman')`:    "the numbering system roman",
+		`Intl.NumberFormat().formatRange(1, 2)`: "formatRange",
+		`Intl.Collator('en-u-co-emoji')`:        "the collation emoji",
+	} {
+		f.expect(code, "RangeError: "+what+" is not supported")
+	}
+	f.expect(`return 1.5.toLocaleString(['yo', 'de']) + Intl.Collator.supportedLocalesOf(['yo', 'fr'])`, "200 1,5fr")
+	f.expect(`return Intl.supportedValuesOf('timeZone').map(timeZone =>
+		new Date().toLocaleDateString('en', { timeZone })).length > 400`, "200 true")
 }

@@ -8,6 +8,7 @@ import (
 
 	"trivet/app/child/builtin"
 	"trivet/app/child/bundle"
+	"trivet/app/child/intl"
 	"trivet/app/child/native"
 	"trivet/app/child/quickjs"
 	"trivet/app/wire"
@@ -191,6 +192,8 @@ func (l *loop) Native(all []any) (any, error) {
 	case "builtin":
 		module, support := builtin.Lookup(args.String(0))
 		return []any{module, support != builtin.Unknown, support == builtin.Implemented}, nil
+	case "intl":
+		return intl.Call(args)
 	case "trackContext":
 		return l.trackContext()
 	case "locate":

@@ -44,3 +44,26 @@ defineLazily(
 defineLazily(globalThis, "node/buffer.js", "Buffer");
 defineLazily(globalThis, "node/process.js", "process");
 defineLazily(globalThis, "node/timers.js", "setImmediate", "clearImmediate");
+defineLazily(globalThis, "intl/intl.js", "Intl");
+
+/** Replaces methods of the engine that ignore their locale. @param {Function} type @param {string} replacement @param {string[]} methods */
+function localize(type, replacement, ...methods) {
+  for (const method of methods) {
+    Object.defineProperty(type.prototype, method, {
+      writable: true,
+      configurable: true,
+      /** @param {unknown[]} args */
+      value(...args) {
+        return load("intl/intl.js")[replacement](method, this, ...args);
+      },
+    });
+  }
+}
+
+localize(Date, "formatDate", "toLocaleString", "toLocaleDateString", "toLocaleTimeString");
+localize(Number, "formatNumber", "toLocaleString");
+localize(BigInt, "formatNumber", "toLocaleString");
+localize(Array, "formatList", "toLocaleString");
+localize(Object.getPrototypeOf(Uint8Array), "formatList", "toLocaleString");
+localize(String, "compare", "localeCompare");
+localize(String, "changeCase", "toLocaleLowerCase", "toLocaleUpperCase");

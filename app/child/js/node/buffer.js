@@ -281,7 +281,7 @@ for (const size of [2, 4, 8]) {
 }
 for (const name of [...Object.keys(codecs), "ucs2"]) {
   methods[`${name}Slice`] = function (/** @type {any[]} */ ...range) {
-    return methods.toString.call(this, name, ...range);
+    return Buffer.prototype.toString.call(this, name, ...range);
   };
   methods[`${name}Write`] = function (/** @type {any[]} */ ...args) {
     return Buffer.prototype.write.call(this, ...args, name);

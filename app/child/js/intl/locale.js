@@ -1,0 +1,146 @@
+// @ts-check
+// Language tags, and the choice of a locale.
+
+import { native } from "../idl.js";
+import { data, invalid, memoize, unsupported } from "./data.js";
+
+const syntax =
+  /^([a-z]{2,3}|[a-z]{5,8})(?:-([a-z]{4}))?(?:-([a-z]{2}|\d{3}))?((?:-(?:[a-z\d]{5,8}|\d[a-z\d]{3}))*)((?:-[a-wyz\d](?:-[a-z\d]{2,8})+)*)(-x(?:-[a-z\d]{1,8})+)?$/;
+const unicodeExtension = /-u(-\w{2,})+/;
+const keywords = Object.entries({
+  ca: "calendar",
+  co: "collation",
+  hc: "hourCycle",
+  kf: "caseFirst",
+  kn: "numeric",
+  nu: "numberingSystem",
+});
+/** @type {Record<string, string>} */
+const renamed = { iw: "he", in: "id", tl: "fil" };
+
+/** @param {any[]} subtags */
+const tagOf = (...subtags) => subtags.filter(Boolean).join("-");
+
+export class Locale {
+  #tag;
+
+  /** @param {unknown} tag @param {Record<string, any>} options */
+  constructor(tag, options = {}) {
+    const [, language, script, region, variants, extensions, own = ""] =
+      syntax.exec(`${tag}`.toLowerCase()) ?? invalid("language tag", tag);
+    this.language = options.language ?? renamed[language] ?? language;
+    this.script = (options.script ?? script)?.replace(/./, (/** @type {string} */ first) =>
+      first.toUpperCase(),
+    );
+    this.region = (options.region ?? region)?.toUpperCase();
+    this.baseName = tagOf(this.language, this.script, this.region) + variants;
+    const values = new Map(
+      unicodeExtension
+        .exec(extensions)?.[0]
+        .matchAll(/-(\w\w)\b((?:-\w{3,})*)/g)
+        .map(([, key, value]) => [key, value.slice(1) || "true"]),
+    );
+    for (const [key, name] of keywords) {
+      if (options[name] !== undefined) values.set(key, `${options[name]}`);
+      Reflect.set(this, name, key === "kn" ? values.get(key) === "true" : values.get(key));
+    }
+    const unicode = tagOf(...[...values].sort().flat()).replaceAll("-true", "");
+    this.#tag =
+      this.baseName + extensions.replace(unicodeExtension, "") + (unicode && `-u-${unicode}`) + own;
+  }
+  toString() {
+    return this.#tag;
+  }
+  maximize() {
+    const [language, script, region] = native("intl", "likely", this.baseName);
+    return new Locale(this, { language, script, region });
+  }
+  minimize() {
+    const { language, script, region } = this.maximize();
+    const full = tagOf(language, script, region);
+    const shortest = [language, tagOf(language, region), tagOf(language, script)].find(
+      (tag) => new Locale(tag).maximize().baseName === full,
+    );
+    return new Locale(`${this.maximize()}`.replace(full, shortest ?? full));
+  }
+  getTextInfo() {
+    return {
+      direction: /Arab|Hebr|Thaa|Syrc|Nkoo|Adlm/.test(this.maximize().script) ? "rtl" : "ltr",
+    };
+  }
+  getWeekInfo() {
+    const { region } = this.maximize();
+    /** @param {string} name */
+    const value = (name) => data("weeks")[name][region] ?? data("weeks")[name]["001"];
+    /** @param {string} name */
+    const day = (name) =>
+      ["mon", "tue", "wed", "thu", "fri", "sat", "sun"].indexOf(value(name)) + 1;
+    return {
+      firstDay: day("firstDay"),
+      weekend: [...new Set(["weekendStart", "weekendEnd"].map(day))],
+      minimalDays: Number(value("minDays")),
+    };
+  }
+}
+
+/** Returns a tag's members, and as id the name of its data if there is any. */
+const lookUp = memoize((/** @type {string} */ tag) => {
+  const locale = new Locale(tag);
+  const { language, region } = locale;
+  const [, script, country] = native("intl", "likely", locale.baseName);
+  const candidates = [
+    tagOf(language, script, region),
+    tagOf(language, script),
+    tagOf(language, region),
+    language,
+  ];
+  return {
+    ...locale,
+    tag: `${locale}`,
+    country,
+    id: candidates.find((id) => id in data("parents")),
+  };
+});
+
+/** @param {any} locales @returns {any[]} */
+export function getCanonicalLocales(locales = []) {
+  const list = typeof locales === "string" || locales instanceof Locale ? [locales] : locales;
+  return [...new Set(Array.from(list, (tag) => lookUp(`${tag}`).tag))];
+}
+
+/** The base of the formats. It chooses the first supported locale, and never a substitute. */
+export class Service {
+  /** @param {unknown} locales */
+  constructor(locales) {
+    const tags = getCanonicalLocales(locales).map((tag) =>
+      tag.replace(/^(default|und)\b/, "en-US"),
+    );
+    this._locale =
+      (tags.length > 0 ? tags : ["en-US"]).map((tag) => lookUp(tag)).find(({ id }) => id) ??
+      unsupported(`the locale ${tags}`);
+    /** @type {Record<string, any>} */
+    this._options = {};
+  }
+  /** @param {unknown} locales */
+  static supportedLocalesOf(locales) {
+    return getCanonicalLocales(locales).filter((tag) => lookUp(tag).id);
+  }
+  get [Symbol.toStringTag]() {
+    return `Intl.${this.constructor.name}`;
+  }
+  resolvedOptions() {
+    return JSON.parse(JSON.stringify({ locale: this._locale.tag, ...this._options }));
+  }
+  /** @param {string} section */
+  _data(section) {
+    return data(`${this._locale.id}/${section}`);
+  }
+  /** @param {Record<string, any>} options */
+  _numberingSystem(options) {
+    return (
+      options.numberingSystem ??
+      this._locale.numberingSystem ??
+      this._data("numbers").defaultNumberingSystem
+    );
+  }
+}
