@@ -7,11 +7,13 @@ import (
 
 	fetchstate "trivet/internal/fetch/state"
 	"trivet/internal/jmap/jmappush/subscription"
+	"trivet/internal/mail/submissions"
 	"trivet/internal/mailindex"
 	schedulestate "trivet/internal/querymail/state"
 	"trivet/internal/removal"
 	"trivet/internal/sieve/scripts"
 	"trivet/internal/tier"
+	"trivet/internal/upload"
 	hookstate "trivet/internal/webhook/state"
 	"trivet/storage/app"
 	"trivet/storage/archive"
@@ -104,6 +106,10 @@ type Store struct {
 	// Webhooks and Schedules hold web hooks and scheduled queries, likewise.
 	Webhooks  *hookstate.Store
 	Schedules *schedulestate.Store
+	// Uploads holds the files that JMAP clients upload. It is for Trivet's own packages too.
+	Uploads *upload.Store
+	// Submissions records what JMAP clients send. It is for Trivet's own packages too.
+	Submissions *submissions.Store
 	// Sieve holds the accounts' Sieve scripts. It is for Trivet's own packages too.
 	Sieve *scripts.Store
 	// JMAPPush holds JMAP's push subscriptions. It is for Trivet's own packages too.
@@ -168,6 +174,8 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Removals = removal.New(e)
 	s.Tier = tier.New(e, mailbox.Index(s.mailboxStore), cfg.Short)
 	s.JMAPPush = subscription.New(e)
+	s.Uploads = upload.New(e)
+	s.Submissions = submissions.New(e, s.queueStore)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

@@ -273,6 +273,7 @@ func applySetQuota(t *engine.Tx, b setQuota) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.Touch(-id, id)
 	_, err = t.DB.Exec(`UPDATE account SET quota_bytes = iif(?, quota_bytes, ?),
 		quota_messages = iif(?, quota_messages, ?) WHERE id = ?`,
 		b.Kept&keptBytes != 0, b.Bytes, b.Kept&keptMessages != 0, b.Messages, id)
@@ -311,7 +312,17 @@ func applyCreateAlias(t *engine.Tx, b createAlias) (any, error) {
 			return nil, err
 		}
 	}
-	return nil, nil
+	return nil, touchTargets(t, id)
+}
+
+// touchTargets wakes the watchers of the accounts that an alias gives an identity.
+func touchTargets(t *engine.Tx, alias int64) error {
+	ids, err := t.DB.Integers(`SELECT a.id FROM alias_target t JOIN account a ON a.address = t.target
+		WHERE t.alias_id = ?`, alias)
+	for _, id := range ids {
+		t.Touch(-id, id)
+	}
+	return err
 }
 
 func applyRemoveAlias(t *engine.Tx, b Named) (any, error) {
@@ -338,6 +349,9 @@ func applyRemoveAlias(t *engine.Tx, b Named) (any, error) {
 	_, owner, err := holderOf(t.DB, b.Name)
 	if err == nil && owner != 0 {
 		err = noteAddressVacated(t, b.Name, owner)
+	}
+	if err == nil {
+		err = touchTargets(t, id)
 	}
 	if err != nil {
 		return nil, err

@@ -70,6 +70,7 @@ func (c AccountChange) apply(t *engine.Tx) error {
 		return err
 	}
 	Revoke(t, id)
+	t.Touch(-id, id)
 	_, err = t.DB.Exec(`UPDATE account SET name = ifnull(?, name),
 		admin = ifnull(? AND NOT service, admin), quota_bytes = ifnull(?, quota_bytes),
 		quota_messages = ifnull(?, quota_messages) WHERE id = ?`, orNull(c.Name),

@@ -157,7 +157,7 @@ func (r *resolver) account(address string, depth int, owns bool) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	away, err := r.c.Row("SELECT 1 FROM vacation WHERE account_id = ?", nil, a.ID)
+	away, err := r.c.Row("SELECT 1 FROM vacation WHERE account_id = ? AND enabled", nil, a.ID)
 	if err != nil {
 		return true, err
 	}

@@ -118,6 +118,11 @@ var schema = []engine.Step{
 	{Version: 38, Piece: 65, SQL: []string{
 		`CREATE TABLE unlisted_domain (domain_id INTEGER PRIMARY KEY) STRICT`,
 	}},
+	{Version: 44, Piece: 633, SQL: []string{
+		`ALTER TABLE vacation ADD COLUMN html TEXT NOT NULL DEFAULT ''`,
+		`ALTER TABLE vacation ADD COLUMN enabled INTEGER NOT NULL DEFAULT 1`,
+		`ALTER TABLE vacation ADD COLUMN generated_text INTEGER NOT NULL DEFAULT 0`,
+	}},
 }
 
 var tables = []engine.Table{

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -22,6 +23,8 @@ type Vacation struct {
 	Until   time.Time `json:"until,omitzero"`
 	// Every is the minimum interval between replies to one sender; 0 means [DefaultVacationEvery].
 	Every time.Duration `json:"every"`
+	// HTML is another version of Text. [Store.SetVacation] cannot set it, and drops it if Text changes.
+	HTML string `json:"-"`
 }
 
 // Active reports whether replies are sent at the time now.
@@ -42,6 +45,13 @@ type setVacation struct {
 // SetVacation sets an account's vacation reply, or disables it if Text is empty. It also resets the
 // record of senders who have had a reply.
 func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
+	if err := v.check(); err != nil {
+		return err
+	}
+	return DecideFor(ctx, s.engine, kindSetVacation, v.Address, func(a string) any { return v.command(a) })
+}
+
+func (v Vacation) check() error {
 	op := "set the vacation notice of " + engine.Quote(v.Address)
 	if len(v.Subject) > MaxVacationSubject || !printable.IsLine(v.Subject) ||
 		len(v.Text) > MaxVacationText || strings.ContainsRune(v.Text, 0) {
@@ -49,32 +59,24 @@ func (s *Store) SetVacation(ctx context.Context, v Vacation) error {
 			fmt.Sprintf("the subject can have at most %d bytes, and the text %d", MaxVacationSubject,
 				MaxVacationText))
 	}
-	if v.Every == 0 {
-		v.Every = DefaultVacationEvery
-	}
-	if v.Every < MinVacationEvery {
+	if v.Every != 0 && v.Every < MinVacationEvery {
 		return engine.Fail(op, engine.KindInvalid, "the interval between replies must be at least one day")
 	}
-	return DecideFor(ctx, s.engine, kindSetVacation, v.Address, func(a string) any {
-		return setVacation{a, v.Subject, v.Text, engine.MillisOrZero(v.From),
-			engine.MillisOrZero(v.Until), v.Every.Milliseconds()}
-	})
+	return nil
+}
+
+func (v Vacation) command(address string) setVacation {
+	return setVacation{address, v.Subject, v.Text, engine.MillisOrZero(v.From),
+		engine.MillisOrZero(v.Until), cmp.Or(v.Every, DefaultVacationEvery).Milliseconds()}
 }
 
 // Vacation returns an account's vacation reply. Text is empty if there is none.
 func (s *Store) Vacation(ctx context.Context, account int64) (Vacation, error) {
-	var v Vacation
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		_, err := c.Row(`SELECT a.address, v.subject, v.text, v.from_at, v.until_at, v.every
-			FROM vacation v
-			JOIN account a ON a.id = v.account_id WHERE v.account_id = ?`, func(st *sqlite.Stmt) {
-			v = Vacation{st.ColumnText(0), st.ColumnText(1), st.ColumnText(2),
-				engine.TimeOrZero(st.ColumnInt64(3)), engine.TimeOrZero(st.ColumnInt64(4)),
-				time.Duration(st.ColumnInt64(5)) * time.Millisecond}
-		}, account)
-		return err
-	})
-	return v, engine.ReadError("read vacation notice", err)
+	r, err := NewPeople(s).AutoReply(ctx, account)
+	if !r.Enabled {
+		return Vacation{}, err
+	}
+	return r.Vacation, err
 }
 
 // Answered reports whether a sender has had the vacation notice of an account since a time.
@@ -99,12 +101,14 @@ func applySetVacation(t *engine.Tx, b setVacation) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM vacation_answer WHERE account_id = ?", id); err != nil {
 		return nil, err
 	}
+	t.Touch(-id, id)
 	if b.Text == "" {
 		_, err := t.DB.Exec("DELETE FROM vacation WHERE account_id = ?", id)
 		return nil, err
 	}
 	_, err = t.DB.Exec(`INSERT OR REPLACE INTO vacation (account_id, subject, text, from_at,
-		until_at, every) VALUES (?, ?, ?, ?, ?, ?)`,
+		until_at, every, html) VALUES (?1, ?2, ?3, ?4, ?5, ?6,
+		ifnull((SELECT html FROM vacation WHERE account_id = ?1 AND text = ?3), ''))`,
 		id, b.Subject, b.Text, b.From, b.Until, b.Every)
 	return nil, err
 }

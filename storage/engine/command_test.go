@@ -74,6 +74,12 @@ func composeField(f *storagetest.Fixture, name string, v reflect.Value, a storag
 	switch name {
 	case "Accounts":
 		v.Set(reflect.ValueOf([]int64{a.ID}))
+	case "Uploader", "Submitter":
+		v.SetInt(a.ID)
+	case "Hold": // a message that waits to be sent
+		if v.Kind() == reflect.String {
+			f.Exec("INSERT INTO sent_hold VALUES ('', ?, 0, '', 0, 0, '', '')", a.ID)
+		}
 	case "Mailbox":
 		if v.CanInt() { // not the name of a mailbox at another server
 			v.SetInt(f.Inbox(a).ID)

@@ -47,6 +47,7 @@ func (s *Store) Preferences(ctx context.Context, account int64) (map[string]stri
 }
 
 func applySetPreference(t *engine.Tx, b setPreference) (any, error) {
+	t.Touch(-b.Account, b.Account)
 	if b.Value == "" {
 		_, err := t.DB.Exec("DELETE FROM preference WHERE account_id = ? AND name = ?",
 			b.Account, b.Name)

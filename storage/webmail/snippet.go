@@ -45,6 +45,7 @@ func applySetSnippet(t *engine.Tx, b Snippet) (any, error) {
 	if err := needAccounts(t, opSnippet, b.Account); err != nil {
 		return nil, err
 	}
+	t.Touch(-b.Account, b.Account)
 	_, err := t.DB.Exec("DELETE FROM snippet WHERE account_id = ? AND kind = ? AND name = ?",
 		b.Account, b.Kind, b.Name)
 	if err != nil || b.HTML == "" {

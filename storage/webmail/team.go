@@ -78,6 +78,7 @@ func applySetDelegate(t *engine.Tx, b setDelegate) (any, error) {
 	if err := needAccounts(t, "delegate", b.Account, b.Delegate); err != nil {
 		return nil, err
 	}
+	t.Touch(-b.Delegate, b.Delegate)
 	sql := "DELETE FROM mail_delegate WHERE delegate_id = ? AND account_id = ?"
 	if b.Allowed {
 		sql = "INSERT OR IGNORE INTO mail_delegate (delegate_id, account_id) VALUES (?, ?)"

@@ -22,6 +22,7 @@ type Store struct {
 	scriptsAsOf *engine.Generation
 	owners      engine.Memo[int64, owner]
 	compiled    engine.Memo[named, compiled]
+	versions    engine.Memo[int64, []Version]
 	foldersAsOf *engine.Generation
 	folders     engine.Memo[folderQuery, folder]
 }
@@ -52,6 +53,8 @@ var schema = []engine.Step{{Version: 40, Piece: 53, SQL: []string{
 	`CREATE TABLE sieve_mark (account_id INTEGER NOT NULL, key TEXT NOT NULL,
 	until INTEGER NOT NULL, value TEXT NOT NULL, PRIMARY KEY (account_id, key)) STRICT, WITHOUT ROWID`,
 	`CREATE INDEX sieve_mark_until ON sieve_mark (until)`,
+}}, {Version: 44, Piece: 632, SQL: []string{
+	`ALTER TABLE sieve_script ADD COLUMN origin TEXT NOT NULL DEFAULT ''`,
 }}}
 
 var tables = []engine.Table{
@@ -75,4 +78,5 @@ var (
 	kindRename   = engine.Declare(&commands, 531, applyRename).Since(9).Changing(changed)
 	kindDelete   = engine.Declare(&commands, 532, applyDelete).Since(9).Changing(changed).Freeing()
 	kindActivate = engine.Declare(&commands, 533, applyActivate).Since(9).Changing(changed).Freeing()
+	kindSave     = engine.Declare(&commands, 632, applySave).Since(10).Changing(changed)
 )

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -109,23 +110,31 @@ func (n named) checkSpace(c *engine.Conn, size int64) error {
 // Put stores or replaces a script. An active script stays active. If the script is invalid, the
 // error wraps a [*sieve.Error].
 func (s *Store) Put(ctx context.Context, account int64, name, source string) error {
-	b := putScript{Script: named{account, name}, Source: source}
-	if err := b.Script.checkName(); err != nil {
+	b, err := newPut(named{account, name}, source)
+	if err != nil {
 		return err
 	}
+	return s.propose(ctx, kindPut, b)
+}
+
+func newPut(n named, source string) (putScript, error) {
+	b := putScript{Script: n, Source: source}
+	if err := n.checkName(); err != nil {
+		return b, err
+	}
 	if len(source) > sieve.MaxScriptBytes {
-		return withCause(b.Script.refuse(ErrTooLarge))
+		return b, withCause(n.refuse(ErrTooLarge))
 	}
 	script, err := sieve.Parse(source)
 	if err != nil {
-		return &engine.Error{Op: b.Script.op(), Kind: engine.KindInvalid, Err: err}
+		return b, &engine.Error{Op: n.op(), Kind: engine.KindInvalid, Err: err}
 	}
 	for _, written := range script.Recipients {
 		if address, err := directory.NewRecipient(written); err == nil { // otherwise the run fails
 			b.Recipients = append(b.Recipients, address)
 		}
 	}
-	return s.propose(ctx, kindPut, b)
+	return b, nil
 }
 
 const deleteRecipients = "DELETE FROM sieve_recipient WHERE account_id = ?1 AND script = ?2"
@@ -135,9 +144,14 @@ func applyPut(t *engine.Tx, b putScript) (any, error) {
 	if err := n.checkSpace(t.DB, int64(len(b.Source))); err != nil {
 		return nil, err
 	}
+	t.Touch(-n.Account, n.Account)
+	origin := ""
+	if t.Level >= originLevel {
+		origin = strconv.FormatInt(t.NewID(), 10)
+	}
 	err := t.ExecOr(engine.Fail(n.op(), engine.KindNotFound, "the account no longer exists"),
-		`INSERT INTO sieve_script SELECT id, ?2, 0, ?3, ?4 FROM account WHERE id = ?1
-		ON CONFLICT DO UPDATE SET modified = ?3, source = ?4`, n.Account, n.Name, t.At, b.Source)
+		`INSERT INTO sieve_script SELECT id, ?2, 0, ?3, ?4, ?5 FROM account WHERE id = ?1
+		ON CONFLICT DO UPDATE SET modified = ?3, source = ?4`, n.Account, n.Name, t.At, b.Source, origin)
 	if err == nil {
 		_, err = t.DB.Exec(forgetFailure, n.Account)
 	}
@@ -188,9 +202,11 @@ func applyRename(t *engine.Tx, b renameScript) (any, error) {
 		"SELECT 1 FROM sieve_script"+theScript, n.Account, b.To)); err != nil {
 		return nil, err
 	}
-	return nil, t.ExecAll([]string{"UPDATE sieve_script SET name = ?3" + theScript,
+	t.Touch(-n.Account, n.Account)
+	return nil, t.ExecAll([]string{
+		"UPDATE sieve_script SET name = ?3, origin = iif(?4, " + scriptOrigin + ", origin)" + theScript,
 		"UPDATE sieve_recipient SET script = ?3 WHERE account_id = ?1 AND script = ?2",
-	}, n.Account, n.Name, b.To)
+	}, n.Account, n.Name, b.To, t.Level >= originLevel)
 }
 
 // Delete deletes a script that is not active.
@@ -207,6 +223,7 @@ func applyDelete(t *engine.Tx, n named) (any, error) {
 		"SELECT 1 FROM sieve_script"+theScript+" AND active", n.Account, n.Name)); err != nil {
 		return nil, err
 	}
+	t.Touch(-n.Account, n.Account)
 	return nil, t.ExecAll([]string{"DELETE FROM sieve_script" + theScript, deleteRecipients},
 		n.Account, n.Name)
 }
@@ -226,6 +243,7 @@ func applyActivate(t *engine.Tx, n named) (any, error) {
 			return nil, err
 		}
 	}
+	t.Touch(-n.Account, n.Account)
 	return nil, t.ExecAll([]string{forgetFailure, `UPDATE sieve_script SET active = NOT active
 		WHERE account_id = ?1 AND active <> (name = ?2)`}, n.Account, n.Name)
 }

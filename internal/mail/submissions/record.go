@@ -1,0 +1,203 @@
+package submissions
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/storage/engine"
+	"trivet/storage/queue"
+)
+
+// The values of [Record.Status].
+const (
+	Pending  = "pending"
+	Final    = "final"
+	Canceled = "canceled"
+)
+
+// Record is a submission.
+type Record struct {
+	Trace     string `cbor:"1,keyasint"` // its id, and that of the delivery trace
+	Submitter int64  `cbor:"2,keyasint"`
+	Identity  string `cbor:"3,keyasint"` // an address
+	Email     int64  `cbor:"4,keyasint"` // a content
+	Thread    string `cbor:"5,keyasint"`
+	SendAt    int64  `cbor:"6,keyasint"` // Unix milliseconds
+	Status    string `cbor:"7,keyasint"`
+
+	// [Store.List] leaves these out.
+	Envelope   string      `cbor:"8,keyasint"` // JSON
+	Recipients []Recipient `cbor:"9,keyasint"`
+}
+
+// Recipient is the status of a submission for one address of its envelope.
+type Recipient struct {
+	Address   string `cbor:"1,keyasint"`
+	Path      string `cbor:"2,keyasint"` // the address as the queue writes it
+	Delivered string `cbor:"-"`          // "queued", "yes", "no", or "unknown" once another server has it
+	Reply     string `cbor:"-"`          // the latest SMTP reply or other explanation; may be empty
+	Report    int64  `cbor:"-"`          // the content of a bounce that came by mail, or 0
+}
+
+const recordColumns = "trace, account_id, identity, email, thread, send_at, status"
+
+func scanRecord(st *sqlite.Stmt) Record {
+	return Record{st.ColumnText(0), st.ColumnInt64(1), st.ColumnText(2), st.ColumnInt64(3),
+		st.ColumnText(4), st.ColumnInt64(5), st.ColumnText(6), st.ColumnText(7), nil}
+}
+
+// List returns an account's records, oldest first.
+func (s *Store) List(ctx context.Context, account int64) ([]Record, error) {
+	return engine.List(ctx, s.engine, "SELECT "+recordColumns+`, '' FROM sent_record
+		WHERE account_id = ? AND status <> '' ORDER BY created`, scanRecord, account)
+}
+
+// Get returns those of an account's records that have one of the ids.
+func (s *Store) Get(ctx context.Context, account int64, traces ...string) (found []Record, _ error) {
+	list, _ := json.Marshal(traces) // strings
+	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
+		err := c.Rows("SELECT "+recordColumns+`, envelope FROM json_each(?) CROSS JOIN sent_record
+			ON trace = value WHERE account_id = ? AND status <> ''`, func(st *sqlite.Stmt) bool {
+			found = append(found, scanRecord(st))
+			return true
+		}, string(list), account)
+		for i := 0; i < len(found) && err == nil; i++ {
+			err = found[i].readRecipients(c)
+		}
+		return err
+	})
+	return found, engine.ReadError("read submissions", err)
+}
+
+func (r *Record) readRecipients(c *engine.Conn) error {
+	return c.Rows("SELECT address, path, delivered, reply, report FROM sent_recipient WHERE trace = ? ORDER BY report",
+		func(st *sqlite.Stmt) bool {
+			r.Recipients = append(r.Recipients,
+				Recipient{st.ColumnText(0), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3), st.ColumnInt64(4)})
+			return true
+		}, r.Trace)
+}
+
+// retryWindow is how long after a message was sent an equal submission counts as a retry.
+const retryWindow = time.Hour
+
+// Guard holds the conditions of [Store.Create].
+type Guard struct {
+	// IfInState is the state that the account must be in, or empty.
+	IfInState string `cbor:"1,keyasint,omitempty"`
+	// NoRetry creates a record even if an equal one exists.
+	NoRetry bool `cbor:"2,keyasint,omitempty"`
+}
+
+type create struct {
+	Record Record      `cbor:"1,keyasint"`
+	Guard  Guard       `cbor:"2,keyasint"`
+	Batch  queue.Batch `cbor:"3,keyasint"`
+}
+
+// Carries implements [engine.Carrier].
+func (b create) Carries() []engine.Record { return b.Batch.Carries() }
+
+// Create stores a final record with its deliveries, or a pending one with a hold, and returns its id.
+// A client that got no response may submit again: if a record with the same content and envelope
+// is pending, or was sent within an hour and has not bounced, Create only returns the id of that
+// one. It fails with [ErrStateMismatch] if the guard's state has passed.
+func (s *Store) Create(ctx context.Context, r Record, g Guard, all []queue.Delivery) (trace string, _ error) {
+	batch, err := s.queue.Batch(ctx, all)
+	if err == nil {
+		_, err = s.engine.Propose(ctx, kindCreate, nil, create{r, g, batch}, &trace)
+	}
+	if err == nil && trace == "" {
+		err = ErrStateMismatch
+	}
+	return trace, err
+}
+
+func applyCreate(t *engine.Tx, b create) (any, error) {
+	r := b.Record
+	l, err := readLog(t.DB, r.Submitter)
+	if err != nil || b.Guard.IfInState != "" && b.Guard.IfInState != l.stateAt(l.head) {
+		return "", err
+	}
+	earlier, err := t.DB.Texts(`SELECT trace FROM sent_record r WHERE account_id = ? AND email = ?
+		AND envelope = ? AND (status = 'pending' OR send_at > ?) AND NOT EXISTS
+		(SELECT 1 FROM sent_recipient WHERE trace = r.trace AND delivered = 'no') ORDER BY created LIMIT 1`,
+		r.Submitter, r.Email, r.Envelope, t.At-retryWindow.Milliseconds())
+	if len(earlier) > 0 && !b.Guard.NoRetry {
+		return earlier[0], err
+	}
+	for i := 0; i < len(r.Recipients) && err == nil; i++ {
+		_, err = t.DB.Exec("INSERT INTO sent_recipient VALUES (?, ?, ?, ?, 'queued', '', 0)",
+			r.Trace, r.Recipients[i].Address, r.Recipients[i].Path, r.Submitter)
+	}
+	switch {
+	case err != nil:
+	case r.Status == Pending:
+		err = addHold(t, r)
+	default:
+		err = b.Batch.Apply(t) // before the record exists, so that local results are no further changes
+	}
+	if err == nil {
+		err = t.ExecOr(engine.Fail("send", engine.KindNotFound, "the account no longer exists"),
+			"INSERT INTO sent_record SELECT ?, id, ?, ?, ?, ?, ?, ?, 0, ? FROM account WHERE id = ?",
+			r.Trace, r.Identity, r.Email, r.Thread, r.SendAt, r.Status, l.head+1, r.Envelope, r.Submitter)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.Trace, logChange(t, r.Trace)
+}
+
+// recordResult updates the status of a recipient, unless that is final.
+func recordResult(t *engine.Tx, r queue.Result) error {
+	delivered := "queued"
+	switch {
+	case r.Kind == queue.ResultComplained:
+		return nil
+	case r.Kind == queue.ResultBounced && !r.Unproven:
+		delivered = "no"
+	case r.Kind == queue.ResultDelivered && r.Remote == "":
+		delivered = "yes"
+	case r.Kind != queue.ResultDeferred:
+		delivered = "unknown"
+	}
+	n, err := t.DB.Exec(`UPDATE sent_recipient SET delivered = ?1, reply = ?2, report = max(report, ?3)
+		WHERE trace = ?4 AND path = ?5 AND delivered IN ('queued', 'unknown')
+		AND (delivered, reply) <> (?1, ?2)`, delivered, r.Reply, r.Report, r.Trace, r.Recipient)
+	if n == 0 || err != nil {
+		return err
+	}
+	return logChange(t, r.Trace)
+}
+
+// owned names a record of an account.
+type owned struct {
+	Account int64  `cbor:"1,keyasint"`
+	Trace   string `cbor:"2,keyasint"`
+}
+
+// Destroy deletes a record, which does not affect the delivery of its message.
+func (s *Store) Destroy(ctx context.Context, account int64, trace string) error {
+	return s.engine.Decide(ctx, kindDestroy, owned{account, trace})
+}
+
+func applyDestroy(t *engine.Tx, b owned) (any, error) {
+	if err := t.RefuseIf(engine.Fail("delete a submission", engine.KindNotFound, ""), `SELECT 1 WHERE NOT EXISTS
+		(SELECT 1 FROM sent_record WHERE account_id = ? AND trace = ? AND status <> '')`,
+		b.Account, b.Trace); err != nil {
+		return nil, err
+	}
+	return nil, destroy(t, b.Trace)
+}
+
+func destroy(t *engine.Tx, trace string) error {
+	if err := logChange(t, trace); err != nil {
+		return err
+	}
+	return t.ExecAll([]string{"DELETE FROM sent_recipient WHERE trace = ?",
+		`UPDATE sent_record SET status = '', identity = '', email = 0, thread = '', envelope = '', send_at = ?2
+		WHERE trace = ?1`}, trace, t.At)
+}
