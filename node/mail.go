@@ -17,6 +17,8 @@ func (n *Node) newMailService() *mail.Service {
 		Logger: n.Log,
 		Now:    n.Now,
 
+		Submissions:      n.Store.Submissions,
+		DirectoryVersion: n.Store.Revocations.Rights,
 		Unsubscribe: func(ctx context.Context, url string) error {
 			q := n.outbound.Queue()
 			if q == nil {

@@ -56,7 +56,7 @@ func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 				return errParamValue
 			}
 			var ok bool
-			if r.Notify, ok = parseNotify(value); !ok {
+			if r.Notify, ok = submit.ParseNotify(value); !ok {
 				return errParamValue
 			}
 		case "ORCPT":
@@ -69,31 +69,6 @@ func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 		}
 	}
 	return nil
-}
-
-// parseNotify parses NEVER, or a list of SUCCESS, FAILURE and DELAY.
-func parseNotify(value string) (storage.Notify, bool) {
-	var all storage.Notify
-	for word := range strings.SplitSeq(strings.ToUpper(value), ",") {
-		var bit storage.Notify
-		switch word {
-		case "NEVER":
-			return storage.NotifyNever, strings.EqualFold(value, "NEVER")
-		case "SUCCESS":
-			bit = storage.NotifySuccess
-		case "FAILURE":
-			bit = storage.NotifyFailure
-		case "DELAY":
-			bit = storage.NotifyDelay
-		default:
-			return 0, false
-		}
-		if all&bit != 0 {
-			return 0, false
-		}
-		all |= bit
-	}
-	return all, true
 }
 
 // isOriginalRecipient reports whether value is a valid ORCPT: "type;xtext".

@@ -20,6 +20,7 @@ import (
 	"github.com/xdg-go/scram"
 
 	"trivet/auth"
+	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -576,7 +577,7 @@ func FuzzDSNParameters(f *testing.F) {
 	f.Add("SUCCESS,FAILURE", "rfc822;a+2Bb@x", "QQ+20x")
 	f.Add("NEVER", "utf-8;j\\x{fc}", "")
 	f.Fuzz(func(t *testing.T, notify, original, id string) {
-		if n, ok := parseNotify(notify); ok && (n == 0 || n&storage.NotifyNever != 0 && n != storage.NotifyNever) {
+		if n, ok := submit.ParseNotify(notify); ok && (n == 0 || n&storage.NotifyNever != 0 && n != storage.NotifyNever) {
 			t.Errorf("NOTIFY=%s is %b", notify, n)
 		}
 		if isOriginalRecipient(original) && strings.ContainsAny(original, "\r\n\x00") {

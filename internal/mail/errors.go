@@ -23,6 +23,8 @@ var (
 
 	ErrNoIdentity = newError(storage.KindNotFound,
 		"the address is not yours; see your identities for those that you may use")
+	ErrIdentityExists = newError(storage.KindExists,
+		"the address already has an identity; change that one")
 	ErrSignatureTooLong = newError(storage.KindTooLarge,
 		"the signature is longer than 4,096 bytes; shorten it")
 	ErrInvalidName = newError(storage.KindInvalid,

@@ -30,6 +30,7 @@ type Identity struct {
 	Signature, DefaultSignature string
 	Logo                        string // HTML below the signature, which the caller has sanitized
 	OwnLogo                     bool   // false: Logo is inherited from the first identity
+	IdentityOptions
 }
 
 // From returns the value of the From field.
@@ -79,7 +80,7 @@ func (all Identities) AddressedBy(e *message.Envelope) Identity {
 }
 
 // Identities returns the user's address, then its aliases, then the addresses of the accounts
-// that have made the user a delegate.
+// that have made the user a delegate, then those that the user has added.
 func (u *User) Identities(ctx context.Context) (Identities, error) {
 	a := u.Account
 	prefs, err := u.store.Preferences(ctx, a.ID)
@@ -99,17 +100,22 @@ func (u *User) Identities(ctx context.Context) (Identities, error) {
 		}
 		for _, address := range addresses {
 			if !all.Has(address) {
-				all = append(all, Identity{Address: address, Account: owner,
-					Name: prefs[prefName+address], Signature: prefs[signatureKey(a, address)],
-					DefaultSignature: prefs[prefSignature]})
+				all = append(all, Identity{Address: address, Account: owner})
 			}
 		}
+	}
+	if all, err = u.service.withOptions(ctx, a.ID, all); err != nil {
+		return nil, err
+	}
+	for n, i := range all {
+		all[n].Name, all[n].Signature = prefs[prefName+i.Address], prefs[signatureKey(a, i.Address)]
+		all[n].DefaultSignature = prefs[prefSignature]
 	}
 	all[0].Name = a.Name
 	return all, u.service.addLogos(ctx, a, all)
 }
 
-// UpdateIdentities stores the names, signatures and logos of identities. It stores nothing if one
+// UpdateIdentities stores the settings of identities. It stores nothing if one
 // of them is invalid. The name of the first identity is the name of the account.
 func (u *User) UpdateIdentities(ctx context.Context, changed ...Identity) error {
 	current, err := u.Identities(ctx)
@@ -117,13 +123,11 @@ func (u *User) UpdateIdentities(ctx context.Context, changed ...Identity) error 
 		return err
 	}
 	for _, i := range changed {
-		switch {
-		case !current.Has(i.Address):
+		if !current.Has(i.Address) {
 			return ErrNoIdentity
-		case len(i.Signature) > MaxSignature:
-			return ErrSignatureTooLong
-		case !storage.ValidDisplayName(i.Name):
-			return ErrInvalidName
+		}
+		if err := i.check(); err != nil {
+			return err
 		}
 	}
 	for _, i := range changed {
@@ -161,7 +165,8 @@ func (s *Service) updateIdentity(
 	ctx context.Context, a storage.Account, old, i Identity,
 ) (err error) {
 	key := signatureKey(a, old.Address)
-	if i.Logo != old.Logo || i.OwnLogo != old.OwnLogo {
+	err = s.updateOptions(ctx, a.ID, old, i.IdentityOptions)
+	if err == nil && (i.Logo != old.Logo || i.OwnLogo != old.OwnLogo) {
 		err = s.store.SetSnippet(ctx,
 			storage.Snippet{Account: a.ID, Kind: snippetLogo, Name: key, HTML: i.Logo})
 	}
@@ -180,6 +185,13 @@ func (s *Service) updateIdentity(
 
 // addressesOf returns an account's address, followed by the aliases that it may send from.
 func (s *Service) addressesOf(ctx context.Context, a storage.Colleague) ([]string, error) {
+	if s.directoryVersion == nil {
+		return s.findAddresses(ctx, a)
+	}
+	return s.addresses.Get(s.directoryVersion(), a, func() ([]string, error) { return s.findAddresses(ctx, a) })
+}
+
+func (s *Service) findAddresses(ctx context.Context, a storage.Colleague) ([]string, error) {
 	aliases, err := s.store.Aliases(ctx)
 	if err != nil {
 		return nil, err

@@ -65,17 +65,24 @@ func ParseRecipients(fields ...string) ([]string, error) {
 // CheckEnvelope reports what would keep the user from sending from an address to some recipients:
 // [ErrNoRecipients], [ErrTooManyRecipients] or a [*submit.Error].
 func (u *User) CheckEnvelope(ctx context.Context, from string, to []string) error {
-	switch {
-	case len(to) == 0:
-		return ErrNoRecipients
-	case len(to) > MaxRecipients:
-		return ErrTooManyRecipients
+	if err := checkRecipientCount(len(to)); err != nil {
+		return err
 	}
 	request, err := u.request(ctx, from, to)
 	if err != nil {
 		return err
 	}
 	return u.service.sender.Check(ctx, request)
+}
+
+func checkRecipientCount(n int) error {
+	switch {
+	case n == 0:
+		return ErrNoRecipients
+	case n > MaxRecipients:
+		return ErrTooManyRecipients
+	}
+	return nil
 }
 
 // Submit puts a draft of the user's own into the outbox, and returns the id of the entry. It fails

@@ -191,17 +191,22 @@ func (s *Service) reportMissingDraft(
 	if o.Claimed {
 		outcome, advice = "may not have been sent", "If it is not in Sent, send it again."
 	}
+	text := fmt.Sprintf("Your message for %s %s:\nits draft had been moved, changed or deleted by then.\n%s\n",
+		o.Due.UTC().Format("2 January 2006, 15:04 MST"), outcome, advice)
+	_, err = s.append(ctx, inbox.ID, s.unsentNotice(author, fmt.Sprint(o.ID), outcome, compose.Text(text)), 0, Ref{})
+	return err
+}
+
+// unsentNotice returns the message that tells an author about the failure of a scheduled one.
+func (s *Service) unsentNotice(author storage.Account, id, outcome string, body compose.Part) *compose.Message {
 	domain := author.Address[strings.LastIndexByte(author.Address, '@')+1:]
-	_, err = s.append(ctx, inbox.ID, &compose.Message{
+	return &compose.Message{
 		From:          netmail.Address{Name: "Mail Delivery System", Address: "MAILER-DAEMON@" + domain},
 		To:            []netmail.Address{{Address: author.Address}},
 		Subject:       "A scheduled message " + outcome,
 		Date:          s.now(),
-		ID:            fmt.Sprintf("<unsent-%d@%s>", o.ID, domain),
+		ID:            fmt.Sprintf("<unsent-%s@%s>", id, domain),
 		AutoSubmitted: "auto-generated",
-		Body: compose.Text(fmt.Sprintf(
-			"Your message for %s %s:\nits draft had been moved, changed or deleted by then.\n%s\n",
-			o.Due.UTC().Format("2 January 2006, 15:04 MST"), outcome, advice)),
-	}, 0, Ref{})
-	return err
+		Body:          body,
+	}
 }

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"trivet/internal/mail/emails"
+	"trivet/internal/mail/submissions"
 	"trivet/internal/mail/submit"
 	"trivet/internal/mailindex"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // pollInterval is how often the leader looks for due messages and snoozes.
@@ -30,6 +32,10 @@ type Config struct {
 	// whole mailboxes, and there are no states.
 	Index  *mailindex.Index
 	Sender Sender
+	// Submissions is needed only for [User.Send].
+	Submissions *submissions.Store
+	// DirectoryVersion, if set, grows whenever an address changes. It lets identities be cached.
+	DirectoryVersion func() uint64
 	// Unsubscribe sends a one-click request (RFC 8058) to a URL that a stranger has chosen.
 	Unsubscribe func(ctx context.Context, url string) error
 	Logger      *slog.Logger     // nil: slog.Default
@@ -42,10 +48,14 @@ type Service struct {
 	index       *mailindex.Index
 	views       *emails.Views
 	sender      Sender
+	submissions *submissions.Store
 	unsubscribe func(ctx context.Context, url string) error
 	log         *slog.Logger
 	now         func() time.Time
 	recipients  recipientCache
+
+	directoryVersion func() uint64
+	addresses        engine.Memo[storage.Colleague, []string]
 
 	processing sync.Mutex         // held by ProcessDue
 	attempts   map[int64]attempts // by outbox entry
@@ -58,6 +68,7 @@ func New(cfg Config) *Service {
 	}
 	return &Service{store: cfg.Store, index: cfg.Index, sender: cfg.Sender,
 		views:       emails.NewViews(cfg.Index, cfg.Store),
+		submissions: cfg.Submissions, directoryVersion: cfg.DirectoryVersion,
 		unsubscribe: cfg.Unsubscribe, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Now}
 }
 
@@ -93,5 +104,6 @@ func (s *Service) ProcessDue(ctx context.Context) {
 	s.processing.Lock()
 	defer s.processing.Unlock()
 	s.sendDue(ctx)
+	s.releaseDue(ctx)
 	s.wakeDue(ctx)
 }

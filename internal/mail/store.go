@@ -66,6 +66,7 @@ type accountStore interface {
 	Preferences(ctx context.Context, account int64) (map[string]string, error)
 	SetPreference(ctx context.Context, account int64, name, value string) error
 	Snippet(ctx context.Context, account int64, kind, name string) (storage.Snippet, error)
+	SnippetNames(ctx context.Context, account int64, kind string) ([]string, error)
 	SetSnippet(ctx context.Context, s storage.Snippet) error
 
 	SetMailDelegate(ctx context.Context, account, delegate int64, allowed bool) error

@@ -154,6 +154,9 @@ func (l *lockout) revokeLinks(ctx context.Context) error {
 }
 
 func (l *lockout) stopScheduled(ctx context.Context) error {
+	const problem = "The account was locked before this message was sent."
+	held, heldErr := l.Store.Submissions.Stop(ctx, l.account.ID, problem)
+	l.result.Scheduled += held
 	outbox, err := l.Store.Outbox(ctx, l.account.ID)
 	var waiting []int64
 	for _, o := range outbox {
@@ -161,8 +164,8 @@ func (l *lockout) stopScheduled(ctx context.Context) error {
 			waiting = append(waiting, o.ID)
 		}
 	}
-	return errors.Join(err, revokeEach(waiting, &l.result.Scheduled, func(id int64) error {
-		return l.Store.EndOutbox(ctx, id, "The account was locked before this message was sent.")
+	return errors.Join(heldErr, err, revokeEach(waiting, &l.result.Scheduled, func(id int64) error {
+		return l.Store.EndOutbox(ctx, id, problem)
 	}))
 }
 

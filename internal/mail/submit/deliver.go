@@ -37,7 +37,12 @@ func (t *Transaction) Deliver(ctx context.Context, m *Message) error {
 		return err
 	}
 	defer closeContents(all)
-	if _, err := cfg.Store.DeliverAll(ctx, all); err != nil {
+	if t.commit != nil {
+		err = t.commit(ctx, all)
+	} else {
+		_, err = cfg.Store.DeliverAll(ctx, all)
+	}
+	if err != nil {
 		return err
 	}
 	t.sendAutoReplies(ctx, m)

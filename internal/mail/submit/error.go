@@ -16,6 +16,7 @@ type Error struct {
 	Enhanced  [3]int // RFC 3463
 	Text      string // for the sender; reveals nothing internal
 	Recipient string // the recipient of a Request that was refused; empty: the whole message
+	Sender    string // the address that the user may not send as, if that is the reason
 
 	cause error // logged, but not shown to the sender
 }

@@ -22,6 +22,31 @@ type Recipient struct {
 	toPrimary bool   // this server is a backup MX, and passes the message to the primary
 }
 
+// ParseNotify parses NEVER, or a list of SUCCESS, FAILURE and DELAY.
+func ParseNotify(value string) (storage.Notify, bool) {
+	var all storage.Notify
+	for word := range strings.SplitSeq(strings.ToUpper(value), ",") {
+		var bit storage.Notify
+		switch word {
+		case "NEVER":
+			return storage.NotifyNever, strings.EqualFold(value, "NEVER")
+		case "SUCCESS":
+			bit = storage.NotifySuccess
+		case "FAILURE":
+			bit = storage.NotifyFailure
+		case "DELAY":
+			bit = storage.NotifyDelay
+		default:
+			return 0, false
+		}
+		if all&bit != 0 {
+			return 0, false
+		}
+		all |= bit
+	}
+	return all, true
+}
+
 // AddRecipient resolves r and adds it to the transaction, or refuses it.
 func (t *Transaction) AddRecipient(ctx context.Context, r *Recipient) error {
 	if t.fromUser() && int64(len(t.recipients)) >= t.allowance {

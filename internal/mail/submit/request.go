@@ -18,6 +18,14 @@ type Request struct {
 	Sender  string   // the envelope sender, which must be one of the user's addresses
 	To      []string // the envelope recipients
 	Message io.Reader
+	// SenderOptions and ToOptions, by recipient, hold the SMTP parameters. Their paths are not used.
+	SenderOptions Sender
+	ToOptions     map[string]Recipient
+	// DryRun makes Send only check the envelope and the message.
+	DryRun bool
+	// Commit, if set, stores the deliveries of Send in a command of the caller's, which must recognise
+	// retries by itself. Unlike after [Service.Prepare], automatic replies follow.
+	Commit func(context.Context, []storage.Delivery) error
 	// NullSender sends the message with an empty envelope sender, as for a read receipt. Sender is
 	// still checked.
 	NullSender bool
@@ -36,9 +44,10 @@ func (s *Service) Check(ctx context.Context, r Request) error {
 // without a second delivery.
 func (s *Service) Send(ctx context.Context, r Request) error {
 	return s.process(ctx, r, func(t *Transaction, m *Message) error {
-		if err := t.Route(ctx, m); err != nil {
+		if err := t.Route(ctx, m); err != nil || r.DryRun {
 			return err
 		}
+		t.commit = r.Commit
 		return t.Deliver(ctx, m)
 	})
 }
@@ -107,7 +116,8 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 	}
 	id := cmp.Or(r.ID, NewID()+"-1")
 	source := Source{User: r.User, Helo: s.cfg.Hostname, Protocol: r.Via}
-	t, err := s.Begin(ctx, id, source, Sender{Path: from, UTF8: true})
+	r.SenderOptions.Path, r.SenderOptions.UTF8 = from, true
+	t, err := s.Begin(ctx, id, source, r.SenderOptions)
 	if err != nil {
 		return nil, s.Refusal(id, err)
 	}
@@ -122,7 +132,9 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 		if !ok {
 			return nil, refuse(501, 1, 3, Printable(address)+" is not a valid address")
 		}
-		if err := t.AddRecipient(ctx, &Recipient{Path: to}); err != nil {
+		recipient := r.ToOptions[address]
+		recipient.Path = to
+		if err := t.AddRecipient(ctx, &recipient); err != nil {
 			refusal := *s.Refusal(id, err)
 			refusal.Text, refusal.Recipient = Printable(address)+": "+refusal.Text, address
 			return nil, &refusal

@@ -50,6 +50,8 @@ type Transaction struct {
 	sender     Sender
 	recipients []Recipient
 	allowance  int64 // how many recipients the user may still write to in this hour
+
+	commit func(context.Context, []storage.Delivery) error // see [Request.Commit]
 }
 
 // NewID returns a random id for a session or transaction.
@@ -102,8 +104,10 @@ func (t *Transaction) checkOwner(ctx context.Context, address string) error {
 }
 
 func errNotOwner(user User, address string) *Error {
-	return refuse(550, 7, 1, "You may not send as "+Printable(address)+"; use "+user.Address+
+	e := refuse(550, 7, 1, "You may not send as "+Printable(address)+"; use "+user.Address+
 		" or an alias that leads to it")
+	e.Sender = address
+	return e
 }
 
 // newHash starts the hash that identifies a retry of this transaction. It covers the sender and the

@@ -84,6 +84,9 @@ func (r *autoReply) sendForAccount(ctx context.Context) error {
 		return err
 	}
 	r.from, r.subject, r.body = mail.Address{Address: v.Address}, v.Subject, compose.Text(v.Text)
+	if v.HTML != "" {
+		r.body = compose.Alternative(r.body, compose.HTML(v.HTML))
+	}
 	return r.send(ctx, storage.Delivery{Answer: &storage.VacationAnswer{Account: r.account, Sender: sender}})
 }
 

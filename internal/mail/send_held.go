@@ -1,0 +1,112 @@
+package mail
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"trivet/internal/mail/compose"
+	"trivet/internal/mail/submissions"
+	"trivet/internal/mail/submit"
+	"trivet/storage"
+	"trivet/storage/queue"
+)
+
+// maxHoldAttempts is how often a held message is tried. The growing pauses add up to more than two
+// hours, which outlasts an hourly limit.
+const maxHoldAttempts = 60
+
+// releaseDue sends the messages that [User.Send] has held until now.
+func (s *Service) releaseDue(ctx context.Context) {
+	if s.submissions == nil {
+		return
+	}
+	due, err := s.submissions.Due(ctx, s.now(), sendBatch)
+	if err != nil {
+		s.log.Debug("cannot read the held messages", "error", err)
+	}
+	for _, h := range due {
+		if err := s.release(ctx, h); err != nil {
+			next := s.now().Add(retryAfter * time.Duration(h.Attempts+1))
+			s.log.Warn("cannot send a held message; will retry", "account", h.Account,
+				"error", errors.Join(err, s.submissions.Postpone(ctx, h.Trace, next)))
+		}
+	}
+}
+
+// release sends a held message with its author's current rights, or returns it to the author.
+func (s *Service) release(ctx context.Context, h submissions.Hold) error {
+	account, err := s.store.Account(ctx, h.Account)
+	if err != nil {
+		return err
+	}
+	body, err := s.store.OpenBody(ctx, h.Content)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	err = s.For(account).sendHeld(ctx, h, body)
+	refusal, refused := errors.AsType[*submit.Error](err)
+	if err != nil && h.Attempts >= maxHoldAttempts || refused && !refusal.Temporary() {
+		return s.returnHeld(ctx, account, h, body, cmp.Or(refusal, submit.Temporary(err)))
+	}
+	return err
+}
+
+func (u *User) sendHeld(ctx context.Context, h submissions.Hold, body *storage.Body) error {
+	switch {
+	case h.Problem != "":
+		return &submit.Error{Code: 554, Enhanced: [3]int{5, 3, 0}, Text: h.Problem}
+	case u.Account.Disabled:
+		return errDisabled
+	}
+	var e Envelope
+	if err := json.Unmarshal([]byte(h.Envelope), &e); err != nil {
+		return err
+	}
+	s := u.service
+	request, err := u.request(ctx, h.Identity, nil)
+	if err == nil {
+		_, err = e.addTo(&request, s.now())
+	}
+	if err != nil {
+		return err
+	}
+	request.ID = h.Trace
+	err = s.sendWith(ctx, request, body, func(ctx context.Context, all []storage.Delivery) error {
+		return s.submissions.Release(ctx, h.Trace, "", all)
+	})
+	if err == nil {
+		u.showToDelegator(ctx, request.User.ID, body)
+	}
+	return err
+}
+
+// returnHeld ends a hold with a notice that has the message attached, because the client has
+// usually moved it to Sent or deleted it.
+func (s *Service) returnHeld(
+	ctx context.Context, author storage.Account, h submissions.Hold, body *storage.Body, reason *submit.Error,
+) error {
+	original := func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(body, 0, body.Size())), nil }
+	notice, err := s.unsentNotice(author, h.Trace, "was not sent", compose.Mixed(
+		compose.Text("The attached message was not sent:\n"+reason.Text+
+			"\nIf you still want it to go out, send it again."),
+		compose.AttachedMessage("", original))).Bytes()
+	if err != nil {
+		return err
+	}
+	content, err := s.store.Prepare(ctx, bytes.NewReader(notice))
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	reply := fmt.Sprintf("%d %s %s", reason.Code, reason.Status(), reason.Text)
+	return s.submissions.Release(ctx, h.Trace, reply, []storage.Delivery{{Content: content, Received: s.now(),
+		Recipients: []int64{author.ID}, Trail: &storage.Trail{ID: h.Trace + "-notice"},
+		Overflow: &queue.Overflow{Always: true, Silent: true}}})
+}
