@@ -2,7 +2,10 @@ package node
 
 import (
 	"trivet/internal/jmap"
+	"trivet/internal/jmap/blobs"
 	"trivet/internal/jmap/jmappush"
+	"trivet/internal/jmap/sending"
+	"trivet/internal/jmap/settings"
 )
 
 // newJMAPServer returns the JMAP server with its modules.
@@ -14,6 +17,12 @@ func (n *Node) newJMAPServer() *jmap.Server {
 		Barrier: n.ReadBarrier,
 		Observe: n.metrics.JMAPCall,
 	})
+	files := blobs.New(n.Store.Uploads, n.mail)
+	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions,
+		MaxSize: int64(n.Settings.MaxMessageSize), Now: n.Now}
+	s.Add(submissions.Module())
+	s.Add(settings.Modules(n.Store, n.mail, files)...)
+	s.Add(files.Modules()...) // after the modules that bring shared accounts
 	n.jmapPush = jmappush.New(jmappush.Config{Server: s, Store: n.Store, Connections: n.connections,
 		Logger: n.Log, Now: n.Now, Sender: n.notifier.Sender})
 	s.Add(n.jmapPush.Modules()...)

@@ -61,8 +61,8 @@ var arrows = map[string][]string{
 	"storage/site": {"storage/engine", "storage/directory", "storage/sql", "storage/database"},
 	"storage": {"storage/engine", "storage/cluster", "storage/journal", "storage/directory",
 		"storage/collection", "internal/jmap/jmappush/subscription",
-		"storage/identity", "storage/erasure", "storage/archive",
 		"internal/webhook/state", "internal/querymail/state",
+		"storage/identity", "storage/erasure", "storage/archive", "internal/upload", "internal/mail/submissions",
 		"storage/webmail", "internal/mailindex", "internal/fetch/state", "internal/sieve/scripts",
 		"internal/tier",
 		"storage/report", "storage/mailbox", "storage/spam", "storage/queue", "storage/sql",
@@ -94,6 +94,18 @@ var arrows = map[string][]string{
 	"internal/jmap/jmappush": {"internal/jmap", "internal/jmap/jmappush/subscription", "auth", "storage",
 		"webpush"},
 	"internal/jmap/jmappush/subscription": {"storage/engine"},
+
+	"internal/upload":           {"storage/engine"},
+	"internal/mail/submissions": {"storage/engine", "storage/directory", "storage/queue", "internal/removal"},
+	"internal/jmap/blobs": {"internal/jmap", "internal/jmap/email", "internal/mail", "internal/oauth",
+		"internal/objectid", "internal/upload", "storage", "storage/message"},
+	"internal/jmap/sending": {"internal/jmap", "internal/jmap/email", "internal/mail", "internal/oauth",
+		"internal/mail/submissions", "internal/mail/submit", "internal/objectid", "storage", "storage/message"},
+	"internal/jmap/settings": {"internal/jmap", "internal/jmap/blobs", "internal/jmap/email", "internal/mail",
+		"internal/oauth", "internal/sieve", "internal/sieve/scripts", "storage", "storage/message"},
+	"internal/jmap/mailtest": {"internal/jmap/blobs", "internal/jmap/email", "internal/jmap/jmaptest",
+		"internal/jmap/sending", "internal/jmap/settings", "internal/mail", "internal/mail/submit",
+		"internal/objectid", "storage"},
 
 	"format/recipient": {},
 	"format/textfile":  {"storage/message"},
@@ -314,7 +326,8 @@ var arrows = map[string][]string{
 
 	"internal/mail": {"internal/mail/emails", "internal/mail/compose", "internal/mail/filter", "internal/mail/find",
 		"internal/mail/submit", "internal/mailindex", "storage", "storage/mailbox", "storage/message",
-		"rule", "format/recipient", "imap/thread"},
+		"rule", "format/recipient", "imap/thread",
+		"internal/mail/envelope", "internal/mail/submissions", "storage/engine", "storage/queue"},
 
 	"web/mail/internal/chips":     {"format/recipient"},
 	"web/mail/internal/quotation": {"storage/message", "web/mail/richtext", "web/mail/sanitize"},
