@@ -18,7 +18,7 @@ var manualParts = [...]manualGroup{
 	{"manual.begin", []string{"quickstart.md", "howto/clients.md", "howto/webmail.md",
 		"howto/offline.md", "howto/calendar.md", "howto/credentials.md", "troubleshooting.md"}},
 	{"manual.mail", []string{"howto/addresses.md", "howto/dns.md", "howto/sending.md", "howto/trace.md", "howto/sieve.md", "howto/managesieve.md", "howto/pop3.md", "howto/jmap.md", "howto/spam.md", "howto/sender-authentication.md", "howto/challenge.md", "howto/spam-checks.md", "howto/import.md", "howto/fetch.md"}},
-	{"manual.data", []string{"howto/sql.md", "howto/sql-console.md", "howto/mail-sql.md"}},
+	{"manual.data", []string{"howto/sql.md", "howto/sql-console.md", "howto/mail-sql.md", "howto/webhooks.md"}},
 	{"sites.title", []string{"howto/sites.md", "howto/proxy.md", "howto/applications.md",
 		"howto/application-storage.md", "howto/application-examples.md"}},
 	{"manual.run", nil},
