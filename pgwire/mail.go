@@ -3,6 +3,7 @@ package pgwire
 import (
 	"strings"
 
+	"trivet/internal/mailview"
 	"trivet/pgsql/schema"
 	"trivet/storage"
 )
@@ -31,7 +32,7 @@ var helpView = storage.MailView{Name: "help", Columns: []storage.MailViewColumn{
 	{Name: "name", Type: "text"}, {Name: "type", Type: "text"}, {Name: "meaning", Type: "text"}}}
 
 func mailTable(view storage.MailView, exact bool) *schema.Table {
-	t := &schema.Table{Object: schema.Object{Kind: "table", Name: view.Name}, Opaque: true,
+	t := &schema.Table{Object: schema.Object{Kind: mailview.Schema, Name: view.Name}, Opaque: true,
 		Strict: exact, Exact: exact}
 	for _, c := range view.Columns {
 		column := &schema.Column{Name: c.Name}

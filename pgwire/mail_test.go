@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"regexp"
 	"crypto/sha256"
 	"fmt"
 	"strings"
@@ -145,4 +146,42 @@ func TestStoredSQLReadsNoMail(t *testing.T) {
 		}
 		expectValues(t, ann, [][2]string{{"SELECT count(*) FROM log", "0"}})
 	}
+}
+
+// Without statistics or indexes, mail must be the inner loop, and be told of the address.
+func TestJoinLooksMailUp(t *testing.T) {
+	t.Parallel()
+	f, ann, _ := withMail(t, "postgresql")
+	f.must(ann.Exec(t.Context(), `CREATE TABLE c (id serial PRIMARY KEY, email text);
+		CREATE TABLE o (id serial PRIMARY KEY, customer int, state text);
+		INSERT INTO c VALUES (1, 'cy@far.test'); INSERT INTO o VALUES (1, 1, 'open')`))
+	const open = " JOIN o ON customer = c.id WHERE state = 'open' AND mailbox = 'INBOX' AND received > '2020-01-01'"
+	// The plan lists a view's constraints, and from_address is its column 8.
+	looksUp := regexp.MustCompile(`SCAN m [A-Z ]+0:\w+( \w+ \w)* 8 \w[^,]*$`)
+	for _, from := range []string{
+		"c JOIN mail.message m ON from_address = email" + open,
+		"c JOIN mail.message m ON lower(from_address) = email" + open,
+		"c JOIN mail.message m ON lower(email) = LOWER(m.from_address)",
+		"c WHERE EXISTS (SELECT 1 FROM mail.message m WHERE lower(from_address) = email)",
+	} {
+		expectValues(t, ann, [][2]string{{"SELECT count(*) FROM " + from, "1"}})
+		if plan := brief(ann.PgConn(), "EXPLAIN SELECT count(*) FROM "+from); !looksUp.MatchString(plan) {
+			t.Errorf("%s: %s", from, plan)
+		}
+	}
+	const lower = "lower(from_address)"
+	for _, rest := range []string{
+		"mail.message GROUP BY " + lower + " HAVING " + lower + " > ''",
+		"mail.message GROUP BY ROLLUP (from_address) HAVING " + lower + " > ''",
+		"mail.message GROUP BY ROLLUP (" + lower + ") HAVING " + lower + " > ''",
+		"mail.message m (a, b) WHERE " + lower + " > ''",
+		"mail.message m FULL JOIN mail.message n USING (from_address) WHERE " + lower + " > ''",
+		"o LEFT JOIN (c CROSS JOIN mail.message m) ON " + lower + " > ''",
+	} {
+		if got := brief(ann.PgConn(), "SELECT "+lower+" FROM "+rest+" ORDER BY 1"); got != "cy@far.test, di@far.test" {
+			t.Errorf("%s: %s", rest, got)
+		}
+	}
+	expectValues(t, ann, [][2]string{{"UPDATE o SET state = " + lower + " FROM c, mail.message WHERE " + lower +
+		" = email RETURNING state", "cy@far.test"}})
 }

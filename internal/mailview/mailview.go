@@ -61,3 +61,14 @@ func Missing(err error) string {
 func InDefinition(err error) bool {
 	return err != nil && strings.HasSuffix(err.Error(), "cannot reference objects in database "+Schema)
 }
+
+// LowerColumn returns the name of the extra column that has a column of addresses in lower case, or "".
+// SQLite tells a view of comparisons with a column, but not of those with a call of lower. A view has
+// the extra column only in a statement that names it; a hidden one would be lost in nested joins.
+func LowerColumn(column string) string {
+	switch column {
+	case "from_address", "address", "sender", "recipient", "email", "organizer":
+		return "lower(" + column + ")"
+	}
+	return ""
+}

@@ -98,6 +98,7 @@ func (b *binder) call(n *syntax.Call) value {
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {
+			b.useLowerColumn(n)
 			return value{Type: v.Type, name: c.name, enum: v.enum, labels: v.labels}
 		}
 	}

@@ -164,6 +164,19 @@ func (b *binder) mailView(n *syntax.Name) *schema.Table {
 	return b.Mail(n.Name)
 }
 
+// useLowerColumn replaces a call in a condition with a [mailview.LowerColumn] that has the same value.
+func (b *binder) useLowerColumn(n *syntax.Call) {
+	if n.Name.Name != "lower" || !b.standard() || !strings.HasPrefix(strings.TrimLeft(b.Text(n), "("), "pg_lower(") {
+		return
+	} else if name, ok := n.Args[0].(*syntax.Name); ok && mailview.LowerColumn(name.Name) != "" {
+		m, _ := b.lookup(name)
+		if r := m.relation; r != nil && r.table != nil && r.table.Kind == mailview.Schema &&
+			(m.scope.clause == "WHERE" || strings.HasPrefix(m.scope.clause, "JOIN")) {
+			b.Replace(n, r.reference(column{stored: mailview.LowerColumn(name.Name)}))
+		}
+	}
+}
+
 func isMail(n *syntax.Name) bool { return strings.EqualFold(n.Qualifier, mailview.Schema) }
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.

@@ -11,6 +11,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/polled"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -426,31 +427,5 @@ func (d *Database) withTimeout(ctx context.Context, most time.Duration) (context
 	if d.tables != nil { // Go code may block on Done
 		return context.WithTimeout(ctx, most)
 	}
-	return polledContext{ctx, time.Now().Add(most)}, func() {}
-}
-
-// polledContext is a context with a deadline but no timer, for callers that poll Err, as [progress]
-// does. Its Done channel is the parent's.
-type polledContext struct {
-	context.Context
-	until time.Time
-}
-
-// Deadline implements [context.Context].
-func (t polledContext) Deadline() (time.Time, bool) {
-	if until, ok := t.Context.Deadline(); ok && until.Before(t.until) {
-		return until, true
-	}
-	return t.until, true
-}
-
-// Err implements [context.Context].
-func (t polledContext) Err() error {
-	if err := t.Context.Err(); err != nil {
-		return err
-	}
-	if time.Now().After(t.until) {
-		return context.DeadlineExceeded
-	}
-	return nil
+	return polled.WithTimeout(ctx, most), func() {}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // MailViews returns the mail views for one statement. They must call viewer before each scan.
-type MailViews func(viewer func() (*mailview.Viewer, error)) []Table
+type MailViews func(sql string, viewer func() (*mailview.Viewer, error)) []Table
 
 // mailTables are the mail views of one prepared statement.
 type mailTables struct {
@@ -36,7 +36,7 @@ func (c *conn) prepareWithMail(sql string, flags uint32) (*stmt, string, error) 
 		return nil, "", Translated(mailview.ErrStored)
 	}
 	m := &mailTables{depth: cptr.At[lib.Tsqlite3](c.db).FnVdbeExec}
-	m.tableSet = tableSet{c, c.mailView(m.viewer), lib.SQLITE_VTAB_DIRECTONLY}
+	m.tableSet = tableSet{c, c.mailView(sql, m.viewer), lib.SQLITE_VTAB_DIRECTONLY}
 	for m.handle = tableSets.Add(&m.tableSet); m.register(mailview.Missing(err)); {
 		st, rest, err = c.prepare(sql, flags)
 	}

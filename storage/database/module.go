@@ -1,11 +1,13 @@
 package database
 
 import (
+	"cmp"
 	"strings"
 	"unsafe"
 
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"
+	"trivet/storage/internal/sqliteos"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -118,6 +120,7 @@ const (
 	unkeyedKeeps     = 0.01
 	unkeyedCost      = 0.55
 	unkeyedCostLarge = 0.8
+	hashCost         = 100 // of one lookup; see [Table.Hashes]
 )
 
 // bestIndex selects the constraints that are passed to the table, and estimates the cost.
@@ -126,10 +129,12 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
 	q := TableQuery{used: info.FcolUsed}
 	rows, unkeyed := tableSize, 1.0
-	missing := 0
-	for _, c := range t.table.Columns {
+	missing, joins := 0, 0.0
+	for i, c := range t.table.Columns {
 		if c.Argument {
 			missing++
+		} else if c.LowerOf != nil && q.Needs(i) {
+			q.used |= 1 << *c.LowerOf
 		}
 	}
 	for i := range int(info.FnConstraint) {
@@ -158,10 +163,21 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 			rows *= rangeKeeps
 		}
 		q.Constraints = append(q.Constraints, Constraint{Column: int(c.FiColumn), Op: op})
+		if column.LowerOf != nil {
+			q.Constraints[len(q.Constraints)-1] = Constraint{Column: *column.LowerOf, Op: OpEqualFold}
+		}
+		if (op == OpEqual || op == OpEqualFold) && sqliteos.Joins(infoPointer, c) {
+			joins++
+		}
 		cptr.At[lib.Tsqlite3_index_constraint_usage](info.FaConstraintUsage + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint_usage{})).FargvIndex = int32(len(q.Constraints))
 	}
 	if missing > 0 {
 		rows = 0 // without its arguments the table is empty
+	}
+	if t.table.Hashes && rows > hashCost && joins > 0 {
+		rows, unkeyed = hashCost/joins, unkeyedKeeps
+	} else if t.table.Hashes && rows > hashCost { // if it seemed small, SQLite would risk a product
+		rows, unkeyed = tableSize, 1
 	}
 	text := q.text()
 	copied := lib.Xsqlite3_malloc(tls, int32(len(text)+1))
@@ -278,9 +294,12 @@ func rowidOfScan(_ *libc.TLS, cursor, into uintptr) int32 {
 
 func columnOfScan(tls *libc.TLS, cursor, result uintptr, column int32) int32 {
 	s := scanOf(cursor)
-	value, err := s.rows.Value(int(column))
+	source := s.at.table.Columns[column].LowerOf
+	value, err := s.rows.Value(*cmp.Or(source, new(int(column))))
 	if err != nil {
 		return s.at.set.failed(err)
+	} else if text, ok := value.(string); ok && source != nil {
+		value = strings.ToLower(text)
 	}
 	return cvalue.SetResult(tls, result, value)
 }

@@ -87,7 +87,7 @@ func (h *heap) during(ctx context.Context, bytes int64, f func()) error {
 		if h.held+bytes > maxHeap+h.extra {
 			return errHeap
 		}
-		if until, ok := ctx.Deadline(); ok { // a [polledContext] has no timer
+		if until, ok := ctx.Deadline(); ok { // a statement's context has no timer
 			waiting, cancel := context.WithDeadline(context.WithoutCancel(ctx), until)
 			defer cancel()
 			defer context.AfterFunc(ctx, cancel)()

@@ -21,6 +21,8 @@ type Table struct {
 	Rows func(ctx context.Context, q TableQuery) (TableRows, error)
 	// Large makes the table the outer loop of a join in which no key decides.
 	Large bool
+	// Hashes promises that Rows answers repeated equalities from a hash index.
+	Hashes bool
 	// Done, if not nil, is called at the end of each statement.
 	Done func()
 }
@@ -36,6 +38,8 @@ type TableColumn struct {
 	Searchable bool
 	// Argument marks a hidden column that is a required argument of a table-valued function.
 	Argument bool
+	// LowerOf, if set, gives this column the text of that one in lower case.
+	LowerOf *int
 }
 
 // Op is the comparison operator of a constraint.

@@ -33,8 +33,8 @@ func (s *Store) JoinBytes() *atomic.Int64 { return &s.joinBytes }
 // CountJoinedRows returns a counter of the rows that mail views give to users' databases from now on.
 func (s *Store) CountJoinedRows() *int {
 	count := new(int)
-	s.executor.Mail = func(who func() (*mailview.Viewer, error)) []database.Table {
-		tables := joinedViews(s, who)
+	s.executor.Mail = func(sql string, who func() (*mailview.Viewer, error)) []database.Table {
+		tables := joinedViews(s, sql, who)
 		for i, t := range tables {
 			tables[i].Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
 				rows, err := t.Rows(ctx, q)

@@ -85,7 +85,9 @@ func New(e *engine.Engine, cfg Config) *Store {
 		catalogue: e.Follow(catalogueChanged, engine.BehindChanged,
 			directory.Changed, directory.FactorsChanged),
 	}
-	s.executor.Mail = func(who func() (*mailview.Viewer, error)) []database.Table { return joinedViews(s, who) }
+	s.executor.Mail = func(sql string, who func() (*mailview.Viewer, error)) []database.Table {
+		return joinedViews(s, sql, who)
+	}
 	e.Register(engine.Part{
 		Schema:    schema,
 		Tables:    tables,

@@ -24,10 +24,16 @@ func (u SQLUser) viewer() *mailview.Viewer {
 }
 
 // joinedViews implements [database.MailViews].
-func joinedViews(s *Store, who func() (*mailview.Viewer, error)) (tables []database.Table) {
+func joinedViews(s *Store, sql string, who func() (*mailview.Viewer, error)) (tables []database.Table) {
 	j := &joined{viewer: newViewer(s, SQLUser{}), who: who, cancel: func() {}}
 	for _, view := range append(viewsOfMail(), &viewHelp, threadTable()) {
 		t := view.table(j.viewer)
+		t.Hashes = true
+		for i, c := range view.columns {
+			if name := mailview.LowerColumn(c.name); name != "" && strings.Contains(sql, `."`+name+`"`) {
+				t.Columns = append(t.Columns, database.TableColumn{Name: name, Type: c.kind, LowerOf: &i})
+			}
+		}
 		rows := t.Rows
 		t.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
 			if err := j.admit(ctx); err != nil {

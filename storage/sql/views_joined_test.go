@@ -27,6 +27,7 @@ func TestJoinWithTableIsNotQuadratic(t *testing.T) {
 		"c JOIN mail.message m ON lower(m.from_address) = c.email",
 		"c JOIN mail.message m ON m.from_address = upper(c.email) COLLATE NOCASE",
 		"c JOIN mail.message m ON lower(m.from_address) = lower(c.email)",
+		`c LEFT JOIN mail.message m ON m."lower(from_address)" = lower(c.email)`,
 		"c WHERE EXISTS (SELECT 1 FROM mail.message WHERE from_address = email)",
 		"c WHERE lower(email) IN (SELECT lower(from_address) FROM mail.message)",
 		"c LEFT JOIN mail.thread t USING (thread)",
