@@ -43,6 +43,9 @@ func (s *session) capabilities() string {
 		if s.server.limits.Messages > 0 {
 			names = append(names, "MESSAGELIMIT="+strconv.Itoa(s.server.limits.Messages)) // RFC 9738 section 3
 		}
+		if s.jmapURL() != "" {
+			names = append(names, "JMAPACCESS")
+		}
 		if s.urls.Offered() {
 			names = append(names, "URLAUTH")
 		}

@@ -75,6 +75,9 @@ type Config struct {
 	Limits  Limits
 	Current func() error     // returns an error while reads may be stale; nil: they never are
 	Clock   func() time.Time // for default internal dates and URL expiry; nil: time.Now
+	// JMAP returns the URL of a JMAP session that has the same ids and accepts a login's credential,
+	// or "". It may be nil.
+	JMAP func(context.Context, auth.Identity) string
 }
 
 // Limits holds the resource limits for clients. A zero field means its default. A negative value

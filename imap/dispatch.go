@@ -53,6 +53,7 @@ var verbs = map[string]verb{
 
 	"NOTIFY":         {states: loggedIn, run: byNotifier((*notify.Notifier).Notify)},
 	"COMPRESS":       {states: loggedIn, run: (*session).compress},
+	"GETJMAPACCESS":  {states: loggedIn, run: (*session).getJMAPAccess},
 	"UNAUTHENTICATE": {states: loggedIn, run: (*session).unauthenticate},
 	"GETQUOTA":       {states: loggedIn, run: byFolders((*folder.Folders).GetQuota)},
 	"GETQUOTAROOT":   {states: loggedIn, run: byFolders((*folder.Folders).GetQuotaRoot)},

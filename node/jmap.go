@@ -3,6 +3,7 @@ package node
 import (
 	"trivet/internal/jmap"
 	"trivet/internal/jmap/blobs"
+	"trivet/internal/jmap/jmapmail"
 	"trivet/internal/jmap/jmappush"
 	"trivet/internal/jmap/sending"
 	"trivet/internal/jmap/settings"
@@ -20,7 +21,8 @@ func (n *Node) newJMAPServer() *jmap.Server {
 	files := blobs.New(n.Store.Uploads, n.mail)
 	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions,
 		MaxSize: int64(n.Settings.MaxMessageSize), Now: n.Now}
-	s.Add(submissions.Module())
+	messages := &jmapmail.Service{Mail: n.mail, Store: n.Store, Blob: files.Open, Now: n.Now}
+	s.Add(messages.Module(), submissions.Module())
 	s.Add(settings.Modules(n.Store, n.mail, files)...)
 	s.Add(files.Modules()...) // after the modules that bring shared accounts
 	n.jmapPush = jmappush.New(jmappush.Config{Server: s, Store: n.Store, Connections: n.connections,

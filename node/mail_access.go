@@ -4,13 +4,16 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"slices"
 
 	"trivet/auth"
 	"trivet/imap"
+	"trivet/internal/jmap"
 	"trivet/internal/mailconn"
 	"trivet/internal/managesieve"
 	"trivet/internal/pop3"
 	"trivet/node/config"
+	"trivet/storage"
 )
 
 // makeAccessServers creates the servers by which clients read mail and manage filters.
@@ -25,6 +28,7 @@ func (n *Node) makeAccessServers(authenticator *auth.Authenticator) {
 		Limits:  limits,
 		Clock:   n.Now,
 		Current: n.Raft.Ready,
+		JMAP:    n.jmapURL,
 	}))
 	cfg := mailconn.Config{
 		Auth:    authenticator,
@@ -77,4 +81,20 @@ func sessionGauge[S interface {
 		}
 		return 0
 	}
+}
+
+// jmapURL returns the JMAP session for an IMAP login, or "" if its credential would not work there.
+func (n *Node) jmapURL(ctx context.Context, who auth.Identity) string {
+	url, err := n.PageURL(jmap.SessionPath)
+	if err != nil || n.Store.Level() < jmap.Level {
+		return ""
+	}
+	if who.AppPassword != "" {
+		account, err := n.Store.Credentials(ctx, who.Address)
+		unscoped := func(p storage.AppPassword) bool { return p.Name == who.AppPassword && p.Scope == "" }
+		if err != nil || !slices.ContainsFunc(account.AppPasswords, unscoped) {
+			return ""
+		}
+	}
+	return url
 }

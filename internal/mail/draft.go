@@ -60,19 +60,25 @@ func (u *User) FindDraft(ctx context.Context, messageID string) (Ref, error) {
 	return Ref{}, ErrNoMessage
 }
 
-// append streams a message into a mailbox, in place of previous if that exists.
-func (s *Service) append(
-	ctx context.Context, mailbox int64, m *compose.Message, flags storage.Flags, previous Ref,
-) (Ref, error) {
+// Prepare spools the message that write produces. The caller must close it.
+func (s *Service) Prepare(ctx context.Context, write func(io.Writer) error) (*storage.Content, error) {
 	r, w := io.Pipe()
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		w.CloseWithError(m.Write(w))
+		w.CloseWithError(write(w))
 	}()
 	content, err := s.store.Prepare(ctx, r)
 	r.CloseWithError(err)
 	<-written // the caller may close the attachments after this
+	return content, err
+}
+
+// append streams a message into a mailbox, in place of previous if that exists.
+func (s *Service) append(
+	ctx context.Context, mailbox int64, m *compose.Message, flags storage.Flags, previous Ref,
+) (Ref, error) {
+	content, err := s.Prepare(ctx, m.Write)
 	if err != nil {
 		return Ref{}, err
 	}

@@ -31,12 +31,13 @@ const (
 
 // textKeys has the sort key for each order that reads envelopes.
 var textKeys = map[Order]func(*message.Envelope) string{
-	BySender:    func(e *message.Envelope) string { return firstName(e.From) },
-	ByRecipient: func(e *message.Envelope) string { return firstName(slices.Concat(e.To, e.Cc)) },
+	BySender:    func(e *message.Envelope) string { return FirstName(e.From) },
+	ByRecipient: func(e *message.Envelope) string { return FirstName(slices.Concat(e.To, e.Cc)) },
 	BySubject:   func(e *message.Envelope) string { return thread.BaseSubject(e.Subject) },
 }
 
-func firstName(list []message.Address) string {
+// FirstName returns the name of the first address in a list, or else that address.
+func FirstName(list []message.Address) string {
 	for _, a := range list {
 		if a.Kind == message.Mailbox {
 			return cmp.Or(strings.Trim(message.DecodeHeader(a.Name), ` "'`), a.Addr())
