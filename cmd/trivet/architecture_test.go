@@ -108,7 +108,7 @@ var arrows = map[string][]string{
 		"internal/oauth", "internal/sieve", "internal/sieve/scripts", "storage", "storage/message"},
 	"internal/jmap/mailtest": {"internal/jmap/blobs", "internal/jmap/email", "internal/jmap/jmaptest",
 		"internal/jmap/sending", "internal/jmap/settings", "internal/mail", "internal/mail/submit",
-		"internal/objectid", "storage"},
+		"internal/jmap/jmapmail", "internal/objectid", "storage"},
 
 	"format/recipient": {},
 	"format/textfile":  {"storage/message"},
