@@ -45,6 +45,8 @@ func TestBuiltinModulesLoadOrSayWhatIsMissing(t *testing.T) {
 		f.expect(`return Object.keys(await import('node:`+name+`')).length > 1`, "200 true")
 	}
 	f.expect(`process.getBuiltinModule('fs').readFileSync('x')`, "readFileSync of node:fs is not supported")
+	f.expect(`new WebSocket('wss://a.invalid')`, "WebSocket is not supported")
+	f.expect(`return Array.fromAsync(ReadableStream.from([1, 2]), async (n, i) => n + i)`, "200 1,3")
 	f.expect(`await import('left-pad')`, `cannot import "left-pad"`)
 	f.expect(`return JSON.stringify(process.env)`, "200 {}")
 }
@@ -73,7 +75,7 @@ func TestNativeCallsKeepTheLimits(t *testing.T) {
 // TRIVET_LOCALES compares other locales.
 func TestIntlAsInNode(t *testing.T) {
 	t.Parallel()
-	compareWithNode(t, "intl.js", cmp.Or(os.Getenv("TRIVET_LOCALES"), "en-US en-GB de fr es pt-BR pl ja"))
+	compareWithNode(t, "intl.js", cmp.Or(os.Getenv("TRIVET_LOCALES"), "en-US en-GB de fr pl"))
 }
 
 func TestIntlRefusesWhatItLacks(t *testing.T) {

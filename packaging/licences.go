@@ -41,7 +41,8 @@ func appendPDFium(terms []byte, version string) ([]byte, error) {
 
 // licences returns the licence texts of Trivet, Go and every module linked into the binary.
 func (r *release) licences() (text []byte, err error) {
-	const format = `{{with .Module}}{{.Path}} {{.Version}}={{.Dir}}{{else}}Go={{.Root}}{{end}}`
+	const format = `{{with .Module}}{{.Path}} {{.Version}}={{.Dir}}{{else}}Go={{.Root}}{{end}}` +
+		`{{if eq .ImportPath "trivet/app/child/intl"}}{{"\n"}}Unicode CLDR={{.Dir}}{{end}}`
 	var modules []string
 	for _, arch := range []string{"amd64", "arm64"} {
 		out, err := r.run(target("linux", arch), "go", "list", "-deps", "-f", format,

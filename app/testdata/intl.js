@@ -64,6 +64,13 @@ function* localized(locale) {
       parts(new Intl.DateTimeFormat(locale, options).formatToParts(winter)),
     ];
   }
+  for (const options of [{ dateStyle: "long" }, { month: "short", day: n, hour: n, minute: n }]) {
+    const format = new Intl.DateTimeFormat(locale, { timeZone: "UTC", ...options });
+    yield [
+      options,
+      [0, 2, 48, 480].map((hours) => format.formatRange(winter, +winter + hours * 36e5)),
+    ];
+  }
   for (const options of numbers)
     yield [
       options,
@@ -93,6 +100,7 @@ function* localized(locale) {
 }
 
 function* general() {
+  yield words.toSorted((a, b) => a.localeCompare(b)).map((word) => word.toLocaleUpperCase());
   for (const timeZone of [
     "utc",
     "America/New_York",
@@ -106,7 +114,8 @@ function* general() {
   }
   yield Object.entries(
     new Intl.DateTimeFormat("de", {
-      timeZone: "europe/berlin", minute: n,
+      timeZone: "europe/berlin",
+      minute: n,
       hour: n,
       month: "long",
     }).resolvedOptions(),

@@ -73,6 +73,21 @@ const cases = {
     );
     return [seen, storage.getStore()];
   },
+  stackTrace() {
+    const target = {};
+    function inner() {
+      Error.captureStackTrace(target, inner);
+    }
+    inner();
+    return /at \S*(inner|stackTrace) /.exec(target.stack)[1];
+  },
+  messages() {
+    const { port1, port2 } = new MessageChannel();
+    port1.postMessage({ a: 1 });
+    return new Promise((resolve) => {
+      port2.onmessage = ({ data }) => resolve(data);
+    });
+  },
   computedImport: async () => (await import(["node", "path"].join(":"))).join("a", "b"),
   encodings: () =>
     encodings.map((name) => [
@@ -218,7 +233,7 @@ const cases = {
     ]),
   derivation: () =>
     [
-      nodeCrypto.scryptSync("p", "s", 9, { N: 16 }),
+      nodeCrypto.scryptSync("p", "s", 9, { N: 16, r: 3, p: 2 }),
       nodeCrypto.pbkdf2Sync("p", "s", 3, 9, "sha512"),
       nodeCrypto.hkdfSync("sha256", "k", "s", "i", 9),
     ].map(hex),

@@ -13,7 +13,7 @@ const units =
   microsecond mile mile-scandinavian milliliter millimeter millisecond minute month nanosecond ounce
   percent petabyte pound second stone terabit terabyte week yard year`.split(/\s+/);
 const unused =
-  /^(_type|quarters|intervalFormats|displayName-alt.*|gender|\w+-count-\w+-case-\w+|.*-alt-(ascii|variant|alphaNextToNumber))$/;
+  /^(_type|quarters|displayName-alt.*|gender|\w+-count-\w+-case-\w+|.*-alt-(ascii|variant|alphaNextToNumber))$/;
 
 /** @param {string} file */
 const read = (file) =>

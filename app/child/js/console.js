@@ -68,6 +68,7 @@ expose({
   reportError: thrown => current.send('log', { uncaught: true }, describe(thrown)),
   console: {
     debug, info, warn, error, log: info, dir: info, table: info, trace: debug,
+    group: info, groupCollapsed: info, groupEnd() {},
     assert: (holds, ...values) => void (holds || error('Assertion failed', ...values)),
     time: (label = 'default') => void started.set(label, performance.now()),
     timeEnd(label = 'default') {

@@ -40,20 +40,35 @@ defineLazily(
   "MessageEvent",
   "MessageChannel",
   "MessagePort",
+  "WebSocket",
 );
 defineLazily(globalThis, "node/buffer.js", "Buffer");
 defineLazily(globalThis, "node/process.js", "process");
 defineLazily(globalThis, "node/timers.js", "setImmediate", "clearImmediate");
 defineLazily(globalThis, "intl/intl.js", "Intl");
+defineLazily(Array, "v8.js", "fromAsync");
+defineLazily(Error, "v8.js", "captureStackTrace");
+for (const name of ["dispose", "asyncDispose"]) {
+  Object.defineProperty(Symbol, name, { value: Symbol.for(`Symbol.${name}`) }); // as in esbuild
+}
+
+/** Faster variants for calls without locale and options. @type {Record<string, (text: string, other: unknown) => unknown>} */
+const shortcuts = {
+  localeCompare: (text, other) => native("intl", "compare", "en", `${text}`, `${other}`),
+  toLocaleLowerCase: (text) => `${text}`.toLowerCase(),
+  toLocaleUpperCase: (text) => `${text}`.toUpperCase(),
+};
 
 /** Replaces methods of the engine that ignore their locale. @param {Function} type @param {string} replacement @param {string[]} methods */
 function localize(type, replacement, ...methods) {
   for (const method of methods) {
+    const shortcut = type === String && shortcuts[method];
     Object.defineProperty(type.prototype, method, {
       writable: true,
       configurable: true,
-      /** @param {unknown[]} args */
+      /** @this {any} @param {unknown[]} args */
       value(...args) {
+        if (shortcut && args.length < shortcut.length) return shortcut(this, args[0]);
         return load("intl/intl.js")[replacement](method, this, ...args);
       },
     });

@@ -64,3 +64,8 @@ export class MessageChannel {
     peers.set(this.port1, this.port2).set(this.port2, this.port1);
   }
 }
+
+/** Exists because clients such as Supabase's look for it even if they never connect. */
+export function WebSocket() {
+  throw new TypeError("WebSocket is not supported in Trivet's applications");
+}

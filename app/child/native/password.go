@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/crypto/blowfish"
-	"golang.org/x/crypto/scrypt"
 )
 
 const maxKeyLength = 64 << 10
@@ -56,17 +55,6 @@ func bcryptKey(b Budget, a Args) (any, error) {
 		state.Encrypt(block, block)
 	}
 	return hash, nil
-}
-
-// scryptKey(password, salt, length, N, r, p) derives a key with scrypt.
-func scryptKey(b Budget, a Args) (any, error) {
-	length, n, r, p := a.Int(2), a.Int(3), a.Int(4), a.Int(5)
-	memory := 128 * float64(r) * (float64(n) + float64(p) + 2)
-	if err := errors.Join(checkKeyLength(length), b.check("scrypt", memory)); err != nil {
-		return nil, err
-	}
-	defer runtime.GC() // so that the next hash reuses the memory
-	return scrypt.Key(a.Bytes(0), a.Bytes(1), n, r, p, length)
 }
 
 // argon2Key(password, salt, length, variant, passes, KiB, lanes) derives a key with Argon2.

@@ -1,4 +1,5 @@
 // @ts-check
+
 import {
   data,
   integer,
@@ -10,6 +11,7 @@ import {
   unsupported,
 } from "./data.js";
 import { Service } from "./locale.js";
+import { order, rangePatterns } from "./range.js";
 import { bestPattern, combine, fieldOf, fieldsOf, isNumeric } from "./skeleton.js";
 import { canonicalZone, offsetAt, zoneName } from "./zone.js";
 
@@ -94,8 +96,17 @@ function describe(fields) {
   );
 }
 
+/**
+ * Splits a pattern into fields and literals. Like V8, it turns a narrow no-break space into a plain
+ * one, because programs parse the output.
+ * @param {string} pattern @returns {string[]}
+ */
+const tokenize = (pattern) =>
+  pattern.replaceAll("\u202f", " ").match(/([a-zA-Z])\1*|('[^']*'|[^a-zA-Z'])+/g) ?? [];
+
 export class DateTimeFormat extends Service {
   #tokens;
+  #fields;
   #digits;
 
   /** @param {unknown} locales @param {Record<string, any>} options */
@@ -135,9 +146,8 @@ export class DateTimeFormat extends Service {
       !styled && describe(fields),
       { timeZoneName: options.timeZoneName },
     );
-    // V8 shows a narrow no-break space as a plain one, because programs parse its output.
-    this.#tokens =
-      pattern.replaceAll("\u202f", " ").match(/([a-zA-Z])\1*|('[^']*'|[^a-zA-Z'])+/g) ?? [];
+    this.#tokens = tokenize(pattern);
+    this.#fields = styled ? fields : { ...wanted, ...(fields.hour && { hour: fields.hour }) };
     this.#digits = transliterator(this._options.numberingSystem);
   }
 
@@ -170,18 +180,33 @@ export class DateTimeFormat extends Service {
   get format() {
     return (/** @type {any} */ date) => join(this.formatToParts(date));
   }
-  formatRange() {
-    unsupported("formatRange");
+
+  /** @param {unknown} start @param {unknown} end */
+  formatRange(start, end) {
+    const [from, to] = [start, end].map((date) => this.#parts(order, date));
+    const largest = order.findIndex((_, i) => from[i].value !== to[i].value);
+    const smallest = order.findLastIndex(
+      (symbol) => this.#fields[fieldOf[symbol]] || (symbol === "d" && this.#fields.weekday),
+    );
+    if (largest < 0 || largest > smallest) return this.format(start);
+    const patterns = rangePatterns(this._locale.id, this.#fields, order[largest]);
+    return join([start, end].flatMap((date, i) => this.#parts(tokenize(patterns[i]), date)));
   }
+
   formatRangeToParts() {
     unsupported("formatRangeToParts");
   }
 
   formatToParts(date = Date.now()) {
+    return this.#parts(this.#tokens, date);
+  }
+
+  /** @param {string[]} tokens @param {unknown} date */
+  #parts(tokens, date) {
     const time = new Date(Number(date)).getTime();
     if (Number.isNaN(time)) invalid("time value", date);
     const local = new Date(time + 1000 * offsetAt(this._options.timeZone, time)[0]);
-    return this.#tokens.map((symbol) => {
+    return tokens.map((symbol) => {
       const type = fieldOf[symbol[0]];
       if (!type) return part("literal", symbol.replace(/'('?)/g, "$1"));
       if (type === "timeZoneName")

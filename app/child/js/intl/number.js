@@ -150,7 +150,10 @@ export class NumberFormat extends Service {
   /** @param {string} name */
   #table(name) {
     const tables = this._data("numbers");
-    return { ...tables[`${name}-numberSystem-latn`], ...tables[`${name}-numberSystem-${this._options.numberingSystem}`] };
+    return {
+      ...tables[`${name}-numberSystem-latn`],
+      ...tables[`${name}-numberSystem-${this._options.numberingSystem}`],
+    };
   }
 
   /** Divides a number by the power of ten that its notation calls for, and rounds it. @param {Record<string, any>} x @returns {Record<string, any>} */

@@ -48,6 +48,14 @@ function rank(symbol) {
   return -256 - variant - (symbol.length === 5 ? 1 : Math.max(symbol.length, 3));
 }
 
+/** @param {Record<string, string>} fields @param {Record<string, string>} wanted */
+export function distance(fields, wanted) {
+  let sum = 0;
+  for (const name in wanted)
+    sum += fields[name] ? Math.abs(rank(fields[name]) - rank(wanted[name])) : 4096;
+  return sum;
+}
+
 const candidatesOf = memoize((/** @type {string} */ id) => {
   const { dateFormats, timeFormats, dateTimeFormats } = data(`${id}/dates`);
   const styles = ["full", "long", "medium", "short"].flatMap((style) => [
@@ -77,21 +85,18 @@ function closest(id, wanted) {
   for (const candidate of candidatesOf(id)) {
     const { fields } = candidate;
     if (Object.keys(fields).some((name) => !wanted[name])) continue;
-    const distance = names.reduce(
-      (sum, name) =>
-        sum + (fields[name] ? Math.abs(rank(fields[name]) - rank(wanted[name])) : 4096),
-      0,
-    );
-    if (distance < least) [best, least] = [candidate, distance];
+    const gap = distance(fields, wanted);
+    if (gap < least) [best, least] = [candidate, gap];
   }
   return { pattern: adjust(best, wanted), missing: names.filter((name) => !best.fields[name]) };
 }
 
 /** Gives the fields of a pattern the wanted widths, unless the locale has chosen others. @param {Record<string, any>} candidate @param {Record<string, any>} wanted @returns {string} */
-function adjust(candidate, wanted) {
+export function adjust(candidate, wanted) {
   return candidate.pattern.replace(token, (/** @type {string} */ symbol) => {
     const name = fieldOf[symbol[0]];
     const [want, offered] = [wanted[name], candidate.fields[name]];
+    if (symbol === "B" && !want) return "a";
     if (!want || name === "minute" || name === "second") return symbol;
     if (name === "timeZoneName") return want;
     const chosen =

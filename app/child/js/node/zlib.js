@@ -3,7 +3,7 @@
 
 import { native } from "../idl.js";
 import { Buffer, output, toBytes } from "./buffer.js";
-import { coded, unsupported, withCallback } from "./common.js";
+import { callable, coded, unsupported, withCallback } from "./common.js";
 import { Transform } from "./stream.js";
 
 /** @param {string} format @param {unknown} data @param {Record<string, any>} [options] */
@@ -28,11 +28,11 @@ function decompress(format, data, options) {
   return content;
 }
 
-/** @param {Function} convert @param {Record<string, any>} [options] */
-function createStream(convert, options) {
+/** @param {Function} convert @param {unknown} stream @param {Record<string, any>} [options] */
+function initialize(convert, stream, options) {
   /** @type {Uint8Array[]} */
   const chunks = [];
-  return new Transform({
+  Transform.call(stream, {
     /** @param {Uint8Array} chunk @param {string} _encoding @param {Function} done */
     transform(chunk, _encoding, done) {
       chunks.push(Buffer.from(chunk));
@@ -47,6 +47,7 @@ const constants = {
   Z_NO_FLUSH: 0,
   Z_SYNC_FLUSH: 2,
   Z_FINISH: 4,
+  Z_MIN_CHUNK: 64,
   Z_NO_COMPRESSION: 0,
   Z_BEST_SPEED: 1,
   Z_BEST_COMPRESSION: 9,
@@ -73,7 +74,9 @@ const conversions = {
 for (const [name, convert] of Object.entries(conversions)) {
   zlib[name] = withCallback(convert);
   zlib[`${name}Sync`] = convert;
-  zlib[`create${name[0].toUpperCase()}${name.slice(1)}`] = createStream.bind(null, convert);
+  const type = name[0].toUpperCase() + name.slice(1);
+  zlib[type] = callable(class Zlib extends Transform {}, initialize.bind(null, convert));
+  zlib[`create${type}`] = zlib[type];
 }
 
 export default zlib;
