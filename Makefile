@@ -24,7 +24,7 @@ JOBS    ?= $(shell echo $$((2 * $$(nproc))))
 
 .PHONY: help build install run check test unit system vet lint nemesis powercut queue big bench dex samba \
 	benchimap benchdav davclients benchsql sqllogic sqltools eval-spam eval-signs prior fuzz doc \
-	clean package test-package scale benchapps wpt hono starters benchsites h2spec \
+	clean package test-package scale benchapps wpt hono packages cldr starters benchsites h2spec \
 	tier short-json unit-json system-json package-json
 
 help: ## say what there is
@@ -148,6 +148,17 @@ STARTERS ?= $(HOME)/.cache/trivet-test/starters
 starters: build ## deploy frameworks' starter projects; needs Node 22: TEMPLATES=checkout of cloudflare/templates
 	test/testdata/starters/create '$(STARTERS)' '$(call copy,TEMPLATES,a checkout of cloudflare/templates)'
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_STARTERS='$(STARTERS)' $(GO) test -count=1 -v -run '^TestStarters$$' ./test
+
+NPM_INSTALL = npm install --ignore-scripts --no-audit --no-fund --prefix
+
+packages: build ## compare uses of popular npm packages in workerd and as applications; needs Node 22
+	$(NPM_INSTALL) bin/packages wrangler@4.173.1 $$(cat test/testdata/packages/chosen.txt test/testdata/packages/further.txt)
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_PACKAGES=$(CURDIR)/bin/packages $(GO) test -count=1 -v -run '^TestAppPackages$$' ./test
+
+cldr: ## regenerate the locale data of applications
+	$(NPM_INSTALL) bin/cldr $(patsubst %,cldr-%@48.2.0,core bcp47 dates-full numbers-full units-full misc-full localenames-full)
+	node app/child/intl/generate.mjs bin/cldr/node_modules > bin/cldr.bin
+	mv bin/cldr.bin app/child/intl/
 
 benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=requests or mail
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SITES=3 $(GO) test -count=1 -v -run '^TestBenchSites$$/$(ONLY)' ./test
