@@ -121,6 +121,9 @@ bench: build ## measure beside the peers that are installed, then the whole syst
 benchimap: build ## measure IMAP beside Dovecot, with 10,000 messages
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_IMAP=10000 TRIVET_BENCH_SETTLE=25s $(GO) test -count=1 -timeout 30m -v -run '^TestBenchIMAP$$' ./test
 
+benchjmap: build ## measure JMAP beside Cyrus, with TRIVET_BENCH_JMAP or 100,000 messages
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_JMAP=$${TRIVET_BENCH_JMAP:-100000} $(GO) test -count=1 -timeout 60m -v -run '^TestBenchJMAP$$' ./test
+
 benchdav: build ## measure CalDAV beside Radicale, with 10,000 events
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_DAV=10000 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchDAV$$' ./test
 
