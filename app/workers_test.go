@@ -47,7 +47,8 @@ func (consistency) Query(_ context.Context, s Statement, into *Result) error {
 func TestWorkersModuleAndBindings(t *testing.T) {
 	t.Parallel()
 	f := run(t, files{"app.ts": `import { env, waitUntil, WorkerEntrypoint } from 'cloudflare:workers'
-		const { TITLE, SHOP } = env
+		const { TITLE, SHOP } = (await import('cloudflare:workers')).env
+		await WebAssembly.compile().catch(error => console.log(error.message))
 		export default class extends WorkerEntrypoint {
 			async fetch(request) {
 				if (await request.text()) this.env.IMAGES.input()
@@ -66,6 +67,7 @@ func TestWorkersModuleAndBindings(t *testing.T) {
 	})
 	f.expect("", "200 Club 7 false,true,false,true")
 	f.awaitOutput("later")
+	f.awaitOutput("WebAssembly is not supported")
 	f.expect("images", "the binding IMAGES is not supported")
 }
 

@@ -79,6 +79,9 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 	v.post(siteWebmail+"/api/sites/club/deploy", siteFiles{"public/a": "",
 		".trivet/manifest.json": `{"routing": {"html": "x"}}`}.zipped(), token).is(400, "html_handling")
 
+	appSays(n, "site deploy club "+siteFiles{"app.ts": `import fs from 'fs'; import os from 'os'
+		export default { fetch: () => [fs, os] }`}.folder(t), `their functions throw: node:fs"`)
+
 	linked := siteFiles{"wrangler.toml": "assets.directory = 'out'"}.folder(t)
 	os.Symlink(siteFiles{"key": "secret"}.folder(t), linked+"/out")
 	siteRefused(n, "escapes", "site", "deploy", "club", linked)

@@ -21,7 +21,7 @@ var scripts embed.FS
 var modules = []string{
 	"idl", "loop", "events", "console", "readable", "writable", "encoding", "url", "blob", "clone",
 	"headers", "body", "fetch", "lazy", "database", "store", "kv", "r2object", "r2",
-	"env", "caches", "workers", "main",
+	"env", "workers", "main",
 }
 
 const (

@@ -32,6 +32,8 @@ export function defineLazily(owner, file, ...names) {
 expose({ global: globalThis });
 defineLazily(globalThis, "crypto/subtle.js", "crypto", "Crypto", "CryptoKey", "SubtleCrypto");
 defineLazily(globalThis, "crypto/libraries.js", "__trivetHashes");
+defineLazily(globalThis, "caches.js", "caches");
+defineLazily(globalThis, "webassembly.js", "WebAssembly");
 defineLazily(globalThis, "compression.js", "CompressionStream", "DecompressionStream");
 defineLazily(
   globalThis,

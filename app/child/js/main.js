@@ -1,7 +1,6 @@
 // What the event loop in Go calls: it turns frames into calls of the application's handlers.
 
 import { nextChunk, receiveBody, remote } from './body.js'
-import { caches } from './caches.js'
 import { describe } from './console.js'
 import { EmailMessage, configure, newEnv } from './env.js'
 import { onAbort } from './events.js'
@@ -125,4 +124,4 @@ export function settle() {
 }
 
 // Libraries choose their code for Workers by this name.
-expose({ self: globalThis, caches, navigator: { userAgent: 'Cloudflare-Workers' } })
+expose({ self: globalThis, navigator: { userAgent: 'Cloudflare-Workers' } })
