@@ -1,6 +1,7 @@
 package test
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -9,6 +10,14 @@ import (
 
 	"trivet/internal/need"
 )
+
+// openSite is like open for pages that may have no main element.
+func openSite(b *browser, path string) {
+	b.t.Helper()
+	b.stop()
+	b.ctx, b.stop = context.WithTimeout(b.tab, 2*patience)
+	b.do("open "+path, chromedp.Navigate(b.url+path))
+}
 
 // starters holds what a visitor does with each project of testdata/starters/create, on node i.
 var starters = map[string]func(b *browser, i int){
@@ -20,11 +29,11 @@ var starters = map[string]func(b *browser, i int){
 	"react-router-starter-template": func(b *browser, _ int) {
 		b.text("Hello from Cloudflare")
 		b.until("window.__reactRouterDataRouter?.state.initialized === true")
-		b.open("/nothing")
+		openSite(b, "/nothing")
 		b.text("could not be found")
 	},
 	"sveltekit": func(b *browser, i int) {
-		b.open("/sverdle")
+		openSite(b, "/sverdle")
 		b.until(`!!document.querySelector("#svelte-announcer")`) // it has hydrated
 		for _, key := range []string{"a", "b", "o", "u", "t", "enter"} {
 			b.do("guess", chromedp.Click("[data-key="+key+"]:enabled"))
@@ -35,11 +44,11 @@ var starters = map[string]func(b *browser, i int){
 	"astro-blog-starter-template": func(b *browser, _ int) {
 		b.do("open the blog", chromedp.Click(`a[href="/blog"]`))
 		b.text("First post")
-		b.open("/nothing")
+		openSite(b, "/nothing")
 		b.text("404")
 	},
 	"astro-server": func(b *browser, _ int) {
-		b.do("post", chromedp.SetValue("input", "Ann"), chromedp.Click("button"))
+		b.do("post", chromedp.SetValue("form > input", "Ann"), chromedp.Click("form > button"))
 		b.text("Hello, Ann")
 	},
 	"login": func(b *browser, i int) {
@@ -74,10 +83,11 @@ func TestStarters(t *testing.T) {
 			if t.Logf("%s", out); err != nil {
 				t.Fatal(err)
 			}
-			b := newBrowser(t, first)
+			b := newBrowser(t, first, chromedp.Flag("no-proxy-server", true), // starters link to fonts
+				chromedp.Flag("host-resolver-rules", "MAP *.localhost 127.0.0.1, MAP * ~NOTFOUND"))
 			for i, n := range c.nodes {
 				b.url = "http://" + site + ".localhost:" + port(n.at("http"))
-				b.open("/")
+				openSite(b, "/")
 				visit(b, i)
 			}
 		})

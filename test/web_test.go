@@ -32,7 +32,7 @@ type browser struct {
 // time. Its wrapper in /usr/bin would not pass on the signal that ends it.
 const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
 
-func newBrowser(t *testing.T, n *node) *browser {
+func newBrowser(t *testing.T, n *node, extra ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.IgnoreCertErrors,
 		chromedp.Flag("lang", "en"), chromedp.UserDataDir(t.TempDir()))
@@ -45,7 +45,7 @@ func newBrowser(t *testing.T, n *node) *browser {
 	} else if _, err := exec.LookPath("chromium"); err != nil {
 		need.Package(t, "Chromium", "chromium-headless-shell")
 	}
-	allocator, cancel := chromedp.NewExecAllocator(t.Context(), options...)
+	allocator, cancel := chromedp.NewExecAllocator(t.Context(), append(options, extra...)...)
 	t.Cleanup(cancel)
 	ctx, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)
