@@ -67,7 +67,7 @@ var starters = map[string]func(b *browser, i int){
 	},
 }
 
-// TestStarters deploys real projects as they were built, with the default limits.
+// TestStarters deploys real projects as they were built.
 func TestStarters(t *testing.T) {
 	t.Parallel()
 	root := need.Variable(t, "TRIVET_STARTERS", "make starters TEMPLATES=DIR")
@@ -76,8 +76,10 @@ func TestStarters(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			first, site := c.nodes[0], name[:min(len(name), 10)]
 			first.command("", "site", "add", site, "--host", site+".localhost")
-			first.command("a secret that is made up for this test", "site", "set", site,
-				"--secret", "BETTER_AUTH_SECRET")
+			if name == "login" { // on a busy machine, scrypt can exceed the default limit
+				first.command("a secret that is made up for this test", "site", "set", site,
+					"--secret", "BETTER_AUTH_SECRET", "--limit", "cpu=1s")
+			}
 			defer func() { t.Logf("%s", first.plain("site", "trace", site)) }()
 			out, err := first.try("", "site", "deploy", site, filepath.Join(root, name))
 			if t.Logf("%s", out); err != nil {

@@ -17,11 +17,11 @@ var (
 		assets.not_found_handling assets.run_worker_first kv_namespaces.binding kv_namespaces.id
 		r2_buckets.binding r2_buckets.bucket_name d1_databases.binding d1_databases.database_id
 		d1_databases.database_name d1_databases.migrations_dir d1_databases.migrations_pattern`)
-	tables = strings.Fields("assets triggers kv_namespaces r2_buckets d1_databases")
+	tables = strings.Fields("assets build triggers kv_namespaces r2_buckets d1_databases")
 	// irrelevant lists the options that concern only wrangler itself, or ask for what always happens.
 	irrelevant = strings.Fields(`$schema name account_id dev send_metrics keep_vars upload_source_maps
 		configPath userConfigPath topLevelName definedEnvironments targetEnvironment legacy_env
-		python_modules`)
+		python_modules build.watch_dir build.cwd`)
 	// essential lists the options that a project cannot run without, other than those that are
 	// recognised by their member "binding".
 	essential = strings.Fields(`durable_objects queues send_email ratelimits containers unsafe logfwdr
@@ -34,14 +34,14 @@ var knownFlags = []string{navigationOn, navigationOff, "nodejs_compat", "nodejs_
 	"nodejs_als", "nodejs_compat_populate_process_env", "global_fetch_strictly_public"}
 
 var advice = map[string]string{
-	"send_email": "use env.MAIL",
-	"site":       "use assets",
-	"build":      "run its command before you deploy",
-	"limits":     "see 'trivet site set --limit'",
-	"secrets":    "see 'trivet site set --secret'",
-	"addresses":  "see 'trivet site set --inbox'",
-	"route":      "see 'trivet site configure --host'",
-	"routes":     "see 'trivet site configure --host'",
+	"send_email":    "use env.MAIL",
+	"site":          "use assets",
+	"build.command": "run it before you deploy",
+	"limits":        "see 'trivet site set --limit'",
+	"secrets":       "see 'trivet site set --secret'",
+	"addresses":     "see 'trivet site set --inbox'",
+	"route":         "see 'trivet site configure --host'",
+	"routes":        "see 'trivet site configure --host'",
 }
 
 // unsupported describes the options that prevent a deployment, and those that have no effect.

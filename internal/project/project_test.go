@@ -114,6 +114,7 @@ var optionCases = [][2]string{
 	{"images.binding = 'I'", "the methods of env.I throw"},
 	{"name = 'n'\nminify = true\nassets.typo = 1", `no effect: assets.typo, minify"`},
 	{"compatibility_flags = ['nodejs_compat', 'python_workers']", "no effect: the flag python_workers"},
+	{"build = {command = 'make', watch_dir = 'src'}", `no effect: build.command (run it before you deploy)"`},
 	{"[env.eu]", "unless --env names it: env.eu"},
 	{"vars.A = ''\nassets.binding = 'A'", "env.A is built in or defined twice"},
 	{"vars.user = 'admin'", "env.user is built in"},
