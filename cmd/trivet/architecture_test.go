@@ -179,7 +179,7 @@ var arrows = map[string][]string{
 	"app/monitor":       {},
 	"app":               {"app/wire", "app/monitor", "internal/mail/compose", "internal/workers"},
 	"app/child/builtin": {},
-	"app/child/intl":    {},
+	"app/child/intl":    {"app/child/native"},
 	"app/child/quickjs": {},
 	"app/child/bundle":  {"app/child/builtin", "internal/workers"},
 	"app/child/native":  {"storage/message"},
