@@ -95,7 +95,16 @@ conversations_counted_flags: \Draft \Flagged $HasAttachment tax
 search_engine: xapian
 defaultsearchtier: one
 onesearchpartition-default: DIR/search
-sendmail: /bin/true
+sendmail: DIR/sendmail
+`
+	// cyrusSendmail answers EHLO, without which Cyrus offers no submission. It sends nothing.
+	cyrusSendmail = `#!/bin/sh
+printf '220 sink\r\n'
+while read -r line; do case $line in
+ EHLO*) printf '250-sink\r\n250 DSN\r\n';;
+ QUIT*) printf '221 bye\r\n'; exit;;
+ *) printf '250 ok\r\n';;
+esac; done
 `
 	cyrusServices = `START {
  recover cmd="ctl_cyrusdb -r -C DIR/imapd.conf"
@@ -126,6 +135,7 @@ func cyrusJMAPPeer(t *testing.T) *jmapPeer {
 		}
 	}
 	imap, http := free(t), free(t)
+	run(cyrusSendmail, "cat >sendmail; chmod +x sendmail")
 	run(cyrusSettings, "cat >imapd.conf")
 	run(fmt.Sprintf(cyrusServices, imap, http), `cat >cyrus.conf
 		mkdir -p conf/db conf/socket conf/proc mail sieve search
