@@ -333,7 +333,7 @@ var arrows = map[string][]string{
 	"internal/mail": {"internal/mail/emails", "internal/mail/compose", "internal/mail/filter", "internal/mail/find",
 		"internal/mail/submit", "internal/mailindex", "storage", "storage/mailbox", "storage/message",
 		"rule", "format/recipient", "imap/thread",
-		"internal/mail/envelope", "internal/mail/submissions", "storage/engine", "storage/queue"},
+		"internal/mail/envelope", "internal/mail/submissions", "storage/queue"},
 
 	"web/mail/internal/chips":     {"format/recipient"},
 	"web/mail/internal/quotation": {"storage/message", "web/mail/richtext", "web/mail/sanitize"},

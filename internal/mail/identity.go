@@ -188,7 +188,22 @@ func (s *Service) addressesOf(ctx context.Context, a storage.Colleague) ([]strin
 	if s.directoryVersion == nil {
 		return s.findAddresses(ctx, a)
 	}
-	return s.addresses.Get(s.directoryVersion(), a, func() ([]string, error) { return s.findAddresses(ctx, a) })
+	version := s.directoryVersion()
+	entry, _ := s.addresses.Load(a.ID)
+	if cached, ok := entry.(cachedAddresses); ok && cached.version == version && cached.list[0] == a.Address {
+		return cached.list, nil
+	}
+	list, err := s.findAddresses(ctx, a)
+	if err == nil {
+		s.addresses.Store(a.ID, cachedAddresses{version, list})
+	}
+	return list, err
+}
+
+// cachedAddresses spares JMAP's push a scan of all aliases after each delivery.
+type cachedAddresses struct {
+	version uint64
+	list    []string
 }
 
 func (s *Service) findAddresses(ctx context.Context, a storage.Colleague) ([]string, error) {

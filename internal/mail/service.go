@@ -12,7 +12,6 @@ import (
 	"trivet/internal/mail/submit"
 	"trivet/internal/mailindex"
 	"trivet/storage"
-	"trivet/storage/engine"
 )
 
 // pollInterval is how often the leader looks for due messages and snoozes.
@@ -55,7 +54,7 @@ type Service struct {
 	recipients  recipientCache
 
 	directoryVersion func() uint64
-	addresses        engine.Memo[storage.Colleague, []string]
+	addresses        sync.Map // of cachedAddresses, by account id
 
 	processing sync.Mutex         // held by ProcessDue
 	attempts   map[int64]attempts // by outbox entry
