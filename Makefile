@@ -23,7 +23,7 @@ REPORT  := $(GO) run ./internal/testreport $(if $(ALLOWED_SKIPS),-allow $(ALLOWE
 JOBS    ?= $(shell echo $$((2 * $$(nproc))))
 
 .PHONY: help build install run check test unit system vet lint nemesis powercut queue big bench dex samba \
-	benchimap benchdav davclients benchsql sqllogic sqltools eval-spam eval-signs prior fuzz doc \
+	benchimap benchdav davclients benchoutbox benchsql sqllogic sqltools eval-spam eval-signs prior fuzz doc \
 	clean package test-package scale benchapps wpt hono packages cldr starters benchsites h2spec \
 	tier short-json unit-json system-json package-json
 
@@ -96,7 +96,7 @@ package-json:
 	$(TOOL) -C packaging test -json -vet=off -count=1 -timeout 30m
 
 nemesis: build ## torment three nodes for ten minutes while mail comes in, and again under SQL
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_NEMESIS=10m $(GO) test -count=1 -parallel 1 -timeout 60m -v -run '^(TestNemesis|TestNemesisDestroysAllNodes|TestSQLHistory|TestTransactionHistory)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_NEMESIS=10m $(GO) test -count=1 -parallel 1 -timeout 75m -v -run '^(TestNemesis|TestNemesisOfSQLMail|TestNemesisDestroysAllNodes|TestSQLHistory|TestTransactionHistory)$$' ./test
 
 powercut: build ## cut the power of a node TRIVET_POWERCUTS times (60) under SMTP, IMAP and SQL
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_POWERCUTS=$${TRIVET_POWERCUTS:-60} $(GO) test -count=1 -timeout 60m -v -run '^TestPowerCut$$' ./test
@@ -131,6 +131,9 @@ davclients: build ## sync with Thunderbird and Evolution's data server, in a net
 	$(GO) test -c -o bin/system.test ./test
 	cd test && TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DAV_DESKTOPS=1 GIO_USE_NETWORK_MONITOR=base unshare -rn \
 	  sh -c 'ip link set lo up && ../bin/system.test -test.timeout 10m -test.v -test.run "^Test(DAVWithDesktops|OAuthWithThunderbird)$$"'
+
+benchoutbox: build ## measure mail by INSERT beside SMTP submission
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_OUTBOX=2000 $(GO) test -count=1 -v -run '^TestBenchOutbox$$' ./test
 
 benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED names its server
 	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SQL=$${TRIVET_BENCH_SQL:-3s} $(GO) test -count=1 -timeout 30m -v -run '^TestBenchSQL$$' ./test

@@ -53,6 +53,14 @@ var onlyCommands = map[string]string{
 	"spam.check":        "check.message",
 	"spam.key":          "the node looks at what is taught: spam.teach",
 	"spam.learn":        "the same",
+
+	"database.outbox":    "the console has a page for it",
+	"database.inbox":     "the same",
+	"database.mail":      "the same",
+	"database.retry":     "the same",
+	"suppression.list":   "the same",
+	"suppression.add":    "the same",
+	"suppression.remove": "the same",
 }
 
 // TestNobodyNeedsAShell: whatever a command can ask of a running node, a page of the administration

@@ -5,6 +5,7 @@ import (
 	"trivet/raft"
 	"trivet/storage"
 	"trivet/web/automation"
+	"trivet/web/dbmail"
 	"trivet/web/sql"
 )
 
@@ -33,6 +34,8 @@ func (n *Node) mountConsole(api *sql.Server) error {
 	}
 	automation.Mount(automation.Config{Shell: n.shell, Store: n.Store, Webhooks: n.automated.Webhooks,
 		Schedules: n.automated.Schedules, NoteChange: n.journal.NoteChange})
+	dbmail.Mount(dbmail.Config{Shell: n.shell, Store: n.Store, Service: n.dbmail.Service,
+		Auth: n.authenticator.Load, NoteChange: n.journal.NoteChange})
 	api.ExportBy(console)
 	console.RestoreBy(n.backups.Console())
 	return nil

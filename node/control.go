@@ -85,6 +85,7 @@ func (n *Node) operations() map[string]control.Operation {
 		n.sso.Operations(),
 		sieveadmin.Operations(n.Store, n.ReadBarrier),
 		n.automated.Operations(),
+		n.dbmail.Operations(),
 		n.fetching.Operations(),
 		n.provision.Operations(),
 		n.privacy.Operations(),

@@ -39,6 +39,7 @@ var changingOperations = []string{
 	"site.set", "site.settings", "site.token.add", "site.token.remove", "proxy.set",
 	"spam.learn", "spam.policy", "spam.release", "spam.teach", "spam.reputation.forget",
 	"spam.settings",
+	"database.outbox", "database.inbox", "database.retry", "suppression.add", "suppression.remove",
 	"spam.signs.change", "token.add", "token.remove", "vacation.set", "verify.begin", "move.begin",
 	"sso.oauth.on", "sso.oauth.off", "oauth.device.revoke",
 	"alert.set", "alert.test", "sso.rotate", "account.lock", "connection.end", "database.convert",

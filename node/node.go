@@ -26,6 +26,7 @@ import (
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/datadir"
+	"trivet/node/dbmail"
 	"trivet/node/doctor"
 	"trivet/node/fetching"
 	"trivet/node/integrity"
@@ -81,6 +82,7 @@ type parts struct {
 	tiering   *tiering.Service
 	sites     *sites.Service
 	automated *automation.Part
+	dbmail    *dbmail.Part
 	fetching  *fetching.Part
 	sso       *sso.Service
 	provision *provision.API
@@ -226,6 +228,7 @@ func (n *Node) makeParts() {
 		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
 	n.fetching = fetching.New(r, n.spam, n.outbound, n.submitter)
 	n.automated = automation.New(r, n.outbound, n.submitter)
+	n.dbmail = dbmail.New(r, n.sites, n.submitter)
 	n.sso = sso.New(r, n.journal)
 	n.provision = provision.New(r, n.journal)
 	n.privacy = privacy.New(r, n.journal, n.directory, n.backups, n.sites)
@@ -235,6 +238,7 @@ func (n *Node) makeParts() {
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
 	n.doctor.Automation = n.automated.Findings
+	n.doctor.DatabaseMail = n.dbmail.Findings
 	n.doctor.SignOn = n.sso.Findings
 	n.doctor.Fetching = n.fetching.Findings
 	n.doctor.Tier = n.tiering.Findings

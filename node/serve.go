@@ -95,6 +95,7 @@ func (n *Node) workers() []func(context.Context) {
 		func(ctx context.Context) { n.mail.Run(ctx, n.Leads) },
 		func(ctx context.Context) { n.jmapPush.Run(ctx, n.Leads) },
 		n.calendars.Run,
+		n.dbmail.Service.Run,
 		n.imports.Run,
 		n.automated.Run,
 		n.fetching.Run,

@@ -80,7 +80,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 
 func (n *Node) mountPages(api *sql.Server) error {
 	n.access.Mount(n.shell)
-	links := linkPages{n.spam.Backend(), n.outbound.Unsubscriber()}
+	links := linkPages{n.spam.Backend(), n.dbmail.Lists(n.outbound.Unsubscriber())}
 	return errors.Join(
 		n.mountWebmail(),
 		n.mountGroupware(),

@@ -3,10 +3,10 @@ package node
 import (
 	"trivet/internal/imageproxy"
 	"trivet/node/antispam"
-	"trivet/node/outbound"
 	"trivet/node/transfer"
 	"trivet/web/fetching"
 	"trivet/web/mail"
+	"trivet/web/release"
 	"trivet/web/sieve"
 )
 
@@ -44,5 +44,5 @@ func (n *Node) mountWebmail() (err error) {
 // linkPages is the backend of the pages that signed links open.
 type linkPages struct {
 	antispam.Backend
-	outbound.Unsubscriber
+	release.Lists
 }

@@ -12,6 +12,7 @@ import (
 	schedulestate "trivet/internal/querymail/state"
 	"trivet/internal/removal"
 	"trivet/internal/sieve/scripts"
+	sqlmailstate "trivet/internal/sqlmail/state"
 	"trivet/internal/tier"
 	"trivet/internal/upload"
 	hookstate "trivet/internal/webhook/state"
@@ -110,6 +111,8 @@ type Store struct {
 	Uploads *upload.Store
 	// Submissions records what JMAP clients send. It is for Trivet's own packages too.
 	Submissions *submissions.Store
+	// SQLMail connects mail and databases. It is for Trivet's own packages too.
+	SQLMail *sqlmailstate.Store
 	// Sieve holds the accounts' Sieve scripts. It is for Trivet's own packages too.
 	Sieve *scripts.Store
 	// JMAPPush holds JMAP's push subscriptions. It is for Trivet's own packages too.
@@ -176,6 +179,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.JMAPPush = subscription.New(e)
 	s.Uploads = upload.New(e)
 	s.Submissions = submissions.New(e, s.queueStore)
+	s.SQLMail = sqlmailstate.New(e, s.queueStore)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

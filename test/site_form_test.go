@@ -72,17 +72,25 @@ func TestSiteForm(t *testing.T) {
 	n.command("", "spam", "policy", "admin@"+domain, "--junk", "0.6", "--reject", "1")
 	attach("/contact", "invoice.pdf.exe", "MZ").is(303)
 	siteQuery(n, "SELECT group_concat(_spam) FROM contact", "0,0,1")
-	if n.mailboxSize("admin", "Junk") != 1 {
-		t.Error("the spam is not in Junk")
-	}
+	n.wait("holding the spam in Junk", func() bool { return n.mailboxSize("admin", "Junk") == 1 })
 	n.command("", "group", "add", "board@"+domain, "far@else.example")
 	siteDeploy(n, siteFiles{"site.toml": "[[form]]\npath = '/a'\nmail = 'board@" + domain + "'"})
 	v.post("/a", "name=Ann").is(200)
-	if queue := string(n.plain("queue", "list")); !strings.Contains(queue, "far@else.example") {
-		t.Errorf("the group's member is not in the queue:\n%s", queue)
-	}
+	n.wait("sending to the group's member", func() bool { return len(n.trace("far@else.example")) > 0 })
 	relay := siteFiles{"site.toml": "[[form]]\npath = '/a'\nmail = 'ann@else.example'"}
 	siteRefused(n, "of this server", "site", "deploy", "club", relay.folder(t))
+}
+
+func TestSiteFormUsesOutbox(t *testing.T) {
+	t.Parallel()
+	n := newSiteNode(t)
+	n.awaitOutboxLevel()
+	siteDeploy(n, siteWithForm)
+	n.command("", "account", "quota", "admin@"+domain, "--size", "1")
+	newSiteVisitor(n).post("/contact", "name=Ann").is(303)
+	siteQuery(n, "SELECT count(*) || ' marks' FROM pragma_table_info('contact') WHERE name = '_unsent'", "0 marks")
+	siteQuery(n, "SELECT text FROM mail_outbox", "name: Ann")
+	n.wait("queueing for the full mailbox", func() bool { return len(n.queue().Recipients) == 1 })
 }
 
 func TestSiteFormSentAgain(t *testing.T) {
@@ -90,6 +98,7 @@ func TestSiteFormSentAgain(t *testing.T) {
 	n := newSiteNode(t)
 	v := newSiteVisitor(n)
 	siteDeploy(n, siteWithForm)
+	siteQuery(n, "ALTER TABLE contact ADD COLUMN _unsent TEXT", "") // as an earlier release made it
 	send := func(status int, rows string, mails uint32) {
 		t.Helper()
 		v.post("/contact", "name=Ann").is(status)

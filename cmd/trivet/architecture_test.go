@@ -69,7 +69,7 @@ var arrows = map[string][]string{
 		"storage/webmail", "internal/mailindex", "internal/fetch/state", "internal/sieve/scripts",
 		"internal/tier",
 		"storage/report", "storage/mailbox", "storage/spam", "storage/queue", "storage/sql",
-		"storage/site", "storage/app", "storage/push",
+		"storage/site", "storage/app", "storage/push", "internal/sqlmail/state",
 		"storage/message"},
 	"internal/restore":    {"storage"},
 	"storage/storagetest": {"storage", "storage/engine", "internal/removal"},
@@ -286,6 +286,12 @@ var arrows = map[string][]string{
 	"internal/querymail":       {"internal/querymail/state", "internal/mail/submit", "internal/mail/compose", "format/sheet", "storage"},
 	"web/automation":           {"web", "storage", "internal/webhook", "internal/querymail"},
 
+	"internal/sqlmail/state": {"storage/engine", "storage/directory", "storage/queue", "storage/sql"},
+	"internal/sqlmail": {"internal/sqlmail/state", "internal/dialect", "internal/mail/compose", "internal/mail/envelope",
+		"internal/mail/inbound", "internal/mail/submit", "internal/msgid", "pgsql/bind", "pgsql/syntax", "storage",
+		"storage/message", "storage/queue"},
+	"web/dbmail": {"web", "auth", "storage", "internal/sqlmail"},
+
 	"internal/fetch/state": {"storage/engine", "storage/queue"},
 	"internal/fetch": {"internal/fetch/state", "internal/remoteauth", "internal/mail/submit",
 		"internal/printable", "imap/migrate", "egress", "storage", "storage/message"},
@@ -377,7 +383,7 @@ var nodeLayers = [][]string{
 	{"node/calendars", "node/manage", "node/outbound"},
 	{"node/backups", "node/reports", "node/manifest", "node/sites", "node/sso", "node/provision",
 		"node/fetching", "node/automation"},
-	{"node/doctor", "node/apps", "node/privacy", "node/upgrade", "node/access", "node/tiering"},
+	{"node/doctor", "node/apps", "node/privacy", "node/upgrade", "node/access", "node/tiering", "node/dbmail"},
 	{"node/alerts"},
 	{"node"},
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/cmd/trivet/dbmailcmd"
 	"trivet/internal/dialect"
 	"trivet/internal/printable"
 	"trivet/node/config"
@@ -42,6 +43,7 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 		c.databaseExportCommand(),
 		token,
 	)
+	database.AddCommand(dbmailcmd.Database(c.Invocation)...)
 	return database
 }
 

@@ -39,7 +39,7 @@ INSERT INTO purchase (customer, item, day)
 INSERT INTO review VALUES ('stands level on uneven ground'), ('a pail that does not leak');
 `
 
-// makeDemoDatabase creates and fills the sample database.
+// makeDemoDatabase creates and fills the sample database, and creates the help desk.
 func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) error {
 	retryCtx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
@@ -53,12 +53,19 @@ func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) e
 			return err
 		}
 	}
-	conn, err := sqlTarget(c.Invocation, sqlOptions{database: demoDatabase}, "").Open(ctx)
+	if err := c.runDemoSQL(ctx, demoDatabase, demoTables); err != nil {
+		return err
+	}
+	return c.makeHelpDesk(ctx, owner)
+}
+
+func (c nodeCommands) runDemoSQL(ctx context.Context, database, script string) error {
+	conn, err := sqlTarget(c.Invocation, sqlOptions{database: database}, "").Open(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	if _, err := conn.Exec(ctx, demoTables).ReadAll(); err != nil {
+	if _, err := conn.Exec(ctx, script).ReadAll(); err != nil {
 		return transfer.SQLError(err)
 	}
 	return nil
@@ -71,6 +78,8 @@ func (d demonstration) sqlCommands(dir datadir.Dir) []string {
 		"item GROUP BY 1'",
 		os.Args[0], dir, demoDatabase), fmt.Sprintf("%s sql --data %s --query writers",
 		os.Args[0], dir),
+		fmt.Sprintf("%s sql --data %s -d %s -c 'SELECT * FROM ticket'  # after a mail to %s",
+			os.Args[0], dir, helpDeskDatabase, helpDeskAddress),
 		fmt.Sprintf("%s database create --data %s shop --dialect postgresql", os.Args[0], dir)}
 	if address, ok := d.Listen[config.ListenSQL]; ok {
 		if host, port, err := net.SplitHostPort(address); err == nil {

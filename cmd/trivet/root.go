@@ -15,6 +15,7 @@ import (
 	"trivet/cmd/trivet/automationcmd"
 	"trivet/cmd/trivet/calendarcmd"
 	"trivet/cmd/trivet/cli"
+	"trivet/cmd/trivet/dbmailcmd"
 	"trivet/cmd/trivet/domaincmd"
 	"trivet/cmd/trivet/fetchcmd"
 	"trivet/cmd/trivet/flowcmd"
@@ -98,6 +99,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 				mailboxCommands{c}.imapCommand(),
 				mailboxCommands{c}.importCommand(),
 				fetchcmd.Command(c),
+				dbmailcmd.Suppression(c),
 				sievecmd.Command(c),
 				mailboxCommands{c}.exportCommand(),
 			},

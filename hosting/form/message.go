@@ -15,14 +15,14 @@ import (
 // Message composes the mail for a submission to a form on a host. It is from noreply at domain. The
 // result is nil if domain or the address of the form is invalid.
 func (s *Submission) Message(f *rules.Form, host, domain string, now time.Time) []byte {
-	parts := []compose.Part{compose.Text(s.summary())}
+	parts := []compose.Part{compose.Text(s.Summary())}
 	for _, file := range s.Files {
 		parts = append(parts, compose.Attachment(file.Name, file.Type, compose.Data(file.Content)))
 	}
 	m := compose.Message{
 		From:          mail.Address{Name: "Web form", Address: "noreply@" + domain},
 		To:            compose.Addresses(cmp.Or(f.Mail, "noreply@"+domain)),
-		ReplyTo:       s.replyTo(),
+		ReplyTo:       s.ReplyTo(),
 		Subject:       cmp.Or(f.Subject, host+f.Path),
 		Date:          now,
 		ID:            compose.NewID(domain),
@@ -33,7 +33,8 @@ func (s *Submission) Message(f *rules.Form, host, domain string, now time.Time) 
 	return raw
 }
 
-func (s *Submission) summary() string {
+// Summary returns the text of the mail.
+func (s *Submission) Summary() string {
 	var text strings.Builder
 	if s.User != "" {
 		fmt.Fprintf(&text, "Logged in as %s\n\n", s.User)
@@ -49,7 +50,8 @@ var (
 	plainAddress = regexp.MustCompile(`^[\w.+'=-]{1,64}@[A-Za-z0-9.-]{3,253}$`)
 )
 
-func (s *Submission) replyTo() []mail.Address {
+// ReplyTo returns the visitor's address, if a field has one.
+func (s *Submission) ReplyTo() []mail.Address {
 	for _, f := range s.Fields {
 		address := strings.TrimSpace(f.Value)
 		if addressField.MatchString(f.Name) && plainAddress.MatchString(address) {

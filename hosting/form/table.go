@@ -20,6 +20,8 @@ type Table struct {
 	Session storage.SQLSession
 	Name    string
 	Columns []string
+	// Outbox says that mail goes through mail_outbox, so that the table needs no column _unsent.
+	Outbox bool
 }
 
 const (
@@ -55,8 +57,12 @@ func (t Table) Ensure(ctx context.Context) error {
 		return err
 	}
 	steps, present := []storage.SQLStatement{t.statement(createTable)}, slices.Concat(existing...)
-	for _, name := range slices.Concat([]string{"_received"}, t.Columns,
-		[]string{"_spam", "_user", "_other", "_unsent"}) {
+	names := slices.Concat([]string{"_received"}, t.Columns, []string{"_spam", "_user", "_other"})
+	var indexes []storage.SQLStatement
+	if !t.Outbox {
+		names, indexes = append(names, "_unsent"), append(indexes, t.statement(createUnsent))
+	}
+	for _, name := range names {
 		kind := "TEXT"
 		if name == "_spam" {
 			kind = "INTEGER"
@@ -66,7 +72,7 @@ func (t Table) Ensure(ctx context.Context) error {
 		}
 	}
 	if len(steps) > 1 {
-		_, err = t.Session.Transaction(ctx, append(steps, t.statement(createUnsent)))
+		_, err = t.Session.Transaction(ctx, append(steps, indexes...))
 	}
 	return err
 }
@@ -99,18 +105,28 @@ func (t Table) Sent(ctx context.Context, mark string) error {
 
 // Insert stores a submission with its files, in one transaction.
 func (t Table) Insert(ctx context.Context, s *Submission, at time.Time, spam bool) error {
-	return t.insert(ctx, s, at, spam, nil)
+	return t.insert(ctx, s, at, spam, "")
+}
+
+// InsertWith is like [Table.Insert], and runs another statement in the same transaction.
+func (t Table) InsertWith(
+	ctx context.Context, s *Submission, at time.Time, spam bool, also storage.SQLStatement,
+) error {
+	return t.insert(ctx, s, at, spam, "", also)
 }
 
 func (t Table) insert(
-	ctx context.Context, s *Submission, at time.Time, spam bool, mark storage.SQLValue,
+	ctx context.Context, s *Submission, at time.Time, spam bool, mark string, also ...storage.SQLStatement,
 ) error {
-	names := []string{"_received", "_spam", "_unsent"}
-	values := []storage.SQLValue{at.UTC().Format(time.RFC3339), int64(0), mark}
+	names := []string{"_received", "_spam"}
+	values := []storage.SQLValue{at.UTC().Format(time.RFC3339), int64(0)}
 	if spam {
 		values[1] = int64(1)
 	}
 	set := func(name, value string) { names, values = append(names, name), append(values, value) }
+	if mark != "" {
+		set("_unsent", mark)
+	}
 	other := map[string]string{}
 	for _, f := range s.Fields {
 		if c := rules.SQLName(f.Name); slices.Contains(t.Columns, c) && !slices.Contains(names, c) {
@@ -133,6 +149,6 @@ func (t Table) insert(
 	for _, f := range s.Files {
 		steps = append(steps, t.statement(insertFile, f.Field, f.Name, f.Type, f.Content))
 	}
-	_, err := t.Session.Transaction(ctx, steps)
+	_, err := t.Session.Transaction(ctx, append(steps, also...))
 	return err
 }

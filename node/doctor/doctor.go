@@ -33,6 +33,8 @@ type Node struct {
 	Tier func(context.Context) []health.Finding
 	// Automation returns the findings of web hooks and scheduled queries; it may be nil.
 	Automation func(context.Context) []health.Finding
+	// DatabaseMail returns the findings of outboxes and inboxes; it may be nil.
+	DatabaseMail func(context.Context) []health.Finding
 	// Fetching returns the findings of scheduled fetching; it may be nil.
 	Fetching func(context.Context) []health.Finding
 
@@ -136,6 +138,9 @@ func (d *checkup) questions(ctx context.Context) []question {
 	}
 	if d.node.Tier != nil {
 		all = append(all, d.node.Tier)
+	}
+	if d.node.DatabaseMail != nil {
+		all = append(all, d.node.DatabaseMail)
 	}
 	if d.node.Fetching != nil {
 		all = append(all, d.node.Fetching)

@@ -89,6 +89,7 @@ var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "a
 	"certificate.show", "certificate.waiting", "check.message", "check.spf", "database.list",
 	"calendar.list", "calendar.history", "contact.list", "contact.history",
 	"webhook.list", "webhook.log", "schedule.list",
+	"database.mail", "suppression.list",
 	"removal.list", "removal.final",
 	"device.list", "dkim.list", "domain.check", "domain.dns", "domain.list",
 	"domain.provider.list", "domain.publish.plan", "domain.publish.status",

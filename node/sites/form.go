@@ -3,6 +3,7 @@ package sites
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"trivet/hosting/form"
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
+	"trivet/internal/sqlmail"
 	"trivet/node/antispam"
 	"trivet/node/outbound"
 	"trivet/node/replica"
@@ -29,10 +31,17 @@ type forms struct {
 	*replica.Replica
 	spam     *antispam.Service
 	outbound *outbound.Sender
+	outbox   *sqlmail.Service // may be nil
+}
+
+// formTable is a form's table, with the ID of its database if its mail goes through mail_outbox.
+type formTable struct {
+	form.Table
+	database int64
 }
 
 // discover checks the forms of an upload, and adds the columnsFile to its draft.
-func (s forms) discover(
+func (s *forms) discover(
 	ctx context.Context, d *hosting.Deployment, source fs.FS, draft *storage.SiteDraft,
 ) error {
 	if len(d.Config.Forms) == 0 {
@@ -63,7 +72,7 @@ func (s forms) discover(
 }
 
 // makeTables creates the tables for a deployment's forms before an environment switches to it.
-func (s forms) makeTables(ctx context.Context, to Switch) error {
+func (s *forms) makeTables(ctx context.Context, to Switch) error {
 	for _, f := range to.Deployment.Config.Forms {
 		table, err := s.open(ctx, to, f)
 		if err != nil {
@@ -75,7 +84,7 @@ func (s forms) makeTables(ctx context.Context, to Switch) error {
 }
 
 // open returns a form's table after adding any missing columns. The caller must close the session.
-func (s forms) open(ctx context.Context, at Switch, f *rules.Form) (t form.Table, err error) {
+func (s *forms) open(ctx context.Context, at Switch, f *rules.Form) (t formTable, err error) {
 	var columns form.Columns
 	file := at.Deployment.Stored[columnsFile]
 	text, err := s.Store.Sites.Read(ctx, file, 0, file.Size)
@@ -89,24 +98,35 @@ func (s forms) open(ctx context.Context, at Switch, f *rules.Form) (t form.Table
 	if err != nil {
 		return t, err
 	}
-	t = form.Table{Name: f.Table, Columns: columns[f.Path]}
+	t.Table = form.Table{Name: f.Table, Columns: columns[f.Path]}
 	t.Session, err = s.Store.OpenSQL(ctx, storage.SQLUser{Operator: true}, database, "")
 	if err != nil {
 		return t, err
 	}
-	if err := t.Ensure(ctx); err != nil {
+	// A table from an earlier release may have unsent rows, whose visitors will retry.
+	marked, err := t.Session.Inspect(ctx, storage.SQLStatement{
+		SQL: "SELECT 1 FROM pragma_table_info(?) WHERE name = '_unsent'", Args: []storage.SQLValue{f.Table}})
+	if err == nil && len(marked) == 0 && f.Mail != "" && s.outbox != nil {
+		t.database, err = s.outbox.OfferForms(ctx, database, t.Session)
+	}
+	if t.Outbox = t.database != 0 || f.Mail == ""; err == nil {
+		err = t.Ensure(ctx)
+	}
+	if err != nil {
 		t.Session.Close()
 		return t, fmt.Errorf("create the table %s: %w", f.Table, err)
 	}
 	return t, nil
 }
 
-// submit spam-checks, stores and mails a submission. If mailing fails, the visitor is asked to
-// retry, and the retry repeats only the missing steps.
-func (s forms) submit(
+// submit spam-checks, stores and mails a submission, in one transaction. Without an outbox, mailing
+// may fail by itself. The visitor is then asked to retry, which repeats only the missing steps.
+func (s *forms) submit(
 	ctx context.Context, v *hosting.Visit, f *rules.Form, sent *form.Submission,
 ) error {
-	m, err := s.judge(ctx, v, f, sent)
+	origin := sqlmail.Form{Host: v.Environment.MainHost(), Path: f.Path, Mail: f.Mail,
+		Client: v.Client.String(), Trusted: v.Deployment.Trusted}
+	m, err := s.judge(ctx, origin, rand.Text(), sent.Message(f, origin.Host, domainOf(origin), s.Now()))
 	if err != nil {
 		return err
 	}
@@ -119,6 +139,13 @@ func (s forms) submit(
 	ctx = context.WithoutCancel(ctx) // a disconnect must not leave a row without its mail
 	if f.Mail == "" {
 		return forVisitor(table.Insert(ctx, sent, s.Now(), m.junk))
+	}
+	if table.Outbox {
+		row, err := s.outboxRow(ctx, table.database, origin, f, sent)
+		if err != nil {
+			return err
+		}
+		return forVisitor(table.InsertWith(ctx, sent, s.Now(), m.junk, row))
 	}
 	mark, err := table.InsertUnsent(ctx, sent, s.Now(), m.junk)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -13,8 +12,8 @@ import (
 	"strings"
 
 	"trivet/hosting"
-	"trivet/hosting/form"
 	"trivet/hosting/rules"
+	"trivet/internal/sqlmail"
 	"trivet/node/outbound"
 	"trivet/smtp"
 	"trivet/spam"
@@ -35,7 +34,7 @@ type formMail struct {
 
 // recipients resolves a form's mail address. It must be local, so that a site cannot relay mail; an
 // alias may still forward elsewhere.
-func (s forms) recipients(
+func (s *forms) recipients(
 	ctx context.Context, f *rules.Form, trusted bool,
 ) (to storage.Recipient, err error) {
 	if f.Mail == "" {
@@ -58,20 +57,24 @@ func (s forms) recipients(
 	return to, nil
 }
 
-// judge composes the mail, even if it has no recipient, and runs the spam filter on it.
-func (s forms) judge(
-	ctx context.Context, v *hosting.Visit, f *rules.Form, sent *form.Submission,
+// domainOf returns the domain that a form's mail is from.
+func domainOf(f sqlmail.Form) string {
+	return strings.ToLower(cmp.Or(outbound.DomainPart(f.Mail), f.Host))
+}
+
+// judge runs the spam filter on the mail of a form, even if it has no recipient.
+func (s *forms) judge(
+	ctx context.Context, f sqlmail.Form, trace string, text []byte,
 ) (*formMail, error) {
-	to, err := s.recipients(ctx, f, v.Deployment.Trusted)
+	to, err := s.recipients(ctx, &rules.Form{Path: f.Path, Mail: f.Mail}, f.Trusted)
 	if err != nil {
 		return nil, err
 	}
-	host := v.Environment.MainHost()
-	m := &formMail{domain: strings.ToLower(cmp.Or(outbound.DomainPart(f.Mail), host)),
+	m := &formMail{text: text, domain: domainOf(f),
 		remote: slices.Compact(slices.Sorted(slices.Values(to.Remote))),
-		trail: storage.Trail{ID: rand.Text(), Node: s.ID(), Remote: v.Client.String(),
-			Via: "form " + host + f.Path}}
-	if m.text = sent.Message(f, host, m.domain, s.Now()); m.text == nil {
+		trail: storage.Trail{ID: trace, Node: s.ID(), Remote: f.Client,
+			Via: "form " + f.Host + f.Path}}
+	if text == nil {
 		return nil, fmt.Errorf("the form %s has the invalid mail address %q", f.Path, f.Mail)
 	}
 	if m.verdicts, err = s.verdicts(ctx, m, to.Accounts); err != nil {
@@ -93,7 +96,7 @@ func (s forms) judge(
 // verdicts runs the spam filter on content alone: visitors' addresses are on dial-up block lists,
 // and a visitor cannot answer greylisting or a challenge. No author is given, so one spammer cannot
 // spoil a shared reputation.
-func (s forms) verdicts(
+func (s *forms) verdicts(
 	ctx context.Context, m *formMail, accounts []storage.Account,
 ) ([]spam.Verdict, error) {
 	structure, err := message.ScanParts(bytes.NewReader(m.text))
@@ -115,9 +118,19 @@ func (s forms) verdicts(
 	return s.spam.Filter.Judge(ctx, asked), nil
 }
 
-// deliver delivers the mail, at most once per key. Junk is filed as junk and is not sent to remote
-// recipients.
-func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error) {
+// deliver delivers the mail, at most once per key.
+func (s *forms) deliver(ctx context.Context, m *formMail, key string) error {
+	all, err := s.deliveries(ctx, m, key)
+	for _, d := range all {
+		_, err = s.Store.Deliver(ctx, d)
+		d.Content.Close()
+	}
+	return err
+}
+
+// deliveries returns the delivery of the mail, if anybody gets it. Junk is filed as junk and is not
+// sent to remote recipients.
+func (s *forms) deliveries(ctx context.Context, m *formMail, key string) (_ []storage.Delivery, err error) {
 	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(),
 		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &queue.Overflow{}}
 	signature := ""
@@ -130,15 +143,13 @@ func (s forms) deliver(ctx context.Context, m *formMail, key string) (err error)
 		}
 	}
 	if err != nil || d.Recipients == nil && d.Outbound == nil {
-		return err
+		return nil, err
 	}
 	text := io.MultiReader(strings.NewReader(signature), bytes.NewReader(m.text))
 	if d.Content, err = s.Store.Prepare(ctx, text); err != nil {
-		return err
+		return nil, err
 	}
-	defer d.Content.Close()
-	_, err = s.Store.Deliver(ctx, d)
-	return err
+	return []storage.Delivery{d}, nil
 }
 
 // reportedToPostmaster returns outbound recipients whose failures go to the postmaster, since the

@@ -64,7 +64,7 @@ func New(r *replica.Replica, parts Parts) *Service {
 		return s.isNode(host) || s.Server.IsSite(ctx, host)
 	}}
 	s.logs.Replica = r
-	s.forms = forms{r, parts.Spam, parts.Outbound}
+	s.forms = forms{Replica: r, spam: parts.Spam, outbound: parts.Outbound}
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
 		Connections: parts.Connections,
 		IsNode:      s.isNode,

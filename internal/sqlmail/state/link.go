@@ -1,0 +1,138 @@
+package state
+
+import (
+	"context"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/storage/engine"
+)
+
+// Role says how a database uses mail.
+type Role string
+
+// The roles. Forms has no addresses.
+const (
+	Send    Role = "send"
+	Receive Role = "receive"
+	Forms   Role = "forms"
+)
+
+// Grant lets a database send from an address, or receive its mail.
+type Grant struct {
+	Account  int64  `cbor:"1,keyasint"`
+	Address  string `cbor:"2,keyasint"`
+	Original string `cbor:"3,keyasint"` // the address before any renaming
+	// Personal marks a grant by the account itself. It holds while the account owns the database.
+	Personal bool `cbor:"4,keyasint,omitempty"`
+}
+
+// inForce is the condition that a grant g holds.
+const inForce = `(NOT g.personal
+	OR EXISTS (SELECT 1 FROM database WHERE id = g.database_id AND owner_id = g.account_id)
+	OR EXISTS (SELECT 1 FROM database_grant WHERE database_id = g.database_id
+		AND account_id = g.account_id AND privilege = 3))`
+
+// Link describes how a database is connected to mail.
+type Link struct {
+	Database int64
+	Name     string // empty if the database is dropped
+	// Revision changes with the grants, and when the ledger forgets a message. See [Store.Send].
+	Revision         int64
+	Senders, Inboxes []Grant
+	Forms            bool              // a site's forms use the outbox
+	Paused           bool              // the server was restored since the senders were granted
+	Problems         map[string]string // by task
+}
+
+// Linked returns the live databases that have been connected to mail.
+func (s *Store) Linked(ctx context.Context) ([]int64, error) {
+	return engine.List(ctx, s.engine,
+		"SELECT id FROM sqlmail_link CROSS JOIN database ON id = database_id WHERE dropped = 0", firstInt)
+}
+
+// Link returns the connections of a database.
+func (s *Store) Link(ctx context.Context, database int64) (Link, error) {
+	l := Link{Database: database, Problems: map[string]string{}}
+	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
+		if _, err := c.Row(`SELECT name, revision, forms FROM database
+			LEFT JOIN sqlmail_link ON database_id = id WHERE id = ? AND dropped = 0`, func(st *sqlite.Stmt) {
+			l.Name, l.Revision, l.Forms = st.ColumnText(0), st.ColumnInt64(1), st.ColumnBool(2)
+		}, database); err != nil {
+			return err
+		}
+		if err := c.Rows("SELECT task, problem FROM sqlmail_problem WHERE database_id = ?",
+			func(st *sqlite.Stmt) bool {
+				l.Problems[st.ColumnText(0)] = st.ColumnText(1)
+				return true
+			}, database); err != nil {
+			return err
+		}
+		return c.Rows(`SELECT account_id, address, original, personal, role, paused FROM sqlmail_grant g
+			WHERE database_id = ? AND `+inForce+" ORDER BY role, position", func(st *sqlite.Stmt) bool {
+			g := Grant{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2), st.ColumnBool(3)}
+			if Role(st.ColumnText(4)) == Send {
+				l.Senders, l.Paused = append(l.Senders, g), l.Paused || st.ColumnBool(5)
+			} else {
+				l.Inboxes = append(l.Inboxes, g)
+			}
+			return true
+		}, database)
+	})
+	return l, engine.ReadError("read the mail settings of a database", err)
+}
+
+type grantAddresses struct {
+	Database int64   `cbor:"1,keyasint"`
+	Role     Role    `cbor:"2,keyasint"`
+	Grants   []Grant `cbor:"3,keyasint"`
+}
+
+// Grant replaces the addresses of a database in one role.
+func (s *Store) Grant(ctx context.Context, database int64, role Role, grants []Grant) error {
+	return s.engine.Decide(ctx, kindGrant, grantAddresses{database, role, grants})
+}
+
+func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
+	t.Note(Wake{b.Database, Configured})
+	err := t.ExecAll([]string{`INSERT INTO sqlmail_link (database_id, revision, forms) VALUES (?, 1, ? = 'forms')
+		ON CONFLICT DO UPDATE SET revision = revision + 1, forms = forms OR excluded.forms`,
+		"DELETE FROM sqlmail_grant WHERE database_id = ? AND role = ?"}, b.Database, string(b.Role))
+	for i := 0; err == nil && i < len(b.Grants); i++ {
+		g := b.Grants[i]
+		err = t.ExecOr(engine.Fail("find the account of "+g.Address, engine.KindNotFound, ""),
+			`INSERT INTO sqlmail_grant (database_id, role, position, account_id, address, original, personal)
+			SELECT ?, ?, ?, id, ?, ?, ? FROM account WHERE id = ?`,
+			b.Database, string(b.Role), i, g.Address, g.Original, g.Personal, g.Account)
+	}
+	return nil, err
+}
+
+type noteProblem struct {
+	Database int64  `cbor:"1,keyasint"`
+	Task     string `cbor:"2,keyasint"`
+	Problem  string `cbor:"3,keyasint"`
+}
+
+// NoteProblem records why a task of a database makes no progress, or with "" that it does.
+func (s *Store) NoteProblem(ctx context.Context, l Link, task, problem string) error {
+	if problem = clip(problem); problem == l.Problems[task] {
+		return nil
+	}
+	return s.engine.Decide(ctx, kindProblem, noteProblem{l.Database, task, problem})
+}
+
+func applyProblem(t *engine.Tx, b noteProblem) (any, error) {
+	return nil, t.ExecAll([]string{"INSERT OR REPLACE INTO sqlmail_problem VALUES (?, ?, ?)",
+		"DELETE FROM sqlmail_problem WHERE database_id = ? AND task = ? AND ? = ''"},
+		b.Database, b.Task, b.Problem)
+}
+
+type unlink struct {
+	Database int64 `cbor:"1,keyasint"`
+}
+
+func applyUnlink(t *engine.Tx, b unlink) (any, error) {
+	return nil, t.DeleteRows("database_id", b.Database,
+		"sqlmail_link", "sqlmail_grant", "sqlmail_problem", "sqlmail_arrival")
+}
