@@ -1,6 +1,7 @@
 package imap
 
 import (
+	"context"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"unicode"
+
+	"trivet/auth"
 )
 
 // grammar has every command and option, a connection in each block. What stands in quotes is data;
@@ -26,6 +29,7 @@ logout
 
 enable condstore qresync utf8=accept
 namespace
+getjmapaccess
 create "a/b" (use (\archive))
 create "a" (use (\sent \drafts \junk \trash))
 create "c"
@@ -149,7 +153,10 @@ func mixedCase(i int, r rune) rune {
 var varying = regexp.MustCompile(`[0-9A-F]{64,}|[0-9]+|"[^"]* [+-][0-9]{4}"|\(T[0-9A-Z]+\)`)
 
 func answersTo(t *testing.T, spell func(int, rune) rune) (answers []string) {
-	f := newFixture(t, func(c *Config) { c.Limits.Messages = 100 })
+	f := newFixture(t, func(c *Config) {
+		c.Limits.Messages = 100
+		c.JMAP = func(context.Context, auth.Identity) string { return "https://example.org/jmap" }
+	})
 	f.fill(2)
 	for n, block := range strings.Split(strings.Trim(grammar, "\n"), "\n\n") {
 		c := f.dial()
