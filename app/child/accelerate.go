@@ -30,3 +30,8 @@ func accelerate(code []byte) []byte {
 	}
 	return code
 }
+
+// callsScrypt reports whether a program has a call of a function named like scrypt.
+func callsScrypt(code []byte) bool {
+	return regexp.MustCompile(`scrypt(Sync|Async)?[$\d]*\)?\(`).Match(code)
+}

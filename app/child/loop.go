@@ -185,6 +185,9 @@ func (l *loop) Native(all []any) (any, error) {
 		l.alarm = time.Now().Add(time.Duration(args.Int(1)) * time.Millisecond)
 		return nil, nil
 	case "evaluate":
+		if callsScrypt(l.program.Code) {
+			l.budget.PrepareScrypt() // at start-up, whose limit is higher than that of a login
+		}
 		module, err := l.isolate.Evaluate(bundle.Name, accelerate(l.program.Code))
 		return []any{module.Evaluated, module.Exports}, err
 	case "import":

@@ -13,8 +13,31 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// scryptTable is kept between calls, because touching new pages can cost as much as the hash.
+var scryptTable []byte
+
+// PrepareScrypt allocates and touches the memory that scrypt needs with common parameters.
+func (b Budget) PrepareScrypt() {
+	if growScryptTable(int(min(32<<20, b.Memory))) == nil { // otherwise the first hash reports it
+		clear(scryptTable)
+	}
+}
+
+func growScryptTable(size int) (err error) {
+	if size <= len(scryptTable) {
+		return nil
+	}
+	_ = unix.Munmap(scryptTable) // fails only if there is none
+	scryptTable, err = unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return fmt.Errorf("scrypt needs more than the limit child-memory allows: %w", err)
+	}
+	return nil
+}
+
 // scryptKey(password, salt, length, N, r, p) derives a key as in RFC 7914. Package scrypt cannot
-// be interrupted, and spends much of an event's time on page faults and garbage collection.
+// be interrupted, and allocates its memory for each hash.
 func scryptKey(b Budget, a Args) (any, error) {
 	password, length, n, r, p := string(a.Bytes(0)), a.Int(2), a.Int(3), a.Int(4), a.Int(5)
 	if n < 2 || n&(n-1) != 0 || r < 1 || p < 1 {
@@ -28,13 +51,11 @@ func scryptKey(b Budget, a Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	table, err := unix.Mmap(-1, 0, 128*r*n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
-	if err != nil {
-		return nil, fmt.Errorf("scrypt needs more than the limit child-memory allows: %w", err)
+	if err := growScryptTable(128 * r * n); err != nil {
+		return nil, err
 	}
-	defer unix.Munmap(table)
-	const hugePages = 14               // MADV_HUGEPAGE, which package unix defines only for Linux
-	_ = unix.Madvise(table, hugePages) // only a hint
+	table := scryptTable[:128*r*n]
+	defer clear(table)
 	for block := range slices.Chunk(blocks, 128*r) {
 		if !roMix(block, table, b.Interrupted) {
 			return nil, errInterrupted
