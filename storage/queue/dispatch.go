@@ -156,7 +156,7 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 		body.Reports = append(body.Reports, reported(r))
 	}
 	var err error
-	if body.Feedback, err = s.readFeedback(d); err != nil {
+	if body.Feedback, err = d.readFeedback(s.engine.Level()); err != nil {
 		return body, err
 	}
 	body.Outbound, err = s.encodeOutbound(d.Outbound)
