@@ -3,17 +3,10 @@ package groupware
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"trivet/storage"
 	"trivet/storage/collection"
 )
-
-// Books returns the address books that the user may read, without creating the default one.
-func (u *User) Books(ctx context.Context) ([]Collection, error) {
-	all, err := u.store.List(ctx, u.Account.ID)
-	return slices.DeleteFunc(all, func(c Collection) bool { return c.Kind != collection.Cards }), err
-}
 
 // CardEdit creates, changes, moves or deletes a card within one account.
 type CardEdit struct {
@@ -24,9 +17,9 @@ type CardEdit struct {
 	Since *collection.Mark
 }
 
-// EditCard makes an edit in one command, and returns the card's name. The card keeps its ID. It
+// Apply makes the edit in one command, and returns the card's name. The card keeps its ID. It
 // fails with [ErrChanged] if the card has changed, and with [ErrToken] if the log has.
-func (u *User) EditCard(ctx context.Context, e CardEdit) (name string, err error) {
+func (e CardEdit) Apply(ctx context.Context, u *User) (name string, err error) {
 	if name = e.Old.Name; e.Old.Collection != e.Book {
 		name = NewName(collection.Cards)
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"trivet/internal/jmap"
 	"trivet/internal/jmap/blobs"
+	"trivet/internal/jmap/jmapcontacts"
 	"trivet/internal/jmap/jmapmail"
 	"trivet/internal/jmap/jmappush"
 	"trivet/internal/jmap/sending"
@@ -22,7 +23,10 @@ func (n *Node) newJMAPServer() *jmap.Server {
 	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions,
 		MaxSize: int64(n.Settings.MaxMessageSize), Now: n.Now}
 	messages := &jmapmail.Service{Mail: n.mail, Store: n.Store, Blob: files.Open, Now: n.Now}
-	s.Add(messages.Module(), submissions.Module())
+	contacts := &jmapcontacts.Service{Groupware: n.calendars.Service, Store: n.Store.Collections,
+		OpenBlob: files.Open, Now: n.Now}
+	files.Sources[jmapcontacts.BlobPrefix] = contacts.Blob
+	s.Add(messages.Module(), submissions.Module(), contacts.Module())
 	s.Add(settings.Modules(n.Store, n.mail, files)...)
 	s.Add(files.Modules()...) // after the modules that bring shared accounts
 	n.jmapPush = jmappush.New(jmappush.Config{Server: s, Store: n.Store, Connections: n.connections,

@@ -92,7 +92,7 @@ var arrows = map[string][]string{
 
 	"internal/appstore":  {"storage", "storage/database"},
 	"internal/jscontact": {"format/contacts", "format/contentline"},
-	"internal/jmap/jmapcontacts": {"internal/jmap", "internal/jscontact", "internal/oauth", "groupware",
+	"internal/jmap/jmapcontacts": {"internal/jmap", "internal/jmap/email", "internal/jscontact", "internal/oauth", "groupware",
 		"format/contacts", "storage", "storage/collection", "storage/message"},
 	"internal/jmap/jmappush": {"internal/jmap", "internal/jmap/jmappush/subscription", "auth", "storage",
 		"webpush"},

@@ -2,7 +2,6 @@ package jmapcontacts
 
 import (
 	"context"
-	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,7 +10,9 @@ import (
 	"trivet/auth"
 	"trivet/groupware"
 	"trivet/internal/jmap"
+	"trivet/internal/jmap/email"
 	"trivet/internal/jmap/jmaptest"
+	"trivet/internal/mail/compose"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"
 )
@@ -24,11 +25,11 @@ func setUp(t *testing.T) (*jmaptest.Fixture, jmaptest.Commands) {
 	f, ctx := jmaptest.New(t), t.Context()
 	s := &Service{Store: f.Collections, Now: f.Clock.Now,
 		Groupware: groupware.New(groupware.Config{Store: f.Store, Logger: f.Logger, Now: f.Clock.Now}),
-		OpenBlob: func(_ context.Context, _ *jmap.User, _ int64, id string) (io.ReadCloser, error) {
+		OpenBlob: func(_ context.Context, _ *jmap.User, _ int64, id string) (email.Blob, error) {
 			if uploads[id] == "" {
-				return nil, errNoBlob
+				return email.Blob{}, email.ErrNoBlob
 			}
-			return io.NopCloser(strings.NewReader(uploads[id])), nil
+			return email.Blob{Open: compose.Data([]byte(uploads[id]))}, nil
 		}}
 	f.Server.Add(s.Module())
 	f.Ann.Call(`AddressBook/get {"accountId": "{{ann}}"}`).Want(`{"list": [{"id": "{{book}}"}]}`)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"trivet/internal/jmap"
+	"trivet/internal/jmap/email"
 	"trivet/internal/jscontact"
 	"trivet/storage"
 	"trivet/storage/collection"
@@ -32,7 +33,7 @@ func splitDataURI(uri any) (mediaType, encoded string) {
 
 // blobID names a card's inline medium by its content, so the id never stands for other bytes.
 func (c card) blobID(uri string) string {
-	return jmap.FormatID(mediaPrefix, c.ID) + "_" + collection.ETag([]byte(uri))
+	return jmap.FormatID(BlobPrefix, c.ID) + "_" + collection.ETag([]byte(uri))
 }
 
 // inline returns the card's data URIs by their blob ids.
@@ -78,7 +79,7 @@ func (s *Service) Blob(ctx context.Context, u *jmap.User, account int64, id stri
 	if err != nil {
 		return nil, err
 	}
-	number, _, _ := strings.Cut(strings.TrimPrefix(id, mediaPrefix), "_")
+	number, _, _ := strings.Cut(strings.TrimPrefix(id, BlobPrefix), "_")
 	c, err := v.card(cardPrefix + number)
 	if err != nil && !errors.Is(err, jmap.ErrNotFound) {
 		return nil, err
@@ -120,10 +121,14 @@ func (v *view) embedBlobs(value any, base card) (err error) {
 }
 
 func (v *view) dataURI(id string, entry jmap.Record) (string, error) {
-	blob, err := v.OpenBlob(v.ctx, v.call.User, v.owner, id)
-	if storage.KindOf(err) == storage.KindNotFound {
+	found, err := v.OpenBlob(v.ctx, v.call.User, v.owner, id)
+	if errors.Is(err, email.ErrNoBlob) {
 		return "", jmap.InvalidProperties("there is no such blob; upload it again", "media")
 	} else if err != nil {
+		return "", err
+	}
+	blob, err := found.Open()
+	if err != nil {
 		return "", err
 	}
 	defer blob.Close()

@@ -4,21 +4,21 @@ package jmapcontacts
 
 import (
 	"context"
-	"io"
 	"slices"
 	"time"
 
 	"trivet/groupware"
 	"trivet/internal/jmap"
+	"trivet/internal/jmap/email"
 	"trivet/internal/oauth"
 	"trivet/storage/collection"
 )
 
 // The prefixes of ids.
 const (
-	bookPrefix  = "AB"
-	cardPrefix  = "C"
-	mediaPrefix = "P"
+	bookPrefix = "AB"
+	cardPrefix = "C"
+	BlobPrefix = "P"
 )
 
 // Service holds the module's dependencies.
@@ -26,8 +26,8 @@ type Service struct {
 	Groupware *groupware.Service
 	Store     *collection.Store
 	Now       func() time.Time
-	// OpenBlob opens a blob that the user may read. It fails with KindNotFound for any other id.
-	OpenBlob func(ctx context.Context, u *jmap.User, account int64, id string) (io.ReadCloser, error)
+	// OpenBlob opens a blob that the user may read. It fails with [email.ErrNoBlob] for any other id.
+	OpenBlob func(ctx context.Context, u *jmap.User, account int64, id string) (email.Blob, error)
 }
 
 // Module returns the methods and states of AddressBook and ContactCard.
@@ -51,6 +51,12 @@ func (s *Service) Module() jmap.Module {
 	}
 }
 
+// booksOf returns the address books that an account may read, without creating the default one.
+func (s *Service) booksOf(ctx context.Context, reader int64) ([]groupware.Collection, error) {
+	all, err := s.Store.List(ctx, reader)
+	return slices.DeleteFunc(all, func(c groupware.Collection) bool { return c.Kind != collection.Cards }), err
+}
+
 // accounts marks no account as read-only, because a reader can still rename and hide a shared book.
 func (s *Service) accounts(ctx context.Context, u *jmap.User) ([]jmap.Access, error) {
 	access := func(owner int64) jmap.Access {
@@ -58,7 +64,7 @@ func (s *Service) accounts(ctx context.Context, u *jmap.User) ([]jmap.Access, er
 			Value: jmap.Record{"maxAddressBooksPerCard": 1, "mayCreateAddressBook": owner == u.Account.ID}}
 	}
 	all := []jmap.Access{access(u.Account.ID)}
-	books, err := s.Groupware.For(u.Account).Books(ctx)
+	books, err := s.booksOf(ctx, u.Account.ID)
 	for _, b := range books {
 		all = append(all, access(b.Owner))
 	}
@@ -91,7 +97,7 @@ func (v *view) reload() (err error) {
 	if v.mark, err = v.Store.CardMark(v.ctx, v.owner); err != nil {
 		return err
 	}
-	all, err := v.user.Books(v.ctx)
+	all, err := v.booksOf(v.ctx, v.user.Account.ID)
 	v.books = slices.DeleteFunc(all, func(b groupware.Collection) bool { return b.Owner != v.owner })
 	return err
 }

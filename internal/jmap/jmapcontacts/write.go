@@ -114,7 +114,7 @@ func (w *writer) commit(edit groupware.CardEdit) (name string, err error) {
 	if w.guarded && w.entries == 0 {
 		edit.Since = &w.mark
 	}
-	switch name, err = w.user.EditCard(w.ctx, edit); {
+	switch name, err = edit.Apply(w.ctx, w.user); {
 	case errors.Is(err, groupware.ErrToken):
 		err = jmap.ErrStateMismatch
 	case err == nil && edit.Old.ID != 0 && edit.Old.Collection != edit.Book:
