@@ -5,6 +5,8 @@ package automation
 import (
 	"context"
 	"errors"
+	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -94,14 +96,19 @@ func (p *Part) startQueries(ctx context.Context) {
 		p.start(ctx, task{"scheduled query", first.Account}, func() (err error) {
 			for _, s := range due {
 				if s.Account == first.Account {
-					p.queries <- struct{}{}
-					err = errors.Join(err, p.Schedules.RunDue(ctx, s))
-					<-p.queries
+					err = errors.Join(err, p.runDue(ctx, s))
 				}
 			}
 			return err
 		})
 	}
+}
+
+// runDue runs a scheduled query once fewer than maxQueries are running.
+func (p *Part) runDue(ctx context.Context, s querymail.Schedule) error {
+	p.queries <- struct{}{}
+	defer func() { <-p.queries }()
+	return p.Schedules.RunDue(ctx, s)
 }
 
 // start runs a task in its own goroutine, unless it is running.
@@ -111,11 +118,22 @@ func (p *Part) start(ctx context.Context, t task, do func() error) {
 	}
 	p.tasks.Go(func() {
 		defer p.running.Delete(t)
-		if err := do(); err != nil {
+		if err := recovering(do); err != nil {
 			p.logError(ctx, t, err)
 			clock.Sleep(ctx, errorPause)
 		}
 	})
+}
+
+// recovering calls do, and returns a panic as an error. The message or query that caused it is
+// replicated and stays due, so it would otherwise crash each leader in turn.
+func recovering(do func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+		}
+	}()
+	return do()
 }
 
 func (p *Part) logError(ctx context.Context, t task, err error) {
