@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/nodetest"
 )
@@ -34,5 +35,17 @@ func TestWhoReachesUnixSockets(t *testing.T) {
 	}
 	if err := s.checkUpstream(t.Context(), &url.URL{Scheme: "unix", Path: "program"}, false); err != errSocket {
 		t.Errorf("an owner's rule: %v", err)
+	}
+}
+
+func TestUpstreamUnderWildcardIsNotThisServer(t *testing.T) {
+	s := New(nodetest.Replica(t), Parts{Cluster: new(cluster.Membership)})
+	if err := s.Store.Sites.Create(t.Context(), "all", []string{"www.example.org", "*.example.org"}, ""); err != nil {
+		t.Fatal(err)
+	}
+	for host, want := range map[string]bool{"WWW.example.org.": true, "nas.example.org": false} {
+		if got := s.upstreams.hosted(t.Context(), host); got != want {
+			t.Errorf("%s counts as this server: %v", host, got)
+		}
 	}
 }
