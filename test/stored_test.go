@@ -79,6 +79,9 @@ func openStored(t *testing.T, level int) {
 	if level >= 9 {
 		findLevel9(n)
 	}
+	if level >= 10 {
+		findLevel10(n)
+	}
 	n.verify()
 }
 
@@ -175,6 +178,7 @@ func storeState(t *testing.T, file string) {
 		sendAll(t, n.at("smtp"), 1, []mail{storedMail(i)})
 	}
 	storeLevel9(n)
+	storeLevel10(n)
 	ann := n.rawIMAP("ann")
 	ann.command("CREATE Work/2026")
 	n.appendReply("Work/2026", 1)
