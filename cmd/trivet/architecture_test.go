@@ -102,7 +102,7 @@ var arrows = map[string][]string{
 	"internal/mail/submissions": {"storage/engine", "storage/directory", "storage/queue", "internal/removal"},
 	"internal/jmap/blobs": {"internal/jmap", "internal/jmap/email", "internal/mail", "internal/oauth",
 		"internal/objectid", "internal/upload", "storage", "storage/message"},
-	"internal/jmap/sending": {"internal/jmap", "internal/jmap/email", "internal/mail", "internal/oauth",
+	"internal/jmap/sending": {"internal/jmap", "internal/jmap/email", "internal/mail", "internal/oauth", "format/recipient",
 		"internal/mail/submissions", "internal/mail/submit", "internal/objectid", "storage", "storage/message"},
 	"internal/jmap/settings": {"internal/jmap", "internal/jmap/blobs", "internal/jmap/email", "internal/mail",
 		"internal/oauth", "internal/sieve", "internal/sieve/scripts", "storage", "storage/message"},

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/format/recipient"
 	"trivet/internal/jmap"
 	"trivet/internal/jmap/email"
 	"trivet/internal/mail"
@@ -61,14 +62,36 @@ func envelopeOf(m *mail.Content, identity string) (*mail.Envelope, error) {
 	}
 	e, seen := &mail.Envelope{From: mail.EnvelopeAddress{Address: identity}}, map[string]bool{}
 	for _, field := range []string{"To", "Cc", "Bcc"} {
-		list := message.ParseAddressList(strings.Join(message.AllHeaders(header, field), ", "))
-		for _, a := range list {
-			if key := strings.ToLower(a.Addr()); a.Kind == message.Mailbox && !seen[key] {
-				seen[key], e.To = true, append(e.To, mail.EnvelopeAddress{Address: email.AddrSpec(a)})
+		list, err := parseRecipients(strings.Join(message.AllHeaders(header, field), ", "))
+		if err != nil {
+			return nil, err
+		}
+		for _, address := range list {
+			if key := strings.ToLower(address); !seen[key] {
+				seen[key], e.To = true, append(e.To, mail.EnvelopeAddress{Address: address})
 			}
 		}
 	}
 	return e, nil
+}
+
+// parseRecipients returns the addresses that Email/get shows for a field. That parser skips what it
+// cannot read, so the field is refused unless the webmail's stricter one agrees.
+func parseRecipients(field string) (list []string, _ error) {
+	for _, a := range message.ParseAddressList(field) {
+		if a.Kind == message.Mailbox {
+			list = append(list, email.AddrSpec(a))
+		}
+	}
+	strict, err := recipient.Parse(field)
+	if invalid, ok := errors.AsType[*recipient.Error](err); ok && slices.Contains(list, invalid.Text) {
+		return list, nil // submission reports it together with the other invalid ones
+	}
+	if err != nil || len(strict) != len(list) {
+		return nil, &jmap.Error{Type: "invalidRecipients", Extra: jmap.Record{"invalidRecipients": []string{field}},
+			Description: "an address field is malformed; correct it or give an envelope"}
+	}
+	return list, nil
 }
 
 func invalidEmail(description string, properties ...string) error {

@@ -137,3 +137,24 @@ func TestErasure(t *testing.T) {
 		t.Errorf("%d contents or records are left", n)
 	}
 }
+
+// TestMalformedRecipientsAreRefused checks that a generated envelope neither drops nor guesses one.
+func TestMalformedRecipientsAreRefused(t *testing.T) {
+	const refused = `{"notCreated": {"a": {"type": "invalidRecipients"}}}`
+	const accepted = `{"notCreated": null}`
+	f := mailtest.New(t)
+	for to, want := range map[string]string{
+		"x@example.net y@example.net":                    refused,
+		"x@example.net (unclosed, y@example.net":         refused,
+		"john smith@example.net":                         refused,
+		"undisclosed-recipients:;":                       accepted,
+		"":                                               accepted,
+		"Team: x@example.net, y@example.net;":            accepted,
+		`"Lee, X" <x@example.net>, "y z"@example.net`:    accepted,
+		"=?koi8-r?B?6dfBzg==?= <x@example.net> (Ivan), ": accepted,
+	} {
+		f.AddDraft(f.Ann, "m", "From: ann@example.org\r\nTo: "+to+"\r\nBcc: bob@example.org\r\n\r\nhi")
+		f.Ann.Call(fmt.Sprintf(`EmailSubmission/set {"accountId": "{{ann}}", "create":
+			{"a": {"identityId": %q, "emailId": "{{m}}"}}}`, mail.Identity{Address: "ann@example.org"}.ID())).Want(want)
+	}
+}
