@@ -60,7 +60,14 @@ func TestInterfacesAsInNode(t *testing.T) {
 
 func compareWithNode(t *testing.T, program, body string) {
 	t.Helper()
-	want, got := inNode(t, program, body), inTrivet(t, program, body)
+	compareLines(t, inNode(t, program, body), inTrivet(t, program, body))
+}
+
+func compareLines(t *testing.T, want, got []string) {
+	t.Helper()
+	if len(got) != len(want) {
+		t.Fatalf("%d lines here, %d in Node", len(got), len(want))
+	}
 	for i := range want {
 		if got[i] != want[i] {
 			t.Errorf("\n here %s\n Node %s", got[i], want[i])

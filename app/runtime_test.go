@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -72,10 +71,16 @@ func TestNativeCallsKeepTheLimits(t *testing.T) {
 	}
 }
 
-// TRIVET_LOCALES compares other locales.
+// Node's answers depend on its version of CLDR, so intl.txt holds those of Node 20.20 with CLDR 48.
+// TRIVET_LOCALES names locales to compare with the installed Node instead.
 func TestIntlAsInNode(t *testing.T) {
 	t.Parallel()
-	compareWithNode(t, "intl.js", cmp.Or(os.Getenv("TRIVET_LOCALES"), "en-US en-GB de fr pl"))
+	if locales := os.Getenv("TRIVET_LOCALES"); locales != "" {
+		compareWithNode(t, "intl.js", locales)
+		return
+	}
+	recorded := strings.Split(strings.TrimSpace(readText(t, "testdata/intl.txt")), "\n")
+	compareLines(t, recorded, inTrivet(t, "intl.js", "en-US en-GB de fr pl"))
 }
 
 func TestIntlRefusesWhatItLacks(t *testing.T) {
