@@ -46,10 +46,13 @@ func (p *Project) configure(c config, o Options) error {
 	if err := cmp.Or(err, p.checkEnvironments(c, o)); err != nil {
 		return err
 	}
+	if err = p.lay(target); err == nil && p.Entry+p.assets == "" {
+		return nil // not a project, so its options do not matter
+	}
 	if refusal := target.refusal(); refusal != "" {
 		return errors.New(refusal)
 	}
-	if err := p.lay(target); err != nil {
+	if err != nil {
 		return err
 	}
 	for _, options := range append(children(c.environments()), c.top) {

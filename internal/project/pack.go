@@ -75,8 +75,13 @@ func (p *Project) addConfigured(files map[string]string, sources []string) error
 	if p.Entry != "" {
 		files["app.js"] = p.Entry // marks the deployment as an application
 	}
-	if rules := p.first(path.Join(p.home, "site.toml")); rules != "" {
+	if rules := p.first(path.Join(p.home, "site.toml"), "site.toml"); rules != "" {
 		files["site.toml"] = rules
+	}
+	for _, rules := range []string{"_headers", "_redirects"} { // Trivet's layout has them at the top
+		if (p.assets == "public" || p.assets == "") && p.first(rules) != "" {
+			files[rules] = rules
+		}
 	}
 	return cmp.Or(p.addMigrations(files), p.addAssets(files, sources))
 }
