@@ -43,7 +43,7 @@ func (v *Visit) serveFilesToApp(w http.ResponseWriter, r *http.Request) {
 	var served bool
 	var err error
 	if file, _ := v.Deployment.Public.Find(r.URL.Path); file == nil {
-		served, err = v.serveNeighbour(w, r)
+		served, err = v.serveNeighbour(w, r, true)
 	}
 	switch {
 	case served || err != nil:
@@ -99,9 +99,12 @@ func (v *Visit) serveFile(
 }
 
 // serveNeighbour serves an asset needed by a page of another deployment: a recently replaced one,
-// or the next one, which another node may already serve.
-func (v *Visit) serveNeighbour(w http.ResponseWriter, r *http.Request) (served bool, err error) {
-	served, err = v.serveAsset(w, r, v.environment)
+// or the next one, which another node may already serve. A file that an application guards in
+// its own deployment is served only to the application.
+func (v *Visit) serveNeighbour(
+	w http.ResponseWriter, r *http.Request, toApp bool,
+) (served bool, err error) {
+	served, err = v.serveAsset(w, r, v.environment, toApp)
 	if served || err != nil || !static.Fingerprinted(r.URL.Path) {
 		return served, err
 	}
@@ -110,12 +113,14 @@ func (v *Visit) serveNeighbour(w http.ResponseWriter, r *http.Request) (served b
 	if next == nil || next.site.ID != v.site.ID || next.Public != v.Public {
 		return false, nil
 	}
-	return v.serveAsset(w, r, next)
+	return v.serveAsset(w, r, next, toApp)
 }
 
 // serveAsset serves a file under its own deployment's rules. From a replaced deployment it serves
 // only assets that open pages need; removed pages, documents and data are not served.
-func (v *Visit) serveAsset(w http.ResponseWriter, r *http.Request, e *environment) (bool, error) {
+func (v *Visit) serveAsset(
+	w http.ResponseWriter, r *http.Request, e *environment, toApp bool,
+) (bool, error) {
 	lingers := static.IsAsset(r.URL.Path)
 	for i := 0; i < len(e.shown) && (i == 0 || lingers && e.inGrace(i)); i++ {
 		other, err := e.load(r.Context(), i)
@@ -123,7 +128,7 @@ func (v *Visit) serveAsset(w http.ResponseWriter, r *http.Request, e *environmen
 			continue // garbage-collected meanwhile
 		}
 		if file := other.Public[r.URL.Path]; file != nil && !file.IsPage() && !wantsPage(r) {
-			if v.hides(other, file) || v.hides(v.release, file) {
+			if v.hides(other, file) || v.hides(v.release, file) || !toApp && other.forApp(r) {
 				break
 			}
 			if err := v.admit(r, other, rules.Spellings(file.Path)); err != nil {

@@ -128,7 +128,7 @@ func (v *Visit) dispatch(w http.ResponseWriter, r *http.Request) error {
 	exists := file != nil || v.pool(r) != nil
 	workerFirst := v.Deployment.workerFirst(r)
 	if !exists && !workerFirst && (v.Deployment.App == "" || v.Deployment.Manifest != nil) {
-		if served, err := v.serveNeighbour(w, r); served || err != nil {
+		if served, err := v.serveNeighbour(w, r, false); served || err != nil {
 			return err
 		}
 	}

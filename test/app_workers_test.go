@@ -93,7 +93,7 @@ func TestWorkersAssetRouting(t *testing.T) {
 	n := newSiteNode(t)
 	v := newSiteVisitor(n)
 	files := siteFiles{"web/index.html": "home", "web/about.html": "about", "web/404.html": "lost",
-		"web/private/a.txt": "guarded", "web/members.html": "members",
+		"web/private/a.txt": "guarded", "web/private/a.png": "guarded", "web/members.html": "members",
 		"web/_headers": "/*\n  X-Asset: yes", "web/_redirects": "/private/old /about 302",
 		"site.toml": "[[rule]]\npath = '/members.html'\nallow = ['admin@" + domain + "']",
 	}.withWorker("src/", "index.js")
@@ -120,6 +120,10 @@ func TestWorkersAssetRouting(t *testing.T) {
 	}
 	v.get("/private/a.txt?asset").is(200, "guarded").has("X-Asset", "yes")
 	v.get("/private/old?asset").is(302)
+
+	delete(files, "web/private/a.png") // a removed file must not outlast its guard
+	deploy("not_found_handling = '404-page'\nrun_worker_first = ['/api/*']")
+	v.get("/private/a.png").is(404, "lost")
 }
 
 func TestWorkersEnvironments(t *testing.T) {
