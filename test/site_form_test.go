@@ -88,7 +88,7 @@ func TestSiteFormUsesOutbox(t *testing.T) {
 	siteDeploy(n, siteWithForm)
 	n.command("", "account", "quota", "admin@"+domain, "--size", "1")
 	newSiteVisitor(n).post("/contact", "name=Ann").is(303)
-	siteQuery(n, "SELECT count(*) || ' marks' FROM pragma_table_info('contact') WHERE name = '_unsent'", "0 marks")
+	siteQuery(n, "SELECT count(_unsent) || ' marks' FROM contact", "0 marks")
 	siteQuery(n, "SELECT text FROM mail_outbox", "name: Ann")
 	n.wait("queueing for the full mailbox", func() bool { return len(n.queue().Recipients) == 1 })
 }
@@ -98,7 +98,7 @@ func TestSiteFormSentAgain(t *testing.T) {
 	n := newSiteNode(t)
 	v := newSiteVisitor(n)
 	siteDeploy(n, siteWithForm)
-	siteQuery(n, "ALTER TABLE contact ADD COLUMN _unsent TEXT", "") // as an earlier release made it
+	siteQuery(n, "CREATE INDEX _unsent_contact ON contact (_unsent)", "") // as an earlier release made it
 	send := func(status int, rows string, mails uint32) {
 		t.Helper()
 		v.post("/contact", "name=Ann").is(status)

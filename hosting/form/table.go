@@ -20,7 +20,8 @@ type Table struct {
 	Session storage.SQLSession
 	Name    string
 	Columns []string
-	// Outbox says that mail goes through mail_outbox, so that the table needs no column _unsent.
+	// Outbox says that mail goes through mail_outbox. The column _unsent then gets no index and stays
+	// NULL; it exists for the queries of programs that were written for earlier releases.
 	Outbox bool
 }
 
@@ -57,10 +58,10 @@ func (t Table) Ensure(ctx context.Context) error {
 		return err
 	}
 	steps, present := []storage.SQLStatement{t.statement(createTable)}, slices.Concat(existing...)
-	names := slices.Concat([]string{"_received"}, t.Columns, []string{"_spam", "_user", "_other"})
+	names := slices.Concat([]string{"_received"}, t.Columns, []string{"_spam", "_user", "_other", "_unsent"})
 	var indexes []storage.SQLStatement
 	if !t.Outbox {
-		names, indexes = append(names, "_unsent"), append(indexes, t.statement(createUnsent))
+		indexes = append(indexes, t.statement(createUnsent))
 	}
 	for _, name := range names {
 		kind := "TEXT"

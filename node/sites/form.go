@@ -105,7 +105,8 @@ func (s *forms) open(ctx context.Context, at Switch, f *rules.Form) (t formTable
 	}
 	// A table from an earlier release may have unsent rows, whose visitors will retry.
 	marked, err := t.Session.Inspect(ctx, storage.SQLStatement{
-		SQL: "SELECT 1 FROM pragma_table_info(?) WHERE name = '_unsent'", Args: []storage.SQLValue{f.Table}})
+		SQL:  "SELECT 1 FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND name GLOB '_unsent_*'",
+		Args: []storage.SQLValue{f.Table}})
 	if err == nil && len(marked) == 0 && f.Mail != "" && s.outbox != nil {
 		t.database, err = s.outbox.OfferForms(ctx, database, t.Session)
 	}
