@@ -1,9 +1,9 @@
 package pgwire
 
 import (
-	"regexp"
 	"crypto/sha256"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
