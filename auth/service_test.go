@@ -8,7 +8,7 @@ import (
 )
 
 func TestWhatOpensWhichService(t *testing.T) {
-	const all, programs = "imap smtp pop3 sieve dav sql site proxy web", "imap smtp pop3 sieve dav sql site proxy"
+	const all, programs = "imap smtp pop3 sieve jmap dav sql site proxy web", "imap smtp pop3 sieve dav sql site proxy"
 	app, err := NewVerifierLike("app", verifierOfWord())
 	if err != nil {
 		t.Fatal(err)
@@ -20,7 +20,7 @@ func TestWhatOpensWhichService(t *testing.T) {
 	}{
 		{name: "the password", password: word, want: all},
 		{"with a second factor", word, "", storage.Credentials{Apart: true}, "web"},
-		{"after the opt-out", word, "", storage.Credentials{OptedOut: true}, "imap smtp pop3 sieve dav sql web"},
+		{"after the opt-out", word, "", storage.Credentials{OptedOut: true}, "imap smtp pop3 sieve jmap dav sql web"},
 		{"of a service account", word, "", storage.Credentials{Service: true}, "sql"},
 		{"an app password", "app", "", storage.Credentials{Apart: true}, programs},
 		{name: "for sites", password: "app", scope: "site", want: "site"},

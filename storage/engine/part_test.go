@@ -83,6 +83,7 @@ var notOfAccount = []string{
 	"legal_hold",
 	// The rows outlive the account.
 	"journal", "queue_message", "spam_verdict", "spam_reason", "archived", "vacated_name",
+	"sqlmail_sent",
 }
 
 func TestEveryTableIsDeclared(t *testing.T) {
