@@ -298,12 +298,15 @@ func outboxOfRestoredServer(d mailDB) {
 }
 
 func mailAPI(d mailDB) {
+	var bearer struct{ Token string }
 	user := d.address
 	call := func(status int, method, path, key, body string) (out struct{ ID, State, Detail, OpenAPI string }) {
 		d.t.Helper()
 		r, _ := http.NewRequest(method, "http://"+d.at("http")+"/api/v1/mail"+path, strings.NewReader(body))
 		r.Header.Set("Idempotency-Key", key)
-		r.SetBasicAuth(user, password)
+		if r.SetBasicAuth(user, password); bearer.Token != "" {
+			r.Header.Set("Authorization", "Bearer "+bearer.Token)
+		}
 		response, err := http.DefaultClient.Do(r)
 		if err != nil {
 			d.t.Fatal(err)
@@ -330,7 +333,9 @@ func mailAPI(d mailDB) {
 	call(403, "POST", "", "", to+`"sender": "admin@`+domain+`"}`)
 	d.command("", "account", "limit", d.address, "--recipients", "1")
 	call(429, "POST", "", "", to+`"cc": "bob@far.example"}`)
-	user = "admin@" + domain
+	json.Unmarshal(d.command("", "database", "token", "add", d.address), &bearer)
+	call(401, "POST", "", "", to+`"subject": "by a token for SQL"}`)
+	user, bearer.Token = "admin@"+domain, ""
 	call(404, "GET", "/"+id, "", "")
 	user = "nobody@" + domain
 	call(401, "POST", "", "", to+`"subject": "x"}`)

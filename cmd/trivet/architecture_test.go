@@ -290,7 +290,7 @@ var arrows = map[string][]string{
 	"internal/sqlmail": {"internal/sqlmail/state", "internal/dialect", "internal/mail/compose", "internal/mail/envelope",
 		"internal/mail/inbound", "internal/mail/submit", "internal/msgid", "pgsql/bind", "pgsql/syntax", "storage",
 		"storage/message", "storage/queue"},
-	"web/dbmail": {"web", "auth", "storage", "internal/sqlmail"},
+	"web/dbmail": {"internal/oauth", "web", "auth", "storage", "internal/sqlmail"},
 
 	"internal/fetch/state": {"storage/engine", "storage/queue"},
 	"internal/fetch": {"internal/fetch/state", "internal/remoteauth", "internal/mail/submit",

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/oauth"
 	"trivet/internal/sqlmail"
 	"trivet/storage"
 	"trivet/web"
@@ -50,19 +51,12 @@ func (a api) post(r *http.Request, account int64) (*sqlmail.Receipt, error) {
 	return a.Service.Post(r.Context(), account, strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m)
 }
 
-var errLogin = errors.New("log in with Basic, or with a Bearer token from 'trivet database token add ADDRESS'")
+var errLogin = errors.New("log in by Basic with an app password for smtp, or with an OAuth token for mail")
 
-// login returns the account of a token, or of a password that is valid for SMTP submission.
-func (a api) login(r *http.Request) (int64, error) {
-	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
-		account, err := a.Store.AccountByToken(r.Context(), strings.TrimSpace(token))
-		if storage.KindOf(err) == storage.KindDenied {
-			err = errLogin
-		}
-		return account.ID, err
-	}
-	name, password, ok := r.BasicAuth()
-	if !ok {
+// login accepts the credentials of SMTP submission. A database token gives no right to send.
+func (a api) login(r *http.Request) (_ int64, err error) {
+	name, password, basic := r.BasicAuth()
+	if !basic && oauth.Bearer(r) == "" {
 		return 0, errLogin
 	}
 	authenticator := a.Auth()
@@ -70,8 +64,13 @@ func (a api) login(r *http.Request) (int64, error) {
 		return 0, auth.ErrUnavailable
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http sets a valid address
-	who, err := authenticator.Password(r.Context(),
-		auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSubmission}, name, password)
+	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSubmission}
+	var who auth.Identity
+	if basic {
+		who, err = authenticator.Password(r.Context(), channel, name, password)
+	} else {
+		who, err = authenticator.Bearer(r.Context(), channel, oauth.Bearer(r))
+	}
 	if err != nil && !errors.Is(err, auth.ErrUnavailable) {
 		err = errLogin
 	}
