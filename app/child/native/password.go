@@ -9,6 +9,7 @@ import (
 	"runtime"
 
 	"golang.org/x/crypto/argon2"
+	//lint:ignore SA1019 package bcrypt cannot hash with a given salt
 	"golang.org/x/crypto/blowfish"
 )
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	//lint:ignore SA1019 scrypt is defined on this core, and package scrypt cannot be interrupted
 	"golang.org/x/crypto/salsa20/salsa"
 	"golang.org/x/sys/unix"
 )
