@@ -118,8 +118,10 @@ SERVICES {
 
 // cyrusJMAPPeer starts Debian's Cyrus on loopback, with the mailboxes that Trivet gives an account.
 func cyrusJMAPPeer(t *testing.T) *jmapPeer {
-	if _, err := os.Stat(cyrusPrograms + "httpd"); err != nil {
-		need.Package(t, "Cyrus", "cyrus-imapd cyrus-caldav sasl2-bin")
+	for _, program := range []string{"httpd", "imapd"} {
+		if _, err := os.Stat(cyrusPrograms + program); err != nil {
+			need.Package(t, "Cyrus (.ci/run unpacks its imapd)", "cyrus-caldav sasl2-bin")
+		}
 	}
 	need.Root(t)
 	dir, err := os.MkdirTemp("", "cyrus-") // the user cyrus cannot enter t.TempDir
