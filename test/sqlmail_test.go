@@ -362,3 +362,21 @@ func helpDeskOfTheManual(d mailDB) {
 		"In-Reply-To: "+d.run("SELECT max(message_id) FROM mail_outbox")+"\n\nIt still does.\n> quoted")
 	d.yields(blocks[2][1], "1|ann@far.example|Wobble|It still does.")
 }
+
+func TestApplicationSendsByInsert(t *testing.T) {
+	t.Parallel()
+	n, admin := newSiteNode(t), "admin@"+domain
+	siteDeploy(n, siteFiles{"app.ts": appEvaluator, "migrations/1.sql": "CREATE TABLE orders (item NOT NULL)"})
+	n.command("", "database", "outbox", "site_club_production", "--send-from", admin)
+	order := func(item string) siteAnswer {
+		return newSiteVisitor(n).post("/", fmt.Sprintf(`await env.DB.batch([
+			sql('INSERT INTO mail_outbox (recipient, subject) VALUES (?, ?)', %q, 'Order of ' + %s),
+			sql('INSERT INTO orders VALUES (?)', %[2]s)])`, admin, item))
+	}
+	order("null").is(200, "NOT NULL")
+	order("'stools'").is(200, "null")
+	n.arrives(admin, "Subject: Order of stools")
+	if all := strings.Join(n.inboxOf(admin), ""); strings.Count(all, "Subject: Order of") != 1 {
+		t.Errorf("the inbox has %s", all)
+	}
+}

@@ -96,7 +96,8 @@ func (p *pass) store(ctx context.Context, db session, c cursor, a *state.Arrival
 	return p.state.Settle(ctx, p.database, a.Delivery, err.Error())
 }
 
-func (p *pass) read(ctx context.Context, a *state.Arrival) (*inbound.Message, error) {
+func (p *pass) read(ctx context.Context, a *state.Arrival) (_ *inbound.Message, err error) {
+	defer recoverTo(&err)
 	body, err := p.cfg.Store.OpenBody(ctx, a.Message)
 	if err != nil {
 		return nil, err

@@ -178,7 +178,8 @@ func (s *sending) flush(ctx context.Context) error {
 	return s.queue(ctx, ready)
 }
 
-func (s *sending) prepareRow(ctx context.Context, entry *state.Sent, r row) error {
+func (s *sending) prepareRow(ctx context.Context, entry *state.Sent, r row) (err error) {
+	defer recoverTo(&err)
 	switch {
 	case r.err != nil:
 		return r.err

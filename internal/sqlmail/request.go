@@ -136,7 +136,8 @@ func (s *Service) sendDue(ctx context.Context) {
 	}
 }
 
-func (s *Service) sendWaiting(ctx context.Context, token string) error {
+func (s *Service) sendWaiting(ctx context.Context, token string) (err error) {
+	defer recoverTo(&err)
 	r, err := s.state.ScheduledByToken(ctx, token)
 	if r == nil {
 		return err

@@ -144,6 +144,13 @@ func (p *pass) do(ctx context.Context, t task) (err error) {
 	return errors.Join(err, p.state.NoteProblem(ctx, p.link, t.name, problem))
 }
 
+// recoverTo makes a panic the error of one message, which would otherwise crash each leader in turn.
+func recoverTo(err *error) {
+	if cause := recover(); cause != nil {
+		*err = invalid("internal error: %v", cause)
+	}
+}
+
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -148,8 +148,9 @@ func pause(t *engine.Tx, _ *engine.StandingAlone) error {
 
 func erase(t *engine.Tx, e directory.Erased) error {
 	return t.ExecAll([]string{
-		`DELETE FROM sqlmail_result WHERE address = ?2 OR instr(reply, ?2)
+		`DELETE FROM sqlmail_result WHERE address = ?2
 		OR sent IN (SELECT id FROM sqlmail_sent WHERE account_id = ?1)`,
+		"UPDATE sqlmail_result SET reply = '' WHERE instr(reply, ?2)",
 		"DELETE FROM suppression WHERE account_id = ?1 OR address = ?2",
 		"DELETE FROM sqlmail_problem WHERE instr(problem, ?2)",
 	}, e.Account, e.Address)

@@ -51,3 +51,18 @@ func TestPurgeLeavesNothing(t *testing.T) {
 		f.Must(f.Housekeep(ctx))
 	}
 }
+
+func TestErasureKeepsTheResultsOfOthers(t *testing.T) {
+	f, ctx := storagetest.NewFixture(t), t.Context()
+	ann, shop := f.AddAccount("ann@example.org"), f.AddAccount("shop@example.org")
+	var results []state.Result
+	for _, address := range []string{ann.Address, "jo" + ann.Address} {
+		results = append(results, state.Result{Address: address, State: state.Bounced, Reply: "550 " + address})
+	}
+	f.Must(f.SQLMail.Send(ctx, state.Link{}, []state.Sent{{Token: "a", Account: shop.ID, Results: results}}))
+	f.Must(storagetest.ErrorOf(f.Erasures.Erase(ctx, ann.Address, "", false)))
+	if f.Count("SELECT count(*) FROM sqlmail_result") != 1 ||
+		f.Count("SELECT count(*) FROM sqlmail_result WHERE address LIKE 'jo%' AND state = 'bounced'") != 1 {
+		t.Error("the results should be exactly the other recipient's")
+	}
+}
