@@ -8,7 +8,7 @@ import (
 )
 
 func TestWhatOpensWhichService(t *testing.T) {
-	const all, programs = "imap smtp pop3 sieve jmap dav sql site proxy web", "imap smtp pop3 sieve dav sql site proxy"
+	const all, programs = "imap smtp pop3 sieve jmap dav sql site proxy web", "imap smtp pop3 sieve jmap dav sql site proxy"
 	app, err := NewVerifierLike("app", verifierOfWord())
 	if err != nil {
 		t.Fatal(err)
