@@ -71,7 +71,7 @@ func (s *Service) accounts(ctx context.Context, u *jmap.User) ([]jmap.Access, er
 	return all, err
 }
 
-// view is what a user may read of one account, during a call.
+// view holds the address books of one account that a user may read, during a call.
 type view struct {
 	*Service
 	ctx   context.Context

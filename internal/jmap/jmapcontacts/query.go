@@ -106,7 +106,7 @@ func containing(texts func(card) []string) jmap.Condition[card] {
 	}
 }
 
-// hit is what sorting needs of a card.
+// hit holds the sort keys of a matching card.
 type hit struct {
 	id    int64
 	dates [len(dateNames)]int64

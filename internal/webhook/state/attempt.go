@@ -50,7 +50,7 @@ func (s *Store) Log(ctx context.Context, k Key) ([]Attempt, error) {
 	return list, engine.ReadError("read the log of a web hook", err)
 }
 
-// Progress is what has been done for a hook.
+// Progress records the work done for a hook.
 type Progress struct {
 	Key
 	Results []Result `cbor:"3,keyasint,omitempty"`

@@ -34,7 +34,7 @@ type Key struct {
 	ID      int64 `cbor:"2,keyasint" json:"-"`
 }
 
-// Settings are what the owner of a hook chooses.
+// Settings holds the options that the owner of a hook chooses.
 type Settings struct {
 	Key
 	Name    string   `cbor:"3,keyasint" json:"name"`
