@@ -18,7 +18,7 @@ TOOL := GOGC=400 GOMEMLIMIT=3GiB $(GO)
 SCRATCH ?= $(shell findmnt -bnf -o AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e9 && !/noexec/ {print "/dev/shm"}')
 TEST    := $(if $(SCRATCH),TMPDIR=$(SCRATCH)) $(GO) test -json -vet=off
 # ALLOWED_SKIPS names a file of the only tests that may be skipped, as in CI.
-REPORT  := $(GO) run ./internal/testreport $(if $(ALLOWED_SKIPS),-allow $(ALLOWED_SKIPS)) $(MAKE) --no-print-directory
+REPORT  := $(GO) run ./internal/testkit/testreport $(if $(ALLOWED_SKIPS),-allow $(ALLOWED_SKIPS)) $(MAKE) --no-print-directory
 # Tests wait about half of their time, so two run on each core.
 JOBS    ?= $(shell echo $$((2 * $$(nproc))))
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"trivet/app/wire"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 // MaxSource is the size limit in bytes of a source file, and of a program with its source map.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"trivet/app/child/bundle"
-	"trivet/internal/need"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
+	"trivet/internal/testkit/need"
 )
 
 func onDisk(t *testing.T, sources files) string {

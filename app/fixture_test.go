@@ -18,7 +18,7 @@ import (
 
 	"trivet/app/monitor"
 	"trivet/egress"
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 var childBinary string

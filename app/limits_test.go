@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func TestSandbox(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func readText(t *testing.T, path ...string) string {

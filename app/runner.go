@@ -17,7 +17,7 @@ import (
 
 	"trivet/app/monitor"
 	"trivet/app/wire"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"trivet/egress"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func TestBuildErrors(t *testing.T) {

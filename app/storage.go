@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 const (

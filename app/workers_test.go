@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 func TestCaches(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"strings"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 )
 
 // maxBearerMessage replaces [MaxMessageLength] for tokens, which may list many groups.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 )
 
 // TokenIssuer is Trivet's own OAuth provider.

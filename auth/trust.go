@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"trivet/internal/pemtext"
+	"trivet/internal/base/pemtext"
 )
 
 // ClientTLS returns a TLS configuration that trusts the PEM certificates in authorities, or the

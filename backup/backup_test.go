@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // state is what is backed up in these tests: parts by name.

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"testing"
 
-	"trivet/internal/need"
-	"trivet/internal/s3test"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/s3test"
 )
 
 func TestReadRange(t *testing.T) {

@@ -19,8 +19,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"trivet/internal/need"
-	"trivet/internal/pipenet"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/pipenet"
 )
 
 // cutting returns the URL of a proxy that breaks off every other response halfway.

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
-	"trivet/internal/s3test"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/s3test"
 )
 
 // cupboard is as much of S3 as a backup uses.

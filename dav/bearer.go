@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 )
 
 var errScope = problem{http.StatusForbidden, "<D:need-privileges/>",

@@ -14,7 +14,7 @@ import (
 
 	"trivet/auth"
 	"trivet/groupware"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 )
 

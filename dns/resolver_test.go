@@ -17,8 +17,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // zone serves records over UDP and TCP on one port of loopback, until the test ends.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"trivet/format/calendar"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"

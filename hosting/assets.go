@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"trivet/hosting/rules"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 // This file routes the requests of a deployment with a manifest, as Cloudflare does.

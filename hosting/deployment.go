@@ -13,7 +13,7 @@ import (
 	"trivet/hosting/archive"
 	"trivet/hosting/rules"
 	"trivet/hosting/static"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/storage"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 )
 
 func TestUpstreamWithOwnCertificate(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"trivet/imap/internal/command"
-	"trivet/internal/mailconn"
+	"trivet/internal/protocol/mailconn"
 )
 
 // authenticate answers AUTHENTICATE (RFC 9051 section 6.2.2), with an initial response if the client

@@ -16,7 +16,7 @@ import (
 	"github.com/emersion/go-imap/v2/imapclient"
 	"github.com/xdg-go/scram"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestGoIMAPClient is a round of what a mail program does, with the client of go-imap/v2, whose parser

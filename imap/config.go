@@ -11,7 +11,7 @@ import (
 	"trivet/auth"
 	"trivet/imap/internal/edit"
 	"trivet/imap/wire"
-	"trivet/internal/mailconn"
+	"trivet/internal/protocol/mailconn"
 	"trivet/storage"
 )
 

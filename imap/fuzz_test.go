@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"trivet/auth"
-	"trivet/internal/mailconn"
+	"trivet/internal/protocol/mailconn"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // recent returns which UIDs have \Recent in a session.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"trivet/auth"
 	"trivet/imap/internal/recent"
-	"trivet/internal/mailconn"
+	"trivet/internal/protocol/mailconn"
 )
 
 // ErrServerClosed is returned by Serve after Shutdown.

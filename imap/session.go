@@ -13,7 +13,7 @@ import (
 	"trivet/imap/internal/selection"
 	"trivet/imap/internal/urlauth"
 	"trivet/imap/wire"
-	"trivet/internal/mailconn"
+	"trivet/internal/protocol/mailconn"
 )
 
 // state is a session's protocol state (RFC 9051 section 3). States are bits so that a command can

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // TestPipelining: commands sent at once are answered in order, and not line by line.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestTranscripts plays testdata/*.txt, each on a server of its own with the account ann@example.org

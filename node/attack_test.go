@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/auth"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/pgwire"
 	"trivet/storage"
 	"trivet/storage/storagetest"

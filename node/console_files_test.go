@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"trivet/auth"
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 	"trivet/storage"

@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"trivet/auth"
-	"trivet/internal/restore"
-	"trivet/internal/sieveadmin"
+	sieveadmin "trivet/internal/mail/sieve/part"
+	"trivet/internal/storage/restore"
 	"trivet/node/backups"
 	"trivet/node/control"
 	"trivet/node/journal"

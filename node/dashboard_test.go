@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/health"
 )
 

@@ -1,13 +1,13 @@
 package node
 
 import (
-	"trivet/internal/jmap"
-	"trivet/internal/jmap/blobs"
-	"trivet/internal/jmap/jmapcontacts"
-	"trivet/internal/jmap/jmapmail"
-	"trivet/internal/jmap/jmappush"
-	"trivet/internal/jmap/sending"
-	"trivet/internal/jmap/settings"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/protocol/jmap/blobs"
+	"trivet/internal/protocol/jmap/jmapcontacts"
+	"trivet/internal/protocol/jmap/jmapmail"
+	"trivet/internal/protocol/jmap/jmappush"
+	"trivet/internal/protocol/jmap/sending"
+	"trivet/internal/protocol/jmap/settings"
 )
 
 // newJMAPServer returns the JMAP server with its modules.

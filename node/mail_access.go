@@ -8,10 +8,10 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
-	"trivet/internal/jmap"
-	"trivet/internal/mailconn"
-	"trivet/internal/managesieve"
-	"trivet/internal/pop3"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/protocol/mailconn"
+	"trivet/internal/protocol/managesieve"
+	"trivet/internal/protocol/pop3"
 	"trivet/node/config"
 	"trivet/storage"
 )

@@ -12,7 +12,7 @@ import (
 
 	davmigrate "trivet/dav/migrate"
 	"trivet/imap/migrate"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"

@@ -12,9 +12,9 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
-	"trivet/internal/jmap/jmappush"
 	"trivet/internal/mail"
-	"trivet/internal/mailconn"
+	"trivet/internal/protocol/jmap/jmappush"
+	"trivet/internal/protocol/mailconn"
 	"trivet/node/access"
 	"trivet/node/alerts"
 	"trivet/node/antispam"

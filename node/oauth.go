@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"trivet/hosting"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/node/cluster"
 	"trivet/web"
 )

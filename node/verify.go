@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/storage"

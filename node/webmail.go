@@ -1,7 +1,7 @@
 package node
 
 import (
-	"trivet/internal/imageproxy"
+	"trivet/internal/mail/imageproxy"
 	"trivet/node/antispam"
 	"trivet/node/transfer"
 	"trivet/web/fetching"

@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"trivet/internal/postgres"
+	"trivet/internal/testkit/postgres"
 	"trivet/pgsql"
 	"trivet/pgwire"
 	"trivet/storage/storagetest"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestRealApplications loads the schemas of Roundcube and PowerDNS, as Debian ships them for

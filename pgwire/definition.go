@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"trivet/internal/reshape"
+	"trivet/internal/pgsql/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/ddl"

@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
-	"trivet/internal/reshape"
+	"trivet/internal/pgsql/reshape"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/pgsql/schema"
 	"trivet/storage"
 	"trivet/storage/database"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/dialect"
-	"trivet/internal/pgsetting"
+	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"

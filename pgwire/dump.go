@@ -3,7 +3,7 @@ package pgwire
 import (
 	"slices"
 
-	"trivet/internal/portable"
+	"trivet/internal/pgsql/portable"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
 	"trivet/storage"

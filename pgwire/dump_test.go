@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
-	"trivet/internal/postgres"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/postgres"
 )
 
 // programs runs PostgreSQL's client programs against Trivet and a real server.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/routine"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"

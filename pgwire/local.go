@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"trivet/auth"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"

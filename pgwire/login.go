@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"trivet/auth"
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/storage"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // These tests are of statements that must not lose rows or objects and report success.

@@ -3,7 +3,7 @@ package pgwire
 import (
 	"strings"
 
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql/schema"
 	"trivet/storage"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage/database"
 )
 

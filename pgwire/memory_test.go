@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage/database"
 )
 

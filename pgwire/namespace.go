@@ -3,7 +3,7 @@ package pgwire
 import (
 	"slices"
 
-	"trivet/internal/pgsetting"
+	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/types"
 	"trivet/storage"
 	"trivet/storage/database"

@@ -22,9 +22,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/auth"
-	"trivet/internal/await"
-	"trivet/internal/need"
-	"trivet/internal/pipenet"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/pipenet"
 	"trivet/storage"
 	"trivet/storage/database"
 	"trivet/storage/storagetest"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/need"
-	"trivet/internal/postgres"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/postgres"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/need"
-	"trivet/internal/postgres"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/postgres"
 )
 
 // The results of functions and triggers are compared with PostgreSQL's in pgsql/testdata.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"trivet/internal/pgsetting"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/pgsetting"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"

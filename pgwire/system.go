@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/pgsetting"
+	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/pgddl"
-	"trivet/internal/reshape"
+	"trivet/internal/pgsql/pgddl"
+	"trivet/internal/pgsql/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

@@ -1,7 +1,7 @@
 package pgwire
 
 import (
-	"trivet/internal/textsearch"
+	"trivet/internal/pgsql/textsearch"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 	"trivet/pgwire/catalog"

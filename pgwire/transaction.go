@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

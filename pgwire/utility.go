@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/pgsetting"
+	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"trivet/internal/decimal"
+	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 	"trivet/storage"

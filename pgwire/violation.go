@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/routine"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // nothing is a state machine that costs nothing, so that a benchmark shows the node alone.

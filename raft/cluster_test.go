@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // authority signs the certificates of a test's cluster.

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 func TestNothingIsKeptBelowTheReserve(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // TestEveryAcknowledgedProposalSurvivesItsLeader kills the leader, again and again, under proposals at every node.

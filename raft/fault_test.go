@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 func TestApplyErrorIsAFaultAndNeverAnAnswer(t *testing.T) {

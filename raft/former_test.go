@@ -9,8 +9,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // TestARemovedNodeGetsNothing removes a node whose certificate stays good: what it has open is cut, and it is let in to

@@ -9,7 +9,7 @@ import (
 
 	wal "github.com/hashicorp/raft-wal"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/test/powercut"
 )
 

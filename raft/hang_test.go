@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // TestALeaderWhoseDiskHangsIsReplaced has fsync, or apply, not return on the leader. It is not ready, another one leads, and

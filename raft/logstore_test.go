@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // openTestLog opens the log in cfg.Dir without a node.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // ledger is a state machine that keeps every entry, in memory and, when persisted, in a file. Applying answers the number of

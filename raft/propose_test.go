@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	hraft "github.com/hashicorp/raft"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // gated applies only while its gate is open.

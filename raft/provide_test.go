@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 var _ Provider = (*ledger)(nil)

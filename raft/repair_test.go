@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 var _ Mendable = (*ledger)(nil)

@@ -13,7 +13,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/metadb"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/test/powercut"
 )
 

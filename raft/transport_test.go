@@ -8,7 +8,7 @@ import (
 
 	hraft "github.com/hashicorp/raft"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // clogged is a connection that carries a megabyte, and then says so and takes no more until it is closed.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // TestNoStateForAnOlderRelease has a node of an earlier level need the state: it is refused until the node is upgraded.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/submit"
-	"trivet/internal/mailtrace"
 	"trivet/spf/dmarc"
 	"trivet/storage/message"
 )

@@ -18,9 +18,9 @@ import (
 
 	gosmtp "github.com/emersion/go-smtp"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
-	"trivet/internal/pipenet"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/pipenet"
 )
 
 // talk sends text and returns what the server answers until it closes.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // replyTimeout is how long a test waits for a reply that must come.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // BenchmarkFewLessons prints what a model does after few lessons. At every 400th message of the

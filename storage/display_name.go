@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/storage/engine"
 )
 

@@ -21,7 +21,7 @@ import (
 
 	"github.com/letsencrypt/pebble/v2/ca"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // newACMENode is a node whose DNS is a zone of the test, and an authority that finds it.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // until gets a page until it says something that is done meanwhile.

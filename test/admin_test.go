@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // form is a form of the administration, by the action that it asks for.

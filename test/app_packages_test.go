@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/tools/txtar"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // openSite is like open for pages that may have no main element.

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // places are addresses of this machine that are not on loopback as far as a node can tell: clients from

@@ -19,7 +19,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestBenchIMAP measures this server beside Dovecot: the same messages, the same client, in one run. It takes minutes, so that

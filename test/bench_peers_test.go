@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestBenchPeers prints the table of docs/performance.md: each load on Trivet and on a peer, in

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // What a large state may cost.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"trivet/internal/s3test"
+	"trivet/internal/testkit/s3test"
 )
 
 // BenchmarkShipAndTier measures deliveries in turns on a plain node, and on one that ships its

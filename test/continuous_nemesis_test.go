@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/s3test"
+	"trivet/internal/testkit/s3test"
 )
 
 // runAgainst runs a command with the credentials of an S3 server.

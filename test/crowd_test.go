@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // What these tests hold the process to. They are limits that it cannot reach by accident, not measurements: a

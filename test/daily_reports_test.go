@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage/message"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // davPhone syncs a calendar: sync-collection, then multiget by the hundred.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 const davBook = "/dav/addressbooks/" + davAnn + "/contacts/"

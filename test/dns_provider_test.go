@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/knot"
+	"trivet/internal/testkit/knot"
 )
 
 // With a DNS provider given to one node, any leader publishes keys and gets a wildcard certificate.

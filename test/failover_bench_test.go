@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // BenchmarkFailover kills the leader of three nodes 20 times, and hands

@@ -19,8 +19,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/oauth2"
 
-	"trivet/internal/need"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/testkit/need"
 )
 
 const fetchingPage = "/mail/fetching"

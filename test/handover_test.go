@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/mailconn/conntest"
+	"trivet/internal/protocol/mailconn/conntest"
 )
 
 // startSocketStore mocks systemd's file descriptor store. It returns the notification socket, and

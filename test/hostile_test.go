@@ -12,7 +12,7 @@ import (
 
 	"github.com/emersion/go-imap/v2"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // memoryLimit is what the process may have taken at its peak after all of the

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // A Dovecot with the prefix "INBOX." serves an exported Maildir. It hangs up at a message that it

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/jmap"
-	"trivet/internal/jmap/jmaptest"
-	"trivet/internal/need"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/protocol/jmap/jmaptest"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // jmapPeer is ann's account on a server, by JMAP and IMAP. {{A}} is its accountId argument.

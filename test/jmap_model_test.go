@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/jmap"
-	"trivet/internal/need"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/testkit/need"
 )
 
 // TestJMAPModel changes mail by IMAP, SMTP and JMAP on random nodes, and kills leaders during

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/jmap/jmaptest"
+	"trivet/internal/protocol/jmap/jmaptest"
 )
 
 // startPushService sets {{push}} to the URL of a push service. It returns the environment in which a

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/jmap"
-	"trivet/internal/jmap/jmaptest"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/protocol/jmap/jmaptest"
 )
 
 func TestJMAPJam(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestMailModel fills an account at random, and expects the model's threads and the model's hits

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // ourOwn are the messages of which we tell something else than Dovecot 2.3 does, the items, and why. In all else, and in all

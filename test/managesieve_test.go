@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/mailconn/conntest"
-	"trivet/internal/need"
+	"trivet/internal/protocol/mailconn/conntest"
+	"trivet/internal/testkit/need"
 )
 
 // loginSieve logs in as ann and expects a response.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 const movingPage = "/mail/settings/moving"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func testMutt(t *testing.T, d *demo)    { muttRound(t, d, "mutt") }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/test/powercut"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // network is a bridge with a network namespace for each node, in which the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // The library oauth4webapi knows only the URL of the calendars. Its user logs in with Chromium

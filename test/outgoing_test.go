@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestAdministratorsDay: addresses as they are copied, a domain that comes and goes, where a message went, and a smarthost.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // serviceID is the user and group of a service in these tests.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestBenchPages logs the node's processor time for a page, in turns with another binary.

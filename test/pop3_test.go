@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/mailconn/conntest"
-	"trivet/internal/need"
+	"trivet/internal/protocol/mailconn/conntest"
+	"trivet/internal/testkit/need"
 )
 
 // newAccessNode starts a node with POP3 and ManageSieve, and returns the file of its authority.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // outboundMessages is how many messages of 5 KB BenchmarkOutbound sends, by default.

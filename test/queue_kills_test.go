@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // assassin kills, at the moment it is armed for, the node of a cluster that holds the lease of what a sink is

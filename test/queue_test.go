@@ -19,8 +19,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // queueRounds is how often the tests of the queue kill a node, and queueSize how

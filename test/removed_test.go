@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/knot"
+	"trivet/internal/testkit/knot"
 )
 
 func TestRemovedReturnWhole(t *testing.T) {

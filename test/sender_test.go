@@ -16,7 +16,7 @@ import (
 	"github.com/emersion/go-imap/v2/imapclient"
 	msgauth "github.com/emersion/go-msgauth/dkim"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // senderKey signs for the domains of the test.

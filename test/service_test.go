@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // logs reports whether a quiet node has written something into its log.

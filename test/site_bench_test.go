@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // siteServer is one of those that are compared.

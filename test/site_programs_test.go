@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // siteProgram runs a server until the test ends, and returns its process id once it listens.

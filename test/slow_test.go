@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestSlowLink has nodes that reach each other over a thin line. What fills it keeps no heartbeat waiting, so the same node goes on

@@ -28,7 +28,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestBenchSQL measures the databases, beside rqlite where TRIVET_BENCH_RQLITED

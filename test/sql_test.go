@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // sqlAnswer is what POST /api/v1/sql says.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // driverSetup returns an environment variable and the command of a driver's test program, or skips

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestBenchOutbox sends equal signed messages to a local sink, by SMTP submission and by one INSERT each.

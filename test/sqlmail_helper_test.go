@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // mailShop is a node whose databases send to the mail server of far.example.

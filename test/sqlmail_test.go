@@ -15,7 +15,7 @@ import (
 
 	msgauth "github.com/emersion/go-msgauth/dkim"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func TestSQLMailDialects(t *testing.T) {

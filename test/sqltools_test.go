@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // nodeTools are the versions that testdata/sqltools/node.js was written for.

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"trivet/auth"
-	"trivet/internal/idptest"
-	"trivet/internal/need"
+	"trivet/internal/testkit/idptest"
+	"trivet/internal/testkit/need"
 )
 
 // recipe holds the commands of one section of the manual's recipes that have not been run yet.

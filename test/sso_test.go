@@ -21,7 +21,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/oauth2"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // beside runs a server until stop, or the end of the test.

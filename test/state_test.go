@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 // TestReplayOfTheWholeLog throws the state away and has the log make it again.

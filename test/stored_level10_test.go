@@ -3,7 +3,7 @@ package test
 import (
 	"strings"
 
-	"trivet/internal/jmap/jmaptest"
+	"trivet/internal/protocol/jmap/jmaptest"
 )
 
 const storedDesk = "desk@" + domain

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // newSubmissionNode is a node with the listeners of users, that sends nothing out,

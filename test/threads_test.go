@@ -10,7 +10,7 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // threadIDs returns the THREADIDs of a mailbox of ann.

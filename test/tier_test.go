@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"trivet/internal/need"
-	"trivet/internal/s3test"
+	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/s3test"
 )
 
 // tierNode is a node whose commands can reach an S3 server.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // A domain that tries MTA-STS out, and whose server fails the TLS it offers, gets its mail in clear; a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // newTLSNode is a node with the listeners that have TLS, and a file with the

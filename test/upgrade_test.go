@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // newestLevel is storage.Level.

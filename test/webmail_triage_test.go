@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/emersion/go-imap/v2"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 )
 
 // tasksIn waits until a mailbox has exactly some tasks; "*" follows one that is starred.

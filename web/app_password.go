@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"trivet/auth"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"trivet/internal/tier"
+	"trivet/internal/storage/tier"
 	"trivet/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"trivet/auth"
-	"trivet/internal/httplog"
+	"trivet/internal/base/httplog"
 	"trivet/web/keepalive"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // serve starts a server on loopback and returns its URL.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 )
 
 // clientOAuth describes the OAuth provider in the autoconfig document.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/retryafter"
+	"trivet/internal/base/retryafter"
 )
 
 const (

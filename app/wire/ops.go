@@ -3,7 +3,7 @@ package wire
 import (
 	"time"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 // Command is the command-line argument that runs the binary as a child.

@@ -11,7 +11,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"trivet/auth"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"trivet/auth"
-	"trivet/internal/idptest"
+	"trivet/internal/testkit/idptest"
 )
 
 var today = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"trivet/auth"
-	"trivet/internal/idptest"
+	"trivet/internal/testkit/idptest"
 )
 
 type mockClaims = idptest.Claims

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 )

@@ -14,8 +14,8 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/datadir"

@@ -10,8 +10,8 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/cmd/trivet/dbmailcmd"
-	"trivet/internal/dialect"
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
+	"trivet/internal/pgsql/dialect"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"

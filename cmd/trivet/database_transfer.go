@@ -17,7 +17,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/node/transfer"
 	"trivet/storage/sqlfile"
 	"trivet/web/sql"

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 	"trivet/raft"

@@ -5,7 +5,7 @@ import (
 	_ "embed"
 	"encoding/json"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/node/config"
 )
 

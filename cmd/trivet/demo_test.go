@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/nodetest"

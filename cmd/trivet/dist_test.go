@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestServiceNeverGivesUp holds what the unit says about a node that cannot start: it is started

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/imap/migrate"
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/node/config"
 	"trivet/node/transfer"
 )

@@ -19,8 +19,8 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/format/textfile"
 	"trivet/imap/migrate"
-	"trivet/internal/printable"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/printable"
 	"trivet/node/config"
 	"trivet/node/transfer"
 )

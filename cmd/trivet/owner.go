@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"trivet/internal/owner"
+	"trivet/internal/storage/owner"
 	"trivet/node/control"
 	"trivet/node/datadir"
 )

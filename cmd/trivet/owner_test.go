@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"trivet/internal/need"
-	"trivet/internal/owner"
+	"trivet/internal/storage/owner"
+	"trivet/internal/testkit/need"
 	"trivet/node/datadir"
 )
 

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // An FTS5 table without content cannot be copied. The rest is, and the command says so.

@@ -16,7 +16,7 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/reserve"
+	"trivet/internal/storage/reserve"
 	"trivet/node"
 	"trivet/node/backups"
 	"trivet/node/config"

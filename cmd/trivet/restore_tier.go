@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"trivet/backup"
-	"trivet/internal/reserve"
-	"trivet/internal/tier"
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/reserve"
+	"trivet/internal/storage/tier"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/datadir"

@@ -23,7 +23,7 @@ import (
 	"trivet/cmd/trivet/sitecmd"
 	"trivet/cmd/trivet/spamcmd"
 	"trivet/cmd/trivet/ssocmd"
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/node/datadir"
 )
 

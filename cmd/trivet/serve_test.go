@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/replica"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // A package that exceeds one of these limits, without its tests, must be split.

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/pgsql/syntax"
 	"trivet/storage/database"
 )

@@ -23,7 +23,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/node/transfer"
 	"trivet/pgsql/syntax"
 	"trivet/storage"

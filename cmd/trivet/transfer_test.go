@@ -13,7 +13,7 @@ import (
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/certs"
 	"trivet/node/nodetest"
 	"trivet/pgwire"

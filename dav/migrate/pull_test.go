@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"trivet/groupware"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage/storagetest"
 )
 

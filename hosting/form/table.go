@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"trivet/hosting/rules"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 )
 

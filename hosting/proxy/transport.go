@@ -11,7 +11,7 @@ import (
 
 	"trivet/hosting/fastcgi"
 	"trivet/hosting/rules"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 )
 
 // Dial connects to an upstream, or returns an error if the address is not allowed.

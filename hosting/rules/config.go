@@ -15,7 +15,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"trivet/egress"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 )
 
 const (

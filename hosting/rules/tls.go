@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"slices"
 
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 )
 
 // parseTLS sets r.TLS if the rule says which certificates its upstreams have.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"trivet/imap"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func TestExportNamesWhatItDrops(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
 
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 )
 
 // maxHangUps is how often in a row a source may end the connection without sending a message.

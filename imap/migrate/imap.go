@@ -21,7 +21,7 @@ import (
 	"github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-imap/v2/imapclient"
 
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 	"trivet/storage"
 )
 

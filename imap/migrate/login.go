@@ -11,7 +11,7 @@ import (
 	"github.com/emersion/go-imap/v2"
 	"github.com/emersion/go-sasl"
 
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 )
 
 // logIn logs in with s.secret, which is a password or an access token.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
 )
 
 func sourceAt(t *testing.T, url string) *IMAP {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"trivet/imap"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 	"trivet/imap/thread"
 	"trivet/internal/mail/filter"
 	"trivet/internal/mail/find"
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 	"trivet/storage/message"
 )

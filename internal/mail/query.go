@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/filter"
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 )
 
 // prefReturned lists the messages whose snooze ended last, oldest first. A line has the content

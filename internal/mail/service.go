@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"trivet/internal/mail/emails"
+	"trivet/internal/mail/mailindex"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/mail/submit"
-	"trivet/internal/mailindex"
 	"trivet/storage"
 )
 

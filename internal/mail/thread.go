@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/node/sites"
 	"trivet/storage"
 )

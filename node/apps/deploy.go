@@ -13,7 +13,7 @@ import (
 	"trivet/app"
 	"trivet/app/child/builtin"
 	"trivet/hosting"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/node/sites"
 	"trivet/storage"
 )

@@ -15,7 +15,7 @@ import (
 	"trivet/app/monitor"
 	"trivet/hosting"
 	"trivet/hosting/sitelog"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/node/sites"
 	"trivet/storage"
 )

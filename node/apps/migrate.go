@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"trivet/hosting"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/node/journal"
 	"trivet/node/sites"
 	"trivet/storage"

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"trivet/app"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/node/sites"
 	"trivet/storage"
 )

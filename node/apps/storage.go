@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"trivet/internal/appstore"
+	"trivet/internal/app/appstore"
 )
 
 // sweepInterval is how often the leader deletes the expired values of KV.

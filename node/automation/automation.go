@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/feature/querymail"
+	"trivet/internal/feature/webhook"
 	"trivet/internal/mail/submit"
-	"trivet/internal/querymail"
-	"trivet/internal/webhook"
 	"trivet/node/clock"
 	"trivet/node/control"
 	"trivet/node/outbound"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/querymail"
+	"trivet/internal/feature/querymail"
 	"trivet/node/replica"
 )
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"net/mail"
 
+	"trivet/internal/feature/querymail"
+	"trivet/internal/feature/webhook"
 	"trivet/internal/mail/compose"
-	"trivet/internal/querymail"
-	"trivet/internal/webhook"
 	"trivet/node/health"
 	"trivet/node/outbound"
 	"trivet/web"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/querymail"
+	"trivet/internal/feature/querymail"
 	"trivet/node/control"
 	"trivet/storage"
 )

@@ -3,7 +3,7 @@ package automation
 import (
 	"context"
 
-	"trivet/internal/webhook"
+	"trivet/internal/feature/webhook"
 	"trivet/node/control"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"trivet/backup"
-	"trivet/internal/owner"
+	"trivet/internal/storage/owner"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"

@@ -16,9 +16,9 @@ import (
 	"modernc.org/sqlite/vfs"
 
 	"trivet/backup"
-	"trivet/internal/pagepatch"
-	"trivet/internal/reserve"
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/pagepatch"
+	"trivet/internal/storage/reserve"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/datadir"
 	"trivet/storage"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/internal/reserve"
+	"trivet/internal/storage/reserve"
 	"trivet/node/clock"
 	"trivet/storage/search"
 )

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/internal/need"
-	"trivet/internal/pagepatch"
+	"trivet/internal/storage/pagepatch"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/internal/restore"
+	"trivet/internal/storage/restore"
 	"trivet/node/control"
 	"trivet/storage"
 	"trivet/web"

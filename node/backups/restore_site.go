@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"trivet/internal/restore"
+	"trivet/internal/storage/restore"
 	"trivet/node/control"
 	"trivet/storage"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"trivet/backup"
-	"trivet/internal/pagepatch"
-	"trivet/internal/reserve"
+	"trivet/internal/storage/pagepatch"
+	"trivet/internal/storage/reserve"
 	"trivet/storage"
 )
 

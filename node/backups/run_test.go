@@ -12,7 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/backup"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/health"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/internal/pagepatch"
+	"trivet/internal/storage/pagepatch"
 	"trivet/node/control"
 	"trivet/storage"
 )

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"trivet/backup"
-	"trivet/internal/tier"
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/tier"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/control"
 )
 

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"trivet/internal/retryafter"
+	"trivet/internal/base/retryafter"
 	"trivet/storage"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	acmeprotocol "github.com/mholt/acmez/v3/acme"
 
-	"trivet/internal/dnsprovider"
+	"trivet/node/internal/dnsprovider"
 )
 
 const (

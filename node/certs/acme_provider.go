@@ -9,8 +9,8 @@ import (
 	"github.com/mholt/acmez/v3"
 	acmeprotocol "github.com/mholt/acmez/v3/acme"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/clock"
+	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
 

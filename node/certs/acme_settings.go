@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pemtext"
+	"trivet/internal/base/pemtext"
 	"trivet/node/control"
 	"trivet/storage"
 )

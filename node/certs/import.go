@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"trivet/internal/pemtext"
+	"trivet/internal/base/pemtext"
 	"trivet/storage"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"trivet/internal/pemtext"
+	"trivet/internal/base/pemtext"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/storage"

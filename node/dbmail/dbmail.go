@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/feature/sqlmail"
 	"trivet/internal/mail/submit"
-	"trivet/internal/sqlmail"
 	"trivet/node/health"
 	"trivet/node/replica"
 	"trivet/node/sites"

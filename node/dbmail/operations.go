@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"trivet/internal/sqlmail"
+	"trivet/internal/feature/sqlmail"
 	"trivet/node/control"
 )
 

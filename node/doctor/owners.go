@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"trivet/internal/owner"
+	"trivet/internal/storage/owner"
 	"trivet/node/health"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/node/health"
 )
 

@@ -3,8 +3,8 @@ package fetching
 import (
 	"context"
 
-	"trivet/internal/fetch"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/feature/fetch"
 	"trivet/node/control"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/fetch"
+	"trivet/internal/feature/fetch"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
 	"trivet/node/antispam"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"trivet/internal/fetch"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/feature/fetch"
 	"trivet/node/clock"
 	"trivet/node/control"
 	"trivet/storage"

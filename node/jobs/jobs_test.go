@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/storage"
 )
 

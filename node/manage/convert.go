@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"trivet/internal/convert"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/convert"
+	"trivet/internal/pgsql/dialect"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/pgwire"

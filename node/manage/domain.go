@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/storage"
 )

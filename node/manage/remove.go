@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/storage"
 	"trivet/storage/directory"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"trivet/imap"
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/storage"
 	"trivet/storage/directory"

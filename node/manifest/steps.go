@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/node/antispam"
 	"trivet/node/control"
 	"trivet/node/manage"

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/nodetest"
 	"trivet/storage"
 	"trivet/web"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 	"trivet/node/nodetest"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/node/journal"
 	"trivet/storage"
 	"trivet/web"

@@ -9,7 +9,7 @@ import (
 	"math/big"
 	"time"
 
-	"trivet/internal/pemtext"
+	"trivet/internal/base/pemtext"
 )
 
 // NewKey generates an ECDSA P-256 key.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/reserve"
+	"trivet/internal/storage/reserve"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/node/transfer"

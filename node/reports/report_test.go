@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/nodetest"

@@ -9,7 +9,7 @@ import (
 	"net/http"
 
 	"trivet/hosting"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"

@@ -16,7 +16,7 @@ import (
 	"trivet/hosting/form"
 	"trivet/hosting/rules"
 	"trivet/hosting/sitelog"
-	"trivet/internal/sqlmail"
+	"trivet/internal/feature/sqlmail"
 	"trivet/node/antispam"
 	"trivet/node/outbound"
 	"trivet/node/replica"

@@ -13,7 +13,7 @@ import (
 
 	"trivet/hosting"
 	"trivet/hosting/rules"
-	"trivet/internal/sqlmail"
+	"trivet/internal/feature/sqlmail"
 	"trivet/node/outbound"
 	"trivet/smtp"
 	"trivet/spam"

@@ -9,7 +9,7 @@ import (
 	"trivet/hosting"
 	"trivet/hosting/form"
 	"trivet/hosting/rules"
-	"trivet/internal/sqlmail"
+	"trivet/internal/feature/sqlmail"
 	"trivet/storage"
 )
 

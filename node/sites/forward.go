@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"trivet/hosting/forward"
-	"trivet/internal/httplog"
+	"trivet/internal/base/httplog"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"

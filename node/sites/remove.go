@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"trivet/hosting"
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/storage"

@@ -10,7 +10,7 @@ import (
 	"maps"
 	"net/http"
 
-	"trivet/internal/restore"
+	"trivet/internal/storage/restore"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"trivet/hosting"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/storage"
 )
 

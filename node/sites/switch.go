@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"trivet/hosting/sitelog"
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 	"trivet/node/config"
 	"trivet/node/journal"
 	"trivet/storage"

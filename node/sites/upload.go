@@ -12,8 +12,8 @@ import (
 
 	"trivet/app"
 	"trivet/hosting/archive"
-	"trivet/internal/project"
-	"trivet/internal/workers"
+	"trivet/internal/app/project"
+	"trivet/internal/app/workers"
 	"trivet/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"trivet/auth"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/node/control"
 	"trivet/storage"
 	"trivet/storage/directory"

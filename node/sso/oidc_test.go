@@ -11,7 +11,7 @@ import (
 
 	"trivet/auth"
 	"trivet/auth/openid"
-	"trivet/internal/idptest"
+	"trivet/internal/testkit/idptest"
 	"trivet/node/control"
 	"trivet/storage"
 )

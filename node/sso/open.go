@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"trivet/auth"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/node/control"
 	"trivet/storage"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"trivet/auth"
-	"trivet/internal/idptest"
+	"trivet/internal/testkit/idptest"
 	"trivet/node/control"
 	"trivet/storage"
 	"trivet/storage/identity"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"trivet/backup"
-	"trivet/internal/tier"
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/tier"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"

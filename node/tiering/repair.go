@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"trivet/backup"
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/backups"
 	"trivet/node/control"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"trivet/internal/tier"
-	"trivet/internal/tier/bucket"
+	"trivet/internal/storage/tier"
+	"trivet/internal/storage/tier/bucket"
 	"trivet/node/backups"
 	"trivet/node/clock"
 	"trivet/node/jobs"

@@ -14,7 +14,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/imap/migrate"
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"

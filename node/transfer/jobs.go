@@ -17,8 +17,8 @@ import (
 	"github.com/emersion/go-imap/v2"
 
 	"trivet/imap/migrate"
-	"trivet/internal/fetch"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/feature/fetch"
 	"trivet/node/replica"
 	"trivet/smtp/queue"
 	"trivet/storage"

@@ -3,7 +3,7 @@ package transfer
 import (
 	"context"
 
-	"trivet/internal/reserve"
+	"trivet/internal/storage/reserve"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"

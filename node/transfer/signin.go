@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"trivet/internal/fetch"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/feature/fetch"
 	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail"

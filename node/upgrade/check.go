@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"trivet/backup"
-	"trivet/internal/reserve"
+	"trivet/internal/storage/reserve"
 	"trivet/node/backups"
 	"trivet/node/control"
 	"trivet/node/integrity"

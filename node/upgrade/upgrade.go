@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"trivet/internal/owner"
+	"trivet/internal/storage/owner"
 	"trivet/node/datadir"
 	"trivet/node/transfer"
 )

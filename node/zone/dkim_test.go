@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/certs"
 	"trivet/node/cluster"
 	"trivet/node/config"

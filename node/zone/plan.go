@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/cluster"
+	"trivet/node/internal/dnsprovider"
 	"trivet/web"
 )
 

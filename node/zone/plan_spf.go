@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/dnsprovider"
+	"trivet/node/internal/dnsprovider"
 )
 
 // maxSPFLookups is the number of terms that query the DNS above which an SPF record fails for all

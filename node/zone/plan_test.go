@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/cluster"
+	"trivet/node/internal/dnsprovider"
 	"trivet/node/nodetest"
 	"trivet/web"
 )

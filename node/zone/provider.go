@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/control"
+	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/control"
 	"trivet/node/health"
+	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 	"trivet/web"
 )

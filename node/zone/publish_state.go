@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/clock"
 	"trivet/node/cluster"
+	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
 

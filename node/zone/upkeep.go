@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/dnsprovider"
 	"trivet/node/clock"
+	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
 

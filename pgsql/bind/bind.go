@@ -3,8 +3,8 @@ package bind
 import (
 	"time"
 
-	"trivet/internal/pgrewrite"
-	"trivet/internal/routine"
+	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"

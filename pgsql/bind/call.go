@@ -3,7 +3,7 @@ package bind
 import (
 	"strings"
 
-	"trivet/internal/pgfunc"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"

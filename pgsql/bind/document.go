@@ -3,8 +3,8 @@ package bind
 import (
 	"strings"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/pgrewrite"
-	"trivet/internal/routine"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )

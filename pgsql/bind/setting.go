@@ -3,7 +3,7 @@ package bind
 import (
 	"strings"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"

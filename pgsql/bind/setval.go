@@ -3,7 +3,7 @@ package bind
 import (
 	"strings"
 
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )

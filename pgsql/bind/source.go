@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgrewrite"
-	"trivet/internal/routine"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

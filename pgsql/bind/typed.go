@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/pgrewrite"
-	"trivet/internal/pgsetting"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgfunc"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"

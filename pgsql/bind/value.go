@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/pgrewrite"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"

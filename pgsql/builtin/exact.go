@@ -3,7 +3,7 @@ package builtin
 import (
 	"strings"
 
-	"trivet/internal/pgfunc"
+	"trivet/internal/pgsql/pgfunc"
 )
 
 // exact holds the functions of package pgfunc, which work on the exact stored forms.

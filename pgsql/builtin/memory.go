@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"trivet/internal/pgfunc"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )

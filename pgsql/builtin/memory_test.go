@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // sampleSize is about the size of a large argument; slack is what any call may take.

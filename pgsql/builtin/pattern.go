@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"trivet/internal/pgfunc"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql/types"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/pgddl"
+	"trivet/internal/pgsql/pgddl"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"

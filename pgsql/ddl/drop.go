@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"

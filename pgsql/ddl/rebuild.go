@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/reshape"
+	"trivet/internal/pgsql/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgddl"
-	"trivet/internal/plpgsql"
-	"trivet/internal/routine"
+	"trivet/internal/pgsql/pgddl"
+	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

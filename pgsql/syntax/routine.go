@@ -1,7 +1,7 @@
 package syntax
 
 // The grammars of functions, procedures and triggers are in pgsql/ddl, and that of their bodies in
-// internal/plpgsql. Here their statements are only recognised.
+// internal/pgsql/plpgsql. Here their statements are only recognised.
 
 var routineObjects = NewKeywords("FUNCTION PROCEDURE ROUTINE TRIGGER")
 

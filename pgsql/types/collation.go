@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/decimal"
+	"trivet/internal/pgsql/decimal"
 )
 
 // Collations holds the orders of the exact types whose stored text does not sort like their

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"trivet/internal/decimal"
+	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
 )
 

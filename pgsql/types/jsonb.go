@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/decimal"
+	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
 )
 

@@ -1,6 +1,6 @@
 package types
 
-import "trivet/internal/textsearch"
+import "trivet/internal/pgsql/textsearch"
 
 // OIDs of the types of text search, which are among [Additional]. Their values are stored as the
 // text that PostgreSQL prints.

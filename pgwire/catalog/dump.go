@@ -3,7 +3,7 @@ package catalog
 import (
 	"strings"
 
-	"trivet/internal/portable"
+	"trivet/internal/pgsql/portable"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"

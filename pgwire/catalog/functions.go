@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/portable"
+	"trivet/internal/pgsql/portable"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

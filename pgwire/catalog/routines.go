@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/routine"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

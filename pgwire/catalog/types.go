@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/portable"
+	"trivet/internal/pgsql/portable"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"

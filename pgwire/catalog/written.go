@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/portable"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/portable"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"

@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )

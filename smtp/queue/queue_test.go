@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/spam"
 	"trivet/spam/sign"
 	"trivet/spam/threat"

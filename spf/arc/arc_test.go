@@ -17,7 +17,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/spf/dkim"
 )
 

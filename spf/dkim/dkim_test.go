@@ -19,7 +19,7 @@ import (
 	msgauth "github.com/emersion/go-msgauth/dkim"
 	"pgregory.net/rapid"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // records is DNS: a name without records does not exist, one with "!" does not

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/spf"
 	"trivet/spf/dkim"
 )

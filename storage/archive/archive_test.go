@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"

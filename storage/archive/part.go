@@ -3,7 +3,7 @@ package archive
 import (
 	"context"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"

@@ -8,8 +8,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/printable"
-	"trivet/internal/removal"
+	"trivet/internal/base/printable"
+	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )

@@ -8,7 +8,7 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/pgfunc"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql/builtin"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"trivet/internal/dialect"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/storage/internal/cptr"
 

@@ -5,7 +5,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"
 )

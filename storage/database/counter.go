@@ -4,7 +4,7 @@ import (
 	"context"
 	"maps"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 )
 
 // On the writer, a changed counter stays in memory, where no rollback reaches it, and is written

@@ -10,9 +10,9 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/pgfunc"
-	"trivet/internal/plpgsql"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/schema"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"

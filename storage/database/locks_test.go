@@ -9,7 +9,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // outsider runs each line as a statement, in another process, and prints what came of it.

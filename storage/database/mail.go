@@ -6,8 +6,8 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/mailview"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/storage/internal/cptr"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/mailview"
-	"trivet/internal/plpgsql"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/sqlfunc"
 )
 
 // contextual holds the functions that use the connection, by their names without the prefix.

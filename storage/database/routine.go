@@ -7,9 +7,9 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/plpgsql"
-	"trivet/internal/routine"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/routine"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"

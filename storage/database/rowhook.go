@@ -7,7 +7,7 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"

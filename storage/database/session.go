@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/internal/sqltext"
 
 	lib "modernc.org/sqlite/lib"

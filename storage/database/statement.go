@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/mailview"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/schema"
 
 	"modernc.org/libc"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // TestFailureAmongJobsWithoutSavepoints: a job that fails half way leaves nothing, and those

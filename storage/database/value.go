@@ -1,6 +1,6 @@
 package database
 
-import "trivet/internal/sqlfunc"
+import "trivet/internal/pgsql/sqlfunc"
 
 // Value is the value of a column or a parameter: nil, int64, float64, string or []byte. A parameter
 // may also be a bool.

@@ -11,7 +11,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // plainConn is a connection without an overlay, whose errors end the test.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/storage/internal/pages"
 	"trivet/storage/internal/turn"
 	"trivet/storage/internal/writeset"

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/net/idna"
 	"golang.org/x/text/unicode/norm"
 
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/storage/engine"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/storage/engine"
 )
 

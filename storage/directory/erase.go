@@ -1,7 +1,7 @@
 package directory
 
 import (
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/storage/engine"
 )
 

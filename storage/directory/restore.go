@@ -7,7 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/storage/engine"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )

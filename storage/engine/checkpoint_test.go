@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
 )

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"testing"
 
-	"trivet/internal/fetch/state"
-	"trivet/internal/mailindex"
-	"trivet/internal/mailindex/edit"
+	"trivet/internal/feature/fetch/state"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"

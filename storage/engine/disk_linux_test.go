@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"

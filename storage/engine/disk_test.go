@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"

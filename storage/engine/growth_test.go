@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/need"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"

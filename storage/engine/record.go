@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/msgid"
+	"trivet/internal/mail/msgid"
 )
 
 // Record is the form in which a command carries a message.

@@ -3,7 +3,7 @@ package engine
 import (
 	"strings"
 
-	"trivet/internal/msgid"
+	"trivet/internal/mail/msgid"
 	"trivet/storage/message"
 )
 

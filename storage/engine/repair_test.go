@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"

@@ -12,7 +12,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/pagepatch"
+	"trivet/internal/storage/pagepatch"
 	"trivet/storage/database"
 	"trivet/storage/internal/dbfiles"
 	"trivet/storage/internal/statedir"

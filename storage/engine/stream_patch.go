@@ -6,7 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/pagepatch"
+	"trivet/internal/storage/pagepatch"
 	"trivet/storage/internal/dbfiles"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"trivet/internal/pagepatch"
+	"trivet/internal/storage/pagepatch"
 	"trivet/storage/internal/statedir"
 )
 

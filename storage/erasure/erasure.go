@@ -8,9 +8,9 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/printable"
-	"trivet/internal/removal"
-	"trivet/internal/tier"
+	"trivet/internal/base/printable"
+	"trivet/internal/storage/removal"
+	"trivet/internal/storage/tier"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/journal"

@@ -7,7 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"trivet/auth"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 	"trivet/storage/identity"
 	"trivet/storage/storagetest"

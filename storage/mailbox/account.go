@@ -3,7 +3,7 @@ package mailbox
 import (
 	"strings"
 
-	"trivet/internal/mailindex/thread"
+	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )

@@ -7,7 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailindex/edit"
+	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage/engine"
 )
 

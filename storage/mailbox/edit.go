@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
-	"trivet/internal/mailindex/edit"
+	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage/engine"
 )
 

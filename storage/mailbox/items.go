@@ -8,7 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailindex/thread"
+	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/engine"
 )
 

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailindex/changelog"
-	"trivet/internal/mailindex/thread"
+	"trivet/internal/mail/mailindex/changelog"
+	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/engine"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 	"trivet/storage/search"

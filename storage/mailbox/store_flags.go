@@ -5,8 +5,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailindex/changelog"
-	"trivet/internal/mailindex/thread"
+	"trivet/internal/mail/mailindex/changelog"
+	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/engine"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"

@@ -8,8 +8,8 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailtrace"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"trivet/internal/mailtrace"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
 	"trivet/storage/spam"

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/queue"

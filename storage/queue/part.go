@@ -1,7 +1,7 @@
 package queue
 
 import (
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
 )

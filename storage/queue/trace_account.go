@@ -3,7 +3,7 @@ package queue
 import (
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
 	"trivet/storage/spam"

@@ -5,7 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/storage/engine"
 )
 

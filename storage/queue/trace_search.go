@@ -9,7 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/paging"
 	"trivet/storage/engine"
 	"trivet/storage/journal"

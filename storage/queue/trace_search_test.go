@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/storage/queue"

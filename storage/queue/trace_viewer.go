@@ -9,7 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/rule"
 	"trivet/storage/directory"
 	"trivet/storage/engine"

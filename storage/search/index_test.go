@@ -16,8 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"trivet/internal/await"
-	"trivet/internal/need"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 	"trivet/storage/message"
 )
 

@@ -3,7 +3,7 @@ package site
 import (
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 	"trivet/storage/sql"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 var decoder, _ = zstd.NewReader(nil)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )

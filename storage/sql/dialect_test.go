@@ -3,7 +3,7 @@ package sql_test
 import (
 	"testing"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 	"trivet/storage/database"
 	"trivet/storage/storagetest"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/database"
 )
 

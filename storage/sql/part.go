@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/mailview"
-	"trivet/internal/removal"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/storage/removal"
 	"trivet/storage/collection"
 	"trivet/storage/database"
 	"trivet/storage/directory"

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/database"
 	"trivet/storage/sql"

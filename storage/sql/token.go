@@ -11,7 +11,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )

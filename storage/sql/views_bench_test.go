@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/await"
+	"trivet/internal/testkit/await"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/sql"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/database"
 )
 

@@ -9,7 +9,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/mail/filter"
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"

@@ -13,7 +13,7 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 )
 
 // Inspect determines how to read a CSV file into its table, which may already exist.

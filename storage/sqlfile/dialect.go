@@ -8,9 +8,9 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
-	"trivet/internal/dialect"
-	"trivet/internal/pgsetting"
-	"trivet/internal/sqlfunc"
+	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/pgsetting"
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/storage"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"trivet/internal/mailview"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )

@@ -12,7 +12,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/format/sheet"
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // dumped is a database in memory that a dump was run on, confined as one from outside.

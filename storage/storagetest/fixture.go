@@ -16,7 +16,7 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/storage"
 	"trivet/storage/engine"
 )

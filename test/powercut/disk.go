@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // Disk is a directory on a simulated disk whose power can be cut.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/restore"
+	"trivet/internal/storage/restore"
 )
 
 // backupActions are the forms for backups. The leader makes and verifies backups asynchronously.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"trivet/internal/mailtrace"
+	"trivet/internal/mail/mailtrace"
 	"trivet/storage"
 	"trivet/web"
 )

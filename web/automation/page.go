@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"trivet/internal/querymail"
-	"trivet/internal/webhook"
+	"trivet/internal/feature/querymail"
+	"trivet/internal/feature/webhook"
 	"trivet/storage"
 	"trivet/web"
 )

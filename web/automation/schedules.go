@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/querymail"
+	"trivet/internal/feature/querymail"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"trivet/internal/webhook"
+	"trivet/internal/feature/webhook"
 	"trivet/storage"
 	"trivet/web"
 )

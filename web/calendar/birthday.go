@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"trivet/groupware"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage/collection"
 	"trivet/web/collections"
 )

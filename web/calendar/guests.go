@@ -9,7 +9,7 @@ import (
 
 	"trivet/format/calendar"
 	"trivet/format/recipient"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage"
 	"trivet/web/collections"
 )

@@ -9,7 +9,7 @@ import (
 
 	"trivet/format/calendar"
 	"trivet/groupware"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage/collection"
 	"trivet/web"
 	"trivet/web/collections"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"trivet/format/calendar"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/web/collections"
 )
 

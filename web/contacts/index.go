@@ -13,7 +13,7 @@ import (
 
 	"trivet/format/contacts"
 	"trivet/groupware"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage/collection"
 )
 

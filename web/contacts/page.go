@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"trivet/groupware"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/web"

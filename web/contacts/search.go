@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"trivet/groupware"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/web"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"trivet/auth"
-	"trivet/internal/oauth"
-	"trivet/internal/sqlmail"
+	"trivet/internal/auth/oauth"
+	"trivet/internal/feature/sqlmail"
 	"trivet/storage"
 	"trivet/web"
 )

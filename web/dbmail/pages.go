@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"trivet/auth"
-	"trivet/internal/sqlmail"
+	"trivet/internal/feature/sqlmail"
 	"trivet/storage"
 	"trivet/web"
 )

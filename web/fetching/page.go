@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/fetch"
-	"trivet/internal/remoteauth"
+	"trivet/internal/auth/remoteauth"
+	"trivet/internal/feature/fetch"
 	"trivet/storage"
 	"trivet/web"
 )

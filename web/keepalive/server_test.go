@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 const patience = time.Minute

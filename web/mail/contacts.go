@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"trivet/format/contacts"
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/web"

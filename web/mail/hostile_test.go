@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // Messages that mean no good are files in testdata/hostile; each has the word "seen" in its text. What they would fetch is

@@ -10,7 +10,7 @@ import (
 
 	"trivet/auth"
 	"trivet/egress"
-	"trivet/internal/imageproxy"
+	"trivet/internal/mail/imageproxy"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"trivet/groupware"
-	"trivet/internal/imageproxy"
 	service "trivet/internal/mail"
+	"trivet/internal/mail/imageproxy"
 	"trivet/web"
 	"trivet/web/mail/pdf"
 	"trivet/web/mail/sanitize"

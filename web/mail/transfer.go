@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/auth/remoteauth"
 	service "trivet/internal/mail"
-	"trivet/internal/remoteauth"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 )
 
 var errOutdated = errors.New("the script was changed elsewhere")

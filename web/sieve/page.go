@@ -12,8 +12,8 @@ import (
 	"net/url"
 
 	"trivet/internal/mail"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"trivet/internal/mail"
-	"trivet/internal/mailtrace"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/message"
 	"trivet/web/mail/query"
 )

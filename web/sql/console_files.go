@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"trivet/format/sheet"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 	"trivet/web"
 )

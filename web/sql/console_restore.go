@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"trivet/internal/restore"
+	"trivet/internal/storage/restore"
 	"trivet/storage"
 	"trivet/web"
 )

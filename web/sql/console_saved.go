@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 	"trivet/web"
 )

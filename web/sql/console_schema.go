@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"trivet/internal/match"
+	"trivet/internal/base/match"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"trivet/format/sheet"
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 	"trivet/web"
 )

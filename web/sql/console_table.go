@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/dialect"
+	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"trivet/auth/issuer"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 	"trivet/web"
 )

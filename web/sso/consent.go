@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage/identity"
 	"trivet/web"
 )

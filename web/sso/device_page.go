@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 	"trivet/storage/identity"
 	"trivet/web"

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 )
 
 var grantTypes = []string{"authorization_code", "refresh_token"}

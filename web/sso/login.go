@@ -9,7 +9,7 @@ import (
 
 	"trivet/auth"
 	"trivet/auth/openid"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/web"
 )
 

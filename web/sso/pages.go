@@ -10,7 +10,7 @@ import (
 	"trivet/auth"
 	"trivet/auth/issuer"
 	"trivet/auth/openid"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 	"trivet/web"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 )
 
 // registered is the response to a registration. Every client gets the same method and types,

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 	"trivet/web"
 )

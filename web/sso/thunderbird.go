@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 	"trivet/web"
 )

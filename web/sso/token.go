@@ -12,7 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/auth/issuer"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/storage"
 )
 

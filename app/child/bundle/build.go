@@ -11,7 +11,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 const maxErrors = 10

@@ -8,7 +8,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 // Folder bundles a program on this machine's disk, and returns it with the paths of its sources,

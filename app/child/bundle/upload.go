@@ -8,7 +8,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
-	"trivet/internal/workers"
+	"trivet/internal/app/workers"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/node/access"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"trivet/auth"
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/oauth"
+	"trivet/internal/auth/oauth"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 	"trivet/node/control"
 	"trivet/storage"
 )

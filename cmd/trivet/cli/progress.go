@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"trivet/internal/printable"
+	"trivet/internal/base/printable"
 )
 
 // ProgressBar shows progress on a terminal. It prints nothing to other outputs.

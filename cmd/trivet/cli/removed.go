@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"trivet/internal/removal"
+	"trivet/internal/storage/removal"
 	"trivet/node/control"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/sqlmail"
+	"trivet/internal/feature/sqlmail"
 	"trivet/node/dbmail"
 )
 

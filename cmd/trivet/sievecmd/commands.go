@@ -13,10 +13,10 @@ import (
 	"golang.org/x/term"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/printable"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
-	"trivet/internal/sieveadmin"
+	"trivet/internal/base/printable"
+	"trivet/internal/mail/sieve"
+	sieveadmin "trivet/internal/mail/sieve/part"
+	"trivet/internal/mail/sieve/scripts"
 )
 
 // Command returns `trivet sieve`.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/sieve/scripts"
-	"trivet/internal/sieveadmin"
+	sieveadmin "trivet/internal/mail/sieve/part"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/node/control"
 )
 

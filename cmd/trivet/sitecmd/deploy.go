@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/internal/project"
+	"trivet/internal/app/project"
 	"trivet/node/control"
 	"trivet/node/sites"
 	"trivet/storage"

@@ -15,7 +15,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/hosting/archive"
-	"trivet/internal/project"
+	"trivet/internal/app/project"
 	"trivet/node/apps"
 	"trivet/node/clock"
 	"trivet/node/config"

@@ -14,7 +14,7 @@ import (
 	"trivet/app/child/bundle"
 	"trivet/cmd/trivet/cli"
 	"trivet/hosting/archive"
-	"trivet/internal/project"
+	"trivet/internal/app/project"
 	"trivet/node/config"
 	"trivet/node/sites"
 	"trivet/storage"

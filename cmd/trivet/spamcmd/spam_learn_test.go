@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 	"trivet/node/antispam"
 )
 

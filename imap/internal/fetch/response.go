@@ -9,7 +9,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/internal/selection"
 	"trivet/imap/wire"
-	"trivet/internal/objectid"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 	"trivet/storage/message"
 )

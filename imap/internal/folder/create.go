@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"trivet/imap/internal/command"
-	"trivet/internal/objectid"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 )
 

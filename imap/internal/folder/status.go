@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"trivet/imap/internal/command"
-	"trivet/internal/objectid"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 )
 

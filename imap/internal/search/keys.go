@@ -13,7 +13,7 @@ import (
 	"trivet/imap/internal/selection"
 	"trivet/imap/wire"
 	"trivet/internal/mail/filter"
-	"trivet/internal/objectid"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )

@@ -7,7 +7,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/internal/folder"
 	"trivet/imap/internal/recent"
-	"trivet/internal/objectid"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 )
 

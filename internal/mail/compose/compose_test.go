@@ -19,7 +19,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 // leaf is a part that is not multipart, as a parser sees it.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 )
 
 // catalog holds the emails of a view in copy-on-write B-trees, so a change costs the size of its

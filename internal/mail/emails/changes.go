@@ -7,9 +7,9 @@ import (
 	"sort"
 	"strings"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/mailindex/changelog"
-	"trivet/internal/objectid"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/mail/mailindex/changelog"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 )
 

@@ -6,5 +6,5 @@
 // ones and advances them along the account's change log. An [Editor] plans changes on a view, checks
 // the user's rights, and has them applied atomically.
 //
-// See internal/jmap/jmapmail/DESIGN.md.
+// See internal/protocol/jmap/jmapmail/DESIGN.md.
 package emails

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/mailindex/edit"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/mailindex/edit"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )

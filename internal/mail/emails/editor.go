@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/objectid"
+	"trivet/internal/mail/objectid"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 )
 
 func (r *Results) topic() Topic {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/mailindex/changelog"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/mail/mailindex/changelog"
 )
 
 // Topic is something that has a state.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 )
 

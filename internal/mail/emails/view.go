@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"trivet/internal/mailindex"
-	"trivet/internal/mailindex/changelog"
+	"trivet/internal/mail/mailindex"
+	"trivet/internal/mail/mailindex/changelog"
 	"trivet/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"trivet/internal/mail/find"
-	"trivet/internal/mailindex"
+	"trivet/internal/mail/mailindex"
 )
 
 // The views of a node hold up to maxWeight emails, at about 300 bytes each. The view that was used

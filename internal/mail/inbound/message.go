@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"trivet/format/mailbody"
-	"trivet/internal/msgid"
+	"trivet/internal/mail/msgid"
 	"trivet/storage/message"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"trivet/internal/mailtrace"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"trivet/internal/mail/envelope"
-	"trivet/internal/mailtrace"
-	"trivet/internal/sieve"
+	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/sieve"
 	"trivet/rule"
 	"trivet/spf"
 	"trivet/storage"

@@ -6,7 +6,7 @@ import (
 	"net/mail"
 
 	"trivet/internal/mail/compose"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
 )

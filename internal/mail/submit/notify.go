@@ -8,8 +8,8 @@ import (
 	"net/mail"
 
 	"trivet/internal/mail/compose"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"trivet/internal/mail/envelope"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/directory"
 	"trivet/storage/message"

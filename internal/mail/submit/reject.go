@@ -11,7 +11,7 @@ import (
 
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
-	"trivet/internal/sieve"
+	"trivet/internal/mail/sieve"
 	"trivet/storage/message"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"trivet/internal/mail/envelope"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
 	"trivet/storage/queue"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/envelope"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/spf/dmarc"
 	"trivet/storage"
 	"trivet/storage/message"

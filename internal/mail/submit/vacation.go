@@ -13,8 +13,8 @@ import (
 
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
-	"trivet/internal/sieve"
-	"trivet/internal/sieve/scripts"
+	"trivet/internal/mail/sieve"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/spf"
 	"trivet/spf/dmarc"
 	"trivet/storage"

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"trivet/internal/pagepatch"
+	"trivet/internal/storage/pagepatch"
 )
 
 // A state stream starts with Magic, the number of sealed packs and their IDs. Each file

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"trivet/internal/need"
+	"trivet/internal/testkit/need"
 )
 
 func TestRender(t *testing.T) {

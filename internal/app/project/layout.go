@@ -1,0 +1,161 @@
+package project
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"trivet/internal/app/workers"
+)
+
+// lay finds the code, the assets and the migrations that a section names.
+func (p *Project) lay(s section) (err error) {
+	if s.Pages != "" || s.Main+s.Assets.Directory == "" {
+		err = p.layPages(s)
+	} else {
+		err = p.layWorker(s)
+	}
+	if err != nil || p.Entry+p.assets == "" {
+		return err
+	}
+	if info, err := fs.Lstat(p.files, p.assets); err == nil && !info.IsDir() {
+		return fmt.Errorf("the assets %q are a file or a link; name their folder itself", p.assets)
+	}
+	if info, err := fs.Stat(p.files, p.Entry); err == nil && info.IsDir() {
+		p.Entry = path.Join(p.Entry, "index.js")
+	}
+	return cmp.Or(p.Manifest.Routing.Check(), p.findMigrations(s), p.setBundling(s))
+}
+
+// The compatibility flags for [workers.Routing.Navigation], and the date from which it is on.
+const (
+	navigationOn   = "assets_navigation_prefers_asset_serving"
+	navigationOff  = "assets_navigation_has_no_effect"
+	navigationDate = "2025-04-01"
+)
+
+func (p *Project) layWorker(s section) (err error) {
+	if p.Entry, err = p.locate("main", s.Main); err != nil {
+		return err
+	}
+	if p.assets, err = p.locate("assets.directory", s.Assets.Directory); err != nil {
+		return err
+	}
+	r := &p.Manifest.Routing
+	r.HTML, r.NotFound = cmp.Or(s.Assets.HTML, workers.AutoSlash), cmp.Or(s.Assets.NotFound, workers.None)
+	r.Navigation = slices.Contains(s.Flags, navigationOn) ||
+		s.Date >= navigationDate && !slices.Contains(s.Flags, navigationOff)
+	switch first := string(s.Assets.WorkerFirst); {
+	case p.Entry == "" && p.first(path.Join(p.assets, builtWorker)) != "":
+		return errors.New("the assets have a _worker.js, which would not run; name it as main")
+	case p.assets == "" && p.Entry == p.ownEntry(): // the folder has Trivet's layout too
+		p.assets, r.WorkerFirst = p.first("public"), []string{"/*"}
+	case first == "true" || p.assets == "":
+		r.WorkerFirst = []string{"/*"}
+	case first != "" && first != "false" && json.Unmarshal([]byte(first), &r.WorkerFirst) != nil:
+		return errors.New("assets.run_worker_first must be true, false or a list of routes")
+	}
+	return nil
+}
+
+// layPages applies the conventions of Cloudflare Pages, if the folder is a project or build for it.
+func (p *Project) layPages(s section) (err error) {
+	p.assets, err = p.locate("pages_build_output_dir", s.Pages)
+	if built := p.first(builtWorker, "public/"+builtWorker); s.Pages == "" && built != "" {
+		p.assets = path.Dir(built)
+	}
+	if err != nil || p.assets == "" {
+		return err
+	}
+	p.Entry = p.first(path.Join(p.assets, builtWorker))
+	if p.Entry == "" && p.first(path.Join(p.home, "functions")) != "" {
+		return fmt.Errorf("functions/ must be compiled first; run "+
+			"'npx wrangler pages functions build --outdir %s'", path.Join(p.assets, builtWorker))
+	}
+	r := &p.Manifest.Routing
+	r.HTML, r.NotFound = workers.AutoSlash, workers.SinglePage
+	if p.first(path.Join(p.assets, "404.html")) != "" {
+		r.NotFound = workers.ErrorPage
+	}
+	routes := struct{ Include, Exclude []string }{Include: []string{"/*"}}
+	if name := p.first(path.Join(p.assets, "_routes.json")); name != "" {
+		err = p.decode(name, &routes)
+	}
+	r.WorkerFirst = append(pagesRoutes("", routes.Include), pagesRoutes("!", routes.Exclude)...)
+	return err
+}
+
+// pagesRoutes converts the routes of _routes.json, where /a/* also matches /a, and /a also /a/.
+func pagesRoutes(sign string, routes []string) (patterns []string) {
+	for _, route := range routes {
+		patterns = append(patterns, sign+route)
+		switch stem := strings.TrimSuffix(strings.TrimSuffix(route, "/*"), "/"); stem {
+		case "":
+		case route:
+			patterns = append(patterns, sign+route+"/")
+		default:
+			patterns = append(patterns, sign+stem)
+		}
+	}
+	return patterns
+}
+
+func (p *Project) findMigrations(s section) (err error) {
+	usual := p.first(path.Join(p.home, "migrations"))
+	if len(s.D1) == 0 {
+		if p.migrationPattern = "**/*.sql"; s.all == nil || s.Main != "" && p.Entry == p.ownEntry() {
+			p.Migrations = usual
+		} else if usual != "" {
+			p.note("%s/ is not run, because the configuration has no d1_databases", usual)
+		}
+		return nil
+	}
+	// Some builds copy these paths into the generated configuration, and others adjust them.
+	d := s.D1[0]
+	dir := cmp.Or(d.Migrations, "migrations")
+	for _, base := range []string{p.base, p.home} {
+		if p.Migrations = p.first(join(base, dir)); p.Migrations != "" {
+			p.migrationPattern = join(base, cmp.Or(d.Pattern, dir+"/*.sql"))
+			return nil
+		}
+	}
+	if !fs.ValidPath(join(p.base, dir)) {
+		_, err = p.locate("migrations_dir", dir)
+	} else if d.Migrations != "" {
+		p.note("migrations_dir %q does not exist, so no migration is run", dir)
+	}
+	return err
+}
+
+var plainExtension = regexp.MustCompile(`^\.\w+$`)
+
+func (p *Project) setBundling(s section) (err error) {
+	b := &p.Bundling
+	b.Define, b.Alias, b.JSXFactory, b.JSXFragment = s.Define, s.Alias, s.JSXFactory, s.JSXFragment
+	b.KeepNames = !s.NoBundle && (s.KeepNames == nil || *s.KeepNames)
+	for from, to := range b.Alias {
+		if strings.HasPrefix(to, ".") {
+			b.Alias[from] = "./" + join(p.home, to)
+		}
+	}
+	lists := map[string]*[]string{"Text": &b.Text, "Data": &b.Data}
+	for _, rule := range s.Rules {
+		for _, glob := range rule.Globs {
+			if list := lists[rule.Type]; list != nil && plainExtension.MatchString(path.Ext(glob)) {
+				*list = append(*list, path.Ext(glob))
+			} else if rule.Type != "ESModule" && rule.Type != "CommonJS" {
+				p.note("the rule %.20q for %.60q has no effect", rule.Type, glob)
+			}
+		}
+	}
+	if !s.NoBundle {
+		b.Tsconfig, err = p.locate("tsconfig", s.Tsconfig)
+	}
+	return err
+}

@@ -1,0 +1,195 @@
+package project
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"trivet/hosting/archive"
+	"trivet/internal/app/workers"
+)
+
+type files = map[string]string
+
+// packed packs a folder with some files and further empty ones, and describes the result.
+func packed(contents files, empty string, o Options) string {
+	folder := fstest.MapFS{}
+	for _, name := range strings.Fields(empty) {
+		folder[name] = &fstest.MapFile{}
+	}
+	for name, text := range contents {
+		folder[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	p, err := Open(folder, o)
+	if p == nil {
+		return fmt.Sprint("no project: ", err)
+	}
+	var zip bytes.Buffer
+	if err := p.Pack(&zip, []byte("program"), []string{p.Entry, "lib/imported.js"}); err != nil {
+		return err.Error()
+	}
+	a, err := archive.Open(bytes.NewReader(zip.Bytes()), int64(zip.Len()))
+	if err != nil {
+		return err.Error()
+	}
+	added, _ := Unpack(a, 100)
+	if _, err := workers.Parse(added.Manifest); err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%s %v %s", p.Entry, a.Paths, added.Manifest)
+}
+
+func TestLayouts(t *testing.T) {
+	for name, c := range map[string]struct {
+		files       files
+		empty, want string
+		config      string
+	}{
+		"files only": {empty: "index.html app.js wrangler.toml", want: "no project: <nil>"},
+		"app.ts comes first": {files: files{"wrangler.toml": "main = 'w.js'"},
+			empty: "app.ts node_modules/a.js public/node_modules/b.js .dev.vars",
+			want:  "app.ts [app.ts public/node_modules/b.js wrangler.toml] "},
+		"app.ts as main": {files: files{"wrangler.toml": "main = 'app.ts'"},
+			empty: "app.ts public/a migrations/1/a.sql", want: "[app.js migrations/1/a.sql public/a] {"},
+		"rules beside public": {files: files{"wrangler.toml": "assets.directory = 'public'"},
+			empty: "public/a _headers _redirects", want: "[_headers _redirects public/a]"},
+		"rules beside app.ts": {files: files{"wrangler.toml": "main = 'app.ts'"},
+			empty: "app.ts _redirects", want: "[_redirects app.js]"},
+		"rules above the configuration": {config: "api/wrangler.toml", empty: "api/w.js site.toml",
+			files: files{"api/wrangler.toml": "main = 'w.js'"}, want: "[app.js site.toml]"},
+		"files with unused options": {files: files{"wrangler.toml": "site.bucket = 'public'"},
+			empty: "public/index.html", want: "no project: <nil>"},
+		"public is not named": {files: files{"wrangler.toml": "main = 'w.js'"},
+			empty: "w.js public/a site.toml migrations/1.sql", want: "w.js [app.js site.toml]"},
+		"JSON comes first": {files: files{"wrangler.toml": "main = 'a.js'",
+			"wrangler.jsonc": "\ufeff{\"main\": \"b.js\", /* c */} // d"}, empty: "b.js", want: "b.js ["},
+		"redirected": {files: files{"wrangler.toml": "main = 'src/w.ts'",
+			redirectFile: `{"configPath": "..\\..\\out\\server\\wrangler.json"}`,
+			"out/server/wrangler.json": `{"main": "index.js", "assets": {"directory": "../client"},
+				"queues": {"producers": []}, "d1_databases": [{"binding": "D", "migrations_dir": "db"}]}`},
+			empty: "out/server/index.js out/server/.dev.vars out/client/a db/1.sql db/seed/2.sql",
+			want:  "out/server/index.js [app.js migrations/1.sql public/a]"},
+		"assetsignore": {files: files{"wrangler.toml": "assets.directory = '.out'",
+			".out/.assetsignore": "# c\r\n*.MAP\r\n!keep.map\n/top\ntmp/\na/**/z\n[!x]?.txt\n_headers"},
+			empty: ".out/d/a.map .out/keep.map .out/top .out/d/top .out/d/tmp/a .out/tmp .out/a/b/z " +
+				".out/y1.txt .out/x1.txt .out/_headers",
+			want: " [public/_headers public/d/top public/keep.map public/tmp public/x1.txt]"},
+		"the project as assets": {config: "./cf.json",
+			files: files{"cf.json": `{"main": "src/w.js", "assets": {"directory": "."},
+				"env": {"eu": {"main": "eu.js"}}}`},
+			empty: "src/w.js src/other.js lib/imported.js lib/ui.js index.html package.json .dev.vars " +
+				"eu.js a.ts schema.sql node_modules/a.js wrangler.old.toml wrangler.toml.bak site.toml",
+			want: "[app.js public/index.html public/lib/ui.js site.toml]"},
+		"a shared module": {files: files{"wrangler.toml": "main = 'w.js'\nassets.directory = 'lib'"},
+			empty: "w.js lib/imported.js", want: "names them: lib/imported.js"},
+		"_worker.js": {empty: "_worker.js _worker.js.map lib/imported.js index.html app.js",
+			want: "_worker.js [app.js public/app.js public/index.html]"},
+		"_worker.js as a folder": {files: files{"wrangler.toml": "pages_build_output_dir = 'dist'",
+			"dist/_routes.json": `{"include": ["/api/*"], "exclude": ["/api/a"]}`},
+			empty: "dist/_worker.js/index.js dist/_worker.js/b.mjs dist/404.html",
+			want: `dist/_worker.js/index.js [app.js public/404.html] {"routing":{"html":"auto-trailing-slash",` +
+				`"not_found":"404-page","worker_first":["/api/*","/api","!/api/a","!/api/a/"]}`},
+		"functions": {files: files{"wrangler.toml": "pages_build_output_dir = 'dist'"},
+			empty: "dist/a functions/a.js", want: "pages functions build"},
+		"in a subfolder": {config: "api/wrangler.toml", empty: "api/w.js web/a",
+			files: files{"api/wrangler.toml": "main = 'w.js'\nassets.directory = '../web'"},
+			want:  "api/w.js [app.js public/a]"},
+	} {
+		if got := packed(c.files, c.empty, Options{Config: c.config}); !strings.Contains(got, c.want) {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
+		}
+	}
+}
+
+// configured describes a project whose wrangler.toml has some lines after main.
+func configured(lines string, o Options) string {
+	return packed(files{"wrangler.toml": "main = 'w.js'\n" + lines}, "w.js web/a db/1/m.sql", o)
+}
+
+var optionCases = [][2]string{
+	{"vars = {A = 'a', B = [1]}", `"variables":{"A":"a"},"bindings":[{"name":"B","kind":"json","value":[1]}]`},
+	{"kv_namespaces = [{binding = 'K'}]\nr2_buckets = [{binding = 'R', bucket_name = 'b'}]",
+		`{"name":"K","kind":"kv","store":"K"},{"name":"R","kind":"r2","store":"b"}`},
+	{"ai.binding = 'AI'\ndurable_objects.bindings = [{name = 'ROOM'}]\nfuture = [{binding = 'F'}]",
+		"not support ai (env.AI), durable_objects (env.ROOM), future (env.F);"},
+	{"queues.consumers = [{queue = 'q'}]", "not support queues;"},
+	{"d1_databases = [{binding = 'A'}, {binding = 'B'}]", "a second D1 database (env.B)"},
+	{"d1_databases = [{binding = 'A', migrations_dir = 'db'}]", "does not name them: 1/m.sql"},
+	{"d1_databases = [{binding = 'A', migrations_dir = 'db', migrations_pattern = 'db/*/m.sql'}]",
+		"migrations/1/m.sql"},
+	{"images.binding = 'I'", "the methods of env.I throw"},
+	{"name = 'n'\nminify = true\nassets.typo = 1", `no effect: assets.typo, minify"`},
+	{"compatibility_flags = ['nodejs_compat', 'python_workers']", "no effect: the flag python_workers"},
+	{"build = {command = 'make', watch_dir = 'src'}", `no effect: build.command (run it before you deploy)"`},
+	{"[env.eu]", "unless --env names it: env.eu"},
+	{"vars.A = ''\nassets.binding = 'A'", "env.A is built in or defined twice"},
+	{"vars.user = 'admin'", "env.user is built in"},
+	{"assets.directory = '../web'", "outside the deployed folder"},
+	{"assets.directory = '/web'", "outside the deployed folder"},
+	{"assets.directory = 'dist'", "build the project first"},
+	{"assets.html_handling = 'x'", "invalid html_handling"},
+	{"assets = {directory = 'web', run_worker_first = ['api']}", "invalid route"},
+	{"triggers.crons = 1", `unexpected number at "triggers.crons"`},
+	{"vars = ", "wrangler.toml: line 2"},
+	{"a = " + strings.Repeat("[", 5000), "more than 4000"},
+}
+
+func TestOptions(t *testing.T) {
+	for _, c := range optionCases {
+		if got := configured(c[0], Options{}); !strings.Contains(got, c[1]) {
+			t.Errorf("%.100s:\n got %s\nwant %s", c[0], got, c[1])
+		}
+	}
+}
+
+func TestEnvironments(t *testing.T) {
+	const top = "vars.A = 'top'\ntriggers.crons = ['c']\n"
+	for _, c := range []struct {
+		lines string
+		Options
+		want string
+	}{
+		{"", Options{}, `"crons":["c"]},"staging":{"variables":{"A":"top"}}`},
+		{"", Options{Target: "staging"}, "crons do not run in staging"},
+		{"kv_namespaces = [{binding = 'K'}]\nenv.staging.vars.B = 'b'", Options{},
+			`"staging":{"variables":{"B":"b"},"crons":["c"]}`},
+		{"env.eu.vars.A = 'eu'", Options{Env: "eu"}, `"production":{"variables":{"A":"eu"}`},
+		{"", Options{Env: "eu"}, "has no env.eu"},
+		{"env.staging.ai.binding = 'AI'", Options{}, `"refusal":"Trivet does not support ai`},
+		{"env.staging.define.A = '1'", Options{Target: "staging"}, "deploy the project to production itself"},
+	} {
+		if got := configured(top+c.lines, c.Options); !strings.Contains(got, c.want) {
+			t.Errorf("%s:\n got %s\nwant %s", c.lines, got, c.want)
+		}
+	}
+}
+
+func FuzzConfiguration(f *testing.F) {
+	for _, c := range optionCases {
+		f.Add("main = 'w.js'\n"+c[0], "*.map")
+	}
+	f.Add(`{"main": "w.js", "assets": {"directory": "."}}`, "!*")
+	f.Fuzz(func(t *testing.T, config, ignore string) {
+		for _, name := range configNames {
+			got := packed(files{name: config, ".assetsignore": ignore}, "w.js .dev.vars", Options{})
+			if strings.Contains(got, "public/"+name) || strings.Contains(got, "public/.dev.vars") {
+				t.Error(got)
+			}
+		}
+	})
+}
+
+func TestDevVars(t *testing.T) {
+	for text, want := range (files{
+		"\ufeff# c\r\nA=a b # c\r\n\r\nexport B = \"#\\n\"\nC='1\n$2'\nD=": "map[A:a b B:#\n C:1\n$2 D:] <nil>",
+
+		"A=1\nsecret": "map[] .dev.vars:2: write NAME=VALUE, in UTF-8",
+	}) {
+		folder := fstest.MapFS{".dev.vars": {Data: []byte(text)}}
+		if got := fmt.Sprint(DevVars(folder, Options{})); got != want {
+			t.Errorf("%q: %q", text, got)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package querymail
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"trivet/internal/feature/querymail/state"
+	"trivet/internal/mail/submit"
+	"trivet/internal/pgsql/dialect"
+	"trivet/storage"
+)
+
+const (
+	queryTime = 20 * time.Second
+	// retryTime is how long after its time a run is tried again if the failure is temporary.
+	retryTime = 15 * time.Minute
+)
+
+// RunNow mails a query outside its schedule.
+func (s *Service) RunNow(ctx context.Context, in state.Schedule) error {
+	return explain(s.send(ctx, in, state.Run{Key: in.Key}))
+}
+
+// RunDue mails a query that is due, or tells its owner why not. Times that were missed make one run
+// together. After an error the schedule is still due.
+func (s *Service) RunDue(ctx context.Context, in state.Schedule) error {
+	now := s.Now()
+	following, err := next(in.Cron, in.Zone, now)
+	run := state.Run{Key: in.Key, Due: in.Due}
+	if err == nil {
+		run.Next = following.UnixMilli()
+		err = explain(s.send(ctx, in, run))
+	}
+	switch kind := storage.KindOf(err); {
+	case err == nil, kind == storage.KindExists:
+		return nil
+	case ctx.Err() != nil, kind == storage.KindUnknown, kind == storage.KindNoQuorum,
+		kind == storage.KindUnavailable && now.Sub(time.UnixMilli(in.Due)) < retryTime:
+		return err
+	}
+	const day = 24 * time.Hour
+	told := in.Problem != "" && time.UnixMilli(in.Ran).Truncate(day).Equal(now.Truncate(day))
+	run.Problem = strings.ToValidUTF8(fmt.Sprintf("%.600s", err), "?")
+	if in.Problem = run.Problem; !told {
+		if err := s.Notify(ctx, in); err != nil {
+			return err
+		}
+	}
+	return s.Store.Schedules.Finish(ctx, run, nil)
+}
+
+// explain gives the errors of SQL and of submission a kind.
+func explain(err error) error {
+	temporary := false
+	if _, typed := errors.AsType[*storage.Error](err); typed || err == nil {
+		return err
+	} else if e, ok := errors.AsType[*storage.SQLError](err); ok {
+		temporary = strings.HasPrefix(string(e.State), "57P")
+	} else if e, ok := errors.AsType[*submit.Error](err); ok {
+		temporary = e.Code < 500
+	}
+	if temporary {
+		return &storage.Error{Op: "scheduled query", Kind: storage.KindUnavailable, Err: err}
+	}
+	return invalid("%w", err)
+}
+
+// send runs the query and finishes the run with its mail.
+func (s *Service) send(ctx context.Context, in state.Schedule, run state.Run) error {
+	query, err := s.saved(ctx, in.Key)
+	if err != nil {
+		return err
+	}
+	r, err := s.result(ctx, in, query)
+	if err != nil {
+		return err
+	}
+	var mail []storage.Delivery
+	if run.Rows = r.count; r.count > 0 || !in.IfRows {
+		if mail, err = s.prepare(ctx, in, r); err != nil {
+			return err
+		}
+	}
+	for _, d := range mail {
+		defer d.Content.Close()
+	}
+	return s.Store.Schedules.Finish(ctx, run, mail)
+}
+
+func (s *Service) prepare(ctx context.Context, in state.Schedule, r *result) ([]storage.Delivery, error) {
+	if len(in.To) == 0 {
+		return nil, invalid("all recipients have been removed; name new ones")
+	}
+	text, err := r.message(in, s.Now())
+	submitter, request := s.Submitter(), envelope(in)
+	if err != nil || submitter == nil {
+		return nil, cmp.Or(err, error(submit.ErrStarting))
+	}
+	request.Message = bytes.NewReader(text)
+	return submitter.Prepare(ctx, request)
+}
+
+// result runs a query with the present rights of its owner.
+func (s *Service) result(ctx context.Context, in state.Schedule, query storage.TeamQuery) (*result, error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTime)
+	defer cancel()
+	owner, err := s.Store.Account(ctx, in.Account)
+	switch {
+	case err != nil:
+		return nil, err
+	case owner.Disabled:
+		return nil, invalid("%s is disabled; enable it first", owner.Address)
+	case query.SQL == "" || in.Database == "":
+		return nil, invalid("%s has no saved query %.100q in %.63q; save it first", owner.Address, in.Name, in.Database)
+	}
+	session, err := s.Store.OpenSQL(ctx, storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true},
+		in.Database, storage.ConsistencyLinearizable)
+	if err != nil {
+		return nil, err
+	}
+	defer session.Close()
+	r, err := newResult(s.Language(ctx, owner.ID))
+	if err == nil && dialect.Translates(session) {
+		_, _, err = session.Run(ctx, storage.SQLStatement{SQL: "SELECT set_config('TimeZone', $1, false)",
+			Args: []any{in.Zone}}, &storage.SQLRows{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, s.Query(ctx, session, query, r)
+}

@@ -1,0 +1,213 @@
+package sqlmail
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"trivet/internal/feature/sqlmail/state"
+	"trivet/storage"
+)
+
+// maxGrants limits the senders of a database, and its inbox addresses.
+const maxGrants = 50
+
+// Operator is the actor behind the control socket.
+var Operator = storage.Account{Admin: true}
+
+// Status describes how a database is connected to mail.
+type Status struct {
+	Database string          `json:"database"`
+	Senders  []string        `json:"senders"`
+	Inboxes  []string        `json:"inboxes"`
+	Paused   bool            `json:"paused"` // by a restore of the server
+	Held     int64           `json:"held"`   // rows of mail_outbox
+	Problems []string        `json:"problems"`
+	Failed   int             `json:"failed"`
+	Failures []state.Failure `json:"failures"` // the oldest
+}
+
+// owned returns the link of a database that the actor owns or administers.
+func (s *Service) owned(ctx context.Context, actor storage.Account, name string) (state.Link, error) {
+	d, err := s.cfg.Store.DatabaseByName(ctx, name)
+	if err != nil && storage.KindOf(err) != storage.KindNotFound {
+		return state.Link{}, err
+	}
+	if err != nil || !actor.Admin && d.Owner != actor.Address &&
+		!slices.Contains(d.Grants, storage.DatabaseGrant{Address: actor.Address, Privilege: "own"}) {
+		return state.Link{}, refuse(storage.KindNotFound, "you own no database %.70q; see 'trivet database list'", name)
+	}
+	return s.state.Link(ctx, d.ID)
+}
+
+// Status returns the status of a database.
+func (s *Service) Status(ctx context.Context, actor storage.Account, name string) (Status, error) {
+	l, err := s.owned(ctx, actor, name)
+	if err != nil {
+		return Status{}, err
+	}
+	status, err := s.status(ctx, l)
+	if err != nil {
+		return status, err
+	}
+	db, err := s.open(ctx, l, 0)
+	if err != nil {
+		return status, err
+	}
+	defer db.Close()
+	rows, err := db.query(ctx, "SELECT count(*) FROM mail_outbox WHERE state = 'held'")
+	if err == nil {
+		status.Held, _ = rows[0][0].(int64)
+	} else if refused(err) { // there is no outbox
+		err = nil
+	}
+	return status, err
+}
+
+func (s *Service) status(ctx context.Context, l state.Link) (Status, error) {
+	failures, total, err := s.state.Failures(ctx, l.Database)
+	return Status{Database: l.Name, Senders: addressesOf(l.Senders), Inboxes: addressesOf(l.Inboxes),
+		Paused: l.Paused, Failed: total, Failures: append([]state.Failure{}, failures...),
+		Problems: append([]string{}, slices.Compact(slices.Sorted(maps.Values(l.Problems)))...)}, err
+}
+
+func addressesOf(grants []state.Grant) []string {
+	list := []string{}
+	for _, g := range grants {
+		list = append(list, g.Address)
+	}
+	return list
+}
+
+// Troubled returns the names of the databases that need attention, and the number that use mail.
+func (s *Service) Troubled(ctx context.Context) (names []string, total int, _ error) {
+	linked, err := s.state.Linked(ctx)
+	for _, id := range linked {
+		l, err := s.state.Link(ctx, id)
+		if err != nil {
+			return nil, 0, err
+		}
+		status, err := s.status(ctx, l)
+		if err != nil {
+			return nil, 0, err
+		}
+		if status.Paused || status.Failed+len(status.Problems) > 0 {
+			names = append(names, l.Name)
+		}
+	}
+	return names, len(linked), err
+}
+
+// Connect replaces the addresses of a database in one role, and creates the tables for it. Unless the
+// actor is an administrator, new addresses must be the actor's own.
+func (s *Service) Connect(ctx context.Context, actor storage.Account, name string, role Role, addresses []string) error {
+	l, err := s.owned(ctx, actor, name)
+	switch {
+	case err != nil:
+		return err
+	case s.cfg.Store.Level() < state.Level:
+		return refuse(storage.KindUnavailable, "this needs feature level %d; upgrade all nodes", state.Level)
+	case len(addresses) > maxGrants:
+		return invalid("a database can have %d addresses of each kind", maxGrants)
+	}
+	grants := make([]state.Grant, len(addresses))
+	for i, address := range addresses {
+		if grants[i], err = s.grantFor(ctx, actor, l, role, address); err != nil {
+			return err
+		}
+	}
+	if len(grants) == 0 { // nothing in the database may prevent this
+		if err := s.state.Grant(ctx, l.Database, role, nil); err != nil || role == Receive {
+			return err
+		}
+	}
+	if err := s.setUp(ctx, l, role, grants); err != nil || len(grants) == 0 {
+		return err
+	}
+	return s.state.Grant(ctx, l.Database, role, grants)
+}
+
+func (s *Service) setUp(ctx context.Context, l state.Link, role Role, grants []state.Grant) error {
+	db, err := s.open(ctx, l, 5*time.Second)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if role == Receive {
+		return db.setUpInbox(ctx)
+	}
+	if present, err := db.definition(ctx, "mail_outbox"); err != nil || present == "" && len(grants) == 0 {
+		return err
+	}
+	// The pending rows of a copy or a restored server may have been sent by the original.
+	return db.setUpOutbox(ctx, grants, l.Paused || len(l.Senders) == 0)
+}
+
+// grantFor returns the present grant of an address, or a new one if the actor may give it.
+func (s *Service) grantFor(
+	ctx context.Context, actor storage.Account, l state.Link, role Role, address string,
+) (g state.Grant, _ error) {
+	local, domain, err := storage.CanonicalAddress(address)
+	if err != nil {
+		return g, err
+	}
+	address = local + "@" + domain
+	to, err := s.cfg.Store.Resolve(ctx, address)
+	if err != nil {
+		return g, err
+	}
+	accounts, present := to.Owners, l.Senders
+	if role == Receive {
+		accounts, present = nil, l.Inboxes
+		for _, a := range to.Accounts {
+			accounts = append(accounts, a.ID)
+		}
+	}
+	for _, g := range present {
+		if g.Address == address && slices.Contains(accounts, g.Account) {
+			return g, nil
+		}
+	}
+	g = state.Grant{Account: actor.ID, Address: address, Original: address, Personal: !actor.Admin}
+	switch {
+	case slices.Contains(accounts, actor.ID) && slices.Contains(to.Owners, actor.ID):
+	case !actor.Admin:
+		return g, refuse(storage.KindDenied, "%s is not your address; ask an administrator", address)
+	case len(accounts) == 0:
+		return g, invalid("%s leads to no account; create one with 'trivet account add %[1]s', or an alias", address)
+	default:
+		g.Account = accounts[0]
+	}
+	return g, nil
+}
+
+// Retry repeats the writes that a database has refused or, if discard is not 0, gives up that one.
+func (s *Service) Retry(ctx context.Context, actor storage.Account, name string, discard int64) error {
+	l, err := s.owned(ctx, actor, name)
+	if err != nil {
+		return err
+	}
+	return s.state.Retry(ctx, l.Database, discard)
+}
+
+// Suppressions returns the suppression list of an account.
+func (s *Service) Suppressions(ctx context.Context, account int64) ([]Suppression, error) {
+	all, err := s.state.Suppressions(ctx, account)
+	return append([]Suppression{}, all...), err
+}
+
+// SetSuppressed adds an entry to a suppression list, or removes it.
+func (s *Service) SetSuppressed(ctx context.Context, entry Suppression, suppressed bool) error {
+	parsed, err := parseOne("the address", entry.Address)
+	if err == nil {
+		err = checkList(entry.List)
+	}
+	if err != nil {
+		return err
+	}
+	if entry.Address = keyOf(parsed); suppressed {
+		return s.state.Suppress(ctx, entry)
+	}
+	return s.state.Unsuppress(ctx, entry)
+}

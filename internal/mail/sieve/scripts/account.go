@@ -1,0 +1,82 @@
+package scripts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/mail/sieve"
+	"trivet/storage/directory"
+	"trivet/storage/engine"
+)
+
+// owner holds the facts about an account that every delivery needs.
+type owner struct {
+	address string
+	active  string // the name of the active script, if any
+}
+
+// account implements [sieve.Account] for one run.
+type account struct {
+	owner
+	store   *Store
+	ctx     context.Context
+	id      int64
+	pending []Mark
+}
+
+func (s *Store) owner(ctx context.Context, id int64) (owner, error) {
+	return s.owners.Get(s.scriptsAsOf.Load(), id, func() (owner, error) {
+		found, err := engine.List(ctx, s.engine, `SELECT a.address, s.name FROM account a
+			LEFT JOIN sieve_script s ON s.account_id = a.id AND s.active WHERE a.id = ?`,
+			func(st *sqlite.Stmt) owner { return owner{st.ColumnText(0), st.ColumnText(1)} }, id)
+		return cmp.Or(found...), err
+	})
+}
+
+func (a *account) Script(name string) (*sieve.Script, error) {
+	s := a.store
+	c, err := s.compiled.Get(s.scriptsAsOf.Load(), named{a.id, name}, func() (c compiled, _ error) {
+		stored, err := s.Get(a.ctx, a.id, name)
+		if errors.Is(err, ErrNotFound) {
+			return c, nil
+		}
+		c.script, c.failure = sieve.Parse(stored.Source) // a newer release may have accepted it
+		if failure, ok := errors.AsType[*sieve.Error](c.failure); ok {
+			failure.Script = name
+		}
+		return c, err
+	})
+	return c.script, cmp.Or(err, c.failure)
+}
+
+func (a *account) Seen(key string) (bool, error) {
+	_, seen, err := a.store.Marked(a.ctx, a.id, key)
+	return seen || slices.ContainsFunc(a.pending, func(m Mark) bool { return m.Key == key }), err
+}
+
+// recipient returns the address to which an action sends, after any rename.
+func (a *account) recipient(action sieve.Action) (string, error) {
+	written, err := directory.NewRecipient(action.Target)
+	if err != nil {
+		return "", action.Failure("%.80q is not a valid mail address", action.Target)
+	}
+	current, err := engine.List(a.ctx, a.store.engine, `SELECT address FROM sieve_recipient
+		WHERE account_id = ? AND script = ? AND written = ? AND address <> written`,
+		firstText, a.id, action.Script, written)
+	if slices.Contains(current, "") {
+		return "", action.Failure("%s was removed; save the script without it", written)
+	}
+	return cmp.Or(append(current, action.Target)...), err
+}
+
+// fits reports whether the account's quota allows some copies of a message.
+func (a *account) fits(copies int, size int64) (bool, error) {
+	over, err := engine.List(a.ctx, a.store.engine, `SELECT '' FROM account WHERE id = ?1
+		AND (quota_bytes > 0 AND used_bytes + ?2 * ?3 > quota_bytes
+		OR quota_messages > 0 AND used_messages + ?2 > quota_messages)`, firstText, a.id, copies, size)
+	return len(over) == 0, err
+}

@@ -1,0 +1,135 @@
+package scripts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/sieve"
+	"trivet/rule"
+	"trivet/storage/engine"
+	"trivet/storage/mailbox"
+	"trivet/storage/message"
+)
+
+// Incoming is a message on its way to some accounts. It is not safe for concurrent use.
+type Incoming struct {
+	Summary *message.Message
+	// Read returns the input for scripts, without To and Spam. It is called at most once, and only
+	// if an account filters its mail.
+	Read func() sieve.Input
+
+	input   sieve.Input
+	inRules *rule.Message
+}
+
+func (in *Incoming) forScripts() sieve.Input {
+	if in.input.Message == nil {
+		in.input = in.Read()
+	}
+	return in.input
+}
+
+// ForRules returns the message as rules see it.
+func (in *Incoming) ForRules() (*rule.Message, error) {
+	if in.inRules == nil {
+		m := in.forScripts().Message
+		in.inRules = &rule.Message{Envelope: in.Summary.ReadEnvelope(), Size: m.Size,
+			Header: func() []byte { return slices.Concat(m.Added, m.Header) }}
+	}
+	return in.inRules, nil
+}
+
+// Recipient is an account that gets an [Incoming] message.
+type Recipient struct {
+	Account int64
+	To      string // the envelope recipient; empty: the account's address
+	Spam    sieve.Spam
+	Pending []Mark // from the account's other copies in the same transaction
+}
+
+// Decision is the outcome of an account's rules and script for one message.
+type Decision struct {
+	Account int64
+	Filing  mailbox.Filing // the result of the rules; zero if none matched
+	Plan    *Plan          // replaces Filing if the script ran
+	// Sends holds the actions that send mail. A rule's forward is a redirect without a Script.
+	Sends   []sieve.Action
+	Header  []byte // see [sieve.Outcome]
+	Marks   []Mark
+	Failure *sieve.Error // to be reported to the owner
+}
+
+// Keep stores the message in the default mailbox, unless the decision stores it anyway. The caller
+// of Decide uses it when it does not carry out a redirect or a reject.
+func (d *Decision) Keep() {
+	if p := d.Plan; p != nil && len(p.Copies) == 0 {
+		p.Copies, p.Cause = []Copy{d.defaultCopy()}, mailtrace.CauseScriptUnsent
+	}
+}
+
+func (d *Decision) defaultCopy() Copy {
+	return Copy{Flags: d.Filing.Flags, Keywords: d.Filing.Keywords}
+}
+
+// Fail records the first failure of the script, and makes sure that the message is stored.
+func (d *Decision) Fail(failure *sieve.Error) {
+	if d.Keep(); d.Failure != nil {
+		return
+	}
+	if p := d.Plan; p != nil {
+		p.Cause, p.Script, p.Line = mailtrace.CauseScriptFailed, failure.Script, failure.Line
+	}
+	d.Failure = failure
+	d.Marks = append(d.Marks, Mark{Account: d.Account, Key: failureKey, Lifetime: failureLifetime,
+		Value: engine.Clip(failure.Error(), 2000)})
+}
+
+// Decide runs an account's rules, unless the message is junk. It then runs the active script, unless
+// a rule has filed the message or said stop. A failing script is not an error.
+func (s *Store) Decide(ctx context.Context, in *Incoming, to Recipient) (Decision, error) {
+	d := Decision{Account: to.Account}
+	if !to.Spam.Junk {
+		filing, o, err := s.mailboxes.RunRules(ctx, to.Account, in.ForRules)
+		d.Filing = filing
+		for _, target := range o.Forwards {
+			d.Sends = append(d.Sends, sieve.Action{Verb: sieve.Redirect, Target: target})
+		}
+		if err != nil || o.FiledBy > 0 || o.Stopped {
+			return d, err
+		}
+	}
+	owner, err := s.owner(ctx, to.Account)
+	if err != nil || owner.active == "" {
+		return d, err
+	}
+	input := in.forScripts()
+	input.To, input.Spam = cmp.Or(to.To, owner.address), to.Spam
+	a := &account{owner, s, ctx, to.Account, to.Pending}
+	decided, err := a.runActive(d, input)
+	if failure, failed := errors.AsType[*sieve.Error](err); failed {
+		d.Plan = &Plan{Account: to.Account}
+		d.Fail(failure)
+		return d, nil
+	}
+	return decided, err
+}
+
+// runActive returns the decision of the rules, extended by the active script.
+func (a *account) runActive(d Decision, in sieve.Input) (Decision, error) {
+	script, err := a.Script(a.active)
+	if err != nil {
+		return d, err
+	}
+	if script == nil {
+		return d, engine.Fail("run a script", engine.KindUnavailable, "it has just been renamed; try again")
+	}
+	o, err := script.Run(a.active, a, in)
+	if err != nil {
+		return d, err
+	}
+	err = a.resolve(&d, o, in)
+	return d, err
+}

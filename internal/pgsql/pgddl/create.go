@@ -1,0 +1,272 @@
+package pgddl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/reshape"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// maxColumns is PostgreSQL's limit, which includes dropped columns.
+const maxColumns = 1600
+
+// maxParts limits the columns and constraints of one statement, whose work is quadratic.
+const maxParts = 4000
+
+func readTable(r *reader, c creation) statement {
+	switch {
+	case r.seesAny("PARTITION", "OF"):
+		refuse("a partition or a typed table", "use one ordinary table")
+	case !r.sees("(") || r.peek(2).Is(",") || r.peek(2).Is(")"):
+		return readTableAs(r, c, false)
+	}
+	var parts []func(*table) []*constraint
+	if !r.accept("(", ")") {
+		parts = enclosed(r, func() func(*table) []*constraint { return readTablePart(r) })
+	}
+	if r.seesAny("PARTITION", "INHERITS") {
+		refuse(r.keyword(), "use one ordinary table")
+	} else if len(parts) > maxParts {
+		fail("54011", "a table can have at most %d columns and constraints", maxParts)
+	}
+	onCommit := readTableOptions(r, c)
+	return func(m *migration) {
+		name := m.claim(c)
+		if name == "" {
+			return
+		}
+		t := m.newTable(name)
+		t.OnCommit = onCommit
+		var constraints []*constraint
+		for _, part := range parts {
+			constraints = append(constraints, part(t)...)
+		}
+		t.addConstraints(constraints)
+		t.save()
+	}
+}
+
+// readTablePart reads a column, a constraint or LIKE. The result adds columns, and returns the
+// constraints, which may refer to later columns.
+func readTablePart(r *reader) func(*table) []*constraint {
+	switch {
+	case seesConstraint(r):
+		c := readConstraint(r, nil)
+		return func(*table) []*constraint { return []*constraint{c} }
+	case r.accept("LIKE"):
+		return readLike(r)
+	}
+	d := readColumn(r)
+	return func(t *table) []*constraint {
+		t.addColumn(d)
+		return d.constraints
+	}
+}
+
+func readTableOptions(r *reader, c creation) (onCommit string) {
+	r.storage()
+	defer r.storage()
+	switch {
+	case !r.accept("ON", "COMMIT"):
+	case !c.temporary:
+		fail("42P16", "ON COMMIT can only be used on temporary tables")
+	case r.accept("DROP"):
+		return "DROP"
+	case r.accept("DELETE", "ROWS"):
+		return "DELETE"
+	default:
+		r.expect("PRESERVE", "ROWS")
+	}
+	return ""
+}
+
+var likeOptions = strings.Fields(
+	"COMMENTS COMPRESSION CONSTRAINTS DEFAULTS GENERATED IDENTITY INDEXES STATISTICS STORAGE")
+
+func readLike(r *reader) func(*table) []*constraint {
+	name, with := r.name(), map[string]bool{}
+	for r.seesAny("INCLUDING", "EXCLUDING") {
+		include := r.next().Is("INCLUDING")
+		if !r.sees("ALL") && !r.seesAny(likeOptions...) {
+			r.fail()
+		}
+		word := r.keyword()
+		for _, option := range likeOptions {
+			if word == option || word == "ALL" {
+				with[option] = include
+			}
+		}
+	}
+	return func(t *table) []*constraint {
+		from := t.m.relation(name, "rvm")
+		t.copyColumns(from, with)
+		if from.Kind == "view" {
+			return nil
+		}
+		return t.copyConstraints(t.m.read(from), with)
+	}
+}
+
+func (t *table) copyColumns(from *schema.Table, with map[string]bool) {
+	columns := from.Columns
+	if from.Kind == "view" {
+		columns = t.m.bindQuery(from.Source, false, true).columns
+	}
+	for _, old := range columns {
+		c := t.appendColumn(old.Name)
+		c.Type, c.Domain, c.Enum, c.Collation = old.Type, old.Domain, old.Enum, old.Collation
+		if from.Required(old) {
+			t.require(c)
+		}
+		switch {
+		case old.Identity != "" && with["IDENTITY"]:
+			t.addIdentity(c, old.Identity, copyOptions(t.m.stored(old.Sequences[0]).Sequence))
+		case old.Identity == "" && with["DEFAULTS"]:
+			c.Default = old.Default
+		}
+		if with["GENERATED"] {
+			c.Generated = old.Generated
+		}
+		if with["COMMENTS"] {
+			t.m.updateComments("INSERT INTO %[1]s SELECT kind, ?3, part, value FROM %[1]s "+
+				"WHERE %s AND part = ?2", from.Name, c.Name, t.Name)
+		}
+	}
+}
+
+func (t *table) copyConstraints(from *table, with map[string]bool) (constraints []*constraint) {
+	for _, old := range from.Constraints {
+		c := &constraint{}
+		switch c.Kind, c.Columns, c.Source = old.Kind, old.Columns, old.Source; {
+		case c.Kind == syntax.Check && with["CONSTRAINTS"]:
+			c.Name, constraints = old.Name, append(constraints, c)
+		case c.Kind == syntax.PrimaryKey && with["INDEXES"]:
+			constraints = append(constraints, c)
+		}
+	}
+	for _, x := range from.indexes {
+		if with["INDEXES"] {
+			x.name = ""
+			t.addIndex(x)
+		}
+	}
+	return constraints
+}
+
+// selection is the part of a statement that makes a table from a query.
+type selection struct {
+	creation
+	columns      []string
+	query        string
+	onCommit     string
+	materialized bool
+	empty        bool // WITH NO DATA
+}
+
+func readTableAs(r *reader, c creation, materialized bool) statement {
+	s := selection{creation: c, columns: r.columns(), materialized: materialized}
+	s.onCommit = readTableOptions(r, c)
+	r.expect("AS")
+	s.query, s.empty = readQuery(r, "WITH NO DATA", "WITH DATA")
+	return s.create
+}
+
+// readQuery reads the rest of a statement, which may have one of some endings. It reports whether
+// that is the first one.
+func readQuery(r *reader, endings ...string) (query string, first bool) {
+	from, end := r.at, len(r.tokens)
+	defer func() { r.at = len(r.tokens) }()
+	for i, ending := range endings {
+		words := strings.Fields(ending)
+		if r.at = len(r.tokens) - len(words); r.at > from && r.sees(words...) {
+			end, first = r.at, i == 0
+			break
+		}
+	}
+	if r.at = end; from == end {
+		r.fail()
+	}
+	if query = r.since(from); r.tokens[from].Is("TABLE") {
+		query = "SELECT * FROM" + query[len("TABLE"):]
+	}
+	return query, first
+}
+
+func readSelectInto(r *reader) statement {
+	for r.at = 0; !r.sees("INTO"); {
+		r.skipTerm()
+	}
+	s := selection{query: r.since(0)}
+	r.expect("INTO")
+	r.acceptAny("GLOBAL", "LOCAL", "UNLOGGED")
+	s.temporary = r.acceptAny("TEMP", "TEMPORARY")
+	r.accept("TABLE")
+	s.name = r.name()
+	s.query += " " + r.rest()
+	return s.create
+}
+
+func (s selection) create(m *migration) {
+	m.Complete("CREATE TABLE AS")
+	if s.materialized {
+		m.Complete("CREATE MATERIALIZED VIEW")
+		s.query, s.columns = m.viewSource(s.query, s.columns), nil
+	}
+	query := m.bindQuery(s.query, true, false)
+	if len(s.columns) > len(query.columns) {
+		fail("42601", "too many column names were specified")
+	}
+	name := m.claim(s.creation)
+	if name == "" {
+		return
+	}
+	t := m.newTable(name)
+	if t.OnCommit = s.onCommit; s.materialized {
+		t.Source, t.Unpopulated = s.query, s.empty
+	}
+	for i, from := range query.columns {
+		if i < len(s.columns) {
+			from.Name = s.columns[i]
+		}
+		c := t.appendColumn(from.Name)
+		c.Type, c.Enum = from.Type, from.Enum
+	}
+	if t.save(); !s.empty {
+		m.fill(name, query.sql)
+		m.Complete(fmt.Sprint("SELECT ",
+			types.Int(m.exec("SELECT count(*) FROM " + syntax.QuoteName(name))[0][0])))
+	}
+}
+
+// fill inserts the rows of a query that is in SQLite's dialect.
+func (m *migration) fill(table, query string) {
+	var names []string
+	for _, c := range m.stored(table).Columns {
+		names = append(names, c.Name)
+	}
+	pgsql.Must(m.Run(reshape.Step{Client: true, SQL: "INSERT INTO " + syntax.QuoteName(table) +
+		" (" + syntax.Identifiers(names) + ") SELECT * FROM (" + query + ")"}))
+}
+
+// appendColumn adds a column without a type.
+func (t *table) appendColumn(name string) *schema.Column {
+	switch {
+	case t.Column(name) != nil:
+		fail("42701", "column %q specified more than once", name)
+	case t.Slots >= maxColumns:
+		fail("54011", "tables can have at most %d columns", maxColumns)
+	case schema.Internal(name) || slices.Contains(systemColumns, name):
+		fail("42701", "column name %q conflicts with a system column name", name)
+	}
+	t.Slots++
+	c := &schema.Column{Name: name, ColumnInfo: schema.ColumnInfo{Position: t.Slots}}
+	t.Columns = append(t.Columns, c)
+	return c
+}
+
+var systemColumns = strings.Fields("tableoid xmin cmin xmax cmax ctid _rowid_")

@@ -1,0 +1,151 @@
+package pgddl
+
+import (
+	"fmt"
+	"slices"
+
+	"trivet/internal/pgsql/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+func (m *migration) note(n schema.Note) {
+	if m.stored(schema.NotesTable) == nil {
+		m.exec(schema.CreateNotes)
+	}
+	m.exec("REPLACE INTO "+schema.NotesTable+" VALUES (?, ?, ?, ?)", n.Kind, n.Name, n.Part, n.Value)
+}
+
+func (m *migration) forget(n schema.Note) {
+	if m.stored(schema.NotesTable) != nil {
+		m.exec("DELETE FROM "+schema.NotesTable+" WHERE (kind, name, part) = (?, ?, ?)", n.Kind, n.Name, n.Part)
+	}
+}
+
+// The comment of a constraint is a part of its table's. Other objects that are not relations have
+// their kind in the name.
+const (
+	constraintPart = "constraint "
+	typePrefix     = "type "
+)
+
+// updateComments runs a statement on the comments of the object that the first argument names.
+// format receives the table of notes, and the condition that selects those comments.
+func (m *migration) updateComments(format string, args ...any) {
+	if m.stored(schema.NotesTable) != nil {
+		m.exec(fmt.Sprintf(format, schema.NotesTable, "kind = '"+schema.CommentNote+"' AND name = ?1"), args...)
+	}
+}
+
+func readComment(r *reader) statement {
+	r.expect("ON")
+	target, text := readCommented(r), ""
+	if r.expect("IS"); !r.accept("NULL") {
+		text = r.text()
+	}
+	return func(m *migration) {
+		m.Complete("COMMENT")
+		n := schema.Note{Kind: schema.CommentNote, Value: text}
+		if n.Name, n.Part = target(m); prefixOf(n.Name) != "" {
+			refuse("a comment on a temporary object", "omit it")
+		} else if text == "" {
+			m.forget(n)
+		} else {
+			m.note(n)
+		}
+		m.touch()
+	}
+}
+
+// readCommented reads the object of COMMENT ON. The result finds the name and the part of its note.
+func readCommented(r *reader) func(*migration) (name, part string) {
+	switch {
+	case r.accept("COLUMN"):
+		table, column := readColumnName(r)
+		return func(m *migration) (string, string) {
+			t := m.relation(table, "rvm")
+			if c := t.Column(column); c == nil || c.Name != column {
+				fail("42703", "column %q of relation %q does not exist", column, table)
+			}
+			return t.Name, column
+		}
+	case r.accept("CONSTRAINT"):
+		name := r.partName()
+		r.expect("ON")
+		table := r.name()
+		return func(m *migration) (string, string) {
+			t := m.read(m.relation(table, "r"))
+			if !t.hasConstraint(name) {
+				fail("42704", "constraint %q for table %q does not exist", name, table)
+			}
+			return t.Name, constraintPart + name
+		}
+	}
+	kind := objectKind(r, "COMMENT ON")
+	name := r.name()
+	return func(m *migration) (string, string) {
+		switch kind {
+		case "INDEX":
+			return prefixOf(m.editIndex(truncated(name), false, "42P01").Name) + truncated(name), ""
+		case "TYPE", "DOMAIN":
+			return typePrefix + m.typeNote(name).Name, ""
+		case "SCHEMA":
+			m.requireSchema(name)
+			return "schema " + name, ""
+		case "EXTENSION":
+			if !m.hasExtension(name) {
+				fail("42704", "extension %q does not exist", name)
+			}
+			return "extension " + name, ""
+		}
+		return m.relation(name, kindCodes[kind]).Name, ""
+	}
+}
+
+// extensions lists the extensions whose common types, functions and index methods are built in.
+var extensions = syntax.NewKeywords(
+	"plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm citext unaccent fuzzystrmatch")
+
+func (m *migration) hasExtension(name string) bool {
+	return name == "plpgsql" || slices.ContainsFunc(pgsql.Must(m.schema().Notes(schema.ExtensionNote)),
+		func(n schema.Note) bool { return n.Name == name })
+}
+
+var uuidFunctions = syntax.NewKeywords(
+	"uuid_generate_v1 uuid_generate_v1mc uuid_generate_v3 uuid_generate_v4 uuid_generate_v5")
+
+// requireExtension refuses a definition that calls a function of uuid-ossp before that is created.
+// The function is built in, but PostgreSQL could not restore a dump of the database.
+func (m *migration) requireExtension(tokens []syntax.Token) {
+	for i, t := range tokens[:len(tokens)-1] {
+		if uuidFunctions.Has(t.Text) && tokens[i+1].Is("(") && !m.hasExtension("uuid-ossp") &&
+			len(pgsql.Must(m.schema().Objects("name GLOB ?", routine.ViewPrefix+t.Folded()+"(*"))) == 0 {
+			pgsql.Abort(&pgsql.Error{State: "42883", Message: "function " + t.Folded() + "() does not exist",
+				Hint: `run CREATE EXTENSION "uuid-ossp" first, or use gen_random_uuid()`})
+		}
+	}
+}
+
+func readExtension(r *reader, c creation) statement {
+	if r.rest(); !extensions.Has(c.name) {
+		refuse("the extension "+syntax.QuoteName(c.name), "see docs/howto/postgresql.md for what there is")
+	}
+	return func(m *migration) {
+		if m.hasExtension(c.name) {
+			m.skip(c.ifMissing, "42710", "extension %q already exists", c.name)
+			return
+		}
+		m.note(schema.Note{Kind: schema.ExtensionNote, Name: c.name})
+		m.touch()
+	}
+}
+
+func dropExtension(m *migration, name string, optional bool) {
+	if !m.hasExtension(name) {
+		m.skip(optional, "42704", "extension %q does not exist", name)
+		return
+	}
+	m.forget(schema.Note{Kind: schema.ExtensionNote, Name: name})
+	m.touch()
+}

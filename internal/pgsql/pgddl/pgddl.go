@@ -1,0 +1,318 @@
+package pgddl
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"trivet/internal/pgsql/reshape"
+	"trivet/internal/pgsql/sqlfunc"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// Session is the client's session. Its Run begins a transaction unless one is open, and the caller
+// of [Run] ends that.
+type Session interface {
+	reshape.Database
+	// Env returns the context for binding expressions, without a schema.
+	Env() bind.Env
+	// Notice sends a message to the client. A state of class 01 makes it a warning.
+	Notice(state, message string)
+	// Complete sets the statement's command tag.
+	Complete(tag string)
+	// Temporary enables the session's temporary objects, and returns the prefix of their names.
+	Temporary() (string, error)
+	// Seed returns a random number that stays the same if the statement is run again.
+	Seed() uint64
+	// Vacuum runs SQLite's VACUUM, outside a transaction.
+	Vacuum() error
+}
+
+// statement is a statement that has been read. It fails through [pgsql.Abort].
+type statement func(*migration)
+
+// migration holds the state of one statement.
+type migration struct {
+	Session
+	public   []string        // the names that do not mean a temporary table
+	dropping map[string]bool // the relations that the statement drops
+	counters uint64          // the number of counters that it has made
+}
+
+// Run executes one statement.
+func Run(s Session, sql string) (err error) {
+	defer pgsql.Recover(&err)
+	r := &reader{source: sql, tokens: syntax.Tokens(sql), namespace: pgsql.Must(s.Schema()).Namespace}
+	execute := parse(r)
+	m := &migration{Session: s, public: r.public, dropping: map[string]bool{}}
+	m.requireExtension(r.tokens)
+	execute(m)
+	return nil
+}
+
+func parse(r *reader) statement {
+	s := readStatement(r)
+	if !r.atEnd() {
+		r.fail()
+	}
+	return s
+}
+
+func readStatement(r *reader) statement {
+	switch verb := r.keyword(); verb {
+	case "CREATE":
+		return readCreate(r)
+	case "ALTER":
+		return readAlter(r)
+	case "DROP":
+		return readDrop(r)
+	case "TRUNCATE":
+		return readTruncate(r)
+	case "COMMENT":
+		return readComment(r)
+	case "REFRESH":
+		return readRefresh(r)
+	case "GRANT", "REVOKE":
+		return readPrivileges(r, verb)
+	case "VACUUM", "ANALYZE", "ANALYSE", "REINDEX", "CLUSTER":
+		return readMaintenance(r, verb)
+	}
+	return readSelectInto(r)
+}
+
+// absentObjects maps the objects that cannot be defined to a hint.
+var absentObjects = map[string]string{
+	"DATABASE": "use 'trivet database'", "ROLE": "use 'trivet account'", "USER": "use 'trivet account'",
+	"GROUP": "use 'trivet account'", "POLICY": "grants are for whole databases",
+	"RULE": "use a trigger", "AGGREGATE": "use a function over array_agg()",
+	"RECURSIVE": "use WITH RECURSIVE within the view", "STATISTICS": "omit it; results are the same",
+}
+
+var otherObjects = syntax.NewKeywords(`ACCESS CAST COLLATION CONVERSION DEFAULT EVENT FOREIGN LANGUAGE
+	LARGE OPERATOR OWNED PUBLICATION SERVER SUBSCRIPTION SYSTEM TABLESPACE TEXT TRANSFORM`)
+
+// objectKind reads the kind of object that a statement with this verb concerns.
+func objectKind(r *reader, verb string) string {
+	if r.accept("MATERIALIZED", "VIEW") {
+		return "MATERIALIZED VIEW"
+	}
+	if r.seesAny("TABLE", "VIEW", "INDEX", "SEQUENCE", "TYPE", "DOMAIN", "EXTENSION", "SCHEMA") {
+		return r.keyword()
+	}
+	if word := strings.ToUpper(r.peek(0).Text); absentObjects[word] != "" || otherObjects.Has(word) {
+		refuse(verb+" "+word, absentObjects[word])
+	}
+	r.fail()
+	return ""
+}
+
+// creation has what precedes the definition in a CREATE statement.
+type creation struct {
+	name                          string
+	replace, temporary, ifMissing bool
+}
+
+func readCreate(r *reader) statement {
+	c := creation{replace: r.accept("OR", "REPLACE")}
+	r.acceptAny("GLOBAL", "LOCAL", "UNLOGGED")
+	c.temporary = r.acceptAny("TEMP", "TEMPORARY")
+	unique, kind := r.accept("UNIQUE"), objectKind(r, "CREATE")
+	if unique && kind != "INDEX" || c.replace && kind != "VIEW" {
+		r.fail()
+	}
+	if kind == "INDEX" {
+		return readIndex(r, unique)
+	}
+	c.ifMissing = r.accept("IF", "NOT", "EXISTS")
+	c.temporary = c.temporary || r.sees("pg_temp", ".")
+	if kind != "SCHEMA" { // AUTHORIZATION may come first
+		r.refuseReserved()
+	}
+	switch c.name = r.name(); kind {
+	case "TABLE":
+		return readTable(r, c)
+	case "VIEW":
+		return readView(r, c)
+	case "MATERIALIZED VIEW":
+		return readTableAs(r, c, true)
+	case "SEQUENCE":
+		return readSequence(r, c)
+	case "TYPE":
+		return readEnum(r, c.name)
+	case "DOMAIN":
+		return readDomain(r, c.name)
+	case "EXTENSION":
+		return readExtension(r, c)
+	}
+	if r.accept("AUTHORIZATION") {
+		r.identifier()
+	}
+	return func(m *migration) { createSchema(m, c) }
+}
+
+func readAlter(r *reader) statement {
+	if r.accept("DEFAULT", "PRIVILEGES") {
+		return readPrivileges(r, "GRANT")
+	}
+	kind := objectKind(r, "ALTER")
+	optional := r.accept("IF", "EXISTS")
+	switch name := r.tableName(); kind {
+	case "TYPE":
+		return readAlterType(r, name)
+	case "DOMAIN":
+		return readAlterDomain(r, name)
+	case "INDEX":
+		return readAlterIndex(r, name, optional)
+	case "SCHEMA":
+		r.expect("OWNER", "TO")
+		owner := r.identifier()
+		return func(m *migration) { m.requireSchema(name); m.setOwner(owner) }
+	case "EXTENSION":
+		r.expect("UPDATE")
+		r.rest()
+		return func(*migration) {}
+	default:
+		return readAlterRelation(r, kind, name, optional)
+	}
+}
+
+func fail(state, format string, args ...any) { pgsql.Abort(pgsql.Errorf(state, format, args...)) }
+
+func refuse(feature, hint string) { pgsql.Abort(pgsql.Unsupported(feature, hint)) }
+
+func (m *migration) exec(sql string, args ...any) [][]any {
+	return pgsql.Must(m.Run(reshape.Step{SQL: sql, Args: args}))
+}
+
+func (m *migration) redefine(edits ...schema.Edit) { pgsql.Must(m.Run(reshape.Step{Edits: edits})) }
+
+func (m *migration) schema() *schema.Schema { return pgsql.Must(m.Schema()) }
+
+// touch gives the schema a new version after a change of notes, so that sessions translate their
+// statements again.
+func (m *migration) touch() {
+	m.exec("CREATE VIEW trivet_changed AS SELECT 1")
+	m.exec("DROP VIEW trivet_changed")
+}
+
+// skip tells the client that IF EXISTS or IF NOT EXISTS has applied, or fails without that clause.
+func (m *migration) skip(optional bool, state, format string, args ...any) {
+	if !optional {
+		fail(state, format, args...)
+	}
+	m.Notice("00000", fmt.Sprintf(format, args...)+", skipping")
+}
+
+// stored returns the table or view that SQLite knows by this name, or nil.
+func (m *migration) stored(name string) *schema.Table { return pgsql.Must(m.schema().Table(name)) }
+
+// find returns the relation that the client means, or nil.
+func (m *migration) find(name string) *schema.Table {
+	t := pgsql.Must(m.schema().Relation(name))
+	if slices.Contains(m.public, name) {
+		t = m.stored(name)
+	}
+	if t == nil || schema.Visible(t.Name) != name || schema.Internal(name) {
+		return nil
+	}
+	return t
+}
+
+// relation returns a relation of one of the kinds, which are those of [schema.Table.RelKind].
+func (m *migration) relation(name, kinds string) *schema.Table {
+	t := m.find(name)
+	if t == nil {
+		fail("42P01", "relation %q does not exist", name)
+	} else if !strings.Contains(kinds, t.RelKind()) {
+		fail("42809", "%q is not a %s", name, kindNames[kinds[:1]])
+	}
+	return t
+}
+
+var (
+	kindNames = map[string]string{"r": "table", "v": "view", "m": "materialized view", "S": "sequence"}
+	kindCodes = map[string]string{"TABLE": "r", "VIEW": "v", "MATERIALIZED VIEW": "m", "SEQUENCE": "S"}
+)
+
+func describe(t *schema.Table) string { return kindNames[t.RelKind()] + " " + schema.Visible(t.Name) }
+
+// prefixOf returns the prefix that a temporary object's name has, or "".
+func prefixOf(stored string) string { return strings.TrimSuffix(stored, schema.Visible(stored)) }
+
+// taken reports whether a table, view, sequence or index has this stored name.
+func (m *migration) taken(name string) bool {
+	return len(pgsql.Must(m.schema().Objects("name = ? COLLATE NOCASE AND type <> 'trigger'", name))) > 0
+}
+
+// claim returns the stored name for a new relation, or "" if IF NOT EXISTS applies.
+func (m *migration) claim(c creation) string {
+	name := c.name
+	if schema.Internal(name) || strings.HasPrefix(strings.ToLower(name), "sqlite_") ||
+		strings.HasPrefix(name, "#") {
+		fail("42939", "the name %q is reserved; choose another beginning", name)
+	}
+	if c.temporary {
+		name = pgsql.Must(m.Temporary()) + name
+	}
+	if m.taken(name) {
+		m.skip(c.ifMissing, "42P07", "relation %q already exists", c.name)
+		return ""
+	}
+	if m.stored(sqlfunc.CounterTable) == nil {
+		m.exec("CREATE TABLE " + sqlfunc.CounterTable +
+			" (id INTEGER PRIMARY KEY, last INTEGER NOT NULL, called INTEGER NOT NULL)")
+	}
+	return name
+}
+
+// maxName is the length of a name in PostgreSQL, in bytes.
+const maxName = 63
+
+// chooseName returns the name that PostgreSQL gives a part of a table, such as item_id_seq.
+func chooseName(table, columns, label string, taken func(string) bool) string {
+	for i := 0; ; i++ {
+		a, b, end := schema.Visible(table), columns, "_"+label
+		if i > 0 {
+			end += strconv.Itoa(i)
+		}
+		if b != "" {
+			b = "_" + b
+		}
+		for len(a)+len(b)+len(end) > maxName {
+			if len(a) >= len(b) {
+				a = a[:len(a)-1]
+			} else {
+				b = b[:len(b)-1]
+			}
+		}
+		if name := strings.ToValidUTF8(a, "") + strings.ToValidUTF8(b, "") + end; !taken(name) {
+			return name
+		}
+	}
+}
+
+var plainRun = regexp.MustCompile(`\w+`)
+
+// mentioning returns the relations whose definitions, or those of their indexes, may contain name.
+// Temporary tables of other sessions are omitted.
+func (m *migration) mentioning(name string) (found []*schema.Table) {
+	needle := "" // other characters may be escaped
+	for _, run := range plainRun.FindAllString(schema.Visible(name), -1) {
+		if len(run) > len(needle) {
+			needle = run
+		}
+	}
+	for _, o := range pgsql.Must(m.schema().Objects(`type IN ('table', 'view') AND name IN (SELECT
+		tbl_name FROM sqlite_schema WHERE type <> 'trigger' AND instr(lower(sql), lower(?)))`, needle)) {
+		if prefix := prefixOf(o.Name); !schema.Internal(schema.Visible(o.Name)) &&
+			!reshape.IsCopy(o.Name) && (prefix == "" || prefix == m.schema().Temporary) {
+			found = append(found, m.stored(o.Name))
+		}
+	}
+	return found
+}

@@ -1,0 +1,152 @@
+package pgddl
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/reshape"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+const temporaryViewHint = "use a WITH clause or a temporary table"
+
+func readView(r *reader, c creation) statement {
+	if c.temporary {
+		refuse("a temporary view", temporaryViewHint)
+	}
+	columns := r.columns()
+	r.storage()
+	r.expect("AS")
+	// Views are read-only, so CHECK OPTION has nothing to check.
+	query, _ := readQuery(r, "WITH CHECK OPTION", "WITH LOCAL CHECK OPTION", "WITH CASCADED CHECK OPTION")
+	return func(m *migration) {
+		source := m.viewSource(query, columns)
+		if c.replace && m.find(c.name) != nil {
+			replaceView(m, m.relation(c.name, "v"), source)
+		} else if name := m.claim(c); name != "" {
+			m.exec(m.viewSQL(name, source))
+			m.exec("SELECT 1 FROM " + syntax.QuoteName(name) + " WHERE 0") // SQLite checks it only now
+		}
+	}
+}
+
+// viewSource returns the query to store for a view: it has the names of the columns, and no *.
+func (m *migration) viewSource(query string, names []string) string {
+	b := m.bindQuery(query, true, true)
+	if len(names) > len(b.columns) {
+		fail("42601", "CREATE VIEW specifies more column names than columns")
+	} else if b.tree.Params > 0 {
+		fail("42P02", "a view cannot have parameters")
+	}
+	for _, r := range b.references {
+		if reshape.IsTemporary(r.Table) {
+			refuse("a view of a temporary table", temporaryViewHint)
+		}
+	}
+	if !slices.EqualFunc(names, b.columns[:len(names)], func(name string, c *schema.Column) bool { return c.Name == name }) {
+		b = m.bindQuery("SELECT * FROM ("+query+") v("+syntax.Identifiers(names)+")", true, true)
+	}
+	return b.frozen()
+}
+
+func (m *migration) viewSQL(name, source string) string {
+	b := m.bindQuery(source, false, true)
+	t := m.newTable(name)
+	var names []string
+	for _, c := range b.columns {
+		names = append(names, t.appendColumn(c.Name).Name)
+	}
+	return "CREATE VIEW " + syntax.Identifier(name) + " " + schema.Info{Source: source}.Comment() +
+		" (" + syntax.Identifiers(names) + ") AS " + b.sql
+}
+
+func replaceView(m *migration, old *schema.Table, source string) {
+	before, after := m.bindQuery(old.Source, false, true).columns, m.bindQuery(source, false, true)
+	if len(after.columns) < len(before) {
+		fail("42P16", "cannot drop columns from view")
+	}
+	for i, c := range before {
+		if now := after.columns[i]; now.Name != c.Name {
+			fail("42P16", "cannot change name of view column %q to %q", c.Name, now.Name)
+		} else if now.Type.String() != c.Type.String() {
+			fail("42P16", "cannot change data type of view column %q from %s to %s", c.Name, c.Type, now.Type)
+		}
+	}
+	m.redefine(schema.Edit{Name: old.Name, Table: old.Name, SQL: m.viewSQL(old.Name, source)})
+	m.exec("SELECT 1 FROM " + syntax.QuoteName(old.Name) + " WHERE 0")
+}
+
+// readers returns the views and materialized views that use a column of a relation, or the
+// relation itself if column is "".
+func (m *migration) readers(relation, column string) []*schema.Table {
+	return slices.DeleteFunc(m.mentioning(relation), func(t *schema.Table) bool {
+		return t.Source == "" || t.Name == relation || m.dropping[t.Name] ||
+			!m.bindQuery(t.Source, false, true).uses(relation, column)
+	})
+}
+
+func (m *migration) viewsOf(relation, column string) (dependents []dependent) {
+	for _, view := range m.readers(relation, column) {
+		dependents = append(dependents, m.dependentRelation(view))
+	}
+	return dependents
+}
+
+// renamedIn returns the sources that views must have once a relation or its column is renamed.
+func (m *migration) renamedIn(relation, column, to string) map[string]string {
+	sources := map[string]string{}
+	for _, view := range m.readers(relation, column) {
+		sources[view.Name] = m.bindQuery(view.Source, false, true).renamed(relation, column, to)
+	}
+	return sources
+}
+
+// replaceSources gives views other sources with the same result. All are stored before any is
+// translated, because views read each other.
+func (m *migration) replaceSources(sources map[string]string) {
+	names := slices.Sorted(maps.Keys(sources))
+	for _, name := range names {
+		t := m.schema().Describe(m.stored(name).Object)
+		before := t.Info.Comment()
+		if t.Source = sources[name]; t.Kind == "view" {
+			t.SQL = strings.Replace(t.SQL, before, t.Info.Comment(), 1)
+		} else {
+			t.SQL = t.Create()
+		}
+		m.redefine(schema.Edit{Name: name, Table: name, SQL: t.SQL})
+	}
+	for _, name := range names {
+		if m.stored(name).Kind == "view" {
+			m.redefine(schema.Edit{Name: name, Table: name, SQL: m.viewSQL(name, sources[name])})
+		}
+	}
+}
+
+func readRefresh(r *reader) statement {
+	r.expect("MATERIALIZED", "VIEW")
+	concurrently, name := r.accept("CONCURRENTLY"), r.name()
+	empty := !r.accept("WITH", "DATA") && r.accept("WITH", "NO", "DATA")
+	if concurrently && empty {
+		fail("42601", "CONCURRENTLY and WITH NO DATA options cannot be used together")
+	}
+	return func(m *migration) {
+		m.Complete("REFRESH MATERIALIZED VIEW")
+		if m.relation(name, "rvmS").RelKind() != "m" {
+			fail("0A000", "%q is not a materialized view", name)
+		}
+		t := m.edit(m.find(name))
+		if concurrently && t.Unpopulated {
+			fail("0A000", "CONCURRENTLY cannot be used when the materialized view is not populated")
+		} else if concurrently && !slices.ContainsFunc(t.indexes, func(x *index) bool {
+			return x.unique && x.columns() != nil
+		}) {
+			fail("55000", "cannot refresh materialized view %q concurrently: it has no unique index", name)
+		}
+		t.Unpopulated = empty
+		if reshape.Empty(m, t.render()); !empty {
+			m.fill(t.Name, m.bindQuery(t.Source, false, false).sql)
+		}
+	}
+}

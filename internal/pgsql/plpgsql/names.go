@@ -1,0 +1,73 @@
+package plpgsql
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"trivet/internal/pgsql/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/syntax"
+)
+
+// CheckNames looks up what PostgreSQL looks up when it creates a routine: the tables and columns of
+// a body in SQL, and the tables of %ROWTYPE. r must have passed [Check]. An error that may only be
+// a limit of the binder is left to the call.
+func CheckNames(r *routine.Routine, env bind.Env) (err error) {
+	defer pgsql.Recover(&err)
+	p := parse(r)
+	f := New(idleHost{env: env}).enter(p.program)
+	for _, d := range p.declarations {
+		if strings.HasSuffix(strings.ToLower(d.typeName), "rowtype") {
+			requireNames(func() { f.declare(d) })
+		}
+	}
+	if r.Language != "sql" {
+		return nil
+	}
+	for _, d := range f.params {
+		f.declare(d)
+	}
+	var last *plan
+	for _, q := range p.queries {
+		last = nil
+		requireNames(func() { last = f.translate(q, env, nil) })
+	}
+	if last != nil && len(last.fields) > 1 && r.Returns != routine.Void && !f.resultType().IsRow() {
+		fail("42P13", "return type mismatch in function declared to return %s: "+
+			"the final statement must return exactly one column", r.Returns)
+	}
+	return nil
+}
+
+// idleHost is the host of a routine that is translated but not run.
+type idleHost struct {
+	Host
+	env bind.Env
+}
+
+// Env implements [Host].
+func (h idleHost) Env() (bind.Env, error) { return h.env, nil }
+
+// Reserve implements [Host].
+func (idleHost) Reserve(int64) error { return nil }
+
+// missing matches the errors that PostgreSQL gives too, unless the name is that of a system column.
+var missing = regexp.MustCompile(`^(?:relation|column) "(.*)" does not exist$`)
+
+var systemColumns = syntax.NewKeywords("ctid tableoid xmin xmax cmin cmax")
+
+// requireNames calls resolve, and ignores its error unless a table or a column is missing.
+func requireNames(resolve func()) {
+	err := func() (err error) {
+		defer pgsql.Recover(&err)
+		resolve()
+		return nil
+	}()
+	if e, ok := errors.AsType[*pgsql.Error](err); !ok {
+		pgsql.Abort(err)
+	} else if name := missing.FindStringSubmatch(e.Message); name != nil && !systemColumns.Has(name[1]) {
+		pgsql.Abort(unplaced(e))
+	}
+}

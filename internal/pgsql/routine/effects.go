@@ -1,0 +1,120 @@
+package routine
+
+import (
+	"strings"
+
+	"trivet/internal/pgsql/sqlfunc"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/syntax"
+)
+
+// Effects says what a routine may do. It is read from the words of the body, since most functions
+// are left at the default VOLATILE although they only read.
+type Effects struct {
+	Writes  bool // it changes the database
+	Session bool // it needs what only a session can do: DDL, settings or the system catalogue
+}
+
+var (
+	writingWords = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
+	sessionVerbs = syntax.NewKeywords(`CREATE ALTER DROP TRUNCATE COMMENT REFRESH GRANT REVOKE ANALYZE
+		REINDEX LOCK SET RESET LISTEN UNLISTEN DO`)
+	sessionWords = syntax.NewKeywords("information_schema regclass to_regclass regtype to_regtype")
+	// portableWords begin with pg_, but do not need the catalogue.
+	portableWords = syntax.NewKeywords(`pg_catalog pg_notify pg_typeof pg_trigger_depth
+		pg_exception_detail pg_exception_hint pg_exception_context`)
+	beforeStatement = syntax.NewKeywords("; BEGIN ATOMIC THEN ELSE LOOP")
+)
+
+// Effects returns what r and the routines that it may call do.
+func (s *Set) Effects(r *Routine) Effects {
+	e, known := s.effects[r]
+	if !known {
+		s.addEffects(r, &e, map[*Routine]bool{})
+		s.effects[r] = e
+	}
+	return e
+}
+
+func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
+	if seen[r] {
+		return
+	}
+	seen[r] = true
+	text := r.Body
+	for _, p := range r.Params {
+		text += "\n, " + p.Default
+		e.Session = e.Session || sessionWords.Has(p.Type)
+	}
+	for c := NewCursor(text); !c.Done(); c.At++ {
+		if !isName(c.Peek(0)) {
+			continue
+		}
+		word := c.Peek(0).Folded()
+		if c.Peek(1).Is("(") {
+			function := sqlfunc.All[strings.TrimPrefix(word, builtin.Prefix)]
+			e.Writes = e.Writes || function.Kind >= sqlfunc.Writing
+			for _, called := range s.Named(word) {
+				s.addEffects(called, e, seen)
+			}
+		}
+		e.addWord(c, word, r.Volatility == "VOLATILE")
+	}
+}
+
+// addWord adds the effects of the word at the cursor.
+func (e *Effects) addWord(c *Cursor, word string, volatile bool) {
+	begins := atStatement(c) && (c.Peek(1).Kind == syntax.Word || c.Peek(1).Kind == syntax.Quoted ||
+		c.Peek(1).Kind == syntax.String) && !c.Peek(1).Is("END") && !c.Peek(1).Is("ELSE")
+	switch {
+	case c.Peek(-1).Is(".") && !c.Peek(-2).Is("pg_catalog"):
+	case writingWords.Has(word), word == "share" && (c.Peek(-1).Is("FOR") || c.Peek(-1).Is("KEY")),
+		begins && word == "notify":
+		e.Writes = true
+	case begins && sessionVerbs.Has(word):
+		e.Writes, e.Session = true, true
+	case word == "execute" && volatile && atStatement(c) && !executesQuery(c):
+		e.Writes, e.Session = true, true
+	case sessionWords.Has(word), strings.HasPrefix(word, "pg_") && !portableWords.Has(word):
+		e.Session = true
+	}
+}
+
+// atStatement reports whether a statement may begin at the cursor.
+func atStatement(c *Cursor) bool { return c.At == 0 || beforeStatement.Has(c.Peek(-1).Text) }
+
+// executesQuery reports whether the text of the EXECUTE at the cursor begins with SELECT.
+func executesQuery(c *Cursor) bool {
+	first := c.Peek(1)
+	if first.Is("format") {
+		first = c.Peek(3)
+	}
+	return first.Kind == syntax.String && syntax.Verb(first.Value()) == "SELECT"
+}
+
+// assignedFields adds the fields of NEW that a trigger function may change to a set. It reports
+// whether the function may also replace the whole row.
+func assignedFields(body string, fields map[string]bool) (whole bool) {
+	into := false // the cursor is in the targets of INTO or FOR
+	for c := NewCursor(body); !c.Done(); c.At++ {
+		if c.SeesAny("INTO", "FOR", "FOREACH", "DIAGNOSTICS") || into && c.Sees("STRICT") {
+			into = true
+			continue
+		}
+		after := c.Peek(-1)
+		into = into && (c.SeesAny(",", ".") || after.Is(",") || after.Is(".") || after.Is("INTO") ||
+			after.Is("STRICT") || after.Is("FOR") || after.Is("FOREACH") || after.Is("DIAGNOSTICS"))
+		switch target := c.Peek(0).Folded() == "new" && (into || atStatement(c)); {
+		case target && c.Peek(1).Is("."):
+			fields[c.Peek(2).Folded()] = true
+		case target:
+			whole = true
+		case c.Sees("RETURN"):
+			whole = whole || !c.Peek(2).Is(";") || !plainResults.Has(c.Peek(1).Text)
+		}
+	}
+	return whole
+}
+
+// plainResults are the results of a trigger function that change no further column.
+var plainResults = syntax.NewKeywords("NEW OLD NULL")

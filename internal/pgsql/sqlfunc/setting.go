@@ -1,0 +1,65 @@
+package sqlfunc
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/pgsetting"
+	"trivet/pgsql"
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/types"
+)
+
+var settings = map[string]Function{
+	"current_setting": {Signature: "text bool? -> text", Kind: Volatile, Body: currentSetting},
+	"set_config":      {Signature: "text text bool => text", Kind: Volatile, Body: setConfig},
+	"notify":          {Signature: "text text => text", Kind: Writing, Body: notify},
+}
+
+// Setting returns the value of a parameter, which the running statement may have changed.
+func Setting(c Connection, name string) (value string, known bool) {
+	for _, change := range c.Report().Settings {
+		if change.Name == name {
+			return change.Value, true
+		}
+	}
+	return pgsetting.Value(c.Context().Settings, name)
+}
+
+func currentSetting(c Connection, a builtin.Args) any {
+	value, known := Setting(c, strings.ToLower(a.Text(0)))
+	if known {
+		return value
+	} else if a.Int(1) == 0 {
+		pgsql.Abort(pgsetting.Unknown(a.Text(0)))
+	}
+	return nil
+}
+
+func setConfig(c Connection, a builtin.Args) any {
+	if a.At(0) == nil {
+		pgsql.Abort(pgsql.Errorf("22004", "SET requires parameter name"))
+	}
+	name, value := strings.ToLower(a.Text(0)), a.Text(1)
+	if a.At(1) == nil {
+		value, _ = pgsetting.Value(nil, name)
+	}
+	namespace := ""
+	if name == "search_path" { // reading the schema would slow down the other settings
+		namespace = schemaOf(c).Namespace
+	}
+	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings["session_authorization"], namespace))
+	// The session must not refuse the change once the statement has committed.
+	if name == "timezone" {
+		pgsql.Must(types.NamedZone(value))
+	} else if strings.HasPrefix(name, "trivet.") {
+		pgsql.Abort(pgsql.Unsupported("set_config() of "+name, "use SET"))
+	}
+	r := c.Report()
+	r.Settings = slices.DeleteFunc(r.Settings, func(c pgsetting.Change) bool { return c.Name == name })
+	if len(r.Settings)+len(c.Context().Settings) > pgsetting.MaxCount {
+		pgsql.Abort(pgsql.Errorf("54000", "this connection holds too many settings"))
+	}
+	r.Settings = append(r.Settings, pgsetting.Change{Name: name, Value: value, Local: a.Int(2) != 0})
+	return value
+}

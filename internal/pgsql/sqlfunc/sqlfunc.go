@@ -1,0 +1,125 @@
+// Package sqlfunc defines the SQL functions that depend on more than their arguments: on the
+// transaction's time, the session's settings or the database. Package builtin has the pure ones.
+//
+// A statement may run on another node than its session, and more than once. So a function reads
+// the session's state from a [Context] that travels with the statement, and records its effects on
+// the session in a [Report] that returns with the result.
+package sqlfunc
+
+import (
+	"maps"
+
+	"trivet/internal/pgsql/pgsetting"
+	"trivet/pgsql/builtin"
+)
+
+// Context is the state of a session when it sent a statement. Functions must not modify it.
+type Context struct {
+	// Began and Received are the start of the transaction and of the statement, in Unix
+	// microseconds.
+	Began    int64 `cbor:"1,keyasint"`
+	Received int64 `cbor:"2,keyasint"`
+	// Settings has the settings that the client has changed, by lower-case name.
+	Settings map[string]string `cbor:"3,keyasint,omitempty"`
+	// Drawn has the last value that the session got from each sequence, by its id. Id 0 stands for
+	// any sequence.
+	Drawn map[int64]int64 `cbor:"4,keyasint,omitempty"`
+	// Process is the process ID that the session's client knows.
+	Process int64 `cbor:"5,keyasint,omitempty"`
+	// Temporary is the prefix of the session's temporary objects, or empty if it has none.
+	Temporary string `cbor:"6,keyasint,omitempty"`
+}
+
+// Clone returns a copy that later changes of the session do not affect. c may be nil.
+func (c *Context) Clone() *Context {
+	if c == nil {
+		return nil
+	}
+	copied := *c
+	copied.Settings, copied.Drawn = maps.Clone(c.Settings), maps.Clone(c.Drawn)
+	return &copied
+}
+
+// Report holds the effects of a statement on its session.
+type Report struct {
+	Drawn map[int64]int64 `cbor:"1,keyasint,omitempty"` // changes of [Context.Drawn]
+
+	Settings []pgsetting.Change `cbor:"2,keyasint,omitempty"` // by set_config
+	Notified bool               `cbor:"3,keyasint,omitempty"` // by pg_notify
+
+	Notices     []Notice `cbor:"4,keyasint,omitempty"`
+	noticeBytes int
+
+	updating any // the rowid of the last row that an upsert has updated
+}
+
+// Connection is the database connection that runs the calling statement.
+type Connection interface {
+	Context() *Context
+	Report() *Report
+	// Query runs a statement in SQLite's dialect within the calling one, with the same privilege
+	// and limits. row may be nil.
+	Query(sql string, args []any, row func([]any) error) (changed int64, err error)
+	// Counter and SetCounter access a row of [CounterTable] outside of any transaction: every
+	// session sees a change at once, and no rollback undoes it. Only [Outside] functions may set
+	// one.
+	Counter(id int64) (Counter, error)
+	SetCounter(id int64, c Counter) error
+	// Combine makes the statements that run starts act as one. Foreign keys are checked after the
+	// last, and the calling statement reports the number of changed rows that run returns.
+	Combine(o Observer, run func() (changed int64, err error)) error
+}
+
+// Observer is told of changes to rows, including those by triggers and foreign keys. It must not
+// use the connection.
+type Observer interface {
+	Watches(table string) bool
+	// Changing is called before a row changes. old is nil if the id is that of a new row.
+	Changing(table string, id int64, old []any) error
+}
+
+// CounterTable stores the state of each sequence, in the columns id (the INTEGER PRIMARY KEY), last
+// and called. An id must not be used again for another sequence.
+const CounterTable = "trivet_sequence"
+
+// Counter is the state of a sequence. Unless Called is set, Last is its next value.
+type Counter struct {
+	Last   int64
+	Called bool
+}
+
+// Kind says what a function's result depends on, and what the function changes.
+type Kind uint8
+
+const (
+	// Stable functions return the same for the same arguments within one statement.
+	Stable Kind = iota
+	// Volatile functions are evaluated at each call.
+	Volatile
+	// Writing functions may change the database, so a statement that calls one is a write.
+	Writing
+	// Outside functions are writes that change only counters.
+	Outside
+)
+
+// Function is an SQL function. Its body returns and fails like that of a [builtin.Function].
+type Function struct {
+	Signature builtin.Signature
+	Kind      Kind
+	Body      func(Connection, builtin.Args) any
+}
+
+// Call calls the function and returns its result as a stored value.
+func (f Function) Call(c Connection, args []any) (any, error) {
+	body := func(a builtin.Args) any { return f.Body(c, a) }
+	return builtin.Function{Signature: f.Signature, Body: body}.Call(args)
+}
+
+// All holds every function, keyed by its name without [builtin.Prefix].
+var All = func() map[string]Function {
+	all := map[string]Function{}
+	for _, group := range []map[string]Function{steps, upserts, clock, settings, sequences} {
+		maps.Copy(all, group)
+	}
+	return all
+}()

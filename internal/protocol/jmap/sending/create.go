@@ -1,0 +1,133 @@
+package sending
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"trivet/format/recipient"
+	"trivet/internal/mail"
+	"trivet/internal/mail/objectid"
+	"trivet/internal/mail/submissions"
+	"trivet/internal/mail/submit"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/protocol/jmap/email"
+	"trivet/storage/message"
+)
+
+func (w *setter) create(o jmap.Object) (jmap.Record, error) {
+	var identityID, emailID string
+	var envelope *mail.Envelope
+	if err := o.Decode(jmap.Record{"identityId": &identityID, "emailId": &emailID, "envelope": &envelope}); err != nil {
+		return nil, err
+	}
+	identities, err := w.user.Identities(w.ctx)
+	if err != nil {
+		return nil, err
+	}
+	n := slices.IndexFunc(identities, func(i mail.Identity) bool { return i.ID() == w.call.ID(identityID) })
+	if n < 0 {
+		return nil, jmap.InvalidProperties("there is no such identity", "identityId")
+	}
+	m, err := w.user.OpenEmail(w.ctx, w.call.Account, objectid.ParseEmail(w.call.ID(emailID)))
+	if errors.Is(err, mail.ErrNoMessage) {
+		return nil, jmap.InvalidProperties("there is no such email", "emailId")
+	} else if err != nil {
+		return nil, err
+	}
+	defer m.Close()
+	if envelope == nil {
+		if envelope, err = envelopeOf(m, identities[n].Address); err != nil {
+			return nil, err
+		}
+	}
+	trace, err := w.user.Send(w.ctx, m, identities[n].Address, *envelope, w.guard)
+	if err != nil {
+		return nil, w.setError(err, envelope)
+	}
+	return w.written(idPrefix + trace)
+}
+
+// envelopeOf generates an envelope. Its sender is always the identity's address, because an identity
+// allows no other.
+func envelopeOf(m *mail.Content, identity string) (*mail.Envelope, error) {
+	header, err := m.Header()
+	switch {
+	case err != nil:
+		return nil, err
+	case int64(len(header)) < m.Root.BodyOffset:
+		return nil, invalidEmail("the header is too large", "headers")
+	case len(m.ParseEnvelope().Sender) > 1:
+		return nil, invalidEmail("the message needs exactly one sender", "from", "sender")
+	}
+	e, seen := &mail.Envelope{From: mail.EnvelopeAddress{Address: identity}}, map[string]bool{}
+	for _, field := range []string{"To", "Cc", "Bcc"} {
+		list, err := parseRecipients(strings.Join(message.AllHeaders(header, field), ", "))
+		if err != nil {
+			return nil, err
+		}
+		for _, address := range list {
+			if key := strings.ToLower(address); !seen[key] {
+				seen[key], e.To = true, append(e.To, mail.EnvelopeAddress{Address: address})
+			}
+		}
+	}
+	return e, nil
+}
+
+// parseRecipients returns the addresses that Email/get shows for a field. That parser skips what it
+// cannot read, so the field is refused unless the webmail's stricter one agrees.
+func parseRecipients(field string) (list []string, _ error) {
+	for _, a := range message.ParseAddressList(field) {
+		if a.Kind == message.Mailbox {
+			list = append(list, email.AddrSpec(a))
+		}
+	}
+	strict, err := recipient.Parse(field)
+	if invalid, ok := errors.AsType[*recipient.Error](err); ok && slices.Contains(list, invalid.Text) {
+		return list, nil // submission reports it together with the other invalid ones
+	}
+	if err != nil || len(strict) != len(list) {
+		return nil, &jmap.Error{Type: "invalidRecipients", Extra: jmap.Record{"invalidRecipients": []string{field}},
+			Description: "an address field is malformed; correct it or give an envelope"}
+	}
+	return list, nil
+}
+
+func invalidEmail(description string, properties ...string) error {
+	return &jmap.Error{Type: "invalidEmail", Description: description, Extra: jmap.Record{"properties": properties}}
+}
+
+// setError converts an error of [mail.User.Send] (RFC 8621 section 7.5).
+func (s *Service) setError(err error, envelope *mail.Envelope) error {
+	e := &jmap.Error{Description: err.Error()}
+	recipients, _ := errors.AsType[*mail.RecipientsError](err)
+	parameter, _ := errors.AsType[*mail.ParameterError](err)
+	switch refusal, _ := errors.AsType[*submit.Error](err); {
+	case errors.Is(err, submissions.ErrStateMismatch):
+		return jmap.ErrStateMismatch
+	case errors.Is(err, mail.ErrNoRecipients):
+		e.Type = "noRecipients"
+	case errors.Is(err, mail.ErrTooManyRecipients):
+		e.Type, e.Extra = "tooManyRecipients", jmap.Record{"maxRecipients": mail.MaxRecipients}
+	case recipients != nil:
+		e.Type, e.Extra = "invalidRecipients", jmap.Record{"invalidRecipients": recipients.Addresses}
+	case parameter != nil, refusal == submit.ErrSenderSyntax:
+		return jmap.InvalidProperties(e.Description, "envelope")
+	case refusal == nil:
+		return err
+	case refusal.Sender != "" && strings.EqualFold(refusal.Sender, envelope.From.Address):
+		e.Type = "forbiddenMailFrom"
+	case refusal.Sender != "":
+		e.Type = "forbiddenFrom"
+	case refusal.Status() == submit.ErrTooLarge.Status():
+		e.Type, e.Extra = "tooLarge", jmap.Record{"maxSize": s.MaxSize}
+	case refusal.Enhanced[1] == 7: // policy, such as an hourly limit
+		e.Type = "forbiddenToSend"
+	case refusal.Temporary():
+		e.Type = "serverUnavailable"
+	default:
+		e.Type = "invalidEmail"
+	}
+	return e
+}

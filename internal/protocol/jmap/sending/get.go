@@ -1,0 +1,110 @@
+package sending
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"trivet/internal/mail"
+	"trivet/internal/mail/objectid"
+	"trivet/internal/mail/submissions"
+	"trivet/internal/protocol/jmap"
+	"trivet/internal/protocol/jmap/email"
+)
+
+type record = submissions.Record
+
+func identityID(r record) string { return mail.Identity{Address: r.Identity}.ID() }
+func emailID(r record) string    { return objectid.Email(r.Email) }
+func sendAt(r record) time.Time  { return time.UnixMilli(r.SendAt).Truncate(time.Second) }
+
+func render(r record) jmap.Record {
+	status, reports := jmap.Record{}, []string{}
+	for _, to := range r.Recipients {
+		status[to.Address] = jmap.Record{"smtpReply": smtpReply(to), "delivered": to.Delivered, "displayed": "unknown"}
+		if to.Report != 0 {
+			reports = append(reports, email.BlobID(to.Report))
+		}
+	}
+	return jmap.Record{"id": idPrefix + r.Trace, "identityId": identityID(r), "emailId": emailID(r),
+		"threadId": r.Thread, "envelope": json.RawMessage(r.Envelope), "sendAt": jmap.UTCDate{Time: sendAt(r)},
+		"undoStatus": r.Status, "deliveryStatus": status, "dsnBlobIds": slices.Compact(reports), "mdnBlobIds": []string{}}
+}
+
+var replyCode = regexp.MustCompile(`^[245]\d\d\b`)
+
+// smtpReply returns a recipient's last reply, or makes one up if no server has given any.
+func smtpReply(to submissions.Recipient) string {
+	switch reply := strings.Join(strings.Fields(to.Reply), " "); {
+	case replyCode.MatchString(reply):
+		return reply
+	case to.Delivered == "no":
+		return "554 5.0.0 " + cmp.Or(reply, "Not delivered")
+	case to.Delivered == "queued" && reply != "":
+		return "451 4.0.0 " + reply
+	default:
+		return "250 2.0.0 " + cmp.Or(reply, "Accepted")
+	}
+}
+
+func (s *Service) get(ctx context.Context, c *jmap.Call) (any, error) {
+	var args jmap.GetArgs
+	if err := c.Decode(&args); err != nil {
+		return nil, err
+	}
+	state, err := s.Store.State(ctx, c.Account)
+	ids := args.IDs
+	if ids == nil && err == nil {
+		ids, err = s.search(ctx, c, jmap.Search{})
+	}
+	if err = cmp.Or(err, args.Allow(jmap.SortedKeys(render(record{}))...)); err != nil {
+		return nil, err
+	}
+	if len(ids) > jmap.MaxObjectsInGet {
+		return nil, jmap.ErrTooManyToGet
+	}
+	records, err := s.load(ctx, c, ids...)
+	if err != nil {
+		return nil, err
+	}
+	return args.Respond(state, records)
+}
+
+// load returns the submissions that exist among some ids.
+func (s *Service) load(ctx context.Context, c *jmap.Call, ids ...string) (records []jmap.Record, _ error) {
+	traces := make([]string, len(ids))
+	for i, id := range ids {
+		traces[i] = traceOf(id)
+	}
+	found, err := s.Store.Get(ctx, c.Account, traces...)
+	for _, r := range found {
+		records = append(records, render(r))
+	}
+	return records, err
+}
+
+func (s *Service) changes(ctx context.Context, c *jmap.Call) (any, error) {
+	var args jmap.ChangesArgs
+	if err := c.Decode(&args); err != nil {
+		return nil, err
+	}
+	return s.changesSince(ctx, c, &args)
+}
+
+func (s *Service) changesSince(ctx context.Context, c *jmap.Call, args *jmap.ChangesArgs) (*jmap.ChangesResponse, error) {
+	changes, err := s.Store.Changes(ctx, c.Account, args.SinceState, args.Limit())
+	if errors.Is(err, submissions.ErrCannotCalculate) {
+		return nil, jmap.ErrCannotCalculate
+	}
+	r := args.Response(changes.State)
+	r.HasMoreChanges = changes.More
+	for _, trace := range jmap.SortedKeys(changes.Records) {
+		r.Add(idPrefix+trace, changes.Records[trace].Existed, changes.Records[trace].Exists)
+	}
+	return r, err
+}

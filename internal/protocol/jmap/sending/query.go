@@ -1,0 +1,95 @@
+package sending
+
+import (
+	"context"
+	"encoding/json"
+
+	"trivet/internal/protocol/jmap"
+)
+
+var conditions = map[string]jmap.Condition[record]{
+	"identityIds": among(identityID),
+	"emailIds":    among(emailID),
+	"threadIds":   among(func(r record) string { return r.Thread }),
+	"undoStatus":  jmap.Where(func(r record, status string) bool { return r.Status == status }),
+	"before":      jmap.Where(func(r record, d jmap.UTCDate) bool { return sendAt(r).Before(d.Time) }),
+	"after":       jmap.Where(func(r record, d jmap.UTCDate) bool { return !sendAt(r).Before(d.Time) }),
+}
+
+// among returns the condition that a property is in a list of ids.
+func among(property func(record) string) jmap.Condition[record] {
+	return func(value json.RawMessage) (func(record) bool, error) {
+		var ids []string
+		err := jmap.Unmarshal(value, &ids)
+		set := make(map[string]bool, len(ids))
+		for _, id := range ids {
+			set[id] = true
+		}
+		return func(r record) bool { return set[property(r)] }, err
+	}
+}
+
+var sortKeys = map[string]jmap.SortKey[record]{
+	"emailId":  func(r record) (int64, string) { return 0, emailID(r) },
+	"threadId": func(r record) (int64, string) { return 0, r.Thread },
+	"sendAt":   bySendAt,
+	"sentAt":   bySendAt, // as section 7.3 spells it
+}
+
+func bySendAt(r record) (int64, string) { return sendAt(r).Unix(), "" }
+
+func (s *Service) search(ctx context.Context, c *jmap.Call, q jmap.Search) (ids []string, _ error) {
+	matches, err := jmap.Predicate(q.Filter, conditions)
+	if err != nil {
+		return nil, err
+	}
+	records, err := s.Store.List(ctx, c.Account)
+	if err == nil {
+		err = jmap.Sort(records, q.Sort, sortKeys)
+	}
+	for _, r := range records {
+		if matches(r) {
+			ids = append(ids, idPrefix+r.Trace)
+		}
+	}
+	return ids, err
+}
+
+func (s *Service) query(ctx context.Context, c *jmap.Call) (any, error) {
+	var args jmap.QueryArgs
+	if err := c.Decode(&args); err != nil {
+		return nil, err
+	}
+	state, err := s.Store.State(ctx, c.Account)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := s.search(ctx, c, args.Search)
+	if err != nil {
+		return nil, err
+	}
+	return args.Respond(state, ids)
+}
+
+func (s *Service) queryChanges(ctx context.Context, c *jmap.Call) (any, error) {
+	var args jmap.QueryChangesArgs
+	if err := c.Decode(&args); err != nil {
+		return nil, err
+	}
+	state, err := s.Store.State(ctx, c.Account)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := s.search(ctx, c, args.Search)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := s.changesSince(ctx, c, &jmap.ChangesArgs{SinceState: args.SinceQueryState})
+	if err != nil {
+		return nil, err
+	}
+	// Results can be newer than their state, so the client may have a created record already.
+	// Removing it before it is added is right either way.
+	changes.NewState, changes.Updated = state, append(changes.Updated, changes.Created...)
+	return args.Respond(changes, ids)
+}
