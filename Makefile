@@ -62,7 +62,7 @@ test: lint ## everything that must hold before a change lands; ends with what wa
 unit: ## tests of the packages, with the race detector
 	@$(REPORT) unit-json
 
-system: ## tests that start the real binary, in ./test
+system: ## tests that start the real binary, in ./test/...
 	@$(REPORT) system-json
 
 vet: ## gofmt and go vet
@@ -90,56 +90,56 @@ unit-json:
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -count=1 $(RACE) -timeout 20m $(CONCURRENT)
 
 system-json: build
-	TRIVET_BINARY=$(CURDIR)/bin/trivet $(TEST) -count=1 -parallel $(JOBS) -timeout 40m ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet $(TEST) -count=1 -parallel $(JOBS) -timeout 40m ./test/...
 
 package-json:
 	$(TOOL) -C packaging test -json -vet=off -count=1 -timeout 30m
 
 nemesis: build ## torment three nodes for ten minutes while mail comes in, and again under SQL
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_NEMESIS=10m $(GO) test -count=1 -parallel 1 -timeout 75m -v -run '^(TestNemesis|TestNemesisOfSQLMail|TestNemesisDestroysAllNodes|TestSQLHistory|TestTransactionHistory)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_NEMESIS=10m $(GO) test -count=1 -parallel 1 -timeout 75m -v -run '^(TestNemesis|TestNemesisOfSQLMail|TestNemesisDestroysAllNodes|TestSQLHistory|TestTransactionHistory)$$' ./test/...
 
 powercut: build ## cut the power of a node TRIVET_POWERCUTS times (60) under SMTP, IMAP and SQL
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_POWERCUTS=$${TRIVET_POWERCUTS:-60} $(GO) test -count=1 -timeout 60m -v -run '^TestPowerCut$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_POWERCUTS=$${TRIVET_POWERCUTS:-60} $(GO) test -count=1 -timeout 60m -v -run '^TestPowerCut$$' ./test/...
 
 big: build ## fill a node with TRIVET_BIG of mail (2G), restart it, have others join it
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BIG=$${TRIVET_BIG:-2G} $(GO) test -count=1 -timeout 30m -v -run '^Test(BigState|DatabaseGrowsPastLockBytePage)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BIG=$${TRIVET_BIG:-2G} $(GO) test -count=1 -timeout 30m -v -run '^Test(BigState|DatabaseGrowsPastLockBytePage)$$' ./test/...
 
 scale: build ## measure 10,000 accounts, 1,000 domains, 2,000 databases, and TRIVET_SCALE_MESSAGES (10 million: 30 GB) beside a tenth, kept in bin/scale
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SCALE=$${TRIVET_SCALE:-$(CURDIR)/bin/scale} $(GO) test -count=1 -timeout 4h -parallel 1 -v -run '^Test(Scale|Growth|IdleBrowsers)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SCALE=$${TRIVET_SCALE:-$(CURDIR)/bin/scale} $(GO) test -count=1 -timeout 4h -parallel 1 -v -run '^Test(Scale|Growth|IdleBrowsers)$$' ./test/...
 
 tier: build ## store ten times more mail than a node's disk holds, with tiered storage (needs root)
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_TIER=1 $(GO) test -count=1 -timeout 30m -v -run '^TestTierBeyondTheDisk$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_TIER=1 $(GO) test -count=1 -timeout 30m -v -run '^TestTierBeyondTheDisk$$' ./test/...
 
 queue: build ## kill in the middle of DATA 50 times, one node and of three, and work through 100,000 recipients
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_QUEUE_KILLS=50 TRIVET_QUEUE_SIZE=100000 $(GO) test -count=1 -parallel 1 -timeout 60m -v -run '^(TestKilledInTheMiddleOfData|TestLeaseHolderKilledOfThree|TestLargeQueue)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_QUEUE_KILLS=50 TRIVET_QUEUE_SIZE=100000 $(GO) test -count=1 -parallel 1 -timeout 60m -v -run '^(TestKilledInTheMiddleOfData|TestLeaseHolderKilledOfThree|TestLargeQueue)$$' ./test/...
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_PEERS=7 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchPeers$$' ./test
-	TRIVET_BINARY=$(CURDIR)/bin/trivet $(GO) test -run '^$$' -bench . -timeout 30m ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_PEERS=7 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchPeers$$' ./test/...
+	TRIVET_BINARY=$(CURDIR)/bin/trivet $(GO) test -run '^$$' -bench . -timeout 30m ./test/...
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 30m $(PACKAGES)
 
 benchimap: build ## measure IMAP beside Dovecot, with 10,000 messages
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_IMAP=10000 TRIVET_BENCH_SETTLE=25s $(GO) test -count=1 -timeout 30m -v -run '^TestBenchIMAP$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_IMAP=10000 TRIVET_BENCH_SETTLE=25s $(GO) test -count=1 -timeout 30m -v -run '^TestBenchIMAP$$' ./test/...
 
 benchjmap: build ## measure JMAP beside Cyrus, with TRIVET_BENCH_JMAP or 100,000 messages
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_JMAP=$${TRIVET_BENCH_JMAP:-100000} $(GO) test -count=1 -timeout 60m -v -run '^TestBenchJMAP$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_JMAP=$${TRIVET_BENCH_JMAP:-100000} $(GO) test -count=1 -timeout 60m -v -run '^TestBenchJMAP$$' ./test/...
 
 benchdav: build ## measure CalDAV beside Radicale, with 10,000 events
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_DAV=10000 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchDAV$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_DAV=10000 $(GO) test -count=1 -timeout 30m -v -run '^TestBenchDAV$$' ./test/...
 
 davclients: build ## sync with Thunderbird and Evolution's data server, in a network of loopback only
-	$(GO) test -c -o bin/system.test ./test
+	$(GO) test -c -o bin/system.test ./test/...
 	cd test && TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DAV_DESKTOPS=1 GIO_USE_NETWORK_MONITOR=base unshare -rn \
 	  sh -c 'ip link set lo up && ../bin/system.test -test.timeout 10m -test.v -test.run "^Test(DAVWithDesktops|OAuthWithThunderbird)$$"'
 
 benchoutbox: build ## measure mail by INSERT beside SMTP submission
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_OUTBOX=2000 $(GO) test -count=1 -v -run '^TestBenchOutbox$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_OUTBOX=2000 $(GO) test -count=1 -v -run '^TestBenchOutbox$$' ./test/...
 
 benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED names its server
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SQL=$${TRIVET_BENCH_SQL:-3s} $(GO) test -count=1 -timeout 30m -v -run '^TestBenchSQL$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SQL=$${TRIVET_BENCH_SQL:-3s} $(GO) test -count=1 -timeout 30m -v -run '^TestBenchSQL$$' ./test/...
 
 benchapps: build ## measure an application with one query beside workerd, and mail beside queries; needs npm and wrk
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_APP=3s $(GO) test -count=1 -v -run '^TestBench(App|MailBesideQueries)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_APP=3s $(GO) test -count=1 -v -run '^TestBench(App|MailBesideQueries)$$' ./test/...
 
 # copy returns the absolute path in the variable $1, which names the user's copy of $2.
 copy = $(or $(realpath $($1)),$(error set $1 to the path of $2))
@@ -148,18 +148,18 @@ wpt: ## compare the web interfaces of applications with Node's: WPT=checkout of 
 	TRIVET_WPT='$(call copy,WPT,a checkout of web-platform-tests)' $(GO) test -count=1 -v -run '^TestWebPlatform$$' ./app
 
 hono: build ## run Hono's examples as applications: HONO_EXAMPLES=checkout of honojs/examples
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_HONO_EXAMPLES='$(call copy,HONO_EXAMPLES,a checkout of honojs/examples)' $(GO) test -count=1 -v -run '^TestAppHonoExamples$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_HONO_EXAMPLES='$(call copy,HONO_EXAMPLES,a checkout of honojs/examples)' $(GO) test -count=1 -v -run '^TestAppHonoExamples$$' ./test/...
 
 STARTERS ?= $(HOME)/.cache/trivet-test/starters
 starters: build ## deploy frameworks' starter projects; needs Node 22: TEMPLATES=checkout of cloudflare/templates
-	test/testdata/starters/create '$(STARTERS)' '$(call copy,TEMPLATES,a checkout of cloudflare/templates)'
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_STARTERS='$(STARTERS)' $(GO) test -count=1 -v -run '^TestStarters$$' ./test
+	test/apps/testdata/starters/create '$(STARTERS)' '$(call copy,TEMPLATES,a checkout of cloudflare/templates)'
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_STARTERS='$(STARTERS)' $(GO) test -count=1 -v -run '^TestStarters$$' ./test/...
 
 NPM_INSTALL = npm install --ignore-scripts --no-audit --no-fund --prefix
 
 packages: build ## compare uses of popular npm packages in workerd and as applications; needs Node 22
-	$(NPM_INSTALL) bin/packages wrangler@4.173.1 $$(cat test/testdata/packages/chosen.txt test/testdata/packages/further.txt)
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_PACKAGES=$(CURDIR)/bin/packages $(GO) test -count=1 -v -run '^TestAppPackages$$' ./test
+	$(NPM_INSTALL) bin/packages wrangler@4.173.1 $$(cat test/apps/testdata/packages/chosen.txt test/apps/testdata/packages/further.txt)
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_PACKAGES=$(CURDIR)/bin/packages $(GO) test -count=1 -v -run '^TestAppPackages$$' ./test/...
 
 cldr: ## regenerate the locale data of applications
 	$(NPM_INSTALL) bin/cldr $(patsubst %,cldr-%@48.2.0,core bcp47 dates-full numbers-full units-full misc-full localenames-full)
@@ -167,22 +167,22 @@ cldr: ## regenerate the locale data of applications
 	mv bin/cldr.bin app/child/intl/
 
 benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=requests or mail
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SITES=3 $(GO) test -count=1 -v -run '^TestBenchSites$$/$(ONLY)' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_BENCH_SITES=3 $(GO) test -count=1 -v -run '^TestBenchSites$$/$(ONLY)' ./test/...
 
 dex: build ## log in through dex: DEX=its binary
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DEX='$(call copy,DEX,the binary of dex)' $(GO) test -count=1 -v -run '^TestSSOWithDex$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_DEX='$(call copy,DEX,the binary of dex)' $(GO) test -count=1 -v -run '^TestSSOWithDex$$' ./test/...
 
 samba: build ## follow the recipe for Active Directory with Samba as the domain controller
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SAMBA=1 $(GO) test -count=1 -v -run '^TestSSORecipeWithSamba$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SAMBA=1 $(GO) test -count=1 -v -run '^TestSSORecipeWithSamba$$' ./test/...
 
 h2spec: build ## run the conformance suite of HTTP/2: H2SPEC=its binary
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_H2SPEC='$(call copy,H2SPEC,the binary of h2spec)' $(GO) test -count=1 -v -run '^TestSiteH2spec$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_H2SPEC='$(call copy,H2SPEC,the binary of h2spec)' $(GO) test -count=1 -v -run '^TestSiteH2spec$$' ./test/...
 
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(GO) test -count=1 -parallel 1 -timeout 120m -v -run '^(TestSQLLogic|TestRandomSQL)$$' ./test
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(GO) test -count=1 -parallel 1 -timeout 120m -v -run '^(TestSQLLogic|TestRandomSQL)$$' ./test/...
 
 sqltools: build ## run ORMs and migration tools; needs npm and Debian's python3-asyncpg, python3-django, python3-sqlalchemy, pgcli, ruby-activerecord, ruby-pg
-	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SQL_TOOLS=1 $(GO) test -count=1 -timeout 30m -v -run '^Test(SQLTools|RealApplications)$$' ./test ./pgwire
+	TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_SQL_TOOLS=1 $(GO) test -count=1 -timeout 30m -v -run '^Test(SQLTools|RealApplications)$$' ./test/... ./pgwire
 
 eval-spam: build ## measure the filter on labelled mail: DIR=folder with ham/ and spam/, NOISE=0.05, SEEDS=4, BOGOFILTER=1
 	bin/trivet spam evaluate '$(DIR)' --seeds $(or $(SEEDS),4) --noise $(or $(NOISE),0) $(if $(BOGOFILTER),--bogofilter)

@@ -14,7 +14,7 @@ import (
 func TestPagesAreListed(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
-	text, err := os.ReadFile("../test/testdata/pages.txt")
+	text, err := os.ReadFile("../test/web/testdata/pages.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,13 +27,13 @@ func TestPagesAreListed(t *testing.T) {
 	mounted := n.shell.Patterns()
 	for _, pattern := range mounted {
 		if !slices.Contains(listed, pattern) {
-			t.Errorf("%s is on no line of test/testdata/pages.txt: say there where to look at it",
+			t.Errorf("%s is on no line of test/web/testdata/pages.txt: say there where to look at it",
 				pattern)
 		}
 	}
 	for _, pattern := range listed {
 		if !slices.Contains(mounted, pattern) {
-			t.Errorf("%s is in test/testdata/pages.txt, but no page", pattern)
+			t.Errorf("%s is in test/web/testdata/pages.txt, but no page", pattern)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // An alias is a second name that is promised for ever. New code imports the part instead.
 func TestNoNewAliases(t *testing.T) {
-	released, err := os.ReadFile("../test/testdata/released/42b56b6/names.go.txt")
+	released, err := os.ReadFile("../test/compat/testdata/released/42b56b6/names.go.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

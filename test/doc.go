@@ -1,5 +1,5 @@
-// Package test holds the tests of the whole system: they build the real
-// binary, start it on loopback and talk to it as clients do.
+// Package test holds the tests of the whole system, in one directory for each area. They start the
+// real binary on loopback and talk to it as clients do.
 //
 // Set TRIVET_BINARY to test a binary that is built already.
 package test

@@ -1,0 +1,17 @@
+// Package apps tests sites and applications.
+package apps
+
+import (
+	"os"
+	"testing"
+
+	"trivet/test/internal/harness"
+)
+
+const (
+	domain   = harness.Domain
+	password = harness.Password
+	patience = harness.Patience
+)
+
+func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }

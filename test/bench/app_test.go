@@ -1,0 +1,80 @@
+package bench
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"trivet/internal/testkit/need"
+	"trivet/test/internal/harness"
+)
+
+// TestBenchApp is not parallel: it measures a handler with one query, in turns with workerd.
+func TestBenchApp(t *testing.T) {
+	round := need.Variable(t, "TRIVET_BENCH_APP", "make benchapps")
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"migrations/1.sql": harness.AppBenchSchema,
+		"app.js": fmt.Sprintf(harness.AppBenchHandler, "env.DB.prepare(sql).bind(id).first()")})
+	address, packages := harness.FreeAddr(t), harness.NPMPackage(t, "workerd@1.20261211.1")
+	workerd := exec.Command(filepath.Join(packages, "node_modules", harness.AppWorkerd, "bin/workerd"),
+		"serve", "config.capnp")
+	workerd.Dir = harness.SiteFiles{"config.capnp": fmt.Sprintf(harness.AppBenchConfig, address),
+		"app.js": fmt.Sprintf(harness.AppBenchHandler+harness.AppBenchObject,
+			"env.DB.getByName('db').first(sql, id)", harness.AppBenchSchema)}.Folder(t)
+	workerd.Stderr = t.Output()
+	if err := workerd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer workerd.Wait()
+	defer workerd.Process.Kill()
+	n.Wait("joined by workerd", func() bool { return harness.Answers(address) })
+	fmt.Println("| server | requests/s | p99 | processor time per request |")
+	for range 3 {
+		appLoad(t, "Trivet", n.At("http"), n.Process.Process.Pid, round)
+		appLoad(t, "workerd", address, workerd.Process.Pid, round)
+	}
+}
+
+// appWrkResult does not match a run with errors, which wrk lists before the rate.
+var appWrkResult = regexp.MustCompile(`99%\s+(\S+)\s+(\d+) requests in .*\nRequests/sec:\s+(\d+)`)
+
+func appLoad(t *testing.T, name, address string, pid int, round string) {
+	harness.SiteVisitorOf(t, address, "").Get("http://"+harness.SiteHost).Is(200, "Member ")
+	before := processorTime(pid)
+	output, err := exec.Command("wrk", "-t1", "-c16", "-d"+round, "--latency", "--timeout", "30s",
+		"-H", "Host: "+harness.SiteHost, "http://"+address).CombinedOutput()
+	m := appWrkResult.FindStringSubmatch(string(output))
+	if m == nil {
+		t.Fatalf("wrk: %v\n%s", err, output)
+	}
+	requests, _ := strconv.ParseInt(m[2], 10, 64)
+	each := (processorTime(pid) - before).Microseconds() / max(requests, 1)
+	fmt.Printf("| %s | %s | %s | %d µs |\n", name, m[3], m[1], each)
+}
+
+// TestBenchMailBesideQueries times deliveries while an application runs queries without end.
+func TestBenchMailBesideQueries(t *testing.T) {
+	need.Variable(t, "TRIVET_BENCH_APP", "make benchapps")
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": `export default { fetch(request, env, ctx) {
+		ctx.waitUntil(env.DB.prepare(new URL(request.url).searchParams.get('into') +
+			' WITH c(x) AS (SELECT 1 UNION ALL SELECT 1 FROM c) SELECT count(*) FROM c').run())
+		return new Response()
+	} }`, "migrations/1.sql": "CREATE TABLE t (n)"})
+	n.Command("", "site", "promote", "club", "production", "staging")
+	n.Command("", "site", "configure", "club", "--on", "staging", "--public")
+	quiet := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
+	for _, into := range []string{"", "", "INSERT+INTO+t"} {
+		harness.NewSiteVisitor(n).Get("/?into=" + into).Is(200)
+		harness.NewSiteVisitor(n).Get(harness.AppStaging + "/?into=" + into).Is(200)
+	}
+	begun, used := time.Now(), davProcessorTime(t, n.Process.Process.Pid)
+	busy := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
+	used = davProcessorTime(t, n.Process.Process.Pid) - used
+	t.Logf("delivery: %.2f ms; beside four reads and two writes %.2f ms, the node on %.1f cores",
+		quiet, busy, used.Seconds()/time.Since(begun).Seconds())
+}

@@ -1,0 +1,143 @@
+package bench
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/internal/testkit/need"
+	"trivet/test/internal/harness"
+)
+
+// mailPeer is a mail server under measurement.
+type mailPeer struct {
+	smtp, submissions string
+	messages          int    // of one measurement
+	drain             func() // returns when all that was accepted is in its mailbox
+	pids              []int
+	serials           serials
+	nodes             []*harness.Node // of Trivet
+}
+
+func besidePostfix(t *testing.T) {
+	theirs, ours := classicMailPeer(t), trivetMailPeer(t, 1)
+	for _, l := range []struct{ connections, recipients int }{{1, 1}, {10, 1}, {50, 1}, {10, 5}} {
+		name := fmt.Sprintf("delivered a second, %d at once, to %d", l.connections, l.recipients)
+		inTurns(t, name, ours, theirs,
+			func(p *mailPeer) float64 { return p.deliver(t, l.connections, l.recipients) })
+	}
+	inTurns(t, "submitted a second with TLS and AUTH, 10 at once", ours, theirs,
+		func(p *mailPeer) float64 {
+			return timesASecond(p.messages, func() {
+				submitAtOnce(t, p.submissions, 10, receiver(1), true, p.messages, patience)
+				p.drain()
+			})
+		})
+	memory := func(name, field string) {
+		inTurns(t, name, ours, theirs, func(p *mailPeer) float64 { return p.memory(field) })
+	}
+	ours.deliver(t, 10, 1)
+	memory("memory right after that, MiB", "Pss")
+	time.Sleep(15 * time.Second)
+	memory("15 s later, MiB", "Pss")
+	memory("of that, mapped files such as the program", "Pss_File")
+	ours.messages *= 5
+	inTurns(t, "delivered and indexed a second, 10 at once", ours, theirs,
+		func(p *mailPeer) float64 {
+			return timesASecond(p.messages, func() {
+				p.deliver(t, 10, 1)
+				p.awaitIndex()
+			})
+		})
+}
+
+// awaitIndex returns when less than a segment is left to index. The peer has no such index.
+func (p *mailPeer) awaitIndex() {
+	for _, n := range p.nodes {
+		n.Wait("indexing", func() bool { return n.Metric("trivet_search_waiting_messages") < 200 })
+	}
+}
+
+func besideOneNode(t *testing.T) {
+	inTurns(t, "delivered a second by three nodes and by one, 10 at once", trivetMailPeer(t, 3),
+		trivetMailPeer(t, 1), func(p *mailPeer) float64 { return p.deliver(t, 10, 1) })
+}
+
+func (p *mailPeer) deliver(t *testing.T, connections, recipients int) float64 {
+	l, err := newLoad()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.close()
+	for i := range connections {
+		var to []string
+		for j := range recipients {
+			to = append(to, receiver(i+j))
+		}
+		err := l.connect(p.smtp, newSending(&p.serials, to...), "EHLO client.example")
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return timesASecond(p.messages, func() {
+		if _, err := l.run(p.messages, time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		p.drain()
+	})
+}
+
+// memory is a proportional set size of all its processes, in MiB.
+func (p *mailPeer) memory(field string) (sum float64) {
+	for _, root := range p.pids {
+		for _, pid := range harness.Descendants(root) {
+			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+			_, line, _ := strings.Cut(string(text), "\n"+field+":")
+			var kB float64
+			fmt.Sscan(line, &kB)
+			sum += kB / 1024
+		}
+	}
+	return sum
+}
+
+func trivetMailPeer(t *testing.T, nodes int) *mailPeer {
+	c := harness.StartCluster(t, nodes, harness.ClusterOptions{Quiet: true, Users: true,
+		Flags: []string{harness.DefaultHeartbeat, "--submission-messages", "0", "--submission-recipients", "0"}})
+	n := c.Leader()
+	for i := range receivers {
+		n.Command(password, "account", "add", receiver(i), "--password-stdin")
+	}
+	return &mailPeer{smtp: n.Listen["smtp"], submissions: n.Listen["submissions"], messages: 2000,
+		drain: func() {}, pids: []int{n.Process.Process.Pid}, nodes: c.Nodes}
+}
+
+// classicMailPeer is Postfix, which checks nothing and hands over to Dovecot by LMTP.
+func classicMailPeer(t *testing.T) *mailPeer {
+	need.Program(t, "postfix")
+	need.Program(t, "/usr/lib/dovecot/lmtp")
+	p := &mailPeer{smtp: harness.FreeAddr(t), submissions: harness.FreeAddr(t), messages: 400}
+	lmtp, sasl, pem := harness.FreeAddr(t), harness.FreeAddr(t), filepath.Join(t.TempDir(), "server.pem")
+	if out, err := exec.Command("openssl", "req", "-x509", "-nodes", "-subj", "/CN="+domain,
+		"-keyout", pem, "-out", pem).CombinedOutput(); err != nil {
+		t.Fatalf("openssl: %v\n%s", err, out)
+	}
+	listener := "service %s {\n inet_listener {\n  port = %s\n }\n}\n"
+	_, dovecot := harness.RunDovecot(t, "protocols = imap lmtp",
+		"passdb {\n driver = static\n args = nopassword=y\n}",
+		fmt.Sprintf(listener, "lmtp", harness.Port(lmtp)), fmt.Sprintf(listener, "auth", harness.Port(sasl)))
+	postfix := harness.RunPostfix(t, p.smtp, "postfix.example", fmt.Sprintf(`virtual_mailbox_domains = %s
+virtual_transport = lmtp:inet:%s
+in_flow_delay = 0
+smtpd_sasl_type = dovecot
+smtpd_sasl_path = inet:%s
+smtpd_tls_chain_files = %s
+`, domain, lmtp, sasl, pem), p.submissions+
+		" inet n - n - - smtpd -o smtpd_tls_wrappermode=yes -o smtpd_sasl_auth_enable=yes\n")
+	p.pids, p.drain = []int{dovecot, postfix.Pid}, postfix.Drain
+	return p
+}

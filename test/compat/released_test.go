@@ -1,0 +1,188 @@
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/test/internal/harness"
+)
+
+// release is a released commit. Its directory has a state that it stored, and transcripts of its
+// answers; testdata/released/README.md describes them.
+type release struct {
+	commit string
+	// stored is when the state was stored. Its nodes run by that clock, so that nothing expires.
+	stored time.Time
+	// port is the first of the three ports on which the stored cluster's nodes listen.
+	// harness.FreeAddr avoids those from 21870 to 21999.
+	port int
+	// backups is where the stored state has its nodes put their scheduled backups.
+	backups string
+	// contents are the transcripts of what its state holds beside mail and databases.
+	contents []string
+	// flags are for every node that opens the state.
+	flags []string
+}
+
+var releases = []release{
+	{commit: "8e84b96", stored: time.Date(2026, 12, 23, 6, 34, 8, 0, time.UTC), port: 21871,
+		backups: "/tmp/trivet-made-up-backup"},
+	{commit: "42b56b6", stored: time.Unix(1798285165, 0), port: 21881,
+		backups: "/tmp/trivet-made-up-backup-42b56b6", contents: []string{"calendars.txt", "sites.txt"},
+		flags: []string{"--scrub-hours", "off"}},
+}
+
+// file returns the path of a file in the release's directory.
+func (r release) file(name string) string {
+	return filepath.Join("testdata", "released", r.commit, name)
+}
+
+// forEachRelease runs test as a parallel subtest for each release.
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// TestReleasedCommands finds every command, flag and default of the release.
+func TestReleasedCommands(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		(&probe{t: t, release: r}).play("commands.txt")
+	})
+}
+
+// TestReleasedGoNames compiles a file that uses every exported name of the release.
+func TestReleasedGoNames(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		file := filepath.Join(t.TempDir(), "names.go")
+		if err := harness.Run("cp", r.file("names.go.txt"), file); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := exec.Command("go", "build", "-gcflags=-e", file).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
+}
+
+// TestReleasedInterface finds the release's SQL views, capabilities, HTTP routes, exit statuses,
+// JSON keys and metrics.
+func TestReleasedInterface(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		p := r.newProbe(t, r.unpack(t, "data"), "data")
+		p.node.Start()
+		p.play("views.txt", "capabilities.txt", "routes.txt", "json.txt")
+
+		// Many metrics appear only once they have counted something.
+		w := harness.NewWorld(t)
+		w.Sink("counted.test", func(s *harness.Sink) {
+			s.Behave = func(line string) string {
+				return map[string]string{
+					"RCPT TO:<nobody@counted.test>": "550 5.1.1 No such mailbox",
+					"RCPT TO:<later@counted.test>":  "451 4.2.1 Try later",
+				}[line]
+			}
+		})
+		p.vars["sink"], p.vars["closed"] = fmt.Sprintf("127.0.0.%d:%s", w.Last, w.Port), harness.FreeAddr(t)
+		p.node.Stop()
+		p.node.Flags = append(p.node.Flags, "--queue-connections", "5")
+		p.node.Start()
+		p.play("metrics.txt")
+	})
+}
+
+// TestReleasedStateOpens starts on the data directory as a killed process left it.
+func TestReleasedStateOpens(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		p := r.newProbe(t, r.unpack(t, "data", "backup"), "data")
+		p.node.Start()
+		p.play("directory.txt", "mail.txt", "counters.txt", "databases.txt")
+		p.play(r.contents...)
+		p.play("logins.txt", "use.txt")
+		p.node.Verify()
+	})
+}
+
+// TestReleasedLogReplays starts as after a power cut that left only the log: all of the release's
+// commands are applied again.
+func TestReleasedLogReplays(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir := r.unpack(t, "data/node.toml", "data/raft", "early")
+		p := r.newProbe(t, dir, "data")
+		err := os.Rename(filepath.Join(dir, "early"), filepath.Join(p.node.Data, "state"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.node.Start()
+		p.check("directory.txt", "mail.txt", "counters.txt", "databases.txt")
+		p.check(r.contents...)
+		p.node.Verify()
+	})
+}
+
+// TestReleasedBackupRestores makes a node of the release's encrypted backup.
+func TestReleasedBackupRestores(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		p := r.newProbe(t, r.unpack(t, "backup"), "restored")
+		p.play("restore.txt")
+		p.node.Start()
+		p.check("mail.txt", "databases.txt")
+		p.check(r.contents...)
+		p.node.Verify()
+	})
+}
+
+// TestReleasedClusterStarts starts three nodes that the release stopped one after the other.
+func TestReleasedClusterStarts(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir, c := r.unpack(t, "three"), &harness.Cluster{T: t}
+		var probes []*probe
+		for i := range 3 {
+			p := r.newProbe(t, dir, fmt.Sprintf("three/n%d", i+1),
+				fmt.Sprintf("cluster=127.0.0.1:%d", r.port+i))
+			p.node.Launch()
+			probes, c.Nodes = append(probes, p), append(c.Nodes, p.node)
+		}
+		c.Settle()
+		for _, p := range probes {
+			p.play("cluster.txt")
+		}
+		c.Nodes[2].Command("", "sql", "-d", "shop", "-c", "INSERT INTO t VALUES (9, 9)")
+		c.Agree()
+	})
+}
+
+// unpack unpacks some parts of the stored state into a new directory.
+func (r release) unpack(t *testing.T, parts ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	unpack(t, r.file("state.tar.zst"), dir, parts...)
+	return dir
+}
+
+// newProbe prepares a node on a data directory below dir. It sends no mail out.
+func (r release) newProbe(t *testing.T, dir, data string, listen ...string) *probe {
+	t.Helper()
+	offset, clock := time.Until(r.stored), filepath.Join(t.TempDir(), "clock")
+	if err := os.WriteFile(clock, []byte(offset.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n := &harness.Node{T: t, Data: filepath.Join(dir, data), Listen: map[string]string{},
+		Env: []string{"TRIVET_CLOCK_FILE=" + clock}}
+	for name := range strings.FieldsSeq("smtp submission submissions imap imaps http https sql") {
+		n.Listen[name] = harness.FreeAddr(t)
+	}
+	n.Flags = append([]string{"--queue-connections", "0",
+		"--listen", strings.Join(append(listen, n.ListenFlag()), ",")}, r.flags...)
+	t.Cleanup(n.Stop)
+	return &probe{t: t, release: r, node: n, offset: offset,
+		vars: map[string]string{"work": dir, "release": r.file(""), "inputs": r.file("../inputs")}}
+}

@@ -1,0 +1,106 @@
+package compat
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"trivet/test/internal/harness"
+)
+
+// beginUpgrade runs `trivet upgrade` of the new release. next returns each node that it wants
+// upgraded, finish the file with the way back.
+func beginUpgrade(c *harness.Cluster) (next func() *harness.Node, finish func() string) {
+	named := map[string]*harness.Node{}
+	for _, n := range c.Nodes {
+		s, err := n.Status()
+		if err != nil {
+			c.T.Fatal(err)
+		}
+		named["next "+s.Node] = n
+	}
+	tool := &harness.Node{}
+	cmd := tool.Exec(c.T.Context(), "upgrade", tool.Program(), "--run", "echo next $TRIVET_NODE",
+		"--timeout", "2m", "--json", "--data", c.Nodes[0].Data)
+	var out bytes.Buffer
+	cmd.Stdout = &out
+	said, _ := cmd.StderrPipe()
+	if err := cmd.Start(); err != nil {
+		c.T.Fatal(err)
+	}
+	lines := bufio.NewScanner(said)
+	next = func() *harness.Node {
+		for lines.Scan() {
+			if c.T.Log(lines.Text()); named[lines.Text()] != nil {
+				return named[lines.Text()]
+			}
+		}
+		c.T.Fatal("the upgrade has ended early")
+		return nil
+	}
+	return next, func() string {
+		var r struct {
+			Upgraded []string
+			WayBack  string `json:"way_back"`
+		}
+		if err := cmd.Wait(); err != nil || json.Unmarshal(out.Bytes(), &r) != nil ||
+			len(r.Upgraded) != len(c.Nodes) {
+			c.T.Fatalf("upgrade: %v: %s", err, &out)
+		}
+		return r.WayBack
+	}
+}
+
+// checkWayBack has the old release restore what the upgrade has kept.
+func checkWayBack(t *testing.T, old, file string) {
+	steps, err := os.ReadFile(file)
+	found := regexp.MustCompile(`trivet restore '(.+)' --at (\S+)`).FindStringSubmatch(
+		string(steps))
+	if found == nil {
+		t.Fatalf("%v: %s", err, steps)
+	}
+	back := &harness.Node{T: t, Binary: old, Data: t.TempDir()}
+	back.Command("", "restore", found[1], "--at", found[2])
+	back.Command("", "verify")
+}
+
+func TestUpgradeCheck(t *testing.T) {
+	t.Parallel()
+	n := harness.NewNode(t, "ann")
+	harness.SendAll(t, n.At("smtp"), 1, harness.MailsTo("ann", 3, 1000))
+	n.Command("", "database", "create", "shop")
+	out := string(n.Command("", "upgrade", "--check", n.Program()))
+	if !strings.Contains(out, `"messages":3,`) || !strings.Contains(out, `"databases":1,`) {
+		t.Errorf("it finds %s", out)
+	}
+	backups, lossy := t.TempDir(), filepath.Join(t.TempDir(), "lossy")
+	n.Command("", "backup", backups)
+	script := fmt.Sprintf("#!/bin/sh\n%s \"$@\" | sed 's/\"messages\":3/\"messages\":2/'",
+		n.Program())
+	syscall.ForkLock.RLock() // a child of another test would keep the file busy
+	err := os.WriteFile(lossy, []byte(script), 0o755)
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"it finds 2 messages": {"--check", lossy, "--backup", backups},
+		"no later release":    {"--check", "/bin/true"},
+		"already":             {n.Program()},
+	} {
+		_, err := n.Try("", append([]string{"upgrade"}, args...)...)
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v: %v", args, err)
+		}
+	}
+	if left, _ := filepath.Glob(filepath.Join(n.Data, "upgrade-*")); left != nil {
+		t.Errorf("copies are left: %v", left)
+	}
+}

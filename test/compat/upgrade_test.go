@@ -1,0 +1,168 @@
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"trivet/internal/testkit/need"
+	"trivet/test/internal/harness"
+)
+
+// newestLevel is storage.Level.
+const newestLevel = 11
+
+// TestUpgrade runs nodes of each release beside nodes of this one. It builds the releases from the
+// Git history, or the commit in TRIVET_UPGRADE_FROM; TRIVET_OLD_BINARY names a binary instead.
+func TestUpgrade(t *testing.T) {
+	t.Parallel()
+	if old := os.Getenv("TRIVET_OLD_BINARY"); old != "" {
+		upgradeFrom(t, old)
+		return
+	}
+	commits := strings.Fields(os.Getenv("TRIVET_UPGRADE_FROM"))
+	if len(commits) == 0 {
+		for _, r := range releases {
+			commits = append(commits, r.commit)
+		}
+	}
+	for _, commit := range commits {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, buildEarlier(t, commit))
+		})
+	}
+}
+
+func upgradeFrom(t *testing.T, old string) {
+	t.Run("mixed", func(t *testing.T) { mixedCluster(t, old) })
+	t.Run("rolling", func(t *testing.T) { rollingUpgrade(t, old) })
+	t.Run("truncated log", func(t *testing.T) {
+		c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: old}, "ann")
+		n, mails := c.DivergeLeader()
+		n.Start()
+		c.CheckTruncated(n, mails, "")
+	})
+}
+
+// mixedCluster has a new node join two old ones. Under a leader of either release every node
+// changes mail, mailboxes, the directory and a database, and all have the same state.
+func mixedCluster(t *testing.T, old string) {
+	c := harness.StartCluster(t, 2, harness.ClusterOptions{Binary: old}, "ann")
+	c.Options.Binary = ""
+	c.Add()
+	c.Settle()
+	c.CreateDatabase("shop")
+	c.Nodes[0].MustSQL("CREATE TABLE t (name PRIMARY KEY)")
+	var mails []harness.Mail
+	for round, leader := range []*harness.Node{c.Nodes[2], c.Nodes[1]} {
+		c.HandOver(leader)
+		for i, n := range c.Nodes {
+			name := fmt.Sprintf("user%d%d", round, i)
+			n.Command(password, "account", "add", name+"@"+domain, "--password-stdin")
+			some := append(harness.MailsTo("ann", 2, 3000), harness.MailsTo("ann", 1, 700_000)...)
+			mails = append(mails, some...)
+			harness.SendAll(t, n.At("smtp"), 2, append(some, harness.MailsTo(name, 4, 1000)...))
+			r := n.RawIMAP(name)
+			r.Must("CREATE Work", "COPY 1 Work", "MOVE 2 Trash", `STORE 1 +FLAGS (\Deleted $Done)`,
+				"EXPUNGE", "RENAME Work Done")
+			r.Close()
+			n.MustSQL("REPLACE INTO t VALUES ('" + name + "')")
+		}
+		c.Settle()
+	}
+	for i, n := range c.Nodes {
+		n.CheckInbox("ann", mails)
+		if got := fmt.Sprint(n.MustSQL("SELECT count(*) FROM t")); got != "[[6]]" {
+			t.Errorf("node %d counts %s rows", i, got)
+		}
+	}
+	// Checksums compare only within one schema, so the new release opens what the old one applied.
+	c.Restart(c.Nodes[:2], func(n *harness.Node) { n.Binary = "" })
+	c.Agree()
+}
+
+// rollingUpgrade replaces the binary of three nodes, as `trivet upgrade` tells it to,
+// while mail comes in at all of them. Nothing is lost, and what only the new
+// release knows can be used once all three run it, and not before.
+func rollingUpgrade(t *testing.T, old string) {
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Binary: old}, "ann", "bob")
+	before := 0
+	c.Nodes[0].Wait("at the level of the old release", func() bool {
+		s, err := c.Nodes[0].Status()
+		before = s.Level
+		return err == nil && before >= 2
+	})
+	stop := make(chan struct{})
+	var wg sync.WaitGroup
+	sent := &harness.SentMails{}
+	for worker := range 3 {
+		wg.Go(func() {
+			c.KeepSending(worker, []string{"ann", "bob"}, sent, 10*time.Millisecond, stop)
+		})
+	}
+	next, finish := beginUpgrade(c)
+	for i := range c.Nodes {
+		n := next()
+		n.Stop()
+		n.Binary = ""
+		n.Start()
+		acknowledged := len(sent.All())
+		n.Wait("taking mail beside the others", func() bool {
+			return len(sent.All()) > acknowledged+50
+		})
+		s, err := n.Status()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if i < 2 && s.Level != before {
+			t.Errorf("with %d of 3 nodes upgraded the level went from %d to %d", i+1, before, s.Level)
+		}
+	}
+	checkWayBack(t, old, finish())
+	close(stop)
+	wg.Wait()
+	for _, n := range c.Nodes {
+		n.Wait("at the newest level", func() bool {
+			s, err := n.Status()
+			return err == nil && s.Level == newestLevel
+		})
+	}
+	c.Settle()
+	mails := sent.All()
+	for _, n := range c.Nodes {
+		n.CheckInbox("ann", mails)
+		n.CheckInbox("bob", mails)
+	}
+	c.Agree()
+	t.Logf("%d messages", len(mails))
+	if len(mails) == 0 {
+		t.Error("no mail came in")
+	}
+}
+
+// buildEarlier builds the binary of an earlier commit.
+func buildEarlier(t *testing.T, commit string) string {
+	t.Helper()
+	need.FullRun(t)
+	if exec.Command(need.Program(t, "git"), "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		need.Missing(t, "the Git history", "git fetch --unshallow")
+	}
+	dir := t.TempDir()
+	if err := harness.Run("../earlier/checkout", commit, dir); err != nil {
+		t.Fatal(err)
+	}
+	binary := filepath.Join(dir, "earlier-trivet")
+	build := exec.Command("go", "build", "-o", binary, "./cmd/trivet")
+	build.Dir = dir
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath", "PWD="+dir)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v %s", commit, err, out)
+	}
+	return binary
+}

@@ -1,0 +1,172 @@
+package browser
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
+	"trivet/test/internal/harness"
+)
+
+// Browser is Chromium without a window, which trusts any certificate.
+type Browser struct {
+	T    *testing.T
+	Tab  context.Context // as long as the browser lives
+	Ctx  context.Context // as long as may be waited for one page
+	Stop context.CancelFunc
+	URL  string // of the node
+}
+
+// headlessShell is Debian's Chromium without the user interface, which takes half the processor
+// time. Its wrapper in /usr/bin would not pass on the signal that ends it.
+const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
+
+func New(t *testing.T, n *harness.Node, extra ...chromedp.ExecAllocatorOption) *Browser {
+	t.Helper()
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.IgnoreCertErrors,
+		chromedp.Flag("lang", "en"), chromedp.UserDataDir(t.TempDir()))
+	// Without a GPU, animations would take much of the tests' processor time.
+	options = append(options, chromedp.Flag("disable-gpu", true),
+		chromedp.Flag("force-prefers-reduced-motion", true),
+		chromedp.WSURLReadTimeout(harness.Patience))
+	if _, err := os.Stat(headlessShell); err == nil {
+		options = append(options, chromedp.ExecPath(headlessShell))
+	} else if _, err := exec.LookPath("chromium"); err != nil {
+		need.Package(t, "Chromium", "chromium-headless-shell")
+	}
+	allocator, cancel := chromedp.NewExecAllocator(t.Context(), append(options, extra...)...)
+	t.Cleanup(cancel)
+	ctx, cancel := chromedp.NewContext(allocator)
+	t.Cleanup(cancel)
+	b := &Browser{T: t, Tab: ctx, Ctx: ctx, Stop: func() {}, URL: "https://" + n.At("https")}
+	b.Do("start", chromedp.Navigate("about:blank")) // the browser lives as long as this context
+	t.Cleanup(func() { b.Stop() })
+	return b
+}
+
+// Do runs steps, one after the other.
+func (b *Browser) Do(what string, steps ...chromedp.Action[chromedp.Void]) {
+	b.T.Helper()
+	for _, step := range steps {
+		if err := b.take(step); err != nil {
+			text, _ := chromedp.Run(b.Ctx, chromedp.Text("body"))
+			b.T.Fatalf("%s: %v\n%s", what, err, text)
+		}
+	}
+}
+
+// take does a step, and again if the driver had found its element in a page that was replaced
+// meanwhile: it fails then before it clicks or types.
+func (b *Browser) take(step chromedp.Action[chromedp.Void]) error {
+	for begun := time.Now(); ; time.Sleep(harness.Backoff(begun)) {
+		err := chromedp.Do(b.Ctx, step)
+		if err == nil || !strings.Contains(err.Error(), "node with given id") || time.Since(begun) > harness.Patience {
+			return err
+		}
+	}
+}
+
+func (b *Browser) Open(path string) {
+	b.T.Helper()
+	b.Stop()
+	b.Ctx, b.Stop = context.WithTimeout(b.Tab, 5*harness.Patience)
+	b.Do("open "+path, chromedp.Navigate(b.URL+path), chromedp.WaitReady("main"))
+}
+
+// Text waits until the page says something.
+func (b *Browser) Text(want string) {
+	b.T.Helper()
+	await.Success(b.T, "the page", func() error {
+		text, err := chromedp.Run(b.Ctx, chromedp.Text("body"))
+		return cmp.Or(err, harness.Contains(text, want))
+	})
+}
+
+// absentFrom waits until the text of an element does not contain what.
+func (b *Browser) absentFrom(selector, what string) {
+	b.T.Helper()
+	await.True(b.T, what+" to disappear", func() bool {
+		text, err := chromedp.Run(b.Ctx, chromedp.Text(selector))
+		return err == nil && !strings.Contains(text, what)
+	})
+}
+
+// Until waits until something is true of the page.
+func (b *Browser) Until(expression string) {
+	b.T.Helper()
+	await.Success(b.T, expression, func() error {
+		is, err := chromedp.Run(b.Ctx, chromedp.Evaluate[bool](expression))
+		if err != nil || is {
+			return err
+		}
+		text, _ := chromedp.Run(b.Ctx, chromedp.Evaluate[string]("document.body?.innerText ?? ''"))
+		return fmt.Errorf("it is false on this page:\n%s", text)
+	})
+}
+
+func (b *Browser) LogIn(address, password string) {
+	b.T.Helper()
+	b.Do("log in", chromedp.SetValue("[name=address]", address), chromedp.SetValue("[name=password]", password),
+		chromedp.Click("main button.primary"))
+}
+
+// Look is what somebody sees a page on.
+type Look struct {
+	Size, Theme string
+	Width       int64
+}
+
+func (l Look) String() string { return l.Size + "-" + l.Theme }
+
+var Looks = [...]Look{{"desk", "light", 1280}, {"phone", "light", 390}, {"phone", "dark", 390}, {"desk", "dark", 1280}}
+
+// As shows the page to a look. One that is wider than the screen is a defect.
+func (b *Browser) As(l Look, name string) {
+	b.T.Helper()
+	b.Do(name+" on "+l.String(), chromedp.EmulateViewport(l.Width, 844))
+	media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: l.Theme}, {Name: "prefers-reduced-motion", Value: "reduce"}}}
+	_, err := chromedp.Call(b.Ctx, emulation.SetEmulatedMedia, media)
+	overflow, evalErr := chromedp.Run(b.Ctx, chromedp.Evaluate[bool]("document.documentElement.scrollWidth > document.documentElement.clientWidth"))
+	if err := errors.Join(err, evalErr); err != nil {
+		b.T.Fatal(err)
+	}
+	if overflow {
+		b.T.Errorf("%s is wider than %d", name, l.Width)
+	}
+	if dir := os.Getenv("TRIVET_ARTIFACTS"); dir != "" {
+		picture, err := chromedp.Run(b.Ctx, chromedp.CaptureScreenshot())
+		if err := errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name+"-"+l.String()+".png"), picture, 0o600)); err != nil {
+			b.T.Fatal(err)
+		}
+	}
+}
+
+// Shots shows the page to all looks, and keeps pictures in the folder that TRIVET_ARTIFACTS names.
+func (b *Browser) Shots(name string) {
+	b.T.Helper()
+	for _, l := range Looks {
+		b.As(l, name)
+	}
+	b.Do("the size of before", chromedp.EmulateViewport(1280, 844))
+}
+
+// WithoutScript has pages be shown by a browser that runs none.
+func (b *Browser) WithoutScript() {
+	b.T.Helper()
+	_, err := chromedp.Call(b.Ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
+	if err != nil {
+		b.T.Fatal(err)
+	}
+}

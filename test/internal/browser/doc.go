@@ -1,0 +1,2 @@
+// Package browser drives Chromium through the pages of a node.
+package browser

@@ -1,0 +1,40 @@
+package sql
+
+import (
+	"strings"
+	"testing"
+
+	"trivet/test/internal/harness"
+)
+
+// TestDatabaseComesBackFromABackup restores one that has a table of sqlite-vec: beside itself, and
+// in place of itself after a quarantine.
+func TestDatabaseComesBackFromABackup(t *testing.T) {
+	t.Parallel()
+	n, backups := harness.NewNode(t), t.TempDir()
+	n.Command("", "database", "create", "shop")
+	n.Command("", "sql", "-d", "shop", "-c", `CREATE VIRTUAL TABLE v USING vec0(e float[2]);
+		INSERT INTO v (rowid, e) VALUES (11, '[0,0]'), (77, '[5,5]')`)
+	n.BackUp(backups)
+	restore := func(name string) {
+		t.Helper()
+		n.Command("", "restore", backups, "--database", "shop", "--as", name)
+		const nearest = "SELECT rowid FROM v WHERE e MATCH '[4,4]' AND k = 1"
+		got := string(n.Command("", "sql", "-d", name, "-c", nearest))
+		if !strings.Contains(got, "77") {
+			t.Errorf("%s: the nearest is %s", name, got)
+		}
+	}
+	restore("copy")
+	n.Command("", "database", "drop", "copy", "--yes")
+
+	n.Stop()
+	n.Env = []string{"TRIVET_FAILPOINT=storage.database.apply=eio@1-2"}
+	n.Start()
+	if _, err := n.Try("", "sql", "-d", "shop", "-c", "DELETE FROM v"); err == nil {
+		t.Fatal("a change that cannot be stored was acknowledged")
+	}
+	n.Wait("quarantining it", func() bool { return n.ListedDatabase().Quarantine != "" })
+	n.Command("", "database", "drop", "shop", "--yes")
+	restore("shop")
+}

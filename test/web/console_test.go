@@ -1,0 +1,127 @@
+package web
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"trivet/test/internal/browser"
+	"trivet/test/internal/harness"
+)
+
+// Somebody asks a database in the browser, with script: writes SQL with the help of the editor, sorts, counts values, draws,
+// changes rows after seeing how many, saves the query; then, without script, the same page by its address.
+func TestBrowserConsole(t *testing.T) {
+	t.Parallel()
+	n, _ := harness.NewTLSNode(t, "--resolver", "off")
+	n.MakeShop()
+	b := browser.New(t, n)
+	b.Open("/sql")
+	b.LogIn("admin@"+domain, password)
+	b.Text("full access")
+	b.Shots("databases")
+	b.Do("open shop", chromedp.Click(`.shelves a[href="/sql/shop"]`), chromedp.WaitVisible("sql-editor.live"))
+	b.Do("type", chromedp.SendKeys("#sql", "SELECT * FROM it"), chromedp.WaitVisible(".offers [data-name=item]"), chromedp.SendKeys("#sql", "\t ORDER BY id"),
+		chromedp.Click("form.ask button.primary"), chromedp.WaitVisible(".result table"))
+	b.Text("Rows 1 to 100 of 120")
+	b.Shots("console")
+	b.Do("next page", chromedp.Click(`[rel="next"]`))
+	b.Text("Rows 101 to 120 of 120")
+	b.Do("count values", chromedp.Click(".result th:nth-child(2) .head"), chromedp.Click(".result th:nth-child(2) .drop a:last-of-type"), chromedp.WaitVisible(".facet"))
+	b.Do("pick one", chromedp.Click(".facet li:nth-child(2) a"))
+	b.Text("of 40")
+	b.Do("follow a foreign key", chromedp.Click(".result td:nth-child(2) a"))
+	b.Text("Bolt & Sons")
+	b.Open("/sql/shop?sql=SELECT+m.name,+sum(price)+AS+total+FROM+item+JOIN+maker+m+ON+m.id+%3D+maker+GROUP+BY+1&_view=chart")
+	b.Do("a chart", chromedp.WaitVisible("svg rect"))
+	b.Shots("console-chart")
+	b.Open("/sql/shop?sql=SELECT+*+FROM+item+WHERE+name+%3D+'x'&_view=plan")
+	b.Text("SCAN item")
+	b.Shots("console-plan")
+
+	zeroes := func() string {
+		return string(n.Command("", "sql", "-d", "shop", "-c", "SELECT 'n' || count(*) FROM item WHERE price = 0"))
+	}
+	b.Open("/sql/shop?_write=1")
+	b.Do("change rows", chromedp.SendKeys("#sql", "UPDATE item SET price = 0 WHERE id <= :last"), chromedp.Click("form.ask button.primary"), chromedp.WaitVisible("[name=last]"))
+	b.Do("say which", chromedp.SendKeys("[name=last]", "30"), chromedp.Click("form.ask button.primary"))
+	b.Text("30 rows will change.")
+	b.Shots("console-write")
+	if got := zeroes(); !strings.Contains(got, `"n0"`) {
+		t.Errorf("before the commit: %q", got)
+	}
+	b.Do("commit", chromedp.Click("[name=commit]"))
+	b.Text("Committed. Rows changed: 30.")
+	if got := zeroes(); !strings.Contains(got, `"n30"`) {
+		t.Errorf("after the commit: %q", got)
+	}
+
+	b.Open("/sql/shop")
+	b.Do("make an error", chromedp.SendKeys("#sql", "SELECT 42 ASS answer"), chromedp.Click("form.ask button.primary"), chromedp.WaitVisible("main .notice.fail"))
+	b.Until(`location.search.includes("ASS")`)
+	b.Open("/sql/shop?sql=SELECT+42+AS+answer")
+	b.Do("save", chromedp.Click(".views .menu:last-of-type summary"), chromedp.SendKeys(".views [name=name]", "the answer"), chromedp.Click(`.views input[type="submit"]`))
+	b.Text("the answer")
+	b.WithoutScript()
+	b.Open("/sql/shop?sql=SELECT+name+FROM+item+ORDER+BY+id&_sort=-name&_page=1")
+	b.Text("Rows 101 to 120 of 120")
+	b.Text("the answer") // kept, in the side bar
+}
+
+// Somebody takes a database out of the browser and brings rows in, with script and without.
+func TestBrowserFiles(t *testing.T) {
+	t.Parallel()
+	n, _ := harness.NewTLSNode(t, "--resolver", "off")
+	n.MakeShop()
+	file := filepath.Join(t.TempDir(), "maker.csv")
+	if err := os.WriteFile(file, []byte("id,name\n3,Nuts & Co\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	again := filepath.Join(t.TempDir(), "added.csv")
+	if err := os.WriteFile(again, []byte("id,name\n1,x\n2,y\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := browser.New(t, n)
+	b.Open("/sql/shop")
+	b.LogIn("admin@"+domain, password)
+	b.Do("to the files", chromedp.Click(`.side a[href="/sql/shop/files"]`), chromedp.WaitVisible("[name=file]"))
+	importing := func(file, says string) {
+		t.Helper()
+		b.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), chromedp.Click("form[enctype] button"))
+		b.Text(says)
+	}
+	importing(file, "Imported: 1 table, 1 row.")
+	b.Until(`!document.querySelector("[name=file]").value && document.querySelector("progress").hidden`)
+	importing(file, "UNIQUE constraint failed")
+	b.Until(`!!document.querySelector("[name=file]").value`) // it can be sent again
+	b.Shots("files")
+	sums := filepath.Join(t.TempDir(), "sums.txt")
+	const sheet = "Sales\nname;sum;day\nJ\xf6rg;1.234,50 \x80;01/02/2026\n;;\nSumme;1.234,50 \x80;\n"
+	if err := os.WriteFile(sums, []byte(sheet), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	importing(sums, "which is ambiguous")
+	b.Shots("files-review")
+	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), chromedp.Click(".review button"))
+	b.Text("Found 2: 1 imported, 0 already here, 1 skipped.")
+	b.Shots("files-skipped")
+	row := n.Command("", "sql", "-d", "shop", "-c",
+		"SELECT concat_ws(',', name, sum, day) FROM sums")
+	if !strings.Contains(string(row), "Jörg,1234.5,2026-01-02") {
+		t.Errorf("the table has %s", row)
+	}
+	b.WithoutScript()
+	b.Open("/sql/shop/files")
+	importing(file, "UNIQUE constraint failed")
+	b.Shots("files-refused")
+	importing(again, "Imported: 1 table, 2 rows.")
+	if got := string(n.Command("", "sql", "-d", "shop", "-c", "SELECT (SELECT count(*) FROM maker) || '+' || (SELECT count(*) FROM added) AS n")); !strings.Contains(got, "3+2") {
+		t.Errorf("there are %s", got)
+	}
+	n.Wait("the import in the audit log", func() bool {
+		return strings.Contains(string(n.Command("", "sql", "-d", "mail", "-c", "SELECT operation, outcome FROM audit WHERE subject = 'shop'")), "database.import")
+	})
+}
