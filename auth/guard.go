@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -205,10 +206,7 @@ func (g *Guard) delay(points float64) time.Duration {
 	if g.cfg.MaxDelay <= 0 || over <= 0 {
 		return 0
 	}
-	delay := firstDelay
-	for i := 1; i < over && delay < g.cfg.MaxDelay; i++ {
-		delay *= 2
-	}
+	delay := work.Backoff{First: firstDelay, Max: g.cfg.MaxDelay}.After(over)
 	return min(delay, g.cfg.MaxDelay)
 }
 

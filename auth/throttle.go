@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"trivet/internal/base/work"
 )
 
 // Throttle configures the slowing of password guessing. Failures are counted per account and
@@ -144,10 +146,7 @@ func (t *throttle) delay(over int) time.Duration {
 	if over <= 0 {
 		return 0
 	}
-	delay := t.BaseDelay
-	for i := 1; i < over && delay < t.MaxDelay; i++ {
-		delay *= 2
-	}
+	delay := work.Backoff{First: t.BaseDelay, Max: t.MaxDelay}.After(over)
 	return min(delay, t.MaxDelay)
 }
 

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"trivet/internal/base/work"
 )
 
 // The S3 client repeats a failed request for a few seconds, but not one whose response breaks off.
@@ -21,10 +23,11 @@ const (
 	// maxRetries limits the consecutive retries that make no progress. The pause before each one
 	// doubles, so together they outlast an outage of about two minutes.
 	maxRetries = 10
-	firstPause = 100 * time.Millisecond
 	// stallTimeout is how long a download may go without receiving a byte.
 	stallTimeout = 30 * time.Second
 )
+
+var readBackoff = work.Backoff{First: 100 * time.Millisecond, Max: time.Minute}
 
 var errStalled = errors.New("the server stopped sending")
 
@@ -41,10 +44,8 @@ func retry(ctx context.Context, transient func(error) bool, attempt func() (prog
 		if failures == maxRetries {
 			return fmt.Errorf("gave up after %d retries: %w", maxRetries, err)
 		}
-		select {
-		case <-ctx.Done():
+		if !work.Sleep(ctx, readBackoff.After(failures+1)) {
 			return ctx.Err()
-		case <-time.After(firstPause << failures):
 		}
 	}
 }

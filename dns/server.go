@@ -9,19 +9,22 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"trivet/internal/base/work"
 )
 
 // A server counts as down after downAfter consecutive timeouts and a failed query for the root. It
 // then gets one query per back-off interval, which grows to maxBackoff.
 const (
 	downAfter  = 3
-	minBackoff = time.Second
 	maxBackoff = 30 * time.Second
 	// maxStray is the number of unrelated datagrams ignored while waiting for a reply.
 	maxStray = 16
 	// udpBytes is the largest UDP reply that avoids IP fragmentation (DNS flag day 2020).
 	udpBytes = 1232
 )
+
+var backoff = work.Backoff{First: time.Second, Max: maxBackoff}
 
 // server is a recursive server and its health.
 type server struct {
@@ -31,7 +34,8 @@ type server struct {
 
 	mu       sync.Mutex
 	failures int // consecutive
-	backoff  time.Duration
+	probes   int // consecutive failed ones
+	interval time.Duration
 	next     time.Time // when a server that is down may be queried again
 }
 
@@ -46,7 +50,7 @@ func (s *server) ready() bool {
 	if now.Before(s.next) {
 		return false
 	}
-	s.next = now.Add(s.backoff) // let only this query through until the next interval
+	s.next = now.Add(s.interval) // let only this query through until the next interval
 	return true
 }
 
@@ -54,7 +58,7 @@ func (s *server) ready() bool {
 func (s *server) answered() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.failures, s.backoff = 0, 0
+	s.failures, s.probes, s.interval = 0, 0, 0
 }
 
 // missed counts an unanswered query, and reports whether s seems to be down.
@@ -69,8 +73,9 @@ func (s *server) missed() bool {
 func (s *server) backOff() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
-	s.next = s.clock().Add(s.backoff)
+	s.probes++
+	s.interval = backoff.After(s.probes)
+	s.next = s.clock().Add(s.interval)
 }
 
 // probe decides, after an unanswered query, whether s is down. A healthy recursive server also

@@ -10,6 +10,7 @@ import (
 	"io"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/mail/submit"
@@ -21,22 +22,23 @@ import (
 // hours, which outlasts an hourly limit.
 const maxHoldAttempts = 60
 
+var holdBackoff = work.Backoff{First: retryAfter, Max: time.Hour, Linear: true}
+
 // releaseDue sends the messages that [User.Send] has held until now.
-func (s *Service) releaseDue(ctx context.Context) {
+func (s *Service) releaseDue(ctx context.Context) error {
 	if s.submissions == nil {
-		return
+		return nil
 	}
 	due, err := s.submissions.Due(ctx, s.now(), sendBatch)
-	if err != nil {
-		s.log.Debug("cannot read the held messages", "error", err)
-	}
 	for _, h := range due {
-		if err := s.release(ctx, h); err != nil {
-			next := s.now().Add(retryAfter * time.Duration(h.Attempts+1))
+		err := work.Recover(ctx, func(ctx context.Context) error { return s.release(ctx, h) })
+		if err != nil && ctx.Err() == nil {
+			next := s.now().Add(holdBackoff.After(h.Attempts + 1))
 			s.log.Warn("cannot send a held message; will retry", "account", h.Account,
 				"error", errors.Join(err, s.submissions.Postpone(ctx, h.Trace, next)))
 		}
 	}
+	return err
 }
 
 // release sends a held message with its author's current rights, or returns it to the author.

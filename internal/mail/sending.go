@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/format/recipient"
+	"trivet/internal/base/work"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
@@ -32,29 +33,29 @@ type attempts struct{ first, last time.Time }
 
 // sendDue sends the entries of the outbox that are due. It reads past those that were deferred,
 // which stay at the head of the outbox.
-func (s *Service) sendDue(ctx context.Context) {
+func (s *Service) sendDue(ctx context.Context) error {
 	due, err := s.store.DueOutbox(ctx, s.now(), len(s.attempts)+sendBatch)
 	if err != nil {
-		s.log.Debug("cannot read the outbox", "error", err)
-		return
+		return err
 	}
 	previous := s.attempts
 	s.attempts = map[int64]attempts{}
-	for _, o := range due {
+	return work.All(ctx, due, func(ctx context.Context, o storage.Outgoing) error {
 		a, now := previous[o.ID], s.now()
 		if now.Sub(a.last) < retryAfter {
 			s.attempts[o.ID] = a
-			continue
+			return nil
 		}
 		s.attempts[o.ID] = attempts{cmp.Or(a.first, now), now}
 		if err := s.store.ClaimOutbox(ctx, o.ID, claimTimeout); err != nil {
-			continue // the message was recalled, or another node is sending it
+			return nil // the message was recalled, or another node is sending it
 		}
 		if err := s.sendClaimed(ctx, o); err != nil {
 			s.log.Warn("cannot send a message from the outbox; will retry",
 				"account", o.Account, "error", err)
 		}
-	}
+		return nil
+	})
 }
 
 // sendClaimed submits a draft and moves it to Sent. If the node dies between the two steps, its

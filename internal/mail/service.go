@@ -3,10 +3,12 @@ package mail
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/mailindex"
 	"trivet/internal/mail/submissions"
@@ -56,8 +58,7 @@ type Service struct {
 	directoryVersion func() uint64
 	addresses        sync.Map // of cachedAddresses, by account id
 
-	processing sync.Mutex         // held by ProcessDue
-	attempts   map[int64]attempts // by outbox entry
+	attempts map[int64]attempts // by outbox entry; only for sendDue
 }
 
 // New returns a service.
@@ -81,28 +82,19 @@ type User struct {
 // For returns the view of an account that the caller has authenticated.
 func (s *Service) For(a storage.Account) *User { return &User{a, s, s.store} }
 
-// Run calls [Service.ProcessDue] periodically while leads reports true, until ctx ends.
-func (s *Service) Run(ctx context.Context, leads func() bool) {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		if leads() {
-			s.ProcessDue(ctx)
-		}
+// Jobs returns the leader's work: sending the messages and ending the snoozes that are due.
+func (s *Service) Jobs() []work.Job {
+	job := func(name string, effect work.Effect, run func(context.Context) error) work.Job {
+		return work.Job{Name: name, Effect: effect, Run: run, Every: pollInterval, Retry: work.Backoff{First: retryAfter}}
+	}
+	return []work.Job{
+		job("send scheduled drafts", work.External, s.sendDue),
+		job("send held messages", work.External, s.releaseDue),
+		job("return snoozed messages", work.Internal, s.wakeDue),
 	}
 }
 
-// ProcessDue sends the messages and ends the snoozes that are due. It logs failures, and a later
-// call retries them.
-func (s *Service) ProcessDue(ctx context.Context) {
-	s.processing.Lock()
-	defer s.processing.Unlock()
-	s.sendDue(ctx)
-	s.releaseDue(ctx)
-	s.wakeDue(ctx)
+// ProcessDue runs each job once, for tests that have no worker.
+func (s *Service) ProcessDue(ctx context.Context) error {
+	return errors.Join(s.sendDue(ctx), s.releaseDue(ctx), s.wakeDue(ctx))
 }

@@ -2,10 +2,10 @@ package mail
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -63,18 +63,17 @@ func (u *User) SnoozeTimes(
 }
 
 // wakeDue returns the messages whose snooze has ended. The next leader can repeat every step.
-func (s *Service) wakeDue(ctx context.Context) {
+func (s *Service) wakeDue(ctx context.Context) error {
 	due, err := s.store.DueSnoozes(ctx, s.now(), batchSize)
-	for _, snooze := range due {
-		failure := ignoreNotFound(s.wake(ctx, snooze))
-		if failure == nil {
-			failure = s.store.EndSnooze(ctx, snooze)
-		}
-		err = errors.Join(err, failure)
-	}
 	if err != nil {
-		s.log.Debug("cannot return snoozed messages yet", "error", err)
+		return err
 	}
+	return work.All(ctx, due, func(ctx context.Context, snooze storage.Snooze) error {
+		if err := ignoreNotFound(s.wake(ctx, snooze)); err != nil {
+			return err
+		}
+		return s.store.EndSnooze(ctx, snooze)
+	})
 }
 
 func (s *Service) wake(ctx context.Context, snooze storage.Snooze) error {

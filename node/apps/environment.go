@@ -29,7 +29,6 @@ type environment struct {
 	monitor        monitor.Monitor
 	readers        *semaphore.Weighted
 	finishing      singleflight.Group // deduplicates checks for a pending switch
-	running        sync.Map           // running triggers, by name
 	noEmailHandler atomic.Int64       // number of a deployment known to have no email handler
 	swept          atomic.Int64       // the start of the interval with the last sweep
 

@@ -21,7 +21,7 @@ var attempts = []time.Duration{0, time.Second, 5 * time.Second}
 
 // drain passes an inbox's new messages to the application in order, each at least once.
 func (e *environment) drain(ctx context.Context, address string, shown int) (err error) {
-	for more := true; more && err == nil && e.service.sites.Leads(); {
+	for more := true; more && err == nil && ctx.Err() == nil; {
 		more, err = e.takeNext(ctx, address)
 	}
 	if errors.Is(err, app.ErrNoHandler) {

@@ -9,7 +9,7 @@ import (
 	"trivet/app"
 	"trivet/hosting"
 	"trivet/hosting/sitelog"
-	"trivet/node/clock"
+	"trivet/internal/base/work"
 	"trivet/node/control"
 	"trivet/node/sites"
 	"trivet/smtp"
@@ -23,7 +23,6 @@ type Service struct {
 	submission func() *smtp.Server // returns nil while the node starts
 	pool       *app.Pool
 	transport  http.RoundTripper
-	triggers   sync.WaitGroup
 
 	mu           sync.Mutex
 	environments map[storage.AppEnvironment]*environment
@@ -54,9 +53,17 @@ func (s *Service) Operations() map[string]control.Operation {
 }
 
 // Run starts due triggers and releases the environments of removed sites, until ctx ends.
-func (s *Service) Run(ctx context.Context) {
-	clock.Every(ctx, time.Second, s.tend)
-	s.triggers.Wait()
+func (s *Service) Run(ctx context.Context) { s.sites.Work(ctx, s.Jobs()...) }
+
+// Jobs returns the background work of applications.
+func (s *Service) Jobs() []work.Job {
+	return []work.Job{
+		s.trigger("switch to a deployment", work.Internal, (*environment).switches),
+		s.trigger("run a handler of an application", work.External, (*environment).handlers),
+		s.trigger("delete expired values", work.Destructive, (*environment).sweeps),
+		{Name: "release the applications of removed sites", Effect: work.Internal, EveryNode: true,
+			Every: time.Second, Tasks: s.takeRemoved},
+	}
 }
 
 // Close stops the child processes. Call it after the last request has been served.
@@ -65,26 +72,25 @@ func (s *Service) Close() { s.pool.Close() }
 // Probe tests the sandbox; see [app.Pool.Probe].
 func (s *Service) Probe(ctx context.Context) (landlock bool, err error) { return s.pool.Probe(ctx) }
 
-func (s *Service) tend(ctx context.Context) {
+// takeRemoved forgets the environments of removed sites, and returns the tasks that close them.
+func (s *Service) takeRemoved(ctx context.Context) (tasks []work.Task, _ error) {
 	s.mu.Lock() // so that no environment is newer than the catalogue
 	defer s.mu.Unlock()
 	all, err := s.store.Sites.Catalogue(ctx)
 	if err != nil {
-		return
+		return nil, err
 	}
 	alive := map[int64]bool{}
 	for _, site := range all.Sites {
 		alive[site.ID] = true
-		if s.sites.Leads() {
-			s.triggers.Go(func() { s.trigger(ctx, site) })
-		}
 	}
 	for key, e := range s.environments {
 		if !alive[key.Site] {
 			delete(s.environments, key)
-			s.triggers.Go(e.close)
+			tasks = append(tasks, work.Task{Key: key, Run: work.Func(func(context.Context) { e.close() })})
 		}
 	}
+	return tasks, nil
 }
 
 // Serve implements [sites.Runtime].

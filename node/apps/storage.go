@@ -1,10 +1,11 @@
 package apps
 
 import (
-	"context"
 	"time"
 
 	"trivet/internal/app/appstore"
+	"trivet/internal/base/work"
+	"trivet/storage"
 )
 
 // sweepInterval is how often the leader deletes the expired values of KV.
@@ -16,9 +17,10 @@ func (e *environment) stores() *appstore.Database {
 		Now: e.service.sites.Now}
 }
 
-// sweep starts a sweep of the stores if one is due.
-func (e *environment) sweep(ctx context.Context) {
-	if round := e.service.sites.Now().Truncate(sweepInterval).Unix(); e.swept.Swap(round) != round {
-		e.alone(ctx, "delete expired values", func() error { return e.stores().Sweep(ctx) })
+func (e *environment) sweeps(stored *storage.SiteEnvironment, _ *storage.AppSettings) []work.Task {
+	round := e.service.sites.Now().Truncate(sweepInterval).Unix()
+	if stored.Current().Deployment == 0 || stored.Database == "" || e.swept.Swap(round) == round {
+		return nil
 	}
+	return []work.Task{e.task("delete expired values", e.stores().Sweep)}
 }

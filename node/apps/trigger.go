@@ -11,57 +11,70 @@ import (
 
 	"trivet/app"
 	"trivet/hosting/sitelog"
-	"trivet/node/clock"
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
 // triggerPause is the delay before a failed trigger is retried.
 const triggerPause = 5 * time.Second
 
-// trigger starts the pending switches, schedules and inboxes of a site that have work.
-func (s *Service) trigger(ctx context.Context, site *storage.Site) {
-	for _, stored := range site.Environments {
-		e, shown := s.environment(site, stored.Name), stored.Current().Deployment
-		settings, err := s.store.Apps.Settings(ctx, e.key)
+// trigger returns a job that runs the tasks which due lists for each environment.
+func (s *Service) trigger(
+	name string, effect work.Effect, due func(*environment, *storage.SiteEnvironment, *storage.AppSettings) []work.Task,
+) work.Job {
+	list := func(ctx context.Context) (tasks []work.Task, _ error) {
+		all, err := s.store.Sites.Catalogue(ctx)
 		if err != nil {
-			continue
+			return nil, err
 		}
-		for number, announced := range settings.Pending {
-			e.alone(ctx, fmt.Sprint("switch to deployment ", number), func() error {
-				return e.settle(ctx, number, announced)
-			})
-		}
-		if shown == 0 {
-			continue
-		}
-		if stored.Database != "" {
-			e.sweep(ctx)
-		}
-		for text := range settings.Schedules {
-			e.alone(ctx, "schedule "+text, func() error {
-				return e.runSchedule(ctx, settings, text)
-			})
-		}
-		for address := range settings.Inboxes {
-			if e.noEmailHandler.Load() != int64(shown) {
-				e.alone(ctx, "inbox "+address, func() error { return e.drain(ctx, address, shown) })
+		for _, site := range all.Sites {
+			for _, stored := range site.Environments {
+				e := s.environment(site, stored.Name)
+				if settings, err := s.store.Apps.Settings(ctx, e.key); err == nil {
+					tasks = append(tasks, due(e, stored, settings)...)
+				}
 			}
 		}
+		return tasks, nil
 	}
+	return work.Job{Name: name, Effect: effect, Every: time.Second, Tasks: list}
 }
 
-// alone runs a trigger in the background, unless it is already running.
-func (e *environment) alone(ctx context.Context, name string, run func() error) {
-	if _, runs := e.running.LoadOrStore(name, true); runs {
-		return
+func (e *environment) switches(_ *storage.SiteEnvironment, settings *storage.AppSettings) (tasks []work.Task) {
+	for number, announced := range settings.Pending {
+		settle := func(ctx context.Context) error { return e.settle(ctx, number, announced) }
+		tasks = append(tasks, e.task(fmt.Sprint("switch to deployment ", number), settle))
 	}
-	e.service.triggers.Go(func() {
-		defer e.running.Delete(name)
-		if err := run(); err != nil && ctx.Err() == nil {
-			e.log(sitelog.Error, name+": "+err.Error())
-			clock.Sleep(ctx, triggerPause)
+	return tasks
+}
+
+// handlers returns a task for each schedule and inbox.
+func (e *environment) handlers(stored *storage.SiteEnvironment, settings *storage.AppSettings) (tasks []work.Task) {
+	shown := stored.Current().Deployment
+	if shown == 0 {
+		return nil
+	}
+	for text := range settings.Schedules {
+		run := func(ctx context.Context) error { return e.runSchedule(ctx, settings, text) }
+		tasks = append(tasks, e.task("schedule "+text, run))
+	}
+	for address := range settings.Inboxes {
+		if e.noEmailHandler.Load() != int64(shown) {
+			drain := func(ctx context.Context) error { return e.drain(ctx, address, shown) }
+			tasks = append(tasks, e.task("inbox "+address, drain))
 		}
-	})
+	}
+	return tasks
+}
+
+// task returns a task whose errors go to the site's log, because they may quote the application.
+func (e *environment) task(name string, run func(context.Context) error) work.Task {
+	return work.Task{Key: [2]any{e.key, name}, Run: work.Func(func(ctx context.Context) {
+		if err := run(ctx); err != nil && ctx.Err() == nil {
+			e.log(sitelog.Error, name+": "+err.Error())
+			work.Sleep(ctx, triggerPause)
+		}
+	})}
 }
 
 // shownRunner returns the started runner of the environment's current deployment.

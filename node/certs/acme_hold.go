@@ -59,7 +59,7 @@ func (o *attempt) hold(err error) (h hold, asked bool) {
 		return hold{}, false
 	}
 	h = hold{
-		Until:  o.acme.manager.Now().Add(cmp.Or(o.retryAfter, acmeBackOff)),
+		Until:  o.acme.manager.Now().Add(cmp.Or(o.retryAfter, acmeBackoff.First)),
 		Reason: fmt.Sprintf("%.300s", cmp.Or(problem.Detail, http.StatusText(o.status))),
 	}
 	general := limited || o.status == http.StatusTooManyRequests ||

@@ -10,20 +10,18 @@ import (
 
 	"github.com/caddyserver/certmagic"
 
+	"trivet/internal/base/work"
 	"trivet/node/clock"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/storage"
 )
 
-// Timing of the leader's certificate orders.
-const (
-	acmePoll = 2 * time.Second
-	// A failed order is retried after acmeBackOff, doubling up to acmeMaxBackOff, because CAs allow
-	// only a few failures per hour.
-	acmeBackOff    = 5 * time.Minute
-	acmeMaxBackOff = 12 * time.Hour
-)
+// acmePoll is how often the leader looks for certificates to order.
+const acmePoll = 2 * time.Second
+
+// acmeBackoff delays the retry of a failed order, because CAs allow only a few failures per hour.
+var acmeBackoff = work.Backoff{First: 5 * time.Minute, Max: 12 * time.Hour}
 
 // problemFolder is the prefix of the files that record each name's last failed order. They are
 // replicated, so that every node can report them and the next leader keeps the back-off.
@@ -37,13 +35,7 @@ type acmeProblem struct {
 }
 
 // next returns the time of the next retry.
-func (p acmeProblem) next() time.Time {
-	pause := acmeMaxBackOff
-	if shift := max(p.Failures-1, 0); shift < 10 {
-		pause = min(acmeBackOff<<shift, acmeMaxBackOff)
-	}
-	return p.At.Add(pause)
-}
+func (p acmeProblem) next() time.Time { return p.At.Add(acmeBackoff.After(p.Failures)) }
 
 // Run orders and renews certificates while this node leads.
 func (m *Manager) Run(ctx context.Context) {

@@ -25,7 +25,7 @@ type Part struct {
 // New returns the part, and makes the forms of sites use it.
 func New(r *replica.Replica, hosted *sites.Service, submitter func() *submit.Service) *Part {
 	p := &Part{replica: r}
-	p.Service = sites.NewOutbox(hosted, sqlmail.Config{Store: r.Store, Logger: r.Log, Now: r.Now, Leads: r.Leads,
+	p.Service = sites.NewOutbox(hosted, sqlmail.Config{Store: r.Store, Logger: r.Log, Now: r.Now,
 		Submitter: submitter, UnsubscribeURL: p.unsubscribeURL, FormKey: r.Secret("sites.form-key")})
 	return p
 }

@@ -9,13 +9,12 @@ import (
 	"fmt"
 	"net/mail"
 	"slices"
-	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/feature/fetch"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
 	"trivet/node/antispam"
-	"trivet/node/clock"
 	"trivet/node/health"
 	"trivet/node/outbound"
 	"trivet/node/replica"
@@ -49,13 +48,11 @@ func New(
 }
 
 // Run fetches while this node leads and can store mail, until ctx ends.
-func (p *Part) Run(ctx context.Context) {
-	defer p.Service.Wait()
-	clock.Every(ctx, time.Second, p.replica.AsLeader(0, func(ctx context.Context) {
-		if p.submitter() != nil && p.replica.Room() == nil {
-			p.Service.StartDue(ctx)
-		}
-	}))
+func (p *Part) Run(ctx context.Context) { p.replica.Work(ctx, p.Jobs()...) }
+
+// Jobs returns the part's background work.
+func (p *Part) Jobs() []work.Job {
+	return []work.Job{p.Service.Job(func() bool { return p.submitter() != nil && p.replica.Room() == nil })}
 }
 
 func (p *Part) prepare(ctx context.Context, f submit.Fetched) ([]storage.Delivery, error) {

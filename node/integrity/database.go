@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/raft"
 	"trivet/storage"
 )
@@ -16,13 +17,13 @@ import (
 // ?database=ID&applied=INDEX.
 const pathDatabase = "/database"
 
-// Timeouts and retry intervals for fetching a database from another node.
+// Timeouts for fetching a database from another node.
 const (
-	copyAnswers     = 2 * time.Second // wait for the serving node to apply the index
-	copyTimeout     = 10 * time.Minute
-	leastRepairWait = 500 * time.Millisecond
-	mostRepairWait  = 30 * time.Second
+	copyAnswers = 2 * time.Second // wait for the serving node to apply the index
+	copyTimeout = 10 * time.Minute
 )
+
+var repairBackoff = work.Backoff{First: 500 * time.Millisecond, Max: 30 * time.Second}
 
 func (c *Checker) serveDatabase(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
@@ -79,17 +80,17 @@ func (c databaseCopies) Ask(
 func (c *Checker) RepairDatabases(ctx context.Context) {
 	wait := time.NewTimer(0)
 	defer wait.Stop()
-	for pause := leastRepairWait; ; pause = min(2*pause, mostRepairWait) {
+	for tries := 1; ; tries++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-c.Store.Behind():
-			pause = leastRepairWait
+			tries = 1
 		case <-wait.C:
 		}
 		attempt, cancel := context.WithTimeout(ctx, copyTimeout)
 		if settled := c.Store.MendDatabases(attempt, databaseCopies{c}); !settled {
-			wait.Reset(pause)
+			wait.Reset(repairBackoff.After(tries))
 		}
 		cancel()
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/egress"
+	"trivet/internal/base/work"
 	"trivet/storage"
 	"trivet/web"
 	"trivet/webpush"
@@ -70,7 +71,7 @@ func (n *Notifier) advance(
 			}
 			return err
 		}
-		state.retry = n.now().Add(time.Duration(state.attempts) * retryPause)
+		state.retry = n.now().Add(work.Backoff{First: retryPause, Max: time.Hour, Linear: true}.After(state.attempts))
 	}
 	if state.retry = later(state.retry, n.backoffs.end(to.Endpoint)); state.retry.After(expires) {
 		state.settled = true

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/raft"
 	"trivet/storage"
 )
@@ -52,13 +53,11 @@ func (s stateMachine) Prepare(
 func (s stateMachine) Damaged() error      { return s.machine.Damaged() }
 func (s stateMachine) Abandon(cause error) { s.machine.Abandon(cause) }
 
-// Retry timing for a write while the cluster elects a leader.
-const (
-	// proposeTimeout covers several elections, and is shorter than any client's timeout.
-	proposeTimeout = 5 * time.Second
-	leastRetry     = 10 * time.Millisecond
-	mostRetry      = 50 * time.Millisecond // short, because it adds to the failover time
-)
+// proposeTimeout covers several elections, and is shorter than any client's timeout.
+const proposeTimeout = 5 * time.Second
+
+// electionBackoff paces the retries during an election. It adds to the failover time.
+var electionBackoff = work.Backoff{First: 10 * time.Millisecond, Max: 50 * time.Millisecond}
 
 // replicatedLog implements [storage.Log] with Raft.
 type replicatedLog struct {
@@ -91,12 +90,13 @@ func (l replicatedLog) propose(
 	ctx context.Context, command []byte, deadline time.Time,
 ) (raft.Result, error) {
 	maybeCommitted := false
-	for pause := leastRetry; ; pause = min(2*pause, mostRetry) {
+	for tries := 1; ; tries++ {
 		result, err := l.node.Propose(ctx, command)
 		if err == nil {
 			return result, nil
 		}
 		maybeCommitted = maybeCommitted || errors.Is(err, raft.ErrUnknown)
+		pause := electionBackoff.After(tries)
 		if !leadershipMoved(err) || time.Now().Add(pause).After(deadline) ||
 			!awaitLeader(ctx, l.node, pause) {
 			if maybeCommitted && !errors.Is(err, raft.ErrUnknown) { // an earlier attempt may have been committed

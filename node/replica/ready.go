@@ -72,11 +72,12 @@ func (r *Replica) diskLow() bool {
 // write, it waits for an election, but it fails at once on a node that has long been cut off.
 func (r *Replica) ReadBarrier(ctx context.Context) error {
 	deadline := time.Now().Add(proposeTimeout)
-	for pause := leastRetry; ; pause = min(2*pause, mostRetry) {
+	for tries := 1; ; tries++ {
 		_, err := r.Raft.ReadIndex(ctx)
 		if err == nil {
 			return nil
 		}
+		pause := electionBackoff.After(tries)
 		if !r.electing(err) || time.Now().After(deadline) || !awaitLeader(ctx, r.Raft, pause) {
 			return StorageError(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/dns"
+	"trivet/internal/base/work"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -118,6 +119,11 @@ func (r *Replica) ID() string { return string(r.Settings.Node) }
 
 // Leads reports whether this node is the leader.
 func (r *Replica) Leads() bool { return r.Raft.Status().Role == raft.RoleLeader }
+
+// Work runs background jobs on this node until ctx ends.
+func (r *Replica) Work(ctx context.Context, jobs ...work.Job) {
+	work.Worker{Leads: r.Leads, Log: r.Log}.Run(ctx, jobs...)
+}
 
 // AsLeader returns a step for [clock.Every] that runs do only on the leader, and at most once per
 // pause of wall clock time.

@@ -65,7 +65,7 @@ func (r *Replica) serveSQL(w http.ResponseWriter, request *http.Request) {
 // outcome would be unknown if they were cut off.
 func (r *Replica) finishSQL() {
 	for began := time.Now(); r.servingSQL.Load() > 0 && time.Since(began) < proposeTimeout; {
-		time.Sleep(mostRetry)
+		time.Sleep(electionBackoff.Max)
 	}
 }
 

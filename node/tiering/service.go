@@ -2,13 +2,12 @@ package tiering
 
 import (
 	"context"
-	"sync"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/storage/tier"
 	"trivet/internal/storage/tier/bucket"
 	"trivet/node/backups"
-	"trivet/node/clock"
 	"trivet/node/jobs"
 	"trivet/node/replica"
 )
@@ -35,30 +34,31 @@ const (
 )
 
 // Run moves mail while this node leads, and examines the objects that it fails to read.
-func (s *Service) Run(ctx context.Context) {
-	var background sync.WaitGroup
-	defer background.Wait()
+func (s *Service) Run(ctx context.Context) { s.node.Work(ctx, s.Jobs()...) }
+
+// Jobs returns the background work of tiered storage.
+func (s *Service) Jobs() []work.Job {
 	round := time.Duration(s.node.Settings.Housekeeping)
-	background.Go(func() {
-		for s.node.WaitReady(ctx) == nil && !s.copyIndex(ctx) && clock.Sleep(ctx, round) {
+	pause := min(round, poll)
+	copyIndex := func(ctx context.Context) {
+		for s.node.WaitReady(ctx) == nil && !s.copyIndex(ctx) && work.Sleep(ctx, round) {
 		}
-	})
-	background.Go(func() {
-		clock.Every(ctx, min(round, poll), func(ctx context.Context) {
-			if err := s.tier.Examine(ctx); err != nil && ctx.Err() == nil {
-				s.node.Log.Warn("cannot examine an object of tiered storage; will retry", "error", err)
-				clock.Sleep(ctx, round)
-			}
-		})
-	})
-	clock.Every(ctx, min(round, poll), s.node.AsLeader(0, func(ctx context.Context) {
-		for mover := s.tier.NewMover(); ctx.Err() == nil && s.node.Leads() && s.caughtUp(ctx); {
+	}
+	move := func(ctx context.Context) {
+		for mover := s.tier.NewMover(); ctx.Err() == nil && s.caughtUp(ctx); {
 			more, err := mover.Step(ctx)
-			if s.note(ctx, err); !more {
-				clock.Sleep(ctx, min(round, poll))
+			s.note(ctx, err)
+			if !more {
+				work.Sleep(ctx, pause)
 			}
 		}
-	}))
+	}
+	return []work.Job{
+		{Name: "copy the search index", Effect: work.Internal, EveryNode: true, Run: work.Func(copyIndex)},
+		{Name: "examine an object of tiered storage", Effect: work.Internal, EveryNode: true,
+			Every: pause, Retry: work.Backoff{First: round}, Run: s.tier.Examine},
+		{Name: "move mail to or from tiered storage", Effect: work.Destructive, Every: pause, Run: work.Func(move)},
+	}
 }
 
 // caughtUp reports whether tiered storage is in use and this node's state is current.

@@ -8,19 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/node/clock"
 	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
+
+var upkeepBackoff = work.Backoff{First: 15 * time.Second, Max: time.Hour}
 
 // Timing of the upkeep of published domains.
 const (
 	upkeepPoll = 5 * time.Second
 	// upkeepPeriod is how often a zone is read if nothing has changed.
 	upkeepPeriod = 24 * time.Hour
-	// A failed upkeep is retried after leastBackOff, doubling up to mostBackOff.
-	leastBackOff = 15 * time.Second
-	mostBackOff  = time.Hour
 	// patientChecks is the number of checks, about a quarter of an hour, after which a key that is
 	// not visible is reported.
 	patientChecks = 6
@@ -67,7 +67,7 @@ func (z *Zones) upkeepDue(ctx context.Context) (failed error) {
 		case storage.KindOf(err) == storage.KindNotFound: // the domain was removed
 			err = z.Store.DeleteCertificateFiles(ctx, publishFolder+s.Domain, nil)
 		case err == nil && s.Lineage == lineage &&
-			(input != s.Input || wait <= 0 || wait > upkeepPeriod+mostBackOff):
+			(input != s.Input || wait <= 0 || wait > upkeepPeriod+upkeepBackoff.Max):
 			err = z.withPublisher(ctx, s.Domain, func(ctx context.Context, p *publisher) error {
 				if p.state.Lineage != lineage {
 					return nil // publishing has just been turned off
@@ -111,8 +111,9 @@ func (p *publisher) upkeep(ctx context.Context) error {
 func (s *publishState) noteOutcome(now time.Time, err error) {
 	s.Checked, s.Waiting = now, errors.Is(err, errNotVisible)
 	if err != nil {
-		s.Problem, s.Next = err.Error(), now.Add(min(leastBackOff<<min(s.Failures, 10), mostBackOff))
 		s.Failures++
+		s.Problem = err.Error()
+		s.Next = now.Add(upkeepBackoff.After(s.Failures))
 		return
 	}
 	s.Problem, s.Failures, s.Next = "", 0, now.Add(upkeepPeriod)

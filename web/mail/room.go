@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/groupware"
+	"trivet/internal/base/work"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/imageproxy"
 	"trivet/web"
@@ -149,7 +150,9 @@ func New(cfg Config) (*Room, error) {
 }
 
 // Run sends the messages and ends the snoozes that are due while this node leads, until ctx ends.
-func (m *Room) Run(ctx context.Context) { m.mail.Run(ctx, m.leads) }
+func (m *Room) Run(ctx context.Context) {
+	work.Worker{Leads: m.leads, Log: m.log}.Run(ctx, m.mail.Jobs()...)
+}
 
 // mountPages mounts the routes that have the default limits on size and time.
 func (m *Room) mountPages() {

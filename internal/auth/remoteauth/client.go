@@ -9,6 +9,8 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 	"golang.org/x/oauth2/jwt"
+
+	"trivet/internal/base/work"
 )
 
 // Client gets access tokens. It updates RefreshToken when the provider rotates it, and so is not
@@ -20,8 +22,10 @@ type Client struct {
 
 const (
 	requestTime = 30 * time.Second
-	maxBackoff  = 8 * time.Second
+	maxTries    = 5
 )
+
+var backoff = work.Backoff{First: time.Second / 2, Max: 4 * time.Second}
 
 // withHTTP gives package oauth2 an HTTP client that follows no redirect, which would carry secrets.
 func (c *Client) withHTTP(ctx context.Context) context.Context {
@@ -34,7 +38,7 @@ func (c *Client) withHTTP(ctx context.Context) context.Context {
 // Token returns a new access token for a user's mailbox. Tokens are not cached: a server may end a
 // session when its token expires, so each login should have one with its whole life ahead.
 func (c *Client) Token(ctx context.Context, user string) (string, error) {
-	for backoff := time.Second / 2; ; backoff *= 4 {
+	for tries := 1; ; tries++ {
 		token, err := c.source(c.withHTTP(ctx), user).Token()
 		if err == nil {
 			if c.RefreshToken != "" {
@@ -42,13 +46,9 @@ func (c *Client) Token(ctx context.Context, user string) (string, error) {
 			}
 			return token.AccessToken, nil
 		}
-		if err = c.explain(err); errors.Is(err, ErrDenied) || backoff > maxBackoff {
+		err = c.explain(err)
+		if errors.Is(err, ErrDenied) || tries == maxTries || !work.Sleep(ctx, backoff.After(tries)) {
 			return "", err
-		}
-		select {
-		case <-ctx.Done():
-			return "", err
-		case <-time.After(backoff):
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,6 +66,37 @@ func Each[T any, K comparable](
 		}
 		return tasks, err
 	}
+}
+
+// Grouped is like [Each], but one task runs all items with the same key, in order. An item that
+// fails or panics does not stop the rest.
+func Grouped[T any, K comparable](
+	due func(context.Context) ([]T, error), key func(T) K, run func(context.Context, T) error,
+) func(context.Context) ([]Task, error) {
+	return func(ctx context.Context) (tasks []Task, _ error) {
+		items, err := due(ctx)
+		groups := map[K][]T{}
+		for _, item := range items {
+			k := key(item)
+			if groups[k] == nil {
+				tasks = append(tasks, Task{k, func(ctx context.Context) error { return All(ctx, groups[k], run) }})
+			}
+			groups[k] = append(groups[k], item)
+		}
+		return tasks, err
+	}
+}
+
+// All calls run for each item until ctx ends, and returns the first error or panic.
+func All[T any](ctx context.Context, items []T, run func(context.Context, T) error) (first error) {
+	for _, item := range items {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		err := Recover(ctx, func(ctx context.Context) error { return run(ctx, item) })
+		first = cmp.Or(first, err)
+	}
+	return first
 }
 
 // Func adapts a function that handles its own errors for [Job.Run].

@@ -171,6 +171,19 @@ func TestLimitAndCancelUnlisted(t *testing.T) {
 	}
 }
 
+func TestGroupGoesOnAfterPanic(t *testing.T) {
+	inBubble(t, func(f *fixture) {
+		due := func(context.Context) ([]string, error) { return []string{"a", "b", "A"}, nil }
+		f.start(Job{Name: "test", Effect: Internal, Every: time.Minute,
+			Tasks: Grouped(due, strings.ToLower, func(_ context.Context, item string) error {
+				f.note(item)
+				time.Sleep(time.Second)
+				panic(item)
+			})})
+		f.expect(70, "a@60 b@60 A@61")
+	})
+}
+
 func TestCheck(t *testing.T) {
 	run := Func(func(context.Context) {})
 	for want, job := range map[string]Job{

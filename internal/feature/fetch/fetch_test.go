@@ -100,8 +100,11 @@ func (f *fixture) append(date time.Time, text []byte) {
 func (f *fixture) after(d time.Duration, subjects, problem string) {
 	f.T.Helper()
 	f.Clock.Advance(d)
-	f.service.StartDue(f.ctx)
-	f.service.Wait()
+	tasks, err := f.service.Job(func() bool { return true }).Tasks(f.ctx)
+	f.Must(err)
+	for _, task := range tasks {
+		f.Must(task.Run(f.ctx))
+	}
 	var got []string
 	for _, item := range f.AllItems(f.Inbox(f.ann), 0) {
 		subject, _ := message.FindHeader(f.Body(item.MessageID), "Subject")

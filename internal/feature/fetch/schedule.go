@@ -7,6 +7,7 @@ import (
 
 	"trivet/internal/auth/remoteauth"
 	"trivet/internal/base/printable"
+	"trivet/internal/base/work"
 	"trivet/internal/feature/fetch/state"
 	"trivet/storage"
 )
@@ -15,54 +16,38 @@ const (
 	maxPasses  = 16 // at a time; an account has only one, so that it cannot hold up the others
 	notifyAt   = 3  // failures in a row
 	maxBackoff = time.Hour
-	storeRetry = 10 * time.Second
+	storeRetry = 10 * time.Second // after a pass whose result could not be stored
 )
 
-// StartDue starts passes over the sources that are due. They end with ctx. The leader calls it
-// periodically.
-func (s *Service) StartDue(ctx context.Context) {
-	s.mu.Lock() // also while reading, or a pass that ends meanwhile would be repeated
-	defer s.mu.Unlock()
-	due, err := s.state.Due(ctx)
-	if err != nil && ctx.Err() == nil {
-		s.cfg.Log.Warn("cannot list the accounts to fetch from", "error", err)
-	}
-	for _, source := range due {
-		if s.busy[source.Account] || len(s.busy) == maxPasses {
-			continue
+// Job returns the job that fetches from the sources that are due, while hasRoom reports true.
+func (s *Service) Job(hasRoom func() bool) work.Job {
+	due := func(ctx context.Context) ([]Source, error) {
+		if !hasRoom() {
+			return nil, nil
 		}
-		s.busy[source.Account] = true
-		s.passes.Go(func() {
-			s.run(ctx, source)
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			delete(s.busy, source.Account)
-		})
+		return s.state.Due(ctx)
+	}
+	return work.Job{
+		Name: "fetch mail", Effect: work.External, Every: time.Second,
+		Limit: maxPasses, Retry: work.Backoff{First: storeRetry},
+		Tasks: work.Each(due, func(source Source) int64 { return source.Account }, s.run),
 	}
 }
 
-// Wait waits for the running passes.
-func (s *Service) Wait() { s.passes.Wait() }
-
 // run makes a pass and records its outcome.
-func (s *Service) run(ctx context.Context, source Source) {
+func (s *Service) run(ctx context.Context, source Source) error {
 	more, err := s.fetch(ctx, &source)
 	if ctx.Err() != nil || storage.KindOf(err) == storage.KindExists {
-		return // the source is still due
+		return nil // the source is still due
 	}
-	if source.Status = s.statusAfter(source, more, err); source.Failures == notifyAt {
+	source.Status = s.statusAfter(source, more, err)
+	if source.Failures == notifyAt {
 		if err := s.cfg.Notify(ctx, source); err != nil {
 			s.cfg.Log.Warn("cannot report that fetching fails", "account", source.Address, "error", err)
 			source.Failures-- // try again after the next pass
 		}
 	}
-	if err := s.state.Finish(ctx, source.Ref, source.Status); err != nil {
-		s.cfg.Log.Warn("cannot record the result of fetching", "account", source.Address, "error", err)
-		select { // spare the other server
-		case <-ctx.Done():
-		case <-time.After(storeRetry):
-		}
-	}
+	return s.state.Finish(ctx, source.Ref, source.Status)
 }
 
 // statusAfter returns the status of a source after a pass that has ended with err.
@@ -78,7 +63,7 @@ func (s *Service) statusAfter(source Source, more bool, err error) (next state.S
 			next.Failures = 1 // the owner has been told of something else
 		}
 		if next.Problem != ProblemSkipped {
-			pause = max(pause, min(pause*time.Duration(next.Failures), maxBackoff))
+			pause = work.Backoff{First: pause, Max: maxBackoff, Linear: true}.After(int(next.Failures))
 		}
 	}
 	next.Due = s.cfg.Now().Add(pause).UnixMilli()

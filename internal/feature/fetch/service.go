@@ -60,19 +60,16 @@ type Config struct {
 
 // Service manages sources and fetches from them. It is safe for concurrent use.
 type Service struct {
-	cfg    Config
-	state  *state.Store
-	passes sync.WaitGroup
+	cfg   Config
+	state *state.Store
 
 	mu    sync.Mutex
-	busy  map[int64]bool        // the accounts that have a running pass
 	tries map[int64][]time.Time // by account
 }
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, state: cfg.Store.Fetching, busy: map[int64]bool{},
-		tries: map[int64][]time.Time{}}
+	return &Service{cfg: cfg, state: cfg.Store.Fetching, tries: map[int64][]time.Time{}}
 }
 
 // Sources returns the sources of an account.

@@ -122,18 +122,19 @@ func (s *Service) sendRequest(ctx context.Context, r state.Scheduled, m Message)
 }
 
 // sendDue sends the scheduled requests that are due.
-func (s *Service) sendDue(ctx context.Context) {
-	due, problem := s.state.Due(ctx)
+func (s *Service) sendDue(ctx context.Context) error {
+	due, err := s.state.Due(ctx)
 	blocked := map[int64]bool{}
 	for _, r := range due {
-		if !blocked[r.Account] {
-			err := s.sendWaiting(ctx, r.Token)
-			blocked[r.Account], problem = errors.Is(err, errSender), cmp.Or(problem, err)
+		if blocked[r.Account] {
+			continue
+		}
+		if err := s.sendWaiting(ctx, r.Token); err != nil {
+			blocked[r.Account] = errors.Is(err, errSender)
+			s.cfg.Logger.Debug("scheduled mail waits", "error", err)
 		}
 	}
-	if problem != nil {
-		s.cfg.Logger.Debug("scheduled mail waits", "error", problem)
-	}
+	return err
 }
 
 func (s *Service) sendWaiting(ctx context.Context, token string) (err error) {

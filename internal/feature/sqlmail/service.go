@@ -32,7 +32,6 @@ type Config struct {
 	Store     *storage.Store
 	Logger    *slog.Logger
 	Now       func() time.Time
-	Leads     func() bool
 	Submitter func() *submit.Service // returns nil while the node starts
 	// UnsubscribeURL returns the link that adds an entry to a suppression list.
 	UnsubscribeURL func(context.Context, Suppression) (string, error)
@@ -44,9 +43,9 @@ type Config struct {
 
 // Service connects mail and databases. It is safe for concurrent use.
 type Service struct {
-	cfg     Config
-	state   *state.Store
-	workers sync.Map // of *worker, by the ID of their database
+	cfg   Config
+	state *state.Store
+	wakes sync.Map // of work.Signal, by workerKey
 }
 
 // New returns a Service.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/feature/sqlmail/state"
 	"trivet/storage"
 )
@@ -15,34 +15,37 @@ import (
 // A task is one kind of work for a database. Each has its own goroutine on the leader, so that a slow
 // trigger or a locked row holds up nothing else.
 type task struct {
-	name  string
-	cause state.Cause
-	pause time.Duration // the least time between two passes, during which work collects
-	busy  time.Duration // replaces pause after a pass with several messages, for larger batches
-	run   func(*pass, context.Context) error
+	name   string
+	effect work.Effect
+	cause  state.Cause
+	pause  time.Duration // the least time between two passes, during which work collects
+	busy   time.Duration // replaces pause after a pass with several messages, for larger batches
+	run    func(*pass, context.Context) error
 }
 
 var tasks = [...]task{
-	{"send", state.Committed, 2 * time.Millisecond, 40 * time.Millisecond, (*pass).sendImmediate},
-	{"schedule", state.Committed, 50 * time.Millisecond, 0, (*pass).sendScheduled},
-	{"write back", state.Resulted, 20 * time.Millisecond, 400 * time.Millisecond, (*pass).writeBack},
-	{"receive", state.Arrived, 0, 0, (*pass).receive},
-	{"prune", state.Configured, time.Hour, 0, (*pass).prune},
+	{"send", work.External, state.Committed, 2 * time.Millisecond, 40 * time.Millisecond, (*pass).sendImmediate},
+	{"schedule", work.External, state.Committed, 50 * time.Millisecond, 0, (*pass).sendScheduled},
+	{"write back", work.Internal, state.Resulted, 20 * time.Millisecond, 400 * time.Millisecond, (*pass).writeBack},
+	{"receive", work.Internal, state.Arrived, 0, 0, (*pass).receive},
+	{"prune", work.Destructive, state.Configured, time.Hour, 0, (*pass).prune},
 }
 
 const (
-	superviseEvery = 250 * time.Millisecond
-	retryAfter     = time.Second
-	idleAfter      = time.Minute // finds the changes that wake nobody, such as a restored account
+	retryAfter = time.Second
+	idleAfter  = time.Minute // finds the changes that wake nobody, such as a restored account
 )
 
-// worker runs the tasks of one database.
+// worker runs one task for one database.
 type worker struct {
 	*Service
 	database int64
-	wake     []chan struct{}
-	stop     context.CancelFunc
 	loops    loopGuard // only for the task that receives
+}
+
+type workerKey struct {
+	database int64
+	task     string
 }
 
 // pass is one run of a task.
@@ -53,68 +56,48 @@ type pass struct {
 	seen, done int           // messages
 }
 
-// Run does the leader's work until ctx ends.
-func (s *Service) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	configured := make(chan struct{}, 1)
-	s.state.OnWake(func(w state.Wake) {
-		if found, ok := s.workers.Load(w.Database); ok {
-			found.(*worker).notify(w.Cause)
-		} else if w.Cause == state.Configured {
-			signal(configured)
+// Jobs returns the leader's work.
+func (s *Service) Jobs() []work.Job {
+	jobs := []work.Job{{Name: "send scheduled requests", Effect: work.External, Every: retryAfter, Run: s.sendDue}}
+	for _, t := range tasks {
+		repeat := func(ctx context.Context, database int64) error {
+			w := worker{Service: s, database: database}
+			return w.repeat(ctx, t)
 		}
-	})
-	running.Go(func() {
-		for wait(ctx, nil, retryAfter) {
-			if s.cfg.Leads() {
-				s.sendDue(ctx)
-			}
-		}
-	})
-	for wait(ctx, configured, superviseEvery) {
-		if !s.cfg.Leads() {
-			s.supervise(ctx, nil, &running)
-		} else if linked, err := s.state.Linked(ctx); err == nil {
-			s.supervise(ctx, linked, &running)
-		}
+		jobs = append(jobs, work.Job{
+			Name: t.name + " the mail of a database", Effect: t.effect, Every: time.Second,
+			Wake: s.signal(workerKey{task: t.name}), CancelUnlisted: true,
+			Tasks: work.Each(s.state.Linked, func(database int64) int64 { return database }, repeat),
+		})
 	}
+	s.state.OnWake(s.notify)
+	return jobs
 }
 
-// supervise starts and stops workers, so that exactly the given databases have one.
-func (s *Service) supervise(ctx context.Context, databases []int64, running *sync.WaitGroup) {
-	slices.Sort(databases)
-	for id, w := range s.workers.Range {
-		if _, wanted := slices.BinarySearch(databases, id.(int64)); !wanted {
-			w.(*worker).stop()
-			s.workers.Delete(id)
-		}
-	}
-	for _, id := range databases {
-		if _, has := s.workers.Load(id); has {
+// signal returns the signal that wakes a worker or, without a database, the job that starts them.
+func (s *Service) signal(key workerKey) work.Signal {
+	wake, _ := s.wakes.LoadOrStore(key, work.NewSignal())
+	return wake.(work.Signal)
+}
+
+func (s *Service) notify(w state.Wake) {
+	for _, t := range tasks {
+		if w.Database == 0 || w.Cause != t.cause && w.Cause != state.Configured {
 			continue
 		}
-		ctx, stop := context.WithCancel(ctx)
-		w := &worker{Service: s, database: id, stop: stop}
-		for range tasks {
-			w.wake = append(w.wake, make(chan struct{}, 1))
-		}
-		s.workers.Store(id, w)
-		for i, t := range tasks {
-			running.Go(func() { w.repeat(ctx, t, w.wake[i]) })
+		if wake, ok := s.wakes.Load(workerKey{w.Database, t.name}); ok {
+			wake.(work.Signal).Send()
+		} else if w.Cause == state.Configured {
+			s.signal(workerKey{task: t.name}).Send()
 		}
 	}
 }
 
-func (w *worker) notify(cause state.Cause) {
-	for i, t := range tasks {
-		if cause == t.cause || cause == state.Configured {
-			signal(w.wake[i])
-		}
-	}
-}
-
-func (w *worker) repeat(ctx context.Context, t task, wake <-chan struct{}) {
+// repeat makes passes at the pace of their task, until ctx ends.
+func (w *worker) repeat(ctx context.Context, t task) error {
+	key := workerKey{w.database, t.name}
+	wake := w.signal(key)
+	defer w.wakes.Delete(key)
 	for {
 		p, began, pause := pass{worker: w, again: idleAfter}, time.Now(), t.pause
 		if err := p.do(ctx, t); err != nil {
@@ -126,8 +109,8 @@ func (w *worker) repeat(ctx context.Context, t task, wake <-chan struct{}) {
 		} else if p.again < idleAfter || p.seen > 10*state.Page { // rows that must wait get a fifth of the time
 			pause = max(pause, min(4*time.Since(began), 5*time.Second))
 		}
-		if !wait(ctx, nil, pause) || !wait(ctx, wake, p.again) {
-			return
+		if !work.Sleep(ctx, pause) || !wake.Wait(ctx, p.again) {
+			return nil
 		}
 	}
 }
@@ -144,28 +127,11 @@ func (p *pass) do(ctx context.Context, t task) (err error) {
 	return errors.Join(err, p.state.NoteProblem(ctx, p.link, t.name, problem))
 }
 
-// recoverTo makes a panic the error of one message, which would otherwise crash each leader in turn.
+// recoverTo makes a panic the error of one message, which would otherwise hold up those after it.
 func recoverTo(err *error) {
 	if cause := recover(); cause != nil {
 		*err = invalid("internal error: %v", cause)
 	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// wait waits for a signal or a timeout, and reports whether ctx is still alive.
-func wait(ctx context.Context, c <-chan struct{}, timeout time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-c:
-	case <-time.After(timeout):
-	}
-	return ctx.Err() == nil
 }
 
 // hasState reports whether err has an SQLSTATE with one of the prefixes.

@@ -17,6 +17,7 @@ import (
 	"unicode"
 
 	"trivet/internal/base/retryafter"
+	"trivet/internal/base/work"
 	"trivet/internal/feature/webhook/state"
 	"trivet/storage"
 )
@@ -27,16 +28,17 @@ const (
 	batchEvents = 100
 	batchTime   = 250 * time.Millisecond
 
-	firstWait    = 5 * time.Second // doubles with each failure
-	noticeAfter  = 9               // failures in a row, which take about 20 minutes
-	giveUpAfter  = 30              // about three days
-	rotationTime = 24 * time.Hour  // for which the previous secret also signs
-	maxDetail    = 300             // characters of a response or an error in the log
+	noticeAfter  = 9              // failures in a row, which take about 20 minutes
+	giveUpAfter  = 30             // about three days
+	rotationTime = 24 * time.Hour // for which the previous secret also signs
+	maxDetail    = 300            // characters of a response or an error in the log
 )
 
-// Deliver sends a hook's notice and events, until none is due or this node no longer leads.
+var backoff = work.Backoff{First: 5 * time.Second, Max: state.LongestWait}
+
+// Deliver sends a hook's notice and events, until none is due or ctx ends.
 func (s *Service) Deliver(ctx context.Context, h state.Hook) (err error) {
-	for s.Leads() && err == nil {
+	for ctx.Err() == nil && err == nil {
 		if h, err = s.Store.Webhooks.Named(ctx, h.Account, h.Name); err != nil {
 			return ignoreMissing(err)
 		}
@@ -124,7 +126,7 @@ func (s *Service) afterFailure(failures int, answer response, err error) state.S
 	case failures >= giveUpAfter:
 		return paused(state.ProblemGivenUp)
 	}
-	wait := min(firstWait<<(failures-1), state.LongestWait)
+	wait := backoff.After(failures)
 	wait = max(wait-rand.N(wait/10), answer.retryAfter)
 	status := state.Status{Due: s.Now().Add(wait).UnixMilli(), Failures: failures, Problem: state.ProblemFailing}
 	if failures == noticeAfter {

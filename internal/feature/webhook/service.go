@@ -48,7 +48,6 @@ type Config struct {
 	Store  *storage.Store
 	Egress *egress.Dialer
 	Now    func() time.Time
-	Leads  func() bool
 	// Notify tells the owner of a hook's Notice.
 	Notify func(context.Context, state.Hook) error
 }

@@ -42,7 +42,7 @@ func newFixture(t *testing.T) *fixture {
 	t.Cleanup(receiver.Close)
 	var dialer egress.Dialer
 	f.Must(dialer.Allow.Set("127.0.0.1"))
-	f.service = New(Config{Store: f.Store, Egress: &dialer, Now: f.Clock.Now, Leads: func() bool { return true },
+	f.service = New(Config{Store: f.Store, Egress: &dialer, Now: f.Clock.Now,
 		Notify: func(_ context.Context, h Hook) error {
 			f.notices = append(f.notices, h.Notice)
 			return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage/engine"
 )
 
@@ -17,13 +18,13 @@ const (
 	abandonAfter = 7 * 24 * time.Hour
 	// idleFactor makes a job that found nothing to do wait this many times as long as it looked.
 	idleFactor = 100
-	// maxRetryPause limits the pause after a failure, which doubles from a second.
-	maxRetryPause = time.Minute
 	// rescanAfter limits the age of a list of due bodies, which new mail may have come to share.
 	rescanAfter = 2 * time.Minute
 	// mergeFrom is the number of small objects that are merged into one.
 	mergeFrom = 16
 )
+
+var backoff = work.Backoff{First: time.Second, Max: time.Minute}
 
 // Mover does the leader's work. Two movers at once waste work, but lose nothing. It is not safe for
 // concurrent use.
@@ -38,12 +39,13 @@ type Mover struct {
 }
 
 // job is one kind of work. Each has its own pace, so that a failing one does not stop the others.
+// They take turns, because settle would take a running upload for an interrupted one.
 type job struct {
-	step  func(context.Context) (more bool, err error)
-	every time.Duration // the least pause when there is nothing to do
-	next  time.Duration // uptime
-	retry time.Duration
-	err   error
+	step     func(context.Context) (more bool, err error)
+	every    time.Duration // the least pause when there is nothing to do
+	next     time.Duration // uptime
+	failures int
+	err      error
 }
 
 // NewMover returns a mover for one term as leader.
@@ -84,11 +86,12 @@ func (j *job) run(ctx context.Context, uptime func() time.Duration) (more bool) 
 		return false
 	}
 	if more, j.err = j.step(ctx); j.err != nil {
-		j.retry = min(max(2*j.retry, time.Second), maxRetryPause)
-		j.next = uptime() + j.retry
+		j.failures++
+		j.next = uptime() + backoff.After(j.failures)
 		return false
 	}
-	if j.retry = 0; !more {
+	j.failures = 0
+	if !more {
 		j.next = began + max(j.every, idleFactor*(uptime()-began))
 	}
 	return more

@@ -5,88 +5,71 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"sync"
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/work"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/jmappush/subscription"
+	"trivet/storage/engine"
 	"trivet/webpush"
 )
 
 const (
 	postTimeout = 15 * time.Second
 	timeToLive  = 24 * time.Hour
-	// postPause is the least time between two changes for one subscription. It doubles with each
-	// failure.
-	postPause    = time.Second
-	maxPostPause = time.Hour
+	// postPause is the least time between two changes for one subscription.
+	postPause = time.Second
 	// startPause spreads the first readings of a new leader.
 	startPause = 5 * time.Millisecond
 )
 
-// Run serves the subscriptions while leads reports true, until ctx ends. Each has a goroutine, so a
-// slow push service delays no other. A new leader pushes whatever has changed since the
-// verification, because it cannot know what its predecessor has sent.
-func (s *Service) Run(ctx context.Context, leads func() bool) {
-	d := &dispatcher{Service: s}
-	defer d.workers.Wait()
-	for current := false; ctx.Err() == nil; {
-		if !leads() {
-			d.serve(ctx, nil)
-			current = false
-		} else if !current {
-			all, err := s.Store.JMAPPush.All(ctx)
-			if current = err == nil; current {
-				d.serve(ctx, all)
-			}
-		}
+var backoff = work.Backoff{First: 2 * postPause, Max: time.Hour}
+
+// Jobs returns the leader's work. Each subscription is a task, so a slow push service delays no
+// other. A new leader pushes whatever has changed since the verification, because it cannot know
+// what its predecessor has sent.
+func (s *Service) Jobs() []work.Job {
+	store := s.Store.JMAPPush
+	var memo engine.Memo[struct{}, []subscription.Subscription]
+	all := func(ctx context.Context) ([]subscription.Subscription, error) {
+		read := func() ([]subscription.Subscription, error) { return store.All(ctx) }
+		return memo.Get(store.Generation.Load(), struct{}{}, read)
+	}
+	turns := time.Tick(startPause)
+	start := func(ctx context.Context, sub subscription.Subscription) error {
 		select {
 		case <-ctx.Done():
-		case <-time.After(time.Second):
-		case <-s.Store.JMAPPush.Generation.Changed():
-			current = false
+		case <-turns:
+			s.deliver(ctx, sub)
 		}
+		return nil
 	}
+	return []work.Job{{
+		Name: "push to a JMAP client", Effect: work.External, Every: time.Second,
+		Wake: store.Generation.Changed(), CancelUnlisted: true,
+		Tasks: work.Each(all, taskKey, start),
+	}}
 }
 
-type dispatcher struct {
-	*Service
-	workers sync.WaitGroup
-	running map[subscription.Subscription]context.CancelFunc
+// taskKey changes when a subscription is updated, which restarts its task. It has no secrets.
+func taskKey(sub subscription.Subscription) [5]any {
+	return [5]any{sub.ID, sub.Verified, sub.Expires, sub.Types, sub.Baseline}
 }
 
-// serve starts and stops workers, so that exactly the given subscriptions have one.
-func (d *dispatcher) serve(ctx context.Context, all []subscription.Subscription) {
-	obsolete, started := d.running, 0
-	d.running = map[subscription.Subscription]context.CancelFunc{}
-	for _, sub := range all {
-		if d.running[sub] = obsolete[sub]; obsolete[sub] != nil {
-			delete(obsolete, sub)
-			continue
-		}
-		ctx, cancel := context.WithCancel(ctx)
-		delay := time.Duration(started) * startPause
-		d.running[sub], started = cancel, started+1
-		d.workers.Go(func() { d.deliver(ctx, sub, delay) })
-	}
-	for _, cancel := range obsolete {
-		cancel()
-	}
-}
-
-// deliver pushes to a subscription after a pause, and removes it when it has ended.
-func (s *Service) deliver(ctx context.Context, sub subscription.Subscription, pause time.Duration) {
+// deliver pushes to a subscription, and removes it when it has ended. It retries by itself, because
+// the monitor remembers what has been pushed.
+func (s *Service) deliver(ctx context.Context, sub subscription.Subscription) {
 	m := &monitor{s.Store, s.subscriber(sub), parseTypes(sub.Types), sub.Baseline}
 	if !sub.Verified {
 		m.types = []string{}
 	}
-	for sleep(ctx, pause) {
+	for failures := 0; ctx.Err() == nil; {
 		err := m.run(ctx, func(change stateChange) error {
 			err := s.postChange(ctx, sub, change)
 			if err == nil {
-				pause = postPause
-				sleep(ctx, pause)
+				failures = 0
+				work.Sleep(ctx, postPause)
 			}
 			return err
 		})
@@ -96,17 +79,14 @@ func (s *Service) deliver(ctx context.Context, sub subscription.Subscription, pa
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		pause = backoff(pause, err)
+		failures++
+		pause := backoff.After(failures)
+		if asked, ok := errors.AsType[*webpush.RetryError](err); ok {
+			pause = max(pause, asked.After)
+		}
 		s.Logger.Warn("JMAP push failed", "account", sub.Account, "retry", pause, "error", err)
+		work.Sleep(ctx, pause)
 	}
-}
-
-func backoff(last time.Duration, err error) time.Duration {
-	pause := min(2*max(last, postPause), maxPostPause)
-	if asked, ok := errors.AsType[*webpush.RetryError](err); ok {
-		return max(pause, asked.After)
-	}
-	return pause
 }
 
 // subscriber returns the session of a subscription's credential, as long as both are valid.

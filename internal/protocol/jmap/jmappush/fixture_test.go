@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/work"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/jmaptest"
 	"trivet/storage/storagetest"
@@ -59,7 +60,8 @@ func newFixture(t *testing.T) *fixture {
 				return strconv.FormatInt(a.UsedMessages, 10), err
 			},
 		}})...)
-	f.Go(func(ctx context.Context) { f.service.Run(ctx, func() bool { return !f.follows.Load() }) })
+	worker := work.Worker{Leads: func() bool { return !f.follows.Load() }}
+	f.Go(func(ctx context.Context) { worker.Run(ctx, f.service.Jobs()...) })
 	return f
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/protocol/jmap"
 	"trivet/storage"
 )
@@ -140,7 +141,7 @@ func (w watches) forward(ctx context.Context, watch *storage.Watch) {
 }
 
 func (w watches) wait(ctx context.Context) {
-	sleep(ctx, minPause)
+	work.Sleep(ctx, minPause)
 	select {
 	case <-ctx.Done():
 	case <-w.wake:

@@ -109,12 +109,3 @@ func (s *Service) current(u *jmap.User) sessionFunc {
 		return s.Server.User(ctx, u.Identity, u.Origin)
 	}
 }
-
-// sleep waits for a duration, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}
