@@ -25,7 +25,7 @@ func readText(t *testing.T, path ...string) string {
 func inNode(t *testing.T, program, body string) []string {
 	t.Helper()
 	need.Program(t, "node")
-	node := exec.CommandContext(t.Context(), "node", "--input-type=module", "-e", `
+	node := need.CommandContext(t.Context(), t, "node", "--input-type=module", "-e", `
 		import { webcrypto } from 'node:crypto'
 		import { text } from 'node:stream/consumers'
 		globalThis.crypto ??= webcrypto

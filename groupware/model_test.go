@@ -23,10 +23,10 @@ import (
 )
 
 // TestSchedulingModel has an organizer and four guests on two servers change a series at random.
-// TRIVET_MEETING_SEED is the first seed, and TRIVET_MEETING_RUNS the number of meetings.
+// TRIVET_SEED is the first seed, and TRIVET_MEETING_RUNS the number of meetings.
 func TestSchedulingModel(t *testing.T) {
 	need.FullRun(t)
-	first, _ := strconv.ParseUint(os.Getenv("TRIVET_MEETING_SEED"), 10, 64)
+	first, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
 	runs, err := strconv.ParseUint(os.Getenv("TRIVET_MEETING_RUNS"), 10, 64)
 	if err != nil {
 		runs = 9

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -158,7 +157,7 @@ func TestMbsync(t *testing.T) {
 	must(t, "mkdir", func() error { return os.MkdirAll(filepath.Join(dir, "mail"), 0o700) })
 	sync := func() {
 		t.Helper()
-		if out, err := exec.Command(mbsync, "-V", "-c", rc, "all").CombinedOutput(); err != nil {
+		if out, err := need.Command(t, mbsync, "-V", "-c", rc, "all").CombinedOutput(); err != nil {
 			t.Fatalf("mbsync: %v\n%s", err, out)
 		}
 	}
@@ -222,7 +221,7 @@ func TestImaplib(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command(python, "testdata/imaplib_round.py", host, port, ann, password).CombinedOutput()
+	out, err := need.Command(t, python, "testdata/imaplib_round.py", host, port, ann, password).CombinedOutput()
 	if err != nil || !strings.HasSuffix(strings.TrimSpace(string(out)), "ok") {
 		t.Fatalf("%v\n%s", err, out)
 	}

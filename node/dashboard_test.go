@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -66,7 +65,7 @@ func TestRulesAndDashboardUseMetricsThatExist(t *testing.T) {
 func TestPromtoolAcceptsRules(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "promtool")
-	check := exec.Command("promtool", "check", "rules", "--lint-fatal", rulesFile)
+	check := need.Command(t, "promtool", "check", "rules", "--lint-fatal", rulesFile)
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

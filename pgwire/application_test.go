@@ -2,7 +2,6 @@ package pgwire
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -14,8 +13,8 @@ import (
 // TestRealApplications loads the schemas of Roundcube and PowerDNS, as Debian ships them for
 // PostgreSQL, runs their migrations over rows, and compares the outcome with PostgreSQL's.
 func TestRealApplications(t *testing.T) {
-	need.Variable(t, "TRIVET_SQL_TOOLS", "make sqltools")
-	fetch := exec.Command("sh", "-ec", `apt-get download roundcube-core pdns-backend-pgsql
+	need.Long(t, "make sqltools")
+	fetch := need.Command(t, "sh", "-ec", `apt-get download roundcube-core pdns-backend-pgsql
 		for package in *.deb; do dpkg-deb -x "$package" .; done`)
 	fetch.Dir = t.TempDir()
 	if out, err := fetch.CombinedOutput(); err != nil {

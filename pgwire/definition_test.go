@@ -3,7 +3,6 @@ package pgwire
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -336,7 +335,7 @@ func TestPgbenchInitialises(t *testing.T) {
 	eachDialect(t, func(t *testing.T, dialect string) {
 		f := newFixture(t)
 		sessions := f.sessions(dialect, 1)
-		command := exec.Command(pgbench, "-i", "-q", "--foreign-keys", "--tablespace=pg_default",
+		command := need.Command(t, pgbench, "-i", "-q", "--foreign-keys", "--tablespace=pg_default",
 			"--index-tablespace=pg_default", "--unlogged-tables",
 			"postgres://ann%40example.org@"+f.address+"/app")
 		command.Env = append(command.Environ(), "PGPASSWORD="+password)

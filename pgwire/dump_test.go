@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,7 +24,7 @@ type programs struct {
 
 // try runs a program and returns its output, or an error with its messages.
 func (p *programs) try(input, name string, args ...string) (string, error) {
-	cmd := exec.Command(filepath.Join(p.server.Bin, name), args...)
+	cmd := need.Command(p.T, filepath.Join(p.server.Bin, name), args...)
 	var messages bytes.Buffer
 	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &messages
 	cmd.Env = append(os.Environ(), "PGPASSWORD="+password)

@@ -246,14 +246,14 @@ func randomStep(r *rand.Rand) string {
 }
 
 // TestIsolationBesidePostgreSQL runs the scripts and random interleavings on PostgreSQL too.
-// TRIVET_ISOLATION_SEED chooses other ones.
+// TRIVET_SEED chooses other ones.
 func TestIsolationBesidePostgreSQL(t *testing.T) {
 	need.FullRun(t)
 	p := startPostgres(t)
 	for name, script := range isolationScripts {
 		t.Run(name, func(t *testing.T) { interleave(t, prepareIsolation(t, p.sessions(t, 3)), script) })
 	}
-	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_ISOLATION_SEED"), 10, 64)
+	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
 	r := rand.New(rand.NewPCG(seed, 35))
 	ours := prepareIsolation(t, newFixture(t).sessions("postgresql", 3))
 	theirs, waits := prepareIsolation(t, p.sessions(t, 3)), 0

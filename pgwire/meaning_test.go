@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +21,7 @@ import (
 func (f *fixture) psql(script string, options ...string) (string, error) {
 	need.Program(f.t, "psql")
 	host, port, _ := net.SplitHostPort(f.address)
-	cmd := exec.Command("psql", append(options, "-X", "host="+host+" port="+port+
+	cmd := need.Command(f.t, "psql", append(options, "-X", "host="+host+" port="+port+
 		" user=ann@example.org dbname=shop sslmode=require channel_binding=require")...)
 	cmd.Env, cmd.Stdin = append(os.Environ(), "PGPASSWORD="+password), strings.NewReader(script)
 	out, err := cmd.CombinedOutput()

@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -240,7 +239,7 @@ func (y tally) dumps(t *testing.T, p *peer) {
 		CREATE INDEX ON child (lower(s)); INSERT INTO child (t) VALUES (1);
 		CREATE VIEW v AS SELECT c.*, t.d + 1 AS day FROM child c JOIN t ON t.id = c.t`).ReadAll())
 	for _, form := range []string{"--format=plain", "--inserts"} {
-		f, dump := newFixture(t), must(exec.Command(p.Bin+"/pg_dump", form, p.Address).Output())
+		f, dump := newFixture(t), must(need.Command(t, p.Bin+"/pg_dump", form, p.Address).Output())
 		if out, err := f.psql(string(dump), "-1q", "-v", "ON_ERROR_STOP=1", "-f", "-"); err != nil {
 			t.Fatalf("%s: %v\n%s", form, err, out)
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -36,6 +35,7 @@ func TestNothingIsKeptBelowTheReserve(t *testing.T) {
 // smallDisk mounts a file system of 8 MB, or skips the test.
 func smallDisk(t *testing.T, kind string) string {
 	t.Helper()
+	need.Root(t)
 	dir := t.TempDir()
 	var err error
 	var out []byte
@@ -48,10 +48,10 @@ func smallDisk(t *testing.T, kind string) string {
 			err = os.Truncate(image, 12<<20) // a third is ext4's own
 		}
 		if err == nil {
-			out, err = exec.Command("mkfs.ext4", "-q", "-m", "0", image).CombinedOutput()
+			out, err = need.Command(t, "mkfs.ext4", "-q", "-m", "0", image).CombinedOutput()
 		}
 		if err == nil {
-			out, err = exec.Command("mount", "-o", "loop", image, dir).CombinedOutput()
+			out, err = need.Command(t, "mount", "-o", "loop", image, dir).CombinedOutput()
 		}
 	}
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	netsmtp "net/smtp"
-	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -502,7 +501,7 @@ func TestSwaks(t *testing.T) {
 	_, addr := startServer(t, store, withTLS(t))
 	for _, args := range [][]string{{"--pipeline"}, {"--tls"}, {}} {
 		args = append(args, "--server", addr, "--to", "alice@example.org,bob@example.org", "--from", "a@example.net", "--helo", "c.example")
-		if out, err := exec.Command(swaks, args...).CombinedOutput(); err != nil {
+		if out, err := need.Command(t, swaks, args...).CombinedOutput(); err != nil {
 			t.Errorf("%v: %v\n%s", args, err, out)
 		}
 	}

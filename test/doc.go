@@ -1,5 +1,6 @@
-// Package test holds the tests of the whole system, in one directory for each area. They start the
-// real binary on loopback and talk to it as clients do.
+// Package test checks the three main jobs through the real binary: mail in and out, three nodes
+// with a killed leader, and SQL. `make test` runs it. The directories below have the other tests
+// of the whole system, one for each area.
 //
 // Set TRIVET_BINARY to test a binary that is built already.
 package test

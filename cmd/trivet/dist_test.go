@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,7 +36,7 @@ func TestServiceNeverGivesUp(t *testing.T) {
 		0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("systemd-analyze", "verify", unit).CombinedOutput()
+	out, err := need.Command(t, "systemd-analyze", "verify", unit).CombinedOutput()
 	for line := range strings.Lines(string(out)) {
 		newer := slices.ContainsFunc([]string{"WantsMountsFor", "RestartSteps",
 			"RestartMaxDelaySec"}, func(key string) bool {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"reflect"
 	"slices"
 	"strings"
@@ -100,7 +99,7 @@ func TestAgainstDateutil(t *testing.T) {
 		fmt.Fprintln(&questions, all[i].start.Format(LayoutLocal), all[i].end.Format(LayoutLocal),
 			all[i].Rule)
 	}
-	other := exec.Command(need.DebianPython, "testdata/dateutil_expand.py")
+	other := need.Command(t, need.DebianPython, "testdata/dateutil_expand.py")
 	other.Stdin, other.Stderr = strings.NewReader(questions.String()), os.Stderr
 	out, err := other.Output()
 	if err != nil {

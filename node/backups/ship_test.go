@@ -141,7 +141,7 @@ func (f *shipping) randomSteps(random *rand.Rand) []func() {
 }
 
 func TestRestoreToRandomMoments(t *testing.T) {
-	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_RESTORE_SEED"), 10, 64)
+	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
 	random := rand.New(rand.NewPCG(seed, 1))
 	f := newShipping(t, func(s *config.Settings) { s.PackSize = 100_000 })
 	steps, moments := f.randomSteps(random), map[string]storage.Checksum{}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -256,7 +255,7 @@ func TestArcTestSuite(t *testing.T) {
 // runDkimpy runs a script on a message, with the key record as its argument.
 func runDkimpy(t *testing.T, script, text string, args ...string) string {
 	t.Helper()
-	cmd := exec.Command(need.DebianPython, append([]string{"-c", script}, args...)...)
+	cmd := need.Command(t, need.DebianPython, append([]string{"-c", script}, args...)...)
 	cmd.Stdin = strings.NewReader(text)
 	var problems strings.Builder
 	cmd.Stderr = &problems

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -495,7 +494,7 @@ func TestAgainstDkimpy(t *testing.T) {
 		script := "import sys, dkim\n" +
 			"ok = dkim.verify(sys.stdin.buffer.read(), dnsfunc=lambda name, timeout=5: sys.argv[1].encode())\n" +
 			"sys.exit(0 if ok else 1)"
-		cmd := exec.Command(need.DebianPython, "-c", script, dns[key.Selector+"._domainkey.example.org"][0])
+		cmd := need.Command(t, need.DebianPython, "-c", script, dns[key.Selector+"._domainkey.example.org"][0])
 		cmd.Stdin = strings.NewReader(sealed(t, message, key))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", algorithm, err, out)

@@ -3,7 +3,6 @@ package database
 import (
 	"bufio"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -20,7 +19,7 @@ for line in sys.stdin:
     except sqlite3.Error as e: print(e, flush=True)`
 
 func startOutsider(t *testing.T, path string) (expect func(sql, want string)) {
-	cmd := exec.CommandContext(t.Context(), need.Program(t, "python3"), "-c", outsider, path)
+	cmd := need.CommandContext(t.Context(), t, "python3", "-c", outsider, path)
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {

@@ -3,7 +3,6 @@ package smallzstd
 import (
 	"bytes"
 	"math/rand/v2"
-	"os/exec"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
@@ -56,7 +55,7 @@ func TestFramesAreRead(t *testing.T) {
 	if len(frames) == 0 || len(frames) > len(texts)/2 {
 		t.Errorf("%d bytes became %d", len(texts), len(frames))
 	}
-	reference := exec.Command(need.Program(t, "zstd"), "-d")
+	reference := need.Command(t, "zstd", "-d")
 	reference.Stdin = bytes.NewReader(frames)
 	if got, err := reference.Output(); err != nil || !bytes.Equal(got, texts) {
 		t.Errorf("zstd reads %d of %d bytes: %v", len(got), len(texts), err)

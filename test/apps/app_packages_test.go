@@ -3,7 +3,6 @@ package apps
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -87,14 +86,14 @@ func appUsesInWorkerd(t *testing.T, dir string, uses []txtar.File) string {
 	}
 	files["index.js"] = fmt.Sprintf(appPackagesHandler,
 		"(await {"+routes.String()+"}[new URL(request.url).pathname]()).default()")
-	wrangler := exec.Command("node_modules/.bin/wrangler", "deploy", "--dry-run", "--outdir=out")
+	wrangler := need.Command(t, dir+"/node_modules/.bin/wrangler", "deploy", "--dry-run", "--outdir=out")
 	wrangler.Dir = appProjectIn(t, dir, files)
 	wrangler.Env = append(os.Environ(), "WRANGLER_SEND_METRICS=false", "WRANGLER_HIDE_BANNER=true",
 		"WRANGLER_SEND_ERROR_REPORTS=false")
 	if output, err := wrangler.CombinedOutput(); err != nil {
 		t.Fatalf("wrangler: %v\n%s", err, output)
 	}
-	workerd := exec.CommandContext(t.Context(), "node_modules/"+harness.AppWorkerd+"/bin/workerd", "serve", "config.capnp")
+	workerd := need.CommandContext(t.Context(), t, dir+"/node_modules/"+harness.AppWorkerd+"/bin/workerd", "serve", "config.capnp")
 	workerd.Dir, workerd.Stderr = wrangler.Dir, os.Stderr
 	if err := workerd.Start(); err != nil {
 		t.Fatal(err)
@@ -128,7 +127,7 @@ func TestAppHashesPasswordsNatively(t *testing.T) {
 			argon2id('pässword', salt, { t: 2, m: 8192, p: 2 }),
 			argon2id('pässword', salt, { t: 1, m: 8, p: 1, key: 'not native' }),
 		]) }`})
-	node := exec.Command("node", "-e",
+	node := need.Command(t, "node", "-e",
 		`import('./index.js').then(m => m.default.fetch()).then(r => r.text()).then(console.log)`)
 	node.Dir = project
 	want, err := node.Output()

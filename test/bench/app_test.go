@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -15,12 +14,13 @@ import (
 
 // TestBenchApp is not parallel: it measures a handler with one query, in turns with workerd.
 func TestBenchApp(t *testing.T) {
-	round := need.Variable(t, "TRIVET_BENCH_APP", "make benchapps")
+	need.Long(t, "make benchapps")
+	const round = "3s"
 	n := harness.NewSiteNode(t)
 	harness.SiteDeploy(n, harness.SiteFiles{"migrations/1.sql": harness.AppBenchSchema,
 		"app.js": fmt.Sprintf(harness.AppBenchHandler, "env.DB.prepare(sql).bind(id).first()")})
 	address, packages := harness.FreeAddr(t), harness.NPMPackage(t, "workerd@1.20261211.1")
-	workerd := exec.Command(filepath.Join(packages, "node_modules", harness.AppWorkerd, "bin/workerd"),
+	workerd := need.Command(t, filepath.Join(packages, "node_modules", harness.AppWorkerd, "bin/workerd"),
 		"serve", "config.capnp")
 	workerd.Dir = harness.SiteFiles{"config.capnp": fmt.Sprintf(harness.AppBenchConfig, address),
 		"app.js": fmt.Sprintf(harness.AppBenchHandler+harness.AppBenchObject,
@@ -45,7 +45,7 @@ var appWrkResult = regexp.MustCompile(`99%\s+(\S+)\s+(\d+) requests in .*\nReque
 func appLoad(t *testing.T, name, address string, pid int, round string) {
 	harness.SiteVisitorOf(t, address, "").Get("http://"+harness.SiteHost).Is(200, "Member ")
 	before := processorTime(pid)
-	output, err := exec.Command("wrk", "-t1", "-c16", "-d"+round, "--latency", "--timeout", "30s",
+	output, err := need.Command(t, "wrk", "-t1", "-c16", "-d"+round, "--latency", "--timeout", "30s",
 		"-H", "Host: "+harness.SiteHost, "http://"+address).CombinedOutput()
 	m := appWrkResult.FindStringSubmatch(string(output))
 	if m == nil {
@@ -58,7 +58,7 @@ func appLoad(t *testing.T, name, address string, pid int, round string) {
 
 // TestBenchMailBesideQueries times deliveries while an application runs queries without end.
 func TestBenchMailBesideQueries(t *testing.T) {
-	need.Variable(t, "TRIVET_BENCH_APP", "make benchapps")
+	need.Long(t, "make benchapps")
 	n := harness.NewSiteNode(t)
 	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": `export default { fetch(request, env, ctx) {
 		ctx.waitUntil(env.DB.prepare(new URL(request.url).searchParams.get('into') +
@@ -67,13 +67,13 @@ func TestBenchMailBesideQueries(t *testing.T) {
 	} }`, "migrations/1.sql": "CREATE TABLE t (n)"})
 	n.Command("", "site", "promote", "club", "production", "staging")
 	n.Command("", "site", "configure", "club", "--on", "staging", "--public")
-	quiet := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
+	quiet := siteMedian(siteDeliveriesUnder(t, n, need.Command(t, "true")))
 	for _, into := range []string{"", "", "INSERT+INTO+t"} {
 		harness.NewSiteVisitor(n).Get("/?into=" + into).Is(200)
 		harness.NewSiteVisitor(n).Get(harness.AppStaging + "/?into=" + into).Is(200)
 	}
 	begun, used := time.Now(), davProcessorTime(t, n.Process.Process.Pid)
-	busy := siteMedian(siteDeliveriesUnder(t, n, exec.Command("true")))
+	busy := siteMedian(siteDeliveriesUnder(t, n, need.Command(t, "true")))
 	used = davProcessorTime(t, n.Process.Process.Pid) - used
 	t.Logf("delivery: %.2f ms; beside four reads and two writes %.2f ms, the node on %.1f cores",
 		quiet, busy, used.Seconds()/time.Since(begun).Seconds())

@@ -241,7 +241,7 @@ func checkDisk(n *harness.Node, data int64) {
 		if used = harness.DiskUse(n.Data); float64(used-alwaysDisk) <= mostDisk*float64(data) {
 			return nil
 		}
-		out, _ := exec.Command("du", "-ak", n.Data).Output()
+		out, _ := need.Command(n.T, "du", "-ak", n.Data).Output()
 		return fmt.Errorf("%.2f times the data on disk:\n%s", float64(used)/float64(data), out)
 	})
 	n.T.Logf("%.2f times the data on disk", float64(used)/float64(data))

@@ -56,10 +56,8 @@ func (p *davPhone) sync() (events int) {
 
 // TestBenchDAV measures a first sync and the next beside Radicale: make benchdav.
 func TestBenchDAV(t *testing.T) {
-	count, _ := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_DAV", "make benchdav"))
-	if count == 0 {
-		t.Fatal("TRIVET_BENCH_DAV must be the number of events")
-	}
+	need.Long(t, "make benchdav")
+	count := harness.Number(t, "TRIVET_BENCH_SIZE", 10_000)
 	files := map[string]string{"calendar/.Radicale.props": `{"tag": "VCALENDAR"}`}
 	var all []byte
 	for i := range count {

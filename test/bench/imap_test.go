@@ -41,14 +41,12 @@ func processorTime(root int) time.Duration {
 }
 
 // TestBenchIMAP measures this server beside Dovecot: the same messages, the same client, in one run. It takes minutes, so that
-// it runs only where TRIVET_BENCH_IMAP says of how many messages (see `make benchimap`). It asserts nothing: the table is what it is for.
+// it runs only under `make benchimap`. It asserts nothing: the table is what it is for.
 // TRIVET_BENCH_ONLY is a regular expression of the benchmarks to run. Beside the time that the client waited stands the time that
 // the server's processes used, which other work on the machine changes less.
 func TestBenchIMAP(t *testing.T) {
-	count, err := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_IMAP", "make benchimap"))
-	if err != nil {
-		t.Fatal("TRIVET_BENCH_IMAP must be a number of messages: ", err)
-	}
+	need.Long(t, "make benchimap")
+	count := harness.Number(t, "TRIVET_BENCH_SIZE", 10_000)
 	servers := []*benched{benchedNode(t, "trivet", ""), benchedPeer(t)}
 	only := regexp.MustCompile(os.Getenv("TRIVET_BENCH_ONLY"))
 	benches := slices.DeleteFunc(imapBenches(count),
@@ -56,11 +54,7 @@ func TestBenchIMAP(t *testing.T) {
 	for _, s := range servers {
 		s.fill(t, count)
 	}
-	if wait := os.Getenv("TRIVET_BENCH_SETTLE"); wait != "" { // for the search index to have come along
-		if d, err := time.ParseDuration(wait); err == nil {
-			time.Sleep(d)
-		}
-	}
+	time.Sleep(25 * time.Second) // indexing in the background would disturb the measurement
 	rounds := harness.Number(t, "TRIVET_BENCH_ROUNDS", 3)
 	turns := make([]imapTurns, len(benches))
 	for round := range rounds {

@@ -13,8 +13,8 @@ import (
 // TestBenchJMAP measures a client's first screen, and its sync after a new message, on Trivet and
 // Cyrus in turns. Trivet's medians must be at most half of Cyrus's.
 func TestBenchJMAP(t *testing.T) {
-	need.Variable(t, "TRIVET_BENCH_JMAP", "make benchjmap")
-	size := harness.Number(t, "TRIVET_BENCH_JMAP", 0)
+	need.Long(t, "make benchjmap")
+	size := harness.Number(t, "TRIVET_BENCH_SIZE", 100_000)
 	peers := []*harness.JMAPPeer{harness.TrivetJMAPPeer(harness.NewNode(t, "ann")), harness.CyrusJMAPPeer(t)}
 	for _, p := range peers {
 		for i := 0; i < size; i += 250 {

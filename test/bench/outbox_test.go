@@ -2,7 +2,6 @@ package bench
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,10 +13,8 @@ import (
 
 // TestBenchOutbox sends equal signed messages to a local sink, by SMTP submission and by one INSERT each.
 func TestBenchOutbox(t *testing.T) {
-	count, err := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_OUTBOX", "make benchoutbox"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	need.Long(t, "make benchoutbox")
+	count := harness.Number(t, "TRIVET_BENCH_SIZE", 2000)
 	s := harness.NewMailShop(t)
 	raw, _ := benchMessage(1, "ann@far.example")
 	_, body, _ := strings.Cut(string(raw), "\r\n\r\n")

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,10 +19,10 @@ import (
 )
 
 // TestBenchPeers prints the table of docs/performance.md: each load on Trivet and on a peer, in
-// turns. It runs only where TRIVET_BENCH_PEERS says how many rounds (see `make bench`), and skips
+// turns. It runs only under `make bench`, and skips
 // the peers that are not installed.
 func TestBenchPeers(t *testing.T) {
-	need.Variable(t, "TRIVET_BENCH_PEERS", "make bench")
+	need.Long(t, "make bench")
 	fmt.Println("| | Trivet | peer | ratio | lowest, highest | processors busy with Trivet |")
 	t.Run("Postfix", besidePostfix)
 	t.Run("Cluster", besideOneNode)
@@ -79,7 +78,7 @@ const pointReads = "point read, 16 clients"
 func inTurns[S any](t *testing.T, name string, ours, theirs S, measure func(S) float64) {
 	var our, their, ratios []float64
 	var busy, idle time.Duration
-	for i := range harness.Number(t, "TRIVET_BENCH_PEERS", 3) {
+	for i := range harness.Number(t, "TRIVET_BENCH_ROUNDS", 7) {
 		busyBefore, idleBefore := machineTimes(t)
 		our = append(our, measure(ours))
 		busyAfter, idleAfter := machineTimes(t)
@@ -149,9 +148,7 @@ func besideDovecot(t *testing.T) {
 // withRqlite starts both, with so many nodes each.
 func withRqlite(t *testing.T, nodes int) (ours, theirs *sqlPeer) {
 	program := cmp.Or(os.Getenv("TRIVET_BENCH_RQLITED"), "rqlited")
-	if _, err := exec.LookPath(program); err != nil {
-		need.Missing(t, "rqlite", "set TRIVET_BENCH_RQLITED to its server")
-	}
+	need.Program(t, program)
 	ours, theirs = benchTrivet(t, "", nodes), benchRqlite(t, program, nodes)
 	for _, p := range []*sqlPeer{ours, theirs} {
 		t.Cleanup(p.stop)
@@ -228,7 +225,7 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 	theirs := temporaryPostgreSQL(t)
 	for _, server := range []string{ours, theirs} {
 		pgbench(t, server, "CREATE TABLE item (id bigserial PRIMARY KEY, k text, v text)", "-t1")
-		if out, err := exec.Command("pgbench", "-i", "-s10", server).CombinedOutput(); err != nil {
+		if out, err := need.Command(t, "pgbench", "-i", "-s10", server).CombinedOutput(); err != nil {
 			t.Fatalf("pgbench -i: %v\n%s", err, out)
 		}
 	}
@@ -244,7 +241,7 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 
 // temporaryPostgreSQL has Debian's pg_virtualenv run a server until the test ends.
 func temporaryPostgreSQL(t *testing.T) (address string) {
-	cmd := exec.Command("pg_virtualenv", "-t", "-o", "fsync=on", "sh", "-c",
+	cmd := need.Command(t, "pg_virtualenv", "-t", "-o", "fsync=on", "sh", "-c",
 		`echo "postgres://$PGUSER:$PGPASSWORD@127.0.0.1:$PGPORT/postgres?sslmode=disable"; cat`)
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
@@ -269,7 +266,7 @@ func pgbench(t *testing.T, server, script string, flags ...string) float64 {
 	if script != "" {
 		flags = append(flags, "-f-")
 	}
-	cmd := exec.Command("pgbench", append(flags, "-n", server)...)
+	cmd := need.Command(t, "pgbench", append(flags, "-n", server)...)
 	cmd.Stdin = strings.NewReader(script + "\n")
 	out, err := cmd.CombinedOutput()
 	found := regexp.MustCompile(`tps = ([0-9.]+)`).FindSubmatch(out)

@@ -3,7 +3,6 @@ package bench
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -122,7 +121,7 @@ func classicMailPeer(t *testing.T) *mailPeer {
 	need.Program(t, "/usr/lib/dovecot/lmtp")
 	p := &mailPeer{smtp: harness.FreeAddr(t), submissions: harness.FreeAddr(t), messages: 400}
 	lmtp, sasl, pem := harness.FreeAddr(t), harness.FreeAddr(t), filepath.Join(t.TempDir(), "server.pem")
-	if out, err := exec.Command("openssl", "req", "-x509", "-nodes", "-subj", "/CN="+domain,
+	if out, err := need.Command(t, "openssl", "req", "-x509", "-nodes", "-subj", "/CN="+domain,
 		"-keyout", pem, "-out", pem).CombinedOutput(); err != nil {
 		t.Fatalf("openssl: %v\n%s", err, out)
 	}

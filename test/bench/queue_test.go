@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"sync"
 	"testing"
 	"time"
@@ -44,7 +43,7 @@ func benchmarkOutbound(b *testing.B, size int) {
 	first.Flags = append(flags, "--listen", first.ListenFlag())
 	first.Start()
 	c.Settle()
-	count := harness.FromEnv("TRIVET_BENCH_OUTBOUND", outboundMessages)
+	count := harness.Number(b, "TRIVET_BENCH_SIZE", outboundMessages)
 	submitMany(b, first, "admin@"+domain, count)
 	if t := first.Queue("--limit", "1").Totals; t.Due+t.Leased != count {
 		b.Fatalf("%d messages are queued, of %d", t.Due+t.Leased, count)
@@ -53,7 +52,7 @@ func benchmarkOutbound(b *testing.B, size int) {
 	if os.Getuid() == 0 {
 		arguments = append([]string{"-u", "nobody"}, arguments...)
 	}
-	sink := exec.Command("smtp-sink", arguments...)
+	sink := need.Command(b, "smtp-sink", arguments...)
 	if err := sink.Start(); err != nil {
 		b.Fatal(err)
 	}

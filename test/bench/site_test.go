@@ -37,14 +37,14 @@ func siteNginx(t *testing.T, n *harness.Node, root, upstream string) siteServer 
 }
 
 // load asks for a path on 16 connections.
-func (s siteServer) load(path string, flags ...string) *exec.Cmd {
-	return exec.Command("h2load", append(flags, "-c16", "--connect-to", s.address, harness.SiteURL+path)...)
+func (s siteServer) load(t *testing.T, path string, flags ...string) *exec.Cmd {
+	return need.Command(t, "h2load", append(flags, "-c16", "--connect-to", s.address, harness.SiteURL+path)...)
 }
 
 // rate is the requests that a second of the server's processor time answers.
 func (s siteServer) rate(t *testing.T, path, protocol string, requests int) float64 {
 	before := processorTime(s.pid)
-	out, err := s.load(path, "--npn-list", protocol, "-n", strconv.Itoa(requests)).CombinedOutput()
+	out, err := s.load(t, path, "--npn-list", protocol, "-n", strconv.Itoa(requests)).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), fmt.Sprint(" ", requests, " 2xx")) {
 		t.Fatalf("%s: %v\n%s", s.name, err, out)
 	}
@@ -58,10 +58,8 @@ func siteMedian(values []float64) float64 {
 
 // It measures, so it runs alone: make benchsites.
 func TestBenchSites(t *testing.T) {
-	rounds, _ := strconv.Atoi(need.Variable(t, "TRIVET_BENCH_SITES", "make benchsites"))
-	if rounds < 1 {
-		t.Fatal("TRIVET_BENCH_SITES is not a number of rounds")
-	}
+	need.Long(t, "make benchsites")
+	rounds := harness.Number(t, "TRIVET_BENCH_ROUNDS", 3)
 	need.Program(t, "h2load")
 	n, data := harness.NewSiteNode(t), make([]byte, 10_000_000)
 	rand.NewChaCha8([32]byte{}).Read(data)
@@ -101,9 +99,9 @@ func siteRates(t *testing.T, servers []siteServer, rounds int) {
 func siteMailLatency(t *testing.T, n *harness.Node, servers []siteServer, rounds int) {
 	var times [4][]float64
 	for range rounds {
-		for i, load := range []*exec.Cmd{exec.Command("true"),
-			servers[0].load("/2k.png", "-D20", "--rps=125"), servers[0].load("/2k.png", "-D20"),
-			servers[1].load("/2k.png", "-D20")} {
+		for i, load := range []*exec.Cmd{need.Command(t, "true"),
+			servers[0].load(t, "/2k.png", "-D20", "--rps=125"), servers[0].load(t, "/2k.png", "-D20"),
+			servers[1].load(t, "/2k.png", "-D20")} {
 			times[i] = append(times[i], siteDeliveriesUnder(t, n, load)...)
 		}
 	}

@@ -37,15 +37,13 @@ import (
 // on three nodes, both with what they promise by default: an answer comes when a
 // majority has the change on disk. The same statements also go over PostgreSQL's
 // protocol: it is what a program would speak here. It takes minutes, so that it runs only where
-// TRIVET_BENCH_SQL says how long each measurement is (see `make benchsql`);
-// TRIVET_BENCH_LOADS chooses among them. With TRIVET_BENCH_APART=1 the servers share the
+// TRIVET_BENCH_SIZE is the seconds of each measurement (see `make benchsql`);
+// TRIVET_BENCH_ONLY chooses among them. With TRIVET_BENCH_APART=1 the servers share the
 // first core and the clients have the second, as if they were elsewhere. It asserts nothing:
 // the table is what it is for.
 func TestBenchSQL(t *testing.T) {
-	each, err := time.ParseDuration(need.Variable(t, "TRIVET_BENCH_SQL", "make benchsql"))
-	if err != nil {
-		t.Fatal("TRIVET_BENCH_SQL must be the length of each measurement, such as 3s")
-	}
+	need.Long(t, "make benchsql")
+	each := time.Duration(harness.Number(t, "TRIVET_BENCH_SIZE", 3)) * time.Second
 	for _, size := range []int{1, 3} {
 		trivet := benchTrivet(t, "", size)
 		peers := []*sqlPeer{trivet, trivet.postgres(t)}
@@ -189,7 +187,7 @@ func benchRqlite(t *testing.T, program string, size int) *sqlPeer {
 		} else {
 			args = append(args, "-join", first)
 		}
-		cmd := exec.Command(program, append(args, t.TempDir())...)
+		cmd := need.Command(t, program, append(args, t.TempDir())...)
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -488,7 +486,7 @@ func (p *sqlPeer) run(t *testing.T, l sqlLoad, long time.Duration) (m sqlMeasure
 // onCore has all threads of a process run on one core.
 func onCore(t *testing.T, pid, core int) {
 	t.Helper()
-	if out, err := exec.Command("taskset", "-acp", strconv.Itoa(core), strconv.Itoa(pid)).CombinedOutput(); err != nil {
+	if out, err := need.Command(t, "taskset", "-acp", strconv.Itoa(core), strconv.Itoa(pid)).CombinedOutput(); err != nil {
 		t.Fatalf("taskset: %v: %s", err, out)
 	}
 }
@@ -523,7 +521,7 @@ func compareSQL(t *testing.T, peers []*sqlPeer, loads []sqlLoad, each time.Durat
 		}
 	}
 	fmt.Fprintln(w)
-	only := regexp.MustCompile(os.Getenv("TRIVET_BENCH_LOADS"))
+	only := regexp.MustCompile(os.Getenv("TRIVET_BENCH_ONLY"))
 	for _, l := range loads {
 		if !only.MatchString(l.name) {
 			continue

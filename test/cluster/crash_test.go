@@ -23,9 +23,6 @@ import (
 func TestKilledAtRandom(t *testing.T) {
 	t.Parallel()
 	messages, kills := 2000, 20
-	if testing.Short() {
-		messages, kills = 200, 4
-	}
 	accounts := []string{"ann", "bob", "cy"}
 	n := harness.NewNode(t, accounts...)
 	random := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 2))
@@ -114,7 +111,7 @@ func TestKilledAtEverySite(t *testing.T) {
 func copyFor(n *harness.Node, t *testing.T) *harness.Node {
 	t.Helper()
 	c := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Listen: harness.UsualListeners(t)}
-	if err := harness.Run("cp", "-a", n.Data, c.Data); err != nil {
+	if err := harness.Run(n.T, "cp", "-a", n.Data, c.Data); err != nil {
 		t.Fatal(err)
 	}
 	hideCopy(c)

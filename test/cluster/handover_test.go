@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"trivet/internal/protocol/mailconn/conntest"
+	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
 
@@ -54,7 +54,7 @@ func TestPortsAreHandedOver(t *testing.T) {
 	pop3, pop3s := conntest.Dial(t, n.At("pop3")), conntest.Dial(t, n.At("pop3s"))
 	sieve := conntest.Dial(t, n.At("sieve"))
 
-	next := exec.CommandContext(t.Context(), "sh", "-c", `LISTEN_PID=$$ exec "$0" "$@"`,
+	next := need.CommandContext(t.Context(), t, "sh", "-c", `LISTEN_PID=$$ exec "$0" "$@"`,
 		n.Program(), "serve", "--data", n.Data, "--resolver", "off")
 	next.Env = append(n.Env, fmt.Sprint("LISTEN_FDS=", len(stored)),
 		"LISTEN_FDNAMES="+strings.Join(slices.Repeat([]string{"listener"}, len(stored)), ":"))

@@ -103,13 +103,13 @@ func TestServiceNamesFilesOfRoot(t *testing.T) {
 	need.Root(t)
 	n := harness.SetUp(t, serviceDir(t))
 	program := filepath.Join(filepath.Dir(n.Data), "trivet") // where the service can reach it
-	if err := harness.Run("install", "-m", "755", n.Program(), program); err != nil {
+	if err := harness.Run(t, "install", "-m", "755", n.Program(), program); err != nil {
 		t.Fatal(err)
 	}
-	if err := harness.Run("chmod", "755", filepath.Dir(n.Data)); err != nil {
+	if err := harness.Run(t, "chmod", "755", filepath.Dir(n.Data)); err != nil {
 		t.Fatal(err)
 	}
-	if err := harness.Run("chown", "-R", "0", filepath.Join(n.Data, "raft")); err != nil {
+	if err := harness.Run(t, "chown", "-R", "0", filepath.Join(n.Data, "raft")); err != nil {
 		t.Fatal(err)
 	}
 	n.Binary = program

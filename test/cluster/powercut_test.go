@@ -3,7 +3,6 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -20,13 +19,7 @@ import (
 // In the end all that was acknowledged is there. `make powercut` does it more often.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
-	cuts := 10
-	if s := os.Getenv("TRIVET_POWERCUTS"); s != "" {
-		var err error
-		if cuts, err = strconv.Atoi(s); err != nil {
-			t.Fatal(err)
-		}
-	}
+	cuts := harness.Size(10, 60)
 	disk := powercut.New(t)
 	c := harness.StartCluster(t, 1, harness.ClusterOptions{
 		Data:  func(int) string { return filepath.Join(disk.Dir, "data") },

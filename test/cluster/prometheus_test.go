@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -69,7 +68,7 @@ func startPrometheus(t *testing.T, n *harness.Node) (finds func(query string) fu
 	need.Program(t, "prometheus")
 	rules, _ := filepath.Abs("../../cmd/trivet/dist/prometheus-rules.yml")
 	config, address := filepath.Join(t.TempDir(), "prometheus.yml"), harness.FreeAddr(t)
-	server := exec.CommandContext(t.Context(), "prometheus", "--config.file", config,
+	server := need.CommandContext(t.Context(), t, "prometheus", "--config.file", config,
 		"--storage.tsdb.path", t.TempDir(), "--web.listen-address", address)
 	err := os.WriteFile(config, fmt.Appendf(nil, prometheusConfig, rules, n.At("http")), 0o600)
 	if err := cmp.Or(err, server.Start()); err != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -82,7 +81,7 @@ func TestNodeInTheMinorityRebuildsItself(t *testing.T) {
 	c.Settle()
 	n := c.Nodes[1]
 	n.Stop()
-	out, err := exec.Command(need.Program(t, "python3"), "-c", `
+	out, err := need.Command(t, "python3", "-c", `
 import sqlite3, sys
 c = sqlite3.connect(sys.argv[1])
 c.execute("UPDATE mailbox_message SET flags = flags | 4")

@@ -72,7 +72,7 @@ func TestRecoverAfterTheLossOfTwo(t *testing.T) {
 	t.Parallel()
 	l := loseTwo(t)
 	copied := filepath.Join(t.TempDir(), "copy")
-	if err := harness.Run("cp", "-a", l.last.Data, copied); err != nil {
+	if err := harness.Run(t, "cp", "-a", l.last.Data, copied); err != nil {
 		t.Fatal(err)
 	}
 	out := l.last.Command("", "cluster", "recover", "--yes-the-other-nodes-are-lost")
@@ -87,7 +87,7 @@ func TestRecoverAfterTheLossOfTwo(t *testing.T) {
 
 	for i, site := range []string{"raft.apply.before", "storage.persist.after"} {
 		l.last.Data = filepath.Join(t.TempDir(), "data")
-		if err := harness.Run("cp", "-a", copied, l.last.Data); err != nil {
+		if err := harness.Run(t, "cp", "-a", copied, l.last.Data); err != nil {
 			t.Fatal(err)
 		}
 		cut := exec.Command(harness.Binary, "cluster", "recover", "--yes-the-other-nodes-are-lost", "--data", l.last.Data)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -69,7 +68,7 @@ func TestLateVolume(t *testing.T) {
 	if err := os.WriteFile(started, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command(started, "version").CombinedOutput(); err != nil {
+	if out, err := need.Command(t, started, "version").CombinedOutput(); err != nil {
 		need.Kernel(t, "mount namespaces", fmt.Errorf("%w: %s", err, out))
 	}
 	n := &harness.Node{T: t, Binary: started, Data: filepath.Join(point, "node"), Listen: whole.Listen}
@@ -80,7 +79,7 @@ func TestLateVolume(t *testing.T) {
 	n.Launch()
 	t.Cleanup(n.Stop)
 	n.Wait("waiting for its volume", logs(n, "is not mounted"))
-	if err := harness.Run("nsenter", "--mount", "--target", fmt.Sprint(n.Process.Process.Pid), "mount", "--bind", whole.Data, point); err != nil {
+	if err := harness.Run(t, "nsenter", "--mount", "--target", fmt.Sprint(n.Process.Process.Pid), "mount", "--bind", whole.Data, point); err != nil {
 		t.Fatal(err)
 	}
 	n.Wait("ready", n.Ready)

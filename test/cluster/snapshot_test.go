@@ -39,10 +39,10 @@ func TestSnapshotPutBack(t *testing.T) {
 	t.Parallel()
 	for name, putBack := range map[string]func(n *harness.Node, snapshot string) error{
 		"a copy is noticed": func(n *harness.Node, snapshot string) error {
-			return harness.Run("sh", "-c", `rm -r "$2" && mv "$1" "$2"`, "sh", snapshot, n.Data)
+			return harness.Run(t, "sh", "-c", `rm -r "$2" && mv "$1" "$2"`, "sh", snapshot, n.Data)
 		},
 		"so is one over the files": func(n *harness.Node, snapshot string) error {
-			return harness.Run("sh", "-c", `rm -r "$2"/raft "$2"/state && cp -a "$1"/. "$2"`, "sh", snapshot,
+			return harness.Run(t, "sh", "-c", `rm -r "$2"/raft "$2"/state && cp -a "$1"/. "$2"`, "sh", snapshot,
 				n.Data)
 		},
 		"the doctor sees a backup that is ahead": func(n *harness.Node, snapshot string) error {
@@ -61,7 +61,7 @@ func TestSnapshotPutBack(t *testing.T) {
 			n.BackUp(backups)
 			n.Stop()
 			snapshot := filepath.Join(t.TempDir(), "data")
-			if err := harness.Run("cp", "-a", n.Data, snapshot); err != nil {
+			if err := harness.Run(t, "cp", "-a", n.Data, snapshot); err != nil {
 				t.Fatal(err)
 			}
 			n.Start()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/textproto"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -49,7 +48,7 @@ func TestReplayOfTheWholeLog(t *testing.T) {
 // changeMailboxes exercises IMAP writes, so that the log has all kinds of commands.
 func changeMailboxes(n *harness.Node, account string) {
 	n.T.Helper()
-	out, err := exec.Command(need.Program(n.T, "python3"), "-c", `
+	out, err := need.Command(n.T, "python3", "-c", `
 import imaplib, sys
 host, port, user, password = sys.argv[1:]
 c = imaplib.IMAP4(host, int(port))
@@ -170,7 +169,7 @@ func damage(n *harness.Node) {
 	if err != nil || len(packs) == 0 {
 		n.T.Fatal("no packs", err)
 	}
-	out, err := exec.Command(need.Program(n.T, "python3"), "-c", `
+	out, err := need.Command(n.T, "python3", "-c", `
 import sqlite3, sys
 c = sqlite3.connect(sys.argv[1])
 for i, d in c.execute("SELECT id, data FROM chunk").fetchall():

@@ -188,7 +188,7 @@ func TestTierInACluster(t *testing.T) {
 
 // TestTierBeyondTheDisk stores ten times as many compressed bytes as the node's file system has.
 func TestTierBeyondTheDisk(t *testing.T) {
-	need.Variable(t, "TRIVET_TIER", "make tier")
+	need.Long(t, "make tier")
 	const disk, size = 32 << 20, 1 << 20
 	data := filepath.Join(harness.SmallDisk(t, strconv.Itoa(disk)), "data")
 	n := tierNode{harness.Office{Node: &harness.Node{T: t, Data: data, Listen: harness.UsualListeners(t)}}, s3test.Start(t)}

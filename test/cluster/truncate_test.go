@@ -46,7 +46,7 @@ func copyDir(t *testing.T, from, to string) {
 	if err := os.RemoveAll(to); err != nil {
 		t.Fatal(err)
 	}
-	if err := harness.Run("cp", "-a", from, to); err != nil {
+	if err := harness.Run(t, "cp", "-a", from, to); err != nil {
 		t.Fatal(err)
 	}
 }

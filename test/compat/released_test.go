@@ -64,7 +64,7 @@ func TestReleasedCommands(t *testing.T) {
 func TestReleasedGoNames(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
 		file := filepath.Join(t.TempDir(), "names.go")
-		if err := harness.Run("cp", r.file("names.go.txt"), file); err != nil {
+		if err := harness.Run(t, "cp", r.file("names.go.txt"), file); err != nil {
 			t.Fatal(err)
 		}
 		if out, err := exec.Command("go", "build", "-gcflags=-e", file).CombinedOutput(); err != nil {

@@ -150,11 +150,11 @@ func rollingUpgrade(t *testing.T, old string) {
 func buildEarlier(t *testing.T, commit string) string {
 	t.Helper()
 	need.FullRun(t)
-	if exec.Command(need.Program(t, "git"), "cat-file", "-e", commit+"^{commit}").Run() != nil {
+	if need.Command(t, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		need.Missing(t, "the Git history", "git fetch --unshallow")
 	}
 	dir := t.TempDir()
-	if err := harness.Run("../earlier/checkout", commit, dir); err != nil {
+	if err := harness.Run(t, "../earlier/checkout", commit, dir); err != nil {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(dir, "earlier-trivet")

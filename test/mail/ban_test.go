@@ -35,8 +35,8 @@ func newPlaces(t testing.TB) *places {
 	p := &places{t, fmt.Sprintf("198.18.%d.", rand.IntN(256))}
 	// By a route, not on an interface: browsers of other tests would take that for a new network.
 	route := "local " + p.address(0) + "/28 dev lo"
-	need.Kernel(t, "local routes", harness.IP("route add "+route))
-	t.Cleanup(func() { harness.IP("route del " + route) })
+	need.Kernel(t, "local routes", harness.IP(t, "route add "+route))
+	t.Cleanup(func() { harness.IP(t, "route del "+route) })
 	return p
 }
 

@@ -204,7 +204,7 @@ func testTry(t *testing.T, d *demo) {
 		if name != filepath.Base(harness.Binary) {
 			need.Program(t, name)
 		}
-		out, err := exec.Command("sh", "-c", command).CombinedOutput()
+		out, err := need.Command(t, "sh", "-c", command).CombinedOutput()
 		if err != nil || len(out) == 0 {
 			t.Errorf("%s: %v\n%s", command, err, out)
 		}

@@ -224,17 +224,17 @@ func setOf(uids []uint32) string {
 
 // TestIMAPModel has sessions on three nodes do random things to one mailbox, each command after the other, and compares what
 // comes of it with the model: flags, UIDs and modification sequences on every node, what each client was told, and what one
-// is told that comes back by QRESYNC. TRIVET_IMAP_STEPS makes it longer, TRIVET_IMAP_SEED another.
+// is told that comes back by QRESYNC. TRIVET_IMAP_STEPS makes it longer, TRIVET_SEED another.
 func TestIMAPModel(t *testing.T) {
 	t.Parallel()
 	steps, seed := 150, uint64(time.Now().UnixNano())
 	if n, err := strconv.Atoi(os.Getenv("TRIVET_IMAP_STEPS")); err == nil {
 		steps = n
 	}
-	if n, err := strconv.ParseUint(os.Getenv("TRIVET_IMAP_SEED"), 10, 64); err == nil {
+	if n, err := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64); err == nil {
 		seed = n
 	}
-	t.Logf("TRIVET_IMAP_SEED=%d", seed)
+	t.Logf("TRIVET_SEED=%d", seed)
 	random := rand.New(rand.NewPCG(seed, 1))
 	c := harness.NewCluster(t, 3, "ann")
 	first := c.Nodes[0].RawIMAP("ann")

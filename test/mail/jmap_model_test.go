@@ -19,7 +19,7 @@ func TestJMAPModel(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
 	m := &jmapModel{t: t, cluster: harness.NewCluster(t, 3, "ann"), records: map[any]any{}, states: map[string]any{},
-		Rand: rand.New(rand.NewPCG(uint64(harness.Number(t, "TRIVET_MODEL_SEED", 1)), 0))}
+		Rand: rand.New(rand.NewPCG(uint64(harness.Number(t, "TRIVET_SEED", 1)), 0))}
 	m.connect()
 	m.records, m.states, m.list = m.everything()
 	for step := 1; step <= 120; step++ {

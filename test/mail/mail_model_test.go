@@ -18,11 +18,11 @@ import (
 )
 
 // TestMailModel fills an account at random, and expects the model's threads and the model's hits
-// for equivalent searches from IMAP, the webmail and SQL. TRIVET_MODEL_SEED chooses another run.
+// for equivalent searches from IMAP, the webmail and SQL. TRIVET_SEED chooses another run.
 func TestMailModel(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
-	seed := uint64(harness.Number(t, "TRIVET_MODEL_SEED", 1))
+	seed := uint64(harness.Number(t, "TRIVET_SEED", 1))
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprintf("nodes=%d", size), func(t *testing.T) {
 			t.Parallel()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -51,7 +50,7 @@ var ourOwn = map[string]struct{ items, why string }{
 func TestMalformedBesideDovecot(t *testing.T) {
 	t.Parallel()
 	need.Root(t)
-	version, err := exec.Command(need.Program(t, "dovecot"), "--version").Output()
+	version, err := need.Command(t, "dovecot", "--version").Output()
 	if err != nil || !strings.HasPrefix(string(version), "2.3.") {
 		need.Package(t, "Dovecot 2.3", "dovecot-imapd (Debian 12)")
 	}

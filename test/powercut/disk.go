@@ -27,6 +27,7 @@ type Disk struct {
 // New mounts an empty disk for the duration of a test, and skips the test if FUSE is not available.
 func New(t testing.TB) *Disk {
 	t.Helper()
+	need.FullRun(t)
 	d, err := Mount(t)
 	if err != nil {
 		t.Log(err)
@@ -42,11 +43,11 @@ func Mount(t testing.TB) (*Disk, error) {
 		return nil, err
 	}
 	d := &Disk{Dir: t.TempDir(), t: t}
-	program, err := os.Executable()
+	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := exec.Command(program)
+	server := exec.Command(self)
 	server.Env = append(os.Environ(), mountVariable+"="+d.Dir)
 	server.Stderr = os.Stderr
 	if d.orders, err = server.StdinPipe(); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -53,7 +52,7 @@ func TestSQLDrivers(t *testing.T) {
 	for name, setUp := range drivers {
 		t.Run(name, func(t *testing.T) {
 			env, command := setUp(t)
-			out, err := driver(env, append(command, host, port, "admin@"+domain, password, "shop")...)
+			out, err := driver(t, env, append(command, host, port, "admin@"+domain, password, "shop")...)
 			if err != nil || strings.TrimSpace(out) != "ok" {
 				t.Errorf("%v\n%s", err, out)
 			}
@@ -61,10 +60,10 @@ func TestSQLDrivers(t *testing.T) {
 	}
 }
 
-func driver(env string, args ...string) (string, error) {
+func driver(t *testing.T, env string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd := need.CommandContext(ctx, t, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), env)
 	out, err := cmd.CombinedOutput()
 	return string(out), err

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -137,7 +136,7 @@ func outboxCopiesStaySilent(d harness.MailDB) {
 	d.Run(harness.OutboxInsert("ann", "waits", "send_at", "'2099-01-01 00:00:00'", "attachments", "'[]'"))
 	dialect, dir := strings.TrimPrefix(d.Name, "copy"), d.T.TempDir()
 	d.Command("", "database", "export", d.Name, filepath.Join(dir, "a.sqlite"))
-	dump := exec.Command(need.Program(d.T, "pg_dump"), "--no-owner", "-f", filepath.Join(dir, "a.sql"),
+	dump := need.Command(d.T, "pg_dump", "--no-owner", "-f", filepath.Join(dir, "a.sql"),
 		"-U", "admin@"+domain, "postgres://"+d.At("sql")+"/"+d.Name)
 	dump.Env = append(os.Environ(), "PGPASSWORD="+password)
 	if out, err := dump.CombinedOutput(); err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -28,7 +27,7 @@ const prismaTools = "prisma@6.16.3 @prisma/client@6.16.3 @prisma/adapter-pg@6.16
 // reads and migrates again, in a time zone that is not UTC.
 func TestSQLTools(t *testing.T) {
 	t.Parallel()
-	need.Variable(t, "TRIVET_SQL_TOOLS", "make sqltools")
+	need.Long(t, "make sqltools")
 	c := sqlCluster(t, 1)
 	c.CreateDatabase("shadow")
 	host, port, _ := net.SplitHostPort(c.Nodes[0].Listen["sql"])
@@ -48,7 +47,7 @@ func TestSQLTools(t *testing.T) {
 				c.CreateDatabase(database)
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 				defer cancel()
-				cmd := exec.CommandContext(ctx, args[0], append(args[1:], tool)...)
+				cmd := need.CommandContext(ctx, t, args[0], append(args[1:], tool)...)
 				cmd.Dir, cmd.Env = "testdata/sqltools", append(env, "PGDATABASE="+database)
 				if strings.HasPrefix(tool, "prisma") {
 					modules := filepath.Join(harness.NPMPackage(t, prismaTools), "node_modules")

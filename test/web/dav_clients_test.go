@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -108,11 +107,11 @@ func TestDAVImportsFromRadicale(t *testing.T) {
 // TestDAVWithDesktops drives Thunderbird and Evolution's data server: make davclients. Each script
 // checks that it reads the series and the card, changes both, and adds an event and a card.
 func TestDAVWithDesktops(t *testing.T) {
-	need.Variable(t, "TRIVET_DAV_DESKTOPS", "make davclients")
+	need.Long(t, "make davclients")
 	for _, name := range []string{"thunderbird", "evolution"} {
 		t.Run(name, func(t *testing.T) {
 			n := davSeeded(t)
-			script := exec.CommandContext(t.Context(), "dbus-run-session", "/usr/bin/python3",
+			script := need.CommandContext(t.Context(), t, "dbus-run-session", "/usr/bin/python3",
 				"testdata/dav/"+name+".py", "http://"+n.Listen["http"], harness.DAVAnn, password)
 			script.Env, script.WaitDelay = append(os.Environ(), "HOME="+t.TempDir()), patience
 			if out, err := script.CombinedOutput(); err != nil {

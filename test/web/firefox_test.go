@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -38,7 +37,7 @@ func newFirefox(t *testing.T, n *harness.Node) *firefox {
 	t.Helper()
 	need.Program(t, "firefox-esr")
 	profile := t.TempDir()
-	cmd := exec.Command("firefox-esr", "--headless", "--marionette", "--profile", profile)
+	cmd := need.Command(t, "firefox-esr", "--headless", "--marionette", "--profile", profile)
 	cmd.Env = append(os.Environ(), "HOME="+profile)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	err := os.WriteFile(filepath.Join(profile, "user.js"), []byte(firefoxPrefs), 0o600)

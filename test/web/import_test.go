@@ -134,7 +134,7 @@ func TestMoveHereOnlyFromTheInternet(t *testing.T) {
 	for address, server := range map[string]string{
 		"169.254.7.7": "169.254.7.7", "fd00::1": "[fd00::1]", "192.0.2.1": "192.0.2.1:25",
 	} {
-		need.Kernel(t, "IPv6", harness.IP("-n "+n.Netns+" addr add "+address+" dev lo"))
+		need.Kernel(t, "IPv6", harness.IP(t, "-n "+n.Netns+" addr add "+address+" dev lo"))
 		servers = append(servers, server)
 	}
 	bob := n.Caller(t)

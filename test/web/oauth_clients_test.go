@@ -3,7 +3,6 @@ package web
 import (
 	"bufio"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -25,7 +24,7 @@ func TestOAuthWithLibrary(t *testing.T) {
 	key, _, _ = strings.Cut(strings.ReplaceAll(key, " ", ""), "<")
 	n.Has(v.Post("/account/security/totp", "code="+harness.TOTPCode(t, key, 0)), "200 OK")
 	b := browserOn(n, t)
-	program := exec.CommandContext(t.Context(), "node", "testdata/oauth_client.mjs", modules,
+	program := need.CommandContext(t.Context(), t, "node", "testdata/oauth_client.mjs", modules,
 		n.URL("/dav/"), harness.OAuthAnn)
 	var failure strings.Builder
 	program.Stderr = &failure
@@ -50,11 +49,11 @@ func TestOAuthWithLibrary(t *testing.T) {
 // Thunderbird installs the add-on, configures itself, and uses mail, calendars and contacts with
 // one login.
 func TestOAuthWithThunderbird(t *testing.T) {
-	need.Variable(t, "TRIVET_DAV_DESKTOPS", "make davclients")
+	need.Long(t, "make davclients")
 	n := newOAuthNode(t)
 	n.Mail(harness.Stranger, "welcome", harness.OAuthAnn)
 	n.Groupware(harness.OAuthAnn, "wedding")
-	script := exec.CommandContext(t.Context(), "dbus-run-session", "/usr/bin/python3",
+	script := need.CommandContext(t.Context(), t, "dbus-run-session", "/usr/bin/python3",
 		"testdata/dav/thunderbird.py", n.URL(""), harness.OAuthAnn, password, harness.Port(n.At("imap")), harness.Port(n.At("submission")))
 	script.Env = append(os.Environ(), "HOME="+t.TempDir(), "SCRIPT=testdata/oauth_thunderbird.js")
 	script.WaitDelay = patience

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -256,7 +255,7 @@ func startSamba(t *testing.T) (url, ca string) {
 	shell.Run("openssl", strings.Fields("req -x509 -newkey rsa:2048 -nodes -keyout key -out cert "+
 		"-subj /CN=dc -addext subjectAltName=IP:"+ip)...)
 	n.Must(os.WriteFile(conf, nil, 0o600))
-	out, err := exec.CommandContext(t.Context(), "samba-tool", "domain", "provision", "-s", conf,
+	out, err := need.CommandContext(t.Context(), t, "samba-tool", "domain", "provision", "-s", conf,
 		"--targetdir", dir, "--realm=CORP.TEST", "--domain=CORP", "--host-name=dc", "--host-ip="+ip,
 		"--dns-backend=NONE", "--adminpass="+idptest.Password).CombinedOutput()
 	if err != nil {
@@ -305,7 +304,7 @@ func replaceAttribute(c *ldap.Conn, dn, name string, values []string) error {
 
 func TestSSORecipeWithSamba(t *testing.T) {
 	t.Parallel()
-	need.Variable(t, "TRIVET_SAMBA", "make samba")
+	need.Long(t, "make samba")
 	need.Root(t)
 	if _, err := os.Stat("/usr/share/samba/setup"); err != nil {
 		need.Package(t, "Samba", "samba samba-ad-provision samba-dsdb-modules samba-vfs-modules")

@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -28,7 +27,7 @@ import (
 
 // beside runs a server until stop, or the end of the test.
 func beside(n harness.Office, address, program string, args ...string) (stop func()) {
-	cmd := exec.Command(program, args...)
+	cmd := need.Command(n.T, program, args...)
 	n.Must(cmd.Start())
 	stop = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
 	n.T.Cleanup(stop)
@@ -155,7 +154,7 @@ func TestSSOWithSlapd(t *testing.T) {
 // bearer checks whether a token opens IMAP, by curl's OAUTHBEARER.
 func bearer(n harness.Office, user, token string, opens bool) {
 	n.T.Helper()
-	out, err := exec.Command("curl", "-sSv", "--noproxy", "*",
+	out, err := need.Command(n.T, "curl", "-sSv", "--noproxy", "*",
 		"--login-options", "AUTH=OAUTHBEARER",
 		"-u", user+":", "--oauth2-bearer", token, "imap://"+n.At("imap")).CombinedOutput()
 	if opens != (err == nil) || !opens && !strings.Contains(string(out), "AUTHENTICATIONFAILED") {

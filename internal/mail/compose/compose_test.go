@@ -11,7 +11,6 @@ import (
 	stdmultipart "mime/multipart"
 	"mime/quotedprintable"
 	"net/mail"
-	"os/exec"
 	"reflect"
 	"slices"
 	"strings"
@@ -139,7 +138,7 @@ json.dump({"Subject": m["subject"], "Parts": leaves(m, ""),
 func TestPythonReadsItBack(t *testing.T) {
 	need.Program(t, "python3")
 	m, parts := sample()
-	python := exec.CommandContext(t.Context(), "python3", "-c", pythonReader)
+	python := need.CommandContext(t.Context(), t, "python3", "-c", pythonReader)
 	python.Stdin, python.Stderr = bytes.NewReader(written(t, m)), t.Output()
 	output, err := python.Output()
 	if err != nil {

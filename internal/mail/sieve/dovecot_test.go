@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -100,7 +99,7 @@ func sieveTest(t *testing.T) func(source, text string, in Input) string {
 		"plugin {\nsieve_extensions = +editheader\nsieve_variables_max_variable_size = 16k\n}\n",
 		cmp.Or(os.Getuid(), nobody), cmp.Or(os.Getgid(), nobody), dir))
 	return func(source, text string, in Input) string {
-		output, err := exec.Command(program, "-C", "-c", config, "-f", in.From, "-r", in.To, "-a", in.To,
+		output, err := need.Command(t, program, "-C", "-c", config, "-f", in.From, "-r", in.To, "-a", in.To,
 			write("script.sieve", source), write("message", strings.ReplaceAll(text, "\n", "\r\n"))).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v: %s", err, output)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -70,7 +69,7 @@ func Start(t *testing.T, zones map[string][]string) *Server {
 			"ns A 127.0.0.1\n"+strings.Join(lines, "\n")+"\n")
 	}
 	s.write(filepath.Join(dir, "knot.conf"), text)
-	server := exec.CommandContext(t.Context(), program, "-c", filepath.Join(dir, "knot.conf"))
+	server := need.CommandContext(t.Context(), t, program, "-c", filepath.Join(dir, "knot.conf"))
 	server.Stderr = t.Output()
 	if err := server.Start(); err != nil {
 		t.Fatal(err)

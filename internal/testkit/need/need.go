@@ -1,11 +1,17 @@
 // Package need skips a test whose prerequisite is missing, with a message that says how to
-// provide it. `make test` lists these messages at its end, and CI fails on a skip that
+// provide it. A run by make lists these messages at its end, and CI fails on a skip that
 // .ci/skips does not allow.
+//
+// Under go test -short, which `make test` uses, outside programs and root count as missing, so
+// that the result does not depend on the machine.
 package need
 
 import (
+	"cmp"
+	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 )
 
@@ -37,7 +43,16 @@ var debianPackages = map[string]string{
 	"psql":                  "postgresql-client",
 	"script":                "bsdutils",
 	"smtp-sink":             "postfix",
+	"tc":                    "iproute2",
+	"pg_dump":               "postgresql-client",
+	"dbus-run-session":      "dbus-daemon",
 	"systemd-analyze":       "systemd",
+}
+
+// otherSources says how to get the programs that Debian does not have.
+var otherSources = map[string]string{
+	"rqlited":   "set TRIVET_BENCH_RQLITED to rqlite's server",
+	"versitygw": "go install github.com/versity/versitygw/cmd/versitygw@v1.8.0",
 }
 
 // Missing skips the test because it lacks what; remedy says how to provide it.
@@ -55,15 +70,27 @@ func Package(t testing.TB, what, packages string) {
 // Program returns the path of an installed program, or skips the test.
 func Program(t testing.TB, name string) string {
 	t.Helper()
+	FullRun(t)
 	path, err := exec.LookPath(name)
 	if err != nil {
-		debian, ok := debianPackages[name]
-		if !ok {
-			debian = name
-		}
-		Package(t, name, debian)
+		install := "apt-get install " + cmp.Or(debianPackages[name], filepath.Base(name))
+		Missing(t, name, cmp.Or(otherSources[name], install))
 	}
 	return path
+}
+
+// Command is [exec.Command] for a program outside this project. It skips the test if the program
+// is not installed. Tests start such programs in no other way.
+func Command(t testing.TB, name string, args ...string) *exec.Cmd {
+	t.Helper()
+	return CommandContext(context.Background(), t, name, args...)
+}
+
+// CommandContext is like [Command], but kills the program when ctx is done.
+func CommandContext(ctx context.Context, t testing.TB, name string, args ...string) *exec.Cmd {
+	t.Helper()
+	Program(t, name)
+	return exec.CommandContext(ctx, name, args...)
 }
 
 // PythonModules skips the test unless DebianPython can import all of these modules. Each must
@@ -71,7 +98,7 @@ func Program(t testing.TB, name string) string {
 func PythonModules(t testing.TB, modules ...string) {
 	t.Helper()
 	for _, module := range modules {
-		if exec.Command(DebianPython, "-c", "import "+module).Run() != nil {
+		if Command(t, DebianPython, "-c", "import "+module).Run() != nil {
 			Package(t, "Python's "+module, "python3-"+module)
 		}
 	}
@@ -80,6 +107,7 @@ func PythonModules(t testing.TB, modules ...string) {
 // Root skips the test unless it runs as root.
 func Root(t testing.TB) {
 	t.Helper()
+	FullRun(t)
 	if os.Geteuid() != 0 {
 		Missing(t, "root", "run the tests as root")
 	}
@@ -105,10 +133,20 @@ func Variable(t testing.TB, name, command string) string {
 	return value
 }
 
-// FullRun skips a slow test under go test -short, which `make check` uses.
+// IsLong reports whether TRIVET_LONG is set, as the targets of test/long.mk do. Tests then use
+// larger sizes.
+func IsLong() bool { return os.Getenv("TRIVET_LONG") != "" }
+
+// Long skips a test that is too slow or too large for CI, unless [IsLong]. command runs the test.
+func Long(t testing.TB, command string) {
+	t.Helper()
+	Variable(t, "TRIVET_LONG", command)
+}
+
+// FullRun skips a slow test under go test -short, which `make test` uses.
 func FullRun(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
-		Missing(t, "a full run", "make test")
+		Missing(t, "a full run", "make test-all")
 	}
 }

@@ -26,6 +26,7 @@ type Server struct {
 // PostgreSQL is not installed.
 func Start(t testing.TB) Server {
 	t.Helper()
+	need.FullRun(t)
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) == 0 {
 		need.Package(t, "PostgreSQL", "postgresql")
@@ -33,7 +34,7 @@ func Start(t testing.TB) Server {
 	dir, owner := makeDirectory(t)
 	s := Server{filepath.Dir(found[0]), "port=5432 user=ann dbname=postgres host=" + dir}
 	command := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(s.Bin, name), append(args, "-D", "data")...)
+		cmd := need.Command(t, filepath.Join(s.Bin, name), append(args, "-D", "data")...)
 		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: owner}
 		return cmd
 	}

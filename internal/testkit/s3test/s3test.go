@@ -11,7 +11,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -68,17 +67,13 @@ func Start(t testing.TB) *Server {
 
 // run starts versitygw on a directory and returns its address.
 func run(t testing.TB, root string) string {
-	program, err := exec.LookPath("versitygw")
-	if err != nil {
-		need.Missing(t, "versitygw", "go install github.com/versity/versitygw/cmd/versitygw@v1.8.0")
-	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	address := l.Addr().String()
 	l.Close()
-	cmd := exec.Command(program, "--port", address, "--access", Key, "--secret", Secret,
+	cmd := need.Command(t, "versitygw", "--port", address, "--access", Key, "--secret", Secret,
 		"--region", Region, "posix", root)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ func sample(t *testing.T, pattern, allowed string) (string, error) {
 	}
 	var out strings.Builder
 	err := run([]string{"go", "test", "-json", "-vet=off", "-run", pattern, "./testdata/sample"},
-		file, &out)
+		file, "", &out)
 	return out.String(), err
 }
 
@@ -56,6 +56,19 @@ func TestUnlistedSkipFails(t *testing.T) {
 	}
 }
 
+func TestSkipsAreRecorded(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "bin", "skipped")
+	command := strings.Fields("go test -json -vet=off -run Pass|Skip ./testdata/sample")
+	if err := run(command, "", file, new(strings.Builder)); err != nil {
+		t.Fatal(err)
+	}
+	got, err := os.ReadFile(file)
+	if want := samplePackage + " TestSkip\n" + samplePackage + " TestSkipPart/part\n"; string(got) != want {
+		t.Errorf("%v:\n%s", err, got)
+	}
+}
+
 func TestOnlyFailuresShowTheirOutput(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
@@ -76,7 +89,7 @@ func TestRaceIsShownUnderAPassingTest(t *testing.T) {
 
 func TestOtherOutputAndTheStatusArePassedOn(t *testing.T) {
 	var out strings.Builder
-	err := run([]string{"sh", "-c", `echo plain; echo '{"a":1}'; exit 3`}, "", &out)
+	err := run([]string{"/bin/sh", "-c", `echo plain; echo '{"a":1}'; exit 3`}, "", "", &out)
 	if err == nil || !strings.HasPrefix(out.String(), "plain\n{\"a\":1}\n") {
 		t.Errorf("%v:\n%s", err, &out)
 	}

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 )
 
 // event is a line of go test -json.
@@ -22,7 +24,7 @@ type report struct {
 	// running has the output so far of each unfinished test, by package and test. The test "" is
 	// the package itself.
 	running        map[string]map[string][]string
-	passed, failed int
+	passed, failed atomic.Int64
 	skips          []skip
 }
 
@@ -73,9 +75,9 @@ func (r *report) endTest(e event) {
 	delete(r.running[e.Package], e.Test)
 	switch e.Action {
 	case "pass":
-		r.passed++
+		r.passed.Add(1)
 	case "fail":
-		r.failed++
+		r.failed.Add(1)
 	case "skip":
 		r.skips = append(r.skips, skip{test: e.Package + " " + e.Test, reason: skipReason(output)})
 	}
@@ -100,9 +102,30 @@ func (r *report) endPackage(e event) {
 	}
 }
 
+// showProgress prints the counts at intervals until stop is called: the compiler and a package's
+// tests can be silent for minutes.
+func (r *report) showProgress(out io.Writer) (stop func()) {
+	start := time.Now()
+	ticks := time.Tick(20 * time.Second)
+	done := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticks:
+				fmt.Fprintf(out, "... %s: %d passed, %d failed\n",
+					time.Since(start).Round(time.Second), r.passed.Load(), r.failed.Load())
+			}
+		}
+	}()
+	return func() { done <- struct{}{} }
+}
+
 func (r *report) summarize() {
 	if len(r.skips) > 0 {
 		fmt.Fprintf(r.out, "\nSkipped:\n%s", listSkips(r.skips))
 	}
-	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, r.failed, len(r.skips))
+	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n",
+		r.passed.Load(), r.failed.Load(), len(r.skips))
 }

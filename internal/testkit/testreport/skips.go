@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -71,4 +72,16 @@ func checkSkips(skips []skip, allowFile string) error {
 			allowFile, &unlisted)
 	}
 	return nil
+}
+
+// recordSkips writes the package and the name of each skipped test to a file.
+func recordSkips(skips []skip, file string) error {
+	var lines []byte
+	for _, s := range skips {
+		lines = fmt.Appendln(lines, s.test)
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(file, lines, 0o644)
 }

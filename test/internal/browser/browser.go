@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,11 +40,11 @@ func New(t *testing.T, n *harness.Node, extra ...chromedp.ExecAllocatorOption) *
 	options = append(options, chromedp.Flag("disable-gpu", true),
 		chromedp.Flag("force-prefers-reduced-motion", true),
 		chromedp.WSURLReadTimeout(harness.Patience))
-	if _, err := os.Stat(headlessShell); err == nil {
-		options = append(options, chromedp.ExecPath(headlessShell))
-	} else if _, err := exec.LookPath("chromium"); err != nil {
-		need.Package(t, "Chromium", "chromium-headless-shell")
+	program := headlessShell
+	if _, err := os.Stat(program); err != nil {
+		program = "chromium"
 	}
+	options = append(options, chromedp.ExecPath(need.Program(t, program)))
 	allocator, cancel := chromedp.NewExecAllocator(t.Context(), append(options, extra...)...)
 	t.Cleanup(cancel)
 	ctx, cancel := chromedp.NewContext(allocator)

@@ -43,7 +43,7 @@ func (c Client) Write(name, text string) string {
 func (c Client) Try(program string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
+	cmd := need.CommandContext(ctx, c.T, program, args...)
 	cmd.Env = append(os.Environ(), "HOME="+c.Home, "TERM=vt100", "LC_ALL=C.UTF-8", "FETCHMAILHOME="+c.Home)
 	cmd.Dir = c.Home
 	return cmd.CombinedOutput()
@@ -88,7 +88,7 @@ func (r *Running) Printed() string {
 // Start runs a client beside the test, which ends it at the latest.
 func (c Client) Start(program string, args ...string) *Running {
 	c.T.Helper()
-	r := &Running{t: c.T, name: program, Cmd: exec.Command(program, args...), ended: make(chan error, 1)}
+	r := &Running{t: c.T, name: program, Cmd: need.Command(c.T, program, args...), ended: make(chan error, 1)}
 	r.Cmd.Env = append(os.Environ(), "HOME="+c.Home, "TERM=vt100", "LC_ALL=C.UTF-8", "FETCHMAILHOME="+c.Home)
 	r.Cmd.Dir = c.Home
 	r.Cmd.Stdout, r.Cmd.Stderr = r, r

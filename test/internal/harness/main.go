@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"trivet/internal/testkit/need"
 )
 
 // Binary is the program under test; Main sets it before any test runs.
@@ -57,9 +59,10 @@ func Number(b testing.TB, name string, usual int) int {
 	return n
 }
 
-func FromEnv(name string, usual int) int {
-	if n, err := strconv.Atoi(os.Getenv(name)); err == nil && n > 0 {
-		return n
+// Size returns usual, or long under the targets of test/long.mk.
+func Size(usual, long int) int {
+	if need.IsLong() {
+		return long
 	}
 	return usual
 }

@@ -27,9 +27,6 @@ func NemesisTime(t *testing.T) time.Duration {
 		}
 		return d
 	}
-	if testing.Short() {
-		return 10 * time.Second
-	}
 	return 60 * time.Second
 }
 

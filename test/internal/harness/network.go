@@ -60,7 +60,7 @@ func (w *Network) build() error {
 			"-n "+ns+" link set lo up")
 	}
 	for _, c := range commands {
-		if err := IP(c); err != nil {
+		if err := IP(w.t, c); err != nil {
 			return err
 		}
 	}
@@ -97,7 +97,7 @@ func (w *Network) thin(i int) error { return w.Limit(i, "2mbit") }
 
 // Limit is thin with a rate as tc has it; it replaces the one before.
 func (w *Network) Limit(i int, rate string) error {
-	return Run("tc", "-n", w.Namespace(i), "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16kb", "latency", "1s")
+	return Run(w.t, "tc", "-n", w.Namespace(i), "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16kb", "latency", "1s")
 }
 func (w *Network) Widen(i int) {
 	w.t.Helper()
@@ -106,7 +106,7 @@ func (w *Network) Widen(i int) {
 
 func (w *Network) mustRun(command ...string) {
 	w.t.Helper()
-	if err := Run(command...); err != nil {
+	if err := Run(w.t, command...); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -114,12 +114,15 @@ func (w *Network) mustRun(command ...string) {
 // remove takes down whatever of it was made.
 func (w *Network) remove() {
 	for i := range w.size {
-		_ = IP("netns del " + w.Namespace(i)) // may never have been made
+		_ = IP(w.t, "netns del "+w.Namespace(i)) // may never have been made
 	}
-	_ = IP("netns del " + w.hub())
+	_ = IP(w.t, "netns del "+w.hub())
 }
 
-func IP(command string) error { return Run(append([]string{"ip"}, strings.Fields(command)...)...) }
+// IP runs a command of ip(8).
+func IP(t testing.TB, command string) error {
+	return Run(t, append([]string{"ip"}, strings.Fields(command)...)...)
+}
 
 // Dial connects to an address, in a network namespace when it names one before
 // an exclamation mark.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -71,16 +70,16 @@ service imap {
 			t.Fatal(err)
 		}
 	}
-	if err := exec.Command("chmod", "-R", "a+rwX", dir).Run(); err != nil {
+	if err := need.Command(t, "chmod", "-R", "a+rwX", dir).Run(); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("dovecot", "-F", "-c", path)
+	cmd := need.Command(t, "dovecot", "-F", "-c", path)
 	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = exec.Command("doveadm", "-c", path, "stop").Run()
+		_ = need.Command(t, "doveadm", "-c", path, "stop").Run()
 		_ = cmd.Wait()
 	})
 	for range 200 {
@@ -165,7 +164,7 @@ func CyrusJMAPPeer(t *testing.T) *JMAPPeer {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	run := func(stdin, script string) {
-		cmd := exec.Command("sh", "-ec", script)
+		cmd := need.Command(t, "sh", "-ec", script)
 		cmd.Dir, cmd.Stdin = dir, strings.NewReader(strings.ReplaceAll(stdin, "DIR", dir))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", script, err, out)
@@ -178,7 +177,7 @@ func CyrusJMAPPeer(t *testing.T) *JMAPPeer {
 		mkdir -p conf/db conf/socket conf/proc mail sieve search
 		for user in cyrus ann; do echo secret | /usr/sbin/saslpasswd2 -p -c -f "$PWD/sasldb" -u localhost $user; done
 		chown -R cyrus:mail .`)
-	master := exec.Command(cyrusPrograms+"master", "-C", dir+"/imapd.conf", "-M", dir+"/cyrus.conf", "-p", dir+"/pid")
+	master := need.Command(t, cyrusPrograms+"master", "-C", dir+"/imapd.conf", "-M", dir+"/cyrus.conf", "-p", dir+"/pid")
 	master.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // its shutdown must not reach other servers
 	if err := master.Start(); err != nil {
 		t.Fatal(err)
@@ -236,7 +235,7 @@ func SiteCaddy(t *testing.T, n *Node, root, more string) (string, int) {
 func SiteProgram(t *testing.T, n *Node, address, name string, args ...string) int {
 	t.Helper()
 	need.Program(t, name)
-	cmd := exec.Command(name, args...)
+	cmd := need.Command(t, name, args...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	var log strings.Builder
 	cmd.Stderr = &log

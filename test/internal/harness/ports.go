@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -26,7 +25,7 @@ func FreeAddr(t testing.TB) string {
 		if port >= 21_870 && port < 22_000 { // the stored states of test/compat have these in them
 			continue
 		}
-		if _, taken := chosen.LoadOrStore(port, true); taken {
+		if !reserve(port) {
 			continue
 		}
 		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
@@ -38,8 +37,19 @@ func FreeAddr(t testing.TB) string {
 	return ""
 }
 
-// chosen are the ports that free has given out.
-var chosen sync.Map
+// reserve reports whether no test has had the port yet, in this process or in that of another area.
+// The reservation is an abstract socket, which stays open until the process ends.
+func reserve(port int) bool {
+	socket, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	err = syscall.Bind(socket, &syscall.SockaddrUnix{Name: fmt.Sprint("@trivet-test-", port)})
+	if err != nil {
+		syscall.Close(socket)
+	}
+	return err == nil
+}
 
 func Answers(addr string) bool {
 	c, err := Dial(addr, time.Second)

@@ -3,7 +3,6 @@ package harness
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"os/user"
 	"path/filepath"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
 )
 
 func (p *Postfix) Drain() {
@@ -80,14 +80,14 @@ func RunPostfix(t testing.TB, address, domain, settings, services string) *Postf
 		}
 	}
 	log := &lockedBuffer{}
-	cmd := exec.Command("postfix", "-c", filepath.Join(p.dir, "config"), "start-fg")
+	cmd := need.Command(t, "postfix", "-c", filepath.Join(p.dir, "config"), "start-fg")
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	p.Pid = cmd.Process.Pid
 	t.Cleanup(func() {
-		exec.Command("postfix", "-c", filepath.Join(p.dir, "config"), "stop").Run()
+		need.Command(t, "postfix", "-c", filepath.Join(p.dir, "config"), "stop").Run()
 		cmd.Wait()
 		if t.Failed() {
 			t.Log(log.String())
@@ -107,7 +107,7 @@ func (p *Postfix) Mailbox() string {
 func (p *Postfix) Sendmail(notify string, raw []byte, to ...string) {
 	p.t.Helper()
 	args := append([]string{"-C", filepath.Join(p.dir, "config"), "-f", "root@post.example", "-N", notify, "-V", "theirs-1"}, to...)
-	cmd := exec.Command("/usr/sbin/sendmail", args...)
+	cmd := need.Command(p.t, "/usr/sbin/sendmail", args...)
 	cmd.Stdin = strings.NewReader(strings.ReplaceAll(string(raw), "\r\n", "\n"))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		p.t.Fatalf("sendmail: %v\n%s", err, out)

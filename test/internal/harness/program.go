@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -39,7 +38,7 @@ func NPMPackage(t *testing.T, name string) string {
 	args := []string{"install", "--prefix", fresh, "--ignore-scripts", "--no-audit", "--no-fund"}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	install := exec.CommandContext(ctx, "npm", append(args, strings.Fields(name)...)...)
+	install := need.CommandContext(ctx, t, "npm", append(args, strings.Fields(name)...)...)
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Logf("%v\n%s", err, out)
 		need.Missing(t, name+" from npm", "let npm reach its registry")
@@ -55,8 +54,9 @@ func IsDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-func Run(command ...string) error {
-	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+// Run runs an outside program. Its error includes the output.
+func Run(t testing.TB, command ...string) error {
+	out, err := need.Command(t, command[0], command[1:]...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s: %w: %s", strings.Join(command, " "), err, out)
 	}
@@ -84,8 +84,7 @@ func (b *lockedBuffer) String() string {
 // Tool runs a program and returns what it says on both streams.
 func Tool(t *testing.T, stdin string, name string, args ...string) (string, error) {
 	t.Helper()
-	need.Program(t, name)
-	cmd := exec.CommandContext(t.Context(), name, args...)
+	cmd := need.CommandContext(t.Context(), t, name, args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err

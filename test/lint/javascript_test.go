@@ -1,16 +1,17 @@
-package web
+// Package lint checks the JavaScript of the repository, for `make lint`.
+package lint
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
 
@@ -84,7 +85,7 @@ func newScripts(t *testing.T) (scripts []string) {
 func checkScripts(t *testing.T, dir string, scripts []string) (err error) {
 	tools := filepath.Join(harness.NPMPackage(t, scriptTools), "node_modules", ".bin")
 	run := func(tool string, args ...string) error {
-		cmd := exec.CommandContext(t.Context(), filepath.Join(tools, tool), args...)
+		cmd := need.CommandContext(t.Context(), t, filepath.Join(tools, tool), args...)
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s", tool, err, out)
