@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/sieve"
@@ -13,8 +14,8 @@ import (
 	"trivet/storage/message"
 )
 
-// filtering runs the rules and the script of each receiving account, once for each copy that the
-// account gets, and adds the copies that result.
+// filtering runs the rules and the script of each receiving account, for each copy that the account
+// gets and each address by which it does, and adds the copies that result.
 type filtering struct {
 	*router
 	transaction *Transaction
@@ -41,6 +42,7 @@ func (f *filtering) affordsCopy() bool {
 type filtered struct {
 	marks     []scripts.Mark
 	redirects map[string]bool // by target: whether anybody gets the message
+	edits     int             // copies with an edited header
 	told      bool            // of a failure
 }
 
@@ -79,17 +81,60 @@ func (f *filtering) filterCopy(ctx context.Context, c *messageCopy) (all []scrip
 		if f.accounts[account] == nil {
 			f.accounts[account] = &filtered{}
 		}
-		to := f.recipient(c, account)
-		d, err := f.decide(ctx, in, to)
-		if err == nil {
-			err = f.carryOut(ctx, c, to, &d)
-		}
+		d, err := f.filterFor(ctx, c, in, account)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, d)
 	}
 	return all, nil
+}
+
+// filterFor returns an account's decision for a copy, combined from those for each of its addresses.
+func (f *filtering) filterFor(
+	ctx context.Context, c *messageCopy, in *scripts.Incoming, account int64,
+) (none scripts.Decision, _ error) {
+	to := f.recipient(account)
+	var all []scripts.Decision
+	for _, to.To = range f.addresses(c, account) {
+		d, err := f.decide(ctx, in, to)
+		if err == nil {
+			err = cmp.Or(ctx.Err(), f.carryOut(ctx, c, to, &d))
+		}
+		if err != nil || d.Plan == nil { // only a script can tell the addresses apart
+			return d, err
+		}
+		all = append(all, d)
+	}
+	all, err := f.service.scripts.Merge(ctx, in, to, all)
+	if err != nil {
+		return none, err
+	}
+	for i := range all {
+		if err := f.finish(ctx, c, &all[i]); err != nil {
+			return none, err
+		}
+	}
+	for _, d := range all[1:] {
+		all[0].Join(d)
+	}
+	return all[0], nil
+}
+
+// addresses returns the envelope recipients that lead a copy to an account, or "" if none is known.
+// They are sorted, so that the sender's order does not matter.
+func (f *filtering) addresses(c *messageCopy, account int64) (all []string) {
+	isAccount := func(a storage.Account) bool { return a.ID == account }
+	for i := range f.transaction.recipients {
+		if r := &f.transaction.recipients[i]; c.key == "" && slices.ContainsFunc(r.Target.Accounts, isAccount) {
+			all = append(all, r.Path.String())
+		}
+	}
+	if all == nil {
+		return []string{c.target}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // input returns a copy as it will be stored, apart from signatures.
@@ -113,18 +158,11 @@ func (f *filtering) input(c *messageCopy) sieve.Input {
 	return in
 }
 
-func (f *filtering) recipient(c *messageCopy, account int64) scripts.Recipient {
+func (f *filtering) recipient(account int64) scripts.Recipient {
 	m, v := f.message, f.verdicts[account]
-	to := scripts.Recipient{Account: account, To: c.target, Pending: f.accounts[account].marks,
+	return scripts.Recipient{Account: account, Pending: f.accounts[account].marks,
 		Spam: sieve.Spam{Tested: m.Spam.Field != "", Junk: v.Junk || m.authentication().Quarantine,
 			Probability: v.Probability}}
-	for i := 0; i < len(f.transaction.recipients) && c.key == "" && to.To == ""; i++ {
-		r := &f.transaction.recipients[i]
-		if slices.ContainsFunc(r.Target.Accounts, func(a storage.Account) bool { return a.ID == account }) {
-			to.To = r.Path.String()
-		}
-	}
-	return to
 }
 
 // decide runs an account's filters. A [Store] without scripts can only name one forward.
@@ -144,11 +182,10 @@ func (f *filtering) decide(
 	return d, err
 }
 
-// carryOut adds the copies and responses that a decision asks for. Junk causes none.
+// carryOut adds the redirects and responses that a decision asks for. Junk causes none.
 func (f *filtering) carryOut(
 	ctx context.Context, c *messageCopy, to scripts.Recipient, d *scripts.Decision,
 ) error {
-	state := f.accounts[d.Account]
 	for _, a := range d.Sends {
 		switch {
 		case a.Verb == sieve.Redirect && to.Spam.Junk, a.Verb == sieve.Reject && !f.fetchedBy.IsNull():
@@ -161,6 +198,12 @@ func (f *filtering) carryOut(
 			f.message.addResponse(response{a, d.Account, to.To})
 		}
 	}
+	return nil
+}
+
+// finish records the marks of a script's decision, and adds its edited copy and its notice of failure.
+func (f *filtering) finish(ctx context.Context, c *messageCopy, d *scripts.Decision) error {
+	state := f.accounts[d.Account]
 	if d.Header != nil && !f.affordsCopy() {
 		d.Header = nil
 		d.Fail(&sieve.Error{Script: d.Plan.Script, Line: max(d.Plan.Line, 1),
@@ -182,7 +225,8 @@ func (f *filtering) carryOut(
 
 func (m *Message) addResponse(r response) {
 	if !slices.ContainsFunc(m.responses, func(other response) bool {
-		return other.account == r.account && other.Verb == r.Verb && other.Target == r.Target
+		return other.account == r.account && other.Verb == r.Verb && other.Target == r.Target &&
+			(r.Verb != sieve.Reject || other.to == r.to)
 	}) {
 		m.responses = append(m.responses, r)
 	}
@@ -193,7 +237,10 @@ func (m *Message) addResponse(r response) {
 func (f *filtering) addEdited(c messageCopy, d *scripts.Decision) (err error) {
 	c.accounts, c.external, c.missing, c.submission = []int64{d.Account}, nil, nil, nil
 	c.header, c.decisions, c.sealer = d.Header, []scripts.Decision{*d}, ""
-	c.scripted, c.edit = true, " edited for "+strconv.FormatInt(d.Account, 10)
+	state := f.accounts[d.Account]
+	c.scripted = true
+	c.edit = " edited for " + strconv.FormatInt(d.Account, 10) + strings.Repeat("+", state.edits)
+	state.edits++
 	c.structure, err = f.message.scan(c.header)
 	f.message.copies = append(f.message.copies, c)
 	*d = scripts.Decision{Account: d.Account,

@@ -173,6 +173,65 @@ func TestScriptActions(t *testing.T) {
 	}
 }
 
+func TestScriptsJudgeEachRecipient(t *testing.T) {
+	const (
+		ifOld = `if envelope :detail "to" "old" `
+		ifTag = `if envelope :detail :matches "to" "*" `
+		byTag = ifTag + `{ fileinto :create "${1}"; }`
+	)
+	for name, test := range map[string]struct{ script, to, want string }{
+		"one is discarded":  {ifOld + `{ discard; }`, "ann+old ann", "ann:INBOX"},
+		"all are discarded": {`discard;`, "ann+old ann", ""},
+		"alias":             {`if envelope :localpart "to" "bills" { fileinto "Archive"; }`, "bills ann", "ann:Archive ann:INBOX"},
+		"a folder for each": {byTag, "ann+one ann+two ann+one bob", "ann:one ann:two bob:INBOX"},
+		"the same folder":   {byTag, "ann+one bills+one ann+inbox ann", "ann:INBOX ann:one"},
+		"flags are joined":  {ifTag + `{ addflag "${1}"; }`, "ann+a ann+b", "ann:INBOXa b"},
+		"no duplicate":      {`if duplicate { discard; stop; }` + byTag, "ann+one ann+two", "ann:one ann:two"},
+		"one is rejected":   {ifOld + `{ reject "no"; }`, "ann+old ann", "ann:INBOX cat@far.example"},
+		"reject, discard":   {ifOld + `{ reject "no"; } else { discard; }`, "ann+old ann", "cat@far.example"},
+		"reject, vacation": {ifOld + `{ reject "no"; } else { vacation "away"; }`, "ann+old ann",
+			"ann:INBOX cat@far.example cat@far.example"},
+		"one is redirected": {ifOld + `{ redirect "dan@far.example"; }`, "ann+old ann", "ann:INBOX dan@far.example"},
+		"one redirect":      {`set "d" "dan"; redirect "${d}@far.example";`, "ann+a ann+b", "dan@far.example"},
+		"one reply":         {`vacation "away";`, "ann+a ann+b", "ann:INBOX cat@far.example"},
+		"one fails":         {ifTag + `{ fileinto "${1}"; }`, "ann+Archive ann+gone", "ann:Archive ann:INBOX ann:INBOX"},
+		"one is edited":     {ifOld + `{ addheader "X" "y"; }`, "ann+old ann", "ann:INBOX"},
+		"different edits":   {ifTag + `{ addheader "X" "${1}"; }` + byTag, "ann+a ann+b ann", "ann:INBOX ann:a ann:b"},
+		"over the quota":    {byTag, "ann+a ann+b ann+c ann+d", "ann:INBOX ann:INBOX"},
+	} {
+		for range 2 {
+			t.Run(name+"/"+test.to, func(t *testing.T) {
+				f := newFixture(t)
+				f.Must(storagetest.ErrorOf(f.CreateAlias(t.Context(), "bills@example.org", []string{f.ann.Address})))
+				f.Exec("UPDATE account SET quota_messages = 3")
+				f.service.cfg.Limits.Hourly.Messages = 1
+				f.script(f.ann, test.script)
+				f.receive(arrival{to: test.to})
+				f.want(test.want)
+			})
+			reversed := strings.Fields(test.to)
+			slices.Reverse(reversed)
+			test.to = strings.Join(reversed, " ")
+		}
+	}
+}
+
+func TestRejectionNamesEachRecipient(t *testing.T) {
+	f := newFixture(t)
+	f.script(f.ann, `if envelope :detail :matches "to" "*" { reject "no ${1}"; }`)
+	f.wantText(fmt.Sprint(f.try(arrival{to: "ann+b ann+a"})), "filter: no a")
+	f.receive(arrival{to: "ann+b ann ann+a"})
+	f.want("ann:INBOX cat@far.example")
+	f.wantText(f.queuedText(), "rfc822; ann+a@", "rfc822; ann+b@", "!rfc822; ann@", "no a", "no b")
+}
+
+func TestRulesActOnceForSeveralRecipients(t *testing.T) {
+	f := newFixture(t)
+	f.Must(f.SetFilters(t.Context(), f.ann.ID, []storage.Filter{{Subject: "offer", Flag: true, Forward: "dan@far.example"}}))
+	f.receive(arrival{to: "ann+a ann"})
+	f.want(`ann:INBOX\Flagged dan@far.example`)
+}
+
 func TestFolderNamesOfOtherServers(t *testing.T) {
 	f := newFixture(t)
 	f.script(f.ann, `if header :matches "x" "*" { if mailboxexists "${1}" { fileinto "${1}"; } }`)

@@ -21,9 +21,11 @@ const maxLocalRedirects = 5
 func (f *filtering) carryOutRedirect(
 	ctx context.Context, c *messageCopy, d *scripts.Decision, a sieve.Action,
 ) error {
+	_, repeated := f.accounts[d.Account].redirects[a.Target]
 	switch allowed, err := f.withinHourlyLimit(ctx, d.Account, a); {
 	case err != nil:
 		return err
+	case repeated: // it adds no copy
 	case !allowed:
 		d.Fail(a.Failure("not redirected: you have sent as much as you may in an hour"))
 		return nil

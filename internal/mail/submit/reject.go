@@ -12,6 +12,7 @@ import (
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/sieve"
+	"trivet/storage"
 	"trivet/storage/message"
 )
 
@@ -27,7 +28,7 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 		return refuse(550, 7, 1, "No bounce is sent for an automatic message or to a forged sender")
 	}
 	// Send adds the date, so a retry is recognised as a duplicate.
-	bounce, err := s.bounce(r.Sender, to, header, fmt.Sprintf("%.200s", singleLine(reason))).Bytes()
+	bounce, err := s.bounce(to, header, rejected{r.Sender, fmt.Sprintf("%.200s", singleLine(reason))}).Bytes()
 	if err != nil {
 		return refuse(501, 1, 0, "The bounce cannot be written: "+Printable(err.Error()))
 	}
@@ -41,22 +42,29 @@ func mayBounce(to envelope.Path, header []byte) bool {
 			failedAuthentication.MatchString)
 }
 
-// bounce returns the report, without a date, that recipient has rejected a message.
-func (s *Service) bounce(recipient string, to envelope.Path, header []byte, reason string) *compose.Message {
+// rejected is a recipient that has rejected a message.
+type rejected struct{ address, reason string }
+
+// bounce returns the report, without a date, that recipients have rejected a message. The first of
+// them is its author.
+func (s *Service) bounce(to envelope.Path, header []byte, recipients ...rejected) *compose.Message {
 	quoted := withoutFields(header, func(f message.Field) bool {
 		return matchName(f, singleFields) == ""
 	})
-	status := fmt.Sprintf("Reporting-MTA: dns; %s\n\nFinal-Recipient: rfc822; %s\n"+
-		"Action: failed\nStatus: 5.7.1\n", s.cfg.Hostname, recipient)
+	var texts []string
+	status := "Reporting-MTA: dns; " + s.cfg.Hostname + "\n"
+	for _, r := range recipients {
+		texts = append(texts, "Your message to "+r.address+" was rejected: "+r.reason)
+		status += "\nFinal-Recipient: rfc822; " + r.address + "\nAction: failed\nStatus: 5.7.1\n"
+	}
 	return &compose.Message{
-		From:          compose.Addresses(recipient)[0],
+		From:          compose.Addresses(recipients[0].address)[0],
 		To:            compose.Addresses(to.String()),
 		Subject:       "Your message was rejected",
-		ID:            s.messageID(sha256.Sum256(header), "reject "+recipient),
+		ID:            s.messageID(sha256.Sum256(header), "reject "+recipients[0].address),
 		AutoSubmitted: "auto-replied",
 		Body: compose.Report("delivery-status",
-			compose.Verbatim("text/plain; charset=utf-8", fmt.Appendf(nil,
-				"Your message to %s was rejected: %s", recipient, reason)),
+			compose.Verbatim("text/plain; charset=utf-8", []byte(strings.Join(texts, "\n\n"))),
 			compose.Verbatim("message/delivery-status", []byte(status)),
 			compose.Verbatim("text/rfc822-headers", quoted)),
 	}
@@ -70,12 +78,12 @@ func (m *Message) rejection() (refusal *Error) {
 			return nil
 		}
 		for _, d := range c.decisions {
-			i := slices.IndexFunc(d.Sends, func(a sieve.Action) bool { return a.Verb == sieve.Reject })
-			if i < 0 {
+			reject := d.Rejection()
+			if reject == nil {
 				return nil
 			}
 			refusal = refuse(550, 7, 1,
-				"Rejected by the recipient's filter: "+Printable(singleLine(d.Sends[i].Text)))
+				"Rejected by the recipient's filter: "+Printable(singleLine(reject.Text)))
 		}
 	}
 	return refusal
@@ -84,10 +92,12 @@ func (m *Message) rejection() (refusal *Error) {
 // addBounces adds a bounce for each script that has rejected an accepted message. They are stored with
 // the message, so that none is lost.
 func (t *Transaction) addBounces(ctx context.Context, m *Message) error {
+	done := map[int64]bool{}
 	for _, r := range m.responses {
-		if r.Verb == sieve.Reject &&
+		if r.Verb == sieve.Reject && !done[r.account] &&
 			mayBounce(t.sender.Path, slices.Concat(m.authentication().Field, m.header)) {
-			if err := t.addBounce(ctx, m, r); err != nil {
+			done[r.account] = true
+			if err := t.addBounce(ctx, m, r.account); err != nil {
 				return Temporary(err)
 			}
 		}
@@ -95,9 +105,9 @@ func (t *Transaction) addBounces(ctx context.Context, m *Message) error {
 	return nil
 }
 
-func (t *Transaction) addBounce(ctx context.Context, m *Message, r response) error {
+func (t *Transaction) addBounce(ctx context.Context, m *Message, id int64) error {
 	s := t.service
-	account, err := s.cfg.Store.Account(ctx, r.account)
+	account, err := s.cfg.Store.Account(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -105,13 +115,31 @@ func (t *Transaction) addBounce(ctx context.Context, m *Message, r response) err
 	if err != nil || c.isEmpty() {
 		return err
 	}
-	if !strings.Contains(r.to, "@") { // unknown, or a bare <postmaster>
-		r.to = account.Address
-	}
-	bounce := s.bounce(r.to, t.sender.Path, m.header, fmt.Sprintf("%.2000s", r.Text))
+	bounce := s.bounce(t.sender.Path, m.header, m.rejectedBy(account)...)
 	bounce.Date = m.received
 	c.key, c.scripted = "reject "+account.Address, true
 	c.notice, err = s.signed(ctx, bounce)
 	m.copies = append(m.copies, c)
 	return err
+}
+
+// rejectedBy returns the recipients for which an account's script has rejected the message.
+func (m *Message) rejectedBy(account storage.Account) (all []rejected) {
+	for _, r := range m.responses {
+		if r.Verb != sieve.Reject || r.account != account.ID {
+			continue
+		}
+		if !strings.Contains(r.to, "@") { // unknown, or a bare <postmaster>
+			r.to = account.Address
+		}
+		all = append(all, rejected{r.to, fmt.Sprintf("%.2000s", r.Text)})
+	}
+	return all
+}
+
+// rejects reports whether an account's script has rejected the message for a recipient.
+func (m *Message) rejects(account int64, to envelope.Path) bool {
+	return slices.ContainsFunc(m.responses, func(r response) bool {
+		return r.Verb == sieve.Reject && r.account == account && r.to == to.String()
+	})
 }

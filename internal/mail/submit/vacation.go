@@ -44,16 +44,15 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 		}
 	}
 	for _, response := range m.responses { // a script's answer replaces the account's reply
-		switch response.Verb {
-		case sieve.Vacation:
+		if response.Verb == sieve.Vacation {
 			reply(response.account, func(r *autoReply) error { return r.sendForScript(ctx, response) })
-		case sieve.Reject:
-			done[response.account] = true
 		}
 	}
 	for _, r := range t.recipients {
 		for _, account := range r.Target.Away {
-			reply(account, func(r *autoReply) error { return r.sendForAccount(ctx) })
+			if !m.rejects(account, r.Path) {
+				reply(account, func(r *autoReply) error { return r.sendForAccount(ctx) })
+			}
 		}
 	}
 }

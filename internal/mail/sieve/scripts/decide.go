@@ -62,6 +62,16 @@ type Decision struct {
 	Failure *sieve.Error // to be reported to the owner
 }
 
+// Rejection returns the action that rejects the message, or nil.
+func (d *Decision) Rejection() *sieve.Action {
+	if i := slices.IndexFunc(d.Sends, isReject); i >= 0 {
+		return &d.Sends[i]
+	}
+	return nil
+}
+
+func isReject(a sieve.Action) bool { return a.Verb == sieve.Reject }
+
 // Keep stores the message in the default mailbox, unless the decision stores it anyway. The caller
 // of Decide uses it when it does not carry out a redirect or a reject.
 func (d *Decision) Keep() {
@@ -76,7 +86,8 @@ func (d *Decision) defaultCopy() Copy {
 
 // Fail records the first failure of the script, and makes sure that the message is stored.
 func (d *Decision) Fail(failure *sieve.Error) {
-	if d.Keep(); d.Failure != nil {
+	d.Keep()
+	if d.Failure != nil {
 		return
 	}
 	if p := d.Plan; p != nil {

@@ -3,12 +3,10 @@ package scripts
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"strings"
 
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/sieve"
-	"trivet/storage/mailbox"
 )
 
 // causes lists the verbs that can explain a delivery in its trace, the most telling first.
@@ -55,10 +53,7 @@ func (a *account) resolve(d *Decision, o sieve.Outcome, in sieve.Input) error {
 	if firstFailure != nil {
 		d.Fail(firstFailure)
 	}
-	if len(d.Plan.Copies) < 2 {
-		return nil
-	}
-	return a.mergeCopies(d.Plan, in)
+	return a.mergeCopies(in, d.Plan)
 }
 
 // scriptFailure separates a failure of the script from other errors.
@@ -106,32 +101,4 @@ func (a *account) fileInto(d *Decision, action *sieve.Action) error {
 	}
 	d.Plan.Copies = append(d.Plan.Copies, c)
 	return nil
-}
-
-// mergeCopies leaves one copy for each mailbox (RFC 5228 section 2.10.3), and checks that they fit.
-func (a *account) mergeCopies(p *Plan, in sieve.Input) error {
-	var junk sieve.Mailbox
-	if in.Spam.Junk {
-		junk.Use = string(mailbox.UseJunk)
-	}
-	standard, err := a.folder(junk, sieve.Mailbox{Name: mailbox.Inbox})
-	var merged []Copy
-	for _, c := range p.Copies {
-		i := slices.IndexFunc(merged, func(m Copy) bool {
-			return m.Create == c.Create && cmp.Or(m.Mailbox, standard.id) == cmp.Or(c.Mailbox, standard.id)
-		})
-		if i < 0 {
-			merged = append(merged, c)
-		} else {
-			merged[i] = merged[i].withFlags(c.Flags.Names(strings.Fields(c.Keywords)))
-		}
-	}
-	if p.Copies = merged; len(merged) == 1 || err != nil {
-		return err
-	}
-	if fits, err := a.fits(len(merged), in.Message.Size); fits || err != nil {
-		return err
-	}
-	return &sieve.Error{Script: p.Script, Line: p.Line,
-		Text: "the quota does not allow several copies of the message; delete some mail"}
 }
