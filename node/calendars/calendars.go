@@ -76,6 +76,7 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 // reminders.
 func (p *Part) Run(ctx context.Context) {
 	remind := func(ctx context.Context) error { return p.Service.Remind(ctx, p.cfg.Remind) }
+	repair := func(ctx context.Context) error { return repairCards(ctx, p.Store, p.Service) }
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() { clock.Every(ctx, time.Second, p.watchQuorum) })
@@ -86,6 +87,7 @@ func (p *Part) Run(ctx context.Context) {
 	loops.Go(func() {
 		clock.Every(ctx, refreshInterval, p.asLeader("fetch subscriptions", p.Service.RefreshStale))
 	})
+	loops.Go(func() { clock.Every(ctx, remindInterval, p.asLeader("repair contacts", repair)) })
 	for takeMail := p.asLeader("read invitations", p.Service.TakeMail); ; takeMail(ctx) {
 		select {
 		case <-ctx.Done():

@@ -36,37 +36,45 @@ func Decode(vcard *contacts.Card) Object {
 	return d.card
 }
 
+// part identifies the data of one line: a property of the Card, and a key if the property takes
+// several lines. The keys of the name are FN and N.
+type part struct{ property, key string }
+
 type decoder struct {
 	card    Object
-	sources map[*line]string // the Card's property that each line went into
+	sources map[*line]part // where each line went
 	patches []patch
 
 	uid    string
 	labels map[string]*line // the unused X-ABLABEL of each group
-	taken  map[string]bool  // the values of PROP-ID
+	taken  map[part]bool    // the values of PROP-ID
 	counts map[string]int   // the last generated key of each map
 	seen   map[string]bool  // the names of earlier lines
 }
 
 // decodeLines converts a vCard, but leaves its JSPROP lines unapplied.
 func decodeLines(vcard *contacts.Card) *decoder {
-	d := &decoder{card: Object{"@type": "Card", "version": "1.0"}, sources: map[*line]string{},
-		uid: vcard.Text("UID"), labels: map[string]*line{}, taken: map[string]bool{},
+	d := &decoder{card: Object{"@type": "Card", "version": "1.0"}, sources: map[*line]part{},
+		uid: vcard.Text("UID"), labels: map[string]*line{}, taken: map[part]bool{},
 		counts: map[string]int{}, seen: map[string]bool{}}
 	for _, l := range vcard.Properties {
-		if d.taken[l.Param("PROP-ID")] = true; l.Name == "X-ABLABEL" && l.Group != "" {
+		if r, found := entryRuleFor(l); found {
+			d.taken[part{r.property, l.Param("PROP-ID")}] = true
+		}
+		if l.Name == "X-ABLABEL" && l.Group != "" {
 			d.labels[strings.ToLower(l.Group)] = l
 		}
 	}
 	for i, l := range convert(vcard.Clone().Properties, contacts.Version4) {
-		if property := d.decode(l); property != "" {
-			d.sources[vcard.Properties[i]] = property
+		if p := d.decode(l); p.property != "" {
+			d.sources[vcard.Properties[i]] = p
 		}
 		d.seen[l.Name] = true
 	}
 	for _, l := range vcard.Properties {
-		if d.sources[l] == "" && l.Name != "VERSION" {
-			d.sources[l], d.card["vCardProps"] = "vCardProps", append(list(d.card["vCardProps"]), toJCard(l))
+		if d.sources[l].property == "" && l.Name != "VERSION" {
+			d.sources[l] = part{property: "vCardProps"}
+			d.card["vCardProps"] = append(list(d.card["vCardProps"]), toJCard(l))
 		}
 	}
 	if len(object(d.card["name"])) == 0 {
@@ -81,79 +89,90 @@ func convert(lines []*line, version string) []*line {
 	return lines
 }
 
-// decode adds a line to the card and returns the property that has it, or "".
-func (d *decoder) decode(l *line) string {
+// decode adds a line to the card and returns its part, or the zero value.
+func (d *decoder) decode(l *line) part {
 	first := !d.seen[l.Name]
 	switch {
 	case l.Name == "JSPROP":
 		return d.decodePatch(l)
 	case l.Name == "N" && first && decodeName(l, child(d.card, "name")):
-		return "name"
+		return part{"name", l.Name}
 	case l.Name == "FN" && first:
 		if l.Text() != "" {
 			child(d.card, "name")["full"] = l.Text()
 		}
-		return "name"
+		return part{"name", l.Name}
 	case l.Text() == "":
-		return ""
+		return part{}
 	}
 	for _, r := range scalarRules {
 		if r.name == l.Name && first && r.decode(l.Text()) != "" {
 			d.card[r.property] = r.decode(l.Text())
-			return r.property
+			return part{property: r.property}
 		}
 	}
-	if i := slices.IndexFunc(entryRules, func(r entryRule) bool { return r.name == l.Name }); i >= 0 {
-		return d.decodeEntry(entryRules[i], l)
+	if r, found := entryRuleFor(l); found {
+		return d.decodeEntry(r, l)
 	}
 	return d.decodeKey(l)
 }
 
 // decodeKey converts the lines whose values become the keys of a map.
-func (d *decoder) decodeKey(l *line) string {
+func (d *decoder) decodeKey(l *line) part {
 	switch l.Name {
 	case "CATEGORIES":
 		for _, keyword := range l.Split(',') {
 			child(d.card, "keywords")[keyword] = true
 		}
-		return "keywords"
+		return part{property: "keywords"}
 	case "MEMBER":
 		uid := l.Text()
 		if !strings.HasPrefix(d.uid, uuidPrefix) { // Apple's UIDs lack the prefix that members have
 			uid = strings.TrimPrefix(uid, uuidPrefix)
 		}
 		child(d.card, "members")[uid] = true
-		return "members"
+		return part{"members", uid}
 	case "RELATED":
 		related := child(child(d.card, "relatedTo"), l.Text())
 		for _, relation := range contacts.Types(l) {
 			child(related, "relation")[relation] = true
 		}
-		return "relatedTo"
+		return part{"relatedTo", l.Text()}
 	}
-	return ""
+	return part{}
 }
 
-func (d *decoder) decodeEntry(r entryRule, l *line) string {
+func (d *decoder) decodeEntry(r entryRule, l *line) part {
 	entry := Object{}
 	if !r.decode(l, entry) {
-		return ""
+		return part{}
 	}
 	if r.kind != "" {
 		entry["kind"] = r.kind
 	}
+	p := d.newEntry(r.property, l.Param("PROP-ID"))
 	if group := strings.ToLower(l.Group); d.labels[group].Text() != "" && r.allows("label") {
-		entry["label"], d.sources[d.labels[group]] = d.labels[group].Text(), r.property
-		if delete(d.labels, group); strings.HasPrefix(group, labelGroup) {
+		entry["label"] = d.labels[group].Text()
+		d.sources[d.labels[group]] = p
+		delete(d.labels, group)
+		if strings.HasPrefix(group, labelGroup) {
 			l.Group = ""
 		}
 	}
-	entries, key := child(d.card, r.property), l.Param("PROP-ID")
-	for free := idSyntax.MatchString(key) && entries[key] == nil; !free; free = !d.taken[key] {
-		d.counts[r.property]++
-		key = "k" + strconv.Itoa(d.counts[r.property])
-	}
 	r.decodeParameters(l, entry)
-	entries[key] = entry
-	return r.property
+	child(d.card, r.property)[p.key] = entry
+	return p
+}
+
+// newEntry chooses the key of an entry: its PROP-ID if possible, or the next free one of its map.
+func (d *decoder) newEntry(property, id string) part {
+	if idSyntax.MatchString(id) && object(d.card[property])[id] == nil {
+		return part{property, id}
+	}
+	for {
+		d.counts[property]++
+		if p := (part{property, "k" + strconv.Itoa(d.counts[property])}); !d.taken[p] {
+			return p
+		}
+	}
 }

@@ -2,6 +2,7 @@ package jscontact
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"trivet/format/contentline"
@@ -58,6 +59,32 @@ var entryRules = []entryRule{
 	{"EXPERTISE", "personalInfo", "expertise", textIn("value"), "label"},
 	{"HOBBY", "personalInfo", "hobby", textIn("value"), "label"},
 	{"INTEREST", "personalInfo", "interest", textIn("value"), "label"},
+}
+
+func entryRuleFor(l *line) (entryRule, bool) {
+	for _, r := range entryRules {
+		if r.name == l.Name {
+			return r, true
+		}
+	}
+	return entryRule{}, false
+}
+
+// hasEntries reports whether a property is a map that entryRules convert.
+func hasEntries(property string) bool {
+	return slices.ContainsFunc(entryRules, func(r entryRule) bool { return r.property == property })
+}
+
+// entryLine returns the line for an entry, without its key and label, or nil if it has none.
+func entryLine(property string, entry Object) *line {
+	for _, r := range entryRules {
+		l := &line{Name: r.name}
+		if r.property == property && cmp.Or(text(entry["kind"]), r.kind) == r.kind && r.encode(entry, l) {
+			r.encodeParameters(entry, l)
+			return l
+		}
+	}
+	return nil
 }
 
 func (r entryRule) allows(property string) bool {

@@ -105,11 +105,35 @@ func TestEditKeepsOtherLines(t *testing.T) {
 	delete(child(card, "emails"), "k1")
 	from, to := strings.Index(phoneCard, "item1"), strings.Index(phoneCard, "TEL")
 	equal(t, roundTrip(t, card, previous),
-		phoneCard[:from]+"EMAIL;TYPE=work;PROP-ID=k2:lee@example.org\n"+phoneCard[to:])
+		phoneCard[:from]+"EMAIL;TYPE=WORK;PROP-ID=k2:lee@example.org\n"+phoneCard[to:])
 
 	damaged := parse(t, strings.Replace(phoneCard, "ORG:", "no line\nORG:", 1))
 	if _, err := Encode(card, damaged); !errors.Is(err, ErrLossy) {
 		t.Errorf("an unreadable line was dropped: %v", err)
+	}
+}
+
+func TestEditChangesOnlyItsOwnLines(t *testing.T) {
+	vcard := strings.Replace(phoneCard, "REV:", "TEL;TYPE=FAX:2\nNOTE:door code\nRELATED;X-A=b:urn:a\nREV:", 1)
+	vcard = strings.Replace(vcard, "Ann;;Dr.", "Ann;Bo,Cy;Dr.", 1)
+	for _, edit := range []struct {
+		path     string
+		value    any
+		from, to string
+	}{
+		{"emails/k2/address", "new@example.org", "TYPE=WORK:lee@", "TYPE=work;PROP-ID=k2:new@"},
+		{"notes/k1/note", "none", "NOTE:door code", "NOTE;PROP-ID=k1:none"},
+		{"phones/k3", Object{"number": "3"}, "END:", "TEL;PROP-ID=k3:3\nEND:"},
+		{"phones/k2", nil, "TEL;TYPE=FAX:2\n", ""},
+		{"notes", nil, "NOTE;PROP-ID=k1:none\n", ""},
+		{"name/full", "Annie", "FN:Ann Lee", "FN:Annie"},
+		{"relatedTo/urn:b", Object{}, "END:", "RELATED:urn:b\nEND:"},
+	} {
+		previous := parse(t, vcard)
+		card := Decode(previous)
+		patch{path: edit.path, value: edit.value}.apply(card)
+		vcard = strings.Replace(vcard, edit.from, edit.to, 1)
+		equal(t, roundTrip(t, card, previous), vcard)
 	}
 }
 

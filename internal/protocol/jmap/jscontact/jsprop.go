@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -32,19 +31,19 @@ type patch struct {
 	value      any
 }
 
-func (d *decoder) decodePatch(l *line) string {
+func (d *decoder) decodePatch(l *line) part {
 	p := patch{path: strings.TrimPrefix(l.Param("JSPTR"), "/"), base: l.Param(baseParameter)}
 	if p.path == "" || json.Unmarshal([]byte(l.Text()), &p.value) != nil {
-		return ""
+		return part{}
 	}
 	d.patches = append(d.patches, p)
-	return patchSource
+	return part{patchSource, p.path}
 }
 
-// applyPatches applies the first patch for each path.
+// applyPatches applies the first patch for each path, unless it is one of [decoder.copies].
 func (d *decoder) applyPatches() {
 	const maxDepth = 8 // with distinct paths, this bounds how often a value is digested
-	done := map[string]bool{}
+	done := d.copies()
 	for _, p := range d.patches {
 		if !done[p.path] && strings.Count(p.path, "/") < maxDepth {
 			p.apply(d.card)
@@ -85,8 +84,7 @@ func patchLines(prefix string, have, want Object) (lines []*line) {
 	maps.Copy(both, have)
 	for _, name := range keys(both) {
 		path, from, to := prefix+escapeToken(name), have[name], want[name]
-		newMap := prefix == "" && from == nil &&
-			slices.ContainsFunc(entryRules, func(r entryRule) bool { return r.property == name })
+		newMap := prefix == "" && from == nil && hasEntries(name)
 		switch {
 		case reflect.DeepEqual(from, to):
 		case divisible(to) && (divisible(from) || newMap):
