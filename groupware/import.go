@@ -77,6 +77,7 @@ func (in *importer) flush() error {
 				return err
 			case old.ID == 0:
 				counted.count(&counted.Added)
+				in.added[placedUID{in.into.ID, strings.Clone(o.UID)}] = true
 				t.add(newSlot(in.into), o.Data, o.Summary, false)
 			case in.into.Conceals(old):
 				counted.Skip(o.what, "a private event has the same UID")
@@ -197,22 +198,30 @@ func (u *User) Restore(
 func (u *User) Named(
 	ctx context.Context, kind collection.Kind, properties map[string]string,
 ) (Collection, error) {
-	return u.findOrCreate(ctx, func(c Collection) bool {
-		return c.Name() == properties[collection.PropertyName] && !c.Subscribed
-	}, collection.Creation{Kind: kind, Properties: properties})
+	return u.findOrCreate(ctx, hasName(properties[collection.PropertyName]),
+		collection.Creation{Kind: kind, Properties: properties})
+}
+
+func hasName(name string) func(Collection) bool {
+	return func(c Collection) bool { return c.Name() == name && !c.Subscribed }
 }
 
 func (u *User) findOrCreate(
 	ctx context.Context, fits func(Collection) bool, wanted collection.Creation,
 ) (Collection, error) {
-	all, err := u.Collections(ctx)
-	if err != nil {
-		return Collection{}, err
-	}
-	for _, c := range all {
-		if c.Access == collection.Own && c.Kind == wanted.Kind && fits(c) {
-			return c, nil
-		}
+	if c, err := u.findOwn(ctx, wanted.Kind, fits); err != nil || c.ID != 0 {
+		return c, err
 	}
 	return u.create(ctx, wanted)
+}
+
+// findOwn returns the first of the user's own collections that fits, or the zero value.
+func (u *User) findOwn(ctx context.Context, kind collection.Kind, fits func(Collection) bool) (Collection, error) {
+	all, err := u.Collections(ctx)
+	for _, c := range all {
+		if c.Access == collection.Own && c.Kind == kind && fits(c) {
+			return c, err
+		}
+	}
+	return Collection{}, err
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"trivet/format/calendar"
@@ -88,25 +89,34 @@ func (f *fileImport) membersOf(file io.Reader) (members []*zip.File, _ error) {
 	return members, nil
 }
 
-// calendarFor returns the collection into which a file is imported. Calendars with the same name
-// stay separate, but single-event files with the same calendar name share one.
-func (f *fileImport) calendarFor(file *calendar.Calendar) (Collection, error) {
+// calendarFor returns the collection for a file's items, and the items that remain to be imported.
+// Calendars with the same name stay separate, but single-event files with the same calendar name
+// share one.
+func (f *fileImport) calendarFor(file *calendar.Calendar, items []item, single bool) (Collection, []item, error) {
 	name := title(file.Text("X-WR-CALNAME"))
 	if f.member == "" || checkName(name) != nil {
-		return f.into, nil
+		return f.into, items, nil
 	}
-	into, err := f.into, error(nil)
-	isWhole := len(eventsOf(file)) != 1 || strings.HasPrefix(path.Base(f.member), name)
+	into := f.into
+	isWhole := !single || strings.HasPrefix(path.Base(f.member), name)
 	if f.names != nil {
 		if isWhole {
 			name = f.names.Unique(name)
 		}
-		into, err = f.user.Named(f.ctx, f.into.Kind, propertiesOf(file, name))
+		rest, err := f.claimItems(name, items)
+		belongs := func(it item) bool { return it.Main().Kind == Component(into.Kind) }
+		if err != nil || len(rest) < len(items) && !slices.ContainsFunc(rest, belongs) {
+			return into, rest, err // the named calendar would stay empty
+		}
+		items = rest
+		if into, err = f.user.Named(f.ctx, into.Kind, propertiesOf(file, name)); err != nil {
+			return into, nil, err
+		}
 	}
-	if err == nil && isWhole {
+	if isWhole {
 		f.Note(f.member, fmt.Sprintf("imported into %q", into.Name()))
 	}
-	return into, err
+	return into, items, nil
 }
 
 func propertiesOf(file *calendar.Calendar, name string) map[string]string {

@@ -16,17 +16,32 @@ import (
 // answerMethods lists the iTIP methods whose messages refer to an event without describing it.
 var answerMethods = []string{"REPLY", "REFRESH", "COUNTER", "DECLINECOUNTER"}
 
-// importCalendar saves each item of a file in a collection of its kind.
-func (in *importer) importCalendar(u *User, file *calendar.Calendar) error {
-	objects := in.objectsOf(file)
+// item is an event, task or journal entry of a file, with its overrides.
+type item struct {
+	*calendar.Calendar
+	formerUID string // see [formerUIDs]; empty if an item of the file has it
+}
+
+func (f *fileImport) importCalendar(file *calendar.Calendar) error {
+	single := len(eventsOf(file)) == 1
+	items := f.objectsOf(file)
 	if method := file.Method(); slices.Contains(answerMethods, method) {
-		for _, object := range objects {
-			in.Skip(nameOf(object.Main().Component),
+		for _, it := range items {
+			f.Skip(nameOf(it.Main().Component),
 				"it is an answer to an invitation (METHOD:"+method+"), not the event")
 		}
 		return nil
 	}
-	byKind := map[string][]*calendar.Calendar{}
+	into, items, err := f.calendarFor(file, items, single)
+	if err != nil {
+		return err
+	}
+	return f.user.service.newImporter(f.ctx, into, &f.Imported).addByKind(f.user, items)
+}
+
+// addByKind saves each item in a collection of its kind.
+func (in *importer) addByKind(u *User, objects []item) error {
+	byKind := map[string][]item{}
 	for _, object := range objects {
 		kind := object.Main().Kind
 		if slices.Contains(Components(in.into), kind) {
@@ -68,8 +83,11 @@ func homeOf(ctx context.Context, u *User, component string) (Collection, error) 
 			collection.PropertyName: "Journal", collection.PropertyComponents: component}})
 }
 
-func (in *importer) addObjects(objects []*calendar.Calendar) error {
+func (in *importer) addObjects(objects []item) error {
 	for _, object := range objects {
+		if err := in.restoreUID(object); err != nil {
+			return err
+		}
 		if err := in.add(nameOf(object.Main().Component), object.Bytes()); err != nil {
 			return err
 		}
@@ -82,7 +100,8 @@ func nameOf(e *contentline.Component) string {
 }
 
 // objectsOf splits a file into objects and reports any content that is not imported.
-func (r *Imported) objectsOf(file *calendar.Calendar) []*calendar.Calendar {
+func (r *Imported) objectsOf(file *calendar.Calendar) (objects []item) {
+	former := formerUIDs(file)
 	for _, name := range file.PinZones() {
 		r.warn(name, "this X-WR-TIMEZONE is unknown, so times without a zone stay local times")
 	}
@@ -107,14 +126,18 @@ func (r *Imported) objectsOf(file *calendar.Calendar) []*calendar.Calendar {
 	for _, e := range eventsOf(file) {
 		before[e.Text("UID")] = append(before[e.Text("UID")], e)
 	}
-	objects := file.Split()
-	for _, object := range objects {
+	for _, object := range file.Split() {
 		main := object.Main()
 		if n := len(before[main.Text("UID")]) - len(eventsOf(object)); n > 0 {
 			r.warn(nameOf(main.Component), fmt.Sprintf("the file repeats %d of its changed "+
 				"instances; the latest revision of each was taken", n))
 		}
 		r.reportGuesses(object)
+		it := item{Calendar: object}
+		if uid := former[main.Component]; before[uid] == nil {
+			it.formerUID = uid
+		}
+		objects = append(objects, it)
 	}
 	return objects
 }

@@ -104,11 +104,7 @@ func (f *fileImport) importFile(file io.Reader) error {
 	if err != nil {
 		return unreadableError{err}
 	}
-	into, err := f.calendarFor(c)
-	if err != nil {
-		return err
-	}
-	return s.newImporter(f.ctx, into, &f.Imported).importCalendar(f.user, c)
+	return f.importCalendar(c)
 }
 
 func (f *fileImport) importCards(in *importer, file io.Reader) error {

@@ -149,6 +149,57 @@ func TestImportOfSeveralCalendars(t *testing.T) {
 	}
 }
 
+// The release 42b56b6 put a whole archive into the default calendar, and chose other UIDs.
+func TestImportRecognisesAnEarlierImport(t *testing.T) {
+	const (
+		party = "UID:p SUMMARY:Party DTSTART:20300108"
+		other = "UID:p SUMMARY:Other DTSTART:20300109"
+		trip  = "UID:t SUMMARY:Trip DTSTART:20300110"
+		noUID = "SUMMARY:Talk DTSTART:20300107T190000"
+		work  = "X-WR-CALNAME:Work"
+	)
+	for name, c := range map[string]struct {
+		stored       string
+		files        []string
+		counts, want string
+	}{
+		"unchanged": {party, []string{ics(work, party)}, "0 0 1 0 0", "[Calendar: 0108T00 Party]"},
+		"changed and new": {party, []string{ics(work, other+" SEQUENCE:1", trip)}, "1 1 0 0 0",
+			"[Calendar: 0109T00 Other Work: 0110T00 Trip]"},
+		"in two calendars": {party, []string{ics(work, party), ics(work, party)}, "0 0 2 0 0",
+			"[Calendar: 0108T00 Party]"},
+		"another event with its UID": {party, []string{ics(work, other)}, "1 0 0 0 0",
+			"[Calendar: 0108T00 Party Work: 0109T00 Other]"},
+		"added by the same import": {trip, []string{ics("", party), ics(work, party)}, "2 0 0 0 0",
+			"[Calendar: 0108T00 Party, 0110T00 Trip Work: 0108T00 Party]"},
+		"a shared UID": {party, []string{ics("", other, party)}, "1 0 1 0 0",
+			"[Calendar: 0108T00 Party, 0109T00 Other]"},
+		"no UID and no zone": {noUID, []string{ics(work+" X-WR-TIMEZONE:Europe/Berlin", noUID)}, "0 1 0 0 0",
+			"[Calendar: 0107T18 Talk]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.imports(f.calendar, ics("", c.stored), "1 0 0 0 0")
+			var members, got []string
+			for i, file := range c.files {
+				members = append(members, fmt.Sprintf("Work%d.ics", i), file)
+			}
+			r := f.imports(f.calendar, zipOf(f, members...), c.counts)
+			f.imports(f.calendar, zipOf(f, members...), fmt.Sprint(0, 0, r.Found, 0, 0))
+			all, err := f.ann.Collections(f.ctx)
+			f.Must(err)
+			for _, c := range all {
+				if c.Kind == collection.Events {
+					got = append(got, c.Name()+": "+f.agenda(c.ID))
+				}
+			}
+			if fmt.Sprint(got) != c.want {
+				t.Errorf("got %v, want %s", got, c.want)
+			}
+		})
+	}
+}
+
 func TestImportNamesWhatAnEventLoses(t *testing.T) {
 	f := newFixture(t)
 	for lines, want := range map[string]string{

@@ -22,6 +22,13 @@ type Imported struct {
 
 	firstFailure string
 	uids         map[int64]map[string]bool // UIDs seen so far, by collection
+	added        map[placedUID]bool        // the objects that this import has created
+}
+
+// placedUID identifies an object.
+type placedUID struct {
+	collection int64
+	uid        string
 }
 
 // Saved returns the number of items written.
@@ -74,6 +81,7 @@ func list(lines []string, line string) []string {
 func (r *Imported) seen(collection int64) map[string]bool {
 	if r.uids == nil {
 		r.uids = map[int64]map[string]bool{}
+		r.added = map[placedUID]bool{}
 	}
 	if r.uids[collection] == nil {
 		r.uids[collection] = map[string]bool{}

@@ -161,7 +161,7 @@ func (s *Service) mirror(ctx context.Context, c Collection, feed *calendar.Calen
 	}
 	in := s.newImporter(ctx, c, &Imported{})
 	events := slices.DeleteFunc(in.objectsOf(feed),
-		func(c *calendar.Calendar) bool { return c.Main().Kind != calendar.KindEvent })
+		func(it item) bool { return it.Main().Kind != calendar.KindEvent })
 	if err := in.addObjects(events); err != nil {
 		return err
 	}

@@ -106,11 +106,19 @@ func (p *pull) collections(at *url.URL, depth string) ([]entry, error) {
 		func(e entry) bool { return e.properties.Find("D:resourcetype", p.collection) == nil }), err
 }
 
+// destination describes where the objects of a remote collection go.
+type destination struct {
+	properties map[string]string
+	remoteName string // differs from the name in properties if another collection has it too
+	only       bool   // the server has no other collection
+}
+
 // copy imports one collection. If the server refuses to list it, it is skipped.
 func (p *pull) copy(from entry, only bool) error {
 	properties := p.propertiesOf(from)
-	name := p.names.Unique(properties[collection.PropertyName])
-	if name != properties[collection.PropertyName] {
+	to := destination{properties, properties[collection.PropertyName], only}
+	name := p.names.Unique(to.remoteName)
+	if name != to.remoteName {
 		p.result.Note(from.url.Path, fmt.Sprintf("duplicate name; imported as %q", name))
 		properties[collection.PropertyName] = name
 	}
@@ -126,18 +134,18 @@ func (p *pull) copy(from entry, only bool) error {
 	}
 	for some := range slices.Chunk(members, objectsAtOnce) {
 		if err == nil {
-			err = p.copyMembers(from.url, some, properties, only)
+			err = p.copyMembers(from.url, some, to)
 		}
 	}
 	return err
 }
 
 // copyMembers imports a batch of objects. If the batch request fails, it retries them one by one.
-func (p *pull) copyMembers(at *url.URL, some []entry, properties map[string]string, only bool) error {
+func (p *pull) copyMembers(at *url.URL, some []entry, to destination) error {
 	byKind, err := p.fetch(at, some)
 	if !errors.Is(err, errAnswer) {
 		for kind, objects := range byKind {
-			err = cmp.Or(err, p.save(properties, only, kind, objects))
+			err = cmp.Or(err, p.save(to, kind, objects))
 		}
 		return err
 	}
@@ -146,7 +154,7 @@ func (p *pull) copyMembers(at *url.URL, some []entry, properties map[string]stri
 		return nil
 	}
 	for one := range slices.Chunk(some, 1) {
-		if err := p.copyMembers(at, one, properties, only); err != nil {
+		if err := p.copyMembers(at, one, to); err != nil {
 			return err
 		}
 	}
@@ -183,12 +191,15 @@ func (p *pull) fetch(at *url.URL, members []entry) (map[collection.Kind][]groupw
 	return byKind, nil
 }
 
-func (p *pull) save(
-	properties map[string]string, only bool, kind collection.Kind, objects []groupware.Object,
-) error {
+func (p *pull) save(to destination, kind collection.Kind, objects []groupware.Object) error {
+	name := to.properties[collection.PropertyName]
+	objects, err := p.user.ImportMerged(p.ctx, kind, name, to.remoteName, objects, &p.result)
+	if err != nil || len(objects) == 0 {
+		return err
+	}
 	into, err := p.user.Default(p.ctx, kind)
-	if !only || kind != collection.Cards {
-		into, err = p.user.Named(p.ctx, kind, properties)
+	if !to.only || kind != collection.Cards {
+		into, err = p.user.Named(p.ctx, kind, to.properties)
 	}
 	if err != nil {
 		return err

@@ -101,3 +101,21 @@ func TestBalanceOfAPull(t *testing.T) {
 		}
 	}
 }
+
+// The release 42b56b6 merged collections of the same name.
+func TestPullRecognisesMergedCollections(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	service := groupware.New(groupware.Config{Store: f.Store, Now: f.Clock.Now,
+		Logger: slog.New(slog.DiscardHandler)})
+	user := service.For(f.AddAccount("ann@example.org"))
+	pull := func(s source, added int) {
+		server := httptest.NewServer(s)
+		defer server.Close()
+		r, err := CalDAV.Pull(t.Context(), server.Client().Transport, Source{URL: server.URL + "/"}, user)
+		if err != nil || r.Added != added || r.Failed != 0 {
+			t.Errorf("%v: %+v, %v; want %d added", s, r, err, added)
+		}
+	}
+	pull(source{{"a", "b"}}, 2)
+	pull(source{{"a"}, {"b", "c"}}, 1)
+}
