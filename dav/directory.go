@@ -19,11 +19,10 @@ func (r *request) directory(home resource) (found []resource, err error) {
 	return []resource{res}, err
 }
 
-// addDirectory adds the directory's properties. It has no sync token, because no history of it is
-// kept. Clients compare the ctag and the ETags instead.
+// addDirectory adds the directory's properties.
 func addDirectory(p properties, c groupware.Collection) {
 	addAddressBook(p)
-	p.setReports("CR:addressbook-query", "CR:addressbook-multiget")
+	p.set("D:sync-token", wire.Text(c.Token()))
 	p.set("D:displayname", wire.Text(c.Name()))
 	p.set("CS:getctag", wire.Text(c.Token()))
 }

@@ -2,6 +2,7 @@ package dav
 
 import (
 	"fmt"
+	"regexp"
 	"testing"
 
 	"trivet/groupware"
@@ -49,8 +50,7 @@ func TestDirectoryIsReadOnlyAndFollowsAccounts(t *testing.T) {
 	}
 	before := ctag()
 	f.ann.propfind(annsDirectory, 0, "D:current-user-privilege-set", "D:supported-report-set").
-		has("D:read").lacks("D:write", "sync-collection")
-	f.ann.report(403, annsDirectory, "D:sync-collection", prop("D:getetag")).violates("D:supported-report")
+		has("D:read", "sync-collection").lacks("D:write")
 	f.ann.do(403, "PUT", annsDirectory+"new.vcf", card("new", "FN:New")).has("read-only")
 	f.ann.do(403, "DELETE", bob, "")
 	f.ann.do(403, "DELETE", annsDirectory, "")
@@ -89,4 +89,51 @@ func TestDirectoryStaysOffAfterARename(t *testing.T) {
 	if entries, err := f.service.Directory(ctx, f.ann.account.ID); entries != nil || err != nil {
 		t.Errorf("the directory has %v (%v)", entries, err)
 	}
+}
+
+func TestDirectorySyncs(t *testing.T) {
+	f := newFixture(t)
+	token := ""
+	sync := func(status int, limit string) reply {
+		a := f.ann.report(status, annsDirectory, "D:sync-collection",
+			"<D:sync-token>"+token+"</D:sync-token>"+limit+prop("CR:address-data"))
+		token = regexp.MustCompile(`urn:trivet:sync:[-\d]+`).FindString(a.Body.String())
+		return a
+	}
+	sync(207, "<D:limit><D:nresults>1</D:nresults></D:limit>").has("Ann Lee", " 507 ").lacks("Bob Lee")
+	sync(207, "").has("Bob Lee").lacks("Ann Lee", " 507 ")
+	f.ann.propfind(annsDirectory, 0, "D:sync-token").has(token)
+	sync(207, "").lacks(".vcf")
+	f.addUser("abe@example.org", "Abe Roe")
+	sync(207, "").has("Abe Roe").lacks("Lee")
+	f.Must(f.SetDisabled(t.Context(), "bob@example.org", true))
+	sync(403, "").violates("D:valid-sync-token")
+	sync(207, "").has("Ann Lee", "Abe Roe").lacks("Bob Lee")
+}
+
+func TestDirectoryIsOffForOlderDomains(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	for _, level := range []int{7, storage.Level} { // during the upgrade, and after it
+		f.SetLevel(level)
+		f.ann.propfind(annsBooks, 1, "D:displayname").lacks(groupware.DirectorySlug)
+		f.ann.propfind(principalsPath, 1, "D:displayname").has("Bob")
+		if domains, err := f.Domains(ctx); err != nil || !domains[0].NoDirectory {
+			t.Errorf("level %d: %+v, %v", level, domains, err)
+		}
+	}
+	f.Must(storagetest.ErrorOf(f.CreateDomain(ctx, "example.net")))
+	f.addUser("eve@example.net", "").do(200, "GET", "/dav/addressbooks/eve@example.net/"+groupware.DirectorySlug, "")
+
+	f.Must(f.Lists.SetDirectory(ctx, "example.org", false))
+	f.ann.propfind(principalsPath, 1, "D:displayname").lacks("Bob")
+	f.Must(f.Lists.SetDirectory(ctx, "example.org", true))
+	f.ann.do(200, "GET", annsDirectory, "").has("Bob")
+}
+
+func TestDirectoryStaysOnAfterLevel10(t *testing.T) {
+	f := newFixture(t)
+	for _, level := range []int{7, 10, storage.Level} {
+		f.SetLevel(level)
+	}
+	f.ann.do(200, "GET", annsDirectory, "").has("Bob")
 }

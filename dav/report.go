@@ -39,7 +39,7 @@ func (r *request) report(target resource) error {
 		return with((*listing).multiget)
 	case name == own+"-query":
 		return with((*listing).query)
-	case name == "D:sync-collection" && target.class != classObject && target.name != groupware.DirectorySlug:
+	case name == "D:sync-collection" && target.class != classObject:
 		return with((*listing).sync)
 	case name == "C:free-busy-query" && target.class == classCollection && !target.cards:
 		return r.freeBusyQuery(target, body)

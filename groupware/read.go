@@ -64,6 +64,9 @@ func (u *User) Changes(
 	if _, err := u.Collection(ctx, id); err != nil {
 		return collection.Changes{}, err
 	}
+	if id == DirectoryID {
+		return u.directoryChanges(ctx, token, limit)
+	}
 	return u.store.Changes(ctx, id, token, limit)
 }
 

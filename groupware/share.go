@@ -90,9 +90,9 @@ type Principal struct {
 }
 
 // Principals returns at most limit accounts in the user's domain whose name or address contains
-// text. If the domain's directory is turned off, it finds only the user, rooms and resources.
+// text. If an administrator has turned the directory off, it finds only the user, rooms and resources.
 func (u *User) Principals(ctx context.Context, text string, limit int) (all []Principal, _ error) {
-	listed, err := u.service.Directory(ctx, u.Account.ID)
+	searchable, err := u.service.cfg.Store.Lists.Searchable(ctx, u.Account.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (u *User) Principals(ctx context.Context, text string, limit int) (all []Pr
 		if err != nil {
 			return nil, err
 		}
-		if len(listed) > 0 || p.Resource != "" || a.ID == u.Account.ID {
+		if searchable || p.Resource != "" || a.ID == u.Account.ID {
 			all = append(all, p)
 		}
 	}

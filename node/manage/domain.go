@@ -113,7 +113,7 @@ func (d *Directory) setDomain(ctx context.Context, in DomainChange) (storage.Dom
 	if err := d.Store.SetDomainPolicy(ctx, domain); err != nil {
 		return domain, err
 	}
-	if in.Directory != nil && *in.Directory == domain.NoDirectory {
+	if in.Directory != nil {
 		if err := d.Store.Lists.SetDirectory(ctx, domain.Name, *in.Directory); err != nil {
 			return old, errors.Join(err, d.Store.SetDomainPolicy(ctx, old))
 		}

@@ -1,12 +1,30 @@
 package directory
 
 import (
+	"cmp"
 	"context"
 
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/engine"
 )
+
+// directoryLevel is the first feature level at which a domain can have a directory.
+const directoryLevel = 9
+
+func (l Lists) hasDirectories() bool { return l.engine.Level() >= directoryLevel }
+
+// unlistOlderDomains keeps the directory off for domains from a release that had none. A state that
+// has run at level 9 or 10 keeps the directories that its users have seen.
+func unlistOlderDomains(t *engine.Tx, e engine.LevelRaised) error {
+	if e.Level != 11 || e.From >= directoryLevel {
+		return nil
+	}
+	return t.ExecAll([]string{
+		"INSERT OR IGNORE INTO unlisted_domain SELECT id FROM domain",
+		"INSERT OR IGNORE INTO searchable_domain SELECT id FROM domain",
+	})
+}
 
 // Entry is an account, alias or group in the address book that the users of a domain share.
 type Entry struct {
@@ -35,6 +53,9 @@ const selectEntries = `WITH RECURSIVE own(address) AS (SELECT ?2
 // turned off. It omits disabled and service accounts, former addresses, the aliases that were
 // created with the domain, and groups that the account may not write to.
 func (l Lists) Entries(ctx context.Context, account int64) (all []Entry, _ error) {
+	if !l.hasDirectories() {
+		return nil, nil
+	}
 	err := l.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		var domain int64
 		var address string
@@ -52,6 +73,15 @@ func (l Lists) Entries(ctx context.Context, account int64) (all []Entry, _ error
 	return all, engine.ReadError("read the domain's directory", err)
 }
 
+// Searchable reports whether an account may search its domain's accounts to invite them. That search
+// is older than the directory, and ends only when an administrator turns the directory off.
+func (l Lists) Searchable(ctx context.Context, account int64) (bool, error) {
+	found, err := engine.List(ctx, l.engine, `SELECT domain_id NOT IN unlisted_domain
+		OR domain_id IN searchable_domain FROM account WHERE id = ?`,
+		func(st *sqlite.Stmt) bool { return st.ColumnBool(0) }, account)
+	return cmp.Or(found...), err
+}
+
 type setDirectory struct {
 	Domain string `cbor:"1,keyasint"`
 	On     bool   `cbor:"2,keyasint"`
@@ -62,6 +92,9 @@ func (l Lists) SetDirectory(ctx context.Context, domain string, on bool) error {
 	domain, err := CanonicalDomain(domain)
 	if err != nil {
 		return err
+	}
+	if !on && !l.hasDirectories() { // it is off, and stays so when the level is raised
+		return nil
 	}
 	return l.engine.Decide(ctx, kindSetDirectory, setDirectory{domain, on})
 }
@@ -75,6 +108,5 @@ func applySetDirectory(t *engine.Tx, b setDirectory) (any, error) {
 	if b.On {
 		change = "DELETE FROM unlisted_domain WHERE domain_id = ?"
 	}
-	_, err = t.DB.Exec(change, id)
-	return nil, err
+	return nil, t.ExecAll([]string{change, "DELETE FROM searchable_domain WHERE domain_id = ?"}, id)
 }

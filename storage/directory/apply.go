@@ -95,7 +95,7 @@ func dropDomain(t *engine.Tx, b Named) error {
 		return err
 	}
 	for _, table := range [...]string{"dkim_key", "domain_policy", "domain_administrator",
-		"former_domain", "unlisted_domain"} {
+		"former_domain", "unlisted_domain", "searchable_domain"} {
 		if _, err := t.DB.Exec("DELETE FROM "+table+" WHERE domain_id = ?", id); err != nil {
 			return err
 		}

@@ -71,7 +71,8 @@ func (l Lists) Domains(ctx context.Context, s Selection) (page []Domain, err err
 	err = l.each(ctx, domainList, s, func(st *sqlite.Stmt) {
 		page = append(page, Domain{ID: st.ColumnInt64(0), Name: st.ColumnText(1),
 			Created: engine.Millis(st.ColumnInt64(2)), AliasOf: st.ColumnText(3),
-			Delimiter: st.ColumnText(4), CatchAll: st.ColumnText(5), NoDirectory: st.ColumnBool(6)})
+			Delimiter: st.ColumnText(4), CatchAll: st.ColumnText(5),
+			NoDirectory: st.ColumnBool(6) || !l.hasDirectories()})
 	})
 	return page, err
 }

@@ -55,7 +55,7 @@ func New(e *engine.Engine) *Store {
 		Tables:   tables,
 		Commands: commands,
 		Triggers: []engine.Trigger{engine.On(endLogins), engine.On(renameInRemoved),
-			engine.On(eraseFromRemoved), engine.On(prepareRestore)},
+			engine.On(eraseFromRemoved), engine.On(prepareRestore), engine.On(unlistOlderDomains)},
 	})
 	return s
 }
@@ -119,4 +119,4 @@ var kindLeaveGroup = engine.Declare(&commands, 232, applyLeaveGroup).
 	Since(5).Changing(Changed).Freeing()
 var kindSetDevice = engine.Declare(&commands, 250, applySetDevice).Since(5)
 var kindSetSecondary = engine.Declare(&commands, 251, applySetSecondary).Since(5)
-var kindSetDirectory = engine.Declare(&commands, 465, applySetDirectory).Since(9)
+var kindSetDirectory = engine.Declare(&commands, 465, applySetDirectory).Since(directoryLevel)

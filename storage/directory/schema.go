@@ -123,6 +123,10 @@ var schema = []engine.Step{
 		`ALTER TABLE vacation ADD COLUMN enabled INTEGER NOT NULL DEFAULT 1`,
 		`ALTER TABLE vacation ADD COLUMN generated_text INTEGER NOT NULL DEFAULT 0`,
 	}},
+	// Unlisted domains whose users still find each other as guests; see [Lists.Searchable].
+	{Version: 45, Piece: 2, SQL: []string{
+		`CREATE TABLE searchable_domain (domain_id INTEGER PRIMARY KEY) STRICT`,
+	}},
 }
 
 var tables = []engine.Table{
@@ -166,4 +170,5 @@ var tables = []engine.Table{
 		Refers: map[string]string{"successor_id": "domain"}},
 	{Rank: 200, Name: "vacated_name", Key: "hash, account_id"},
 	{Rank: 265, Name: "unlisted_domain", Key: "domain_id"},
+	{Rank: 266, Name: "searchable_domain", Key: "domain_id"},
 }

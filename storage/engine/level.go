@@ -73,7 +73,10 @@ func (e *Engine) allowed(ctx context.Context, k *Command, layout uint8) error {
 }
 
 // LevelRaised is emitted once for each level that the state reaches.
-type LevelRaised struct{ Level int }
+type LevelRaised struct {
+	Level int
+	From  int // the level before the command, which may pass several
+}
 
 type raiseLevel struct {
 	Level int `cbor:"1,keyasint"`
@@ -85,9 +88,10 @@ func applyRaiseLevel(t *Tx, b raiseLevel) (any, error) {
 			fmt.Errorf("the cluster has feature level %d, this release knows %d; upgrade this node",
 				b.Level, Level)
 	}
+	from := t.Level
 	for t.Level < b.Level {
 		t.Level++
-		if err := Emit(t, LevelRaised{t.Level}); err != nil {
+		if err := Emit(t, LevelRaised{Level: t.Level, From: from}); err != nil {
 			return nil, err
 		}
 	}

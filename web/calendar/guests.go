@@ -107,7 +107,7 @@ func (p *page) completeGuests() error {
 	return nil
 }
 
-// knownGuests returns the domain's directory or, if that is turned off, the matching rooms.
+// knownGuests returns the domain's directory or, if that is off, the matching principals.
 func (p *page) knownGuests() (known []mail.Address, _ error) {
 	entries, err := p.handlers.Service.Directory(p.Context(), p.Account.ID)
 	for _, e := range entries {
@@ -116,9 +116,9 @@ func (p *page) knownGuests() (known []mail.Address, _ error) {
 	if err != nil || known != nil {
 		return known, err
 	}
-	rooms, err := p.User.Principals(p.Context(), p.Search, maxCompletions)
-	for _, room := range rooms {
-		known = append(known, mail.Address{Name: room.Name, Address: room.Address})
+	found, err := p.User.Principals(p.Context(), p.Search, maxCompletions)
+	for _, who := range found {
+		known = append(known, mail.Address{Name: who.Name, Address: who.Address})
 	}
 	return known, err
 }
