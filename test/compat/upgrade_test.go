@@ -160,7 +160,8 @@ func buildEarlier(t *testing.T, commit string) string {
 	binary := filepath.Join(dir, "earlier-trivet")
 	build := exec.Command("go", "build", "-o", binary, "./cmd/trivet")
 	build.Dir = dir
-	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath", "PWD="+dir)
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath",
+		"GOGC=400", "PWD="+dir)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v %s", commit, err, out)
 	}

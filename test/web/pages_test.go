@@ -75,7 +75,8 @@ func listedPages(t *testing.T, fill *strings.Replacer) (addresses []string) {
 	return addresses
 }
 
-// No page has a serious finding of axe-core, in light or dark, on a desk or a phone; all fit a phone, in German too, whose words are longer.
+// No page has a serious finding of axe-core, in light or dark, on a desk or a phone.
+// All fit a phone. They are shown in German, whose words are longer.
 func TestBrowserPages(t *testing.T) {
 	t.Parallel()
 	script := browser.Checker(t)
@@ -124,11 +125,19 @@ func TestBrowserPages(t *testing.T) {
 		}
 		return
 	}
+	speak(b, "de")
+	seen := map[string]bool{}
 	for _, at := range addresses {
 		b.Open(at)
-		b.Accessible(script, name(at))
+		b.Until(`document.documentElement.lang === "de"`)
+		// The pages of a section share their frame and colours, so one is checked in all looks.
+		var more []browser.Look
+		if section, _, _ := strings.Cut(name(at), "-"); !seen[section] {
+			seen[section] = true
+			more = browser.OtherLooks
+		}
+		b.Accessible(script, name(at), more...)
 	}
-	fitsIn(b, "de", addresses, name)
 	fitsIn(b, "ar", []string{"/mail/b/" + message[5] + "/5", "/calendar", "/admin"}, name)
 	speak(b, "en")
 	for _, s := range stages() {
@@ -144,9 +153,7 @@ func fitsIn(b *browser.Browser, language string, addresses []string, name func(s
 	for _, at := range addresses {
 		b.Open(at)
 		b.Until(`document.documentElement.lang === "` + language + `"`)
-		for _, l := range browser.Looks[:2] {
-			b.As(l, language+"-"+name(at))
-		}
+		b.Shots(language + "-" + name(at))
 	}
 }
 

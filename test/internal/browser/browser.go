@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -129,7 +130,11 @@ type Look struct {
 
 func (l Look) String() string { return l.Size + "-" + l.Theme }
 
-var Looks = [...]Look{{"desk", "light", 1280}, {"phone", "light", 390}, {"phone", "dark", 390}, {"desk", "dark", 1280}}
+// Looks cover both sizes and both themes. OtherLooks are the remaining combinations.
+var (
+	Looks      = []Look{{"desk", "light", 1280}, {"phone", "dark", 390}}
+	OtherLooks = []Look{{"phone", "light", 390}, {"desk", "dark", 1280}}
+)
 
 // As shows the page to a look. One that is wider than the screen is a defect.
 func (b *Browser) As(l Look, name string) {
@@ -152,13 +157,24 @@ func (b *Browser) As(l Look, name string) {
 	}
 }
 
-// Shots shows the page to all looks, and keeps pictures in the folder that TRIVET_ARTIFACTS names.
+// Shots checks that the page fits a desk and a phone. With TRIVET_ARTIFACTS it keeps pictures of
+// all looks.
 func (b *Browser) Shots(name string) {
 	b.T.Helper()
-	for _, l := range Looks {
-		b.As(l, name)
+	b.inLooks(Looks, name, func(Look) {})
+}
+
+// inLooks shows the page in each look and calls check.
+func (b *Browser) inLooks(looks []Look, name string, check func(Look)) {
+	b.T.Helper()
+	if os.Getenv("TRIVET_ARTIFACTS") != "" {
+		looks = slices.Concat(Looks, OtherLooks, []Look{{"wide", "light", 1920}, {"wide", "dark", 1920}})
 	}
-	b.Do("the size of before", chromedp.EmulateViewport(1280, 844))
+	for _, l := range looks {
+		b.As(l, name)
+		check(l)
+	}
+	b.Do("restore the size", chromedp.EmulateViewport(1280, 844))
 }
 
 // WithoutScript has pages be shown by a browser that runs none.

@@ -1,0 +1,41 @@
+# Measurements. They need a quiet machine; docs/performance.md has their results.
+
+.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchapps benchsites scale eval-spam eval-signs prior
+
+bench: build ## measure beside the peers that are installed, then the whole system and the packages
+	$(LONG) '^TestBenchPeers$$' ./test/bench
+	$(TEST) -run '^$$' -bench . ./test/bench
+	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
+
+benchimap: build ## measure IMAP beside Dovecot, with 10,000 messages
+	$(LONG) '^TestBenchIMAP$$' ./test/bench
+
+benchjmap: build ## measure JMAP beside Cyrus, with 100,000 messages
+	$(LONG) '^TestBenchJMAP$$' ./test/bench
+
+benchdav: build ## measure CalDAV beside Radicale, with 10,000 events
+	$(LONG) '^TestBenchDAV$$' ./test/bench
+
+benchoutbox: build ## measure mail by INSERT beside SMTP submission
+	$(LONG) '^TestBenchOutbox$$' ./test/bench
+
+benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED names its server
+	$(LONG) '^TestBenchSQL$$' ./test/bench
+
+benchapps: build ## measure an application with one query beside workerd, and mail beside queries; needs npm and wrk
+	$(LONG) '^TestBench(App|MailBesideQueries)$$' ./test/bench
+
+benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=requests or mail
+	$(LONG) '^TestBenchSites$$/$(ONLY)' ./test/bench
+
+scale: build ## measure 10,000 accounts, 1,000 domains, 2,000 databases, and TRIVET_SCALE_MESSAGES (10 million: 30 GB) beside a tenth, kept in bin/scale
+	TRIVET_SCALE=$${TRIVET_SCALE:-$(CURDIR)/bin/scale} $(LONG) '^Test(Scale|Growth|IdleBrowsers)$$' ./test/bench
+
+eval-spam: build ## measure the filter on labelled mail: DIR=folder with ham/ and spam/, NOISE=0.05, SEEDS=4, BOGOFILTER=1
+	bin/trivet spam evaluate '$(DIR)' --seeds $(or $(SEEDS),4) --noise $(or $(NOISE),0) $(if $(BOGOFILTER),--bogofilter)
+
+eval-signs: ## count the signs of phishing in real mail: DIRS='folders of messages'
+	TRIVET_CORPORA='$(abspath $(DIRS))' $(TOOL) test ./spam/sender -run '^$$' -bench Signs -benchtime 1x
+
+prior: build ## teach the running server's filter, which is for all accounts, labelled mail: DIR=folder with ham/ and spam/
+	bin/trivet spam learn both '$(DIR)' --wait
