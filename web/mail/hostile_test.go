@@ -14,7 +14,7 @@ import (
 )
 
 // Messages that mean no good are files in testdata/hostile; each has the word "seen" in its text. What they would fetch is
-// on leak.example. The test in ./test has a browser show them, and looks at what it asks for.
+// on leak.example. The test in test/web has a browser show them, and looks at what it asks for.
 
 var frameSource = regexp.MustCompile(`<iframe class="html[^>]* src="([^"?]+)`)
 

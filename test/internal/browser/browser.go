@@ -33,6 +33,7 @@ type Browser struct {
 // time. Its wrapper in /usr/bin would not pass on the signal that ends it.
 const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
 
+// New starts a browser for the pages of a node, until the test ends.
 func New(t *testing.T, n *harness.Node, extra ...chromedp.ExecAllocatorOption) *Browser {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.IgnoreCertErrors,
@@ -78,6 +79,7 @@ func (b *Browser) take(step chromedp.Action[chromedp.Void]) error {
 	}
 }
 
+// Open loads a page of the node.
 func (b *Browser) Open(path string) {
 	b.T.Helper()
 	b.Stop()

@@ -23,6 +23,7 @@ type Client struct {
 	Home string
 }
 
+// NewClient returns a client with an empty home, or skips the test if the program is missing.
 func NewClient(t *testing.T, program string) Client {
 	t.Helper()
 	need.Program(t, program)
@@ -49,7 +50,7 @@ func (c Client) Try(program string, args ...string) ([]byte, error) {
 	return cmd.CombinedOutput()
 }
 
-// Run is try for a program that must succeed.
+// Run is Try for a program that must succeed.
 func (c Client) Run(program string, args ...string) []byte {
 	c.T.Helper()
 	out, err := c.Try(program, args...)

@@ -65,6 +65,7 @@ type ClusterOptions struct {
 	More   []string // listeners beside the usual
 }
 
+// StartCluster is NewCluster with options.
 func StartCluster(t testing.TB, size int, o ClusterOptions, accounts ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{T: t, net: o.Net, Options: o}

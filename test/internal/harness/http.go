@@ -104,7 +104,7 @@ func (v *Caller) In() bool {
 	return where == "/account"
 }
 
-// Showing is ask for a page that must have a status and a text.
+// Showing is Ask for a page that must have a status and a text.
 func (v *Caller) Showing(status int, want, path string, pairs ...string) string {
 	v.T.Helper()
 	got, text, _ := v.Ask(path, pairs...)

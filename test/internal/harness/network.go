@@ -95,7 +95,7 @@ func (w *Network) unmute(from, to int) {
 // thin makes the cable of a node carry little, one way: what it says to the others.
 func (w *Network) thin(i int) error { return w.Limit(i, "2mbit") }
 
-// Limit is thin with a rate as tc has it; it replaces the one before.
+// Limit sets the rate at which a node can send, in the notation of tc.
 func (w *Network) Limit(i int, rate string) error {
 	return Run(w.t, "tc", "-n", w.Namespace(i), "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16kb", "latency", "1s")
 }

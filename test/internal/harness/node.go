@@ -90,6 +90,7 @@ func (n *Node) Command(stdin string, args ...string) []byte {
 	return out
 }
 
+// Try is Command for a command that may fail.
 func (n *Node) Try(stdin string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
@@ -122,6 +123,7 @@ func (n *Node) Transport() *http.Transport {
 		}}
 }
 
+// Program returns the path of the binary that the node runs.
 func (n *Node) Program() string {
 	if n.Binary != "" {
 		return n.Binary
@@ -190,6 +192,7 @@ func (n *Node) keptLog() *os.File {
 	return f
 }
 
+// Ready reports whether /readyz succeeds and SMTP and IMAP accept connections.
 func (n *Node) Ready() bool {
 	client := http.Client{Timeout: time.Second, Transport: n.Transport()}
 	r, err := client.Get("http://node/readyz")
@@ -273,6 +276,7 @@ func (n *Node) Stop() {
 // Tail is the end of the log. The process may still write to it, and is ended first.
 func (n *Node) Tail() string { return n.Last(2000) }
 
+// Last ends the process and returns the last bytes of its log.
 func (n *Node) Last(octets int) string {
 	if n.Log == nil {
 		return ""

@@ -154,7 +154,7 @@ SERVICES {
 func CyrusJMAPPeer(t *testing.T) *JMAPPeer {
 	for _, program := range []string{"httpd", "imapd"} {
 		if _, err := os.Stat(cyrusPrograms + program); err != nil {
-			need.Package(t, "Cyrus (.ci/run unpacks its imapd)", "cyrus-caldav sasl2-bin")
+			need.Package(t, "Cyrus (.ci/install unpacks its imapd)", "cyrus-caldav sasl2-bin")
 		}
 	}
 	need.Root(t)

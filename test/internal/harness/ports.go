@@ -51,6 +51,7 @@ func reserve(port int) bool {
 	return err == nil
 }
 
+// Answers reports whether an address accepts connections.
 func Answers(addr string) bool {
 	c, err := Dial(addr, time.Second)
 	if err != nil {

@@ -210,7 +210,7 @@ func (n *Node) Queue(args ...string) QueueList {
 	return l
 }
 
-// Long is command for one that may take its time.
+// Long is Command for a command that may take its time.
 func (n *Node) Long(args ...string) {
 	n.T.Helper()
 	out, err := exec.Command(n.Program(), append(args, "--data", n.Data, "--json")...).CombinedOutput()

@@ -30,6 +30,7 @@ type World struct {
 	Records map[string][]dns.RR // by lower-case name with its dot
 }
 
+// NewWorld starts a DNS server without records, until the test ends.
 func NewWorld(t testing.TB) *World {
 	t.Helper()
 	w := &World{T: t, Records: map[string][]dns.RR{}, Port: Port(FreeAddr(t)), Last: 10}
