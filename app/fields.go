@@ -4,9 +4,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
+
+	"trivet/internal/base/textutil"
 )
 
 // fields is an HTTP header in JavaScript's form: lower-case names and one character per byte.
@@ -16,16 +17,12 @@ type fields map[string][]string
 var framing = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te",
 	"Trailer", "Transfer-Encoding", "Upgrade"}
 
-func isASCII(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
-}
-
 func fieldsOf(h http.Header) fields {
 	f := make(fields, len(h))
 	for name, values := range h {
 		name = strings.ToLower(name)
 		for _, value := range values {
-			if !isASCII(value) {
+			if !textutil.IsASCII(value) {
 				value, _ = charmap.ISO8859_1.NewDecoder().String(value) // cannot fail
 			}
 			f[name] = append(f[name], value)
@@ -38,7 +35,7 @@ func fieldsOf(h http.Header) fields {
 func (f fields) copyTo(h http.Header) {
 	for name, values := range f {
 		for i, value := range values {
-			if !isASCII(value) {
+			if !textutil.IsASCII(value) {
 				values[i], _ = charmap.ISO8859_1.NewEncoder().String(value) // checked by Headers
 			}
 		}

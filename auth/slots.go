@@ -2,8 +2,9 @@ package auth
 
 import (
 	"context"
-	"strings"
 	"sync"
+
+	"trivet/internal/base/textutil"
 )
 
 // maxFederated bounds the logins of one domain that wait for another system.
@@ -23,7 +24,7 @@ type slots struct {
 
 // take waits for a slot of a user's domain.
 func (d *domainSlots) take(ctx context.Context, user string) (release func(), err error) {
-	domain := user[strings.LastIndexByte(user, '@')+1:]
+	domain := textutil.DomainOf(user)
 	taken := d.count(domain, 1)
 	select {
 	case taken <- struct{}{}:

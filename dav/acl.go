@@ -9,6 +9,7 @@ import (
 
 	"trivet/dav/wire"
 	"trivet/groupware"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/collection"
 )
@@ -121,7 +122,7 @@ func (r *request) granteeOf(
 	e *wire.Element, c groupware.Collection, known map[string]collection.Access,
 ) (string, error) {
 	if e.Find("D:authenticated") != nil {
-		return c.OwnerAddress[strings.LastIndexByte(c.OwnerAddress, '@')+1:], nil
+		return textutil.DomainOf(c.OwnerAddress), nil
 	}
 	address := ""
 	if path := segments(e.Find("D:href").Text()); len(path) == 3 {

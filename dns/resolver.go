@@ -13,6 +13,8 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/net/idna"
 	"golang.org/x/sync/singleflight"
+
+	"trivet/internal/base/textutil"
 )
 
 // Defaults and fixed limits.
@@ -169,7 +171,7 @@ func queryName(name string) (string, bool) {
 	if len(plain) > 4*maxNameBytes { // too long even as UTF-8; IDNA conversion takes quadratic time
 		return name, false
 	}
-	if !isASCII(plain) {
+	if !textutil.IsASCII(plain) {
 		// Not idna.Lookup, which refuses the underscore of _dmarc and _domainkey.
 		ascii, err := idna.New(idna.MapForLookup(), idna.StrictDomainName(false)).ToASCII(plain)
 		if err != nil {
@@ -213,12 +215,3 @@ func escape(name string) string {
 
 // isSpecial reports whether c must be escaped with a backslash in a name.
 func isSpecial(c byte) bool { return strings.IndexByte(` '@;()"\`, c) >= 0 }
-
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= 0x80 {
-			return false
-		}
-	}
-	return true
-}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"trivet/format/contacts"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/directory"
@@ -42,7 +43,7 @@ func (s *Service) directoryBook(ctx context.Context, reader storage.Account) (Co
 	return Collection{ID: DirectoryID, Kind: collection.Cards, Access: collection.Read,
 		Owner: reader.ID, OwnerAddress: reader.Address, Objects: int64(len(entries)),
 		ModSeq:     prefixHashes(entries)[len(entries)],
-		Properties: map[string]string{collection.PropertyName: domainOf(reader.Address)}}, nil
+		Properties: map[string]string{collection.PropertyName: textutil.DomainOf(reader.Address)}}, nil
 }
 
 // prefixHashes sorts entries by age, and returns at index n a hash of the n oldest.

@@ -11,6 +11,7 @@ import (
 
 	"trivet/format/calendar"
 	"trivet/format/itip"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/message"
@@ -145,7 +146,7 @@ func (t *transaction) readMail(record collection.Mail) (received, error) {
 		return received{}, err
 	}
 	author := strings.ToLower(m.Envelope.From[0].Addr())
-	if domain, _ := storage.CanonicalDomain(domainOf(author)); domain == "" || domain != record.Proved {
+	if domain, _ := storage.CanonicalDomain(textutil.DomainOf(author)); domain == "" || domain != record.Proved {
 		return receive(content, "")
 	}
 	return receive(content, t.Identify(author))

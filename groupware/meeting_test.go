@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/format/calendar"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/message"
@@ -39,7 +40,7 @@ type letter struct {
 // receive delivers mail to ann. It is authenticated unless its domain is unproved.example.
 func (f *fixture) receive(from, method, lines string) letter {
 	f.T.Helper()
-	body, proved := event(method, lines), strings.TrimPrefix(domainOf(from), "unproved.example")
+	body, proved := event(method, lines), strings.TrimPrefix(textutil.DomainOf(from), "unproved.example")
 	raw := append([]byte("From: "+from+"\r\nContent-Type: text/calendar\r\n\r\n"), body...)
 	d, err := f.Deliver(f.ctx, storage.Delivery{Transaction: sha256.Sum256(raw), Proved: proved,
 		Content: f.Content(raw), Recipients: []int64{f.ann.Account.ID}, Trail: &storage.Trail{}})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"trivet/format/calendar"
+	"trivet/internal/base/textutil"
 	"trivet/internal/testkit/need"
 	"trivet/storage"
 	"trivet/storage/collection"
@@ -152,7 +153,7 @@ func (m *model) deliver(n int) {
 		d, err := f.Deliver(ctx, storage.Delivery{
 			Transaction: sha256.Sum256(append([]byte(msg.To[0]), msg.Text...)),
 			Content:     f.Content(msg.Text), Recipients: []int64{to.Account.ID},
-			Trail: &storage.Trail{}, Proved: domainOf(msg.From)})
+			Trail: &storage.Trail{}, Proved: textutil.DomainOf(msg.From)})
 		m.must(err)
 		m.must(to.service.TakeMail(ctx))
 		outcome, err := to.MailOutcome(ctx, d.MessageID)

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -125,5 +124,3 @@ func (u *User) Addresses(ctx context.Context) ([]string, error) {
 	}
 	return own, err
 }
-
-func domainOf(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }

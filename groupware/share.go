@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/collection"
 )
@@ -33,7 +34,7 @@ func (u *User) Share(
 		p, err = u.service.resolve(ctx, grantee)
 		grantee = cmp.Or(p.account.Address, strings.ToValidUTF8(grantee, "?"))
 	} else if grantee, err = storage.CanonicalDomain(grantee); err == nil &&
-		grantee != domainOf(c.OwnerAddress) && access != collection.None {
+		grantee != textutil.DomainOf(c.OwnerAddress) && access != collection.None {
 		err = denied("share with an account, or with the owner's domain")
 	}
 	if err != nil {
@@ -48,7 +49,7 @@ func (u *User) leave(ctx context.Context, c Collection) error {
 		return errDirectory()
 	}
 	shares, err := u.store.Shares(ctx, c.ID)
-	toDomain := func(s collection.Share) bool { return s.Grantee == domainOf(u.Account.Address) }
+	toDomain := func(s collection.Share) bool { return s.Grantee == textutil.DomainOf(u.Account.Address) }
 	if err != nil || slices.ContainsFunc(shares, toDomain) {
 		return cmp.Or(err, denied("it is shared with the whole domain; hide it instead"))
 	}
@@ -129,7 +130,7 @@ func (s *Service) principal(ctx context.Context, a storage.Account) (Principal, 
 }
 
 func (u *User) colleague(address string) bool {
-	return domainOf(address) == domainOf(u.Account.Address)
+	return textutil.DomainOf(address) == textutil.DomainOf(u.Account.Address)
 }
 
 // acquaintance returns an address's account if it is in the user's domain or shares a calendar with

@@ -395,21 +395,7 @@ var endsHost = func() (set [256]bool) {
 
 // withoutOurs returns header without the fields added after arrival: the spam verdict and the
 // status fields of mail programs.
-func withoutOurs(header []byte) []byte {
-	kept, at := 0, 0
-	var out []byte
-	for f := range message.Fields(header) {
-		if addedAfterArrival(f) {
-			out = append(out, header[kept:at]...)
-			kept = at + len(f.Raw)
-		}
-		at += len(f.Raw)
-	}
-	if kept == 0 {
-		return header
-	}
-	return append(out, header[kept:]...)
-}
+func withoutOurs(header []byte) []byte { return message.WithoutFields(header, addedAfterArrival) }
 
 func addedAfterArrival(f message.Field) bool {
 	if len(f.Name) == 0 || f.Name[0]|0x20 != 'x' && f.Name[0]|0x20 != 's' {

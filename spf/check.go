@@ -2,13 +2,15 @@ package spf
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"strings"
 	"time"
 
 	"golang.org/x/net/idna"
+
+	"trivet/internal/base/printable"
+	"trivet/internal/base/textutil"
 )
 
 // Result is the outcome of a check (RFC 7208 section 2.6).
@@ -89,7 +91,7 @@ func Check(ctx context.Context, r Resolver, q Query) Verdict {
 	}
 	e.sender = domain
 	out := e.checkHost(domain)
-	v := Verdict{Result: out.result, Reason: printable(out.reason), Mechanism: out.mechanism, Domain: domain, Lookups: e.lookups}
+	v := Verdict{Result: out.result, Reason: printable.ASCII(out.reason), Mechanism: out.mechanism, Domain: domain, Lookups: e.lookups}
 	if out.result == Fail && out.record.exp != nil {
 		v.Explanation = e.explain(out.record.exp, out.domain)
 	}
@@ -99,7 +101,7 @@ func Check(ctx context.Context, r Resolver, q Query) Verdict {
 // checkable returns domain in A-labels without a final dot, and whether it can
 // have a policy: section 4.3 asks for a name of more than one label.
 func checkable(domain string) (string, bool) {
-	if !isASCII(domain) {
+	if !textutil.IsASCII(domain) {
 		ascii, err := idna.Lookup.ToASCII(domain) // RFC 8616 section 4
 		if err != nil {
 			return "", false
@@ -118,31 +120,6 @@ func checkable(domain string) (string, bool) {
 		labels++
 	}
 	return domain, labels > 1
-}
-
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= 0x80 {
-			return false
-		}
-	}
-	return true
-}
-
-// printable replaces all characters except printable ASCII with '?'.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' {
-			return '?'
-		}
-		return r
-	}, s)
-}
-
-// isNotFound reports whether err is a negative DNS answer.
-func isNotFound(err error) bool {
-	var dnsErr *net.DNSError
-	return errors.As(err, &dnsErr) && dnsErr.IsNotFound
 }
 
 // explain returns the domain's explanation (section 6.2), or "" on any error.

@@ -12,6 +12,8 @@ import (
 
 	blitiri "blitiri.com.ar/go/spf"
 	"pgregory.net/rapid"
+
+	"trivet/internal/base/dnserr"
 )
 
 func check(t *testing.T, z zone, ip, helo, from string) Verdict {
@@ -169,7 +171,7 @@ func (z theirs) LookupIPAddr(ctx context.Context, host string) (out []net.IPAddr
 		for _, a := range addresses {
 			out = append(out, net.IPAddr{IP: a.AsSlice()})
 		}
-		if lookupErr != nil && !isNotFound(lookupErr) {
+		if lookupErr != nil && !dnserr.IsNotFound(lookupErr) {
 			err = lookupErr
 		}
 	}

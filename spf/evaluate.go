@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"trivet/internal/base/dnserr"
 )
 
 // evaluation is the state of one check, across all included records.
@@ -83,7 +85,7 @@ func (e *evaluation) redirect(target macroString, domain string) *outcome {
 // record, it returns the outcome instead.
 func (e *evaluation) find(domain string) (*record, *outcome) {
 	texts, err := e.resolver.LookupTXT(e.ctx, domain)
-	if err != nil && !isNotFound(err) {
+	if err != nil && !dnserr.IsNotFound(err) {
 		return nil, tempError(domain)
 	}
 	policy, found := "", 0
@@ -158,7 +160,7 @@ func (e *evaluation) exists(name string) (bool, *outcome) {
 	switch {
 	case err == nil:
 		return len(addresses) > 0, nil
-	case isNotFound(err):
+	case dnserr.IsNotFound(err):
 		return false, e.void()
 	}
 	return false, tempError(name)
@@ -196,7 +198,7 @@ func (e *evaluation) addresses(name string) ([]netip.Addr, *outcome) {
 	switch {
 	case err == nil:
 		return addresses, nil
-	case isNotFound(err):
+	case dnserr.IsNotFound(err):
 		return nil, e.void()
 	}
 	return nil, tempError(name)
@@ -220,7 +222,7 @@ func (e *evaluation) anyIn(addresses []netip.Addr, d directive) bool {
 func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 	exchangers, err := e.resolver.LookupMX(e.ctx, name)
 	switch {
-	case isNotFound(err):
+	case dnserr.IsNotFound(err):
 		return false, e.void()
 	case err != nil:
 		return false, tempError(name)
@@ -229,7 +231,7 @@ func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 	}
 	for _, mx := range exchangers {
 		addresses, err := e.resolver.LookupNetIP(e.ctx, e.family(), mx.Host)
-		if err != nil && !isNotFound(err) {
+		if err != nil && !dnserr.IsNotFound(err) {
 			return false, tempError(mx.Host)
 		}
 		if e.anyIn(addresses, d) {
@@ -267,7 +269,7 @@ func (e *evaluation) hostNames() (names []string, void bool) {
 	}
 	e.namesKnown = true
 	found, err := e.resolver.LookupAddr(e.ctx, e.ip.String())
-	if isNotFound(err) {
+	if dnserr.IsNotFound(err) {
 		return nil, true
 	}
 	for _, name := range found[:min(len(found), maxHosts)] {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"trivet/internal/base/textutil"
 )
 
 // macroString is a parsed macro-string (RFC 7208 section 7.1). It is nil if absent, and non-nil if
@@ -146,7 +148,7 @@ func (e *evaluation) expandName(s macroString, domain string) (string, bool) {
 	if s == nil {
 		return domain, true
 	}
-	if s.hasLocalPart() && !isASCII(e.local) {
+	if s.hasLocalPart() && !textutil.IsASCII(e.local) {
 		return "", false
 	}
 	name := strings.TrimSuffix(e.expand(s, domain), ".")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -264,12 +265,10 @@ func (w *setup) deliveryTrace(v *Visit, t storage.Traced, sent bool) deliveryTra
 	return told
 }
 
-func domainOf(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
-
 func (w *setup) render(
 	rw http.ResponseWriter, r *http.Request, v *Visit, page setupPage, status int,
 ) error {
-	page.Domain = domainOf(v.Account.Address)
+	page.Domain = textutil.DomainOf(v.Account.Address)
 	return w.shell.Render(rw, r, v, View{
 		Title:   "wizard.title",
 		Page:    w.page,
@@ -326,7 +325,7 @@ func (w *setup) records(ctx context.Context, v *Visit) (r records) {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	var err error
-	r.All, err = w.backend.CheckDomain(ctx, domainOf(v.Account.Address))
+	r.All, err = w.backend.CheckDomain(ctx, textutil.DomainOf(v.Account.Address))
 	if certifier, can := w.backend.(SetupCertifier); can && err == nil {
 		r.Certificate, err = certifier.Certificate(ctx)
 	}
@@ -432,7 +431,7 @@ func (w *setup) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 			continue
 		}
 		id, err := w.backend.SendTest(r.Context(), v.Account, address, v.T("wizard.subject"),
-			v.T("wizard.body", domainOf(v.Account.Address)))
+			v.T("wizard.body", textutil.DomainOf(v.Account.Address)))
 		if err != nil {
 			return err
 		}
@@ -444,7 +443,7 @@ func (w *setup) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 
 func (w *setup) showPhone(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := setupPage{Step: "phone", Apple: w.shell.AppleURL(r, v.Account.Address)}
-	services, known, err := w.directory(r.Context(), domainOf(v.Account.Address))
+	services, known, err := w.directory(r.Context(), textutil.DomainOf(v.Account.Address))
 	if err != nil {
 		return err
 	}

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/textutil"
 	"trivet/node"
 	"trivet/node/config"
 	"trivet/node/zone"
@@ -110,7 +110,7 @@ func (c nodeCommands) setup(
 	if err != nil {
 		return installation{}, err
 	}
-	domain := admin[strings.LastIndexByte(admin, '@')+1:]
+	domain := textutil.DomainOf(admin)
 	if s.Node == "" {
 		s.Node = config.NewNodeID()
 	}

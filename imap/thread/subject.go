@@ -3,6 +3,7 @@ package thread
 import (
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage/message"
 )
 
@@ -37,7 +38,7 @@ func SplitSubject(subject string) (base string, reply bool) {
 			s = rest
 		}
 		// Step 6: "[Fwd: …]".
-		inner, ok := cutPrefixFold(s, "[fwd:")
+		inner, ok := textutil.CutPrefixFold(s, "[fwd:")
 		if !ok || !strings.HasSuffix(inner, "]") {
 			return s, reply
 		}
@@ -56,7 +57,7 @@ func cutLeader(s string) (string, bool) {
 		rest = next
 	}
 	for _, word := range []string{"re", "fwd", "fw"} {
-		after, ok := cutPrefixFold(rest, word)
+		after, ok := textutil.CutPrefixFold(rest, word)
 		if !ok {
 			continue
 		}
@@ -81,13 +82,6 @@ func cutBlob(s string) (string, bool) {
 		return s, false
 	}
 	return strings.TrimLeft(s[end+1:], " "), true
-}
-
-func cutPrefixFold(s, prefix string) (string, bool) {
-	if len(s) < len(prefix) || !strings.EqualFold(s[:len(prefix)], prefix) {
-		return s, false
-	}
-	return s[len(prefix):], true
 }
 
 func cutSuffixFold(s, suffix string) (string, bool) {

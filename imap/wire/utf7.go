@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"trivet/internal/base/textutil"
 )
 
 // Modified UTF-7, the encoding of mailbox names for RFC 3501 clients: printable ASCII stands for
@@ -145,7 +147,7 @@ func (d *Decoder) mailboxName(name string, utf8Names bool) string {
 		d.name = &NameError{"The mailbox name is not UTF-8; write it in modified UTF-7"}
 		return ""
 	}
-	if !utf8Names && isASCII(name) {
+	if !utf8Names && textutil.IsASCII(name) {
 		decoded, err := DecodeUTF7(name)
 		if err != nil {
 			d.name = &NameError{`The mailbox name is not modified UTF-7, in which "&" is "&-"`}
@@ -157,13 +159,4 @@ func (d *Decoder) mailboxName(name string, utf8Names bool) string {
 		return "INBOX"
 	}
 	return name
-}
-
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
 }

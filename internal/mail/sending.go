@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	netmail "net/mail"
-	"strings"
 	"time"
 
 	"trivet/format/recipient"
+	"trivet/internal/base/textutil"
 	"trivet/internal/base/work"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
@@ -200,7 +200,7 @@ func (s *Service) reportMissingDraft(
 
 // unsentNotice returns the message that tells an author about the failure of a scheduled one.
 func (s *Service) unsentNotice(author storage.Account, id, outcome string, body compose.Part) *compose.Message {
-	domain := author.Address[strings.LastIndexByte(author.Address, '@')+1:]
+	domain := textutil.DomainOf(author.Address)
 	return &compose.Message{
 		From:          netmail.Address{Name: "Mail Delivery System", Address: "MAILER-DAEMON@" + domain},
 		To:            []netmail.Address{{Address: author.Address}},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/node/clock"
 	"trivet/storage"
@@ -168,7 +169,7 @@ func (s *Service) deliverDigest(
 	ctx context.Context, c storage.SpamChoice, now time.Time, key, list string, count int,
 ) error {
 	id := sha256.Sum256(fmt.Appendf(nil, "spam digest %d %s", c.Account, key))
-	domain := c.Address[strings.LastIndexByte(c.Address, '@')+1:]
+	domain := textutil.DomainOf(c.Address)
 	text := fmt.Sprintf("These messages arrived in Junk since the last digest. Open the link below a message "+
 		"that is not spam, and press the button:\n"+
 		"it goes to your inbox, and the filter learns from it. The links are valid for %d "+

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/printable"
 	"trivet/node/cluster"
 	"trivet/node/health"
 	"trivet/node/zone"
@@ -113,7 +114,7 @@ func (d *checkup) greeting(ctx context.Context, target string) (string, error) {
 		return "", fmt.Errorf("%s: %w", target, err)
 	}
 	_, _ = conn.Write([]byte("QUIT\r\n")) // out of politeness
-	return printable(strings.TrimSpace(string(line))), nil
+	return printable.ASCII(strings.TrimSpace(string(line))), nil
 }
 
 // connect resolves with the node's resolver, not with the system's.
@@ -135,16 +136,6 @@ func (d *checkup) connect(ctx context.Context, target string) (net.Conn, error) 
 		problems = append(problems, err)
 	}
 	return nil, errors.Join(problems...)
-}
-
-// printable replaces every character outside printable ASCII with "?".
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' {
-			return '?'
-		}
-		return r
-	}, s)
 }
 
 // reverse checks the forward-confirmed reverse DNS of a node's addresses. For a node behind NAT it

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/antispam"
 	"trivet/node/control"
@@ -121,7 +122,7 @@ func creations(now, wanted settingsText, step func(string, any, string, ...any))
 		if err != nil {
 			return err
 		}
-		domain := written[strings.LastIndexByte(written, '@')+1:]
+		domain := textutil.DomainOf(written)
 		if _, there := now.Domains[domain]; !there && !hosted[domain] {
 			return control.Invalid("apply settings", "the domain of %s is not hosted here", address)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
@@ -168,7 +169,7 @@ func TextMessage(from, to, subject, text, id string, now time.Time) string {
 }
 
 // DomainPart returns the part of an address after the last @.
-func DomainPart(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
+func DomainPart(address string) string { return textutil.DomainOf(address) }
 
 // SignOrNot is like Sign, but returns no fields and no error if no domain has a key: an unsigned
 // report is better than none.

@@ -2,10 +2,10 @@ package outbound
 
 import (
 	"context"
-	"strings"
 
 	gosmtp "github.com/emersion/go-smtp"
 
+	"trivet/internal/base/textutil"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -27,7 +27,7 @@ func (s *Sender) secondaryOperations() map[string]control.Operation {
 // Secondary implements [smtp.Secondary].
 func (s *Sender) Secondary(
 	ctx context.Context, recipient string) (taken bool, refusal *gosmtp.SMTPError) {
-	domain, err := storage.CanonicalDomain(recipient[strings.LastIndexByte(recipient, '@')+1:])
+	domain, err := storage.CanonicalDomain(textutil.DomainOf(recipient))
 	if err != nil {
 		return false, nil
 	}

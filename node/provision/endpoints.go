@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/storage"
@@ -85,6 +86,6 @@ func list[T any](s control.Spec[manage.Within, []T]) endpoint {
 
 // domainOf returns the canonical domain of an address or a domain, or "" if it is invalid.
 func domainOf(name string) string {
-	domain, _ := storage.CanonicalDomain(strings.TrimSpace(name[strings.LastIndex(name, "@")+1:]))
+	domain, _ := storage.CanonicalDomain(strings.TrimSpace(textutil.DomainOf(name)))
 	return domain
 }

@@ -12,6 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/auth/issuer"
+	"trivet/internal/base/textutil"
 	"trivet/node/journal"
 	"trivet/node/replica"
 	"trivet/storage"
@@ -88,7 +89,7 @@ func (s *Service) locate(ctx context.Context, user string) (address, domain stri
 	if storage.KindOf(err) == storage.KindInvalid || !strings.Contains(user, "@") {
 		err = auth.ErrCredentials
 	}
-	return address, address[strings.LastIndexByte(address, '@')+1:], err
+	return address, textutil.DomainOf(address), err
 }
 
 // has reports whether any domain has a provider of that kind. It reports false if the state cannot

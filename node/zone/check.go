@@ -2,7 +2,6 @@ package zone
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,6 +10,7 @@ import (
 	"sync"
 
 	"trivet/dns"
+	"trivet/internal/base/dnserr"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/health"
@@ -109,10 +109,7 @@ func missing(err error, absent health.Status, why web.Phrase) (health.Status, we
 }
 
 // IsNotFound reports whether the DNS answered that there is no such record.
-func IsNotFound(err error) bool {
-	var e *net.DNSError
-	return errors.As(err, &e) && e.IsNotFound
-}
+func IsNotFound(err error) bool { return dnserr.IsNotFound(err) }
 
 func checkMX(ctx context.Context, c *zoneCheck, group []Record) (health.Status, web.Phrase) {
 	found, err := c.dns.LookupMX(ctx, c.p.Domain)

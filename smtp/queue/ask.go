@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -29,7 +30,7 @@ type Answer struct {
 // recipient. A backup MX uses it to avoid accepting mail that would bounce. If this server is
 // itself the primary MX, the answer is a refusal.
 func (q *Queue) Ask(ctx context.Context, address string) Answer {
-	domain, err := storage.CanonicalDomain(address[strings.LastIndexByte(address, '@')+1:])
+	domain, err := storage.CanonicalDomain(textutil.DomainOf(address))
 	if err != nil {
 		return answerOf(localReply(553, "5.1.3", "%v", err))
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage/message"
 )
 
@@ -20,7 +21,7 @@ var errEightBitLarge = fmt.Errorf("it is larger than %d bytes", maxConverted)
 // that the author signed or that ASCII cannot represent.
 func toSevenBit(raw []byte) ([]byte, error) {
 	out, err := message.ToSevenBit(raw)
-	if err != nil || isASCII(string(out)) {
+	if err != nil || textutil.IsASCII(string(out)) {
 		return out, err
 	}
 	return bytes.Map(func(r rune) rune { // bytes left in a MIME preamble or epilogue

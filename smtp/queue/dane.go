@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"trivet/internal/base/dnserr"
 )
 
 // TLSA is a DNS record that identifies a server's certificate (RFC 6698 section 2.1).
@@ -77,7 +79,7 @@ func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	}
 	name := fmt.Sprintf("_%d._tcp.%s", h.port, h.name)
 	records, err := q.cfg.Resolver.LookupTLSA(ctx, name)
-	if isNotFound(err) {
+	if dnserr.IsNotFound(err) {
 		return nil
 	}
 	if err != nil { // RFC 7672 section 2.1.1: an attacker may be suppressing the records

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/directory"
 )
@@ -18,13 +19,13 @@ func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
 	if err != nil {
 		return err
 	}
-	domain := addressDomain(canonical)
+	domain := textutil.DomainOf(canonical)
 	w := &worker{q: q, ctx: ctx, domain: domain, legs: map[routeOptions]*leg{}}
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
 		return err
 	}
 	t := &transaction{
-		message:    storage.QueueMessage{Sender: from, UTF8: !isASCII(to)},
+		message:    storage.QueueMessage{Sender: from, UTF8: !textutil.IsASCII(to)},
 		recipients: []storage.QueueRecipient{{Address: to, Domain: domain}},
 		body:       &outgoing{source: textSource{strings.NewReader(message)}},
 	}

@@ -3,6 +3,7 @@ package queue
 import (
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -28,7 +29,7 @@ type leg struct {
 func (w *worker) routeOptionsOf(m storage.QueueMessage) routeOptions {
 	var as routeOptions
 	if sender := strings.ToLower(asciiDomain(m.Sender)); len(w.senders) > 0 {
-		if domain := sender[strings.LastIndexByte(sender, '@')+1:]; w.senders[domain] {
+		if domain := textutil.DomainOf(sender); w.senders[domain] {
 			as.sender = domain
 		}
 	}

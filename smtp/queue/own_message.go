@@ -8,6 +8,7 @@ import (
 	"net/mail"
 	"slices"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/storage"
 	storedqueue "trivet/storage/queue"
@@ -64,7 +65,7 @@ func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string
 		d.Recipients = append(d.Recipients, a.ID)
 	}
 	if len(elsewhere) > 0 {
-		d.Outbound = &storage.Outbound{UTF8: m.utf8, TLSNo: m.noTLS, EightBit: !isASCII(string(raw))}
+		d.Outbound = &storage.Outbound{UTF8: m.utf8, TLSNo: m.noTLS, EightBit: !textutil.IsASCII(string(raw))}
 	}
 	for _, address := range elsewhere {
 		d.Outbound.Recipients = append(d.Outbound.Recipients, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever}) // RFC 3461 section 6.1

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/message"
 	storedqueue "trivet/storage/queue"
@@ -109,14 +110,14 @@ type reportReader struct{ address, end string }
 func (rp *reporter) readersOf(ctx context.Context, m storage.QueueMessage, kind storage.Notice,
 	r storage.QueueRecipient) ([]reportReader, error) {
 	if forPostmaster(r) {
-		postmaster, err := rp.postmaster(ctx, r.Domain, addressDomain(m.Sender), rp.cfg.Hostname)
+		postmaster, err := rp.postmaster(ctx, r.Domain, textutil.DomainOf(m.Sender), rp.cfg.Hostname)
 		return []reportReader{{postmaster, EndPostmaster}}, err
 	}
 	to, err := rp.cfg.ReturnTo(ctx, m.Sender)
 	if err != nil || kind != storage.NoticeFailed {
 		return []reportReader{{to, EndReported}}, err
 	}
-	postmaster, err := rp.postmaster(ctx, rp.cfg.Hostname, addressDomain(m.Sender))
+	postmaster, err := rp.postmaster(ctx, rp.cfg.Hostname, textutil.DomainOf(m.Sender))
 	return []reportReader{{to, EndReported}, {postmaster, EndPostmaster}}, err
 }
 

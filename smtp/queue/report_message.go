@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -50,7 +51,7 @@ func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader 
 		m.Return = storage.ReturnHeaders // the postmaster must not see the body
 	}
 	to := reader.address
-	utf8 := !isASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !isASCII(r.Address) })
+	utf8 := !textutil.IsASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !textutil.IsASCII(r.Address) })
 	until := m.Created.Add(rp.cfg.Limits.Expire)
 	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.seen, created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname}
 	words.attached = kind == storage.NoticeFailed && m.Return != storage.ReturnHeaders
@@ -99,7 +100,7 @@ const maxMessageID = 500
 // messageIDs returns the well-formed message IDs in a header field.
 func messageIDs(field string) []string {
 	return slices.DeleteFunc(strings.Fields(field), func(id string) bool {
-		return len(id) < 3 || len(id) > maxMessageID || id[0] != '<' || id[len(id)-1] != '>' || !isASCII(id) || strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c == 0x7f })
+		return len(id) < 3 || len(id) > maxMessageID || id[0] != '<' || id[len(id)-1] != '>' || !textutil.IsASCII(id) || strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c == 0x7f })
 	})
 }
 
@@ -156,7 +157,7 @@ func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 
 // addressType returns the address type prefix (RFC 3464 section 2.3.2, RFC 6533 section 3).
 func addressType(address string) string {
-	if isASCII(address) {
+	if textutil.IsASCII(address) {
 		return "rfc822; "
 	}
 	return "utf-8; "
@@ -222,7 +223,7 @@ func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (_ comp
 	if err != nil {
 		return compose.Part{}, err
 	}
-	if !isASCII(string(headerOf(data))) { // RFC 6533 section 4
+	if !textutil.IsASCII(string(headerOf(data))) { // RFC 6533 section 4
 		name = map[string]string{"message/rfc822": "message/global", "text/rfc822-headers": "message/global-headers"}[name]
 	}
 	return compose.Verbatim(name, data), nil

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"trivet/egress"
+	"trivet/internal/base/dnserr"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -57,12 +59,6 @@ type route struct {
 // hop returns the first host's name, the key for the per-host connection limit.
 func (r *route) hop() string { return r.hosts[0].name }
 
-// isNotFound reports whether err means that a DNS name or record does not exist.
-func isNotFound(err error) bool {
-	var dns *net.DNSError
-	return errors.As(err, &dns) && dns.IsNotFound
-}
-
 // findRoute returns the route to a destination, or else the reply to record for its recipients.
 func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (*route, *reply) {
 	r := &route{domain: domain}
@@ -89,7 +85,7 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (
 	}
 	records, err := q.cfg.Resolver.LookupMX(ctx, domain)
 	switch {
-	case isNotFound(err):
+	case dnserr.IsNotFound(err):
 		records = []*net.MX{{Host: domain}} // RFC 5321 section 5.1: the implicit MX
 	case err != nil:
 		return nil, refuse(451, "4.4.3", "look up MX %s: %v", domain, err)
@@ -122,7 +118,7 @@ func refuse(code int, enhanced, format string, args ...any) *reply {
 // literalRoute routes to an address literal (RFC 5321 section 4.1.3).
 func (q *Queue) literalRoute(r *route) (*route, *reply) {
 	text := strings.Trim(r.domain, "[]")
-	if rest, ok := cutPrefixFold(text, "ipv6:"); ok {
+	if rest, ok := textutil.CutPrefixFold(text, "ipv6:"); ok {
 		text = rest
 	}
 	addr, err := netip.ParseAddr(text)
@@ -131,13 +127,6 @@ func (q *Queue) literalRoute(r *route) (*route, *reply) {
 	}
 	r.hosts = []*host{{name: addr.Unmap().String(), port: q.cfg.Port, literal: addr.Unmap()}}
 	return r, nil
-}
-
-func cutPrefixFold(s, prefix string) (string, bool) {
-	if len(s) < len(prefix) || !strings.EqualFold(s[:len(prefix)], prefix) {
-		return s, false
-	}
-	return s[len(prefix):], true
 }
 
 // order sorts hosts by preference. Hosts of equal preference are shuffled (RFC 5321 section 5.1),
@@ -182,7 +171,7 @@ func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrP
 		var err error
 		found, err = q.cfg.Resolver.LookupNetIP(ctx, "ip", h.name)
 		switch {
-		case isNotFound(err):
+		case dnserr.IsNotFound(err):
 			return nil, refuse(550, "5.1.2", "%s has no address", h.name)
 		case err != nil:
 			return nil, refuse(451, "4.4.3", "look up %s: %v", h.name, err)

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/dnserr"
 	"trivet/internal/mail/compose"
 	"trivet/storage"
 )
@@ -98,7 +99,7 @@ func byDay(counts []storage.TLSCount) map[int64]bool {
 // reportTargets returns the URIs in a domain's TLSRPT record (RFC 8460 section 3).
 func (rp *reporter) reportTargets(ctx context.Context, domain string) ([]*url.URL, error) {
 	records, err := rp.cfg.Resolver.LookupTXT(ctx, "_smtp._tls."+domain)
-	if isNotFound(err) {
+	if dnserr.IsNotFound(err) {
 		return nil, nil
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -89,11 +90,11 @@ func (t *transaction) needsUTF8() bool {
 	if !t.message.UTF8 {
 		return false
 	}
-	if !isASCII(asciiDomain(t.message.Sender)) || t.body.hasEightBitHeader() {
+	if !textutil.IsASCII(asciiDomain(t.message.Sender)) || t.body.hasEightBitHeader() {
 		return true
 	}
 	for _, r := range t.recipients {
-		if !isASCII(asciiDomain(r.Address)) {
+		if !textutil.IsASCII(asciiDomain(r.Address)) {
 			return true
 		}
 	}
@@ -293,12 +294,10 @@ func quoted(address string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(local) + `"` + address[at:]
 }
 
-func addressDomain(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
-
 // asciiDomain writes the domain of an address in A-labels.
 func asciiDomain(address string) string {
 	at := strings.LastIndexByte(address, '@')
-	if at < 0 || isASCII(address[at:]) {
+	if at < 0 || textutil.IsASCII(address[at:]) {
 		return address
 	}
 	domain, err := storage.CanonicalDomain(address[at+1:])
@@ -306,15 +305,6 @@ func asciiDomain(address string) string {
 		return address
 	}
 	return address[:at+1] + domain
-}
-
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= 0x80 {
-			return false
-		}
-	}
-	return true
 }
 
 // data sends the message by DATA and returns the last reply.

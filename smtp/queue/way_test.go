@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -157,10 +158,10 @@ func TestEightBitIsConverted(t *testing.T) {
 	if len(got) != 2 || len(signed) != 1 || signed[0] != "example.org" {
 		t.Fatalf("got %d, signed for %q, reports %q", len(got), signed, f.inbox())
 	}
-	if ours := got[0].data; !strings.HasPrefix(ours, "DKIM-Signature: anew\r\nFrom:") || !isASCII(ours) || strings.Contains(got[0].mail, "8BITMIME") {
+	if ours := got[0].data; !strings.HasPrefix(ours, "DKIM-Signature: anew\r\nFrom:") || !textutil.IsASCII(ours) || strings.Contains(got[0].mail, "8BITMIME") {
 		t.Errorf("ours: %q\n%s", got[0].mail, ours)
 	}
-	if !strings.HasPrefix(got[1].data, "DKIM-Signature: v=1;") || !isASCII(got[1].data) {
+	if !strings.HasPrefix(got[1].data, "DKIM-Signature: v=1;") || !textutil.IsASCII(got[1].data) {
 		t.Errorf("another's:\n%s", got[1].data)
 	}
 	texts := partsOf(t, got[1].data)
@@ -223,7 +224,7 @@ func FuzzToSevenBit(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !isASCII(string(out)) {
+		if !textutil.IsASCII(string(out)) {
 			t.Fatalf("%q", out)
 		}
 		if again, err := toSevenBit(out); err != nil || string(again) != string(out) {

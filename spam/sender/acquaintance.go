@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"trivet/internal/base/textutil"
 	"trivet/spam"
 	"trivet/spam/threat"
 	"trivet/storage"
@@ -101,7 +102,7 @@ func (a *Acquaintance) readContacts(ctx context.Context, account int64) (threat.
 	}
 	known := threat.Known{Names: map[string][]string{}}
 	for _, c := range contacts {
-		if domain := threat.Organization(domainOf(c.Address)); !seen[domain] {
+		if domain := threat.Organization(textutil.DomainOf(c.Address)); !seen[domain] {
 			seen[domain], known.Domains = true, append(known.Domains, domain)
 		}
 		if c.Name != "" {

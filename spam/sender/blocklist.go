@@ -3,15 +3,14 @@ package sender
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 
+	"trivet/internal/base/dnserr"
 	"trivet/spam"
 	"trivet/spam/threat"
 )
@@ -209,16 +208,10 @@ func outcomeOf(err error, listed bool) ListOutcome {
 		return Listed
 	case err == nil:
 		return ListRefuses
-	case isAbsent(err):
+	case dnserr.IsNotFound(err):
 		return NotListed
 	}
 	return ListFails
-}
-
-// isAbsent reports whether the DNS says that there is no such name.
-func isAbsent(err error) bool {
-	var e *net.DNSError
-	return errors.As(err, &e) && e.IsNotFound
 }
 
 // worst keeps only the highest-scoring reason of each name, so that ten bad links do not count ten
@@ -244,7 +237,7 @@ func ListTest(ctx context.Context, r Resolver, l List) string {
 	}
 	answers, err := r.LookupNetIP(ctx, "ip4", there+"."+l.Zone)
 	switch {
-	case isAbsent(err):
+	case dnserr.IsNotFound(err):
 		return "its standard test entry is missing: the resolver hides it, or the list refuses this resolver"
 	case err != nil:
 		return "it does not answer: " + err.Error()
@@ -259,7 +252,7 @@ func ListTest(ctx context.Context, r Resolver, l List) string {
 		}
 		return ""
 	}
-	if !isAbsent(err) {
+	if !dnserr.IsNotFound(err) {
 		return "it does not answer: " + err.Error()
 	}
 	return ""

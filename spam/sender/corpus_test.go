@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/testkit/need"
 	"trivet/spam"
 	"trivet/spam/sign"
@@ -81,12 +82,12 @@ func recordAuthentication(m *spam.Message, results string) {
 	}
 	if sender := recordedSender.FindStringSubmatch(results); sender != nil {
 		m.MailFrom = cmp.Or(m.MailFrom, sender[1])
-		if threat.Organization(domainOf(sender[1])) != threat.Organization(domainOf(m.MailFrom)) {
+		if threat.Organization(textutil.DomainOf(sender[1])) != threat.Organization(textutil.DomainOf(m.MailFrom)) {
 			m.SPF = "" // a list noted this of the message that it received, and sent another
 		}
 	}
 	m.Quarantined = recordedPolicy.MatchString(results)
-	domain := domainOf(m.Sender())
+	domain := textutil.DomainOf(m.Sender())
 	organization := threat.Organization(domain)
 	for _, signer := range recordedSigner.FindAllStringSubmatch(results, -1) {
 		m.DKIMAligned = m.DKIMAligned || threat.Organization(strings.ToLower(signer[1])) == organization

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"trivet/internal/base/textutil"
 	"trivet/spam"
 	"trivet/spam/sign"
 	"trivet/spam/threat"
@@ -199,7 +200,7 @@ func vouched(m *spam.Message) string {
 	if m.SPF != "pass" {
 		return ""
 	}
-	return threat.Organization(strings.ToLower(domainOf(m.MailFrom)))
+	return threat.Organization(strings.ToLower(textutil.DomainOf(m.MailFrom)))
 }
 
 // named returns the identities whose reputation applies to a message. The From address counts only

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 
+	"trivet/internal/base/textutil"
 	"trivet/spam"
 	"trivet/storage"
 )
@@ -140,11 +141,11 @@ func proven(m *spam.Message) []spam.Reason {
 	}
 	switch m.SPF {
 	case "fail":
-		add("spf.fail", 2, "the client may not send for "+domainOf(m.MailFrom))
+		add("spf.fail", 2, "the client may not send for "+textutil.DomainOf(m.MailFrom))
 	case "softfail":
-		add("spf.softfail", 1, "the client should not send for "+domainOf(m.MailFrom))
+		add("spf.softfail", 1, "the client should not send for "+textutil.DomainOf(m.MailFrom))
 	case "none", "neutral":
-		add("spf.none", 0.3, domainOf(m.MailFrom)+" does not say who sends for it")
+		add("spf.none", 0.3, textutil.DomainOf(m.MailFrom)+" does not say who sends for it")
 	}
 	if len(m.DKIM) > 0 && !slices.ContainsFunc(m.DKIM, func(s spam.Signature) bool { return s.Result == "pass" }) {
 		add("dkim.fail", 0.3, "no DKIM signature is valid")
@@ -165,5 +166,3 @@ func proven(m *spam.Message) []spam.Reason {
 	}
 	return out
 }
-
-func domainOf(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }

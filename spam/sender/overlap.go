@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/spam"
 	"trivet/spam/threat"
 )
@@ -61,5 +62,5 @@ func fromDiscussionList(m *spam.Message) bool {
 	id := strings.ToLower(m.Field("List-Id"))
 	id = strings.TrimRight(id[strings.LastIndexByte(id, '<')+1:], "> ")
 	return id != "" &&
-		threat.Organization(id) == threat.Organization(strings.ToLower(domainOf(m.MailFrom)))
+		threat.Organization(id) == threat.Organization(strings.ToLower(textutil.DomainOf(m.MailFrom)))
 }

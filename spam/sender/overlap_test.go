@@ -3,6 +3,7 @@ package sender
 import (
 	"testing"
 
+	"trivet/internal/base/textutil"
 	"trivet/spam"
 )
 
@@ -12,7 +13,7 @@ import (
 // otherwise, SPF and DMARC pass.
 func judgeNew(t *testing.T, author, fields, body string, change func(*spam.Message)) spam.Verdict {
 	m := mailFrom(t, author, fields, body)
-	m.Domain, m.Organization, m.Trial = domainOf(m.Sender()), domainOf(m.Sender()), true
+	m.Domain, m.Organization, m.Trial = textutil.DomainOf(m.Sender()), textutil.DomainOf(m.Sender()), true
 	if change != nil {
 		change(m)
 	}

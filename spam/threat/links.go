@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/idna"
 	"golang.org/x/net/publicsuffix"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage/message"
 )
 
@@ -196,14 +197,7 @@ var (
 )
 
 // isPlain reports whether name is ASCII and has no A-labels.
-func isPlain(name string) bool {
-	for i := range len(name) {
-		if name[i] >= 0x80 {
-			return false
-		}
-	}
-	return !strings.Contains(name, "xn--")
-}
+func isPlain(name string) bool { return textutil.IsASCII(name) && !strings.Contains(name, "xn--") }
 
 // texts pools the buffers for the text of parts.
 var texts = sync.Pool{New: func() any { return new(bytes.Buffer) }}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"trivet/internal/base/textutil"
 	"trivet/spam"
 	"trivet/storage/message"
 )
@@ -83,7 +84,7 @@ func Phishing(a Author, links []Link, own []string) []spam.Reason {
 }
 
 func domainOf(address string) string {
-	return canonicalHost(address[strings.LastIndexByte(address, '@')+1:])
+	return canonicalHost(textutil.DomainOf(address))
 }
 
 // author detects misleading From and Reply-To fields.

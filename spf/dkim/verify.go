@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"trivet/internal/base/textutil"
 )
 
 // MaxSignatures is the number of signatures verified per message, from the top. Each costs a DNS
@@ -97,7 +99,7 @@ func identity(s *Signature) (whole, domain string) {
 	if whole == "" {
 		return "@" + s.Domain, s.Domain
 	}
-	return whole, domainText(whole[strings.LastIndexByte(whole, '@')+1:])
+	return whole, domainText(textutil.DomainOf(whole))
 }
 
 // Verify returns a result for each signature, from the top. Call it after the whole body is

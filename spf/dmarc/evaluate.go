@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/net/idna"
 
+	"trivet/internal/base/printable"
 	"trivet/spf"
 	"trivet/spf/dkim"
 )
@@ -148,7 +149,7 @@ func (v *Verdict) conclude(in Input, undecided string) {
 		v.Result = Fail
 		v.Reason = fmt.Sprintf("neither SPF nor DKIM passes for %s, whose policy (%s) is %s", v.Domain, v.RecordDomain, v.Policy)
 	}
-	v.Reason = printable(v.Reason)
+	v.Reason = printable.ASCII(v.Reason)
 }
 
 // aligned reports whether identifier equals the From domain or, unless strict is set, has the same
@@ -190,13 +191,4 @@ func Stricter(a, b Verdict) Verdict {
 		return b
 	}
 	return a
-}
-
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < ' ' || r > '~' {
-			return '?'
-		}
-		return r
-	}, s)
 }

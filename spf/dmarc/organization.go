@@ -2,12 +2,13 @@ package dmarc
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
+
+	"trivet/internal/base/dnserr"
 )
 
 // Resolver performs DNS lookups, like [net.Resolver]. Its errors must be *[net.DNSError].
@@ -36,7 +37,7 @@ type found struct {
 func lookup(ctx context.Context, r Resolver, domain string) (*Record, error) {
 	texts, err := r.LookupTXT(ctx, "_dmarc."+domain)
 	if err != nil {
-		if isNotFound(err) {
+		if dnserr.IsNotFound(err) {
 			return nil, nil
 		}
 		return nil, err
@@ -55,11 +56,6 @@ func lookup(ctx context.Context, r Resolver, domain string) (*Record, error) {
 		return nil, nil // an invalid record counts as none
 	}
 	return record, nil
-}
-
-func isNotFound(err error) bool {
-	var dnsErr *net.DNSError
-	return errors.As(err, &dnsErr) && dnsErr.IsNotFound
 }
 
 // walk returns the records of domain and its ancestors, stopping at one that marks an
@@ -140,11 +136,11 @@ func isWithin(name, domain string) bool {
 func exists(ctx context.Context, r Resolver, domain string) bool {
 	if r, ok := r.(aliasResolver); ok {
 		_, err := r.LookupCNAME(ctx, domain)
-		return !isNotFound(err)
+		return !dnserr.IsNotFound(err)
 	}
-	if _, err := r.LookupNetIP(ctx, "ip", domain); !isNotFound(err) { // RFC 9091 section 2.7
+	if _, err := r.LookupNetIP(ctx, "ip", domain); !dnserr.IsNotFound(err) { // RFC 9091 section 2.7
 		return true
 	}
 	_, err := r.LookupMX(ctx, domain)
-	return !isNotFound(err)
+	return !dnserr.IsNotFound(err)
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/html/charset"
+
+	"trivet/internal/base/printable"
 )
 
 // Limits of a received report.
@@ -188,5 +190,5 @@ func (r *Row) clean() {
 
 func clean(text *string) {
 	s := strings.TrimSpace(*text)
-	*text = printable(s[:min(len(s), maxReportText)])
+	*text = printable.ASCII(s[:min(len(s), maxReportText)])
 }

@@ -3,6 +3,9 @@ package dmarc
 import (
 	"context"
 	"strings"
+
+	"trivet/internal/base/dnserr"
+	"trivet/internal/base/textutil"
 )
 
 // ReportTargets returns a domain's DMARC record, or nil, and the addresses that receive its
@@ -18,7 +21,7 @@ func ReportTargets(ctx context.Context, r Resolver, domain string) (record *Reco
 		return record, nil, err
 	}
 	for _, u := range record.Reports {
-		target := strings.ToLower(u.Address[strings.LastIndexByte(u.Address, '@')+1:])
+		target := strings.ToLower(textutil.DomainOf(u.Address))
 		other, err := organizationOf(ctx, r, target)
 		if err != nil {
 			return record, nil, err
@@ -45,7 +48,7 @@ func organizationOf(ctx context.Context, r Resolver, domain string) (string, err
 // anybody could direct reports at a victim.
 func takesReports(ctx context.Context, r Resolver, domain, target string) (bool, error) {
 	texts, err := r.LookupTXT(ctx, domain+"._report._dmarc."+target)
-	if isNotFound(err) {
+	if dnserr.IsNotFound(err) {
 		return false, nil
 	}
 	for _, text := range texts {

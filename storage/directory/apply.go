@@ -1,10 +1,9 @@
 package directory
 
 import (
-	"strings"
-
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage/engine"
 )
 
@@ -133,7 +132,7 @@ func AccountID(t *engine.Tx, op, address string) (int64, error) {
 }
 
 // DomainOf returns the domain of a canonical address.
-func DomainOf(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
+func DomainOf(address string) string { return textutil.DomainOf(address) }
 
 func applyCreateAccount(t *engine.Tx, b createAccount) (any, error) {
 	op := "create account " + b.Address

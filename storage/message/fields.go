@@ -212,3 +212,20 @@ func nameMatcher(names []string) func(Field) bool {
 	}
 	return func(f Field) bool { return set[strings.ToLower(string(f.Name))] }
 }
+
+// WithoutFields returns header without the fields that match. It copies only if there is one.
+func WithoutFields(header []byte, match func(Field) bool) []byte {
+	var out []byte
+	done, at := 0, 0 // header[:done] has been copied or dropped
+	for f := range Fields(header) {
+		if match(f) {
+			out = append(out, header[done:at]...)
+			done = at + len(f.Raw)
+		}
+		at += len(f.Raw)
+	}
+	if done == 0 {
+		return header
+	}
+	return append(out, header[done:]...)
+}

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"trivet/internal/base/textutil"
 )
 
 // Text is compared much as by i;unicode-casemap (RFC 5051, required by RFC 9051, 6.4.4): decomposed
@@ -18,10 +20,8 @@ import (
 
 // Fold returns s decomposed and case-folded, for comparison.
 func Fold(s string) string {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return strings.Map(foldRune, norm.NFKD.String(s))
-		}
+	if !textutil.IsASCII(s) {
+		return strings.Map(foldRune, norm.NFKD.String(s))
 	}
 	return strings.ToLower(s)
 }
@@ -29,10 +29,8 @@ func Fold(s string) string {
 // Collate returns the sort key of s (RFC 5051, required by RFC 5256). It is decomposed and in title
 // case, so that "_" and "[" sort after the letters.
 func Collate(s string) string {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return norm.NFKD.String(strings.Map(unicode.ToTitle, s))
-		}
+	if !textutil.IsASCII(s) {
+		return norm.NFKD.String(strings.Map(unicode.ToTitle, s))
 	}
 	return strings.ToUpper(s)
 }

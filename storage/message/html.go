@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
+
+	"trivet/internal/base/textutil"
 )
 
 // TextFromHTML returns the readable text of HTML given as UTF-8: white space is collapsed, block elements and line
@@ -116,14 +118,4 @@ func (w *textWriter) tag(a atom.Atom) {
 }
 
 // String returns the text, truncated to the limit at a character boundary.
-func (w *textWriter) String() string {
-	s := w.out.String()
-	if len(s) <= w.limit {
-		return s
-	}
-	n := w.limit
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
-}
+func (w *textWriter) String() string { return textutil.Truncate(w.out.String(), w.limit) }

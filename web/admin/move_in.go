@@ -2,8 +2,8 @@ package admin
 
 import (
 	"cmp"
-	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -31,7 +31,7 @@ type colleaguesPage struct {
 }
 
 func loadColleagues(c *call) (any, error) {
-	p := colleaguesPage{Domain: c.Account.Address[strings.LastIndexByte(c.Account.Address, '@')+1:]}
+	p := colleaguesPage{Domain: textutil.DomainOf(c.Account.Address)}
 	return &p, c.askPage("account.list", c.window("accounts"), inDomains(), &p.Accounts)
 }
 

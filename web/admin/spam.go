@@ -4,8 +4,8 @@ import (
 	"io"
 	"net/netip"
 	"slices"
-	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -56,7 +56,7 @@ func origin(f form) (object, error) {
 // senderDomain returns the domain of the form's envelope sender.
 func senderDomain(f form) string {
 	from := f.text("from")
-	return from[strings.LastIndexByte(from, '@')+1:]
+	return textutil.DomainOf(from)
 }
 
 // messages returns the form's pasted message and uploaded files.

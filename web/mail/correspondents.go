@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -34,7 +35,7 @@ func (m *Room) Correspondents(ctx context.Context, account int64) (all []mail.Ad
 	}
 	for _, c := range slices.Concat(recipients, senders) {
 		if name := cmp.Or(c.Name, names[strings.ToLower(c.Address)]); isValidAddress(c.Address) {
-			all = append(all, mail.Address{Name: truncate(name, maxName), Address: c.Address})
+			all = append(all, mail.Address{Name: textutil.Abbreviate(name, maxName), Address: c.Address})
 		}
 	}
 	return all, err
@@ -63,7 +64,7 @@ func (m *backend) addressBook(
 	for _, r := range recipients {
 		key := strings.ToLower(r.Address)
 		if c := unlisted[key]; !c.Hidden {
-			name := cmp.Or(c.Name, truncate(r.Name, maxName))
+			name := cmp.Or(c.Name, textutil.Abbreviate(r.Name, maxName))
 			book = append(book, correspondent{person{name, r.Address}, r.Count, r.Last})
 		}
 		delete(unlisted, key)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage/message"
 )
 
@@ -34,14 +35,7 @@ func subjectOf(e *message.Envelope) string { return headerText(e.Subject, maxSub
 
 // headerText decodes the value of a header field and truncates it.
 func headerText(encoded string, maxBytes int) string {
-	return truncate(strings.TrimSpace(message.DecodeHeader(encoded)), maxBytes)
-}
-
-func truncate(text string, maxBytes int) string {
-	if len(text) > maxBytes {
-		return strings.ToValidUTF8(text[:maxBytes], "") + "…"
-	}
-	return text
+	return textutil.Abbreviate(strings.TrimSpace(message.DecodeHeader(encoded)), maxBytes)
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -5,9 +5,9 @@ import (
 	"embed"
 	"html/template"
 	"net/http"
-	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -116,7 +116,7 @@ func (p *pages) copyOf(r *http.Request) (Links, int64, challengePage, error) {
 	if err != nil {
 		return links, 0, page, err
 	}
-	page.Domain = k.Sender[strings.LastIndexByte(k.Sender, '@')+1:]
+	page.Domain = textutil.DomainOf(k.Sender)
 	page.Sent = k.Created
 	page.State = "waiting"
 	if !k.Released.IsZero() {

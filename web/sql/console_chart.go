@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -146,7 +147,7 @@ func (c *chart) read(g *grid, x int) {
 		if g.Rows[r][x].Null {
 			name = "NULL"
 		}
-		c.Names = append(c.Names, cut(name, nameText))
+		c.Names = append(c.Names, textutil.Abbreviate(name, nameText))
 		for _, s := range c.Series {
 			s.values = append(s.values, float(row[s.column]))
 		}
@@ -254,7 +255,7 @@ func (c *chart) drawLabels() {
 		} else if row == last {
 			anchor = "end"
 		}
-		c.Labels = append(c.Labels, label{c.along(row), anchor, cut(c.Names[row], 14)})
+		c.Labels = append(c.Labels, label{c.along(row), anchor, textutil.Abbreviate(c.Names[row], 14)})
 	}
 }
 

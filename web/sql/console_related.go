@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -88,7 +89,7 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 		quoteName(to.caption().Name), quoteName(to.Name), strings.Repeat(", ?", len(st.Args)-1))
 	names := map[string]string{}
 	// On an error, the keys are shown without captions.
-	_, _, _ = a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = cut(text(row[1]), nameText) }))
+	_, _, _ = a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = textutil.Abbreviate(text(row[1]), nameText) }))
 	return names
 }
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -204,26 +204,15 @@ func cellOf(v storage.SQLValue) cell {
 		return cell{Text: "BLOB, " + web.Octets(int64(len(v)))}
 	case string:
 		all := strings.ToValidUTF8(v, "\ufffd")
-		short := cut(all, cellText)
+		short := textutil.Abbreviate(all, cellText)
 		if short == all {
 			return cell{Text: all}
 		}
-		return cell{Text: short, More: cut(all, moreText)}
+		return cell{Text: short, More: textutil.Abbreviate(all, moreText)}
 	case float64:
 		return cell{Text: strconv.FormatFloat(v, 'g', -1, 64)}
 	}
 	return cell{Text: fmt.Sprint(v)}
-}
-
-// cut truncates s to at most n bytes, and appends an ellipsis if it did.
-func cut(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + "…"
 }
 
 // total counts the result's rows, up to the counting limit. It returns -1 if that takes too long.

@@ -6,6 +6,7 @@ import (
 
 	"trivet/imap/internal/command"
 	"trivet/imap/wire"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -116,7 +117,7 @@ func decodeName(name string, utf8Names bool) (string, bool) {
 	switch {
 	case strings.EqualFold(name, storage.Inbox):
 		return storage.Inbox, true
-	case utf8Names || strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }):
+	case utf8Names || !textutil.IsASCII(name):
 		return name, utf8.ValidString(name)
 	}
 	name, err := wire.DecodeUTF7(name)

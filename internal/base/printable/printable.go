@@ -17,6 +17,16 @@ func IsLine(text string) bool {
 	})
 }
 
+// ASCII replaces every character outside printable ASCII with a question mark.
+func ASCII(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, text)
+}
+
 // Escape replaces control characters and invalid UTF-8 by escapes such as \x1B, so that the text
 // stays on one line and in one column.
 func Escape(text string) string {

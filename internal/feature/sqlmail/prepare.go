@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/feature/sqlmail/state"
 	"trivet/internal/mail/compose"
-	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
 )
@@ -99,7 +99,7 @@ func (s *Service) recipients(
 
 // write returns the text of an entry's message.
 func (s *Service) write(ctx context.Context, entry *state.Sent, d *compose.Message, list string) ([]byte, error) {
-	entry.Domain = envelope.Domain(pathOf(d.From))
+	entry.Domain = textutil.DomainOf(pathOf(d.From))
 	d.ID, d.Date, d.Bcc = entry.MessageID(), s.cfg.Now(), nil
 	if list != "" {
 		link, err := s.cfg.UnsubscribeURL(ctx, Suppression{Account: entry.Account, Address: keyOf(d.To[0]), List: list})

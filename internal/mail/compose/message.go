@@ -18,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"trivet/internal/base/textutil"
 )
 
 // Message is a message to be written. Empty fields are left out of the header.
@@ -45,7 +47,7 @@ type Field struct{ Name, Value string }
 func NewID(address string) string {
 	var random [16]byte
 	rand.Read(random[:])
-	return fmt.Sprintf("<%x@%s>", random, address[strings.LastIndexByte(address, '@')+1:])
+	return fmt.Sprintf("<%x@%s>", random, textutil.DomainOf(address))
 }
 
 // Write writes the message to w, reading attachments as it goes. After an error, what has been

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/net/idna"
+
+	"trivet/internal/base/textutil"
 )
 
 const (
@@ -70,7 +72,7 @@ func ParsePath(s string) (p Path, rest string, ok bool) {
 	if !closed || !strings.HasPrefix(domain, "@") {
 		return Path{}, "", false
 	}
-	p.International = !isASCII(p.Local) || !isASCII(domain)
+	p.International = !textutil.IsASCII(p.Local) || !textutil.IsASCII(domain)
 	p.Domain, ok = canonicalDomain(domain[1:])
 	return p, rest, ok
 }
@@ -132,7 +134,7 @@ func canonicalDomain(s string) (string, bool) {
 	if strings.HasPrefix(s, "[") {
 		return canonicalLiteral(s)
 	}
-	if !isASCII(s) {
+	if !textutil.IsASCII(s) {
 		ascii, err := idna.Lookup.ToASCII(s)
 		if err != nil {
 			return "", false
@@ -172,15 +174,6 @@ func canonicalLiteral(s string) (string, bool) {
 	}
 	a, err := netip.ParseAddr(inner)
 	return "[" + a.String() + "]", err == nil && a.Is4()
-}
-
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
 }
 
 // String returns the path without angle brackets, quoted so that it parses to the same Path.
@@ -224,9 +217,6 @@ func Quote(address string) string {
 	}
 	return quoteLocal(address[:i]) + address[i:]
 }
-
-// Domain returns what follows the last @ of an address.
-func Domain(address string) string { return address[strings.LastIndexByte(address, '@')+1:] }
 
 // IsAlphanumeric reports whether c is an ASCII letter or digit.
 func IsAlphanumeric(c rune) bool {

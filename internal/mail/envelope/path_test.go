@@ -3,6 +3,8 @@ package envelope
 import (
 	"strings"
 	"testing"
+
+	"trivet/internal/base/textutil"
 )
 
 func TestParsePath(t *testing.T) {
@@ -79,7 +81,7 @@ func FuzzPath(f *testing.F) {
 			return
 		}
 		q, rest, ok := ParsePath("<" + p.String() + ">")
-		p.International = p.International && !isASCII(p.Local) // a domain is ASCII the second time
+		p.International = p.International && !textutil.IsASCII(p.Local) // a domain is ASCII the second time
 		if !ok || rest != "" || p != q {
 			t.Errorf("%q is %+v, written %q, which is %+v, %v", s, p, p, q, ok)
 		}

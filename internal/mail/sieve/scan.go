@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"trivet/internal/base/textutil"
 )
 
 // kind is the type of a token or an argument, as error messages name it. The kind of a punctuation
@@ -31,7 +33,7 @@ func (t token) String() string {
 	if t.kind == endKind || t.kind == stringKind || t.kind == numberKind {
 		return string(t.kind)
 	}
-	return strconv.Quote(truncate(t.text, 60))
+	return strconv.Quote(textutil.Truncate(t.text, 60))
 }
 
 // scanner splits a script into tokens (RFC 5228 section 8.1).

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
+
+	"trivet/internal/base/textutil"
 )
 
 func constantTest(c *call) test {
@@ -65,7 +66,7 @@ func (r *run) environment(item string) string {
 	case "host":
 		return r.Host
 	case "domain":
-		return r.To[strings.LastIndexByte(r.To, '@')+1:]
+		return textutil.DomainOf(r.To)
 	case "remote-ip":
 		return r.RemoteIP
 	case "vnd.proton.spam-threshold": // Proton's scripts compare spamtest with it to leave junk alone

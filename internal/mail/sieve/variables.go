@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"trivet/internal/base/textutil"
 )
 
 // text is a string of a script, which may refer to variables (RFC 5229).
@@ -102,7 +104,7 @@ func (r *run) get(v variable) string {
 	case v.name != "":
 		return r.locals[v.name]
 	case v.capture < len(r.captures):
-		return truncate(r.captures[v.capture], maxVariableBytes)
+		return textutil.Truncate(r.captures[v.capture], maxVariableBytes)
 	}
 	return ""
 }
@@ -115,21 +117,10 @@ func (r *run) set(v variable, value string) {
 	if *scope == nil {
 		*scope = map[string]string{}
 	}
-	(*scope)[v.name] = strings.Clone(truncate(value, maxVariableBytes))
+	(*scope)[v.name] = strings.Clone(textutil.Truncate(value, maxVariableBytes))
 	if len(*scope) > maxVariables {
 		r.fail("a script can set at most %d variables", maxVariables)
 	}
-}
-
-// truncate shortens s to at most n bytes without splitting a character.
-func truncate(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
 }
 
 // expand replaces the references in t by their values. It charges for a pass over the result.

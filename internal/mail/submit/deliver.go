@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/mail/envelope"
+	"trivet/internal/base/textutil"
 	"trivet/spf"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -135,7 +135,7 @@ func (t *Transaction) delivery(
 // automaticOutbound returns the envelope for a generated message, whose sender is null.
 func automaticOutbound(to []storage.OutboundRecipient) *storage.Outbound {
 	return &storage.Outbound{Recipients: to,
-		UTF8: slices.ContainsFunc(to, func(r storage.OutboundRecipient) bool { return !isASCII(r.Address) })}
+		UTF8: slices.ContainsFunc(to, func(r storage.OutboundRecipient) bool { return !textutil.IsASCII(r.Address) })}
 }
 
 // outbound returns the envelope with which a copy is queued.
@@ -152,9 +152,9 @@ func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
 	}
 	required, _ := message.FindHeader(m.header, "TLS-Required") // RFC 8689 section 5
 	o.TLSNo = strings.EqualFold(strings.TrimSpace(required), "No") && !o.RequireTLS
-	o.UTF8 = t.sender.UTF8 && (message.HasEightBit(m.header) || !isASCII(o.Sender))
+	o.UTF8 = t.sender.UTF8 && (message.HasEightBit(m.header) || !textutil.IsASCII(o.Sender))
 	for _, r := range c.external {
-		o.UTF8 = o.UTF8 || !isASCII(r.Address)
+		o.UTF8 = o.UTF8 || !textutil.IsASCII(r.Address)
 	}
 	return o
 }
@@ -174,7 +174,7 @@ func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
 		for _, r := range t.recipients {
 			for _, a := range r.Target.Accounts {
 				if strings.EqualFold(a.Address, r.Path.String()) || t.fromUser() &&
-					envelope.Domain(a.Address) == envelope.Domain(t.source.User.Address) {
+					textutil.DomainOf(a.Address) == textutil.DomainOf(t.source.User.Address) {
 					o.Notify[a.ID] = r.Notify
 				}
 			}

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
+	"trivet/internal/base/printable"
 	"trivet/storage"
 )
 
@@ -91,12 +91,7 @@ func (s *Service) Refusal(id string, err error) *Error {
 // Printable makes untrusted text safe to quote in a reply: short, printable ASCII.
 func Printable(text string) string {
 	const maxQuoted = 255
-	text = strings.Map(func(c rune) rune {
-		if c < ' ' || c > '~' {
-			return '?'
-		}
-		return c
-	}, text)
+	text = printable.ASCII(text)
 	if len(text) > maxQuoted {
 		text = text[:maxQuoted] + "..."
 	}

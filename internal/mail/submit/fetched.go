@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 
+	"trivet/format/mailfile"
 	"trivet/internal/mail/envelope"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -37,7 +38,7 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 	}
 	defer m.Close()
 	t.sender = Sender{Path: returnPath(m.header), UTF8: true}
-	m.header = withoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
+	m.header = message.WithoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
 	if err := t.Route(ctx, m); err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 
 // withValidLines ends lines in CRLF, and replaces NUL and bare CR with spaces.
 func withValidLines(text []byte) io.Reader {
-	text = withCRLF(text)
+	text = mailfile.CRLF(text)
 	for i, c := range text {
 		if c == 0 || c == '\r' && !bytes.HasPrefix(text[i:], []byte(crlf)) {
 			text[i] = ' '

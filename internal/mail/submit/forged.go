@@ -19,7 +19,7 @@ func (s *Service) removeForgedFields(ctx context.Context, header []byte) (_ []by
 		domains, err = s.cfg.Store.Domains(ctx)
 		return domains
 	})
-	header = withoutFields(header, func(f message.Field) bool {
+	header = message.WithoutFields(header, func(f message.Field) bool {
 		if !f.Is("Authentication-Results") {
 			return f.Is(spam.FieldStatus) || f.Is("X-Spam-Flag")
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
 	"trivet/spf/dmarc"
 	"trivet/storage"
@@ -30,7 +31,7 @@ func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCop
 		return nil, Temporary(fmt.Errorf("the owner %q of the group %s is not a valid address; "+
 			"change it with 'trivet group set --owner'", g.Owner, g.Address))
 	}
-	domain := envelope.Domain(g.Address)
+	domain := textutil.DomainOf(g.Address)
 	c := messageCopy{key: "group " + g.Address, sender: owner, fields: listFields(g, true),
 		signers: slices.Compact(append(r.message.authorDomains(), domain)), sealer: domain,
 		forGroup: true}
@@ -147,7 +148,7 @@ func (r *router) addressMaySendTo(
 func listFields(g storage.Group, withUnsubscribe bool) []byte {
 	local, domain, _ := strings.Cut(g.Address, "@")
 	name := ""
-	if g.Name != "" && isASCII(g.Name) {
+	if g.Name != "" && textutil.IsASCII(g.Name) {
 		name = `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(g.Name) + `" `
 	}
 	var b strings.Builder

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"trivet/format/mailfile"
 	"trivet/storage/message"
 )
 
@@ -177,7 +178,7 @@ func fixLines(s *spool, checked *LineChecker) (headerSize int64, _ error) {
 	}
 	raw, err := io.ReadAll(s.readerFrom(0))
 	if err == nil {
-		raw, err = message.ShortenLines(withCRLF(raw))
+		raw, err = message.ShortenLines(mailfile.CRLF(raw))
 	}
 	if err == nil {
 		s.reset()
@@ -189,17 +190,4 @@ func fixLines(s *spool, checked *LineChecker) (headerSize int64, _ error) {
 	fixed := LineChecker{limits: checked.limits}
 	fixed.Check(raw)
 	return fixed.headerSize, fixed.err
-}
-
-// withCRLF replaces each bare LF with CRLF.
-func withCRLF(text []byte) []byte {
-	out := make([]byte, 0, len(text)+len(text)/32)
-	for line := range bytes.Lines(text) {
-		if rest, ended := bytes.CutSuffix(line, []byte("\n")); ended {
-			out = append(append(out, bytes.TrimSuffix(rest, []byte("\r"))...), crlf...)
-		} else {
-			out = append(out, line...)
-		}
-	}
-	return out
 }

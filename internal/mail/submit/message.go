@@ -134,22 +134,3 @@ func (m *Message) authorDomains() []string {
 	}
 	return []string{m.authorDomain}
 }
-
-// withoutFields returns header without the fields that match. It copies only if there is one.
-func withoutFields(header []byte, match func(message.Field) bool) []byte {
-	var out []byte
-	done, at := 0, 0 // header[:done] has been copied or dropped
-	for f := range message.Fields(header) {
-		if match(f) {
-			out = append(out, header[done:at]...)
-			done = at + len(f.Raw)
-		}
-		at += len(f.Raw)
-	}
-	if done == 0 {
-		return header
-	}
-	return append(out, header[done:]...)
-}
-
-func isASCII(s string) bool { return !message.HasEightBit([]byte(s)) }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/sieve"
 	"trivet/internal/mail/sieve/scripts"
@@ -108,7 +109,7 @@ func (r *router) redirect(
 	if err != nil || r.message.wasForwardedFor(account.Address) {
 		return nil, err
 	}
-	domain := envelope.Domain(account.Address)
+	domain := textutil.DomainOf(account.Address)
 	sender, err := r.rewrittenSender(ctx, domain)
 	if err != nil {
 		return nil, err
@@ -173,7 +174,7 @@ func (t *Transaction) routeRedirect(ctx context.Context, m *Message) (err error)
 		return errLoop
 	}
 	t.sender.Path = returnPath(m.header)
-	m.header = withoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
+	m.header = message.WithoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
 	if m.structure, err = m.scan(m.header); err != nil {
 		return err
 	}

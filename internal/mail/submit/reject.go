@@ -48,7 +48,7 @@ type rejected struct{ address, reason string }
 // bounce returns the report, without a date, that recipients have rejected a message. The first of
 // them is its author.
 func (s *Service) bounce(to envelope.Path, header []byte, recipients ...rejected) *compose.Message {
-	quoted := withoutFields(header, func(f message.Field) bool {
+	quoted := message.WithoutFields(header, func(f message.Field) bool {
 		return matchName(f, singleFields) == ""
 	})
 	var texts []string

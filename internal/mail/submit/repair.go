@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/internal/mail/envelope"
+	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -85,7 +85,7 @@ func (t *Transaction) checkAuthors(
 
 // setAuthor makes the domain of one of the user's addresses sign the message.
 func (m *Message) setAuthor(address string) {
-	if domain, err := storage.CanonicalDomain(envelope.Domain(address)); err == nil {
+	if domain, err := storage.CanonicalDomain(textutil.DomainOf(address)); err == nil {
 		m.authorDomain = domain
 	}
 }
@@ -200,7 +200,7 @@ func (h *parsedHeader) complete(from, id string, now time.Time) {
 		h.add("Date", now.Format(time.RFC1123Z))
 	}
 	if !h.has["Message-ID"] {
-		h.add("Message-ID", "<"+id+"@"+envelope.Domain(from)+">")
+		h.add("Message-ID", "<"+id+"@"+textutil.DomainOf(from)+">")
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/mail/envelope"
+	"trivet/internal/base/textutil"
 	"trivet/spf/dkim"
 )
 
@@ -40,7 +40,7 @@ func (t *Transaction) resend(ctx context.Context, m *Message, h *parsedHeader, b
 		h.replaceSender(by.Address)
 		// The original Sender stays only if the signature needs it, and so vouches for it.
 		for _, header := range slices.CompactFunc([][]byte{h.bytes(), original}, slices.Equal) {
-			if t.service.isSignedBy(ctx, envelope.Domain(h.from[0]), m.withHeader(header)) {
+			if t.service.isSignedBy(ctx, textutil.DomainOf(h.from[0]), m.withHeader(header)) {
 				m.header = header
 				return
 			}

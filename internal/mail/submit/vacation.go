@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/sieve"
@@ -113,7 +114,7 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 func mimePart(text string) (compose.Part, error) {
 	raw, err := io.ReadAll(withValidLines([]byte(text)))
 	if err == nil {
-		raw, err = message.ToSevenBit(withoutFields(raw, func(f message.Field) bool {
+		raw, err = message.ToSevenBit(message.WithoutFields(raw, func(f message.Field) bool {
 			return !strings.HasPrefix(strings.ToLower(string(f.Name)), "content-")
 		}))
 	}
@@ -156,7 +157,7 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 	d.Transaction = deriveID(r.original.id, "vacation "+strconv.FormatInt(r.account, 10))
 	d.Received = r.original.received
 	d.Recipients, d.Outbound = to.accounts, automaticOutbound(to.external)
-	d.Outbound.UTF8 = d.Outbound.UTF8 || !isASCII(r.to.Local)
+	d.Outbound.UTF8 = d.Outbound.UTF8 || !textutil.IsASCII(r.to.Local)
 	d.Trail = &storage.Trail{ID: r.id, Node: cfg.Node}
 	d.Overflow = &queue.Overflow{Always: true, Silent: true}
 	if _, err = cfg.Store.Deliver(ctx, d); err != nil && storage.KindOf(err) == storage.KindExists {
@@ -206,7 +207,7 @@ func (s *Service) signed(ctx context.Context, m *compose.Message) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	signatures, err := s.signer.sign(ctx, []string{envelope.Domain(m.From.Address)},
+	signatures, err := s.signer.sign(ctx, []string{textutil.DomainOf(m.From.Address)},
 		bytes.NewReader(text), m.Date)
 	return append([]byte(signatures), text...), err
 }

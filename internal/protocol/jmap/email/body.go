@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"trivet/internal/base/textutil"
 	"trivet/storage/message"
 )
 
@@ -103,10 +104,7 @@ func (r *renderer) bodyValue(p *part) any {
 
 // truncate cuts text, which is longer than limit, outside any character and HTML tag.
 func truncate(text string, limit int, isHTML bool) string {
-	for limit > 0 && !utf8.RuneStart(text[limit]) {
-		limit--
-	}
-	text = text[:limit]
+	text = textutil.Truncate(text, limit)
 	if open := strings.LastIndexByte(text, '<'); isHTML && open > strings.LastIndexByte(text, '>') {
 		return text[:open]
 	}
