@@ -138,7 +138,7 @@ func applySetAuditor(t *engine.Tx, b setAuditor) (any, error) {
 func (s *Store) Audited(ctx context.Context, account int64) ([]string, error) {
 	return engine.List(ctx, s.engine, `SELECT d.name FROM archive_auditor u
 		JOIN domain d ON d.id = u.domain_id WHERE u.account_id = ? ORDER BY 1`,
-		func(st *sqlite.Stmt) string { return st.ColumnText(0) }, account)
+		engine.FirstText, account)
 }
 
 // Domain is the archive of a domain.

@@ -89,17 +89,13 @@ func (s *Store) CertificateFile(ctx context.Context, name string) ([]byte, error
 
 // CertificateFiles lists the file name and the files below it, sorted. An empty name lists all.
 func (s *Store) CertificateFiles(ctx context.Context, name string) ([]CertificateFile, error) {
-	var files []CertificateFile
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT name, length(value), modified FROM certificate_file WHERE ?1 = ''
-			OR name = ?1 OR (name > ?1 || '/' AND name < ?1 || '0') ORDER BY name`,
-			func(st *sqlite.Stmt) bool {
-				files = append(files, CertificateFile{st.ColumnText(0), st.ColumnInt64(1),
-					time.UnixMilli(st.ColumnInt64(2))})
-				return true
-			}, strings.TrimSuffix(name, "/"))
-	})
-	return files, engine.ReadError("list certificate files", err)
+	return engine.List(ctx, s.engine,
+		`SELECT name, length(value), modified FROM certificate_file WHERE ?1 = ''
+		OR name = ?1 OR (name > ?1 || '/' AND name < ?1 || '0') ORDER BY name`,
+		func(st *sqlite.Stmt) CertificateFile {
+			return CertificateFile{st.ColumnText(0), st.ColumnInt64(1),
+				time.UnixMilli(st.ColumnInt64(2))}
+		}, strings.TrimSuffix(name, "/"))
 }
 
 // LockCertificates acquires a lock for the duration life. If the lock is held, it fails with

@@ -107,7 +107,7 @@ func (s *Store) collections(
 	ctx context.Context, reader int64, sql string, args ...any,
 ) (all []Collection, err error) {
 	err = s.engine.Snapshot(ctx, func(conn *engine.Conn) (err error) {
-		all, err = scanAll(conn, scanCollection, sql, args...)
+		all, err = engine.ScanAll(conn, sql, scanCollection, args...)
 		for _, c := range all {
 			err = cmp.Or(err, conn.Rows(`SELECT name, value FROM collection_property
 				WHERE collection_id = ?1 AND account_id IN (?2, ?3) ORDER BY account_id = ?3`,

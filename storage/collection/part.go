@@ -52,21 +52,11 @@ var kindSetAlarms = engine.Declare(&commands, 325, applySetAlarms).Since(6).Free
 var kindForget = engine.Declare(&commands, 326, applyForget).Since(6).Freeing()
 var kindDelete = engine.Declare(&commands, 327, applyChange).Since(6).Freeing()
 
-func scanAll[T any](
-	c *engine.Conn, scan func(*sqlite.Stmt) T, sql string, args ...any,
-) (all []T, err error) {
-	err = c.Rows(sql, func(st *sqlite.Stmt) bool {
-		all = append(all, scan(st))
-		return true
-	}, args...)
-	return all, err
-}
-
 func readAll[T any](
 	ctx context.Context, s *Store, scan func(*sqlite.Stmt) T, sql string, args ...any,
 ) (all []T, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
-		all, err = scanAll(c, scan, sql, args...)
+		all, err = engine.ScanAll(c, sql, scan, args...)
 		return err
 	})
 	return all, engine.ReadError(opRead, err)

@@ -3,8 +3,6 @@ package directory
 import (
 	"context"
 
-	"zombiezen.com/go/sqlite"
-
 	"trivet/storage/engine"
 )
 
@@ -44,14 +42,8 @@ func (s *Store) DomainAdministrators(ctx context.Context, domain string) ([]stri
 		WHERE d.name = ? ORDER BY c.address`, domain)
 }
 
-func (s *Store) names(ctx context.Context, query string, of any) (names []string, err error) {
-	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(query, func(st *sqlite.Stmt) bool {
-			names = append(names, st.ColumnText(0))
-			return true
-		}, of)
-	})
-	return names, engine.ReadError("list administrators", err)
+func (s *Store) names(ctx context.Context, query string, of any) ([]string, error) {
+	return engine.List(ctx, s.engine, query, engine.FirstText, of)
 }
 
 func applySetDomainAdministrator(t *engine.Tx, b setDomainAdministrator) (any, error) {

@@ -40,17 +40,11 @@ func (s *Store) SetForward(ctx context.Context, f Forward) error {
 
 // Forwards lists the accounts whose mail is forwarded.
 func (s *Store) Forwards(ctx context.Context) ([]Forward, error) {
-	out := []Forward{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT a.address, f.targets, f.keep FROM forward f
-			JOIN account a ON a.id = f.account_id ORDER BY a.address`,
-			func(st *sqlite.Stmt) bool {
-				out = append(out,
-					Forward{st.ColumnText(0), strings.Fields(st.ColumnText(1)), st.ColumnBool(2)})
-				return true
-			})
-	})
-	return out, engine.ReadError("list forwards", err)
+	return engine.List(ctx, s.engine, `SELECT a.address, f.targets, f.keep FROM forward f
+		JOIN account a ON a.id = f.account_id ORDER BY a.address`,
+		func(st *sqlite.Stmt) Forward {
+			return Forward{st.ColumnText(0), strings.Fields(st.ColumnText(1)), st.ColumnBool(2)}
+		})
 }
 
 func applySetForward(t *engine.Tx, b setForward) (any, error) {

@@ -280,7 +280,7 @@ func (s *People) GroupsOf(ctx context.Context, address string) ([]string, error)
 		UNION SELECT g.address FROM around a CROSS JOIN mail_group g
 		CROSS JOIN mail_group_member m ON m.group_id = g.id AND m.address = a.address)
 		SELECT address FROM around WHERE address <> ?1 ORDER BY 1`,
-		func(st *sqlite.Stmt) string { return st.ColumnText(0) }, address)
+		engine.FirstText, address)
 }
 
 type leaveGroup struct {

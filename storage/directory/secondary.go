@@ -46,15 +46,10 @@ func (s *Store) RemoveSecondary(ctx context.Context, domain string) error {
 
 // Secondaries lists the domains, by name.
 func (s *Store) Secondaries(ctx context.Context) ([]Secondary, error) {
-	found := []Secondary{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT domain, everybody FROM secondary ORDER BY domain",
-			func(st *sqlite.Stmt) bool {
-				found = append(found, Secondary{st.ColumnText(0), st.ColumnBool(1)})
-				return true
-			})
-	})
-	return found, engine.ReadError("list secondary domains", err)
+	return engine.List(ctx, s.engine, "SELECT domain, everybody FROM secondary ORDER BY domain",
+		func(st *sqlite.Stmt) Secondary {
+			return Secondary{st.ColumnText(0), st.ColumnBool(1)}
+		})
 }
 
 // SecondaryFor returns the secondary MX settings for a domain, or an error of KindNotFound.

@@ -94,14 +94,12 @@ func noteFormerDomainVacated(t *engine.Tx, domain int64, name string) error {
 	if t.Level < TenureLevel {
 		return nil
 	}
-	var lost []Erased
-	err := t.DB.Rows(`SELECT id, address FROM (SELECT id, address, domain_id FROM account UNION ALL
+	lost, err := engine.ScanAll(t.DB, `SELECT id, address FROM (SELECT id, address, domain_id FROM account UNION ALL
 		SELECT account_id, address, domain_id FROM former_address JOIN alias ON id = alias_id)
 		WHERE domain_id = (SELECT successor_id FROM former_domain WHERE domain_id = ?)`,
-		func(st *sqlite.Stmt) bool {
+		func(st *sqlite.Stmt) Erased {
 			address := st.ColumnText(1)
-			lost = append(lost, Erased{st.ColumnInt64(0), Renamed{DomainOf(address), name}.Of(address)})
-			return true
+			return Erased{st.ColumnInt64(0), Renamed{DomainOf(address), name}.Of(address)}
 		}, domain)
 	for _, l := range lost {
 		if err == nil {

@@ -94,17 +94,10 @@ func scanWebSession(st *sqlite.Stmt) WebSession {
 
 // WebSessions lists an account's sessions, most recently used first.
 func (s *Logins) WebSessions(ctx context.Context, account int64) ([]WebSession, error) {
-	var list []WebSession
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+
-			webSessionColumns+
-			" FROM web_session WHERE account_id = ? AND expires > ? ORDER BY used DESC, id",
-			func(st *sqlite.Stmt) bool {
-				list = append(list, scanWebSession(st))
-				return true
-			}, account, s.engine.Now().UnixMilli())
-	})
-	return list, engine.ReadError("list web sessions", err)
+	return engine.List(ctx, s.engine, "SELECT "+
+		webSessionColumns+
+		" FROM web_session WHERE account_id = ? AND expires > ? ORDER BY used DESC, id",
+		scanWebSession, account, s.engine.Now().UnixMilli())
 }
 
 // TouchWebSession records a use of a session and extends it to life from now.

@@ -210,19 +210,10 @@ func ColumnBytes(st *sqlite.Stmt, col int) []byte {
 
 // Texts returns the first column of all rows.
 func (c *Conn) Texts(sql string, args ...any) ([]string, error) {
-	var out []string
-	err := c.Rows(sql, func(st *sqlite.Stmt) bool {
-		out = append(out, st.ColumnText(0))
-		return true
-	}, args...)
-	return out, err
+	return ScanAll(c, sql, FirstText, args...)
 }
 
 // Integers is like Texts for a column of integers.
-func (c *Conn) Integers(sql string, args ...any) (out []int64, err error) {
-	err = c.Rows(sql, func(st *sqlite.Stmt) bool {
-		out = append(out, st.ColumnInt64(0))
-		return true
-	}, args...)
-	return out, err
+func (c *Conn) Integers(sql string, args ...any) ([]int64, error) {
+	return ScanAll(c, sql, FirstInteger, args...)
 }

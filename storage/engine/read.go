@@ -20,15 +20,31 @@ func (e *Engine) Read(ctx context.Context, f func(*Conn) error) error {
 func List[T any](
 	ctx context.Context, e *Engine, sql string, scan func(*sqlite.Stmt) T, args ...any,
 ) ([]T, error) {
-	all := []T{}
-	err := e.Read(ctx, func(c *Conn) error {
-		return c.Rows(sql, func(st *sqlite.Stmt) bool {
-			all = append(all, scan(st))
-			return true
-		}, args...)
+	var all []T
+	err := e.Read(ctx, func(c *Conn) (err error) {
+		all, err = ScanAll(c, sql, scan, args...)
+		return err
 	})
+	if all == nil {
+		all = []T{}
+	}
 	return all, ReadError("read the state", err)
 }
+
+// ScanAll is like [List] on a given connection, but returns nil if there are no rows.
+func ScanAll[T any](c *Conn, sql string, scan func(*sqlite.Stmt) T, args ...any) (all []T, err error) {
+	err = c.Rows(sql, func(st *sqlite.Stmt) bool {
+		all = append(all, scan(st))
+		return true
+	}, args...)
+	return all, err
+}
+
+// FirstText scans the first column of a row as text.
+func FirstText(st *sqlite.Stmt) string { return st.ColumnText(0) }
+
+// FirstInteger scans the first column of a row as an integer.
+func FirstInteger(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }
 
 // Snapshot is like Read, but runs f in one read transaction, so that f sees a consistent state.
 func (e *Engine) Snapshot(ctx context.Context, f func(*Conn) error) error {

@@ -69,15 +69,11 @@ const MaxGrants = 1000
 
 // Grants lists who has rights on a mailbox besides its owner.
 func (s *Store) Grants(ctx context.Context, mailbox int64) ([]Grant, error) {
-	var out []Grant
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT identifier, rights FROM acl WHERE mailbox_id = ? ORDER BY identifier",
-			func(st *sqlite.Stmt) bool {
-				out = append(out, Grant{st.ColumnText(0), Rights(st.ColumnText(1))})
-				return true
-			}, mailbox)
-	})
-	return out, engine.ReadError("list rights", err)
+	return engine.List(ctx, s.engine,
+		"SELECT identifier, rights FROM acl WHERE mailbox_id = ? ORDER BY identifier",
+		func(st *sqlite.Stmt) Grant {
+			return Grant{st.ColumnText(0), Rights(st.ColumnText(1))}
+		}, mailbox)
 }
 
 // RightsOf returns the rights granted on a mailbox to address or to "anyone". It does not cover the

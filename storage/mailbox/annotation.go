@@ -44,19 +44,15 @@ type annotation struct {
 func (s *Store) Annotations(
 	ctx context.Context, account, mailbox, reader int64,
 ) ([]Annotation, error) {
-	var out []Annotation
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT entry, value FROM annotation WHERE account_id = ? AND mailbox_id = ?
-			AND reader IN (0, ?) ORDER BY entry`, func(st *sqlite.Stmt) bool {
+	return engine.List(ctx, s.engine,
+		`SELECT entry, value FROM annotation WHERE account_id = ? AND mailbox_id = ?
+		AND reader IN (0, ?) ORDER BY entry`, func(st *sqlite.Stmt) Annotation {
 			value := engine.ColumnBytes(st, 1)
 			if value == nil {
 				value = []byte{}
 			}
-			out = append(out, Annotation{mailbox, st.ColumnText(0), value})
-			return true
+			return Annotation{mailbox, st.ColumnText(0), value}
 		}, account, mailbox, reader)
-	})
-	return out, engine.ReadError("list annotations", err)
 }
 
 // Annotate atomically sets or removes annotations. It fails with KindTooLarge if a value or the

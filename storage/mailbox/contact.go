@@ -34,17 +34,11 @@ type setContacts struct {
 
 // Contacts lists an account's address book entries, ordered by address.
 func (s *Store) Contacts(ctx context.Context, account int64) ([]AddressBookEntry, error) {
-	var list []AddressBookEntry
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(
-			"SELECT address, name, hidden FROM contact WHERE account_id = (SELECT id FROM account WHERE id = ?) ORDER BY address",
-			func(st *sqlite.Stmt) bool {
-				list = append(list,
-					AddressBookEntry{st.ColumnText(0), st.ColumnText(1), st.ColumnInt(2) != 0})
-				return true
-			}, account)
-	})
-	return list, engine.ReadError("list contacts", err)
+	return engine.List(ctx, s.engine,
+		"SELECT address, name, hidden FROM contact WHERE account_id = (SELECT id FROM account WHERE id = ?) ORDER BY address",
+		func(st *sqlite.Stmt) AddressBookEntry {
+			return AddressBookEntry{st.ColumnText(0), st.ColumnText(1), st.ColumnInt(2) != 0}
+		}, account)
 }
 
 // SetContacts atomically adds or replaces address book entries.

@@ -124,17 +124,15 @@ func (s *filtering) Filters(ctx context.Context, account int64) ([]Filter, error
 	return list, engine.ReadError("read filters", err)
 }
 
-func readFilters(c *engine.Conn, account int64) (list []Filter, err error) {
-	err = c.Rows(`SELECT "from", "to", subject, mailbox_id, actions, forward FROM mail_filter
-		WHERE account_id = ? ORDER BY n`, func(st *sqlite.Stmt) bool {
+func readFilters(c *engine.Conn, account int64) ([]Filter, error) {
+	return engine.ScanAll(c, `SELECT "from", "to", subject, mailbox_id, actions, forward FROM mail_filter
+		WHERE account_id = ? ORDER BY n`, func(st *sqlite.Stmt) Filter {
 		actions := st.ColumnInt64(4)
-		list = append(list, Filter{From: st.ColumnText(0), To: st.ColumnText(1),
+		return Filter{From: st.ColumnText(0), To: st.ColumnText(1),
 			Subject: st.ColumnText(2), Mailbox: st.ColumnInt64(3),
 			Flag: actions&actionFlag != 0, Seen: actions&actionSeen != 0,
-			Discard: actions&actionDiscard != 0, Forward: st.ColumnText(5)})
-		return true
+			Discard: actions&actionDiscard != 0, Forward: st.ColumnText(5)}
 	}, account)
-	return list, err
 }
 
 func applySetFilters(t *engine.Tx, b setFilters) (any, error) {

@@ -80,15 +80,9 @@ func scanMailbox(st *sqlite.Stmt) Mailbox {
 
 // Mailboxes lists the mailboxes of an account by name.
 func (s *Store) Mailboxes(ctx context.Context, account int64) ([]Mailbox, error) {
-	var out []Mailbox
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+mailboxColumns+" FROM mailbox WHERE account_id = ? ORDER BY name",
-			func(st *sqlite.Stmt) bool {
-				out = append(out, scanMailbox(st))
-				return true
-			}, account)
-	})
-	return out, engine.ReadError("list mailboxes", err)
+	return engine.List(ctx, s.engine,
+		"SELECT "+mailboxColumns+" FROM mailbox WHERE account_id = ? ORDER BY name",
+		scanMailbox, account)
 }
 
 // Mailbox returns a mailbox by its name, or KindNotFound.
@@ -134,15 +128,8 @@ func ReadMailbox(c *engine.Conn, id int64) (Mailbox, error) {
 // Subscriptions lists the names an account is subscribed to, sorted. A name stays subscribed when
 // its mailbox is deleted (RFC 9051 section 6.3.7).
 func (s *Store) Subscriptions(ctx context.Context, account int64) ([]string, error) {
-	var out []string
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT name FROM subscription WHERE account_id = ? ORDER BY name",
-			func(st *sqlite.Stmt) bool {
-				out = append(out, st.ColumnText(0))
-				return true
-			}, account)
-	})
-	return out, engine.ReadError("list subscriptions", err)
+	return engine.List(ctx, s.engine, "SELECT name FROM subscription WHERE account_id = ? ORDER BY name",
+		engine.FirstText, account)
 }
 
 type (

@@ -34,19 +34,14 @@ func (s *Store) UnsubscribePush(ctx context.Context, account int64, endpoint str
 
 // PushSubscriptions lists the subscriptions of an account's active sessions.
 func (s *Store) PushSubscriptions(ctx context.Context, account int64) ([]Subscription, error) {
-	var list []Subscription
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT p.session_id, p.endpoint, p.public_key, p.secret
-			FROM push_subscription p JOIN web_session w ON w.id = p.session_id
-			JOIN account a ON a.id = p.account_id
-			WHERE p.account_id = ? AND w.expires > ? AND NOT a.disabled ORDER BY 1`,
-			func(st *sqlite.Stmt) bool {
-				list = append(list, Subscription{account, st.ColumnInt64(0), st.ColumnText(1),
-					engine.ColumnBytes(st, 2), engine.ColumnBytes(st, 3)})
-				return true
-			}, account, s.engine.Now().UnixMilli())
-	})
-	return list, engine.ReadError("list push subscriptions", err)
+	return engine.List(ctx, s.engine, `SELECT p.session_id, p.endpoint, p.public_key, p.secret
+		FROM push_subscription p JOIN web_session w ON w.id = p.session_id
+		JOIN account a ON a.id = p.account_id
+		WHERE p.account_id = ? AND w.expires > ? AND NOT a.disabled ORDER BY 1`,
+		func(st *sqlite.Stmt) Subscription {
+			return Subscription{account, st.ColumnInt64(0), st.ColumnText(1),
+				engine.ColumnBytes(st, 2), engine.ColumnBytes(st, 3)}
+		}, account, s.engine.Now().UnixMilli())
 }
 
 // Inbox is the inbox of an account that has subscribed.
@@ -57,17 +52,11 @@ type Inbox struct {
 
 // PushInboxes lists the inboxes whose new mail is announced.
 func (s *Store) PushInboxes(ctx context.Context) ([]Inbox, error) {
-	var list []Inbox
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT id, account_id, uidnext FROM mailbox
-			WHERE account_id IN (SELECT account_id FROM push_subscription) AND name = 'INBOX'`,
-			func(st *sqlite.Stmt) bool {
-				list = append(list,
-					Inbox{st.ColumnInt64(0), st.ColumnInt64(1), uint32(st.ColumnInt64(2))})
-				return true
-			})
-	})
-	return list, engine.ReadError("list subscribed inboxes", err)
+	return engine.List(ctx, s.engine, `SELECT id, account_id, uidnext FROM mailbox
+		WHERE account_id IN (SELECT account_id FROM push_subscription) AND name = 'INBOX'`,
+		func(st *sqlite.Stmt) Inbox {
+			return Inbox{st.ColumnInt64(0), st.ColumnInt64(1), uint32(st.ColumnInt64(2))}
+		})
 }
 
 // applySubscribe stores a subscription and deletes those of the account's ended sessions.

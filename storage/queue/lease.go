@@ -159,12 +159,7 @@ func applyRevokeLease(t *engine.Tx, b revokeLease) (any, error) {
 	if b.Node == "" { // releases before level 3 expire leases by wall clock
 		where, arg = "expires < ?", t.At
 	}
-	var tokens []int64
-	err := t.DB.Rows("SELECT token FROM queue_lease WHERE "+where+" ORDER BY token",
-		func(st *sqlite.Stmt) bool {
-			tokens = append(tokens, st.ColumnInt64(0))
-			return true
-		}, arg)
+	tokens, err := t.DB.Integers("SELECT token FROM queue_lease WHERE "+where+" ORDER BY token", arg)
 	if err != nil {
 		return nil, err
 	}
@@ -185,12 +180,10 @@ func revokeAll(t *engine.Tx, tokens []int64, next int64) (count int, err error) 
 
 // revoke returns the recipients of one lease to the queue.
 func revoke(t *engine.Tx, token, next int64) (int, error) {
-	var all []revokedRecipient
-	err := t.DB.Rows(`SELECT id, queue_id, address, domain, node FROM queue_recipient
-		WHERE lease = ? AND lease <> 0 ORDER BY id`, func(st *sqlite.Stmt) bool {
-		all = append(all, revokedRecipient{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
-			st.ColumnText(3), st.ColumnText(4)})
-		return true
+	all, err := engine.ScanAll(t.DB, `SELECT id, queue_id, address, domain, node FROM queue_recipient
+		WHERE lease = ? AND lease <> 0 ORDER BY id`, func(st *sqlite.Stmt) revokedRecipient {
+		return revokedRecipient{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
+			st.ColumnText(3), st.ColumnText(4)}
 	}, token)
 	if err != nil {
 		return 0, err
@@ -238,13 +231,6 @@ func addEventOf(t *engine.Tx, queue int64, e Event) error {
 
 // LeaseNodes returns the nodes that hold leases.
 func (s *Store) LeaseNodes(ctx context.Context) ([]string, error) {
-	var found []string
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT DISTINCT node FROM queue_lease ORDER BY node",
-			func(st *sqlite.Stmt) bool {
-				found = append(found, st.ColumnText(0))
-				return true
-			})
-	})
-	return found, engine.ReadError("find leases", err)
+	return engine.List(ctx, s.engine, "SELECT DISTINCT node FROM queue_lease ORDER BY node",
+		engine.FirstText)
 }

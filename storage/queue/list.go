@@ -33,21 +33,16 @@ type QueueDestination struct {
 func (s *Store) QueueDestinations(
 	ctx context.Context, now time.Time, after QueueDestination, limit int,
 ) ([]QueueDestination, error) {
-	var found []QueueDestination
 	from := int64(0)
 	if !after.Next.IsZero() {
 		from = after.Next.UnixMilli()
 	}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT domain, next FROM queue_destination WHERE (next, domain) > (?, ?)
-			AND next <= ? ORDER BY next, domain LIMIT ?`,
-			func(st *sqlite.Stmt) bool {
-				found = append(found,
-					QueueDestination{st.ColumnText(0), time.UnixMilli(st.ColumnInt64(1))})
-				return true
-			}, from, after.Domain, now.UnixMilli(), limit)
-	})
-	return found, engine.ReadError("find due destinations", err)
+	return engine.List(ctx, s.engine,
+		`SELECT domain, next FROM queue_destination WHERE (next, domain) > (?, ?)
+		AND next <= ? ORDER BY next, domain LIMIT ?`,
+		func(st *sqlite.Stmt) QueueDestination {
+			return QueueDestination{st.ColumnText(0), time.UnixMilli(st.ColumnInt64(1))}
+		}, from, after.Domain, now.UnixMilli(), limit)
 }
 
 // QueueBacklog counts the due recipients of a destination, up to limit.
@@ -104,16 +99,9 @@ func scanQueueMessage(st *sqlite.Stmt, col int) QueueMessage {
 func (s *Store) LeasedRecipients(
 	ctx context.Context, token uint64, domain string,
 ) ([]QueueRecipient, error) {
-	var found []QueueRecipient
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+recipientColumns+` FROM queue_recipient r WHERE r.lease = ?
-			AND r.lease <> 0 AND r.domain = ? ORDER BY r.queue_id, r.id`,
-			func(st *sqlite.Stmt) bool {
-				found = append(found, scanRecipient(st))
-				return true
-			}, token, domain)
-	})
-	return found, engine.ReadError("read leased recipients", err)
+	return engine.List(ctx, s.engine, "SELECT "+recipientColumns+` FROM queue_recipient r WHERE r.lease = ?
+		AND r.lease <> 0 AND r.domain = ? ORDER BY r.queue_id, r.id`,
+		scanRecipient, token, domain)
 }
 
 // QueueMessage returns a queued message, or an error of KindNotFound.
@@ -217,16 +205,11 @@ func (s *Store) ListQueue(ctx context.Context, f QueueFilter) ([]QueueEntry, err
 	if limit <= 0 || limit > MaxQueuePage {
 		limit = MaxQueuePage
 	}
-	found := []QueueEntry{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+recipientColumns+", "+messageColumns+
-			" FROM queue_recipient r JOIN queue_message m ON m.id = r.queue_id WHERE "+where+
-			" ORDER BY r.id LIMIT ?", func(st *sqlite.Stmt) bool {
-			found = append(found, QueueEntry{scanRecipient(st), scanQueueMessage(st, 17)})
-			return true
-		}, append(args, limit)...)
-	})
-	return found, engine.ReadError("list the queue", err)
+	return engine.List(ctx, s.engine, "SELECT "+recipientColumns+", "+messageColumns+
+		" FROM queue_recipient r JOIN queue_message m ON m.id = r.queue_id WHERE "+where+
+		" ORDER BY r.id LIMIT ?", func(st *sqlite.Stmt) QueueEntry {
+		return QueueEntry{scanRecipient(st), scanQueueMessage(st, 17)}
+	}, append(args, limit)...)
 }
 
 // QueueTotals holds the number of queued recipients in each state.

@@ -97,15 +97,8 @@ func scanOutgoing(st *sqlite.Stmt) Outgoing {
 }
 
 func (s *Store) outgoing(ctx context.Context, where string, args ...any) ([]Outgoing, error) {
-	var list []Outgoing
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+outgoingColumns+" FROM outbox WHERE "+where,
-			func(st *sqlite.Stmt) bool {
-				list = append(list, scanOutgoing(st))
-				return true
-			}, args...)
-	})
-	return list, engine.ReadError("read the outbox", err)
+	return engine.List(ctx, s.engine, "SELECT "+outgoingColumns+" FROM outbox WHERE "+where,
+		scanOutgoing, args...)
 }
 
 // DueOutbox lists the messages that are due at now, earliest first.

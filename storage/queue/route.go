@@ -97,18 +97,14 @@ func scanRoute(st *sqlite.Stmt) QueueRoute {
 
 // Routes lists destination routes and then sender routes, by domain and without passwords.
 func (s *Store) Routes(ctx context.Context) ([]QueueRoute, error) {
-	found := []QueueRoute{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT domain, host, port, tls, user, '', 0 AS sender FROM route UNION ALL
-			SELECT domain, host, port, tls, user, '', 1 FROM sender_route ORDER BY sender, domain`,
-			func(st *sqlite.Stmt) bool {
-				r := scanRoute(st)
-				r.Sender = st.ColumnBool(6)
-				found = append(found, r)
-				return true
-			})
-	})
-	return found, engine.ReadError("list routes", err)
+	return engine.List(ctx, s.engine,
+		`SELECT domain, host, port, tls, user, '', 0 AS sender FROM route UNION ALL
+		SELECT domain, host, port, tls, user, '', 1 FROM sender_route ORDER BY sender, domain`,
+		func(st *sqlite.Stmt) QueueRoute {
+			r := scanRoute(st)
+			r.Sender = st.ColumnBool(6)
+			return r
+		})
 }
 
 // RouteFor returns the route for a domain, including its password, or nil to use the MX hosts.

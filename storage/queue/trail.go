@@ -224,13 +224,9 @@ func (s *Store) TraceWithin(ctx context.Context, what, domains string) ([]Traced
 }
 
 // readParts returns the rows of the traces that the SQL expression names lists, newest first.
-func readParts(c *engine.Conn, names, arg string) (parts []TrailRow, err error) {
-	err = c.Rows("SELECT "+TrailColumns+" FROM trail t WHERE t.name IN ("+names+
-		") ORDER BY t.id DESC LIMIT ?", func(st *sqlite.Stmt) bool {
-		parts = append(parts, ScanTrail(st))
-		return true
-	}, arg, maxTracedParts)
-	return parts, err
+func readParts(c *engine.Conn, names, arg string) ([]TrailRow, error) {
+	return engine.ScanAll(c, "SELECT "+TrailColumns+" FROM trail t WHERE t.name IN ("+names+
+		") ORDER BY t.id DESC LIMIT ?", ScanTrail, arg, maxTracedParts)
 }
 
 // mergeTrace merges the trace rows of one message, given newest first, into one trace.
@@ -386,14 +382,9 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 
 // forgetDoubtful removes finished recipients from the list of possible duplicates.
 func forgetDoubtful(t *engine.Tx, before int64) error {
-	var messages []int64
-	err := t.DB.Rows(`DELETE FROM queue_recipient WHERE id IN (SELECT id FROM queue_recipient
+	messages, err := t.DB.Integers(`DELETE FROM queue_recipient WHERE id IN (SELECT id FROM queue_recipient
 		WHERE doubtful <> 0 AND state >= 3
-		AND notice = 0 AND attempted < ? ORDER BY id LIMIT ?) RETURNING queue_id`,
-		func(st *sqlite.Stmt) bool {
-			messages = append(messages, st.ColumnInt64(0))
-			return true
-		}, before, forgetTrails)
+		AND notice = 0 AND attempted < ? ORDER BY id LIMIT ?) RETURNING queue_id`, before, forgetTrails)
 	if err != nil {
 		return err
 	}

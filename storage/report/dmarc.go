@@ -72,33 +72,22 @@ func applyCountSenders(t *engine.Tx, counts []SenderCount) (any, error) {
 
 // SenderDomains returns up to limit domains that have counts for days earlier than before.
 func (s *Store) SenderDomains(ctx context.Context, before int64, limit int) ([]string, error) {
-	var found []string
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(
-			"SELECT DISTINCT domain FROM sender_count WHERE day < ? ORDER BY domain LIMIT ?",
-			func(st *sqlite.Stmt) bool {
-				found = append(found, st.ColumnText(0))
-				return true
-			}, before, limit)
-	})
-	return found, engine.ReadError("find DMARC counts", err)
+	return engine.List(ctx, s.engine,
+		"SELECT DISTINCT domain FROM sender_count WHERE day < ? ORDER BY domain LIMIT ?",
+		engine.FirstText, before, limit)
 }
 
 // SenderCounts returns up to limit counts of a domain, for its oldest day earlier than before.
 func (s *Store) SenderCounts(
 	ctx context.Context, before int64, domain string, limit int,
 ) ([]SenderCount, error) {
-	var found []SenderCount
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT day, domain, row, count FROM sender_count WHERE domain = ?2 AND day =
-			(SELECT min(day) FROM sender_count WHERE domain = ?2 AND day < ?1)
-			ORDER BY count DESC, row LIMIT ?3`, func(st *sqlite.Stmt) bool {
-			found = append(found, SenderCount{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
-				st.ColumnInt64(3)})
-			return true
+	return engine.List(ctx, s.engine,
+		`SELECT day, domain, row, count FROM sender_count WHERE domain = ?2 AND day =
+		(SELECT min(day) FROM sender_count WHERE domain = ?2 AND day < ?1)
+		ORDER BY count DESC, row LIMIT ?3`, func(st *sqlite.Stmt) SenderCount {
+			return SenderCount{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
+				st.ColumnInt64(3)}
 		}, before, domain, limit)
-	})
-	return found, engine.ReadError("read DMARC counts", err)
 }
 
 type forgetSenders struct {
@@ -202,25 +191,19 @@ func dropOldReports(t *engine.Tx) error {
 // DMARCReports lists the reports for a domain, or for all domains if it is empty, latest period
 // first. It omits their rows.
 func (s *Store) DMARCReports(ctx context.Context, domain string, limit int) ([]DMARCReport, error) {
-	found := []DMARCReport{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT id, organization, report_id, domain, begins, ends, at,
-			(SELECT coalesce(sum(count), 0) FROM dmarc_report_row WHERE report_id = r.id),
-			(SELECT coalesce(sum(count), 0) FROM dmarc_report_row WHERE report_id = r.id
-			AND dkim <> 'pass' AND spf <> 'pass')
-			FROM dmarc_report r WHERE ?1 = '' OR domain = ?1 ORDER BY ends DESC, id DESC LIMIT ?2`,
-			func(st *sqlite.Stmt) bool {
-				found = append(found,
-					DMARCReport{ID: st.ColumnInt64(0), Organization: st.ColumnText(1),
-						ReportID: st.ColumnText(2), Domain: st.ColumnText(3),
-						Begin: st.ColumnInt64(4), End: st.ColumnInt64(5),
-						Received: time.UnixMilli(st.ColumnInt64(6)).UTC(),
-						Messages: st.ColumnInt64(7),
-						Failed:   st.ColumnInt64(8)})
-				return true
-			}, domain, limit)
-	})
-	return found, engine.ReadError("list reports", err)
+	return engine.List(ctx, s.engine, `SELECT id, organization, report_id, domain, begins, ends, at,
+		(SELECT coalesce(sum(count), 0) FROM dmarc_report_row WHERE report_id = r.id),
+		(SELECT coalesce(sum(count), 0) FROM dmarc_report_row WHERE report_id = r.id
+		AND dkim <> 'pass' AND spf <> 'pass')
+		FROM dmarc_report r WHERE ?1 = '' OR domain = ?1 ORDER BY ends DESC, id DESC LIMIT ?2`,
+		func(st *sqlite.Stmt) DMARCReport {
+			return DMARCReport{ID: st.ColumnInt64(0), Organization: st.ColumnText(1),
+				ReportID: st.ColumnText(2), Domain: st.ColumnText(3),
+				Begin: st.ColumnInt64(4), End: st.ColumnInt64(5),
+				Received: time.UnixMilli(st.ColumnInt64(6)).UTC(),
+				Messages: st.ColumnInt64(7),
+				Failed:   st.ColumnInt64(8)}
+		}, domain, limit)
 }
 
 // DMARCReportRows returns the rows of a report, or a KindNotFound error.

@@ -133,24 +133,19 @@ func dropOldTLSReports(t *engine.Tx) error {
 // TLSReports lists the reports for a domain, or for all domains if it is empty, latest period
 // first. It omits their policies.
 func (s *Store) TLSReports(ctx context.Context, domain string, limit int) ([]TLSReport, error) {
-	found := []TLSReport{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT id, organization, report_id, domain, contact, begins, ends, at,
-			(SELECT coalesce(sum(good), 0) FROM tls_report_policy WHERE report_id = r.id),
-			(SELECT coalesce(sum(bad), 0) FROM tls_report_policy WHERE report_id = r.id)
-			FROM tls_report r WHERE ?1 = '' OR domain = ?1 ORDER BY ends DESC, id DESC LIMIT ?2`,
-			func(st *sqlite.Stmt) bool {
-				found = append(found,
-					TLSReport{ID: st.ColumnInt64(0), Organization: st.ColumnText(1),
-						ReportID: st.ColumnText(2), Domain: st.ColumnText(3),
-						Contact: st.ColumnText(4),
-						Begin:   st.ColumnInt64(5), End: st.ColumnInt64(6),
-						Received: time.UnixMilli(st.ColumnInt64(7)).UTC(), Good: st.ColumnInt64(8),
-						Bad: st.ColumnInt64(9)})
-				return true
-			}, domain, limit)
-	})
-	return found, engine.ReadError("list reports", err)
+	return engine.List(ctx, s.engine,
+		`SELECT id, organization, report_id, domain, contact, begins, ends, at,
+		(SELECT coalesce(sum(good), 0) FROM tls_report_policy WHERE report_id = r.id),
+		(SELECT coalesce(sum(bad), 0) FROM tls_report_policy WHERE report_id = r.id)
+		FROM tls_report r WHERE ?1 = '' OR domain = ?1 ORDER BY ends DESC, id DESC LIMIT ?2`,
+		func(st *sqlite.Stmt) TLSReport {
+			return TLSReport{ID: st.ColumnInt64(0), Organization: st.ColumnText(1),
+				ReportID: st.ColumnText(2), Domain: st.ColumnText(3),
+				Contact: st.ColumnText(4),
+				Begin:   st.ColumnInt64(5), End: st.ColumnInt64(6),
+				Received: time.UnixMilli(st.ColumnInt64(7)).UTC(), Good: st.ColumnInt64(8),
+				Bad: st.ColumnInt64(9)}
+		}, domain, limit)
 }
 
 // TLSReportPolicies returns the policies and failures of a report, or a KindNotFound error.

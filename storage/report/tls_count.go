@@ -66,34 +66,22 @@ func applyCountTLS(t *engine.Tx, counts []TLSCount) (any, error) {
 
 // TLSDomains returns up to limit domains that have counts for days earlier than before.
 func (s *Store) TLSDomains(ctx context.Context, before int64, limit int) ([]string, error) {
-	var found []string
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(
-			"SELECT DISTINCT domain FROM tls_result WHERE day < ? ORDER BY domain LIMIT ?",
-			func(st *sqlite.Stmt) bool {
-				found = append(found, st.ColumnText(0))
-				return true
-			}, before, limit)
-	})
-	return found, engine.ReadError("find TLS results", err)
+	return engine.List(ctx, s.engine,
+		"SELECT DISTINCT domain FROM tls_result WHERE day < ? ORDER BY domain LIMIT ?",
+		engine.FirstText, before, limit)
 }
 
 // TLSCounts returns a domain's counts for days earlier than before, oldest first.
 func (s *Store) TLSCounts(ctx context.Context, before int64, domain string) ([]TLSCount, error) {
-	var found []TLSCount
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT day, domain, policy_type, policy, result, host, address, count
-			FROM tls_result WHERE day < ? AND domain = ?
-			ORDER BY day, policy_type, policy, result, host, address LIMIT ?`,
-			func(st *sqlite.Stmt) bool {
-				found = append(found,
-					TLSCount{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
-						st.ColumnText(3), st.ColumnText(4),
-						st.ColumnText(5), st.ColumnText(6), st.ColumnInt64(7)})
-				return true
-			}, before, domain, maxTLSCounts)
-	})
-	return found, engine.ReadError("read TLS results", err)
+	return engine.List(ctx, s.engine,
+		`SELECT day, domain, policy_type, policy, result, host, address, count
+		FROM tls_result WHERE day < ? AND domain = ?
+		ORDER BY day, policy_type, policy, result, host, address LIMIT ?`,
+		func(st *sqlite.Stmt) TLSCount {
+			return TLSCount{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
+				st.ColumnText(3), st.ColumnText(4),
+				st.ColumnText(5), st.ColumnText(6), st.ColumnInt64(7)}
+		}, before, domain, maxTLSCounts)
 }
 
 // ForgetTLS deletes a domain's counts for days earlier than before. An empty domain means all

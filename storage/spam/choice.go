@@ -95,13 +95,7 @@ func (s *Store) ChoiceGeneration() uint64 { return s.choices.Load() }
 
 // SpamChoices lists the accounts that have enabled challenges or digests, ordered by address.
 func (s *Store) SpamChoices(ctx context.Context) ([]SpamChoice, error) {
-	found := []SpamChoice{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(choiceColumns+" WHERE c.challenge <> 0 OR c.digest <> 0 ORDER BY a.address",
-			func(st *sqlite.Stmt) bool {
-				found = append(found, readChoice(st))
-				return true
-			})
-	})
-	return found, engine.ReadError("list the accounts' spam options", err)
+	return engine.List(ctx, s.engine,
+		choiceColumns+" WHERE c.challenge <> 0 OR c.digest <> 0 ORDER BY a.address",
+		readChoice)
 }

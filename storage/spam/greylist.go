@@ -114,15 +114,8 @@ func readGreylist(st *sqlite.Stmt) GreylistEntry {
 
 // Greylist lists the greylist entries, most recently seen first.
 func (s *Store) Greylist(ctx context.Context, limit int) ([]GreylistEntry, error) {
-	found := []GreylistEntry{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT network, sender, recipient, first, last, passed FROM greylist
-			ORDER BY last DESC, network, sender, recipient LIMIT ?`, func(st *sqlite.Stmt) bool {
-			found = append(found, readGreylist(st))
-			return true
-		}, limit)
-	})
-	return found, engine.ReadError("list the greylist", err)
+	return engine.List(ctx, s.engine, `SELECT network, sender, recipient, first, last, passed FROM greylist
+		ORDER BY last DESC, network, sender, recipient LIMIT ?`, readGreylist, limit)
 }
 
 // forgetEdge is the command that deletes sender records, either by Name or by age. Times are Unix

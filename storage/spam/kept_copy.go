@@ -205,14 +205,9 @@ func applyReleaseCopy(t *engine.Tx, b releaseCopy) (any, error) {
 	return nil, err
 }
 
-func keptFor(t *engine.Tx, id int64) (accounts []int64, err error) {
-	err = t.DB.Rows(
-		"SELECT account_id FROM kept_copy_account WHERE copy_id = ? ORDER BY account_id",
-		func(st *sqlite.Stmt) bool {
-			accounts = append(accounts, st.ColumnInt64(0))
-			return true
-		}, id)
-	return accounts, err
+func keptFor(t *engine.Tx, id int64) ([]int64, error) {
+	return t.DB.Integers(
+		"SELECT account_id FROM kept_copy_account WHERE copy_id = ? ORDER BY account_id", id)
 }
 
 // DropCopy deletes a copy before it expires.
@@ -287,12 +282,8 @@ func dropCopiesOf(t *engine.Tx, account int64) error {
 		account); err != nil {
 		return err
 	}
-	var orphans []int64
-	err := t.DB.Rows(`SELECT id FROM kept_copy k WHERE NOT EXISTS (SELECT 1 FROM kept_copy_account a
-		WHERE a.copy_id = k.id) ORDER BY id`, func(st *sqlite.Stmt) bool {
-		orphans = append(orphans, st.ColumnInt64(0))
-		return true
-	})
+	orphans, err := t.DB.Integers(`SELECT id FROM kept_copy k WHERE NOT EXISTS (SELECT 1 FROM kept_copy_account a
+		WHERE a.copy_id = k.id) ORDER BY id`)
 	if err != nil {
 		return err
 	}
@@ -325,14 +316,7 @@ func (s *Store) KeptCopy(ctx context.Context, id int64) (k KeptCopy, err error) 
 
 // KeptCopies lists copies, the newest first.
 func (s *Store) KeptCopies(ctx context.Context, limit int) ([]KeptCopy, error) {
-	found := []KeptCopy{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(keptColumns+" ORDER BY id DESC LIMIT ?", func(st *sqlite.Stmt) bool {
-			found = append(found, readKept(st))
-			return true
-		}, limit)
-	})
-	return found, engine.ReadError("list kept copies", err)
+	return engine.List(ctx, s.engine, keptColumns+" ORDER BY id DESC LIMIT ?", readKept, limit)
 }
 
 func readKept(st *sqlite.Stmt) KeptCopy {

@@ -106,17 +106,14 @@ func (s *Store) KnownGeneration() uint64 { return s.close.Load() }
 func (s *Store) KnownSenders(
 	ctx context.Context, account int64, how SenderKnown, limit int,
 ) ([]KnownSender, error) {
-	found := []KnownSender{}
 	query := "SELECT address, name, how FROM known_sender WHERE account_id = ? AND +how >= ?"
 	if how >= SenderReleased {
 		query += " AND how >= 2" // allows the partial index, which omits SenderSeen
 	}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(query+" ORDER BY at DESC, address LIMIT ?", func(st *sqlite.Stmt) bool {
-			found = append(found, KnownSender{account, st.ColumnText(0), st.ColumnText(1),
-				SenderKnown(st.ColumnInt(2))})
-			return true
+	return engine.List(ctx, s.engine,
+		query+" ORDER BY at DESC, address LIMIT ?",
+		func(st *sqlite.Stmt) KnownSender {
+			return KnownSender{account, st.ColumnText(0), st.ColumnText(1),
+				SenderKnown(st.ColumnInt(2))}
 		}, account, int64(how), limit)
-	})
-	return found, engine.ReadError("list senders", err)
 }

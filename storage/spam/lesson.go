@@ -256,12 +256,11 @@ func hasAccount(t *engine.Tx, id int64) (bool, error) {
 
 // Lessons returns up to limit queued lessons, oldest first.
 func (s *Store) Lessons(ctx context.Context, limit int) ([]SpamLesson, error) {
-	var found []SpamLesson
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT l.id, l.account_id, l.message_id, l.hash, l.unwanted, l.source,
-			l.features, d.unwanted, d.shared FROM spam_lesson l
-			LEFT JOIN spam_learned d ON d.account_id = l.account_id AND d.hash = l.hash
-			ORDER BY l.id LIMIT ?`, func(st *sqlite.Stmt) bool {
+	return engine.List(ctx, s.engine,
+		`SELECT l.id, l.account_id, l.message_id, l.hash, l.unwanted, l.source,
+		l.features, d.unwanted, d.shared FROM spam_lesson l
+		LEFT JOIN spam_learned d ON d.account_id = l.account_id AND d.hash = l.hash
+		ORDER BY l.id LIMIT ?`, func(st *sqlite.Stmt) SpamLesson {
 			l := SpamLesson{ID: st.ColumnInt64(0), Account: st.ColumnInt64(1),
 				Message: st.ColumnInt64(2), Hash: engine.ColumnBytes(st, 3),
 				Unwanted: st.ColumnBool(4), Source: LessonSource(st.ColumnText(5)),
@@ -272,11 +271,8 @@ func (s *Store) Lessons(ctx context.Context, limit int) ([]SpamLesson, error) {
 					l.Before = LearnedSpam
 				}
 			}
-			found = append(found, l)
-			return true
+			return l
 		}, limit)
-	})
-	return found, engine.ReadError("read lessons", err)
 }
 
 // SpamShareOf returns how many more lessons an account may contribute to the server-wide model.

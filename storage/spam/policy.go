@@ -114,17 +114,12 @@ func dropSpamPolicy(t *engine.Tx, scope string) error {
 
 // SpamPolicies lists the policies, by scope.
 func (s *Store) SpamPolicies(ctx context.Context) ([]SpamPolicy, error) {
-	found := []SpamPolicy{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT scope, mode, junk, defer, reject FROM spam_policy ORDER BY scope",
-			func(st *sqlite.Stmt) bool {
-				found = append(found,
-					SpamPolicy{st.ColumnText(0), st.ColumnText(1), st.ColumnFloat(2),
-						st.ColumnFloat(3), st.ColumnFloat(4)})
-				return true
-			})
-	})
-	return found, engine.ReadError("list spam policies", err)
+	return engine.List(ctx, s.engine,
+		"SELECT scope, mode, junk, defer, reject FROM spam_policy ORDER BY scope",
+		func(st *sqlite.Stmt) SpamPolicy {
+			return SpamPolicy{st.ColumnText(0), st.ColumnText(1), st.ColumnFloat(2),
+				st.ColumnFloat(3), st.ColumnFloat(4)}
+		})
 }
 
 // spamPolicies caches the policies until they change, because every message needs them.

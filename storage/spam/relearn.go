@@ -19,14 +19,11 @@ func relearnSpam(t *engine.Tx, raised engine.LevelRaised) error {
 	if raised.Level != 4 {
 		return nil
 	}
-	var learned []SpamLesson
-	err := t.DB.Rows(`SELECT account_id, hash, unwanted FROM (SELECT account_id, hash, unwanted, n,
+	learned, err := engine.ScanAll(t.DB, `SELECT account_id, hash, unwanted FROM (SELECT account_id, hash, unwanted, n,
 		row_number() OVER (PARTITION BY account_id ORDER BY n DESC) AS back
-		FROM spam_learned) WHERE back <= ? ORDER BY n`, func(st *sqlite.Stmt) bool {
-		learned = append(learned,
-			SpamLesson{Account: st.ColumnInt64(0), Hash: engine.ColumnBytes(st, 1),
-				Unwanted: st.ColumnBool(2), Source: LessonAgain, Features: []byte{}})
-		return true
+		FROM spam_learned) WHERE back <= ? ORDER BY n`, func(st *sqlite.Stmt) SpamLesson {
+		return SpamLesson{Account: st.ColumnInt64(0), Hash: engine.ColumnBytes(st, 1),
+			Unwanted: st.ColumnBool(2), Source: LessonAgain, Features: []byte{}}
 	}, maxRelearned)
 	if err != nil {
 		return err

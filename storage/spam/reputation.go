@@ -170,15 +170,10 @@ func (c *counted) asOf(now int64) Reputation {
 
 // ListReputations lists the reputations whose name contains text, most recently updated first.
 func (s *Store) ListReputations(ctx context.Context, text string, limit int) ([]Reputation, error) {
-	found := []Reputation{}
 	now := s.engine.Now().UnixMilli()
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT kind, name, wanted, unwanted, first, at FROM reputation
-			WHERE instr(name, ?) > 0 ORDER BY at DESC, kind, name LIMIT ?`,
-			func(st *sqlite.Stmt) bool {
-				found = append(found, scanCounted(st).asOf(now))
-				return true
-			}, strings.ToLower(text), limit)
-	})
-	return found, engine.ReadError("list reputation", err)
+	return engine.List(ctx, s.engine, `SELECT kind, name, wanted, unwanted, first, at FROM reputation
+		WHERE instr(name, ?) > 0 ORDER BY at DESC, kind, name LIMIT ?`,
+		func(st *sqlite.Stmt) Reputation {
+			return scanCounted(st).asOf(now)
+		}, strings.ToLower(text), limit)
 }

@@ -62,14 +62,8 @@ func applySetSenderPolicy(t *engine.Tx, p SenderPolicy) (any, error) {
 
 // SenderPolicies lists the exceptions, ordered by domain.
 func (s *Store) SenderPolicies(ctx context.Context) ([]SenderPolicy, error) {
-	found := []SenderPolicy{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT domain, policy, sealer FROM sender_policy ORDER BY domain",
-			func(st *sqlite.Stmt) bool {
-				found = append(found,
-					SenderPolicy{st.ColumnText(0), st.ColumnText(1), st.ColumnBool(2)})
-				return true
-			})
-	})
-	return found, engine.ReadError("list policies for senders", err)
+	return engine.List(ctx, s.engine, "SELECT domain, policy, sealer FROM sender_policy ORDER BY domain",
+		func(st *sqlite.Stmt) SenderPolicy {
+			return SenderPolicy{st.ColumnText(0), st.ColumnText(1), st.ColumnBool(2)}
+		})
 }

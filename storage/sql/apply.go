@@ -163,12 +163,7 @@ const selectPurgeable = `SELECT id FROM database WHERE dropped <> 0 AND dropped 
 
 // applyPurgeDatabases permanently deletes databases dropped before b.Before.
 func applyPurgeDatabases(t *engine.Tx, b purgeDatabases) (any, error) {
-	var ids []int64
-	err := t.DB.Rows(selectPurgeable,
-		func(st *sqlite.Stmt) bool {
-			ids = append(ids, st.ColumnInt64(0))
-			return true
-		}, b.Before, t.Level, int(database.PrivilegeOwn))
+	ids, err := t.DB.Integers(selectPurgeable, b.Before, t.Level, int(database.PrivilegeOwn))
 	for _, id := range ids {
 		if err == nil {
 			_, err = t.DB.Exec("DELETE FROM database_grant WHERE database_id = ?", id)

@@ -63,37 +63,28 @@ func (b saveQuery) Layout() uint8 {
 func (s *Store) TeamQueries(
 	ctx context.Context, account int64, database string,
 ) ([]TeamQuery, error) {
-	var list []TeamQuery
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT name, sql, view, shared_in, account_id FROM saved_query
-			WHERE account_id = ?1 AND database = ?2
-			UNION ALL SELECT q.name, q.sql, q.view, q.shared_in, q.account_id
-			FROM database d JOIN saved_query q ON q.shared_in = d.id
-			WHERE d.name = ?2 AND d.dropped = 0 AND 2 = (SELECT count(*) FROM account a
-				WHERE a.id IN (?1, q.account_id) AND (a.admin OR a.id = d.owner_id OR EXISTS (
-					SELECT 1 FROM database_grant WHERE database_id = d.id AND account_id = a.id)))
-			ORDER BY 1, 5`, func(st *sqlite.Stmt) bool {
-			list = append(list, TeamQuery{SavedQuery{st.ColumnText(0), st.ColumnText(1)},
-				QueryOptions{st.ColumnText(2), st.ColumnInt64(3) != 0}, st.ColumnInt64(4)})
-			return true
-		}, account, database)
-	})
-	return list, engine.ReadError("list saved queries", err)
+	return engine.List(ctx, s.engine, `SELECT name, sql, view, shared_in, account_id FROM saved_query
+		WHERE account_id = ?1 AND database = ?2
+		UNION ALL SELECT q.name, q.sql, q.view, q.shared_in, q.account_id
+		FROM database d JOIN saved_query q ON q.shared_in = d.id
+		WHERE d.name = ?2 AND d.dropped = 0 AND 2 = (SELECT count(*) FROM account a
+			WHERE a.id IN (?1, q.account_id) AND (a.admin OR a.id = d.owner_id OR EXISTS (
+				SELECT 1 FROM database_grant WHERE database_id = d.id AND account_id = a.id)))
+		ORDER BY 1, 5`, func(st *sqlite.Stmt) TeamQuery {
+		return TeamQuery{SavedQuery{st.ColumnText(0), st.ColumnText(1)},
+			QueryOptions{st.ColumnText(2), st.ColumnInt64(3) != 0}, st.ColumnInt64(4)}
+	}, account, database)
 }
 
 // SavedQueries lists what an account keeps for a database, by name.
 func (s *Store) SavedQueries(
 	ctx context.Context, account int64, database string,
 ) ([]SavedQuery, error) {
-	var list []SavedQuery
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT name, sql FROM saved_query WHERE account_id = ? AND database = ?
-			ORDER BY name`, func(st *sqlite.Stmt) bool {
-			list = append(list, SavedQuery{st.ColumnText(0), st.ColumnText(1)})
-			return true
+	return engine.List(ctx, s.engine,
+		`SELECT name, sql FROM saved_query WHERE account_id = ? AND database = ?
+		ORDER BY name`, func(st *sqlite.Stmt) SavedQuery {
+			return SavedQuery{st.ColumnText(0), st.ColumnText(1)}
 		}, account, database)
-	})
-	return list, engine.ReadError("list saved queries", err)
 }
 
 // SaveQuery stores a query under a name, replacing any with that name.

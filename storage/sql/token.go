@@ -92,15 +92,9 @@ func (s *Store) Tokens(ctx context.Context, address string) ([]Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	tokens := []Token{}
-	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT "+tokenColumns+fromTokens+" WHERE a.address = ? ORDER BY t.name",
-			func(st *sqlite.Stmt) bool {
-				tokens = append(tokens, scanToken(st))
-				return true
-			}, address)
-	})
-	return tokens, engine.ReadError("list tokens", err)
+	return engine.List(ctx, s.engine,
+		"SELECT "+tokenColumns+fromTokens+" WHERE a.address = ? ORDER BY t.name",
+		scanToken, address)
 }
 
 var errNoToken = engine.Fail("log in", engine.KindDenied,

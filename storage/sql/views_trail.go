@@ -59,7 +59,7 @@ func (v *viewer) trails(
 
 func (v *viewer) trailPage(
 	ctx context.Context, address, name string, after int64,
-) (found []queue.TrailRow, err error) {
+) ([]queue.TrailRow, error) {
 	sql, args := "SELECT "+queue.TrailColumns+
 		" FROM trail t WHERE t.id > ?1 ORDER BY t.id LIMIT ?2", []any{after, int64(viewPage)}
 	switch {
@@ -77,13 +77,7 @@ func (v *viewer) trailPage(
 			WHERE a.address = ?3 AND a.trail > ?1 ORDER BY a.trail LIMIT ?2`
 		args = append(args, queue.ASCIILower(address))
 	}
-	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(sql, func(st *sqlite.Stmt) bool {
-			found = append(found, queue.ScanTrail(st))
-			return true
-		}, args...)
-	})
-	return found, engine.ReadError("read delivery traces", err)
+	return engine.List(ctx, v.store.engine, sql, queue.ScanTrail, args...)
 }
 
 // submitted reports whether the viewer submitted the message. The login is at the end of Via, which

@@ -102,10 +102,8 @@ func list[T any](
 	ctx context.Context, s *Store, op string, scan func(*sqlite.Stmt) T, sql string, args ...any,
 ) (all []T, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(sql, func(st *sqlite.Stmt) bool {
-			all = append(all, scan(st))
-			return true
-		}, args...)
+		all, err = engine.ScanAll(c, sql, scan, args...)
+		return err
 	})
 	return all, engine.ReadError(op, err)
 }

@@ -63,7 +63,7 @@ func applySetSnippet(t *engine.Tx, b Snippet) (any, error) {
 
 // SnippetNames lists an account's snippets of a kind.
 func (s *Store) SnippetNames(ctx context.Context, account int64, kind string) ([]string, error) {
-	return list(ctx, s, "list snippets", func(st *sqlite.Stmt) string { return st.ColumnText(0) },
+	return list(ctx, s, "list snippets", engine.FirstText,
 		"SELECT name FROM snippet WHERE account_id = ? AND kind = ? ORDER BY name", account, kind)
 }
 

@@ -68,8 +68,8 @@ type Mailbox struct {
 }
 
 // Mailboxes returns all mailboxes of the account by path, with a user's rights and settings.
-func (l *Log) Mailboxes(user int64) (all []Mailbox, err error) {
-	err = l.old.conn.Rows(`SELECT m.id, m.name, m.special_use,
+func (l *Log) Mailboxes(user int64) ([]Mailbox, error) {
+	return engine.ScanAll(l.old.conn, `SELECT m.id, m.name, m.special_use,
 		iif(?1 = ?2, ?3, (SELECT group_concat(rights, '') FROM acl
 			WHERE mailbox_id = m.id AND identifier IN (u.address, 'anyone'))),
 		EXISTS (SELECT 1 FROM subscription s WHERE s.account_id = ?2
@@ -77,14 +77,12 @@ func (l *Log) Mailboxes(user int64) (all []Mailbox, err error) {
 		(SELECT value FROM annotation a WHERE a.account_id = ?1 AND mailbox_id = m.id AND reader = ?2
 			AND entry = ?5)
 		FROM account o, account u, mailbox m WHERE o.id = ?1 AND u.id = ?2 AND m.account_id = ?1
-		ORDER BY m.name`, func(st *sqlite.Stmt) bool {
+		ORDER BY m.name`, func(st *sqlite.Stmt) Mailbox {
 		order, _ := strconv.ParseUint(st.ColumnText(5), 10, 31) // IMAP clients may store any text
-		all = append(all, Mailbox{st.ColumnInt64(0), st.ColumnText(1),
+		return Mailbox{st.ColumnInt64(0), st.ColumnText(1),
 			mailbox.SpecialUse(st.ColumnText(2)), mailbox.Rights(st.ColumnText(3)), st.ColumnBool(4),
-			uint32(order)})
-		return true
+			uint32(order)}
 	}, l.account, user, mailbox.RightsAll, mailbox.OthersPrefix, edit.SortOrderEntry)
-	return all, err
 }
 
 // Place names a message by its mailbox and UID.

@@ -10,8 +10,6 @@ import (
 	"context"
 	"time"
 
-	"zombiezen.com/go/sqlite"
-
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
@@ -82,15 +80,13 @@ type expire struct {
 const selectExpired = `SELECT trace FROM sent_record WHERE send_at < ? AND status <> 'pending'
 	ORDER BY send_at, trace LIMIT 1000`
 
-func firstText(st *sqlite.Stmt) string { return st.ColumnText(0) }
-
 func (s *Store) expire(ctx context.Context, clockTrusted bool) error {
 	if !clockTrusted {
 		return nil
 	}
 	b := expire{s.engine.Now().Add(-Retention).UnixMilli()}
 	for {
-		if found, err := engine.List(ctx, s.engine, selectExpired, firstText, b.Before); len(found) == 0 {
+		if found, err := engine.List(ctx, s.engine, selectExpired, engine.FirstText, b.Before); len(found) == 0 {
 			return err
 		}
 		if err := s.engine.Decide(ctx, kindExpire, b); err != nil {

@@ -32,7 +32,7 @@ func (s *Store) expire(ctx context.Context, clockTrusted bool) error {
 	}
 	for {
 		due, err := engine.List(ctx, s.engine, selectExpired,
-			func(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }, b.Before)
+			engine.FirstInteger, b.Before)
 		if err != nil || len(due) == 0 {
 			return err
 		}
@@ -65,12 +65,10 @@ func (l *ledger) purge(id int64, limit int) error {
 	if err := l.end(id); err != nil {
 		return err
 	}
-	var spans []engine.Span
-	err := l.DB.Rows(`SELECT table_name, column_name, first, last FROM removed_span
-		WHERE removal_id = ? ORDER BY n`, func(st *sqlite.Stmt) bool {
-		spans = append(spans, engine.Span{Table: st.ColumnText(0), Column: st.ColumnText(1),
-			First: columnValue(st, 2), Last: columnValue(st, 3)})
-		return true
+	spans, err := engine.ScanAll(l.DB, `SELECT table_name, column_name, first, last FROM removed_span
+		WHERE removal_id = ? ORDER BY n`, func(st *sqlite.Stmt) engine.Span {
+		return engine.Span{Table: st.ColumnText(0), Column: st.ColumnText(1),
+			First: columnValue(st, 2), Last: columnValue(st, 3)}
 	}, id)
 	if err != nil {
 		return err

@@ -8,8 +8,6 @@ import (
 	"io"
 	"strings"
 
-	"zombiezen.com/go/sqlite"
-
 	"trivet/storage/engine"
 )
 
@@ -60,10 +58,11 @@ func (s *Store) verifyObject(ctx context.Context, o object) error {
 
 // messageNames returns the account, mailbox and UID of the first messages in some objects.
 func (s *Store) messageNames(ctx context.Context, where string, args ...any) ([]string, error) {
-	return engine.List(ctx, s.engine, `SELECT a.address || ' ' || b.name || ' UID ' || uid FROM mailbox_message
+	return engine.List(ctx, s.engine,
+		`SELECT a.address || ' ' || b.name || ' UID ' || uid FROM mailbox_message
 		JOIN mailbox b ON b.id = mailbox_id JOIN account a ON a.id = b.account_id WHERE message_id IN
 		(SELECT message_id FROM tier_object o JOIN tier_body ON object_id = o.id WHERE `+where+`) LIMIT 20`,
-		func(st *sqlite.Stmt) string { return st.ColumnText(0) }, args...)
+		engine.FirstText, args...)
 }
 
 // takeStock compares the objects with a listing, to find losses while backups still have copies.

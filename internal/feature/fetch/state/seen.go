@@ -40,16 +40,12 @@ type record struct {
 func (b record) Carries() []engine.Record { return b.Mail.Carries() }
 
 // Seen returns what has been seen of a source, in the order of the keys.
-func (s *Store) Seen(ctx context.Context, r Ref) (list []Seen, _ error) {
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT validity, uid, digest FROM fetch_seen
-			WHERE account_id = ? AND source_id = ? ORDER BY 1, 2`, func(st *sqlite.Stmt) bool {
-			key := Key{uint32(st.ColumnInt64(0)), uint32(st.ColumnInt64(1))}
-			list = append(list, Seen{key, st.ColumnText(2)})
-			return true
-		}, r.Account, r.ID)
-	})
-	return list, engine.ReadError("list the fetched messages", err)
+func (s *Store) Seen(ctx context.Context, r Ref) ([]Seen, error) {
+	return engine.List(ctx, s.engine, `SELECT validity, uid, digest FROM fetch_seen
+		WHERE account_id = ? AND source_id = ? ORDER BY 1, 2`, func(st *sqlite.Stmt) Seen {
+		key := Key{uint32(st.ColumnInt64(0)), uint32(st.ColumnInt64(1))}
+		return Seen{key, st.ColumnText(2)}
+	}, r.Account, r.ID)
 }
 
 // Record delivers mail and marks it as seen in one command. It fails with KindExists if another pass

@@ -103,15 +103,9 @@ func (s *Store) Due(ctx context.Context) ([]Source, error) {
 		ORDER BY checked`, s.engine.Now().UnixMilli())
 }
 
-func (s *Store) where(ctx context.Context, condition string, args ...any) (list []Source, _ error) {
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT s.*, a.address, a.disabled FROM fetch_source s
-			JOIN account a ON a.id = account_id WHERE `+condition, func(st *sqlite.Stmt) bool {
-			list = append(list, scanSource(st))
-			return true
-		}, args...)
-	})
-	return list, engine.ReadError("list the accounts to fetch from", err)
+func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Source, error) {
+	return engine.List(ctx, s.engine, `SELECT s.*, a.address, a.disabled FROM fetch_source s
+		JOIN account a ON a.id = account_id WHERE `+condition, scanSource, args...)
 }
 
 func scanSource(st *sqlite.Stmt) Source {

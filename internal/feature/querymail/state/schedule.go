@@ -75,20 +75,17 @@ func (s *Store) Due(ctx context.Context) ([]Schedule, error) {
 		s.engine.Now().UnixMilli())
 }
 
-func (s *Store) where(ctx context.Context, condition string, args ...any) (list []Schedule, _ error) {
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT s.*, a.address, (SELECT group_concat(address, ' ') FROM query_recipient
-			WHERE (account_id, database, name) = (s.account_id, s.database, s.name)) AS recipients
-			FROM query_schedule s CROSS JOIN account a ON a.id = account_id WHERE `+condition,
-			func(st *sqlite.Stmt) bool {
-				number, text := st.GetInt64, st.GetText
-				list = append(list, Schedule{text("address"), Key{number("account_id"), text("database"), text("name")},
-					text("cron"), text("zone"), strings.Fields(text("recipients")), st.GetBool("if_rows"),
-					number("due"), number("ran"), int(number("row_count")), text("problem")})
-				return true
-			}, args...)
-	})
-	return list, engine.ReadError("list schedules", err)
+func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Schedule, error) {
+	return engine.List(ctx, s.engine,
+		`SELECT s.*, a.address, (SELECT group_concat(address, ' ') FROM query_recipient
+		WHERE (account_id, database, name) = (s.account_id, s.database, s.name)) AS recipients
+		FROM query_schedule s CROSS JOIN account a ON a.id = account_id WHERE `+condition,
+		func(st *sqlite.Stmt) Schedule {
+			number, text := st.GetInt64, st.GetText
+			return Schedule{text("address"), Key{number("account_id"), text("database"), text("name")},
+				text("cron"), text("zone"), strings.Fields(text("recipients")), st.GetBool("if_rows"),
+				number("due"), number("ran"), int(number("row_count")), text("problem")}
+		}, args...)
 }
 
 // Set adds or replaces the schedule of a saved query.

@@ -202,7 +202,7 @@ func (s *Store) Unwritten(ctx context.Context, database, after int64) ([]Sent, e
 func (s *Store) WrittenBack(ctx context.Context, database int64, token string) (id int64, known bool, _ error) {
 	ids, err := engine.List(ctx, s.engine,
 		"SELECT iif(written = version, id, 0) FROM sqlmail_sent WHERE database_id = ? AND token = ?",
-		firstInt, database, token)
+		engine.FirstInteger, database, token)
 	if len(ids) == 0 {
 		return 0, false, err
 	}
@@ -239,7 +239,7 @@ func applyWritten(t *engine.Tx, b markWritten) (any, error) {
 // Expired returns a page of the tokens that follow after and are older than [Retention].
 func (s *Store) Expired(ctx context.Context, database int64, after string) ([]string, error) {
 	return engine.List(ctx, s.engine, `SELECT token FROM sqlmail_sent WHERE database_id = ? AND token > ?
-		AND created < ? ORDER BY token LIMIT ?`, firstText, database, after, s.expiry().UnixMilli(), Page)
+		AND created < ? ORDER BY token LIMIT ?`, engine.FirstText, database, after, s.expiry().UnixMilli(), Page)
 }
 
 type forgetSent struct {

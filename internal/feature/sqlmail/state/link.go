@@ -48,7 +48,7 @@ type Link struct {
 // Linked returns the live databases that have been connected to mail.
 func (s *Store) Linked(ctx context.Context) ([]int64, error) {
 	return engine.List(ctx, s.engine,
-		"SELECT id FROM sqlmail_link CROSS JOIN database ON id = database_id WHERE dropped = 0", firstInt)
+		"SELECT id FROM sqlmail_link CROSS JOIN database ON id = database_id WHERE dropped = 0", engine.FirstInteger)
 }
 
 // Link returns the connections of a database.

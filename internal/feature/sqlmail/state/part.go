@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"zombiezen.com/go/sqlite"
-
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
@@ -159,7 +157,7 @@ func erase(t *engine.Tx, e directory.Erased) error {
 // prune deletes the records of purged databases, and old messages of the HTTP API.
 func (s *Store) prune(ctx context.Context, clockTrusted bool) error {
 	purged, err := engine.List(ctx, s.engine,
-		"SELECT database_id FROM sqlmail_link WHERE database_id NOT IN (SELECT id FROM database)", firstInt)
+		"SELECT database_id FROM sqlmail_link WHERE database_id NOT IN (SELECT id FROM database)", engine.FirstInteger)
 	for i := 0; err == nil && i < len(purged); i++ {
 		if err = s.forgetWhere(ctx, purged[i], "database_id = ?", purged[i]); err == nil {
 			err = s.engine.Decide(ctx, kindUnlink, unlink{purged[i]})
@@ -176,7 +174,7 @@ func (s *Store) expiry() time.Time { return s.engine.Now().Add(-Retention) }
 func (s *Store) forgetWhere(ctx context.Context, database int64, condition string, arg int64) error {
 	for {
 		tokens, err := engine.List(ctx, s.engine,
-			"SELECT token FROM sqlmail_sent WHERE "+condition+" LIMIT ?", firstText, arg, Page)
+			"SELECT token FROM sqlmail_sent WHERE "+condition+" LIMIT ?", engine.FirstText, arg, Page)
 		if err != nil || len(tokens) == 0 {
 			return err
 		}
@@ -185,8 +183,5 @@ func (s *Store) forgetWhere(ctx context.Context, database int64, condition strin
 		}
 	}
 }
-
-func firstInt(st *sqlite.Stmt) int64   { return st.ColumnInt64(0) }
-func firstText(st *sqlite.Stmt) string { return st.ColumnText(0) }
 
 func clip(text string) string { return engine.Clip(text, queue.MaxQueueReply) }

@@ -75,5 +75,5 @@ func (s *Store) Suppressions(ctx context.Context, account int64) ([]Suppression,
 func (s *Store) SuppressedFor(ctx context.Context, account int64, address, list string) ([]string, error) {
 	return engine.List(ctx, s.engine,
 		"SELECT reason FROM suppression WHERE account_id = ? AND address = ? AND list IN ('', ?)",
-		firstText, account, address, list)
+		engine.FirstText, account, address, list)
 }

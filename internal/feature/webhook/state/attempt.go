@@ -38,16 +38,13 @@ type Attempt struct {
 
 // Log returns the last attempts of a hook, newest first.
 func (s *Store) Log(ctx context.Context, k Key) ([]Attempt, error) {
-	list := []Attempt{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT * FROM webhook_attempt"+ofHook+"ORDER BY id DESC", func(st *sqlite.Stmt) bool {
-			list = append(list, Attempt{time.UnixMilli(st.GetInt64("at")).UTC(), scanEvent(st),
+	return engine.List(ctx, s.engine,
+		"SELECT * FROM webhook_attempt"+ofHook+"ORDER BY id DESC",
+		func(st *sqlite.Stmt) Attempt {
+			return Attempt{time.UnixMilli(st.GetInt64("at")).UTC(), scanEvent(st),
 				Result{Outcome: st.GetText("outcome"), Milliseconds: st.GetInt64("milliseconds"),
-					Status: int(st.GetInt64("status")), Detail: st.GetText("detail")}})
-			return true
+					Status: int(st.GetInt64("status")), Detail: st.GetText("detail")}}
 		}, k.Account, k.ID)
-	})
-	return list, engine.ReadError("read the log of a web hook", err)
 }
 
 // Progress records the work done for a hook.

@@ -123,16 +123,10 @@ func (h Hook) Ready(now time.Time) bool {
 }
 
 func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Hook, error) {
-	list := []Hook{}
-	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT h.*, a.address, a.admin, a.disabled, d.name AS database FROM webhook h
-			CROSS JOIN account a ON a.id = account_id LEFT JOIN database d ON d.id = h.source AND NOT d.dropped
-			WHERE `+condition, func(st *sqlite.Stmt) bool {
-			list = append(list, scanHook(st))
-			return true
-		}, args...)
-	})
-	return list, engine.ReadError("list web hooks", err)
+	return engine.List(ctx, s.engine,
+		`SELECT h.*, a.address, a.admin, a.disabled, d.name AS database FROM webhook h
+		CROSS JOIN account a ON a.id = account_id LEFT JOIN database d ON d.id = h.source AND NOT d.dropped
+		WHERE `+condition, scanHook, args...)
 }
 
 func scanHook(st *sqlite.Stmt) Hook {

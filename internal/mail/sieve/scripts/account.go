@@ -66,7 +66,7 @@ func (a *account) recipient(action sieve.Action) (string, error) {
 	}
 	current, err := engine.List(a.ctx, a.store.engine, `SELECT address FROM sieve_recipient
 		WHERE account_id = ? AND script = ? AND written = ? AND address <> written`,
-		firstText, a.id, action.Script, written)
+		engine.FirstText, a.id, action.Script, written)
 	if slices.Contains(current, "") {
 		return "", action.Failure("%s was removed; save the script without it", written)
 	}
@@ -77,6 +77,6 @@ func (a *account) recipient(action sieve.Action) (string, error) {
 func (a *account) fits(copies int, size int64) (bool, error) {
 	over, err := engine.List(a.ctx, a.store.engine, `SELECT '' FROM account WHERE id = ?1
 		AND (quota_bytes > 0 AND used_bytes + ?2 * ?3 > quota_bytes
-		OR quota_messages > 0 AND used_messages + ?2 > quota_messages)`, firstText, a.id, copies, size)
+		OR quota_messages > 0 AND used_messages + ?2 > quota_messages)`, engine.FirstText, a.id, copies, size)
 	return len(over) == 0, err
 }

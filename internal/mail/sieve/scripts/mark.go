@@ -40,7 +40,7 @@ func (m Mark) Apply(t *engine.Tx) error {
 
 // Marked returns the value of a mark, and whether it is set.
 func (s *Store) Marked(ctx context.Context, account int64, key string) (string, bool, error) {
-	values, err := engine.List(ctx, s.engine, selectMark, firstText,
+	values, err := engine.List(ctx, s.engine, selectMark, engine.FirstText,
 		account, key, s.engine.Now().UnixMilli())
 	return cmp.Or(values...), len(values) > 0, err
 }

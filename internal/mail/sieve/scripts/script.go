@@ -76,10 +76,8 @@ func (s *Store) Get(ctx context.Context, account int64, name string) (Script, er
 // Recipients returns the addresses to which an account's scripts send, unless they compute them.
 func (s *Store) Recipients(ctx context.Context, account int64) ([]string, error) {
 	return engine.List(ctx, s.engine, `SELECT DISTINCT address FROM sieve_recipient
-		WHERE account_id = ? AND address <> '' ORDER BY 1`, firstText, account)
+		WHERE account_id = ? AND address <> '' ORDER BY 1`, engine.FirstText, account)
 }
-
-func firstText(st *sqlite.Stmt) string { return st.ColumnText(0) }
 
 // HaveSpace returns the error that Put would return for a valid script of this name and size.
 func (s *Store) HaveSpace(ctx context.Context, account int64, name string, size int64) error {

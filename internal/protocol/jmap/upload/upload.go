@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"zombiezen.com/go/sqlite"
-
 	"trivet/storage/engine"
 )
 
@@ -110,7 +108,7 @@ func deleteFound(t *engine.Tx, query string, args ...any) error {
 
 // Open returns a file, or fails with KindNotFound.
 func (s *Store) Open(ctx context.Context, p Place, digest string) (*io.SectionReader, io.Closer, error) {
-	found, err := engine.List(ctx, s.engine, "SELECT message_id"+theUpload, firstInt,
+	found, err := engine.List(ctx, s.engine, "SELECT message_id"+theUpload, engine.FirstInteger,
 		p.Uploader, p.Target, digest)
 	if err == nil && len(found) == 0 {
 		err = engine.Fail("open an upload", engine.KindNotFound, "upload the file again")
@@ -126,8 +124,6 @@ func (s *Store) Open(ctx context.Context, p Place, digest string) (*io.SectionRe
 	return io.NewSectionReader(body, start, body.Size()-start), body, nil
 }
 
-func firstInt(st *sqlite.Stmt) int64 { return st.ColumnInt64(0) }
-
 type expire struct {
 	Before int64 `cbor:"1,keyasint"` // Unix milliseconds
 }
@@ -140,7 +136,7 @@ func (s *Store) expire(ctx context.Context, clockTrusted bool) error {
 	}
 	b := expire{s.engine.Now().Add(-Lifetime).UnixMilli()}
 	for {
-		if found, err := engine.List(ctx, s.engine, selectExpired, firstInt, b.Before); len(found) == 0 {
+		if found, err := engine.List(ctx, s.engine, selectExpired, engine.FirstInteger, b.Before); len(found) == 0 {
 			return err
 		}
 		if err := s.engine.Decide(ctx, kindExpire, b); err != nil {

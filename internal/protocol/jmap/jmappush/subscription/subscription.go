@@ -132,14 +132,12 @@ func (s *Store) Of(ctx context.Context, account int64, credential string) ([]Sub
 		account, credential, s.engine.Now().Unix())
 }
 
-func (s *Store) read(ctx context.Context, where string, args ...any) (all []Subscription, err error) {
-	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT * FROM jmap_subscription WHERE "+where+" ORDER BY id", func(st *sqlite.Stmt) bool {
+func (s *Store) read(ctx context.Context, where string, args ...any) ([]Subscription, error) {
+	return engine.List(ctx, s.engine,
+		"SELECT * FROM jmap_subscription WHERE "+where+" ORDER BY id",
+		func(st *sqlite.Stmt) Subscription {
 			text := st.ColumnText
-			all = append(all, Subscription{st.ColumnInt64(0), st.ColumnInt64(1), text(2), text(3), text(4),
-				text(5), text(6), text(7), st.ColumnBool(8), st.ColumnInt64(9), text(10), text(11)})
-			return true
+			return Subscription{st.ColumnInt64(0), st.ColumnInt64(1), text(2), text(3), text(4),
+				text(5), text(6), text(7), st.ColumnBool(8), st.ColumnInt64(9), text(10), text(11)}
 		}, args...)
-	})
-	return all, engine.ReadError("list push subscriptions", err)
 }
