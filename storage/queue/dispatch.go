@@ -149,14 +149,14 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 	body := dispatch{Content: s.engine.Record(d.Content), Accounts: d.accounts(),
 		Trail: s.startOfTrail(d), Submission: d.Submission, Answer: d.Answer, Junk: d.Junk,
 		Verdicts: d.Verdicts}
-	body.addDecisions(d, s.engine.Allows(kindDispatch, 5))
+	s.addDecisions(&body, d)
 	body.Calendar = s.markCalendar(d)
 	body.Date, body.Zone = mailbox.DateAndZone(d.Received)
 	for _, r := range d.Reports {
 		body.Reports = append(body.Reports, reported(r))
 	}
 	var err error
-	if body.Feedback, err = d.readFeedback(s.engine.Level()); err != nil {
+	if body.Feedback, err = s.readFeedback(d); err != nil {
 		return body, err
 	}
 	body.Outbound, err = s.encodeOutbound(d.Outbound)

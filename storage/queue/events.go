@@ -61,8 +61,8 @@ type feedback struct {
 }
 
 // readFeedback returns the report in a delivery, unless the queue itself has written or delayed it.
-func (d *Delivery) readFeedback(level int) (*feedback, error) {
-	if level < eventLevel || len(d.Reports) > 0 || d.Trail != nil && d.Trail.Via == ViaQueue {
+func (s *Store) readFeedback(d Delivery) (*feedback, error) {
+	if s.engine.Level() < eventLevel || len(d.Reports) > 0 || d.Trail != nil && d.Trail.Via == ViaQueue {
 		return nil, nil
 	}
 	report, err := inbound.ReadReport(d.Content, d.Content.Message().Root)

@@ -80,8 +80,8 @@ func (d *Delivery) copiesFor(account int64) int64 {
 	return 1
 }
 
-// addDecisions encodes the decisions of d in its command. traced says whether it may name rules.
-func (b *dispatch) addDecisions(d Delivery, traced bool) {
+// addDecisions encodes the decisions of d in its command.
+func (s *Store) addDecisions(b *dispatch, d Delivery) {
 	b.Marks = slices.Clone(d.Marks)
 	for _, decision := range d.Decisions {
 		b.Marks = append(b.Marks, decision.Marks...)
@@ -92,7 +92,7 @@ func (b *dispatch) addDecisions(d Delivery, traced bool) {
 		case decision.Plan != nil:
 			b.Marks = append(b.Marks, decision.Plan.Postpone(d.Content))
 		case filing.Account != 0 && now:
-			if !traced {
+			if !s.engine.Allows(kindDispatch, 5) {
 				filing.Filter, filing.Position = "", 0
 			}
 			b.Filings = append(b.Filings, filing)
