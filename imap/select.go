@@ -2,6 +2,7 @@ package imap
 
 import (
 	"trivet/imap/internal/command"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -73,7 +74,7 @@ func (s *session) close(c *command.Call) error {
 	v := s.selection.View
 	s.selection.ClaimArrived()
 	s.deselect()
-	if v.ReadOnly || !v.Rights.Has(storage.RightExpunge) {
+	if v.ReadOnly || !v.Rights.Has(acl.Expunge) {
 		return nil
 	}
 	ctx, cancel := s.Storage()

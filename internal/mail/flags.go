@@ -3,6 +3,7 @@ package mail
 import (
 	"context"
 
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -26,7 +27,7 @@ func RemoveFlags(flags storage.Flags, keywords ...string) FlagChange {
 // ChangeFlags applies a change to messages. It changes nothing if the user lacks a right in any of
 // their mailboxes.
 func (u *User) ChangeFlags(ctx context.Context, c FlagChange, selections ...Selection) error {
-	if _, err := u.authorizeAll(ctx, selections, rightsToChange(c)); err != nil {
+	if _, err := u.authorizeAll(ctx, selections, acl.ChangeFlags(c.Op, c.Flags, c.Keywords)); err != nil {
 		return err
 	}
 	for _, s := range selections {

@@ -3,6 +3,7 @@ package mail
 import (
 	"context"
 
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -52,7 +53,7 @@ func (u *User) move(
 		if dests[owner], err = destination(owner); err != nil {
 			return nil, err
 		}
-		if _, err := u.authorize(ctx, dests[owner], storage.RightInsert); err != nil {
+		if _, err := u.authorize(ctx, dests[owner], acl.Add); err != nil {
 			return nil, err
 		}
 	}

@@ -3,15 +3,16 @@ package mail
 import (
 	"context"
 
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
-// The sets of rights (RFC 4314) that operations need in a mailbox. An owner has all of them.
+// The rights of package acl together with those to read, which every operation here needs.
 const (
 	MayRead   = storage.RightLookup + storage.RightRead
-	MayWrite  = MayRead + storage.RightWrite // flags, keywords, assignments and notes
-	MayRemove = MayRead + storage.RightMark + storage.RightExpunge
-	MayEdit   = MayRemove + storage.RightWrite + storage.RightSeen + storage.RightInsert
+	MayWrite  = MayRead + acl.Label
+	MayRemove = MayRead + acl.Remove
+	MayEdit   = MayRemove + acl.Label + acl.MarkSeen + acl.Add
 )
 
 // authorize returns a mailbox in which the user has the rights that an operation needs.
@@ -51,22 +52,4 @@ func (u *User) authorizeAll(
 		owners[i] = b.AccountID
 	}
 	return owners, nil
-}
-
-// rightsToChange returns the rights that a change of flags needs (RFC 4314 section 4).
-func rightsToChange(c FlagChange) storage.Rights {
-	if c.Op == storage.FlagsReplace {
-		return MayWrite + storage.RightSeen + storage.RightMark
-	}
-	need := MayRead
-	if c.Flags&storage.FlagSeen != 0 {
-		need += storage.RightSeen
-	}
-	if c.Flags&storage.FlagDeleted != 0 {
-		need += storage.RightMark
-	}
-	if c.Flags&^(storage.FlagSeen|storage.FlagDeleted) != 0 || len(c.Keywords) > 0 {
-		need += storage.RightWrite
-	}
-	return need
 }

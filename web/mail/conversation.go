@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	service "trivet/internal/mail"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail/label"
@@ -235,7 +236,7 @@ func (c *conversation) placeIn(l *listing) (hits []service.Ref) {
 func (m *reader) markSeen(ctx context.Context, v *web.Visit, p *pageData) bool {
 	var unseen []service.Ref
 	for _, view := range p.Thread.Messages {
-		if view.Unseen && view.Open && view.Folder.Rights.Has(storage.RightSeen) {
+		if view.Unseen && view.Open && view.Folder.Rights.Has(acl.MarkSeen) {
 			unseen = append(unseen, view.ref)
 		}
 	}

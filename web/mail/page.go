@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail/label"
@@ -111,7 +112,7 @@ func (m menus) Offered() label.Set { return m.List.withRowLabels(m.Labels) }
 func (m menus) Targets() folderList {
 	all := m.Folders.where(func(f folder) bool {
 		return f.Owner == m.In.Owner && f.ID != m.In.ID && !f.Snoozed() &&
-			f.Rights.Has(storage.RightInsert)
+			f.Rights.Has(acl.Add)
 	})
 	return slices.Concat(all.where(folder.Custom),
 		all.where(func(f folder) bool { return !f.Custom() && !f.outgoing() }), all.where(folder.outgoing))

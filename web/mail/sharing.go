@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	service "trivet/internal/mail"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -28,7 +29,7 @@ func (m *settingsPages) shares(
 		for _, f := range folders {
 			switch rights, granted := s.Rights[f.ID]; {
 			case !granted:
-			case (service.MayRead + storage.RightSeen).Has(rights):
+			case (service.MayRead + acl.MarkSeen).Has(rights):
 				all[i].Read = append(all[i].Read, f)
 			default:
 				all[i].Edit = append(all[i].Edit, f)

@@ -7,6 +7,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/internal/folder"
 	"trivet/imap/wire"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -68,7 +69,7 @@ func (s *Editor) destination(c *command.Call) (folder.Mailbox, error) {
 	if err := c.Names(); err != nil {
 		return folder.Mailbox{}, err
 	}
-	box, err := s.folders.Lookup(name, storage.RightInsert)
+	box, err := s.folders.Lookup(name, acl.Add)
 	return box, command.TryCreate(err)
 }
 
@@ -105,7 +106,7 @@ func (s *Editor) receiveOne(c *command.Call, box folder.Mailbox, left int64) (st
 	c.SP()
 	if c.Peek() == '(' {
 		m.Flags, m.Keywords = splitFlags(c.FlagList())
-		m.Flags, m.Keywords = permitted(box.Rights, m.Flags, m.Keywords)
+		m.Flags, m.Keywords = acl.Permitted(box.Rights, m.Flags, m.Keywords)
 		c.SP()
 	}
 	if c.Peek() == '"' {
@@ -183,7 +184,7 @@ func (s *Editor) Replace(c *command.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Writable(storage.RightMark + storage.RightExpunge); err != nil {
+	if err := s.Writable(acl.Remove); err != nil {
 		return err
 	}
 	numbers, err := s.View.Messages(set, c.UID)

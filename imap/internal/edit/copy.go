@@ -6,6 +6,7 @@ import (
 
 	"trivet/imap/internal/command"
 	"trivet/imap/wire"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -37,13 +38,13 @@ func (s *Editor) transfer(c *command.Call, do transfer) (storage.Copied, error) 
 	}
 	move := c.Name == "MOVE" || c.Name == "UID MOVE"
 	if move {
-		if err := s.Writable(storage.RightMark + storage.RightExpunge); err != nil {
+		if err := s.Writable(acl.Remove); err != nil {
 			return storage.Copied{}, err
 		}
 	}
 	ctx, cancel := s.Storage()
 	defer cancel()
-	dst, err := s.folders.Find(ctx, name, storage.RightInsert)
+	dst, err := s.folders.Find(ctx, name, acl.Add)
 	if err != nil || len(numbers) == 0 {
 		return storage.Copied{}, command.TryCreate(err)
 	}

@@ -2,6 +2,7 @@ package edit
 
 import (
 	"trivet/imap/internal/command"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -27,7 +28,7 @@ func (s *Editor) Expunge(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
-	if err := s.Writable(storage.RightExpunge); err != nil {
+	if err := s.Writable(acl.Expunge); err != nil {
 		return err
 	}
 	ctx, cancel := s.Storage()

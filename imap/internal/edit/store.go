@@ -5,6 +5,7 @@ import (
 
 	"trivet/imap/internal/command"
 	"trivet/imap/wire"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -125,4 +126,18 @@ func (s *Editor) storeResponse(c *command.Call, n uint32, it *storage.Item, sile
 		s.W.Byte(')')
 	}
 	s.W.Raw(")\r\n")
+}
+
+// permittedChange restricts a change to what r allows. It fails if nothing is left, or if replacing
+// flags would affect some that r does not cover (RFC 4314 section 4).
+func permittedChange(r storage.Rights, change storage.FlagChange) (storage.FlagChange, error) {
+	if r.Has(acl.ReplaceFlags) {
+		return change, nil
+	}
+	flags, keywords := acl.Permitted(r, change.Flags, change.Keywords)
+	if change.Op == storage.FlagsReplace || flags == 0 && len(keywords) == 0 {
+		return change, command.No("NOPERM", "You may not change these flags")
+	}
+	change.Flags, change.Keywords = flags, keywords
+	return change, nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"trivet/imap/internal/command"
 	"trivet/imap/wire"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )
@@ -87,7 +88,7 @@ func (s *Fetcher) Fetch(c *command.Call) error {
 	}
 	numbers = s.Limit(c, numbers)
 	f.descending = c.Limit != ""
-	if f.seen && !s.View.ReadOnly && s.View.Rights.Has(storage.RightSeen) {
+	if f.seen && !s.View.ReadOnly && s.View.Rights.Has(acl.MarkSeen) {
 		if err := s.markSeen(f, numbers); err != nil {
 			return err
 		}

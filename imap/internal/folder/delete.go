@@ -2,6 +2,7 @@ package folder
 
 import (
 	"trivet/imap/internal/command"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -17,7 +18,7 @@ func (s *Folders) Delete(c *command.Call) (int64, error) {
 	}
 	ctx, cancel := s.Storage()
 	defer cancel()
-	box, err := s.Find(ctx, name, storage.RightDelete)
+	box, err := s.Find(ctx, name, acl.RemoveMailbox)
 	if err != nil {
 		return 0, err
 	}

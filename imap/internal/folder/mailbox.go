@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/imap/internal/command"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -84,7 +85,7 @@ func (s *Folders) placeOf(ctx context.Context, name string) (place, error) {
 	if i := strings.LastIndex(name, storage.Delimiter); i > 0 {
 		above = name[:i]
 	}
-	box, err := s.Find(ctx, above, storage.RightCreate)
+	box, err := s.Find(ctx, above, acl.CreateChild)
 	if err != nil {
 		if storage.KindOf(err) == storage.KindNotFound || strings.Count(rest, storage.Delimiter) < 2 {
 			err = command.No("NOPERM", "You may not create mailboxes there")

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"trivet/imap/internal/command"
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -18,7 +19,7 @@ func (s *Folders) Rename(c *command.Call) error {
 	}
 	ctx, cancel := s.Storage()
 	defer cancel()
-	box, err := s.Find(ctx, from, storage.RightDelete)
+	box, err := s.Find(ctx, from, acl.RemoveMailbox)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"trivet/imap/internal/command"
 	"trivet/imap/internal/folder"
 	"trivet/imap/internal/recent"
+	"trivet/internal/mail/acl"
 	"trivet/internal/mail/objectid"
 	"trivet/storage"
 )
@@ -65,7 +66,7 @@ func (s *Selection) Open(box folder.Mailbox, readOnly bool) error {
 		modseq: got.Mailbox.HighestModSeq, Known: got.Mailbox.HighestModSeq, Watch: watch,
 		keywords: commonKeywords()}
 	// RFC 4314 section 5.2
-	v.ReadOnly = readOnly || permanentFlags(v.Rights) == "" && !v.Rights.Has(storage.RightExpunge)
+	v.ReadOnly = readOnly || permanentFlags(v.Rights) == "" && !v.Rights.Has(acl.Expunge)
 	s.claimRecent(v)
 	s.View = v
 	s.selectResponses(got.FirstUnseen)
@@ -125,16 +126,16 @@ func (s *Selection) Writable(need storage.Rights) error {
 // permanentFlags returns the flags that r allows changing (RFC 4314 section 4).
 func permanentFlags(r storage.Rights) string {
 	var names []string
-	if r.Has(storage.RightWrite) {
+	if r.Has(acl.Label) {
 		names = append(names, `\Answered`, `\Flagged`)
 	}
-	if r.Has(storage.RightMark) {
+	if r.Has(acl.MarkDeleted) {
 		names = append(names, `\Deleted`)
 	}
-	if r.Has(storage.RightSeen) {
+	if r.Has(acl.MarkSeen) {
 		names = append(names, `\Seen`)
 	}
-	if r.Has(storage.RightWrite) {
+	if r.Has(acl.Label) {
 		names = append(names, `\Draft`, `\*`)
 	}
 	return strings.Join(names, " ")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/acl"
 	"trivet/internal/mail/mailindex"
 	"trivet/internal/mail/mailindex/edit"
 	"trivet/storage"
@@ -54,7 +55,7 @@ func (ed *Editor) Add(ctx context.Context, c *storage.Content, l Labels, receive
 		switch err = cmp.Or(err, find()); {
 		case err != nil:
 			return err
-		case !ed.View.allows(storage.RightInsert+m.rights(), mailboxes...):
+		case !ed.View.allows(acl.Add+m.rights(), mailboxes...):
 			return ErrDenied
 		case e != nil:
 			return ErrExists
@@ -186,7 +187,7 @@ func (c instance) store(op edit.Op, m marks) []step {
 // copy, which needs no quota and trains the spam filter, and keeps the earliest date if it can.
 func (v *View) planMoves(e *Email, mailboxes []int64) (steps []step, _ error) {
 	entering := slices.DeleteFunc(slices.Clone(mailboxes), e.in)
-	if !v.allows(storage.RightInsert, entering...) {
+	if !v.allows(acl.Add, entering...) {
 		return nil, ErrDenied
 	}
 	copies := slices.SortedStableFunc(slices.Values(e.copies),
@@ -196,7 +197,7 @@ func (v *View) planMoves(e *Email, mailboxes []int64) (steps []step, _ error) {
 		switch {
 		case slices.Contains(mailboxes, c.Mailbox):
 			continue
-		case !v.allows(storage.RightMark+storage.RightExpunge, c.Mailbox):
+		case !v.allows(acl.Remove, c.Mailbox):
 			return nil, ErrDenied
 		case len(entering) > 0:
 			s.Op, s.Dest, entering = edit.Move, entering[0], entering[1:]

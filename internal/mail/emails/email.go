@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/mail/acl"
 	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 )
@@ -149,14 +150,8 @@ func (m marks) without(o marks) marks {
 func (m marks) within(o marks) marks { return m.without(m.without(o)) }
 
 // rights returns the rights that setting or clearing the keywords needs.
-func (m marks) rights() (need storage.Rights) {
-	if m.flags&storage.FlagSeen != 0 {
-		need = storage.RightSeen
-	}
-	if m.flags&^storage.FlagSeen != 0 || m.others != "" {
-		need += storage.RightWrite
-	}
-	return need
+func (m marks) rights() storage.Rights {
+	return acl.ChangeFlags(storage.FlagsAdd, m.flags, strings.Fields(m.others))
 }
 
 // ValidKeyword reports whether text has the syntax of a keyword.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/mail/acl"
 	"trivet/internal/mail/mailindex"
 	"trivet/storage"
 )
@@ -21,7 +22,7 @@ type Mailbox struct {
 
 // MayDelete reports whether the user may delete the mailbox.
 func (b *Mailbox) MayDelete() bool {
-	return b.Path != storage.Inbox && b.Rights.Has(storage.RightDelete)
+	return b.Path != storage.Inbox && b.Rights.Has(acl.RemoveMailbox)
 }
 
 // tree holds the mailboxes that a user may read in an account.
@@ -75,7 +76,7 @@ func (t *tree) withUse(use storage.SpecialUse) int64 {
 
 // mayCreateIn reports whether the user may put a mailbox below another, or at the top for 0.
 func (v *View) mayCreateIn(parent int64) bool {
-	return !v.shared() || parent != 0 && v.Mailbox(parent).Rights.Has(storage.RightCreate)
+	return !v.shared() || parent != 0 && v.Mailbox(parent).Rights.Has(acl.CreateChild)
 }
 
 // MayRename reports whether the user may rename a mailbox (RFC 4314 section 4).

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/internal/mail"
+	"trivet/internal/mail/acl"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/objectid"
 	"trivet/internal/protocol/jmap"
@@ -40,9 +41,9 @@ func mailboxRecord(v *emails.View, b *emails.Mailbox) jmap.Record {
 		"totalEmails": n.Emails, "unreadEmails": n.UnreadEmails,
 		"totalThreads": n.Threads, "unreadThreads": n.UnreadThreads,
 		"myRights": jmap.Record{
-			"mayReadItems": has(mail.MayRead), "mayAddItems": has(storage.RightInsert),
-			"mayRemoveItems": has(mail.MayRemove), "maySetSeen": has(storage.RightSeen),
-			"maySetKeywords": has(storage.RightWrite), "mayCreateChild": has(storage.RightCreate),
+			"mayReadItems": has(mail.MayRead), "mayAddItems": has(acl.Add),
+			"mayRemoveItems": has(mail.MayRemove), "maySetSeen": has(acl.MarkSeen),
+			"maySetKeywords": has(acl.Label), "mayCreateChild": has(acl.CreateChild),
 			"mayRename": v.MayRename(b), "mayDelete": b.MayDelete(), "maySubmit": has(storage.RightPost),
 		},
 	}
